@@ -23,8 +23,7 @@ import {
 } from "./context.ts";
 import type { SessionCookie } from "./cookie.ts";
 import { sessionKeys } from "./redis/keys.ts";
-import { sendEndOthers } from "./redis/revoke-others-script.ts";
-import { sendEnd } from "./redis/revoke-script.ts";
+import { sendEnd, sendEndOthers } from "./redis/revoke-script.ts";
 import type { LegacyOwner } from "./tenants.ts";
 
 export type Ended =

@@ -12,8 +12,12 @@
  * 2. At a login (any change of privileges) the successor is random and there is no grace period: a token that was
  *    stolen or planted earlier stops working.
  */
-import { attemptWrite } from "../../shared/kernel/attempts.ts";
+import { attemptWrite, type Expired, type WriteAttempt } from "../../shared/kernel/attempts.ts";
+import { withClock } from "../../shared/redis/clock.ts";
+import { expired, integer, list, nullable, text } from "../../shared/redis/reply.ts";
+import { defineScript } from "../../shared/redis/script.ts";
 import {
+  cookieKeys,
   markAmbiguous,
   type NoSession,
   newToken,
@@ -23,10 +27,78 @@ import {
   type UnknownSecret,
 } from "./context.ts";
 import type { SessionCookie } from "./cookie.ts";
+import { PREDECESSORS_MAX } from "./lifetime-policy.ts";
 import { cookieLifetimeMs, type Lifetime } from "./record.ts";
-import { sendRotation } from "./redis/rotate-script.ts";
+import rotateSource from "./redis/rotate.lua";
 import { touchIfDue } from "./redis/touch.ts";
-import { deriveSuccessor } from "./tokens.ts";
+import { deriveSuccessor, tokenHash } from "./tokens.ts";
+
+export interface Rotation {
+  /** The token that replaces the cookie's token. */
+  readonly successor: string;
+  /** The id of the secret that `successor` is derived from, or "" if the successor is random. */
+  readonly kid: string;
+  /** How long the old token stays valid. 0 invalidates it and all its predecessors immediately. */
+  readonly graceMs: number;
+  readonly attempt: WriteAttempt;
+}
+
+export interface RotationDone extends Omit<Lifetime, "publicId"> {
+  readonly kind: "rotated";
+  /**
+   * The secret id of the stored successor. It can differ from the one sent, if another request rotated the token first.
+   */
+  readonly kid: string;
+  readonly nowMs: number;
+  /** The session's own idle timeout, or null if the policy's applies. */
+  readonly idleMs: number | null;
+}
+
+/** Sends one attempt to rotate a session's token. */
+function sendRotation(
+  context: SessionAccess,
+  cookie: SessionCookie,
+  { successor, kid, graceMs, attempt: { timeoutMs, expiresAtMs } }: Rotation,
+): Promise<RotationDone | NoSession | Expired> {
+  const keys = cookieKeys(context, cookie);
+  return runRotate(
+    context.redis,
+    [keys.session, keys.user],
+    [tokenHash(cookie.token), tokenHash(successor), kid, expiresAtMs, graceMs, PREDECESSORS_MAX],
+    { timeoutMs },
+  );
+}
+
+const runRotate = defineScript<
+  [session: string, user: string],
+  [
+    tokenHash: string,
+    successorHash: string,
+    kid: string,
+    expiresAtMs: number,
+    graceMs: number,
+    predecessorsMax: number,
+  ],
+  RotationDone | NoSession | Expired
+>(withClock(rotateSource), (reply) => {
+  const [kind, fact, created, until, absolute, now, idle] = list(reply);
+  switch (kind) {
+    case "rotated":
+      return {
+        kind,
+        kid: text(fact),
+        createdAtMs: integer(created),
+        idleExpiresAtMs: integer(until),
+        absoluteExpiresAtMs: integer(absolute),
+        nowMs: integer(now),
+        idleMs: nullable(idle, integer),
+      };
+    case "no_session":
+      return { kind };
+    default:
+      return expired(reply);
+  }
+});
 
 export const ROTATION_REASONS = ["login", "periodic"] as const;
 

@@ -1,6 +1,7 @@
 /** @module A button for an async action: it waits for the result and shows any error. */
+
+import { useSignal } from "@preact/signals";
 import type { ComponentChildren } from "preact";
-import { useAction } from "./use-action.tsx";
 
 export interface ActionProps {
   readonly children: ComponentChildren;
@@ -27,4 +28,36 @@ export function Action({ children, run, kind, disabled = false }: ActionProps) {
       {failure}
     </>
   );
+}
+
+// Runs a button's async action, and keeps its error for display.
+
+export interface ActionState {
+  readonly isBusy: boolean;
+  readonly attempt: (work: () => Promise<unknown>) => Promise<void>;
+  /** The error message of the last run, if it failed. */
+  readonly failure: ComponentChildren;
+}
+
+function useAction(): ActionState {
+  const isBusy = useSignal(false);
+  const failure = useSignal<string | null>(null);
+  return {
+    isBusy: isBusy.value,
+    async attempt(work) {
+      isBusy.value = true;
+      failure.value = null;
+      try {
+        await work();
+      } catch (error) {
+        failure.value = error instanceof Error ? error.message : String(error);
+      }
+      isBusy.value = false;
+    },
+    failure: failure.value !== null && (
+      <p class="problem" role="alert">
+        {failure.value}
+      </p>
+    ),
+  };
 }

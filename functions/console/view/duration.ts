@@ -1,3 +1,12 @@
+const KIB = 1_024;
+const MIB = 1_024 * KIB;
+
+export function sizeText(bytes: number): string {
+  if (bytes < MIB / 10) return `${Math.ceil(bytes / KIB)} KB`;
+  const mb = bytes / MIB;
+  return `${mb < 10 ? mb.toFixed(1) : Math.round(mb)} MB`;
+}
+
 const UNITS = [
   { ms: 86_400_000, name: "day" },
   { ms: 3_600_000, name: "hour" },
@@ -17,4 +26,15 @@ export function duration(ms: number): string {
 /** Formats a duration in seconds: "2.5 s". */
 export function seconds(ms: number): string {
   return `${(ms / 1000).toFixed(1)} s`;
+}
+
+interface Span {
+  readonly windowMs: number;
+  readonly period?: string | undefined;
+  readonly timeZone?: string | undefined;
+}
+
+/** Formats a policy's window or period: "in 15 minutes", "a month (Europe/Berlin)". */
+export function formatWindow({ windowMs, period, timeZone }: Span): string {
+  return period === undefined ? `in ${duration(windowMs)}` : `a ${period} (${timeZone})`;
 }

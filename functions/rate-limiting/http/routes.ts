@@ -36,8 +36,7 @@ import {
   RESET_USAGE_BY_BODY,
   SETTLE,
 } from "./endpoints.ts";
-import { limiterPoliciesRoute } from "./limiter-policies-route.ts";
-import { limiterRoutes } from "./limiter-routes.ts";
+import { limiterPoliciesRoute, limiterRoutes } from "./limiter-routes.ts";
 import { fixedFields, reject, sameRevisionDetails } from "./problems.ts";
 import { rateLimitHeaders } from "./rate-limit-headers.ts";
 import {

@@ -1,7 +1,7 @@
 import fc from "fast-check";
 import { describe, it } from "vitest";
 import { weighted } from "../../../shared/protocols/rate-limiting/store-operations.ts";
-import { slidingWaitMs } from "./sliding-window.ts";
+import { slidingWaitMs } from "./decision.ts";
 
 const WINDOWS = [1, 7, 1_000];
 

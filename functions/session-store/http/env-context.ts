@@ -1,4 +1,5 @@
 import type { Context } from "hono";
+import { isOrigin, parseOrigins } from "../../../shared/config/origins.ts";
 import {
   jsonSetting,
   requiredFault,
@@ -6,8 +7,10 @@ import {
   type WorkerEnv,
 } from "../../../shared/config/read-binding.ts";
 import { SESSION_SECRETS, type SessionSecret } from "../../../shared/config/session-settings.ts";
+import { partNames } from "../../../shared/config/split-variables.ts";
 import { isolateWide } from "../../../shared/kernel/isolate-wide.ts";
 import { tracer } from "../../../shared/kernel/trace-hook.ts";
+import { warnOnce } from "../../../shared/kernel/warnings.ts";
 import { getExecutionContext } from "../../http/hono/execution-context.ts";
 import { watcher } from "../../http/hono/monitoring-hook.ts";
 import { NotConfigured } from "../../http/problems/not-configured.ts";
@@ -15,6 +18,25 @@ import { appRedis, logged } from "../../runtime/middleware-redis.ts";
 import { newId } from "../../runtime/new-id.ts";
 import type { SessionAccess } from "../context.ts";
 import { SESSION_POLICY } from "../lifetime-policy.ts";
+
+const originsByEnv = new WeakMap<WorkerEnv, readonly string[]>();
+
+/** Returns `SESSION_ORIGINS`, parsed once per isolate. As in the HTTP routes, a malformed list allows no origin. */
+export function envOrigins(env: WorkerEnv): readonly string[] {
+  const origins = originsByEnv.get(env) ?? readOrigins(env);
+  originsByEnv.set(env, origins);
+  return origins;
+}
+
+function readOrigins(env: WorkerEnv): readonly string[] {
+  const parts = partNames("SESSION_ORIGINS").map((name): unknown => Reflect.get(env, name) ?? "");
+  const origins = parseOrigins(parts.join(" "));
+  if (parts.every((part) => typeof part === "string") && origins.every(isOrigin)) return origins;
+  warnOnce(
+    "SESSION_ORIGINS is ignored: it must be a string of origins like https://host, without *.",
+  );
+  return [];
+}
 
 /** The longest time that a request waits for its session, unless `session()` sets `deadlineMs`. */
 const DEADLINE_MS = 2_000;

@@ -14,7 +14,7 @@ import { type CookieContext, openCookie, type SessionCookie, sessionCookieIn } f
 import type { CurrentSession } from "../current-session.ts";
 import { isTrusted } from "./csrf.ts";
 import { cookieContextFor, cookieHeaders } from "./domain-cookie.ts";
-import { envOrigins } from "./env-origins.ts";
+import { envOrigins } from "./env-context.ts";
 
 /** The session of each request that has passed through `session()`, or null if it has none. */
 export const currentSessions: WeakMap<Context, CurrentSession | null> = /* @__PURE__ */ isolateWide(

@@ -1,13 +1,80 @@
 import type { Expired, WriteAttempt } from "../../../shared/kernel/attempts.ts";
+import { RESULT_MARGIN_MS } from "../../../shared/kernel/idempotency.ts";
 import { withClock } from "../../../shared/redis/clock.ts";
 import { evenIfFull } from "../../../shared/redis/even-if-full.ts";
-import { expired, list } from "../../../shared/redis/reply.ts";
+import { expired, integer, list, nullable } from "../../../shared/redis/reply.ts";
 import { defineScript } from "../../../shared/redis/script.ts";
-import { cookieKeys, type SessionAccess } from "../context.ts";
+import { cookieKeys, type NoSession, type SessionAccess } from "../context.ts";
 import type { SessionCookie } from "../cookie.ts";
 import { tokenHash } from "../tokens.ts";
 import type { SessionKeys } from "./keys.ts";
 import endSource from "./revoke.lua";
+import endOthersSource from "./revoke-others.lua";
+
+export interface OthersEnding {
+  /** The same for every attempt of one call. */
+  readonly operationId: string;
+  /** Replaces the caller's token if that has been rotated. */
+  readonly freshToken: string;
+  /** The user's keys in the linked tenant. */
+  readonly linked: SessionKeys | null;
+  readonly attempt: WriteAttempt;
+}
+
+export interface OthersEndingDone {
+  readonly kind: "ended";
+  readonly ended: number;
+  /** How long the browser must retain the new cookie if the session has switched to `freshToken`, otherwise null. */
+  readonly freshLifeMs: number | null;
+}
+
+/** Sends one attempt to end all sessions of the user but the caller's. */
+export function sendEndOthers(
+  context: SessionAccess,
+  cookie: SessionCookie,
+  { operationId, freshToken, linked, attempt: { timeoutMs, expiresAtMs } }: OthersEnding,
+): Promise<OthersEndingDone | NoSession | Expired> {
+  const keys = cookieKeys(context, cookie);
+  return runEndOthers(
+    evenIfFull(context.redis),
+    [
+      keys.operation(operationId),
+      keys.session,
+      keys.user,
+      ...(linked === null ? [] : [linked.user]),
+    ],
+    [
+      tokenHash(cookie.token),
+      cookie.publicId,
+      tokenHash(freshToken),
+      expiresAtMs,
+      expiresAtMs + RESULT_MARGIN_MS,
+    ],
+    { timeoutMs },
+  );
+}
+
+const runEndOthers = defineScript<
+  [operation: string, session: string, user: string, ...linked: string[]],
+  [
+    tokenHash: string,
+    publicId: string,
+    freshHash: string,
+    expiresAtMs: number,
+    answerUntilMs: number,
+  ],
+  OthersEndingDone | NoSession | Expired
+>(withClock(endOthersSource), (reply) => {
+  const [kind, fact, , lifeMs] = list(reply);
+  switch (kind) {
+    case "ended":
+      return { kind, ended: integer(fact), freshLifeMs: nullable(lifeMs, integer) };
+    case "no_session":
+      return { kind };
+    default:
+      return expired(reply);
+  }
+});
 
 export interface EndReply {
   readonly kind: "ended" | "left_behind" | "no_session";

@@ -12,8 +12,8 @@ import { Command } from "../../view/data/command-button.tsx";
 import { Loaded } from "../../view/data/data-loader.tsx";
 import { Keys } from "../../view/data/keys.tsx";
 import { Facts, Fold, formatCount, Table } from "../../view/data/layout-parts.tsx";
+import { sizeText } from "../../view/duration.ts";
 import { unwrap } from "../../view/unwrap.ts";
-import { sizeText } from "./format-size.ts";
 
 const STORE = "/bloom-sstable/stores/{store}";
 

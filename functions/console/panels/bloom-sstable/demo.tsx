@@ -5,9 +5,8 @@
 
 import { defineDemo, type Figure } from "../../view/demo-layout.tsx";
 import { Frame, Label, Picture, WIDTH } from "../../view/drawing-parts.tsx";
-import { seconds } from "../../view/duration.ts";
+import { seconds, sizeText } from "../../view/duration.ts";
 import { Timeline } from "../../view/timeline.tsx";
-import { sizeText } from "./format-size.ts";
 import { BATCH, Orders, type StoreStats } from "./scenario.ts";
 
 export const effort =

@@ -1,5 +1,5 @@
 import { describe, it } from "vitest";
-import { isBroken, type Lease } from "./lease.ts";
+import { isBroken, type Lease } from "./locks.ts";
 
 const ann: Lease = { owner: "ann", fence: 7, fromMs: 100, untilMs: 200 };
 

@@ -7,8 +7,7 @@ import { signal } from "@preact/signals";
 import type { DemoContext } from "../../demo-runtime/demo-context.ts";
 import { InvariantCheck } from "../../demo-runtime/invariant-check.ts";
 import { colourOf } from "../../view/colours.ts";
-import { isBroken, type Lease } from "./lease.ts";
-import { createLock, nameOf, SPACE, token } from "./locks.ts";
+import { createLock, isBroken, type Lease, nameOf, SPACE, token } from "./locks.ts";
 
 export const WORKERS = ["ann", "bob", "cid", "dan"] as const;
 /** How long a lease lasts if its owner does not release it. */

@@ -1,11 +1,75 @@
 /** @module The demo: a stream of orders, three workers that can be killed, and a poison message. */
 
 import { defineDemo, outageButton } from "../../view/demo-layout.tsx";
+import {
+  Frame,
+  Label,
+  Line,
+  Picture,
+  type Point,
+  Shape,
+  WIDTH,
+} from "../../view/drawing-parts.tsx";
 import { seconds } from "../../view/duration.ts";
 import { Timeline } from "../../view/timeline.tsx";
-import { TopicDrawing } from "./drawing.tsx";
-import { countLost } from "./orders.ts";
+import { countLost, countWaiting, heldBy, type Order, type Orders, PARTITIONS } from "./orders.ts";
 import { Shop, WORKERS } from "./scenario.ts";
+
+// Draws the partitions with their waiting orders on the left, the workers with their orders on the right, and the dead
+// letters below.
+
+const STEP = 29;
+/** The number of orders that fit in a row. */
+const SHOWN_MAX = 5;
+
+const laneY = (partition: number) => 48 + 54 * partition;
+const workerY = (index: number) => 24 + 77 * index;
+
+function TopicDrawing({ orders, dead }: { orders: Orders; dead: readonly string[] }) {
+  const inRows = new Map<number, number>();
+  const dot = (order: Order) => {
+    const { number, partition, isBad } = order;
+    const [[x, y], step] = rowOf(order);
+    const place = inRows.get(y) ?? 0;
+    if (partition === null || place === SHOWN_MAX) return null;
+    inRows.set(y, place + 1);
+    const colour = isBad ? null : `var(--c${partition + 1})`;
+    return (
+      <Shape key={number} at={[x + place * step, y]} size={13} colour={colour} text={number} />
+    );
+  };
+  const lane = (_: unknown, partition: number) => {
+    const y = laneY(partition);
+    return <Line key={y} from={[2, y]} to={[184, y]} colour="var(--line)" width={8} />;
+  };
+  const worker = (name: string, index: number) => {
+    const isDead = dead.includes(name);
+    return (
+      <g key={name} transform={`translate(216 ${workerY(index)})`}>
+        <Frame box={[0, 0, 162, 62]} colour={isDead ? null : "var(--line)"} />
+        <Label at={[10, 18]} is={isDead ? "bad" : ""} text={isDead ? `${name} was killed` : name} />
+      </g>
+    );
+  };
+  const held = WORKERS.map((name) => `${name} holds ${heldBy(orders, name).length}`);
+  return (
+    <Picture height={300} description={[`${countWaiting(orders)} orders are waiting`, ...held]}>
+      <Label at={[0, 12]} is="soft" text="waiting, by partition" />
+      <Label at={[216, 12]} is="soft" text="processing" />
+      {Array.from({ length: PARTITIONS }, lane)}
+      {WORKERS.map(worker)}
+      <Line from={[0, 256]} to={[WIDTH, 256]} colour="var(--line)" width={1} />
+      <Label at={[0, 284]} is="soft" text="dead letters" />
+      <g>{[...orders.values()].map(dot)}</g>
+    </Picture>
+  );
+}
+
+/** Returns the start of the row in which an order is drawn, and the spacing within that row. */
+function rowOf({ at, partition }: Order): readonly [Point, step: number] {
+  if (at.kind === "held") return [[240, workerY(WORKERS.indexOf(at.by)) + 42], STEP];
+  return at.kind === "dead" ? [[110, 280], STEP] : [[166, laneY(partition ?? 0)], -STEP];
+}
 
 export const effort =
   "It creates a topic, and sends and receives about four messages a second while it is open.";

@@ -12,9 +12,8 @@ import { Command } from "../../view/data/command-button.tsx";
 import { Loaded } from "../../view/data/data-loader.tsx";
 import { Facts } from "../../view/data/layout-parts.tsx";
 import { ViewedTarget } from "../../view/data/viewed-target.ts";
-import { duration } from "../../view/duration.ts";
+import { duration, formatWindow } from "../../view/duration.ts";
 import { unwrap } from "../../view/unwrap.ts";
-import { formatWindow } from "./format-window.ts";
 import { InlinePolicy, type Listed, toListEntry } from "./inline-policies.tsx";
 
 const POLICY = "/rate-limiting/policies/{policy}";
