@@ -12,7 +12,7 @@ import { Command } from "../../view/data/command-button.tsx";
 import { Loaded } from "../../view/data/data-loader.tsx";
 import { Keys } from "../../view/data/keys.tsx";
 import { Facts, Fold, formatCount, Table } from "../../view/data/layout-parts.tsx";
-import { sizeText } from "../../view/duration.ts";
+import { sizeText } from "../../view/format.ts";
 import { unwrap } from "../../view/unwrap.ts";
 
 const STORE = "/bloom-sstable/stores/{store}";

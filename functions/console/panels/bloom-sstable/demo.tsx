@@ -5,7 +5,7 @@
 
 import { defineDemo, type Figure } from "../../view/demo-layout.tsx";
 import { Frame, Label, Picture, WIDTH } from "../../view/drawing-parts.tsx";
-import { seconds, sizeText } from "../../view/duration.ts";
+import { seconds, sizeText } from "../../view/format.ts";
 import { Timeline } from "../../view/timeline.tsx";
 import { BATCH, Orders, type StoreStats } from "./scenario.ts";
 

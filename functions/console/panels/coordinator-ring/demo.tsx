@@ -6,7 +6,7 @@ import type { ComponentChildren } from "preact";
 import type { DemoContext } from "../../demo-runtime/demo-context.ts";
 import { BreakNode } from "../../stack/break-node.tsx";
 import { defineDemo, type SceneProps } from "../../view/demo-layout.tsx";
-import { seconds } from "../../view/duration.ts";
+import { seconds } from "../../view/format.ts";
 import { Timeline } from "../../view/timeline.tsx";
 import { RingDrawing } from "./drawing.tsx";
 import { type RingScenario, writeAndReadBack } from "./scenario.ts";

@@ -8,7 +8,7 @@ import { Command } from "../../view/data/command-button.tsx";
 import { Loaded } from "../../view/data/data-loader.tsx";
 import { Fold, formatCount, formatTime, Table } from "../../view/data/layout-parts.tsx";
 import { loadLatest } from "../../view/data/log-tail.ts";
-import { duration } from "../../view/duration.ts";
+import { duration } from "../../view/format.ts";
 import { unwrap } from "../../view/unwrap.ts";
 
 const SPACE = "/distributed-lock/{space}";

@@ -12,7 +12,7 @@ import { Command } from "../../view/data/command-button.tsx";
 import { Loaded } from "../../view/data/data-loader.tsx";
 import { parseJsonInput } from "../../view/data/format-value.ts";
 import { Fold, formatCount, formatTime, Table } from "../../view/data/layout-parts.tsx";
-import { duration } from "../../view/duration.ts";
+import { duration } from "../../view/format.ts";
 
 const BOARD = "/leaderboard/boards/{board}";
 const RANKINGS = {

@@ -7,7 +7,7 @@ import { Command } from "../../view/data/command-button.tsx";
 import { Loaded, Paged } from "../../view/data/data-loader.tsx";
 import { parseJsonInput } from "../../view/data/format-value.ts";
 import { Facts, formatCount, formatTime, Table } from "../../view/data/layout-parts.tsx";
-import { duration } from "../../view/duration.ts";
+import { duration } from "../../view/format.ts";
 
 const TOPIC = "/line-streams/topics/{topic}";
 const GROUP = `${TOPIC}/groups/{group}`;

@@ -10,7 +10,7 @@ import {
   Shape,
   WIDTH,
 } from "../../view/drawing-parts.tsx";
-import { seconds } from "../../view/duration.ts";
+import { seconds } from "../../view/format.ts";
 import { Timeline } from "../../view/timeline.tsx";
 import { countLost, countWaiting, heldBy, type Order, type Orders, PARTITIONS } from "./orders.ts";
 import { Shop, WORKERS } from "./scenario.ts";

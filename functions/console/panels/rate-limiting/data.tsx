@@ -12,7 +12,7 @@ import { Command } from "../../view/data/command-button.tsx";
 import { Loaded } from "../../view/data/data-loader.tsx";
 import { Facts } from "../../view/data/layout-parts.tsx";
 import { ViewedTarget } from "../../view/data/viewed-target.ts";
-import { duration, formatWindow } from "../../view/duration.ts";
+import { duration, formatWindow } from "../../view/format.ts";
 import { unwrap } from "../../view/unwrap.ts";
 import { InlinePolicy, type Listed, toListEntry } from "./inline-policies.tsx";
 

@@ -5,7 +5,7 @@
 import { nowMs } from "../../view/clock.ts";
 import { defineDemo, type Figure } from "../../view/demo-layout.tsx";
 import { Dots, Label, Line, Picture } from "../../view/drawing-parts.tsx";
-import { seconds } from "../../view/duration.ts";
+import { seconds } from "../../view/format.ts";
 import { Timeline } from "../../view/timeline.tsx";
 import { countResults, evaluateBurst, type Flood, LIMIT, REQUESTS, RULE } from "./burst.ts";
 import { CUSTOMERS, customersWithALimit } from "./scenario.ts";

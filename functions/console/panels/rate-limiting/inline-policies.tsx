@@ -9,7 +9,7 @@ import { Browser, type ListEntry } from "../../view/data/browser.tsx";
 import { Command } from "../../view/data/command-button.tsx";
 import { Loaded } from "../../view/data/data-loader.tsx";
 import { Facts } from "../../view/data/layout-parts.tsx";
-import { duration, formatWindow } from "../../view/duration.ts";
+import { duration, formatWindow } from "../../view/format.ts";
 
 const LIMITER = "/rate-limiting/limiter";
 

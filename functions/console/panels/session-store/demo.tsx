@@ -5,7 +5,7 @@
 
 import { defineDemo, outageButton } from "../../view/demo-layout.tsx";
 import { Frame, Label, Line, Picture, type Point, Shape } from "../../view/drawing-parts.tsx";
-import { duration } from "../../view/duration.ts";
+import { duration } from "../../view/format.ts";
 import { Timeline } from "../../view/timeline.tsx";
 import type { Device } from "./device.ts";
 import { Shopper } from "./scenario.ts";

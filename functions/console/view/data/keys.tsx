@@ -6,7 +6,7 @@
 import { useSignal } from "@preact/signals";
 import type { ComponentChildren } from "preact";
 import type { Client } from "../../../../shared/client/index.ts";
-import { duration } from "../duration.ts";
+import { duration } from "../format.ts";
 import { Browser } from "./browser.tsx";
 import { Command } from "./command-button.tsx";
 import { Loaded } from "./data-loader.tsx";

@@ -1,7 +1,7 @@
 /** @module One value and its actions. A change applies only if the stored value is still the one shown. */
 import { useSignal } from "@preact/signals";
 import type { ComponentChildren } from "preact";
-import { duration } from "../duration.ts";
+import { duration } from "../format.ts";
 import { Command } from "./command-button.tsx";
 import type { LoadResult } from "./data-loader.tsx";
 import { edited, JSON_TOKEN, readable } from "./format-value.ts";
