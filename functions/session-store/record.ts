@@ -1,17 +1,18 @@
 /**
  * @module
- * How Redis keeps a session: one hash with a field for each fact, so that writes of different facts never
+ * A session in Redis is one hash with a separate field for each value, so that writes to different values never
  * overwrite each other.
  *
  *     d:<field>        JSON text
  *     c:<sku>          quantity; `%`, `=` and spaces in the SKU are percent-encoded
- *     o:<sku>          the version that put it into the cart, below 1 if that was in an adopted session; earlier versions wrote none
+ *     o:<sku>          the session version that added the item. Below 1 if it was added in an adopted session, and
+ *                      missing if an earlier release added it
  *     m:token          hash of the current token
  *     p:<token hash>   `<valid until> <kid>`: an older token in its grace period, and the id of the secret that its
  *                      successor is derived from
- *     m:public m:user m:epoch                    public id, user id, and the user's epoch when the session began
- *     m:created m:seen m:until m:absolute        created, last seen, idle limit, absolute limit
- *     m:idle                                     idle limit in ms, if the creator of the session chose it
+ *     m:public m:user m:epoch                    public id, user id, and the user's epoch when the session was created
+ *     m:created m:seen m:until m:absolute        creation, last use, idle expiry, absolute expiry
+ *     m:idle                                     idle timeout in ms, if one was set for this session
  *     m:guest                                    1 for a visitor who has not signed in
  *     m:version                                  counts changes of fields and cart
  *     m:bytes m:fields m:skus                    size and number of the fields, number of cart items

@@ -3,20 +3,20 @@
  * Finds the panels: each pattern has a folder `panels/<id>/` with the three modules that are described here.
  *
  * A demo has two parts, as in `panels/cache-aside/`. `scenario.ts` calls the service and keeps what it sees in signals, and
- * `demo.tsx` gives `demoOf` a function that turns them into a drawing, a sentence, buttons and figures. The rules:
+ * `demo.tsx` gives `defineDemo` a function that turns them into a drawing, a description, buttons and figures. Rules:
  *
- * 1. It runs when it opens. The main button demonstrates the guarantee, and a sentence explains what is happening to someone who
+ * 1. A demo starts on load. The main button demonstrates the guarantee, and a sentence explains what is happening to someone who
  *    does not know the pattern.
- * 2. It claims only what it has checked in this run (`InvariantCheck`). A claim that does not hold is shown in red.
- * 3. Loops use `stage.every`, so that they pause while the page is hidden and end when the panel is closed.
- * 4. It calls the service only through `stage.kv`, uses names that begin with `stage.prefix`, and registers their deletion with
- *    `stage.atEnd`. What cannot be deleted is shared by all pages: the lock space `console`, and the store `console-orders`,
+ * 2. A demo claims only what it has checked in this run (`InvariantCheck`). A claim that does not hold is shown in red.
+ * 3. Loops use `context.every`, so that they pause while the page is hidden and end when the panel is closed.
+ * 4. It calls the service only through `context.kv`, uses names that begin with `context.prefix`, and registers their deletion with
+ *    `context.addCleanup`. What cannot be deleted is shared by all pages: the lock space `console`, and the store `console-orders`,
  *    whose keys expire after ten minutes.
  * 5. Code that breaks a store is behind `LOCAL_STACK && …`, which leaves it out of a deployment.
  * 6. A drawing has `role="img"` and an `aria-label`, or is hidden from screen readers. Colors come from `style.css`, and are
- *    never the only difference.
+ *    never the only cue.
  *
- * A data view only names requests and labels, and the components in `view/data/` do the rest: see `panels/session-store/data.tsx`.
+ * A data view only declares requests and labels, and the components in `view/data/` do the rest: see `panels/session-store/data.tsx`.
  *
  * A panel's `test/guarantee.ts` presses the main button in a real browser and waits for the claim. Its `test/data.ts`, if there is
  * one, exercises the data view.

@@ -30,15 +30,14 @@ export function Action({ children, run, kind, disabled = false }: ActionProps) {
   );
 }
 
-// Runs a button's async action, and keeps its error for display.
-
-export interface ActionState {
+interface ActionState {
   readonly isBusy: boolean;
   readonly attempt: (work: () => Promise<unknown>) => Promise<void>;
   /** The error message of the last run, if it failed. */
   readonly failure: ComponentChildren;
 }
 
+/** Runs a button's async action, and keeps its error for display. */
 function useAction(): ActionState {
   const isBusy = useSignal(false);
   const failure = useSignal<string | null>(null);

@@ -1,3 +1,5 @@
+/** @module Formats sizes, durations and rate-limit windows for display. */
+
 const KIB = 1_024;
 const MIB = 1_024 * KIB;
 

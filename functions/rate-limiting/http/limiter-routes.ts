@@ -32,8 +32,6 @@ import {
 import { checkReply, reserveReply, settleReply, singleCheckFields } from "./replies.ts";
 import { formatCursor, LimitedQuery, parseCursor } from "./schema.ts";
 
-// Lists the policies of the middleware and of `kv.limiter`, so that an operator can find the callers that they limit.
-
 const common = { name: z.string(), limit: z.int() };
 
 const ListedPolicy = z.strictObject({
@@ -74,6 +72,7 @@ const LIMITER_POLICIES = {
   problems: LIMITER_LIMITED.problems,
 } as const satisfies EndpointSpec;
 
+/** Lists the policies of the middleware and of `kv.limiter`, so that an operator can find the callers that they limit. */
 export const limiterPoliciesRoute: Endpoint = endpoint(
   "GET /limiter/policies",
   LIMITER_POLICIES,

@@ -47,7 +47,7 @@ describe("a decision", () => {
   });
 
   itOnBoth(
-    "is refused when a policy is missing, when algorithms do not combine, and when the cost can never pass",
+    "is rejected when a policy is missing, when algorithms do not combine, and when the cost can never pass",
     async ({ expect }) => {
       const gcra = await calls.newPolicy({ limit: 10, burst: 5 });
       const fixed = await calls.newPolicy({ algorithm: "fixed-window", limit: 10, burst: 10 });
@@ -67,28 +67,31 @@ describe("a decision", () => {
 });
 
 describe("a rejected check", () => {
-  itOnBoth("is refused without a round trip, with the time that is left", async ({ expect }) => {
-    const policy = await calls.newPolicy({ limit: 2, windowMs: HOUR_MS });
-    await calls.check(policy, "ann", 2);
-    const first = await calls.check(policy);
-    expect(first.allowed).toBe(false);
-    expect(first.retryAfterMs).toBeGreaterThan(HOUR_MS / 2 - 5_000);
-    expect(first.retryAfterMs).toBeLessThanOrEqual(HOUR_MS / 2);
-    fixture.setAhead(400);
-    let again = first;
-    expect(
-      await trips(async () => {
-        again = await calls.check(policy);
-      }),
-    ).toBe(0);
-    expect(again).toMatchObject({ allowed: false, limit: 2, remaining: 0 });
-    expect(first.retryAfterMs - again.retryAfterMs).toBeGreaterThanOrEqual(400);
-    expect(first.resetMs - again.resetMs).toBe(first.retryAfterMs - again.retryAfterMs);
-    fixture.setAhead(1_100);
-    expect(await trips(() => calls.check(policy))).toBe(1);
-  });
+  itOnBoth(
+    "is rejected again without a round trip, with the remaining delay",
+    async ({ expect }) => {
+      const policy = await calls.newPolicy({ limit: 2, windowMs: HOUR_MS });
+      await calls.check(policy, "ann", 2);
+      const first = await calls.check(policy);
+      expect(first.allowed).toBe(false);
+      expect(first.retryAfterMs).toBeGreaterThan(HOUR_MS / 2 - 5_000);
+      expect(first.retryAfterMs).toBeLessThanOrEqual(HOUR_MS / 2);
+      fixture.setAhead(400);
+      let again = first;
+      expect(
+        await trips(async () => {
+          again = await calls.check(policy);
+        }),
+      ).toBe(0);
+      expect(again).toMatchObject({ allowed: false, limit: 2, remaining: 0 });
+      expect(first.retryAfterMs - again.retryAfterMs).toBeGreaterThanOrEqual(400);
+      expect(first.resetMs - again.resetMs).toBe(first.retryAfterMs - again.retryAfterMs);
+      fixture.setAhead(1_100);
+      expect(await trips(() => calls.check(policy))).toBe(1);
+    },
+  );
 
-  itOnBoth("asks the store again at a lower cost, and when it may pass", async ({ expect }) => {
+  itOnBoth("calls the store again for a lower cost, and at the retry time", async ({ expect }) => {
     const policy = await calls.newPolicy({ limit: 10, windowMs: 2_000 });
     await calls.check(policy, "ann", 9);
     expect(await calls.check(policy, "ann", 3)).toMatchObject({ allowed: false });
@@ -104,7 +107,7 @@ describe("a rejected check", () => {
     expect(await trips(() => calls.check(policy, "ann", 3))).toBe(1);
   });
 
-  itOnBoth("is remembered for the same policies and key only", async ({ expect }) => {
+  itOnBoth("is cached only for the same policies and key", async ({ expect }) => {
     const wide = await calls.newPolicy({ limit: 100, windowMs: HOUR_MS });
     const narrow = await calls.newPolicy({ limit: 1, windowMs: HOUR_MS });
     await ask([wide, narrow]);
@@ -140,18 +143,21 @@ describe("a rejected check", () => {
     expect(again.resetMs).toBeGreaterThanOrEqual(retryAfterMs);
   });
 
-  itOnBoth("passes at once in this isolate when the limit was raised", async ({ expect }) => {
-    const policy = await calls.newPolicy({ limit: 1, windowMs: HOUR_MS });
-    const other = createCalls(fixture.another());
-    expect(await calls.passes(policy, 2)).toBe(1);
-    expect(await other.passes(policy, 2)).toBe(0);
-    await calls.change(policy, { limit: 2, windowMs: HOUR_MS });
-    expect(await calls.passes(policy, 2)).toBe(1);
-    expect(await calls.check(policy)).toMatchObject({ allowed: false, limit: 2 });
-    expect(await trips(() => calls.check(policy))).toBe(0);
-  });
+  itOnBoth(
+    "is allowed immediately in this isolate when the limit is raised",
+    async ({ expect }) => {
+      const policy = await calls.newPolicy({ limit: 1, windowMs: HOUR_MS });
+      const other = createCalls(fixture.another());
+      expect(await calls.passes(policy, 2)).toBe(1);
+      expect(await other.passes(policy, 2)).toBe(0);
+      await calls.change(policy, { limit: 2, windowMs: HOUR_MS });
+      expect(await calls.passes(policy, 2)).toBe(1);
+      expect(await calls.check(policy)).toMatchObject({ allowed: false, limit: 2 });
+      expect(await trips(() => calls.check(policy))).toBe(0);
+    },
+  );
 
-  itOnBoth("passes at once in this isolate after a reset", async ({ expect }) => {
+  itOnBoth("is allowed immediately in this isolate after a reset", async ({ expect }) => {
     for (const algorithm of ["gcra", "fixed-window", "sliding-window", "token-bucket"] as const) {
       const policy = await calls.newPolicy({ algorithm, limit: 2, windowMs: HOUR_MS });
       expect(await calls.passes(policy, 3)).toBe(2);

@@ -32,7 +32,7 @@ const ORDERS = [
 ];
 
 describe("definitions of a policy with revisions", () => {
-  itOnBoth("leave the highest one, in every order", async ({ expect }) => {
+  itOnBoth("keep the highest revision, in any order", async ({ expect }) => {
     for (const order of ORDERS) {
       const name = order.join("-");
       let highest = 0;
@@ -47,7 +47,7 @@ describe("definitions of a policy with revisions", () => {
     }
   });
 
-  itOnBoth("leave the highest one when they come at once", async ({ expect }) => {
+  itOnBoth("keep the highest revision when they arrive concurrently", async ({ expect }) => {
     const puts = await Promise.all(ORDERS.flat().map((n) => put({ limit: n }, n)));
     expect(puts.filter(({ kind }) => kind === "created")).toHaveLength(1);
     expect(puts.filter(({ kind }) => kind === "same_revision")).toEqual([]);
@@ -64,7 +64,7 @@ describe("definitions of a policy with revisions", () => {
     expect(await read()).toEqual(policy);
   });
 
-  itOnBoth("are refused for another algorithm, unless they are older", async ({ expect }) => {
+  itOnBoth("are rejected for another algorithm, unless they are older", async ({ expect }) => {
     await put({}, 2);
     const [policy, other] = [await read(), { algorithm: "fixed-window" } as const];
     expect(await put(other, 1)).toEqual({ kind: "unchanged", policy });
@@ -91,7 +91,7 @@ describe("definitions of a policy with revisions", () => {
     expect(await check("api")).toMatchObject({ remaining: 6 });
   });
 
-  itOnBoth("begin anew after the policy was deleted", async ({ expect }) => {
+  itOnBoth("start over after the policy was deleted", async ({ expect }) => {
     await put({}, 5);
     await deletePolicy(fixture.request(), "api");
     expect(await direct.exists(fixture.keys.defined)).toBe(0);
@@ -99,7 +99,7 @@ describe("definitions of a policy with revisions", () => {
   });
 
   itOnBoth(
-    "get the first answer when they are repeated, and undo nothing when they are late",
+    "get the first result when they are retried, and undo nothing when they are late",
     async ({ expect }) => {
       const link = new FaultyLink();
       fixture = createFixture(link.redis(port), link);

@@ -79,23 +79,26 @@ describe("a limit of 100 in an hour", () => {
 });
 
 describe("a check", () => {
-  itOnBoth("passes exactly when it was told, and not a millisecond before", async ({ expect }) => {
-    const level = frozenLevel();
-    const five = rate(1, 5, 1_000);
-    for (let n = 4; n >= 0; n -= 1) {
-      expect(await level.check(five)).toMatchObject({ allowed: true, remaining: n });
-    }
-    expect(await level.check(five)).toMatchObject({
-      allowed: false,
-      remaining: 0,
-      resetMs: 1_000,
-      retryAfterMs: 200,
-    });
-    expect(await level.at(199).check(five)).toMatchObject({ allowed: false, retryAfterMs: 1 });
-    expect(await level.at(200).check(five)).toMatchObject({ allowed: true, retryAfterMs: 0 });
-  });
+  itOnBoth(
+    "is allowed exactly at the reported retry time, and not a millisecond earlier",
+    async ({ expect }) => {
+      const level = frozenLevel();
+      const five = rate(1, 5, 1_000);
+      for (let n = 4; n >= 0; n -= 1) {
+        expect(await level.check(five)).toMatchObject({ allowed: true, remaining: n });
+      }
+      expect(await level.check(five)).toMatchObject({
+        allowed: false,
+        remaining: 0,
+        resetMs: 1_000,
+        retryAfterMs: 200,
+      });
+      expect(await level.at(199).check(five)).toMatchObject({ allowed: false, retryAfterMs: 1 });
+      expect(await level.at(200).check(five)).toMatchObject({ allowed: true, retryAfterMs: 0 });
+    },
+  );
 
-  itOnBoth("that does not pass uses nothing, whatever it costs", async ({ expect }) => {
+  itOnBoth("that is rejected consumes nothing, whatever it costs", async ({ expect }) => {
     const level = frozenLevel();
     const ten = rate(1, 10, 1_000);
     await level.check(ten, 9);
@@ -147,7 +150,7 @@ describe("a check", () => {
   );
 
   itOnBoth(
-    "of cost 1 gets the answer that reading the usage gives, and reading changes nothing",
+    "of cost 1 gets the same result as reading the usage, and reading changes nothing",
     async ({ expect }) => {
       const policy = await calls.newPolicy({ limit: 2, windowMs: HOUR_MS });
       const [known] = await Promise.all([
@@ -183,7 +186,7 @@ const definition = (limit: number) => ({
 });
 
 describe("checks by several policies", () => {
-  itOnBoth("are all charged or none, and each has its own verdict", async ({ expect }) => {
+  itOnBoth("are all charged or none, and each has its own result", async ({ expect }) => {
     const wide = await calls.newPolicy({ limit: 100, windowMs: HOUR_MS });
     const narrow = await calls.newPolicy({ limit: 2, windowMs: HOUR_MS });
     const both = () =>
@@ -210,7 +213,7 @@ describe("checks by several policies", () => {
 });
 
 describe("a policy that changes", () => {
-  itOnBoth("keeps what was used, also with another window", async ({ expect }) => {
+  itOnBoth("preserves usage, even with another window", async ({ expect }) => {
     const level = frozenLevel();
     await level.check(rate(1, 100, 1_000), 60);
     expect(await level.check(rate(2, 100, HOUR_MS), 40)).toMatchObject({
@@ -224,18 +227,15 @@ describe("a policy that changes", () => {
     expect(await level.check(rate(4, 10, HOUR_MS))).toMatchObject({ allowed: false, remaining: 0 });
   });
 
-  itOnBoth(
-    "applies to older isolates as soon as one check was judged by it",
-    async ({ expect }) => {
-      for (const limit of [5, 1]) {
-        const level = frozenLevel();
-        await level.check(rate(1, 10, HOUR_MS), 3);
-        await level.check(rate(2, limit, HOUR_MS));
-        const late = await level.check(rate(1, 10, HOUR_MS), 4);
-        expect(late).toMatchObject({ allowed: false, limit, wasStale: true });
-      }
-    },
-  );
+  itOnBoth("applies to older isolates as soon as one check has used it", async ({ expect }) => {
+    for (const limit of [5, 1]) {
+      const level = frozenLevel();
+      await level.check(rate(1, 10, HOUR_MS), 3);
+      await level.check(rate(2, limit, HOUR_MS));
+      const late = await level.check(rate(1, 10, HOUR_MS), 4);
+      expect(late).toMatchObject({ allowed: false, limit, wasStale: true });
+    }
+  });
 
   itOnBoth(
     "never lets more pass than the larger burst and the faster rate allow, in any order of checks",

@@ -25,7 +25,7 @@ describe("a decision when the store has a newer policy", () => {
     return { policy, stale, ask };
   }
 
-  itOnBoth("names the newer policy, also from memory", async ({ expect }) => {
+  itOnBoth("reports the newer policy, even in a cached rejection", async ({ expect }) => {
     const { policy, ask } = await staleIsolate();
     const named = { name: policy, limit: 5, windowMs: 2 * HOUR_MS };
     const rejected = { allowed: false, judged: [{ policy: named, verdict: { limit: 5 } }] };
@@ -34,7 +34,7 @@ describe("a decision when the store has a newer policy", () => {
     expect([await roundTrips(redis, again), await roundTrips(redis, again)]).toEqual([1, 0]);
   });
 
-  itOnBoth("refuses a cost that can never pass by the newer policy", async ({ expect }) => {
+  itOnBoth("rejects a cost that the newer policy can never allow", async ({ expect }) => {
     const { ask } = await staleIsolate();
     const never = { kind: "cost_too_high", checkIndex: 0, costMax: 5 };
     expect(await ask("ann", 6)).toEqual(never);

@@ -176,18 +176,21 @@ describe("a change of a policy", () => {
 });
 
 describe("an isolate", () => {
-  itOnBoth("uses its cached policy until a key was judged by a newer one", async ({ expect }) => {
-    const calls = createCalls(fixture);
-    const other = fixture.another();
-    const policy = await calls.newPolicy({ limit: 10, windowMs: 3_600_000 });
-    const ask = (key: string) => checkNamed(other.request(), [{ policy, key, cost: 1 }]);
-    expect(await ask("ann")).toMatchObject({ judged: [{ verdict: { limit: 10 } }] });
-    await calls.change(policy, { limit: 5, windowMs: 3_600_000 });
-    expect(await ask("bob")).toMatchObject({ judged: [{ verdict: { limit: 10 } }] });
-    await calls.check(policy, "ann");
-    expect(await ask("ann")).toMatchObject({ judged: [{ verdict: { limit: 5, remaining: 2 } }] });
-    expect(await ask("eve")).toMatchObject({ judged: [{ verdict: { limit: 5 } }] });
-  });
+  itOnBoth(
+    "uses its cached policy until a key has been checked against a newer one",
+    async ({ expect }) => {
+      const calls = createCalls(fixture);
+      const other = fixture.another();
+      const policy = await calls.newPolicy({ limit: 10, windowMs: 3_600_000 });
+      const ask = (key: string) => checkNamed(other.request(), [{ policy, key, cost: 1 }]);
+      expect(await ask("ann")).toMatchObject({ judged: [{ verdict: { limit: 10 } }] });
+      await calls.change(policy, { limit: 5, windowMs: 3_600_000 });
+      expect(await ask("bob")).toMatchObject({ judged: [{ verdict: { limit: 10 } }] });
+      await calls.check(policy, "ann");
+      expect(await ask("ann")).toMatchObject({ judged: [{ verdict: { limit: 5, remaining: 2 } }] });
+      expect(await ask("eve")).toMatchObject({ judged: [{ verdict: { limit: 5 } }] });
+    },
+  );
 
   it("caches a policy for five seconds from the request, however late the reply arrived", async ({
     expect,

@@ -53,26 +53,23 @@ function frozen() {
 }
 
 describe("a quota", () => {
-  itOnBoth(
-    "starts anew at midnight of its time zone, also on a day of 23 hours",
-    async ({ expect }) => {
-      const { at, newPolicy, check } = frozen();
-      at(-1_000);
-      const policy = await newPolicy(quota());
-      expect(await check(policy, 3)).toMatchObject({ allowed: true, resetMs: 1_000 });
-      const used = { allowed: false, limit: 3, remaining: 0 };
-      expect(await check(policy)).toEqual({ ...used, resetMs: 1_000, retryAfterMs: 1_000 });
-      at(-1);
-      expect(await check(policy)).toEqual({ ...used, resetMs: 1, retryAfterMs: 1 });
-      at(0);
-      const first = { allowed: true, remaining: 2, resetMs: 23 * HOUR_MS };
-      expect(await check(policy)).toMatchObject(first);
-      at(23 * HOUR_MS - 1);
-      expect(await check(policy, 3)).toMatchObject({ allowed: false, remaining: 2 });
-      at(23 * HOUR_MS);
-      expect(await check(policy, 3)).toMatchObject({ allowed: true, resetMs: DAY_MS });
-    },
-  );
+  itOnBoth("resets at midnight in its time zone, even on a day of 23 hours", async ({ expect }) => {
+    const { at, newPolicy, check } = frozen();
+    at(-1_000);
+    const policy = await newPolicy(quota());
+    expect(await check(policy, 3)).toMatchObject({ allowed: true, resetMs: 1_000 });
+    const used = { allowed: false, limit: 3, remaining: 0 };
+    expect(await check(policy)).toEqual({ ...used, resetMs: 1_000, retryAfterMs: 1_000 });
+    at(-1);
+    expect(await check(policy)).toEqual({ ...used, resetMs: 1, retryAfterMs: 1 });
+    at(0);
+    const first = { allowed: true, remaining: 2, resetMs: 23 * HOUR_MS };
+    expect(await check(policy)).toMatchObject(first);
+    at(23 * HOUR_MS - 1);
+    expect(await check(policy, 3)).toMatchObject({ allowed: false, remaining: 2 });
+    at(23 * HOUR_MS);
+    expect(await check(policy, 3)).toMatchObject({ allowed: true, resetMs: DAY_MS });
+  });
 
   itOnBoth("can be one of a week or of a month", async ({ expect }) => {
     const { at, newPolicy, check } = frozen();
@@ -90,7 +87,7 @@ describe("a quota", () => {
     expect(await check(month)).toMatchObject({ allowed: false, retryAfterMs: DAY_MS });
   });
 
-  itOnBoth("goes by the clock of the store, whatever the Worker's says", async ({ expect }) => {
+  itOnBoth("follows the store's clock, regardless of the Worker's", async ({ expect }) => {
     const { at, newPolicy, check } = frozen();
     const policy = await newPolicy(quota());
     for (const aheadMs of [60_000, -60_000, 3 * DAY_MS, -40 * DAY_MS]) {

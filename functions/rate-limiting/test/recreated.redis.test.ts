@@ -22,7 +22,7 @@ function limiter() {
 
 describe("a policy that is deleted and created again", () => {
   for (const algorithm of ALGORITHMS) {
-    itOnBoth(`begins with nothing used, each time (${algorithm})`, async ({ expect }) => {
+    itOnBoth(`starts with no usage, each time (${algorithm})`, async ({ expect }) => {
       const { fixture, calls, put, remove } = limiter();
       await put("p", { algorithm });
       for (let time = 0; time < 3; time += 1) {
@@ -38,7 +38,7 @@ describe("a policy that is deleted and created again", () => {
   }
 
   itOnBoth(
-    "begins with nothing used when another algorithm had the name in between",
+    "starts with no usage when another algorithm had the name in between",
     async ({ expect }) => {
       const { calls, put, remove } = limiter();
       for (const algorithm of [...ALGORITHMS, ...ALGORITHMS]) {

@@ -24,37 +24,34 @@ afterEach(() => {
 
 for (const algorithm of ALGORITHMS) {
   describe(`a key that settles what it has used (${algorithm})`, () => {
-    itOnBoth(
-      "gets back what it did not need, and pays for what it took beyond",
-      async ({ expect }) => {
-        const policy = await calls.newPolicy({ ...TEN, algorithm });
-        await calls.check(policy, "ann", 8);
-        expect(await calls.settle(policy, -5)).toMatchObject({
-          kind: "settled",
-          units: -5,
-          facts: { allowed: true, limit: 10, remaining: 7, retryAfterMs: 0 },
-          isReplay: false,
-        });
-        expect(await calls.check(policy, "ann", 7)).toMatchObject({ allowed: true, remaining: 0 });
-        const owing = await calls.settle(policy, 3);
-        expect(owing).toMatchObject({ units: 3, facts: { allowed: false, remaining: 0 } });
-        const rejected = await calls.check(policy);
-        expect(rejected).toMatchObject({ allowed: false, remaining: 0 });
-        expect(rejected.retryAfterMs).toBeGreaterThan(0);
-        expect(await calls.settle(policy, -4)).toMatchObject({
-          units: -4,
-          facts: { remaining: 1 },
-        });
-        expect(await calls.passes(policy, 3)).toBe(1);
-        expect(await calls.settle(policy, 0)).toMatchObject({
-          units: 0,
-          facts: { allowed: false },
-        });
-        expect(await calls.check(policy, "bob", 10)).toMatchObject({ allowed: true });
-      },
-    );
+    itOnBoth("is refunded unused units, and charged for extra ones", async ({ expect }) => {
+      const policy = await calls.newPolicy({ ...TEN, algorithm });
+      await calls.check(policy, "ann", 8);
+      expect(await calls.settle(policy, -5)).toMatchObject({
+        kind: "settled",
+        units: -5,
+        facts: { allowed: true, limit: 10, remaining: 7, retryAfterMs: 0 },
+        isReplay: false,
+      });
+      expect(await calls.check(policy, "ann", 7)).toMatchObject({ allowed: true, remaining: 0 });
+      const owing = await calls.settle(policy, 3);
+      expect(owing).toMatchObject({ units: 3, facts: { allowed: false, remaining: 0 } });
+      const rejected = await calls.check(policy);
+      expect(rejected).toMatchObject({ allowed: false, remaining: 0 });
+      expect(rejected.retryAfterMs).toBeGreaterThan(0);
+      expect(await calls.settle(policy, -4)).toMatchObject({
+        units: -4,
+        facts: { remaining: 1 },
+      });
+      expect(await calls.passes(policy, 3)).toBe(1);
+      expect(await calls.settle(policy, 0)).toMatchObject({
+        units: 0,
+        facts: { allowed: false },
+      });
+      expect(await calls.check(policy, "bob", 10)).toMatchObject({ allowed: true });
+    });
 
-    itOnBoth("never gets back more than it has used", async ({ expect }) => {
+    itOnBoth("is never refunded more than it has used", async ({ expect }) => {
       const policy = await calls.newPolicy({ ...TEN, algorithm });
       expect(await calls.settle(policy, -5)).toMatchObject({ units: 0, facts: { remaining: 10 } });
       await calls.check(policy, "ann", 3);
@@ -83,7 +80,7 @@ for (const algorithm of ALGORITHMS) {
     });
 
     itOnBoth(
-      "gets the first answer again when it repeats its idempotency key",
+      "gets the first result again when it reuses its idempotency key",
       async ({ expect }) => {
         const policy = await calls.newPolicy({ ...TEN, algorithm });
         const again = { idempotencyKey: "job 1" };
@@ -132,16 +129,19 @@ describe("a settlement", () => {
     }
   });
 
-  itOnBoth("lets checks pass at once in this isolate, also after a refusal", async ({ expect }) => {
-    for (const algorithm of ["gcra", "fixed-window"] as const) {
-      const policy = await calls.newPolicy({ ...TEN, algorithm });
-      expect(await calls.passes(policy, 12)).toBe(10);
-      await calls.settle(policy, -2);
-      expect(await calls.passes(policy, 12), algorithm).toBe(2);
-    }
-  });
+  itOnBoth(
+    "allows checks immediately in this isolate, even after a rejection",
+    async ({ expect }) => {
+      for (const algorithm of ["gcra", "fixed-window"] as const) {
+        const policy = await calls.newPolicy({ ...TEN, algorithm });
+        expect(await calls.passes(policy, 12)).toBe(10);
+        await calls.settle(policy, -2);
+        expect(await calls.passes(policy, 12), algorithm).toBe(2);
+      }
+    },
+  );
 
-  itOnBoth("goes by the newest policy that the key was judged by", async ({ expect }) => {
+  itOnBoth("applies the newest policy that the key was checked against", async ({ expect }) => {
     const policy = await calls.newPolicy(TEN);
     const stale = createCalls(fixture.another());
     await stale.check(policy, "ann", 5);
@@ -166,7 +166,7 @@ describe("a settlement", () => {
     }
   });
 
-  itOnBoth("gives back from the previous window what still counts there", async ({ expect }) => {
+  itOnBoth("refunds the usage that still counts from the previous window", async ({ expect }) => {
     vi.useFakeTimers({ toFake: ["Date"] });
     const startMs = Math.ceil(Date.now() / HOUR_MS) * HOUR_MS;
     const left = async (algorithm: (typeof ALGORITHMS)[number]) => {

@@ -40,7 +40,7 @@ async function look(policy: string, key: string) {
 describe("the SDK's algorithms", () => {
   for (const algorithm of ALGORITHMS) {
     itOnBoth(
-      `count (${algorithm}), say what is left, and can be read without counting`,
+      `count (${algorithm}), report what is left, and can be read without counting`,
       async ({ expect }) => {
         const policy = await calls.newPolicy({ algorithm, limit: 3, windowMs: HOUR_MS });
         expect(await look(policy, "ann")).toMatchObject({ allowed: true, remaining: 3 });
@@ -66,7 +66,7 @@ describe("the SDK's algorithms", () => {
     );
 
     itOnBoth(
-      `use nothing for a refused check, so that a raised limit helps at once (${algorithm})`,
+      `consume nothing for a rejected check, so that a raised limit helps at once (${algorithm})`,
       async ({ expect }) => {
         const definition = { algorithm, limit: 10, windowMs: MONTH_MS, burst: 10 } as const;
         const policy = await calls.newPolicy(definition);
@@ -170,7 +170,7 @@ describe("the SDK's algorithms", () => {
     },
   );
 
-  itOnBoth("say when a check may pass, and it does", async ({ expect }) => {
+  itOnBoth("report a retry time at which the check is allowed", async ({ expect }) => {
     vi.useFakeTimers({ toFake: ["Date"] });
     const startMs = Math.ceil(Date.now() / HOUR_MS) * HOUR_MS;
     for (const algorithm of ALGORITHMS) {

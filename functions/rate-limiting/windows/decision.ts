@@ -65,8 +65,6 @@ export function tokenBucketResult(
   return { allowed, limit, remaining: Math.max(0, tokens), resetMs: afterMs(1), retryAfterMs };
 }
 
-// The arithmetic of `sliding-window`: computes when a rejected check can be retried.
-
 export interface RejectedCheck {
   readonly cost: number;
   /** Units used in the current window. `usedBefore` is the count of the previous window. */

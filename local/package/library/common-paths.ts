@@ -25,7 +25,7 @@ const COMMON_PATHS: Readonly<Record<string, string>> = {
   "functions/rate-limiting":
     "blocked-cache check context exhausted-keys gcra http/caller http/middleware-response http/rate-limit-headers inline/ limiter middleware parse-definition redis/",
   "functions/session-store":
-    "context cookie current-session http/csrf http/env- http/middleware-problems http/request-session lifetime-policy middleware read.ts record redis/keys redis/read-script redis/touch tenants tokens",
+    "context cookie current-session http/csrf http/env- http/middleware-problems http/request-session lifetime-policy middleware read.ts record redis/keys redis/touch tenants tokens",
 };
 
 const PREFIXES = Object.entries(COMMON_PATHS).flatMap(([folder, prefixes]) =>

@@ -126,10 +126,9 @@ function Item({ kv, id }: Pick<DataProps, "kv"> & { readonly id: string }) {
   );
 }
 
-// The values that `kv.cached` has stored.
-
 type Kv = Pick<DataProps, "kv">;
 
+/** Lists the values that `kv.cached` has stored. */
 function CachedValues({ kv }: Kv) {
   return (
     <Browser

@@ -46,8 +46,7 @@ export function createLock(
   };
 }
 
-// The demo's record of a lease, and the check for mutual exclusion.
-
+/** The demo's record of a lease. */
 export interface Lease {
   readonly owner: string;
   /** Fencing token. */

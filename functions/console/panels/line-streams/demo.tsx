@@ -15,9 +15,6 @@ import { Timeline } from "../../view/timeline.tsx";
 import { countLost, countWaiting, heldBy, type Order, type Orders, PARTITIONS } from "./orders.ts";
 import { Shop, WORKERS } from "./scenario.ts";
 
-// Draws the partitions with their waiting orders on the left, the workers with their orders on the right, and the dead
-// letters below.
-
 const STEP = 29;
 /** The number of orders that fit in a row. */
 const SHOWN_MAX = 5;
@@ -25,6 +22,10 @@ const SHOWN_MAX = 5;
 const laneY = (partition: number) => 48 + 54 * partition;
 const workerY = (index: number) => 24 + 77 * index;
 
+/**
+ * Draws the partitions with their waiting orders on the left, the workers with their orders on the right, and the dead
+ * letters below.
+ */
 function TopicDrawing({ orders, dead }: { orders: Orders; dead: readonly string[] }) {
   const inRows = new Map<number, number>();
   const dot = (order: Order) => {

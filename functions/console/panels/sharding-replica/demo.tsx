@@ -11,8 +11,6 @@ import { unwrap } from "../../view/unwrap.ts";
 import { type Cart, Shop } from "./scenario.ts";
 import { isBehind, isMoving, lagInWords, lagOf, type Shard, SPARE } from "./shards.ts";
 
-// Draws the shards side by side, each with its slots as dots, its carts, and its replica below.
-
 interface ShardsDrawingProps {
   readonly shards: readonly Shard[];
   readonly carts: readonly Cart[];
@@ -21,6 +19,7 @@ interface ShardsDrawingProps {
 const DOT = 9;
 const SLOTS_A_DOT = 8;
 
+/** Draws the shards side by side, each with its slots as dots, its carts, and its replica below. */
 function ShardsDrawing({ shards, carts }: ShardsDrawingProps) {
   const names = shards.map(({ id }) => id);
   const step = WIDTH / Math.max(1, shards.length);

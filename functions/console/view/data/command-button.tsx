@@ -165,7 +165,7 @@ function renderDialogForm<Name extends string, Data>(
 function input([name, { label, value, kind, isOptional }]: readonly [string, Field]) {
   const common = { name, defaultValue: value, required: !isOptional, spellcheck: false };
   return (
-    // biome-ignore lint/a11y/noLabelWithoutControl: it has one of the two.
+    // biome-ignore lint/a11y/noLabelWithoutControl: the label wraps either a textarea or an input.
     <label key={name}>
       {label}
       {kind === "lines" ? (

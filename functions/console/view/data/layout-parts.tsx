@@ -42,7 +42,7 @@ export function Table<Row>({ title, rows, columns, keyOf, actions, empty }: Tabl
     return { name, cell, kind: typeof cell(first) === "number" ? "number" : undefined };
   });
   return (
-    // biome-ignore lint/a11y/noNoninteractiveTabindex: without it nobody can scroll the table with the keyboard.
+    // biome-ignore lint/a11y/noNoninteractiveTabindex: keyboard users need it to scroll the table.
     <section class="table" aria-label={title} tabIndex={0}>
       <table>
         <thead>

@@ -66,7 +66,7 @@ export function ValueEditor({ name, value, placement, put, remove, children }: S
           </span>
           <Copy key={version} bytes={bytes} isText={kind !== "bytes"} />
         </figcaption>
-        {/* biome-ignore lint/a11y/noNoninteractiveTabindex: without it nobody can scroll the value with the keyboard. */}
+        {/* biome-ignore lint/a11y/noNoninteractiveTabindex: keyboard users need it to scroll the value. */}
         <pre tabIndex={0}>
           {kind === "JSON" ? coloured(start) : start}
           {start !== text && <small> … Copy it to see the rest.</small>}

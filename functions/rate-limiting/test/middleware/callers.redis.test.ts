@@ -39,7 +39,7 @@ describe("the caller whom the middleware counts", () => {
   );
 
   itOnBoth(
-    "counts whoever is nobody by the address, and waits for who it is",
+    "counts an anonymous caller by address, and awaits an async identity",
     async ({ expect }) => {
       const ids: readonly unknown[] = [null, "", undefined, Promise.resolve("ann"), 7];
       const app = appOf({
@@ -57,11 +57,14 @@ describe("the caller whom the middleware counts", () => {
     },
   );
 
-  itOnBoth("takes the address that the app names, IPv6 by its first half", async ({ expect }) => {
-    const app = appOf({ address: (c) => c.req.header("X-Proxy") });
-    const status = async (address: string) =>
-      (await app.get({ "X-Proxy": address, "CF-Connecting-IP": "192.0.2.1" })).status;
-    expect([await status("2001:db8::1"), await status("2001:db8::2")]).toEqual([200, 429]);
-    expect([await status("192.0.2.2"), await status("")]).toEqual([200, 200]);
-  });
+  itOnBoth(
+    "uses the address that the app returns, and IPv6 by its first 64 bits",
+    async ({ expect }) => {
+      const app = appOf({ address: (c) => c.req.header("X-Proxy") });
+      const status = async (address: string) =>
+        (await app.get({ "X-Proxy": address, "CF-Connecting-IP": "192.0.2.1" })).status;
+      expect([await status("2001:db8::1"), await status("2001:db8::2")]).toEqual([200, 429]);
+      expect([await status("192.0.2.2"), await status("")]).toEqual([200, 200]);
+    },
+  );
 });

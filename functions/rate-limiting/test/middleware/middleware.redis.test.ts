@@ -53,19 +53,22 @@ function appOf(
 }
 
 describe("the middleware", () => {
-  itOnBoth("lets pass, then answers 429 without running the route", async ({ expect }) => {
-    const app = appOf([policy()]);
-    const first = await app.get();
-    expect([first.status, await first.text()]).toEqual([200, "served"]);
-    expect(first.headers.get("RateLimit")).toBe('"api";r=1;t=1800;a=1;w=1800');
-    await app.get();
-    const rejected = await app.get();
-    expect(rejected.status).toBe(429);
-    expect(rejected.headers.get("Content-Type")).toBe("application/problem+json");
-    expect(rejected.headers.get("Retry-After")).toBe("1800");
-    expect(await rejected.json()).toMatchObject({ code: "rate_limited", retryable: true });
-    expect(app.served).toBe(2);
-  });
+  itOnBoth(
+    "allows requests, then responds with 429 without running the route",
+    async ({ expect }) => {
+      const app = appOf([policy()]);
+      const first = await app.get();
+      expect([first.status, await first.text()]).toEqual([200, "served"]);
+      expect(first.headers.get("RateLimit")).toBe('"api";r=1;t=1800;a=1;w=1800');
+      await app.get();
+      const rejected = await app.get();
+      expect(rejected.status).toBe(429);
+      expect(rejected.headers.get("Content-Type")).toBe("application/problem+json");
+      expect(rejected.headers.get("Retry-After")).toBe("1800");
+      expect(await rejected.json()).toMatchObject({ code: "rate_limited", retryable: true });
+      expect(app.served).toBe(2);
+    },
+  );
 
   it("immediately rejects a callback that is not a function", ({ expect }) => {
     for (const option of ["access", "apiKey", "user", "cost", "onLimited"]) {
@@ -75,7 +78,7 @@ describe("the middleware", () => {
   });
 
   itOnBoth(
-    "names a policy once, also if a limiter behind it has one of that name",
+    "lists a policy once, even if a limiter behind it has one of that name",
     async ({ expect }) => {
       const limit = (limit: number) =>
         rateLimit({ access: () => fixture.request(), policies: [policy({ limit })] });
@@ -123,7 +126,7 @@ describe("the middleware", () => {
     expect((await app.request("/-1", caller)).status).toBe(500);
   });
 
-  itOnBoth("lets a request pass that takes nothing, with every algorithm", async ({ expect }) => {
+  itOnBoth("allows a request of cost 0, with every algorithm", async ({ expect }) => {
     for (const algorithm of ["gcra", "fixed-window", "sliding-window", "token-bucket"] as const) {
       const cost = (c: Context) => (c.req.header("X-Free") ? 0 : 1);
       const app = appOf([policy({ algorithm, name: algorithm, limit: 1, burst: 1 })], { cost });
@@ -135,7 +138,7 @@ describe("the middleware", () => {
   });
 
   itOnBoth(
-    "counts a request once, also if the same limiter stands before the app and the route",
+    "counts a request once, even if the same limiter is registered for the app and the route",
     async ({ expect }) => {
       const limit = rateLimit({ access: () => fixture.request(), policies: [policy()] });
       const app = new Hono().use(limit).get("/", limit, (c) => c.text("served"));
@@ -175,7 +178,7 @@ describe("the middleware", () => {
     expect(await unanswered.json()).toBe(false);
   });
 
-  itOnBoth("sends the reply of the app when it has one", async ({ expect }) => {
+  itOnBoth("sends the app's own response if there is one", async ({ expect }) => {
     const app = appOf([policy({ limit: 1 })], {
       onLimited: (c, retryAfterMs) => c.text(`wait ${retryAfterMs > 0}`, 429),
     });
@@ -248,7 +251,7 @@ describe("the middleware", () => {
   });
 
   itOnBoth(
-    "refuses policies that do not fit together, and a cost that can never pass",
+    "rejects policies that cannot be combined, and a cost that can never pass",
     async ({ expect }) => {
       const fixed = policy({ name: "fixed", algorithm: "fixed-window" });
       expect(() => appOf(Array.from({ length: 9 }, () => policy()))).toThrow("at most 8 entries");

@@ -84,13 +84,16 @@ describe("policies that a function chooses", () => {
     expect(await passes(plan)).toBe(1);
   });
 
-  itOnBoth("keep a quota in another time zone, and count each period apart", async ({ expect }) => {
-    const { passes } = service();
-    expect(await passes({ ...DAILY, period: "month" })).toBe(2);
-    expect(await passes(DAILY)).toBe(2);
-    expect(await passes({ ...DAILY, timeZone: "Europe/Berlin", limit: 3 })).toBe(1);
-    expect(await passes({ ...DAILY, period: "month" })).toBe(0);
-  });
+  itOnBoth(
+    "keep a quota in another time zone, and count each period separately",
+    async ({ expect }) => {
+      const { passes } = service();
+      expect(await passes({ ...DAILY, period: "month" })).toBe(2);
+      expect(await passes(DAILY)).toBe(2);
+      expect(await passes({ ...DAILY, timeZone: "Europe/Berlin", limit: 3 })).toBe(1);
+      expect(await passes({ ...DAILY, period: "month" })).toBe(0);
+    },
+  );
 
   itOnBoth("leave a plan that had a higher revision", async ({ expect }) => {
     const { call, passes } = service();

@@ -44,21 +44,24 @@ async function deployed(...limiters: readonly Numbers[]) {
 }
 
 describe("two limiters with one name", () => {
-  itOnBoth("count apart if their numbers differ, in any order of requests", async ({ expect }) => {
-    const call = await deployed(API, SIGN_IN, API);
-    expect(await call(0)).toEqual([200, 3]);
-    expect(await call(0)).toEqual([200, 2]);
-    expect(await call(1)).toEqual([200, 1]);
-    expect(await call(2)).toEqual([200, 1]);
-    const other = await deployed(API, SIGN_IN, API);
-    expect(await other(1)).toEqual([200, 0]);
-    expect(await other(1)).toEqual([429, 0]);
-    expect(await other(0)).toEqual([200, 0]);
-    expect(console.warn).toHaveBeenCalledWith(expect.stringContaining('called "api"'));
-    expect(console.warn).toHaveBeenCalledTimes(2);
-  });
+  itOnBoth(
+    "count separately if their numbers differ, in any order of requests",
+    async ({ expect }) => {
+      const call = await deployed(API, SIGN_IN, API);
+      expect(await call(0)).toEqual([200, 3]);
+      expect(await call(0)).toEqual([200, 2]);
+      expect(await call(1)).toEqual([200, 1]);
+      expect(await call(2)).toEqual([200, 1]);
+      const other = await deployed(API, SIGN_IN, API);
+      expect(await other(1)).toEqual([200, 0]);
+      expect(await other(1)).toEqual([429, 0]);
+      expect(await other(0)).toEqual([200, 0]);
+      expect(console.warn).toHaveBeenCalledWith(expect.stringContaining('called "api"'));
+      expect(console.warn).toHaveBeenCalledTimes(2);
+    },
+  );
 
-  itOnBoth("count apart with every algorithm", async ({ expect }) => {
+  itOnBoth("count separately with every algorithm", async ({ expect }) => {
     for (const algorithm of ["fixed-window", "sliding-window", "token-bucket"] as const) {
       fixture = createFixture(redis);
       const day = { algorithm, windowMs: 24 * HOUR_MS };
@@ -93,7 +96,7 @@ describe("a limiter that changes with a deployment", () => {
     expect(await second(0)).toEqual([429, 0]);
   });
 
-  itOnBoth("starts anew when it takes the first place of another one", async ({ expect }) => {
+  itOnBoth("starts from zero when it replaces another limiter as the first", async ({ expect }) => {
     const alone = await deployed(API);
     for (let n = 0; n < 4; n += 1) await alone(0);
     expect(await alone(0)).toEqual([429, 0]);
@@ -104,7 +107,7 @@ describe("a limiter that changes with a deployment", () => {
     expect(await both(1)).toEqual([200, 3]);
   });
 
-  itOnBoth("goes by the higher revision while both versions run", async ({ expect }) => {
+  itOnBoth("applies the higher revision while both versions run", async ({ expect }) => {
     const old = await deployed({ limit: 10, windowMs: HOUR_MS });
     const fresh = await deployed({ limit: 1, windowMs: HOUR_MS, revision: 2 });
     expect((await old(0))[0]).toBe(200);

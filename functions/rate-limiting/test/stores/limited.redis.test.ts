@@ -50,7 +50,7 @@ const keysIn = (pages: (readonly LimitedKey[])[]) =>
 describe("the list of limited keys", () => {
   for (const definition of [HOURLY, DAILY]) {
     itOnBoth(
-      `has who has nothing left of this ${definition.algorithm}, until units are back`,
+      `lists the keys that have used up this ${definition.algorithm}, until units refill`,
       async ({ expect }) => {
         let nowMs = Math.floor(Date.now() / (24 * HOUR_MS)) * 24 * HOUR_MS;
         const fixture = createFixture(redis, { storeClock: () => nowMs });
@@ -73,7 +73,7 @@ describe("the list of limited keys", () => {
     );
   }
 
-  itOnBoth("has every key of many, in bounded pages", async ({ expect }) => {
+  itOnBoth("lists all of many keys, in bounded pages", async ({ expect }) => {
     const fixture = createFixture(redis);
     const policy = await stored(fixture, "api", HOURLY);
     const names = Array.from({ length: 50_000 }, (_, i) => `k.${i}`);

@@ -85,7 +85,7 @@ describe("a check of several keys", () => {
     expect([await left(user, "ann"), await left(team, "acme")]).toEqual([5, 0]);
   });
 
-  itOnBoth("goes by the newest policy that one of its keys knows", async ({ expect }) => {
+  itOnBoth("applies the newest policy that one of its keys has recorded", async ({ expect }) => {
     fixture = createFixture(redis);
     const newer = createCalls(fixture.another());
     const [user, team] = [await newer.newPolicy(TEN), await newer.newPolicy(TEN)];

@@ -65,7 +65,7 @@ describe.for([DAILY, SLOW])("a reservation by $algorithm", (definition) => {
     expect(await check(9_700)).toMatchObject({ allowed: true, remaining: 0 });
   });
 
-  itOnBoth("returns by itself, exactly when a refused call was told", async ({ expect }) => {
+  itOnBoth("expires exactly at the retry time reported to a rejected call", async ({ expect }) => {
     const { time, reserve, left } = await budgetOf(definition);
     await reserve("long", 4_000, 2 * MINUTE_MS);
     await reserve("short", 4_000);
@@ -80,7 +80,7 @@ describe.for([DAILY, SLOW])("a reservation by $algorithm", (definition) => {
   });
 
   itOnBoth(
-    "tells a higher cost its own time, also in an isolate that has just refused",
+    "reports the retry delay of a higher cost, even in an isolate with a cached rejection",
     async ({ expect }) => {
       const { reserve } = await budgetOf(definition, { isOneIsolate: true });
       await reserve("long", 4_000, 2 * MINUTE_MS);
@@ -105,7 +105,7 @@ describe.for([DAILY, SLOW])("a reservation by $algorithm", (definition) => {
 });
 
 describe("a reservation", () => {
-  itOnBoth("does not drain, and gives back nothing that others have used", async ({ expect }) => {
+  itOnBoth("does not drain, and does not refund the usage of others", async ({ expect }) => {
     const { time, reserve, settle, check, left } = await budgetOf(
       definitionOf({ windowMs: 1_000 }),
       { isOneIsolate: true },
@@ -119,15 +119,18 @@ describe("a reservation", () => {
     expect(await left()).toBe(6);
   });
 
-  itOnBoth("goes on in the next period of a quota, and is charged there", async ({ expect }) => {
-    const { time, reserve, settle, check, left } = await budgetOf(DAILY);
-    time.nowMs += DAY_MS - 1;
-    await check(5_000);
-    await reserve("a", 4_000);
-    time.nowMs += 1;
-    expect(await left()).toBe(6_000);
-    expect(await settle("a", 100)).toMatchObject({ facts: { remaining: 9_900 } });
-  });
+  itOnBoth(
+    "continues into the next period of a quota, and is charged there",
+    async ({ expect }) => {
+      const { time, reserve, settle, check, left } = await budgetOf(DAILY);
+      time.nowMs += DAY_MS - 1;
+      await check(5_000);
+      await reserve("a", 4_000);
+      time.nowMs += 1;
+      expect(await left()).toBe(6_000);
+      expect(await settle("a", 100)).toMatchObject({ facts: { remaining: 9_900 } });
+    },
+  );
 
   itOnBoth("is one of at most a thousand of its key", async ({ expect }) => {
     const { reserve, check } = await budgetOf(DAILY, { isOneIsolate: true });
