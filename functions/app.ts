@@ -1,6 +1,6 @@
 import { backupRoutes } from "./backup-routes.ts";
 import { bloomSstableRoutes } from "./bloom-sstable/http/routes.ts";
-import { storeTenants } from "./bloom-sstable/tenants.ts";
+import { storeTenants } from "./bloom-sstable/store-calls.ts";
 import { cacheAsideRoutes, itemTenants } from "./cache-aside/http/routes.ts";
 import { coordinatorRingRoutes } from "./coordinator-ring/http/routes.ts";
 import { distributedLockRoutes } from "./distributed-lock/http/routes.ts";

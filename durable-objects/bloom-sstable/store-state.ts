@@ -10,11 +10,11 @@ import { entrySize, guessHiddenBytes, shrinkage } from "./compaction/garbage.ts"
 import { type Levels, sizeOfLevel, tablesFor } from "./compaction/levels.ts";
 import { PinnedTables } from "./compaction/pinned-tables.ts";
 import { Corrupt, lostInLog } from "./corruption.ts";
-import type { KeyRange } from "./key-range.ts";
 import type { StoreRows } from "./rows/store-rows.ts";
 import { entriesOfLogRow, sizeOfLogRow } from "./rows/wal-row.ts";
 import type { SizeSettings } from "./size-settings.ts";
 import type { TableReader } from "./storage/table-reader.ts";
+import type { KeyRange } from "./table/byte-key.ts";
 import { isLive, type KeyedEntry, Lost, ownEntry, type StoreEntry } from "./table/entry.ts";
 import type { TableMeta } from "./table/table.ts";
 import type { Account } from "./write/isolate-memory.ts";

@@ -2,7 +2,7 @@ import { bloomSstableApi } from "../../shared/client/patterns/bloom-sstable.ts";
 import type { Pattern } from "../http/hono/pattern-type.ts";
 import { pattern } from "../http/mountable-routes.ts";
 import { bloomSstableRoutes } from "./http/routes.ts";
-import { storeTenants } from "./tenants.ts";
+import { storeTenants } from "./store-calls.ts";
 
 export type { Caller, MountOptions } from "../http/request/principal.ts";
 

@@ -10,12 +10,12 @@
 import type { Sleep } from "../../../shared/kernel/time.ts";
 import { Corrupt } from "../corruption.ts";
 import type { Expiry } from "../expiry.ts";
-import { ALL_KEYS, type KeyRange } from "../key-range.ts";
 import type { Headroom } from "../rows/headroom.ts";
 import type { RunningCompaction, StoreMetadata, StoreRows } from "../rows/store-rows.ts";
 import type { SizeSettings } from "../size-settings.ts";
 import type { TableStorage } from "../storage/table-storage.ts";
 import type { StoreState } from "../store-state.ts";
+import { ALL_KEYS, type KeyRange } from "../table/byte-key.ts";
 import { withoutExpired } from "../table/entry.ts";
 import { type TableMeta, TableWriter } from "../table/table.ts";
 import { type EntrySize, entrySize, hasMuchGarbage, withHiddenBytes } from "./garbage.ts";

@@ -7,9 +7,10 @@
  * 2. In each deeper level, the tables are sorted by key, and a key is in at most one table.
  * 3. A key's entry in one level is newer than its entries in all deeper levels.
  */
-import type { KeyRange } from "../key-range.ts";
+
 import { lowerBound } from "../lower-bound.ts";
 import type { SizeSettings } from "../size-settings.ts";
+import type { KeyRange } from "../table/byte-key.ts";
 import type { TableMeta } from "../table/table.ts";
 
 export type Levels = readonly (readonly TableMeta[])[];

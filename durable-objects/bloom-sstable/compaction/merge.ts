@@ -2,7 +2,7 @@
  * @module
  * Merges sorted runs of entries, keeping only the newest entry of each key.
  */
-import type { KeyRange } from "../key-range.ts";
+import type { KeyRange } from "../table/byte-key.ts";
 import { type KeyedEntry, supersede } from "../table/entry.ts";
 
 /** A sorted sequence of entries that is read in chunks. */

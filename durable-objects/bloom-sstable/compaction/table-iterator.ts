@@ -3,10 +3,10 @@
  * Iterates over the entries of tables in ascending or descending key order, reading a few blocks at a time.
  */
 import { Corrupt } from "../corruption.ts";
-import type { KeyRange } from "../key-range.ts";
 import { lowerBound } from "../lower-bound.ts";
 import type { TableReader } from "../storage/table-reader.ts";
 import { entriesOfBlock } from "../table/block.ts";
+import type { KeyRange } from "../table/byte-key.ts";
 import { type KeyedEntry, Lost } from "../table/entry.ts";
 import type { TableMeta } from "../table/table.ts";
 import type { TableIndex } from "../table/table-index.ts";

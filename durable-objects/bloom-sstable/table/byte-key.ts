@@ -4,6 +4,18 @@
  * of their bytes, which differs from the order of JavaScript strings. JavaScript engines also store them with one byte
  * for each character.
  */
+
+/** A range of keys, given as byte strings (see `byte-key.ts`). */
+export interface KeyRange {
+  readonly from: string;
+  /** The exclusive upper bound, or null for no bound. */
+  readonly end: string | null;
+  /** Reads in descending order. Default: false. */
+  readonly isReversed?: boolean;
+}
+
+export const ALL_KEYS: KeyRange = { from: "", end: null };
+
 const ASCII = /^[\0-\x7f]*$/;
 const ENCODER = new TextEncoder();
 /** `ignoreBOM` preserves a leading byte-order mark, which is part of the text. */

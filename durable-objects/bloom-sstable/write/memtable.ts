@@ -2,8 +2,9 @@
  * @module
  * The memtable: the newest writes, held in memory and sorted by key. All of them are also in the write-ahead log.
  */
-import type { KeyRange } from "../key-range.ts";
+
 import { lowerBound } from "../lower-bound.ts";
+import type { KeyRange } from "../table/byte-key.ts";
 import {
   type EntryContent,
   isLive,

@@ -1,15 +1,44 @@
 import type * as z from "zod";
 import type { Listed, ListQuery } from "../../../durable-objects/bloom-sstable/sstable-store.ts";
+import type {
+  ReadValue,
+  StoredValue,
+} from "../../../durable-objects/bloom-sstable/stored-value.ts";
 import { attemptRead } from "../../../shared/kernel/attempts.ts";
+import { toBase64 } from "../../../shared/kernel/encoding/base64.ts";
 import { keyCursor, keyIn, type Order } from "../../http/key-value/key-cursor.ts";
+import { fitIntoResponse, type ReadItem } from "../../http/key-value/mget-and-list-schema.ts";
 import { skipEmptyPages } from "../../http/key-value/skip-empty-pages.ts";
-import { jsonOrBytes } from "../../http/reply.ts";
+import { json, jsonOrBytes } from "../../http/reply.ts";
 import { type ReplySize, withReplyMemory } from "../../http/request/reply-memory.ts";
 import type { StoreRef } from "../store-calls.ts";
 import { callRequestStore, getStoreRef, type StoreCall } from "./call-store.ts";
-import { toJsonValue } from "./json-value.ts";
 import { reject } from "./problems.ts";
 import type { LIST } from "./schema.ts";
+
+/** Returns the values of several keys. A key that is requested twice is read once. */
+export async function readKeys(call: StoreCall, keys: readonly string[]) {
+  const uniqueKeys = [...new Set(keys)];
+  const read = await withReplyMemory(call, READ_SIZE, () =>
+    attemptRead(call.deps.attempts, (timeoutMs) =>
+      callRequestStore(call, (stub) => stub.mget(uniqueKeys), { timeoutMs }),
+    ),
+  );
+  const items = new Map(uniqueKeys.map((key, index) => [key, toItem(key, read[index] ?? null)]));
+  return json({ items: fitIntoResponse(keys.flatMap((key) => items.get(key) ?? [])) }, 200);
+}
+
+function toItem(key: string, read: ReadValue | null): ReadItem {
+  if (read === null) return { key, status: 404 };
+  if (read.isCut) return { key, status: 413, version: read.version };
+  return { key, status: 200, ...toJsonValue(read) };
+}
+
+/** Memory for a response: the values, their base64, and the response as text and as bytes. */
+const READ_SIZE: ReplySize<readonly (ReadValue | null)[]> = {
+  copies: 5,
+  sizeOf: (read) => read.reduce((sum, item) => sum + (item?.value.length ?? 0), 0),
+};
 
 /**
  * The position at which the next page of a listing starts (see `key-cursor.ts`). A legacy cursor is just the key, and
@@ -105,3 +134,9 @@ const PAGE_SIZE: ReplySize<Listed | null> = {
   copies: 5,
   sizeOf: (page) => (page?.items ?? []).reduce((sum, { value }) => sum + value.length, 0),
 };
+
+/** Converts a stored value to its form in a JSON response. */
+function toJsonValue({ version, type, value, expiresInMs }: StoredValue) {
+  const expiry = expiresInMs === undefined ? {} : { expiresInMs };
+  return { version, contentType: type, valueBase64: toBase64(value), ...expiry };
+}

@@ -11,8 +11,7 @@ import { listStores } from "../store-calls.ts";
 import { writeBatch } from "./batch.ts";
 import { callRequestStore, writeUntilKnown } from "./call-store.ts";
 import { incrementKey } from "./increment.ts";
-import { listKeys } from "./list.ts";
-import { readKeys } from "./mget.ts";
+import { listKeys, readKeys } from "./list.ts";
 import { explainCorruptStore, reject } from "./problems.ts";
 import {
   BATCH,
