@@ -9,7 +9,7 @@ import { assert } from "../../shared/kernel/assert.ts";
 import { UpstreamError } from "../../shared/kernel/errors.ts";
 import { traced } from "../../shared/kernel/trace-hook.ts";
 import { constantResult, isConstant } from "../../shared/protocols/rate-limiting/limits.ts";
-import type { AnyEnv } from "../http/hono/any-env.ts";
+import type { AnyEnv } from "../http/hono/check-callbacks.ts";
 import { checkCallbacks } from "../http/hono/check-callbacks.ts";
 import { watched } from "../http/hono/monitoring-hook.ts";
 import { problemReply } from "../http/problems/problem-reply.ts";

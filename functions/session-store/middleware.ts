@@ -7,7 +7,7 @@ import type { Context, Env, MiddlewareHandler, Next } from "hono";
 import { checkOptions } from "../../shared/client/methods/unknown-options.ts";
 import { isolateWide } from "../../shared/kernel/isolate-wide.ts";
 import { traced, tracer } from "../../shared/kernel/trace-hook.ts";
-import type { AnyEnv } from "../http/hono/any-env.ts";
+import type { AnyEnv } from "../http/hono/check-callbacks.ts";
 import { checkCallbacks } from "../http/hono/check-callbacks.ts";
 import { watched } from "../http/hono/monitoring-hook.ts";
 import { joinHeaders } from "../http/hono/response-headers.ts";

@@ -1,19 +1,62 @@
 /** @module The routes of the tooling mount: the patterns' own endpoints, the backup routes and the manifest. */
-import { type Context, Hono } from "hono";
-import { isPatternId } from "../../shared/config/scopes-and-tenants.ts";
+import { type Context, Hono, type MiddlewareHandler } from "hono";
+import { hasScope, isPatternId } from "../../shared/config/scopes-and-tenants.ts";
 import type { PatternId } from "../../shared/patterns.ts";
 import { MANIFEST_PATH, type Manifest } from "../../shared/tooling.ts";
 import { VERSION } from "../../shared/version.ts";
 import { backupRoutes } from "../backup-routes.ts";
 import type { AppEnv } from "../http/app-env.ts";
-import { type Endpoint, withPrefix } from "../http/endpoint.ts";
+import {
+  type CredentialSpec,
+  type Endpoint,
+  type EndpointSpec,
+  mapSpec,
+  withPrefix,
+} from "../http/endpoint.ts";
 import type { Pattern } from "../http/hono/pattern-type.ts";
 import { callerByKey, toHono } from "../http/hono-routes.ts";
-import { notFound } from "../http/problems/common-problems.ts";
+import { missingScope, notFound, toProblem } from "../http/problems/common-problems.ts";
+import { NotConfigured } from "../http/problems/not-configured.ts";
 import { ErrorReply } from "../http/problems/problem.ts";
 import { respond, toErrorResult } from "../http/respond.ts";
 import type { TenantSource } from "../runtime/tenant-source.ts";
-import { keyOnly, requireApiKey } from "./require-api-key.ts";
+
+// Makes an API key mandatory for everything in the tooling mount.
+
+/** Runs before routing, so that a caller without a key cannot even tell which patterns are served. */
+const requireApiKey: MiddlewareHandler<AppEnv> = async (c, next) => {
+  let caller: ReturnType<typeof callerByKey>;
+  try {
+    caller = callerByKey(c);
+  } catch (error) {
+    if (!(error instanceof NotConfigured)) throw error;
+    // A Worker may be deployed without keys on purpose, so anonymous callers must not be able to trigger its alert.
+    const result = toErrorResult(c, toProblem(error, c.get("deps")));
+    return respond(c, { ...result, error, alertOutcome: null });
+  }
+  return caller instanceof ErrorReply ? respond(c, toErrorResult(c, caller)) : await next();
+};
+
+/**
+ * Adapts an endpoint for the tooling mount. A ticket is not accepted instead of an API key. A session cookie is
+ * accepted only together with a key that has the scope and belongs to the session's tenant. Otherwise any key, even a
+ * public one, would let users edit their own session data.
+ */
+function keyOnly(endpoint: Endpoint): Endpoint {
+  return mapSpec(endpoint, keyOnlySpec);
+}
+
+function keyOnlySpec({ guest: _, credential, ...spec }: EndpointSpec): EndpointSpec {
+  if (credential === undefined) return spec;
+  const scope = spec.mutates ? "write" : "read";
+  const admit: CredentialSpec["admit"] = (incoming) => {
+    const caller = incoming.caller();
+    if (caller instanceof ErrorReply) return caller;
+    if (!hasScope(caller.scopes, scope, spec.operation)) return missingScope(scope, incoming);
+    return credential.admit(incoming, caller.tenant);
+  };
+  return { ...spec, credential: { ...credential, admit } };
+}
 
 export function toolingRoutes(patterns: readonly Pattern<string>[]): Hono<AppEnv> {
   const byId = new Map(patterns.map((pattern) => [pattern.id, pattern]));

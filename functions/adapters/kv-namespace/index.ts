@@ -2,10 +2,187 @@
  * @module
  * `edge-kv-patterns/kv-namespace`: the interface of Workers KV, on `kv.store`.
  */
-import { type AnyStore, rawStore } from "../raw-store.ts";
-import { type GetOptions, getBulk, getOne } from "./get.ts";
-import { list } from "./list.ts";
-import { put } from "./put.ts";
+
+import type { ListEntry } from "../../../shared/client/patterns/many-keys.ts";
+import { LIMITS } from "../../../shared/limits.ts";
+import {
+  type AnyStore,
+  type RawStore,
+  type RawValue,
+  rawStore,
+  toRawValue,
+  utf8String,
+} from "../raw-store.ts";
+import { attachMetadata, hasMetadata, splitMetadata } from "./metadata.ts";
+
+// `get` and `getWithMetadata`, for one key or for many.
+
+/** `cacheTtl` is ignored, because nothing is cached. */
+export type GetOptions = string | { readonly type?: string } | undefined;
+
+export interface Found {
+  readonly value: unknown;
+  readonly metadata: unknown;
+}
+
+type Decode = (bytes: RawValue["body"]) => unknown;
+
+const BULK_DECODERS: Readonly<Record<string, Decode>> = {
+  text: utf8String,
+  json: (bytes) => JSON.parse(utf8String(bytes)),
+};
+
+const DECODERS: Readonly<Record<string, Decode>> = {
+  ...BULK_DECODERS,
+  arrayBuffer: (bytes) => bytes.slice().buffer,
+  stream: (bytes) => new Blob([bytes]).stream(),
+};
+
+/** The limit of Workers KV. It also bounds the memory that one call needs. */
+const BULK_KEYS_MAX = 100;
+
+async function getOne(store: RawStore, key: string, options: GetOptions): Promise<Found> {
+  const stored = await store.get(key);
+  return stored === null ? { value: null, metadata: null } : decoderFor(options, DECODERS)(stored);
+}
+
+/** Pairs each key with its value and metadata, or with `null` if it is missing. */
+async function getBulk(
+  store: RawStore,
+  keys: readonly string[],
+  options: GetOptions,
+): Promise<[string, Found | null][]> {
+  const decode = decoderFor(options, BULK_DECODERS);
+  if (keys.length < 1 || keys.length > BULK_KEYS_MAX) {
+    throw new RangeError(`A bulk read takes 1 to ${BULK_KEYS_MAX} keys, not ${keys.length}.`);
+  }
+  const found = (await store.getMany(keys)).map((stored) => stored && decode(stored));
+  return keys.map((key, index) => [key, found[index] ?? null]);
+}
+
+function decoderFor(options: GetOptions, decoders: Readonly<Record<string, Decode>>) {
+  const type = (typeof options === "string" ? options : options?.type) ?? "text";
+  const decode = Object.hasOwn(decoders, type) ? decoders[type] : undefined;
+  if (decode === undefined) {
+    throw new TypeError(`type must be one of ${Object.keys(decoders).join(", ")}, not ${type}.`);
+  }
+  return (stored: RawValue): Found => {
+    const { bytes, metadata } = splitMetadata(stored);
+    return { value: decode(bytes), metadata };
+  };
+}
+
+// `put`: checks the arguments against the rules of Workers KV and the limits of a store, and writes the key.
+
+/** The minimum of Workers KV. A store has none, but code that runs here should also run there. */
+const TTL_SECONDS_MIN = 60;
+const TTL_SECONDS_MAX = LIMITS.ttlMs / 1_000;
+
+async function put(
+  store: RawStore,
+  key: string,
+  value: unknown,
+  options?: KVNamespacePutOptions,
+): Promise<void> {
+  const expiration = toExpiration(options ?? {}, Math.floor(Date.now() / 1_000));
+  const content = toRawValue(
+    value instanceof ReadableStream ? await readAll(value) : coerce(value),
+  );
+  if (content === null) {
+    throw new TypeError(
+      "The value must be a string, an ArrayBuffer, an ArrayBufferView or a ReadableStream.",
+    );
+  }
+  const stored = attachMetadata(content, options?.metadata);
+  if (stored.body.length > LIMITS.valueBytes) throw tooLarge();
+  const ttlMs = expiration === undefined ? undefined : expiration * 1_000 - Date.now();
+  await store.set(key, stored, { ttlMs });
+}
+
+/** JavaScript code often puts a number, which Workers KV converts to a string. */
+function coerce(value: unknown): unknown {
+  return value === undefined || Object(value) === value ? value : String(value);
+}
+
+/** In seconds since the epoch. As in Workers KV, `expirationTtl` takes precedence. */
+function toExpiration(
+  { expiration, expirationTtl }: KVNamespacePutOptions,
+  now: number,
+): number | undefined {
+  if (expiration === undefined && expirationTtl === undefined) return undefined;
+  const isRelative = expirationTtl !== undefined;
+  const ttl = isRelative ? Math.trunc(expirationTtl) : Math.trunc(Number(expiration)) - now;
+  if (ttl >= TTL_SECONDS_MIN && ttl <= TTL_SECONDS_MAX) return now + ttl;
+  const range = `${TTL_SECONDS_MIN} seconds to 366 days`;
+  throw new RangeError(
+    isRelative
+      ? `expirationTtl must be ${range}, but is ${expirationTtl} seconds.`
+      : `expiration must be ${range} from now, in seconds since the epoch, but is ${expiration}.`,
+  );
+}
+
+/** Cancels the stream as soon as it exceeds the limit, so that a large upload cannot exhaust the memory. */
+async function readAll(stream: ReadableStream): Promise<ArrayBuffer> {
+  const chunks: Uint8Array[] = [];
+  let size = 0;
+  for await (const chunk of stream) {
+    const bytes = typeof chunk === "string" ? undefined : toRawValue(chunk)?.body;
+    if (bytes === undefined) throw new TypeError("The stream must consist of bytes.");
+    size += bytes.length;
+    if (size > LIMITS.valueBytes) throw tooLarge();
+    chunks.push(bytes);
+  }
+  return await new Blob(chunks).arrayBuffer();
+}
+
+function tooLarge(): RangeError {
+  return new RangeError(
+    `The value and its metadata must be at most ${LIMITS.valueBytes} bytes (256 KiB) together. Keep larger values in R2 or Workers KV.`,
+  );
+}
+
+// `list`: one page of names, expirations and metadata.
+//
+// A store ends a page early when its values are large. Much code for Workers KV reads only the first page and expects
+// up to 1,000 keys in it, so several pages of the store are joined into one.
+
+const KEYS_MAX = 1_000;
+/** Leaves most of the Free plan's 50 subrequests to the app. */
+const REQUESTS_MAX = 20;
+
+async function list(
+  store: RawStore,
+  options?: KVNamespaceListOptions,
+): Promise<KVNamespaceListResult<unknown>> {
+  const prefix = options?.prefix ?? "";
+  const requested = Math.trunc(options?.limit ?? 0);
+  const limit = requested > 0 ? requested : KEYS_MAX;
+  const keys: KVNamespaceListKey<unknown>[] = [];
+  let cursor = options?.cursor ?? "";
+  let values = false;
+  for (let requests = 0; requests < REQUESTS_MAX && keys.length < limit; requests += 1) {
+    const nowMs = Date.now();
+    const page = await store.list({ prefix, cursor, limit: limit - keys.length, values });
+    // Metadata is stored with the value, so such a page is read again, with its values.
+    if (!values && page.items.some(({ value }) => hasMetadata(value))) {
+      values = true;
+      continue;
+    }
+    keys.push(...page.items.map((item) => toListKey(item, nowMs)));
+    if (page.cursor === null) return { keys, list_complete: true, cacheStatus: null };
+    cursor = page.cursor;
+  }
+  return { keys, list_complete: false, cursor, cacheStatus: null };
+}
+
+function toListKey({ key, value, expiresInMs }: ListEntry<RawValue>, nowMs: number) {
+  const { metadata } = splitMetadata(value);
+  return {
+    name: key,
+    ...(expiresInMs !== undefined && { expiration: Math.round((nowMs + expiresInMs) / 1_000) }),
+    ...(metadata !== null && { metadata }),
+  };
+}
 
 /**
  * Returns a strongly consistent `KVNamespace` that keeps its keys in a store. Unlike Workers KV, it lives in one location,

@@ -8,7 +8,7 @@ import { PLAIN_NAME } from "../../../shared/kernel/name-rule.ts";
 import { traced } from "../../../shared/kernel/trace-hook.ts";
 import { throttledWarning } from "../../../shared/kernel/warnings.ts";
 import { isTokenRejected } from "../../../shared/redis/classify-error.ts";
-import type { AnyEnv } from "../../http/hono/any-env.ts";
+import type { AnyEnv } from "../../http/hono/check-callbacks.ts";
 import { checkCallbacks } from "../../http/hono/check-callbacks.ts";
 import { getExecutionContext } from "../../http/hono/execution-context.ts";
 import { watched } from "../../http/hono/monitoring-hook.ts";
