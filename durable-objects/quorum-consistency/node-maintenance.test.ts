@@ -1,7 +1,7 @@
 import { describe, it } from "vitest";
 import { memorySql } from "../../local/testing/memory-sql.ts";
+import { stripeOf } from "../../shared/protocols/quorum-consistency/node-interface.ts";
 import { handOff } from "../../shared/protocols/quorum-consistency/repair.ts";
-import { stripeOf } from "../../shared/protocols/quorum-consistency/stripe.ts";
 import { Cluster, FIRST_EPOCH } from "../../shared/protocols/quorum-consistency/test/cluster.ts";
 import { write } from "../../shared/protocols/quorum-consistency/write.ts";
 import { Simulation } from "../../shared/testing/simulation/simulation.ts";

@@ -24,6 +24,7 @@ import {
 } from "../../shared/protocols/quorum-consistency/collect-tombstones.ts";
 import { epochAfter, isReplaced } from "../../shared/protocols/quorum-consistency/epoch.ts";
 import type { Node, Standing } from "../../shared/protocols/quorum-consistency/node-interface.ts";
+import { STRIPES } from "../../shared/protocols/quorum-consistency/node-interface.ts";
 import { MAJORITY } from "../../shared/protocols/quorum-consistency/query-voters.ts";
 import {
   beginRecovery,
@@ -39,7 +40,6 @@ import {
   replayHints,
 } from "../../shared/protocols/quorum-consistency/repair.ts";
 import { isOutOfSubrequests } from "../../shared/protocols/quorum-consistency/round-failure.ts";
-import { STRIPES } from "../../shared/protocols/quorum-consistency/stripe.ts";
 import type { MaintenanceRows, Operation } from "./maintenance-rows.ts";
 
 type MaintainedNode = Node & Pick<RedisNode, "probe" | "resign" | "discard">;

@@ -8,10 +8,10 @@ import {
   COLLECT_AFTER_MS,
   collect,
 } from "../../../shared/protocols/quorum-consistency/collect-tombstones.ts";
+import { STRIPES, stripeOf } from "../../../shared/protocols/quorum-consistency/node-interface.ts";
 import { read } from "../../../shared/protocols/quorum-consistency/read.ts";
 import { nodeKeys } from "../../../shared/protocols/quorum-consistency/redis/node-keys.ts";
 import { replayHints } from "../../../shared/protocols/quorum-consistency/repair.ts";
-import { STRIPES, stripeOf } from "../../../shared/protocols/quorum-consistency/stripe.ts";
 import { Fixture, NODES } from "./fixture.ts";
 
 const nodes = useTestNodes(NODES);

@@ -11,10 +11,10 @@
  */
 
 import { isReplaced } from "./epoch.ts";
+import { stripeOf } from "./node-interface.ts";
 import { queryUntilQuorum } from "./query-until-quorum.ts";
 import { MAJORITY, type Quorum, type VoterReply } from "./query-voters.ts";
 import { toRoundFailure } from "./round-failure.ts";
-import { stripeOf } from "./stripe.ts";
 import type { ListNames, ListResult } from "./voter.ts";
 
 export interface NamesPage {

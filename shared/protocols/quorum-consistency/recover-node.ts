@@ -22,9 +22,9 @@ import { attemptRead } from "../../kernel/attempts.ts";
 import { later, newBallot } from "./ballot.ts";
 import { epochAfter } from "./epoch.ts";
 import type { Node } from "./node-interface.ts";
+import { STRIPES } from "./node-interface.ts";
 import type { Quorum } from "./query-voters.ts";
 import { read } from "./read.ts";
-import { STRIPES } from "./stripe.ts";
 
 export interface MaintenanceQuorum extends Quorum {
   readonly voters: readonly Node[];

@@ -3,7 +3,7 @@
  * The Redis keys of a node. Each contains the node's id, so several nodes can share a database.
  */
 import { storeKey } from "../../../redis/keys.ts";
-import { STRIPES, stripeOf } from "../stripe.ts";
+import { STRIPES, stripeOf } from "../node-interface.ts";
 
 const PATTERN = "quorum-consistency";
 

@@ -15,7 +15,7 @@ import { integer, list, text } from "../../../redis/reply.ts";
 import { extraRetentionMs, FENCES_KEPT_MS, opsText } from "../../records/write-conditions.ts";
 import { successorBallot } from "../ballot.ts";
 import type { Deleted, Hints, Node, Probed, Standing } from "../node-interface.ts";
-import { STRIPES, stripeOf } from "../stripe.ts";
+import { STRIPES, stripeOf } from "../node-interface.ts";
 import type {
   Accept,
   AcceptResult,

@@ -6,8 +6,8 @@ import { extraRetentionMs } from "../../records/write-conditions.ts";
 import { later, NO_BALLOT, successorBallot } from "../ballot.ts";
 import { leftMs, withoutContent } from "../expiry.ts";
 import type { Deleted, Standing } from "../node-interface.ts";
+import { STRIPES, stripeOf } from "../node-interface.ts";
 import { type VotedRecord, versionOf } from "../record.ts";
-import { STRIPES, stripeOf } from "../stripe.ts";
 import type {
   Accept,
   AcceptResult,

@@ -6,10 +6,10 @@ import { FENCES_KEPT_MS, parseOps } from "../../records/write-conditions.ts";
 import { ValueTooLarge } from "../../records/write-types.ts";
 import { versionWith } from "../expiry.ts";
 import type { Node } from "../node-interface.ts";
+import { stripeOf } from "../node-interface.ts";
 import type { VotedRecord } from "../record.ts";
 import { nodeKeys } from "../redis/node-keys.ts";
 import { RedisNode } from "../redis/redis-node.ts";
-import { stripeOf } from "../stripe.ts";
 import { ModelNode } from "./model-node.ts";
 
 const redis = useDirectRedis();
