@@ -8,12 +8,53 @@
  * 3. An evicted translation costs the client one NOSCRIPT and one EVAL.
  */
 import { createHash } from "node:crypto";
-import { type Command, keyword, type Translated } from "../command.ts";
+import { type Arg, type Command, keyword, type Translated } from "../command.ts";
 import type { CommandTable } from "../command-table.ts";
 import { isErrorReply, type Reply } from "../wire/reply-json.ts";
-import { guardScript } from "./key-guard.ts";
-import { LibraryTranslator } from "./library-translator.ts";
+import { guardLibrary, guardScript } from "./key-guard.ts";
 import { limitedReadGroup } from "./pending-limit.ts";
+
+// Translates function libraries that use Upstash's `allow-key-locking` flag in `register_function`. Plain Redis rejects
+// the flag, so it is removed and the key guard enforces it instead.
+//
+// FUNCTION LIST WITHCODE shows the original code, provided that this process loaded it.
+
+const LIBRARIES_MAX = 100;
+
+class LibraryTranslator {
+  /** Maps translated code to the original, oldest first. */
+  readonly #originals = new Map<string, string>();
+
+  /** Accepts any FUNCTION command. */
+  translate(command: Command, table: CommandTable): Translated {
+    const verb = keyword(command, 0);
+    if (verb === "LIST") return { command, restore: (reply) => this.#withSentCode(reply) };
+    const code = command.args.at(-1);
+    if (verb !== "LOAD" || !isFlagged(code)) return { command };
+    const end = code.indexOf("\n");
+    const guarded = `${code.slice(0, end + 1)}${guardLibrary(code.slice(end + 1), table)}`;
+    this.#remember(guarded, code);
+    return { command: { name: command.name, args: [...command.args.slice(0, -1), guarded] } };
+  }
+
+  #remember(guarded: string, code: string): void {
+    this.#originals.delete(guarded);
+    this.#originals.set(guarded, code);
+    const [oldest = ""] = this.#originals.keys();
+    if (this.#originals.size > LIBRARIES_MAX) this.#originals.delete(oldest);
+  }
+
+  #withSentCode(reply: Reply): Reply {
+    if (Array.isArray(reply)) return reply.map((item: Reply) => this.#withSentCode(item));
+    if (!Buffer.isBuffer(reply)) return reply;
+    const code = this.#originals.get(reply.toString());
+    return code === undefined ? reply : Buffer.from(code);
+  }
+}
+
+function isFlagged(code: Arg | undefined): code is string {
+  return typeof code === "string" && code.includes("\n") && code.includes("allow-key-locking");
+}
 
 // Parses the `#!lua` line of a script and removes the `allow-key-locking` flag, which exists only at Upstash and which
 // Redis rejects. Other flags and the line count are preserved, so that errors name the right line.
