@@ -18,12 +18,6 @@ import {
 } from "../runtime/durable-object-call.ts";
 import { TENANT_PAGE_KEYS, type TenantSource } from "../runtime/tenant-source.ts";
 
-/** Lists the tenants that have a store. */
-export const storeTenants: TenantSource = async (deps, after) => {
-  const { names, next } = await listStores(deps, { prefix: "", after, limit: TENANT_PAGE_KEYS });
-  return { names: names.map((name) => name.replace(/\/.*/, "")), next };
-};
-
 export type SstableStoreStub = Pick<
   SstableStore,
   | "get"
@@ -100,3 +94,9 @@ export async function listStores(
   const { items = [], next = null } = reply.answer ?? {};
   return { names: items.map(({ key }) => key), next };
 }
+
+/** Lists the tenants that have a store. */
+export const storeTenants: TenantSource = async (deps, after) => {
+  const { names, next } = await listStores(deps, { prefix: "", after, limit: TENANT_PAGE_KEYS });
+  return { names: names.map((name) => name.replace(/\/.*/, "")), next };
+};

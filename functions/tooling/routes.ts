@@ -1,4 +1,8 @@
-/** @module The routes of the tooling mount: the patterns' own endpoints, the backup routes and the manifest. */
+/**
+ * @module
+ * The routes of the tooling mount: the patterns' own endpoints, the backup routes and the manifest. All of them require
+ * an API key.
+ */
 import { type Context, Hono, type MiddlewareHandler } from "hono";
 import { hasScope, isPatternId } from "../../shared/config/scopes-and-tenants.ts";
 import type { PatternId } from "../../shared/patterns.ts";
@@ -20,8 +24,6 @@ import { NotConfigured } from "../http/problems/not-configured.ts";
 import { ErrorReply } from "../http/problems/problem.ts";
 import { respond, toErrorResult } from "../http/respond.ts";
 import type { TenantSource } from "../runtime/tenant-source.ts";
-
-// Makes an API key mandatory for everything in the tooling mount.
 
 /** Runs before routing, so that a caller without a key cannot even tell which patterns are served. */
 const requireApiKey: MiddlewareHandler<AppEnv> = async (c, next) => {

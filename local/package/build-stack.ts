@@ -26,40 +26,10 @@ import { COMMANDS, type PackageCommand } from "./commands.ts";
 import { compile, findImportedPackages } from "./compile.ts";
 import { type Build, PARTS, PROJECT_PARSERS } from "./on-demand-dependencies.ts";
 
-// Writes a manifest and a lock file for each part that the package's commands install. The versions and hashes come
-// from this project.
-
 const { dependencies, devDependencies } = JSON.parse(
   readFileSync(join(ROOT, "package.json"), "utf8"),
 );
 const VERSIONS: Readonly<Record<string, string>> = { ...dependencies, ...devDependencies };
-
-async function writeParts(folder: string): Promise<Pick<Build, "parts" | "tested">> {
-  const tested = { node: devDependencies.node, miniflare: devDependencies.miniflare };
-  const hashes = Object.entries(PARTS).map(async ([name, { packages }]) => {
-    const text = name === "node" ? tested.node : await writePart(join(folder, name), packages);
-    return [name, createHash("sha256").update(text).digest("hex").slice(0, 16)];
-  });
-  return { parts: Object.fromEntries(await Promise.all(hashes)), tested };
-}
-
-/** Returns the contents of the lock file. */
-async function writePart(folder: string, packages: readonly string[]): Promise<string> {
-  const manifest = {
-    name: "edge-kv-patterns-part",
-    version: "1.0.0",
-    private: true,
-    dependencies: Object.fromEntries(packages.map((name) => [name, VERSIONS[name]])),
-  };
-  mkdirSync(folder, { recursive: true });
-  writeFileSync(join(folder, "package.json"), `${JSON.stringify(manifest, null, 2)}\n`);
-  const lockFile = join(folder, "package-lock.json");
-  // npm prunes a copy of the project's lock file to the needed packages, without network access.
-  cpSync(join(ROOT, "package-lock.json"), lockFile);
-  const args = ["install", "--package-lock-only", "--ignore-scripts", "--offline", "--no-audit"];
-  await promisify(execFile)("npm", [...args, "--omit-lockfile-registry-resolved"], { cwd: folder });
-  return readFileSync(lockFile, "utf8");
-}
 
 /** The package's folder. Defaults to this project. */
 const [PACKAGE = ROOT] = process.argv.slice(2);
@@ -143,4 +113,35 @@ function hashFolder(folder: string): string {
   for (const file of files.sort())
     hash.update(file.slice(folder.length)).update(readFileSync(file));
   return hash.digest("hex").slice(0, 16);
+}
+
+/**
+ * Writes a manifest and a lock file for each part that the package's commands install. The versions and hashes come
+ * from this project.
+ */
+async function writeParts(folder: string): Promise<Pick<Build, "parts" | "tested">> {
+  const tested = { node: devDependencies.node, miniflare: devDependencies.miniflare };
+  const hashes = Object.entries(PARTS).map(async ([name, { packages }]) => {
+    const text = name === "node" ? tested.node : await writePart(join(folder, name), packages);
+    return [name, createHash("sha256").update(text).digest("hex").slice(0, 16)];
+  });
+  return { parts: Object.fromEntries(await Promise.all(hashes)), tested };
+}
+
+/** Returns the contents of the lock file. */
+async function writePart(folder: string, packages: readonly string[]): Promise<string> {
+  const manifest = {
+    name: "edge-kv-patterns-part",
+    version: "1.0.0",
+    private: true,
+    dependencies: Object.fromEntries(packages.map((name) => [name, VERSIONS[name]])),
+  };
+  mkdirSync(folder, { recursive: true });
+  writeFileSync(join(folder, "package.json"), `${JSON.stringify(manifest, null, 2)}\n`);
+  const lockFile = join(folder, "package-lock.json");
+  // npm prunes a copy of the project's lock file to the needed packages, without network access.
+  cpSync(join(ROOT, "package-lock.json"), lockFile);
+  const args = ["install", "--package-lock-only", "--ignore-scripts", "--offline", "--no-audit"];
+  await promisify(execFile)("npm", [...args, "--omit-lockfile-registry-resolved"], { cwd: folder });
+  return readFileSync(lockFile, "utf8");
 }

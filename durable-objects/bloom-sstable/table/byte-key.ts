@@ -5,7 +5,7 @@
  * for each character.
  */
 
-/** A range of keys, given as byte strings (see `byte-key.ts`). */
+/** A range of keys, given as byte strings. */
 export interface KeyRange {
   readonly from: string;
   /** The exclusive upper bound, or null for no bound. */

@@ -15,12 +15,10 @@ import {
 } from "../raw-store.ts";
 import { attachMetadata, hasMetadata, splitMetadata } from "./metadata.ts";
 
-// `get` and `getWithMetadata`, for one key or for many.
-
 /** `cacheTtl` is ignored, because nothing is cached. */
-export type GetOptions = string | { readonly type?: string } | undefined;
+type GetOptions = string | { readonly type?: string } | undefined;
 
-export interface Found {
+interface Found {
   readonly value: unknown;
   readonly metadata: unknown;
 }
@@ -72,12 +70,11 @@ function decoderFor(options: GetOptions, decoders: Readonly<Record<string, Decod
   };
 }
 
-// `put`: checks the arguments against the rules of Workers KV and the limits of a store, and writes the key.
-
 /** The minimum of Workers KV. A store has none, but code that runs here should also run there. */
 const TTL_SECONDS_MIN = 60;
 const TTL_SECONDS_MAX = LIMITS.ttlMs / 1_000;
 
+/** Checks the arguments against the rules of Workers KV and the limits of a store, and writes the key. */
 async function put(
   store: RawStore,
   key: string,
@@ -141,15 +138,16 @@ function tooLarge(): RangeError {
   );
 }
 
-// `list`: one page of names, expirations and metadata.
-//
-// A store ends a page early when its values are large. Much code for Workers KV reads only the first page and expects
-// up to 1,000 keys in it, so several pages of the store are joined into one.
-
 const KEYS_MAX = 1_000;
 /** Leaves most of the Free plan's 50 subrequests to the app. */
 const REQUESTS_MAX = 20;
 
+/**
+ * Returns one page of names, expirations and metadata.
+ *
+ * A store ends a page early when its values are large. Much code for Workers KV reads only the first page and expects
+ * up to 1,000 keys in it, so several pages of the store are joined into one.
+ */
 async function list(
   store: RawStore,
   options?: KVNamespaceListOptions,

@@ -1,3 +1,4 @@
+/** @module Reads several keys of a store in one request: by name (mget), or as a page of a listing. */
 import type * as z from "zod";
 import type { Listed, ListQuery } from "../../../durable-objects/bloom-sstable/sstable-store.ts";
 import type {

@@ -1,3 +1,5 @@
+/** @module Types and checks for the callbacks that an app passes to a middleware or a mount. */
+
 /**
  * The fallback when an app's types cannot be inferred: TypeScript does not pass them to a middleware created inside
  * `app.use(…)`. Its callbacks then accept any app's context, like Hono's own `Context`.

@@ -12,17 +12,18 @@
 import type { TracedResult, Tracer, TripCount } from "../../../shared/kernel/trace-hook.ts";
 import { DELIVERY, describeError, describeResult, type SpanResult } from "./span-result.ts";
 
-// Finds a live trace for the background work of a Durable Object.
-//
-// Such work keeps the async context of the invocation that started it. The runtime ends that invocation's trace when
-// the object's next event arrives, and drops whatever is recorded in it later. A busy consumer would lose nearly all
-// its spans.
-
 /** The root span of an object's latest invocation. */
 interface Latest {
   root: Span;
 }
 
+/**
+ * Finds a live trace for the background work of a Durable Object.
+ *
+ * Such work keeps the async context of the invocation that started it. The runtime ends that invocation's trace when
+ * the object's next event arrives, and drops whatever is recorded in it later. A busy consumer would lose nearly all
+ * its spans.
+ */
 class ObjectInvocations {
   readonly #latest = new WeakMap<object, Latest>();
   readonly #origins = new WeakMap<Span, { readonly root: Span; readonly latest: Latest }>();

@@ -14,13 +14,14 @@ import { isErrorReply, type Reply } from "../wire/reply-json.ts";
 import { guardLibrary, guardScript } from "./key-guard.ts";
 import { limitedReadGroup } from "./pending-limit.ts";
 
-// Translates function libraries that use Upstash's `allow-key-locking` flag in `register_function`. Plain Redis rejects
-// the flag, so it is removed and the key guard enforces it instead.
-//
-// FUNCTION LIST WITHCODE shows the original code, provided that this process loaded it.
-
 const LIBRARIES_MAX = 100;
 
+/**
+ * Translates function libraries that use Upstash's `allow-key-locking` flag in `register_function`. Plain Redis rejects
+ * the flag, so it is removed and the key guard enforces it instead.
+ *
+ * FUNCTION LIST WITHCODE shows the original code, provided that this process loaded it.
+ */
 class LibraryTranslator {
   /** Maps translated code to the original, oldest first. */
   readonly #originals = new Map<string, string>();
