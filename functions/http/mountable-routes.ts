@@ -11,7 +11,7 @@ import type { TenantSource } from "../runtime/tenant-source.ts";
 import type { AppEnv } from "./app-env.ts";
 import { baseApp } from "./base-app.ts";
 import type { Endpoint } from "./endpoint.ts";
-import { checkCallbacks } from "./hono/check-callbacks.ts";
+import { checkCallbacks } from "./hono/callbacks.ts";
 import { getExecutionContext } from "./hono/execution-context.ts";
 import type { Pattern } from "./hono/pattern-type.ts";
 import { joinHeaders } from "./hono/response-headers.ts";

@@ -11,7 +11,7 @@ import { listStores } from "../store-calls.ts";
 import { writeBatch } from "./batch.ts";
 import { callRequestStore, writeUntilKnown } from "./call-store.ts";
 import { incrementKey } from "./increment.ts";
-import { listKeys, readKeys } from "./list.ts";
+import { listKeys, readKeys } from "./mget-and-list.ts";
 import { explainCorruptStore, reject } from "./problems.ts";
 import {
   BATCH,

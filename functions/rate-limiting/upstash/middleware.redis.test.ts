@@ -4,7 +4,7 @@ import { Hono } from "hono";
 import { describe, it, onTestFinished, vi } from "vitest";
 import { countRoundTrips } from "../../../local/testing/store-costs.ts";
 import { useTestStores } from "../../../local/testing/use-test-stores.ts";
-import type { AnyEnv } from "../../http/hono/check-callbacks.ts";
+import type { AnyEnv } from "../../http/hono/callbacks.ts";
 import { Ratelimit, type UpstashRateLimitOptions, upstashRateLimit } from "./index.ts";
 import { BlockedCallers } from "./sdk.ts";
 
