@@ -5,8 +5,29 @@
 import { asRecord } from "../../../shared/kernel/as-record.ts";
 import { key } from "../app/api-key.ts";
 import { withCompactResponses } from "./compact-responses.ts";
-import { fetchStreamPreview } from "./event-stream-preview.ts";
 import { createResponseHistory } from "./response-placeholders.ts";
+
+const READ_MS = 3_000;
+
+/** Fetches an endless event stream, and returns the events of the first few seconds as a complete response. */
+async function fetchStreamPreview(...request: Parameters<typeof fetch>): Promise<Response> {
+  const [url, init] = request;
+  const stop = new AbortController();
+  const response = await fetch(url, { ...init, signal: stop.signal });
+  const timer = setTimeout(() => stop.abort(), READ_MS);
+  const reader = response.body?.pipeThrough(new TextDecoderStream()).getReader();
+  let text = "";
+  try {
+    for (let next = await reader?.read(); next?.value !== undefined; next = await reader?.read()) {
+      text += next.value;
+    }
+  } catch (error) {
+    if (!stop.signal.aborted) throw error;
+  } finally {
+    clearTimeout(timer);
+  }
+  return new Response(text, response);
+}
 
 interface SentRequest {
   url: string;
