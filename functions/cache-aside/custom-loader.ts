@@ -22,8 +22,8 @@ import type { ItemRef } from "./redis/keys.ts";
 const VERSION = "0";
 
 /**
- * Time within which every waiting client polls again after a fill. A client pauses for a fifth of the time that it has
- * already waited.
+ * Maximum time until every waiting client has polled again after a value is stored. Between polls, a client pauses for
+ * a fifth of the time that it has already waited.
  */
 const maxPollDelayMs = (loadMs: number) => Math.ceil(loadMs / 4) + 2_000;
 
@@ -46,7 +46,10 @@ export interface LoadedPoll {
   readonly mayStore: boolean;
   /** Identifies the caller across its polls. */
   readonly token: string;
-  /** From the previous poll: `loadedAtMs` of the expired entry that the first poll saw, or 0. */
+  /**
+   * The cursor from the previous poll: `loadedAtMs` of the expired entry that the first poll saw, or 0 if it saw no
+   * such entry.
+   */
   readonly cursor?: number | undefined;
 }
 
@@ -120,7 +123,7 @@ export async function waitForLoaded(
 export interface LoadedValue {
   readonly grant: Grant;
   readonly text: string;
-  /** Measured from the grant. A TTL of 0 stores nothing and lets the next caller load. */
+  /** TTL of the value, measured from the time of the grant. A TTL of 0 stores nothing and lets the next caller load. */
   readonly ttlMs: number;
   /** How long the load took. */
   readonly loadMs: number;
@@ -138,7 +141,8 @@ export async function storeLoaded(
     return false;
   }
   const loadedAtMs = Math.floor(Number(grant.grant) / 1_000);
-  // With more than half of the TTL left, every waiter polls before the value expires.
+  // After a slow load, the entry is retained beyond its TTL so that waiting callers still receive it. This is
+  // unnecessary if more than half of the TTL is left, because they all poll again before the value expires.
   const retentionMs = 2 * loadMs > ttlMs ? Math.max(ttlMs, loadMs + maxPollDelayMs(loadMs)) : ttlMs;
   const entry = {
     version: VERSION,

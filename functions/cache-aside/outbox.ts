@@ -18,7 +18,10 @@ import type { CacheStores } from "./stores.ts";
 /** Maximum number of abandoned rows that one run invalidates. */
 const ABANDONED_ROWS_MAX = 200;
 
-/** Maximum number of tombstones that one run deletes. This is more than a batch of writes can leave. */
+/**
+ * Maximum number of tombstones that one run deletes. This is more than one batch of writes can create, so tombstones do
+ * not accumulate.
+ */
 const TOMBSTONES_MAX = 2_000;
 
 const DRAIN_ROUNDS_MAX = 250;
@@ -61,8 +64,8 @@ ORDER BY queued_at LIMIT ${ABANDONED_ROWS_MAX}`;
 
 export interface SettleOptions {
   /**
-   * Minimum age at which another write's row counts as abandoned. Newer rows are probably about to be confirmed by the
-   * requests that wrote them.
+   * Minimum age at which another write's row counts as abandoned. A newer row probably belongs to a request that is
+   * still running and will complete the invalidation itself.
    */
   readonly abandonedAfterMs?: number;
   readonly tombstoneTtlMs?: number;

@@ -8,7 +8,10 @@
  * 2. Every ticket expires, because a request that the platform cancels does not return its ticket.
  */
 export interface ReadLimit {
-  /** Returns a ticket that is valid until `untilMs`, or null if the limit has been reached. */
+  /**
+   * Acquires a slot for one read. Returns a ticket that is valid until `untilMs`, or null if the limit has been
+   * reached.
+   */
   enter(nowMs: number, untilMs: number): number | null;
   leave(ticket: number): void;
 }

@@ -167,8 +167,8 @@ async function leaseAll(context: ReadContext, missing: readonly MissingItem[], t
 type Finish = (work: (stores: ReadStores) => Promise<unknown>) => unknown;
 
 /**
- * Runs work immediately that would otherwise run after the response. Redis failures are ignored, since they only make
- * other reads wait a little longer.
+ * Runs a cache update immediately instead of after the response. Redis failures are ignored, since they only make other
+ * reads wait a little longer.
  */
 function runImmediately(context: ReadContext): Finish {
   return async (work) => {

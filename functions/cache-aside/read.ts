@@ -315,8 +315,8 @@ export function toLoadedEntry(
 }
 
 /**
- * Timeout of a Redis call. It is generous because bypassing Redis costs a query for every read. The other half of the
- * time is reserved for Postgres.
+ * Returns half of the time until the deadline, as the timeout for a Redis call. The other half is reserved for
+ * Postgres. The timeout is generous because bypassing Redis costs a query for every read.
  */
 export function halfOfTimeLeft({ attempts }: Pick<ReadContext, "attempts">): number {
   return Math.floor(attempts.deadline.remainingMs() / 2);

@@ -88,8 +88,8 @@ export function storedDefinition({ text }: Board): string {
 const [EXACT, ANY] = ["?", "*"];
 
 /**
- * A definition that covers the keys of every UTC board and does not negate scores. `adopt-board.lua` narrows it to the
- * stored board.
+ * The definition that is assumed when nothing is known about a board. It covers the keys of every UTC board and does
+ * not negate scores. `adopt-board.lua` replaces it with the stored board's settings.
  */
 const WIDEST = "2 asc set earliest daily,weekly,monthly dense UTC";
 
@@ -110,7 +110,7 @@ function oneOf<Value extends string>(values: readonly Value[], text: string | un
 
 export interface Difference {
   readonly field: keyof BoardDefinition | "dense";
-  /** The board's current value, as JSON. */
+  /** The field's current value on the board, as JSON. */
   readonly present: string;
 }
 

@@ -42,8 +42,8 @@ export async function createBoard(
     try {
       return await send(context.redis);
     } catch (error) {
-      // An existing board must work on a full database, because a caller with a definition sends this request before
-      // any other call, even one that frees space.
+      // Creating a board that already exists must succeed even on a full database. A client with a board definition
+      // sends this request before any other call, including calls that would free space.
       if (!isFull(error) || !(await context.redis.command(["GET", keys.board], { timeoutMs })))
         throw error;
       return await send(evenIfFull(context.redis));

@@ -16,7 +16,7 @@ import { type ScanResult, skipEmptyPages } from "../http/key-value/skip-empty-pa
 import type { LeaderboardContext } from "./context.ts";
 import { boardKeyMatcher } from "./redis/keys.ts";
 
-/** Number of keys that one page scans. Reduced if they contain too many boards. */
+/** Number of keys that are scanned for one page. Reduced if the scan finds too many boards. */
 export const KEYS_PER_SCAN = 10_000;
 const KEYS_PER_SCAN_MIN = 10;
 
@@ -25,8 +25,8 @@ export interface ListPosition {
   /** The `SCAN` cursor. */
   readonly from: string;
   /**
-   * Set if the previous page did not fit all boards found at this cursor: its last name, and the cursor that its scan
-   * returned.
+   * Set if the boards found at this cursor did not all fit on the previous page. `after` is the last name on that page,
+   * and `next` is the cursor that its scan returned.
    */
   readonly rest: { readonly after: string; readonly next: string } | null;
   /** Number of keys to scan. Default: `KEYS_PER_SCAN`. */

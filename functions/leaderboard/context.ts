@@ -60,7 +60,10 @@ export function readBoard(
   return readConfig(context, boardConfig(context, name), options);
 }
 
-/** Caches the stored board that a script returned in response to a guess. */
+/**
+ * Caches the actual board configuration, which a script returns when it is called with a guessed board (see
+ * `guessBoard`).
+ */
 export function rememberBoard(context: LeaderboardContext, name: string, board: Board): void {
   context.boards.set(boardKeys(context.space, name).board, board, context.attempts.clock());
 }

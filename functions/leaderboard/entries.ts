@@ -2,8 +2,8 @@
  * @module
  * Converts consecutive elements of a sorted set into ranked entries.
  *
- * With `tie: "member"`, an element is the member itself. Otherwise it is `<place>:<member>`, where the place is a
- * 16-digit sequence number of the board's changes that breaks ties between equal scores. A hash stores each member's
+ * With `tie: "member"`, an element is the member itself. Otherwise it is `<place>:<member>`. The place is a tiebreaker
+ * for equal scores: a 16-digit sequence number that is assigned when the score changes. A hash stores each member's
  * place. Resubmitting an unchanged score keeps its place.
  *
  * An ordinal rank is the entry's position. A competition rank (1, 2, 2, 4) is one more than the number of strictly
@@ -35,7 +35,7 @@ export interface RankingSlice {
   readonly metadata: readonly (string | null)[];
 }
 
-/** 16 digits and a colon. */
+/** Length of an element's tiebreaker prefix: 16 digits and a colon. */
 const PLACE_CHARACTERS = 17;
 
 function placeCharacters({ tie }: Pick<Board, "tie">): number {

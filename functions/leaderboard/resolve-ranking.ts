@@ -99,7 +99,8 @@ function resolveTarget(
 }
 
 /**
- * Handles a window that the cached board lacks. Checks the stored board, which may have the window if it was recreated.
+ * Confirms that a window missing from the cached board is also missing from the stored board, which may have been
+ * recreated with that window.
  */
 export async function confirmMissingWindow(
   context: LeaderboardContext,

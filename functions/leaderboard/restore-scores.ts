@@ -1,7 +1,7 @@
 /**
  * @module
  * Restores the entries of a backup. Unlike a submit, which changes all open windows, a restore changes one ranking and
- * by default overwrites each score. Unchanged entries keep their places, so repeating a restore changes nothing.
+ * by default overwrites each score. Unchanged entries keep their tiebreakers, so repeating a restore changes nothing.
  */
 import { attemptWrite, type Expired } from "../../shared/kernel/attempts.ts";
 import { createOperation } from "../../shared/kernel/idempotency.ts";

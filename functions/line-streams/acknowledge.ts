@@ -84,7 +84,7 @@ export async function settle(
           groupKeys.group,
           ...partitionKeys(keys, groupKeys, touched),
           ...(failure ? [groupKeys.dead, groupKeys.letters] : []),
-          // Legacy operation key. The first version keyed operations by the group's name rather than its revision.
+          // Legacy operation key. The first release keyed operations by the group's name rather than its revision.
           operationKey(groupName),
         ],
         [

@@ -181,7 +181,10 @@ function withTimeout({ attempts }: StreamsContext, ms: number): Attempts {
   return { ...attempts, deadline: deadlineAfter(attempts.clock, boundMs) };
 }
 
-/** Waits for a wake-up. Also returns `unknown` if the Durable Object restarted during the wait. */
+/**
+ * Waits for a wake-up from the monitor. Returns `unknown` if the monitor has lost track of this poll, or if its Durable
+ * Object restarted during the wait.
+ */
 async function waitForWakeup(
   { monitor }: StreamsContext,
   waiter: Waiter,

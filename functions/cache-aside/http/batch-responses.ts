@@ -40,8 +40,8 @@ function getValueText(found: BatchItemResult | undefined): string {
 }
 
 /**
- * Memory for a response. Each value is held four times: in the store's reply, in its entry, and in the response's text
- * and bytes.
+ * Memory estimate for an `mget` response. Each value is held four times: in the store's reply, in its entry, and in the
+ * response's text and bytes.
  */
 export const MGET_SIZE: ReplySize<BatchResults> = {
   copies: 4,
@@ -56,7 +56,7 @@ export function serializePage({ items, next }: ItemPage): string {
   return `{"items":[${texts.join(",")}],"cursor":${JSON.stringify(next)}}`;
 }
 
-/** Memory for a page, estimated in the same way as `MGET_SIZE`. */
+/** Memory estimate for a page of items, calculated in the same way as `MGET_SIZE`. */
 export const PAGE_SIZE: ReplySize<ItemPage> = {
   copies: 4,
   sizeOf: ({ items }) => items.reduce((sum, { value }) => sum + value.length, 0),

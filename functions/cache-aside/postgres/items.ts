@@ -135,7 +135,8 @@ function decodeWriteResult(row: PostgresRow | undefined): ItemWriteResult {
 }
 
 /**
- * Age at which an outbox row counts as abandoned. Newer rows belong to writes that are probably about to confirm them.
+ * Age at which an outbox row counts as abandoned. A newer row probably belongs to a write request that is still running
+ * and will complete the invalidation itself.
  */
 export const ABANDONED_AFTER_MS = 3_000;
 

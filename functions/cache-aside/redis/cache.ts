@@ -31,7 +31,10 @@ export const LEASE_MS = 1_500;
 /** How long a grant is valid. Custom loaders may take minutes (`custom-loader.ts`). */
 export const GRANT_TTL_MS = 300_000;
 
-/** A timeout that is not extended for a distant store, because the read needs the rest of its time for Postgres. */
+/**
+ * Builds call options with a fixed timeout. The Redis client normally extends timeouts when latency to Redis is high,
+ * but a read needs the rest of its time for Postgres.
+ */
 export function fixedTimeout(timeoutMs: number): RedisCallOptions {
   return { timeoutMs, timeoutMaxMs: timeoutMs };
 }

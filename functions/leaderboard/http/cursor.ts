@@ -22,7 +22,7 @@ export const CURSOR_CHARACTERS_MAX = 512;
 
 const FORMAT = "1";
 
-/** An element is a member (`ForeignId`), optionally prefixed with its 17-character place. */
+/** An element is a member (`ForeignId`), optionally prefixed with its 17-character tiebreaker. */
 const FIELDS =
   /^1 ([A-Za-z0-9_-]{1,64}) ([a-zA-Z0-9-]{1,16}) (0|-?[1-9]\d{0,15}) ([^\p{Cc}\p{Surrogate}]{1,273})$/u;
 

@@ -1,6 +1,7 @@
 /**
  * @module
- * What a script returns instead of running when the Worker's cached board or its day is outdated.
+ * Corrections: the replies that a script returns, without doing its work, when the Worker's cached board or current day
+ * is outdated.
  */
 import type { Expired } from "../../../shared/kernel/attempts.ts";
 import { type Stale, staleOrExpired } from "../../../shared/redis/cached-config.ts";

@@ -12,9 +12,9 @@ export interface BoardKeys {
   readonly board: string;
   /** Hash: each member's metadata as JSON text, and the board's revision (see `submit.lua`). */
   readonly metadata: string;
-  /** Hash: each member's places (see `submit.lua`). Unused with `tie: "member"`. */
+  /** Hash: each member's tiebreakers ("places" in `submit.lua`). Unused with `tie: "member"`. */
   readonly members: string;
-  /** String: the last reserved place (see `submit.lua`). Unused with `tie: "member"`. */
+  /** String: the last reserved tiebreaker (see `submit.lua`). Unused with `tie: "member"`. */
   readonly sequence: string;
   /** Sorted set: the entries, best first. */
   ranking(id: string): string;

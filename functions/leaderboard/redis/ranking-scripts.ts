@@ -17,13 +17,19 @@ import amongSource from "./rank-among.lua";
 import ranksSource from "./ranks.lua";
 import readBoardSource from "./read-board.lua";
 
-/** The cached board or a guess, and the day (empty for the all-time ranking). */
+/**
+ * The arguments that a script checks before it reads: the text of the cached or guessed board, and the current day
+ * (empty for the all-time ranking).
+ */
 type Guard = [board: string, day: string];
 
 export interface ReadResult<Reply> {
   readonly kind: "read";
   readonly reply: Reply;
-  /** Set after a guess: the stored board, and the store's time if the script checked the day. */
+  /**
+   * Set if the script was called with a guessed board: the actual board, and the store's time if the script checked the
+   * day.
+   */
   readonly adopted?: { readonly board: Board; readonly storeNowMs: number };
 }
 
