@@ -20,12 +20,13 @@ import { canResume, matchesExportedLines } from "./resume-check.ts";
 export interface TransferOptions {
   readonly file: string;
   /**
-   * Identifies the data and the service, for the progress file. Null for an import that does not record its progress.
+   * Identifies this transfer (its data and its service) in the progress file. Null for an import that does not record
+   * its progress.
    */
   readonly copy: string | null;
   /**
-   * What to do after an interruption. By default, the transfer resumes if the finished part still matches the service,
-   * and otherwise starts over.
+   * How to continue after an interruption: `anew` starts over, and `unchecked` resumes without verification. By
+   * default, the transfer resumes if the finished part still matches the service, and otherwise starts over.
    */
   readonly repeat?: "anew" | "unchecked" | undefined;
   /** Prints a notice for the user, such as where the transfer resumes. */
@@ -65,7 +66,8 @@ export async function exportFile<Entry>(
   for (;;) {
     if (signal.aborted) return { records: written.records, isComplete: false };
     const page = await adapter.read(next).catch((error: unknown) => {
-      // Without a first page there is nothing to resume, and a full backup may go on without this file.
+      // If the first page fails, there is nothing to resume. Remove the empty file, because a full backup may skip this
+      // pattern and continue.
       if (next === "") rmSync(partial);
       throw error;
     });

@@ -70,8 +70,7 @@ type IndexedFile = z.infer<typeof Index>["files"][number];
 type Source = Pick<IndexedFile, "tenant" | "pattern" | "store">;
 
 /**
- * Writes a full backup. Any failure aborts it, because a backup must be complete.
- *
+ * Writes a full backup. Any failure aborts the export, because a backup must be complete.
  * @throws Error with a user-facing message
  */
 export async function exportAll(backup: BackupOptions): Promise<TransferResult> {
@@ -141,7 +140,10 @@ export function notServed(pattern: string): string {
   return `The Worker's tooling mount does not list ${pattern}. Add it to the mount's patterns.`;
 }
 
-/** A Redis token without its URL is a mistake, not a deployment without Redis. Skipping its patterns would lose their data. */
+/**
+ * Whether Redis has a token but no URL. That is a configuration mistake, not a deployment without Redis, so skipping
+ * the Redis patterns would leave their data out of the backup.
+ */
 async function isPartlyConfigured(
   { mount, clientOf }: BackupOptions,
   missing: string,

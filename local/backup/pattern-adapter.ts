@@ -41,7 +41,9 @@ export interface AdapterOptions {
   readonly prefix: string;
   /** Set for `--all`. The import then restores lost records and preserves newer writes. */
   readonly isBackup?: boolean;
-  /** When the backup was made, if it is from a version that did not record the resets of boards. */
+  /**
+   * The backup's creation time. Set only for backups from older versions, which did not record when boards were reset.
+   */
   readonly legacyBackupAtMs?: number | undefined;
   /** Notifies the user when the result differs from the file. */
   readonly say?: (sentence: string) => void;
@@ -54,7 +56,7 @@ export interface Page {
   readonly next: string | null;
   /** This page starts a section of related lines, which lasts until the next page with `isStart`. */
   readonly isStart?: boolean;
-  /** The current section is out of date, and must be removed from the file. */
+  /** If true, the current section is out of date, and must be removed from the file. */
   readonly isVoid?: boolean;
 }
 

@@ -238,7 +238,8 @@ async function resolveTarget(
   if (service.stack !== null) return unchecked;
   try {
     const found = await findTarget(service);
-    // Without a mount, use the URL exactly as it was typed, because it identifies an interrupted transfer.
+    // Without a mount, use the URL exactly as it was typed, because the URL is part of the transfer ID in the progress
+    // file.
     return found.mount === null ? unchecked : found;
   } catch (error) {
     // A Worker without the mount may still serve one pattern's own routes.

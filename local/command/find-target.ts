@@ -62,7 +62,7 @@ export async function findTarget(
     const problem = key === "" ? "is missing" : "must not contain spaces or line breaks";
     throw new TargetError("bad_key", `The API key ${problem}. Pass it with --key, or set KV_KEY.`);
   }
-  // The default path goes first, so that the app's own routes normally see no request.
+  // Probe the default mount path first, so that the app's own routes normally receive no request.
   const isOrigin = new URL(base).pathname === "/";
   const candidates = isOrigin ? [base + TOOLING_PATH, base] : [base, base + TOOLING_PATH];
   const responses: ProbeResponse[] = [];
@@ -153,7 +153,7 @@ async function isService(url: string, key: string): Promise<boolean> {
   return true;
 }
 
-/** A service responds to a request without a key with 401 only if its own API keys are configured. */
+/** Whether the service has API keys configured. Only then does it respond with 401 to a request without a key. */
 async function checksKeys(url: string): Promise<boolean> {
   return (await get(`${url}/metrics`, null)).status === 401;
 }

@@ -17,7 +17,7 @@ if (process.env[WORKER_ONLY_VARIABLE] === undefined) await build();
 else await mkdir(dir, { recursive: true });
 
 async function build(): Promise<void> {
-  // Only `wrangler dev` may serve pages that inject faults, and only into the stack whose databases it uses.
+  // Fault injection is enabled only under `wrangler dev`, and targets the local stack whose databases the Worker uses.
   const isDev = process.env["WRANGLER_COMMAND"] === "dev";
   const faultsUrl = isDev
     ? (process.env[FAULTS_VARIABLE] ?? readStack(DATA_DIR)?.faults.url)

@@ -153,7 +153,9 @@ function projectStores(): NonNullable<App["stores"]> {
   }
 }
 
-/** Prompts for the missing options and returns them as command-line arguments. Prompts again after invalid input. */
+/**
+ * Prompts for the missing options and returns them as command-line arguments. Repeats the prompt after invalid input.
+ */
 async function promptForOptions(names: readonly PromptedOption[]): Promise<string[]> {
   if (names.length === 0) return [];
   if (!process.stdin.isTTY || !process.stderr.isTTY) {

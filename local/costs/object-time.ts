@@ -19,7 +19,10 @@ interface Worker {
   fetch(request: Request, ...rest: unknown[]): unknown;
 }
 
-/** Tracks the billable duration of one object. */
+/**
+ * Tracks the billable duration of one object. `reasons` counts the calls and timers that currently keep the object
+ * awake.
+ */
 interface Meter {
   reasons: number;
   sinceMs: number;

@@ -41,7 +41,9 @@ export interface Operation {
 }
 
 const BATCH = 100;
-/** Writes move on to the next key after this many, because a caller that writes one key continuously is rejected. */
+/**
+ * The number of writes to one key before moving to the next, because continuous writes to a single key are rejected.
+ */
 const WRITES_PER_KEY = 50;
 const VALUE = { text: "x".repeat(240) };
 

@@ -71,7 +71,7 @@ const daily = (amount: number): Term => ({ included: amount * DAYS_A_MONTH });
 
 const WORKERS_FREE = {
   workerRequests: daily(100_000),
-  // There is no monthly limit, only one of 10 ms per request.
+  // CPU time has no monthly limit, only a limit of 10 ms per request.
   cpuMs: UNLIMITED,
   logGb: daily(0.5),
   logKeptGb: UNLIMITED,

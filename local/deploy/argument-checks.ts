@@ -41,7 +41,7 @@ export function uncheckedOptionNotes(passedOn: readonly string[]): readonly stri
 export function rejectOwnWorker(project: Project | null, names: readonly string[]): void {
   if (project?.file == null) return;
   const { file } = project;
-  // If the configuration is code, the name may be in a constant.
+  // If the configuration is a script, the Worker's name may be in a constant, so search all of its string literals.
   const isInCode = (name: string) => usesCf(project) && file.text.split(/["'`]/).includes(name);
   const own = names.find((name) => workerNames(project).includes(name) || isInCode(name));
   if (own === undefined) return;

@@ -217,7 +217,7 @@ function malformedValues(
 ): readonly Problem[] {
   const { known } = deployment;
   return findFaults(toPlainValues(known)).flatMap((fault) => {
-    // A fault in a list as a whole is reported under the name of its first part.
+    // An error that concerns a whole list is reported under the name of the list's first part.
     const name = partNames(fault.name).find((one) => (known[one]?.value ?? "") !== "");
     if (name === undefined) return [];
     return [{ what: fault.sentence, fix: correctionHint(deployment, name) }];

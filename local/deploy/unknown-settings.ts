@@ -20,7 +20,7 @@ const SETTINGS = [
   "LOCATION_HINT",
 ];
 
-/** A name with more edits than this may be intentional. */
+/** The largest edit distance that counts as a typo. A name that differs more may be intentional. */
 const TYPO_EDITS_MAX = 2;
 
 export interface UnknownName extends Problem {

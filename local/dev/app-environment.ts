@@ -87,7 +87,7 @@ function localStores(options: EnvironmentOptions, isLegacy: boolean): Store[] {
   if (needed.has("redis-nodes")) needed.add("redis");
   // Locks and rate limits would otherwise use the configured Redis, whose token only the deployment has.
   if (variable(project, REDIS_URL)) needed.add("redis");
-  // `start` always provided Redis, so the rate limiter stored its policies there.
+  // Earlier versions of `start` always provided Redis, so a legacy project has its rate-limit policies there.
   if (isLegacy && hasRedisData("main") && !variable(project, "RATE_LIMIT_STORE"))
     needed.add("redis");
   const wasSingleDatabase = isLegacy && hasRedisData("main") && !hasRedisData("node-1");

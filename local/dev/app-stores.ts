@@ -82,7 +82,7 @@ export async function startStores(options: StoresOptions): Promise<StartedStores
 
 async function chooseBases({ stores, redisPort, typed }: StoresOptions): Promise<PortBases> {
   const first = redisPort ?? DEFAULT_BASES.redisPort;
-  // No service runs, so its port only has to be valid.
+  // `dev` does not run the service, so the service's port only has to pass validation.
   const bases = { redisPort: first, port: first < 30_000 ? 60_000 : DEFAULT_BASES.port };
   const problem = basesProblem(bases);
   if (problem !== null) throw new Error(problem);

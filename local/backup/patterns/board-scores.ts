@@ -2,10 +2,12 @@
  * @module
  * Imports scores into a ranking.
  *
- * A backup is merged with the scores submitted since the loss, by the board's mode, as if it had come first. Only
- * increments are not idempotent, so each batch has an idempotency key derived from its position in the ranking. The
- * service retains those keys for a day, so a backup is added only to a board that was created or reset within that
- * time. Otherwise the better score wins.
+ * A restore merges the backup's scores with any scores submitted since the data was lost. It follows the board's mode,
+ * as if the backup's scores had been submitted first.
+ *
+ * On an `increment` board that merge is not idempotent, so each batch has an idempotency key derived from its position
+ * in the ranking. The service retains those keys for a day. The backup's scores are therefore added only if the board
+ * was created or reset within that time. On an older board, each member keeps the better of the two scores.
  */
 import type { Client } from "../../../shared/client/index.ts";
 import {
@@ -32,10 +34,10 @@ export interface Score {
   readonly endsAt?: string | undefined;
 }
 
-/** The history of the board that was backed up. */
+/** When the backed-up board was created and last reset. */
 export interface Original {
   readonly createdAt?: number | undefined;
-  /** Absent if it had never been reset. */
+  /** Absent if the board had never been reset. */
   readonly resetAt?: number | undefined;
 }
 

@@ -84,7 +84,7 @@ export function createBoardsAdapter(
       return isOver ? null : [`${getRankingId(entry)} ${entry.member}`, `${entry.score}`];
     },
     check: checked.check,
-    // With `latest`, the last of several equal scores is written first.
+    // On a board with `tie: "latest"`, equal scores are written in reverse order, so they must stay in one step.
     canSplit: (entry, next) =>
       checked.boards.get(entry.board)?.tie !== LATEST ||
       !isSameRanking(entry, next) ||

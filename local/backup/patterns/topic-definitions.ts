@@ -184,8 +184,9 @@ async function putGroup(client: Client, line: DefinitionLine, adapterOptions: Ad
     ...settings
   } = (isNewer && stored) || line;
   const body = { ...settings, ...(stored && { from: stored.from }) } as unknown as GroupBody;
-  // A line lacks `createdAt` if an earlier version wrote it, or if the exported group did not start from `latest`. In
-  // that case, any group other than the original receives all of its topic's messages.
+  // A line lacks `createdAt` if an earlier version wrote it, or if the exported group did not start from `latest`.
+  // Unless the stored group may be the one that was exported, the group is then rewound to receive all of the topic's
+  // messages.
   const mayBeOriginal = stored !== null && conflict === null;
   const createdAt = body.from === "latest" ? (line.createdAt ?? (mayBeOriginal ? null : 1)) : null;
   const put = (query: object) =>
