@@ -35,7 +35,10 @@ export interface DemoContext {
   every(pauseMs: number, round: (count: number) => Promise<unknown>): void;
   /** Retries a request until it succeeds or fails with an error that is not retryable. */
   withRetries<Given extends RequestResult>(send: () => Promise<Given>): Promise<Given>;
-  /** Calls `send` for each index below `count`, a few at a time, so that the panel's other requests are not starved. */
+  /**
+   * Calls `send` for each index below `count`, with limited concurrency, so that the panel's other requests are not
+   * starved.
+   */
   runConcurrently(count: number, send: (index: number) => Promise<unknown>): Promise<void>;
   /** The events that the timeline shows. */
   readonly trace: Trace;
@@ -57,7 +60,7 @@ export interface DemoHandle {
 }
 
 const RETRY_DELAY_MS = 300;
-/** One less than the page's limit on requests in flight. */
+/** The concurrency of `runConcurrently`: one less than the page's limit on requests in flight. */
 const CONCURRENCY = 5;
 const DELETING_MAX_MS = 1_000;
 

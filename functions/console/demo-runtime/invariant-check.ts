@@ -12,7 +12,7 @@ export class InvariantCheck {
     if (!holds) this.wrong.value += 1;
   }
 
-  /** Returns the message `how` if a check has failed, and false otherwise. */
+  /** Returns the given message if a check has failed, and false otherwise. */
   broken(how: string): string | false {
     return this.wrong.value > 0 && how;
   }

@@ -27,7 +27,7 @@ const REQUESTS_PER_ROUTE_MAX = 4;
 /** Lists and strings in a batch are truncated above these lengths. */
 const ENTRIES_MAX = 10;
 const TEXT_MAX = 100;
-/** A multiple of 4, so that truncated base64 stays valid. */
+/** The length to which long strings are truncated. It is a multiple of 4, so that truncated base64 stays valid. */
 const TEXT_SHOWN = 40;
 
 /** Wraps `request` to record everything that is sent through it. */

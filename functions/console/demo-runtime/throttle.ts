@@ -4,7 +4,10 @@
  */
 
 export interface Bounds {
-  /** Should match the number of connections that a browser opens to one host. */
+  /**
+   * The maximum number of concurrent requests. It should match the number of connections that a browser opens to one
+   * host.
+   */
   readonly inFlightMax: number;
   readonly perSecondMax: number;
 }

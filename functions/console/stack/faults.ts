@@ -55,7 +55,7 @@ const KINDS: Readonly<Record<string, string>> = {
   "drop-response": "dropping responses",
 };
 
-/** All panels of a page show the same state. */
+/** The broken stores. All panels of a page share this signal. */
 export const broken = signal<Broken | null>(null);
 
 /** Whether all nodes share one Redis process, so that they cannot be killed individually. */

@@ -12,7 +12,7 @@ import { Action } from "./action-button.tsx";
 export interface Figure {
   readonly label: string;
   readonly value: ComponentChildren;
-  /** `good` or `bad` only for a claim that was checked. */
+  /** Set to `good` or `bad` only if the figure reports a claim that was checked. */
   readonly tone?: "good" | "bad" | undefined;
 }
 

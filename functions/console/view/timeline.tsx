@@ -1,4 +1,7 @@
-/** @module What happened in the last seconds, one lane for each key, node or customer. */
+/**
+ * @module
+ * A timeline of the last 20 seconds, with one lane for each key, node or customer.
+ */
 import { useSignal } from "@preact/signals";
 import { useEffect, useRef } from "preact/hooks";
 import type { Mark, Tick, Trace } from "../demo-runtime/timeline-events.ts";

@@ -25,7 +25,7 @@ export class Orders {
   /** The number of acknowledged orders that were not read back intact. Null until all have been read. */
   readonly lost = signal<number | null>(null);
   readonly wasKilled = signal(false);
-  /** The time between the last acknowledgement before the Worker was killed and the first one after. */
+  /** The downtime: the time between the last acknowledgement before the Worker was killed and the first one after. */
   readonly silenceMs = signal<number | null>(null);
   readonly stats = signal<StoreStats | null>(null);
   /** The peak memory that all stores of the isolate had together. */

@@ -72,7 +72,8 @@ export function writeAndReadBack(context: DemoContext) {
     if (data === undefined) return;
     ring.value = data;
     const last = empty.value === null ? null : act.value;
-    // A single new epoch may only have returned leadership to a repaired node. Refilling a node takes at least two.
+    // A node counts as refilled only after two new epochs, because a single one may only have returned leadership to a
+    // repaired node.
     if (last === null || data.copying > 0 || data.epoch < last.epoch + 2) return;
     act.value = { ...last, filledAfterMs: performance.now() - last.atMs };
     trace.mark("filled", "good");

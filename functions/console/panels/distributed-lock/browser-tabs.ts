@@ -11,11 +11,14 @@ import { Trace } from "../../demo-runtime/timeline-events.ts";
 import { createLock } from "./locks.ts";
 
 export const WINDOW_TTL_MS = 3_000;
-/** The timeline's lanes: this window, and all other windows. */
+/** The timeline's lanes: one for this window, and one for all other windows. */
 export const SIDES = ["this one", "another"] as const;
 /** How long a hidden tab keeps running. It cannot pause at once, because only one of two tabs is visible. */
 const HIDDEN_MAX_MS = 120_000;
-/** Kept short, because the local stack leaves a closed window in the queue until its request ends. */
+/**
+ * How long one acquire request waits. It is short, because the local stack leaves a closed window in the queue until
+ * its request ends.
+ */
 const WAIT_MS = 8_000;
 
 interface ObservedLock {
@@ -71,7 +74,7 @@ export class Windows {
   /** Opens this page in a second window, and hands the lock to that window so that the user can close it. */
   openAnother(): void {
     const left = screenX + outerWidth - 480;
-    // The new window inherits this tab's `sessionStorage`, which includes the API key.
+    // The new window inherits the current tab's `sessionStorage`, which includes the API key.
     const opened = open(location.href, "_blank", `popup,width=480,height=860,left=${left}`);
     if (opened === null)
       throw new Error("The browser blocked the window. Allow pop-ups for this site.");

@@ -10,7 +10,7 @@ import { colourOf } from "../../view/colours.ts";
 import { createLock, isBroken, type Lease, nameOf, SPACE, token } from "./locks.ts";
 
 export const WORKERS = ["ann", "bob", "cid", "dan"] as const;
-/** How long a lease lasts if its owner does not release it. */
+/** The time that a lease lasts if its owner does not release it. */
 export const TTL_MS = 2_000;
 const WORK_MS = 1_000;
 const STEP_MS = 100;
@@ -35,7 +35,7 @@ export class Workers {
   readonly #context: DemoContext;
   readonly #lock: ReturnType<typeof createLock>;
   readonly #path: { readonly key: string };
-  /** Set while a freeze is pending for the next holder. Called when the freeze is over. */
+  /** Set while a freeze is pending for the next holder. The callback runs when that holder's freeze is over. */
   #thawed: (() => void) | null = null;
 
   /** @param isShown the workers pause while it returns false */

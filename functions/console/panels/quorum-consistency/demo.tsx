@@ -13,7 +13,7 @@ export const effort = "It writes and reads four keys, about 30 requests a second
 
 const TITLE =
   "Each tick is an acknowledged write. A bar means that the node has the newest value of every key";
-/** The number of writes after a fault that proves that writes continue. */
+/** The number of writes that must succeed after a fault before the demo claims that writes continue. */
 const ENOUGH = 12;
 
 export const Demo = defineDemo(

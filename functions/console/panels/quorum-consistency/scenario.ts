@@ -31,7 +31,10 @@ export class Quorum {
   readonly kept = new InvariantCheck();
   /** Checks that no write is rejected while two nodes are up. */
   readonly served = new InvariantCheck();
-  /** The writes since a node was last broken or repaired, and the slowest one before that. */
+  /**
+   * The count and the slowest latency of the writes since a node was last broken or repaired. `beforeMs` is the slowest
+   * latency before that.
+   */
   readonly recent = signal({ writes: 0, slowestMs: 0, beforeMs: null as number | null });
   readonly #context: DemoContext;
   /** The last acknowledged value of each key. */

@@ -7,7 +7,7 @@
 export const REQUESTS = 200;
 /** How many requests of a burst are allowed. */
 export const LIMIT = 100;
-/** The time in which one unit refills. It is longer than a whole burst takes. */
+/** The time in which the limiter refills one request. It is longer than a whole burst takes. */
 const UNIT_MS = 18_000;
 
 export const POLICY = { algorithm: "gcra", limit: LIMIT, windowMs: LIMIT * UNIT_MS } as const;

@@ -43,7 +43,7 @@ export function InlinePolicy({ kv, listed }: Kv & { readonly listed: Listed }) {
   const policy = entered.value ?? listed.policy;
   const unknown = entered.value === null ? listed.unknown : undefined;
   const isLimitKnown = unknown !== "limit";
-  /** The service validates the entry. */
+  /** A usage query lets the service validate the policy that the user has entered. */
   const enter = async (changed: Policy) => {
     const result = await kv.request(`POST ${LIMITER}/usage`, {
       body: { policy: changed, key: "-" },

@@ -14,7 +14,7 @@ import { InvariantCheck } from "../../demo-runtime/invariant-check.ts";
 import { unwrap } from "../../view/unwrap.ts";
 import { type Device, isRight, newDevice } from "./device.ts";
 
-/** Stays below the cart's limit of 999 per item. */
+/** The number of pens per SKU, which stays below the cart's limit of 999 per item. */
 const PENS_OF_A_KIND = 900;
 const ADD = "POST /session-store/session/cart/{sku}/add";
 
@@ -128,7 +128,7 @@ export class Shopper {
     });
   }
 
-  /** Both tabs add a pen at once. Then the cart must have all of them. */
+  /** Adds a pen from both tabs at once, and then checks that the cart contains every acknowledged pen. */
   async #shop(device: Signal<Device>): Promise<void> {
     const { kv, trace } = this.#context;
     const { name, colour, pens, unsure } = device.value;

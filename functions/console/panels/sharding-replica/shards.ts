@@ -13,7 +13,10 @@ export const SPARE = "shard-4";
 
 /** The lag from which a replica is shown as lagging. */
 const BEHIND_MS = 1_000;
-/** Longer than any real lag. An empty replica reports a lag that dates back to 1970. */
+/**
+ * A lag above this value means that the replica is empty, because an empty replica reports a lag that dates back to
+ * 1970.
+ */
 const EMPTY_MS = 1_000 * 86_400 * 365;
 
 /** Adds the spare shard, because the service lists only shards that have or had slots. */

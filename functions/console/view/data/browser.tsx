@@ -35,7 +35,7 @@ export interface BrowserProps<Page> {
   /** Loads one page. It may ignore the prefix, because the loaded entries are also filtered in the browser. */
   readonly load: (query: Query) => Promise<LoadResult<Page>>;
   readonly entries: (page: Page) => readonly ListEntry[];
-  /** The list resets when this changes. */
+  /** Identifies the list's sort order. The list resets when this value changes. */
   readonly order?: string;
   /** An extra URL segment before the selected name. */
   readonly under?: string;

@@ -32,7 +32,7 @@ export interface CommandProps<Name extends string, Data> {
   readonly done?: string | ((data: Data) => string);
   /** Whether the command deletes the selected entry. If so, the page returns to the list. */
   readonly closes?: boolean;
-  /** The field with the name to open next. */
+  /** The field whose value names the entry to open after the command succeeds. */
   readonly opens?: NoInfer<Name>;
 }
 

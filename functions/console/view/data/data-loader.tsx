@@ -99,8 +99,8 @@ export interface PagedProps<Page, Row> {
 }
 
 /**
- * A page may contain few matches or none. Each step loads pages until it has `found` new matches, or has made
- * `requestsMax` requests.
+ * The limits of one "Load more". A page may contain few matches or none, so pages are loaded until there are `found`
+ * new matches, or `requestsMax` requests were made.
  */
 const STEP = { found: 20, requestsMax: 20 };
 
