@@ -48,7 +48,7 @@ export interface StreamsContext {
    * cannot be created.
    */
   readonly announced: <Reply>(topic: string, write: () => Promise<Reply>) => Promise<Reply | null>;
-  /** Reports topic activity to monitoring, which uses it to alert on stopped consumers. */
+  /** Reports topic activity to monitoring, which raises an alert when consumers have stopped. */
   readonly note: (topic: string, sign: TopicSignal) => void;
   /**
    * Runs work after the response, with its own deadline. If `isIdle` is set, the work triggers no call to the metrics

@@ -34,8 +34,8 @@ export const LETTERS_PAGE_MAX = 100;
 /** Maximum number of dead letters that one call redrives. */
 const REDRIVE_MAX = 1_000;
 /**
- * Maximum number of redrive calls that a partition's mark lists individually. Other groups need this list to compute
- * their lag.
+ * Maximum number of redrive calls that are recorded individually in a partition's marker key. Other groups subtract the
+ * redriven entries when they compute their lag.
  */
 const CALLS_LISTED_MAX = 16;
 /** Keeps a response within 4 MiB, including JSON overhead. */
@@ -135,7 +135,7 @@ export async function redriveIds(
   return isFull && redriven === 0 ? { kind: "partition_full" } : { kind: "redriven", redriven };
 }
 
-/** Redrives the oldest dead letters, up to `REDRIVE_MAX`. Two round trips per hundred. */
+/** Redrives the oldest dead letters, up to `REDRIVE_MAX`. Takes two round trips per hundred dead letters. */
 export async function redriveAll(
   context: StreamsContext,
   groupName: GroupName,

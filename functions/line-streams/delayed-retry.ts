@@ -9,9 +9,15 @@
 import { shortHash } from "../../shared/kernel/encoding/short-hash.ts";
 import type { MessagePosition } from "./message-id.ts";
 
-/** How much a recomputed delay may grow. It normally only shrinks, but two senders' clocks can differ. */
+/**
+ * How much longer than the original delay a retry's recomputed delay may be. It is normally shorter, but the clocks of
+ * two senders can differ.
+ */
 const GROWTH_MS_MAX = 1_000;
-/** How much earlier a retry's due time may be. The original due time is late by however long its request took. */
+/**
+ * How much earlier than the original due time a retry's due time may be. The original was computed when its request
+ * reached the store, so it includes that request's latency.
+ */
 const EARLIER_MS_MAX = 30_000;
 
 export interface NewMessage {

@@ -104,8 +104,8 @@ export async function putGroup(
   );
   if (!("group" in reply)) return reply;
   rememberConfig(context, groupConfig(context, topic, name), reply.group.text);
-  // A poll may still be waiting on a deleted group with this name. It must fetch again, because the new group has no
-  // record of it. A group that is no longer ordered may also have messages for waiting polls.
+  // Wake the waiting polls. A poll may still be waiting on a deleted group with this name, and must fetch again because
+  // the new group has no record of that poll. Also, turning off `ordered` can unblock messages.
   if (reply.kind === "created" || reply.kind === "changed") {
     await notifyMonitor(context, (monitor) => monitor.due(topic, name, 0));
   }

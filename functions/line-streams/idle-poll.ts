@@ -1,7 +1,8 @@
 /**
  * @module
- * Makes waiting cheap. A group is idle when it has no message that is unread, unacknowledged or due soon. After an
- * empty long poll on an idle group, the consumer's polls only check that nothing has changed, for `IDLE_PERIOD_MS`.
+ * Reduces the Redis cost of long polls on idle groups. A group is idle when it has no message that is unread,
+ * unacknowledged or due soon. After an empty long poll on an idle group, the consumer's polls only check that nothing
+ * has changed, for `IDLE_PERIOD_MS`.
  *
  * Invariants:
  * 1. The check reports "idle" only if a fetch would find nothing. An idle group gets work only from a new stream entry,

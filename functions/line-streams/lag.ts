@@ -3,8 +3,8 @@
  * Computes a group's lag: the number of messages that it has not received yet.
  *
  * Redis counts the entries after the last one that the group has read. Some of these may be redriven messages of other
- * groups, which this group will skip. Each partition's mark lists them (`redis/dead-letters/redrive.lua`), so they can
- * be subtracted.
+ * groups, which this group will skip. Each partition's marker key lists the redriven entries
+ * (`redis/dead-letters/redrive.lua`), so they can be subtracted.
  */
 import { integer } from "../../shared/redis/reply.ts";
 
@@ -44,10 +44,10 @@ export interface RedrivenEntries {
 }
 
 /**
- * Parses the redriven entries from a partition's mark.
+ * Parses the redriven entries from the value of a partition's marker key.
  *
- * @param mark empty if nothing was redriven
- * @param firstId the id of the partition's first entry, or empty if it has none
+ * @param mark that value, or empty if nothing was redriven
+ * @param firstId the id of the partition's first entry, or empty if the partition has no entries
  */
 export function parseRedriven(mark: string, firstId: string): RedrivenEntries {
   if (mark === "" || firstId === "") return { runs: [], deleted: [0, 0] };

@@ -195,8 +195,8 @@ export async function fetchMessages(
 }
 
 /**
- * An empty result with `hasMore` is the stored result of an earlier copy of the call, and does not prove that the group
- * is idle.
+ * Whether a fetch result proves that the group is idle. An empty result with `hasMore` does not, because it is the
+ * stored result of an earlier duplicate of the call.
  */
 function showsIdle({ messages, dueInMs, hasMore }: PollResult): boolean {
   return messages.length === 0 && dueInMs === null && !hasMore;

@@ -247,7 +247,8 @@ async function delay(
   };
   maintain(topic);
   const groups = groupNames.get(topic) ?? "";
-  // A caller-supplied key can cancel the messages, so its result is retained for the duration of the delay as well.
+  // Messages can be cancelled by their idempotency key until they are due, so the result of a send with such a key is
+  // also retained for the length of the delay.
   const hasCallerKey = operation.resultTtlMs === CALLER_RESULT_TTL_MS;
   const longestDelayMs = Math.max(...messages.map(({ delayMs = 0 }) => delayMs));
   const lastAtMs = Math.max(...messages.map(({ deliverAtMs = 0 }) => deliverAtMs));
@@ -310,8 +311,9 @@ function rememberTopic(context: StreamsContext, name: string, topic: Topic): Top
 }
 
 /**
- * Returns each message's partition, and the distinct partitions touched. For a guessed topic, returns hashes, which the
- * script reduces modulo the stored partition count, and all partitions.
+ * Returns each message's partition, and the distinct partitions that the batch affects. A guessed topic's partition
+ * count is unknown, so in that case it returns the hashes of the keys, which the script maps to partitions, and lists
+ * all partitions as affected.
  */
 function partitionsFor(messages: readonly NewMessage[], topic: Topic, keylessHash: number) {
   if (isGuess(topic)) {

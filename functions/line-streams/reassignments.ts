@@ -55,7 +55,7 @@ export function reassign(
  * Removes a consumer and ends its waiting polls. Its unacknowledged messages become due immediately for other
  * consumers, unless it returned them with a delay. One round trip.
  *
- * @param then `leave` if the consumer has settled everything that it received
+ * @param then `leave` for a graceful shutdown, in which the consumer has settled every message that it received
  */
 export function removeConsumer(
   context: StreamsContext,

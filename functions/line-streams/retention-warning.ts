@@ -1,7 +1,8 @@
 /**
  * @module
  * Warns when a topic without limits accumulates acknowledged messages. Nothing deletes them, so they eventually fill
- * the database, and a default retention must not be introduced to prevent that.
+ * the database, and a default retention is not an option because it would delete data that users have not agreed to
+ * lose.
  *
  * The check reads the topic's stats, so it runs only once per `ACKS_PER_CHECK` acknowledgements, after the response.
  */
@@ -19,7 +20,10 @@ import { hasLimits } from "./topic-config.ts";
  */
 const RETAINED_MAX = 1_000;
 const ACKS_PER_CHECK = 1_000;
-/** A group older than this has probably been served by other isolates, whose counts are lost. */
+/**
+ * Age up to which a group counts as new. An older group's earlier acknowledgements were probably counted by other
+ * isolates, and those counts are not available here.
+ */
 const NEW_GROUP_MS = 3_600_000;
 
 /** This isolate's acknowledgements since the last check. Evicted with the cached group. */

@@ -141,7 +141,7 @@ function toConsumerStats(
       alive,
     };
   });
-  // Omit consumers that are silent and hold no messages, even though their names may still be stored.
+  // Omit consumers that are no longer alive and hold no messages, even though their names may still be stored.
   return all.filter(({ alive, pending }) => alive || pending > 0);
 }
 

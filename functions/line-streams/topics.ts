@@ -169,8 +169,9 @@ async function put(
   if (!("topic" in reply)) return reply;
   rememberConfig(context, topicConfig(context, name), reply.topic.text);
   if (reply.kind === "created" || !hasLimits(reply.topic)) return reply;
-  // Request maintenance even if nothing changed, because the call that made the change may have failed to. Clients
-  // store their definition again every minute, and those calls do not wait for the monitor.
+  // Request maintenance even if nothing changed, because the earlier call that made the change may have failed before
+  // it requested maintenance. Clients store their definition again every minute, and those calls do not wait for the
+  // monitor.
   if (reply.kind !== "changed" && definitionRevision > 0) {
     context.afterReply(({ monitor }) => monitor.watch(name, 0));
   } else await notifyMonitor(context, (monitor) => monitor.watch(name, 0));

@@ -28,7 +28,10 @@ const TTL_S_MAX = 366 * 24 * 60 * 60;
 
 /** The errors of a Durable Object or a service that is too old to have `increment`. */
 const OUTDATED = ["outdated_object", "no_such_endpoint"];
-/** The second attempt follows the deletion of a `Counter` whose window has ended. */
+/**
+ * Maximum number of `increment` attempts. A second attempt is needed after an expired `Counter` has been deleted from
+ * the key.
+ */
 const INCREMENTS_MAX = 2;
 
 type Storage = Pick<Values, "get" | "entry" | "set" | "update" | "delete"> & {
@@ -47,7 +50,7 @@ interface Counter {
  * characters. Values are not hidden, and contain session tokens.
  *
  * @param values `kv.store(name)`, which needs no Redis and counts atomically; or `kv.quorum`, `kv.ring` or `kv.shards`,
- * whose counts for better-auth's rate limiter have to retry under a burst from one address
+ * which count by compare-and-swap, so that better-auth's rate limiter needs retries during a burst from one address
  */
 export function secondaryStorage(values: Storage, clock: Clock = PLATFORM.clock): SecondaryStorage {
   const storageKey = (key: string) => `better-auth:${shortHash(key)}`;

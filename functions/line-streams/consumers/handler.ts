@@ -2,8 +2,9 @@
  * @module
  * Calls a consumer's function or webhook with a message, and decides when a failed message is redelivered.
  *
- * Invariant: a delivery that runs out of subrequests does not count, unless its call ran alone. No retry can help such
- * a call, so its message must eventually become a dead letter.
+ * Invariant: a delivery whose handler runs out of subrequests does not count towards `maxDeliveries`, unless that
+ * handler was the only one running. In that case a retry would hit the same limit, so the message must eventually
+ * become a dead letter.
  */
 
 import { toFailure } from "../../../shared/client/consumer/failure.ts";
@@ -128,8 +129,8 @@ export class Handler {
     const nack: Settlement = { kind: "nack", delayMs, failure: toFailure(error) };
     if (call === undefined) return await fetcher.settle(message, nack);
     if (!reportsSubrequestLimit(error) && !fetcher.budget.wasLoweredDuring(call)) {
-      // A handler may hide the subrequest limit behind its own error. In that case this request fails too, which
-      // reveals the limit.
+      // A handler may have caught the subrequest limit error and thrown its own. In that case this `nack` hits the
+      // limit too, which reveals the real cause.
       try {
         await fetcher.settleOnce(message, nack);
         return this.#reportThrown(error, message);

@@ -14,8 +14,8 @@ import { type Delivery, POLL_MAX } from "../poll.ts";
 
 const PARKED_MS = 60_000;
 /**
- * Additional delay for each message that is already parked, so that re-parking never takes up all of the consumer's
- * time.
+ * Additional delay for each message that is already parked. Without it, a large backlog would come due and be parked
+ * again so often that the consumer could do nothing else.
  */
 const PARKED_MS_PER_MESSAGE = 20;
 /**
@@ -44,7 +44,10 @@ export class KeyLimit {
     this.#perKey = perKey;
   }
 
-  /** Counts a call until the returned function is called. Messages without a key have no limit. */
+  /**
+   * Registers a running call for this key, and returns a function that unregisters it. Messages without a key have no
+   * limit.
+   */
   enter(key: string | null): () => void {
     if (key === null) return () => {};
     this.#calls.set(key, (this.#calls.get(key) ?? 0) + 1);

@@ -39,7 +39,10 @@ const NAMES_MAX = 500;
  */
 const FUNCTION_CALLS = 5;
 const WEBHOOK_CALLS = 15;
-/** Maximum number of alarms that a request waits for. Running handlers can use up the subrequests of each alarm. */
+/**
+ * Maximum number of alarms that a Redis request waits for when no subrequests are left. Each alarm resets the
+ * subrequest count, but running handlers can use it up again.
+ */
 const ALARMS_MAX = 10;
 /** Pause before fetching again when a message in an ordered group is due but blocked by an earlier message. */
 const BLOCKED_MS = 250;
@@ -242,7 +245,7 @@ export class MessageFetcher {
     return delivery;
   }
 
-  /** Counts a call against `perKey` until the returned function is called. */
+  /** Registers a running call against the `perKey` limit, and returns a function that unregisters it. */
   enter(key: string | null): () => void {
     return this.#limit?.enter(key) ?? (() => {});
   }
@@ -251,7 +254,7 @@ export class MessageFetcher {
     await this.#settleAll([this.getDelivery(message)], settlement);
   }
 
-  /** Like `settle`, but fails if no subrequest is left. */
+  /** Like `settle`, but throws if no subrequests are left, instead of waiting for the next alarm. */
   async settleOnce(message: Message, settlement: Settlement): Promise<void> {
     await traced(`line-streams.${settlement.kind}`, () =>
       settle(this.#host.createContext(), this.#group, [this.getDelivery(message)], settlement),

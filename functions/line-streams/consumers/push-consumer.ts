@@ -57,7 +57,7 @@ export class PushConsumer {
   #fetcher: MessageFetcher | undefined;
   /** Stops the current run. Null between runs. */
   #stop: AbortController | null = null;
-  /** Set when something has happened since the last fetch started. */
+  /** Set when messages may have become available since the last fetch started. */
   #shouldFetch = true;
   /** Set while the last fetch is known to have drained the group. */
   #drained: { readonly fetchedAtMs: number; readonly dueAtMs: number } | null = null;
@@ -242,7 +242,10 @@ export class PushConsumer {
     }
   }
 
-  /** Returns the end of the announced sends, or Infinity if they had all ended by `atMs`. */
+  /**
+   * Returns the time until which announced sends may still append messages, or Infinity if that time is not after
+   * `atMs`.
+   */
   #expectedAfter(atMs: number): number {
     const { expectedUntilMs = 0 } = this.#stored() ?? {};
     return expectedUntilMs > atMs ? expectedUntilMs : Infinity;

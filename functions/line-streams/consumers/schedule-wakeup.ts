@@ -29,7 +29,7 @@ export interface ConsumerObject {
 
 const OBJECTS = objectBinding<ConsumerObject>("STREAM_MONITOR");
 
-/** An announcement also covers further sends from this isolate that start within this time. */
+/** How long this isolate reuses an announcement for further sends to the same topic. */
 const SHARED_MS = 15_000;
 /** Allowance for clock skew. */
 const MARGIN_MS = 5_000;

@@ -28,7 +28,7 @@ const RETRY_AFTER_MS_MAX = 86_400_000;
 /** Pause after an overload status without `Retry-After`. */
 const THROTTLE_MS = 1_000;
 const OVERLOADED = [429, 502, 504];
-/** The statuses with which Cloudflare reports error 1042. */
+/** The statuses with which Cloudflare reports error 1042, a blocked request to another Worker in the same zone. */
 const SAME_ZONE = [404, 530];
 
 const GONE_ADVICE =

@@ -4,7 +4,10 @@
  */
 import * as z from "zod";
 
-/** A time further in the past is a mistake, such as seconds instead of milliseconds. */
+/**
+ * Limit for negative delays. A target time more than a year in the past is a mistake, such as a timestamp in seconds
+ * instead of milliseconds.
+ */
 const ELAPSED_MS_MAX = 365 * 86_400_000;
 
 /** A duration, rounded up to a whole millisecond. */

@@ -38,7 +38,10 @@ const DelayMs = delay(DELAYED_MS_MAX).meta({
 const TIME = {
   error: "must be a time in Unix milliseconds, or in ISO 8601 with a zone: 2026-12-24T18:00:00Z",
 };
-/** The year 2001. Anything lower is most likely in seconds, and would mistakenly be delivered immediately. */
+/**
+ * The earliest accepted `deliverAt`, in the year 2001. A lower value is most likely in seconds, and its message would
+ * be delivered immediately by mistake.
+ */
 const TIME_MS_MIN = 1e12;
 
 const DeliverAt = z

@@ -7,7 +7,10 @@ import { DELAYED_MS_MAX, type NewMessage } from "../produce.ts";
 import { PAYLOAD_BYTES_MAX } from "./message-schema.ts";
 import { payloadTexts } from "./raw-payloads.ts";
 
-/** "In exactly seven days" must pass even if the caller's clock is ahead. */
+/**
+ * Allowance for clock skew, so that a `deliverAt` of exactly seven days from now is accepted even if the caller's clock
+ * is ahead.
+ */
 const CLOCK_SKEW_MS = 60_000;
 
 interface MessageInput {

@@ -107,8 +107,8 @@ class RequestContext implements StreamsContext {
     if (this.#caller.credential) return;
     const { isolate, waitUntil } = this.#deps;
     isolate.metrics.note({ ...sign, of: `${this.space.tenant}/${topic}` });
-    // Subscriptions and push consumers have no request end that would trigger a flush. An idle wait must not call the
-    // hub, though.
+    // Flush the metrics here, because subscriptions and push consumers have no end of request that would trigger a
+    // flush. Idle polls are excluded, since they must not call the metrics hub.
     if (sign.kind !== "read" || sign.isBusy) isolate.flush?.plan(waitUntil);
   }
 

@@ -50,12 +50,12 @@ const RETRY_AFTER_END_MS = 10;
 /** Subrequests reserved for returning messages to the group. */
 const SUBREQUESTS_RESERVED = 5;
 /**
- * Lower bound for the learned limit. The smallest plan allows 50 subrequests, so hitting the limit sooner means that
- * the enclosing app has used some.
+ * Lower bound for the subrequest limit that this isolate learns. The smallest Workers plan allows 50 subrequests, so
+ * hitting the limit sooner means that the enclosing app has used some of them.
  */
 const SUBREQUEST_LIMIT_MIN = 40;
 
-/** The plan's subrequest limit, which this isolate learns by hitting it. */
+/** The subrequest limit of the Workers plan. It is unknown until a subscription in this isolate hits it. */
 const plan = { sentMax: Number.POSITIVE_INFINITY };
 
 export interface Subscriber extends GroupName {

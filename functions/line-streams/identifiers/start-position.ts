@@ -26,7 +26,10 @@ export function isStart(text: string): boolean {
   return START_PATTERN.test(text) && (!TIME.test(text) || parseTime(text) !== null);
 }
 
-/** More messages than Redis can append in a millisecond, and small enough to be exact in a script. */
+/**
+ * The highest sequence number in a stream id. It exceeds what Redis can append in one millisecond, and Lua can still
+ * represent it exactly.
+ */
 const SEQUENCE_MAX = 999_999_999_999_999;
 
 /** Returns the stream id after which the group starts, on every partition. */

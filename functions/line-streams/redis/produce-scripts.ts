@@ -106,8 +106,8 @@ function decodeOutcome(reply: RedisReply): Appended | Stale | Expired {
 }
 
 /**
- * `fingerprint delayed:kept_ms:longest_delay_ms:nonce,cancelled places`. Older versions omitted the delay, which then
- * equals `kept_ms`.
+ * The stored result of a delayed send: `<fingerprint> delayed:<retained ms>:<longest delay ms>:<nonce>[,<cancelled
+ * count>] <positions>`. Older versions omitted the longest delay, which then equals the retained time.
  */
 const DELAYED_RESULT = /^(\S+) delayed:(\d+):(?:(\d+):)?[^, ]+(,\d+)? (.+)$/;
 
