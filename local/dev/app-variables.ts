@@ -151,8 +151,8 @@ export function appVariables(stackVariables: Variables, { project, own, stores }
   const entries = Object.entries(stackVariables).flatMap(([name, value]): [string, string][] => {
     const store = Object.entries(STORE_VARIABLES).find(([, names]) => names.includes(name))?.[0];
     if (store !== undefined) return stores.some((one) => one === store) ? [[name, value]] : [];
-    // `INSTANCE` overrides the configuration, because it only serves to keep earlier data reachable, and that data was
-    // stored regardless of the configuration.
+    // The stack's `INSTANCE` overrides the one in the Wrangler configuration. It exists only to keep earlier local data
+    // reachable, and that data was stored under it whatever the configuration said.
     if (name === "INSTANCE") return name in own ? [] : [[name, value]];
     if (!isSet(name)) return [[name, value]];
     const next = SPLITTABLE_LISTS.includes(name)

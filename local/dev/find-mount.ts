@@ -21,7 +21,10 @@ export interface MountSearch {
 }
 
 export interface FoundMount {
-  /** If no mount was found, this has the most likely URL, because the user can add a mount while `dev` runs. */
+  /**
+   * The app's address. If no mount was found, its URL is the most likely candidate, because the user can add a mount
+   * while `dev` runs.
+   */
   readonly app: RunningApp;
   /** A message for the user, or null if the mount works. */
   readonly problem: string | null;

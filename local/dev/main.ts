@@ -106,14 +106,14 @@ try {
   }
 }
 if (stopped.aborted) say("\nStopped. Your data is kept.");
-// A request to the app may still be waiting for its timeout.
+// Exit explicitly, because a pending request to the app could keep the process alive until its timeout.
 process.stdout.write("", () => process.exit());
 
 async function dev(): Promise<number> {
   const words = commandWords(passedOn);
   const invocation = readInvocation(words);
   const { project } = invocation;
-  // Another command may configure its Worker in a different way.
+  // Only the default command needs a Wrangler configuration. A custom command may configure its Worker differently.
   if (project.file === null && passedOn.length === 0)
     throw new Error(
       `There is no Wrangler configuration in ${process.cwd()}. Run this in your Worker's folder, or create a Worker with the init command. To run the ready-made service, use ${commandText("start")}.`,
@@ -131,7 +131,8 @@ async function dev(): Promise<number> {
     if (command.isWrangler) await expectFreePort(command, project);
     const sources = projectSources(project);
     const requested = STORES.filter((store) => options.with?.split(",").includes(store));
-    // A file left behind by a killed run would hide the user's .env files and shell variables.
+    // Remove variables left behind by a killed run. Their `.dev.vars` would hide the user's .env files and shell
+    // variables.
     if (readStack(dataDir) === null) removeDevVars(join(project.dir, ".dev.vars"), null);
     const file = variablesFile(invocation);
     const environment = await openEnvironment({
@@ -229,7 +230,7 @@ async function runApp(
       // The command's output is piped through this process, so it cannot detect the terminal's color support.
       ...(process.stdout.isTTY && process.stdout.hasColors() ? { FORCE_COLOR: "1" } : {}),
       ...env,
-      // As in a package script, so that the project's own `vite` or `cf` is found.
+      // Add `node_modules/.bin` as package scripts do, so that the project's own `vite` or `cf` is found.
       PATH: [env["PATH"], join(packageDir(process.cwd()), "node_modules", ".bin")].join(delimiter),
       ...(port === null ? {} : { PORT: String(port) }),
     },

@@ -78,7 +78,8 @@ async function terminateChildren(
   group: number,
   { mark, wereAsked: wereSignaled }: { readonly mark: string; readonly wereAsked: boolean },
 ): Promise<void> {
-  // On Linux, do not look processes up by group: zombies would count, and many containers never reap them.
+  // On Linux, find processes by the environment marker rather than by group. A group lookup would include zombies,
+  // which many containers never reap.
   const remaining = () =>
     process.platform === "linux" ? startedWith(mark) : signal(-group, "SIGCONT") ? [-group] : [];
   // A second signal would interrupt the group members that are already cleaning up.

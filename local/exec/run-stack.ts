@@ -94,8 +94,8 @@ export async function startOwnStack(
 }
 
 /**
- * Starts a Worker on the stores of a running stack. The command gets no `CONTROL` URL, because a fault would also
- * affect the stack's other users. Rejects like `startOwnStack`.
+ * Starts a Worker on the stores of a running stack. The command gets no `CONTROL` URL (the fault-injection endpoint),
+ * because a fault would also affect the stack's other users. Rejects like `startOwnStack`.
  */
 export async function useRunningStack(run: Run, running: StackFile): Promise<RunStack> {
   run.say(`Using the running stack's Redis and Postgres (pid ${running.pid}).`);

@@ -84,8 +84,8 @@ export function send(response: ServerResponse, reply: HttpReply): void {
 
 /**
  * Omits the `Date` header and, if the client sent no `Connection` header, the keep-alive headers. The Worker is such a
- * client. Its runtime retains every header until the next full garbage collection, then frees them one by one while all
- * requests wait, which accounts for 10% of that pause.
+ * client. Its runtime retains every response header until the next full garbage collection, which blocks all requests.
+ * Freeing the headers accounts for 10% of that pause.
  */
 function omitDefaultHeaders(response: ServerResponse): void {
   response.sendDate = false;

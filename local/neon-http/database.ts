@@ -89,7 +89,7 @@ export type SqlOutcome =
   | { readonly kind: "lost"; readonly message: string }
   /** No connection could be opened, so nothing ran. `error` is the server's error, if it sent one. */
   | { readonly kind: "unavailable"; readonly message: string; readonly error: PostgresError | null }
-  /** The queue was full or the request waited too long, so nothing ran. */
+  /** The request queue was full or the request timed out in it, so nothing ran. */
   | { readonly kind: "busy" }
   /** The request was aborted. A transaction had no effect, but a single statement may have run. */
   | { readonly kind: "cancelled" }
@@ -110,8 +110,8 @@ export interface SqlDatabase {
   /** Gives running requests a moment to finish, then ends them. Safe to call twice. */
   close(): Promise<void>;
   /**
-   * Returns the same server for another user and database. If absent, there is a single database regardless of the
-   * connection string.
+   * Returns a client for a different user and database on the same server. If this method is absent, all connection
+   * strings use a single database.
    */
   named?(names: DatabaseNames): SqlDatabase;
 }

@@ -76,7 +76,8 @@ function checkParts({ name, module, parts, optionalParts = [] }: PackageCommand)
   const files = [module, ...started].map((path) => `${path}.js`);
   const installed = [
     ...LAZY_PACKAGES,
-    // A command without parts runs where the package is installed.
+    // A command without parts runs directly from the installed package, so it can use the package's regular
+    // dependencies.
     ...(parts.length === 0 ? PROJECT_PARSERS : []),
     ...[...parts, ...optionalParts].flatMap((part) => PARTS[part].packages),
   ];

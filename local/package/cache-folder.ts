@@ -13,7 +13,10 @@ import { existsSync, readdirSync, renameSync, rmSync, statSync, utimesSync } fro
 import { homedir } from "node:os";
 import { isAbsolute, join, resolve } from "node:path";
 
-/** Lets a user switch between two projects with different package versions without a download. */
+/**
+ * The number of versions to keep. Two let a user switch between projects with different package versions without a
+ * download.
+ */
 const VERSIONS_KEPT = 2;
 /** Recently used versions are retained, because a running command may start a process from its version at any time. */
 const IN_USE_MS = 7 * 24 * 3_600_000;

@@ -13,7 +13,10 @@ export interface PackageCommand {
   readonly parts: readonly PartName[];
   /** The parts that the command installs itself if the project needs them. */
   readonly optionalParts?: readonly PartName[];
-  /** The command runs one of the user's programs, which must get the user's own Node. */
+  /**
+   * Set if the command runs one of the user's programs. The environment is then left unchanged, so that the program
+   * gets the user's own Node.
+   */
   readonly keepsEnvironment?: true;
 }
 

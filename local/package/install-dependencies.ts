@@ -21,7 +21,7 @@ const PROGRESS_EVERY_MS = process.stderr.isTTY ? 1_000 : 10_000;
 const STDERR_MAX_CHARS = 4_000;
 const OFFLINE =
   /\b(ENOTFOUND|EAI_AGAIN|ECONNREFUSED|ECONNRESET|ETIMEDOUT|ENETUNREACH|ENOTCACHED)\b/;
-/** The later options override settings in the project's `.npmrc`. */
+/** Options for every npm run. The last ones override settings that the project's `.npmrc` may have. */
 const NPM_OPTIONS = [
   "--prefer-offline",
   "--no-audit",

@@ -176,7 +176,9 @@ const storeVariables: Check = (project, { movable }) => {
   return { isError: false, problem, fix };
 };
 
-/** A Preview inherits neither variables nor bindings, and has its own Durable Objects. */
+/**
+ * Checks the settings of Previews. A Preview inherits neither variables nor bindings, and has its own Durable Objects.
+ */
 const previews: Check = (project, needs) => {
   const path = settingPath(project, "previews");
   const previewVariable = (name: string) => asText(setting(project, "previews", "vars", name));

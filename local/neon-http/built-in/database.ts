@@ -9,7 +9,7 @@ import { join } from "node:path";
 import type { DatabaseNames, SqlDatabase, SqlOutcome, SqlRequest } from "../database.ts";
 import { PostgresDatabase, type PostgresOptions } from "../postgres/database.ts";
 
-/** Beyond this limit, the oldest pool is closed. */
+/** The maximum number of additional pools. Beyond it, the oldest pool is closed. */
 const POOLS_MAX = 20;
 
 /** The SQLSTATEs for connecting to an unknown database, or as an unknown user. */

@@ -121,8 +121,8 @@ async function prepare(
   rmSync(pidFile, { force: true });
   const removeSocket = () => rmSync(socketFolder, { recursive: true, force: true });
   removeSocket();
-  // If Postgres runs as another user, that user cannot open the folder either: only Postgres can, through its
-  // capability.
+  // If Postgres runs as another user, it can still open this private folder, through the capability that
+  // `server-user.ts` grants.
   mkdirSync(socketFolder, { mode: 0o700 });
   const settings = {
     ...SETTINGS,

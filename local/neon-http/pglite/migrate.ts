@@ -1,14 +1,14 @@
 /**
  * @module
- * Versions before commit 11fd86a stored their data in PGlite, a WebAssembly build of Postgres whose files no other
- * Postgres can read. This module migrates that data to the built-in Postgres on the first start.
+ * Early versions (before commit 11fd86a) stored their data in PGlite, a WebAssembly build of Postgres whose files no
+ * other Postgres can read. This module migrates that data to the built-in Postgres on the first start.
  *
  * 1. The old data stays in `<folder>/pglite` until the new data is complete, has the same row counts, and is flushed to
  *    disk.
  * 2. An interrupted migration starts over on the next start.
  *
- * This folder and the two `@electric-sql` packages can be removed once data folders from release 543c6cd no longer need
- * to open. Their owners can then migrate by running commit 60eb3bcd once.
+ * This folder and the two `@electric-sql` packages can be removed once PGlite data folders, such as those of release
+ * 543c6cd, are no longer supported. Users who still have one can then migrate it by running commit 60eb3bcd once.
  */
 import { execFile } from "node:child_process";
 import { existsSync } from "node:fs";
@@ -40,8 +40,8 @@ export interface PgliteExport {
     readonly called: boolean;
   }[];
   /**
-   * The schema as SQL. `before` must exist before the rows are loaded, and `after` is faster, or only possible,
-   * afterwards.
+   * The schema as SQL, in two parts. `before` (such as tables) runs before the rows are loaded, and `after` (such as
+   * indexes and constraints) runs afterwards.
    */
   readonly before: string;
   readonly after: string;

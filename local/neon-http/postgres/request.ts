@@ -59,7 +59,7 @@ export class PostgresRequest {
     const canceller = new Client({
       connectionString: this.#connectionString,
       connectionTimeoutMillis: CANCEL_TIMEOUT_MS,
-      // The server's own timeout may be too short.
+      // Override the server's statement timeout, which may be too short for the cancellation to run.
       statement_timeout: CANCEL_TIMEOUT_MS,
     });
     canceller.on("error", this.#ignore);

@@ -112,7 +112,7 @@ export function createTestApp(options: TestAppOptions = {}): TestApp {
     try {
       await update({ root: resolve(root), workers: [main, ...workers].map(workerInput) });
       const server = await harness.listen();
-      // Nothing has run yet: a Worker cannot do I/O before its first event.
+      // The check is in time, because a Worker cannot do I/O before its first event.
       const env = await harness.getWorker().getEnv();
       assertNoOtherStores(env, projectConfig === null ? root : dirname(projectConfig));
       return server;

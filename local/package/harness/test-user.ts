@@ -39,7 +39,8 @@ export async function signIn({ kv, fetch, url: appUrl }: App, body: TestSignIn):
     }
   };
   store(response.headers.getSetCookie());
-  // Also set the cookie's name for hosts other than localhost, for requests with an absolute URL.
+  // The session cookie is called `__Host-sid` on hosts other than localhost. Set that name too, for requests with an
+  // absolute URL.
   cookies.set("__Host-sid", [...cookies.values()].join());
   const cookie = () => [...cookies].map((pair) => pair.join("=")).join("; ");
   return {

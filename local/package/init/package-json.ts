@@ -19,7 +19,7 @@ export interface Setup {
   readonly hasNewTest: boolean;
 }
 
-/** A script that needs a shell cannot follow `--`. */
+/** Matches a script with shell syntax, which cannot be passed to `dev` after `--`. */
 const NEEDS_SHELL = /[;&|<>()`]|^\w+=/;
 
 export function planManifest(plan: Plan, setup: Setup): void {

@@ -78,7 +78,7 @@ function computeNeeds(
       id,
       isInRedis: usage.patterns.includes(id) && hadRedis,
     })),
-    // Redis may be added at any time.
+    // Assume that stores are shared, because Redis may be added at any time.
     sharesStores: true,
     paths: worker.paths,
     secrets: [...requiredSecrets(after, project), "API_KEYS"],

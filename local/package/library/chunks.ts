@@ -1,7 +1,7 @@
 /**
  * @module
- * Decides which modules share a file in `dist/`. Test runners load a package file by file, so there should be few. Each module
- * is in exactly one of them, so its state exists once, whichever entry points an app imports.
+ * Decides which modules share a file (a chunk) in `dist/`. Test runners load a package file by file, so there should be
+ * few chunks. Each module is in exactly one chunk, so its state exists once, whichever entry points an app imports.
  */
 import { relative } from "node:path";
 import type { Rolldown } from "tsdown";
@@ -35,7 +35,8 @@ export function chunkNames(
   return (id, graph) => {
     const path = relative(ROOT, id).replaceAll("\\", "/");
     if (withEffects.has(id)) return /([^/]+)\.ts$/.exec(path)?.[1] ?? null;
-    // In a shared chunk, such a module would create an import cycle between two files.
+    // A module that imports an entry point or a module with side effects stays out of the shared chunks, where it would
+    // create an import cycle.
     const isApart = (one: string) => withEffects.has(one) || graph.getModuleInfo(one)?.isEntry;
     if ([...reachedFrom(id, graph)].some(isApart)) return null;
     if (reachedFrom(roots.client, graph).has(id)) return "client";

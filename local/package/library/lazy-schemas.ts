@@ -64,7 +64,7 @@ export function lazySchemas(code: string, program: Program, options: LazyOptions
             `An entry point exports ${name}, which needs a schema. Wrap that use in a function.`,
           );
         }
-        // Under another name, importers could not be rewritten to call it.
+        // If the constant were exported under another name, its importers could not be rewritten to call it.
         if (code.slice(exported.start, exported.end) !== name) {
           throw new Error(`${name} needs a schema, so export it under its own name.`);
         }

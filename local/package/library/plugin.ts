@@ -33,7 +33,7 @@ export function lightStart(withEffects: Set<string>): Rolldown.Plugin {
       let code = await toJavaScript(omitEndpointDocs(source, this.parse(source, { lang: "ts" })));
       if (this.parse(code).body.some(({ type }) => type === "ExpressionStatement"))
         withEffects.add(id);
-      // The schemas in `shared/` check the configuration, which every first request reads.
+      // Leave the schemas in `shared/` eager. They validate the configuration, so every first request needs them.
       if (!resolve(id).startsWith(FUNCTIONS)) return { code, moduleType: "js" };
       const program = this.parse(code);
       if (DECLARES_ENDPOINTS.test(id.slice(ROOT.length))) assertNoDocsRead(code, program);
