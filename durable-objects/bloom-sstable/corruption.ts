@@ -1,4 +1,4 @@
-/** The location of corrupt stored bytes. No response is ever built from them. */
+/** The location of corrupt stored data. Corrupt data is never returned to a caller. */
 export interface CorruptLocation {
   /** The ID of the SSTable, or the name of the SQLite table: `wal`, `manifest`, `fences`, `batches` or `ops`. */
   readonly table: string;

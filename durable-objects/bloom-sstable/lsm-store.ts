@@ -68,7 +68,10 @@ const WAKE_INTERVAL_MS = 1_000;
  */
 const REMOVED_AT_ONCE = 4;
 
-/** The content that backpressure assumes for an increment. No sum is longer than 25 bytes. */
+/**
+ * A placeholder value with which backpressure estimates the size of an increment. A counter's value never exceeds 25
+ * bytes.
+ */
 const COUNTER = { type: "application/json", value: new Uint8Array(25) };
 
 export interface LsmParts {

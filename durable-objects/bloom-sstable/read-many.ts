@@ -10,7 +10,7 @@ export const KEYS_AT_ONCE = 10;
 
 export interface ReadEntry {
   readonly entry: StoreEntry;
-  /** Whether the value was replaced with an empty one because it did not fit into the response. */
+  /** Whether the value was omitted (replaced with an empty value) because it did not fit into the response. */
   readonly isCut: boolean;
 }
 

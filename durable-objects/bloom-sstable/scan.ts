@@ -87,8 +87,8 @@ class PageBuilder {
   #bytes = 0;
   #deadKeys = 0;
   /**
-   * Total sizes of values: all values in the fully merged blocks, the values of live keys, and the live values that
-   * were not requested.
+   * Total value sizes. `#readBytes` covers all values in the fully merged blocks, `#liveBytes` the values of live keys,
+   * and `#unwantedBytes` the live values that were not requested.
    */
   #readBytes = 0;
   #liveBytes = 0;

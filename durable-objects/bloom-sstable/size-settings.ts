@@ -11,7 +11,7 @@ export interface SizeSettings {
   readonly logBytes: number;
   readonly blockBytes: number;
   readonly tableBytes: number;
-  /** Level 0 is compacted when it has this many tables. */
+  /** Level 0, which holds the flushed tables, is compacted when it has this many tables. */
   readonly flushedMax: number;
   readonly level1Bytes: number;
   /** How many times larger each level is than the previous one. */

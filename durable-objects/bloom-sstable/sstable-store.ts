@@ -60,7 +60,10 @@ export interface ListQuery {
   /** The exclusive upper bound. */
   readonly end: string | null;
   readonly limit: number;
-  /** A key for which the store must have an entry, which may be a tombstone. Otherwise the result is null. */
+  /**
+   * A key for which the store must have an entry, even if only a tombstone. If it has no such entry, `list` returns
+   * null. Used to validate legacy cursors.
+   */
   readonly known?: string;
   /** Lists the same keys in descending order. Default: false. */
   readonly isReversed?: boolean;

@@ -21,15 +21,15 @@ import type { Account } from "./write/isolate-memory.ts";
 import { type LiveMax, Memtable } from "./write/memtable.ts";
 
 /**
- * A memtable is flushed early if it may hide both this fraction of all table data and the size of `HIDDEN_TABLES_MIN`
- * tables.
+ * A memtable is flushed early if the table data that it shadows may exceed both this fraction of all table data and the
+ * size of `HIDDEN_TABLES_MIN` tables.
  */
 const HIDDEN_SHARE_MAX = 1 / 16;
 const HIDDEN_TABLES_MIN = 2;
 
 export interface Frozen {
   readonly memtable: Memtable;
-  /** The last sequence in this memtable. */
+  /** The last sequence number in this memtable. */
   readonly through: number;
   readonly logBytes: number;
 }
@@ -54,8 +54,9 @@ export class StoreState {
   /** The size of this memtable's log rows, including writes that have since been overwritten. */
   #logBytes = 0;
   /**
-   * The space in tables that the tombstones and small values of this memtable hide. `guessed` covers all writes, but is too
-   * low for tables with few large values. `seen` is exact, but covers only single writes since the last restart.
+   * Estimates of the table space that this memtable's tombstones and small values shadow. `guessed` covers all writes,
+   * but is too low for tables with few large values. `seen` is exact, but covers only non-batch writes since the last
+   * restart.
    */
   #hiddenBytes = { guessed: 0, seen: 0 };
   #frozen: Frozen | null = null;
@@ -114,7 +115,10 @@ export class StoreState {
     return this.#tableBytes;
   }
 
-  /** Whether the memtable should be flushed. Until it is, compactions cannot remove the data that it hides. */
+  /**
+   * Whether the memtable should be flushed. Before the flush, compactions cannot remove the table data that the
+   * memtable shadows.
+   */
   isFull({ memtableBytes, logBytes, tableBytes }: SizeSettings): boolean {
     const hiddenBytesMax = Math.max(
       HIDDEN_TABLES_MIN * tableBytes,

@@ -10,7 +10,7 @@ export interface StoredValue extends Omit<EntryContent, "untilMs"> {
 
 /** A value in the result of `mget`. */
 export interface ReadValue extends StoredValue {
-  /** Whether the value was replaced with an empty one because it did not fit into the response. */
+  /** Whether the value was omitted (replaced with an empty value) because it did not fit into the response. */
   readonly isCut: boolean;
 }
 

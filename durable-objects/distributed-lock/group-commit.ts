@@ -9,7 +9,7 @@ export class GroupCommit {
   readonly #after: After;
   readonly #commitWindow: GroupCommitWindow;
   #waiting: (() => void)[] = [];
-  /** The size of the previous group, minus one. */
+  /** The number of callers that joined the previous group after its first caller. */
   #others = 0;
 
   constructor(after: After, commitWindow: GroupCommitWindow) {

@@ -92,7 +92,7 @@ export class LeaseStore {
     return slotName(lock, at);
   }
 
-  /** Returns the slot that holds this lease, or the first slot if none does. */
+  /** Returns the slot that holds this lease, or the lock's first slot if no slot holds it. */
   findSlot(lock: string, lease: string): string {
     return this.listSlots(lock).find((name) => name.lease.lease === lease)?.slot ?? lock;
   }

@@ -45,7 +45,7 @@ export interface Lease {
    */
   readonly call: string | null;
   readonly ttlMs: number;
-  /** With `held`, the lease lasts until `endsAtMs`. With `over`, it was released at `endsAtMs`. */
+  /** In state `held`, the lease lasts until `endsAtMs`. In state `over`, it was released at `endsAtMs`. */
   readonly state: "held" | "over";
   readonly endsAtMs: number;
   readonly holdEndsAtMs: number;

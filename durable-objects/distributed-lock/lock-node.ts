@@ -5,7 +5,10 @@
 
 /** Timeout of a request to a node. */
 export const NODE_TIMEOUT_MS = 300;
-/** The timeout after a node has timed out. It is longer because retrying too early adds to a busy node's load. */
+/**
+ * The timeout of requests that follow a node timeout. It is longer because retrying too early adds to a busy node's
+ * load.
+ */
 export const NODE_TIMEOUT_MS_MAX = 600;
 
 /**

@@ -95,7 +95,10 @@ type LeaseRef = Pick<AcquireRequest, "lock" | "isRemembered" | "holders">;
 const holdLimitKey = (lease: string) => ({ owner: "", request: lease });
 
 export class LockRows {
-  /** A random ID of this storage, which identifies its locks on the nodes. New storage gets a new ID. */
+  /**
+   * A random ID of this Durable Object's storage, which identifies its locks on the nodes. If the storage is lost, a
+   * new ID is generated.
+   */
   readonly object: string;
   readonly #sql: Sql;
   #fence: number | null;
@@ -284,7 +287,10 @@ export class LockRows {
     this.#recent.set(lock, lease);
   }
 
-  /** Before a lease's row is replaced or deleted, records the facts that its caller may still query. */
+  /**
+   * Before a lease's row is replaced or deleted, records that its request has finished and whether it reached its hold
+   * limit. Its caller may still query both.
+   */
   #recordEnd(lock: string, lease: Lease, nowMs: number): void {
     if (lease.isRemembered) this.#finish(lock, lease, nowMs);
     const isLimited = getEndReason(lease, lease.lease) === "hold_limit";

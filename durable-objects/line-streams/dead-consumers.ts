@@ -8,8 +8,8 @@ import { NOBODY } from "../../shared/protocols/line-streams/reassign.ts";
 /** Maximum number of dead consumers handled per maintenance round. The rest wait for the next round. */
 export const DEAD_MAX = 200;
 /**
- * Maximum number of dead consumers without messages that a group retains. Removing a consumer costs more than a poll,
- * and the consumer may come back.
+ * Maximum number of idle consumers (dead, with no pending messages) that a group retains. Removing a consumer costs
+ * more than a poll, and the consumer may come back.
  */
 export const IDLE_MAX = 100;
 
@@ -82,7 +82,10 @@ export function planHandovers(
   });
 }
 
-/** Time until the first live consumer counts as dead if it stays silent. Null if there is no live consumer. */
+/**
+ * Returns the time until the first live consumer counts as dead, assuming no further activity. Null if there is no live
+ * consumer.
+ */
 export function nextDeathInMs(
   fields: ReadonlyMap<string, string>,
   group: GroupSettings,
@@ -90,7 +93,7 @@ export function nextDeathInMs(
 ): number | null {
   const { alive } = classifyConsumers(fields, group, nowMs);
   if (alive.length === 0) return null;
-  // For a consumer that is waiting in a long poll, this time is in the future: the end of its wait.
+  // For a consumer in a long poll, the last-seen time is the end of its wait, which is in the future.
   const seenAtMs = Math.min(...alive.map(({ seenMs }) => seenMs));
   return seenAtMs + deadAfterMs(group.visibilityMs) - nowMs;
 }

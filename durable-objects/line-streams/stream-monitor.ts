@@ -83,7 +83,7 @@ export class StreamMonitor extends DurableObject<WorkerEnv> implements MonitorOb
     for (const socket of ctx.getWebSockets()) {
       const wait = readAttachment(socket);
       if (wait === null) continue;
-      // An overdue waiter is not registered again, so it receives `unknown`.
+      // A waiter whose wait is overdue is not registered again, so it receives the result `unknown`.
       if (clock() < wait.untilMs) this.#polls.register(wait.group, wait.waiter, wait.consumer);
       void this.#respond(socket, this.#polls.next(wait.group, wait.waiter, null, null));
     }
@@ -199,7 +199,8 @@ export class StreamMonitor extends DurableObject<WorkerEnv> implements MonitorOb
       return;
     }
     const isFailed = outcome === "failed";
-    // Doubles without a cap, so that old messages are eventually deleted, and a store that stays down is rarely called.
+    // The backoff doubles without a cap. Retries never stop, so old messages are eventually deleted, but a store that
+    // stays down is rarely called.
     const everyMs = isFailed ? 2 * watched.everyMs : MAINTENANCE_MS_MIN;
     if (everyMs !== watched.everyMs) sql.exec("UPDATE watched SET everyMs = ?", everyMs);
     const nextInMs = isFailed ? everyMs : outcome.nextInMs;

@@ -13,7 +13,7 @@
  * retried after a minute and then with exponential backoff, or when the topic is used again.
  *
  * In a topic without writes, a message is deleted up to 1/24 of `retentionMs` late. A message that is acknowledged even
- * later is deleted once its group's consumers have been silent for three times `visibilityMs`, and at least 30 s.
+ * later is deleted once its group's consumers have been inactive for three times `visibilityMs`, and at least 30 s.
  */
 
 import { type Attempts, attemptRead, attemptWrite } from "../../shared/kernel/attempts.ts";
@@ -58,7 +58,7 @@ export interface WatchedTopic {
   readonly topic: string;
 }
 
-/** Records that no message outlives its retention before `untilMs`, as long as the topic has this configuration. */
+/** Records that no message expires before `untilMs`, as long as the topic has this configuration. */
 export interface NextExpiry {
   readonly config: string;
   readonly untilMs: number;

@@ -38,13 +38,13 @@ interface Waiter {
   /** Whether the waiter must fetch again when it returns. */
   mustFetchAgain: boolean;
   /**
-   * Like `mustFetchAgain`, but because the watched key changed. All waiters of the key are marked, so this flag is not
-   * passed on.
+   * Like `mustFetchAgain`, but set when the watched key has changed. Every waiter of the key gets this flag, so a
+   * departing waiter need not pass it to another.
    */
   hasChanged: boolean;
   /**
-   * Whether the waiter was woken for a due message. If it takes that message, another waiter must find out when the
-   * next one is due.
+   * Whether the waiter was woken for a message that became due. If the waiter takes that message, another waiter must
+   * fetch to find out when the next message is due.
    */
   wasDue: boolean;
   timer: Timer;

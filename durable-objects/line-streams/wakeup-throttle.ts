@@ -26,7 +26,7 @@ export class WakeupThrottle<Waiter extends { readonly group: string }> {
     return this.#queued.get(waiter.group)?.has(waiter) ?? false;
   }
 
-  /** A waiter that is already queued keeps its place. */
+  /** Adds a waiter to its group's queue. A waiter that is already queued keeps its position. */
   enqueue(waiter: Waiter): void {
     const queue = this.#queued.get(waiter.group) ?? new Set();
     this.#queued.set(waiter.group, queue.add(waiter));
@@ -50,7 +50,7 @@ export class WakeupThrottle<Waiter extends { readonly group: string }> {
     this.#fetching.add(waiter);
   }
 
-  /** Frees the waiter's slot, or its place in the queue. */
+  /** Frees the waiter's slot, or removes the waiter from the queue. */
   remove(waiter: Waiter): void {
     this.#fetching.delete(waiter);
     const queue = this.#queued.get(waiter.group);

@@ -26,7 +26,7 @@ interface Streak {
   readonly cause: string;
   readonly firstAtMs: number;
   readonly lastAtMs: number;
-  /** The number of bad windows before the current window. */
+  /** The number of consecutive windows before the current one in which the failure rate reached the threshold. */
   readonly badWindows: number;
   readonly openedAtMs: number;
   readonly failed: number;

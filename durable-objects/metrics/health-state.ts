@@ -36,7 +36,9 @@ const STATS_TARGETS_MAX = 10;
  */
 const RESOURCES_MAX = 200;
 
-/** Prefix of health checks and scrapes, which count neither as usage nor as failing requests. */
+/**
+ * The prefix of the operation names of health checks and scrapes, which count neither as usage nor as failing requests.
+ */
 const SERVICE_PREFIX = "service.";
 
 interface State {
@@ -141,6 +143,8 @@ export class HealthState {
   }
 
   /**
+   * Assigns a stats request, or returns null if none is due.
+   *
    * @param suspects topics with a stalled group. They are probed again, so that a lost activity report cannot leave an
    * alert firing
    */

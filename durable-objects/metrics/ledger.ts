@@ -50,7 +50,7 @@ interface Stored {
 }
 
 export class Ledger {
-  /** Receives each batch exactly once, and is stored with the totals. */
+  /** The health state. It receives each batch exactly once, and is stored with the totals. */
   readonly watch: HealthState;
   readonly #totals = new Map<string, Counters>();
   /** Ordered from least to most recently active. */

@@ -7,10 +7,10 @@
  * no request waits for the hub. The hub never calls a store itself. It handles a few hundred deliveries a second, which
  * is enough for over a thousand busy isolates.
  *
- * A count is added at most once. A stopped isolate loses its last 5 seconds. A restart of the hub loses nothing,
- * because isolates resend what was not stored. If both happen together, up to a minute is lost. Batches that an isolate
- * drops appear in `edge_kv_events_total{pattern="metrics",event="batches_lost"}`. Without the `METRICS_HUB` binding,
- * `/metrics` and `/health/ready` return 503, and everything else works.
+ * A count is added at most once. An isolate that is stopped loses the counts of its last 5 seconds. A restart of the
+ * hub loses nothing, because isolates resend what was not stored. If both happen together, up to a minute of counts is
+ * lost. Batches that an isolate drops appear in `edge_kv_events_total{pattern="metrics",event="batches_lost"}`. Without
+ * the `METRICS_HUB` binding, `/metrics` and `/health/ready` return 503, and everything else works.
  *
  * The hub sets no alarm and no timer. An alarm costs a written row, and memory is evicted before it fires. A timer
  * would keep the hub billed all day: 11,059 of the Free plan's 13,000 GB-s. Instead, the hub persists when it is
@@ -71,7 +71,7 @@ export class MetricsHub extends DurableObject<WorkerEnv> {
     await this.ping();
     const nowMs = Date.now();
     const watched = this.#ledger.watch.evaluate(question, nowMs);
-    // Persist the assignment, or the same probe would be assigned again after a restart.
+    // Persist the probe assignment, or the same probe would be assigned again after a restart.
     if (watched.marker !== null || watched.survey !== null) this.#store(nowMs);
     return { ...watched, totals: question.showsGauges ? this.#ledger.totals : {} };
   }

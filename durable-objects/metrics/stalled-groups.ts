@@ -1,11 +1,11 @@
 /**
  * @module
  * Detects stalled consumer groups without querying Redis. A group is stalled if a message was produced after its last
- * poll, and its consumers have been silent since. A group is tracked from its first poll, so a group that never had a
+ * poll, and its consumers have been inactive since. A group is tracked from its first poll, so a group that never had a
  * consumer cannot stall.
  *
- * A group is suspect if it falls silent after a fetch that may have left messages behind. One stats request then
- * determines whether it is stalled.
+ * A group that becomes inactive after a fetch that may have left messages behind is possibly stalled. One stats request
+ * then determines whether it is.
  */
 import type {
   HealthSignal,
@@ -15,7 +15,7 @@ import type {
 
 /** Maximum number of groups to track. Beyond this, the groups that polled least recently are evicted. */
 const GROUPS_MAX = 500;
-/** Minimum silence before a group counts as stalled. It is long enough to restart a consumer. */
+/** Minimum inactivity before a group counts as stalled. It is long enough to restart a consumer. */
 const SILENT_MS_MIN = 60_000;
 
 interface Group extends StoppedGroup {
@@ -23,8 +23,8 @@ interface Group extends StoppedGroup {
   readonly sentAtMs: number;
   readonly silentMs: number;
   /**
-   * When the silence began, by the hub's clock: the group's last activity or, if later, the arrival of its first unread
-   * message.
+   * When the inactivity began, by the hub's clock: the group's last activity or, if later, the arrival of its first
+   * unread message.
    */
   readonly sinceMs: number;
   /**
@@ -74,7 +74,9 @@ export function listStalled(groups: Groups, nowMs: number): StoppedGroup[] {
     .map(({ of, group }) => ({ of, group }));
 }
 
-/** Returns the topics of up to `max` suspect groups. Each group is returned only once per period of silence. */
+/**
+ * Returns the topics of up to `max` possibly stalled groups. Each group is returned only once per period of inactivity.
+ */
 export function takeSuspects(groups: Groups, max: number, nowMs: number): ResourceName[] {
   const suspects = [...groups]
     .filter(

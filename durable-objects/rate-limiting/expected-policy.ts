@@ -1,7 +1,7 @@
 /**
  * @module
- * Compares the policy that a check has guessed with the stored one, like expected-policy.lua in
- * `functions/rate-limiting/redis/`.
+ * A Worker sends a check together with the policy that it expects to be stored. This module compares that policy with
+ * the stored one, like expected-policy.lua in `functions/rate-limiting/redis/`.
  */
 import type {
   CallOf,
@@ -12,10 +12,10 @@ import type {
   VerifiedReply,
 } from "../../shared/protocols/rate-limiting/store-operations.ts";
 
-/** Runs a step in one object. */
+/** Runs a step in one Durable Object. */
 export type Run = <Name extends StepName>(step: Name, call: CallOf<Name>) => Promise<ReplyOf<Name>>;
 
-/** Reads the policy from the tenant's policies object, and runs the step only if the guess was right. */
+/** Reads the policy from the tenant's policies object, and runs the step only if it matches the expected policy. */
 export async function runIfExpected<Name extends StepName>(
   { step, call, expected, counters }: GuessedStep<Name>,
   objects: { readonly policies: Run; readonly counts: Run },
@@ -24,7 +24,7 @@ export async function runIfExpected<Name extends StepName>(
   const [text = null] = await objects.policies("policyTexts", { names, mayBeBehind: false });
   const stored = text === null ? null : revisionsIfExpected(text, expected);
   if (stored === null) return { text, reply: null };
-  // The names of counters and buckets contain `since`.
+  // The names of counters and buckets contain `since`, the revision at which the policy was created.
   const renamed = (name: string) => name.replace(counters, () => `${counters}%20${stored.since}`);
   const completed = { ...call };
   if ("charges" in call && "checks" in call) {

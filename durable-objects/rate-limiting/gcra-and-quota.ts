@@ -32,11 +32,14 @@ interface StoredLevel {
 
 /** A stored level, advanced to the current time. */
 interface CurrentLevel extends StoredLevel {
-  /** What one unit adds to `level`. A quota is stored in multiples of its window, and computed in units. */
+  /**
+   * The amount that one unit adds to `level`: `windowMs` for GCRA, and 1 for a quota. A quota's level is multiplied by
+   * `windowMs` when it is stored.
+   */
   readonly unit: number;
   readonly rules: LevelRules;
   readonly nowMs: number;
-  /** The time until the level resumes draining, if the clock has stepped back. */
+  /** The time until the level resumes draining. Nonzero only if the clock has stepped back. */
   readonly behindMs: number;
   /** Quotas only. The time until the period ends. */
   readonly leftMs?: number;
@@ -166,8 +169,8 @@ function inPeriod(
 }
 
 /**
- * Returns the time until `cost` can be allowed. It considers the current time and the expiry of each hold, allows for
- * the time that the level needs to drain, and picks the earliest.
+ * Returns the time until a check of this `cost` can be allowed. The candidates are the current time and the expiry of
+ * each hold. Each candidate is delayed until the level has drained enough, and the earliest result wins.
  */
 function computeWaitMs(state: CurrentLevel, cost: number, isHold: boolean): number {
   const { level, unit, holds, nowMs, leftMs, behindMs } = state;

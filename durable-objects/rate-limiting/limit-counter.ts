@@ -35,7 +35,7 @@ import { createRows, Rows, sweep } from "./rows.ts";
 
 /**
  * The delay between a write and the sweep of expired rows. Each deletion is billed as a written row, and the delay
- * avoids that cost for callers who return in time.
+ * avoids that cost for keys that are used again before the sweep.
  */
 const SWEEP_AFTER_MS = 3_600_000;
 
@@ -72,8 +72,8 @@ export class LimitCounter extends DurableObject<WorkerEnv> {
   }
 
   /**
-   * Runs a check against a guessed policy. The policies are in another object, which is usually much closer to this one
-   * than to the Worker. Returns null if this object cannot reach its peers.
+   * Runs a check if the stored policy matches the policy that the Worker expects. The policies are in another object,
+   * which is usually much closer to this object than to the Worker. Returns null if this object cannot reach its peers.
    */
   async runIfExpected<Name extends StepName>(
     guessed: GuessedStep<Name>,

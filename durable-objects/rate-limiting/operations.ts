@@ -9,7 +9,7 @@ import { idempotent, type StepContext } from "./idempotency.ts";
 import { deletePolicy, policyTexts, putPolicy, readPolicies } from "./policies.ts";
 import { countWindow, readWindows, settleBucket, settleCounter, takeTokens } from "./windows.ts";
 
-/** The function for each step. It changes `work.rows`, which its caller then saves. */
+/** The function for each step. Each function changes `context.rows`, which its caller then saves. */
 export const STEPS: {
   readonly [Name in StepName]: (context: StepContext, call: CallOf<Name>) => ReplyOf<Name>;
 } = {

@@ -1,7 +1,8 @@
 /**
  * @module
  * The stored policies of a tenant, all in one row. The rules are those of put-policy.lua in
- * `functions/rate-limiting/redis/`. Here every policy has a `since`, so a deleted policy needs no marker.
+ * `functions/rate-limiting/redis/`. Unlike in Redis, every policy has a `since` (the revision at which it was created),
+ * so a deleted policy needs no tombstone.
  */
 import type {
   CallOf,

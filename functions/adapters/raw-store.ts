@@ -34,7 +34,11 @@ const IDENTITY: Codec = { encode: (content: RawValue) => content, decode: (conte
 const ENCODER = /* @__PURE__ */ new TextEncoder();
 const DECODER = /* @__PURE__ */ new TextDecoder("utf-8", { fatal: false, ignoreBOM: true });
 
-/** @param name what the caller knows the store as, for the start of a sentence */
+/**
+ * Returns a view of a store that reads and writes raw bytes.
+ *
+ * @param name describes the argument at the start of the error message
+ */
 export function rawStore(store: AnyStore, name: string): RawStore {
   const withCodec = asRecord(store)[WITH_CODEC];
   if (typeof withCodec !== "function")

@@ -44,8 +44,8 @@ const OVERLAP_MAX = 10;
 /** Number of blocks to merge before yielding to requests. */
 const BLOCKS_AT_ONCE = 16;
 /**
- * Once its pending outputs reach the size of this many tables, a compaction installs them at the end of the next input
- * table.
+ * Once a compaction's pending outputs reach the size of this many tables, they are added to the manifest at the end of
+ * the next input table.
  */
 const PENDING_TABLES_MAX = 2;
 
@@ -127,8 +127,8 @@ export class Compactor {
 
   /**
    * Shrinks a compaction to fit the free space. Merging all of level 0 needs as much free space as that level occupies,
-   * so when space is short, only its oldest table is merged. The newer tables stay above it, so it is harmless if
-   * earlier steps have already copied some of their entries.
+   * so when space is short, only its oldest table is merged. The newer tables stay in level 0 and shadow the outputs,
+   * so it is harmless if earlier steps have already copied some of their entries.
    */
   #fitToFreeSpace(running: RunningCompaction): RunningCompaction {
     const { rows, state, headroom } = this.#parts;

@@ -33,8 +33,8 @@ export function entrySize({ key, content }: KeyedEntry): EntrySize {
 }
 
 /**
- * Estimates the bytes that an entry hides, without any reads. Assumes that each older table whose range includes the
- * key has an average-sized value for it.
+ * Estimates how many bytes of older values an entry shadows, without any reads. Assumes that each older table whose
+ * range includes the key has an average-sized value for that key.
  */
 export function guessHiddenBytes(older: Levels, entry: EntrySize): number {
   let bytes = 0;
@@ -69,7 +69,10 @@ export function hasMuchGarbage(levels: Levels, { tableBytes }: SizeSettings): bo
   return garbageBytes >= Math.max(tableBytes, GARBAGE_SHARE_MAX * sizeOfLevel(tables));
 }
 
-/** Returns how many bytes smaller an entry is than an older entry, or 0 unless it is less than half the size. */
+/**
+ * Returns how many bytes are saved by replacing an older entry with this entry. Returns 0 unless the new entry is less
+ * than half the size of the older one.
+ */
 export function shrinkage(olderBytes: number, { sizeBytes }: EntrySize): number {
   const newerBytes = sizeBytes ?? 0;
   return olderBytes > 2 * newerBytes ? olderBytes - newerBytes : 0;

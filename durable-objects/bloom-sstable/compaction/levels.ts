@@ -133,7 +133,8 @@ export interface Collection extends KeyRange {
 
 /**
  * Returns the next compaction of a pass and the resulting progress, or null when the pass is over. Tombstones, expired
- * values and values that hide larger values move down until there is nothing left for them to hide.
+ * values and values that shadow larger values are compacted into deeper levels until no older entry of their key
+ * remains.
  */
 export function nextCollectionStep(
   levels: Levels,

@@ -14,9 +14,9 @@ import type { StoreRows } from "./store-rows.ts";
 
 /** The size of a filler row as a fraction of the reserve. This is the precision of the probe. */
 const FILLER_SHARE = 1 / 16;
-/** This share of the reserve is assumed to fit, so that small stores never probe. */
+/** The share of the reserve that the database is assumed to hold without a probe, so that small stores never probe. */
 const ASSUMED_SHARE = 1 / 4;
-/** How long a measured limit is trusted, given that a plan upgrade raises it. */
+/** How long a measured limit is trusted. It is measured again afterwards, because a plan upgrade may have raised it. */
 const LIMIT_TTL_MS = 60_000;
 
 /**
@@ -47,7 +47,7 @@ export class Headroom {
       parts.rows.metadata.capacityBytes ?? ASSUMED_SHARE * parts.settings.reserveBytes;
   }
 
-  /** Whether the last measurement found the reserve in use. */
+  /** Whether the last measurement found less free space than the reserve. */
   get isShort(): boolean {
     return this.#isShort;
   }
@@ -59,7 +59,7 @@ export class Headroom {
   measure(incomingBytes = 0): number {
     const { sql, settings, clock } = this.#parts;
     const sizeBytes = sql.sizeBytes();
-    // Rewriting a small store takes no more than its own size.
+    // Rewriting a small store needs no more free space than the store's current size.
     const reserveBytes = Math.min(settings.reserveBytes, sizeBytes);
     const left = () => (this.#capacityBytes - sizeBytes - incomingBytes) / reserveBytes;
     if (left() < 1 && clock() >= this.#nextProbeMs) {

@@ -45,7 +45,7 @@ export function deserializeOps(known: string): readonly KnownOp[] {
   return parseOps(parseChecksummedText<string>(known) ?? (isLegacy(known) ? known : ""));
 }
 
-/** Identifies the last of the rows that a flush makes obsolete. */
+/** The last row of `ops` before a copy. The rows up to `lastPlace`, a rowid, are obsolete once the flush completes. */
 export interface Copied {
   readonly lastPlace: string;
 }
@@ -73,8 +73,8 @@ export class OpRows {
   }
 
   /**
-   * Saves all remembered writes before a flush deletes their log rows. `replace` then deletes the older rows of this
-   * table.
+   * Copies the results of recent writes into this table before a flush deletes their log rows. `replace` then deletes
+   * the older rows of this table.
    *
    * @param pause yields to requests
    */

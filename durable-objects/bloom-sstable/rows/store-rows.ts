@@ -37,7 +37,7 @@ export interface RunningCompaction {
 }
 
 export interface StoreMetadata {
-  /** All writes up to this sequence are in tables. */
+  /** All writes up to this sequence number are in tables. */
   readonly flushedSequence: number;
   readonly compaction: RunningCompaction | null;
   /** The progress of a full compaction, if an operator has requested one. */
@@ -176,7 +176,10 @@ export class StoreRows {
     return logged.reduce((sum, row) => sum + sizeOfLogRow(row), 0);
   }
 
-  /** Yields all remembered writes except batches with an Idempotency-Key, one group at a time, roughly oldest first. */
+  /**
+   * Yields the results of all recent writes except batches with an Idempotency-Key, one group at a time, roughly oldest
+   * first.
+   */
   *known(nowMs: number): Generator<readonly KnownOp[]> {
     yield* this.ops.known(nowMs);
     for (const { known } of storedResults(this.#sql)) {
@@ -184,7 +187,7 @@ export class StoreRows {
     }
   }
 
-  /** Deletes remembered writes and fencing tokens that are no longer needed. */
+  /** Deletes the write results and fencing tokens that are no longer needed. */
   forgetOps(nowMs: number): void {
     this.ops.forget(nowMs);
     this.fences.forget(nowMs);
@@ -210,8 +213,8 @@ export class StoreRows {
   }
 
   /**
-   * Adds a flushed table, and truncates the log up to the sequence `through`. The remembered writes in those log rows
-   * must already have been copied.
+   * Adds a flushed table, and truncates the log up to the sequence number `through`. The write results in those log
+   * rows must already have been copied.
    */
   flushed(
     table: TableMeta,
@@ -339,7 +342,7 @@ function* storedLog(sql: Sql, condition = "TRUE"): Generator<LogRow> {
   }
 }
 
-/** Reads only the remembered writes from the log. */
+/** Reads only the write results from the log. */
 function storedResults(sql: Sql): Iterable<{ readonly known: string }> {
   const query = `SELECT CAST(last_sequence AS TEXT) AS place, known FROM wal
     WHERE last_sequence > CAST(? AS INTEGER) AND known <> '' ORDER BY last_sequence LIMIT ?`;

@@ -36,11 +36,14 @@ export interface TableMeta {
   readonly deletions: number;
   readonly firstKey: string;
   readonly lastKey: string;
-  /** The sequence of the newest entry. */
+  /** The sequence number of the newest entry. */
   readonly lastSequence: number;
   /** Omitted if no value in the table expires. */
   readonly expiry?: TableExpiry;
-  /** An estimate of the space in older tables that its tombstones and small values hide (`garbage.ts`). Default: 0. */
+  /**
+   * The estimated space in older tables that this table's tombstones and small values shadow (`garbage.ts`). Default:
+   * 0.
+   */
   readonly hiddenBytes?: number;
 }
 
@@ -55,7 +58,10 @@ export class TableWriter {
   #deletions = 0;
   #version = VERSION;
 
-  /** A block ends with the entry that reaches `blockBytes`. A table may exceed `tableBytes`, at the cost of a copy. */
+  /**
+   * A block ends with the entry that reaches `blockBytes`. A table may exceed `tableBytes`, but its buffer must then be
+   * reallocated.
+   */
   constructor({ blockBytes, tableBytes }: Pick<SizeSettings, "blockBytes" | "tableBytes">) {
     this.#blockBytes = blockBytes;
     this.#bytes = new ByteWriter(Math.ceil(SPARE_ROOM * tableBytes));

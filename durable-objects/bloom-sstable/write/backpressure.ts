@@ -25,7 +25,8 @@ import type { SpaceGuard } from "./space-guard.ts";
 const FLUSHED_SLOW = 10;
 const FLUSHED_STOP = 20;
 /**
- * The corresponding thresholds for unflushed data, in multiples of a full memtable or of a memtable's maximum log size.
+ * The throttling and rejection thresholds for unflushed data, in multiples of a full memtable or of a memtable's
+ * maximum log size.
  */
 const UNSORTED_SLOW = 2;
 const UNSORTED_STOP = 4;
@@ -36,7 +37,10 @@ const UNSORTED_STOP = 4;
  */
 const FILL_SLOW = 2;
 const FILL_SLOWEST = 12;
-/** The debt per written byte, in compacted bytes, at the largest backlog. Well above the write amplification of any store. */
+/**
+ * At the largest backlog, each written byte must be paid for by compacting this many bytes. This is well above the
+ * write amplification of any store.
+ */
 const DEBT_PER_BYTE_MAX = 64;
 /**
  * Maximum time that a write waits. It is half the timeout after which a Worker assumes that the write was lost and
@@ -58,7 +62,7 @@ export interface BackpressureParts {
   readonly sleep: Sleep;
   readonly after: After;
   readonly background: { prepareWork(): boolean; work(): Promise<unknown> };
-  /** Starts the background work. Without this, a lost alarm would never be set again. */
+  /** Starts the background work when the store has fallen behind. Otherwise a lost alarm would never be set again. */
   readonly onBehind: () => void;
   readonly space: SpaceGuard;
 }

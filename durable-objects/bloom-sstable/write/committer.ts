@@ -34,7 +34,7 @@ import { sizeOfEntry } from "./memtable.ts";
  * A new log row starts after this many bytes. A Durable Object's row can hold 2 MB, and a single batch may take 1.5 MB.
  */
 const ROW_BYTES = 500_000;
-/** How often expired rows of remembered writes are deleted. */
+/** How often the expired rows of write results are deleted. */
 const CLEANUP_INTERVAL_MS = 10_000;
 
 export type PendingWrite =
@@ -122,8 +122,7 @@ export class Committer {
   }
 
   /**
-   * Returns the stored result of a retried write, regardless of what has happened to its key since. Returns null for a
-   * new write.
+   * Returns the stored result of a retried write, regardless of later changes to its key. Returns null for a new write.
    */
   findReplay(write: StoreWrite | StoreIncrement): RecordWritten | null {
     const known = this.#recent.get(write.op);

@@ -11,7 +11,7 @@ import {
 import type { Op } from "../../../shared/protocols/records/write-types.ts";
 import type { Account, Holder } from "./isolate-memory.ts";
 
-/** The store rejects new writes while it remembers this many. */
+/** The store rejects new writes while the cache holds this many results. */
 export const OPS_MAX = 60_000;
 /** Limit on the writes that are retained only for callers' own retries. Beyond it, the oldest are evicted. */
 export const CALLER_OPS_MAX = 20_000;
@@ -40,7 +40,7 @@ export class IdempotencyCache implements Holder {
     return this.#callerOps.size >= CALLER_OPS_MAX;
   }
 
-  /** Returns the remembered write whose result applies to `op`, if any. */
+  /** Returns the cached result that applies to `op`, if any. */
   get(op: Op): KnownOp | undefined {
     const byId = this.#workerOps.get(op.id) ?? this.#callerOps.get(op.id);
     if (byId !== undefined && isReplay(byId, op)) return byId;

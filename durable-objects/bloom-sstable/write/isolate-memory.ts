@@ -14,8 +14,8 @@ export const LEDGER_BYTES_MAX: number = 48 * 1_024 * 1_024;
 const SCARCE = 0.7;
 const SLOW = 0.8;
 /**
- * The fraction of the maximum that is allotted to memtables. When memory is scarce, a store that exceeds its share of
- * this is flushed.
+ * The fraction of the maximum that is allotted to memtables. It is divided equally among the stores. When memory is
+ * scarce, a store that exceeds its share is flushed.
  */
 const UNSORTED = 0.25;
 /** How long to wait for a flush before another store is flushed. */
@@ -27,7 +27,10 @@ export class IsolateMemory {
   readonly #accounts = new Set<WeakRef<Account>>();
   /** When each account last changed. Used instead of `#accounts` if `WeakRef` is unavailable. */
   readonly #changedAtMs = typeof WeakRef === "undefined" ? new Map<Account, number>() : null;
-  /** Includes accounts that were garbage-collected since the last call of `#open`. */
+  /**
+   * The total memory use. It still includes the accounts that were garbage-collected since the last call of
+   * `#liveAccounts`.
+   */
   #bytes = 0;
   #flushes = 0;
   #flushUntilMs = 0;
@@ -50,7 +53,7 @@ export class IsolateMemory {
     return this.#bytes;
   }
 
-  /** Only accounts call this. */
+  /** Adds `bytes` to the total. Called only by `Account`. */
   add(account: Account, bytes: number): void {
     const wasIdle = this.#changedAtMs?.has(account) === false;
     this.#bytes += wasIdle ? account.bytes : bytes;

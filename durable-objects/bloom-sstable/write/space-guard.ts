@@ -14,9 +14,11 @@ import type { SizeSettings } from "../size-settings.ts";
 import type { StoreState } from "../store-state.ts";
 import type { Full, Stalled } from "../write-types.ts";
 
-/** With less than this share of the reserve left, deletes wait for the compactions that need the rest. */
+/**
+ * When less than this share of the reserve is free, deletes are stalled, because compactions need the remaining space.
+ */
 const RESERVE_FOR_COMPACTION = 1 / 2;
-/** With less than this share of the reserve left, not even a flush fits. */
+/** When less than this share of the reserve is free, there is no room even for a flush. */
 const RESERVE_FOR_FLUSH = 1 / 8;
 
 const COLLECTING: Stalled = { kind: "stalled", retryAfterMs: 250, damage: null };

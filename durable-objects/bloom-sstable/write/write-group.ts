@@ -16,7 +16,7 @@ export class WriteGroup<Item, Result> {
   readonly #sleep: Sleep;
   readonly #commitWindow: GroupCommitWindow;
   #waiting: Waiting<Item, Result>[] = [];
-  /** The size of the previous group, minus one. */
+  /** The number of writes that joined the previous group after its first write. */
   #others = 0;
 
   /** @param commit returns the result of each item. If it throws, no item was committed */

@@ -104,7 +104,7 @@ export type OnTurn = (waiter: Waiter) => void;
 export class Waiter implements Wait {
   readonly params: AcquireRequest;
   arrivedAtMs: number;
-  /** Breaks ties between waiters with the same arrival time. A requeued waiter keeps its number. */
+  /** A tiebreaker between waiters with the same arrival time. A requeued waiter keeps its number. */
   number: number | null = null;
   /** When the request's `waitMs` elapses. */
   waitsUntilMs = 0;
@@ -190,7 +190,7 @@ interface Obstacle {
   readonly why: { readonly kind: "foreign" } | TooFewNodes;
   /** The number of consecutive failures. */
   readonly times: number;
-  /** Whether the failure is too recent to retry. */
+  /** Whether the backoff after this failure is still running. */
   isFresh: boolean;
 }
 
@@ -208,11 +208,11 @@ export class LockQueue {
   taking: Waiter | null = null;
   obstacle: Obstacle | null = null;
   /**
-   * Whether the free lock is being held back for a timed-out request that was ahead of the first waiter and may be
-   * retried at any moment.
+   * Whether the free lock is being held back for a request that timed out ahead of the first waiter. That request may
+   * be retried at any moment.
    */
   isKept = false;
-  /** Before this time, the free lock is not held back for timed-out requests. */
+  /** The end of the cooldown during which the free lock is not held back for timed-out requests. */
   keepsFromMs = 0;
   readonly #after: After;
   #wake = NO_TIMER;

@@ -227,8 +227,8 @@ export class LockScheduler {
   }
 
   /**
-   * Records that no request is waiting, once the space has been idle briefly. Most waits end long before their limit,
-   * and without this a restart would hold locks back for them.
+   * Records that no request is waiting, once the space has been idle briefly. Most waits end long before their timeout,
+   * and without this record a restart would delay grants for waiters that no longer exist.
    */
   #scheduleIdleCheck(): void {
     const { rows, clock, after } = this.#parts;
@@ -254,7 +254,7 @@ export class LockScheduler {
   #enqueue(waiter: Waiter, nowMs: number): readonly CycleLink[] | null {
     const cycle = this.#enqueueAtFormerPosition(waiter, nowMs);
     const reserved = cycle === null ? [] : this.#queues.reserved();
-    // A request with reservations of its own releases them and starts over.
+    // If the request has reservations of its own, `multi-lock.ts` releases them and starts over.
     const hasOwn = reserved.some(({ params }) => params.request === waiter.params.request);
     if (hasOwn || reserved.length === 0) return cycle;
     for (const other of reserved) this.endReservation(other);
@@ -274,8 +274,8 @@ export class LockScheduler {
     waiter.arrivedAtMs = Math.min(arrivedAtMs, formerMs ?? arrivedAtMs);
     const cycle = this.#addUnlessCycle(waiter);
     if (cycle === null || waiter.arrivedAtMs === arrivedAtMs) return cycle;
-    // While the waiter was out of the queue, another owner joined that holds a lock which the waiter's owner also
-    // needs. The waiter can still queue behind that owner.
+    // The former position causes a deadlock with an owner that joined the queue while this waiter was absent. Queuing
+    // behind that owner may still be possible.
     waiter.arrivedAtMs = arrivedAtMs;
     waiter.number = null;
     return this.#addUnlessCycle(waiter);

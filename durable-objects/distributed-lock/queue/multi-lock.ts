@@ -5,8 +5,8 @@
  * A request waits in one lock's queue at a time, and never waits while it holds other locks on the nodes. Locks that
  * become free in the meantime are reserved only in memory, according to these rules:
  *
- * 1. Until each of its locks has been available to it at least once, a request keeps no reservations. The missing lock
- *    may be held for hours, and reservations would block the other locks for just as long.
+ * 1. A request keeps no reservations until each of its locks has been available at least once. The missing lock may be
+ *    held for hours, and reservations would block the other locks for just as long.
  * 2. After that, the request reserves each lock when its turn comes, until it has all of them. It therefore cannot
  *    starve, however contended the locks are.
  * 3. Reservations never cause a deadlock. The wait-for graph treats a reserved lock as held. A request that would close

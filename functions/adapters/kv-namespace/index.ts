@@ -36,7 +36,7 @@ const DECODERS: Readonly<Record<string, Decode>> = {
   stream: (bytes) => new Blob([bytes]).stream(),
 };
 
-/** The limit of Workers KV. It also bounds the memory that one call needs. */
+/** The bulk read limit of Workers KV. It also bounds the memory that one call needs. */
 const BULK_KEYS_MAX = 100;
 
 async function getOne(store: RawStore, key: string, options: GetOptions): Promise<Found> {
@@ -70,7 +70,10 @@ function decoderFor(options: GetOptions, decoders: Readonly<Record<string, Decod
   };
 }
 
-/** The minimum of Workers KV. A store has none, but code that runs here should also run there. */
+/**
+ * The minimum TTL of Workers KV. A store has no minimum, but code that works with this adapter should also work with
+ * Workers KV.
+ */
 const TTL_SECONDS_MIN = 60;
 const TTL_SECONDS_MAX = LIMITS.ttlMs / 1_000;
 
@@ -96,12 +99,12 @@ async function put(
   await store.set(key, stored, { ttlMs });
 }
 
-/** JavaScript code often puts a number, which Workers KV converts to a string. */
+/** JavaScript code often passes a number to `put`, which Workers KV converts to a string. */
 function coerce(value: unknown): unknown {
   return value === undefined || Object(value) === value ? value : String(value);
 }
 
-/** In seconds since the epoch. As in Workers KV, `expirationTtl` takes precedence. */
+/** Returns the expiration in seconds since the epoch. As in Workers KV, `expirationTtl` takes precedence. */
 function toExpiration(
   { expiration, expirationTtl }: KVNamespacePutOptions,
   now: number,
@@ -139,7 +142,7 @@ function tooLarge(): RangeError {
 }
 
 const KEYS_MAX = 1_000;
-/** Leaves most of the Free plan's 50 subrequests to the app. */
+/** Maximum number of store requests per `list` call. This leaves most of the Free plan's 50 subrequests to the app. */
 const REQUESTS_MAX = 20;
 
 /**
@@ -161,7 +164,7 @@ async function list(
   for (let requests = 0; requests < REQUESTS_MAX && keys.length < limit; requests += 1) {
     const nowMs = Date.now();
     const page = await store.list({ prefix, cursor, limit: limit - keys.length, values });
-    // Metadata is stored with the value, so such a page is read again, with its values.
+    // Metadata is stored with the value, so a page that has metadata is read again, this time with values.
     if (!values && page.items.some(({ value }) => hasMetadata(value))) {
       values = true;
       continue;
@@ -191,7 +194,7 @@ function toListKey({ key, value, expiresInMs }: ListEntry<RawValue>, nowMs: numb
  */
 export function kvNamespace<Key extends string = string>(store: AnyStore): KVNamespace<Key> {
   const raw = rawStore(store, "The argument of kvNamespace");
-  // Like Workers KV, it converts any key to a string.
+  // Like Workers KV, the adapter converts any key to a string.
   const namespace: Record<keyof KVNamespace, unknown> = {
     async get(key: string | string[], options: GetOptions) {
       if (!Array.isArray(key)) return (await getOne(raw, String(key), options)).value;

@@ -1,13 +1,14 @@
 /**
  * @module
- * Stores a key's metadata in the same record as its value, so that both change together. A value without metadata is stored as
- * it is. One with metadata gets its own content type, and begins with the metadata as one line of JSON.
+ * Stores a key's metadata in the same record as its value, so that both change together. A value without metadata is
+ * stored unchanged. A value with metadata gets a special content type, and is prefixed with the metadata as one line of
+ * JSON.
  */
 import { type RawValue, utf8Bytes, utf8String } from "../raw-store.ts";
 
 const WITH_METADATA = "application/vnd.edge-kv-patterns.metadata-and-value";
 const NEWLINE = 0x0a;
-/** The limit of Workers KV. */
+/** The metadata size limit of Workers KV. */
 const METADATA_BYTES_MAX = 1_024;
 
 export const hasMetadata = ({ contentType }: RawValue): boolean => contentType === WITH_METADATA;

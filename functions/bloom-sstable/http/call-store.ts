@@ -76,8 +76,8 @@ export async function writeUntilKnown(
 }
 
 /**
- * Returns a rejection only if it is for the first attempt. If the store rejects a later attempt, an earlier one may
- * still have been applied, so the write is retried.
+ * Sends a write, with retries. Returns a rejection only if the first attempt was rejected. If the store rejects a later
+ * attempt, an earlier attempt may still have been applied, so the write is retried.
  */
 function sendWithRetries(call: StoreCall, send: SendWrite) {
   const dependency = "durable-object";

@@ -53,7 +53,7 @@ export function createLockContext(call: SpaceCall): RequestContext {
   };
 }
 
-/** Caches the voters, so that they are computed once per isolate. */
+/** Caches the IDs of the voting nodes, so that they are computed once per isolate. */
 const VOTERS = new WeakMap<Deps["config"], readonly string[]>();
 
 function getVoters(deps: Deps): readonly string[] {
