@@ -60,7 +60,8 @@ export async function callEndpoint(
   const pending = perform(endpoint, incoming).then((outcome) => {
     const durationMs = performance.now() - startedAtMs;
     const report = () => recordMetrics(deps, operation, outcome, durationMs);
-    // The method keeps waiting if its deadline allows, and a stall that ends in time must not count as a failure.
+    // Defer the metrics of a stall: the method keeps waiting if its deadline allows, and a stall that ends in time must
+    // not count as a failure.
     if (outcome.code === "stalled") return { ...toApiResult(outcome), report };
     report();
     // Release a lock or messages that arrived after the caller stopped waiting.
@@ -110,7 +111,10 @@ function toApiResult({ reply, headers }: CallResult): ApiResult {
 
 const ENCODER = new TextEncoder();
 
-/** A real `Response` costs more than the rest of a call. Header names must be spelled as the endpoint spells them. */
+/**
+ * Builds a minimal stand-in for a `Response`, because a real one costs more than the rest of the call. Its header
+ * lookup is case-sensitive.
+ */
 function responseLike(body: ContentReply["content"], headers: ReplyHeaders): ResponseLike {
   return {
     ok: true,

@@ -104,7 +104,9 @@ export function createDirectService(
   };
 }
 
-/** Code that has `env` has full access to the databases anyway. */
+/**
+ * Grants the `read`, `write` and `admin` scopes, because code that has `env` has full access to the databases anyway.
+ */
 function toCaller(options: PatternsOptions): Caller {
   return { ...options, scopes: ["read", "write", "admin"] };
 }

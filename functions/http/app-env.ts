@@ -11,7 +11,7 @@ export interface AppVariables {
   url: string;
   /** The endpoint that serves the request; unset while no route has matched. */
   endpoint?: EndpointSpec;
-  /** The result from which the response was built. */
+  /** The result of the call, from which the response was built. */
   performed?: CallResult;
   /** The caller, if the host app identifies it (`mountable-routes.ts`). Otherwise the API key identifies the caller. */
   caller?: Authentication;

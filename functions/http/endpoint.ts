@@ -102,7 +102,7 @@ export interface IncomingCall {
   readonly params: Readonly<Record<string, string>>;
   /** A rejection if the query string cannot be parsed. */
   readonly query: Readonly<Record<string, string>> | ErrorReply;
-  /** Whether the caller is identified by an API key rather than by the host app. */
+  /** Whether the caller is identified by an API key, rather than by the app that mounts the routes. */
   readonly isByKey: boolean;
   /** Set only for calls made through the library. */
   readonly definition?: CarriedDefinition | undefined;
@@ -190,7 +190,7 @@ export interface CredentialSpec {
   readonly admit: (incoming: IncomingCall, tenant?: string) => object | ErrorReply;
 }
 
-/** A credential that opens one endpoint to callers without an API key. */
+/** An alternative credential, such as a ticket, that gives access to one endpoint without an API key. */
 export interface GuestSpec {
   /** The name of the security scheme in the OpenAPI document. */
   readonly scheme: "ticket";

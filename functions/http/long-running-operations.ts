@@ -13,7 +13,7 @@ type Problems = Readonly<Record<number, readonly string[]>>;
 
 export interface OperationSpecs {
   readonly pattern: string;
-  /** What `moved` and `total` count. */
+  /** The description of the response, which explains what `moved` and `total` count. */
   readonly counted: string;
   /** The problems that any call to the pattern's Durable Object can return. */
   readonly problems: Problems;

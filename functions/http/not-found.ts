@@ -31,8 +31,8 @@ export function unmatched(
 }
 
 /**
- * For a preflight, the requested method decides, because a path may take a cookie for one method and an API key for
- * another.
+ * Whether the request is for an endpoint that takes a cookie. For a preflight, only the requested method is considered,
+ * because a path may take a cookie for one method and an API key for another.
  */
 function takesCookie(c: Context<AppEnv>, specs: readonly (EndpointSpec | null)[]): boolean {
   const requestedMethod = c.req.header("Access-Control-Request-Method");

@@ -235,7 +235,7 @@ function checkHeaders(call: Call): ErrorReply | null {
     }
   }
   const { name } = KV_FENCE;
-  // A write must not look as if its fencing token had been checked.
+  // Reject a fencing token that this endpoint would ignore, so that the caller does not assume it was checked.
   if (spec.mutates && call.header(name) !== undefined && !spec.headers?.includes(KV_FENCE)) {
     const message = "is not supported by this call. Only writes of single keys check it";
     return badHeader({ at: `header.${name}`, message });

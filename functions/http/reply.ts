@@ -107,7 +107,10 @@ export function eventStream(texts: EventsReply["texts"]): EventsReply {
 export interface LateReply extends Head<"late"> {
   /** Returns the response body. It may be called again just before sending, and must not return a longer text then. */
   readonly json: () => string;
-  /** Called if the caller disconnects before any of the body is sent. */
+  /**
+   * Releases what the call acquired, such as a lock or messages. Called if the caller disconnects before any of the
+   * body is sent.
+   */
   readonly giveBack: () => void;
 }
 

@@ -25,8 +25,8 @@ import { shardStates } from "../sharding-replica/shard-states.ts";
 import { toLabels } from "./alerts.ts";
 
 /**
- * Tolerance for this clock being ahead of the Redis clock, which timestamps the group's next poll. An idle group does
- * not poll again, so that one poll must count.
+ * Tolerance for the Worker's clock being ahead of the Redis clock, which timestamps the group's next poll. An idle
+ * group polls only once, so skew must not make that poll look older than the backlog.
  */
 const CLOCK_SKEW_MS_MAX = 1_000;
 
@@ -70,7 +70,10 @@ export async function collectStoreStats(
   return { gauges, signs };
 }
 
-/** Upstash reports the size that its plans limit in separate fields. */
+/**
+ * Reads a database's memory usage and limit. Upstash reports the size that counts against its plan limits in fields of
+ * its own, which take precedence.
+ */
 async function collectMemory(stores: AllStores, database: string): Promise<Gauge[]> {
   const info = String(await stores.redisNamed(database).command(["INFO"]));
   const field = (name: string) => Number(new RegExp(`^${name}:(\\d+)`, "m").exec(info)?.[1] ?? 0);

@@ -2,10 +2,11 @@
  * @module
  * Caches the checks that this isolate has rejected, so that a flood of them costs no round trip.
  *
- * A rejection is cached only if the store reported exactly when the check can be retried. It applies until that time,
- * and for at most `BLOCKED_MS_MAX`, so that changes from other isolates soon take effect. A cached rejection also
- * applies to a higher cost, if the retry delay for that cost can be derived from it. It does not apply to a newer
- * policy, to other limits with the same revision (another plan), or after this isolate has changed the usage.
+ * A level is one key's usage of one policy (`gcra.ts`). A rejection is cached only if the store reported exactly when
+ * the check can be retried. It applies until that time, and for at most `BLOCKED_MS_MAX`, so that changes from other
+ * isolates soon take effect. A cached rejection also applies to a higher cost, if the retry delay for that cost can be
+ * derived from it. It does not apply to a newer policy, to other limits with the same revision (another plan), or after
+ * this isolate has changed the usage.
  */
 import {
   type BoundedCache,
@@ -102,7 +103,8 @@ export function sharedRejection(
 }
 
 /**
- * Whether the algorithm's rejections reveal nothing about the retry delay of a higher cost, or about the next window.
+ * Whether the algorithm's retry delay is valid only for the same cost and the current window, so that no other delay
+ * can be derived from it.
  */
 function isOpaque({ algorithm }: Pick<Policy, "algorithm">): boolean {
   return algorithm === "sliding-window" || algorithm === "token-bucket";
@@ -169,7 +171,10 @@ function correctionKey(level: string): string {
   return rejectionKey(["corrected", level]);
 }
 
-/** Cannot collide with the key of a cached check, because no level is named `changed`. */
+/**
+ * Returns the cache key of a level's change marker. It cannot collide with the key of a cached check, because no level
+ * is named `changed`.
+ */
 function changeKey(level: string): string {
   return rejectionKey(["changed", level]);
 }

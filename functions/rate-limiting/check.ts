@@ -44,8 +44,8 @@ export const OPEN_BUDGET_MS = 300;
 export const RESPONSE_MARGIN_MS = 400;
 
 /**
- * The highest `timeoutMs` that can be configured. Together with `RESPONSE_MARGIN_MS`, it fits into the longest
- * deadline.
+ * The highest `timeoutMs` that can be configured. Together with `RESPONSE_MARGIN_MS`, it stays within the maximum
+ * request deadline.
  */
 export const CHECK_TIMEOUT_MS_MAX = 9_000;
 
@@ -212,7 +212,8 @@ export async function check(
   turn.end(result);
   const allowed = judged.every(({ verdict }) => verdict.allowed);
   if (allowed) {
-    // The charge makes cached retry delays too short, unless every window has a fixed end.
+    // This charge makes cached retry delays too short, so invalidate them. That is unnecessary if every window ends at
+    // a fixed time.
     if (!policies.every(hasFixedEnd)) recordChange(context.blocked, levels, result.receivedAtMs);
   } else if (isExact(result)) context.blocked.set(rejectionKey(levels), result, sentAtMs);
   return { kind: "judged", allowed, judged };
@@ -226,7 +227,10 @@ function isGuess({ revision }: Policy): boolean {
   return revision === 0;
 }
 
-/** A guess that the store has confirmed is cached with its real revision. */
+/**
+ * Returns the policy's revision. For a guess that the store has confirmed, the real revision is read from the policy
+ * cache.
+ */
 function resolveRevision(context: LimiterContext, policy: Policy): number {
   return isGuess(policy) ? (cachedPolicy(context, policy.name)?.revision ?? 0) : policy.revision;
 }
@@ -304,7 +308,7 @@ function createTimeouts(
 
 async function onFailure(policies: readonly Policy[], error: unknown): Promise<Decision> {
   if (!(error instanceof UpstreamError) || !isOpen(policies)) throw error;
-  // Failing open would disable the limiter permanently.
+  // A wrong token does not fix itself, so failing open would disable the limiter permanently.
   if (isTokenRejected(error)) throw error;
   // If the store has only become slower, its late response raises the adaptive timeout. Keep the request alive, or the
   // runtime would cancel that response.

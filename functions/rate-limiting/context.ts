@@ -39,8 +39,8 @@ export interface LimiterContext {
 export interface LimitStore {
   readonly dependency: Dependency;
   /**
-   * Runs one step, without retries. If `timeout` is omitted, the call may take until the deadline.
-   *
+   * Runs one step (an atomic operation of the store), without retries. If `timeout` is omitted, the call may take until
+   * the deadline.
    * @throws UpstreamError
    */
   run<Name extends StepName>(

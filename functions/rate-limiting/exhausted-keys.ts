@@ -43,7 +43,7 @@ interface ExhaustedKey {
   /** The result of the check that was sent last, whether it was allowed or not. */
   latest: CachedRejection;
   rejection: CachedRejection;
-  /** Oldest first. */
+  /** The checks that have been sent and have no result yet, oldest first. */
   readonly inFlight: Set<{ readonly sentAtMs: number }>;
 }
 
@@ -55,7 +55,7 @@ export interface PendingCheck {
   readonly checks: readonly CheckInput[];
   /** The time for the wait and the check together. */
   readonly budgetMs: number;
-  /** Only a rejection of a check that was sent after this one arrived may be shared. */
+  /** If true, this check may only share the rejection of a check that was sent after this one arrived. */
   readonly mustBeFresh: boolean;
 }
 
@@ -123,7 +123,7 @@ function dropSentBefore({ inFlight }: ExhaustedKey, atMs: number): void {
   }
 }
 
-/** Returns an upper bound on how many such checks can be allowed now, and at least 1. */
+/** Returns an upper bound on how many checks of this cost the key can pass now, and at least 1. */
 function checksRegained(
   latest: CachedRejection,
   checks: readonly CheckInput[],

@@ -39,7 +39,10 @@ export interface Level {
   readonly others?: ReadonlySet<string> | undefined;
 }
 
-/** For an algorithm without levels, `level` serves only as a key in the isolate's caches. */
+/**
+ * Builds the level of a key. For the window and bucket algorithms, which store no levels, `level` serves only as a key
+ * in the isolate's caches.
+ */
 export function buildLevel(
   { space, attempts }: LimiterContext,
   policy: Policy,
@@ -116,7 +119,7 @@ export async function evaluateLevels(
   throw tooManyCorrections(store);
 }
 
-/** The error for a call that the store corrected on every attempt. */
+/** Builds the error for a call whose policy or periods were outdated on every attempt. */
 export function tooManyCorrections({ dependency }: LimitStore): UpstreamError {
   return new UpstreamError({ dependency, fault: "refused", outcome: "not_applied" });
 }

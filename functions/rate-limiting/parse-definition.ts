@@ -16,8 +16,8 @@ import { PERIODS } from "./quota/periods.ts";
 import { roundUp } from "./round-up.ts";
 
 /**
- * The largest `limit`, `burst` and `windowMs`: the largest integer that a `RateLimit` header can carry (RFC 9651). A key can
- * owe as much again, and a quota is exact up to 2^51 units (gcra-state.lua).
+ * The largest `limit`, `burst` and `windowMs`: the largest integer that a `RateLimit` header can carry (RFC 9651). A
+ * key's debt can double that amount, and a quota is exact up to 2^51 units (gcra-state.lua).
  */
 export const SETTING_MAX = 999_999_999_999_999;
 
@@ -116,7 +116,7 @@ function exactnessIssues(definition: PolicyDefinition): SettingIssue[] {
   for (const setting of ["limit", "windowMs", "burst"] as const) {
     if (definition[setting] > SETTING_MAX) return tooLarge(setting, `use at most ${SETTING_MAX}`);
   }
-  // A key can have used its burst and owe the limit.
+  // In the worst case, a key has used its whole burst and is a further `limit` units in debt.
   if (algorithm === "gcra" && (burst + limit) * windowMs > EXACT_MAX) {
     const most = Math.floor(EXACT_MAX / windowMs);
     return tooLarge(

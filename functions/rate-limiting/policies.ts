@@ -204,7 +204,7 @@ function evictPolicy(context: LimiterContext, name: string): void {
   context.lastKnown.delete(cacheKey(context, name));
 }
 
-/** Neither name can contain a space. */
+/** A space is a safe separator, because neither tenant nor policy names can contain one. */
 function cacheKey({ space }: LimiterContext, name: string): string {
   return `${space.tenant} ${name}`;
 }

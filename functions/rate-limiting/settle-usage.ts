@@ -46,7 +46,7 @@ export interface Settlement {
   readonly reservation?: string | undefined;
 }
 
-/** `facts` is the result that a check of cost 1 would get. */
+/** The outcome of a settlement. Its `facts` field holds the result that a check of cost 1 would now get. */
 export type Settled = SettleReply<CheckResult>;
 
 /**

@@ -137,12 +137,13 @@ function recordsPlanLimits(policy: Policy): boolean {
   return policy.isPerCall === true && hasLevels(policy);
 }
 
-/** Drops the keys that are over the given limit, but are on a plan that still has room for them. */
+/** Drops the keys that exceed the given limit, but whose own plan has a higher limit that they have not reached. */
 async function withoutLargerPlans(
   context: LimiterContext,
   usages: readonly Usage[],
 ): Promise<Usage[]> {
-  // Every stored level has a revision above 0, so the limits that it recorded apply.
+  // With revision 0, the store applies the limits that each level has recorded, because every recorded revision is
+  // higher.
   const lookups = usages
     .filter(({ policy }) => recordsPlanLimits(policy))
     .map(({ policy, key }) => ({ policy: { ...policy, revision: 0 }, key }));

@@ -39,7 +39,7 @@ export interface ObjectCallOptions {
   readonly timeoutMs?: number;
   /** The longest wait, however far away the object is. The deadline always applies as well. */
   readonly timeoutMaxMs?: number;
-  /** Whether the caller allows its request if this call times out (`store-link.ts`). */
+  /** Whether the caller fails open, that is, lets its request through if this call times out (`store-link.ts`). */
   readonly failsOpen?: boolean | undefined;
   /** The outcome of a call whose response is lost: `not_applied` for reads. */
   readonly outcome: Outcome;
@@ -178,7 +178,8 @@ export function toFailure(error: unknown, outcome: Outcome): UpstreamError {
       outcome,
     });
   }
-  // This error may have reset the object, in which case it also fails other calls whose writes were saved.
+  // A full storage may have reset the object. Other calls then fail with this error although their writes were saved,
+  // so the outcome is not necessarily `not_applied`.
   if (isStorageFull(error)) return failure("refused", outcome, SQLITE_FULL);
   return isOverloaded(error) ? failure("refused", "not_applied") : failure("unreachable", outcome);
 }

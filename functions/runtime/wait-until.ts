@@ -69,7 +69,7 @@ export async function keepAliveFor(ms: number): Promise<void> {
   if ("WebSocketPair" in globalThis) (await findWaitUntil())(sleep(ms));
 }
 
-/** Needs Node.js compatibility, which most frameworks turn on. */
+/** Loads a built-in module synchronously. This needs Node.js compatibility, which most frameworks turn on. */
 export function builtinModule(name: string): WorkersModule | undefined {
   try {
     const process: NodeProcess | undefined = Reflect.get(globalThis, "process");

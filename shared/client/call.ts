@@ -40,7 +40,10 @@ export interface Service {
   readonly clock: () => number;
   /** Uniform in [0, 1). */
   readonly random: () => number;
-  /** Whether a `retryable` error would only recur if this caller retried. */
+  /**
+   * Whether an error is final for this caller although it is marked `retryable`, because a retry would fail in the same
+   * way.
+   */
   readonly isFinal?: (error: Problem) => boolean;
   /** Serves a request in process, without HTTP. It may take `serviceMs` in addition to the request's own wait time. */
   readonly perform?: (
@@ -80,7 +83,8 @@ async function callWithRetries(service: Service, route: Route, input: Input): Pr
     // Equal jitter (Brooker, "Exponential Backoff And Jitter"), so that callers do not all retry at the same moment.
     const jitter = 0.5 + service.random() / 2;
     const pauseMs = Math.max(error.retryAfterMs ?? 0, backoffMs(attempt) * jitter);
-    // An attempt with no time left beyond its wait would only time out, and hide the real error.
+    // A retry needs time beyond the pause and the long-poll wait. Otherwise it would only time out, and hide the real
+    // error.
     const neededMs = pauseMs + request.waitMs + backoffMs(0);
     const isLast = attempt + 1 >= ATTEMPTS_MAX || neededMs >= endsAtMs - service.clock();
     // The cache is only an optimization, so its calls are retried only while another caller is loading the value.

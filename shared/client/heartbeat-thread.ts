@@ -69,7 +69,7 @@ function startThread(): Thread | null {
   try {
     const { process } = globalThis as unknown as NodeGlobals;
     const { Worker } = process.getBuiltinModule("node:worker_threads");
-    // The program's other options may load modules that must not run twice.
+    // Pass on only the proxy option, because the process's other options may preload modules that must not run twice.
     const execArgv = process.execArgv.filter((option) => option === "--use-env-proxy");
     const started = new Worker(SOURCE, { eval: true, execArgv, name: "edge-kv-patterns" });
     // Without a listener, an error in the thread would end the process.

@@ -7,7 +7,10 @@
 
 /** Default deadline of a call, including retries. */
 export const DEADLINE_MS = 10_000;
-/** Every pattern remembers an idempotency key for a minute, so no attempt may still be in flight by then. */
+/**
+ * The maximum deadline of a call. Every pattern remembers an idempotency key for a minute, so all attempts must have
+ * ended by then.
+ */
 export const DEADLINE_MS_MAX = 50_000;
 export const ATTEMPTS_MAX = 6;
 /** Timeout of the first attempt. It doubles with each retry, so that a slow service can still respond. */
@@ -86,8 +89,8 @@ export const UPDATES_MAX = 50;
 /** Added to the maximum backoff of `update` after each attempt. */
 export const UPDATE_PAUSE_STEP_MS = 10;
 /**
- * For a distant store, the maximum backoff of `update` is this many read times (about two attempts), up to
- * `UPDATE_PAUSE_MS_MAX`.
+ * For a distant store, the maximum backoff of `update` is the duration of its read multiplied by this factor (about two
+ * attempts), up to `UPDATE_PAUSE_MS_MAX`.
  */
 export const UPDATE_PAUSE_READS = 6;
 export const UPDATE_PAUSE_MS_MAX = 2_000;

@@ -12,7 +12,7 @@ export interface ApiResult {
   readonly data?: unknown;
   readonly error?: Problem;
   readonly response?: ResponseLike;
-  /** Logs and counts the error. Set if that should happen only when the call gives up. */
+  /** Logs and counts the error. Present only if reporting is deferred until the call gives up. */
   readonly report?: () => void;
 }
 
@@ -92,7 +92,10 @@ function foreignResponse(
   });
 }
 
-/** Cloudflare rejected the request itself, so a write has no outcome. */
+/**
+ * Builds the error for a request that Cloudflare rejected because the service is in the caller's own zone. The request
+ * never reached the service, so the error has no `outcome`.
+ */
 function sameZone({ url }: ApiRequest, status: number): Problem<ClientCode> {
   const detail = `${new URL(url).origin} was not reached. ${SAME_ZONE_ADVICE}`;
   return { code: "not_the_service", status, retryable: false, detail };

@@ -324,7 +324,7 @@ async function sendHeartbeats(
       // The timeout stays within the lease, and is short enough that a hung heartbeat leaves time for the next one.
       const expectedMs = Math.max(beatMs, ROUND_TRIPS_PER_BEAT * roundTripMs);
       const timeoutMs = isUncertain ? RESPONSE_MS_MIN : Math.min(leftMs(), expectedMs);
-      // The service gets all of the time: a late renewal is worth more than a timely error.
+      // Reserve no time for transit: a late renewal is worth more than a timely error.
       const result = await sendOnce(service, heartbeat, { timeoutMs, signal: over }, 0);
       if (!result.error) {
         data = result.data;
@@ -332,7 +332,8 @@ async function sendHeartbeats(
       }
       endsAtMs = Math.max(endsAtMs, result.endsAtMs);
       if (result.error?.status === 409 || leftMs() <= 0) {
-        // The last lease ends a little before the hold limit, because clocks differ.
+        // Detect whether `maxHoldMs` was reached. The last lease ends slightly before that limit to allow for clock
+        // drift, hence the tolerance.
         const beyondMs = data.holdDeadlineInMs - data.expiresInMs;
         const isLimit = leftMs() <= 0 && beyondMs < ttlMs / 50 + 5;
         lose(isLimit ? "it was held for maxHoldMs" : "its lease expired or was ended");

@@ -5,9 +5,12 @@ import type { MountOptions } from "../request/principal.ts";
 export interface Pattern<Id extends string> {
   (options?: MountOptions): Hono;
   readonly id: Id;
-  /** Used only by `patternsOf`. Untyped, so that your compiler need not load their types. */
+  /**
+   * Returns the pattern's endpoints. Used only by `patternsOf`, and untyped so that your compiler need not load their
+   * types.
+   */
   readonly endpoints: () => readonly unknown[];
-  /** Used only by `patternsOf`. */
+  /** Creates the pattern's methods. Used only by `patternsOf`. */
   readonly methods: (service: never) => object;
   /** Used only by `tooling`, to list the tenants for a backup. */
   readonly tenants?: unknown;

@@ -39,11 +39,13 @@ export function beginWithMiddleware(): void {
 }
 
 /**
- * Whether the request matched one handler and no middleware, so that Hono ignores `c` if the handler returns a Response of its
- * own. The middleware of `beginWithMiddleware` does not count: an app's unbundled tests have it, and its bundle may not.
+ * Whether the request matched one handler and no middleware, in which case Hono ignores `c` if the handler returns its
+ * own Response. The no-op from `beginWithMiddleware` is not counted, because it is present in an app's unbundled tests
+ * but may be missing from its bundle.
  */
 export function isLoneHandler(c: Context): boolean {
-  // Unlike the helper, the getter also works when the app has another copy of Hono. Hono has deprecated it.
+  // Hono has deprecated the `matchedRoutes` getter, but unlike the helper function it also works when the app has
+  // another copy of Hono.
   const routes = c.req.matchedRoutes ?? matchedRoutes(c);
   return routes.filter(({ handler }) => handler !== pass).length === 1;
 }

@@ -22,7 +22,10 @@ const SANDBOXED = {
   Vary: "Sec-Fetch-Dest",
 };
 
-/** The sandbox alone is not enough: an app that mounts the routes may replace the policy with its own. */
+/**
+ * Also forces a download. The sandbox alone is not enough, because an app that mounts the routes may replace the
+ * Content-Security-Policy with its own.
+ */
 const DOWNLOADED = { ...SANDBOXED, "Content-Disposition": "attachment" };
 
 /**
@@ -33,7 +36,10 @@ export function inertHeaders(contentType: string): ReplyHeaders {
   return PASSIVE_TYPE.test(contentType) ? SANDBOXED : DOWNLOADED;
 }
 
-/** Fetch standard, "script-like" destinations; and XSLT, whose output is a page. */
+/**
+ * Matches the request destinations that execute code: the Fetch standard's "script-like" ones, and XSLT, whose output
+ * is a page.
+ */
 const RUNS = /^(?:script|xslt|\w*worker|\w*worklet)$/;
 
 /**

@@ -32,7 +32,8 @@ import { neverApplied, rejectKey } from "./problems.ts";
 import type { keyValueSpecs } from "./schema.ts";
 
 /**
- * The result of a write. `ambiguous`: it was rejected, perhaps because an earlier attempt of the same write succeeded.
+ * The result of a write. `ambiguous` means that the write was rejected, but perhaps only because an earlier attempt of
+ * the same write succeeded.
  */
 export type WriteOutcome = RecordWritten | { readonly kind: "ambiguous" };
 

@@ -16,10 +16,13 @@ export const PAGE_END =
 export const SCAN_PAGE =
   "One page, in no particular order. An entry can appear on two pages. A page covers a bounded part of the store and may be empty: continue until `cursor` is null";
 
-/** The Workers Free plan allows an invocation 50 subrequests. The rest is left for retries and for the app. */
+/**
+ * The maximum number of store requests for one page. The Workers Free plan allows 50 subrequests per invocation, and
+ * the rest are left for retries and for the app.
+ */
 export const SCAN_REQUESTS_MAX = 30;
 
-/** A page of a scan ends with the step that brings it to this many items. */
+/** The target size of a scanned page. The page ends after the step that reaches this many items. */
 const SCAN_ITEMS = 100;
 
 /** The fraction of the remaining time that is reserved for the last scan and the response. */

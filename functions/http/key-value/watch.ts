@@ -36,7 +36,7 @@ import {
 import { type keyValueSpecs, mergeProblems, PlainKey } from "./schema.ts";
 
 const WATCHED = "watched:";
-/** Proxies close a connection that is silent for a minute. */
+/** The longest wait. It is under a minute, because proxies close connections that are idle for that long. */
 const WAIT_MS_MAX = 50_000;
 
 const isWatched = (key: string) => key.startsWith(WATCHED);
@@ -169,7 +169,10 @@ function detectChange(call: Call, found: ReadResult) {
   return { reply, isChanged: false, expiresInMs: found.expiresInMs ?? expiresInMs };
 }
 
-/** To the monitor, a pattern is a topic and a key is a group. No real topic has a slash in its name. */
+/**
+ * The monitor is designed for streams, so a pattern acts as its topic and a key as its group. The slash avoids
+ * collisions with real topic names.
+ */
 const topicName = ({ spec }: Call) => `/${spec.operation.split(".")[0]}`;
 
 function getMonitor({ deps, principal }: Call, { traffic }: Stores) {

@@ -12,7 +12,10 @@
 import type { Batch, Counted } from "../../../shared/protocols/metrics/totals.ts";
 import type { MetricsRegistry } from "./registry.ts";
 
-/** Well below the time for which the hub remembers sequence numbers (`SOURCE_KEPT_MS`). */
+/**
+ * How long an unconfirmed batch is resent. This is well below the time for which the hub remembers sequence numbers
+ * (`SOURCE_KEPT_MS`).
+ */
 export const BATCH_KEPT_MS = 10 * 60_000;
 
 /**
@@ -21,7 +24,7 @@ export const BATCH_KEPT_MS = 10 * 60_000;
  */
 export const BATCHES_MAX = 30;
 
-/** The subject for counts that belong to no operation. */
+/** The subject (the name that counts are grouped by) for counts that belong to no operation. */
 const METRICS_SUBJECT = "metrics";
 
 export interface Delivery {

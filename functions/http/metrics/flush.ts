@@ -13,7 +13,10 @@ import type { Clock, Sleep } from "../../../shared/kernel/time.ts";
 import type { Batch } from "../../../shared/protocols/metrics/totals.ts";
 import type { Delivery } from "./delivery.ts";
 
-/** The final flush must follow the previous one well within the hub's 10 s eviction time. */
+/**
+ * The interval between flushes. It must be well below the 10 s after which an idle hub is evicted, so that the final
+ * flush arrives in time.
+ */
 const FLUSH_EVERY_MS = 5_000;
 
 /** The maximum backoff after failures. The platform cancels background work 30 s after the response. */

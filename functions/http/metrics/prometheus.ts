@@ -13,7 +13,10 @@ export const PROMETHEUS_TYPE = "text/plain; version=0.0.4; charset=utf-8";
 interface Family {
   readonly name: string;
   readonly help: string;
-  /** The counter name up to its colon. The part after the colon becomes the value of `label`. */
+  /**
+   * The prefix of the stored counter's name, such as `status` in `status:404`. The part after the colon becomes the
+   * value of `label`.
+   */
   readonly kind: string;
   readonly label?: string;
 }
@@ -159,7 +162,10 @@ function histogram(subject: string, counters: Counters): string[] {
 
 type Label = [name: string, value: string];
 
-/** `leaderboard.submit` is a pattern and an operation; a subject without a dot is a pattern alone. */
+/**
+ * Splits a subject such as `leaderboard.submit` into the labels `pattern` and `operation`. A subject without a dot
+ * names only a pattern.
+ */
 function toLabels(subject: string): Label[] {
   const dot = subject.indexOf(".");
   if (dot === -1) return [["pattern", subject]];

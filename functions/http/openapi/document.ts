@@ -43,7 +43,7 @@ const ANY_BYTES = {
 /** An endpoint's declaration with its full route. */
 export interface MountedEndpoint {
   readonly method: string;
-  /** With `{name}` for each parameter. */
+  /** The full path, with `{name}` for each parameter. */
   readonly path: string;
   readonly spec: EndpointSpec;
 }

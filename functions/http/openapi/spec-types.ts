@@ -11,7 +11,7 @@ export interface OpenApiDocument {
   };
   readonly servers: readonly { readonly url: string }[];
   readonly tags: readonly Readonly<Record<"name" | "description", string>>[];
-  /** By path, then by method in lower case. */
+  /** The operations, keyed by path and then by lower-case method. */
   readonly paths: Readonly<Record<string, Readonly<Record<string, Operation>>>>;
   readonly components: Readonly<Record<"schemas" | "headers" | "securitySchemes", object>>;
 }
@@ -37,7 +37,7 @@ export interface Parameter {
   readonly example?: unknown;
 }
 
-/** By content type. */
+/** A request or response body. `content` is keyed by content type. */
 export interface Body {
   readonly content?: Readonly<Record<string, Content>>;
 }

@@ -56,7 +56,7 @@ export function uriTooLong(charactersMax: number): ErrorReply {
   return new ErrorReply({ status: 414, code: "uri_too_long", title: "URL too long", detail });
 }
 
-/** @param detail what to do */
+/** @param detail tells the caller how to fix the request */
 export function unsupportedMediaType(detail: string): ErrorReply {
   const title = "Unsupported media type";
   return new ErrorReply({ status: 415, code: "unsupported_media_type", title, detail });
@@ -119,7 +119,10 @@ export function missingScope(scope: Scope, { isByKey }: Pick<IncomingCall, "isBy
   return new ErrorReply({ status: 403, code: "missing_scope", title: "Missing scope", detail });
 }
 
-/** Does not suggest adding the scope: the key may be public. */
+/**
+ * Rejects an API key that is limited to certain patterns. The message does not suggest adding the scope, because the
+ * key may be public.
+ */
 export function limitedKey(held: readonly string[], scope: Scope, operation: string): ErrorReply {
   const ofPattern = `${operation.split(".", 1)[0]}:${scope}`;
   const needed = isKeyScope(ofPattern) ? `"${scope}" or "${ofPattern}"` : `"${scope}"`;

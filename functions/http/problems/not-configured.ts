@@ -45,7 +45,7 @@ export class NotConfigured extends BrandedError {
   }
 }
 
-/** The settings that the `dev` command provides, and the option that ensures it. */
+/** The settings that the `dev` command provides, each with the command-line option that it needs to do so. */
 const DEV_OPTIONS: Readonly<Record<string, string>> = {
   UPSTASH_REDIS_REST_URL: " --with redis",
   DATABASE_URL: " --with postgres",

@@ -14,7 +14,10 @@ import { USED_UP, WRONG_TOKEN } from "./store-limits.ts";
 export class ErrorReply {
   static readonly brand = "Refusal@1";
 
-  /** `patternsOf` may be given a pattern from another copy of the package. */
+  /**
+   * Checks the brand instead of the prototype, because `patternsOf` may be given a pattern from another copy of the
+   * package.
+   */
   static [Symbol.hasInstance](value: unknown): boolean {
     return isInstanceOf(ErrorReply, value);
   }

@@ -31,7 +31,7 @@ export const VERIFIED_TTL_MS = 60_000;
 const BEARER = /^bearer +([A-Za-z0-9._~+/-]{1,512}=*)$/i;
 
 export interface Keyring {
-  /** By lower-case hex SHA-256 of the key. */
+  /** The principals, keyed by the lower-case hex SHA-256 of their API key. */
   readonly principals: ReadonlyMap<string, Principal>;
   readonly verified: BoundedCache<Principal>;
 }

@@ -10,7 +10,7 @@ export interface RequestHeader {
   readonly pattern: RegExp;
   readonly rule: string;
   readonly description: string;
-  /** The form in the OpenAPI document, when `pattern` also allows unusual ones. */
+  /** A simpler pattern to show in the OpenAPI document, if `pattern` also accepts uncommon forms. */
   readonly usual?: RegExp;
 }
 

@@ -10,9 +10,9 @@ import type { Deps } from "../../runtime/deps.ts";
 const MIB = 1024 * 1024;
 
 /**
- * The platform allows 128 MB. What this budget leaves is for code, small requests and uncollected garbage. In
- * measurements, an isolate with that heap limit survived 27 MB of concurrent bodies and crashed at 31 MB. This budget
- * admits 16 MB of large bodies.
+ * The platform allows 128 MB per isolate. Memory outside this budget is left for code, small requests and uncollected
+ * garbage. In measurements, an isolate with that heap limit survived 27 MB of concurrent bodies and crashed at 31 MB.
+ * This budget admits 16 MB of large bodies.
  */
 const BUDGET = /* @__PURE__ */ isolateWide(
   "memory-budget@1",

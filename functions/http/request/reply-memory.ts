@@ -74,7 +74,7 @@ export async function withReplyMemory<Reply>(
       return await read(LIMITED_BYTES);
     } catch (error) {
       if (!(error instanceof ValueTooLarge)) throw error;
-      // Another read may have found a small value in the meantime.
+      // Reset the estimate, because a concurrent read of a small value may have lowered it in the meantime.
       expectedBytes.set(operation, UNKNOWN_BYTES);
       return await readAny();
     }

@@ -147,7 +147,10 @@ function record(span: Span, { result, code, outcome }: SpanResult, trips: Trips 
   if (result === "failed" || result === "fail_open") span.setStatus?.({ code: "error" });
 }
 
-/** Adds up a span's own attempts and the longest chain of its children. Children that overlap count once. */
+/**
+ * Counts a span's round trips: those of its own attempts, plus the longest sequential chain of its child spans.
+ * Children that run concurrently are not added together.
+ */
 class SpanTrips {
   readonly #attempts: TripCount[] = [];
   #children: Trips | undefined;

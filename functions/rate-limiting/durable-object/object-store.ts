@@ -41,8 +41,9 @@ import { toHoldId } from "../gcra.ts";
 import { type LimitSpace, limitKeys } from "../redis/keys.ts";
 
 /**
- * Never change this number: it determines where each count is stored. One Durable Object per key would be closer to its
- * caller, but each new key would wait for its object to be created, and pay for its own alarm.
+ * The number of counter objects per tenant. Never change it, because it determines where each count is stored. One
+ * Durable Object per key would be closer to its caller, but each new key would wait for its object to be created, and
+ * pay for its own alarm.
  */
 const OBJECTS = 32;
 
@@ -160,7 +161,7 @@ type Run<Name extends StepName> = (call: CallOf<Name>, timeout?: Timeout) => Pro
 
 function objectFor(call: CallOf<StepName>): number | "policies" {
   if ("checks" in call) return objectIndex(call.checks[0]?.key ?? "");
-  // A cursor comes from the caller, and must not create a further object.
+  // The modulo keeps a forged cursor from creating an additional object.
   if ("part" in call) return Number(call.part) % OBJECTS;
   return "key" in call ? objectIndex(call.key) : "policies";
 }

@@ -26,7 +26,10 @@ const firstPolicies = /* @__PURE__ */ isolateWide(
   () => new Map<string, FirstPolicy>(),
 );
 
-/** Only an app that generates policy names exceeds this limit. Further policies count under their plain name. */
+/**
+ * The maximum number of registered policy names. Only an app that generates names exceeds it, and its further policies
+ * count under their plain name.
+ */
 const FIRST_POLICIES_MAX = 1_000;
 const OTHERS_MAX = 16;
 
@@ -97,7 +100,10 @@ function registryKey(name: string, definition: PolicyDefinition, store: string):
   return `${store} ${hasLevels(definition) ? definition.algorithm : "window"} ${name}`;
 }
 
-/** Omits `onError`, because policies that differ only in that setting share their counters. */
+/**
+ * Formats the settings that go into a counter name. It omits `onError`, because policies that differ only in that
+ * setting share their counters.
+ */
 function formatLimits({ algorithm, limit, windowMs, burst, timeZone }: PolicyDefinition): string {
   return [algorithm, limit, windowMs, burst, ...(timeZone === undefined ? [] : [timeZone])].join(
     " ",

@@ -69,13 +69,19 @@ export async function discoverPolicies(
   return { items: distinct([...declared, ...items]), next };
 }
 
-/** @param text `<kind>:<counter>:<caller>`, followed by the window number for a window counter */
+/**
+ * Parses the name of a stored counter.
+ * @param text `<kind>:<counter>:<caller>`, followed by the window number for a window counter
+ */
 function parseCounter(text: string): Counter {
   const [kind, name = "", key = ""] = text.split(":").map(decodeURIComponent);
   return { isQuota: kind === "quota", isWindow: kind === "counter", name, key };
 }
 
-/** @param counter `<name> <algorithm> <limit> <windowMs> <burst>`, followed by the time zone for a quota */
+/**
+ * Reconstructs a policy from a counter name that contains its limits. Returns an empty list for any other name.
+ * @param counter `<name> <algorithm> <limit> <windowMs> <burst>`, followed by the time zone for a quota
+ */
 function fromNumbers(counter: string): FoundPolicy[] {
   const [name = "", text, limit, windowMs, burst, timeZone] = counter.split(" ");
   const algorithm = [...ALGORITHMS, "quota" as const].find((one) => one === text);
@@ -84,7 +90,10 @@ function fromNumbers(counter: string): FoundPolicy[] {
   return [{ name, algorithm, ...numbers, timeZone }];
 }
 
-/** @param counter `<name> <algorithm>/<windowMs>` */
+/**
+ * Reconstructs a policy from a counter name that contains only its window. Returns an empty list for any other name.
+ * @param counter `<name> <algorithm>/<windowMs>`
+ */
 function fromWindow(counter: string): FoundPolicy[] {
   const [name = "", text, windowMs] = counter.split(/[ /]/);
   const algorithm = ALGORITHMS.find((one) => one === text);

@@ -21,10 +21,16 @@ export interface Periods {
   readonly startsMs: readonly number[];
 }
 
-/** The starts of the previous period, the current one and the next two, and the end of the last. */
+/**
+ * The number of period boundaries to compute: the starts of the previous period, the current one and the next two, and
+ * the end of the last.
+ */
 const STARTS = 5;
 
-/** Days are counted from 1970-01-01, a Thursday. Weeks begin on Monday. */
+/**
+ * Converts a day to the number of its period (`of`), and a period's number to its first day. Days are counted from
+ * 1970-01-01, a Thursday. Weeks begin on Monday.
+ */
 const NUMBERS: Readonly<Record<Period, { of(day: number): number; firstDay(of: number): number }>> =
   {
     day: { of: (day) => day, firstDay: (number) => number },

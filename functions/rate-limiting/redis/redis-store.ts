@@ -125,7 +125,9 @@ function checkScript<Name extends StepName>(
   };
 }
 
-/** A check whose reply cannot be read may have been counted. */
+/**
+ * Decodes the reply to a check. A malformed reply has the outcome `unknown`, because the check may have been counted.
+ */
 function decodedWrite<Result>(decode: () => Result): Result {
   try {
     return decode();

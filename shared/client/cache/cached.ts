@@ -109,7 +109,8 @@ async function loadAndStore(
         deadlineMs,
       });
     const loadMs = Math.min(Math.ceil(clock() - startedAtMs) || 1, LOAD_MS_MAX);
-    // Only a load that uses up much of the TTL can expire before its waiters poll.
+    // Report the load time only if it used up much of the TTL, because only then can the value expire before the
+    // waiters poll.
     if (2 * loadMs <= keptMs) return await put();
     const result = await put(loadMs);
     return mayLack("cacheLoadTime", result.error) ? await put() : result;
@@ -157,7 +158,7 @@ function toLoaded<Value>(value: Value, ttlMs: number | ((value: Value) => number
   const json = toJson({ value: jsonValue("The result of the loader", value) });
   if (typeof ttlMs !== "function") return { json, keptMs: ttlMs };
   const chosen = ttlMs(value);
-  // It may have been computed from a time that has passed.
+  // Clamp to 0, because the TTL may have been computed from a time that has passed.
   const keptMs = typeof chosen === "number" ? Math.max(0, Math.ceil(chosen)) : chosen;
   checkTtl(keptMs);
   return { json, keptMs };

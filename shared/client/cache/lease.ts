@@ -26,17 +26,22 @@ import { mayLack } from "../older-services.ts";
 import { clock } from "../platform.ts";
 import { warnIfMaybeNested } from "./nested-loads.ts";
 
-/** A grant is valid for this long. */
+/**
+ * The longest load whose result is cached. A grant (the permission to load and store a value) is valid for this long.
+ */
 export const LOAD_MS_MAX = 300_000;
 
 /** The pauses in the first second. After that, a pause is a fifth of the time waited so far. */
 const EARLY_POLLS = { firstMs: 40, maxMs: 200 };
 /** Consecutive failed polls after which a waiter gives up on the cache, and loads. */
 const POLL_FAILURES_MAX = 3;
-/** A first request that got no response is retried only if that delays the load very little. */
+/**
+ * A first request that got no response is retried only if it failed within this time, so that the retry barely delays
+ * the load.
+ */
 const QUICK_FAILURE_MS = 500;
 
-/** A wait this long may be a deadlock. */
+/** After waiting this long, warn that the call may be nested in its own loader. */
 const LONG_WAIT_MS = 3_000;
 
 const HEARTBEAT_MS_MIN = 1_000;
@@ -67,7 +72,7 @@ export async function awaitValueOrGrant(
       ...input,
       query: { token, cursor, withTtl },
     });
-    // Without a TTL, the value is not copied.
+    // An older service does not support `withTtl`. Retry without it, in which case no local copy is made.
     if (withTtl && mayLack("cacheTtl", result.error))
       return await awaitValueOrGrant(request, id, { deadlineMs, signal });
     if (mayLack("cachePolling", result.error))

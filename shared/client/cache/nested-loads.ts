@@ -16,7 +16,7 @@ interface Load {
   readonly id: string;
   /** Distinguishes the caches of one isolate. */
   readonly cache: string | undefined;
-  /** Work that a loader has started can outlive it. */
+  /** False once the loader has finished. Background work that it started may still run in its async context. */
   isRunning: boolean;
 }
 
@@ -27,7 +27,10 @@ interface Context {
   readonly endsAtAwait?: true;
 }
 
-/** Created by the first load: a Worker takes milliseconds to load `process`, which hits should not pay for. */
+/**
+ * The storage is created by the first load, because a Worker takes milliseconds to load `process`, and cache hits
+ * should not pay for that.
+ */
 const shared = /* @__PURE__ */ isolateWide<{ context?: Context }>("cache-loads@1", () => ({}));
 
 export interface LoadScope {

@@ -32,7 +32,7 @@ export interface ConsumerOptions {
   /** The service runs elsewhere, so this program does not see its log. */
   readonly isRemote?: boolean;
   readonly work: Work;
-  /** Whether the consumer is removed from the group when it stops. */
+  /** Whether the consumer leaves the group (is removed from it) when it stops. */
   readonly leaves: boolean;
   readonly onError: (error: unknown, message?: Message) => void;
   /** Called when a message is no longer held, whether it succeeded, failed or was lost. */
@@ -77,7 +77,10 @@ export class Consumer {
   /** False if the service may have missed the `ack` or `nack` of a message. */
   #hasSettled = true;
   readonly #held: HeldMessages;
-  /** The running lanes. Each lane processes its messages in sequence. */
+  /**
+   * The running lanes. A lane processes the messages of one partition in sequence, or a single message in an unordered
+   * group.
+   */
   readonly #lanes = new Set<Promise<void>>();
   /** Errors that stopped the consumer, such as those thrown by `onError`. */
   readonly #thrown: unknown[] = [];
@@ -126,8 +129,9 @@ export class Consumer {
   #room(): number {
     const { parallel, isOrdered, isOnePerPartition } = this.#options;
     if (!isOrdered || isOnePerPartition) return parallel - this.#held.size;
-    // Messages that wait behind a slow one occupy no slot, so other partitions go on. All held messages must fit into one
-    // `extend`, with a place left for each free slot.
+    // In an ordered group, each lane occupies one slot however many messages it has queued, so a slow partition does
+    // not block the others. One `extend` request must cover all held messages (`PARALLEL_MAX`), so this poll leaves
+    // capacity for one message per remaining free slot.
     const free = Math.min(parallel, PARTITIONS_MAX) - this.#lanes.size;
     return Math.min(free, PARALLEL_MAX - this.#held.size - (free - 1));
   }

@@ -78,14 +78,17 @@ export function ensureDefinition(
       signal,
     });
     if (error?.code === "same_revision") warnOnce(error.detail);
-    // The outcome is that of the caller's own write, which was not sent.
+    // Report `not_applied`, because the outcome refers to the caller's own write, which was not sent.
     else if (error) return { error: { ...error, outcome: "not_applied" } };
     const definitionRevision = Number(asRecord(data)["definitionRevision"]);
     if (definitionRevision > revision) warnOnce(overruled(path, { revision, definitionRevision }));
     setStatus(true, DEFINITION_TTL_MS);
     return undefined;
   };
-  /** The definition was stored before, so an outage must neither fail the call nor use up its time. A conflict still fails it. */
+  /**
+   * Stores the definition again. It is already stored, so an outage must neither fail the caller's call nor use up its
+   * deadline. A conflict still fails the call.
+   */
   const refresh = async ({ deadlineMs = service.deadlineMs, signal }: Input) => {
     // Set the status first, so that concurrent calls do not refresh too.
     setStatus(true, REFRESH_RETRY_MS);
@@ -101,7 +104,10 @@ export function ensureDefinition(
       );
     return undefined;
   };
-  /** Concurrent calls do not store it again. They carry the definition, so they find out if this attempt has failed. */
+  /**
+   * Marks the definition as being stored, so that concurrent calls do not send the same PUT. They carry the definition,
+   * so they find out if this PUT has failed.
+   */
   const storeOnce = (input: Input) => {
     setStatus(false, REFRESH_MS);
     return store(input);
@@ -114,7 +120,10 @@ export function ensureDefinition(
       route,
       isCarried ? { ...input, definition: { body: json, revision, isStored } } : input,
     );
-  /** An attempt of the first call may still arrive, so the second has the same idempotency key. */
+  /**
+   * Resends a call that found no matching definition. It reuses the idempotency key, because an attempt of the first
+   * call may still arrive.
+   */
   const resend = async (route: Route, input: Input, first: Problem, failure?: ApiResult) => {
     const { idempotencyKey = input.idempotencyKey, outcome } = first;
     const result = failure ?? (await send(route, { ...input, idempotencyKey }, true));

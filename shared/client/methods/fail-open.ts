@@ -54,7 +54,7 @@ export function failOpen(
     const startedAtMs = service.clock();
     const estimate = estimates.get(service.url, startedAtMs);
     const timeoutMs = Number(asRecord(input.body)["timeoutMs"]);
-    // The service rejects an invalid `timeoutMs`, so it must get the call.
+    // Ignore an invalid `timeoutMs` here, so that the call reaches the service, which rejects it.
     const storeMs = timeoutMs > 0 ? timeoutMs : 0;
     const usualMs = FAIL_OPEN_MS + storeMs + (estimate?.timeoutMs() ?? INITIAL_TIMEOUT_MS);
     const isLibraryCheck = service.perform !== undefined && !route.includes("settle");

@@ -24,7 +24,7 @@ export function splitOptions<Options extends IdempotentOptions>(
   return [{ idempotencyKey, deadlineMs, signal }, roundDurations(fields)];
 }
 
-/** The minimum of each duration, used when it was computed from a time that has just passed. */
+/** The minimum of each duration. A lower value, computed from a time that has just passed, is raised to it. */
 const ELAPSED: Readonly<Record<string, number>> = { delayMs: 0, waitMs: 0, ttlMs: 1 };
 
 /** A year. A time further in the past is a mistake, such as seconds for milliseconds, and the service rejects it. */

@@ -31,7 +31,8 @@ export function checkOptions(
 ): void {
   if (options && typeof options !== "object") {
     const fault = `${method} takes its options as an object, not a ${typeof options}.`;
-    // Other stores take a TTL or an amount here. Elsewhere it may be the index from `keys.map(store.get)`.
+    // Throw if the method has a TTL, because other stores take a TTL or an amount in this position. For other methods
+    // only warn, because the value may be the index that `keys.map(store.get)` passes.
     if (known.includes("ttlMs")) throw badOption(fault);
     warnOnce(`${fault} The argument is ignored.`);
     return;

@@ -27,7 +27,10 @@ interface Clearable {
 }
 
 const PAGE = { limit: 1_000, values: false };
-/** A batch holds 1 MiB. That fits a page of keys unless JSON escapes many of their characters, and 300 keys in any case. */
+/**
+ * A batch request holds at most 1 MiB. A full page of keys fits unless JSON escapes many of their characters, and
+ * `SMALL_BATCH` keys always fit.
+ */
 const BATCH_CHARACTERS_MAX = 340_000;
 const SMALL_BATCH = 300;
 

@@ -388,7 +388,10 @@ function checkInvoker(
   return invoker(failOpen(service, dispatch, { limit: rule.limit, fields }));
 }
 
-/** A reservation that holds no units. Settling it is charged once, as for an expired reservation. */
+/**
+ * Returns an ID for a reservation that holds no units. Settling it charges the usage once, as for an expired
+ * reservation.
+ */
 function unheldReservation(): Pick<ReserveResult, "reservation"> {
   return { reservation: newId() };
 }

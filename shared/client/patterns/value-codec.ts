@@ -20,7 +20,10 @@ export interface Codec {
   decode(content: Content<Uint8Array<ArrayBuffer>>): unknown;
 }
 
-/** Plain `application/octet-stream` would not do: it is also the type of JSON and text that were sent over HTTP without one. */
+/**
+ * Marks a value as bytes. Plain `application/octet-stream` is not enough, because JSON and text that were sent over
+ * HTTP without a content type are stored with it too.
+ */
 export const BYTES_TYPE = "application/octet-stream; kv=bytes";
 
 export const JSON_OR_BYTES: Codec = {
