@@ -15,9 +15,9 @@ type Items = Readonly<Record<string, number>>;
  * once even if a response from Redis is lost. It returns the whole cart.
  *
  * A rejected change throws Hono's `HTTPException`, with the same status and `code` that the cart's HTTP routes would
- * return: 400 `bad_name`, `bad_body` or `bad_header`, 401 `no_session`, 409 `cart_full`, 413 `too_large`, 422 `quantity_range` or
- * `idempotency_mismatch`. While Redis is unavailable, it throws a 503. The error's `outcome` is that of the change, while the
- * response says `unknown`, because the route may have done more.
+ * return: 400 `bad_name`, `bad_body` or `bad_header`, 401 `no_session`, 409 `cart_full`, 413 `too_large`, 422
+ * `quantity_range` or `idempotency_mismatch`. While Redis is unavailable, it throws a 503. The error's `outcome`
+ * describes the cart change. The HTTP response always reports `unknown`, because the route may have had other effects.
  */
 export interface Cart {
   /** The cart as this request last read or changed it. Needs no round trip. */
@@ -36,7 +36,10 @@ export interface Cart {
   /** Sets the quantity, 1 to 999. */
   set(sku: string, quantity: number): Promise<Items>;
   remove(sku: string): Promise<Items>;
-  /** Removes everything in `items`. Anything that another tab has added since then stays, because it is not in your order. */
+  /**
+   * Removes everything in `items`. Items that another tab has added since this request read the cart are kept, so
+   * clearing the cart after a checkout loses nothing that was not ordered.
+   */
   clear(): Promise<Items>;
 }
 
@@ -91,7 +94,7 @@ export class SessionCart implements Cart {
     );
   }
 
-  /** Switches this cart to the contents of another session's cart. */
+  /** Replaces this cart's contents with those of another session's cart, after a sign-in. */
   become(other: SessionCart): void {
     this.#known = other.#known;
   }

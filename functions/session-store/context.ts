@@ -54,7 +54,10 @@ export function cookieKeys({ instance }: SessionAccess, cookie: SessionCookie): 
   return sessionKeys({ instance, tenant: cookie.tenant }, cookie);
 }
 
-/** The same keys in the linked tenant, where the user can have more sessions; null if there is none. */
+/**
+ * Returns the cookie's Redis keys in the linked tenant, where the same user can have further sessions (see
+ * `tenants.ts`). Returns null if there is no linked tenant.
+ */
 export function linkedCookieKeys(
   context: SessionAccess,
   cookie: SessionCookie,
@@ -81,7 +84,7 @@ export function signCookie(
 /** The cookie to use from now on, when the one that was sent has been rotated. */
 export type Successor =
   | { readonly cookie: null }
-  /** `lifeMs` is how long the browser must retain the cookie. */
+  /** `lifeMs` is the cookie's lifetime in the browser (`Max-Age`). */
   | { readonly cookie: string; readonly lifeMs: number };
 
 /** The information about a token's successor that a script returns. */

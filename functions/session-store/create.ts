@@ -5,8 +5,8 @@
  * A retry with the same idempotency key gets the same cookie. The token is never stored: it is derived from the key, a
  * signing secret, and a nonce that the store keeps with the result.
  *
- * A browser has one cookie, so the session whose cookie is replaced ends in the same step. Otherwise it would survive the
- * sign-out.
+ * A browser holds one session cookie, so its previous session is ended atomically with the creation. Otherwise the
+ * previous session would stay valid after the user signs out.
  *
  * At sign-in, the new session can adopt the guest's. The cart and fields move to a new id and token, and the old
  * session ends in the same step. This prevents session fixation, and a concurrent edit is either carried over or
@@ -29,7 +29,7 @@ import { removeAfterReply } from "./revoke.ts";
 import { type LegacyOwner, storedTenantOf, visibleTenants } from "./tenants.ts";
 import { createdToken } from "./tokens.ts";
 
-/** The time within which a deployment brings a new signing secret to every Worker. */
+/** Maximum time that a deployment takes to roll out a new signing secret to every Worker. */
 const DEPLOYMENT_MS = 10 * 60_000;
 
 /** How long a repeated sign-in with an adopted session's cookie returns the session that adopted it. */

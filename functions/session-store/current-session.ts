@@ -31,7 +31,10 @@ export class CurrentSession {
   readonly isGuest: boolean;
   readonly createdAtMs: number;
   readonly absoluteExpiresAtMs: number;
-  /** Called for each write: the deadline of the first read may have passed by the time a slow route finishes. */
+  /**
+   * Builds a new context for each write, because the deadline of the first read may have passed by the time a slow
+   * route finishes.
+   */
   #access: () => SessionAccess;
   readonly #cart: SessionCart;
   #fields: Map<string, string>;
@@ -40,7 +43,7 @@ export class CurrentSession {
   /** The cookie from the latest rotation in this request, or null if there was none. */
   #next: string | null = null;
   #isEnded = false;
-  /** The cookie that a write has found to be no longer valid. */
+  /** The cookie that Redis rejected during a write, or null if none was rejected. */
   #lost: SessionCookie | null = null;
 
   constructor(
@@ -212,7 +215,8 @@ export class CurrentSession {
 
   /** Switches to the session that a sign-in has created in this request. */
   become(...session: ConstructorParameters<typeof CurrentSession>): void {
-    // Created here, because the caller may be another copy of the package, whose private fields this class cannot read.
+    // Construct the new session here instead of accepting an instance, because the caller may be another copy of the
+    // package, whose private fields this class cannot read.
     const other = new CurrentSession(...session);
     Object.assign(this, other);
     this.#access = other.#access;

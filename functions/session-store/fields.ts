@@ -39,7 +39,7 @@ export function fieldJson(field: string, value: unknown): string {
   const json = stringifyField(field, jsonValue(`the value of the field "${field}"`, value));
   warnAboutDroppedContent(value, json, `session.${field}`);
   if (json === undefined) throw new TypeError(`the value of the field "${field}" must be JSON`);
-  // In a request body, two more objects surround the value.
+  // Wrap the value twice before checking its depth, because a request body nests it inside two objects.
   const asSent = `[[${json}]]`;
   if (isTooDeep(asSent, JSON.parse(asSent))) {
     throw new TypeError(

@@ -66,8 +66,8 @@ export function validateTimeouts(
 }
 
 /**
- * An idle timeout above the absolute timeout would never apply, and the caller would get a shorter session than
- * expected.
+ * Whether the idle timeout is at most the absolute timeout. A longer idle timeout would never apply, and the caller
+ * would get a shorter session than expected.
  */
 export function isIdleReachable(
   { idleMs = 0, absoluteMs }: SessionTimeouts,

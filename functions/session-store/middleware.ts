@@ -75,7 +75,7 @@ export interface SessionVariables {
   session: CurrentSession;
 }
 
-/** Partial, for apps where some routes have no session. */
+/** The variables are optional, for apps in which some routes have no session. */
 type SessionEnv = Env & { Variables: Partial<SessionVariables> };
 /**
  * The app's own types if the compiler knows them. Otherwise, adds the session's variables for the routes behind the
@@ -198,7 +198,10 @@ export function session<E extends SessionEnv>(
   };
 }
 
-/** A write expires 100 ms before its deadline, so a shorter one would leave it almost no time. */
+/**
+ * Minimum `deadlineMs`. A write expires 100 ms before its deadline, so a shorter deadline would leave it almost no
+ * time.
+ */
 const DEADLINE_MS_MIN = 200;
 const DEADLINE_MS_MAX = 10_000;
 

@@ -48,7 +48,9 @@ export async function endSession(
   return markAmbiguous(written);
 }
 
-/** If the caller's cookie had been rotated, `cookie` is the only one that is still valid. */
+/**
+ * If the caller sent a cookie from before a rotation, `cookie` is its replacement, and the session's only valid cookie.
+ */
 export type OthersEnded =
   | ({ readonly kind: "ended"; readonly ended: number } & Successor)
   | NoSession;

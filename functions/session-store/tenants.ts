@@ -3,14 +3,17 @@
  * Maps a caller's tenant to the stored tenant, which is the one in cookies and Redis keys. They differ only for `app`.
  *
  * Earlier versions of `signIn` stored sessions without a tenant under `app`, where they cannot be distinguished from
- * those of a real tenant with that name. These legacy sessions stay valid for up to 400 days, and no new ones join
- * them.
+ * those of a real tenant with that name. These legacy sessions stay valid for up to 400 days, and no new sessions are
+ * stored under `app`.
  */
 import { MAIN_TENANT } from "../../shared/config/scopes-and-tenants.ts";
 
 export const LEGACY_TENANT = "app";
 
-/** Holds the new sessions of the tenant `app`. No tenant's name can contain `!`. */
+/**
+ * The stored tenant for new sessions of the tenant `app`. It cannot collide with a real tenant, because tenant names
+ * cannot contain `!`.
+ */
 const STORED_APP_TENANT = "app!";
 
 /** The tenant that owns the legacy sessions: `app` if an API key has that tenant, otherwise `main`. */
@@ -27,7 +30,10 @@ export function visibleTenants(tenant: string, owner: LegacyOwner = MAIN_TENANT)
   return seesLegacy ? [storedTenantOf(tenant), LEGACY_TENANT] : [tenant];
 }
 
-/** The second stored tenant in which the user of a cookie can have sessions, or null. */
+/**
+ * Returns the linked tenant: a second stored tenant in which the same user can have sessions, because of the legacy
+ * sessions. Returns null if there is none.
+ */
 export function linkedTenantOf(stored: string, owner: LegacyOwner = MAIN_TENANT): string | null {
   if (stored === LEGACY_TENANT) return storedTenantOf(owner);
   return stored === owner || stored === STORED_APP_TENANT ? LEGACY_TENANT : null;

@@ -1,13 +1,13 @@
 /**
  * @module
- * The cookie that subdomains share with `SESSION_COOKIE_DOMAIN`, and the migration to it.
+ * The cookie that subdomains share with `SESSION_COOKIE_DOMAIN`, and the migration to it from host-only cookies.
  *
  * Invariants:
- *
- * 1. The shared cookie has a name of its own, and takes precedence over a host's cookie, which is older.
- * 2. A host's cookie is copied and not moved, so that a Worker without the setting still finds it during a deployment.
- * 3. Once the shared cookie has another value, the host's cookie is deleted. If it belonged to another session, that
- *    session ends, because otherwise it would reappear after a sign-out.
+ * 1. The shared cookie has its own name, and takes precedence over a host-only cookie, which is always older.
+ * 2. A host-only cookie is copied rather than moved, so that a Worker without the setting still finds it during a
+ *    deployment.
+ * 3. Once the two cookies differ, the host-only cookie is deleted. If it belonged to another session, that session is
+ *    ended, because it would otherwise reappear after a sign-out.
  */
 import type { Config } from "../../../shared/config/config.ts";
 import { warnOnce } from "../../../shared/kernel/warnings.ts";
@@ -43,8 +43,8 @@ export function cookieContextFor(
 }
 
 /**
- * Returns the value with which the response must set the shared cookie, or null if the browser's cookies need no
- * change. Calls Redis only to end the session of a host's cookie that a sign-in on another subdomain has replaced.
+ * Returns the value to set as the shared cookie, or null if the browser's cookies need no change. Calls Redis only if a
+ * sign-in on another subdomain has superseded the host-only cookie, in order to end that cookie's session.
  */
 export async function migrateCookie(
   context: SessionAccess,
@@ -64,7 +64,10 @@ export async function migrateCookie(
   return shared.text === own.text ? null : shared.text;
 }
 
-/** The `Set-Cookie` headers of a response that sets or deletes the cookie with `line`. */
+/**
+ * Returns the `Set-Cookie` headers for a response: `line`, which sets or deletes the session cookie, plus a deletion of
+ * the host-only cookie if that is outdated.
+ */
 export function cookieHeaders(
   line: string,
   { name, hostOnly }: CookieContext,

@@ -1,9 +1,9 @@
 /**
  * @module
- * `signIn`, which works without a middleware because loading this module patches Hono's routers.
+ * Defines `signIn`, which works without a middleware because loading this module patches Hono's routers.
  *
- * Only `index.ts` may import this module, and no other entry point may import `index.ts`. They then never apply the patch, and
- * bundlers drop it from an app that does not use `signIn`.
+ * Only `index.ts` may import this module, and no other entry point may import `index.ts`. That way the other entry
+ * points never apply the patch, and bundlers drop it from an app that does not use `signIn`.
  */
 import type { Context } from "hono";
 import { warnOnce } from "../../../shared/kernel/warnings.ts";
@@ -59,7 +59,10 @@ export async function signIn(c: Context, ...given: SignInArguments): Promise<Sig
 const ADVICE = "Nobody was signed in. Check the result, or use signInOrThrow().";
 const ORIGIN_ADVICE = " To let another origin adopt a session, add it to SESSION_ORIGINS.";
 
-/** Apps that pass any text as `device` must still be able to sign their users in. */
+/**
+ * Cleans and shortens an invalid `device` instead of rejecting it, so that apps that pass arbitrary text can still sign
+ * their users in.
+ */
 function withValidDevice(options: ParsedSignInOptions): ParsedSignInOptions {
   const { device } = options;
   if (typeof device !== "string") return { ...options, device: null };

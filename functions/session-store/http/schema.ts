@@ -135,7 +135,10 @@ export const SkuParams = z.strictObject({ sku: ForeignId });
 
 export const SessionParams = z.strictObject({ publicId: Name });
 
-/** Wider than the rule for new sessions: earlier versions of `signIn` accepted any string, and those sessions must be revocable. */
+/**
+ * Accepts more ids than the rule for new sessions, because earlier versions of `signIn` accepted any string, and those
+ * sessions must be revocable.
+ */
 const StoredUserId = z.string().meta({
   description: "The user's id, percent-encoded, with `%2B` for `+`",
   ...EXAMPLE,
@@ -228,7 +231,7 @@ export const UserSessionsReply = z.strictObject({
   sessions: z.array(z.strictObject(listed)).meta(OLDEST_FIRST),
 });
 
-/** A cursor is one digit for the tenant's index, followed by the Redis cursor. */
+/** A cursor is one digit, the index of the stored tenant that is being scanned, followed by the Redis `SCAN` cursor. */
 export const UsersQuery = z.strictObject({
   cursor: pageCursor((cursor) => /^[01]/.test(cursor) && isScanCursor(cursor.slice(1))),
 });

@@ -148,8 +148,8 @@ async function startSession(
 }
 
 /**
- * Builds the new session from the sign-in's options, which saves a round trip. Returns null if the store may hold more
- * than the sign-in has sent.
+ * Builds the new session from the sign-in's options, which saves a round trip. Returns null after an adoption or a
+ * replay, because the stored session may then have other fields or a cart.
  */
 function freshSession(created: NewSession, options: CreateSessionOptions): Session | null {
   if (created.isAdopted || created.isReplay) return null;

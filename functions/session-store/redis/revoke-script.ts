@@ -14,7 +14,7 @@ import endOthersSource from "./revoke-others.lua";
 export interface OthersEnding {
   /** The same for every attempt of one call. */
   readonly operationId: string;
-  /** Replaces the caller's token if that has been rotated. */
+  /** The new token that the session gets if the caller's token is an old one from before a rotation. */
   readonly freshToken: string;
   /** The user's keys in the linked tenant. */
   readonly linked: SessionKeys | null;

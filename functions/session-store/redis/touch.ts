@@ -13,7 +13,8 @@ export interface Life {
 }
 
 /**
- * A session in use is renewed at least this often, so that one with a long idle timeout expires at most a day early.
+ * Maximum interval between renewals of a session in use, so that a session with a long idle timeout expires at most a
+ * day early.
  */
 const RECORDED_AFTER_MS_MAX = 24 * 60 * 60_000;
 
