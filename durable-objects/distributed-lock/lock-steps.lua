@@ -1,14 +1,14 @@
 #!lua flags=allow-key-locking
 -- Runs one step on each of several locks in a space (lock-node.ts). A lock's value is `<object>.<fence>.<random>`.
 --
--- KEYS[1]    the highest fence of the space; it only increases and has no TTL
+-- KEYS[1]    the highest fencing token (fence) of the space; it only increases and has no TTL
 -- KEYS[2..]  the lock of each step
 -- ARGV[1]    id of the Durable Object
--- ARGV[2..]  per step: verb, fence, value, ttl_ms
+-- ARGV[2..]  per step: verb (take, keep, free, drop or look; see lock-node.ts), fence, value, ttl_ms
 --
 -- Returns the highest fence before this call, then two values per step. The first is 1 if the step is done, 0 if
 --   someone else holds the lock, or -1 if the store is full. The second is the PTTL of someone else's lock, otherwise
---   -2. A full store can still extend and remove leases.
+--   -2. Extending and removing leases works even if the store is full.
 -- Retry: returns the same result. A late `take` or `keep` never replaces a higher fence or a value that another client
 --   has set.
 
@@ -19,7 +19,7 @@ local prefix = object_id .. '.'
 local stored_values = redis.call('MGET', unpack(KEYS))
 local highest = tonumber(stored_values[1] or '0')
 local new_highest = nil
--- Reply positions of the steps that only count once the store has recorded their fence.
+-- Positions in the reply of the steps that must be reported as failed if the new highest fence cannot be stored.
 local unconfirmed = {}
 local reply = { highest }
 -- Each lock's value after the steps so far, and the locks to delete at the end.
@@ -32,7 +32,7 @@ local function is_error(stored)
   return type(stored) == 'table' and stored.err
 end
 
--- Returns nil unless this object set the value.
+-- Returns the fence in a lock's value, or nil if this Durable Object did not set the value.
 local function parse_own_fence(value)
   if not value or string.sub(value, 1, #prefix) ~= prefix then
     return nil
@@ -41,7 +41,7 @@ local function parse_own_fence(value)
 end
 
 local function set_lock(key, value, ttl_ms)
-  -- MGET does not find a key of another type, and NX does not replace it.
+  -- MGET reports a key of another type as missing, so use NX to avoid overwriting such a key.
   local stored
   if values[key] or freed[key] then
     stored = redis.pcall('SET', key, value, 'PX', ttl_ms)

@@ -1,8 +1,8 @@
 #!lua flags=allow-key-locking
 -- Trims old messages that no group needs, even in topics without writes. Producers trim in produce-trim.lua.
 --
--- KEYS[1]    topic
--- KEYS[2..]  its streams
+-- KEYS[1]    topic (hash): the topic's config and groups
+-- KEYS[2..]  the stream of each partition
 -- ARGV[1]    topic config as the caller read it
 -- ARGV[2]    length_max, or 0
 -- ARGV[3]    retention_ms, or 0

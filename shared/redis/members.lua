@@ -3,8 +3,8 @@
 -- the primary.
 --
 -- KEYS[1]  sorted set
--- ARGV[1]  '-', or '(' followed by the last known member
--- ARGV[2]  limit
+-- ARGV[1]  '-', or '(' followed by the last member of the previous page
+-- ARGV[2]  limit: maximum number of results
 --
 -- Returns the members in order.
 -- Retry: safe, changes nothing.

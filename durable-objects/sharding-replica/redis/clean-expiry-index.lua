@@ -2,7 +2,7 @@
 -- Removes orphans from the expiry index: members whose record is gone, or was changed by a release without expiry
 -- support. A valid member has the sequence number of its record's last change.
 --
--- KEYS[1..]  per member: expiring, record
+-- KEYS[1..]  per member: its slot's expiry index (sorted set), its record (hash)
 -- ARGV[1..]  the members
 --
 -- Returns nothing.

@@ -1,12 +1,12 @@
 #!lua flags=no-writes,allow-key-locking
 -- Computes a digest of each slot. Two shards have the same digest if every key has the same last change.
 --
--- KEYS[1..]  per slot: live, expiring
+-- KEYS[1..]  per slot: live and expiring, the indexes of its keys without and with an expiry
 -- ARGV[1]    cutoff_ms: records that Redis deletes before this time are skipped, because one shard may already have
 --            dropped them
 --
 -- Returns per slot the number of keys and a polynomial hash of their sequence numbers. A sequence number identifies one
---   change of one key in its slot, so the names need no hashing. Upstash is not known to offer a hash function to
+--   change of one key in its slot, so key names need not be hashed. Upstash is not known to offer a hash function to
 --   scripts.
 -- Retry: safe, read-only.
 

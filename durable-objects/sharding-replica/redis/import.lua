@@ -2,13 +2,13 @@
 -- Stores copied records, unless this shard has a newer one.
 --
 -- KEYS[1..]  per record: stripe, live, dead, guarded, expiring, record; see functions/sharding-replica/redis/write.lua
--- ARGV[1]    tombstone_ms
--- ARGV[2]    guarded_ms
+-- ARGV[1]    tombstone_ms: how long a tombstone is retained
+-- ARGV[2]    guarded_ms: how long a tombstone with fencing tokens is retained
 -- ARGV[3..]  per record: slot, expected mark of the slot, member, change, writes, version, type, value, expiry; fields
 --            that a record lacks are empty
 --
--- Returns the slots that have a different mark. TTLs are the same as in write.lua.
--- Retry: changes nothing. Neither does a late call, because the slot has a different mark by then.
+-- Returns the slots that were skipped because their mark is not the expected one. TTLs are the same as in write.lua.
+-- Retry: changes nothing. A late call is skipped, because the slot's mark has changed by then.
 --
 -- Needs from expiring.lua: deletion_time, index_entry, index_expiring, parse_expiry
 
@@ -48,7 +48,7 @@ for i = 0, #KEYS / 6 - 1 do
         index, retention_ms = guarded, guarded_ms
       end
     end
-    -- Update the index first, because it may be full. A retry then finds the record unchanged.
+    -- Update the index first, because it may be full. If that write fails, the record is unchanged for the retry.
     if entry then
       index_expiring(expiring, sequence, entry)
     else

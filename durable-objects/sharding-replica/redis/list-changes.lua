@@ -1,11 +1,11 @@
 #!lua flags=no-writes,allow-key-locking
 -- Lists the records of slots that changed after a sequence number, oldest change first.
 --
--- KEYS[1..]  per slot: stripe, live, dead, guarded, expiring
+-- KEYS[1..]  per slot: stripe, live, dead, guarded, expiring; see shared/protocols/sharding-replica/keys.ts
 -- ARGV[1]    maximum number of members to return from each index
--- ARGV[2..]  per slot: its number and the sequence number
+-- ARGV[2..]  per slot: its number, and the sequence number after which to list
 --
--- Returns per slot { mark, last sequence of the stripe, live, dead, guarded, expiring }. Each index is a list of
+-- Returns per slot { mark, last sequence number of the stripe, live, dead, guarded, expiring }. Each index is a list of
 --   member, sequence, ...
 -- Retry: safe, read-only.
 

@@ -1,11 +1,11 @@
 #!lua flags=allow-key-locking
 -- Deletes copied values that the source no longer has, unless a newer change has been copied since. Tombstones stay.
 --
--- KEYS[1..]  per record: stripe, live, dead, guarded, expiring, record
--- ARGV[1..]  per record: slot, expected mark of the slot, member, its member of `expiring` or '', sequence
+-- KEYS[1..]  per record: stripe, live, dead, guarded, expiring, record; see shared/protocols/sharding-replica/keys.ts
+-- ARGV[1..]  per record: slot, expected mark of the slot, member, its entry in `expiring` or '', sequence number
 --
 -- Returns the slots in which it deleted something.
--- Retry: changes nothing, and neither does a late call.
+-- Retry: changes nothing, even if it arrives late.
 
 local pruned = {}
 for i = 0, #KEYS / 6 - 1 do

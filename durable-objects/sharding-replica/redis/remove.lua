@@ -1,12 +1,12 @@
 #!lua flags=allow-key-locking
 -- Deletes records of slots that this shard does not own.
 --
--- KEYS[1..]  per record: stripe, live, dead, guarded, expiring, record
+-- KEYS[1..]  per record: stripe, live, dead, guarded, expiring, record; see shared/protocols/sharding-replica/keys.ts
 -- ARGV[1]    expected mark of the slots
--- ARGV[2..]  per record: slot, member, and its member of `expiring` if it was found there
+-- ARGV[2..]  per record: slot, member, and its entry in `expiring` or ''
 --
--- Returns the slots that have a different mark.
--- Retry: changes nothing, and neither does a late call.
+-- Returns the slots that were skipped because their mark is not the expected one.
+-- Retry: changes nothing, even if it arrives late.
 
 local expected_mark = ARGV[1]
 

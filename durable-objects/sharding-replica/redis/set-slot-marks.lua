@@ -1,12 +1,12 @@
 #!lua flags=allow-key-locking
--- Sets the marks of slots. A mark is only replaced by one with a higher epoch.
+-- Sets the ownership marks of slots (slot-marks.ts). A mark is only replaced by one with a higher epoch.
 --
--- KEYS[1..]  stripes; they have no TTL and are never deleted
--- ARGV[1]    epoch
--- ARGV[2]    state
--- ARGV[3]    the states that it may replace (`absent` for a slot without a mark)
+-- KEYS[1..]  stripes (hashes) that hold the marks; they have no TTL and are never deleted
+-- ARGV[1]    epoch of the new mark
+-- ARGV[2]    state of the new mark
+-- ARGV[3]    the states that the new mark may replace (`absent` for a slot without a mark)
 -- ARGV[4]    minimum sequence number for stripes that get a new mark
--- ARGV[5..]  per key: its slots
+-- ARGV[5..]  per stripe in KEYS: the slots to mark
 --
 -- Returns the marks that it did not replace: slot, mark, slot, mark, ...
 -- Retry: changes nothing.
@@ -21,7 +21,7 @@ local min_sequence = tonumber(ARGV[4])
 local epoch = tonumber(epoch_text)
 local rejected = {}
 if state == 'fenced' then
-  -- The next owner of the slots must not use an earlier time than this shard did.
+  -- Sequence numbers encode time (8 per ms), and the slots' next owner must not use an earlier time than this shard.
   min_sequence = 8 * now_ms()
 end
 for i, stripe in ipairs(KEYS) do

@@ -1,5 +1,5 @@
 #!lua flags=allow-key-locking
--- Caches what a read has loaded, unless the item was invalidated after the read got its grant.
+-- Caches the entry that a read has loaded, unless the item was invalidated after the read got its grant (lease.lua).
 --
 -- KEYS[1]  data (string): the cached entry
 -- KEYS[2]  lease (string): the grants, see lease.lua

@@ -7,7 +7,7 @@
 -- KEYS[4n]    loading (string): the grants to load that value
 --
 -- Returns the number of ids for which something was cached or being loaded.
--- Retry: safe; it only counts what was added in between.
+-- Retry: safe; the count then covers only what was cached or granted since the first call.
 
 local invalidated = 0
 for i = 1, #KEYS, 4 do

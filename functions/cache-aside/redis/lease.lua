@@ -1,9 +1,9 @@
 #!lua flags=allow-key-locking
--- Lets one of many concurrent reads load an item. Its grant is the right to store the result (fill.lua).
+-- Lets one of many concurrent reads load an item. That read gets a grant: permission to cache the result (fill.lua).
 --
 -- KEYS[1]  data (string): the cached entry
 -- KEYS[2]  lease (string): the newest grant, then each token with its grant: `<newest> <token> <grant> ...`. An
---          invalidation deletes it, so nobody can store what was loaded earlier
+--          invalidation deletes it, so no read can cache a value that it loaded earlier
 -- ARGV[1]  token: identifies the read
 -- ARGV[2]  wait_ms: how long other reads wait after a grant before the next one gets a grant too
 -- ARGV[3]  grant_ttl_ms: how long a grant is valid
@@ -14,8 +14,8 @@
 -- Returns { 'entry', entry }, { 'granted', grant }, or { 'held' } while another read is loading. A grant is its time of
 --   issue in microseconds.
 -- Retry: safe, even when late: a token that has a grant gets the same one again. After an invalidation it gets a new
---   one, and a read that holds the old one cannot store with it. The two differ because a Postgres query and a write
---   happened in between; only a clock set back to the same microsecond could repeat a grant.
+--   one, and a read that holds the old one cannot store with it. The two grants differ because a Postgres query and a
+--   write happened in between; only a clock set back to the same microsecond could repeat a grant.
 
 local data_key = KEYS[1]
 local lease_key = KEYS[2]
@@ -43,7 +43,7 @@ if token_end then
   return { 'granted', string.match(grants, '%d+', token_end + 1) }
 end
 
--- If more time is left than the longest wait, the clock was set back, and nobody waits.
+-- If the remaining wait exceeds the maximum, the clock was set back, so issue a grant without waiting.
 local time = redis.call('TIME')
 local now_us = time[1] * 1000000 + time[2]
 local wait_us = wait_ms * 1000

@@ -22,7 +22,7 @@ local newest, others = string.match(string.sub(lease, 1, first - 1) .. string.su
 if others == '' then
   redis.call('DEL', lease_key)
 else
-  -- The newest grant is the last one.
+  -- Grants are listed oldest first. If the newest was released, clear `<newest>` so that the next read does not wait.
   if last > #lease then
     newest = '0'
   end

@@ -4,7 +4,7 @@
 -- KEYS[1]  lease (string): the grants, see lease.lua; its TTL does not change
 -- ARGV[1]  token: identifies the read
 -- ARGV[2]  grant of that read
--- ARGV[3]  extra_ms: how much longer the others wait than after a new grant
+-- ARGV[3]  extra_ms: how long other reads wait in addition to the usual wait_ms (lease.lua)
 --
 -- Returns 1, or 0 if the grant is no longer valid.
 -- Retry: safe, even when late: it never shortens a lease, and never restores a grant that was used or invalidated.

@@ -1,9 +1,10 @@
 #!lua flags=allow-key-locking
 -- Fragment: lets submit.lua, which describes KEYS and ARGV, run for a Worker that has not cached the board.
 --
--- Such a Worker sends a guess as ARGV[1]. With the revision `?`, the stored board must have the same definition. With
--- `*`, KEYS and ARGV are those of a board with dense ranks, ascending order and all three windows in UTC, and are
--- narrowed down to the stored board. That fails for windows in another time zone, which a script cannot compute.
+-- Such a Worker sends a guess as ARGV[1]: a placeholder config whose revision is `?` or `*`. With `?`, the stored board
+-- must have the same definition as the guess. With `*`, KEYS and ARGV are those of a board with dense ranks, ascending
+-- order and all three windows in UTC, and are narrowed down to the stored board. That fails for windows in another time
+-- zone, which a script cannot compute.
 --
 -- adopt returns whether the stored board can be used in place of the guess. It may also replace KEYS from 6 on and ARGV
 -- from 8 on, so read those only afterwards.

@@ -1,16 +1,16 @@
 #!lua flags=no-writes,allow-key-locking
 -- Reads a member and its neighbors in one ranking. Near the top or bottom, the other side gets more entries.
 --
--- KEYS[1]  board
--- KEYS[2]  ranking
--- KEYS[3]  metadata
--- KEYS[4]  members
--- KEYS[5]  scores of the ranking
--- ARGV[1]  board, see read-board.lua
--- ARGV[2]  day
+-- KEYS[1]  board (string): the board's configuration
+-- KEYS[2]  ranking (sorted set): the entries, best first
+-- KEYS[3]  metadata (hash): each member's metadata
+-- KEYS[4]  members (hash): each member's scores and tiebreakers
+-- KEYS[5]  scores (sorted set): the ranking's distinct scores, for dense ranks
+-- ARGV[1]  board config as cached by the Worker, see read-board.lua
+-- ARGV[2]  the current day's time range, see read-board.lua
 -- ARGV[3]  ranking id
 -- ARGV[4]  member
--- ARGV[5]  radius
+-- ARGV[5]  radius: number of neighbors on each side
 --
 -- Returns { 'page', ... } as in page.lua, { 'no_such_member' }, or a reply of read-board.lua.
 -- Retry: safe, read-only.

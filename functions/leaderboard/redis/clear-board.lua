@@ -1,17 +1,18 @@
 #!lua flags=allow-key-locking
--- Removes all entries of a board. Given a new revision it keeps the board, otherwise it deletes it.
+-- Removes all entries of a board. With a new revision in ARGV[1] the empty board remains; otherwise it is deleted.
 --
 -- KEYS[1]    operation (string): the result of this call; the only key with a TTL
--- KEYS[2]    board (string)
--- KEYS[3..]  its other keys: metadata, members, sequence, rankings and their scores; KEYS[6] is the all-time ranking
+-- KEYS[2]    board (string): the board's configuration
+-- KEYS[3..]  the board's other keys: metadata, members, sequence, rankings and their scores; KEYS[6] is the all-time
+--            ranking
 -- ARGV[1]    random part of the new revision, or '' to delete the board
--- ARGV[2]    expires_at_ms
--- ARGV[3]    result_until_ms
+-- ARGV[2]    expires_at_ms: deadline after which the call is rejected
+-- ARGV[3]    result_until_ms: when the stored result expires
 -- ARGV[4]    the UTC day whose current and previous windows, in any time zone, are in KEYS
 --
 -- Returns { 'cleared', members removed } or { 'no_such_board', 0 }; or, without any change, { 'expired' | 'day', now }.
 -- Retry: returns the stored result and clears nothing newer. A submit that was sent earlier has the old revision and is
---   rejected. On a full store, the operation is recorded after the rest is deleted.
+--   rejected. If Redis is out of memory, the result is stored after the deletion has freed space.
 --
 -- Needs from clock.lua: now_ms
 
@@ -49,7 +50,7 @@ if board then
   if revision_prefix ~= '' then
     local revision = revision_prefix .. '-' .. string.format('%.0f', now)
     redis.call('SET', board_key, revision .. string.match(board, ' .*$'))
-    -- Optional: the revision only makes reads cheaper.
+    -- pcall: this copy of the revision is only an optimization for reads, so a failed write is harmless.
     redis.pcall('HSET', metadata_key, '\255', revision)
   end
 end

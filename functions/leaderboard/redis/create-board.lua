@@ -3,11 +3,11 @@
 --
 -- KEYS[1]  operation (string): the result of this call
 -- KEYS[2]  board (string, no TTL): `<revision> <created_at_ms> <definition>`
--- KEYS[3]  metadata (hash, no TTL), see submit.lua
--- ARGV[1]  definition
+-- KEYS[3]  metadata (hash, no TTL): gets a copy of the board's revision, see submit.lua
+-- ARGV[1]  definition: the board's settings
 -- ARGV[2]  random part of the revision
--- ARGV[3]  expires_at_ms
--- ARGV[4]  result_until_ms
+-- ARGV[3]  expires_at_ms: deadline after which the call is rejected
+-- ARGV[4]  result_until_ms: when the stored result expires
 --
 -- Returns { 'created' | 'unchanged' | 'differs', board }; or, without any change, { 'expired', now } or an OOM error if
 --   the store is full.
@@ -39,7 +39,7 @@ else
   local created_at_ms = string.format('%.0f', now)
   board = revision_prefix .. '-' .. created_at_ms .. ' ' .. created_at_ms .. ' ' .. definition
 end
--- A full store still confirms an existing board.
+-- If the board already exists, the call must succeed even if Redis is out of memory.
 local call = result == 'created' and redis.call or redis.pcall
 call('SET', operation_key, result .. ' ' .. board, 'PXAT', result_until_ms)
 local stored = result == 'created' and redis.pcall('SET', board_key, board) or {}
@@ -47,7 +47,7 @@ if stored.err then
   redis.call('DEL', operation_key)
   return redis.error_reply('OOM ' .. stored.err)
 end
--- Optional: the revision only makes reads cheaper.
+-- pcall: this copy of the revision is only an optimization for reads, so a failed write is harmless.
 if result == 'created' then
   redis.pcall('HSET', metadata_key, '\255', string.match(board, '^%S+'))
 end

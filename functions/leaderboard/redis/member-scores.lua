@@ -1,18 +1,18 @@
 #!lua flags=no-writes,allow-key-locking
 -- Fragment: looks up several members in one ranking, for ranks.lua and rank-among.lua.
 --
--- KEYS[1]    board
--- KEYS[2]    ranking
--- KEYS[3]    members
+-- KEYS[1]    board (string): the board's configuration
+-- KEYS[2]    ranking (sorted set): the entries, best first
+-- KEYS[3]    members (hash): each member's scores and tiebreakers
 -- KEYS[4]    metadata for rank-among.lua, scores of the ranking for ranks.lua
--- ARGV[1]    board, see read-board.lua
--- ARGV[2]    day
+-- ARGV[1]    board config as cached by the Worker, see read-board.lua
+-- ARGV[2]    the current day's time range, see read-board.lua
 -- ARGV[3]    ranking id
 -- ARGV[4]    1 to count the entries, otherwise 0
 -- ARGV[5..]  members
 --
--- `elements` and `scores` hold the members' entries, with a score of false for those not in the ranking, and `revision`
--- is the board's revision if known.
+-- `elements` and `scores` hold each member's sorted set element and score. The score is false if the member is not in
+-- the ranking. `revision` is the board's revision if known.
 --
 -- Needs from read-board.lua: tie
 -- Defines: elements, members, ranking_key, revision, scores

@@ -1,13 +1,13 @@
 #!lua flags=no-writes,allow-key-locking
 -- Reads entries of one ranking, from a position or after an entry that may have moved since.
 --
--- KEYS[1]  board
--- KEYS[2]  ranking
--- KEYS[3]  metadata
--- KEYS[4]  scores of the ranking
--- ARGV[1]  board, see read-board.lua
--- ARGV[2]  day
--- ARGV[3]  limit
+-- KEYS[1]  board (string): the board's configuration
+-- KEYS[2]  ranking (sorted set): the entries, best first
+-- KEYS[3]  metadata (hash): each member's metadata
+-- KEYS[4]  scores (sorted set): the ranking's distinct scores, for dense ranks
+-- ARGV[1]  board config as cached by the Worker, see read-board.lua
+-- ARGV[2]  the current day's time range, see read-board.lua
+-- ARGV[3]  limit: maximum number of results
 -- ARGV[4]  position of the first entry, or '' to continue after the last entry read
 -- ARGV[5]  stored score of that entry
 -- ARGV[6]  element of that entry

@@ -1,9 +1,10 @@
 #!lua flags=no-writes,allow-key-locking
 -- Fragment: checks the board and the day for every script that reads a ranking.
 --
--- KEYS[1]  board
--- ARGV[1]  board as cached by the Worker, or a guess, whose revision is `?` or `*`: then the stored board is used
--- ARGV[2]  day as `<from_ms> <until_ms>`, or '' for the all-time ranking
+-- KEYS[1]  board (string): the board's configuration
+-- ARGV[1]  board config as cached by the Worker. Without one, the Worker sends a guess: a placeholder whose revision is
+--          `?` or `*`. The stored config is then used
+-- ARGV[2]  the current day according to the Worker, as `<from_ms> <until_ms>`, or '' for the all-time ranking
 --
 -- Returns { 'day', now } if the day has changed, and { 'stale', false } if it got a guess and the board does not exist.
 -- Retry: safe, read-only.

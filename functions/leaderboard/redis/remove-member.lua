@@ -2,20 +2,20 @@
 -- Removes a member and everything stored about it from the board and from its current and previous windows.
 --
 -- KEYS[1]    operation (string): the result of this call; the only key that gets a TTL
--- KEYS[2]    board
--- KEYS[3]    metadata
--- KEYS[4]    members
--- KEYS[5..]  rankings: all-time; the current and previous UTC day, week and month; those that other time zones can
---            have. Then the scores of each ranking
+-- KEYS[2]    board (string): the board's configuration
+-- KEYS[3]    metadata (hash): each member's metadata
+-- KEYS[4]    members (hash): each member's scores and tiebreakers
+-- KEYS[5..]  rankings: all-time; the current and previous UTC day, week and month; the periods that can be current or
+--            previous in other time zones. Then the scores of each ranking
 -- ARGV[1]    member
--- ARGV[2]    expires_at_ms
--- ARGV[3]    result_until_ms
--- ARGV[4]    the UTC day of the periods
+-- ARGV[2]    expires_at_ms: deadline after which the call is rejected
+-- ARGV[3]    result_until_ms: when the stored result expires
+-- ARGV[4]    the UTC day for which the rankings in KEYS were chosen
 -- ARGV[5..]  ranking ids, in the order of KEYS. Last, the definition that the board must have, or ''
 --
 -- Returns { 'removed' | 'no_such_board' }; or, without any change, { 'expired', now } or { 'day', now }.
--- Retry: returns the stored result and removes no newer score. On a full store, the operation is recorded after the
---   rest is deleted.
+-- Retry: returns the stored result and removes no newer score. If Redis is out of memory, the result is stored after
+--   the deletion has freed space.
 --
 -- Needs from clock.lua: now_ms
 
@@ -65,7 +65,8 @@ if board then
       element_by_ranking[ARGV[i]] = member
     end
   else
-    -- The bare name is never removed here: it could look like the element of another member.
+    -- Elements here are `<tiebreaker>:<member>`. Never remove the bare name, which could equal another member's
+    -- element.
     for place, id in string.gmatch(redis.call('HGET', members_key, member) or '', '%S+ (%S+) ([^;]+);') do
       element_by_ranking[id] = place .. ':' .. member
     end

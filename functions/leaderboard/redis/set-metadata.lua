@@ -1,15 +1,15 @@
 #!lua flags=allow-key-locking
--- Replaces a member's metadata, which every window shows. Its scores and ranks do not change.
+-- Replaces a member's metadata, which all windows share. The member's scores and ranks do not change.
 --
 -- KEYS[1]  operation (string): the result of this call; the only key that gets a TTL
--- KEYS[2]  board
--- KEYS[3]  metadata
--- KEYS[4]  members
+-- KEYS[2]  board (string): the board's configuration
+-- KEYS[3]  metadata (hash): each member's metadata
+-- KEYS[4]  members (hash): each member's scores and tiebreakers
 -- KEYS[5]  the all-time ranking, see submit.lua
 -- ARGV[1]  member
--- ARGV[2]  metadata
--- ARGV[3]  expires_at_ms
--- ARGV[4]  result_until_ms
+-- ARGV[2]  the new metadata, as JSON
+-- ARGV[3]  expires_at_ms: deadline after which the call is rejected
+-- ARGV[4]  result_until_ms: when the stored result expires
 --
 -- Returns { 'replaced' }; or, without replacing anything, { 'no_such_board' | 'no_such_member' | 'metadata_full' },
 --   { 'expired', now } or an OOM error if the store is full.

@@ -2,37 +2,38 @@
 -- Submits scores to a board and its windows, all or none, and returns the rank of each.
 --
 -- KEYS[1]     operation (string): `<fingerprint> <nonce>@<revision of the board> <result>`
--- KEYS[2]     board
--- KEYS[3]     metadata
--- KEYS[4]     members
--- KEYS[5]     sequence
+-- KEYS[2]     board (string): the board's configuration
+-- KEYS[3]     metadata (hash): each member's metadata
+-- KEYS[4]     members (hash): each member's scores and tiebreakers
+-- KEYS[5]     sequence (string): the last reserved tiebreaker
 -- KEYS[6..]   rankings: all-time, then the windows. With dense ranks, the scores of each ranking follow
--- ARGV[1]     board as cached by the Worker, or a guess (adopt-board.lua)
--- ARGV[2]     expires_at_ms
--- ARGV[3]     result_until_ms
--- ARGV[4]     rejection_until_ms
--- ARGV[5]     fingerprint
--- ARGV[6]     nonce
--- ARGV[7]     day: `<from_ms> <until_ms>`
--- ARGV[8]     mode
--- ARGV[9]     tie
--- ARGV[10]    rank mode
+-- ARGV[1]     board config as cached by the Worker, or a placeholder if it has none (a guess, see adopt-board.lua)
+-- ARGV[2]     expires_at_ms: deadline after which the call is rejected
+-- ARGV[3]     result_until_ms: when the stored result expires
+-- ARGV[4]     rejection_until_ms: when a stored rejection expires
+-- ARGV[5]     fingerprint: distinguishes different requests with the same idempotency key
+-- ARGV[6]     nonce: unique to this request, so that a retry recognizes its own result
+-- ARGV[7]     the current day according to the Worker: `<from_ms> <until_ms>`
+-- ARGV[8]     mode: how a score combines with the existing one ('best', 'set', 'add' or 'keep')
+-- ARGV[9]     tie: how equal scores are ordered
+-- ARGV[10]    rank mode: 'ordinal', 'competition' or 'dense'
 -- ARGV[11]    members_max
--- ARGV[12]    other rankings to retain: ` id id `
--- ARGV[13]    order
+-- ARGV[12]    other rankings whose parts must stay in a member's record: ` id id `
+-- ARGV[13]    order: 'asc' or 'desc'
 -- ARGV[14..]  per ranking: id, expires_at_ms (0 for never). Then per score: member, stored score, metadata or ''
 --
--- Returns { 'answer', text, replayed, the stored board after a guess } (submit-script.ts describes the text), or an OOM
---   error if the store is full; or, without any change, { 'mismatch' }, { 'stale', board }, { 'expired', now } or
---   { 'day', now }.
+-- Returns { 'answer', text, replayed, the stored config if ARGV[1] was a placeholder } (submit-script.ts describes the
+--   text), or an OOM error if the store is full; or, without any change, { 'mismatch' }, { 'stale', board },
+--   { 'expired', now } or { 'day', now }.
 -- Retry: returns the stored result. After the board was reset or deleted, it counts as a new submit.
 --
 -- TTLs: the operation lives until result_until_ms (rejection_until_ms if rejected) and a window until its
 -- expires_at_ms. The other keys have none.
 --
--- A record in `members` is `<score> <place> <id>;...`, with one part per ranking. entries.ts describes the elements. No
--- member can be named `\255`, which is not valid UTF-8. That field holds `<last place used> <revision>` in `members`
--- and `<revision>` in `metadata`.
+-- A record in `members` is `<score> <place> <ranking id>;...`, with one part per ranking. A place is a tiebreaker: a
+-- unique sequence number that orders equal scores. entries.ts describes the elements. No member can be named `\255`,
+-- which is not valid UTF-8. That field holds `<last place used> <revision>` in `members` and `<revision>` in
+-- `metadata`.
 --
 -- Needs from clock.lua: now_ms
 -- Needs from adopt-board.lua: adopt
@@ -56,8 +57,8 @@ if recorded and board then
   local is_retry = recorded_nonce == nonce
   local is_same_board = revision == string.match(board, '^%S+')
   if revision == '' then
-    -- Release 543c6cd stored no revision. Its result belongs to this board unless it predates the timestamp at the end
-    -- of the board's revision.
+    -- An older version (543c6cd) stored no revision. Such a result belongs to this board unless it predates the
+    -- timestamp at the end of the board's revision.
     local written_at_ms = 2 * expires_at_ms - result_until_ms + redis.call('PTTL', operation_key)
     is_same_board = written_at_ms >= tonumber(string.match(board, '^%S+%-(%d+) ') or 0)
   end
@@ -81,7 +82,7 @@ if now < tonumber(day_from_ms) or now >= tonumber(day_until_ms) then
   return { 'day', now }
 end
 
--- Read these after adopt, which may have replaced them.
+-- Read these after adopt, which may have replaced KEYS and ARGV.
 local all_time_key = KEYS[6]
 local mode = ARGV[8]
 local tie = ARGV[9]
@@ -129,9 +130,9 @@ for i = 1, is_sequenced and 0 or ranking_count do
   end
 end
 
--- A place is a unique, increasing number that breaks ties. Places are reserved in blocks of 1,000, and the sequence key
--- holds the last one reserved. Release 543c6cd reserves them one at a time, so if the sequence is not a multiple of
--- 1,000, the rest of that block is skipped.
+-- Places (tiebreakers) are reserved in blocks of 1,000, and the sequence key holds the last one reserved. An older
+-- version (543c6cd) reserved them one at a time, so if the sequence is not a multiple of 1,000, the rest of that block
+-- is skipped.
 local reserved = tonumber(sequence or 0)
 local used = tonumber(string.match(records[1] or '0', '^%d+'))
 
@@ -150,8 +151,8 @@ end
 
 -- Apply the scores in order. If one is rejected, or the store is full, all earlier writes are undone.
 --
--- The result is stored before the metadata, which needs the most space. So a retry does not count twice, even on a
--- store that aborts the whole script when it rejects a write. A full store may also reject restoring an old entry, so
+-- The result is stored before the metadata, which needs the most space. That way a retry is not applied twice, even on
+-- a store that aborts the whole script when it rejects a write. A full store may also reject restoring an old entry, so
 -- that entry is only deleted after the new one and the record are stored.
 local undo = {}
 local metadata = {}

@@ -2,22 +2,23 @@
 -- Acknowledges messages, requeues them or extends their visibility timeout, for any caller with valid receipts. All
 -- receipts are checked before anything changes.
 --
--- KEYS[1]    operation: lives until result_until_ms; no other key has a TTL
--- KEYS[2]    group
--- KEYS[3..]  per partition: stream, due, held; see poll.lua. With ARGV[8], dead and letters follow. The last key is
---            the operation under the name that the first release used
+-- KEYS[1]    operation (string): the result of this call. Expires at result_until_ms; no other key has a TTL
+-- KEYS[2]    group (hash): the group's config and consumers
+-- KEYS[3..]  per partition: stream, due, held; see poll.lua. If ARGV[8] is set, the two dead-letter keys (dead,
+--            letters) follow. The last key is the operation key under its old name, from the first release
 -- ARGV[1]    group config as cached by the Worker
--- ARGV[2]    expires_at_ms
--- ARGV[3]    result_until_ms
+-- ARGV[2]    expires_at_ms: deadline after which the call is rejected
+-- ARGV[3]    result_until_ms: when the stored result expires
 -- ARGV[4]    'ack', 'nack', 'extend', or 'return' if the consumer never received the messages, so that the delivery
 --            does not count
 -- ARGV[5]    delay or visibility timeout in ms
--- ARGV[6]    ordered
+-- ARGV[6]    '1' if the group is ordered
 -- ARGV[7]    group name
--- ARGV[8]    for a `nack`: 'failed' dead-letters the messages that have no deliveries left, 'permanent' all. Or ''
+-- ARGV[8]    for a `nack`: 'failed' dead-letters the messages that have no deliveries left, and 'permanent'
+--            dead-letters all of them. Otherwise ''
 -- ARGV[9]    the error to store with failed messages, or ''
 -- ARGV[10]   deliveries_max
--- ARGV[11]   letters_max
+-- ARGV[11]   letters_max: maximum number of dead letters
 -- ARGV[12..] per receipt: index of the partition in KEYS (from 1), id, nonce
 --
 -- Returns { 'settled', one character per receipt: o(k), s(tale) or g(one), whether a poll may be waiting, ids of new
@@ -84,8 +85,8 @@ for at = 12, #ARGV, 3 do
   end
   result = result .. status
 end
--- Every action except `extend` invalidates its receipts. So for those, a stored result can only exist if a receipt is
--- invalid.
+-- Every action except `extend` invalidates its receipts. For those actions, a retry always has an invalid receipt, so
+-- only then is the stored result looked up.
 local recorded = (action == 'extend' or string.find(result, '[^o]')) and redis.call('MGET', operation_key, KEYS[#KEYS])
   or {}
 if recorded[1] or recorded[2] then
@@ -94,8 +95,8 @@ end
 if now > expires_at_ms then
   return { 'expired', now }
 end
--- A full store cannot record the result, but still accepts an `ack`, which frees space. An `extend` is recorded after
--- it is applied.
+-- An `ack` frees space, so it must succeed even if Redis has no memory to store the result. An `extend` is recorded
+-- after it is applied.
 local call = action == 'ack' and redis.pcall or redis.call
 if action ~= 'extend' then
   call('SET', operation_key, result, 'PXAT', result_until_ms)
@@ -135,7 +136,7 @@ local function remove(i, ids)
   redis.call('HDEL', KEYS[3 * i + 2], unpack(fields))
 end
 
--- Dead-letters the failed messages that must not be redelivered. Stores the error of the others, and returns those.
+-- Dead-letters the failed messages that must not be redelivered. Stores the error for the rest and returns their ids.
 local function fail(i, ids)
   local keys = { stream = KEYS[3 * i], held = KEYS[3 * i + 2], dead = KEYS[#KEYS - 2], letters = KEYS[#KEYS - 1] }
   local retried = {}
@@ -164,7 +165,7 @@ local function fail(i, ids)
   return retried
 end
 
--- poll.lua uses `quiet` to skip its check for due messages.
+-- poll.lua skips its check for due messages until the time in `quiet`, so that time must be cleared.
 if action ~= 'ack' and due_ms < tonumber(quiet_until_ms or 0) then
   redis.call('HDEL', group_key, 'quiet')
 end

@@ -1,16 +1,16 @@
 #!lua flags=allow-key-locking
 -- Deletes a group with its pending messages and dead letters. The topic keeps its messages.
 --
--- KEYS[1]    operation
--- KEYS[2]    topic
--- KEYS[3]    group
--- KEYS[4]    dead
--- KEYS[5]    letters
--- KEYS[6..]  per partition: stream, due, held
+-- KEYS[1]    operation (string): the result of this call
+-- KEYS[2]    topic (hash): the topic's config and groups
+-- KEYS[3]    group (hash): the group's config and consumers
+-- KEYS[4]    dead (sorted set): ids of the dead letters, oldest message first
+-- KEYS[5]    letters (hash): the dead letters by id
+-- KEYS[6..]  per partition: stream, due (redelivery times), held (latest deliveries)
 -- ARGV[1]    group config as cached by the Worker
 -- ARGV[2]    group name
--- ARGV[3]    expires_at_ms
--- ARGV[4]    result_until_ms
+-- ARGV[3]    expires_at_ms: deadline after which the call is rejected
+-- ARGV[4]    result_until_ms: when the stored result expires
 --
 -- Returns { 'deleted' }; or, without any change, { 'stale', group } or { 'expired', now }.
 -- Retry: returns the stored result and does not delete a newer group.
@@ -47,5 +47,6 @@ for i = 6, #KEYS, 3 do
   end
   redis.call('UNLINK', KEYS[i + 1], KEYS[i + 2])
 end
-redis.pcall('SET', operation_key, '1', 'PXAT', result_until_ms) -- a full store still deletes
+-- pcall: deleting must succeed even if Redis is out of memory
+redis.pcall('SET', operation_key, '1', 'PXAT', result_until_ms)
 return { 'deleted' }

@@ -1,15 +1,15 @@
 #!lua flags=no-writes,allow-key-locking
 -- Checks whether a group is still idle, so that a consumer can keep waiting without a full poll.
 --
--- KEYS[1]    group
+-- KEYS[1]    group (hash): the group's config and consumers
 -- KEYS[2..]  the stream of each partition
 -- ARGV[1]    group config as of the last poll
--- ARGV[2]    consumer
+-- ARGV[2]    consumer name
 -- ARGV[3]    until_ms: the end of the wait
--- ARGV[4]    a time before the last poll
+-- ARGV[4]    a time before the last poll, used as the stream id to read after
 --
--- Returns 1 if no message was appended since then and the group's three times (`s <consumer>`, `waiting`, `delayed`)
---   are after until_ms, otherwise 0.
+-- Returns 1 if no message was appended since ARGV[4] and the timestamps in the group's fields `s <consumer>`, `waiting`
+--   and `delayed` are all after until_ms, otherwise 0.
 -- Retry: safe, changes nothing.
 
 local group_key = KEYS[1]

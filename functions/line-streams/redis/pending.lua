@@ -2,12 +2,12 @@
 -- Reads unacknowledged messages, ordered by partition and id. The cost depends on the limit and, when filtering by
 -- consumer, on the other consumers' messages in between.
 --
--- KEYS[1]    group
--- KEYS[2..]  per partition: stream, held
+-- KEYS[1]    group (hash): the group's config and consumers
+-- KEYS[2..]  per partition: stream, held (hash: the latest delivery of each pending message)
 -- ARGV[1]    group config as cached by the Worker
 -- ARGV[2]    group name
 -- ARGV[3]    consumer, or '' for all
--- ARGV[4]    limit
+-- ARGV[4]    limit: maximum number of results
 -- ARGV[5]    id to start at in the first partition
 --
 -- Returns { 'pending', { index of the partition in KEYS (from 1), id, consumer, deliveries, idle ms, ... } } or

@@ -1,16 +1,16 @@
 #!lua flags=allow-key-locking
 -- Appends messages to their partitions, all or none, after trimming old messages that no group needs.
 --
--- KEYS[1]     operation
--- KEYS[2..]   per partition: stream, mark
+-- KEYS[1]     operation (string): the result of this call
+-- KEYS[2..]   per partition: stream, mark (hash with a copy of the topic config)
 -- ARGV[1..6]  see produce.lua
--- ARGV[7]     length_max, or 0 if there is certainly nothing to trim
+-- ARGV[7]     length_max, or 0 if the caller knows that nothing needs trimming
 -- ARGV[8]     retention_ms, or 0
--- ARGV[9]     trim_max
+-- ARGV[9]     trim_max: maximum number of messages to trim per partition
 -- ARGV[10..]  per message: index of its partition in KEYS, partition, key or '', payload
 --
--- Returns a reply of produce.lua. The rejections are `backlog_full`, `partition_full` and `beyond_length`. The time
---   with nothing to trim is only included if the script checked.
+-- Returns a reply of produce.lua. The rejections are `backlog_full`, `partition_full` and `beyond_length`. Its fifth
+--   value (for how long trimming can be skipped) is only set if length_max is not 0.
 -- Retry: see produce.lua.
 --
 -- Needs from clock.lua: now_ms
@@ -41,7 +41,7 @@ for partition_index, count in pairs(length_max == '0' and {} or count_by_partiti
     return finish('beyond_length', rejection_until_ms)
   end
   local excess = redis.call('XLEN', KEYS[2 * partition_index]) + count - length_max
-  -- No Redis appends more than 1,000 messages in a millisecond.
+  -- Trimming can be skipped until the stream could be full, assuming at most 1,000 appends per millisecond.
   skip_trim_ms = math.max(0, math.min(skip_trim_ms, -excess / 1000))
   if excess > 0 or retention_ms ~= '0' then
     now = now or now_ms()

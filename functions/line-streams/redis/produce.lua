@@ -1,25 +1,27 @@
 #!lua flags=allow-key-locking
 -- Fragment: validates a producer's call and detects retries. It is followed by produce-append.lua, which appends the
--- messages, or by delayed/delay.lua, which stores them until they are due. Those describe the other KEYS and ARGV.
+-- messages, or by delayed/delay.lua, which stores them until they are due. Those files describe the other KEYS and
+-- ARGV.
 --
 -- KEYS[1]  operation: lives until result_until_ms (rejection_until_ms if rejected); no other key has a TTL
--- KEYS[3]  mark
--- ARGV[1]  topic config as cached by the Worker, or a guess: `? <partitions> <limits or ''>`
--- ARGV[2]  expires_at_ms
--- ARGV[3]  result_until_ms
--- ARGV[4]  rejection_until_ms
--- ARGV[5]  fingerprint
--- ARGV[6]  nonce
+-- KEYS[3]  mark (hash) of a partition: its copy of the topic config
+-- ARGV[1]  topic config as cached by the Worker, or, if it has none, a placeholder (a guess):
+--          `? <partitions> <limits or ''>`
+-- ARGV[2]  expires_at_ms: deadline after which the call is rejected
+-- ARGV[3]  result_until_ms: when the stored result expires
+-- ARGV[4]  rejection_until_ms: when a stored rejection expires
+-- ARGV[5]  fingerprint: distinguishes different requests with the same idempotency key
+-- ARGV[6]  nonce: unique to this request, so that a retry recognizes its own result
 --
 -- Returns { 'answer', text, replayed, whether a poll may be waiting, ms during which there is nothing to trim, the
---   stored topic config after a guess }. The text is `<partition> <id>;... <revision of the topic>` or the name of a
---   rejection. Without any change, it returns { 'mismatch', the stored operation, now }, { 'already_cancelled' },
---   { 'stale', topic } or { 'expired', now }.
+--   stored topic config if ARGV[1] was a guess }. The text is `<partition> <id>;... <revision of the topic>` or the
+--   name of a rejection. Without any change, it returns { 'mismatch', the stored operation, now },
+--   { 'already_cancelled' }, { 'stale', topic } or { 'expired', now }.
 -- Retry: returns the stored result, unless the topic has been recreated since.
 --
 -- With a guess, KEYS has the keys of that many partitions, in order, and ends with the topic. The stored topic is
--- adopted if it has at most that many partitions, and its limits match the guessed ones, if any. Messages then have a
--- hash instead of their partition, which assign_partitions replaces.
+-- adopted if it has at most that many partitions, and its limits match the guessed ones, if any. Each message then
+-- carries a hash, which assign_partitions converts to a partition.
 --
 -- Defines: adopted_config, assign_partitions, finish, is_expired, now, rejection_until_ms, result_until_ms, revision,
 --   skip_trim_ms, store_full_reply, topic_config
@@ -62,7 +64,7 @@ end
 local revision, created_ms = string.match(topic_config, '^%S+ (%S+) (%d+)')
 local appended_ms = string.match(result, '^%d+ (%d+)%-')
 local recorded_revision = string.match(result, '%-%d+ (%S+)$')
--- The first release stored no revision.
+-- Results from the first release have no revision, so compare their time with the topic's creation time.
 if not recorded_revision and tonumber(appended_ms or created_ms) >= tonumber(created_ms) then
   recorded_revision = revision
 end

@@ -1,20 +1,20 @@
 #!lua flags=allow-key-locking
 -- Creates a group on every partition of a topic, or updates its settings. Its start position never changes.
 --
--- KEYS[1]    operation
--- KEYS[2]    topic
--- KEYS[3]    group
--- KEYS[4]    delayed
--- KEYS[5]    messages, see delayed/append-due.lua
--- KEYS[6..]  streams. With ARGV[11], `due` and `held` of each partition follow
+-- KEYS[1]    operation (string): the result of this call
+-- KEYS[2]    topic (hash): the topic's config and groups
+-- KEYS[3]    group (hash): the group's config and consumers
+-- KEYS[4]    delayed (sorted set): ids of the delayed messages, by due time
+-- KEYS[5]    messages (hash): the delayed messages by id, see delayed/append-due.lua
+-- KEYS[6..]  the partitions' streams. If ARGV[11] is not 0, `due` and `held` of each partition follow
 -- ARGV[1]    topic config as cached by the Worker
 -- ARGV[2]    group name
 -- ARGV[3]    revision, chosen by the caller
--- ARGV[4]    partitions
--- ARGV[5]    definition: `from`, then the mutable settings
+-- ARGV[4]    number of partitions
+-- ARGV[5]    definition: the start position (`from`), then the mutable settings
 -- ARGV[6]    stream id to start after
--- ARGV[7]    expires_at_ms
--- ARGV[8]    result_until_ms
+-- ARGV[7]    expires_at_ms: deadline after which the call is rejected
+-- ARGV[8]    result_until_ms: when the stored result expires
 -- ARGV[9]    groups_max
 -- ARGV[10]   revision of the definition, or 0 to neither compare nor change the stored one
 -- ARGV[11]   original creation time of a restored group that starts from `latest`, or 0. A group that was created later
@@ -118,7 +118,7 @@ else
   end
   for i = 6, last_stream do
     local created = rejection or redis.pcall('XGROUP', 'CREATE', KEYS[i], group_name, start_id, 'MKSTREAM')
-    -- The first release could leave the group behind when a full store stopped it here.
+    -- The stream may already have the group: the first release did not roll back when Redis ran out of memory.
     if string.find(created.err or '', 'BUSYGROUP', 1, true) then
       created = redis.pcall('XGROUP', 'SETID', KEYS[i], group_name, start_id)
     end

@@ -2,7 +2,7 @@
 -- Removes consumers that hold no messages, longest idle first, to make room for new ones. A removed consumer that polls
 -- again counts as new and has lost nothing.
 --
--- KEYS[1]    group
+-- KEYS[1]    group (hash): the group's config and consumers
 -- KEYS[2..]  the stream of each partition
 -- ARGV[1]    group config as cached by the Worker
 -- ARGV[2]    group name
@@ -10,7 +10,7 @@
 -- ARGV[4]    number of consumer slots that should be free
 --
 -- Returns { 'places', number of free slots }; or, without any change, { 'stale', group }.
--- Retry: finds the slots already free.
+-- Retry: removes no more consumers, because the slots are already free.
 
 local group_key = KEYS[1]
 local cached_config = ARGV[1]

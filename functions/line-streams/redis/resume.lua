@@ -1,18 +1,18 @@
 #!lua flags=allow-key-locking
 -- Requeues the messages that were sent to a consumer after a given delivery, because it never received them.
 --
--- KEYS[1]    operation: lives until result_until_ms; no other key has a TTL
--- KEYS[2]    group
+-- KEYS[1]    operation (string): the result of this call. Expires at result_until_ms; no other key has a TTL
+-- KEYS[2]    group (hash): the group's config and consumers
 -- KEYS[3..]  per partition: stream, due, held; see poll.lua
 -- ARGV[1]    group config as cached by the Worker
--- ARGV[2]    expires_at_ms
--- ARGV[3]    result_until_ms
+-- ARGV[2]    expires_at_ms: deadline after which the call is rejected
+-- ARGV[3]    result_until_ms: when the stored result expires
 -- ARGV[4]    group name
--- ARGV[5]    consumer
--- ARGV[6]    pending_max
--- ARGV[7]    when the last delivery that it received was claimed
+-- ARGV[5]    consumer name
+-- ARGV[6]    pending_max: maximum number of messages that a consumer may hold
+-- ARGV[7]    claim time (ms) of the last delivery that the consumer received
 -- ARGV[8]    nonce of that delivery
--- ARGV[9..]  per message with that nonce that it did not receive: `<index of the partition in KEYS, from 1> <id>`
+-- ARGV[9..]  per message of that delivery that the consumer missed: `<index of the partition in KEYS, from 1> <id>`
 --
 -- Returns { 'resumed', number requeued }; or, without any change, { 'stale', group } or { 'expired', now }.
 -- Retry: returns the stored result.
@@ -43,7 +43,8 @@ if now > expires_at_ms then
   return { 'expired', now }
 end
 
--- From this many attempts on, a missed delivery counts, so that a message cannot be requeued forever.
+-- After this many attempts, even a missed delivery counts toward deliveries_max, so that a message cannot be requeued
+-- forever.
 local SENT_MAX = 10
 local is_missed = {}
 local resumed = 0
@@ -64,7 +65,7 @@ for i = 1, (#KEYS - 2) / 3 do
     end
   end
 end
--- poll.lua uses `quiet` to skip its check for due messages.
+-- poll.lua skips its check for due messages until the time in `quiet`, so that time must be cleared.
 if resumed > 0 then
   redis.call('HDEL', group_key, 'quiet')
 end

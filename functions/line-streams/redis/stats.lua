@@ -1,11 +1,11 @@
 #!lua flags=no-writes,allow-key-locking
 -- Reads a topic's length, and each group's lag, pending messages, dead letters and consumers.
 --
--- KEYS[1]    topic
--- KEYS[2..]  streams, then their marks, then per group: group, dead. The last key is `delayed`, see
---            delayed/append-due.lua
+-- KEYS[1]    topic (hash): the topic's config and groups
+-- KEYS[2..]  the partitions' streams, then their marks, then per group: its hash and its dead-letter ids (dead). The
+--            last key is `delayed`, see delayed/append-due.lua
 -- ARGV[1]    topic config as cached by the Worker
--- ARGV[2]    partitions
+-- ARGV[2]    number of partitions
 -- ARGV[3]    maximum number of entries to count where Redis does not know the lag
 -- ARGV[4..]  group names
 --

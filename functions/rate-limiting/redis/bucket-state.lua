@@ -1,8 +1,9 @@
 #!lua flags=allow-key-locking
 -- Fragment: reads and stores a token bucket, for token-bucket.lua and settle-bucket.lua.
 --
--- A bucket is a hash that holds `tokens` as of `refilledAt`. A missing bucket is full, so it expires once it is full.
--- `tokens` is stored minus `base`. With the burst as base, usage is preserved when the burst changes.
+-- A bucket is a hash that holds `tokens` as of `refilledAt`. A missing bucket counts as full, so the key expires once
+-- the bucket has refilled. The stored `tokens` is the token count minus `base`. With the burst as base, usage is
+-- preserved when the burst changes.
 --
 -- Defines: read_bucket, store_commands
 

@@ -1,16 +1,16 @@
 #!lua flags=allow-key-locking
--- Deletes a policy. Its usage counters are not deleted but expire.
+-- Deletes a policy. Its usage counters are left to expire.
 --
 -- KEYS[1]  operation (string): marks this call as done
 -- KEYS[2]  policies (hash, no TTL): name to policy
 -- KEYS[3]  former (string): marks that non-gcra counters of this name may exist; lives as long as the last of them
 -- KEYS[4]  defined (hash, no TTL): name to the revision of the definition
--- ARGV[1]  name
--- ARGV[2]  expires_at_ms
--- ARGV[3]  result_until_ms
+-- ARGV[1]  policy name
+-- ARGV[2]  expires_at_ms: deadline after which the call is rejected
+-- ARGV[3]  result_until_ms: when the stored result expires
 --
 -- Returns { 'deleted', 0 }, even if there was no such policy; or, without any change, { 'expired', now }.
--- Retry: finds its operation and does nothing, so it cannot delete a newer policy.
+-- Retry: finds the operation key and does nothing, so it cannot delete a newer policy.
 --
 -- Needs from clock.lua: now_ms
 
@@ -38,7 +38,7 @@ if algorithm and algorithm ~= 'gcra' then
   local ttl_ms = math.max(lifetime_ms, redis.call('PTTL', former_key))
   redis.call('SET', former_key, '1', 'PX', string.format('%.0f', ttl_ms))
 end
--- Written second, because a full store may reject either write.
+-- Written after `former`: if Redis runs out of memory there, the call must not be recorded as done.
 redis.call('SET', operation_key, '1', 'PXAT', result_until_ms)
 redis.call('HDEL', policies_key, name)
 redis.call('HDEL', defined_key, name)

@@ -1,6 +1,6 @@
 #!lua flags=allow-key-locking
--- Fragment: compares the policy that a check has guessed with the stored one. It removes its own key and argument, so
--- the script that follows does not see them.
+-- Fragment: compares the policy that the caller expects (its guess) with the stored one. It removes its own entries
+-- from KEYS and ARGV, so the script that follows does not see them.
 --
 -- KEYS[last]  policies (hash, no TTL); only with a guess
 -- ARGV[last]  the guess: `<name> <since, 0 for none or * for any> <definition> <time zone>`; or ''

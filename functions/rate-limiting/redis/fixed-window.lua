@@ -2,12 +2,12 @@
 -- Checks a request against a fixed window, and charges it if it is allowed.
 --
 -- KEYS[1]  counter (string): units used in this window; lives for one window
--- ARGV[1]  limit
+-- ARGV[1]  limit: units allowed per window
 -- ARGV[2]  window_ms
--- ARGV[3]  cost
+-- ARGV[3]  cost: units to charge
 --
 -- Returns { 1 if allowed, units used }.
--- Retry: charges again, so a check is sent only once.
+-- Retry: would charge twice, so callers never retry a check.
 --
 -- It increments first and rolls back a denied request, so an allowed one takes a single command.
 --

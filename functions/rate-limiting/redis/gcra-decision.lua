@@ -9,8 +9,8 @@ local function compute_reset_ms(state)
   return state.period_left_ms or math.max(drain_ms, last and last[3] - state.now or 0)
 end
 
--- Returns the ms until a cost is allowed, or 0 if it is allowed now. The candidates are now and the expiry of each
--- hold, or later if the level has not drained enough by then. A level has at most 1,000 holds.
+-- Returns the ms until a cost is allowed, or 0 if it is allowed now. It tries the current time and the expiry of each
+-- hold, extends each until the level has drained enough, and takes the earliest. A level has at most 1,000 holds.
 local function compute_wait_ms(state, cost, is_hold)
   local held, shortest_ms = state.held, math.huge
   for i = 0, #state.holds do
@@ -25,7 +25,7 @@ local function compute_wait_ms(state, cost, is_hold)
   return shortest_ms
 end
 
--- Returns the command that stores the level. It expires once it no longer matters, but not before ttl_ms_min.
+-- Returns the command that stores the level. The key expires once the usage has reset, but not before ttl_ms_min.
 local function store_command(key, state, ttl_ms_min)
   local text = string.format(
     '%.0f %.0f %.0f %.0f %.0f %.0f %.0f',
@@ -50,7 +50,7 @@ local function store_command(key, state, ttl_ms_min)
   }
 end
 
--- Returns four values: 1 if a check with this wait is allowed, the remaining units, the ms until the reset, and the
+-- Returns four values: 1 if the check is allowed (wait_ms is 0), the remaining units, the ms until the reset, and the
 -- wait.
 local function decision(state, wait_ms)
   local remaining = math.max(0, state.burst - math.ceil(state.level / state.unit) - state.held)

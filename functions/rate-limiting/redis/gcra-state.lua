@@ -1,9 +1,10 @@
 #!lua flags=allow-key-locking
 -- Fragment: reads a caller's current usage of a policy, for gcra.lua and settle-gcra.lua.
 --
--- A level is the string `<level> <at_ms> <revision> <limit> <window_ms> <burst> <back_ms>`; a missing level means no
--- usage. Each hold appends ` <id> <units> <until_ms>`, earliest expiry first. Held units are reserved: they count as
--- used and do not drain. The hold with the id `ending_hold_id` is skipped. Earlier releases ignore holds.
+-- Usage is stored as a level, as in a leaky bucket: the string
+-- `<level> <at_ms> <revision> <limit> <window_ms> <burst> <back_ms>`; a missing level means no usage. Each hold appends
+-- ` <id> <units> <until_ms>`, earliest expiry first. Held units are reserved: they count as used and do not drain. The
+-- hold with the id `ending_hold_id` is skipped. Earlier releases ignore holds.
 --
 -- `since` is the revision at which the policy was created, or 0. A level with a lower revision belongs to a deleted
 -- policy of the same name and counts as missing.

@@ -1,15 +1,15 @@
 #!lua flags=allow-key-locking
 -- Checks requests with the generic cell rate algorithm or against quotas. Charges all of them or none.
 --
--- KEYS[i]         level of check i
+-- KEYS[i]         level (string): the caller's usage for check i, see gcra-state.lua
 -- ARGV[8i-7..8i]  of check i: revision, since, limit, window_ms, burst, periods of a quota or '', others, cost
--- ARGV[8n+1]      ttl_ms_min
+-- ARGV[8n+1]      ttl_ms_min: minimum TTL of a stored level
 -- ARGV[8n+2]      mode: 1 to charge what is allowed, 0 to peek, `<id> <ttl_ms>` to reserve it
 --
 -- Returns { 'judged', 1 if all are allowed, then per check: 1 if allowed, remaining, reset_ms, retry_ms }. Without any
 --   change, it returns { 'stale', then per check the newer policy of its level: revision, limit, window_ms, burst, or 0
 --   0 0 0 }, or { 'clock', now } if `periods` does not include the current period.
--- Retry: charges again, so a check is sent only once.
+-- Retry: would charge twice, so callers never retry a check.
 --
 -- Needs from clock.lua: now_ms
 -- Needs from expected-policy.lua: stored_revision, stored_since, with_policy

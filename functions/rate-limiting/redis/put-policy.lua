@@ -7,12 +7,12 @@
 -- KEYS[4]  former (string): marks that counters of a deleted policy of this name may exist
 -- KEYS[5]  defined (hash, no TTL): name to the caller-chosen revision of the definition. It is separate from `policies`
 --          because earlier releases cannot read a policy with an extra field
--- ARGV[1]  name
--- ARGV[2]  definition
--- ARGV[3]  continuity: the part that must not change
+-- ARGV[1]  policy name
+-- ARGV[2]  definition: the policy's algorithm and limits
+-- ARGV[3]  continuity: the part of the definition that an update must not change, see below
 -- ARGV[4]  policies_max
--- ARGV[5]  expires_at_ms
--- ARGV[6]  result_until_ms
+-- ARGV[5]  expires_at_ms: deadline after which the call is rejected
+-- ARGV[6]  result_until_ms: when the stored result expires
 -- ARGV[7]  time zone of a quota, or ''
 -- ARGV[8]  revision of the definition, or 0 to neither compare nor change the stored one
 --
@@ -24,8 +24,8 @@
 -- For a quota it is `quota/<window_ms>/<time zone>`.
 --
 -- `since` is the revision at which the policy was created, and updates preserve it. Every new gcra policy and quota has
--- it, because levels refer to revisions. For other algorithms it is part of the counter keys, and only a policy with a
--- predecessor has it.
+-- it, because levels refer to revisions. For other algorithms it is part of the counter keys, and only a policy that
+-- replaces a deleted one of the same name has it.
 --
 -- Needs from clock.lua: now_ms
 
@@ -101,7 +101,7 @@ if requested_revision > tonumber(defined_revision) and result ~= 'differs' and r
   defined_revision = requested_text
   redis.call('HSET', defined_key, name, defined_revision)
 end
--- A full store still confirms an existing policy.
+-- If the policy is unchanged, the call must succeed even if Redis is out of memory.
 local call = result == 'unchanged' and redis.pcall or redis.call
 call('SET', operation_key, result .. ' ' .. defined_revision .. ' ' .. policy, 'PXAT', result_until_ms)
 return { result, defined_revision, policy }

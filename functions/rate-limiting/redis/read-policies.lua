@@ -1,8 +1,8 @@
 #!lua flags=no-writes,allow-key-locking
 -- Reads one policy or all of them, with the revisions of their definitions.
 --
--- KEYS[1]  policies
--- KEYS[2]  defined, see put-policy.lua
+-- KEYS[1]  policies (hash): the policies by name
+-- KEYS[2]  defined (hash): the revision of each policy's definition, see put-policy.lua
 -- ARGV[1]  name, or '' for all
 --
 -- Returns { name, policy, revision of its definition or 0, ... }.

@@ -1,15 +1,15 @@
 #!lua flags=allow-key-locking
 -- Adjusts a key's usage of a token bucket.
 --
--- KEYS[1]     see settle.lua
--- KEYS[2]     bucket
+-- KEYS[1]     operation (string): the result of this call, see settle.lua
+-- KEYS[2]     bucket (hash): the caller's tokens, see bucket-state.lua
 -- ARGV[1..4]  see settle.lua
--- ARGV[5]     limit
+-- ARGV[5]     limit: units allowed per window
 -- ARGV[6]     window_ms
--- ARGV[7]     burst
+-- ARGV[7]     burst: the bucket's capacity
 -- ARGV[8]     the Worker's now_ms
 -- ARGV[9]     units, negative for a refund
--- ARGV[10]    base, see bucket-state.lua
+-- ARGV[10]    base: offset of the stored token count, see bucket-state.lua
 --
 -- Returns a reply of settle.lua, whose result is: units applied, limit, now_ms, tokens, refilled_at_ms. A key in debt
 --   has a negative number of tokens.

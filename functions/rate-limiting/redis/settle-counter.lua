@@ -1,11 +1,11 @@
 #!lua flags=allow-key-locking
 -- Adjusts a key's usage of a `fixed-window` or `sliding-window` policy.
 --
--- KEYS[1]     see settle.lua
+-- KEYS[1]     operation (string): the result of this call, see settle.lua
 -- KEYS[2]     counter of this window (string): units used
 -- KEYS[3]     counter of the previous window, for `sliding-window`
 -- ARGV[1..4]  see settle.lua
--- ARGV[5]     limit
+-- ARGV[5]     limit: units allowed per window
 -- ARGV[6]     window_ms
 -- ARGV[7]     the Worker's now_ms
 -- ARGV[8]     units, negative for a refund

@@ -1,10 +1,10 @@
 #!lua flags=allow-key-locking
 -- Adjusts a key's usage of a `gcra` policy or a quota.
 --
--- KEYS[1]      see settle.lua
--- KEYS[2]      level
+-- KEYS[1]      operation (string): the result of this call, see settle.lua
+-- KEYS[2]      level (string): the caller's usage, see gcra-state.lua
 -- ARGV[1..4]   see settle.lua
--- ARGV[5]      ttl_ms_min
+-- ARGV[5]      ttl_ms_min: minimum TTL of a stored level
 -- ARGV[6..12]  revision, since, limit, window_ms, burst, periods of a quota or '', others
 -- ARGV[13]     id of a hold to end, or 0
 -- ARGV[14]     units, negative for a refund

@@ -4,13 +4,13 @@
 --
 -- KEYS[1]  counter of this window (string): units used; lives for two windows and a second
 -- KEYS[2]  counter of the previous window
--- ARGV[1]  limit
+-- ARGV[1]  limit: units allowed per window
 -- ARGV[2]  window_ms
--- ARGV[3]  cost
+-- ARGV[3]  cost: units to charge
 -- ARGV[4]  milliseconds since this window started
 --
 -- Returns { 1 if allowed, units used in this window, units used in the previous one }.
--- Retry: charges again, so a check is sent only once.
+-- Retry: would charge twice, so callers never retry a check.
 --
 -- Needs from expected-policy.lua: with_policy
 

@@ -1,16 +1,16 @@
 #!lua flags=allow-key-locking
 -- Checks a request against a token bucket, and charges it if it is allowed.
 --
--- KEYS[1]  bucket
+-- KEYS[1]  bucket (hash): the caller's tokens, see bucket-state.lua
 -- ARGV[1]  limit: tokens refilled at the end of each window
 -- ARGV[2]  window_ms
--- ARGV[3]  burst
+-- ARGV[3]  burst: the bucket's capacity
 -- ARGV[4]  now_ms
--- ARGV[5]  cost
--- ARGV[6]  base, see bucket-state.lua
+-- ARGV[5]  cost: units to charge
+-- ARGV[6]  base: offset of the stored token count, see bucket-state.lua
 --
 -- Returns { 1 if allowed, tokens, refilled_at_ms }.
--- Retry: charges again, so a check is sent only once.
+-- Retry: would charge twice, so callers never retry a check.
 --
 -- Needs from expected-policy.lua: with_policy
 -- Needs from bucket-state.lua: read_bucket, store_commands

@@ -1,23 +1,24 @@
 #!lua flags=allow-key-locking
--- Creates a session. It can replace another session, which is then revoked, and adopt that one's cart and fields.
+-- Creates a session. It can replace another session, which is then revoked, and adopt the old session's cart and
+-- fields.
 --
 -- KEYS[1]     operation (string): `<fingerprint> <nonce> <result>`
 -- KEYS[2]     session (hash, see record.ts)
 -- KEYS[3]     user (hash): `epoch` and `s:<public id>`, see list-script.ts
 -- KEYS[4]     optional: the session to replace
 -- KEYS[5]     optional: that session's user
--- ARGV[1]     expires_at_ms
--- ARGV[2]     result_until_ms
--- ARGV[3]     rejection_until_ms
--- ARGV[4]     fingerprint
--- ARGV[5]     nonce
--- ARGV[6]     kid
--- ARGV[7]     public id
+-- ARGV[1]     expires_at_ms: deadline after which the call is rejected
+-- ARGV[2]     result_until_ms: when the stored result expires
+-- ARGV[3]     rejection_until_ms: when a stored rejection expires
+-- ARGV[4]     fingerprint: distinguishes different requests with the same idempotency key
+-- ARGV[5]     nonce: unique to this request, so that a retry recognizes its own result
+-- ARGV[6]     kid: id of the signing secret
+-- ARGV[7]     public id of the new session
 -- ARGV[8]     token hash
 -- ARGV[9]     user id
 -- ARGV[10]    device as JSON
--- ARGV[11]    idle_ms
--- ARGV[12]    absolute_ms
+-- ARGV[11]    idle_ms: the idle timeout
+-- ARGV[12]    absolute_ms: the absolute timeout
 -- ARGV[13]    sessions_max
 -- ARGV[14]    bytes_max
 -- ARGV[15]    fields_max
@@ -30,7 +31,7 @@
 --   an adoption can fail, with the text `other_user`, `too_large` or `too_many_fields`. Without any change, it returns
 --   { 'mismatch' }, { 'session_ended' } or { 'expired', now }.
 -- Retry: returns the stored result. A different request with the same idempotency key gets that result only while the
---   session is active, and not if it was a rejection. Neither revives a session that has ended.
+--   session is active, and not if it was a rejection. A session that has ended is never revived.
 --
 -- TTLs: the operation expires at result_until_ms (rejection_until_ms if rejected), the session at its idle timeout, and
 -- the user no earlier than the session's absolute timeout.
@@ -207,7 +208,8 @@ local session = {
 local entry = { user_key, 's:' .. public_id, table.concat({ times[1], times[1], times[2], device }, ' ') }
 local reply = record_result(result, result_until_ms)
 for _, write in ipairs({ session, entry }) do
-  -- A full store can reject a write mid-script. Nothing of the session then remains, and the replaced one stays active.
+  -- If Redis runs out of memory, it can reject a write mid-script. Nothing of the session then remains, and the
+  -- replaced one stays active.
   local stored = redis.pcall('HSET', unpack(write))
   if type(stored) == 'table' then
     redis.call('DEL', operation_key, session_key)
@@ -229,7 +231,7 @@ for i = 1, #active + 1 - sessions_max do
   obsolete[#obsolete + 1] = active[i].field
   reply[5][i] = string.sub(active[i].field, 3)
 end
--- Only after adding the new entry: Redis deletes an empty hash, and its TTL with it.
+-- Delete only after adding the new entry, because Redis deletes an empty hash, and its TTL with it.
 if #obsolete > 0 then
   redis.call('HDEL', user_key, unpack(obsolete))
 end

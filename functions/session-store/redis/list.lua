@@ -7,7 +7,7 @@
 -- ARGV[1]  token hash
 --
 -- Returns { 'sessions', now, kid, until, absolute, { field, value, ... } of the user, idle_ms if the caller's session
---   has its own } or { 'no_session' }. read.lua describes `kid`.
+--   overrides it } or { 'no_session' }. read.lua describes `kid`.
 -- Retry: safe, read-only.
 --
 -- Needs from clock.lua: now_ms

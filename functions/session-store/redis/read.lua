@@ -5,8 +5,8 @@
 -- KEYS[2]  user (hash): `epoch` and `s:<public id>`, see list-script.ts
 -- ARGV[1]  token hash
 --
--- Returns { 'session', now, kid, { field, value, ... }, idle_ms if it has its own } or { 'no_session' }. `kid` is ''
---   for the current token. For an older token it identifies the secret from which the successor is derived.
+-- Returns { 'session', now, kid, { field, value, ... }, idle_ms if the session overrides it } or { 'no_session' }.
+--   `kid` is '' for the current token. For an older token it identifies the secret from which the successor is derived.
 -- Retry: safe, read-only.
 --
 -- Needs from clock.lua: now_ms

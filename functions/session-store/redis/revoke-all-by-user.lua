@@ -4,8 +4,8 @@
 -- KEYS[1]  operation (string): the number of revoked sessions; lives until result_until_ms
 -- KEYS[2]  user (hash): `epoch` and `s:<public id>`, see list-script.ts. Its TTL does not change: it already covers the
 --          absolute timeout of every session
--- ARGV[1]  expires_at_ms
--- ARGV[2]  result_until_ms
+-- ARGV[1]  expires_at_ms: deadline after which the call is rejected
+-- ARGV[2]  result_until_ms: when the stored result expires
 --
 -- Returns { 'ended', count, { public id, ... } }; or, without any change, { 'expired', now }.
 -- Retry: returns the stored count and does not revoke sessions created since.
@@ -38,7 +38,8 @@ for i = 1, #user, 2 do
     revoked[#revoked + 1] = string.sub(user[i], 3)
   end
 end
-redis.pcall('SET', operation_key, #revoked, 'PXAT', result_until_ms) -- a full store still revokes
+-- pcall: revoking must succeed even if Redis is full
+redis.pcall('SET', operation_key, #revoked, 'PXAT', result_until_ms)
 if #fields > 0 then
   -- Increment the epoch first: Redis deletes an empty hash, and its TTL with it. The sessions are revoked even if a
   -- full store rejects the increment.

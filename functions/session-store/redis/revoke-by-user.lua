@@ -4,7 +4,7 @@
 -- KEYS[1]  user (hash): `epoch` and `s:<public id>`, see list-script.ts. Its TTL does not change
 -- KEYS[2]  session (hash, see record.ts): the one to revoke
 -- ARGV[1]  public id of the session
--- ARGV[2]  expires_at_ms
+-- ARGV[2]  expires_at_ms: deadline after which the call is rejected
 --
 -- Returns { 'ended' }, even if the user has no such session; or, without any change, { 'expired', now }.
 -- Retry: revokes nothing else.

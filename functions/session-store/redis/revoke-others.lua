@@ -8,13 +8,13 @@
 -- KEYS[4]  optional: the same user in the linked tenant, see tenants.ts. All sessions there are revoked
 -- ARGV[1]  token hash
 -- ARGV[2]  public id of the caller's session
--- ARGV[3]  hash of a fresh token
--- ARGV[4]  expires_at_ms
--- ARGV[5]  result_until_ms
+-- ARGV[3]  hash of a fresh token, which is used if the caller's token has already been rotated
+-- ARGV[4]  expires_at_ms: deadline after which the call is rejected
+-- ARGV[5]  result_until_ms: when the stored result expires
 --
 -- Returns { 'ended', count, is fresh, life_ms if fresh }; or, without any change, { 'no_session' } or
---   { 'expired', now }. `is fresh` means that the caller's token had a successor, so the fresh token replaces both.
---   Older tokens of the caller's session are revoked either way. update.lua describes life_ms.
+--   { 'expired', now }. `is fresh` is 1 if the caller's token had already been rotated; the fresh token then replaces
+--   it and its successor. Older tokens of the caller's session are revoked either way. update.lua describes life_ms.
 -- Retry: returns the stored result and does not revoke sessions created since.
 --
 -- Needs from clock.lua: now_ms
@@ -92,7 +92,7 @@ for field in pairs(session) do
   end
 end
 local life_ms = is_fresh and string.format('%.0f', session['m:absolute'] - session['m:created']) or nil
--- A full store still revokes the others, unless it has to store a fresh token.
+-- Revoking must succeed even if Redis is out of memory, unless a fresh token has to be stored.
 local call = is_fresh and redis.call or redis.pcall
 call('SET', operation_key, revoked .. ' ' .. (is_fresh and '1 ' .. life_ms or '0'), 'PXAT', result_until_ms)
 

@@ -7,7 +7,7 @@
 -- KEYS[4..5]  optional: the counterparts of KEYS[2] and KEYS[3] in the linked tenant, see tenants.ts
 -- ARGV[1]     token hash
 -- ARGV[2]     public id of the session to revoke
--- ARGV[3]     expires_at_ms
+-- ARGV[3]     expires_at_ms: deadline after which the call is rejected
 --
 -- Returns { 'ended' }, even if the user has no such session; or, without any change, { 'no_session' },
 --   { 'left_behind' } or { 'expired', now }. `left_behind` means that the caller's session is active but the token is

@@ -6,12 +6,13 @@
 -- ARGV[1]  token hash
 -- ARGV[2]  hash of the successor
 -- ARGV[3]  kid of the secret from which the successor is derived, or '' for a random successor
--- ARGV[4]  expires_at_ms
+-- ARGV[4]  expires_at_ms: deadline after which the call is rejected
 -- ARGV[5]  grace_ms; 0 revokes this token and all earlier ones immediately
--- ARGV[6]  predecessors_max
+-- ARGV[6]  predecessors_max: maximum number of older tokens in their grace period
 --
--- Returns { 'rotated', kid, created, until, absolute, now, idle_ms if it has its own }; or, without any change,
---   { 'no_session' } or { 'expired', now }. `kid` belongs to the stored successor, because a token has only one.
+-- Returns { 'rotated', kid, created, until, absolute, now, idle_ms if the session overrides it }; or, without any
+--   change, { 'no_session' } or { 'expired', now }. A token has only one successor, so if it was already rotated, `kid`
+--   is that of the stored successor.
 -- Retry: finds the successor and returns it; a random successor is found as the current token. A late duplicate finds a
 --   different current token, or has expired.
 --
@@ -58,7 +59,7 @@ if now > expires_at_ms then
   return { 'expired', now }
 end
 
--- Each grace period ends at a different millisecond, so that the oldest token is known.
+-- Each grace period ends at a different millisecond, so that the oldest token can be identified.
 local valid_count = 0
 local oldest = nil
 local oldest_until_ms = nil

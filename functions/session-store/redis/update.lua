@@ -5,13 +5,13 @@
 -- KEYS[2]     session (hash, see record.ts)
 -- KEYS[3]     user (hash): `epoch` and `s:<public id>`, see list-script.ts
 -- ARGV[1]     token hash
--- ARGV[2]     expires_at_ms
--- ARGV[3]     result_until_ms
--- ARGV[4]     rejection_until_ms
--- ARGV[5]     fingerprint
--- ARGV[6]     nonce
+-- ARGV[2]     expires_at_ms: deadline after which the call is rejected
+-- ARGV[3]     result_until_ms: when the stored result expires
+-- ARGV[4]     rejection_until_ms: when a stored rejection expires
+-- ARGV[5]     fingerprint: distinguishes different requests with the same idempotency key
+-- ARGV[6]     nonce: unique to this request, so that a retry recognizes its own result
 -- ARGV[7]     expected version of the session, or ''
--- ARGV[8]     idle_ms, for a session without its own
+-- ARGV[8]     default idle_ms, used unless the session overrides it
 -- ARGV[9]     bytes_max
 -- ARGV[10]    fields_max
 -- ARGV[11]    skus_max
@@ -21,8 +21,8 @@
 --
 -- Returns { 'answer', text, replayed, kid, life_ms }. The text is `done <version> <sku>=<quantity>=<added in> ...`,
 --   `version <version> <expected>`, `too_large`, `too_many_fields`, `cart_full` or `quantity_range`. read.lua describes
---   `kid`. life_ms, the time from creation to the absolute timeout, only accompanies a kid. Without any change, it
---   returns { 'no_session' }, { 'mismatch' } or { 'expired', now }.
+--   `kid`. life_ms, the time from creation to the absolute timeout, is only returned with a non-empty kid. Without any
+--   change, it returns { 'no_session' }, { 'mismatch' } or { 'expired', now }.
 -- Retry: returns the stored result. A different request with the same idempotency key gets that result only while the
 --   session is active, and not if the first request was rejected for a different expected version.
 --
@@ -210,7 +210,8 @@ end
 if is_renewable then
   add_to_set('m:seen', seen_ms, 'm:until', until_ms)
 end
--- A full store can reject a write mid-script. Delete the operation then, so that a retry does not report success.
+-- If Redis runs out of memory, it can reject a write mid-script. Delete the operation then, so that a retry does not
+-- report success.
 local stored = #set > 0 and redis.pcall('HSET', session_key, unpack(set))
 if type(stored) == 'table' then
   redis.call('DEL', operation_key)

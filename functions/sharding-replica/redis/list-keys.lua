@@ -5,11 +5,11 @@
 -- ARGV[1]    prefix
 -- ARGV[2]    number of members to find
 -- ARGV[3]    number of members to scan
--- ARGV[4]    tombstone_ms
+-- ARGV[4]    tombstone_ms: how long a tombstone is retained
 -- ARGV[5..]  per slot: its number, and the sequence number after which to scan
 --
--- Returns per slot { mark, last sequence of the stripe, cursor or null at the end, member, ... }. Once enough members
---   were found or scanned, the remaining slots return their cursor unchanged.
+-- Returns per slot { mark, last sequence number of the stripe, cursor or null at the end, member, ... }. Once enough
+--   members were found or scanned, the remaining slots return their cursor unchanged.
 -- Retry: safe, read-only.
 --
 -- Needs from clock.lua: now_ms

@@ -1,12 +1,14 @@
 #!lua flags=no-writes,allow-key-locking
--- Reads records, with the mark and the sequence number that show whether this database may serve them.
+-- Reads records, with the slot's ownership mark and the stripe's sequence number, which show whether this database may
+-- serve them.
 --
 -- KEYS[1..]  per read: stripe, record; see write.lua
 -- ARGV[1]    bytes_max: once the values exceed this in total, no further value is returned; -1 returns none at all
 -- ARGV[2..]  per read: its slot
 --
--- Returns per read { mark, last sequence of the stripe, change, version, type, value }, with null for missing parts. An
---   omitted value is null but still has its version. If the key expires, its expiry and the current time follow.
+-- Returns per read { mark, last sequence number of the stripe, change, version, type, value }, with null for missing
+--   parts. An omitted value is null but still has its version. If the key expires, its expiry and the current time
+--   follow.
 -- Retry: safe, read-only.
 --
 -- Needs from clock.lua: now_ms

@@ -1,7 +1,7 @@
 #!lua flags=no-writes,allow-key-locking
--- Reports how far a primary or replica has progressed.
+-- Reads the replication position of a primary or replica.
 --
--- KEYS[1..]  stripes
+-- KEYS[1..]  stripes (hashes): each holds its last sequence number and the ownership marks of its slots
 --
 -- Returns the last sequence number of each stripe, or 0 for one without writes.
 -- Retry: safe, read-only.

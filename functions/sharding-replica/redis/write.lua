@@ -3,8 +3,8 @@
 --
 -- KEYS[1..]   per write: stripe, record, live, dead, guarded, expiring; see shared/protocols/sharding-replica/keys.ts
 -- ARGV[1..7]  see write-conditions.lua
--- ARGV[8]     tombstone_ms
--- ARGV[9]     guarded_ms
+-- ARGV[8]     tombstone_ms: how long a tombstone is retained
+-- ARGV[9]     guarded_ms: how long a tombstone with fencing tokens is retained
 -- ARGV[10..]  per write: slot, member, type, value, ttl_ms, since. An empty type deletes; an empty ttl_ms means no
 --   expiry. A mark with a lower epoch than `since` shows that this database has been replaced
 --
@@ -39,7 +39,7 @@ local function write_tombstone(record, dead, guarded, member, change, sequence, 
   remove_value()
   redis.call('HSET', record, 'c', change, 'o', ops)
   redis.call('PEXPIRE', record, retention_ms)
-  -- Outdated members are harmless, so only about one deletion in 16 removes them.
+  -- Index entries of expired tombstones are harmless, so only about one deletion in 16 cleans them up.
   if now % 16 == 0 then
     redis.call('ZREMRANGEBYSCORE', index, '-inf', sequence - retention_ms * 8)
   end

@@ -2,12 +2,12 @@
 -- Reassigns a consumer's messages to another consumer, due immediately and with their receipts invalidated. It can then
 -- remove the first consumer.
 --
--- KEYS[1]    operation: lives until result_until_ms; no other key has a TTL
--- KEYS[2]    group
+-- KEYS[1]    operation (string): the result of this call. Expires at result_until_ms; no other key has a TTL
+-- KEYS[2]    group (hash): the group's config and consumers
 -- KEYS[3..]  per partition: stream, due, held; see functions/line-streams/redis/poll/poll.lua
 -- ARGV[1]    group config as the caller read it
--- ARGV[2]    expires_at_ms
--- ARGV[3]    result_until_ms
+-- ARGV[2]    expires_at_ms: deadline after which the call is rejected
+-- ARGV[3]    result_until_ms: when the stored result expires
 -- ARGV[4]    group name
 -- ARGV[5]    source consumer
 -- ARGV[6]    target consumer; a name with a parenthesis is a placeholder, not a real consumer
@@ -123,7 +123,7 @@ for i = 1, (#KEYS - 2) / 3 do
     end
     local claim = { 'XCLAIM', stream, group_name, owner, 0, unpack(ids) }
     claim[#claim + 1] = 'JUSTID'
-    -- A full store rejects these writes. Then the messages stay where they are.
+    -- If Redis is out of memory, these writes fail and the messages stay with the source consumer.
     local is_done = type(redis.pcall('HSET', held, unpack(records))) == 'number'
       and type(redis.pcall('ZADD', due, unpack(dues))) == 'number'
       and not redis.pcall(unpack(claim)).err
@@ -138,7 +138,7 @@ if moved > 0 and is_new then -- register the target as a consumer, so that it is
   redis.pcall('HSET', group_key, 's ' .. target, string.format('%.0f', now), 'consumers', (consumer_count or 0) + 1)
 end
 if moved > 0 then
-  redis.call('HDEL', group_key, 'quiet') -- they are due now; see poll.lua
+  redis.call('HDEL', group_key, 'quiet') -- the moved messages may be due now; see poll.lua
   redis.pcall('HINCRBY', group_key, 'c ' .. source, -moved)
   redis.pcall('HINCRBY', group_key, 'c ' .. target, moved)
 end

@@ -2,7 +2,7 @@
 -- Fragment: decides whether a write may change a record, exactly as write-conditions.ts does. `conditionalScript`
 -- prepends it to a script.
 --
--- ARGV[1]  expires_at_ms
+-- ARGV[1]  expires_at_ms: deadline after which the call is rejected
 -- ARGV[2]  retain_until_ms
 -- ARGV[3]  operation id
 -- ARGV[4]  operation body: a hash of the request's body, or '' without an idempotency key
@@ -13,7 +13,8 @@
 -- evaluate_write(version or false, ops or false) returns nil and the operations to save if the write should be applied.
 -- Otherwise it returns a reply: { 'expired', now }, { 'answer', effect, version, replayed }, { 'mismatch' },
 -- { 'too_many_ops' }, { 'stale_fence', highest }, { 'too_many_fences' }, or { 'refused', version } together with the
--- operations to save. 'answer' and 'refused' end with 1 if a write of the last minute may have been forgotten, else 0.
+-- operations to save. 'answer' and 'refused' end with 1 if a write from the last minute may have been evicted from
+-- `ops`, else 0.
 --
 -- append_operation(ops, effect, version) returns the operations to save, with this one added.
 --
@@ -81,7 +82,8 @@ local function evaluate_write(version, ops)
       if body ~= '' then
         keyed_count = keyed_count + 1
       end
-      -- No duplicate of such a write can still be in flight, so only its caller could send it again.
+      -- An older write with an idempotency key can be evicted: no duplicate is still in flight, so only its caller
+      -- could resend it.
       if body ~= '' and until_ms - 59000 < now then
         evictable[#evictable + 1] = live_count
       elseif effect == 'refused' then

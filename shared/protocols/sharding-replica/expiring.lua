@@ -2,7 +2,7 @@
 -- Fragment: functions for expiring keys. `withExpiring` prepends it to a script.
 --
 -- Releases without expiry support treat such a record as a tombstone, because its version is not in field `v` but in
--- `x`: `<last change> <expiry> <version>`. If they change the record, `x` no longer matches its last change.
+-- `x`: `<last change> <expiry> <version>`. If such a release changes the record, `x` no longer matches its last change.
 --
 -- Defines: clear_stale_expiry, deletion_time, format_expiry, index_entry, index_expiring, parse_expiry, stripe_time,
 --   sweep_expiring

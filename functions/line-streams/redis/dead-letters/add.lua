@@ -1,10 +1,10 @@
 #!lua flags=allow-key-locking
 -- Fragment: stores a message as a dead letter. The caller then removes it from the pending messages.
 --
--- `keys` has stream, held, dead and letters; keys.ts describes them. `message` has id, partition, deliveries and
--- holder, and optionally last_error and is_permanent. Without last_error, the one stored in `held` is used.
--- A letter is [deliveries, died_at_ms, holder, key, payload, last error or '', 1 if permanent]. Earlier releases wrote
--- only the first five.
+-- `keys` has the fields stream, held, dead and letters (see keys.ts). `message` has the fields id, partition,
+-- deliveries and holder, and optionally last_error and is_permanent. Without last_error, the one stored in `held` is
+-- used. A letter is [deliveries, died_at_ms, holder, key, payload, last error or '', 1 if permanent]. Earlier releases
+-- wrote only the first five.
 --
 -- add_letter returns false if the group or the store has no room for the letter, and otherwise lists it in new_letters.
 --

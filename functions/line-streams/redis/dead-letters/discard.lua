@@ -1,15 +1,15 @@
 #!lua flags=allow-key-locking
 -- Deletes dead letters permanently.
 --
--- KEYS[1]    operation: lives until result_until_ms; no other key has a TTL
--- KEYS[2]    group
--- KEYS[3]    dead
--- KEYS[4]    letters, see poll.lua
+-- KEYS[1]    operation (string): the result of this call. Expires at result_until_ms; no other key has a TTL
+-- KEYS[2]    group (hash): the group's config and consumers
+-- KEYS[3]    dead (sorted set): ids of the dead letters, oldest message first
+-- KEYS[4]    letters (hash): the dead letters by id, see add.lua
 -- ARGV[1]    group config as cached by the Worker
--- ARGV[2]    expires_at_ms
--- ARGV[3]    result_until_ms
+-- ARGV[2]    expires_at_ms: deadline after which the call is rejected
+-- ARGV[3]    result_until_ms: when the stored result expires
 -- ARGV[4]    'all' or 'some'
--- ARGV[5..]  with 'some': their ids
+-- ARGV[5..]  with 'some': ids of the dead letters to delete
 --
 -- Returns { 'discarded', number that existed }; or, without any change, { 'stale', group } or { 'expired', now }.
 -- Retry: returns the stored result.
@@ -46,5 +46,6 @@ else
   discarded = redis.call('HDEL', letters_key, unpack(ARGV, 5))
   redis.call('ZREM', dead_key, unpack(ARGV, 5))
 end
-redis.pcall('SET', operation_key, discarded, 'PXAT', result_until_ms) -- a full store still deletes
+-- pcall: deleting must succeed even if Redis is out of memory
+redis.pcall('SET', operation_key, discarded, 'PXAT', result_until_ms)
 return { 'discarded', discarded }

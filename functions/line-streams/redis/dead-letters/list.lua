@@ -1,11 +1,11 @@
 #!lua flags=no-writes,allow-key-locking
 -- Reads dead letters, oldest message first, after a cursor. The letter at the cursor may be gone by now.
 --
--- KEYS[1]  group
--- KEYS[2]  dead
--- KEYS[3]  letters, see poll.lua
+-- KEYS[1]  group (hash): the group's config and consumers
+-- KEYS[2]  dead (sorted set): ids of the dead letters, oldest message first
+-- KEYS[3]  letters (hash): the dead letters by id, see add.lua
 -- ARGV[1]  group config as cached by the Worker
--- ARGV[2]  limit
+-- ARGV[2]  limit: maximum number of results
 -- ARGV[3]  id to continue after, or ''
 -- ARGV[4]  its score in `dead`, or ''
 --

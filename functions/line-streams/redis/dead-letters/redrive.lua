@@ -2,16 +2,16 @@
 -- Appends dead letters to their partitions again, for this group only, because the other groups have already received
 -- them.
 --
--- KEYS[1]    operation: lives until result_until_ms; no other key has a TTL
--- KEYS[2]    group
--- KEYS[3]    dead
--- KEYS[4]    letters, see poll.lua
--- KEYS[5..]  streams, then their marks
+-- KEYS[1]    operation (string): the result of this call. Expires at result_until_ms; no other key has a TTL
+-- KEYS[2]    group (hash): the group's config and consumers
+-- KEYS[3]    dead (sorted set): ids of the dead letters, oldest message first
+-- KEYS[4]    letters (hash): the dead letters by id, see add.lua
+-- KEYS[5..]  the partitions' streams, then their marks (hashes that record the redriven ranges)
 -- ARGV[1]    group config as cached by the Worker
--- ARGV[2]    expires_at_ms
--- ARGV[3]    result_until_ms
+-- ARGV[2]    expires_at_ms: deadline after which the call is rejected
+-- ARGV[3]    result_until_ms: when the stored result expires
 -- ARGV[4]    group name
--- ARGV[5]    maximum number of redrives that a mark lists
+-- ARGV[5]    maximum number of redriven ranges that a mark lists individually
 -- ARGV[6..]  per letter: index of its stream (from 1), id
 --
 -- Returns { 'redriven', number that existed, whether a poll may be waiting, whether a full partition kept some from

@@ -1,12 +1,13 @@
 #!lua flags=allow-key-locking
 -- Fragment: appends delayed messages to their partitions once they are due. A message is appended exactly once, because
--- the same script removes it from the set. keys.ts describes `delayed` and `messages`.
+-- the same script removes it from `delayed`. keys.ts describes `delayed` and `messages`.
 --
 -- `streams` maps partitions to the caller's streams. Messages for other partitions stay, and those for partitions that
 -- the topic does not have are deleted.
 --
 -- When a partition is full, its first due message, the head, gets a score that ends in .5 and is retried. Its other due
--- messages are parked at scores from PARKED_OFFSET * (partition + 1) on, so that they do not hide other partitions.
+-- messages are parked at scores from PARKED_OFFSET * (partition + 1) on, so that they do not block the due messages of
+-- other partitions.
 --
 -- append_due returns the time until which no message is due, at most RECHECK_MS ahead, and whether another partition
 -- has a message to retry. If so, the poll of that partition has to check too.
@@ -82,7 +83,7 @@ local function append_due(delayed_key, messages_key, streams, partitions, now)
     if score % 1 > 0 then
       has_head[partition] = true
     end
-    -- Parked messages wait for their head. If an earlier release has appended the head, they are due.
+    -- Parked messages wait until their partition's head is appended. If an older version appended it, they are due now.
     if score >= PARKED_OFFSET then
       score = has_head[partition] and math.huge or score % PARKED_OFFSET
     end

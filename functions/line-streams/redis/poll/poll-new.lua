@@ -9,7 +9,7 @@
 -- Defines: is_over_size
 
 local is_single = is_ordered and (deliveries_max == 1 or is_sleeping)
--- Read new messages, from as many partitions per command as there is room for.
+-- Read new messages, from as many partitions per command as the batch and the consumer have room for.
 while #readable > 0 and math.min(batch_room, capacity) > 0 and skipped < 1000 do
   local stream_count = math.min(#readable, batch_room, capacity)
   local still_readable = {}
@@ -104,8 +104,8 @@ if capacity <= 0 and #rows == 0 then
   return recorded and replay(recorded) or { 'too_many_pending', new_letters }
 end
 if redis.pcall('SET', operation_key, delivery_log .. '-', 'NX', 'PXAT', result_until_ms) == false then
-  -- A duplicate of this call ran first. Nobody will receive the messages that this one has claimed, so they are due
-  -- immediately and the delivery does not count.
+  -- A duplicate of this call ran first. The messages that this call has claimed will never reach the consumer, so they
+  -- are due immediately and the delivery does not count.
   for i, id, deliveries in string.gmatch(delivery_log, '(%d+) (%S+) (%d+);') do
     redis.pcall('HSET', held_key(i), id, string.format('- %d %s', deliveries - 1, consumer))
     redis.pcall('ZADD', due_key(i), now, id)

@@ -51,8 +51,8 @@ local function deliver(i, id, fields, deliveries, holder)
   end
 end
 
--- Redelivers the messages of a partition. Returns whether new ones may follow: in an ordered group, only if no message
--- is unacknowledged.
+-- Redelivers the messages of a partition. Returns whether new messages may be read from it, which an ordered group
+-- allows only if none is unacknowledged.
 local function redeliver(i)
   local ids = batches[i].ids
   local claim = {}
@@ -80,7 +80,8 @@ local function redeliver(i)
   for n, record in ipairs(redis.call('HMGET', held_key(i), unpack(ids, 1, count))) do
     local id = ids[n]
     local deliveries, holder = string.match(record or '- 0 -', '^%S+ (%d+) (%S+)$')
-    -- A message's last delivery is made alone, so that it does not use up the deliveries of others.
+    -- In an ordered group, a message's final attempt is delivered alone, so that its failure does not use up the
+    -- attempts of the messages behind it.
     local is_alone = is_ordered and deliveries + 1 == deliveries_max
     if is_ordered and tonumber(redis.call('ZSCORE', due_key(i), id) or 0) > now or is_alone and #claim > 0 then
       break
@@ -104,7 +105,7 @@ local function redeliver(i)
     previous[entry[1]] = nil
     deliver(i, entry[1], entry[2], deliveries, holder)
   end
-  -- These were deleted from the stream manually.
+  -- Messages that XCLAIM did not return were deleted from the stream manually.
   for id, delivery in pairs(previous) do
     remove_pending(i, id, delivery[2])
   end

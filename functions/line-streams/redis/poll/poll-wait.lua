@@ -66,7 +66,7 @@ if goes_idle then
 else
   wait_ms = math.min(wait_ms, wait_ms_max)
 end
--- This time outlasts the wait or the idle period.
+-- The new `waiting` time, until which writers assume that a poll is waiting. It outlasts the wait or the idle period.
 local new_until_ms = string.format('%.0f', now + math.max(wait_ms, wait_ms_max) + wait_ms_max)
 if not is_sleeping and until_ms <= now + wait_ms then
   -- All groups share the marks, and another group's consumer may idle for longer.

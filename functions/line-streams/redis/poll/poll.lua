@@ -3,23 +3,24 @@
 -- becomes a dead letter. This file is step 1, which validates the call and finds the due messages. poll-redeliver.lua,
 -- poll-new.lua and poll-wait.lua follow in the same script.
 --
--- KEYS[1]       operation: lives until result_until_ms; no other key has a TTL
--- KEYS[2]       group
--- KEYS[3]       dead
--- KEYS[4]       letters
--- KEYS[5..]     per partition: stream, due, held. Then delayed and messages (delayed/append-due.lua), then all marks if
---               the poll waits. keys.ts describes them
+-- KEYS[1]       operation (string): the result of this call. Expires at result_until_ms; no other key has a TTL
+-- KEYS[2]       group (hash): the group's config and consumers
+-- KEYS[3]       dead (sorted set): ids of the dead letters, oldest message first
+-- KEYS[4]       letters (hash): the dead letters by id
+-- KEYS[5..]     per partition: stream, due (redelivery times), held (latest deliveries). Then the two keys of delayed
+--               messages (delayed/append-due.lua), then every partition's mark if the poll waits. keys.ts describes
+--               them
 -- ARGV[1]       group config as cached by the Worker
--- ARGV[2]       expires_at_ms
--- ARGV[3]       result_until_ms
--- ARGV[4]       nonce
--- ARGV[5]       consumer
+-- ARGV[2]       expires_at_ms: deadline after which the call is rejected
+-- ARGV[3]       result_until_ms: when the stored result expires
+-- ARGV[4]       nonce: unique to this request, so that a retry recognizes its own result
+-- ARGV[5]       consumer name
 -- ARGV[6]       maximum number of messages
 -- ARGV[7]       wait_ms. -1 sleeps until the next message is due; above wait_ms_max, the consumer idles that long if
---               there is nothing (is-idle.lua)
+--               there are no messages (is-idle.lua)
 -- ARGV[8]       visibility_ms
 -- ARGV[9]       deliveries_max
--- ARGV[10]      ordered
+-- ARGV[10]      '1' if the group is ordered
 -- ARGV[11..14]  limits: pending messages, consumers, bytes, dead letters
 -- ARGV[15]      group name
 -- ARGV[16]      wait_ms_max
@@ -176,7 +177,7 @@ if tracks_quiet and not is_quiet then
   local until_ms = next_due_ms > now and math.min(next_due_ms, now + visibility_ms, now + QUIET_MS_MAX) or 0
   updates[5], updates[6] = 'quiet', string.format('%.0f', until_ms)
 end
-redis.call('HSET', group_key, unpack(updates)) -- a full store rejects this, before anything else has changed
+redis.call('HSET', group_key, unpack(updates)) -- if Redis is full, this fails before any other change
 local delayed_ms = tonumber(delayed_until_ms or 0) % PARKED_OFFSET
 local streams = {}
 local has_other_retry = false

@@ -1,15 +1,15 @@
 #!lua flags=allow-key-locking
 -- Deletes a topic and all its messages, provided that it has no groups.
 --
--- KEYS[1]    operation
--- KEYS[2]    topics
--- KEYS[3]    names, see put-topic.lua
--- KEYS[4]    topic
+-- KEYS[1]    operation (string): the result of this call
+-- KEYS[2]    topics (set): the names of the tenant's topics
+-- KEYS[3]    names (sorted set): the same names, in order
+-- KEYS[4]    topic (hash): the topic's config and groups
 -- KEYS[5..]  all other keys of the topic
 -- ARGV[1]    topic config as cached by the Worker
 -- ARGV[2]    topic name
--- ARGV[3]    expires_at_ms
--- ARGV[4]    result_until_ms
+-- ARGV[3]    expires_at_ms: deadline after which the call is rejected
+-- ARGV[4]    result_until_ms: when the stored result expires
 --
 -- Returns { 'deleted' }; or, without any change, { 'has_groups' }, { 'stale', topic } or { 'expired', now }.
 -- Retry: returns the stored result and does not delete a newer topic.
@@ -45,5 +45,6 @@ redis.call('ZREM', names_key, topic_name)
 for i = 4, #KEYS do
   redis.call('UNLINK', KEYS[i])
 end
-redis.pcall('SET', operation_key, '1', 'PXAT', result_until_ms) -- a full store still deletes
+-- pcall: deleting must succeed even if Redis is out of memory
+redis.pcall('SET', operation_key, '1', 'PXAT', result_until_ms)
 return { 'deleted' }

@@ -2,8 +2,8 @@
 -- Rebuilds the sorted set of topics from the plain set that earlier releases wrote; see list-topics.lua. The cost
 -- depends on the number of topics, which is bounded.
 --
--- KEYS[1]  topics
--- KEYS[2]  names
+-- KEYS[1]  topics (set): the names of the tenant's topics
+-- KEYS[2]  names (sorted set): the same names, in order
 --
 -- Returns { 'indexed' }. Sets no TTL.
 -- Retry: rebuilds it again.

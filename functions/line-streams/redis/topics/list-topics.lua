@@ -5,7 +5,7 @@
 -- KEYS[2]  names (sorted set): the same names, all with the same score
 -- ARGV[1]  lower bound, as for ZRANGEBYLEX
 -- ARGV[2]  upper bound
--- ARGV[3]  limit
+-- ARGV[3]  limit: maximum number of results
 --
 -- Returns { 'names', { name, ... } }, or { 'outdated' } if the two sets differ, because an earlier release writes only
 --   the plain set.

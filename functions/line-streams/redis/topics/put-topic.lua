@@ -10,12 +10,13 @@
 -- KEYS[7..]   marks (hashes, no TTL), one per partition: a copy of `config` for producers. The first also has `defined`
 -- ARGV[1]     topic name
 -- ARGV[2]     revision, chosen by the caller
--- ARGV[3]     partitions
--- ARGV[4]     limits
--- ARGV[5]     expires_at_ms
--- ARGV[6]     result_until_ms
+-- ARGV[3]     number of partitions
+-- ARGV[4]     limits: the topic's maximum length and retention
+-- ARGV[5]     expires_at_ms: deadline after which the call is rejected
+-- ARGV[6]     result_until_ms: when the stored result expires
 -- ARGV[7]     topics_max
--- ARGV[8]     'keep' to leave an existing topic unchanged; 'limits' if its partitions may differ while no limit changes
+-- ARGV[8]     'keep' to leave an existing topic unchanged; 'limits' to accept a different partition count, provided
+--             that the limits are unchanged
 -- ARGV[9]     revision of the definition, or 0 to neither compare nor change the stored one
 --
 -- Returns { 'created' | 'changed' | 'unchanged' | 'differs' | 'same_revision', revision of its definition or 0,

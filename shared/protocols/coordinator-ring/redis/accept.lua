@@ -1,12 +1,12 @@
 #!lua flags=allow-key-locking
--- Stores the leader's records, unless this node has a newer one.
+-- Stores the leader's records, except those of which this node has a newer version.
 --
--- KEYS[1]    partition
--- KEYS[2]    index
--- KEYS[3..]  records
--- ARGV[1]    expires_at_ms
--- ARGV[2]    epoch
--- ARGV[3]    min_epoch
+-- KEYS[1]    partition (hash): the promised epoch, ballot counter, digest and marks
+-- KEYS[2]    index (sorted set): the keys in the partition
+-- KEYS[3..]  records (hashes), one per key
+-- ARGV[1]    expires_at_ms: deadline after which the call is rejected
+-- ARGV[2]    the leader's epoch
+-- ARGV[3]    min_epoch: the lowest epoch that this node must already have promised
 -- ARGV[4..]  RECORD_ARGS values per record, see partition.lua
 --
 -- Returns { 'held' }, { 'expired', now } or a rejection from `guard`.

@@ -1,10 +1,10 @@
 #!lua flags=allow-key-locking
 -- Admits an empty node to partitions, provided that its identity has not changed.
 --
--- KEYS[1]    identity
--- KEYS[2..]  partitions
--- ARGV[1]    expires_at_ms
--- ARGV[2]    identity
+-- KEYS[1]    identity (string): identifies this database, and is lost together with its data
+-- KEYS[2..]  partitions (hashes): the node's state of each partition
+-- ARGV[1]    expires_at_ms: deadline after which the call is rejected
+-- ARGV[2]    the expected identity
 -- ARGV[3..]  per partition: epoch, configuration
 --
 -- Returns 'admitted' or 'refused'.

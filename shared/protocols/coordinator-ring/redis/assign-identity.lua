@@ -1,8 +1,8 @@
 #!lua flags=allow-key-locking
 -- Gives the node an identity unless it has one. An identity is the nonce and the current time in microseconds.
 --
--- KEYS[1]  identity
--- ARGV[1]  nonce
+-- KEYS[1]  identity (string): identifies this database, and is lost together with its data
+-- ARGV[1]  nonce: the random part of a new identity
 --
 -- Returns { identity, now_ms }.
 -- Retry: returns the first identity.

@@ -2,12 +2,12 @@
 -- Garbage-collects the records of deleted and expired keys that still have the given ballots. Their rejected writes are
 -- retained for two more minutes, because duplicates may still arrive.
 --
--- KEYS[1]    partition
--- KEYS[2]    index
--- KEYS[3..]  records
--- ARGV[1]    expires_at_ms
--- ARGV[2]    epoch
--- ARGV[3]    min_epoch
+-- KEYS[1]    partition (hash): the promised epoch, ballot counter, digest and marks
+-- KEYS[2]    index (sorted set): the keys in the partition
+-- KEYS[3..]  records (hashes), one per key
+-- ARGV[1]    expires_at_ms: deadline after which the call is rejected
+-- ARGV[2]    the leader's epoch
+-- ARGV[3]    min_epoch: the lowest epoch that this node must already have promised
 -- ARGV[4..]  per record: index member, epoch, counter
 --
 -- Returns { 'collected' }, { 'expired', now } or a rejection from `guard`.

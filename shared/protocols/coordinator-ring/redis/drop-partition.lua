@@ -1,9 +1,9 @@
 #!lua flags=allow-key-locking
--- Removes the data of a partition that the node no longer serves: the records first, the promise last.
+-- Removes the data of a partition that the node no longer serves: first the records, then the promised epoch.
 --
--- KEYS[1]    partition
--- KEYS[2]    index
--- KEYS[3..]  records
+-- KEYS[1]    partition (hash): the promised epoch, ballot counter, digest and marks
+-- KEYS[2]    index (sorted set): the keys in the partition
+-- KEYS[3..]  records (hashes), one per key
 -- ARGV[1]    epoch; the call is rejected if the node has promised a higher one
 -- ARGV[2..]  the index member of each record
 --

@@ -3,8 +3,8 @@
 --
 -- A record stores its expiry as the entry `/version,,,9007199254740991,expires,ends_ms;` in front of its recent writes
 -- (`ops`), so the expiry is copied wherever the record goes. Earlier releases keep the entry when they replace the
--- value, so it only applies to the version that it names. A tombstone has no version, and its entry, if any, has none
--- either. That entry says how long garbage collection may be deferred.
+-- value, so it only applies to the version that it names. A tombstone has no version, so its entry, if any, has an
+-- empty one. That entry specifies how long garbage collection may be deferred.
 --
 -- parse_expiry(ops, version) returns when the record expires (nil for never), and `ops` without the entry.
 --

@@ -1,8 +1,8 @@
 #!lua flags=no-writes,allow-key-locking
--- Lists the indexes of partitions in order, until there are enough members.
+-- Lists the keys in several partitions' indexes, in order, up to a limit.
 --
--- KEYS[1..]  per partition: partition, index
--- ARGV[1]    limit
+-- KEYS[1..]  per partition: its state (hash), the index of its keys (sorted set)
+-- ARGV[1]    limit: maximum number of results
 -- ARGV[2]    lower bound in the first partition, as for ZRANGEBYLEX
 -- ARGV[3]    lower bound in the others
 -- ARGV[4]    upper bound

@@ -1,9 +1,9 @@
 #!lua flags=no-writes,allow-key-locking
 -- Reads a page of a partition's marks (marks.lua), and reports whether any records may be unmarked.
 --
--- KEYS[1]  partition
+-- KEYS[1]  partition (hash): the promised epoch, ballot counter, digest and marks
 -- ARGV[1]  cursor, '0' for the first page
--- ARGV[2]  count
+-- ARGV[2]  page size, as COUNT for HSCAN
 --
 -- Returns { next cursor, { field, value, ... }, unmarked }. `unmarked` is the part of the digest that was written by
 --   earlier releases, which set no marks, or nil if refresh-marks.lua has already covered it.

@@ -1,7 +1,7 @@
 #!lua flags=allow-key-locking
 -- Records that the leader has every write that was acknowledged before these epochs.
 --
--- KEYS[1..]  partitions
+-- KEYS[1..]  partitions (hashes): the node's state of each partition
 -- ARGV[1..]  per partition: epoch, min_epoch
 --
 -- Returns per partition { 'completed' } or a rejection from `guard`.

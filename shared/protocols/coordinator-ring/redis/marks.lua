@@ -1,5 +1,6 @@
 #!lua flags=allow-key-locking
--- Fragment: marks, which let the sweep find deleted and expiring records without reading all the others.
+-- Fragment: marks, the index entries that let the sweep find deleted and expiring records without reading all the
+-- others.
 --
 -- A mark is the field `mark <index member>` of the partition's hash. `save_partition` stores it with the digest, so it
 -- costs no command. Its value is `at_ms,ends_ms,is_deleted,is_fenced`. Writing a value without an expiry leaves an

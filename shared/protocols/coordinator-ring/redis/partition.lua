@@ -3,7 +3,7 @@
 --
 -- * guard(key, epoch, min_epoch) promises the epoch and returns nil and the partition, or returns a rejection:
 --   { 'absent' } if it has promised nothing or less than min_epoch, or { 'stale', promised }. The partition's
---   `is_complete` says whether the leader has everything from before this epoch.
+--   `is_complete` says whether the leader has recovered all writes of earlier epochs.
 -- * read_record(key) reads a record without its value. The epoch is 0 if the record does not exist.
 -- * update_digest(partition, old, epoch, counter) updates the digest for a record that gets a new ballot, or 0 for
 --   none.

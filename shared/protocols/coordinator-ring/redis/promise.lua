@@ -1,7 +1,7 @@
 #!lua flags=allow-key-locking
 -- Promises to reject lower epochs, for many partitions at once.
 --
--- KEYS[1..]  partitions
+-- KEYS[1..]  partitions (hashes): the node's state of each partition
 -- ARGV[1..]  per partition: epoch, configuration, min_epoch
 --
 -- Returns per partition { 'promised' } or a rejection from `guard`. It also rejects an epoch that has a different

@@ -1,8 +1,8 @@
 #!lua flags=no-writes,allow-key-locking
 -- Reads records, with or without their values, and the node's state of their partitions.
 --
--- KEYS[1..]  per partition: partition, then its records
--- ARGV[1]    fence_retention_ms
+-- KEYS[1..]  per partition: its state (hash), then the records to read
+-- ARGV[1]    fence_retention_ms: how much longer a record with fencing tokens is retained
 -- ARGV[2]    bytes_max: once the values exceed this in total, no further value is read
 -- ARGV[3..]  per partition: epoch, 1 for whole records, number of records, min_epoch
 --

@@ -1,13 +1,13 @@
 #!lua flags=allow-key-locking
--- Gives records on the leader a ballot of this epoch. The leader takes the newer of its own record and the given one,
--- or always its own if it has everything from before the epoch.
+-- Recovers records on the leader by giving each a ballot of this epoch. The leader keeps the newer of its own record
+-- and the given one, or always its own if it has already recovered all writes of earlier epochs.
 --
--- KEYS[1]    partition
--- KEYS[2]    index
--- KEYS[3..]  records
--- ARGV[1]    expires_at_ms
--- ARGV[2]    epoch
--- ARGV[3]    min_epoch
+-- KEYS[1]    partition (hash): the promised epoch, ballot counter, digest and marks
+-- KEYS[2]    index (sorted set): the keys in the partition
+-- KEYS[3..]  records (hashes), one per key
+-- ARGV[1]    expires_at_ms: deadline after which the call is rejected
+-- ARGV[2]    the leader's epoch
+-- ARGV[3]    min_epoch: the lowest epoch that this node must already have promised
 -- ARGV[4..]  RECORD_ARGS values per record, see partition.lua
 --
 -- Returns { 'settled' }, { 'expired', now } or a rejection from `guard`.

@@ -1,11 +1,11 @@
 #!lua flags=allow-key-locking
--- Updates the marks of these keys to match their records.
+-- Updates the sweep marks (marks.lua) of the given keys to match their records.
 --
--- KEYS[1]    partition
--- KEYS[2..]  records
--- ARGV[1]    epoch
+-- KEYS[1]    partition (hash): the promised epoch, ballot counter, digest and marks
+-- KEYS[2..]  records (hashes), one per key
+-- ARGV[1]    the leader's epoch
 -- ARGV[2]    `unmarked` of list-marks.lua once all the records that it accounts for are marked, otherwise ''
--- ARGV[3]    min_epoch
+-- ARGV[3]    min_epoch: the lowest epoch that this node must already have promised
 -- ARGV[4..]  the index member of each record
 --
 -- Returns { 'refreshed' } or a rejection from `guard`.

@@ -1,17 +1,17 @@
 #!lua flags=allow-key-locking
 -- Validates and orders a write on the leader of its partition.
 --
--- KEYS[1]     partition
--- KEYS[2]     record
--- KEYS[3]     index
+-- KEYS[1]     partition (hash): the promised epoch, ballot counter, digest and marks
+-- KEYS[2]     record (hash): the key's value, ballot and recent writes
+-- KEYS[3]     index (sorted set): the keys in the partition
 -- ARGV[1..7]  see write-conditions.lua
--- ARGV[8]     epoch
--- ARGV[9]     index member
+-- ARGV[8]     the leader's epoch
+-- ARGV[9]     the key's member in the index
 -- ARGV[10]    'put' or 'delete'
 -- ARGV[11]    value
--- ARGV[12]    type
--- ARGV[13]    partition
--- ARGV[14]    min_epoch
+-- ARGV[12]    content type
+-- ARGV[13]    partition number
+-- ARGV[14]    min_epoch: the lowest epoch that this node must already have promised
 -- ARGV[15]    optional ttl_ms: when the value expires, or how long garbage collection of the tombstone may be deferred
 --
 -- Returns { 'applied', counter, effect, version, ops, now }, { 'unsettled' }, a rejection from `guard` or a reply from
@@ -56,7 +56,7 @@ if reply and live_version and ends_ms then
 end
 if reply and operation_body == '' and not is_expired then
   redis.call('HSET', record_key, 'ops', ops)
-  -- This record only holds the rejection. Its TTL outlasts the time for which any write is remembered.
+  -- This record only holds the rejection. Its TTL outlasts the deduplication window of any write.
   if old.epoch == 0 then
     redis.call('PEXPIRE', record_key, 120000)
   end

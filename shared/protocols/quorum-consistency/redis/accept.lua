@@ -1,19 +1,20 @@
 #!lua flags=allow-key-locking
 -- Accepts a record under a ballot, unless a higher ballot was promised. The record has no TTL.
 --
--- KEYS[1]  record
--- KEYS[2]  mark of its stripe
--- KEYS[3]  names in the stripe
--- KEYS[4]  names of deleted records, by time of deletion
--- KEYS[5]  names of expiring values, by expiry. Releases without expiry support must not find these in KEYS[4]
--- ARGV[1]  members
+-- KEYS[1]  record (hash): the value and its promised and accepted ballots
+-- KEYS[2]  mark (hash) of the record's stripe: the node's epoch and set of voters
+-- KEYS[3]  names (sorted set): the names of all records in the stripe
+-- KEYS[4]  deleted (sorted set): the names of the stripe's deleted records, by time of deletion
+-- KEYS[5]  expiring (sorted set): the names of expiring values, by expiry. Releases without expiry support must not
+--          find these in KEYS[4]
+-- ARGV[1]  members: ids of the voters. The call is rejected if the node has stored a different set
 -- ARGV[2]  epoch
 -- ARGV[3]  ballot
 -- ARGV[4]  expires_at_ms, or ''
--- ARGV[5]  name
--- ARGV[6]  history
--- ARGV[7]  ops
--- ARGV[8]  type, or for a deletion the milliseconds to add to the time of deletion
+-- ARGV[5]  record name
+-- ARGV[6]  history: the record's recent versions, newest last
+-- ARGV[7]  ops: the record's recent writes, see write-conditions.lua
+-- ARGV[8]  content type; for a deletion, the ms to add to the deletion time, which delays garbage collection
 -- ARGV[9]  value; absent for a deletion
 --
 -- Returns { 'accepted', now_ms }, { 'outbid', promised }, { 'epoch_over', epoch }, { 'expired', now_ms }, { 'empty' }
@@ -98,7 +99,7 @@ end
 if parse_expiry(old_type, old_history) and not value_expires_at then
   redis.call('ZREM', expiring_key, name)
 end
--- A promise without a record has a TTL.
+-- prepare.lua sets a TTL on a key that holds only a promise. The key now holds a record, so remove the TTL.
 if old_promised and not old_accepted then
   redis.call('PERSIST', record_key)
 end

@@ -1,13 +1,13 @@
 #!lua flags=allow-key-locking
--- Makes a candidate a voter, in all stripes at once.
+-- Admits a candidate node (join-as-candidate.lua) as a voter, in all stripes at once.
 --
--- KEYS[1]    candidate
--- KEYS[2..]  marks of all stripes; they have no TTL
--- ARGV[1]    candidate
--- ARGV[2]    members
+-- KEYS[1]    candidate (string): the token of the node's current candidacy
+-- KEYS[2..]  the mark (hash, no TTL) of every stripe: the node's epoch and set of voters
+-- ARGV[1]    the candidate token that join-as-candidate.lua returned
+-- ARGV[2]    members: ids of the voters. The call is rejected if the node has stored a different set
 -- ARGV[3]    epoch
 --
--- Returns 1, or 0 if the node is not this candidate.
+-- Returns 1, or 0 if the node's candidate token is missing or different.
 -- Retry: changes nothing.
 
 local candidate_key = KEYS[1]

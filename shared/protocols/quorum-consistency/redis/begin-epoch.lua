@@ -1,8 +1,8 @@
 #!lua flags=allow-key-locking
 -- Starts an epoch in all stripes that are still in an earlier one.
 --
--- KEYS[1..]  marks of all stripes
--- ARGV[1]    members
+-- KEYS[1..]  the mark (hash) of every stripe: the node's epoch and set of voters
+-- ARGV[1]    members: ids of the voters. The call is rejected if the node has stored a different set
 -- ARGV[2]    epoch, or '' to change nothing
 -- ARGV[3]    id of this node
 --

@@ -1,14 +1,14 @@
 #!lua flags=allow-key-locking
--- Garbage-collects a tombstone, unless it has changed since the nodes were compared. Afterwards the node accepts
--- nothing up to this ballot for a missing record, so a late call cannot resurrect an old value.
+-- Garbage-collects a tombstone, unless it has changed since the nodes were compared. Afterwards the node rejects older
+-- ballots for any missing record in the stripe, so a late call cannot resurrect an old value.
 --
--- KEYS[1]  record
--- KEYS[2]  mark of its stripe
--- KEYS[3]  names in the stripe
--- KEYS[4]  names of deleted records, by time of deletion
--- ARGV[1]  members
+-- KEYS[1]  record (hash): the value and its promised and accepted ballots
+-- KEYS[2]  mark (hash) of the record's stripe: the node's epoch and set of voters
+-- KEYS[3]  names (sorted set): the names of all records in the stripe
+-- KEYS[4]  deleted (sorted set): the names of the stripe's deleted records, by time of deletion
+-- ARGV[1]  members: ids of the voters. The call is rejected if the node has stored a different set
 -- ARGV[2]  ballot
--- ARGV[3]  name
+-- ARGV[3]  record name
 --
 -- Returns 1, or 0 if the record has changed.
 -- Retry: changes nothing.

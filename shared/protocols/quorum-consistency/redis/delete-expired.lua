@@ -2,7 +2,7 @@
 -- Deletes expired values, each under the ballot that directly follows its own (expiry.ts).
 --
 -- KEYS[1..]  per value: record, mark of its stripe, the stripe's names of deleted records, its names of expiring values
--- ARGV[1]    members
+-- ARGV[1]    members: ids of the voters. The call is rejected if the node has stored a different set
 -- ARGV[2]    fence_retention_ms: how much longer a tombstone with fencing tokens is retained
 -- ARGV[3..]  per value: ballot of the epoch, ballot of the value, ballot of its deletion, name
 --

@@ -5,7 +5,8 @@
 -- ARGV[1]    before_ms
 -- ARGV[2]    limit for each of the two lists
 --
--- Returns { next_at_ms, { name, ... }, { name, ... } }. next_at_ms is when the next one was deleted or expires, or ''.
+-- Returns { next_at_ms, { name, ... }, { name, ... } }. next_at_ms is the earliest deletion or expiry time among the
+--   records not listed, or ''.
 -- Retry: safe, changes nothing.
 
 local before_ms = tonumber(ARGV[1])

@@ -1,12 +1,12 @@
 #!lua flags=no-writes,allow-key-locking
 -- Lists the names that start with a prefix, stripe by stripe.
 --
--- KEYS[1]    mark of any stripe
+-- KEYS[1]    mark (hash): the node's epoch and set of voters. Every stripe has one, and any of them will do
 -- KEYS[2..]  the names in each stripe, from the stripe where the listing starts
--- ARGV[1]    members
+-- ARGV[1]    members: ids of the voters. The call is rejected if the node has stored a different set
 -- ARGV[2]    prefix
 -- ARGV[3]    the last known name in the first stripe, or ''
--- ARGV[4]    limit
+-- ARGV[4]    limit: maximum number of results
 --
 -- Returns { 'lists', epoch, born, name, ... }, { 'empty' } or { 'foreign' }. There are fewer names than the limit only
 --   at the end of the last stripe.

@@ -1,21 +1,21 @@
 #!lua flags=allow-key-locking
--- Promises a ballot: from now on the node accepts nothing under a lower one.
+-- Promises a ballot: from now on the node rejects lower ballots for this record.
 --
--- KEYS[1]  record
--- KEYS[2]  mark of its stripe
--- ARGV[1]  members
+-- KEYS[1]  record (hash): the value and its promised and accepted ballots
+-- KEYS[2]  mark (hash) of the record's stripe: the node's epoch and set of voters
+-- ARGV[1]  members: ids of the voters. The call is rejected if the node has stored a different set
 -- ARGV[2]  latest epoch known to the caller
 -- ARGV[3]  ballot
 -- ARGV[4]  'value' to return the value, or ''
 -- ARGV[5]  promise_ttl_ms: TTL of a promise for a key without a record
 -- ARGV[6]  id of this node
--- ARGV[7]  1 to promise nothing for a key without a record
+-- ARGV[7]  1 to skip the promise if the key has no record
 -- ARGV[8]  1 to return the time
 --
 -- Returns one of:
 -- * { 'promised', epoch, ballot, history, ops, type, value, now_ms }. type and value are false if there is no content,
 --   value is '' without ARGV[4], and now_ms is omitted without ARGV[8] unless the value expires.
--- * { 'absent', epoch } if ARGV[7] applied.
+-- * { 'absent', epoch } if ARGV[7] is 1 and there is no record.
 -- * { 'outbid', promised } if an equal or higher ballot was promised.
 -- * { 'empty' } or { 'foreign' }. It is also 'foreign' if the epoch lists a different node under this id.
 -- Retry: returns 'outbid', because of the first call's promise.

@@ -1,8 +1,8 @@
 #!lua flags=no-writes,allow-key-locking
--- Checks whether the node has its data.
+-- Checks whether the node still has its data and can vote.
 --
--- KEYS[1..]  marks of all stripes
--- ARGV[1]    members
+-- KEYS[1..]  the mark (hash) of every stripe: the node's epoch and set of voters
+-- ARGV[1]    members: ids of the voters. The call is rejected if the node has stored a different set
 --
 -- Returns { 'voting', epoch, born }, { 'empty' } or { 'foreign' }.
 -- Retry: safe, changes nothing.

@@ -1,7 +1,7 @@
 #!lua flags=no-writes,allow-key-locking
--- Reads the ballots under which a node holds several records.
+-- Reads the accepted ballot of each of several records.
 --
--- KEYS[1..]  records
+-- KEYS[1..]  records (hashes), one per name
 --
 -- Returns their ballots in the same order, with '' for a missing record.
 -- Retry: safe, changes nothing.

@@ -1,8 +1,8 @@
 #!lua flags=no-writes,allow-key-locking
--- Reads what a node holds under several names, without the fields that only a repair needs.
+-- Reads the node's copies of several records, without the fields that only a repair needs.
 --
 -- KEYS[1..]  per name: record, mark of its stripe
--- ARGV[1]    members
+-- ARGV[1]    members: ids of the voters. The call is rejected if the node has stored a different set
 -- ARGV[2]    bytes_max: once the values reach this size in total, no further value is returned
 --
 -- Returns { 'holds', now_ms, then per name: epoch's ballot, ballot, version, type, value }, { 'empty' } or

@@ -1,10 +1,10 @@
 #!lua flags=no-writes,allow-key-locking
--- Reads what a node holds under a name.
+-- Reads the node's copy of a record.
 --
--- KEYS[1]  record
--- KEYS[2]  mark of its stripe
--- ARGV[1]  members
--- ARGV[2]  longest value to return, or ''
+-- KEYS[1]  record (hash): the value and its promised and accepted ballots
+-- KEYS[2]  mark (hash) of the record's stripe: the node's epoch and set of voters
+-- ARGV[1]  members: ids of the voters. The call is rejected if the node has stored a different set
+-- ARGV[2]  maximum length of the value to return, or '' for no limit
 --
 -- Returns { 'holds', epoch, ballot, history, ops, type, value, now_ms }, { 'too_large' }, { 'empty' } or { 'foreign' }.
 --   type and value are missing if there is no content, and now_ms if the value does not expire.

@@ -2,7 +2,7 @@
 -- Repairs the indexes of deleted records and of expiring values, in which earlier releases leave stale names.
 --
 -- KEYS[1..]  per name: record, its stripe's names of deleted records, its stripe's names of expiring values
--- ARGV[1..]  names
+-- ARGV[1..]  record names
 --
 -- Returns 1.
 -- Retry: changes nothing.

@@ -1,8 +1,9 @@
 #!lua flags=allow-key-locking
 -- Records a hint that another node has missed a record.
 --
--- KEYS[1]  hints for that node, by time. They have no TTL, because they hold no value that could become stale
--- ARGV[1]  name
+-- KEYS[1]  hints (sorted set): the names of the records that the other node missed, by time. Hints have no TTL, because
+--          they hold no value that could become stale
+-- ARGV[1]  record name
 -- ARGV[2]  hints_max
 --
 -- Returns 1, or 0 if there are already hints_max hints. It then records the empty name, which means that all records
