@@ -3,9 +3,9 @@
  * Bootstraps a coordinator that has no stored rows: it reads the ring from the nodes, or creates a ring if all nodes
  * are empty.
  *
- * Each node stores the newest configuration that it has promised. The holders of any later configuration are the
- * holders or the members of that configuration, and two of them have promised the later one. If two holders and two
- * members respond and none of them has a later configuration, then none exists.
+ * Each node stores the newest configuration that it has promised. Call the newest one that was found C. The holders of
+ * a successor of C are either C's holders or C's members, and two of them have promised the successor. If two of C's
+ * holders and two of its members respond, and none has a successor, then C is the latest configuration.
  */
 import type { Configuration } from "../../shared/protocols/coordinator-ring/configuration.ts";
 import {

@@ -1,7 +1,7 @@
 /**
  * @module
  * The rounds of the coordinator, and the operations that an operator starts. `ring-coordinator.ts` explains the
- * protocol. The modules beside this one decide; this one connects them.
+ * protocol. The decisions are made in the sibling modules, which this module connects.
  *
  * The coordinator sleeps until a Worker reports a failure, an operator changes the ring, or scheduled work is due
  * (`next-wakeup.ts`). It then:
@@ -62,8 +62,8 @@ const NODE_STATE_MAX_AGE_MS = 5_000;
 const ROUND_MS = 500;
 const PAGE_KEYS = 200;
 /**
- * How long a tombstone is retained. It records writes that may still be retried, so this is the retry window plus
- * margins for the longest deadline, late messages and clock skew.
+ * How long a tombstone is retained. A tombstone holds the IDs of writes that may still be retried, so this is the retry
+ * window plus margins for the longest deadline, late messages and clock skew.
  */
 const COLLECT_AFTER_MS = REPEATS_KEPT_MS + 10_000 + 1_000 + 10_000;
 const NO_WORK = { nodes: [], sweepsAtMs: [], isUsed: false };

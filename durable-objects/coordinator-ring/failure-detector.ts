@@ -13,7 +13,9 @@ export type NodeState = "alive" | "suspect" | "down";
 
 export interface NodeLiveness {
   readonly state: NodeState;
-  /** How many probes in a row have contradicted the state. */
+  /**
+   * Number of consecutive probes that contradict `state`: failures of a live node, or successes of a node that is down.
+   */
   readonly contrary: number;
   readonly sinceMs: number;
   /** How many times in a row the node has gone down shortly after coming back. */

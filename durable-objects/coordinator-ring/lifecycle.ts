@@ -1,8 +1,8 @@
 /**
  * @module
- * Creates and ends a ring. A coordinator without a ring reads it from the nodes, or creates one. When an operator
- * deletes all keys, the ring ends and a new ring is created. The coordinator can crash at any point, because each step
- * is persisted before the next.
+ * Creates and ends a ring. A coordinator without a ring reads the ring from the nodes, or creates a new ring. When an
+ * operator deletes all keys, the ring ends and a new ring is created. The coordinator can crash at any point, because
+ * each step is persisted before the next.
  */
 import type { Clock } from "../../shared/kernel/time.ts";
 import {
@@ -80,7 +80,7 @@ async function recoverOrCreate(parts: CoordinatorParts, statuses: NodeStatuses):
           `REDIS_NODES has fewer than ${REPLICAS} nodes with the role voter`,
         );
       }
-      // Epochs advance more slowly than seconds, so starting at the current second never reuses an epoch, even after
+      // Fewer than one epoch is used per second, so starting at the current Unix time never reuses an epoch, even after
       // all storage was lost.
       const epoch = Math.max(rows.facts.epoch + 1, toSeconds(clock()));
       rows.setFacts({ phase: "founding", epoch, assignment: assign(voters) });

@@ -146,7 +146,8 @@ async function configure(parts: RoundParts): Promise<boolean> {
     const stillEmpty = row.emptied.filter((node) => !newcomers.includes(node));
     const formerNodes = [...row.leftovers, ...nodesOf(row.current)];
     const staysStale = (node: string) => isStale(row, node) && stillEmpty.includes(node);
-    // The promise of an emptied node does not count unless it was admitted: it may come from the wrong database.
+    // The promise of an emptied node counts only if the node was admitted again, because the promise may come from the
+    // wrong database.
     const promised = nodesOf(next).filter(
       (node) => hasPromised(node, partition) && (hasData(row, node) || newcomers.includes(node)),
     );

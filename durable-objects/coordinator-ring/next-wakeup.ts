@@ -1,7 +1,7 @@
 /**
  * @module
- * Schedules the coordinator's next round. It sleeps while idle, because Workers report events to it. A healthy ring
- * therefore costs no Redis command, alarm or written row unless keys are deleted or expire.
+ * Schedules the coordinator's next round. The coordinator sleeps while idle, because Workers report events to it. A
+ * healthy ring therefore costs no Redis command, alarm or written row unless keys are deleted or expire.
  */
 import { type NodeLiveness, steadyAtMs } from "./failure-detector.ts";
 
@@ -9,7 +9,7 @@ export interface PendingWork {
   readonly nodes: readonly NodeLiveness[];
   /** When tombstone sweeps are due. */
   readonly sweepsAtMs: readonly number[];
-  /** Since when other work has been blocked, or null if none is. */
+  /** When the remaining work became blocked, or null if no work is blocked. */
   readonly stuckSinceMs: number | null;
   /** Whether the ring is in use. If it is not, the coordinator stops retrying once the delay reaches its maximum. */
   readonly isUsed: boolean;

@@ -55,7 +55,10 @@ export async function reinstateNodes(parts: CoordinatorParts): Promise<void> {
   }
 }
 
-/** Has the node promise a new epoch, which excludes any database that was partly admitted in its place. */
+/**
+ * Asks the node to promise a new epoch. The new epoch excludes any other database that was partly admitted under the
+ * node's ID.
+ */
 async function reinstate({ rows, nodes, clock }: CoordinatorParts, node: string): Promise<true> {
   const emptied = emptiedRows(rows, node);
   if (emptied.length === 0) return true;

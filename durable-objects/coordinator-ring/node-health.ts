@@ -44,8 +44,8 @@ export class NodeHealthMonitor {
   }
 
   /**
-   * Returns the nodes to probe. This includes nodes that have left but still store data of a partition, although
-   * nothing waits for those if they are down.
+   * Returns the nodes to probe. This includes nodes that have left but still store data of a partition, although no
+   * operation waits for such a node while it is down.
    */
   #watched(): readonly string[] {
     const former = this.#parts.rows.partitions.flatMap(({ leftovers }) => leftovers);

@@ -35,7 +35,7 @@ export interface RingMetadata {
   readonly phase: "new" | "founding" | "clearing" | "ready";
   /** An operator has requested that all keys be deleted, which happens as soon as all nodes respond. */
   readonly isUnwanted: boolean;
-  /** Since when the coordinator's work has been blocked. Missing or null if it is not blocked. */
+  /** When the coordinator's work became blocked. Missing or null if it is not blocked. */
   readonly stuckSinceMs?: number | null;
   readonly assignment: Assignment;
 }
@@ -118,7 +118,7 @@ export class RingRows {
     this.#sql.exec("INSERT OR REPLACE INTO facts VALUES ('ring', ?)", JSON.stringify(this.#facts));
   }
 
-  /** Records whether the coordinator is stuck. Returns the time since when it has been stuck, or null if it is not. */
+  /** Records whether the coordinator is stuck. Returns when it became stuck, or null if it is not stuck. */
   recordStuck(isStuck: boolean, nowMs: number): number | null {
     const { stuckSinceMs = null } = this.#facts;
     if (isStuck === (stuckSinceMs !== null)) return stuckSinceMs;

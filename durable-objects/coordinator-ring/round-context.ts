@@ -35,9 +35,9 @@ interface Pass {
 export interface Sweep {
   readonly epoch: number;
   readonly begunAtMs: number;
-  /** The nodes whose marks remain to be read. */
+  /** The nodes whose index of deleted and expiring records (`marks.lua`) has not been read yet. */
   readonly nodes: readonly string[];
-  /** Cursor into the marks of the first of `nodes`. */
+  /** Cursor into that index on the first node in `nodes`. */
   readonly cursor: string | null;
   readonly backfill: Backfill | null;
   /** The node whose backfill finished most recently. */

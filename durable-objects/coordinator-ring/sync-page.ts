@@ -58,7 +58,7 @@ export interface PageRange {
 }
 
 export interface Copied {
-  /** Where the next page starts. Null after the last one. */
+  /** Where the next page starts. Null after the last page. */
   readonly after: string | null;
 }
 
@@ -70,8 +70,9 @@ export interface Synced {
 }
 
 /**
- * How long a copy is valid after its record was read. A node rejects it later, because the record may since have been
- * deleted and its tombstone removed. Shorter than the longest deadline, but long enough for the slowest nodes.
+ * How long a request to copy a record stays valid after the record was read. Nodes reject the request after this time,
+ * because the record may since have been deleted and its tombstone removed. The value is shorter than the longest
+ * deadline, but long enough for the slowest nodes.
  */
 const WRITE_MS = 8_000;
 /** Maximum number of full records, including values, in one call. */
@@ -93,7 +94,7 @@ export async function copyPage(parts: CopyParts, page: Page & PageRange): Promis
   return { after: next };
 }
 
-/** Like `copyPage`, for these keys only. */
+/** Like `copyPage`, but synchronizes only the given keys. */
 export async function syncKeys(
   parts: CopyParts,
   page: Page,

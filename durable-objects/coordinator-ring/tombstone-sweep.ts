@@ -54,8 +54,9 @@ export function withDeleted(
   const dueMs = roundedUp(nowMs + inMs + removalDelayMs(inMs) + times.collectAfterMs, times);
   const atMs = Math.max(soonestMs, dueMs);
   const { sweepsAtMs } = row;
-  // Each sweep schedules its successor. The new sweep is therefore unnecessary if an earlier one is late enough to
-  // cover the unreported deletions. Otherwise it supersedes all later sweeps. Overdue sweeps collapse into one.
+  // Each sweep schedules the next one. A new sweep is therefore unnecessary if an earlier sweep runs late enough to
+  // cover the deletions that Workers have not reported. Otherwise the new sweep replaces all later sweeps. Overdue
+  // sweeps are merged into one.
   if (sweepsAtMs.some((sweepMs) => sweepMs >= soonestMs && sweepMs <= atMs)) return row;
   const due = sweepsAtMs.filter((sweepMs) => sweepMs <= nowMs).slice(0, 1);
   const soon = sweepsAtMs.filter((sweepMs) => sweepMs > nowMs && sweepMs < atMs);

@@ -24,11 +24,11 @@ export interface MaintenanceState {
   readonly recovery: Recovery | null;
   /** When to remove tombstones, or null if there are none. */
   readonly collectAtMs: number | null;
-  /** Number of nodes that have lost their data, if too many have for an automatic repair. Otherwise 0. */
+  /** Number of nodes that have lost their data, if that number is too high for an automatic repair. Otherwise 0. */
   readonly lostNodes: number;
   /** Nodes that did not respond in the last round. Operations wait for them. */
   readonly awaited: readonly string[];
-  /** Since when the rounds have been blocked by a problem that they cannot repair. */
+  /** When the rounds became blocked by a problem that they cannot repair, or null if they are not blocked. */
   readonly blockedSinceMs: number | null;
   /** The URLs of the nodes in the last round. */
   readonly addresses: string;

@@ -79,7 +79,7 @@ const STEPS_MS = 500;
 
 export class NodeMaintenance {
   readonly #parts: KeeperParts;
-  /** Number of calls to `deleted`. */
+  /** Number of calls to `deleted`. Used to detect deletions that happen during a tombstone collection. */
   #deletions = 0;
   /** Progress within the current group of stripes, which may need more requests than one round has. */
   #scan: { readonly step: string; readonly progress: RepairProgress } | null = null;

@@ -1,11 +1,11 @@
 /**
  * @module
  * The Durable Object `QuorumKeeper`, one for each instance. The class is a shell around `node-maintenance.ts`, and sets
- * an alarm while there is something to do.
+ * an alarm while work is pending.
  *
  * Reads and writes never pass through this object, and continue without it. It sleeps until a Worker finds a node that
- * needs help, deletes a key, or writes one that expires. If it loses its storage, it accepts the nodes as they are. If
- * two nodes have lost their data, it waits for an operator, because there is no way to determine which writes were
+ * needs repair, deletes a key, or writes one that expires. If it loses its storage, it accepts the nodes as they are.
+ * If two nodes have lost their data, it waits for an operator, because there is no way to determine which writes were
  * acknowledged.
  */
 import { DurableObject } from "cloudflare:workers";
@@ -38,7 +38,10 @@ export class QuorumKeeper extends DurableObject<WorkerEnv> {
   readonly #rows: MaintenanceRows;
   readonly #keeper: NodeMaintenance;
   readonly #addresses: string;
-  /** The time for which the next round was requested during the running round. Null while no round is running. */
+  /**
+   * The earliest time that callers have requested for the next round while the current round is running. Null while no
+   * round is running.
+   */
   #requestedAtMs: number | null = null;
 
   constructor(ctx: DurableObjectState, env: WorkerEnv) {

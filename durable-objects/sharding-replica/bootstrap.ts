@@ -51,7 +51,7 @@ export function addShard(rows: DirectoryRows, id: string): void {
   rows.saveShard({ id, position, incarnation: rows.nextEpoch(), promoted: "", isDown: 0 });
 }
 
-/** Marks each shard's slots as owned, with one call per shard and epoch. Idempotent. */
+/** Sets the ownership mark of each shard's slots, with one call per shard and epoch. Idempotent. */
 async function markOwners({ storeOf }: BootstrapParts, owners: readonly OwnerRow[]): Promise<void> {
   const groups = new Map<string, { shard: string; since: number; slots: number[] }>();
   for (const { slot, shard, since } of owners) {

@@ -55,7 +55,7 @@ async function handOver(context: MoveContext, batch: SlotBatch, epoch: number): 
   const differing = await finishCopy(context, batch);
   change(rows, slots, () => ({ step: "handing_over" }));
   const matching = slots.filter((slot) => !differing.has(slot));
-  // Fencing has raised the cursor to the source's current time.
+  // Fencing has advanced the source's sequence number, and with it the cursor, to the source's current time.
   const reached = Math.max(0, ...loadMoves(rows, matching).map(({ cursor }) => cursor));
   const own = { epoch, state: "own", after: ["importing"], reached } as const;
   const blocked = matching.length === 0 ? differing : await mark(storeOf(target), matching, own);

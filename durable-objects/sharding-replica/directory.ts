@@ -88,7 +88,10 @@ export interface MigrationState {
   readonly trouble: string | null;
 }
 
-/** How long one alarm works before it hands over to the next. The platform would terminate it after 15 minutes. */
+/**
+ * How long one alarm handler works before it leaves the rest to the next alarm. The platform terminates a handler after
+ * 15 minutes.
+ */
 const WORK_MS_MAX = 60_000;
 
 /** Delay before a shard that did not respond is retried. */

@@ -3,8 +3,8 @@
  * The steps that move slots from one shard to another while clients read and write them. Vitess `Reshard` works in the
  * same way: copy, catch up, compare, switch, undo.
  *
- * Each shard indexes its records by the sequence of their last change, so the target can repeatedly copy whatever has
- * changed since the last copy. Only the last few changes are copied while writes are blocked.
+ * Each shard indexes its records by the sequence number of their last change, so the target can repeatedly copy
+ * whatever has changed since the last copy. Only the last few changes are copied while writes are blocked.
  *
  * - *Prepare.* The target is emptied, then marked `importing`.
  * - *Copy.* Records are copied in the order of their last change, until none are left.
@@ -188,7 +188,7 @@ function requireOwner(shard: string, slots: readonly SlotChanges[]): void {
   if (!isOwner) throw new SourceLost(shard);
 }
 
-/** Saves and returns the sequence up to which the slot has been copied. */
+/** Saves and returns the sequence number up to which the slot has been copied. */
 function advance(
   rows: DirectoryRows,
   { slot, changes, upTo }: SlotChanges,
@@ -240,7 +240,7 @@ function changeId({ member, entry = member, sequence }: Change): string {
   return `${sequence} ${entry}`;
 }
 
-/** Returns the sequence up to which a page is complete. */
+/** Returns the sequence number up to which a page is complete. */
 function completeUpTo(page: SlotChanges | undefined): number {
   return page === undefined || page.isAll ? Number.POSITIVE_INFINITY : page.upTo;
 }

@@ -40,7 +40,7 @@ export interface Move {
   readonly isBack: 0 | 1;
   /** The epoch of the mark `importing` on the target. */
   readonly importEpoch: number;
-  /** The target has all changes of the source up to this sequence. */
+  /** The target has all changes of the source up to this sequence number. */
   readonly cursor: number;
   /** How often the copy was restarted because the two sides differed. */
   readonly restarts: number;

@@ -45,7 +45,7 @@ const CALL_MS = 5_000;
 const WATCHDOG_MS = 60_000;
 /** Maximum backoff while a shard does not respond. */
 const RETRY_MS_MAX = 60_000;
-/** Storage key for the time since when the work has been blocked. */
+/** Storage key for the time at which the work became blocked. */
 const BLOCKED_SINCE = "blockedSinceMs";
 
 const clock = () => Date.now();

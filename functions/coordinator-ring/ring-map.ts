@@ -49,7 +49,7 @@ const RENEW_MS = 500;
 const REFRESH_MS = 50;
 /** Minimum interval between reports of the same failure. */
 const REPORT_MS = 200;
-/** Minimum interval between reports that a node responds again. The map takes a while to reflect its return. */
+/** Minimum interval between reports that a node responds again. The map takes a while to show that the node is back. */
 const RETURNED_MS = 5_000;
 const REPORTS_MAX = 1_000;
 /** A node that did not respond is avoided for this long, even if the coordinator considers it alive. */
@@ -101,8 +101,8 @@ export class RingMapCache {
         const report = { partition, node, news: failure };
         if (!isKnown) this.#report(source, clock(), report);
         else if (failure === "behind") this.#postpone(report);
-        // The node is down but still leads, because too few others were available for an election. One of them may have
-        // returned.
+        // The node is down but is still the leader, because too few other nodes were available for an election. Report
+        // it again, since one of those nodes may be back.
         else if (!isFollower) this.#report(source, clock(), report, RETURNED_MS);
       },
       reportResponse: (partition, node) => {

@@ -1,8 +1,8 @@
 /**
  * @module
  * The hedging timer, after which a call queries an additional voter. Timers that are set in the same tick fire
- * together, at the latest of their times. Parallel calls that share a request to a slow voter therefore also share the
- * request to the next voter.
+ * together, after the longest of their delays. Parallel calls that share a request to a slow voter therefore also share
+ * the request to the next voter.
  */
 import { collectInTick } from "../../shared/kernel/batching/tick.ts";
 import { type After, after } from "../../shared/kernel/time.ts";

@@ -4,11 +4,11 @@
  * Guarantees for Weakly Consistent Replicated Data", 1994; Cloudflare D1's sessions travel with the client in the same
  * way).
  *
- * Each write raises the sequence of its stripe, and a replica receives the changes of its primary in order. A replica
- * whose stripe has reached a sequence therefore has everything up to it. One number per stripe is enough to track this.
+ * Each write raises the sequence number of its stripe (a group of slots), and a replica receives the changes of its
+ * primary in order. A replica whose stripe has reached a sequence number therefore has all earlier changes, so one
+ * number per stripe is enough.
  *
  * Invariants:
- *
  * 1. Nothing that the session has seen is forgotten. Anything that does not fit into `SESSION_CHARACTERS_MAX` becomes
  *    "read from the primary only". If there are too many primaries even for that, the next read reports that data may
  *    be lost.
@@ -17,11 +17,12 @@
  *
  * The token is the base64url encoding of these fields. Numbers are varints, with the low seven bits first.
  *
- *     format byte | epoch of the map | highest sequence
- *     for each primary: incarnation | count of stripes, or PRIMARY_ONLY
- *       for each stripe: stripe byte | highest sequence - its sequence
+ * - Header: the format byte, the epoch of the map, and the highest sequence number.
+ * - For each primary: its incarnation, then its number of stripes or `PRIMARY_ONLY`.
+ * - For each stripe of that primary: the stripe byte, then the highest sequence number minus the stripe's own.
  *
- * A sequence encodes a timestamp. If the highest sequence belongs to no stripe, it encodes the latest expiry seen.
+ * A sequence number encodes a timestamp. If the highest sequence number belongs to no stripe, it encodes the latest
+ * expiry that the session has seen.
  */
 import { fromBase64Url, toBase64Url } from "../../shared/kernel/encoding/base64.ts";
 import {
@@ -39,7 +40,7 @@ const PRIMARY_ONLY = 255;
 const NO_PRIMARY = 0;
 /** Maximum length of a varint. No number in a token exceeds 2^53. */
 const NUMBER_BYTES_MAX = 8;
-/** Maximum length of a stripe and its sequence in base64url. */
+/** Maximum length of a stripe and its sequence number in base64url. */
 const STRIPE_CHARACTERS_MAX = ((1 + NUMBER_BYTES_MAX) * 4) / 3;
 
 type Seen = Map<number, number> | "primary_only";
@@ -62,7 +63,8 @@ export class Session {
   }
 
   /**
-   * Returns the sequence that a replica's stripe must have reached, or infinity if only the primary may serve the read.
+   * Returns the sequence number that a replica's stripe must have reached, or infinity if only the primary may serve
+   * the read.
    */
   needs(incarnation: number, stripe: number): number {
     const seen = this.#seen.get(incarnation);
@@ -201,7 +203,7 @@ function stripeCount(seen: Seen): number {
 }
 
 /**
- * Appends a varint. Each request encodes and decodes hundreds of them. `&` is exact up to 2^53, and much faster than
+ * Appends a varint. Each request encodes and decodes hundreds of varints. `&` is exact up to 2^53, and much faster than
  * `%` beyond 2^31.
  */
 function pushNumber(bytes: number[], value: number): void {

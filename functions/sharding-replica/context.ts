@@ -55,7 +55,10 @@ const RENEWED_AFTER_MS = 0.8 * MAP_TTL_MS;
 
 const MAP = "map";
 
-/** Returns the cached map, or fetches a new map if it is older than `MAP_TTL_MS`. Promotions rely on that bound. */
+/**
+ * Returns the cached map, or fetches a new map if the cached one is older than `MAP_TTL_MS`. Promotions rely on that
+ * bound.
+ */
 export async function currentMap(context: ShardingContext): Promise<ShardMap> {
   const nowMs = context.attempts.clock();
   const known = context.maps.get(MAP, nowMs);

@@ -60,7 +60,7 @@ export interface ShardPageRequest {
 
 /** Maximum number of members that one call scans, which takes a few milliseconds. */
 const SCANNED_MAX = 5_000;
-/** Number of slots that the first calls scan. They fill a page unless few keys match. */
+/** Number of slots that the first round of calls scans. That many slots fill a page, unless few keys match. */
 const INITIAL_SLOTS = 64;
 /** A page ends after this many rounds of calls, even if it is empty. */
 const ROUNDS_MAX = 8;
@@ -144,7 +144,7 @@ function buildPage(
 }
 
 interface NamesQuery extends SlotQuery {
-  /** Skips members whose last change is at or before this sequence. */
+  /** Skips members whose last change is at or before this sequence number. */
   readonly after: number;
 }
 

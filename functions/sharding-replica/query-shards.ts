@@ -9,7 +9,8 @@
  *    and however old this Worker's shard map is (`read-consistency.ts`).
  * 2. The primary is queried after a replica only when the replica was behind or did not respond.
  * 3. With an expired map, the shards and the directory are queried in parallel. The replies count only if the directory
- *    confirms that map. The confirmation is valid from the time it was requested, so it covers those queries.
+ *    confirms that map. The map counts as current from the time it was requested, so the confirmation also applies to
+ *    the queries that ran in parallel.
  */
 import { attemptRead, RETRY_TIME_MIN_MS } from "../../shared/kernel/attempts.ts";
 import { isUpstreamSubrequestLimit, UpstreamError } from "../../shared/kernel/errors.ts";
@@ -50,7 +51,10 @@ export interface SlotQuery {
 }
 
 export interface SlotReply extends SlotView {
-  /** The session must not see the stripe at an earlier sequence again. */
+  /**
+   * The sequence number of the data that was read. Later reads of the session must not see an earlier state of the
+   * stripe.
+   */
   readonly sequence: number;
 }
 

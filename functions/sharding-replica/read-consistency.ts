@@ -7,7 +7,7 @@ import type { Mark } from "../../shared/protocols/sharding-replica/slot-marks.ts
 export interface SlotView {
   /** The slot's mark on this database. */
   readonly mark: Mark | null;
-  /** The database has every change of the slot's stripe up to this sequence. */
+  /** The database has every change of the slot's stripe up to this sequence number. */
   readonly last: number;
 }
 
@@ -16,7 +16,9 @@ export interface Expectation {
   readonly mapEpoch: number;
   /** The epoch of the mark with which the shard became the owner of the slot, according to the map. */
   readonly since: number;
-  /** The sequence up to which the session has seen the stripe. Infinite when only the primary may serve the read. */
+  /**
+   * The sequence number up to which the session has seen the stripe. Infinite when only the primary may serve the read.
+   */
   readonly needs: number;
   /** How many times this read has refetched the map. */
   readonly refetches: number;

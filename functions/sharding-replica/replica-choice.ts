@@ -1,6 +1,6 @@
 /**
  * @module
- * Chooses the replica for a read: of two random ones, the one that recently responded to this isolate faster
+ * Chooses the replica for a read: picks two replicas at random, and uses the one with the lower recent latency
  * (Mitzenmacher, "The Power of Two Choices", 2001). Each isolate uses only its own measurements, so isolates do not all
  * choose the same replica at the same time.
  */
@@ -15,8 +15,8 @@ const FAILED_MS = 1_000;
 type LatencyContext = Pick<ShardingContext, "attempts" | "loads">;
 
 /**
- * Returns the name of a replica's database. Returns null for the primary, if the shard has no replicas or `any` chose
- * it.
+ * Returns the name of a replica's database, or null for the primary. The primary is used if the shard has no replicas,
+ * and is one of the candidates if `from` is `any`.
  */
 export function chooseReplica(
   { attempts, loads }: LatencyContext,

@@ -81,8 +81,8 @@ async function readShardState(
 }
 
 /**
- * Computes a replica's lag in milliseconds from the last sequences of the stripes. Replication preserves order, so the
- * replica has everything up to its newest change.
+ * Computes a replica's lag in milliseconds from the last sequence numbers of the stripes. Replication preserves order,
+ * so the replica has everything up to its newest change.
  */
 export function computeLagMs(
   primary: readonly number[],
@@ -95,7 +95,10 @@ export function computeLagMs(
   return Math.max(1, Math.round(nowMs - timeOfSequence(newest)));
 }
 
-/** Reads the last sequence of each stripe from a primary or a replica. It is 0 for a stripe without writes. */
+/**
+ * Reads the last sequence number of each stripe from a primary or a replica. The number is 0 for a stripe without
+ * writes.
+ */
 function lastSequences(
   redis: RedisPort,
   keys: ShardKeys,

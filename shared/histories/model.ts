@@ -26,25 +26,25 @@ export interface Model<State, Call, Result> {
 }
 
 /**
- * Describes the state that an operation found and the state that it left, by arbitrary names. This determines which
- * operations depend on each other: a read of "b" depends on the write of "b".
+ * Describes the state that an operation observed and the state that it produced, using arbitrary names. This determines
+ * which operations depend on each other: a read of "b" depends on the write of "b".
  */
 export interface Trace {
   /**
-   * Candidate names for the state that the operation found. The first name that any operation leaves is used, or else
-   * the initial state. The operation fits only where the last change left that name, or before all changes. If the list
-   * is empty, it fits anywhere.
+   * Candidate names for the state that the operation observed. The first name that some operation produces is used, or
+   * else the initial state. The operation can be ordered only where the latest change produced that name, or before all
+   * changes. If the list is empty, the operation can be ordered anywhere.
    */
   readonly shows: readonly string[];
-  /** The names of the state that the operation left. Empty if it never changes anything. */
+  /** The names of the state that the operation produced. Empty if the operation never changes the state. */
   readonly leaves: readonly string[];
 }
 
-/** The state before the first change, when it has no other name. */
+/** The name of the state before the first change, if that state has no other name. */
 export const BEGINNING = "";
 
 /**
- * Returns a function that resolves the name of the state that an operation found, or `null` if the operation reveals
+ * Returns a function that resolves the name of the state that an operation observed, or `null` if the operation reveals
  * nothing.
  */
 export function foundAmong(traces: readonly Trace[]): (trace: Trace) => string | null {

@@ -2,8 +2,8 @@
  * @module
  * Reduces a history with a violation to the few calls that show it, so that a person can follow them.
  *
- * A read without the write of its value would be a new violation. So a call that shows a state is kept only together
- * with every call that may have produced that state.
+ * Removing the write of a value but not its read would create a new violation. A call that observes a state therefore
+ * is kept only together with every call that may have produced that state.
  */
 import { groupBy } from "./group-by.ts";
 import { foundAmong, type Trace } from "./model.ts";

@@ -2,8 +2,9 @@
  * @module
  * Draws a violation as an HTML page: one row for each client, one box for each call, contradictory responses in red.
  *
- * Each moment at which a call began or ended is one column, whatever time lies between them. So a call of a millisecond
- * stays readable beside one that hung for a minute. Two calls overlapped in time if and only if their boxes share a column.
+ * Each moment at which a call began or ended is one column, regardless of the time between such moments. A call that
+ * took a millisecond therefore stays readable beside one that hung for a minute. Two calls overlapped in time if and
+ * only if their boxes share a column.
  */
 import type { Operation } from "./history.ts";
 

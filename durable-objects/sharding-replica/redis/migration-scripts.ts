@@ -39,9 +39,9 @@ export interface NewMark {
   readonly epoch: number;
   /** With `absent`, the shard rejects the slot as if it had no mark, until an operator accepts the loss. */
   readonly state: MarkState | "absent";
-  /** The mark replaces only these states. */
+  /** The new mark is set only on slots that are currently in one of these states. */
   readonly after: readonly (MarkState | "absent")[];
-  /** The sequence that the previous owner of the slots had reached. */
+  /** The sequence number that the previous owner of the slots had reached. */
   readonly reached?: number;
 }
 
@@ -83,9 +83,9 @@ export interface Change {
 export interface SlotChanges {
   readonly slot: number;
   readonly mark: Mark | null;
-  /** Sorted by ascending sequence. */
+  /** Sorted by ascending sequence number. */
   readonly changes: readonly Change[];
-  /** A copy that includes these changes is complete up to this sequence. */
+  /** A copy that includes these changes is complete up to this sequence number. */
   readonly upTo: number;
   /** False when the shard has more changes. */
   readonly isAll: boolean;
@@ -137,7 +137,9 @@ function parseChanges(slot: number, reply: RedisReply | undefined): readonly Cha
   );
 }
 
-/** The stored fields of a record: change, writes, version, type, value, expiry. Null when it does not exist. */
+/**
+ * The stored fields of a record: change ID, recent writes, version, type, value, expiry. Null when it does not exist.
+ */
 export type RawRecord = readonly string[] | null;
 
 /** Reads these records in order, and stops once their values total `bytesMax` bytes. Always reads at least one. */
@@ -202,7 +204,7 @@ const runRemove = defineScript<string[], (string | number)[], ReadonlySet<number
 );
 
 /**
- * Deletes copied values that still have these sequences. Returns the slots in which something was deleted.
+ * Deletes copied values that still have these sequence numbers. Returns the slots in which something was deleted.
  * @param records `epoch` is the epoch of the slot's `importing` mark
  */
 export function pruneRecords(
@@ -270,9 +272,9 @@ const runDigest = defineScript<string[], [number], readonly string[]>(digestSour
 export interface ShardState {
   /** The marks by slot. */
   readonly marks: ReadonlyMap<number, Mark>;
-  /** The sum of the last sequences of all stripes. Of two replicas, the one with the higher sum is more advanced. */
+  /** The sum of the last sequence numbers of all stripes. The replica with the higher sum is more up to date. */
   readonly sequences: number;
-  /** The highest sequence of all stripes. */
+  /** The highest sequence number in any stripe. */
   readonly newest: number;
 }
 

@@ -47,7 +47,7 @@ type CoordinatorStub = Pick<
   | "operation"
 >;
 
-/** There is one object per `INSTANCE`, named after it. */
+/** There is one coordinator object per deployment. Its name is the value of `INSTANCE`. */
 const RING_COORDINATOR = objectBinding<CoordinatorStub>("RING_COORDINATOR");
 
 /** Ring state that the requests of an isolate share. */
@@ -155,12 +155,12 @@ export function callCoordinator<Result>(
 
 const PING_MS = 500;
 
-/** An isolate's secrets never change, so it pings only once. */
+/** The isolates that have already pinged the nodes. An isolate's secrets never change, so one ping is enough. */
 const checked = new WeakSet<Deps["isolate"]>();
 
 /**
- * Pings every node if the coordinator could not create the ring, or if one node has rejected its token. This
- * detects wrong tokens on nodes that a request never reaches: without a map, it reaches no node at all, and a failed
+ * Pings every node if the coordinator could not create the ring, or if one node has rejected its token. This detects
+ * wrong tokens on nodes that a request never reaches: without a map, a request reaches no node at all, and a failed
  * write stops at the leader.
  *
  * @throws UpstreamError if the tokens prevent the ring from working

@@ -32,7 +32,7 @@ type KeeperStub = Pick<
   "attend" | "notice" | "begin" | "operation" | "lost"
 >;
 
-/** There is one object per instance, named after it. */
+/** There is one keeper object per deployment. Its name is the value of `INSTANCE`. */
 const QUORUM_KEEPER = objectBinding<KeeperStub>("QUORUM_KEEPER");
 
 /** State that an isolate caches for each configuration. */
@@ -85,7 +85,7 @@ const OPEN_MAX = 2;
  */
 export function createQuorum(call: Call, readBytesMax?: number): MaintenanceQuorum {
   const { deps } = call;
-  // Let pending calls outlive the request: cancelling one closes its connection, which the next call would have to
+  // Let pending calls outlive the request: cancelling a call closes its connection, which the next call would have to
   // reopen.
   const outlast = (work: Promise<unknown>) => call.deps.waitUntil(work);
   return createQuorumWith(deps, deps, {
@@ -168,7 +168,7 @@ function notifyAfterResponse(
 ): void {
   deps.afterReply(async (stores) => {
     await before(stores);
-    // Retry the report: it is idempotent, and the keeper may get no other.
+    // Retry the report, because it is idempotent and may be the only report of this event that the keeper gets.
     await attemptRead(stores.attempts, () => callKeeper(deps, stores, report));
   });
 }

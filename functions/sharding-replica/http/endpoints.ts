@@ -26,7 +26,8 @@ import {
 } from "./schema.ts";
 
 /**
- * The pattern accepts any value, because `parseSession` validates it. An invalid token is rejected with `bad_session`.
+ * The header's regular expression accepts any value, because `parseSession` validates the token. An invalid token is
+ * rejected with `bad_session`.
  */
 const SESSION: RequestHeader = {
   name: "Kv-Session",

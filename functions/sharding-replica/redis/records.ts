@@ -56,7 +56,7 @@ export type ShardWritten =
       readonly written: RecordWritten;
       /** The epoch of the slot's mark. */
       readonly epoch: number;
-      /** The sequence of the write in its stripe. */
+      /** The sequence number of the write in its stripe. */
       readonly sequence: number;
     };
 
@@ -130,9 +130,9 @@ function parseWritten(reply: RedisReply): Expired | ShardWritten {
 export interface ShardRead {
   /** Null when the database has no mark for the slot. */
   readonly mark: Mark | null;
-  /** The database has every change of the stripe up to this sequence. */
+  /** The database has every change of the stripe up to this sequence number. */
   readonly last: number;
-  /** The sequence of the record's last change. */
+  /** The sequence number of the record's last change. */
   readonly sequence: number;
   /** Null when the key does not exist by the clock of this database. */
   readonly found: {

@@ -1,7 +1,7 @@
 /**
  * @module
- * Tracks the states that unplaced calls still need. An order that permanently leaves such a state cannot be valid, and
- * detecting that early prunes everything that could follow.
+ * Tracks which states the calls that are not yet placed in the order still need to observe. An order that overwrites
+ * such a state for good cannot be valid, and detecting this early prunes the search.
  */
 import { BEGINNING, foundAmong, type Trace } from "../model.ts";
 
@@ -12,7 +12,10 @@ export interface Witness {
 }
 
 interface State {
-  /** The number of unplaced calls that fit only in this state. `owed` counts those among them that must be placed. */
+  /**
+   * `wanted` is the number of unplaced calls that are valid only in this state. `owed` counts those among them that
+   * must be placed.
+   */
   wanted: number;
   owed: number;
   /** The number of unplaced calls that may lead to this state. */
@@ -66,7 +69,8 @@ export class Witnesses {
 
   /**
    * Whether this call overwrites a state that an unplaced call still needs and that no unplaced call can restore. That
-   * state was left by the call `before`, or is the initial one if `before` is `null`. Call this after `remove(place)`.
+   * state was produced by the call `before`, or is the initial state if `before` is `null`. Call this after
+   * `remove(place)`.
    */
   losesState(place: number, before: number | null): boolean {
     const left = this.#leftBy(place);
@@ -77,17 +81,17 @@ export class Witnesses {
   }
 
   /**
-   * Whether this position is as good as any other for a required call that fits here. It is if the state that the call
-   * found cannot recur, and no other call needs that state or the one that the call leaves. It is never true before the
-   * first change, because a later state may equal the initial one without sharing its name. Call this after
-   * `remove(place)`.
+   * Whether this position is as good as any other for a required call that is valid here. That is the case if the state
+   * that the call observed cannot recur, and no other call needs that state or the state that the call produces. It is
+   * never the case before the first change, because a later state may equal the initial one without sharing its name.
+   * Call this after `remove(place)`.
    */
   isIndifferent(place: number, before: number | null): boolean {
     if (before === null || (this.#calls[place]?.found?.sources ?? 0) > 0) return false;
     return this.isUnwanted(place) && this.#leftBy(before).every(({ wanted }) => wanted === 0);
   }
 
-  /** Whether no unplaced call needs the state that this call leaves. */
+  /** Whether no unplaced call needs the state that this call produces. */
   isUnwanted(place: number): boolean {
     return this.#leftBy(place).every(({ wanted }) => wanted === 0);
   }

@@ -1,14 +1,15 @@
 /**
  * @module
- * Searches for one order of the calls on one key. `linearizability.ts` explains the question and the method.
+ * Searches for a valid sequential order of the calls on one key. `linearizability.ts` explains the problem and the
+ * algorithm.
  */
 import type { Operation } from "../history.ts";
 import type { Model, Trace } from "../model.ts";
 import { type Witness, Witnesses } from "./needed-states.ts";
 
 /**
- * The numbers 0 to n - 1 as a linked list. Removing one and putting it back takes constant time. They must be put back in
- * the reverse order of their removal.
+ * The indexes 0 to n - 1 as a linked list. Removing an index and restoring it take constant time. Indexes must be
+ * restored in the reverse order of their removal.
  */
 class Unplaced {
   readonly #next: Int32Array;
@@ -85,7 +86,7 @@ interface Position<State> {
 interface Placed<State> {
   readonly call: number;
   readonly from: Position<State>;
-  /** Whether no other position for this call could help, so that backtracking skips it. */
+  /** True if no other position for this call can lead to a valid order, so backtracking skips the call. */
   readonly isSettled: boolean;
 }
 
@@ -141,7 +142,10 @@ class OrderSearch<State, Call, Result> {
     return { kind: "some", steps: this.#steps };
   }
 
-  /** Places the call next. Returns `null` if it does not fit here, or if no order can continue after it. */
+  /**
+   * Appends the call to the order. Returns `null` if the call is not valid here, or if no valid order can continue
+   * after it.
+   */
   #place(call: Traced<Call, Result>): Position<State> | null {
     const from = this.#position;
     const { at } = from;
@@ -223,7 +227,7 @@ interface Traced<Call, Result> extends Operation<Call, Result>, Witness {
   readonly changes: boolean;
 }
 
-/** For a model without `trace`: each call may have found what any other left. */
+/** The trace for a model without `trace`: each call may have observed the state that any other call produced. */
 const ANYTHING: Trace = { shows: ["anything"], leaves: ["anything"] };
 
 const tracedCalls = <State, Call, Result>(

@@ -2,9 +2,9 @@
  * @module
  * Assigns partitions to nodes, using consistent hashing with bounded loads.
  *
- * Each partition takes the first nodes after its own place on the hash ring that still have capacity (Mirrokni, Thorup
- * and Zadimoghaddam, "Consistent Hashing with Bounded Loads", 2016). A node that joins takes its share from the fullest
- * nodes, and nothing else moves. A node that leaves gives its partitions to the emptiest ones.
+ * Each partition takes the first nodes after its own position on the hash ring that still have capacity (Mirrokni,
+ * Thorup and Zadimoghaddam, "Consistent Hashing with Bounded Loads", 2016). A node that joins takes its share from the
+ * fullest nodes, and nothing else moves. A node that leaves gives its partitions to the emptiest ones.
  *
  * The order in which nodes are named does not matter. Their names are hashed, so a node may change its address.
  */

@@ -35,14 +35,15 @@ export function expiryState({ expiresInMs = 1 }: StoredRecord): "alive" | "endin
 const WAIT_SHARE = 0.1;
 const WAIT_MS_MAX = 24 * 60 * 60_000;
 
-/** Returns how long the removal of an expired value may be delayed, given how long the value lived. */
+/** Returns how long the removal of an expired value may be delayed, given the value's lifetime. */
 export function removalDelayMs(livedMs: number): number {
   return Math.min(WAIT_MS_MAX, WAIT_SHARE * livedMs);
 }
 
 /**
- * Ensures that no later read finds this `ending` value. Returns `exists` if the value has not yet expired by the
- * leader's clock, and `changed` if the key may have a new value and must be read again.
+ * Stores a tombstone for a value in the state `ending`, so that no later read finds the value. Returns `exists` if the
+ * value has not yet expired by the leader's clock, and `changed` if the key may have a new value and must be read
+ * again.
  */
 export async function withdraw(
   client: RingClient,

@@ -45,7 +45,7 @@ export interface RingRecord {
 export interface InPartition {
   readonly partition: number;
   readonly epoch: number;
-  /** The `minEpochOf` the node being called. By default, any promise is accepted. */
+  /** The lowest epoch that the called node must have promised (`minEpochOf`). By default, any promise is accepted. */
   readonly minEpoch?: number;
 }
 
@@ -90,7 +90,9 @@ export interface RecordsRequest extends Expiring {
 
 export interface ReadRequest extends InPartition {
   readonly keys: readonly RingKey[];
-  /** If false, values, types and `ops` are empty, and `atMs` is as in `Listed`. */
+  /**
+   * Whether to return full records. If false, values, content types and `ops` are empty, and `atMs` is as in `Listed`.
+   */
   readonly isWhole: boolean;
 }
 
@@ -204,8 +206,8 @@ export interface Listed {
 }
 
 /**
- * An index entry, written when a record was stored as deleted or expiring. A plain value may have replaced the record
- * since.
+ * An entry in a node's index of deleted and expiring records. The record may since have been replaced by a value that
+ * does not expire.
  */
 export type Mark = Omit<Listed, "ballot">;
 

@@ -50,8 +50,8 @@ export interface RingClient {
   /** Lets work continue after the response. */
   readonly afterReply: (work: Promise<unknown>) => void;
   /**
-   * Whether the node's database currently rejects all commands, because of its plan limits or an invalid token.
-   * Defaults to false.
+   * Whether the node's database currently rejects all commands, because its plan's quota is exhausted or its token is
+   * invalid. Defaults to false.
    */
   readonly isUsedUp?: (node: string) => boolean;
   /**

@@ -134,7 +134,7 @@ async function readFromNode(
   }
 }
 
-/** Returns the keys whose newest acknowledged record follows from the replies. */
+/** Returns each key, with its record, for which the replies determine the newest acknowledged record. */
 function agreedRecords(group: Group): readonly [KeyLocation, RingRecord][] {
   const { configuration, places, isLeaderless, replies } = group;
   // Only the leader's reply includes values, unless the leader was bypassed.

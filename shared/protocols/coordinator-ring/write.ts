@@ -58,8 +58,8 @@ export async function writeRecord(client: RingClient, write: RingWrite): Promise
   try {
     return await writeUntilDeadline({ ...client, sizeLimit }, write);
   } catch (error) {
-    // Report a full node only now, not at its first rejection, because a node with free space may take over before the
-    // deadline.
+    // Report a full node only after the write has failed for good, because a node with free space may take over before
+    // the deadline.
     if (sizeLimit.isReached && error instanceof UpstreamError) throw fullError(error.outcome);
     throw error;
   }

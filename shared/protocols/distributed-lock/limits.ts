@@ -36,7 +36,7 @@ export const FORCED_MAX = 10_000;
 /** How long a retry of a finished request is recognised. */
 export const REMEMBERED_MS = 300_000;
 
-/** How long after its wait has timed out a request can be retried without losing its place in the queue. */
+/** How long after its wait has timed out a request can be retried without losing its position in the queue. */
 export const PLACE_KEPT_MS = 15_000;
-/** Maximum number of queue places that are reserved for such retries. */
+/** Maximum number of queue positions that are reserved for retries of timed-out requests. */
 export const PLACES_MAX = 100_000;

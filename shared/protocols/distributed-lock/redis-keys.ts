@@ -29,8 +29,8 @@ export function spaceKeys({ instance, tenant, space }: SpaceRef): SpaceKeys {
 const LOCK_VOTERS = 3;
 
 /**
- * Returns the first three voters. If they all share one database, that database votes alone, as `main`. The guarantees
- * are the same as long as it keeps its data.
+ * Returns the first three voters. If they all share one database, that database is the only voter, with the ID `main`.
+ * The guarantees are the same as long as it keeps its data.
  */
 export function lockVoters(
   nodes: readonly StoreNode[],

@@ -26,15 +26,15 @@ export const PARTITIONS_MAX = 64;
 export const LENGTH_MAX = 10_000_000;
 export const RETENTION_MS_MAX: number = 365 * 86_400_000;
 
-/** How long a consumer may be silent, as a multiple of its group's visibility timeout. */
+/** How long a consumer may be inactive before it counts as dead, as a multiple of its group's visibility timeout. */
 const SILENCE_MAX = 3;
-/** Lower bound on the allowed silence. It is longer than any poll waits. */
+/** Lower bound on that inactivity timeout. It exceeds the longest wait of a poll. */
 const SILENCE_MS_MIN = 30_000;
 
 /** Minimum interval between two maintenance rounds of a topic. */
 export const MAINTENANCE_MS_MIN = 30_000;
 
-/** How long a consumer can be silent (no poll, no `extend`) before it counts as dead. */
+/** Returns how long a consumer can be inactive (no poll, no `extend`) before it counts as dead. */
 export function deadAfterMs(visibilityMs: number): number {
   return Math.max(SILENCE_MS_MIN, SILENCE_MAX * visibilityMs);
 }

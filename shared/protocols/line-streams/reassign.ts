@@ -27,9 +27,10 @@ export interface Moved {
 }
 
 /**
- * What happens to the original consumer. `remove` removes it, and the messages that it has nacked keep their delay.
- * `leave` means that the consumer removes itself after settling everything it received. Any message that it still holds
- * therefore never reached it, and that delivery does not count.
+ * What happens to the original consumer. With `keep`, it stays in the group. With `remove`, it is removed, and the
+ * messages that it has nacked keep their delay. With `leave`, the consumer removes itself after acknowledging or
+ * nacking everything it received. Any message that is still assigned to it therefore never arrived, and that delivery
+ * is not counted.
  */
 export type AfterReassign = "keep" | "remove" | "leave";
 

@@ -11,7 +11,7 @@ export type ResourceName = string;
 export type TopicSignal =
   /** A message was appended. If `group` is set, only that group is known to have an undelivered message. */
   | { readonly kind: "sent"; readonly group?: string; readonly atMs: number }
-  /** A consumer has polled for messages, and may now be silent for `silentMs`. */
+  /** A consumer has polled for messages, and may now be inactive for `silentMs` without counting as stopped. */
   | {
       readonly kind: "read";
       readonly group: string;
@@ -78,7 +78,9 @@ export type Gauge = readonly [
   value: number,
 ];
 
-/** The resources whose statistics a survey reads from the stores. */
+/**
+ * The resources whose statistics are read from the stores in a survey, which is the probe that refreshes the gauges.
+ */
 export interface StatsRequest {
   /** Patterns that have used a store since the last survey. */
   readonly patterns: readonly string[];

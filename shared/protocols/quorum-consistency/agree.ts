@@ -18,9 +18,9 @@
  * lists the ballots of its recent writes, so a proposer that got no definite response can find out whether its write
  * was applied.
  *
- * A conditional write that was preempted does not preempt in return. It reads the key until the other proposer has
- * finished, and the resulting record usually determines its outcome (`yieldToWinner`). Otherwise distant proposers
- * would duel until their deadlines.
+ * A conditional write that was preempted does not preempt the other proposer in return. It reads the key until the
+ * other proposer has finished, and the resulting record usually determines its outcome (`yieldToWinner`). Otherwise
+ * distant proposers would duel until their deadlines.
  *
  * Invariants:
  *
@@ -101,7 +101,10 @@ type MakeChange<Result> = (
 const ROUNDS_MAX = 200;
 /** Round trips that another round needs: two for the round itself, and one to learn its outcome if it is preempted. */
 const ROUND_TRIPS_NEEDED = 3;
-/** After this many reads without a winner, the other proposer has probably given up. */
+/**
+ * Maximum number of reads while waiting for a competing proposer. If none finds a newer chosen record, that proposer
+ * has probably given up.
+ */
 const YIELD_READS_MAX = 3;
 
 /**

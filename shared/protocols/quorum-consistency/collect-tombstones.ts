@@ -24,8 +24,8 @@ import { renew, spread } from "./repair.ts";
  */
 const DELETED_MS = 90_000;
 /**
- * Delay from the first deletion until tombstones are collected. A collection costs commands on all nodes, so many
- * tombstones are removed together.
+ * Delay from the first deletion until tombstones are collected. A collection costs commands on all nodes, so tombstones
+ * are removed in large batches.
  */
 export const COLLECT_AFTER_MS = 10 * 60_000;
 const AT_ONCE = 100;

@@ -20,7 +20,7 @@ export function stripeOf(name: string): number {
   return (hash >>> 0) % STRIPES;
 }
 
-/** `voting`: the node has its data, and `epoch` is the latest epoch that it has seen. */
+/** Whether a node can vote. With `voting`, the node has its data, and `epoch` is the latest epoch that it has seen. */
 export type Standing = { readonly kind: "voting"; readonly epoch: string } | NoVote;
 
 /** Like `Standing`, but read from a single stripe. `born` is the ballot of the epoch in which the node was admitted. */
@@ -37,7 +37,10 @@ export interface Node extends Voter {
    * the node is not empty.
    */
   join(nonce: string): Promise<string | null>;
-  /** Admits this candidate as a voter. Returns false if the node has since become a different candidate. */
+  /**
+   * Admits the node as a voter, given its candidate ID from `join`. Returns false if the node's candidate ID has
+   * changed since.
+   */
   admit(candidate: string, epoch: string): Promise<boolean>;
   /** Begins an epoch, after which the node rejects accepts of earlier epochs. Returns false if the node has no vote. */
   begin(epoch: string): Promise<boolean>;
@@ -48,7 +51,7 @@ export interface Node extends Voter {
   /** Stores a hint that another node has missed this record. */
   hint(node: string, name: string): Promise<void>;
   hints(node: string): Promise<Hints>;
-  /** Names that the other node has missed, oldest first. An empty name stands for all records. */
+  /** Returns the names of the records that `node` has missed, oldest first. An empty name stands for all records. */
   hinted(node: string, limit: number): Promise<readonly string[]>;
   forget(node: string, names: readonly string[]): Promise<void>;
   /** Lists the tombstones and expired values from before `beforeMs`, by the node's clock, up to `limit` of each. */

@@ -20,7 +20,7 @@ export type RecordReply = Extract<ReadResult, { readonly kind: "holds" }>;
 /** The part of a reply that is needed to evaluate it. */
 type RecordReplyHead = Pick<RecordReply, "kind" | "epoch" | "ballot" | "nowMs">;
 
-/** Longer than a write takes to reach all voters. */
+/** Upper bound on the time that a write takes to reach all voters. */
 const IN_FLIGHT_MS = 10_000;
 
 export const NO_VOTERS: readonly Voter[] = [];

@@ -51,7 +51,9 @@ export interface QuorumRead extends ReadRecord {
 /** After this many reads that were preempted or got no response, the read falls back to a full round. */
 const READS_MAX = 3;
 
-/** The corresponding limit while the read waits for another proposer to replace or delete an expired value. */
+/**
+ * The limit that replaces `READS_MAX` while the read waits for another proposer to replace or delete an expired value.
+ */
 const WAITS_MAX = 8;
 /**
  * Longer than most rounds take with nearby voters. After this time, the proposer that holds a promise has probably

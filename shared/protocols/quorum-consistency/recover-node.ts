@@ -32,7 +32,7 @@ export interface MaintenanceQuorum extends Quorum {
 
 /** The progress of a recovery. This value is all that is needed to resume it. */
 export interface Recovery {
-  /** Id of the node that has lost its data. */
+  /** ID of the node that has lost its data. */
   readonly lost: string;
   readonly candidate: string;
   /** The epoch into which the node is admitted. */

@@ -54,7 +54,7 @@ export interface RoundFailure {
   readonly epoch: string;
   /** Too few voters responded at all. */
   readonly isSilent: boolean;
-  /** An immediate retry would fail in the same way. */
+  /** An immediate retry of the round would fail in the same way. */
   readonly isFinal: boolean;
   /** No request of this round reached a voter. */
   readonly isUnsent?: boolean;

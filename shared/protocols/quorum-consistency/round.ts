@@ -131,8 +131,8 @@ function pickNewest(first: PromisedResult, second: PromisedResult) {
 }
 
 /**
- * Evaluates a round that has no majority yet: whether a majority is still possible, and whether to wait for it or start
- * another round.
+ * Evaluates a round that has no majority yet. Decides whether a majority is still possible, and whether to wait for
+ * more replies or start another round.
  */
 function unfinished(
   replies: readonly VoterReply<PrepareResult | AcceptResult>[],

@@ -19,7 +19,7 @@ const AVERAGE_WEIGHT = 1 / 8;
 const LATE_FACTOR = 3;
 const LATE_MS_MIN = 10;
 const LATE_MARGIN_MS_MAX = 300;
-/** After this time, one call tries a late voter first again. */
+/** Once a voter has been marked late for this long, one call queries it first, to find out whether it has recovered. */
 const TRY_AFTER_MS = 1_000;
 /** A voter that has not responded for this long has probably missed writes. */
 const UNAVAILABLE_MS = 10_000;
@@ -38,11 +38,11 @@ export class VoterHealth {
   #usualMs: number | null = null;
   /** Voters that were late or did not respond, with the time when each was marked late or last tried first. */
   readonly #late = new Map<string, number>();
-  /** Since when each silent voter has failed to respond. */
+  /** For each unresponsive voter, when it first failed to respond. */
   readonly #silentSinceMs = new Map<string, number>();
   readonly #clocks = new Map<string, { readonly aheadMs: number; readonly atMs: number }>();
 
-  /** The usual round trip to a voter; 0 until one has responded. */
+  /** The average round-trip time to a voter, or 0 until a voter has responded. */
   get usualMs(): number {
     return this.#usualMs ?? 0;
   }
@@ -88,7 +88,7 @@ export class VoterHealth {
     return this.#late.has(voter);
   }
 
-  /** Whether the voter has been silent for at least `UNAVAILABLE_MS`. */
+  /** Whether the voter has been unresponsive for at least `UNAVAILABLE_MS`. */
   isUnavailable(voter: string, nowMs: number): boolean {
     return nowMs - (this.#silentSinceMs.get(voter) ?? nowMs) >= UNAVAILABLE_MS;
   }

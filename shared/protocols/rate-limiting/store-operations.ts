@@ -69,7 +69,10 @@ export interface VerifiedReply<Name extends StepName> {
   readonly reply: ReplyOf<Name> | null;
 }
 
-/** Minimum TTL of a level, which outlasts the time until every isolate has the newest policy (`POLICY_TTL_MS`). */
+/**
+ * Minimum TTL of a level (a key's stored usage). It exceeds the time until every isolate has the newest policy
+ * (`POLICY_TTL_MS`).
+ */
 export const KEEP_MS_MIN = 6_000;
 
 /**

@@ -88,7 +88,8 @@ export function evaluateWrite(
   nowMs: number,
 ): WriteDecision {
   const unexpired = ops.filter(({ untilMs }) => untilMs >= nowMs);
-  // Count all entries, because earlier versions evicted a write to make room for any other write.
+  // Whether an earlier attempt of this write may have been evicted. All entries count, because earlier versions evicted
+  // entries to make room for any kind of write.
   const doubt = ops.length >= REPEATS_MAX - 1 ? ({ mayHaveForgotten: true } as const) : {};
   const known = unexpired.find((op) => isReplay(op, write.op));
   if (known !== undefined) {

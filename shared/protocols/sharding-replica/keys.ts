@@ -11,11 +11,11 @@ const PATTERN = "sharding-replica";
 export interface ShardKeys {
   /** Hash: a value with its version, or the tombstone of a deleted key; see write.lua. */
   record(member: string): string;
-  /** Hash: the last sequence of the stripe, and the mark of each of its slots; see `slot-marks.ts`. */
+  /** Hash: the last sequence number of the stripe, and the mark of each of its slots; see `slot-marks.ts`. */
   stripe(slot: number): string;
   /** The keys of all stripes. */
   stripes(): readonly string[];
-  /** Sorted set: the existing members of the slot that do not expire, by the sequence of their last change. */
+  /** Sorted set: the existing members of the slot that do not expire, by the sequence number of their last change. */
   live(slot: number): string;
   /** Sorted set: the members that expire, or have expired recently; see `expiring.lua`. */
   expiring(slot: number): string;

@@ -1,13 +1,14 @@
 /**
  * @module
- * Every write of a stripe gets a higher sequence than the write before it. The sequence also contains the time
- * of the write, by the clock of the database (Kulkarni et al., "Logical Physical Clocks", 2014).
+ * Every write to a stripe gets a higher sequence number than the write before it. The sequence number also encodes the
+ * time of the write, by the clock of the database (Kulkarni et al., "Logical Physical Clocks", 2014).
  *
- * A change is `<epoch>.<sequence>.<slot>`. Of two changes of one record, the later one has the higher epoch, or the
- * same epoch and the higher sequence. No two writes of a deployment have the same change, so it is used as the version.
+ * A change ID has the form `<epoch>.<sequence>.<slot>`. Of two changes to one record, the later one has the higher
+ * epoch, or the same epoch and the higher sequence number. No two writes in a deployment have the same change ID, so it
+ * serves as the record's version.
  */
 
-/** Number of writes per millisecond that a stripe can accept before its sequence runs ahead of the clock. */
+/** Number of writes per millisecond that a stripe can accept before its sequence number runs ahead of the clock. */
 export const SEQUENCES_PER_MS = 8;
 
 export function timeOfSequence(sequence: number): number {
@@ -18,15 +19,16 @@ export function timeOfSequence(sequence: number): number {
 export const CLOCKS_DIFFER_MS_MAX = 10_000;
 
 /**
- * Returns the time against which a stripe checks expiry, which is no earlier than its last sequence. The sequence moves
- * with the slots, so an expired key cannot reappear on a shard whose clock is behind. `expiring.lua` does the same.
+ * Returns the time against which a stripe checks expiry, which is no earlier than the time of its last sequence number.
+ * The sequence number moves with the slots, so an expired key cannot reappear on a shard whose clock is behind.
+ * `expiring.lua` does the same.
  */
 export function timeOfStripe(last: number, nowMs: number): number {
   const lastMs = Math.floor(timeOfSequence(last));
   return lastMs > nowMs && lastMs <= nowMs + CLOCKS_DIFFER_MS_MAX ? lastMs : nowMs;
 }
 
-/** Extracts the sequence from a change. Returns 0 for an empty string. */
+/** Extracts the sequence number from a change ID. Returns 0 for an empty string. */
 export function sequenceOf(change: string): number {
   return Number(change.split(".")[1] ?? 0);
 }

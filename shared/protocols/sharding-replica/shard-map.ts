@@ -9,8 +9,8 @@ import { hash32 } from "../../kernel/encoding/hash32.ts";
 export const SLOTS = 1_024;
 
 /**
- * How many hashes hold the state of a shard's slots. With several hashes a write locks only one of them (Upstash docs,
- * "Key locking").
+ * Number of stripes. A stripe is a group of slots whose state is stored in one Redis hash. With several hashes, a write
+ * locks only one of them (Upstash docs, "Key locking").
  */
 export const STRIPES = 64;
 

@@ -55,7 +55,7 @@ export interface RedisNodes {
   /** Returns a node's database. Throws `nodeGone` if the node has none. */
   readonly redisOf: (node: string) => RedisPort;
   readonly timeoutMs?: () => number;
-  /** Limits how far that timeout is extended for a node that may be distant. Default: no limit. */
+  /** Limits how far `timeoutMs` is extended for a node that may be far away. By default, there is no limit. */
   readonly timeoutMaxMs?: (node: string, timeoutMs: number) => number;
 }
 
