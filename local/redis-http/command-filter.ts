@@ -11,7 +11,10 @@ import type { CommandInfo, CommandTable } from "./command-table.ts";
 
 export interface Permissions {
   readonly readOnly: boolean;
-  /** Whether the node is a replica. Upstash has no such nodes, and a self-hosted one may be promoted. */
+  /**
+   * Whether the node is a replica. Upstash exposes no replicas, but a self-hosted replica may be promoted, so
+   * `REPLICAOF NO ONE` is allowed on one.
+   */
   readonly isReplica?: boolean;
 }
 

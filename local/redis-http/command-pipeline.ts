@@ -12,7 +12,9 @@ import { encodeCommands, ReplySplitter } from "./wire/resp.ts";
 /** Limits on the backlog of a slow store. Beyond them, commands are rejected without being sent. */
 const COMMANDS_WAITING_MAX = 500_000;
 const UNSENT_MAX_BYTES = 64 * 1024 * 1024;
-/** How often timeouts are checked, as a fraction of the timeout. A call times out at most this much too late. */
+/**
+ * How often timeouts are checked, as a fraction of the timeout. This is also the most by which a timeout can fire late.
+ */
 const TIMEOUT_CHECK_FRACTION = 1 / 30;
 
 /**

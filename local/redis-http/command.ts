@@ -6,7 +6,10 @@ export type Arg = string | Buffer;
 export interface Command {
   /** The command name in upper case. */
   readonly name: string;
-  /** The name as the client wrote it, if that may differ. Redis echoes it in the error for an unknown command. */
+  /**
+   * The command name as the client wrote it, which may differ in case. Redis echoes it in the error for an unknown
+   * command.
+   */
   readonly written?: string;
   readonly args: readonly Arg[];
 }

@@ -20,7 +20,10 @@ const NULL = Buffer.from("$-1\r\n");
 const MULTI: Command = { name: "MULTI", args: [] };
 const EXEC: Command = { name: "EXEC", args: [] };
 
-/** The cap on the timeout of `WAIT`. With a longer timeout or none, it returns the current count after this long. */
+/**
+ * The cap on the timeout of `WAIT`. A `WAIT` with a longer timeout, or with none, returns the current replica count
+ * after this long.
+ */
 const WAIT_MAX_MS = 20_000;
 
 /** Counts since the start or the last reset. */

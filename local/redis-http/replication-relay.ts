@@ -14,7 +14,7 @@
  */
 import { createServer, type Socket, connect as tcpConnect } from "node:net";
 
-/** How soon a changed delay is noticed. */
+/** How often the configured delay is read again while bytes are buffered. */
 const NOTICE_WITHIN_MS = 20;
 /** Beyond this limit the relay stops reading from the primary, which has its own replica buffer. */
 const HELD_MAX_BYTES = 64 * 1024 * 1024;

@@ -8,7 +8,10 @@ import { NodeServer } from "./node-server.ts";
 import { type RedisAddress, RedisConnection } from "./redis-connection.ts";
 
 const HOST = "127.0.0.1";
-/** A node whose Redis is not up by then still starts, and responds with 503 until Redis is up. */
+/**
+ * How long startup waits for each node's Redis. After that, the node starts anyway, and responds with 503 until its
+ * Redis is up.
+ */
 const STORES_UP_WITHIN_MS = 2_000;
 
 export interface RedisHttpNode {

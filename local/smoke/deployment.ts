@@ -56,7 +56,7 @@ async function inspectService(service: Address): Promise<Deployment> {
   const { request } = createClient({ ...service, fetch: targetFetch });
   const [ready, openApi] = await Promise.all([
     request("GET /health/ready"),
-    // This is the largest response, so it is the first to exceed the Free plan's CPU limit.
+    // Fetch the OpenAPI document, because as the largest response it is the first to exceed the Free plan's CPU limit.
     request("GET /openapi.json"),
   ]);
   const { dependencies = [], alarms = [] } = ready.data ?? {};

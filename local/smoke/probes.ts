@@ -29,7 +29,7 @@ export interface Steps {
 
 export interface Probe {
   readonly pattern: PatternId;
-  /** The pattern is skipped on a deployment that lacks one of these. */
+  /** The databases that the pattern requires. It is skipped on a deployment that lacks one of them. */
   readonly needs: readonly Database[];
   /** The write and the read that are timed. */
   readonly steps: (kv: Client, names: Names) => Steps;

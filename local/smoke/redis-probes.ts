@@ -111,8 +111,8 @@ export async function probeRedis(
     expected: "ERR value is not an integer or out of range",
   });
 
-  // The service relies on the primary serving these two kinds of read. A stale read would disprove that, although fresh
-  // reads do not prove it.
+  // The service relies on the primary serving read-only scripts and GETEX. A stale read would disprove that assumption,
+  // although fresh reads do not prove it.
   let staleReads = 0;
   for (let round = 1; round <= READ_ROUNDS; round += 1) {
     await send("SET", key, round, "PX", TIMEOUT_MS * 6);

@@ -7,7 +7,7 @@ import { commandText, pagePath } from "../command/install-location.ts";
 import type { Finding } from "./redis-probes.ts";
 import type { Outcome } from "./run-probes.ts";
 
-/** Within one region a round trip takes a few milliseconds. */
+/** The longest round trip that counts as being in the same region, where a few milliseconds are typical. */
 const NEAR_MAX_MS = 25;
 
 /** The subrequest limit per invocation on the Workers Free plan. */

@@ -32,7 +32,7 @@ export interface Outcome {
   readonly times: { write: number; read: number };
   /** The first write includes creating objects and waking databases. */
   firstWriteMs: number | null;
-  /** The time that the Worker waited for the store in `probe.distance`. */
+  /** The shortest measured round trip from the Worker to the store that `probe.distance` names. */
   distanceMs: number | null;
   /** The missing database that caused the rounds to be skipped, if any. */
   readonly lacks: Database | null;

@@ -18,8 +18,8 @@ const SIGNATURES: Readonly<Record<string, RegExp>> = {
 };
 
 /**
- * A stack always creates one of these before `worker`, the folder that a wipe deletes. Without them, `worker` is the
- * user's.
+ * The files and folders that identify a stack's data folder. A stack always creates one of them before its `worker`
+ * folder, which a wipe deletes. If none exists, a `worker` folder belongs to the user.
  */
 const BEFORE_WORKER = ["secrets.json", "tenant", "redis"];
 
@@ -45,7 +45,7 @@ function isForeign(path: string, signature: RegExp): boolean {
   return text !== "" && !signature.test(text);
 }
 
-/** The tenant of stacks from commit 60eb3bcd and earlier, which did not record it. */
+/** The tenant of data folders from early versions (up to commit 60eb3bcd), which did not record their tenant. */
 const FORMER_TENANT = "local";
 
 const DATA = ["redis", "postgres", "worker"];

@@ -67,7 +67,7 @@ export async function takenPorts(uses: readonly PortUse[]): Promise<readonly Por
   return uses.filter((_, index) => taken[index]);
 }
 
-/** Listing more ports would not help, since most likely another stack is running. */
+/** The most ports in use that an error message lists. If there are more, another stack is most likely running. */
 const NAMED_MAX = 4;
 
 /**

@@ -50,7 +50,8 @@ export function spawnStack(given: StartArguments): SpawnedStack {
   const ports = ["--port", String(bases.port), "--redis-port", String(bases.redisPort)];
   const child = spawn(process.execPath, [program, ...ports, "--data", dataDir, ...more], {
     stdio: ["ignore", "pipe", "pipe"],
-    // Its own process group: Ctrl-C reaches only this process, which then stops the stack in order.
+    // Give the stack its own process group, so that Ctrl-C reaches only this process, which then stops the stack in
+    // order.
     detached: true,
     env: { ...process.env, ...env },
   });

@@ -165,7 +165,7 @@ export class StackProcesses {
   }
 }
 
-/** Makes `plan` wait for `first` when both restart, because queries must work as soon as neon-http is up. */
+/** Delays the launch of `plan` while `first` is starting, because queries must work as soon as neon-http is up. */
 function launchAfter(first: ManagedProcess | null, plan: ProcessPlan): ProcessPlan {
   const isStarting = () => ["starting", "restarting"].includes(first?.snapshot().state ?? "");
   return {

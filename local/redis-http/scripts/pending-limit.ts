@@ -1,7 +1,8 @@
 /**
  * @module
  * Upstash rejects an XREADGROUP that could give a consumer more than 1,000 pending entries in one stream (Upstash docs,
- * "ERR XReadGroup is cancelled"). Plain Redis has no such limit, so it is checked in Lua, atomically with the read.
+ * "ERR XReadGroup is cancelled"). Plain Redis has no such limit, so the emulator checks the limit in Lua, atomically
+ * with the read.
  */
 import type { Command } from "../command.ts";
 

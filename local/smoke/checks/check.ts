@@ -32,7 +32,7 @@ export interface Check {
   run(fixture: Fixture): Promise<void>;
 }
 
-/** Expires whatever a killed run leaves behind, where the pattern has a TTL. */
+/** The TTL of test data, so that anything a killed run leaves behind expires, in patterns that support a TTL. */
 export const TTL_MS = 600_000;
 
 /** JSON that a faulty encoder would alter. */
@@ -53,7 +53,10 @@ export async function unwrap<Data>(
   return data as NonNullable<Data>;
 }
 
-/** Some listings scan the whole database, and a smoke test must stay cheap on a large one. */
+/**
+ * The most pages of a listing to read. Some listings scan the whole database, and a smoke test must stay cheap on a
+ * large one.
+ */
 const PAGES_MAX = 5;
 
 /** Expects a list to contain exactly these items, unless it is too long to read to the end. */

@@ -20,7 +20,7 @@ import { basename, dirname, join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { identify, isRunning, type ProcessIdentity } from "./process-identity.ts";
 
-/** A process that is shutting down takes a moment to release its lock. */
+/** How long to wait for the lock by default. A process that is shutting down takes a moment to release it. */
 const WAIT_MAX_MS = 3_000;
 const RETRY_MS = 50;
 /** If two processes see each other and both back off, they retry after random pauses. */
@@ -42,7 +42,8 @@ interface Stack extends ProcessIdentity {
  */
 export async function lockDataFolder(dataDir: string, url: string): Promise<FolderLock> {
   const path = join(dataDir, "lock.json");
-  // Stacks from commit 543c6cd have no socket, only this file.
+  // Check the lock file first, because stacks of early versions (commit 543c6cd) write only that file and hold no
+  // socket.
   const lock = runningStackIn(path) === null ? await tryLockFolder(dataDir) : null;
   if (lock === null) {
     const other = runningStackIn(path);
@@ -116,7 +117,8 @@ async function listenAs(name: string): Promise<FolderLock> {
   const path = join(tmpdir(), name);
   const draft = join(tmpdir(), `draft-${name.slice(-13)}`);
   const server = await listen(draft);
-  // Publish the socket only once it accepts connections. Before that, it would look like a dead process's.
+  // Rename the socket to its final name only once it accepts connections. Before that, other processes would take it
+  // for a dead process's socket and remove it.
   await rename(draft, path);
   return {
     release: async () => {

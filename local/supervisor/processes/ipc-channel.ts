@@ -45,7 +45,7 @@ export type ChildMessage =
   | { readonly type: "failed"; readonly message: string };
 
 const REPLY_TIMEOUT_MS = 2000;
-/** Far more pending requests than the control endpoint should ever have. */
+/** The limit on pending requests, far more than the control endpoint should ever have. */
 const WAITING_MAX = 1000;
 
 export class Channel {

@@ -108,7 +108,7 @@ export class ManagedProcess {
     await this.#ready;
   }
 
-  /** Stops the process for good: gracefully at first, and by force if that takes too long. */
+  /** Stops the process permanently: gracefully at first, and by force if that takes too long. */
   stop(): Promise<void> {
     this.#stopped.abort(new Error(`${this.plan.id} was stopped`));
     return this.#enqueue(async () => {

@@ -7,7 +7,7 @@
  *    if it has the recorded start time, because pids are reused.
  * 2. Postgres backends cannot be listed: they come and go, and each leaves its server's process group. A busy backend
  *    does not notice that its server is dead, and blocks the next server from starting. Backends are found by the
- *    folder's title in their command line.
+ *    folder's `clusterName` in their command line.
  */
 import { createHash } from "node:crypto";
 import { readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";

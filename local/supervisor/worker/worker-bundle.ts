@@ -25,7 +25,7 @@ const SOURCE_DIRS = ["functions", "durable-objects", "shared"];
 /** The console is not part of the bundle. */
 const CONSOLE = join("functions", "console");
 const SOURCE_FILES = ["wrangler.toml", "package-lock.json"];
-/** Generous, because an install from git builds on the user's machine, however busy it is. */
+/** The bundling timeout. It is generous because an install from git builds on the user's machine, which may be busy. */
 const BUILD_TIMEOUT_MS = 300_000;
 /** Increment this when the module produces a different bundle from the same sources. */
 const FORMAT = "2";

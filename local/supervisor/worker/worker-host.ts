@@ -88,8 +88,8 @@ function miniflareOptions(host: WorkerHostConfig) {
   const options = JSON.parse(
     readFileSync(join(bundleDir, "options.json"), "utf8"),
   ) as BundleOptions;
-  // This is already the default with Redis. Setting it explicitly silences a warning meant for deployments that have
-  // just added Redis.
+  // Redis is already the rate limiter's default store when it is configured. Setting it explicitly silences a warning
+  // meant for deployments that have just added Redis.
   const defaults = host.bindings["UPSTASH_REDIS_REST_URL"] ? { RATE_LIMIT_STORE: "redis" } : {};
   const worker = {
     ...options,
@@ -132,8 +132,8 @@ function print({ level, message }: { readonly level: string; readonly message: s
 }
 
 /**
- * Serves the console's files from a separate Worker. In front of the API, the platform's asset Workers would more than
- * halve its local throughput.
+ * Serves the console's files from a separate Worker. If the platform's asset router ran in front of the API, it would
+ * more than halve the API's local throughput.
  */
 function consoleWorker(directory: string) {
   return {
