@@ -34,8 +34,8 @@ import { runTorture, type TortureRun } from "./torture/run-torture.ts";
 /** The torture command uses its own stack, because its faults delete data. */
 const TORTURE_DIR = join(DATA_DIR, "torture");
 /**
- * Deleted before a new stack starts. Earlier runs wiped one node after another, and patterns that were not running at
- * the time could not repair their data.
+ * The data folders that are deleted before a new stack starts. Earlier runs wiped one node after another, and patterns
+ * that were not running at the time could not repair their data.
  */
 const DATA_PARTS = ["redis", "worker"];
 const PAGES_DIR = `${TORTURE_DIR}-violations`;

@@ -68,7 +68,7 @@ const formatRun = ({ pace, growthMib }: SoakRun): string =>
 
 interface ValidatedLoad {
   readonly load: LongLoad;
-  /** The reasons why the run is invalid, if any. */
+  /** The reasons why the run is invalid. Empty if it is valid. */
   readonly reasons: readonly string[];
 }
 

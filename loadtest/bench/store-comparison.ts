@@ -40,7 +40,7 @@ export interface StoreComparison {
 export interface Figure {
   readonly title: string;
   readonly unit: string;
-  /** The value for `kv.store`, then the value for the plain Durable Object. */
+  /** The measured values: first for `kv.store`, then for the plain Durable Object. */
   readonly values: readonly number[];
 }
 

@@ -12,7 +12,7 @@ interface SessionOutput {
 
 interface CheckedEvidence {
   readonly evidence: NonNullable<Session["evidence"]>;
-  /** One sentence for each required count that is zero. */
+  /** One warning for each kind of required evidence whose count is zero. */
   readonly doubts: readonly string[];
 }
 

@@ -44,7 +44,7 @@ const CODES_MAX = 5;
  * applied or has an unknown outcome.
  */
 const REJECTION_STATUSES: readonly number[] = [0, 429, 503, 504];
-/** Maximum fraction of requests that may be rejected under a single caller. */
+/** Maximum fraction of requests that the service may reject while there is only one caller. */
 const SINGLE_CALLER_REJECTED_MAX = 0.01;
 
 interface SessionResults {
@@ -152,8 +152,8 @@ export function findDoubts({
 }
 
 /**
- * Fraction of the CPU that other programs used during the loads. This is the only doubt that causes a session to be
- * measured again automatically.
+ * Returns the fraction of the CPU that other programs used during the loads. This is the only measurement problem that
+ * causes a session to be repeated automatically.
  */
 export function disturbance({ loads, resources }: SampledLoads): number {
   return resources === null ? 0 : (otherProgramsShare(resources, loads.map(loadSpan)) ?? 0);

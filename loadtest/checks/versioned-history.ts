@@ -29,7 +29,7 @@ interface Minimum {
 
 /**
  * The rule of one consistency level. `raisedBy` lists the kinds of request that raise the minimum version for later
- * reads.
+ * reads, and `seen` completes the violation message.
  */
 interface Guarantee {
   readonly name: string;

@@ -53,7 +53,7 @@ interface HeldLock {
   readonly lock: number;
   readonly lease: string;
   readonly fence: number;
-  /** The holder's next operation. */
+  /** The index of the operation that the holder sends next. */
   next: number;
 }
 

@@ -45,7 +45,7 @@ export const meta = {
 /** If a message has failed, a nack is sent in place of the next acknowledgement. */
 const SHARES = [0.5, 0.25, 0.25];
 const [PRODUCE, POLL, ACK, NACK] = [0, 1, 2, 3] as const;
-/** The first delivery of one message in this many fails. */
+/** One message in this many fails on its first delivery. */
 const FAILS_EVERY = 20;
 
 const PARTITIONS = 4;

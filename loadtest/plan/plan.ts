@@ -48,7 +48,7 @@ export interface PlannedSession extends Pick<LabOptions, "tiers" | "vus" | "limi
   readonly isSdk: boolean;
 }
 
-/** Gets the code JIT-compiled and opens the connections to the stores. */
+/** The warm-up load, which gets the code JIT-compiled and opens the connections to the stores. */
 const WARMUP: LoadSpec = { kind: "warm-up", callers: 8, requests: 2_000, forMs: 800 };
 const SDK_TIERS: TierId[] = ["light"];
 const LEVEL_MS = 600;
@@ -57,9 +57,12 @@ const LEVEL_MS = 600;
  * rejecting requests.
  */
 const OVERLOADED_MS = 1_000;
-/** Bounds the cost of a run against a deployment. */
+/** The maximum number of requests per load level, which bounds the cost of a run against a deployment. */
 const LEVEL_REQUESTS_MAX = 2_000;
-/** A P99 needs ten samples above it. Three repeats of this many requests provide them. */
+/**
+ * The number of requests for measuring the P99. A P99 needs ten samples above it, and three repeats of this size
+ * provide them.
+ */
 const TAIL_REQUESTS = 340;
 const STEADY_MS_MIN = 1_000;
 const STEADY_MS_MAX = 4_000;
@@ -153,7 +156,7 @@ export function requestsAtMost({ hasWarmup, isLong, isSdk, tiers, vus }: Planned
 const LATE_MAX_MS = 5_000;
 /** Time limit for a load without `forMs`, so that a service that always times out cannot block the run. */
 const TIME_LIMIT = { withinMs: 150_000, moreMsEach: 150 };
-/** Time for the callers to open their connections. */
+/** The time that the callers get to open their connections: a base for the kind of target, plus `each` per caller. */
 const LEAD_MS = { local: 20, remote: 1_000, each: 2 } as const;
 
 /** Converts a load into the schedule that k6 follows. `first` is the index of its first request. */

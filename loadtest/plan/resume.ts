@@ -39,7 +39,10 @@ export function requireSettings({ id, settings }: Run): Settings {
   );
 }
 
-/** A session in which the pattern failed is never repeated: a busy machine may expose a bug that a quiet one hides. */
+/**
+ * Whether a session is missing or untrustworthy. A session in which the pattern failed is never repeated, because a
+ * busy machine may expose a bug that a quiet one hides.
+ */
 export const needsMeasuring = (session: Session | undefined): boolean =>
   session === undefined || (session.failures.length === 0 && session.doubts.length > 0);
 

@@ -39,7 +39,10 @@ export interface EvidenceMeta {
   readonly id: string;
   /** A plural noun phrase that follows the count: `cache misses`. */
   readonly label: string;
-  /** `heavy`: only the heavy tier is long enough. `never`: the count depends on how the target is configured. */
+  /**
+   * When the count must be above zero. `heavy` means only in the heavy tier, because the others are too short. `never`
+   * is for a count that depends on how the target is configured.
+   */
   readonly required: "always" | "heavy" | "never";
   /** Whether each counted event adds to the stored data. */
   readonly isGrowth?: boolean;

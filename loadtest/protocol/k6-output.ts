@@ -26,7 +26,7 @@ export function reportsRejectedSetup(output: string): boolean {
   return new RegExp(`${SETUP_FAILED}(?![^:\\n]*: no_reply)`).test(output);
 }
 
-/** One value that a request read or wrote. The versions of a key are numbers that only increase. */
+/** One value that a request read or wrote, with its version. The versions of a key are numbers that only increase. */
 export interface Observation {
   readonly kind: "read" | "write";
   readonly key: string;
@@ -84,7 +84,7 @@ export interface Output {
   readonly records: RequestRecord[];
   readonly findings: Finding[];
   readonly counts: Record<string, number>;
-  /** Writes before the load, and reads after it. */
+  /** The unmeasured requests: writes before the load, and reads after it. */
   readonly asides: Observed[];
   readonly obtained: string[];
   /** The first few remaining lines, which are k6 warnings and descriptions of wrong responses. */

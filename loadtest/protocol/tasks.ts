@@ -21,8 +21,8 @@ export interface Schedule {
   /** A constant request rate. If `null`, each caller sends its next request as soon as it receives a response. */
   readonly perSecond: number | null;
   /**
-   * No request starts later than `withinMs` into the load, plus `moreMsEach` for each request that its caller has
-   * already sent.
+   * No request starts later than `withinMs` into the load. Each request that a caller has sent extends that caller's
+   * limit by `moreMsEach`.
    */
   readonly withinMs: number;
   readonly moreMsEach: number;

@@ -61,8 +61,8 @@ const CRITERIA: readonly [string, string, (result: PatternResult) => Estimate | 
 ];
 
 /**
- * Shorter outages are indistinguishable from contention: the torture command's clients can wait this long for each
- * other.
+ * Shorter outages are rounded up to this value, because the torture command's clients can wait this long for each other
+ * without any fault.
  */
 const OUTAGE_MS_MIN = 500;
 const outageMs = (outage: PatternResult["outage"]): number | undefined =>

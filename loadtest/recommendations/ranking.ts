@@ -26,7 +26,7 @@ const CAPACITY: Measure = {
   of: ({ capacity }) => capacity?.perSecond,
 };
 
-/** If `among` is given, only those patterns meet the need. */
+/** The needs, each with the metric that ranks the patterns. If `among` is given, only those patterns meet the need. */
 const NEEDS: readonly [title: string, advice: string, Measure, among?: readonly PatternId[]][] = [
   [
     "Consistency first",

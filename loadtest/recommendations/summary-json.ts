@@ -167,5 +167,5 @@ const interval = (estimate: Estimate | null | undefined): Interval | null =>
 const orNull = (value: number | null | undefined): number | null =>
   value === null || value === undefined ? null : rounded(value);
 
-/** More digits would only be noise. */
+/** Rounds to four significant digits, because further digits would only be noise. */
 const rounded = (value: number): number => Number(value.toPrecision(4));

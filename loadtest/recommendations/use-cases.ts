@@ -23,11 +23,11 @@ function product(pattern: PatternId, when: string): string {
 }
 
 /**
- * Matches the wording in the ring's README. An election follows two failed probes, and a probe's timeout grows with the
- * nodes' latency.
+ * The duration of a leader election, worded as in the ring's README. An election follows two failed probes, and a
+ * probe's timeout grows with the nodes' latency.
  */
 export const LEADER_WAIT = "a few seconds";
-/** A new deployment has only one database, and neither the ring nor the quorum survives losing it. */
+/** What the ring and the quorum need to survive the loss of a database. A new deployment has only one database. */
 export const DATABASES = "three independent databases in REDIS_NODES";
 const REDIS_GB_MAX = Math.max(...FIXED_PLANS.map(({ gb }) => gb));
 

@@ -36,7 +36,7 @@ export interface Report {
   readonly summaries: ReadonlyMap<string, string>;
 }
 
-/** The same run and baseline always give the same bytes. */
+/** Builds the page, the charts and the summaries. The same run and baseline always give the same bytes. */
 export function report(run: Run, baseline: Run | null): Report {
   const guide = buildGuideForRun(run, baseline);
   const charts = buildCharts(guide.results);

@@ -25,7 +25,7 @@ export class Journal {
   readonly #earlierParts: readonly Part[];
   #part: Part;
 
-  /** Starts a new part of `run`. */
+  /** Starts a new part of `run`. A part is one invocation of the lab, so each `--resume` adds one. */
   constructor(
     run: Run,
     plan: readonly Step[],

@@ -8,7 +8,10 @@ import { globSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { IS_PACKAGE, ROOT } from "../../local/command/install-location.ts";
 
-/** The files that affect a measurement. Documentation and results may change before a run is resumed. */
+/**
+ * The files that affect a measurement. Documentation and results are excluded, so they may change before a run is
+ * resumed.
+ */
 const SOURCES = [
   "{durable-objects,functions,loadtest,local,shared}/**/*.{ts,tsx,lua,sql}",
   "{package.json,package-lock.json,wrangler.toml}",

@@ -19,7 +19,7 @@ import { knownStack } from "./sampler/roles.ts";
 import { startSampler } from "./sampler/sampler.ts";
 import { countedBetween, readStoreCounters } from "./stack/store-counters.ts";
 
-/** Wait after the last response, so that the store counters include the service's background work. */
+/** The time to wait after the last response, so that the store counters include the service's background work. */
 const SETTLE_MS = 250;
 /** Time allowed for deleting the data. A deployment may be far away. */
 const CLEAN_UP_MS = { local: 60_000, remote: 300_000 } as const;

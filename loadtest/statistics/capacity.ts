@@ -84,7 +84,10 @@ export function computeCapacity(
   };
 }
 
-/** If there are too few requests for a reliable quantile, the slowest requests decide. */
+/**
+ * Whether the loads meet the limits on error rate and response time. If there are too few requests for a reliable
+ * quantile, the slowest requests are used.
+ */
 export const meetsLimit = (repeats: readonly SingleLoad[], limit: Run["limit"]): boolean =>
   overallErrorRate(repeats) <= ERROR_RATE_MAX &&
   quantileMs(mergedUs(repeats), limit.quantile) < limit.ms;

@@ -67,7 +67,7 @@ function withFirstTiers(load: Load): Load[] {
   return [...first, load];
 }
 
-/** Requires at least one request. */
+/** Computes the statistics of one load, which must have at least one request. */
 export function singleLoad(load: Load): SingleLoad {
   const { endStepMs, durationUs, outcome, outcomes } = load.requests;
   const durationsUs = Float64Array.from(durationUs).sort();

@@ -12,7 +12,7 @@ export function isShowable(count: number, p: number): boolean {
   return Math.round(count * (1 - p) * 1e6) / 1e6 >= TAIL_SAMPLES_MIN;
 }
 
-/** Requires values in ascending order, at least one, and 0 < p <= 1. */
+/** Returns the quantile `p` (0 < p <= 1). The values must be in ascending order, and there must be at least one. */
 export function quantile(ascending: ArrayLike<number>, p: number): number {
   const rank = Math.ceil(Math.round(ascending.length * p * 1e6) / 1e6);
   const value = ascending[Math.min(ascending.length, Math.max(1, rank)) - 1];

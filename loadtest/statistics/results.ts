@@ -91,7 +91,7 @@ export interface SteadyResult extends Percentiles {
   readonly achievedPerSecond: Estimate;
 }
 
-/** The same run always gives the same numbers. */
+/** Computes the results of a run. The same run always gives the same numbers. */
 export function computeResults(run: Run): Results {
   const patterns = run.patterns.map((pattern) => computePatternResult(run, pattern));
   const { limit, target } = run;

@@ -69,7 +69,7 @@ export function assessTrust(run: Run, patterns: readonly Counts[]): Trust {
   };
 }
 
-/** Ignores patterns for which no load was sent. */
+/** Returns the lowest number of repeats of any pattern, ignoring patterns for which no load was sent. */
 function fewestRepeats(sessions: readonly Session[]): number {
   const measured = sessions.filter(({ loads }) => loads.length > 0);
   const counts = measured.map(({ pattern }) => {

@@ -157,7 +157,7 @@ function coverageLines({ pattern, keys, longestWithoutWriteMs }: TortureReport):
   ];
 }
 
-/** The first violations usually show the cause. */
+/** The number of violations that a report shows. The first few usually reveal the cause. */
 export const VIOLATIONS_SHOWN = 5;
 
 function faultLines(faults: readonly LoggedFault[]): readonly string[] {

@@ -21,7 +21,7 @@ export interface TortureSettings extends ScheduleSettings {
   readonly durationMs: number;
   /** Time without faults before each fault, after the pattern has recovered from the last one. */
   readonly quietMs: number;
-  /** Wait for the recovery of the pattern only before a fault that deletes data. */
+  /** If true, the next fault starts without waiting for the pattern to recover, unless that fault deletes data. */
   readonly isRelentless: boolean;
   readonly clients: number;
   /** Number of isolates of the Worker. */
@@ -50,7 +50,7 @@ export class PatternError extends Error {
 const PROGRESS_EVERY_MS = 1_000;
 const READY_WITHIN_MS = 60_000;
 const READY_POLL_MS = 200;
-/** Time for the last reads after the last fault: longer than any pattern may need to recover. */
+/** The time allowed for the final reads after the last fault, which is longer than any pattern may need to recover. */
 const READ_WITHIN_MS = 60_000;
 
 export async function runTorture(settings: TortureSettings): Promise<TortureRun> {

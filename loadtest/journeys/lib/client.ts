@@ -19,7 +19,10 @@ const RETRY_PAUSE_S = 0.5;
 /** The longest deadline that the service accepts. */
 const MAX_DEADLINE_MS = "10000";
 
-/** No response, rate limited, unavailable and timed out. These statuses reveal nothing about the stored data. */
+/**
+ * The statuses that are retried: no response, rate limited, unavailable and timed out. They reveal nothing about the
+ * stored data.
+ */
 const BUSY_STATUSES: readonly number[] = [0, 429, 503, 504];
 
 export interface HttpResponse {

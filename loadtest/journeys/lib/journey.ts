@@ -68,7 +68,10 @@ export interface Journey {
    * Returns the writes that it made, against which later reads are checked.
    */
   setup(service: Client, run: Run): readonly Observation[];
-  /** Runs after `setup`. Returns values from the service that requests need, such as cookies. */
+  /**
+   * Runs after `setup`, and fetches the values that later requests need, such as cookies. They are passed to the other
+   * functions as `obtained`.
+   */
   obtain?(service: Client, run: Run): readonly string[];
   request(service: Client, run: Run, index: number, obtained: readonly string[]): Outcome;
   /**

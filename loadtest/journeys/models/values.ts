@@ -1,7 +1,7 @@
 /** @module The values that the key-value journeys store. Each identifies its key and the write that produced it. */
 import { hash32 } from "../../protocol/random.ts";
 
-/** Makes a value of about 250 bytes. */
+/** The number of words in the payload, chosen so that a value has about 250 bytes. */
 const PAYLOAD_WORDS = 30;
 const SALT = 3;
 

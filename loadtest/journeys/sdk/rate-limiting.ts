@@ -30,7 +30,10 @@ const POLICY = {
   windowMs: 60_000,
   onError: "closed",
 } as const;
-/** More than the limit, because the window slides while a distant deployment is verified. */
+/**
+ * The most requests that the verification sends while it waits for a rejection. This is more than the limit, because
+ * the window keeps sliding while a distant deployment is verified.
+ */
 const UNTIL_REJECTED_MAX = 250;
 
 const callsFor = (run: Run) => policyCalls(`lab-${run.id}-sliding`);

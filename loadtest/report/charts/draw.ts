@@ -34,7 +34,7 @@ export const NARROW = 358;
 
 const { document } = parseHTML("<!doctype html><html><body></body></html>");
 
-/** The same options always give the same bytes. */
+/** Draws a plot. The same options always give the same bytes. */
 export function draw(options: PlotOptions & { width: number; height: number }): Drawing {
   const { width, height } = options;
   // linkedom understands `style` only as an object.

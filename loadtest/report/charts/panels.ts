@@ -122,7 +122,7 @@ function drawPanels(
   });
 }
 
-/** `gap` is the space between two cells, as a fraction of a cell. */
+/** Builds the scale of one facet axis. `gap` is the space between two cells, as a fraction of a cell. */
 const cells = (count: number, gap: number): ScaleOptions => ({
   axis: null,
   domain: Array.from({ length: count }, (_, index) => index),

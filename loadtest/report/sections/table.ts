@@ -9,7 +9,7 @@ type Column = string | { readonly number: string };
 
 export const number = (name: string): Column => ({ number: name });
 
-/** The first cell of a row is its heading. On a phone each row is a card. */
+/** Renders a table. The first cell of a row is its heading, and on a phone each row becomes a card. */
 export function table(
   caption: string | null,
   columns: readonly Column[],

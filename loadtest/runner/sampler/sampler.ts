@@ -15,10 +15,12 @@ import { cpuTicks, watchLimits } from "./limits.ts";
 import { type ProcessReader, processReader } from "./processes.ts";
 import { type KnownProcesses, type NamedProcess, nameProcesses } from "./roles.ts";
 
-/** Frequent enough for the shortest loads, which take 600 ms. */
+/** The sampling interval, which is short enough for the shortest loads (600 ms). */
 const SAMPLE_INTERVAL_MS = 200;
 const DISCOVERY_INTERVAL_MS = 1_000;
-/** Covers more than two hours, enough for 50,000 requests to a distant deployment. */
+/**
+ * The maximum number of samples. They cover more than two hours, enough for 50,000 requests to a distant deployment.
+ */
 const SAMPLES_MAX = 50_000;
 /** A tick of `/proc/stat` is a hundredth of a second on every Linux. */
 const TICK_MS = 10;

@@ -13,7 +13,10 @@ export class ControlError extends Error {
   override readonly name = "ControlError";
 }
 
-/** Longer than a process may take to start, because the endpoint responds only when the action has finished. */
+/**
+ * The timeout of a control call. It is longer than a process may take to start, because the endpoint responds only when
+ * the action has finished.
+ */
 const TIMEOUT_MS = 90_000;
 
 /** @throws ControlError */

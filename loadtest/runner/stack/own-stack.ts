@@ -11,7 +11,10 @@ import { lockDataFolder, lockFolder } from "../../../local/supervisor/processes/
 import { reserveStackPorts } from "../../../local/supervisor/reserved-ports.ts";
 import { StackStartError, spawnStack } from "../../../local/supervisor/spawned-stack.ts";
 
-/** A subfolder of the default data folder, so that a run never changes the data of the user's own stack. */
+/**
+ * The data folder of the lab's stack. It is a subfolder of the default one, so that a run never changes the data of the
+ * user's own stack.
+ */
 const LAB_DIR = join(DATA_DIR, "lab");
 
 /** The subfolders that hold stored data. The other subfolders hold build output and secrets. */
@@ -32,7 +35,7 @@ export interface OwnStackOptions {
   readonly more?: readonly string[];
 }
 
-/** Aborting during startup stops the stack and throws `RunStoppedError`. */
+/** Starts the stack. Aborting during startup stops it and throws `RunStoppedError`. */
 export async function startOwnStack(
   say: (line: string) => void,
   signal: AbortSignal,
@@ -68,8 +71,8 @@ export async function waitForOwnStackToStop(): Promise<void> {
 }
 
 /**
- * Deletes nothing if another stack is starting in this folder. Starting our own stack then reports that the folder is
- * in use.
+ * Deletes the stored data, unless another stack is starting in this folder. In that case, starting our own stack
+ * reports that the folder is in use.
  */
 async function deleteData(dataDir: string): Promise<void> {
   if (!existsSync(dataDir)) return;

@@ -31,7 +31,9 @@ export interface StoreCount {
 }
 
 export interface StoreReading extends StoreCount {
-  /** The run id of the redis-server. A restarted server counts from zero again. */
+  /**
+   * The run ID of the redis-server that counted the commands. It changes on a restart, when the counts return to zero.
+   */
   readonly countedBy: string | null;
 }
 

@@ -4,7 +4,7 @@
  * lost node may have to wait while others do not.
  */
 export interface SettledWrite {
-  /** `null` excludes the write from the per-key wait. */
+  /** The written key, or `null` to exclude the write from the per-key wait. */
   readonly key: string | null;
   readonly startedAt: number;
   readonly endedAt: number;
@@ -18,7 +18,7 @@ export interface LongestWaits {
   readonly waitMs: number | null;
 }
 
-/** All times come from one clock, in milliseconds. */
+/** Tracks the longest waits for a write. All times come from one clock, in milliseconds. */
 export class Availability {
   /** The time of the first failure, for each key whose writes are currently failing. */
   readonly #failingSince = new Map<string, number>();

@@ -33,7 +33,9 @@ export interface KeyHistory {
   readonly denied: ReadonlyMap<string, KeyOperation>;
   /** The time at which a write's unknown outcome became final, keyed by the written value. */
   readonly settledAt: ReadonlyMap<string, number>;
-  /** The history has only reads and unconditional writes, so it can be checked efficiently at any length. */
+  /**
+   * Whether the history has only reads and unconditional writes, so that it can be checked efficiently at any length.
+   */
   readonly isPlain: boolean;
 }
 

@@ -123,7 +123,10 @@ export class LockChecker {
     if (this.#held.get(lock)?.lease === lease) this.#held.delete(lock);
   }
 
-  /** Call this before presenting a fencing token to a resource, and pass the result to `shown`. */
+  /**
+   * Records that a client is about to present a fencing token to the lock's resource. Returns the highest token
+   * accepted so far, which must be passed to `shown` together with the response.
+   */
   shows(lock: string, fence: number): number {
     this.#shown.set(lock, Math.max(fence, this.#shown.get(lock) ?? 0));
     return this.#accepted.get(lock) ?? 0;

@@ -10,7 +10,7 @@ import { LiveKey } from "./live-key.ts";
 import type { Caller } from "./retrying-client.ts";
 
 export interface ArchiveSettings {
-  /** Sends the reads. */
+  /** The client that sends the reads. */
   readonly reader: Caller;
   readonly clock: () => number;
   readonly tally: Tally;

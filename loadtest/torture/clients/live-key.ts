@@ -35,8 +35,8 @@ interface UseDefinition {
 }
 
 /**
- * A record retains an `Idempotency-Key` for a minute or 64 newer writes. Plain keys send no idempotency keys, and other
- * keys are replaced before they reach that limit.
+ * The limits of each workload. A record retains an `Idempotency-Key` for a minute or 64 newer writes. Plain keys send
+ * no idempotency keys, and other keys are replaced before they reach that limit.
  */
 export const KEY_USES: Readonly<Record<KeyUse, UseDefinition>> = {
   plain: { keys: 16, weight: 4, callsMax: 400, unknownMax: 400 },
@@ -45,7 +45,7 @@ export const KEY_USES: Readonly<Record<KeyUse, UseDefinition>> = {
   expiring: { keys: 6, weight: 3, callsMax: 40, unknownMax: 6 },
 };
 
-/** Some values expire between two calls of one client, others outlive a failed node. */
+/** The TTLs of expiring values. Some end between two calls of one client, and others outlast a node failure. */
 const TTLS_MS = [20, 100, 500, 2_000, 5_000] as const;
 
 export interface KeyClock {

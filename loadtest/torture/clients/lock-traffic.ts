@@ -259,7 +259,7 @@ class Holder {
 const getLeaseEnd = ({ sentAt, body }: LockResponse): number =>
   sentAt + Number(body["waitedMs"] ?? 0) + Number(body["expiresInMs"]);
 
-/** After the last fault every lock must be available again. */
+/** Acquires a lock once more, to check that it is available again after the last fault. */
 async function acquireOnceMore(
   settings: LockTrafficSettings,
   checker: LockChecker,

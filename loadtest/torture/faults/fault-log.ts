@@ -62,7 +62,7 @@ export class FaultLog {
     this.#change((fault) => ({ mendedAt: fault.mendedAt ?? mendedAt }));
   }
 
-  /** The pattern did not recover in time. */
+  /** Records that the pattern did not recover in time. */
   gaveUp(): void {
     this.#isStuck = true;
   }

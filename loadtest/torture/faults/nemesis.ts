@@ -17,11 +17,11 @@ export interface NemesisSettings {
   readonly durationMs: number;
   /** Time without faults before each round. */
   readonly quietMs: number;
-  /** Wait for the recovery of the pattern only before a round that deletes data. */
+  /** If true, the next round starts without waiting for the pattern to recover, unless that round deletes data. */
   readonly isRelentless: boolean;
   readonly pattern: string;
   readonly stack: () => StackFile;
-  /** Whether the pattern could survive another lost node. */
+  /** Checks whether the pattern has recovered, meaning that it could survive the loss of another node. */
   readonly isWhole: () => Promise<boolean>;
   readonly clock: () => number;
   readonly stop: AbortSignal;
@@ -30,7 +30,10 @@ export interface NemesisSettings {
 
 const RECOVERY_TIMEOUT_MS = 90_000;
 const POLL_MS = 250;
-/** Much longer than any timeout of a store request. */
+/**
+ * How long the Worker gets to abort its requests to a hanging node. This is much longer than any timeout of a store
+ * request.
+ */
 const OPEN_REQUESTS_TIMEOUT_MS = 30_000;
 
 const Counters = z.object({

@@ -162,7 +162,10 @@ const SPARE_SHARD = "shard-4";
 export interface ScheduleSettings {
   readonly seed: number;
   readonly targets: readonly string[];
-  /** Nodes that fail together. With more than one, writes may have to wait, but no data may be lost or wrong. */
+  /**
+   * The number of nodes that fail at the same time. With more than one, writes may have to wait, but no data may be
+   * lost or wrong.
+   */
   readonly atOnce: number;
   readonly kinds: readonly FaultKind[];
   /** The longest time that a fault lasts; the shortest is half of it. */
