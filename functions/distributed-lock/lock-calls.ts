@@ -140,7 +140,8 @@ export async function acquire(
         return { kind: "left" };
       }
       context.countTrips(result.trips);
-      // Busy nodes may recover before the deadline, so retry. A request with a `waitMs` has already used up its time.
+      // Busy nodes may recover before the deadline, so retry. A request with a `waitMs` is not retried, because it has
+      // already waited for that long.
       const hasTime = calls < CALLS_MAX && deadline.remainingMs() > RETRY_TIME_MIN_MS;
       const canRetry = hasTime && params.waitMs === 0;
       if (result.kind === "granted") {

@@ -1,6 +1,6 @@
 /**
  * @module
- * Schemas of the bindings. Callers can see the error messages, so a message states the rule and never includes the
+ * Schemas of the bindings. Callers can see the error messages, so each message states the rule and never includes the
  * value.
  */
 import * as z from "zod";

@@ -41,7 +41,7 @@ interface Nodes extends StoresConfig {
   readonly faults: StoresFaults;
 }
 
-/** One of several equal Redis nodes. All of its keys contain its ID (see `storeKey`). */
+/** One of several peer Redis nodes. Every key on a node contains the node's ID (see `storeKey`). */
 export interface StoreNode {
   readonly id: string;
   readonly role: "voter" | "spare";

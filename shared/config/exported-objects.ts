@@ -20,8 +20,8 @@ export function registerClass(className: string, find: () => unknown): void {
 }
 
 /**
- * Returns the exported namespace that replaces `binding`, or undefined unless the Worker exports the class and declares
- * storage for it.
+ * Returns the exported namespace that can be used instead of `binding`. Returns undefined unless the Worker exports the
+ * class and declares storage for it.
  */
 export function exportedNamespace<Namespace>(binding: string): Namespace | undefined {
   const found = registeredClasses.get(toClassName(binding))?.();

@@ -67,7 +67,7 @@ export interface SettingFault {
   readonly kind: "unset" | "malformed";
   /** The variable that is at fault, such as `API_KEYS_2`. */
   readonly name: string;
-  /** A human-readable description. It never contains the value. */
+  /** A human-readable error message. It never contains the value. */
   readonly sentence: string;
 }
 
@@ -75,7 +75,7 @@ export interface MalformedSetting extends SettingFault {
   readonly kind: "malformed";
 }
 
-/** Do not reword the sentence: released versions of `export --all` look for it at the start of a problem's `detail`. */
+/** Do not reword the message: released versions of `export --all` look for it at the start of a problem's `detail`. */
 export function unsetFault(name: string): SettingFault {
   return { kind: "unset", name, sentence: `${name} is not set.` };
 }

@@ -74,9 +74,11 @@ function duration(min: number, max: number) {
   return z.number(rule).min(min, rule).max(max, rule).overwrite(Math.ceil);
 }
 
-/** Equals the maximum number of receipts in one call. */
+/** Maximum concurrency of a consumer. It equals the maximum number of receipts in one line-streams call. */
 const PARALLEL_MAX = 100;
-/** Cloudflare allows a Durable Object six open connections, and one must remain free for Redis. */
+/**
+ * The default concurrency. Cloudflare allows a Durable Object six open connections, and one must remain free for Redis.
+ */
 const PARALLEL_DEFAULT = 5;
 
 const Name = z

@@ -119,8 +119,8 @@ export async function attemptRead<Reply>(
  *
  * `send` must use the same operation ID each time. If the store's clock is ahead of the Worker's, the store rejects a
  * fresh write as expired. The write is then sent once more, with an expiry based on the store's clock. This is skipped
- * if an earlier attempt may have been applied, because the store may have already forgotten that attempt and would
- * apply the write twice.
+ * if an earlier attempt may have been applied, because the store may have already deleted that attempt's result and
+ * would apply the write twice.
  *
  * @throws UpstreamError with the combined `outcome` of all attempts, and the fault of the last attempt that the
  * deadline did not cut short

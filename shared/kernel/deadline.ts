@@ -3,7 +3,10 @@ import type { Clock } from "./time.ts";
 /** A store starts rejecting a write this long before the caller's deadline. */
 export const WRITE_EXPIRY_MARGIN_MS = 100;
 
-/** Maximum time by which stalls can extend a call, so that the call ends even in an isolate that is always busy. */
+/**
+ * Maximum time by which event loop stalls can extend a call, so that the call ends even in an isolate that is always
+ * busy.
+ */
 export const STALLED_MS_MAX = 10_000;
 
 /** The time at which the caller stops waiting for a result. */

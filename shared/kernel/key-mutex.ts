@@ -10,8 +10,8 @@ import { boundedCache } from "./bounded-cache.ts";
 import type { Clock, Sleep } from "./time.ts";
 
 /**
- * The poll interval is this fraction of the current turn's age, clamped to the minimum, times the waiter's position in
- * the queue, up to the maximum.
+ * The poll interval is this fraction of the current turn's age, and at least `POLL_MS_MIN`. It is multiplied by the
+ * waiter's position in the queue, and capped at `POLL_MS_MAX`.
  */
 const POLL_SHARE = 1 / 8;
 const POLL_MS_MIN = 2;
@@ -27,13 +27,16 @@ const SKIP_MS_MAX = 2_500;
 /** The assumed duration of a turn, until one has been measured. */
 const FIRST_TURN_MS = 500;
 
-/** A cancelled writer leaves its queue behind, so the queues of the least recently written keys are dropped beyond this number. */
+/**
+ * Maximum number of keys with a queue. A cancelled writer leaves its queue behind, so beyond this number the queues of
+ * the least recently written keys are dropped.
+ */
 export const KEYS_MAX = 2_000;
 
 export interface TurnOptions {
   readonly clock: Clock;
   readonly sleep: Sleep;
-  /** After waiting this long, the caller writes out of turn rather than not at all. */
+  /** After waiting this long, the caller writes without waiting any longer for its turn. */
   readonly waitMsMax: number;
 }
 

@@ -12,7 +12,7 @@
  * its remaining time.
  */
 
-/** No request lasts longer than this, unless its client uploads the body very slowly. */
+/** Maximum lifetime of a claim. No request lasts longer than this, unless its client uploads the body very slowly. */
 export const CLAIM_MS_MAX = 60_000;
 
 export interface MemoryLimits {

@@ -1,16 +1,17 @@
 /**
  * @module
- * Marks work for tracing. Only `enableTracing()` installs a tracer, so a Worker without it bundles nothing but this hook.
+ * Marks work for tracing. Only `enableTracing()` installs a tracer, so a Worker that does not call it bundles nothing
+ * but this hook.
  */
 import { isolateWide } from "./isolate-wide.ts";
 
-/** What a tracer reads from a result. */
+/** The fields of a result that a tracer reads. */
 export interface TracedResult {
   readonly kind?: string;
-  /** May be the user's, so it is never recorded. */
+  /** May contain user data, so it is never recorded. */
   readonly data?: unknown;
   readonly error?: { readonly code: string; readonly status: number; readonly outcome?: string };
-  /** Of a check by `@upstash/ratelimit`. */
+  /** Whether a rate limit check by `@upstash/ratelimit` was allowed. */
   readonly success?: boolean;
 }
 
@@ -24,7 +25,7 @@ export interface Tracer {
   span: typeof traced;
   /** Adds the round trips of `traffic` to the active span. */
   count(traffic: TripCount | undefined): void;
-  /** Call it first in each event of a Durable Object whose work continues in the background. */
+  /** Call this at the start of each event of a Durable Object whose work continues in the background. */
   invoked(object: object): void;
 }
 

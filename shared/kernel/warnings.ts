@@ -27,7 +27,10 @@ export function throttledWarning(clock: Clock): (message: string) => void {
   };
 }
 
-/** Only a program that generates names reaches this limit. Its warnings are then logged again. */
+/**
+ * Maximum number of warnings to remember. Only a program that generates names reaches this limit, and its warnings are
+ * then logged again.
+ */
 const REMEMBERED_MAX = 1_000;
 
 const logged = /* @__PURE__ */ isolateWide("warnings@1", () => new Set<string>());

@@ -63,7 +63,7 @@ const STOPPED_SCRIPT = / script: \S+, on @\w+:\d+\.$/;
 
 /**
  * The prefix of an Upstash error that aborted a script. The original error and a stack trace follow (upstash/redis-js,
- * `functions.integration.test.ts`). A rethrown error has more than one position.
+ * `functions.integration.test.ts`). A rethrown error has more than one source position.
  */
 const STOPPED_UPSTASH_SCRIPT = /^ERR Error running script: (?:@\w+:\d+: )*/;
 
@@ -75,7 +75,7 @@ export function classifyRedisError(error: string): ClassifiedError | null {
     // have taken effect.
     return { storeCode: classifyRedisError(inner)?.storeCode ?? "ERR", outcome: "unknown" };
   }
-  // The other form of Upstash's 401 (Upstash docs, "REST API").
+  // Upstash also reports a wrong token as a 401 with this message (Upstash docs, "REST API").
   if (/^Unauthorized\b/.test(error)) return { storeCode: "WRONGPASS", outcome: "not_applied" };
   const code = REDIS_CODE.exec(error)?.[0];
   if (code === undefined) return null;

@@ -1,4 +1,4 @@
-/** The namespace of a key. `node` is null unless the store is one of several equal nodes. */
+/** The namespace of a key. `node` is null unless the store is one of several peer nodes. */
 export interface KeySpace {
   /** Separates deployments that share a store. */
   readonly instance: string;

@@ -9,10 +9,13 @@
 import type { Clock } from "../kernel/time.ts";
 import type { RedisArgument } from "./port.ts";
 
-/** Bounds the response, whose size is not known in advance, and the time that the first command waits for the last. */
+/**
+ * Maximum number of commands in a pipeline. This bounds the response, whose size is not known in advance, and the time
+ * that the first command waits for the last.
+ */
 const PIPELINE_COMMANDS_MAX = 64;
 
-/** In characters. A character takes at most six bytes in JSON. */
+/** Maximum size of a pipeline, in characters. A character takes at most six bytes in JSON. */
 const PIPELINE_SIZE_MAX = 1_000_000;
 
 /** How long pipelines stay smaller after a response was too large. */

@@ -25,7 +25,10 @@ export interface RedisCallOptions {
   readonly timeoutMaxMs?: number;
   /** Whether the caller fails open on a timeout (see `store-link.ts`). */
   readonly failsOpen?: boolean | undefined;
-  /** Allows a replica to serve a read. The reply may be slightly stale, but the read costs one command less. */
+  /**
+   * Allows a stale read, which a replica may serve. The reply may be slightly out of date, but the read costs one
+   * command less.
+   */
   readonly mayBeBehind?: true;
 }
 

@@ -46,7 +46,10 @@ export function defineScript<
   };
 }
 
-/** Joins fragments into one script with the flags of the first. Their `Needs` and `Defines` lines determine the order. */
+/**
+ * Joins fragments into one script with the flags of the first fragment. The fragments must be passed in the order that
+ * their `Needs` and `Defines` lines require.
+ */
 export function joinedSource(first: string, ...others: readonly string[]): string {
   return [first, ...others.map((source) => source.slice(source.indexOf("\n") + 1))].join("");
 }

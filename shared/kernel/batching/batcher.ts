@@ -24,7 +24,7 @@ const TIMEOUT_SLACK_MS = 10;
 export interface BatchedStore<Command, Reply> {
   readonly dependency: Dependency;
   readonly link: StoreLink;
-  /** The current limits of one request. A command that exceeds `sizeMax` is sent alone. */
+  /** Returns the current limits for one request. A command that exceeds `sizeMax` is sent alone. */
   limits(): { readonly commandsMax: number; readonly sizeMax: number };
   /** Returns a command's size in the unit of `sizeMax`, or Infinity if the command must be sent alone. */
   sizeOf(command: Command): number;
@@ -46,14 +46,14 @@ export interface CallScope {
   readonly timeoutMs: number;
   /** Upper bound on the timeout, however distant the store is. The deadline always applies as well. */
   readonly timeoutMaxMs?: number | undefined;
-  /** See `Timeouts`. */
+  /** Whether the caller fails open on a timeout (see `Timeouts`). */
   readonly failsOpen?: boolean | undefined;
 }
 
 interface Call<Command, Reply> {
   readonly command: Command;
   readonly scope: CallScope;
-  /** Only the first result or error counts. */
+  /** Settles the call. Any later result or error is ignored. */
   readonly resolve: (reply: Reply) => void;
   readonly reject: (error: unknown) => void;
 }

@@ -1,7 +1,7 @@
 import type { Random, Sleep } from "../time.ts";
 import { shareInTick } from "./tick.ts";
 
-/** Keyed by the `sleep` function, because each simulation has its own. */
+/** The shared timers, keyed by the `sleep` function, because each simulation injects its own `sleep`. */
 const pauses = new WeakMap<Sleep, ReturnType<typeof shareInTick<void>>>();
 
 /**

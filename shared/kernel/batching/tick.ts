@@ -21,8 +21,8 @@ const RESOLVED = Promise.resolve();
 
 interface Member<Item> {
   /**
-   * The items collected before this member. Only the previous member's microtask passes them on, so they are dropped if
-   * its tick is aborted.
+   * The items collected before this member. The previous member's microtask hands them over, so they are dropped if
+   * that member's tick is aborted.
    */
   earlier: Item[];
   next: Member<Item> | null;

@@ -2,8 +2,8 @@
  * @module
  * Detects values whose content `JSON.stringify` silently drops, such as a `Map`, an `ArrayBuffer` or a `Response`.
  *
- * At the top level, such a value is a mistake and causes an error. When nested, it may be irrelevant to the program, so
- * only its path is logged. A nested one is serialized as `{}`, so a value is searched only if its JSON contains `{}`.
+ * At the top level, such a value is a mistake and causes an error. A nested value of this kind may be irrelevant to the
+ * program, so only its path is logged. It is serialized as `{}`, so the search runs only if the JSON contains `{}`.
  */
 import { asRecord } from "../as-record.ts";
 import { warnOnce } from "../warnings.ts";
@@ -65,8 +65,9 @@ export function warnAboutDroppedContent(
 }
 
 /**
- * Built-in classes have a `Symbol.toStringTag`, except for Node.js streams and for the classes of Workers with an old
- * compatibility date.
+ * Returns the class name of a value whose content JSON would drop, or undefined for any other value. Built-in classes
+ * have a `Symbol.toStringTag`, except for Node.js streams and for the classes of Workers with an old compatibility
+ * date.
  */
 function opaqueKind(value: unknown): string | undefined {
   if (typeof value !== "object" || value === null || Array.isArray(value)) return undefined;

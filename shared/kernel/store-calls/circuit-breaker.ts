@@ -16,12 +16,15 @@ import type { UpstreamFault } from "../errors.ts";
 
 export const FAILURES_TO_OPEN = 5;
 /**
- * A slow disk can stall a store for a second. Callers with a later deadline should wait for the store instead of being
- * rejected.
+ * The failures must span this long before the breaker opens. A slow disk can stall a store for a second, and callers
+ * with a later deadline should wait for the store instead of being rejected.
  */
 export const OPEN_AFTER_MS = 900;
 export const OPEN_MS = 1_000;
-/** A shorter timeout is no evidence that the store is down. */
+/**
+ * A timeout counts as a failure only if it is at least this long. A shorter timeout is no evidence that the store is
+ * down.
+ */
 export const SILENCE_MS = 300;
 
 export type BreakerState = "closed" | "open" | "half_open";

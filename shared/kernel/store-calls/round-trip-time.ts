@@ -16,7 +16,7 @@ export const INITIAL_TIMEOUT_MS = 1_200;
 /** Upper bound on the estimated timeout. */
 export const TIMEOUT_MAX_MS = 3_000;
 
-/** TCP handshake, TLS handshake, request. */
+/** Round trips of a request on a new connection: the TCP handshake, the TLS handshake, and the request itself. */
 const TRIPS_OF_NEW_CONNECTION = 3;
 
 /** Alpha, beta and K of the RFC. */

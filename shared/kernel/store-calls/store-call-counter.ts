@@ -18,11 +18,12 @@ import type { Clock } from "../time.ts";
 export const STORE_CALLS_IN_FLIGHT_MAX = 6;
 
 /**
- * One additional request may stay open after its timeout (see `store-link.ts`), which still leaves a connection free.
+ * Maximum number of concurrent calls to one database. One additional request may stay open after its timeout (see
+ * `store-link.ts`), which still leaves a connection free for other databases.
  */
 const DATABASE_CALLS_IN_FLIGHT_MAX = STORE_CALLS_IN_FLIGHT_MAX - 2;
 
-/** A longer queue indicates a bug in the caller's fan-out. */
+/** Maximum number of calls that wait for a connection. A longer queue indicates a bug in the caller's fan-out. */
 const STORE_CALLS_QUEUED_MAX = 1_000;
 
 export interface Spent {

@@ -77,7 +77,7 @@ export interface StoreLink {
 export function storeLink({ dependency, clock, breaker }: StoreLinkOptions): StoreLink {
   const roundTrip = roundTripEstimator();
   let requests = 0;
-  /** Which request got the latest response, and when. */
+  /** The number of the request that got the latest response, and the time of that response. */
   let latest = { number: 0, atMs: Number.NEGATIVE_INFINITY };
   let leftOpenUntilMs = Number.NEGATIVE_INFINITY;
   /** Whether the store has missed an adequate timeout and has not responded since. */

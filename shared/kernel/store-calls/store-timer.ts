@@ -15,10 +15,10 @@ import type { After, Clock, Timer } from "../time.ts";
  */
 const STEP_MS = 100;
 
-/** A shorter delay is ordinary jitter. */
+/** A timer that fires at least this late indicates a stall. A shorter delay is ordinary jitter. */
 const STALL_MS_MIN = 50;
 
-/** Reading the clock this often takes more than a millisecond on any machine. */
+/** Number of clock reads with which to detect a frozen clock. They take more than a millisecond on any machine. */
 const CLOCK_READS = 100_000;
 
 export interface StoreTimerOptions {
