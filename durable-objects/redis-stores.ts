@@ -4,7 +4,7 @@
  */
 import { redisDatabases } from "../shared/config/databases.ts";
 import type { WorkerEnv } from "../shared/config/read-binding.ts";
-import { type ReadStores, readStores } from "../shared/config/redis-stores.ts";
+import { type ParsedStoresConfig, readStores } from "../shared/config/redis-stores.ts";
 import type { Deadline } from "../shared/kernel/deadline.ts";
 import { UpstreamError } from "../shared/kernel/errors.ts";
 import {
@@ -17,7 +17,7 @@ import type { RedisPort } from "../shared/redis/port.ts";
 import { type RedisDatabase, upstashDatabase } from "../shared/redis/upstash.ts";
 
 export interface ObjectStores {
-  readonly config: ReadStores;
+  readonly config: ParsedStoresConfig;
   /**
    * Returns a client for the named database (see `redisDatabases`), whose calls end at the deadline.
    *

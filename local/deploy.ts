@@ -4,9 +4,9 @@
  * Nothing is changed anywhere before every check has passed.
  */
 import { neon } from "@neondatabase/serverless";
-import { readConfig, settingFaults } from "../shared/config/config.ts";
+import { listSettingErrors, readConfig } from "../shared/config/config.ts";
 import { readLocationHint } from "../shared/config/location-hint.ts";
-import type { SettingFault } from "../shared/config/read-binding.ts";
+import type { SettingError } from "../shared/config/read-binding.ts";
 import { readCommandLine } from "./command/command-line.ts";
 import { commandText, IS_PACKAGE, pagePath, ROOT } from "./command/install-location.ts";
 import { withArguments } from "./command/suggest-command.ts";
@@ -241,9 +241,9 @@ async function findProblems(deployment: Deployment): Promise<readonly Problem[]>
   ];
 }
 
-function configFaults(values: Readonly<Record<string, string>>): readonly SettingFault[] {
+function configFaults(values: Readonly<Record<string, string>>): readonly SettingError[] {
   const hint = readLocationHint(values);
-  return [...settingFaults(readConfig(values)), ...(hint.kind === "malformed" ? [hint] : [])];
+  return [...listSettingErrors(readConfig(values)), ...(hint.kind === "malformed" ? [hint] : [])];
 }
 
 function schemaProblems({ kind }: SchemaTarget): readonly Problem[] {

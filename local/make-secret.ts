@@ -6,8 +6,8 @@
  */
 import { createHash, randomBytes } from "node:crypto";
 import {
+  hasMixedScopes,
   isKeyScope,
-  isMixed,
   MAIN_TENANT,
   SCOPES,
   SCOPES_DEFAULT,
@@ -84,7 +84,7 @@ function scopesProblem(): string | null {
   if (!scopes.every(isKeyScope)) {
     return `With --patterns, choose the scopes from ${TENANT_SCOPES.join(", ")}.`;
   }
-  return isMixed(scopes)
+  return hasMixedScopes(scopes)
     ? "Either all of a key's scopes name a pattern, or none does. Do not mix the two forms."
     : null;
 }

@@ -8,7 +8,7 @@ export interface CorruptLocation {
 }
 
 /** Describes the damage for a key whose last write was in a damaged row of the log. */
-export function lostInLog(row: number): CorruptLocation {
+export function lostWriteLocation(row: number): CorruptLocation {
   const detail = "this row of the log was damaged, and the last write of each of its keys is lost";
   return { table: "wal", block: row, detail };
 }

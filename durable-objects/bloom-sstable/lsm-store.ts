@@ -32,7 +32,7 @@ import type { GroupCommitWindow } from "../group-commit-window.ts";
 import { Compactor } from "./compaction/compactor.ts";
 import { Corrupt } from "./corruption.ts";
 import { Expiry } from "./expiry.ts";
-import { KEYS_AT_ONCE, type ReadEntry, readMany } from "./read-many.ts";
+import { LOOKUP_CONCURRENCY, type ReadEntry, readMany } from "./read-many.ts";
 import { Headroom } from "./rows/headroom.ts";
 import type { Sql } from "./rows/sql.ts";
 import { StoreRows } from "./rows/store-rows.ts";
@@ -44,12 +44,12 @@ import { type KeyLookup, StoreState } from "./store-state.ts";
 import { ALL_KEYS, type KeyRange } from "./table/byte-key.ts";
 import { LOST, type StoreEntry, withoutValue } from "./table/entry.ts";
 import type { TableMeta } from "./table/table.ts";
-import { VERIFY_BYTES, type Verified, type VerifiedParts, verify } from "./verify.ts";
+import { VERIFY_BYTES, type VerifyParts, type VerifyResult, verify } from "./verify.ts";
 import { Backpressure } from "./write/backpressure.ts";
-import { type Committed, Committer, type PendingWrite } from "./write/committer.ts";
+import { type CommitResult, Committer, type PendingWrite } from "./write/committer.ts";
 import { flush } from "./write/flush.ts";
 import { IdempotencyCache } from "./write/idempotency-cache.ts";
-import type { Account } from "./write/isolate-memory.ts";
+import type { MemoryAccount } from "./write/isolate-memory.ts";
 import { SpaceGuard } from "./write/space-guard.ts";
 import { WriteGroup } from "./write/write-group.ts";
 import type {
@@ -66,18 +66,18 @@ const WAKE_INTERVAL_MS = 1_000;
  * Number of tables to delete before yielding to requests. Deleting is slow, because SQLite reads every page that it
  * frees.
  */
-const REMOVED_AT_ONCE = 4;
+const DELETE_BATCH_SIZE = 4;
 
 /**
  * A placeholder value with which backpressure estimates the size of an increment. A counter's value never exceeds 25
  * bytes.
  */
-const COUNTER = { type: "application/json", value: new Uint8Array(25) };
+const COUNTER_PLACEHOLDER = { type: "application/json", value: new Uint8Array(25) };
 
 export interface LsmParts {
   readonly sql: Sql;
   readonly storage: TableStorage;
-  readonly account: Account;
+  readonly account: MemoryAccount;
   readonly settings: SizeSettings;
   readonly clock: () => number;
   readonly sleep: Sleep;
@@ -97,12 +97,12 @@ export class LsmStore {
   readonly #expiry: Expiry;
   readonly #committer: Committer;
   readonly #compactor: Compactor;
-  readonly #group: WriteGroup<PendingWrite, Committed>;
+  readonly #group: WriteGroup<PendingWrite, CommitResult>;
   readonly #backpressure: Backpressure;
   #background: Promise<unknown> = Promise.resolve();
   #isFlushing = false;
   #hasNoOrphans = false;
-  #wokenAtMs = 0;
+  #lastWakeMs = 0;
 
   /** @throws Corrupt when the log or the manifest is damaged so badly that no key can be served */
   constructor(parts: LsmParts) {
@@ -129,7 +129,7 @@ export class LsmStore {
       parts.commitWindow,
     );
     const onBehind = () => this.#wakeBackground();
-    const collect = () => this.#collect(ALL_KEYS);
+    const collect = () => this.#collectGarbage(ALL_KEYS);
     const space = new SpaceGuard({ ...parts, state, rows, headroom, compactor, collect });
     const shared = { state, rows, account, settings, clock, sleep, onBehind, space };
     this.#backpressure = new Backpressure({ ...shared, after: parts.after, background: this });
@@ -138,7 +138,7 @@ export class LsmStore {
   }
 
   /** The internals that `stats` and `verify` need. */
-  get parts(): VerifiedParts & { readonly account: Account; readonly stalls: number } {
+  get parts(): VerifyParts & { readonly account: MemoryAccount; readonly stalls: number } {
     const { account } = this.#parts;
     return { state: this.#state, rows: this.#rows, account, stalls: this.#backpressure.stalls };
   }
@@ -186,7 +186,7 @@ export class LsmStore {
   async write(write: StoreWrite | StoreIncrement): Promise<StoreWritten> {
     const replayed = this.#committer.findReplay(write);
     if (replayed !== null) return replayed;
-    const content = "by" in write ? COUNTER : write.content;
+    const content = "by" in write ? COUNTER_PLACEHOLDER : write.content;
     const asBatch = { operations: [{ key: write.key, content }], expiresAtMs: write.expiresAtMs };
     return await this.#backpressure.during(asBatch, async () => {
       for (;;) {
@@ -215,8 +215,10 @@ export class LsmStore {
 
   /** @throws Corrupt */
   scan(range: Range): Promise<Page> {
-    const onGarbage = (passed: KeyRange) => {
-      void this.#collect(passed).then(() => this.prepareWork() && this.#parts.onWork());
+    const onGarbage = (scannedRange: KeyRange) => {
+      void this.#collectGarbage(scannedRange).then(
+        () => this.prepareWork() && this.#parts.onWork(),
+      );
     };
     return scan(this.#state, range, { ...this.#parts, expiry: this.#expiry, onGarbage });
   }
@@ -225,9 +227,9 @@ export class LsmStore {
   flush(): Promise<void> {
     return this.#enqueue(async () => {
       // If an earlier flush failed, its memtable is flushed first, and the current memtable needs a second flush.
-      const isLeftOver = this.#state.frozen !== null;
+      const hasFailedFlush = this.#state.frozen !== null;
       await this.#flushFrozen();
-      if (isLeftOver) await this.#flushFrozen();
+      if (hasFailedFlush) await this.#flushFrozen();
     });
   }
 
@@ -279,7 +281,7 @@ export class LsmStore {
   }
 
   /** Checks the next part of the rows and tables. `after` is where the previous call stopped. */
-  verify(after: string, bytesMax: number = VERIFY_BYTES): Promise<Verified> {
+  verify(after: string, bytesMax: number = VERIFY_BYTES): Promise<VerifyResult> {
     const { clock, sleep } = this.#parts;
     return verify(this.parts, after, { clock, pause: () => sleep(0), bytesMax });
   }
@@ -317,8 +319,8 @@ export class LsmStore {
     const conditional = operations.filter(
       ({ condition }) => condition && condition.kind !== "none",
     );
-    for (let at = 0; at < conditional.length; at += KEYS_AT_ONCE) {
-      await Promise.all(conditional.slice(at, at + KEYS_AT_ONCE).map(lookUpKey));
+    for (let at = 0; at < conditional.length; at += LOOKUP_CONCURRENCY) {
+      await Promise.all(conditional.slice(at, at + LOOKUP_CONCURRENCY).map(lookUpKey));
     }
     return lookup;
   }
@@ -333,7 +335,7 @@ export class LsmStore {
     }
   }
 
-  async #commit(pending: PendingWrite): Promise<Exclude<Committed, Corrupt>> {
+  async #commit(pending: PendingWrite): Promise<Exclude<CommitResult, Corrupt>> {
     const result = await this.#group.add(pending);
     if (result instanceof Corrupt) throw result;
     if (this.#state.isFull(this.#parts.settings) && !this.#isFlushing) {
@@ -356,8 +358,8 @@ export class LsmStore {
 
   #wakeBackground(): void {
     const { clock, onWork } = this.#parts;
-    if (clock() < this.#wokenAtMs + WAKE_INTERVAL_MS) return;
-    this.#wokenAtMs = clock();
+    if (clock() < this.#lastWakeMs + WAKE_INTERVAL_MS) return;
+    this.#lastWakeMs = clock();
     onWork();
   }
 
@@ -389,25 +391,25 @@ export class LsmStore {
   }
 
   /** Schedules garbage collection for a range. Flushes first, so that data hidden by the memtable is included. */
-  async #collect(range: KeyRange): Promise<void> {
+  async #collectGarbage(range: KeyRange): Promise<void> {
     // If this flush fails, `work()` retries it and reports the error.
     await this.flush().catch(() => {});
     this.#compactor.planCollection(range);
   }
 
   async #remove(tables: readonly string[]): Promise<void> {
-    for (let at = 0; at < tables.length; at += REMOVED_AT_ONCE) {
+    for (let at = 0; at < tables.length; at += DELETE_BATCH_SIZE) {
       if (at > 0) await this.#parts.sleep(0);
-      await this.#parts.storage.remove(tables.slice(at, at + REMOVED_AT_ONCE));
+      await this.#parts.storage.remove(tables.slice(at, at + DELETE_BATCH_SIZE));
     }
   }
 
   #enqueue<Result>(work: () => Promise<Result>): Promise<Result> {
-    const turn = this.#background.then(work);
-    this.#background = turn.catch(() => {
+    const task = this.#background.then(work);
+    this.#background = task.catch(() => {
       // The failed task may have left a table that is not in the manifest.
       this.#hasNoOrphans = false;
     });
-    return turn;
+    return task;
   }
 }

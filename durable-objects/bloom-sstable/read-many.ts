@@ -1,12 +1,12 @@
 import { tablesFor } from "./compaction/levels.ts";
-import { Corrupt, lostInLog } from "./corruption.ts";
+import { Corrupt, lostWriteLocation } from "./corruption.ts";
 import type { Expiry } from "./expiry.ts";
 import type { StoreState } from "./store-state.ts";
-import { Lost, ownEntry, type StoreEntry, withoutValue } from "./table/entry.ts";
-import type { Account } from "./write/isolate-memory.ts";
+import { Lost, type StoreEntry, withCopiedValue, withoutValue } from "./table/entry.ts";
+import type { MemoryAccount } from "./write/isolate-memory.ts";
 
 /** Number of keys to look up in tables concurrently. Each lookup loads a block, which may be as large as its value. */
-export const KEYS_AT_ONCE = 10;
+export const LOOKUP_CONCURRENCY = 10;
 
 export interface ReadEntry {
   readonly entry: StoreEntry;
@@ -17,7 +17,7 @@ export interface ReadEntry {
 export interface ReadManyParts {
   /** The maximum total size of the values. */
   readonly bytesMax: number;
-  readonly account: Pick<Account, "add">;
+  readonly account: Pick<MemoryAccount, "add">;
   readonly expiry: Expiry;
 }
 
@@ -31,28 +31,30 @@ export async function readMany(
   keys: readonly string[],
   { bytesMax, account, expiry }: ReadManyParts,
 ): Promise<readonly (ReadEntry | null)[]> {
-  const found: (ReadEntry | null)[] = [];
+  const results: (ReadEntry | null)[] = [];
   let heldBytes = 0;
   const nowMs = expiry.nowMs();
   const toReadEntry = (newest: StoreEntry | null): ReadEntry | null => {
     const entry = expiry.existing(newest, nowMs);
     if (entry === null || entry.content === null) return null;
-    if (entry.content instanceof Lost) throw new Corrupt(lostInLog(entry.sequence));
+    if (entry.content instanceof Lost) throw new Corrupt(lostWriteLocation(entry.sequence));
     const { length } = entry.content.value;
     if (heldBytes + length > bytesMax) return { entry: withoutValue(entry), isCut: true };
     heldBytes += length;
     account.add(length);
-    return { entry: ownEntry(entry), isCut: false };
+    return { entry: withCopiedValue(entry), isCut: false };
   };
   // Do not await between the next two lines, or some keys could reflect a write that others do not.
-  const recent = keys.map((key) => state.inMemory(key));
+  const memtableEntries = keys.map((key) => state.inMemory(key));
   const { levels, reader } = state;
   const find = async (key: string, index: number) =>
-    recent[index] ?? (await reader.find(tablesFor(levels, key), key));
+    memtableEntries[index] ?? (await reader.find(tablesFor(levels, key), key));
   const read = async () => {
-    for (let at = 0; at < keys.length; at += KEYS_AT_ONCE) {
-      const next = keys.slice(at, at + KEYS_AT_ONCE).map((key, offset) => find(key, at + offset));
-      found.push(...(await Promise.all(next)).map(toReadEntry));
+    for (let at = 0; at < keys.length; at += LOOKUP_CONCURRENCY) {
+      const next = keys
+        .slice(at, at + LOOKUP_CONCURRENCY)
+        .map((key, offset) => find(key, at + offset));
+      results.push(...(await Promise.all(next)).map(toReadEntry));
     }
   };
   try {
@@ -60,5 +62,5 @@ export async function readMany(
   } finally {
     account.add(-heldBytes);
   }
-  return found;
+  return results;
 }

@@ -1,13 +1,13 @@
 import { createRun, merge, type Run } from "./compaction/merge.ts";
 import { tableIterator } from "./compaction/table-iterator.ts";
-import { Corrupt, lostInLog } from "./corruption.ts";
+import { Corrupt, lostWriteLocation } from "./corruption.ts";
 import type { Expiry } from "./expiry.ts";
 import type { SizeSettings } from "./size-settings.ts";
 import type { StoreState } from "./store-state.ts";
 import type { KeyRange } from "./table/byte-key.ts";
 import { byteKey } from "./table/byte-key.ts";
-import { type KeyedEntry, Lost, ownEntry, withoutValue } from "./table/entry.ts";
-import type { Account } from "./write/isolate-memory.ts";
+import { type KeyedEntry, Lost, withCopiedValue, withoutValue } from "./table/entry.ts";
+import type { MemoryAccount } from "./write/isolate-memory.ts";
 
 /** The size of an entry in a response, excluding its key, type and value. */
 const ENTRY_OVERHEAD_BYTES = 100;
@@ -16,7 +16,7 @@ const SKIPPED_BYTES_MAX = 8 * 1_024 * 1_024;
 /** A page that reads this many bytes of deleted, expired and replaced values triggers garbage collection. */
 const GARBAGE_BYTES_MAX = SKIPPED_BYTES_MAX / 2;
 /** The maximum size of a page while memory is scarce. */
-const SHORT_PAGE_BYTES = 256 * 1_024;
+const LOW_MEMORY_PAGE_BYTES = 256 * 1_024;
 
 export interface Range extends KeyRange {
   readonly entriesMax: number;
@@ -37,7 +37,7 @@ export interface Page {
 const sizeInJson = (key: string, type: string) => JSON.stringify([key, byteKey(type)]).length;
 
 export interface ScanParts {
-  readonly account: Pick<Account, "add" | "pressure">;
+  readonly account: Pick<MemoryAccount, "add" | "pressure">;
   readonly expiry: Expiry;
   readonly settings: Pick<SizeSettings, "goneMax">;
   /** Called when a page has skipped a lot of garbage in this range. */
@@ -57,12 +57,12 @@ export async function scan(state: StoreState, range: Range, parts: ScanParts): P
     const { levels, reader } = state;
     const [flushed = [], ...deeper] = levels;
     const runs = [...flushed.map((table) => [table]), ...deeper];
-    const recent = state.recent(range, { liveMax: range.entriesMax + 1, nowMs });
-    const all = [
-      ...recent.map(createRun),
+    const memtableEntries = state.recent(range, { liveMax: range.entriesMax + 1, nowMs });
+    const allRuns = [
+      ...memtableEntries.map(createRun),
       ...runs.map((tables) => page.metered(tableIterator(reader, tables, range))),
     ];
-    await merge(all, (entry) => page.take(entry), range);
+    await merge(allRuns, (entry) => page.take(entry), range);
   };
   try {
     await state.pins.during(read);
@@ -88,13 +88,13 @@ class PageBuilder {
   #deadKeys = 0;
   /**
    * Total value sizes. `#readBytes` covers all values in the fully merged blocks, `#liveBytes` the values of live keys,
-   * and `#unwantedBytes` the live values that were not requested.
+   * and `#omittedValueBytes` the live values that were not requested.
    */
   #readBytes = 0;
   #liveBytes = 0;
-  #unwantedBytes = 0;
-  #last = "";
-  #isOver = true;
+  #omittedValueBytes = 0;
+  #lastKey = "";
+  #isRangeComplete = true;
 
   constructor(range: Range, parts: ScanParts & { readonly nowMs: number }) {
     this.#range = range;
@@ -102,7 +102,7 @@ class PageBuilder {
   }
 
   get after(): string | null {
-    return this.#isOver ? null : this.#last;
+    return this.#isRangeComplete ? null : this.#lastKey;
   }
 
   get hasSkippedMuch(): boolean {
@@ -138,19 +138,19 @@ class PageBuilder {
     if (this.#isPastRange(entry.key)) return false;
     const { expiry, nowMs } = this.#parts;
     const isLive = expiry.existing(entry, nowMs) !== null;
-    const shown = isLive && this.#range.hasValues !== false ? entry : withoutValue(entry);
+    const listedEntry = isLive && this.#range.hasValues !== false ? entry : withoutValue(entry);
     if (isLive) {
       this.#liveBytes += sizeOfValue(entry);
-      this.#unwantedBytes += sizeOfValue(entry) - sizeOfValue(shown);
+      this.#omittedValueBytes += sizeOfValue(entry) - sizeOfValue(listedEntry);
     } else this.#deadKeys += 1;
-    this.#isOver =
+    this.#isRangeComplete =
       this.#deadKeys <= this.#parts.settings.goneMax &&
-      this.#garbageBytes + this.#unwantedBytes <= SKIPPED_BYTES_MAX &&
-      (!isLive || this.#hasRoomFor(shown));
-    if (!this.#isOver) return false;
-    if (entry.content instanceof Lost) throw new Corrupt(lostInLog(entry.sequence));
-    if (isLive) this.#add(shown);
-    this.#last = entry.key;
+      this.#garbageBytes + this.#omittedValueBytes <= SKIPPED_BYTES_MAX &&
+      (!isLive || this.#hasRoomFor(listedEntry));
+    if (!this.#isRangeComplete) return false;
+    if (entry.content instanceof Lost) throw new Corrupt(lostWriteLocation(entry.sequence));
+    if (isLive) this.#add(listedEntry);
+    this.#lastKey = entry.key;
     return true;
   }
 
@@ -163,15 +163,15 @@ class PageBuilder {
     const { entriesMax, bytesMax } = this.#range;
     this.#bytes += sizeInJson(key, content?.type ?? "") + ENTRY_OVERHEAD_BYTES;
     this.#bytes += content?.value.length ?? 0;
-    const isShort = this.#parts.account.pressure() > 0;
-    const pageBytes = isShort ? Math.min(SHORT_PAGE_BYTES, bytesMax) : bytesMax;
+    const isMemoryScarce = this.#parts.account.pressure() > 0;
+    const pageBytes = isMemoryScarce ? Math.min(LOW_MEMORY_PAGE_BYTES, bytesMax) : bytesMax;
     const { length } = this.entries;
     return length < entriesMax && (length === 0 || this.#bytes <= pageBytes);
   }
 
   #add(entry: KeyedEntry): void {
     // Copied, because a view would keep its whole block in memory.
-    this.entries.push(ownEntry(entry));
+    this.entries.push(withCopiedValue(entry));
     this.#heldBytes += sizeOfValue(entry);
     this.#parts.account.add(sizeOfValue(entry));
   }

@@ -28,21 +28,21 @@ import type { TableStorage } from "./storage/table-storage.ts";
 import { StoreRegistry } from "./store-registry.ts";
 import { type ReadValue, readValue, type StoredValue, storedValue } from "./stored-value.ts";
 import { byteKey, endOfPrefix, textOfKey } from "./table/byte-key.ts";
-import { ownEntry } from "./table/entry.ts";
-import type { Verified } from "./verify.ts";
+import { withCopiedValue } from "./table/entry.ts";
+import type { VerifyResult } from "./verify.ts";
 import { IsolateMemory } from "./write/isolate-memory.ts";
 import type { StoreBatch, StoreIncrement, StoreWrite, StoreWritten } from "./write-types.ts";
 
 /** Shared by all stores in this isolate, because they share its memory. */
-const LEDGER = new IsolateMemory();
+const ISOLATE_MEMORY = new IsolateMemory();
 
 /** Maximum total size of the values in a response. Base64 adds a third, and a response is limited to 4 MiB. */
 const PAGE_BYTES_MAX = 3 * 1_024 * 1_024;
 /** How often to check whether replaced tables are still being read. */
-const READ_MS = 1_000;
+const PINNED_TABLES_POLL_MS = 1_000;
 
 /** The deadline of a call to the Redis cache. The cache itself uses a shorter timeout. */
-const CACHE_MS = 1_000;
+const CACHE_DEADLINE_MS = 1_000;
 
 const clock = () => Date.now();
 
@@ -71,7 +71,7 @@ export interface ListQuery {
   readonly hasValues?: boolean;
 }
 
-export interface Listed {
+export interface ListResult {
   readonly items: readonly (StoredValue & { readonly key: string })[];
   /** The next page starts after this key; null on the last page. */
   readonly next: string | null;
@@ -97,7 +97,7 @@ registerExportedClass("SstableStore");
 export class SstableStore extends DurableObject<WorkerEnv> {
   /** The storage engine, or the location of the damage if a damaged log or manifest prevents the store from opening. */
   #store: LsmStore | CorruptLocation;
-  readonly #partsInRedis: PartCounts = { hits: 0, misses: 0 };
+  readonly #redisCacheCounts: PartCounts = { hits: 0, misses: 0 };
   #isAlarmRunning = false;
   readonly #registry: StoreRegistry;
 
@@ -111,15 +111,15 @@ export class SstableStore extends DurableObject<WorkerEnv> {
     return this.#run(async (store) => {
       const entry = await store.get(byteKey(key));
       // Copied, because a view would be sent together with its whole block.
-      return entry && storedValue(ownEntry(entry), store.nowMs);
+      return entry && storedValue(withCopiedValue(entry), store.nowMs);
     });
   }
 
   /** Reads several keys from one snapshot, in the given order. The result is null for a key that does not exist. */
   mget(keys: readonly string[]): Promise<OrDamaged<readonly (ReadValue | null)[]>> {
     return this.#run(async (store) => {
-      const found = await store.getMany(keys.map(byteKey), PAGE_BYTES_MAX);
-      return found.map((read) => readValue(read, store.nowMs));
+      const entries = await store.getMany(keys.map(byteKey), PAGE_BYTES_MAX);
+      return entries.map((read) => readValue(read, store.nowMs));
     });
   }
 
@@ -157,20 +157,26 @@ export class SstableStore extends DurableObject<WorkerEnv> {
   }
 
   writeBatch({ operations, ...batch }: StoreBatch): Promise<OrDamaged<StoreWritten>> {
-    const inBytes = operations.map((operation) => ({ ...operation, key: byteKey(operation.key) }));
-    return this.#run((store) => store.writeBatch({ ...batch, operations: inBytes }), "write");
+    const encodedOperations = operations.map((operation) => ({
+      ...operation,
+      key: byteKey(operation.key),
+    }));
+    return this.#run(
+      (store) => store.writeBatch({ ...batch, operations: encodedOperations }),
+      "write",
+    );
   }
 
-  list(query: ListQuery): Promise<OrDamaged<Listed | null>> {
+  list(query: ListQuery): Promise<OrDamaged<ListResult | null>> {
     const { prefix, start, end, limit, known, ...options } = query;
     return this.#run(async (store) => {
       if (known !== undefined && !(await store.hasEntry(byteKey(known)))) return null;
       const [first, last] = [byteKey(prefix), endOfPrefix(byteKey(prefix))];
-      const [from, until] = [byteKey(start), end === null ? null : byteKey(end)];
+      const [from, queryEnd] = [byteKey(start), end === null ? null : byteKey(end)];
       const page = await store.scan({
         ...options,
         from: from > first ? from : first,
-        end: until !== null && (last === null || until < last) ? until : last,
+        end: queryEnd !== null && (last === null || queryEnd < last) ? queryEnd : last,
         entriesMax: limit,
         bytesMax: PAGE_BYTES_MAX,
       });
@@ -186,7 +192,7 @@ export class SstableStore extends DurableObject<WorkerEnv> {
    * Like `list`, in descending order. It is a separate method so that an older version of the object fails the call
    * instead of listing in ascending order.
    */
-  listReversed(query: ListQuery): Promise<OrDamaged<Listed | null>> {
+  listReversed(query: ListQuery): Promise<OrDamaged<ListResult | null>> {
     return this.list({ ...query, isReversed: true });
   }
 
@@ -209,12 +215,12 @@ export class SstableStore extends DurableObject<WorkerEnv> {
   }
 
   /** Checks the next part of the stored data. `after` is where the previous call stopped. */
-  verify(after: string): Promise<OrDamaged<Verified>> {
+  verify(after: string): Promise<OrDamaged<VerifyResult>> {
     return this.#run((store) => store.verify(after));
   }
 
   stats(): Promise<OrDamaged<StoreStats>> {
-    return this.#run(async (store) => collectStats(store, this.#partsInRedis));
+    return this.#run(async (store) => collectStats(store, this.#redisCacheCounts));
   }
 
   /**
@@ -233,7 +239,7 @@ export class SstableStore extends DurableObject<WorkerEnv> {
     const hasWork = this.#store.prepareWork();
     const { hasPinnedTables, nextExpiryMs } = this.#store;
     if (hasWork) await this.ctx.storage.setAlarm(clock());
-    else if (hasPinnedTables) await this.ctx.storage.setAlarm(clock() + READ_MS);
+    else if (hasPinnedTables) await this.ctx.storage.setAlarm(clock() + PINNED_TABLES_POLL_MS);
     else if (nextExpiryMs !== null) await this.ctx.storage.setAlarm(nextExpiryMs);
   }
 
@@ -244,10 +250,12 @@ export class SstableStore extends DurableObject<WorkerEnv> {
 
   #open({ dropsDamage } = { dropsDamage: false }): LsmStore | CorruptLocation {
     const sql = objectSql(this.ctx.storage);
-    const inRows = sqliteTables(sql);
+    const sqliteStorage = sqliteTables(sql);
     const { SSTABLES: bucket } = this.env as StoreBindings;
     const { id } = this.ctx;
-    const storage = bucket ? migratingTables(inRows, this.#inR2(bucket)) : inRows;
+    const storage = bucket
+      ? migratingTables(sqliteStorage, this.#openR2Storage(bucket))
+      : sqliteStorage;
     try {
       if (dropsDamage) dropDamagedRows(sql);
       return new LsmStore({
@@ -255,7 +263,7 @@ export class SstableStore extends DurableObject<WorkerEnv> {
         storage,
         // Flush through the stub, because the caller may be another Durable Object, which cannot access this object's
         // storage.
-        account: LEDGER.open(async () => await this.#stores()?.get(id).flush()),
+        account: ISOLATE_MEMORY.open(async () => await this.#stores()?.get(id).flush()),
         settings: bucket ? R2_SIZES : DEFAULT_SIZES,
         clock,
         sleep,
@@ -276,7 +284,7 @@ export class SstableStore extends DurableObject<WorkerEnv> {
     return (this.env as StoreBindings).SSTABLE_STORE ?? exportedNamespace("SSTABLE_STORE");
   }
 
-  #inR2(bucket: R2Bucket): TableStorage {
+  #openR2Storage(bucket: R2Bucket): TableStorage {
     const { instance, redis } = readStores({ ...this.env });
     const tables = r2Tables(bucket, `${instance}/${this.ctx.id}/`);
     if (redis === null) return tables;
@@ -285,9 +293,12 @@ export class SstableStore extends DurableObject<WorkerEnv> {
     return cachedTables({
       tables,
       redis: () =>
-        database.port({ traffic: storeTraffic(clock), deadline: deadlineAfter(clock, CACHE_MS) }),
+        database.port({
+          traffic: storeTraffic(clock),
+          deadline: deadlineAfter(clock, CACHE_DEADLINE_MS),
+        }),
       cacheKey: (table, part) => storeKey(space, "part", table, part),
-      counts: this.#partsInRedis,
+      counts: this.#redisCacheCounts,
     });
   }
 

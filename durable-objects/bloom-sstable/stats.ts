@@ -1,7 +1,7 @@
 import { sizeOfLevel } from "./compaction/levels.ts";
 import type { CorruptLocation } from "./corruption.ts";
 import type { LsmStore } from "./lsm-store.ts";
-import { LEDGER_BYTES_MAX } from "./write/isolate-memory.ts";
+import { ISOLATE_BYTES_MAX } from "./write/isolate-memory.ts";
 
 export interface StoreStats {
   readonly memtableBytes: number;
@@ -59,7 +59,7 @@ export function collectStats(store: LsmStore, l2: StoreStats["cache"]["l2"]): St
       return { level, tables: tables.length, bytes: bytes[level] ?? 0 };
     }),
     ledgerBytes: account.ledgerBytes,
-    ledgerLimitBytes: LEDGER_BYTES_MAX,
+    ledgerLimitBytes: ISOLATE_BYTES_MAX,
     writeAmplification: ratio(storedBytes, userBytes),
     readAmplification: ratio(blocksRead, finds),
     spaceAmplification: ratio(

@@ -8,7 +8,7 @@
 import type { StoreWrite, StoreWritten } from "./write-types.ts";
 
 const REGISTERED_KEY = "listed";
-const WRITE_MS = 10_000;
+const WRITE_TIMEOUT_MS = 10_000;
 const STORE_NAME = /^([^/]+)\/(.+\/.+)$/;
 
 interface Stores {
@@ -20,7 +20,7 @@ interface Stores {
 export class StoreRegistry {
   /** Whether the store is registered. Always true for the registry itself. */
   isDone: boolean;
-  #adding: Promise<void> | null = null;
+  #pendingRegistration: Promise<void> | null = null;
   readonly #ctx: DurableObjectState;
   readonly #stores: () => Stores | undefined;
 
@@ -33,10 +33,10 @@ export class StoreRegistry {
 
   /** Registers the store. Concurrent calls share one write. Rejects if the registry does not accept the write. */
   add(): Promise<void> {
-    this.#adding ??= this.#write().finally(() => {
-      this.#adding = null;
+    this.#pendingRegistration ??= this.#write().finally(() => {
+      this.#pendingRegistration = null;
     });
-    return this.#adding;
+    return this.#pendingRegistration;
   }
 
   async #write(): Promise<void> {
@@ -49,7 +49,7 @@ export class StoreRegistry {
         content: { type: "text/plain", value: new Uint8Array() },
         op: { id, body: "", nonce: id },
         condition: { kind: "none" },
-        expiresAtMs: Date.now() + WRITE_MS,
+        expiresAtMs: Date.now() + WRITE_TIMEOUT_MS,
       });
     if (reply?.answer?.kind !== "written")
       throw new Error("Could not add this store to the registry of stores. Retry the write.");

@@ -6,19 +6,19 @@
  *    crash.
  * 2. A memtable that is being flushed (`frozen`) still serves reads, after the new memtable and before all tables.
  */
-import { entrySize, guessHiddenBytes, shrinkage } from "./compaction/garbage.ts";
+import { entrySize, estimateHiddenBytes, shrinkage } from "./compaction/garbage.ts";
 import { type Levels, sizeOfLevel, tablesFor } from "./compaction/levels.ts";
 import { PinnedTables } from "./compaction/pinned-tables.ts";
-import { Corrupt, lostInLog } from "./corruption.ts";
+import { Corrupt, lostWriteLocation } from "./corruption.ts";
 import type { StoreRows } from "./rows/store-rows.ts";
 import { entriesOfLogRow, sizeOfLogRow } from "./rows/wal-row.ts";
 import type { SizeSettings } from "./size-settings.ts";
 import type { TableReader } from "./storage/table-reader.ts";
 import type { KeyRange } from "./table/byte-key.ts";
-import { isLive, type KeyedEntry, Lost, ownEntry, type StoreEntry } from "./table/entry.ts";
+import { isLive, type KeyedEntry, Lost, type StoreEntry, withCopiedValue } from "./table/entry.ts";
 import type { TableMeta } from "./table/table.ts";
-import type { Account } from "./write/isolate-memory.ts";
-import { type LiveMax, Memtable } from "./write/memtable.ts";
+import type { MemoryAccount } from "./write/isolate-memory.ts";
+import { type LiveKeyLimit, Memtable } from "./write/memtable.ts";
 
 /**
  * A memtable is flushed early if the table data that it shadows may exceed both this fraction of all table data and the
@@ -27,7 +27,7 @@ import { type LiveMax, Memtable } from "./write/memtable.ts";
 const HIDDEN_SHARE_MAX = 1 / 16;
 const HIDDEN_TABLES_MIN = 2;
 
-export interface Frozen {
+export interface FrozenMemtable {
   readonly memtable: Memtable;
   /** The last sequence number in this memtable. */
   readonly through: number;
@@ -49,7 +49,7 @@ interface LoggedGroup {
 export class StoreState {
   readonly reader: TableReader;
   readonly pins: PinnedTables = new PinnedTables();
-  readonly #account: Account;
+  readonly #account: MemoryAccount;
   #memtable = new Memtable();
   /** The size of this memtable's log rows, including writes that have since been overwritten. */
   #logBytes = 0;
@@ -59,14 +59,14 @@ export class StoreState {
    * restart.
    */
   #hiddenBytes = { guessed: 0, seen: 0 };
-  #frozen: Frozen | null = null;
+  #frozen: FrozenMemtable | null = null;
   #levels: Levels;
   #tableBytes: number;
   #sequence: number;
   #generation = 0;
 
   /** @throws Corrupt */
-  constructor(rows: StoreRows, reader: TableReader, account: Account) {
+  constructor(rows: StoreRows, reader: TableReader, account: MemoryAccount) {
     this.reader = reader;
     this.#account = account;
     this.#levels = rows.levels();
@@ -74,7 +74,7 @@ export class StoreState {
     this.#sequence = rows.metadata.flushedSequence;
     for (const row of rows.log()) {
       // Copied, because the entry is a view of the row: one entry would keep the whole row in memory.
-      for (const entry of entriesOfLogRow(row, this.#sequence)) this.#put(ownEntry(entry));
+      for (const entry of entriesOfLogRow(row, this.#sequence)) this.#put(withCopiedValue(entry));
       this.#sequence = row.lastSequence;
       this.#logBytes += sizeOfLogRow(row);
     }
@@ -93,7 +93,7 @@ export class StoreState {
     return this.#sequence;
   }
 
-  get frozen(): Frozen | null {
+  get frozen(): FrozenMemtable | null {
     return this.#frozen;
   }
 
@@ -150,7 +150,7 @@ export class StoreState {
     const entry =
       this.inMemory(key) ??
       (await this.pins.during(() => this.reader.find(tablesFor(this.#levels, key), key)));
-    if (entry?.content instanceof Lost) throw new Corrupt(lostInLog(entry.sequence));
+    if (entry?.content instanceof Lost) throw new Corrupt(lostWriteLocation(entry.sequence));
     return { entry, generation };
   }
 
@@ -177,22 +177,22 @@ export class StoreState {
     this.#sequence = entries.at(-1)?.sequence ?? this.#sequence;
   }
 
-  /** Returns each memtable's entries in a range, newest memtable first. For `live`, see `Memtable.list`. */
-  recent(range: KeyRange, live: LiveMax): readonly (readonly KeyedEntry[])[] {
-    const newest = this.#memtable.list(range, live);
+  /** Returns each memtable's entries in a range, newest memtable first. For `limit`, see `Memtable.list`. */
+  recent(range: KeyRange, limit: LiveKeyLimit): readonly (readonly KeyedEntry[])[] {
+    const newest = this.#memtable.list(range, limit);
     if (this.#frozen === null) return [newest];
     // Each deleted or expired key may hide an entry of the older memtable, which must therefore list that many more
     // entries.
-    const deadKeys = newest.filter((entry) => !isLive(entry, live.nowMs)).length;
-    const liveMax = live.liveMax + deadKeys;
-    return [newest, this.#frozen.memtable.list(range, { ...live, liveMax })];
+    const deadKeys = newest.filter((entry) => !isLive(entry, limit.nowMs)).length;
+    const liveMax = limit.liveMax + deadKeys;
+    return [newest, this.#frozen.memtable.list(range, { ...limit, liveMax })];
   }
 
   /**
    * Freezes and returns the memtable to flush, or null if it is empty. After a failed flush, returns the same memtable
    * again.
    */
-  freeze(): Frozen | null {
+  freeze(): FrozenMemtable | null {
     if (this.#frozen === null && !this.#memtable.isEmpty) {
       const [memtable, logBytes] = [this.#memtable, this.#logBytes];
       this.#frozen = { memtable, through: this.#sequence, logBytes };
@@ -221,11 +221,11 @@ export class StoreState {
   }
 
   #put({ key, sequence, content }: KeyedEntry): void {
-    const hiddenBy = (entry: StoreEntry) =>
-      guessHiddenBytes(this.#levels, entrySize({ ...entry, key }));
+    const bytesHiddenBy = (entry: StoreEntry) =>
+      estimateHiddenBytes(this.#levels, entrySize({ ...entry, key }));
     const previous = this.#memtable.get(key);
-    if (previous === undefined || hiddenBy(previous) === 0)
-      this.#hiddenBytes.guessed += hiddenBy({ sequence, content });
+    if (previous === undefined || bytesHiddenBy(previous) === 0)
+      this.#hiddenBytes.guessed += bytesHiddenBy({ sequence, content });
     const before = this.#memtable.bytes;
     this.#memtable.put(key, { sequence, content });
     this.#account.addUnsorted(this.#memtable.bytes - before);

@@ -1,4 +1,4 @@
-import { Corrupt, type CorruptLocation, lostInLog } from "./corruption.ts";
+import { Corrupt, type CorruptLocation, lostWriteLocation } from "./corruption.ts";
 import { checkMirroredRows, damagedRows, isMirroredRowsCursor } from "./rows/damaged-rows.ts";
 import type { StoreRows } from "./rows/store-rows.ts";
 import type { StoreState } from "./store-state.ts";
@@ -12,16 +12,16 @@ import type { TableMeta } from "./table/table.ts";
  * rows.
  */
 export const VERIFY_BYTES: number = 32 * 1_024 * 1_024;
-const VERIFY_MS = 1_000;
+const VERIFY_BUDGET_MS = 1_000;
 /** Number of bytes to read from a table at once. A page of SQLite rows counts as this many bytes too. */
 const SPAN_BYTES = 256 * 1_024;
 
-export interface VerifiedParts {
+export interface VerifyParts {
   readonly state: StoreState;
   readonly rows: StoreRows;
 }
 
-export interface Verified {
+export interface VerifyResult {
   readonly blocks: number;
   readonly corrupt: readonly CorruptLocation[];
   /** Where the next call continues; null when everything was checked. */
@@ -41,15 +41,15 @@ interface VerifyOptions {
  * that it reads.
  */
 export async function verify(
-  { state, rows }: VerifiedParts,
+  { state, rows }: VerifyParts,
   after: string,
   { clock, pause, bytesMax }: VerifyOptions,
-): Promise<Verified> {
-  const untilMs = clock() + VERIFY_MS;
+): Promise<VerifyResult> {
+  const deadlineMs = clock() + VERIFY_BUDGET_MS;
   let bytes = 0;
-  const isSpent = () => bytes >= bytesMax || clock() >= untilMs;
+  const isBudgetSpent = () => bytes >= bytesMax || clock() >= deadlineMs;
   const corrupt = after === "" ? [...damagedRows(rows)] : [];
-  const lost = new Set<number>();
+  const lostSequences = new Set<number>();
   let blocks = 0;
   const catchDamage = async (work: () => Promise<void>) => {
     try {
@@ -77,9 +77,9 @@ export async function verify(
             corrupt.push({ table: table.id, block: position, detail });
           }
           for (const { sequence, content } of entries) {
-            if (!(content instanceof Lost) || lost.has(sequence)) continue;
-            lost.add(sequence);
-            corrupt.push(lostInLog(sequence));
+            if (!(content instanceof Lost) || lostSequences.has(sequence)) continue;
+            lostSequences.add(sequence);
+            corrupt.push(lostWriteLocation(sequence));
           }
         }
         blocks += 1;
@@ -92,7 +92,7 @@ export async function verify(
     corrupt.push(...page.corrupt);
     next = page.after;
     bytes += SPAN_BYTES;
-    if (next !== null && isSpent()) return { blocks, corrupt, after: next };
+    if (next !== null && isBudgetSpent()) return { blocks, corrupt, after: next };
   }
   return await state.pins.during(async () => {
     const tables = state.levels
@@ -102,7 +102,8 @@ export async function verify(
     for (const [position, table] of tables.entries()) {
       await catchDamage(() => verifyTable(table));
       bytes += table.sizeBytes;
-      if (position < tables.length - 1 && isSpent()) return { blocks, corrupt, after: table.id };
+      if (position < tables.length - 1 && isBudgetSpent())
+        return { blocks, corrupt, after: table.id };
     }
     return { blocks, corrupt, after: null };
   });

@@ -70,8 +70,8 @@ export interface Stalled {
 }
 
 /** The store has reached its maximum size and accepts only deletes. */
-export interface Full {
+export interface StoreFull {
   readonly kind: "full";
 }
 
-export type StoreWritten = RecordWritten | Expired | Stalled | Full;
+export type StoreWritten = RecordWritten | Expired | Stalled | StoreFull;

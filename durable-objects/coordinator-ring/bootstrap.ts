@@ -39,15 +39,15 @@ export function planBootstrap(
   if (reported.length === 0)
     return silent.length === 0 ? { kind: "create" } : { kind: "waiting", silent };
   const rows: PartitionRow[] = [];
-  for (const [at, partition] of partitions.entries()) {
-    const newest = newestConfiguration(statuses, at);
+  for (const [index, partition] of partitions.entries()) {
+    const newest = newestConfiguration(statuses, index);
     if (newest === null) return { kind: "waiting", silent };
-    const hasPartition = (node: string) => (statuses.get(node)?.[at] ?? null) !== null;
+    const hasPartition = (node: string) => (statuses.get(node)?.[index] ?? null) !== null;
     const emptied = [...statuses.keys()].filter((node) => !hasPartition(node));
     if (silent.length > 0 && !hasQuorum(newest, hasPartition)) {
       return { kind: "waiting", silent };
     }
-    const hasPromised = (node: string) => statuses.get(node)?.[at]?.promised === newest.epoch;
+    const hasPromised = (node: string) => statuses.get(node)?.[index]?.promised === newest.epoch;
     // A configuration that two holders, including the leader, have promised may have been published, and is safe to
     // use.
     const isFenced =
@@ -60,12 +60,12 @@ export function planBootstrap(
 }
 
 /** Returns the newest configuration of a partition that any node has stored, or null if there is none. */
-export function newestConfiguration(statuses: NodeStatuses, at: number): Configuration | null {
+export function newestConfiguration(statuses: NodeStatuses, index: number): Configuration | null {
   let newest: Configuration | null = null;
   for (const reported of statuses.values()) {
-    const known = reported[at] ?? null;
-    if (known === null) continue;
-    const configuration = parseConfiguration(known.text);
+    const partitionStatus = reported[index] ?? null;
+    if (partitionStatus === null) continue;
+    const configuration = parseConfiguration(partitionStatus.text);
     if (newest === null || configuration.epoch > newest.epoch) newest = configuration;
   }
   return newest;

@@ -25,17 +25,17 @@ import {
 import { nodesOf, publishedText } from "../../shared/protocols/coordinator-ring/configuration.ts";
 import { PARTITIONS } from "../../shared/protocols/coordinator-ring/partition.ts";
 import {
-  DELETED_REPORT_MS,
+  DELETION_REPORT_INTERVAL_MS,
   type RingReportKind,
 } from "../../shared/protocols/coordinator-ring/protocol-context.ts";
-import { REPEATS_KEPT_MS } from "../../shared/protocols/records/write-conditions.ts";
-import { steadyAtMs } from "./failure-detector.ts";
+import { DEDUP_WINDOW_MS } from "../../shared/protocols/records/write-conditions.ts";
+import { leaderEligibleAtMs } from "./failure-detector.ts";
 import { bootstrapRing, type CoordinatorParts, endRing } from "./lifecycle.ts";
 import { remainingWork, runRound } from "./maintenance-round.ts";
 import {
-  notStarted,
   type Rejection,
   type RingMembers,
+  rejectNotStarted,
   rejectRecovery,
   type StartResult,
   validateJoin,
@@ -45,17 +45,17 @@ import {
 import { nextWakeupMs } from "./next-wakeup.ts";
 import { isReturning, recordAddresses, reinstateNodes } from "./node-addresses.ts";
 import { NodeHealthMonitor } from "./node-health.ts";
-import { type Recovered, recover, type UnresponsiveNodes } from "./recovery.ts";
+import { type RecoveryResult, recover, type UnresponsiveNodes } from "./recovery.ts";
 import { createLedger } from "./ring-rows.ts";
 import { syncedNodes } from "./ring-state.ts";
 import type { PartitionRow, RoundParts, Sweep } from "./round-context.ts";
 import { failureMessage } from "./round-context.ts";
-import { withMissed } from "./sync-partitions.ts";
-import { withDeleted } from "./tombstone-sweep.ts";
+import { withMissedWrite } from "./sync-partitions.ts";
+import { withSweepScheduled } from "./tombstone-sweep.ts";
 
-const PROBE_SUSPECT_MS = 100;
+const SUSPECT_PROBE_INTERVAL_MS = 100;
 /** Delay between attempts to create a ring. */
-const RETRY_MS = 1_000;
+const BOOTSTRAP_RETRY_MS = 1_000;
 /** Maximum age of the node states that are shown to an operator. */
 const NODE_STATE_MAX_AGE_MS = 5_000;
 /** How long one round may copy data before the nodes are probed again. */
@@ -65,22 +65,25 @@ const PAGE_KEYS = 200;
  * How long a tombstone is retained. A tombstone holds the IDs of writes that may still be retried, so this is the retry
  * window plus margins for the longest deadline, late messages and clock skew.
  */
-const COLLECT_AFTER_MS = REPEATS_KEPT_MS + 10_000 + 1_000 + 10_000;
+const TOMBSTONE_RETENTION_MS = DEDUP_WINDOW_MS + 10_000 + 1_000 + 10_000;
 const NO_WORK = { nodes: [], sweepsAtMs: [], isUsed: false };
-const SWEEP_TIMES = { collectAfterMs: COLLECT_AFTER_MS, deletedReportMs: DELETED_REPORT_MS };
+const SWEEP_TIMES = {
+  collectAfterMs: TOMBSTONE_RETENTION_MS,
+  deletedReportMs: DELETION_REPORT_INTERVAL_MS,
+};
 
 export class Coordinator {
   readonly #parts: CoordinatorParts;
   readonly #health: NodeHealthMonitor;
   readonly #sweeps = new Map<number, Sweep>();
   /** When the last attempt to bootstrap the ring started. */
-  #triedAtMs = 0;
+  #lastBootstrapAtMs = 0;
   /** Delay until the next round, if the last round or a later event needs one soon. Otherwise null. */
   #nextRoundInMs: number | null = null;
   /** The revision of the rows for which the next round is planned. */
   #plannedRevision: number | null = null;
-  #ending: Promise<void> | null = null;
-  #recovering: Promise<Recovered | UnresponsiveNodes> | null = null;
+  #pendingEndRing: Promise<void> | null = null;
+  #pendingRecovery: Promise<RecoveryResult | UnresponsiveNodes> | null = null;
 
   constructor(parts: CoordinatorParts) {
     this.#parts = parts;
@@ -98,9 +101,9 @@ export class Coordinator {
     const { rows, clock } = this.#parts;
     this.#nextRoundInMs = null;
     this.#plannedRevision = null;
-    if (rows.facts.isUnwanted) await this.#end();
+    if (rows.facts.isUnwanted) await this.#endRing();
     if (rows.facts.phase !== "ready") {
-      this.#triedAtMs = clock();
+      this.#lastBootstrapAtMs = clock();
       if (await bootstrapRing(this.#parts)) {
         recordAddresses(this.#parts);
         return 0;
@@ -110,13 +113,14 @@ export class Coordinator {
       return nextWakeupMs({ ...NO_WORK, stuckSinceMs }, clock());
     }
     const isInDoubt = await this.#health.probe();
-    if (this.#ending === null) await reinstateNodes(this.#parts);
+    if (this.#pendingEndRing === null) await reinstateNodes(this.#parts);
     // The nodes are being asked to promise an epoch that ends the ring or reopens closed partitions. A higher epoch
     // would invalidate those promises.
-    if (this.#ending !== null || this.#recovering !== null) return PROBE_SUSPECT_MS;
+    if (this.#pendingEndRing !== null || this.#pendingRecovery !== null)
+      return SUSPECT_PROBE_INTERVAL_MS;
     const isBusy = await runRound(this.#roundParts(isInDoubt ? 0 : ROUND_MS));
     this.#updateProgress();
-    if (isInDoubt) this.#nextRoundInMs = PROBE_SUSPECT_MS;
+    if (isInDoubt) this.#nextRoundInMs = SUSPECT_PROBE_INTERVAL_MS;
     else if (isBusy) this.#nextRoundInMs = 0;
     if (this.#nextRoundInMs !== null) return this.#nextRoundInMs;
     const { isStuck, ...remaining } = this.#remainingWork();
@@ -130,7 +134,8 @@ export class Coordinator {
    */
   nextRoundMs(): number | null {
     const { rows, clock } = this.#parts;
-    if (rows.facts.phase !== "ready") return Math.max(0, this.#triedAtMs + RETRY_MS - clock());
+    if (rows.facts.phase !== "ready")
+      return Math.max(0, this.#lastBootstrapAtMs + BOOTSTRAP_RETRY_MS - clock());
     if (this.#nextRoundInMs !== null) return this.#nextRoundInMs;
     if (this.#plannedRevision === rows.revision) return null;
     this.#plannedRevision = rows.revision;
@@ -169,20 +174,20 @@ export class Coordinator {
   async examine(): Promise<boolean> {
     if (this.#parts.rows.facts.phase !== "ready") return false;
     const isInDoubt = await this.#health.probe(NODE_STATE_MAX_AGE_MS);
-    if (isInDoubt) this.#nextRoundInMs = PROBE_SUSPECT_MS;
+    if (isInDoubt) this.#nextRoundInMs = SUSPECT_PROBE_INTERVAL_MS;
     return isInDoubt;
   }
 
   /** Handles a report from a Worker. After a failure, the next round probes the nodes. */
-  reported(partition: number, node: string, news: RingReportKind, inMs = 0): void {
+  reported(partition: number, node: string, reportKind: RingReportKind, inMs = 0): void {
     const row = this.#parts.rows.partitions[partition];
     if (row === undefined) return;
-    if (news === "deleted") this.#scheduleSweep(row, inMs);
-    else if (nodesOf(row.current).includes(node)) this.#nodeFailed(row, node, news);
+    if (reportKind === "deleted") this.#scheduleSweep(row, inMs);
+    else if (nodesOf(row.current).includes(node)) this.#nodeFailed(row, node, reportKind);
   }
 
   #scheduleSweep(row: PartitionRow, inMs: number): void {
-    const next = withDeleted(row, this.#parts.clock(), { ...SWEEP_TIMES, inMs });
+    const next = withSweepScheduled(row, this.#parts.clock(), { ...SWEEP_TIMES, inMs });
     if (next !== row) this.#parts.rows.savePartition(next);
   }
 
@@ -193,7 +198,7 @@ export class Coordinator {
     for (const suspect of suspects)
       rows.saveNode(suspect, { ...rows.node(suspect), identity: null });
     if (failure === "behind" && !row.missed.includes(node)) {
-      rows.savePartition(withMissed(row, node));
+      rows.savePartition(withMissedWrite(row, node));
     }
     this.#health.distrust();
     this.#nextRoundInMs = 0;
@@ -201,17 +206,22 @@ export class Coordinator {
 
   async join(node: string): Promise<StartResult> {
     const { rows, nodes, configured } = this.#parts;
-    const isKnown = configured.some(({ id }) => id === node);
-    const isSilent = isKnown && (await failureMessage(() => nodes.identity(node))) !== null;
-    const rejection = validateJoin(node, this.#ring(isSilent ? [node] : []));
+    const isConfigured = configured.some(({ id }) => id === node);
+    const isUnresponsive =
+      isConfigured && (await failureMessage(() => nodes.identity(node))) !== null;
+    const rejection = validateJoin(node, this.#ringMembers(isUnresponsive ? [node] : []));
     if (rejection !== null) return rejection;
-    return this.#change("join", node, join(rows.facts.assignment, node));
+    return this.#startMembershipChange("join", node, join(rows.facts.assignment, node));
   }
 
   leave(node: string): StartResult {
-    const rejection = validateLeave(node, this.#ring([]));
+    const rejection = validateLeave(node, this.#ringMembers([]));
     if (rejection !== null) return rejection;
-    return this.#change("leave", node, leave(this.#parts.rows.facts.assignment, node));
+    return this.#startMembershipChange(
+      "leave",
+      node,
+      leave(this.#parts.rows.facts.assignment, node),
+    );
   }
 
   /**
@@ -221,26 +231,26 @@ export class Coordinator {
    */
   async discard(): Promise<string> {
     const { rows, newId } = this.#parts;
-    this.#cancel("Cancelled by a request to delete all keys.");
+    this.#cancelOperation("Cancelled by a request to delete all keys.");
     this.#nextRoundInMs = 0;
     const id = newId();
     const detail = "Deleting all keys.";
     const operation = { id, kind: "bootstrap", node: null, moved: 0, total: PARTITIONS } as const;
     rows.operations.save({ ...operation, state: "running", detail });
     rows.setFacts({ isUnwanted: true, stuckSinceMs: null });
-    if (rows.facts.phase === "ready") await this.#end();
+    if (rows.facts.phase === "ready") await this.#endRing();
     return id;
   }
 
   /** Reopens closed partitions with the data that their nodes still have. Any other data is lost. */
-  async recover(): Promise<Recovered | Rejection> {
+  async recover(): Promise<RecoveryResult | Rejection> {
     const { rows, configured } = this.#parts;
-    if (rows.facts.phase !== "ready") return notStarted();
+    if (rows.facts.phase !== "ready") return rejectNotStarted();
     const names = configured.map(({ id }) => id);
-    this.#recovering ??= recover(this.#roundParts(0), names).finally(() => {
-      this.#recovering = null;
+    this.#pendingRecovery ??= recover(this.#roundParts(0), names).finally(() => {
+      this.#pendingRecovery = null;
     });
-    const result = await this.#recovering;
+    const result = await this.#pendingRecovery;
     this.#nextRoundInMs = 0;
     return result.kind === "silent" ? rejectRecovery(result.nodes) : result;
   }
@@ -248,16 +258,16 @@ export class Coordinator {
   /**
    * Ends the ring. Only one attempt runs at a time, because each attempt invalidates the promises of the previous one.
    */
-  #end(): Promise<void> {
+  #endRing(): Promise<void> {
     // Nodes are probed only while the ring is ready, so their states are stale in other phases.
     const down = this.#parts.rows.facts.phase === "ready" ? this.down() : [];
-    this.#ending ??= endRing(this.#parts, down).finally(() => {
-      this.#ending = null;
+    this.#pendingEndRing ??= endRing(this.#parts, down).finally(() => {
+      this.#pendingEndRing = null;
     });
-    return this.#ending;
+    return this.#pendingEndRing;
   }
 
-  #ring(silent: readonly string[]): RingMembers {
+  #ringMembers(unresponsive: readonly string[]): RingMembers {
     const { rows, configured } = this.#parts;
     const last = rows.operations.last();
     return {
@@ -265,22 +275,26 @@ export class Coordinator {
       running: last?.state === "running" ? last : null,
       configured: configured.map(({ id }) => id),
       members: this.members(),
-      down: [...this.down(), ...silent],
+      down: [...this.down(), ...unresponsive],
     };
   }
 
   /** Marks the running operation, if any, as failed. */
-  #cancel(detail: string): void {
+  #cancelOperation(detail: string): void {
     const { rows } = this.#parts;
     const last = rows.operations.last();
     if (last?.state === "running") rows.operations.save({ ...last, state: "failed", detail });
   }
 
-  #change(kind: "join" | "leave", node: string, assignment: Assignment): StartResult {
+  #startMembershipChange(
+    kind: "join" | "leave",
+    node: string,
+    assignment: Assignment,
+  ): StartResult {
     const { rows, clock, newId } = this.#parts;
     const before = rows.facts.assignment;
     const total = assignment.filter((nodes, at) => nodes.join() !== before[at]?.join()).length;
-    this.#cancel(`Cancelled by a request for ${node} to ${kind} the ring.`);
+    this.#cancelOperation(`Cancelled by a request for ${node} to ${kind} the ring.`);
     this.#nextRoundInMs = 0;
     const id = newId();
     rows.setFacts({ assignment, stuckSinceMs: null });
@@ -339,10 +353,11 @@ export class Coordinator {
       hasTime: () => clock() - startedAtMs < roundMs,
       targetFor: ({ partition, current }) => {
         const members = rows.facts.assignment[partition] ?? current.members;
-        const [first = current.leader] = members;
-        const watched = states.get(first) ?? rows.node(first);
-        const keepsLeader = startedAtMs < steadyAtMs(watched) && members.includes(current.leader);
-        return { members, leader: keepsLeader ? current.leader : first };
+        const [preferredLeader = current.leader] = members;
+        const preferredLeaderRow = states.get(preferredLeader) ?? rows.node(preferredLeader);
+        const keepsLeader =
+          startedAtMs < leaderEligibleAtMs(preferredLeaderRow) && members.includes(current.leader);
+        return { members, leader: keepsLeader ? current.leader : preferredLeader };
       },
     };
   }

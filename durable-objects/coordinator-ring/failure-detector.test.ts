@@ -1,5 +1,11 @@
 import { describe, it } from "vitest";
-import { afterProbe, nodeTimeoutMs, type Probe, steadyAtMs, UNKNOWN } from "./failure-detector.ts";
+import {
+  applyProbe,
+  INITIAL_LIVENESS,
+  leaderEligibleAtMs,
+  nodeTimeoutMs,
+  type Probe,
+} from "./failure-detector.ts";
 
 const probe = (hasResponded: boolean, rest: Partial<Probe> = {}): Probe => ({
   hasResponded,
@@ -10,7 +16,8 @@ const probe = (hasResponded: boolean, rest: Partial<Probe> = {}): Probe => ({
   ...rest,
 });
 
-const stateAfter = (...probes: readonly Probe[]) => probes.reduce(afterProbe, UNKNOWN).state;
+const stateAfter = (...probes: readonly Probe[]) =>
+  probes.reduce(applyProbe, INITIAL_LIVENESS).state;
 const [yes, no] = [probe(true), probe(false)];
 
 describe("a node", () => {
@@ -52,10 +59,10 @@ describe("a node", () => {
       at(true, fromMs + 1_000),
       at(true, fromMs + 1_000),
     ];
-    const once = round(1e9).reduce(afterProbe, UNKNOWN);
-    expect(steadyAtMs(once)).toBe(1e9 + 6_000);
-    const twice = round(1e9 + 20_000).reduce(afterProbe, once);
-    expect(steadyAtMs(twice)).toBe(1e9 + 31_000);
+    const once = round(1e9).reduce(applyProbe, INITIAL_LIVENESS);
+    expect(leaderEligibleAtMs(once)).toBe(1e9 + 6_000);
+    const twice = round(1e9 + 20_000).reduce(applyProbe, once);
+    expect(leaderEligibleAtMs(twice)).toBe(1e9 + 31_000);
   });
 
   it("gets a longer timeout when the other nodes are slow", ({ expect }) => {

@@ -35,12 +35,12 @@ export interface Probe {
   readonly didMostRespond: boolean;
 }
 
-const CONTRARY_MAX = 2;
+const STATE_CHANGE_PROBES = 2;
 /** A failure that is noticed later than this after its timeout does not count. */
 const LATE_FAILURE_MS = 500;
 
 /** A node that has not been probed yet. */
-export const UNKNOWN: NodeLiveness = {
+export const INITIAL_LIVENESS: NodeLiveness = {
   state: "alive",
   contrary: 0,
   sinceMs: 0,
@@ -49,7 +49,7 @@ export const UNKNOWN: NodeLiveness = {
   probeMs: null,
 };
 
-export function afterProbe(liveness: NodeLiveness, probe: Probe): NodeLiveness {
+export function applyProbe(liveness: NodeLiveness, probe: Probe): NodeLiveness {
   const { hasResponded, startedAtMs, endedAtMs, timeoutMs, didMostRespond } = probe;
   const tookMs = endedAtMs - startedAtMs;
   if (!hasResponded && tookMs > timeoutMs + LATE_FAILURE_MS) return liveness;
@@ -61,7 +61,8 @@ export function afterProbe(liveness: NodeLiveness, probe: Probe): NodeLiveness {
   const isDown = liveness.state === "down";
   if (hasResponded !== isDown) return { ...probed, contrary: 0, state: isDown ? "down" : "alive" };
   const contrary = isDown || didMostRespond ? liveness.contrary + 1 : 1;
-  if (contrary < CONTRARY_MAX) return { ...probed, contrary, state: isDown ? "down" : "suspect" };
+  if (contrary < STATE_CHANGE_PROBES)
+    return { ...probed, contrary, state: isDown ? "down" : "suspect" };
   if (isDown) return { ...probed, contrary: 0, state: "alive", sinceMs: endedAtMs };
   const isFlapping = endedAtMs - liveness.sinceMs < FLAPPING_WINDOW_MS;
   const downs = isFlapping ? liveness.downs + 1 : 1;
@@ -71,19 +72,21 @@ export function afterProbe(liveness: NodeLiveness, probe: Probe): NodeLiveness {
 /** A node that goes down within this time after its return is flapping. */
 const FLAPPING_WINDOW_MS = 10 * 60_000;
 /** How long a node must be alive before it may lead again. The time doubles with each further outage. */
-const STEADY_MS = 5_000;
-const STEADY_MS_MAX = 5 * 60_000;
+const LEADER_COOLDOWN_MS = 5_000;
+const LEADER_COOLDOWN_MS_MAX = 5 * 60_000;
 
 /**
  * How long isolates may still use a node's old address after a deploy. Such isolates could not write to partitions that
  * the node leads.
  */
-const DEPLOY_MS = 10 * 60_000;
+const DEPLOY_OVERLAP_MS = 10 * 60_000;
 
-export function steadyAtMs({ sinceMs, downs, movedAtMs }: NodeLiveness): number {
+export function leaderEligibleAtMs({ sinceMs, downs, movedAtMs }: NodeLiveness): number {
   const step = Math.max(0, downs - 1);
-  const atMs = sinceMs + exponentialDelayMs(step, { firstMs: STEADY_MS, maxMs: STEADY_MS_MAX });
-  return movedAtMs === undefined ? atMs : Math.max(atMs, movedAtMs + DEPLOY_MS);
+  const atMs =
+    sinceMs +
+    exponentialDelayMs(step, { firstMs: LEADER_COOLDOWN_MS, maxMs: LEADER_COOLDOWN_MS_MAX });
+  return movedAtMs === undefined ? atMs : Math.max(atMs, movedAtMs + DEPLOY_OVERLAP_MS);
 }
 
 /** The timeout for calls to nodes. It grows with the latency of the slowest responding node. */

@@ -46,7 +46,7 @@ const ALL_PARTITIONS = Array.from({ length: PARTITIONS }, (_, partition) => part
 export async function bootstrapRing(parts: CoordinatorParts): Promise<boolean> {
   const { rows } = parts;
   const statuses = await readStatuses(parts);
-  if (rows.facts.phase === "clearing") await clear(parts, statuses);
+  if (rows.facts.phase === "clearing") await clearEndedRing(parts, statuses);
   else if (rows.facts.phase === "founding") await createRing(parts);
   else await recoverOrCreate(parts, statuses);
   return rows.facts.phase === "ready";
@@ -70,7 +70,7 @@ async function recoverOrCreate(parts: CoordinatorParts, statuses: NodeStatuses):
     case "waiting":
       return log(parts, "waiting", describeWait(plan.silent));
     case "recover":
-      return recover(parts, plan);
+      return restoreRing(parts, plan);
     case "create": {
       const voters = configured.filter(({ role }) => role === "voter").map(({ id }) => id);
       if (voters.length < REPLICAS) {
@@ -89,13 +89,13 @@ async function recoverOrCreate(parts: CoordinatorParts, statuses: NodeStatuses):
   }
 }
 
-function describeWait(silent: readonly string[]): string {
-  return silent.length > 0
-    ? `these nodes are not responding: ${silent.join(", ")}`
+function describeWait(unresponsive: readonly string[]): string {
+  return unresponsive.length > 0
+    ? `these nodes are not responding: ${unresponsive.join(", ")}`
     : "the data of some keys is missing on all nodes: restore a node from a backup, or delete all keys with POST /coordinator-ring/bootstrap";
 }
 
-function recover(
+function restoreRing(
   parts: CoordinatorParts,
   { rows: known, epoch }: BootstrapPlan & { kind: "recover" },
 ) {
@@ -145,16 +145,19 @@ export async function endRing(parts: CoordinatorParts, down: readonly string[]):
   const { rows, nodes, configured } = parts;
   const { phase } = rows.facts;
   const unavailable = configured.map(({ id }) => id).filter((node) => down.includes(node));
-  if (unavailable.length > 0) return waitFor(parts, unavailable);
+  if (unavailable.length > 0) return reportWaitingForNodes(parts, unavailable);
   const statuses = await readStatuses(parts);
-  const silent = unresponsiveNodes(parts, statuses);
-  if (silent.length > 0) return waitFor(parts, silent);
+  const unresponsive = unresponsiveNodes(parts, statuses);
+  if (unresponsive.length > 0) return reportWaitingForNodes(parts, unresponsive);
   const promised = [...statuses.values()].flat().map((nodeStatus) => nodeStatus?.promised ?? 0);
   const epoch = Math.max(rows.facts.epoch, ...promised) + 1;
   rows.setFacts({ epoch });
   // If a node does not promise, the ring continues with a higher epoch.
   for (const row of rows.partitions) rows.savePartition({ ...row, isFenced: true });
-  const promise = async ([node, nodeStatus]: [string, readonly (NodePartitionStatus | null)[]]) => {
+  const requestPromises = async ([node, nodeStatus]: [
+    string,
+    readonly (NodePartitionStatus | null)[],
+  ]) => {
     const partitions = nodeStatus.flatMap((known, partition) => {
       const newest = known === null ? null : newestConfiguration(statuses, partition);
       return newest === null ? [] : [{ partition, configuration: { ...newest, epoch } }];
@@ -162,10 +165,12 @@ export async function endRing(parts: CoordinatorParts, down: readonly string[]):
     const replies = partitions.length === 0 ? [] : await nodes.promise(node, { partitions });
     return replies.every(({ kind }) => kind === "promised");
   };
-  const replies = await Promise.all([...statuses].map((entry) => orNull(() => promise(entry))));
+  const replies = await Promise.all(
+    [...statuses].map((entry) => orNull(() => requestPromises(entry))),
+  );
   // A concurrent round may have moved the ring to a higher epoch.
-  const isSame = rows.facts.phase === phase && rows.facts.epoch === epoch;
-  if (isSame && replies.every((hasPromisedAll) => hasPromisedAll === true)) {
+  const isRingUnchanged = rows.facts.phase === phase && rows.facts.epoch === epoch;
+  if (isRingUnchanged && replies.every((hasPromisedAll) => hasPromisedAll === true)) {
     rows.setFacts({ phase: "clearing", isUnwanted: false });
   }
 }
@@ -173,20 +178,23 @@ export async function endRing(parts: CoordinatorParts, down: readonly string[]):
 const unresponsiveNodes = ({ configured }: CoordinatorParts, statuses: NodeStatuses) =>
   configured.map(({ id }) => id).filter((node) => !statuses.has(node));
 
-function waitFor({ rows }: CoordinatorParts, silent: readonly string[]): void {
+function reportWaitingForNodes({ rows }: CoordinatorParts, unresponsive: readonly string[]): void {
   const operation = rows.operations.last();
   if (operation?.state !== "running") return;
-  const detail = `These nodes are not responding: ${silent.join(", ")}. Start them, or remove them from REDIS_NODES.`;
+  const detail = `These nodes are not responding: ${unresponsive.join(", ")}. Start them, or remove them from REDIS_NODES.`;
   if (operation.detail !== detail) rows.operations.save({ ...operation, detail });
 }
 
 /** Deletes the data of a ring that has ended. The next ring begins when all nodes are empty. */
-async function clear(parts: CoordinatorParts, statuses: NodeStatuses): Promise<void> {
+async function clearEndedRing(parts: CoordinatorParts, statuses: NodeStatuses): Promise<void> {
   const { rows, nodes } = parts;
   if (rows.partitions.length > 0) rows.clearPartitions();
-  const silent = unresponsiveNodes(parts, statuses);
-  if (silent.length > 0) waitFor(parts, silent);
-  const isEmpty = async ([node, nodeStatus]: [string, readonly (NodePartitionStatus | null)[]]) => {
+  const unresponsive = unresponsiveNodes(parts, statuses);
+  if (unresponsive.length > 0) reportWaitingForNodes(parts, unresponsive);
+  const clearNode = async ([node, nodeStatus]: [
+    string,
+    readonly (NodePartitionStatus | null)[],
+  ]) => {
     let isClear = true;
     for (const [partition, known] of nodeStatus.entries()) {
       if (known === null) continue;
@@ -196,8 +204,8 @@ async function clear(parts: CoordinatorParts, statuses: NodeStatuses): Promise<v
     }
     return isClear;
   };
-  const emptied = await Promise.all([...statuses].map(isEmpty));
-  const isClear = silent.length === 0 && emptied.every((isNodeEmpty) => isNodeEmpty);
+  const emptied = await Promise.all([...statuses].map(clearNode));
+  const isClear = unresponsive.length === 0 && emptied.every((isNodeEmpty) => isNodeEmpty);
   if (isClear) rows.setFacts({ phase: "new" });
 }
 

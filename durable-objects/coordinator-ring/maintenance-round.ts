@@ -12,19 +12,19 @@ import {
   QUORUM,
   withPromises,
 } from "../../shared/protocols/coordinator-ring/configuration.ts";
-import { type Health, nextStep, type Reason, type Step, URGENT } from "./partition-plan.ts";
+import { type Health, nextStep, type Reason, type Step, URGENT_REASONS } from "./partition-plan.ts";
 import { type Change, prepareConfiguration } from "./prepare-configuration.ts";
-import type { PartitionRow, Published, RoundParts } from "./round-context.ts";
+import type { PartitionRow, PublishedChange, RoundParts } from "./round-context.ts";
 import { orNull } from "./round-context.ts";
 import { copyRound } from "./sync-partitions.ts";
 import { sweepAtMs, sweepRound } from "./tombstone-sweep.ts";
 
 /** Number of partitions whose records are deleted in parallel, so that their calls share requests. */
-const CLEANED_AT_ONCE = 32;
+const CLEANUP_BATCH_SIZE = 32;
 
 /** Runs one round. Returns whether the next round should follow immediately. */
 export async function runRound(parts: RoundParts): Promise<boolean> {
-  const hasChanged = await configure(parts);
+  const hasChanged = await publishConfigurations(parts);
   if (!parts.hasTime()) return true;
   const plans = parts.ledger.rows().map((row) => ({ row, step: planStep(parts, row) }));
   const passes = plans.flatMap(({ row, step }) =>
@@ -32,10 +32,10 @@ export async function runRound(parts: RoundParts): Promise<boolean> {
   );
   if (passes.length > 0) return (await copyRound(parts, passes)) || hasChanged;
   const withLeftovers = plans.filter(({ row, step }) => nodesToClean(parts, row, step).length > 0);
-  for (let from = 0; from < withLeftovers.length && parts.hasTime(); from += CLEANED_AT_ONCE) {
-    const batch = withLeftovers.slice(from, from + CLEANED_AT_ONCE);
+  for (let from = 0; from < withLeftovers.length && parts.hasTime(); from += CLEANUP_BATCH_SIZE) {
+    const batch = withLeftovers.slice(from, from + CLEANUP_BATCH_SIZE);
     await Promise.all(
-      batch.map(({ row, step }) => clean(parts, row, nodesToClean(parts, row, step))),
+      batch.map(({ row, step }) => deleteLeftovers(parts, row, nodesToClean(parts, row, step))),
     );
   }
   if (hasChanged || withLeftovers.length > 0) return true;
@@ -109,7 +109,7 @@ function movesToFormerNode(
 }
 
 /** Publishes a new configuration for every partition that needs one. All of them share one epoch. */
-async function configure(parts: RoundParts): Promise<boolean> {
+async function publishConfigurations(parts: RoundParts): Promise<boolean> {
   const { ledger } = parts;
   const steps = ledger.rows().map((row) => ({ row, step: planStep(parts, row) }));
   // Non-urgent changes wait until all copying and cleanup is done, so that they apply to many partitions at once.
@@ -117,7 +117,7 @@ async function configure(parts: RoundParts): Promise<boolean> {
     ({ row, step }) => step.kind === "copy" || movesToFormerNode(parts, row, step),
   );
   const planned = steps.flatMap(({ row, step }) =>
-    step.kind === "configure" && (URGENT.has(step.why) || !isBusy) ? [{ row, step }] : [],
+    step.kind === "configure" && (URGENT_REASONS.has(step.why) || !isBusy) ? [{ row, step }] : [],
   );
   if (planned.length === 0) return false;
   const epoch = ledger.nextEpoch();
@@ -137,7 +137,7 @@ async function configure(parts: RoundParts): Promise<boolean> {
     const row = ledger.row(partition);
     if (!row.emptied.includes(node)) ledger.save({ ...row, emptied: [...row.emptied, node] });
   }
-  const published: Published[] = [];
+  const published: PublishedChange[] = [];
   for (const { partition, next, newcomers, why } of changes) {
     const row = ledger.row(partition);
     // A closed partition needs no promises, because no quorum can acknowledge anything in it.
@@ -154,7 +154,7 @@ async function configure(parts: RoundParts): Promise<boolean> {
     ledger.save({
       ...row,
       current: withPromises(next, promised),
-      beforeLoss: why === "lost" ? lastOpen(row) : undefined,
+      beforeLoss: why === "lost" ? configurationBeforeLoss(row) : undefined,
       synced: [],
       hasMoved: false,
       isFenced: false,
@@ -178,12 +178,12 @@ function hasData({ current, emptied }: PartitionRow, node: string): boolean {
  * Returns the configuration to remember for a partition that is being closed. Its holders are the nodes that had every
  * write.
  */
-function lastOpen({ current, hasMoved }: PartitionRow): Configuration {
+function configurationBeforeLoss({ current, hasMoved }: PartitionRow): Configuration {
   return hasMoved ? { ...current, holders: current.members } : current;
 }
 
 /** Deletes the data of the partition on these nodes. */
-async function clean(
+async function deleteLeftovers(
   { ledger, nodes }: RoundParts,
   row: PartitionRow,
   names: readonly string[],
@@ -202,7 +202,7 @@ async function clean(
  * Records which partitions a node has lost or has stale records of, and in which it has promised an epoch that was
  * never published.
  */
-export async function inspect(
+export async function inspectNode(
   { ledger, nodes }: Pick<RoundParts, "ledger" | "nodes">,
   node: string,
 ): Promise<void> {
@@ -211,12 +211,15 @@ export async function inspect(
     node,
     rows.map(({ partition }) => partition),
   );
-  const newestEpoch = statuses.reduce((newest, known) => Math.max(newest, known?.promised ?? 0), 0);
+  const newestEpoch = statuses.reduce(
+    (newest, status) => Math.max(newest, status?.promised ?? 0),
+    0,
+  );
   if (ledger.isForeign(newestEpoch)) return;
   for (const [at, { partition, current }] of rows.entries()) {
     const row = ledger.row(partition);
     if (row.current.epoch !== current.epoch) continue;
-    const next = afterInspection(row, node, statuses[at]?.promised ?? null);
+    const next = applyInspection(row, node, statuses[at]?.promised ?? null);
     if (next !== row) ledger.save(next);
   }
 }
@@ -225,7 +228,7 @@ export async function inspect(
  * Returns the row, updated with the result of inspecting one node.
  * @param promised the epoch that the node has promised, or null if the node does not have the partition
  */
-function afterInspection(row: PartitionRow, node: string, promised: number | null): PartitionRow {
+function applyInspection(row: PartitionRow, node: string, promised: number | null): PartitionRow {
   const { current, emptied, leftovers, isFenced } = row;
   if (promised === null)
     return emptied.includes(node) ? row : { ...row, emptied: [...emptied, node] };

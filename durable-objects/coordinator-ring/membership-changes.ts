@@ -52,7 +52,7 @@ export function validateJoin(node: string, ring: RingMembers): Rejection | null 
     const detail = `REDIS_NODES has no node "${node}". Add it there, or use one of ${configured.join(", ")}.`;
     return rejection("unknown_node", detail);
   }
-  if (!isReady) return rejectWhileRunning(ring, null) ?? notStarted();
+  if (!isReady) return rejectWhileRunning(ring, null) ?? rejectNotStarted();
   if (members.includes(node))
     return rejection(
       "already_member",
@@ -67,19 +67,19 @@ export function validateJoin(node: string, ring: RingMembers): Rejection | null 
 
 export function validateLeave(node: string, ring: RingMembers): Rejection | null {
   const { isReady, members, down } = ring;
-  if (!isReady) return rejectWhileRunning(ring, null) ?? notStarted();
+  if (!isReady) return rejectWhileRunning(ring, null) ?? rejectNotStarted();
   if (!members.includes(node)) {
     const detail = `The ring has no node "${node}". Use one of ${members.join(", ")}.`;
     return rejection("unknown_node", detail);
   }
-  const left = members.filter((member) => member !== node);
-  if (left.length < REPLICAS) {
-    const detail = `The ring needs ${REPLICAS} nodes, and only ${left.length} would be left. Add another node first: POST /coordinator-ring/nodes.`;
+  const remaining = members.filter((member) => member !== node);
+  if (remaining.length < REPLICAS) {
+    const detail = `The ring needs ${REPLICAS} nodes, and only ${remaining.length} would be left. Add another node first: POST /coordinator-ring/nodes.`;
     return rejection("would_lose_quorum", detail);
   }
-  const silent = left.filter((member) => down.includes(member));
-  if (silent.length > 0) {
-    const detail = `These nodes are not responding: ${silent.join(", ")}. Removing ${node} would leave some keys with a single working replica. Start those nodes first, or remove them instead.`;
+  const unresponsive = remaining.filter((member) => down.includes(member));
+  if (unresponsive.length > 0) {
+    const detail = `These nodes are not responding: ${unresponsive.join(", ")}. Removing ${node} would leave some keys with a single working replica. Start those nodes first, or remove them instead.`;
     return rejection("would_lose_quorum", detail);
   }
   return rejectWhileRunning(ring, { kind: "join", node });
@@ -87,23 +87,23 @@ export function validateLeave(node: string, ring: RingMembers): Rejection | null
 
 /**
  * Rejects a request while another operation is running.
- * @param opposite the operation that the request undoes. If it is running, it is cancelled instead, because it may be
+ * @param undoneOperation the operation that the request undoes. If it is running, it is cancelled instead, because it may be
  * waiting for a node that never returns.
  */
 function rejectWhileRunning(
   { running }: RingMembers,
-  opposite: Pick<Operation, "kind" | "node"> | null,
+  undoneOperation: Pick<Operation, "kind" | "node"> | null,
 ): Rejection | null {
   if (running === null) return null;
-  if (running.kind === opposite?.kind && running.node === opposite.node) return null;
+  if (running.kind === undoneOperation?.kind && running.node === undoneOperation.node) return null;
   const description = running.node === null ? running.kind : `${running.kind} of ${running.node}`;
   const detail = `The ${description} is still running. Wait until GET /coordinator-ring/operations/${running.id} shows that it is done.`;
   return rejection("operation_running", detail);
 }
 
 /** Rejects a recovery because the unresponsive nodes may have data that no other node has. */
-export function rejectRecovery(silent: readonly string[]): Rejection {
-  const detail = `These nodes are not responding: ${silent.join(", ")}. Start them, give them an empty database, or remove them from REDIS_NODES.`;
+export function rejectRecovery(unresponsive: readonly string[]): Rejection {
+  const detail = `These nodes are not responding: ${unresponsive.join(", ")}. Start them, give them an empty database, or remove them from REDIS_NODES.`;
   return rejection("would_lose_quorum", detail);
 }
 
@@ -117,14 +117,15 @@ export function withProgress(
     const targetMembers = assignment[partition] ?? [];
     return isStable(current) && current.members.every((node) => targetMembers.includes(node));
   };
-  const left = partitions.filter((row) => !isDone(row)).length;
-  if (left === 0) return { ...operation, moved: operation.total, state: "done", detail: "Done." };
-  const moved = Math.max(0, operation.total - left);
+  const remaining = partitions.filter((row) => !isDone(row)).length;
+  if (remaining === 0)
+    return { ...operation, moved: operation.total, state: "done", detail: "Done." };
+  const moved = Math.max(0, operation.total - remaining);
   if (moved === operation.moved) return operation;
-  return { ...operation, moved, detail: `Partitions still to copy: ${left}.` };
+  return { ...operation, moved, detail: `Partitions still to copy: ${remaining}.` };
 }
 
-export function notStarted(): Rejection {
+export function rejectNotStarted(): Rejection {
   return rejection("not_started", "The ring is being created. Try again in a moment.");
 }
 

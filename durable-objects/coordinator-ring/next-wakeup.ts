@@ -3,7 +3,7 @@
  * Schedules the coordinator's next round. The coordinator sleeps while idle, because Workers report events to it. A
  * healthy ring therefore costs no Redis command, alarm or written row unless keys are deleted or expire.
  */
-import { type NodeLiveness, steadyAtMs } from "./failure-detector.ts";
+import { leaderEligibleAtMs, type NodeLiveness } from "./failure-detector.ts";
 
 export interface PendingWork {
   readonly nodes: readonly NodeLiveness[];
@@ -16,33 +16,33 @@ export interface PendingWork {
 }
 
 /** Blocked work is retried after a tenth of the time for which it has been blocked, within these bounds. */
-const PAUSE_SHARE = 0.1;
-const PAUSE_MS_MIN = 1_000;
-const PAUSE_MS_MAX = 10 * 60_000;
+const BACKOFF_RATIO = 0.1;
+const BACKOFF_MS_MIN = 1_000;
+const BACKOFF_MS_MAX = 10 * 60_000;
 
 /** Returns the milliseconds until the next round, or null if none is needed. */
 export function nextWakeupMs(pending: PendingWork, nowMs: number): number | null {
   const { nodes, sweepsAtMs, stuckSinceMs, isUsed } = pending;
   const sinceMs = nodes.flatMap((node) => (node.state === "down" ? [node.sinceMs] : []));
   if (stuckSinceMs !== null) sinceMs.push(stuckSinceMs);
-  const pauses = sinceMs.map((ms) => pauseMs(ms, nowMs));
+  const backoffs = sinceMs.map((ms) => backoffMs(ms, nowMs));
   const delays = [
-    ...pauses.filter((ms) => isUsed || ms < PAUSE_MS_MAX),
-    ...nodes.flatMap((node) => steadyInMs(node, nowMs)),
+    ...backoffs.filter((ms) => isUsed || ms < BACKOFF_MS_MAX),
+    ...nodes.flatMap((node) => leaderEligibleInMs(node, nowMs)),
     // A round sweeps tombstones only after all other work is done.
     ...(stuckSinceMs === null ? sweepsAtMs.map((atMs) => atMs - nowMs) : []),
   ];
   return delays.length === 0 ? null : Math.max(0, Math.min(...delays));
 }
 
-function pauseMs(sinceMs: number, nowMs: number): number {
-  return Math.min(PAUSE_MS_MAX, Math.max(PAUSE_MS_MIN, PAUSE_SHARE * (nowMs - sinceMs)));
+function backoffMs(sinceMs: number, nowMs: number): number {
+  return Math.min(BACKOFF_MS_MAX, Math.max(BACKOFF_MS_MIN, BACKOFF_RATIO * (nowMs - sinceMs)));
 }
 
 /**
  * Returns the time until a node that has come back may lead again, or an empty list if there is nothing to wait for.
  */
-function steadyInMs(node: NodeLiveness, nowMs: number): readonly number[] {
-  const inMs = steadyAtMs(node) - nowMs;
+function leaderEligibleInMs(node: NodeLiveness, nowMs: number): readonly number[] {
+  const inMs = leaderEligibleAtMs(node) - nowMs;
   return node.state !== "down" && inMs > 0 ? [inMs] : [];
 }

@@ -5,20 +5,20 @@
 
 import { nodesOf, QUORUM } from "../../shared/protocols/coordinator-ring/configuration.ts";
 import { isFull } from "../../shared/redis/even-if-full.ts";
-import { afterProbe, nodeTimeoutMs } from "./failure-detector.ts";
+import { applyProbe, nodeTimeoutMs } from "./failure-detector.ts";
 import type { CoordinatorParts } from "./lifecycle.ts";
-import { inspect } from "./maintenance-round.ts";
+import { inspectNode } from "./maintenance-round.ts";
 import { createLedger } from "./ring-rows.ts";
 import { failureMessage } from "./round-context.ts";
 
 /** A round probes the nodes if the last probe is at least this old. */
-export const PROBE_EVERY_MS = 1_000;
+export const PROBE_INTERVAL_MS = 1_000;
 
 export class NodeHealthMonitor {
   readonly #parts: Pick<CoordinatorParts, "rows" | "nodes" | "clock">;
-  readonly #full = new Set<string>();
+  readonly #fullNodes = new Set<string>();
   #probedAtMs = 0;
-  #probing: Promise<boolean> | null = null;
+  #pendingProbe: Promise<boolean> | null = null;
 
   constructor(parts: Pick<CoordinatorParts, "rows" | "nodes" | "clock">) {
     this.#parts = parts;
@@ -35,25 +35,25 @@ export class NodeHealthMonitor {
   }
 
   down(): readonly string[] {
-    return this.#watched().filter((node) => this.#parts.rows.node(node).state === "down");
+    return this.#monitoredNodes().filter((node) => this.#parts.rows.node(node).state === "down");
   }
 
   /** Whether the node failed its last probe only because it is full. A full node can still delete data. */
   isFull(node: string): boolean {
-    return this.#full.has(node);
+    return this.#fullNodes.has(node);
   }
 
   /**
    * Returns the nodes to probe. This includes nodes that have left but still store data of a partition, although no
    * operation waits for such a node while it is down.
    */
-  #watched(): readonly string[] {
+  #monitoredNodes(): readonly string[] {
     const former = this.#parts.rows.partitions.flatMap(({ leftovers }) => leftovers);
     return [...new Set([...this.serving(), ...former])];
   }
 
   isInDoubt(): boolean {
-    return this.#watched().some((node) => this.#parts.rows.node(node).contrary > 0);
+    return this.#monitoredNodes().some((node) => this.#parts.rows.node(node).contrary > 0);
   }
 
   /** The timeout of one call to a node. */
@@ -71,14 +71,14 @@ export class NodeHealthMonitor {
   }
 
   /** Probes the nodes unless their last results are fresh. Returns whether a node must be probed again soon. */
-  async probe(freshMs = PROBE_EVERY_MS): Promise<boolean> {
-    const isFresh = this.#parts.clock() - this.#probedAtMs < freshMs;
-    if (this.#probing === null && isFresh && !this.isInDoubt()) return false;
+  async probe(maxAgeMs = PROBE_INTERVAL_MS): Promise<boolean> {
+    const isFresh = this.#parts.clock() - this.#probedAtMs < maxAgeMs;
+    if (this.#pendingProbe === null && isFresh && !this.isInDoubt()) return false;
     // Concurrent callers share one probe, so that two simultaneous failures do not count as two in a row.
-    this.#probing ??= this.#probe().finally(() => {
-      this.#probing = null;
+    this.#pendingProbe ??= this.#probe().finally(() => {
+      this.#pendingProbe = null;
     });
-    return await this.#probing;
+    return await this.#pendingProbe;
   }
 
   async #probe(): Promise<boolean> {
@@ -86,22 +86,22 @@ export class NodeHealthMonitor {
     const startedAtMs = clock();
     this.#probedAtMs = startedAtMs;
     const timeoutMs = this.timeoutMs();
-    const rounds = await Promise.all(
-      this.#watched().map(async (node) => {
-        const fault = await failureMessage(() => this.#identify(node));
+    const probeResults = await Promise.all(
+      this.#monitoredNodes().map(async (node) => {
+        const fault = await failureMessage(() => this.#checkIdentity(node));
         return { node, fault, hasResponded: fault === null, endedAtMs: clock() };
       }),
     );
     const members = this.members();
-    const expected = rounds.filter(
+    const expected = probeResults.filter(
       ({ node }) => members.includes(node) && rows.node(node).state !== "down",
     );
     const respondedCount = expected.filter(({ hasResponded }) => hasResponded).length;
     const didMostRespond = respondedCount >= QUORUM && 2 * respondedCount >= expected.length;
-    for (const { node, fault, ...round } of rounds) {
+    for (const { node, fault, ...round } of probeResults) {
       const before = rows.node(node);
       const probe = { ...round, startedAtMs, timeoutMs, didMostRespond };
-      const after = { ...before, ...afterProbe(before, probe) };
+      const after = { ...before, ...applyProbe(before, probe) };
       rows.saveNode(node, after);
       if (after.state === before.state) continue;
       const detail = `was ${before.state}${fault === null ? "" : ` (${fault})`}`;
@@ -111,16 +111,16 @@ export class NodeHealthMonitor {
   }
 
   /** Reads the node's identity. If it has changed, the node may have lost its data. */
-  async #identify(node: string): Promise<void> {
+  async #checkIdentity(node: string): Promise<void> {
     const { rows, nodes, clock } = this.#parts;
-    this.#full.delete(node);
+    this.#fullNodes.delete(node);
     const identity = await nodes.identity(node).catch((error: unknown) => {
-      if (isFull(error)) this.#full.add(node);
+      if (isFull(error)) this.#fullNodes.add(node);
       throw error;
     });
     const text = identity === null ? "none" : `${identity.nonce} ${identity.createdAt}`;
     if (rows.node(node).identity === text) return;
-    await inspect({ ledger: createLedger(rows, clock), nodes }, node);
+    await inspectNode({ ledger: createLedger(rows, clock), nodes }, node);
     rows.saveNode(node, { ...rows.node(node), identity: text });
   }
 }

@@ -69,7 +69,7 @@ export type Reason = "election" | "repair" | "move" | "moved" | "balance" | "los
  * Changes that take priority over all others. `moved` is urgent because, until it is published, the partition needs a
  * quorum of both the old and the new nodes.
  */
-export const URGENT: ReadonlySet<Reason> = new Set([
+export const URGENT_REASONS: ReadonlySet<Reason> = new Set([
   "election",
   "repair",
   "moved",
@@ -80,7 +80,7 @@ export const URGENT: ReadonlySet<Reason> = new Set([
 export function nextStep(state: PartitionState, target: Target, health: Health): Step {
   const { beforeLoss } = state;
   const from = beforeLoss === undefined ? state : { ...state, current: beforeLoss, isFenced: true };
-  const step = nextWorking(from, target, health);
+  const step = nextStepWithFencing(from, target, health);
   if (step.kind !== "configure" || step.why === "lost") {
     return beforeLoss === undefined ? step : { kind: "lost" };
   }
@@ -91,10 +91,10 @@ export function nextStep(state: PartitionState, target: Target, health: Health):
   return { kind: "configure", next: { ...step.next, holders }, why };
 }
 
-function nextWorking(state: PartitionState, target: Target, health: Health): Step {
+function nextStepWithFencing(state: PartitionState, target: Target, health: Health): Step {
   const step = nextChange(state, target, health);
   if (!state.isFenced || step.kind === "waiting" || step.kind === "lost") return step;
-  if (step.kind === "configure" && URGENT.has(step.why)) return step;
+  if (step.kind === "configure" && URGENT_REASONS.has(step.why)) return step;
   // The partition is unavailable until it gets a new epoch. Non-urgent changes can be slow, so they come later.
   return { kind: "configure", next: state.current, why: "election" };
 }
@@ -112,10 +112,10 @@ function nextChange(state: PartitionState, target: Target, health: Health): Step
       (node) => nodes.includes(node) && isUsable(node),
     );
 
-  const returned = nodesOf(current).filter(
+  const nodesToRefill = nodesOf(current).filter(
     (node) => health.isEmptied(node) && health.isAlive(node),
   );
-  if (!isUsable(leader) || returned.length > 0) {
+  if (!isUsable(leader) || nodesToRefill.length > 0) {
     const elected = isUsable(leader) ? leader : chooseLeader(members);
     if (elected === undefined) return { kind: "waiting" };
     const why = elected === leader ? "repair" : "election";

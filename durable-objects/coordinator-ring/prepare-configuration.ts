@@ -50,7 +50,7 @@ export interface PrepareParts {
 }
 
 /** How long an admission is valid. The node rejects it after this time. */
-const ADMISSION_MS = 2_000;
+const ADMISSION_TTL_MS = 2_000;
 /** Maximum number of calls to clear one partition on a node. The next attempt deletes the rest. */
 const FORGET_CALLS_MAX = 100;
 
@@ -67,7 +67,7 @@ export async function prepareConfiguration(
       const nodeChanges = changes.filter(({ next }) => nodesOf(next).includes(node));
       try {
         const admitted = await admit(parts, node, nodeChanges.filter(isNew));
-        const promises = await promise(
+        const promises = await requestPromises(
           parts,
           node,
           nodeChanges.filter((change) => !isNew(change)),
@@ -101,9 +101,9 @@ export async function prepareConfiguration(
   };
 }
 
-async function promise({ nodes }: PrepareParts, node: string, changes: readonly Change[]) {
+async function requestPromises({ nodes }: PrepareParts, node: string, changes: readonly Change[]) {
   if (changes.length === 0) return [];
-  const replies = await nodes.promise(node, { partitions: changes.map(toConfigured) });
+  const replies = await nodes.promise(node, { partitions: changes.map(toPartitionConfiguration) });
   return changes.flatMap(({ partition }, at) => {
     const reply = replies[at];
     return reply === undefined ? [] : [{ partition, reply }];
@@ -128,8 +128,8 @@ async function admit(
   }
   if (cleared.length === 0) return [];
   const { identity, nowMs } = await nodes.identify(node, newId());
-  const expiresAtMs = nowMs + ADMISSION_MS;
-  const partitions = cleared.map(toConfigured);
+  const expiresAtMs = nowMs + ADMISSION_TTL_MS;
+  const partitions = cleared.map(toPartitionConfiguration);
   const reply = await nodes.admit(node, { partitions, identity, expiresAtMs });
   return reply === "admitted" ? cleared.map(({ partition }) => [partition, "admitted"]) : [];
 }
@@ -146,7 +146,7 @@ async function clearPartition(
   return false;
 }
 
-const toConfigured = ({ partition, next }: Change): PartitionConfiguration => ({
+const toPartitionConfiguration = ({ partition, next }: Change): PartitionConfiguration => ({
   partition,
   configuration: next,
 });

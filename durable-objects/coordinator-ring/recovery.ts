@@ -20,7 +20,7 @@ import { isLost } from "./ring-state.ts";
 import type { PartitionRow, RoundParts } from "./round-context.ts";
 import { orNull } from "./round-context.ts";
 
-export interface Recovered {
+export interface RecoveryResult {
   readonly kind: "recovered";
   /** Number of partitions that were reopened. */
   readonly recovered: number;
@@ -45,15 +45,15 @@ type NodeStatuses = ReadonlyMap<string, ReadonlyMap<number, NodePartitionStatus>
 export async function recover(
   parts: Parts,
   configured: readonly string[],
-): Promise<Recovered | UnresponsiveNodes> {
+): Promise<RecoveryResult | UnresponsiveNodes> {
   const { ledger } = parts;
   const lost = ledger.rows().filter(isLost);
   if (lost.length === 0) return { kind: "recovered", recovered: 0, lost: 0 };
   const involved = new Set(lost.flatMap(({ current }) => nodesOf(current)));
   const names = configured.filter((node) => involved.has(node));
   const statuses = await readStatuses(parts, names, lost);
-  const silent = names.filter((node) => !statuses.has(node));
-  if (silent.length > 0) return { kind: "silent", nodes: silent };
+  const unresponsive = names.filter((node) => !statuses.has(node));
+  if (unresponsive.length > 0) return { kind: "silent", nodes: unresponsive };
   const epoch = ledger.nextEpoch();
   const changes = lost.flatMap((row) => planChange(parts, row, { statuses, epoch }));
   for (const { partition } of changes) {
@@ -64,8 +64,8 @@ export async function recover(
   const promised = changes.map((change) => ({ ...change, newcomers: [] }));
   const { ready, newestEpoch } = await prepareConfiguration(parts, promised);
   if (!ledger.isForeign(newestEpoch)) publish(parts, changes, ready);
-  const left = ledger.rows().filter(isLost).length;
-  return { kind: "recovered", recovered: lost.length - left, lost: left };
+  const stillLostCount = ledger.rows().filter(isLost).length;
+  return { kind: "recovered", recovered: lost.length - stillLostCount, lost: stillLostCount };
 }
 
 async function readStatuses(
@@ -78,11 +78,11 @@ async function readStatuses(
   const readStatus = async (node: string) => {
     const reported = await orNull(() => nodes.partitionStatus(node, partitions));
     if (reported === null) return;
-    const known = partitions.flatMap((partition, at) => {
+    const statusEntries = partitions.flatMap((partition, at) => {
       const status = reported[at] ?? null;
       return status === null ? [] : [[partition, status] as const];
     });
-    statuses.set(node, new Map(known));
+    statuses.set(node, new Map(statusEntries));
   };
   await Promise.all(names.map(readStatus));
   return statuses;

@@ -38,13 +38,13 @@ import { sleep } from "../../shared/kernel/time.ts";
 import type { RingReportKind } from "../../shared/protocols/coordinator-ring/protocol-context.ts";
 import { nodeKeys } from "../../shared/protocols/coordinator-ring/redis/node-keys.ts";
 import { redisMaintenance } from "../../shared/protocols/coordinator-ring/redis/redis-maintenance.ts";
-import { nodeGone } from "../../shared/protocols/coordinator-ring/redis/redis-nodes.ts";
+import { nodeRemovedError } from "../../shared/protocols/coordinator-ring/redis/redis-nodes.ts";
 import { registerExportedClass } from "../binding-fallback.ts";
 import { objectStores } from "../redis-stores.ts";
 import { wakeBy } from "../set-alarm.ts";
 import { Coordinator } from "./coordinator.ts";
 import type { Operation, Rejection, StartResult } from "./membership-changes.ts";
-import type { Recovered } from "./recovery.ts";
+import type { RecoveryResult } from "./recovery.ts";
 import { type RingEvent, RingRows } from "./ring-rows.ts";
 import {
   buildPartitionViews,
@@ -57,12 +57,12 @@ import {
 } from "./ring-state.ts";
 
 /** Deadline of a call to a node. Most calls have a shorter timeout of their own. */
-const CALL_MS = 20_000;
+const CALL_DEADLINE_MS = 20_000;
 /** Delay until the next round after a round has thrown. The platform would retry the alarm only a few times. */
 const RETRY_AFTER_ERROR_MS = 5_000;
 /** Maximum time to wait for probes before an operator gets the last known node states. */
-const EXAMINE_TIMEOUT_MS = 700;
-const EXAMINE_AGAIN_MS = 100;
+const PROBE_WAIT_MS_MAX = 700;
+const REPROBE_DELAY_MS = 100;
 
 const clock = () => Date.now();
 
@@ -96,8 +96,8 @@ export class RingCoordinator extends DurableObject<WorkerEnv> {
     const urls = new Map(redisDatabases(stores.config).map(({ name, url }) => [name, url]));
     const redisOf = (node: string) => {
       const database = databaseByNode.get(node);
-      if (database === undefined) throw nodeGone();
-      return stores.redisNamed(database, deadlineAfter(clock, CALL_MS));
+      if (database === undefined) throw nodeRemovedError();
+      return stores.redisNamed(database, deadlineAfter(clock, CALL_DEADLINE_MS));
     };
     this.#coordinator = new Coordinator({
       rows: this.#rows,
@@ -119,7 +119,7 @@ export class RingCoordinator extends DurableObject<WorkerEnv> {
    * empty.
    */
   async map(): Promise<RingMapText> {
-    await this.#plan();
+    await this.#scheduleRound();
     const isReady = this.#rows.facts.phase === "ready";
     return {
       texts: isReady ? this.#coordinator.texts() : [],
@@ -132,12 +132,12 @@ export class RingCoordinator extends DurableObject<WorkerEnv> {
     for (const { partition, node, complaint, inMs } of reports) {
       this.#coordinator.reported(partition, node, complaint, inMs);
     }
-    await this.#plan();
+    await this.#scheduleRound();
   }
 
   async state(): Promise<RingState> {
-    await this.#examine();
-    await this.#plan();
+    await this.#refreshNodeStates();
+    await this.#scheduleRound();
     return buildRingState(this.#rows, this.#coordinator.members());
   }
 
@@ -148,7 +148,7 @@ export class RingCoordinator extends DurableObject<WorkerEnv> {
 
   /** Returns the nodes that serve a partition, or null if there is no ring yet. */
   async locate(partition: number): Promise<Location | null> {
-    await this.#plan();
+    await this.#scheduleRound();
     const row = this.#rows.partitions[partition];
     return row === undefined || this.#rows.facts.phase !== "ready"
       ? null
@@ -157,7 +157,7 @@ export class RingCoordinator extends DurableObject<WorkerEnv> {
 
   /** Returns the leader and state of each partition without calling any node, or null if there is no ring yet. */
   async partitions(): Promise<PartitionViews | null> {
-    await this.#plan();
+    await this.#scheduleRound();
     return this.#rows.facts.phase === "ready" ? buildPartitionViews(this.#rows) : null;
   }
 
@@ -167,14 +167,14 @@ export class RingCoordinator extends DurableObject<WorkerEnv> {
 
   async join(node: string): Promise<StartResult> {
     const result = await this.#coordinator.join(node);
-    await this.#plan();
+    await this.#scheduleRound();
     return result;
   }
 
   async leave(node: string): Promise<StartResult> {
-    await this.#examine();
+    await this.#refreshNodeStates();
     const result = this.#coordinator.leave(node);
-    await this.#plan();
+    await this.#scheduleRound();
     return result;
   }
 
@@ -186,14 +186,14 @@ export class RingCoordinator extends DurableObject<WorkerEnv> {
   }
 
   /** Reopens partitions that have lost their data on two nodes, with the data that the nodes still have. */
-  async recover(): Promise<Recovered | Rejection> {
+  async recover(): Promise<RecoveryResult | Rejection> {
     const reply = await this.#coordinator.recover();
-    await this.#plan();
+    await this.#scheduleRound();
     return reply;
   }
 
   async operation(id: string): Promise<Operation | null> {
-    await this.#plan();
+    await this.#scheduleRound();
     return this.#rows.operations.find(id);
   }
 
@@ -210,15 +210,15 @@ export class RingCoordinator extends DurableObject<WorkerEnv> {
   }
 
   /** Probes the nodes if the last results are stale. */
-  async #examine(): Promise<void> {
-    const examineUntilSettled = async () => {
-      while (await this.#coordinator.examine()) await sleep(EXAMINE_AGAIN_MS);
+  async #refreshNodeStates(): Promise<void> {
+    const probeUntilSettled = async () => {
+      while (await this.#coordinator.examine()) await sleep(REPROBE_DELAY_MS);
     };
-    await Promise.race([examineUntilSettled(), sleep(EXAMINE_TIMEOUT_MS)]);
+    await Promise.race([probeUntilSettled(), sleep(PROBE_WAIT_MS_MAX)]);
   }
 
   /** Sets the alarm if work remains, such as work that a previous instance left or a ring that does not exist yet. */
-  async #plan(): Promise<void> {
+  async #scheduleRound(): Promise<void> {
     await this.#wakeIn(this.#coordinator.nextRoundMs());
   }
 

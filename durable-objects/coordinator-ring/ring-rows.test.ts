@@ -2,7 +2,7 @@ import { describe, it } from "vitest";
 import { memorySql } from "../../local/testing/memory-sql.ts";
 import { readRows, type Sql } from "../sql.ts";
 import { newRow } from "./bootstrap.ts";
-import { UNKNOWN } from "./failure-detector.ts";
+import { INITIAL_LIVENESS } from "./failure-detector.ts";
 import { RingRows } from "./ring-rows.ts";
 
 describe("the row of a node", () => {
@@ -18,7 +18,7 @@ describe("the row of a node", () => {
     const rows = new RingRows(counting);
     for (let second = 1; second <= 60; second += 1) {
       const probed = { lastProbeAt: second * 1_000, probeMs: second % 7 };
-      rows.saveNode("a", { ...UNKNOWN, identity: "one", ...probed });
+      rows.saveNode("a", { ...INITIAL_LIVENESS, identity: "one", ...probed });
     }
     expect(writes).toBe(1);
     expect(rows.node("a")).toMatchObject({ lastProbeAt: 60_000 });

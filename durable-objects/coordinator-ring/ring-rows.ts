@@ -9,7 +9,7 @@ import type { Clock } from "../../shared/kernel/time.ts";
 import type { Assignment } from "../../shared/protocols/coordinator-ring/assignment.ts";
 import { OperationTable } from "../admin-operations-table.ts";
 import { readRows, type Sql } from "../sql.ts";
-import { type NodeLiveness, UNKNOWN } from "./failure-detector.ts";
+import { INITIAL_LIVENESS, type NodeLiveness } from "./failure-detector.ts";
 import type { Operation } from "./membership-changes.ts";
 import type { Ledger, PartitionRow } from "./round-context.ts";
 
@@ -23,7 +23,7 @@ const SCHEMA = `
   );
 `;
 
-const EVENTS_KEPT = 10_000;
+const RETAINED_EVENTS_MAX = 10_000;
 
 export interface RingMetadata {
   /** The highest epoch that may have been used. */
@@ -40,7 +40,7 @@ export interface RingMetadata {
   readonly assignment: Assignment;
 }
 
-const NO_FACTS: RingMetadata = {
+const INITIAL_METADATA: RingMetadata = {
   epoch: 0,
   phase: "new",
   isUnwanted: false,
@@ -66,9 +66,9 @@ export interface NodeRow extends NodeLiveness {
   readonly intactAtUrl?: string | undefined;
 }
 
-const NEW_NODE: NodeRow = { ...UNKNOWN, identity: null };
+const NEW_NODE: NodeRow = { ...INITIAL_LIVENESS, identity: null };
 
-type Stored = { row: string };
+type JsonRow = { row: string };
 
 /**
  * A partition row as stored. Rows in format version 2 do not record whether the partition has tombstones, only the time
@@ -91,7 +91,7 @@ export class RingRows {
   /** Changes whenever the ring, a partition or the state of a node changes. */
   revision = 0;
   readonly #sql: Sql;
-  #facts: RingMetadata;
+  #metadata: RingMetadata;
   readonly #partitions: PartitionRow[];
   readonly #nodes: Map<string, NodeRow>;
 
@@ -100,27 +100,31 @@ export class RingRows {
     sql.exec(SCHEMA);
     this.operations = new OperationTable(sql, { order: "sequence", json: "row" });
     const [facts] = readRows<{ value: string }>(sql, "SELECT value FROM facts WHERE name = 'ring'");
-    this.#facts = facts === undefined ? NO_FACTS : (JSON.parse(facts.value) as RingMetadata);
-    this.#partitions = readRows<Stored>(sql, "SELECT row FROM partitions ORDER BY partition").map(
+    this.#metadata =
+      facts === undefined ? INITIAL_METADATA : (JSON.parse(facts.value) as RingMetadata);
+    this.#partitions = readRows<JsonRow>(sql, "SELECT row FROM partitions ORDER BY partition").map(
       ({ row }) => toPartitionRow(JSON.parse(row)),
     );
-    const nodes = readRows<Stored & { id: string }>(sql, "SELECT id, row FROM nodes");
+    const nodes = readRows<JsonRow & { id: string }>(sql, "SELECT id, row FROM nodes");
     this.#nodes = new Map(nodes.map(({ id, row }) => [id, JSON.parse(row) as NodeRow]));
   }
 
   get facts(): RingMetadata {
-    return this.#facts;
+    return this.#metadata;
   }
 
   setFacts(change: Partial<RingMetadata>): void {
     this.revision += 1;
-    this.#facts = { ...this.#facts, ...change };
-    this.#sql.exec("INSERT OR REPLACE INTO facts VALUES ('ring', ?)", JSON.stringify(this.#facts));
+    this.#metadata = { ...this.#metadata, ...change };
+    this.#sql.exec(
+      "INSERT OR REPLACE INTO facts VALUES ('ring', ?)",
+      JSON.stringify(this.#metadata),
+    );
   }
 
   /** Records whether the coordinator is stuck. Returns when it became stuck, or null if it is not stuck. */
   recordStuck(isStuck: boolean, nowMs: number): number | null {
-    const { stuckSinceMs = null } = this.#facts;
+    const { stuckSinceMs = null } = this.#metadata;
     if (isStuck === (stuckSinceMs !== null)) return stuckSinceMs;
     const sinceMs = isStuck ? nowMs : null;
     this.setFacts({ stuckSinceMs: sinceMs });
@@ -168,12 +172,12 @@ export class RingRows {
       kind,
       node,
       partition,
-      this.#facts.epoch,
+      this.#metadata.epoch,
       detail,
     );
     this.#sql.exec(
       "DELETE FROM events WHERE seq <= (SELECT MAX(seq) FROM events) - ?",
-      EVENTS_KEPT,
+      RETAINED_EVENTS_MAX,
     );
   }
 

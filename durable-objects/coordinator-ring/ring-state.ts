@@ -100,18 +100,21 @@ export interface RingState {
 
 export function buildRingState(rows: RingRows, members: readonly string[]): RingState {
   const { partitions, facts } = rows;
-  const running = rows.operations.last();
-  const moving = running?.state === "running" ? running : null;
+  const lastOperation = rows.operations.last();
+  const runningOperation = lastOperation?.state === "running" ? lastOperation : null;
   const all = new Set([...members, ...partitions.flatMap(({ current }) => nodesOf(current))]);
   const nodes = [...all].sort().map((id): NodeState => {
     const { state, lastProbeAt, probeMs } = rows.node(id);
     const leader = partitions.filter(({ current }) => current.leader === id).length;
-    const held = partitions.filter(({ current }) => nodesOf(current).includes(id)).length;
-    const change = moving?.node === id && state !== "down" ? CHANGES[moving.kind] : undefined;
+    const partitionCount = partitions.filter(({ current }) => nodesOf(current).includes(id)).length;
+    const transitionState =
+      runningOperation?.node === id && state !== "down"
+        ? NODE_STATE_BY_OPERATION[runningOperation.kind]
+        : undefined;
     return {
       id,
-      state: change ?? state,
-      partitions: { leader, follower: held - leader },
+      state: transitionState ?? state,
+      partitions: { leader, follower: partitionCount - leader },
       lastProbeAt,
       probeMs,
     };
@@ -128,4 +131,8 @@ export function buildRingState(rows: RingRows, members: readonly string[]): Ring
   };
 }
 
-const CHANGES = { join: "joining", leave: "leaving", bootstrap: undefined } as const;
+const NODE_STATE_BY_OPERATION = {
+  join: "joining",
+  leave: "leaving",
+  bootstrap: undefined,
+} as const;

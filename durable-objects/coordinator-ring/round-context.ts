@@ -14,7 +14,7 @@ export interface PartitionRow extends PartitionState {
   /** Nodes that have lost their data of this partition, and have not been admitted again. */
   readonly emptied: readonly string[];
   /** Progress of the current copy pass. */
-  readonly pass: Pass | null;
+  readonly pass: CopyProgress | null;
   /** When `synced` was last complete, by the coordinator's clock. */
   readonly syncedAtMs: number;
   /** When tombstone sweeps are due (`tombstone-sweep.ts`), earliest first. */
@@ -25,7 +25,7 @@ export interface PartitionRow extends PartitionState {
   readonly leftovers: readonly string[];
 }
 
-interface Pass {
+interface CopyProgress {
   /** The last key that was copied. Empty before the first page. */
   readonly after: string;
   readonly others: readonly string[];
@@ -65,10 +65,10 @@ export interface Ledger {
    * must not be used.
    */
   isForeign(epoch: number): boolean;
-  published(changes: readonly Published[]): void;
+  published(changes: readonly PublishedChange[]): void;
 }
 
-export interface Published {
+export interface PublishedChange {
   readonly partition: number;
   readonly next: Configuration;
   readonly why: Reason;

@@ -14,7 +14,7 @@ import { UpstreamError } from "../../shared/kernel/errors.ts";
 import {
   type Ballot,
   compareBallots,
-  NEVER,
+  ZERO_BALLOT,
 } from "../../shared/protocols/coordinator-ring/ballot.ts";
 import {
   type Configuration,
@@ -23,18 +23,18 @@ import {
 } from "../../shared/protocols/coordinator-ring/configuration.ts";
 import { removalDelayMs } from "../../shared/protocols/coordinator-ring/expiry.ts";
 import {
-  type InPartition,
+  type ExpiryMark,
   type KeyedRecord,
-  type Listed,
   listRecords,
-  type Mark,
   type NodeRejection,
+  type PartitionScope,
+  type RecordSummary,
   type RecordsRequest,
   type RingKey,
   type RingMaintenance,
 } from "../../shared/protocols/coordinator-ring/node-interface.ts";
 import { indexMember } from "../../shared/protocols/coordinator-ring/partition.ts";
-import { onNodeClock } from "../../shared/protocols/coordinator-ring/protocol-context.ts";
+import { sendWithSkewRetry } from "../../shared/protocols/coordinator-ring/protocol-context.ts";
 
 export interface CopyParts {
   readonly nodes: RingMaintenance;
@@ -57,12 +57,12 @@ export interface PageRange {
   readonly limit: number;
 }
 
-export interface Copied {
+export interface CopyPageResult {
   /** Where the next page starts. Null after the last page. */
   readonly after: string | null;
 }
 
-export interface Synced {
+export interface SyncResult {
   /** When the first remaining tombstone or expiring record can be removed. Null if none is left. */
   readonly leftAtMs: number | null;
   /** The keys whose record was removed from every node. */
@@ -74,20 +74,21 @@ export interface Synced {
  * because the record may since have been deleted and its tombstone removed. The value is shorter than the longest
  * deadline, but long enough for the slowest nodes.
  */
-const WRITE_MS = 8_000;
+const COPY_TTL_MS = 8_000;
 /** Maximum number of full records, including values, in one call. */
-const RECORDS_MAX = 10;
+const RECORDS_PER_CALL_MAX = 10;
 
 /**
  * Synchronizes one page of keys.
  * @throws UpstreamError if a node fails to respond or rejects a call. The page must then be retried.
  */
-export async function copyPage(parts: CopyParts, page: Page & PageRange): Promise<Copied> {
+export async function copyPage(parts: CopyParts, page: Page & PageRange): Promise<CopyPageResult> {
   const { after, limit } = page;
-  const lists = await listOnAll(
+  const lists = await listOnAllNodes(
     page,
     async (node) =>
-      assertAccepted(await parts.nodes.list(node, { ...callTo(page, node), after, limit })).entries,
+      assertAccepted(await parts.nodes.list(node, { ...requestScope(page, node), after, limit }))
+        .entries,
   );
   const { keys, next } = mergeKeys(lists, limit);
   await sync(parts, page, keys, lists);
@@ -99,24 +100,26 @@ export async function syncKeys(
   parts: CopyParts,
   page: Page,
   keys: readonly RingKey[],
-): Promise<Synced> {
-  const lists = await listOnAll(page, async (node) =>
+): Promise<SyncResult> {
+  const lists = await listOnAllNodes(page, async (node) =>
     listRecords(
       keys,
-      assertAccepted(await parts.nodes.read(node, { ...callTo(page, node), keys, isWhole: false })),
+      assertAccepted(
+        await parts.nodes.read(node, { ...requestScope(page, node), keys, isWhole: false }),
+      ),
     ).filter(({ ballot }) => ballot.epoch > 0),
   );
   return await sync(parts, page, new Map(keys.map((key) => [indexMember(key), key])), lists);
 }
 
 /** Returns one list of records per node, starting with the leader's. */
-function listOnAll(
+function listOnAllNodes(
   { configuration: { leader }, others, known }: Page,
-  list: (node: string) => Promise<readonly Listed[]>,
-): Promise<(readonly Listed[])[]> {
-  const own = list(leader);
+  list: (node: string) => Promise<readonly RecordSummary[]>,
+): Promise<(readonly RecordSummary[])[]> {
+  const leaderData = list(leader);
   const listNode = (node: string) => {
-    if (node === leader || known.like.includes(node)) return own;
+    if (node === leader || known.like.includes(node)) return leaderData;
     return known.empty.includes(node) ? [] : list(node);
   };
   return Promise.all([leader, ...others].map(listNode));
@@ -126,35 +129,37 @@ async function sync(
   baseParts: CopyParts,
   page: Page,
   keys: ReadonlyMap<string, RingKey>,
-  lists: readonly (readonly Listed[])[],
-): Promise<Synced> {
+  lists: readonly (readonly RecordSummary[])[],
+): Promise<SyncResult> {
   const parts = { ...baseParts, nodes: withNodeClocks(baseParts) };
   const { configuration, others } = page;
   const names = [configuration.leader, ...others];
-  const found = buildRows(keys, names, lists);
+  const keyRows = buildRows(keys, names, lists);
   const isWhole =
     names.length === new Set([...configuration.holders, ...configuration.members]).size;
-  const oldest = parts.clock() - parts.collectAfterMs;
-  const isGone = (row: Row) =>
+  const cutoffMs = parts.clock() - parts.collectAfterMs;
+  const isGone = (row: KeyRow) =>
     isWhole &&
-    !hasOlder(row) &&
-    row.entries.every((entry) => entry === undefined || wasGoneBefore(entry, oldest));
-  const gone = found.filter(isGone);
-  await collect(parts, page, gone);
-  const rows = found.filter((row) => !isGone(row) && isUneven(row));
+    !hasOutdatedReplica(row) &&
+    row.entries.every((entry) => entry === undefined || wasGoneBefore(entry, cutoffMs));
+  const gone = keyRows.filter(isGone);
+  await removeTombstones(parts, page, gone);
+  const rows = keyRows.filter((row) => !isGone(row) && hasDivergentBallots(row));
   const unsettled = rows.filter((row) => !isAcknowledged(configuration, row));
-  await settle(parts, page, unsettled);
-  await send(parts, page, rows, new Set(unsettled));
-  const left = found.filter((row) => !isGone(row) && isGoneAnywhere(row));
-  const leftAtMs = left.map((row) => removableAtMs(row, parts.clock()) + parts.collectAfterMs);
+  await settleOnLeader(parts, page, unsettled);
+  await copyToFollowers(parts, page, rows, new Set(unsettled));
+  const remainingTombstones = keyRows.filter((row) => !isGone(row) && isGoneAnywhere(row));
+  const leftAtMs = remainingTombstones.map(
+    (row) => removableAtMs(row, parts.clock()) + parts.collectAfterMs,
+  );
   return {
-    leftAtMs: left.length === 0 ? null : Math.min(...leftAtMs),
+    leftAtMs: remainingTombstones.length === 0 ? null : Math.min(...leftAtMs),
     removed: gone.filter(({ entries }) => !entries.includes(undefined)).map(({ key }) => key),
   };
 }
 
 /** Builds the fields that address a call to a partition, epoch and database. */
-export function callTo({ partition, configuration }: Page, node: string): InPartition {
+export function requestScope({ partition, configuration }: Page, node: string): PartitionScope {
   return { partition, epoch: configuration.epoch, minEpoch: minEpochOf(configuration, node) };
 }
 
@@ -162,11 +167,11 @@ export function callTo({ partition, configuration }: Page, node: string): InPart
 function withNodeClocks({ nodes, clock }: CopyParts): RingMaintenance {
   const withClockRetry =
     <Reply extends { readonly kind: string }>(
-      send: (node: string, request: RecordsRequest) => Promise<Reply | Expired>,
+      copyToFollowers: (node: string, request: RecordsRequest) => Promise<Reply | Expired>,
     ) =>
     (node: string, request: RecordsRequest) =>
-      onNodeClock({ clock }, request.expiresAtMs, (expiresAtMs) =>
-        send(node, { ...request, expiresAtMs }),
+      sendWithSkewRetry({ clock }, request.expiresAtMs, (expiresAtMs) =>
+        copyToFollowers(node, { ...request, expiresAtMs }),
       );
   return {
     ...nodes,
@@ -177,14 +182,14 @@ function withNodeClocks({ nodes, clock }: CopyParts): RingMaintenance {
 }
 
 /** One key with its record on each node, the leader first. */
-interface Row {
+interface KeyRow {
   readonly key: RingKey;
   readonly names: readonly string[];
-  readonly entries: readonly (Listed | undefined)[];
+  readonly entries: readonly (RecordSummary | undefined)[];
 }
 
 /** Merges the keys of the lists, up to the last key that every list has reached. */
-function mergeKeys(lists: readonly (readonly Listed[])[], limit: number) {
+function mergeKeys(lists: readonly (readonly RecordSummary[])[], limit: number) {
   const ends = lists.filter((list) => list.length >= limit).map(lastMember);
   const next = ends.length === 0 ? null : ends.reduce((a, b) => (a < b ? a : b));
   const keys = new Map<string, RingKey>();
@@ -195,7 +200,7 @@ function mergeKeys(lists: readonly (readonly Listed[])[], limit: number) {
   return { keys, next };
 }
 
-function lastMember(list: readonly Listed[]): string {
+function lastMember(list: readonly RecordSummary[]): string {
   const entry = list.at(-1);
   return entry === undefined ? "" : indexMember(entry.key);
 }
@@ -203,17 +208,19 @@ function lastMember(list: readonly Listed[]): string {
 function buildRows(
   keys: ReadonlyMap<string, RingKey>,
   names: readonly string[],
-  lists: readonly (readonly Listed[])[],
-): readonly Row[] {
-  const found = lists.map((list) => new Map(list.map((entry) => [indexMember(entry.key), entry])));
+  lists: readonly (readonly RecordSummary[])[],
+): readonly KeyRow[] {
+  const keyRows = lists.map(
+    (list) => new Map(list.map((entry) => [indexMember(entry.key), entry])),
+  );
   return [...keys].map(([member, key]) => {
-    return { key, names, entries: found.map((entries) => entries.get(member)) };
+    return { key, names, entries: keyRows.map((entries) => entries.get(member)) };
   });
 }
 
-const ballotAt = ({ entries }: Row, at: number): Ballot => entries[at]?.ballot ?? NEVER;
+const ballotAt = ({ entries }: KeyRow, at: number): Ballot => entries[at]?.ballot ?? ZERO_BALLOT;
 
-function isUneven(row: Row): boolean {
+function hasDivergentBallots(row: KeyRow): boolean {
   return row.names.some((_, at) => compareBallots(ballotAt(row, at), ballotAt(row, 0)) !== 0);
 }
 
@@ -221,33 +228,33 @@ function isUneven(row: Row): boolean {
  * Whether a node has an older record than the leader. Such a node would accept a late copy of a write from before the
  * deletion.
  */
-function hasOlder(row: Row): boolean {
+function hasOutdatedReplica(row: KeyRow): boolean {
   return row.entries.some(
     (entry) => entry !== undefined && compareBallots(entry.ballot, ballotAt(row, 0)) < 0,
   );
 }
 
 /** Returns when the key was deleted or expires, or null if neither applies. */
-export function goneAtMs({ isDeleted, atMs, endsAtMs }: Mark): number | null {
+export function goneAtMs({ isDeleted, atMs, endsAtMs }: ExpiryMark): number | null {
   if (isDeleted) return atMs;
   return endsAtMs === undefined ? null : Math.max(atMs, endsAtMs);
 }
 
-export function wasGoneBefore(entry: Mark, atMs: number): boolean {
+export function wasGoneBefore(entry: ExpiryMark, atMs: number): boolean {
   return (goneAtMs(entry) ?? atMs) < atMs;
 }
 
-function isGoneAnywhere({ entries }: Row): boolean {
+function isGoneAnywhere({ entries }: KeyRow): boolean {
   return entries.some((entry) => entry !== undefined && goneAtMs(entry) !== null);
 }
 
-function removableAtMs({ entries }: Row, nowMs: number): number {
+function removableAtMs({ entries }: KeyRow, nowMs: number): number {
   // A node that lacked the record has only just received it.
   return Math.max(...entries.map((entry) => (entry === undefined ? nowMs : dueAtMs(entry))));
 }
 
 /** Returns when a tombstone or expiring record is worth sweeping, without the margin for late messages. */
-export function dueAtMs(entry: Mark): number {
+export function dueAtMs(entry: ExpiryMark): number {
   const goneMs = goneAtMs(entry) ?? entry.atMs;
   return Math.max(goneMs + removalDelayMs(goneMs - entry.atMs), entry.endsAtMs ?? 0);
 }
@@ -255,14 +262,14 @@ export function dueAtMs(entry: Mark): number {
 /**
  * Whether the leader has ordered the record in this epoch, or a quorum stores the record and no node has a newer one.
  */
-function isAcknowledged(configuration: Configuration, row: Row): boolean {
-  const own = ballotAt(row, 0);
-  if (own.epoch === configuration.epoch) return true;
-  const isNewest = row.names.every((_, at) => compareBallots(ballotAt(row, at), own) <= 0);
+function isAcknowledged(configuration: Configuration, row: KeyRow): boolean {
+  const leaderData = ballotAt(row, 0);
+  if (leaderData.epoch === configuration.epoch) return true;
+  const isNewest = row.names.every((_, at) => compareBallots(ballotAt(row, at), leaderData) <= 0);
   return isNewest && isOnQuorum(configuration, row);
 }
 
-function isOnQuorum(configuration: Configuration, row: Row): boolean {
+function isOnQuorum(configuration: Configuration, row: KeyRow): boolean {
   const isSame = (node: string) =>
     compareBallots(ballotAt(row, row.names.indexOf(node)), ballotAt(row, 0)) === 0;
   return hasQuorum(configuration, (node) => row.names.includes(node) && isSame(node));
@@ -272,7 +279,7 @@ function isOnQuorum(configuration: Configuration, row: Row): boolean {
  * Chooses the node whose record wins. If a quorum has the leader's record, a newer record on another node was never
  * acknowledged. The newer record is dropped, because the leader's record may have been read since.
  */
-function chooseSource(configuration: Configuration, row: Row): string {
+function chooseSource(configuration: Configuration, row: KeyRow): string {
   const [leader = ""] = row.names;
   if (isOnQuorum(configuration, row)) return leader;
   return row.names.reduce((best, node) => {
@@ -284,44 +291,46 @@ function chooseSource(configuration: Configuration, row: Row): string {
   }, leader);
 }
 
-async function settle({ nodes, clock }: CopyParts, page: Page, rows: readonly Row[]) {
+async function settleOnLeader({ nodes, clock }: CopyParts, page: Page, rows: readonly KeyRow[]) {
   const { configuration } = page;
   const { leader } = configuration;
   for (const row of rows) {
-    const expiresAtMs = clock() + WRITE_MS;
+    const expiresAtMs = clock() + COPY_TTL_MS;
     const [record] = await readFullRecords(nodes, page, chooseSource(configuration, row), [
       row.key,
     ]);
     const records = record === undefined ? [] : [record];
-    assertAccepted(await nodes.settle(leader, { ...callTo(page, leader), expiresAtMs, records }));
+    assertAccepted(
+      await nodes.settle(leader, { ...requestScope(page, leader), expiresAtMs, records }),
+    );
   }
 }
 
 /** Copies records from the leader to the nodes that have an older one. */
-async function send(
+async function copyToFollowers(
   { nodes, clock }: CopyParts,
   page: Page,
-  rows: readonly Row[],
-  settled: ReadonlySet<Row>,
+  rows: readonly KeyRow[],
+  settled: ReadonlySet<KeyRow>,
 ): Promise<void> {
   const { configuration, others } = page;
   const { leader } = configuration;
-  for (let from = 0; from < rows.length; from += RECORDS_MAX) {
-    const batch = rows.slice(from, from + RECORDS_MAX);
-    const expiresAtMs = clock() + WRITE_MS;
+  for (let from = 0; from < rows.length; from += RECORDS_PER_CALL_MAX) {
+    const batch = rows.slice(from, from + RECORDS_PER_CALL_MAX);
+    const expiresAtMs = clock() + COPY_TTL_MS;
     const records = await readFullRecords(
       nodes,
       page,
       leader,
       batch.map(({ key }) => key),
     );
-    const lacks = (row: Row, at: number) =>
+    const lacks = (row: KeyRow, at: number) =>
       settled.has(row) || compareBallots(ballotAt(row, at), ballotAt(row, 0)) < 0;
     await Promise.all(
       others.map(async (node, at) => {
-        const lacking = records.filter((_, index) => lacks(batch[index] as Row, at + 1));
+        const lacking = records.filter((_, index) => lacks(batch[index] as KeyRow, at + 1));
         if (lacking.length === 0) return;
-        const request = { ...callTo(page, node), expiresAtMs, records: lacking };
+        const request = { ...requestScope(page, node), expiresAtMs, records: lacking };
         assertAccepted(await nodes.accept(node, request));
       }),
     );
@@ -335,7 +344,7 @@ async function readFullRecords(
   keys: readonly RingKey[],
 ): Promise<readonly KeyedRecord[]> {
   const { records } = assertAccepted(
-    await nodes.read(node, { ...callTo(page, node), keys, isWhole: true }),
+    await nodes.read(node, { ...requestScope(page, node), keys, isWhole: true }),
   );
   return keys.flatMap((key, at) => {
     const record = records[at];
@@ -343,10 +352,10 @@ async function readFullRecords(
   });
 }
 
-async function collect({ nodes, clock }: CopyParts, page: Page, rows: readonly Row[]) {
+async function removeTombstones({ nodes, clock }: CopyParts, page: Page, rows: readonly KeyRow[]) {
   const { configuration, others } = page;
   if (rows.length === 0) return;
-  const expiresAtMs = clock() + WRITE_MS;
+  const expiresAtMs = clock() + COPY_TTL_MS;
   for (const [at, node] of [configuration.leader, ...others].entries()) {
     const records = rows.flatMap(({ key, entries }) => {
       const entry = entries[at];
@@ -354,7 +363,9 @@ async function collect({ nodes, clock }: CopyParts, page: Page, rows: readonly R
       const { ballot, atMs } = entry;
       return [{ key, record: { ballot, atMs, value: null, ops: "" } }];
     });
-    assertAccepted(await nodes.collect(node, { ...callTo(page, node), expiresAtMs, records }));
+    assertAccepted(
+      await nodes.collect(node, { ...requestScope(page, node), expiresAtMs, records }),
+    );
   }
 }
 

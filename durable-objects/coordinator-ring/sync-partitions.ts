@@ -14,7 +14,7 @@ import {
 import { EMPTY_DIGEST } from "../../shared/protocols/coordinator-ring/digest.ts";
 import type { PartitionRow, RoundParts } from "./round-context.ts";
 import { orNull } from "./round-context.ts";
-import { type Copied, copyPage } from "./sync-page.ts";
+import { type CopyPageResult, copyPage } from "./sync-page.ts";
 
 export interface Pass {
   readonly row: PartitionRow;
@@ -23,11 +23,11 @@ export interface Pass {
 }
 
 /** Maximum number of partitions in one round, and how many of them are copied concurrently. */
-const PASSES_MAX = 128;
-const AT_ONCE = 3;
+const PARTITIONS_PER_ROUND_MAX = 128;
+const COPY_CONCURRENCY = 3;
 
 /** Returns the partition's row, updated with a Worker's report that the node has missed a write. */
-export function withMissed(row: PartitionRow, node: string): PartitionRow {
+export function withMissedWrite(row: PartitionRow, node: string): PartitionRow {
   const synced = row.synced.filter((other) => other !== node);
   return { ...row, synced, missed: [...row.missed, node] };
 }
@@ -37,7 +37,7 @@ export function withMissed(row: PartitionRow, node: string): PartitionRow {
  * nodes respond.
  */
 export async function copyRound(parts: RoundParts, requested: readonly Pass[]): Promise<boolean> {
-  const started = await collectPromises(parts, requested.slice(0, PASSES_MAX));
+  const started = await collectPromises(parts, requested.slice(0, PARTITIONS_PER_ROUND_MAX));
   for (const { row } of started) {
     if (row.missed.length > 0)
       parts.ledger.save({ ...parts.ledger.row(row.partition), missed: [] });
@@ -53,7 +53,7 @@ export async function copyRound(parts: RoundParts, requested: readonly Pass[]): 
   });
   // Check the promises again: a node may have lost its data while it was being read, which leaves the copy incomplete.
   const confirmed = await collectPromises(parts, copied);
-  return (await complete(parts, confirmed)) || isCutShort;
+  return (await completePasses(parts, confirmed)) || isCutShort;
 }
 
 /** Runs `work` for each pass, with limited concurrency. */
@@ -65,7 +65,7 @@ export async function forEachConcurrently(
   const next = async () => {
     for (let pass = waiting.shift(); pass !== undefined; pass = waiting.shift()) await work(pass);
   };
-  await Promise.all(Array.from({ length: AT_ONCE }, next));
+  await Promise.all(Array.from({ length: COPY_CONCURRENCY }, next));
 }
 
 /** Requests promises, and returns the passes whose nodes have all promised to reject older epochs. */
@@ -147,8 +147,8 @@ async function copyPartition(
   const resumedAt = after;
   for (;;) {
     const page = { partition, configuration, others, known, after, limit: parts.pageKeys };
-    const copied: Copied | "limited" | null = await orNull(() =>
-      copyPage(parts, page).catch(atSubrequestLimit),
+    const copied: CopyPageResult | "limited" | null = await orNull(() =>
+      copyPage(parts, page).catch(catchSubrequestLimit),
     );
     if (copied === null || !isCurrent(parts, row)) return "failed";
     if (copied !== "limited") {
@@ -162,13 +162,13 @@ async function copyPartition(
 }
 
 /** The subrequest limit ends a round like its time limit: no node has failed, and the next round has a new budget. */
-export function atSubrequestLimit(error: unknown): "limited" {
+export function catchSubrequestLimit(error: unknown): "limited" {
   if (isUpstreamSubrequestLimit(error)) return "limited";
   throw error;
 }
 
 /** Reports to the leaders that these passes have finished. Returns whether any partition became complete. */
-async function complete(
+async function completePasses(
   { nodes, ledger, ...parts }: RoundParts,
   passes: readonly Pass[],
 ): Promise<boolean> {

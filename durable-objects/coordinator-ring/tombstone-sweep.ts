@@ -19,15 +19,15 @@ import type { Backfill, PartitionRow, RoundParts, Sweep } from "./round-context.
 import { orNull } from "./round-context.ts";
 import {
   assertAccepted,
-  callTo,
   dueAtMs,
   goneAtMs,
   type Page,
+  requestScope,
   syncKeys,
   wasGoneBefore,
 } from "./sync-page.ts";
 import {
-  atSubrequestLimit,
+  catchSubrequestLimit,
   classifyByDigest,
   type Digests,
   forEachConcurrently,
@@ -45,13 +45,13 @@ export type SweepTimes = Pick<RoundParts, "collectAfterMs" | "deletedReportMs">;
  * Returns the partition's row with a sweep scheduled, after a Worker has reported a key that was deleted or expires in
  * `inMs`.
  */
-export function withDeleted(
+export function withSweepScheduled(
   row: PartitionRow,
   nowMs: number,
   { inMs = 0, ...times }: SweepTimes & { readonly inMs?: number },
 ): PartitionRow {
-  const soonestMs = roundedUp(nowMs + times.deletedReportMs + times.collectAfterMs, times);
-  const dueMs = roundedUp(nowMs + inMs + removalDelayMs(inMs) + times.collectAfterMs, times);
+  const soonestMs = roundUpSweepTime(nowMs + times.deletedReportMs + times.collectAfterMs, times);
+  const dueMs = roundUpSweepTime(nowMs + inMs + removalDelayMs(inMs) + times.collectAfterMs, times);
   const atMs = Math.max(soonestMs, dueMs);
   const { sweepsAtMs } = row;
   // Each sweep schedules the next one. A new sweep is therefore unnecessary if an earlier sweep runs late enough to
@@ -64,7 +64,7 @@ export function withDeleted(
 }
 
 /** Rounds a sweep time up to a common interval, so that the coordinator wakes up once for many partitions. */
-function roundedUp(atMs: number, { deletedReportMs }: SweepTimes): number {
+function roundUpSweepTime(atMs: number, { deletedReportMs }: SweepTimes): number {
   return Math.ceil(atMs / deletedReportMs) * deletedReportMs;
 }
 
@@ -117,7 +117,7 @@ async function sweepPartition(
       sweep.backfill === null
         ? sweepMarks(parts, { ...page, node }, sweep)
         : backfillMarks(parts, { ...page, node }, sweep, sweep.backfill);
-    const next = await orNull(() => step.catch(atSubrequestLimit));
+    const next = await orNull(() => step.catch(catchSubrequestLimit));
     if (next === "limited") return;
     if (next === null || !isCurrent(parts, row)) {
       sweep = { ...sweep, leftAtMs: clock() };
@@ -143,12 +143,13 @@ async function sweepMarks(parts: RoundParts, page: NodePage, sweep: Sweep): Prom
     return { ...sweep, backfill: { after: "", unmarked } };
   }
   const oldestMs = clock() - collectAfterMs;
-  const isUneven = page.known.like.length < page.others.length;
+  const hasDivergentReplica = page.known.like.length < page.others.length;
   let { leftAtMs } = sweep;
   const due: RingKey[] = [];
   for (const mark of marks) {
     // A node that has missed a deletion receives the tombstone now, including its fencing tokens.
-    if (wasGoneBefore(mark, oldestMs) || (mark.isDeleted && isUneven)) due.push(mark.key);
+    if (wasGoneBefore(mark, oldestMs) || (mark.isDeleted && hasDivergentReplica))
+      due.push(mark.key);
     else leftAtMs = earliest(leftAtMs, dueAtMs(mark) + collectAfterMs);
   }
   for (let from = 0; from < due.length; from += pageKeys) {
@@ -158,7 +159,7 @@ async function sweepMarks(parts: RoundParts, page: NodePage, sweep: Sweep): Prom
     const remaining = keys.filter((key) => !synced.removed.includes(key));
     if (remaining.length === 0) continue;
     assertAccepted(
-      await nodes.refresh(node, { ...callTo(page, node), keys: remaining, covers: null }),
+      await nodes.refresh(node, { ...requestScope(page, node), keys: remaining, covers: null }),
     );
   }
   return { ...sweep, nodes: sweep.nodes.slice(cursor === null ? 1 : 0), cursor, leftAtMs };
@@ -173,13 +174,13 @@ async function backfillMarks(
 ): Promise<Sweep> {
   const { node } = page;
   const { entries } = assertAccepted(
-    await nodes.list(node, { ...callTo(page, node), after, limit }),
+    await nodes.list(node, { ...requestScope(page, node), after, limit }),
   );
   const keys = entries.filter((entry) => goneAtMs(entry) !== null).map(({ key }) => key);
   const last = entries[limit - 1];
   const covers = last === undefined ? unmarked : null;
   if (keys.length > 0 || covers !== null) {
-    assertAccepted(await nodes.refresh(node, { ...callTo(page, node), keys, covers }));
+    assertAccepted(await nodes.refresh(node, { ...requestScope(page, node), keys, covers }));
   }
   return last === undefined
     ? { ...sweep, backfill: null, backfilled: node }
@@ -194,7 +195,7 @@ function finishSweep(parts: RoundParts, partition: number, { begunAtMs, leftAtMs
   const later = row.sweepsAtMs.filter((atMs) => atMs > begunAtMs);
   // Never sweep again immediately, because a record may be impossible to remove.
   const nextAtMs =
-    leftAtMs === null ? null : roundedUp(Math.max(leftAtMs, parts.clock()) + 1, parts);
+    leftAtMs === null ? null : roundUpSweepTime(Math.max(leftAtMs, parts.clock()) + 1, parts);
   const isPlanned = nextAtMs === null || later.some((atMs) => atMs <= nextAtMs);
   parts.ledger.save({ ...row, sweepsAtMs: isPlanned ? later : [nextAtMs, ...later] });
 }

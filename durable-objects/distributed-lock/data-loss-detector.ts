@@ -29,25 +29,26 @@ export function withDataLossDetection(
   const isQuarantined = (id: string) => (quarantinedUntilMs.get(id) ?? 0) > clock();
   const countQuarantined = () => nodes.filter(({ id }) => isQuarantined(id)).length;
   return nodes.map(({ id, runStep }) => {
-    let highestSet = isNewSpace ? 0 : 1;
+    let highestStoredFence = isNewSpace ? 0 : 1;
     return {
       id,
       async runStep(step, endsAtMs) {
-        const expected = highestSet;
+        const expectedFence = highestStoredFence;
         const result = await runStep(step, endsAtMs);
-        if (result.highest < expected && !isQuarantined(id)) {
+        if (result.highest < expectedFence && !isQuarantined(id)) {
           quarantinedUntilMs.set(id, clock() + TTL_MS_MAX);
         }
         const isSet = result.isDone && (step.verb === "take" || step.verb === "keep");
-        if (isSet) highestSet = Math.max(highestSet, step.fence);
+        if (isSet) highestStoredFence = Math.max(highestStoredFence, step.fence);
         const isVote = result.isDone && step.verb === "take";
-        if (isVote && isQuarantined(id) && countQuarantined() <= nodes.length / 2) throw dataLost();
+        if (isVote && isQuarantined(id) && countQuarantined() <= nodes.length / 2)
+          throw dataLossError();
         return result;
       },
     };
   });
 }
 
-function dataLost(): UpstreamError {
+function dataLossError(): UpstreamError {
   return new UpstreamError({ dependency: "redis", fault: "refused", outcome: "unknown" });
 }

@@ -35,14 +35,14 @@ export class ResourceRows {
   /**
    * Accepts a fencing token, unless the resource has seen a higher one.
    *
-   * @param lowest returns the lowest token that may still be held. Called only when the table is full
+   * @param getLowestHeldFence returns the lowest token that may still be held. Called only when the table is full
    */
-  check(resource: string, fence: number, lowest: () => number): FenceCheckResult {
+  check(resource: string, fence: number, getLowestHeldFence: () => number): FenceCheckResult {
     const stored = this.#highest(resource);
     const highest = stored ?? this.#highest(EVICTED_ROW) ?? 0;
     if (highest > fence) return { kind: "stale_fence", highest };
     if (stored === null) {
-      if (this.#count >= RESOURCES_MAX) this.#evictBelow(lowest());
+      if (this.#count >= RESOURCES_MAX) this.#evictBelow(getLowestHeldFence());
       if (this.#count >= RESOURCES_MAX) return { kind: "too_many_resources" };
       this.#count += 1;
     }
@@ -60,9 +60,9 @@ export class ResourceRows {
   }
 
   #evictBelow(fence: number): void {
-    const old =
+    const evictableQuery =
       "SELECT name FROM resources WHERE name > '' AND highest < ? ORDER BY highest LIMIT ?";
-    const query = `DELETE FROM resources WHERE name IN (${old}) RETURNING highest`;
+    const query = `DELETE FROM resources WHERE name IN (${evictableQuery}) RETURNING highest`;
     const evicted = readRows<{ highest: number }>(this.#sql, query, fence, EVICTION_BATCH_SIZE);
     if (evicted.length === 0) return;
     const highest = evicted.reduce((max, row) => Math.max(max, row.highest), 0);

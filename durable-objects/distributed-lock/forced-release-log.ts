@@ -2,7 +2,7 @@
  * @module
  * An audit log of force-released leases, with the API key that released each.
  */
-import { FORCED_MAX } from "../../shared/protocols/distributed-lock/limits.ts";
+import { FORCE_RELEASED_LEASES_MAX } from "../../shared/protocols/distributed-lock/limits.ts";
 import { readRows, type Sql } from "../sql.ts";
 
 const SCHEMA = `
@@ -35,7 +35,10 @@ export class ForcedReleaseLog {
   add({ atMs, lock, holder, fence, byKey }: Omit<ForcedRelease, "seq">): void {
     const insert = "INSERT INTO forced (atMs, lock, holder, fence, byKey) VALUES (?, ?, ?, ?, ?)";
     this.#sql.exec(insert, atMs, lock, holder ?? "", fence, byKey);
-    this.#sql.exec("DELETE FROM forced WHERE seq <= (SELECT MAX(seq) FROM forced) - ?", FORCED_MAX);
+    this.#sql.exec(
+      "DELETE FROM forced WHERE seq <= (SELECT MAX(seq) FROM forced) - ?",
+      FORCE_RELEASED_LEASES_MAX,
+    );
   }
 
   /** Returns the entries after `seq`, oldest first. */

@@ -10,7 +10,7 @@ export class GroupCommit {
   readonly #commitWindow: GroupCommitWindow;
   #waiting: (() => void)[] = [];
   /** The number of callers that joined the previous group after its first caller. */
-  #others = 0;
+  #previousFollowerCount = 0;
 
   constructor(after: After, commitWindow: GroupCommitWindow) {
     this.#after = after;
@@ -22,11 +22,11 @@ export class GroupCommit {
     new Promise((resolve) => {
       this.#waiting.push(resolve);
       if (this.#waiting.length > 1) return;
-      this.#after(this.#commitWindow.msFor(this.#others), () => {
+      this.#after(this.#commitWindow.msFor(this.#previousFollowerCount), () => {
         const waiting = this.#waiting;
         this.#waiting = [];
-        this.#others = waiting.length - 1;
-        for (const begin of waiting) begin();
+        this.#previousFollowerCount = waiting.length - 1;
+        for (const resume of waiting) resume();
       });
     });
 }

@@ -10,9 +10,9 @@
  * The fencing token is what locks out a paused holder (Kleppmann, "How to do distributed locking", 2016).
  */
 import type { Clock } from "../../shared/kernel/time.ts";
-import { REMEMBERED_MS } from "../../shared/protocols/distributed-lock/limits.ts";
+import { REQUEST_DEDUP_WINDOW_MS } from "../../shared/protocols/distributed-lock/limits.ts";
 import { withDataLossDetection } from "./data-loss-detector.ts";
-import { closedForMs, type Lease, leaseLocks, leftMs, validityMs } from "./lease.ts";
+import { type Lease, leaseLocks, remainingLeaseMs, unavailableForMs, validityMs } from "./lease.ts";
 import { type LockNode, NODE_TIMEOUT_MS, type Step } from "./lock-node.ts";
 import type { LockRows } from "./lock-rows.ts";
 import {
@@ -23,7 +23,7 @@ import {
   type VoteOutcome,
   vote,
 } from "./majority-vote.ts";
-import { type Acquired, type AcquireRequest, toGrant } from "./queue/lock-queue.ts";
+import { type AcquireOutcome, type AcquireRequest, toGrant } from "./queue/lock-queue.ts";
 import { type Slot, slotName } from "./semaphore-slots.ts";
 
 export interface LeaseStoreParts {
@@ -57,7 +57,7 @@ export type LeaseRenewal = { readonly trips: number } & (
   | TooFewNodes
 );
 
-const NO_NODES: VoteOutcome = { kind: "too_few_nodes" };
+const TOO_FEW_NODES: VoteOutcome = { kind: "too_few_nodes" };
 
 export class LeaseStore {
   readonly #parts: LeaseStoreParts;
@@ -81,15 +81,15 @@ export class LeaseStore {
 
   /** Returns the slots that are unavailable, because their lease is held or their lock delay has not yet passed. */
   closedSlots(lock: string, nowMs: number = this.#parts.clock()): readonly Slot[] {
-    return this.listSlots(lock).filter(({ lease }) => closedForMs(lease, nowMs) > 0);
+    return this.listSlots(lock).filter(({ lease }) => unavailableForMs(lease, nowMs) > 0);
   }
 
   /** Returns the first available slot, for the next lease. */
   freeSlot(lock: string): string {
     const closed = new Set(this.closedSlots(lock).map(({ slot }) => slot));
-    let at = 0;
-    while (closed.has(slotName(lock, at))) at += 1;
-    return slotName(lock, at);
+    let slotIndex = 0;
+    while (closed.has(slotName(lock, slotIndex))) slotIndex += 1;
+    return slotName(lock, slotIndex);
   }
 
   /** Returns the slot that holds this lease, or the lock's first slot if no slot holds it. */
@@ -106,24 +106,24 @@ export class LeaseStore {
     const nowMs = clock();
     if (lease?.state !== "held" || lease.endsAtMs - nowMs <= lease.ttlMs) return lease;
     const endsAtMs = nowMs + lease.ttlMs;
-    this.#change(lock, lease, { endsAtMs });
+    this.#updateLease(lock, lease, { endsAtMs });
     return { ...lease, endsAtMs };
   }
 
   /** Returns the result for a retried request, or null for a new request, which must join the queue. */
-  findRetryResult(params: AcquireRequest): Acquired | null {
+  findRetryResult(params: AcquireRequest): AcquireOutcome | null {
     const { rows, clock } = this.#parts;
     const { lock, owner, request, call } = params;
     const nowMs = clock();
     for (const { slot, lease } of this.listSlots(lock)) {
       if (lease.owner !== owner || lease.request !== request) continue;
-      if (leftMs(lease, nowMs) > 0) {
+      if (remainingLeaseMs(lease, nowMs) > 0) {
         const isReplayed = lease.call !== call;
         if (isReplayed) rows.save(slot, { ...lease, call: null }, nowMs);
         return { ...toGrant(lease, nowMs), isReplayed };
       }
-      const isLate = lease.endsAtMs + REMEMBERED_MS > nowMs;
-      if (lease.isRemembered && isLate) return { kind: "request_finished" };
+      const isWithinRetention = lease.endsAtMs + REQUEST_DEDUP_WINDOW_MS > nowMs;
+      if (lease.isRemembered && isWithinRetention) return { kind: "request_finished" };
     }
     const isFinished = params.isRemembered && rows.isFinished(params, nowMs);
     return isFinished ? { kind: "request_finished" } : null;
@@ -135,7 +135,7 @@ export class LeaseStore {
    */
   async take(
     params: AcquireRequest,
-    nodeMs: number,
+    nodeTimeoutMs: number,
     call: () => string | null,
   ): Promise<TakeResult> {
     const { rows, clock } = this.#parts;
@@ -145,22 +145,22 @@ export class LeaseStore {
     if (failure !== null) return { decision: failure, lock, lease: null, trips: 1 };
     const trips = isNewSpace ? 2 : 1;
     const startedMs = clock();
-    const candidate = this.#newLease(params, startedMs);
-    const endsAtMs = startedMs + Math.min(nodeMs, candidate.ttlMs);
-    const result = await this.#voteOn("take", lock, candidate, endsAtMs);
+    const proposedLease = this.#newLease(params, startedMs);
+    const endsAtMs = startedMs + Math.min(nodeTimeoutMs, proposedLease.ttlMs);
+    const result = await this.#voteOn("take", lock, proposedLease, endsAtMs);
     const nowMs = clock();
-    const isInTime = nowMs >= startedMs && nowMs < candidate.endsAtMs;
+    const isInTime = nowMs >= startedMs && nowMs < proposedLease.endsAtMs;
     const isDone = result.decision.kind === "done";
     if (isDone && isInTime) {
-      const lease = { ...candidate, call: call() };
+      const lease = { ...proposedLease, call: call() };
       for (const name of leaseLocks(lock, lease)) {
         // A retried request is identified by its first lock.
         rows.save(name, name === lock ? lease : { ...lease, isRemembered: false }, nowMs);
       }
       return { ...result, lease, trips };
     }
-    for (const name of leaseLocks(lock, candidate)) void this.clean(name, candidate.fence);
-    return { ...result, ...(isDone ? { decision: NO_NODES } : {}), lease: null, trips };
+    for (const name of leaseLocks(lock, proposedLease)) void this.clean(name, proposedLease.fence);
+    return { ...result, ...(isDone ? { decision: TOO_FEW_NODES } : {}), lease: null, trips };
   }
 
   /** Extends a held lease to `requestedMs` from now, but not beyond its hold limit. */
@@ -175,17 +175,17 @@ export class LeaseStore {
     const trips = 1;
     const current = this.getLease(lock);
     const nowMs = clock();
-    if (current?.lease !== lease.lease || leftMs(current, nowMs) === 0) {
+    if (current?.lease !== lease.lease || remainingLeaseMs(current, nowMs) === 0) {
       return { kind: "lost", trips };
     }
     if (decision.kind === "too_few_nodes") return { ...decision, trips };
     if (decision.kind === "refused") {
-      this.#change(lock, current, { endsAtMs: nowMs });
+      this.#updateLease(lock, current, { endsAtMs: nowMs });
       for (const name of lease.locks ?? []) void this.clean(name, lease.fence);
       return { kind: "lost", trips };
     }
     if (endsAtMs > current.endsAtMs) {
-      this.#change(lock, current, { endsAtMs, ttlMs: Math.max(ttlMs, lease.ttlMs) });
+      this.#updateLease(lock, current, { endsAtMs, ttlMs: Math.max(ttlMs, lease.ttlMs) });
     }
     return { kind: "kept", trips };
   }
@@ -196,8 +196,12 @@ export class LeaseStore {
    * @param endedBy the ID of the releasing request, or null if the acquire request may be retried
    */
   end(lock: string, lease: Lease, endedBy: string | null): void {
-    const over = { state: "over", endsAtMs: this.#parts.clock(), endedBy } as const;
-    this.#change(lock, lease, endedBy === null ? { ...over, isRemembered: false } : over);
+    const endedState = { state: "over", endsAtMs: this.#parts.clock(), endedBy } as const;
+    this.#updateLease(
+      lock,
+      lease,
+      endedBy === null ? { ...endedState, isRemembered: false } : endedState,
+    );
   }
 
   /** Removes leases up to this fencing token from the nodes. Newer leases are unaffected. */
@@ -205,8 +209,8 @@ export class LeaseStore {
     // Wait for in-flight requests, which could otherwise set the lock again after it is freed.
     await this.#inFlight.get(lock);
     const { rows, nodes, clock } = this.#parts;
-    const last = rows.lease(lock);
-    if (last?.state === "held" && last.fence > fence) return;
+    const latestLease = rows.lease(lock);
+    if (latestLease?.state === "held" && latestLease.fence > fence) return;
     const step: Step = { verb: "free", lock, fence, value: "", ttlMs: 0 };
     await vote(nodes, step, clock() + NODE_TIMEOUT_MS).settled;
   }
@@ -226,7 +230,7 @@ export class LeaseStore {
   }
 
   /** Updates a lease in the rows of all its locks. */
-  #change(lock: string, lease: Lease, change: Partial<Lease>): void {
+  #updateLease(lock: string, lease: Lease, change: Partial<Lease>): void {
     const { rows, clock } = this.#parts;
     for (const name of leaseLocks(lock, lease)) {
       const row = name === lock ? lease : rows.lease(name);

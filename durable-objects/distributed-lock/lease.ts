@@ -8,16 +8,16 @@ export function validityMs(ttlMs: number): number {
   return ttlMs - Math.floor(ttlMs / 100) - 2;
 }
 
-const DELAY_MS_MAX = 5_000;
+const LOCK_DELAY_MS_MAX = 5_000;
 /** Leases with a shorter TTL have no lock delay. */
-const DELAYED_TTL_MS_MIN = 1_000;
+const LOCK_DELAY_TTL_MS_MIN = 1_000;
 
 /**
  * How long a lock stays unavailable after a lease has expired, because the holder may not have noticed yet (the
  * "lock-delay" of Burrows, "The Chubby lock service", 2006).
  */
 function lockDelayMs(ttlMs: number): number {
-  return ttlMs < DELAYED_TTL_MS_MIN ? 0 : Math.min(DELAY_MS_MAX, Math.floor(ttlMs / 10));
+  return ttlMs < LOCK_DELAY_TTL_MS_MIN ? 0 : Math.min(LOCK_DELAY_MS_MAX, Math.floor(ttlMs / 10));
 }
 
 /** The latest lease of a lock, as stored in SQLite. */
@@ -57,7 +57,7 @@ export interface Lease {
  * Returns the lease's remaining time, or 0 if it has ended. The result never exceeds `ttlMs`, even if the clock was set
  * back.
  */
-export function leftMs(lease: Lease | null, nowMs: number): number {
+export function remainingLeaseMs(lease: Lease | null, nowMs: number): number {
   if (lease === null || lease.state !== "held") return 0;
   return Math.max(0, Math.min(lease.endsAtMs - nowMs, lease.ttlMs));
 }
@@ -83,14 +83,14 @@ export function parseLease(stored: string): Lease {
 }
 
 /** Returns why the lease with this ID has ended, based on the latest lease of its lock. */
-export function getEndReason(last: Lease | null, lease: string): "hold_limit" | "not_held" {
-  if (last?.lease !== lease || last.state !== "held") return "not_held";
-  const { ttlMs, endsAtMs, holdEndsAtMs } = last;
+export function getEndReason(latestLease: Lease | null, lease: string): "hold_limit" | "not_held" {
+  if (latestLease?.lease !== lease || latestLease.state !== "held") return "not_held";
+  const { ttlMs, endsAtMs, holdEndsAtMs } = latestLease;
   return holdEndsAtMs - endsAtMs <= ttlMs - validityMs(ttlMs) ? "hold_limit" : "not_held";
 }
 
 /** Returns how long the lock remains unavailable to the next owner: the rest of the lease, plus the lock delay. */
-export function closedForMs(lease: Lease | null, nowMs: number): number {
+export function unavailableForMs(lease: Lease | null, nowMs: number): number {
   if (lease === null || lease.state !== "held") return 0;
   const delayMs = lockDelayMs(lease.ttlMs);
   return Math.max(0, Math.min(lease.endsAtMs - nowMs, lease.ttlMs) + delayMs);

@@ -62,6 +62,6 @@ export interface LockNode {
  * exclude its callers from each other. This stub can therefore accept every step, and Redis can be added or removed
  * while locks are held.
  */
-export const WITHOUT_REDIS: readonly LockNode[] = [
+export const NODES_WITHOUT_REDIS: readonly LockNode[] = [
   { id: "none", runStep: async () => ({ isDone: true, leftMs: null, highest: 0 }) },
 ];

@@ -1,9 +1,9 @@
 import { describe, it } from "vitest";
 import { memorySql } from "../../local/testing/memory-sql.ts";
 import {
-  LEASE_KEPT_MS,
+  ENDED_LEASE_RETENTION_MS,
   LOCKS_MAX,
-  REMEMBERED_MS,
+  REQUEST_DEDUP_WINDOW_MS,
   REQUESTS_MAX,
   RESOURCES_MAX,
 } from "../../shared/protocols/distributed-lock/limits.ts";
@@ -25,7 +25,7 @@ describe("a space at its limit of finished requests", () => {
       rows.checkCapacity({ lock: "a", isRemembered }, nowMs);
     expect(checkCapacity(true, 2_000)).toBe("too_many_finished_requests");
     expect(checkCapacity(false, 2_000)).toBeNull();
-    expect(checkCapacity(true, 2_000 + REMEMBERED_MS)).toBeNull();
+    expect(checkCapacity(true, 2_000 + REQUEST_DEDUP_WINDOW_MS)).toBeNull();
   });
 });
 
@@ -44,10 +44,10 @@ describe("a space at its limit of locks", () => {
       rows.checkCapacity({ lock, isRemembered: false }, nowMs);
     expect(checkCapacity("b", 2_000)).toBe("too_many_locks");
     expect(checkCapacity("a", 2_000)).toBeNull();
-    expect(checkCapacity("b", 2_000 + LEASE_KEPT_MS)).toBeNull();
+    expect(checkCapacity("b", 2_000 + ENDED_LEASE_RETENTION_MS)).toBeNull();
     expect(rows.lease("a")).toBeNull();
     const request = { lock: "a", owner: "ann", request: "r1" };
-    expect(rows.isFinished(request, 3_000 + LEASE_KEPT_MS)).toBe(true);
+    expect(rows.isFinished(request, 3_000 + ENDED_LEASE_RETENTION_MS)).toBe(true);
   });
 });
 

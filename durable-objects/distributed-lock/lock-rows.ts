@@ -6,12 +6,12 @@
 import { assert } from "../../shared/kernel/assert.ts";
 import { boundedCache } from "../../shared/kernel/bounded-cache.ts";
 import {
-  LEASE_KEPT_MS,
+  ENDED_LEASE_RETENTION_MS,
   LOCKS_MAX,
-  PLACE_KEPT_MS,
-  PLACES_MAX,
-  REMEMBERED_MS,
+  QUEUE_POSITION_TTL_MS,
+  REQUEST_DEDUP_WINDOW_MS,
   REQUESTS_MAX,
+  RESERVED_POSITIONS_MAX,
 } from "../../shared/protocols/distributed-lock/limits.ts";
 import { readRows, type Sql } from "../sql.ts";
 import { type FenceCheckResult, ResourceRows } from "./fencing-token-rows.ts";
@@ -46,11 +46,11 @@ const CLEANUP_BATCH_SIZE = 1_000;
  */
 const CLEANUP_INTERVAL_MS = 1_000;
 /** Maximum number of leases cached in memory. */
-const RECENT_MAX = 2_000;
+const LEASE_CACHE_SIZE = 2_000;
 /** Fencing tokens are reserved in blocks of this size, so that most leases need no extra write. */
 const FENCE_BLOCK_SIZE = 1_000;
 /** Upper bound on the number of leases in progress, which have a fencing token but no row yet. */
-const TAKING_MAX = 1_000;
+const PENDING_LEASES_MAX = 1_000;
 /**
  * The retention of stored queue positions, and the interval between their cleanups. A request may wait for 30 s, and
  * needs its position after a restart.
@@ -84,7 +84,7 @@ export interface LockPage {
 }
 
 /** Sorts after every character that a lock name can contain. */
-const AFTER_NAMES = "\x7f";
+const NAME_UPPER_BOUND = "\x7f";
 
 type LeaseRef = Pick<AcquireRequest, "lock" | "isRemembered" | "holders">;
 
@@ -103,19 +103,22 @@ export class LockRows {
   readonly #sql: Sql;
   #fence: number | null;
   /** Tokens up to this one are reserved, and may be used without a write. */
-  #reserved: number;
+  #reservedFenceMax: number;
   #waitsUntilMs: number;
-  #locks: number;
-  #requests: number;
+  #lockCount: number;
+  #requestCount: number;
   readonly #resources: ResourceRows;
   /** An upper bound on the number of stored queue positions. */
-  #positions = 0;
+  #positionCount = 0;
   #positionsPrunedAtMs = 0;
   #requestsPrunedAtMs = 0;
   /** When a cleanup last deleted all old leases. */
   #leasesPrunedAtMs = 0;
-  readonly #recent = new Map<string, Lease | null>();
-  readonly #slots = boundedCache<readonly string[]>({ entriesMax: RECENT_MAX, ttlMs: Infinity });
+  readonly #leaseCache = new Map<string, Lease | null>();
+  readonly #slotCache = boundedCache<readonly string[]>({
+    entriesMax: LEASE_CACHE_SIZE,
+    ttlMs: Infinity,
+  });
 
   constructor(sql: Sql, newId: () => string) {
     this.#sql = sql;
@@ -125,10 +128,10 @@ export class LockRows {
     assert(server !== undefined, "the table `server` has its row");
     this.object = server.object;
     this.#fence = server.fence;
-    this.#reserved = server.fence ?? 0;
+    this.#reservedFenceMax = server.fence ?? 0;
     this.#waitsUntilMs = server.waitsUntilMs;
-    this.#locks = this.#count("leases");
-    this.#requests = this.#count("requests");
+    this.#lockCount = this.#count("leases");
+    this.#requestCount = this.#count("requests");
     this.#resources = new ResourceRows(sql);
   }
 
@@ -145,9 +148,9 @@ export class LockRows {
   nextFence(): number {
     assert(this.#fence !== null, "the highest fencing token is known");
     this.#fence += 1;
-    if (this.#fence > this.#reserved) {
-      this.#reserved = this.#fence + FENCE_BLOCK_SIZE;
-      this.#sql.exec("UPDATE server SET fence = ?", this.#reserved);
+    if (this.#fence > this.#reservedFenceMax) {
+      this.#reservedFenceMax = this.#fence + FENCE_BLOCK_SIZE;
+      this.#sql.exec("UPDATE server SET fence = ?", this.#reservedFenceMax);
     }
     return this.#fence;
   }
@@ -174,12 +177,12 @@ export class LockRows {
     if (Math.abs(nowMs - this.#positionsPrunedAtMs) > POSITION_RETENTION_MS) {
       this.#positionsPrunedAtMs = nowMs;
       this.#sql.exec("DELETE FROM places WHERE endedAtMs < ?", nowMs - POSITION_RETENTION_MS);
-      this.#positions = this.#count("places");
+      this.#positionCount = this.#count("places");
     }
-    if (this.#positions >= PLACES_MAX) return;
+    if (this.#positionCount >= RESERVED_POSITIONS_MAX) return;
     const upsert = "INSERT OR REPLACE INTO places VALUES (?, ?, ?, ?, ?)";
     this.#sql.exec(upsert, lock, owner, request, arrivedAtMs, nowMs);
-    this.#positions += 1;
+    this.#positionCount += 1;
   }
 
   /** Returns when a request that was sent at `sentAtMs` first joined the queue, or null if it has no saved position. */
@@ -187,16 +190,18 @@ export class LockRows {
     const query =
       "SELECT arrivedAtMs, endedAtMs FROM places WHERE lock = ? AND owner = ? AND request = ?";
     const [row] = readRows<PositionRow>(this.#sql, query, lock, owner, request);
-    return row !== undefined && sentAtMs < row.endedAtMs + PLACE_KEPT_MS ? row.arrivedAtMs : null;
+    return row !== undefined && sentAtMs < row.endedAtMs + QUEUE_POSITION_TTL_MS
+      ? row.arrivedAtMs
+      : null;
   }
 
   lease(lock: string): Lease | null {
-    const recent = this.#recent.get(lock);
-    if (recent !== undefined) return recent;
+    const cachedLease = this.#leaseCache.get(lock);
+    if (cachedLease !== undefined) return cachedLease;
     const query = "SELECT json FROM leases WHERE lock = ?";
     const [row] = readRows<{ json: string }>(this.#sql, query, lock);
     const lease = row === undefined ? null : parseLease(row.json);
-    this.#remember(lock, lease);
+    this.#cacheLease(lock, lease);
     return lease;
   }
 
@@ -205,13 +210,13 @@ export class LockRows {
    * names as `lock`.
    */
   listSlots(lock: string): readonly string[] {
-    const cached = this.#slots.get(lock, 0);
+    const cached = this.#slotCache.get(lock, 0);
     if (cached !== undefined) return cached;
     const query = "SELECT lock FROM leases WHERE lock BETWEEN ? AND ?";
-    const range = [slotName(lock, 1), `${slotName(lock, 9)}${AFTER_NAMES}`] as const;
+    const range = [slotName(lock, 1), `${slotName(lock, 9)}${NAME_UPPER_BOUND}`] as const;
     const extraSlots = readRows<{ lock: string }>(this.#sql, query, ...range);
     const slots = [lock, ...extraSlots.map((row) => row.lock)];
-    this.#slots.set(lock, slots, 0);
+    this.#slotCache.set(lock, slots, 0);
     return slots;
   }
 
@@ -225,33 +230,37 @@ export class LockRows {
   ): readonly (readonly [string, Lease])[] {
     const query =
       "SELECT lock, json FROM leases WHERE lock > ? AND lock >= ? AND lock < ? AND endsAtMs > ? ORDER BY lock LIMIT ?";
-    const bounds = [after, prefix, `${prefix}${AFTER_NAMES}`, nowMs, limit] as const;
+    const bounds = [after, prefix, `${prefix}${NAME_UPPER_BOUND}`, nowMs, limit] as const;
     const rows = readRows<{ lock: string; json: string }>(this.#sql, query, ...bounds);
     return rows.map(({ lock, json }) => [lock, parseLease(json)]);
   }
 
   /** Stores the latest lease of a lock. The previous lease's request is remembered if its caller can retry it. */
   save(lock: string, lease: Lease, nowMs: number): void {
-    const before = this.lease(lock);
-    if (before === null && lock !== slotToLock(lock)) this.#slots.delete(slotToLock(lock));
-    if (before === null) this.#locks += 1;
-    else if (before.lease !== lease.lease) this.#recordEnd(lock, before, nowMs);
+    const previousLease = this.lease(lock);
+    if (previousLease === null && lock !== slotToLock(lock))
+      this.#slotCache.delete(slotToLock(lock));
+    if (previousLease === null) this.#lockCount += 1;
+    else if (previousLease.lease !== lease.lease) this.#recordEnd(lock, previousLease, nowMs);
     const upsert =
       "INSERT INTO leases VALUES (?, ?, ?) ON CONFLICT DO UPDATE SET endsAtMs = excluded.endsAtMs, json = excluded.json";
     this.#sql.exec(upsert, lock, lease.endsAtMs, serializeLease(lease));
-    this.#remember(lock, lease);
+    this.#cacheLease(lock, lease);
   }
 
   /** Returns why a lease has ended. This still works after another owner has acquired the lock. */
   getEndReason(lock: string, lease: string, nowMs: number): "hold_limit" | "not_held" {
-    const wasLimited = this.isFinished({ lock: slotToLock(lock), ...holdLimitKey(lease) }, nowMs);
-    return wasLimited ? "hold_limit" : getEndReason(this.lease(lock), lease);
+    const reachedHoldLimit = this.isFinished(
+      { lock: slotToLock(lock), ...holdLimitKey(lease) },
+      nowMs,
+    );
+    return reachedHoldLimit ? "hold_limit" : getEndReason(this.lease(lock), lease);
   }
 
   isFinished({ lock, owner, request }: RequestRef, nowMs: number): boolean {
     const query = "SELECT endedAtMs FROM requests WHERE lock = ? AND owner = ? AND request = ?";
     const [row] = readRows<{ endedAtMs: number }>(this.#sql, query, lock, owner, request);
-    return row !== undefined && row.endedAtMs + REMEMBERED_MS > nowMs;
+    return row !== undefined && row.endedAtMs + REQUEST_DEDUP_WINDOW_MS > nowMs;
   }
 
   /**
@@ -262,12 +271,12 @@ export class LockRows {
     { lock, isRemembered, holders = 1 }: LeaseRef,
     nowMs: number,
   ): CapacityLimit | null {
-    if (this.#requests >= REQUESTS_MAX) this.#pruneRequests(nowMs);
-    if (this.#locks >= LOCKS_MAX && (holders > 1 || this.lease(lock) === null)) {
+    if (this.#requestCount >= REQUESTS_MAX) this.#pruneRequests(nowMs);
+    if (this.#lockCount >= LOCKS_MAX && (holders > 1 || this.lease(lock) === null)) {
       this.#pruneLeases(nowMs);
-      if (this.#locks >= LOCKS_MAX) return "too_many_locks";
+      if (this.#lockCount >= LOCKS_MAX) return "too_many_locks";
     }
-    return isRemembered && this.#requests >= REQUESTS_MAX ? "too_many_finished_requests" : null;
+    return isRemembered && this.#requestCount >= REQUESTS_MAX ? "too_many_finished_requests" : null;
   }
 
   /** Accepts a fencing token, unless the resource has seen a higher one. */
@@ -276,15 +285,19 @@ export class LockRows {
       const query =
         "SELECT MIN(json_extract(json, '$.fence')) AS lowest FROM leases WHERE endsAtMs > ?";
       const [row] = readRows<{ lowest: number | null }>(this.#sql, query, nowMs);
-      return Math.min(row?.lowest ?? Number.POSITIVE_INFINITY, (this.#fence ?? 0) - TAKING_MAX);
+      return Math.min(
+        row?.lowest ?? Number.POSITIVE_INFINITY,
+        (this.#fence ?? 0) - PENDING_LEASES_MAX,
+      );
     });
   }
 
-  #remember(lock: string, lease: Lease | null): void {
-    this.#recent.delete(lock);
-    const oldest = this.#recent.size < RECENT_MAX ? undefined : this.#recent.keys().next().value;
-    if (oldest !== undefined) this.#recent.delete(oldest);
-    this.#recent.set(lock, lease);
+  #cacheLease(lock: string, lease: Lease | null): void {
+    this.#leaseCache.delete(lock);
+    const oldest =
+      this.#leaseCache.size < LEASE_CACHE_SIZE ? undefined : this.#leaseCache.keys().next().value;
+    if (oldest !== undefined) this.#leaseCache.delete(oldest);
+    this.#leaseCache.set(lock, lease);
   }
 
   /**
@@ -292,41 +305,41 @@ export class LockRows {
    * limit. Its caller may still query both.
    */
   #recordEnd(lock: string, lease: Lease, nowMs: number): void {
-    if (lease.isRemembered) this.#finish(lock, lease, nowMs);
-    const isLimited = getEndReason(lease, lease.lease) === "hold_limit";
-    if (isLimited && this.#requests < REQUESTS_MAX) {
-      this.#finish(lock, { ...lease, ...holdLimitKey(lease.lease) }, nowMs);
+    if (lease.isRemembered) this.#recordFinishedRequest(lock, lease, nowMs);
+    const isAtHoldLimit = getEndReason(lease, lease.lease) === "hold_limit";
+    if (isAtHoldLimit && this.#requestCount < REQUESTS_MAX) {
+      this.#recordFinishedRequest(lock, { ...lease, ...holdLimitKey(lease.lease) }, nowMs);
     }
   }
 
-  #finish(lock: string, { owner, request, endsAtMs }: Lease, nowMs: number): void {
+  #recordFinishedRequest(lock: string, { owner, request, endsAtMs }: Lease, nowMs: number): void {
     const endedAtMs = Math.min(endsAtMs, nowMs);
-    if (endedAtMs + REMEMBERED_MS <= nowMs) return;
+    if (endedAtMs + REQUEST_DEDUP_WINDOW_MS <= nowMs) return;
     if (Math.abs(nowMs - this.#requestsPrunedAtMs) >= CLEANUP_INTERVAL_MS) {
       this.#requestsPrunedAtMs = nowMs;
       this.#pruneRequests(nowMs);
     }
     const insert = "INSERT OR REPLACE INTO requests VALUES (?, ?, ?, ?)";
     this.#sql.exec(insert, slotToLock(lock), owner, request, endedAtMs);
-    this.#requests += 1;
+    this.#requestCount += 1;
   }
 
   #pruneRequests(nowMs: number): void {
     const query = "DELETE FROM requests WHERE endedAtMs < ? RETURNING 1";
-    this.#requests -= readRows(this.#sql, query, nowMs - REMEMBERED_MS).length;
+    this.#requestCount -= readRows(this.#sql, query, nowMs - REQUEST_DEDUP_WINDOW_MS).length;
   }
 
   #pruneLeases(nowMs: number): void {
     if (Math.abs(nowMs - this.#leasesPrunedAtMs) < CLEANUP_INTERVAL_MS) return;
-    const old = "SELECT lock FROM leases WHERE endsAtMs < ? LIMIT ?";
-    const query = `DELETE FROM leases WHERE lock IN (${old}) RETURNING lock, json`;
-    const bounds = [nowMs - LEASE_KEPT_MS, CLEANUP_BATCH_SIZE] as const;
+    const oldLeasesQuery = "SELECT lock FROM leases WHERE endsAtMs < ? LIMIT ?";
+    const query = `DELETE FROM leases WHERE lock IN (${oldLeasesQuery}) RETURNING lock, json`;
+    const bounds = [nowMs - ENDED_LEASE_RETENTION_MS, CLEANUP_BATCH_SIZE] as const;
     const deleted = readRows<{ lock: string; json: string }>(this.#sql, query, ...bounds);
     for (const { lock, json } of deleted) {
-      this.#recent.delete(lock);
+      this.#leaseCache.delete(lock);
       this.#recordEnd(lock, parseLease(json), nowMs);
     }
-    this.#locks -= deleted.length;
+    this.#lockCount -= deleted.length;
     if (deleted.length < CLEANUP_BATCH_SIZE) this.#leasesPrunedAtMs = nowMs;
   }
 

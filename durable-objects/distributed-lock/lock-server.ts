@@ -57,17 +57,17 @@ import { objectStores } from "../redis-stores.ts";
 import type { FenceCheckResult } from "./fencing-token-rows.ts";
 import { type ForcedRelease, ForcedReleaseLog } from "./forced-release-log.ts";
 import { GroupCommit } from "./group-commit.ts";
-import { type LockNode, type SendSteps, WITHOUT_REDIS } from "./lock-node.ts";
+import { type LockNode, NODES_WITHOUT_REDIS, type SendSteps } from "./lock-node.ts";
 import { type LockPage, LockRows } from "./lock-rows.ts";
 import {
   type ExtendLeaseResult,
   type ForceResult,
   LockSpace,
-  type Released,
+  type ReleaseResult,
 } from "./lock-space.ts";
 import type { HeldLocks, LockState } from "./lock-state.ts";
 import { BatchScheduler, NodeBatcher } from "./node-batcher.ts";
-import type { Acquired, AcquireRequest, CallRef, Effort } from "./queue/lock-queue.ts";
+import type { AcquireOutcome, AcquireRequest, CallCost, CallRef } from "./queue/lock-queue.ts";
 import type { WaitEdge } from "./queue/lock-queues.ts";
 import { runStepsOnRedis } from "./redis-node.ts";
 
@@ -76,7 +76,7 @@ const newId = () => crypto.randomUUID().replaceAll("-", "");
 
 const REGISTERED_KEY = "listed";
 
-interface Lists {
+interface SpaceRegistries {
   getByName(name: string): { addSpace(space: string): Promise<void> };
 }
 
@@ -97,7 +97,7 @@ export class LockServer extends DurableObject<WorkerEnv> {
   }
 
   /** Returns when the lock is granted or the wait is over. Safe to retry (`AcquireRequest`). */
-  async acquire(ref: SpaceRef, params: AcquireRequest): Promise<Acquired & Effort> {
+  async acquire(ref: SpaceRef, params: AcquireRequest): Promise<AcquireOutcome & CallCost> {
     this.#registerSpace(ref);
     return await this.#getSpace(ref).acquire(params);
   }
@@ -106,7 +106,7 @@ export class LockServer extends DurableObject<WorkerEnv> {
    * Like `acquire`, for several locks. It is a separate method so that an older version of the object fails the call
    * instead of acquiring only one of the locks.
    */
-  async acquireAll(ref: SpaceRef, params: AcquireRequest): Promise<Acquired & Effort> {
+  async acquireAll(ref: SpaceRef, params: AcquireRequest): Promise<AcquireOutcome & CallCost> {
     this.#registerSpace(ref);
     return await this.#getSpace(ref).acquire(params);
   }
@@ -122,12 +122,12 @@ export class LockServer extends DurableObject<WorkerEnv> {
     lock: string,
     lease: string,
     ttlMs: number | null,
-  ): Promise<ExtendLeaseResult & Effort> {
+  ): Promise<ExtendLeaseResult & CallCost> {
     return await this.#getSpace(ref).heartbeat(lock, lease, ttlMs);
   }
 
   /** Releases a lease with all its locks. A retry with the same `op` gets the same result until the lock is taken again. */
-  async release(ref: SpaceRef, lock: string, lease: string, op: string): Promise<Released> {
+  async release(ref: SpaceRef, lock: string, lease: string, op: string): Promise<ReleaseResult> {
     await this.#groupCommit.next();
     const released = this.#getSpace(ref).release(lock, lease, op);
     if (released === "released") this.#commitWindow.stored();
@@ -147,7 +147,7 @@ export class LockServer extends DurableObject<WorkerEnv> {
     return this.#forceLog.after(after, limit);
   }
 
-  async state(ref: SpaceRef, lock: string): Promise<(LockState & Pick<Effort, "trips">) | null> {
+  async state(ref: SpaceRef, lock: string): Promise<(LockState & Pick<CallCost, "trips">) | null> {
     return await this.#getSpace(ref).state(lock);
   }
 
@@ -184,10 +184,10 @@ export class LockServer extends DurableObject<WorkerEnv> {
     const { kv } = this.ctx.storage;
     const add = async () => {
       if (kv.get(REGISTERED_KEY)) return;
-      const lists =
-        (this.env as { LOCK_SERVER?: Lists }).LOCK_SERVER ??
-        exportedNamespace<Lists>("LOCK_SERVER");
-      await lists?.getByName(`${instance}/${tenant}`).addSpace(space);
+      const registries =
+        (this.env as { LOCK_SERVER?: SpaceRegistries }).LOCK_SERVER ??
+        exportedNamespace<SpaceRegistries>("LOCK_SERVER");
+      await registries?.getByName(`${instance}/${tenant}`).addSpace(space);
       kv.put(REGISTERED_KEY, true);
     };
     add().catch(() => {
@@ -213,7 +213,7 @@ export class LockServer extends DurableObject<WorkerEnv> {
 
 function createNodes(env: WorkerEnv, ref: SpaceRef, object: string): readonly LockNode[] {
   const { config, redisNamed } = objectStores(env, clock);
-  if (resolveLockStore(config).kind === "objects") return WITHOUT_REDIS;
+  if (resolveLockStore(config).kind === "objects") return NODES_WITHOUT_REDIS;
   const keys = spaceKeys(ref);
   const scheduler = new BatchScheduler(after);
   return lockVoters(storeNodes(config) ?? []).map(({ id, database }) => {

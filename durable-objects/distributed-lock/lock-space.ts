@@ -5,18 +5,18 @@
 import { type BoundedCache, boundedCache } from "../../shared/kernel/bounded-cache.ts";
 import { WAITERS_MAX } from "../../shared/protocols/distributed-lock/limits.ts";
 import type { ForcedReleaseLog } from "./forced-release-log.ts";
-import { leaseLocks, leftMs } from "./lease.ts";
+import { leaseLocks, remainingLeaseMs } from "./lease.ts";
 import { LeaseStore } from "./lease-store.ts";
 import type { LockPage } from "./lock-rows.ts";
 import { computeLockState, type HeldLocks, type LockState } from "./lock-state.ts";
 import type { TooFewNodes } from "./majority-vote.ts";
-import type { Acquired, AcquireRequest, CallRef, Effort } from "./queue/lock-queue.ts";
+import type { AcquireOutcome, AcquireRequest, CallCost, CallRef } from "./queue/lock-queue.ts";
 import type { WaitEdge } from "./queue/lock-queues.ts";
 import { LockScheduler, type LockSchedulerParts } from "./queue/lock-scheduler.ts";
 import { MultiLock } from "./queue/multi-lock.ts";
 import { slotToLock } from "./semaphore-slots.ts";
 
-const LEFT_MS = 30_000;
+const DISCONNECTED_CALL_TTL_MS = 30_000;
 
 export interface LockSpaceParts extends LockSchedulerParts {
   readonly forceLog: ForcedReleaseLog;
@@ -33,7 +33,7 @@ export type ForceResult = { readonly trips: number } & (
   | (TooFewNodes & { readonly outcome: "not_applied" | "unknown" })
 );
 
-export type Released = "released" | "not_held";
+export type ReleaseResult = "released" | "not_held";
 
 export class LockSpace {
   readonly #parts: LockSpaceParts;
@@ -41,7 +41,10 @@ export class LockSpace {
   readonly #scheduler: LockScheduler;
   readonly #multiLock: MultiLock;
   /** Calls whose callers recently disconnected. They are remembered because `acquire` may arrive after `leave`. */
-  readonly #left: BoundedCache<true> = boundedCache({ entriesMax: WAITERS_MAX, ttlMs: LEFT_MS });
+  readonly #disconnectedCalls: BoundedCache<true> = boundedCache({
+    entriesMax: WAITERS_MAX,
+    ttlMs: DISCONNECTED_CALL_TTL_MS,
+  });
 
   constructor(parts: LockSpaceParts) {
     this.#parts = parts;
@@ -50,11 +53,13 @@ export class LockSpace {
     this.#multiLock = new MultiLock(parts, this.#leases, this.#scheduler);
   }
 
-  async acquire(params: AcquireRequest): Promise<Acquired & Effort> {
+  async acquire(params: AcquireRequest): Promise<AcquireOutcome & CallCost> {
     const { clock } = this.#parts;
     const startedMs = clock();
-    const hasLeft = this.#left.get(params.call, startedMs) === true;
-    const existing = hasLeft ? ({ kind: "left" } as const) : this.#leases.findRetryResult(params);
+    const hasDisconnected = this.#disconnectedCalls.get(params.call, startedMs) === true;
+    const existing = hasDisconnected
+      ? ({ kind: "left" } as const)
+      : this.#leases.findRetryResult(params);
     const handler = params.locks === undefined ? this.#scheduler : this.#multiLock;
     const result = existing === null ? await handler.join(params) : { ...existing, trips: 0 };
     return { ...result, tookMs: clock() - startedMs };
@@ -65,7 +70,7 @@ export class LockSpace {
    */
   leave(ref: CallRef): void {
     const { lock, request, call } = ref;
-    this.#left.set(call, true, this.#parts.clock());
+    this.#disconnectedCalls.set(call, true, this.#parts.clock());
     this.#scheduler.leave(ref);
     this.#multiLock.leave(ref);
     for (const { slot, lease } of this.#leases.listSlots(lock)) {
@@ -78,34 +83,39 @@ export class LockSpace {
     lock: string,
     lease: string,
     ttlMs: number | null,
-  ): Promise<ExtendLeaseResult & Effort> {
+  ): Promise<ExtendLeaseResult & CallCost> {
     const { clock, rows } = this.#parts;
     const startedMs = clock();
     const slot = this.#leases.findSlot(lock, lease);
-    const before = this.#leases.getLease(slot);
-    if (before?.lease !== lease || leftMs(before, startedMs) === 0) {
+    const previousLease = this.#leases.getLease(slot);
+    if (previousLease?.lease !== lease || remainingLeaseMs(previousLease, startedMs) === 0) {
       return { kind: rows.getEndReason(slot, lease, startedMs), trips: 0, tookMs: 0 };
     }
-    const renewal = await this.#leases.keep(slot, before, ttlMs ?? before.ttlMs);
+    const renewal = await this.#leases.keep(slot, previousLease, ttlMs ?? previousLease.ttlMs);
     const nowMs = clock();
     const effort = { trips: renewal.trips, tookMs: nowMs - startedMs };
     if (renewal.kind === "too_few_nodes") return { ...renewal, ...effort };
     const current = this.#leases.getLease(slot);
     if (renewal.kind === "lost" || current === null) {
-      for (const name of leaseLocks(lock, before)) this.#scheduler.advance(name);
+      for (const name of leaseLocks(lock, previousLease)) this.#scheduler.advance(name);
       return { kind: rows.getEndReason(slot, lease, nowMs), ...effort };
     }
     const holdDeadlineInMs = Math.max(0, current.holdEndsAtMs - nowMs);
-    return { kind: "kept", expiresInMs: leftMs(current, nowMs), holdDeadlineInMs, ...effort };
+    return {
+      kind: "kept",
+      expiresInMs: remainingLeaseMs(current, nowMs),
+      holdDeadlineInMs,
+      ...effort,
+    };
   }
 
   /** @param op the request's ID. A retry with the same ID gets the same result until the lock is acquired again */
-  release(lock: string, lease: string, op: string): Released {
+  release(lock: string, lease: string, op: string): ReleaseResult {
     const slot = this.#leases.findSlot(lock, lease);
     const current = this.#leases.getLease(slot);
     if (current?.lease !== lease) return "not_held";
     if (current.state === "over") return current.endedBy === op ? "released" : "not_held";
-    if (leftMs(current, this.#parts.clock()) === 0) return "not_held";
+    if (remainingLeaseMs(current, this.#parts.clock()) === 0) return "not_held";
     this.#scheduler.end(slot, current, op);
     return "released";
   }
@@ -115,18 +125,18 @@ export class LockSpace {
    */
   async force(lock: string, byKey: string): Promise<ForceResult> {
     const { clock, forceLog } = this.#parts;
-    const closed = this.#leases.closedSlots(lock);
-    for (const { slot, lease } of closed) {
+    const unavailableSlots = this.#leases.closedSlots(lock);
+    for (const { slot, lease } of unavailableSlots) {
       const { owner: holder, fence } = lease;
       for (const name of leaseLocks(lock, lease)) {
         forceLog.add({ atMs: clock(), lock: name, holder, fence, byKey });
       }
       this.#scheduler.end(slot, lease, "forced");
     }
-    if (closed.length > 0) return { kind: "ended", trips: 0 };
-    const taking = this.#scheduler.of(lock)?.taking;
-    if (taking?.isReserved) {
-      this.#scheduler.endReservation(taking);
+    if (unavailableSlots.length > 0) return { kind: "ended", trips: 0 };
+    const acquiringWaiter = this.#scheduler.of(lock)?.taking;
+    if (acquiringWaiter?.isReserved) {
+      this.#scheduler.endReservation(acquiringWaiter);
       return { kind: "ended", trips: 0 };
     }
     const found = await this.#leases.look(lock);
@@ -145,7 +155,7 @@ export class LockSpace {
    * Returns the lock's state. Queries the nodes if no lease of this space holds the lock, and returns null if too few
    * of them respond.
    */
-  async state(lock: string): Promise<(LockState & Pick<Effort, "trips">) | null> {
+  async state(lock: string): Promise<(LockState & Pick<CallCost, "trips">) | null> {
     const leases = this.#leases.listSlots(lock).map(({ lease }) => lease);
     const existing = computeLockState(leases, this.#scheduler.of(lock), this.#parts.clock());
     if (existing.state !== "free") return { ...existing, trips: 0 };
@@ -161,14 +171,14 @@ export class LockSpace {
     const { rows, clock } = this.#parts;
     const nowMs = clock();
     const found = rows.heldLeases({ ...page, limit: page.limit + 1 }, nowMs);
-    const listed = found.slice(0, page.limit);
-    const locks = listed.map(([slot, lease]) => {
+    const pageRows = found.slice(0, page.limit);
+    const locks = pageRows.map(([slot, lease]) => {
       const lock = slotToLock(slot);
       const waiting = this.#scheduler.of(lock)?.waiters.length ?? 0;
       const { owner: holder, fence } = lease;
-      return { lock, holder, fence, expiresInMs: leftMs(lease, nowMs), waiting };
+      return { lock, holder, fence, expiresInMs: remainingLeaseMs(lease, nowMs), waiting };
     });
-    const cursor = found.length > listed.length ? (listed.at(-1)?.[0] ?? null) : null;
+    const cursor = found.length > pageRows.length ? (pageRows.at(-1)?.[0] ?? null) : null;
     return { locks, cursor };
   }
 

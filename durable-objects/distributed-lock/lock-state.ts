@@ -1,5 +1,5 @@
-import { LISTED_MAX } from "../../shared/protocols/distributed-lock/limits.ts";
-import { closedForMs, type Lease, leftMs } from "./lease.ts";
+import { LISTED_WAITERS_MAX } from "../../shared/protocols/distributed-lock/limits.ts";
+import { type Lease, remainingLeaseMs, unavailableForMs } from "./lease.ts";
 import type { LockQueue } from "./queue/lock-queue.ts";
 
 /** The data that `GET …/locks/{name}` returns. */
@@ -39,28 +39,38 @@ export function computeLockState(
   queue: LockQueue | undefined,
   nowMs: number,
 ): LockState {
-  const lastFirst = (a: Lease, b: Lease) =>
-    leftMs(b, nowMs) - leftMs(a, nowMs) ||
-    closedForMs(b, nowMs) - closedForMs(a, nowMs) ||
+  const byLatestEnd = (a: Lease, b: Lease) =>
+    remainingLeaseMs(b, nowMs) - remainingLeaseMs(a, nowMs) ||
+    unavailableForMs(b, nowMs) - unavailableForMs(a, nowMs) ||
     b.fence - a.fence;
-  const [lease = null] = leases.toSorted(lastFirst);
+  const [lease = null] = leases.toSorted(byLatestEnd);
   const waiters = queue?.waiters ?? [];
-  const common = {
+  const commonFields = {
     fence: lease?.fence ?? 0,
     waiting: waiters.length,
-    waiters: waiters.slice(0, LISTED_MAX).map(({ params: { owner }, arrivedAtMs }) => {
+    waiters: waiters.slice(0, LISTED_WAITERS_MAX).map(({ params: { owner }, arrivedAtMs }) => {
       return { owner, waitedMs: Math.max(0, Math.round(nowMs - arrivedAtMs)) };
     }),
   };
-  const taking = queue?.taking ?? null;
-  if (taking !== null) {
-    return { ...common, state: "held", holder: taking.params.owner, expiresInMs: null };
+  const acquiringWaiter = queue?.taking ?? null;
+  if (acquiringWaiter !== null) {
+    return {
+      ...commonFields,
+      state: "held",
+      holder: acquiringWaiter.params.owner,
+      expiresInMs: null,
+    };
   }
-  const heldForMs = leftMs(lease, nowMs);
+  const heldForMs = remainingLeaseMs(lease, nowMs);
   if (lease !== null && heldForMs > 0) {
-    return { ...common, state: "held", holder: lease.owner, expiresInMs: heldForMs };
+    return { ...commonFields, state: "held", holder: lease.owner, expiresInMs: heldForMs };
   }
-  const closedMs = closedForMs(lease, nowMs);
-  const state = closedMs > 0 ? "delayed" : "free";
-  return { ...common, state, holder: null, expiresInMs: closedMs > 0 ? closedMs : null };
+  const unavailableMs = unavailableForMs(lease, nowMs);
+  const state = unavailableMs > 0 ? "delayed" : "free";
+  return {
+    ...commonFields,
+    state,
+    holder: null,
+    expiresInMs: unavailableMs > 0 ? unavailableMs : null,
+  };
 }

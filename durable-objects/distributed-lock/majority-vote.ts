@@ -2,7 +2,7 @@
  * @module
  * Sends one step to all nodes in parallel, and determines the majority result.
  */
-import { isFinal } from "../../shared/kernel/attempts.ts";
+import { isNonRetryable } from "../../shared/kernel/attempts.ts";
 import { UpstreamError } from "../../shared/kernel/errors.ts";
 import type { LockNode, Step, StepResult } from "./lock-node.ts";
 
@@ -30,25 +30,25 @@ const majoritySize = (nodes: readonly LockNode[]) => Math.floor(nodes.length / 2
 export function vote(nodes: readonly LockNode[], step: Step, endsAtMs: number): Vote {
   const majority = majoritySize(nodes);
   const replies = nodes.map((node) => tryStep(node, step, endsAtMs));
-  let done = 0;
-  let rejected = 0;
+  let acceptCount = 0;
+  let rejectCount = 0;
   let leftMs: number | null = null;
   const errors: UpstreamError[] = [];
   const decision = new Promise<VoteOutcome>((resolve, reject) => {
-    const count = async (reply: Promise<StepResult | UpstreamError>) => {
+    const countReply = async (reply: Promise<StepResult | UpstreamError>) => {
       const result = await reply;
       if (result instanceof UpstreamError) errors.push(result);
-      else if (result.isDone) done += 1;
+      else if (result.isDone) acceptCount += 1;
       else {
-        rejected += 1;
+        rejectCount += 1;
         if (result.leftMs !== null) leftMs = Math.min(result.leftMs, leftMs ?? result.leftMs);
       }
-      if (done >= majority) resolve({ kind: "done" });
-      else if (rejected >= majority) resolve({ kind: "refused", leftMs });
+      if (acceptCount >= majority) resolve({ kind: "done" });
+      else if (rejectCount >= majority) resolve({ kind: "refused", leftMs });
     };
-    Promise.all(replies.map(count)).then(() => {
-      const hasAllReplies = done + rejected === nodes.length && nodes.length > 0;
-      resolve(hasAllReplies ? { kind: "refused", leftMs } : tooFew(nodes, errors));
+    Promise.all(replies.map(countReply)).then(() => {
+      const hasAllReplies = acceptCount + rejectCount === nodes.length && nodes.length > 0;
+      resolve(hasAllReplies ? { kind: "refused", leftMs } : tooFewNodesResult(nodes, errors));
     }, reject);
   });
   return { decision, settled: Promise.allSettled(replies).then(() => undefined) };
@@ -68,10 +68,10 @@ export async function queryAll(
   endsAtMs: number,
 ): Promise<NodeResults | TooFewNodes> {
   const majority = majoritySize(nodes);
-  const all = await Promise.all(nodes.map((node) => tryStep(node, step, endsAtMs)));
-  const errors = all.filter((reply) => reply instanceof UpstreamError);
-  const replies = all.filter((reply): reply is StepResult => !(reply instanceof UpstreamError));
-  if (replies.length < majority) return tooFew(nodes, errors);
+  const results = await Promise.all(nodes.map((node) => tryStep(node, step, endsAtMs)));
+  const errors = results.filter((reply) => reply instanceof UpstreamError);
+  const replies = results.filter((reply): reply is StepResult => !(reply instanceof UpstreamError));
+  if (replies.length < majority) return tooFewNodesResult(nodes, errors);
   const held = replies.filter(({ isDone }) => !isDone);
   const leftMs = held.map((reply) => reply.leftMs ?? 0).sort((a, b) => b - a);
   return {
@@ -81,8 +81,13 @@ export async function queryAll(
 }
 
 /** Reports a permanent error only if too few other nodes remain to form a majority. */
-function tooFew(nodes: readonly LockNode[], errors: readonly UpstreamError[]): TooFewNodes {
-  const permanentCodes = errors.flatMap((error) => (isFinal(error) ? (error.storeCode ?? []) : []));
+function tooFewNodesResult(
+  nodes: readonly LockNode[],
+  errors: readonly UpstreamError[],
+): TooFewNodes {
+  const permanentCodes = errors.flatMap((error) =>
+    isNonRetryable(error) ? (error.storeCode ?? []) : [],
+  );
   const [refusal] = permanentCodes;
   const canRetry = nodes.length - permanentCodes.length >= majoritySize(nodes);
   return { kind: "too_few_nodes", ...(refusal === undefined || canRetry ? {} : { refusal }) };

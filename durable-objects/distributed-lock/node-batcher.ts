@@ -16,7 +16,7 @@ import {
 } from "./lock-node.ts";
 
 /** The longest time that a step waits for its batch to be sent. */
-const GATHER_MS_MAX = 10;
+const BATCH_DELAY_MS_MAX = 10;
 
 /**
  * Schedules batches of pending steps, and sends them to all nodes simultaneously. Steps that arrive while requests are
@@ -28,7 +28,7 @@ const GATHER_MS_MAX = 10;
 export class BatchScheduler {
   readonly #after: After;
   readonly #senders: (() => void)[] = [];
-  #open = 0;
+  #inFlightCount = 0;
   #hasUrgent = false;
   #timer: ReturnType<After> | null = null;
 
@@ -43,21 +43,21 @@ export class BatchScheduler {
 
   /** Schedules a send for a new pending step. A step is not urgent if only other Redlock clients depend on it. */
   wait(isUrgent: boolean): void {
-    const isBeingSent = this.#hasUrgent && this.#open === 0;
+    const isBeingSent = this.#hasUrgent && this.#inFlightCount === 0;
     if (isBeingSent) return;
     this.#hasUrgent ||= isUrgent;
     // Deferred by a microtask, so that the same step is first queued for the other nodes.
-    if (isUrgent && this.#open === 0) queueMicrotask(() => this.#send());
-    else this.#timer ??= this.#after(GATHER_MS_MAX, () => this.#send());
+    if (isUrgent && this.#inFlightCount === 0) queueMicrotask(() => this.#send());
+    else this.#timer ??= this.#after(BATCH_DELAY_MS_MAX, () => this.#send());
   }
 
   began(): void {
-    this.#open += 1;
+    this.#inFlightCount += 1;
   }
 
   ended(): void {
-    this.#open -= 1;
-    if (this.#open === 0 && this.#hasUrgent) this.#send();
+    this.#inFlightCount -= 1;
+    if (this.#inFlightCount === 0 && this.#hasUrgent) this.#send();
   }
 
   #send(): void {
@@ -72,7 +72,7 @@ export class BatchScheduler {
  * Maximum number of concurrent requests to one node. The platform allows a Durable Object six connections, and there
  * are three nodes.
  */
-const REQUESTS_MAX = 2;
+const REQUEST_CONCURRENCY = 2;
 const STEPS_PER_REQUEST_MAX = 100;
 /** When this many steps are queued, new steps fail without being sent. */
 const STEPS_WAITING_MAX = 20_000;
@@ -80,7 +80,7 @@ const STEPS_WAITING_MAX = 20_000;
 interface PendingStep {
   readonly step: Step;
   readonly endsAtMs: number;
-  readonly resolve: (stepped: StepResult) => void;
+  readonly resolve: (stepResults: StepResult) => void;
   readonly reject: (error: unknown) => void;
 }
 
@@ -90,7 +90,7 @@ export class NodeBatcher implements LockNode {
   readonly #send: SendSteps;
   readonly #scheduler: BatchScheduler | null;
   #waiting: PendingStep[] = [];
-  #requests = 0;
+  #openRequestCount = 0;
   /** Whether steps are overdue because too many requests were in flight when their batch was due. */
   #isBehind = false;
 
@@ -100,52 +100,52 @@ export class NodeBatcher implements LockNode {
     this.#clock = clock;
     this.#send = send;
     this.#scheduler = scheduler;
-    scheduler?.join(() => this.#next());
+    scheduler?.join(() => this.#sendPending());
   }
 
   readonly runStep = (step: Step, endsAtMs: number): Promise<StepResult> =>
     new Promise((resolve, reject) => {
-      if (this.#waiting.length >= STEPS_WAITING_MAX) return reject(notSent());
+      if (this.#waiting.length >= STEPS_WAITING_MAX) return reject(notSentError());
       this.#waiting.push({ step, endsAtMs, resolve, reject });
-      if (this.#scheduler === null) this.#next();
+      if (this.#scheduler === null) this.#sendPending();
       else this.#scheduler.wait(step.verb !== "free");
     });
 
-  #next(): void {
-    while (this.#requests < REQUESTS_MAX && this.#waiting.length > 0) {
+  #sendPending(): void {
+    while (this.#openRequestCount < REQUEST_CONCURRENCY && this.#waiting.length > 0) {
       const batch = this.#waiting.slice(0, STEPS_PER_REQUEST_MAX);
       this.#waiting = this.#waiting.slice(STEPS_PER_REQUEST_MAX);
       const nowMs = this.#clock();
-      const timely = batch.filter(({ endsAtMs }) => endsAtMs > nowMs);
-      for (const late of batch) if (late.endsAtMs <= nowMs) late.reject(notSent());
-      if (timely.length > 0) void this.#request(timely, nowMs);
+      const unexpiredSteps = batch.filter(({ endsAtMs }) => endsAtMs > nowMs);
+      for (const pending of batch) if (pending.endsAtMs <= nowMs) pending.reject(notSentError());
+      if (unexpiredSteps.length > 0) void this.#request(unexpiredSteps, nowMs);
     }
     this.#isBehind = this.#waiting.length > 0;
   }
 
   async #request(batch: readonly PendingStep[], nowMs: number): Promise<void> {
-    this.#requests += 1;
+    this.#openRequestCount += 1;
     this.#scheduler?.began();
     const leftMs = Math.max(...batch.map(({ endsAtMs }) => endsAtMs)) - nowMs;
     const timeoutMs = Math.min(NODE_TIMEOUT_MS_MAX, leftMs);
     try {
       const steps = batch.map(({ step }) => step);
-      const stepped = await this.#send(steps, timeoutMs);
-      batch.forEach(({ resolve, reject }, at) => {
-        const result = stepped[at];
+      const stepResults = await this.#send(steps, timeoutMs);
+      batch.forEach(({ resolve, reject }, index) => {
+        const result = stepResults[index];
         if (result) resolve(result);
         else reject(fullError("unknown"));
       });
     } catch (error) {
       for (const { reject } of batch) reject(error);
     } finally {
-      this.#requests -= 1;
-      if (this.#scheduler === null || this.#isBehind) this.#next();
+      this.#openRequestCount -= 1;
+      if (this.#scheduler === null || this.#isBehind) this.#sendPending();
       this.#scheduler?.ended();
     }
   }
 }
 
-function notSent(): UpstreamError {
+function notSentError(): UpstreamError {
   return new UpstreamError({ dependency: "redis", fault: "timeout", outcome: "not_applied" });
 }

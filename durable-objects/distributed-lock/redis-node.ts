@@ -28,17 +28,17 @@ export async function runStepsOnRedis(
   steps: readonly Step[],
   timeoutMs: number,
 ): Promise<readonly (StepResult | null)[]> {
-  const others = steps.filter(({ verb }) => verb !== "take");
-  if (others.length < steps.length) {
+  const nonTakeSteps = steps.filter(({ verb }) => verb !== "take");
+  if (nonTakeSteps.length < steps.length) {
     try {
       return await send(redis, space, steps, timeoutMs);
     } catch (error) {
-      if (!isFull(error) || others.length === 0) throw error;
+      if (!isFull(error) || nonTakeSteps.length === 0) throw error;
     }
   }
   // A full database grants no lease, but still renews and releases the existing ones.
-  const results = await send(evenIfFull(redis), space, others, timeoutMs);
-  return steps.map((step) => results[others.indexOf(step)] ?? null);
+  const results = await send(evenIfFull(redis), space, nonTakeSteps, timeoutMs);
+  return steps.map((step) => results[nonTakeSteps.indexOf(step)] ?? null);
 }
 
 function send(
@@ -55,9 +55,9 @@ function send(
 function decodeStepResults(reply: RedisReply): (StepResult | null)[] {
   const [highest, ...rest] = list(reply).map(integer);
   if (highest === undefined || rest.length % 2 !== 0) throw new MalformedReply();
-  return Array.from({ length: rest.length / 2 }, (_, at) => {
-    const leftMs = rest[2 * at + 1] ?? -2;
-    if (rest[2 * at] === -1) return null;
-    return { isDone: rest[2 * at] === 1, leftMs: leftMs < 0 ? null : leftMs, highest };
+  return Array.from({ length: rest.length / 2 }, (_, index) => {
+    const leftMs = rest[2 * index + 1] ?? -2;
+    if (rest[2 * index] === -1) return null;
+    return { isDone: rest[2 * index] === 1, leftMs: leftMs < 0 ? null : leftMs, highest };
   });
 }

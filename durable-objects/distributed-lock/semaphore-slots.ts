@@ -18,13 +18,13 @@ export interface Slot {
   readonly lease: Lease;
 }
 
-export const slotName = (lock: string, at: number): string =>
-  at === 0 ? lock : `${lock}${SEPARATOR}${at}`;
+export const slotName = (lock: string, index: number): string =>
+  index === 0 ? lock : `${lock}${SEPARATOR}${index}`;
 
 export const slotToLock = (slot: string): string => slot.split(SEPARATOR, 1)[0] ?? slot;
 
 /** Whether these leases and requests may all hold one lock at the same time. An owner never holds a lock twice. */
-export function mayShare(all: readonly Pick<Lease, "owner" | "holders">[]): boolean {
-  const fits = all.every(({ holders = 1 }) => all.length <= holders);
-  return fits && new Set(all.map(({ owner }) => owner)).size === all.length;
+export function mayShare(claims: readonly Pick<Lease, "owner" | "holders">[]): boolean {
+  const fits = claims.every(({ holders = 1 }) => claims.length <= holders);
+  return fits && new Set(claims.map(({ owner }) => owner)).size === claims.length;
 }

@@ -1,9 +1,9 @@
 import { describe, it } from "vitest";
 import { CONSUMERS_MAX } from "../../shared/protocols/line-streams/limits.ts";
-import { NOBODY } from "../../shared/protocols/line-streams/reassign.ts";
+import { PLACEHOLDER_CONSUMER } from "../../shared/protocols/line-streams/reassign.ts";
 import {
-  DEAD_MAX,
-  IDLE_MAX,
+  DEAD_CONSUMERS_PER_ROUND_MAX,
+  IDLE_CONSUMERS_MAX,
   nextDeathInMs,
   parseGroupSettings,
   parseTopicSettings,
@@ -39,8 +39,8 @@ describe("the messages of a dead consumer", () => {
   it("are left unassigned when all consumers are dead", ({ expect }) => {
     const fields = fieldsOf({ ann: [1, 60_000], bob: [1, 60_000] });
     expect(planHandovers(fields, GROUP, NOW_MS)).toEqual([
-      { from: "ann", to: NOBODY },
-      { from: "bob", to: NOBODY },
+      { from: "ann", to: PLACEHOLDER_CONSUMER },
+      { from: "bob", to: PLACEHOLDER_CONSUMER },
     ]);
   });
 
@@ -50,8 +50,13 @@ describe("the messages of a dead consumer", () => {
   });
 
   it("are moved for a limited number of consumers in a round", ({ expect }) => {
-    const many = Array.from({ length: DEAD_MAX + 1 }, (_, i) => [`c${i}`, [0, 60_000]] as const);
-    expect(planHandovers(fieldsOf(Object.fromEntries(many)), GROUP, NOW_MS).length).toBe(DEAD_MAX);
+    const many = Array.from(
+      { length: DEAD_CONSUMERS_PER_ROUND_MAX + 1 },
+      (_, i) => [`c${i}`, [0, 60_000]] as const,
+    );
+    expect(planHandovers(fieldsOf(Object.fromEntries(many)), GROUP, NOW_MS).length).toBe(
+      DEAD_CONSUMERS_PER_ROUND_MAX,
+    );
   });
 });
 
@@ -62,8 +67,10 @@ describe("a dead consumer without messages", () => {
     );
 
   it("is removed only when there are many", ({ expect }) => {
-    expect(planHandovers(idle(IDLE_MAX), GROUP, NOW_MS)).toEqual([]);
-    expect(planHandovers(idle(IDLE_MAX + 1), GROUP, NOW_MS).length).toBe(IDLE_MAX + 1);
+    expect(planHandovers(idle(IDLE_CONSUMERS_MAX), GROUP, NOW_MS)).toEqual([]);
+    expect(planHandovers(idle(IDLE_CONSUMERS_MAX + 1), GROUP, NOW_MS).length).toBe(
+      IDLE_CONSUMERS_MAX + 1,
+    );
   });
 
   it("is removed before it blocks the slot of a new consumer", ({ expect }) => {

@@ -2,16 +2,16 @@
  * @module
  * Decides which consumers of a group are dead, and which live consumers take over their messages.
  */
-import { CONSUMERS_MAX, deadAfterMs } from "../../shared/protocols/line-streams/limits.ts";
-import { NOBODY } from "../../shared/protocols/line-streams/reassign.ts";
+import { CONSUMERS_MAX, consumerTimeoutMs } from "../../shared/protocols/line-streams/limits.ts";
+import { PLACEHOLDER_CONSUMER } from "../../shared/protocols/line-streams/reassign.ts";
 
 /** Maximum number of dead consumers handled per maintenance round. The rest wait for the next round. */
-export const DEAD_MAX = 200;
+export const DEAD_CONSUMERS_PER_ROUND_MAX = 200;
 /**
  * Maximum number of idle consumers (dead, with no pending messages) that a group retains. Removing a consumer costs
  * more than a poll, and the consumer may come back.
  */
-export const IDLE_MAX = 100;
+export const IDLE_CONSUMERS_MAX = 100;
 
 export interface Handover {
   readonly from: string;
@@ -59,8 +59,8 @@ export function parseTopicSettings(text: string): TopicSettings | null {
 }
 
 /**
- * Pairs each dead consumer with the live consumer that holds the fewest messages, or with `NOBODY` if there is no live
- * consumer. Dead consumers without messages are skipped, unless there are more than `IDLE_MAX` of them or the group is
+ * Pairs each dead consumer with the live consumer that holds the fewest messages, or with `PLACEHOLDER_CONSUMER` if there is no live
+ * consumer. Dead consumers without messages are skipped, unless there are more than `IDLE_CONSUMERS_MAX` of them or the group is
  * nearly full.
  */
 export function planHandovers(
@@ -69,15 +69,18 @@ export function planHandovers(
   nowMs: number,
 ): Handover[] {
   const { alive, dead } = classifyConsumers(fields, group, nowMs);
-  const held = (name: string) => Number(fields.get(`c ${name}`) ?? 0);
-  const heldBy = new Map(alive.map(({ name }) => [name, held(name)] as const));
-  const idle = dead.filter(({ name }) => held(name) === 0);
-  const isFull = alive.length + dead.length > CONSUMERS_MAX - IDLE_MAX;
+  const countPending = (name: string) => Number(fields.get(`c ${name}`) ?? 0);
+  const pendingByConsumer = new Map(alive.map(({ name }) => [name, countPending(name)] as const));
+  const idle = dead.filter(({ name }) => countPending(name) === 0);
+  const isFull = alive.length + dead.length > CONSUMERS_MAX - IDLE_CONSUMERS_MAX;
   const removed =
-    idle.length > IDLE_MAX || isFull ? dead : dead.filter(({ name }) => held(name) > 0);
-  return removed.slice(0, DEAD_MAX).map(({ name: from }) => {
-    const [to = NOBODY] = [...heldBy].sort(([, a], [, b]) => a - b)[0] ?? [];
-    heldBy.set(to, (heldBy.get(to) ?? 0) + held(from));
+    idle.length > IDLE_CONSUMERS_MAX || isFull
+      ? dead
+      : dead.filter(({ name }) => countPending(name) > 0);
+  return removed.slice(0, DEAD_CONSUMERS_PER_ROUND_MAX).map(({ name: from }) => {
+    const [to = PLACEHOLDER_CONSUMER] =
+      [...pendingByConsumer].sort(([, a], [, b]) => a - b)[0] ?? [];
+    pendingByConsumer.set(to, (pendingByConsumer.get(to) ?? 0) + countPending(from));
     return { from, to };
   });
 }
@@ -95,7 +98,7 @@ export function nextDeathInMs(
   if (alive.length === 0) return null;
   // For a consumer in a long poll, the last-seen time is the end of its wait, which is in the future.
   const seenAtMs = Math.min(...alive.map(({ seenMs }) => seenMs));
-  return seenAtMs + deadAfterMs(group.visibilityMs) - nowMs;
+  return seenAtMs + consumerTimeoutMs(group.visibilityMs) - nowMs;
 }
 
 /** Splits the group's consumers into live and dead, each sorted by name. */
@@ -104,13 +107,13 @@ function classifyConsumers(
   { visibilityMs }: GroupSettings,
   nowMs: number,
 ) {
-  const aliveSinceMs = nowMs - deadAfterMs(visibilityMs);
-  const all = [...fields]
+  const aliveSinceMs = nowMs - consumerTimeoutMs(visibilityMs);
+  const consumers = [...fields]
     .filter(([field]) => field.startsWith("s "))
     .map(([field, seen]) => ({ name: field.slice(2), seenMs: Number(seen) }))
     .sort((a, b) => (a.name < b.name ? -1 : 1));
   return {
-    alive: all.filter(({ seenMs }) => seenMs > aliveSinceMs),
-    dead: all.filter(({ seenMs }) => seenMs <= aliveSinceMs),
+    alive: consumers.filter(({ seenMs }) => seenMs > aliveSinceMs),
+    dead: consumers.filter(({ seenMs }) => seenMs <= aliveSinceMs),
   };
 }

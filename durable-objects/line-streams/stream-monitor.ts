@@ -26,12 +26,12 @@ import { UpstreamError } from "../../shared/kernel/errors.ts";
 import { after, sleep } from "../../shared/kernel/time.ts";
 import { MAINTENANCE_MS_MIN } from "../../shared/protocols/line-streams/limits.ts";
 import {
-  EXPIRED,
+  EXPIRED_MESSAGE,
   type MonitorObject,
   type Registration,
   type SocketWait,
   WAITERS_HEADER,
-  type Wake,
+  type WakeAction,
 } from "../../shared/protocols/waiting/monitor.ts";
 import { registerExportedClass } from "../binding-fallback.ts";
 import { type ObjectStores, objectStores } from "../redis-stores.ts";
@@ -45,9 +45,9 @@ import {
 import { FETCH_MS_MAX, WaitingPolls } from "./waiting-polls.ts";
 
 /** Deadline of one maintenance round. */
-const ROUND_MS = 20_000;
+const MAINTENANCE_DEADLINE_MS = 20_000;
 
-/** `everyMs` is the backoff after a failed round. */
+/** `backoffMs` is the backoff after a failed round. */
 const SCHEMA = `
   CREATE TABLE IF NOT EXISTS watched (
     one INTEGER PRIMARY KEY CHECK (one = 1), instance TEXT NOT NULL, tenant TEXT NOT NULL, topic TEXT NOT NULL,
@@ -55,9 +55,9 @@ const SCHEMA = `
   )
 `;
 
-const UNEXPIRED = "unexpired";
+const NEXT_EXPIRY_KEY = "unexpired";
 
-type Row = { instance: string; tenant: string; topic: string; everyMs: number };
+type WatchedTopicRow = { instance: string; tenant: string; topic: string; everyMs: number };
 
 /** State attached to a socket so that it survives hibernation. Cleared when the response is sent. */
 interface SocketAttachment extends Pick<SocketWait, "group" | "waiter"> {
@@ -119,7 +119,7 @@ export class StreamMonitor extends DurableObject<WorkerEnv> implements MonitorOb
   override webSocketMessage(socket: WebSocket, message?: string | ArrayBuffer): void {
     const wait = readAttachment(socket);
     if (wait === null) return;
-    if (message === EXPIRED) this.#polls.expired(wait.group, wait.waiter);
+    if (message === EXPIRED_MESSAGE) this.#polls.expired(wait.group, wait.waiter);
     else this.#polls.endWait(wait.group, wait.waiter);
   }
 
@@ -136,7 +136,12 @@ export class StreamMonitor extends DurableObject<WorkerEnv> implements MonitorOb
    * Resolves when the waiter should fetch, or after `waitMs`. `unknown` means that the waiter must register again.
    * Workers of earlier versions wait in this call.
    */
-  async next(group: string, waiter: string, waitMs: number, dueInMs: number | null): Promise<Wake> {
+  async next(
+    group: string,
+    waiter: string,
+    waitMs: number,
+    dueInMs: number | null,
+  ): Promise<WakeAction> {
     return await this.#polls.next(group, waiter, waitMs, dueInMs);
   }
 
@@ -171,7 +176,7 @@ export class StreamMonitor extends DurableObject<WorkerEnv> implements MonitorOb
     { instance, tenant, topic }: WatchedTopic,
     inMs: number = MAINTENANCE_MS_MIN,
   ): Promise<void> {
-    if (this.#watched() === undefined) {
+    if (this.#readWatchedTopic() === undefined) {
       this.ctx.storage.sql.exec(
         "INSERT INTO watched VALUES (1, ?, ?, ?, ?)",
         instance,
@@ -190,9 +195,9 @@ export class StreamMonitor extends DurableObject<WorkerEnv> implements MonitorOb
   override async alarm(): Promise<void> {
     const { storage } = this.ctx;
     const { sql } = storage;
-    const watched = this.#watched();
-    if (watched === undefined) return;
-    const outcome = await this.#runRound(watched);
+    const watchedTopic = this.#readWatchedTopic();
+    if (watchedTopic === undefined) return;
+    const outcome = await this.#runRound(watchedTopic);
     if (outcome === null) {
       // If an alarm is set, the topic was recreated during the round.
       if ((await storage.getAlarm()) === null) sql.exec("DELETE FROM watched");
@@ -201,13 +206,13 @@ export class StreamMonitor extends DurableObject<WorkerEnv> implements MonitorOb
     const isFailed = outcome === "failed";
     // The backoff doubles without a cap. Retries never stop, so old messages are eventually deleted, but a store that
     // stays down is rarely called.
-    const everyMs = isFailed ? 2 * watched.everyMs : MAINTENANCE_MS_MIN;
-    if (everyMs !== watched.everyMs) sql.exec("UPDATE watched SET everyMs = ?", everyMs);
-    const nextInMs = isFailed ? everyMs : outcome.nextInMs;
+    const backoffMs = isFailed ? 2 * watchedTopic.everyMs : MAINTENANCE_MS_MIN;
+    if (backoffMs !== watchedTopic.everyMs) sql.exec("UPDATE watched SET everyMs = ?", backoffMs);
+    const nextInMs = isFailed ? backoffMs : outcome.nextInMs;
     if (nextInMs !== null) await this.#scheduleAlarm(nextInMs);
   }
 
-  async #respond(socket: WebSocket, result: Promise<Wake>): Promise<void> {
+  async #respond(socket: WebSocket, result: Promise<WakeAction>): Promise<void> {
     const wake = await result;
     try {
       socket.serializeAttachment(null);
@@ -218,8 +223,8 @@ export class StreamMonitor extends DurableObject<WorkerEnv> implements MonitorOb
     }
   }
 
-  #watched(): Row | undefined {
-    return this.ctx.storage.sql.exec<Row>("SELECT * FROM watched").toArray()[0];
+  #readWatchedTopic(): WatchedTopicRow | undefined {
+    return this.ctx.storage.sql.exec<WatchedTopicRow>("SELECT * FROM watched").toArray()[0];
   }
 
   async #scheduleAlarm(inMs: number): Promise<void> {
@@ -227,18 +232,18 @@ export class StreamMonitor extends DurableObject<WorkerEnv> implements MonitorOb
   }
 
   /** Returns null if the topic no longer exists. */
-  async #runRound(watched: WatchedTopic): Promise<MaintenanceResult | "failed" | null> {
-    const deadline = deadlineAfter(clock, ROUND_MS);
+  async #runRound(watchedTopic: WatchedTopic): Promise<MaintenanceResult | "failed" | null> {
+    const deadline = deadlineAfter(clock, MAINTENANCE_DEADLINE_MS);
     const attempts = { deadline, clock, random: Math.random, sleep };
     try {
       const redis = this.#stores.redisNamed("redis", deadline);
       const { kv } = this.ctx.storage;
-      const unexpired = kv.get<NextExpiry>(UNEXPIRED);
+      const unexpired = kv.get<NextExpiry>(NEXT_EXPIRY_KEY);
       const outcome = await maintainTopic(
         { redis, attempts, unexpired, newId: () => crypto.randomUUID() },
-        watched,
+        watchedTopic,
       );
-      if (outcome?.unexpired) kv.put(UNEXPIRED, outcome.unexpired);
+      if (outcome?.unexpired) kv.put(NEXT_EXPIRY_KEY, outcome.unexpired);
       for (const group of outcome?.dueGroups ?? []) this.#polls.wakeOne(group);
       return outcome;
     } catch (error) {

@@ -33,7 +33,7 @@ import type { RedisPort } from "../../shared/redis/port.ts";
 import { integer, list, MalformedReply, text } from "../../shared/redis/reply.ts";
 import { defineScript } from "../../shared/redis/script.ts";
 import {
-  DEAD_MAX,
+  DEAD_CONSUMERS_PER_ROUND_MAX,
   nextDeathInMs,
   parseGroupSettings,
   parseTopicSettings,
@@ -43,9 +43,9 @@ import {
 import trimSource from "./trim.lua";
 
 /** Approximate maximum number of messages that one script call trims. */
-const TRIM_MAX = 1_000;
+const TRIM_BATCH_SIZE = 1_000;
 /** Maximum number of trim script calls per round. */
-const TRIMS_MAX = 64;
+const TRIM_CALLS_MAX = 64;
 /**
  * Maximum number of rounds per retention period in a topic without writes. Its messages are therefore deleted slightly
  * late.
@@ -84,9 +84,9 @@ export interface MaintenanceResult {
 /** Runs one round. Returns null if the topic no longer exists. */
 export async function maintainTopic(
   context: MaintenanceContext,
-  watched: WatchedTopic,
+  watchedTopic: WatchedTopic,
 ): Promise<MaintenanceResult | null> {
-  const keys = topicKeys(watched, watched.topic);
+  const keys = topicKeys(watchedTopic, watchedTopic.topic);
   const fields = await readHash(context, keys.topic);
   const config = fields.get("config");
   const topic = config === undefined ? null : parseTopicSettings(config);
@@ -98,11 +98,11 @@ export async function maintainTopic(
     for (const field of fields.keys()) {
       if (!field.startsWith("g ")) continue;
       const name = field.slice(2);
-      const replaced = await replaceDead(context, keys, name);
-      if (replaced.moved > 0) dueGroups.push(name);
-      nextInMs = Math.min(nextInMs, replaced.nextInMs);
+      const reassignment = await reassignDeadConsumers(context, keys, name);
+      if (reassignment.moved > 0) dueGroups.push(name);
+      nextInMs = Math.min(nextInMs, reassignment.nextInMs);
     }
-    const trimmed = await trimOld(context, keys, { ...topic, config });
+    const trimmed = await trimOldMessages(context, keys, { ...topic, config });
     nextInMs = Math.min(nextInMs, trimmed.nextInMs);
     unexpired = trimmed.unexpired;
   } catch (error) {
@@ -118,7 +118,7 @@ export async function maintainTopic(
 }
 
 /** Moves the messages of dead consumers to live consumers, and removes the dead consumers. */
-async function replaceDead(context: MaintenanceContext, keys: TopicKeys, name: string) {
+async function reassignDeadConsumers(context: MaintenanceContext, keys: TopicKeys, name: string) {
   const groupKeys = keys.group(name);
   const fields = await readHash(context, groupKeys.group);
   const config = fields.get("config");
@@ -128,13 +128,13 @@ async function replaceDead(context: MaintenanceContext, keys: TopicKeys, name: s
   }
   // The local clock is accurate enough to rule out dead consumers, which saves a `TIME` command.
   let nowMs = context.attempts.clock();
-  if (planHandovers(fields, group, nowMs).length > 0) nowMs = await storeNowMs(context);
-  const dead = planHandovers(fields, group, nowMs);
+  if (planHandovers(fields, group, nowMs).length > 0) nowMs = await readStoreTimeMs(context);
+  const handovers = planHandovers(fields, group, nowMs);
   let nextInMs = nextDeathInMs(fields, group, nowMs) ?? Number.POSITIVE_INFINITY;
-  if (dead.length === DEAD_MAX) nextInMs = 0;
+  if (handovers.length === DEAD_CONSUMERS_PER_ROUND_MAX) nextInMs = 0;
   const partitions = Array.from({ length: group.partitions }, (_, partition) => partition);
   let moved = 0;
-  for (const { from, to } of dead) {
+  for (const { from, to } of handovers) {
     const operation = keys.operation(workerOperationId(context.newId()));
     const { reply } = await attemptWrite("redis", context.attempts, ({ timeoutMs, expiresAtMs }) =>
       runReassign(
@@ -161,14 +161,14 @@ async function replaceDead(context: MaintenanceContext, keys: TopicKeys, name: s
     moved += reply.moved;
     // Back off exponentially, because the remaining messages may wait hours for their retry. A poll redelivers them
     // when they are due anyway.
-    const silentMs = nowMs - Number(fields.get(`s ${from}`));
-    if (reply.left > 0) nextInMs = Math.min(nextInMs, silentMs);
+    const inactiveMs = nowMs - Number(fields.get(`s ${from}`));
+    if (reply.left > 0) nextInMs = Math.min(nextInMs, inactiveMs);
   }
   return { moved, nextInMs };
 }
 
 /** Trims old messages, and returns when there will be more to trim. */
-async function trimOld(
+async function trimOldMessages(
   { redis, attempts, unexpired }: MaintenanceContext,
   keys: TopicKeys,
   { config, partitions, maxLength, retentionMs }: TopicSettings & { readonly config: string },
@@ -184,13 +184,13 @@ async function trimOld(
     runTrim(
       evenIfFull(redis),
       [keys.topic, ...streams],
-      [config, maxLength ?? 0, retentionMs ?? 0, TRIM_MAX],
+      [config, maxLength ?? 0, retentionMs ?? 0, TRIM_BATCH_SIZE],
     );
   let result = await trim();
-  for (let trims = 1; result.trimmed >= TRIM_MAX && trims < TRIMS_MAX; trims += 1)
+  for (let trims = 1; result.trimmed >= TRIM_BATCH_SIZE && trims < TRIM_CALLS_MAX; trims += 1)
     result = await trim();
   const { trimmed, tooOldInMs, hadOld } = result;
-  if (trimmed >= TRIM_MAX) return { nextInMs: 0 };
+  if (trimmed >= TRIM_BATCH_SIZE) return { nextInMs: 0 };
   if (retentionMs === null || (trimmed === 0 && tooOldInMs === null)) {
     return { nextInMs: Number.POSITIVE_INFINITY };
   }
@@ -208,11 +208,12 @@ async function readHash(
   );
   const flat = list(reply).map(text);
   const fields = new Map<string, string>();
-  for (let at = 0; at < flat.length; at += 2) fields.set(flat[at] ?? "", flat[at + 1] ?? "");
+  for (let index = 0; index < flat.length; index += 2)
+    fields.set(flat[index] ?? "", flat[index + 1] ?? "");
   return fields;
 }
 
-async function storeNowMs({ redis, attempts }: MaintenanceContext): Promise<number> {
+async function readStoreTimeMs({ redis, attempts }: MaintenanceContext): Promise<number> {
   const reply = await attemptRead(attempts, (timeoutMs) => redis.command(["TIME"], { timeoutMs }));
   const [seconds] = list(reply);
   return integer(seconds) * 1_000;

@@ -1,5 +1,5 @@
 import { describe, it } from "vitest";
-import { WAITERS_MAX, type Wake } from "../../shared/protocols/waiting/monitor.ts";
+import { WAITERS_MAX, type WakeAction } from "../../shared/protocols/waiting/monitor.ts";
 import { FETCH_MS_MAX, WaitingPolls } from "./waiting-polls.ts";
 import { CONCURRENT_FETCHES_MAX } from "./wakeup-throttle.ts";
 
@@ -15,7 +15,7 @@ function stage() {
       return { cancel: () => timers.delete(timer) };
     },
   });
-  const answers = new Map<string, Wake>();
+  const answers = new Map<string, WakeAction>();
   return {
     room,
     answers,

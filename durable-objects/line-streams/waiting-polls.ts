@@ -20,7 +20,7 @@ import type { After, Timer } from "../../shared/kernel/time.ts";
 import {
   type Registration,
   WAITERS_MAX,
-  type Wake,
+  type WakeAction,
 } from "../../shared/protocols/waiting/monitor.ts";
 import { CONCURRENT_FETCHES_MAX, WakeupThrottle } from "./wakeup-throttle.ts";
 
@@ -34,7 +34,7 @@ interface Waiter {
   /** Whether the waiter's consumer has been removed. */
   isDismissed: boolean;
   /** Resolves the waiter's pending `next` call. Null while the waiter is fetching. */
-  resolveNext: ((wake: Wake) => void) | null;
+  resolveNext: ((wake: WakeAction) => void) | null;
   /** Whether the waiter must fetch again when it returns. */
   mustFetchAgain: boolean;
   /**
@@ -50,14 +50,14 @@ interface Waiter {
   timer: Timer;
 }
 
-interface Due {
+interface ScheduledWakeup {
   readonly atMs: number;
   readonly timer: Timer;
 }
 
 interface WaiterGroup {
   readonly waiters: Map<string, Waiter>;
-  due: Due | null;
+  due: ScheduledWakeup | null;
 }
 
 export class WaitingPolls {
@@ -112,7 +112,12 @@ export class WaitingPolls {
    *
    * @param waitMs null for a waiter that runs its own timer and calls `endWait`
    */
-  next(group: string, id: string, waitMs: number | null, dueInMs: number | null): Promise<Wake> {
+  next(
+    group: string,
+    id: string,
+    waitMs: number | null,
+    dueInMs: number | null,
+  ): Promise<WakeAction> {
     const waiter = this.#groups.get(group)?.waiters.get(id);
     if (waiter === undefined || waiter.resolveNext !== null) return Promise.resolve("unknown");
     if (dueInMs !== null) this.due(group, dueInMs);
@@ -222,7 +227,7 @@ export class WaitingPolls {
     }
   }
 
-  #wake(waiter: Waiter, wake: Wake = "look"): void {
+  #wake(waiter: Waiter, wake: WakeAction = "look"): void {
     const { resolveNext } = waiter;
     this.#startFetch(waiter);
     resolveNext?.(wake);

@@ -8,17 +8,17 @@
  */
 
 import {
-  FAILURE,
-  type Failing,
+  FAILURE_COUNTER,
+  type OngoingFailure,
   PERMANENT_CAUSES,
 } from "../../shared/protocols/metrics/health-signals.ts";
 import type { Counters } from "../../shared/protocols/metrics/totals.ts";
 
 const WINDOW_MS = 15_000;
-const BAD_WINDOWS_MIN = 3;
-const BAD_SHARE = 0.01;
+const FAILING_WINDOWS_MIN = 3;
+const FAILURE_RATE_THRESHOLD = 0.01;
 /** An alert ends this long after its last failure, so a health check that runs every minute cannot miss it. */
-const ALERT_MS = 2 * 60_000;
+const ALERT_DURATION_MS = 2 * 60_000;
 /** Failures that are further apart than this are treated as unrelated. */
 const STREAK_TTL_MS = 5 * 60_000;
 
@@ -46,28 +46,33 @@ export function addFailures(
   counters: Counters,
   nowMs: number,
 ): void {
-  const fresh = { firstAtMs: nowMs, lastAtMs: nowMs, badWindows: 0, openedAtMs: nowMs };
+  const newStreakFields = { firstAtMs: nowMs, lastAtMs: nowMs, badWindows: 0, openedAtMs: nowMs };
   let [requests, failed, cause] = [0, 0, ""];
   for (const [name, count] of Object.entries(counters)) {
     const [kind, label = ""] = name.split(":");
     if (kind === "status") requests += count;
-    if (kind !== FAILURE) continue;
+    if (kind !== FAILURE_COUNTER) continue;
     if (PERMANENT_CAUSES.has(label)) {
-      streaks.set(`${operation} ${label}`, { ...fresh, cause: label, failed: count, requests: 0 });
+      streaks.set(`${operation} ${label}`, {
+        ...newStreakFields,
+        cause: label,
+        failed: count,
+        requests: 0,
+      });
     } else [failed, cause] = [failed + count, label];
   }
   if (requests === 0) return;
-  const open = advanceStreak(streaks.get(operation), nowMs);
-  if (open === null && failed === 0) {
+  const activeStreak = advanceStreak(streaks.get(operation), nowMs);
+  if (activeStreak === null && failed === 0) {
     streaks.delete(operation);
     return;
   }
-  const before = open ?? { ...fresh, cause, failed: 0, requests: 0 };
+  const baseStreak = activeStreak ?? { ...newStreakFields, cause, failed: 0, requests: 0 };
   streaks.set(operation, {
-    ...before,
+    ...baseStreak,
     ...(failed > 0 ? { cause, lastAtMs: nowMs } : {}),
-    failed: before.failed + failed,
-    requests: before.requests + requests,
+    failed: baseStreak.failed + failed,
+    requests: baseStreak.requests + requests,
   });
 }
 
@@ -75,25 +80,26 @@ export function addFailures(
 function advanceStreak(streak: Streak | undefined, nowMs: number): Streak | null {
   if (streak === undefined || nowMs - streak.lastAtMs >= STREAK_TTL_MS) return null;
   if (nowMs - streak.openedAtMs < WINDOW_MS) return streak;
-  if (!isBad(streak)) return null;
+  if (!isFailingWindow(streak)) return null;
   const badWindows = streak.badWindows + 1;
   return { ...streak, badWindows, openedAtMs: nowMs, failed: 0, requests: 0 };
 }
 
-function isBad({ failed, requests }: Streak): boolean {
-  return failed > 0 && failed >= BAD_SHARE * requests;
+function isFailingWindow({ failed, requests }: Streak): boolean {
+  return failed > 0 && failed >= FAILURE_RATE_THRESHOLD * requests;
 }
 
 /** Deletes expired streaks, and returns the remaining ones. */
-export function listFailing(streaks: Streaks, nowMs: number): Failing[] {
+export function listFailing(streaks: Streaks, nowMs: number): OngoingFailure[] {
   return [...streaks].flatMap(([name, streak]) => {
     const { cause, firstAtMs, lastAtMs, badWindows } = streak;
     if (nowMs - lastAtMs >= STREAK_TTL_MS) {
       streaks.delete(name);
       return [];
     }
-    const isSustained = badWindows + Number(isBad(streak)) >= BAD_WINDOWS_MIN;
-    const isAlarm = nowMs - lastAtMs < ALERT_MS && (isSustained || PERMANENT_CAUSES.has(cause));
+    const isSustained = badWindows + Number(isFailingWindow(streak)) >= FAILING_WINDOWS_MIN;
+    const isAlarm =
+      nowMs - lastAtMs < ALERT_DURATION_MS && (isSustained || PERMANENT_CAUSES.has(cause));
     return [{ pattern: name.split(/[. ]/)[0] ?? "", cause, forMs: nowMs - firstAtMs, isAlarm }];
   });
 }

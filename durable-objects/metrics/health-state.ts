@@ -3,8 +3,8 @@
  * The hub's view of the deployment's health, and the schedule for probing the stores.
  *
  * Invariants:
- * 1. Each probe of the stores is assigned to one caller: a stats request at most every `STATS_EVERY_MS`, and a marker
- *    check at most every `MARKER_MS`. In addition, a group that may be stalled (`stalled-groups.ts`) gets one probe of
+ * 1. Each probe of the stores is assigned to one caller: a stats request at most every `STATS_INTERVAL_MS`, and a marker
+ *    check at most every `MARKER_CHECK_INTERVAL_MS`. In addition, a group that may be stalled (`stalled-groups.ts`) gets one probe of
  *    its topic.
  * 2. A resource is probed only if it was used since its last probe, so monitoring an idle deployment sends no commands.
  * 3. The main Redis counts as flushed if its marker key has disappeared. The marker never expires.
@@ -18,13 +18,18 @@ import type {
   ResourceName,
   StatsRequest,
 } from "../../shared/protocols/metrics/health-signals.ts";
-import type { Counted } from "../../shared/protocols/metrics/totals.ts";
+import type { CounterBatch } from "../../shared/protocols/metrics/totals.ts";
 import { addFailures, listFailing, type Streaks } from "./failing-operations.ts";
-import { addSign, type Groups, listStalled, takeSuspects } from "./stalled-groups.ts";
+import {
+  applySignal,
+  listStalled,
+  type TrackedGroups,
+  takePossiblyStalledTopics,
+} from "./stalled-groups.ts";
 
-const STATS_EVERY_MS = 5 * 60_000;
+const STATS_INTERVAL_MS = 5 * 60_000;
 /** Less than a minute, so that a health check that runs every minute reads the marker each time. */
-const MARKER_MS = 50_000;
+const MARKER_CHECK_INTERVAL_MS = 50_000;
 /**
  * Maximum number of topics, and of stores, in one stats request. The rest wait for the next request, because the Free
  * plan allows only 50 subrequests.
@@ -43,7 +48,7 @@ const SERVICE_PREFIX = "service.";
 
 interface State {
   readonly streaks: Streaks;
-  readonly groups: Groups;
+  readonly groups: TrackedGroups;
   readonly gauges: Map<string, readonly Gauge[]>;
   /** The patterns, topics and stores that were used since their last stats request, oldest first. */
   readonly patterns: Set<string>;
@@ -57,14 +62,14 @@ interface State {
   isEmptied: boolean;
 }
 
-type InJson<Value> = Value extends Iterable<infer Item> & object ? readonly Item[] : Value;
+type Serialized<Value> = Value extends Iterable<infer Item> & object ? readonly Item[] : Value;
 
-export type StoredWatch = { readonly [Name in keyof State]?: InJson<State[Name]> };
+export type StoredHealthState = { readonly [Name in keyof State]?: Serialized<State[Name]> };
 
 export class HealthState {
   readonly #state: State;
 
-  constructor(stored: StoredWatch = {}) {
+  constructor(stored: StoredHealthState = {}) {
     this.#state = {
       surveyAtMs: 0,
       marker: null,
@@ -81,28 +86,28 @@ export class HealthState {
     };
   }
 
-  get stored(): StoredWatch {
+  get stored(): StoredHealthState {
     const { streaks, groups, gauges, patterns, topics, stores } = this.#state;
     const maps = { streaks: [...streaks], groups: [...groups], gauges: [...gauges] };
     const sets = { patterns: [...patterns], topics: [...topics], stores: [...stores] };
     return { ...this.#state, ...maps, ...sets };
   }
 
-  add({ delta, signs = [] }: Omit<Counted, "sequence">, nowMs: number): void {
+  add({ delta, signs = [] }: Omit<CounterBatch, "sequence">, nowMs: number): void {
     const state = this.#state;
-    for (const [subject, counters] of Object.entries(delta)) {
-      if (subject.startsWith(SERVICE_PREFIX)) continue;
-      addFailures(state.streaks, subject, counters, nowMs);
+    for (const [operation, counters] of Object.entries(delta)) {
+      if (operation.startsWith(SERVICE_PREFIX)) continue;
+      addFailures(state.streaks, operation, counters, nowMs);
       const { requests = 0 }: { readonly requests?: number } = counters;
       if (requests === 0) continue;
-      state.patterns.add(subject.split(".")[0] ?? "");
+      state.patterns.add(operation.split(".")[0] ?? "");
       state.isUsedSinceMarker = true;
     }
-    for (const sign of signs) {
-      addSign(state.groups, sign, nowMs);
-      const used = sign.kind === "store" ? state.stores : state.topics;
-      const isUse = sign.kind !== "read" || sign.isBusy;
-      if (isUse && used.size < RESOURCES_MAX) used.add(sign.of);
+    for (const signal of signs) {
+      applySignal(state.groups, signal, nowMs);
+      const usedResources = signal.kind === "store" ? state.stores : state.topics;
+      const isUse = signal.kind !== "read" || signal.isBusy;
+      if (isUse && usedResources.size < RESOURCES_MAX) usedResources.add(signal.of);
     }
   }
 
@@ -110,22 +115,25 @@ export class HealthState {
     const state = this.#state;
     const stopped = listStalled(state.groups, nowMs);
     const isEmptied = state.isEmptied && marker === state.marker;
-    const suspects = stopped.map(({ of }) => of);
-    const due = showsGauges || suspects.length > 0 ? this.#survey(suspects, nowMs) : null;
+    const stalledTopics = stopped.map(({ of }) => of);
+    const dueStatsRequest =
+      showsGauges || stalledTopics.length > 0
+        ? this.#assignStatsRequest(stalledTopics, nowMs)
+        : null;
     return {
       failing: listFailing(state.streaks, nowMs),
       stopped,
       isEmptied,
       gauges: showsGauges ? [...state.gauges.values()].flat() : [],
-      marker: marker === null ? null : this.#markerWork(marker, isEmptied, nowMs),
-      survey: due ?? this.#statsRequestForSuspects(nowMs),
+      marker: marker === null ? null : this.#assignMarkerCheck(marker, isEmptied, nowMs),
+      survey: dueStatsRequest ?? this.#statsRequestForSuspects(nowMs),
     };
   }
 
   report({ marker, gauges = {}, signs = [] }: Report, nowMs: number): void {
     const state = this.#state;
     if (marker !== undefined) [state.marker, state.isEmptied] = [marker.key, !marker.isThere];
-    for (const sign of signs) addSign(state.groups, sign, nowMs);
+    for (const signal of signs) applySignal(state.groups, signal, nowMs);
     for (const [resource, values] of Object.entries(gauges)) {
       state.gauges.delete(resource);
       if (values.length > 0) state.gauges.set(resource, values);
@@ -134,9 +142,9 @@ export class HealthState {
     }
   }
 
-  #markerWork(key: string, isEmptied: boolean, nowMs: number): HealthSnapshot["marker"] {
+  #assignMarkerCheck(key: string, isEmptied: boolean, nowMs: number): HealthSnapshot["marker"] {
     const state = this.#state;
-    if (nowMs - state.markerAtMs < MARKER_MS) return null;
+    if (nowMs - state.markerAtMs < MARKER_CHECK_INTERVAL_MS) return null;
     if (!state.isUsedSinceMarker && !isEmptied) return null;
     [state.markerAtMs, state.isUsedSinceMarker] = [nowMs, false];
     return key === state.marker ? "read" : "set";
@@ -145,14 +153,14 @@ export class HealthState {
   /**
    * Assigns a stats request, or returns null if none is due.
    *
-   * @param suspects topics with a stalled group. They are probed again, so that a lost activity report cannot leave an
+   * @param stalledTopics topics with a stalled group. They are probed again, so that a lost activity report cannot leave an
    * alert firing
    */
-  #survey(suspects: readonly ResourceName[], nowMs: number): StatsRequest | null {
+  #assignStatsRequest(stalledTopics: readonly ResourceName[], nowMs: number): StatsRequest | null {
     const state = this.#state;
-    if (nowMs - state.surveyAtMs < STATS_EVERY_MS) return null;
+    if (nowMs - state.surveyAtMs < STATS_INTERVAL_MS) return null;
     const patterns = [...state.patterns];
-    const topics = [...new Set([...suspects, ...state.topics])].slice(0, STATS_TARGETS_MAX);
+    const topics = [...new Set([...stalledTopics, ...state.topics])].slice(0, STATS_TARGETS_MAX);
     const stores = [...state.stores].slice(0, STATS_TARGETS_MAX);
     if (patterns.length + topics.length + stores.length === 0) return null;
     state.surveyAtMs = nowMs;
@@ -163,14 +171,16 @@ export class HealthState {
   }
 
   #statsRequestForSuspects(nowMs: number): StatsRequest | null {
-    const topics = this.#withGroups(takeSuspects(this.#state.groups, STATS_TARGETS_MAX, nowMs));
+    const topics = this.#withGroups(
+      takePossiblyStalledTopics(this.#state.groups, STATS_TARGETS_MAX, nowMs),
+    );
     return topics.length === 0 ? null : { patterns: [], topics, stores: [] };
   }
 
   #withGroups(topics: readonly ResourceName[]): StatsRequest["topics"] {
-    const known = [...this.#state.groups.values()];
+    const trackedGroups = [...this.#state.groups.values()];
     const listGroups = (topic: ResourceName) =>
-      known.flatMap(({ of, group }) => (of === topic ? [group] : []));
+      trackedGroups.flatMap(({ of, group }) => (of === topic ? [group] : []));
     return topics.map((of) => ({ of, groups: listGroups(of) }));
   }
 }

@@ -13,11 +13,11 @@ import {
   addCounters,
   type Batch,
   type Counters,
-  OTHER,
+  OVERFLOW_LABEL,
   SUBJECTS_MAX,
   type Totals,
 } from "../../shared/protocols/metrics/totals.ts";
-import { HealthState, type StoredWatch } from "./health-state.ts";
+import { HealthState, type StoredHealthState } from "./health-state.ts";
 
 /** The name of a deployment's only `MetricsHub` instance. */
 export const METRICS_HUB_NAME = "metrics";
@@ -35,18 +35,18 @@ export const SOURCES_MAX = 20_000;
  * An isolate's progress: the sequence numbers of its last added batch and its last stored batch, and the time of its
  * last delivery.
  */
-interface Source {
+interface IsolateProgress {
   readonly added: number;
   readonly stored: number;
   readonly seenAtMs: number;
 }
 
 /** Format of the stored text. */
-interface Stored {
+interface StoredLedger {
   readonly totals: Totals;
   readonly sources: readonly (readonly [source: string, added: number, seenAtMs: number])[];
   /** The health state. Earlier versions neither write nor read this field. */
-  readonly watch?: StoredWatch;
+  readonly watch?: StoredHealthState;
 }
 
 export class Ledger {
@@ -54,13 +54,14 @@ export class Ledger {
   readonly watch: HealthState;
   readonly #totals = new Map<string, Counters>();
   /** Ordered from least to most recently active. */
-  readonly #sources = new Map<string, Source>();
+  readonly #sources = new Map<string, IsolateProgress>();
 
   /** @param text the output of `store`, or null for an empty ledger */
   constructor(text: string | null) {
-    const { totals = {}, sources = [], watch } = JSON.parse(text ?? "{}") as Partial<Stored>;
+    const { totals = {}, sources = [], watch } = JSON.parse(text ?? "{}") as Partial<StoredLedger>;
     this.watch = new HealthState(watch);
-    for (const [subject, counters] of Object.entries(totals)) this.#totals.set(subject, counters);
+    for (const [operation, counters] of Object.entries(totals))
+      this.#totals.set(operation, counters);
     for (const [source, added, seenAtMs] of sources) {
       this.#sources.set(source, { added, stored: added, seenAtMs });
     }
@@ -107,7 +108,11 @@ export class Ledger {
       ([source, { added, seenAtMs }]) => [source, added, seenAtMs] as const,
     );
     write(
-      JSON.stringify({ totals: this.totals, sources, watch: this.watch.stored } satisfies Stored),
+      JSON.stringify({
+        totals: this.totals,
+        sources,
+        watch: this.watch.stored,
+      } satisfies StoredLedger),
     );
     for (const [source, { added, seenAtMs }] of this.#sources) {
       this.#sources.set(source, { added, stored: added, seenAtMs });
@@ -115,10 +120,10 @@ export class Ledger {
   }
 
   #addToTotals(delta: Totals): void {
-    for (const [subject, counters] of Object.entries(delta)) {
-      const isKnown = this.#totals.has(subject) || this.#totals.size < SUBJECTS_MAX;
-      const counted = isKnown ? subject : OTHER;
-      this.#totals.set(counted, addCounters(this.#totals.get(counted) ?? {}, counters));
+    for (const [operation, counters] of Object.entries(delta)) {
+      const isTrackable = this.#totals.has(operation) || this.#totals.size < SUBJECTS_MAX;
+      const totalsKey = isTrackable ? operation : OVERFLOW_LABEL;
+      this.#totals.set(totalsKey, addCounters(this.#totals.get(totalsKey) ?? {}, counters));
     }
   }
 }

@@ -28,7 +28,7 @@ import { Ledger } from "./ledger.ts";
 import { createLedgerRows, readLedger, readLegacyRows, writeLedger } from "./ledger-rows.ts";
 
 /** How long batches may remain only in memory while isolates keep delivering. */
-const STORE_EVERY_MS = 60_000;
+const PERSIST_INTERVAL_MS = 60_000;
 
 export class MetricsHub extends DurableObject<WorkerEnv> {
   readonly #ledger: Ledger;
@@ -47,15 +47,15 @@ export class MetricsHub extends DurableObject<WorkerEnv> {
 
   /**
    * Adds the new batches, and ignores replayed ones. Stores them before returning, unless `canWait` is set and the last
-   * write was less than `STORE_EVERY_MS` ago.
+   * write was less than `PERSIST_INTERVAL_MS` ago.
    *
    * @returns the sequence number of the isolate's last stored batch
    */
   async add(batch: Batch): Promise<number> {
     const nowMs = Date.now();
     if (this.#ledger.add(batch, nowMs)) this.#isStored = false;
-    const isDue = batch.canWait !== true || nowMs - this.#storedAtMs >= STORE_EVERY_MS;
-    if (isDue && !this.#isStored) this.#store(nowMs);
+    const isDue = batch.canWait !== true || nowMs - this.#storedAtMs >= PERSIST_INTERVAL_MS;
+    if (isDue && !this.#isStored) this.#persist(nowMs);
     return this.#ledger.lastStoredSequence(batch.source);
   }
 
@@ -67,20 +67,20 @@ export class MetricsHub extends DurableObject<WorkerEnv> {
    * Returns the health that requests have observed, and which store probes the caller should run. Includes the totals
    * if `showsGauges` is set.
    */
-  async check(question: HealthQuery): Promise<HealthSnapshot & { readonly totals: Totals }> {
+  async check(query: HealthQuery): Promise<HealthSnapshot & { readonly totals: Totals }> {
     await this.ping();
     const nowMs = Date.now();
-    const watched = this.#ledger.watch.evaluate(question, nowMs);
+    const snapshot = this.#ledger.watch.evaluate(query, nowMs);
     // Persist the probe assignment, or the same probe would be assigned again after a restart.
-    if (watched.marker !== null || watched.survey !== null) this.#store(nowMs);
-    return { ...watched, totals: question.showsGauges ? this.#ledger.totals : {} };
+    if (snapshot.marker !== null || snapshot.survey !== null) this.#persist(nowMs);
+    return { ...snapshot, totals: query.showsGauges ? this.#ledger.totals : {} };
   }
 
   /** Records the results of a probe that `check` assigned. */
   async report(report: Report): Promise<void> {
     const nowMs = Date.now();
     this.#ledger.watch.report(report, nowMs);
-    this.#store(nowMs);
+    this.#persist(nowMs);
   }
 
   /** Resolves if the object and its storage are available. */
@@ -88,7 +88,7 @@ export class MetricsHub extends DurableObject<WorkerEnv> {
     this.ctx.storage.sql.exec("SELECT 1 FROM ledger LIMIT 1");
   }
 
-  #store(nowMs: number): void {
+  #persist(nowMs: number): void {
     const { storage } = this.ctx;
     this.#ledger.store(nowMs, (text) =>
       storage.transactionSync(() => writeLedger(storage.sql, text)),

@@ -16,9 +16,9 @@ import type {
 /** Maximum number of groups to track. Beyond this, the groups that polled least recently are evicted. */
 const GROUPS_MAX = 500;
 /** Minimum inactivity before a group counts as stalled. It is long enough to restart a consumer. */
-const SILENT_MS_MIN = 60_000;
+const INACTIVITY_MS_MIN = 60_000;
 
-interface Group extends StoppedGroup {
+interface TrackedGroup extends StoppedGroup {
   readonly readAtMs: number;
   readonly sentAtMs: number;
   readonly silentMs: number;
@@ -35,16 +35,16 @@ interface Group extends StoppedGroup {
 }
 
 /** Keyed by `<tenant>/<topic>/<group>`. */
-export type Groups = Map<string, Group>;
+export type TrackedGroups = Map<string, TrackedGroup>;
 
-export function addSign(groups: Groups, sign: HealthSignal, nowMs: number): void {
-  if (sign.kind === "store") return;
-  if (sign.kind === "read") {
-    const { of, group, atMs, silentMs } = sign;
+export function applySignal(groups: TrackedGroups, signal: HealthSignal, nowMs: number): void {
+  if (signal.kind === "store") return;
+  if (signal.kind === "read") {
+    const { of, group, atMs, silentMs } = signal;
     const name = `${of}/${group}`;
     const existing = groups.get(name);
     const [readAtMs, sentAtMs] = [Math.max(atMs, existing?.readAtMs ?? 0), existing?.sentAtMs ?? 0];
-    const backlog = sign.hasMore ? "likely" : undefined;
+    const backlog = signal.hasMore ? "likely" : undefined;
     groups.delete(name);
     groups.set(name, { of, group, readAtMs, sentAtMs, silentMs, sinceMs: nowMs, backlog });
     const [oldest = ""] = groups.keys();
@@ -52,46 +52,50 @@ export function addSign(groups: Groups, sign: HealthSignal, nowMs: number): void
     return;
   }
   for (const [name, existing] of groups) {
-    if (existing.of !== sign.of || (sign.group ?? existing.group) !== existing.group) continue;
-    if (sign.kind === "gone") groups.delete(name);
-    else if (sign.kind === "settled") {
-      const silentMs = Math.max(sign.silentMs, existing.silentMs);
+    if (existing.of !== signal.of || (signal.group ?? existing.group) !== existing.group) continue;
+    if (signal.kind === "gone") groups.delete(name);
+    else if (signal.kind === "settled") {
+      const silentMs = Math.max(signal.silentMs, existing.silentMs);
       groups.set(name, { ...existing, silentMs, sinceMs: nowMs });
-    } else if (sign.kind === "received") {
-      const readAtMs = Math.max(sign.atMs, existing.readAtMs);
+    } else if (signal.kind === "received") {
+      const readAtMs = Math.max(signal.atMs, existing.readAtMs);
       groups.set(name, { ...existing, readAtMs, backlog: undefined });
-    } else if (sign.atMs > existing.sentAtMs) {
+    } else if (signal.atMs > existing.sentAtMs) {
       const sinceMs =
         hasUnread(existing) || existing.backlog === "asked" ? existing.sinceMs : nowMs;
-      groups.set(name, { ...existing, sentAtMs: sign.atMs, sinceMs });
+      groups.set(name, { ...existing, sentAtMs: signal.atMs, sinceMs });
     }
   }
 }
 
-export function listStalled(groups: Groups, nowMs: number): StoppedGroup[] {
+export function listStalled(groups: TrackedGroups, nowMs: number): StoppedGroup[] {
   return [...groups.values()]
-    .filter((tracked) => hasUnread(tracked) && isSilent(tracked, nowMs))
+    .filter((tracked) => hasUnread(tracked) && isInactive(tracked, nowMs))
     .map(({ of, group }) => ({ of, group }));
 }
 
 /**
  * Returns the topics of up to `max` possibly stalled groups. Each group is returned only once per period of inactivity.
  */
-export function takeSuspects(groups: Groups, max: number, nowMs: number): ResourceName[] {
+export function takePossiblyStalledTopics(
+  groups: TrackedGroups,
+  max: number,
+  nowMs: number,
+): ResourceName[] {
   const suspects = [...groups]
     .filter(
       ([, tracked]) =>
-        tracked.backlog === "likely" && !hasUnread(tracked) && isSilent(tracked, nowMs),
+        tracked.backlog === "likely" && !hasUnread(tracked) && isInactive(tracked, nowMs),
     )
     .slice(0, max);
   for (const [name, tracked] of suspects) groups.set(name, { ...tracked, backlog: "asked" });
   return [...new Set(suspects.map(([, { of }]) => of))];
 }
 
-function isSilent({ sinceMs, silentMs }: Group, nowMs: number): boolean {
-  return nowMs - sinceMs >= Math.max(SILENT_MS_MIN, silentMs);
+function isInactive({ sinceMs, silentMs }: TrackedGroup, nowMs: number): boolean {
+  return nowMs - sinceMs >= Math.max(INACTIVITY_MS_MIN, silentMs);
 }
 
-function hasUnread({ sentAtMs, readAtMs }: Group): boolean {
+function hasUnread({ sentAtMs, readAtMs }: TrackedGroup): boolean {
   return sentAtMs > readAtMs;
 }

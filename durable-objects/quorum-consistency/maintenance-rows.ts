@@ -8,7 +8,7 @@ import { OperationTable } from "../admin-operations-table.ts";
 import { readRows, type Sql } from "../sql.ts";
 
 /** The initial admission of all nodes as voters. Stored before any node votes. */
-export interface Founding {
+export interface BootstrapState {
   readonly epoch: string;
   /** The candidate ID to admit for each node. */
   readonly candidates: Readonly<Record<string, string>>;
@@ -17,7 +17,7 @@ export interface Founding {
 export interface MaintenanceState {
   /** Whether the nodes have been bootstrapped. If they are all empty afterwards, their data was lost. */
   readonly isFounded: boolean;
-  readonly founding: Founding | null;
+  readonly founding: BootstrapState | null;
   /** The stripe at which the full repair resumes, or null if no repair is pending. */
   readonly repairFrom: number | null;
   /** Set while a node is being recovered. */
@@ -65,22 +65,22 @@ const INITIAL_STATE: MaintenanceState = {
 export class MaintenanceRows {
   readonly operations: OperationTable<Operation>;
   readonly #sql: Sql;
-  #facts: MaintenanceState;
+  #state: MaintenanceState;
 
   constructor(sql: Sql) {
     this.#sql = sql;
     sql.exec(SCHEMA);
     this.operations = new OperationTable(sql, { order: "seq", json: "json" });
     const [row] = readRows<{ json: string }>(sql, "SELECT json FROM facts");
-    this.#facts = row === undefined ? INITIAL_STATE : { ...INITIAL_STATE, ...JSON.parse(row.json) };
+    this.#state = row === undefined ? INITIAL_STATE : { ...INITIAL_STATE, ...JSON.parse(row.json) };
   }
 
   get facts(): MaintenanceState {
-    return this.#facts;
+    return this.#state;
   }
 
-  update(changed: Partial<MaintenanceState>): void {
-    this.#facts = { ...this.#facts, ...changed };
-    this.#sql.exec("INSERT OR REPLACE INTO facts VALUES (1, ?)", JSON.stringify(this.#facts));
+  update(changes: Partial<MaintenanceState>): void {
+    this.#state = { ...this.#state, ...changes };
+    this.#sql.exec("INSERT OR REPLACE INTO facts VALUES (1, ?)", JSON.stringify(this.#state));
   }
 }

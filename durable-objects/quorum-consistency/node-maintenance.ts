@@ -17,13 +17,16 @@
  *
  * Long because the steps of a round share their state, and their order is part of the protocol.
  */
-import { later, newBallot } from "../../shared/protocols/quorum-consistency/ballot.ts";
+import { maxBallot, newBallot } from "../../shared/protocols/quorum-consistency/ballot.ts";
 import {
-  COLLECT_AFTER_MS,
-  collect,
+  COLLECTION_DELAY_MS,
+  collectTombstones,
 } from "../../shared/protocols/quorum-consistency/collect-tombstones.ts";
-import { epochAfter, isReplaced } from "../../shared/protocols/quorum-consistency/epoch.ts";
-import type { Node, Standing } from "../../shared/protocols/quorum-consistency/node-interface.ts";
+import { isReplaced, nextEpoch } from "../../shared/protocols/quorum-consistency/epoch.ts";
+import type {
+  Node,
+  VotingStatus,
+} from "../../shared/protocols/quorum-consistency/node-interface.ts";
 import { STRIPES } from "../../shared/protocols/quorum-consistency/node-interface.ts";
 import { MAJORITY } from "../../shared/protocols/quorum-consistency/query-voters.ts";
 import {
@@ -65,28 +68,28 @@ export interface RoundResult {
 /** What a Worker observed: a node has missed a record, has lost its data, or is back after an outage. */
 export type NodeEvent = "missed" | "empty" | "back";
 
-const IMMEDIATELY: RoundResult = { inMs: 0, isBlocked: false };
+const CONTINUE_IMMEDIATELY: RoundResult = { inMs: 0, isBlocked: false };
 const BLOCKED: RoundResult = { inMs: 500, isBlocked: true };
 /** The longest pause while a node stays unavailable. Each round costs a request to each node. */
-const BLOCKED_MS_MAX = 3_600_000;
+const BACKOFF_MS_MAX = 3_600_000;
 /** Number of stripes that are compared in one step. */
-const STRIPES_AT_ONCE = 4;
+const STRIPE_BATCH_SIZE = 4;
 /**
  * A round starts no further steps after this time, so that it stays within its deadline and the platform's subrequest
  * limit.
  */
-const STEPS_MS = 500;
+const ROUND_BUDGET_MS = 500;
 
 export class NodeMaintenance {
   readonly #parts: KeeperParts;
   /** Number of calls to `deleted`. Used to detect deletions that happen during a tombstone collection. */
-  #deletions = 0;
+  #deletionCount = 0;
   /** Progress within the current group of stripes, which may need more requests than one round has. */
   #scan: { readonly step: string; readonly progress: RepairProgress } | null = null;
   /** A hint that the last round removed but could not replay, because it ran out of subrequests. */
   #interruptedHint: { readonly node: string; readonly name: string } | null = null;
   /** The next stripe to clear. Not stored, because the node may be another database after a restart. */
-  #clearing: { readonly node: string; stripe: number } | null = null;
+  #clearProgress: { readonly node: string; stripe: number } | null = null;
 
   constructor(parts: KeeperParts) {
     this.#parts = parts;
@@ -122,7 +125,7 @@ export class NodeMaintenance {
       return await this.#round();
     } catch (error) {
       if (!isOutOfSubrequests(error)) throw error;
-      return IMMEDIATELY;
+      return CONTINUE_IMMEDIATELY;
     }
   }
 
@@ -131,8 +134,8 @@ export class NodeMaintenance {
     const quorum = this.#parts.quorum();
     // REDIS_NODES is misconfigured. An operation without nodes would appear to succeed.
     if (quorum.voters.length < VOTERS) return BLOCKED;
-    const standings = await probeVoters(quorum.voters);
-    const awaited = quorum.voters.flatMap(({ id }, at) => (standings[at] === null ? [id] : []));
+    const voterStates = await probeVoters(quorum.voters);
+    const awaited = quorum.voters.flatMap(({ id }, at) => (voterStates[at] === null ? [id] : []));
     if (awaited.join() !== rows.facts.awaited.join()) rows.update({ awaited });
     const bootstrap = rows.operations.running().find(({ kind }) => kind === "bootstrap");
     // Do not delete all keys while a node is unavailable: the others would lose their data, and could not be
@@ -140,25 +143,25 @@ export class NodeMaintenance {
     if (bootstrap !== undefined) {
       if (awaited.length > 0) return BLOCKED;
       // A node that is voting at this point may have been restored from a backup, so the deletion starts over.
-      const moved = standings.includes("voting") ? 0 : bootstrap.moved;
-      return await this.#discard(quorum, { ...bootstrap, moved, total: STRIPES });
+      const moved = voterStates.includes("voting") ? 0 : bootstrap.moved;
+      return await this.#deleteAllRecords(quorum, { ...bootstrap, moved, total: STRIPES });
     }
-    const voting = quorum.voters.filter((_, at) => standings[at] === "voting");
-    const empty = quorum.voters.filter((_, at) => standings[at] === "empty");
+    const voting = quorum.voters.filter((_, at) => voterStates[at] === "voting");
+    const empty = quorum.voters.filter((_, at) => voterStates[at] === "empty");
     if (voting.length > 0 && !rows.facts.isFounded && rows.facts.founding === null) {
       rows.update({ isFounded: true });
     }
     if (!rows.facts.isFounded) {
-      const isFresh = empty.length === quorum.voters.length || rows.facts.founding !== null;
-      return isFresh && (await this.#bootstrap(quorum)) ? IMMEDIATELY : BLOCKED;
+      const canBootstrap = empty.length === quorum.voters.length || rows.facts.founding !== null;
+      return canBootstrap && (await this.#bootstrap(quorum)) ? CONTINUE_IMMEDIATELY : BLOCKED;
     }
     const lostNodes = empty.length > VOTERS - MAJORITY ? empty.length : 0;
     if (lostNodes !== rows.facts.lostNodes) rows.update({ lostNodes });
-    const [lost] = empty;
-    if (lost !== undefined) {
-      return voting.length < MAJORITY ? BLOCKED : await this.#recover(quorum, lost);
+    const [lostNode] = empty;
+    if (lostNode !== undefined) {
+      return voting.length < MAJORITY ? BLOCKED : await this.#recover(quorum, lostNode);
     }
-    this.#clearing = null;
+    this.#clearProgress = null;
     return await this.#catchUp(quorum, voting);
   }
 
@@ -179,7 +182,7 @@ export class NodeMaintenance {
     const blockedSinceMs = isBlocked ? (sinceMs ?? nowMs) : null;
     if (blockedSinceMs !== sinceMs) rows.update({ blockedSinceMs });
     if (blockedSinceMs === null || inMs === null) return inMs;
-    return Math.min(BLOCKED_MS_MAX, Math.max(inMs, (nowMs - blockedSinceMs) / 4));
+    return Math.min(BACKOFF_MS_MAX, Math.max(inMs, (nowMs - blockedSinceMs) / 4));
   }
 
   /** Admits all nodes as voters for the first time. Stores the candidates before any node votes. */
@@ -194,7 +197,7 @@ export class NodeMaintenance {
         candidates[node.id] = candidate;
       }
       const ids = quorum.voters.map(({ id }) => id);
-      const epoch = epochAfter("", newBallot(clock, random, ""), ids);
+      const epoch = nextEpoch("", newBallot(clock, random, ""), ids);
       rows.update({ founding: { epoch, candidates } });
     }
     const { epoch = "", candidates = {} } = rows.facts.founding ?? {};
@@ -204,39 +207,40 @@ export class NodeMaintenance {
   }
 
   /** Recovers a node and readmits it as a voter, persisting each step. */
-  async #recover(quorum: KeeperQuorum, lost: MaintainedNode): Promise<RoundResult> {
+  async #recover(quorum: KeeperQuorum, lostNode: MaintainedNode): Promise<RoundResult> {
     const { rows, newId } = this.#parts;
     const { clock } = quorum.attempts;
-    const untilMs = clock() + STEPS_MS;
+    const deadlineMs = clock() + ROUND_BUDGET_MS;
     const { recovery } = rows.facts;
-    const resumed = recovery?.lost === lost.id ? recovery : null;
-    if (resumed === null && !(await this.#clear(lost, () => clock() < untilMs))) return IMMEDIATELY;
-    let step = resumed ?? (await beginRecovery(quorum, lost, newId()));
-    this.#clearing = null;
+    const resumed = recovery?.lost === lostNode.id ? recovery : null;
+    if (resumed === null && !(await this.#clearNode(lostNode, () => clock() < deadlineMs)))
+      return CONTINUE_IMMEDIATELY;
+    let step = resumed ?? (await beginRecovery(quorum, lostNode, newId()));
+    this.#clearProgress = null;
     while (typeof step !== "string") {
       rows.update({ recovery: step });
-      if (clock() >= untilMs) return IMMEDIATELY;
+      if (clock() >= deadlineMs) return CONTINUE_IMMEDIATELY;
       const { cursors } = this.#stepProgress(`recovery ${step.epoch} ${step.settled}`);
       step = await continueRecovery(quorum, step, cursors);
     }
     rows.update({ recovery: null, ...(step === "admitted" ? { repairFrom: 0 } : {}) });
-    return step === "admitted" ? IMMEDIATELY : BLOCKED;
+    return step === "admitted" ? CONTINUE_IMMEDIATELY : BLOCKED;
   }
 
   /**
    * Deletes what a replaced database still holds, because it would resurrect keys that were deleted since. Every node
    * is cleared before its recovery, because a partly cleared node also looks empty. Returns false if time ran out.
    */
-  async #clear(node: MaintainedNode, hasTime: () => boolean): Promise<boolean> {
-    if (this.#clearing?.node !== node.id) {
+  async #clearNode(node: MaintainedNode, hasTime: () => boolean): Promise<boolean> {
+    if (this.#clearProgress?.node !== node.id) {
       await node.resign();
-      this.#clearing = { node: node.id, stripe: 0 };
+      this.#clearProgress = { node: node.id, stripe: 0 };
     }
-    const clearing = this.#clearing;
+    const clearing = this.#clearProgress;
     while (clearing.stripe < STRIPES) {
-      const stripes = Array.from({ length: STRIPES_AT_ONCE }, (_, at) => clearing.stripe + at);
+      const stripes = Array.from({ length: STRIPE_BATCH_SIZE }, (_, at) => clearing.stripe + at);
       await Promise.all(stripes.map((stripe) => node.discard(stripe)));
-      clearing.stripe += STRIPES_AT_ONCE;
+      clearing.stripe += STRIPE_BATCH_SIZE;
       if (!hasTime()) return false;
     }
     return true;
@@ -246,12 +250,16 @@ export class NodeMaintenance {
     const { rows } = this.#parts;
     if (voting.length < quorum.voters.length) return BLOCKED;
     const { clock } = quorum.attempts;
-    const untilMs = clock() + STEPS_MS;
+    const deadlineMs = clock() + ROUND_BUDGET_MS;
     let [isAllReplayed, totalMoved] = [true, 0];
     const replay = rows.operations.running().filter(({ kind }) => kind === "replay");
     await this.#restoreHint(quorum);
     for (const { id } of quorum.voters) {
-      const { moved, isDone, isOverflowed, interruptedAt } = await replayHints(quorum, id, untilMs);
+      const { moved, isDone, isOverflowed, interruptedAt } = await replayHints(
+        quorum,
+        id,
+        deadlineMs,
+      );
       if (isOverflowed) {
         rows.update({ repairFrom: 0 });
         this.#scan = null;
@@ -268,18 +276,18 @@ export class NodeMaintenance {
       }
       if (interruptedAt !== undefined) {
         this.#interruptedHint = { node: id, name: interruptedAt };
-        return IMMEDIATELY;
+        return CONTINUE_IMMEDIATELY;
       }
     }
     if (isAllReplayed)
-      for (const { id } of replay) this.#end(id, "All missed writes were replayed.");
+      for (const { id } of replay) this.#finishOperation(id, "All missed writes were replayed.");
     let isRepairing = await this.#repair(quorum);
-    while (isRepairing && clock() < untilMs) isRepairing = await this.#repair(quorum);
-    if (isRepairing) return IMMEDIATELY;
-    if (isAllReplayed) return await this.#collect(quorum);
-    if (totalMoved > 0) return IMMEDIATELY;
+    while (isRepairing && clock() < deadlineMs) isRepairing = await this.#repair(quorum);
+    if (isRepairing) return CONTINUE_IMMEDIATELY;
+    if (isAllReplayed) return await this.#collectTombstones(quorum);
+    if (totalMoved > 0) return CONTINUE_IMMEDIATELY;
     // A full node responds but accepts no records. Collecting tombstones may free its space.
-    return (await this.#collect(quorum)).inMs === 0 ? IMMEDIATELY : BLOCKED;
+    return (await this.#collectTombstones(quorum)).inMs === 0 ? CONTINUE_IMMEDIATELY : BLOCKED;
   }
 
   async #restoreHint({ voters }: KeeperQuorum): Promise<void> {
@@ -307,23 +315,23 @@ export class NodeMaintenance {
     const { rows } = this.#parts;
     const dueMs = rows.facts.collectAtMs;
     const atMs = nowMs + inMs;
-    this.#deletions += 1;
+    this.#deletionCount += 1;
     if (dueMs === null || dueMs > atMs) rows.update({ collectAtMs: atMs });
   }
 
   /** Removes tombstones if a collection is due, and returns when the next collection is due. */
-  async #collect(quorum: KeeperQuorum): Promise<RoundResult> {
+  async #collectTombstones(quorum: KeeperQuorum): Promise<RoundResult> {
     const { rows } = this.#parts;
     const { clock } = quorum.attempts;
     const dueMs = rows.facts.collectAtMs;
     if (dueMs !== null && dueMs <= clock()) {
-      const deletions = this.#deletions;
-      const { nextInMs } = await collect(quorum);
+      const deletions = this.#deletionCount;
+      const { nextInMs } = await collectTombstones(quorum);
       // 0 means that more tombstones are due than fit into one round, so continue without a pause.
-      let pauseMs = nextInMs ? Math.max(nextInMs, COLLECT_AFTER_MS) : nextInMs;
+      let pauseMs = nextInMs ? Math.max(nextInMs, COLLECTION_DELAY_MS) : nextInMs;
       // Another record was deleted meanwhile.
-      if (this.#deletions > deletions)
-        pauseMs = Math.min(pauseMs ?? COLLECT_AFTER_MS, COLLECT_AFTER_MS);
+      if (this.#deletionCount > deletions)
+        pauseMs = Math.min(pauseMs ?? COLLECTION_DELAY_MS, COLLECTION_DELAY_MS);
       rows.update({ collectAtMs: pauseMs === null ? null : clock() + pauseMs });
     }
     const { collectAtMs } = rows.facts;
@@ -340,45 +348,46 @@ export class NodeMaintenance {
     const operation = rows.operations.running().find(({ kind }) => kind === "repair");
     const from = operation?.moved ?? rows.facts.repairFrom;
     if (from === null) return false;
-    const until = Math.min(STRIPES, from + STRIPES_AT_ONCE);
-    const stripes = Array.from({ length: until - from }, (_, at) => from + at);
+    const endStripe = Math.min(STRIPES, from + STRIPE_BATCH_SIZE);
+    const stripes = Array.from({ length: endStripe - from }, (_, at) => from + at);
     const progress = this.#stepProgress(`repair ${operation?.id ?? ""} ${from}`);
     await Promise.all(stripes.map((stripe) => repairStripe(quorum, stripe, progress)));
     this.#scan = null;
-    if (operation === undefined) rows.update({ repairFrom: until < STRIPES ? until : null });
+    if (operation === undefined)
+      rows.update({ repairFrom: endStripe < STRIPES ? endStripe : null });
     else {
       // The stored row has the running count only in `detail`, so the sentence must start with it.
-      const found = Number(operation.detail.split(" ")[0] || 0) + progress.moved;
+      const repairedCount = Number(operation.detail.split(" ")[0] || 0) + progress.moved;
       rows.operations.save({
         ...operation,
-        moved: until,
-        detail: `${found} records were brought up to date.`,
+        moved: endStripe,
+        detail: `${repairedCount} records were brought up to date.`,
       });
-      if (until === STRIPES) this.#end(operation.id);
+      if (endStripe === STRIPES) this.#finishOperation(operation.id);
     }
     return true;
   }
 
   /** Deletes all records, starting at stripe `operation.moved` and persisting each step. */
-  async #discard(quorum: KeeperQuorum, operation: Operation): Promise<RoundResult> {
+  async #deleteAllRecords(quorum: KeeperQuorum, operation: Operation): Promise<RoundResult> {
     const { rows } = this.#parts;
     const { clock } = quorum.attempts;
-    const untilMs = clock() + STEPS_MS;
+    const deadlineMs = clock() + ROUND_BUDGET_MS;
     rows.operations.save(operation);
     // Revoke all votes first: two nodes that still vote would acknowledge writes that are about to be deleted.
     for (const node of quorum.voters) await node.resign();
     for (let stripe = operation.moved; stripe < STRIPES; stripe += 1) {
-      if (stripe > operation.moved && clock() >= untilMs) return IMMEDIATELY;
+      if (stripe > operation.moved && clock() >= deadlineMs) return CONTINUE_IMMEDIATELY;
       for (const node of quorum.voters) await node.discard(stripe);
       rows.operations.save({ ...operation, moved: stripe + 1 });
     }
     const reset = { founding: null, repairFrom: null, recovery: null, lostNodes: 0 };
     rows.update({ isFounded: false, ...reset });
-    this.#end(operation.id, "All keys were deleted. The nodes start empty.");
-    return IMMEDIATELY;
+    this.#finishOperation(operation.id, "All keys were deleted. The nodes start empty.");
+    return CONTINUE_IMMEDIATELY;
   }
 
-  #end(id: string, detail?: string): void {
+  #finishOperation(id: string, detail?: string): void {
     const operation = this.#parts.rows.operations.find(id);
     if (operation === null) return;
     this.#parts.rows.operations.save({
@@ -392,12 +401,12 @@ export class NodeMaintenance {
 /** Probes the voters. The result is null for a node that does not respond. */
 async function probeVoters(
   voters: readonly MaintainedNode[],
-): Promise<(Standing["kind"] | null)[]> {
+): Promise<(VotingStatus["kind"] | null)[]> {
   const probes = await Promise.all(
     voters.map(async (node) => ({ id: node.id, probed: await node.probe().catch(() => null) })),
   );
   const epochs = probes.map(({ probed }) => (probed?.kind === "voting" ? probed.epoch : ""));
-  const latest = epochs.reduce(later, "");
+  const latest = epochs.reduce(maxBallot, "");
   return probes.map(({ id, probed }) => {
     if (probed?.kind !== "voting") return probed?.kind ?? null;
     return isReplaced({ id, born: probed.born }, latest) ? "empty" : "voting";

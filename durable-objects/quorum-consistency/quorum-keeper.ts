@@ -23,7 +23,7 @@ import { wakeBy } from "../set-alarm.ts";
 import { MaintenanceRows, type Operation } from "./maintenance-rows.ts";
 import { type NodeEvent, NodeMaintenance, type RoundResult } from "./node-maintenance.ts";
 
-const ROUND_MS = 20_000;
+const ROUND_DEADLINE_MS = 20_000;
 /** Timeout of a call to a node. It can be generous, because no caller is waiting. */
 const NODE_TIMEOUT_MS = 1_000;
 const RETRY: RoundResult = { inMs: 500, isBlocked: true };
@@ -36,7 +36,7 @@ registerExportedClass("QuorumKeeper");
 
 export class QuorumKeeper extends DurableObject<WorkerEnv> {
   readonly #rows: MaintenanceRows;
-  readonly #keeper: NodeMaintenance;
+  readonly #maintenance: NodeMaintenance;
   readonly #addresses: string;
   /**
    * The earliest time that callers have requested for the next round while the current round is running. Null while no
@@ -52,7 +52,7 @@ export class QuorumKeeper extends DurableObject<WorkerEnv> {
     const makeVoters = createVoterFactory(config.instance, nodes);
     const peers = new VoterHealth();
     const quorum = () => {
-      const deadline = deadlineAfter(clock, ROUND_MS);
+      const deadline = deadlineAfter(clock, ROUND_DEADLINE_MS);
       return {
         voters: makeVoters((name) => redisNamed(name, deadline), {
           timeoutMs: () => NODE_TIMEOUT_MS,
@@ -65,7 +65,7 @@ export class QuorumKeeper extends DurableObject<WorkerEnv> {
         outlast: () => {},
       };
     };
-    this.#keeper = new NodeMaintenance({
+    this.#maintenance = new NodeMaintenance({
       rows: this.#rows,
       quorum,
       newId: () => crypto.randomUUID(),
@@ -75,7 +75,7 @@ export class QuorumKeeper extends DurableObject<WorkerEnv> {
     // A deploy may have fixed the problem that the keeper is backing off from, or brought back a replaced database.
     const { isFounded, addresses } = this.#rows.facts;
     if (isFounded && addresses !== this.#addresses) {
-      void ctx.blockConcurrencyWhile(() => this.#wake(0));
+      void ctx.blockConcurrencyWhile(() => this.#scheduleRound(0));
     }
   }
 
@@ -83,12 +83,12 @@ export class QuorumKeeper extends DurableObject<WorkerEnv> {
    * Schedules the removal of a deleted or expiring record in `inMs`. An earlier scheduled collection takes precedence.
    */
   async attend(inMs: number): Promise<void> {
-    this.#keeper.deleted(inMs, clock());
-    await this.#wake(inMs);
+    this.#maintenance.deleted(inMs, clock());
+    await this.#scheduleRound(inMs);
   }
 
   /** Schedules a round in `inMs`, or earlier. */
-  async #wake(inMs: number): Promise<void> {
+  async #scheduleRound(inMs: number): Promise<void> {
     const atMs = clock() + inMs;
     if (this.#requestedAtMs !== null) {
       this.#requestedAtMs = Math.min(this.#requestedAtMs, atMs);
@@ -99,17 +99,17 @@ export class QuorumKeeper extends DurableObject<WorkerEnv> {
 
   /** Called when a Worker finds a node that may need repair. Starts a round, unless the problem is already known. */
   async notice(event: NodeEvent): Promise<void> {
-    if (!this.#keeper.isKnown(event)) await this.#wake(0);
+    if (!this.#maintenance.isKnown(event)) await this.#scheduleRound(0);
   }
 
   async begin(kind: Operation["kind"], node: string): Promise<string> {
-    const id = this.#keeper.begin(kind, node);
-    await this.#wake(0);
+    const id = this.#maintenance.begin(kind, node);
+    await this.#scheduleRound(0);
     return id;
   }
 
   async operation(id: string): Promise<Operation | null> {
-    return this.#keeper.operation(id);
+    return this.#maintenance.operation(id);
   }
 
   /** Returns the number of nodes that have lost their data, if an operator must intervene. Otherwise 0. */
@@ -127,7 +127,7 @@ export class QuorumKeeper extends DurableObject<WorkerEnv> {
       const addresses = this.#addresses;
       if (this.#rows.facts.addresses !== addresses)
         this.#rows.update({ addresses, blockedSinceMs: null });
-      const inMs = this.#keeper.pauseMs(await this.#round(), clock());
+      const inMs = this.#maintenance.pauseMs(await this.#round(), clock());
       if (inMs !== null) atMs = clock() + inMs;
       atMs = Math.min(atMs, this.#requestedAtMs);
     } finally {
@@ -138,7 +138,7 @@ export class QuorumKeeper extends DurableObject<WorkerEnv> {
 
   async #round(): Promise<RoundResult> {
     try {
-      return await this.#keeper.round();
+      return await this.#maintenance.round();
     } catch (error) {
       if (!(error instanceof UpstreamError || error instanceof NoAgreement)) throw error;
       return RETRY;

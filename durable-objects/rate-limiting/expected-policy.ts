@@ -13,31 +13,36 @@ import type {
 } from "../../shared/protocols/rate-limiting/store-operations.ts";
 
 /** Runs a step in one Durable Object. */
-export type Run = <Name extends StepName>(step: Name, call: CallOf<Name>) => Promise<ReplyOf<Name>>;
+export type RunStep = <Name extends StepName>(
+  step: Name,
+  call: CallOf<Name>,
+) => Promise<ReplyOf<Name>>;
 
 /** Reads the policy from the tenant's policies object, and runs the step only if it matches the expected policy. */
 export async function runIfExpected<Name extends StepName>(
   { step, call, expected, counters }: GuessedStep<Name>,
-  objects: { readonly policies: Run; readonly counts: Run },
+  objects: { readonly policies: RunStep; readonly counts: RunStep },
 ): Promise<VerifiedReply<Name>> {
   const names = [expected.name];
   const [text = null] = await objects.policies("policyTexts", { names, mayBeBehind: false });
   const stored = text === null ? null : revisionsIfExpected(text, expected);
   if (stored === null) return { text, reply: null };
   // The names of counters and buckets contain `since`, the revision at which the policy was created.
-  const renamed = (name: string) => name.replace(counters, () => `${counters}%20${stored.since}`);
-  const completed = { ...call };
+  const withSinceSuffix = (name: string) =>
+    name.replace(counters, () => `${counters}%20${stored.since}`);
+  const resolvedCall = { ...call };
   if ("charges" in call && "checks" in call) {
     const checks = call.checks.map((check) =>
       check.rate.revision === 0 ? { ...check, rate: { ...check.rate, ...stored } } : check,
     );
-    Object.assign(completed, { checks });
+    Object.assign(resolvedCall, { checks });
   } else if (expected.since === 0) {
-    if ("counter" in call) Object.assign(completed, { counter: renamed(call.counter) });
-    if ("previous" in call) Object.assign(completed, { previous: renamed(call.previous ?? "") });
-    if ("bucket" in call) Object.assign(completed, { bucket: renamed(call.bucket) });
+    if ("counter" in call) Object.assign(resolvedCall, { counter: withSinceSuffix(call.counter) });
+    if ("previous" in call)
+      Object.assign(resolvedCall, { previous: withSinceSuffix(call.previous ?? "") });
+    if ("bucket" in call) Object.assign(resolvedCall, { bucket: withSinceSuffix(call.bucket) });
   } else if (expected.since !== stored.since) return { text, reply: null };
-  return { text, reply: await objects.counts(step, completed) };
+  return { text, reply: await objects.counts(step, resolvedCall) };
 }
 
 function revisionsIfExpected(

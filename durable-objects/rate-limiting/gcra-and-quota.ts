@@ -6,9 +6,9 @@
  */
 import {
   type CallOf,
-  EXACT_MAX,
+  EXACT_INTEGER_MAX,
   HOLDS_MAX,
-  KEEP_MS_MIN,
+  LEVEL_TTL_MS_MIN,
   type LevelRules,
   type Rate,
   type ReplyOf,
@@ -74,7 +74,7 @@ export function judgeLevels(
       const hold = { id: charge.id, units: cost, untilMs: context.nowMs + charge.ttlMs };
       state.holds = [...state.holds, hold].sort((a, b) => a.untilMs - b.untilMs);
     }
-    if (charge || (charges && state.isOutdated) || state.wasHeld) store(context, state);
+    if (charge || (charges && state.isOutdated) || state.wasHeld) saveLevel(context, state);
   }
   const verdicts = evaluated.map(({ found: state, waitMs }) => toResult(state, waitMs));
   return { kind: "judged", allowed, verdicts };
@@ -90,11 +90,11 @@ export function settleLevel(
   return settleOnce(context, call, () => {
     const { limit, burst } = state.rate;
     const usage = { used: state.level, usedMax: (burst + limit) * state.unit };
-    const by = effectiveUnits(call.units * state.unit, usage);
-    state.level += by;
-    if (by !== 0 || state.wasHeld) store(context, state);
+    const delta = effectiveUnits(call.units * state.unit, usage);
+    state.level += delta;
+    if (delta !== 0 || state.wasHeld) saveLevel(context, state);
     const { allowed, ...rest } = toResult(state, computeWaitMs(state, 1, false));
-    return { units: Math.floor(by / state.unit + 0.5), facts: { allowed, limit, ...rest } };
+    return { units: Math.floor(delta / state.unit + 0.5), facts: { allowed, limit, ...rest } };
   });
 }
 
@@ -106,34 +106,41 @@ function readLevel(
 ): CurrentLevel | null {
   const { revision, since = 0, limit, windowMs, burst } = rules.rate;
   const stored = rows.ofKey(rules.key).get<StoredLevel>(rules.level);
-  const isOurs = ({ rate }: StoredLevel) =>
+  const belongsToPolicy = ({ rate }: StoredLevel) =>
     rate.revision >= since &&
     !rules.others.includes(`${rate.limit} ${rate.windowMs} ${rate.burst}`);
-  const previous = stored && isOurs(stored) ? stored : undefined;
-  const now = rules.periods
-    ? inPeriod(previous, rules.periods, nowMs)
-    : drained(previous, rules, nowMs);
-  if (now === null) return null;
-  const running = previous?.holds.filter(({ untilMs }) => untilMs > nowMs) ?? [];
-  const holds = running.filter(({ id }) => id !== ends);
+  const previous = stored && belongsToPolicy(stored) ? stored : undefined;
+  const advanced = rules.periods
+    ? advanceQuotaLevel(previous, rules.periods, nowMs)
+    : advanceGcraLevel(previous, rules, nowMs);
+  if (advanced === null) return null;
+  const activeHolds = previous?.holds.filter(({ untilMs }) => untilMs > nowMs) ?? [];
+  const holds = activeHolds.filter(({ id }) => id !== ends);
   return {
-    ...now,
+    ...advanced,
     unit: rules.periods ? 1 : windowMs,
     rules,
     nowMs,
     rate: { revision, limit, windowMs, burst },
     holds,
-    wasHeld: holds.length < running.length,
+    wasHeld: holds.length < activeHolds.length,
     newer: previous && previous.rate.revision > revision ? previous.rate : null,
     isOutdated:
       previous !== undefined &&
-      (now.isOutdated || previous.rate.limit !== limit || previous.rate.revision < revision),
+      (advanced.isOutdated || previous.rate.limit !== limit || previous.rate.revision < revision),
   };
 }
 
-type Now = Pick<CurrentLevel, "level" | "at" | "backMs" | "behindMs" | "leftMs" | "isOutdated">;
+type AdvancedLevel = Pick<
+  CurrentLevel,
+  "level" | "at" | "backMs" | "behindMs" | "leftMs" | "isOutdated"
+>;
 
-function drained(previous: StoredLevel | undefined, { rate }: LevelRules, nowMs: number): Now {
+function advanceGcraLevel(
+  previous: StoredLevel | undefined,
+  { rate }: LevelRules,
+  nowMs: number,
+): AdvancedLevel {
   if (previous === undefined)
     return { level: 0, at: nowMs, backMs: 0, behindMs: 0, isOutdated: false };
   let { level, at, backMs } = previous;
@@ -143,29 +150,29 @@ function drained(previous: StoredLevel | undefined, { rate }: LevelRules, nowMs:
   if (nowMs >= fromMs) {
     [level, at, backMs] = [Math.max(0, level - previous.rate.limit * (nowMs - fromMs)), nowMs, 0];
   }
-  const isOtherWindow = previous.rate.windowMs !== rate.windowMs;
-  if (isOtherWindow) {
-    const levelMax = Math.max(EXACT_MAX, (rate.burst + rate.limit) * rate.windowMs);
+  const hasWindowChanged = previous.rate.windowMs !== rate.windowMs;
+  if (hasWindowChanged) {
+    const levelMax = Math.max(EXACT_INTEGER_MAX, (rate.burst + rate.limit) * rate.windowMs);
     level = Math.min(levelMax, Math.ceil((level / previous.rate.windowMs) * rate.windowMs));
   }
-  const isOutdated = isOtherWindow || previous.backMs !== backMs;
+  const isOutdated = hasWindowChanged || previous.backMs !== backMs;
   return { level, at, backMs, behindMs: Math.max(0, fromMs - nowMs), isOutdated };
 }
 
-function inPeriod(
+function advanceQuotaLevel(
   previous: StoredLevel | undefined,
   [first = 0, ...startsMs]: readonly number[],
   nowMs: number,
-): Now | null {
+): AdvancedLevel | null {
   const i = startsMs.findLastIndex((startMs) => startMs <= nowMs);
   const [endMs, nextEndMs] = startsMs.slice(i + 1);
   if (i < 0 || endMs === undefined || nextEndMs === undefined) return null;
   const level = previous ? Math.floor(previous.level / previous.rate.windowMs + 0.5) : 0;
   const at = previous?.at ?? 0;
   const current = first + i;
-  const plain = { backMs: 0, behindMs: 0, isOutdated: false };
-  if (at === current + 1) return { ...plain, level, at, leftMs: nextEndMs - nowMs };
-  return { ...plain, level: at < current ? 0 : level, at: current, leftMs: endMs - nowMs };
+  const quotaDefaults = { backMs: 0, behindMs: 0, isOutdated: false };
+  if (at === current + 1) return { ...quotaDefaults, level, at, leftMs: nextEndMs - nowMs };
+  return { ...quotaDefaults, level: at < current ? 0 : level, at: current, leftMs: endMs - nowMs };
 }
 
 /**
@@ -175,13 +182,17 @@ function inPeriod(
 function computeWaitMs(state: CurrentLevel, cost: number, isHold: boolean): number {
   const { level, unit, holds, nowMs, leftMs, behindMs } = state;
   const { limit, burst } = state.rate;
-  let held = heldUnits(state);
+  let heldUnitCount = heldUnits(state);
   let bestMs = Number.POSITIVE_INFINITY;
   for (const [i, { units, untilMs }] of [{ units: 0, untilMs: nowMs }, ...holds].entries()) {
-    held -= units;
-    if ((held > 0 && held + cost > burst) || (isHold && holds.length - i >= HOLDS_MAX)) continue;
-    const over = level + (held + cost - burst) * unit;
-    const drainMs = over > 0 ? (leftMs ?? Math.ceil(over / limit) + behindMs) : 0;
+    heldUnitCount -= units;
+    if (
+      (heldUnitCount > 0 && heldUnitCount + cost > burst) ||
+      (isHold && holds.length - i >= HOLDS_MAX)
+    )
+      continue;
+    const excess = level + (heldUnitCount + cost - burst) * unit;
+    const drainMs = excess > 0 ? (leftMs ?? Math.ceil(excess / limit) + behindMs) : 0;
     bestMs = Math.min(bestMs, Math.max(untilMs - nowMs, drainMs));
   }
   return bestMs;
@@ -202,11 +213,11 @@ function toResult(state: CurrentLevel, retryAfterMs: number) {
   return { allowed: retryAfterMs === 0, remaining, resetMs: computeResetMs(state), retryAfterMs };
 }
 
-function store({ rows }: StepContext, state: CurrentLevel): void {
+function saveLevel({ rows }: StepContext, state: CurrentLevel): void {
   const { at, backMs, rate, holds, rules, leftMs } = state;
   const level = state.level * (rate.windowMs / state.unit);
   const marginMs = leftMs === undefined ? 0 : QUOTA_MARGIN_MS;
-  const ttlMs = Math.max(computeResetMs(state), KEEP_MS_MIN) + marginMs;
+  const ttlMs = Math.max(computeResetMs(state), LEVEL_TTL_MS_MIN) + marginMs;
   rows
     .ofKey(rules.key)
     .set(rules.level, { level, at, backMs, rate, holds } satisfies StoredLevel, ttlMs);

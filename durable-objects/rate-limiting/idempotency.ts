@@ -4,7 +4,7 @@
  */
 import type { Expired } from "../../shared/kernel/attempts.ts";
 import type {
-  Once,
+  IdempotentWrite,
   Settle,
   SettleReply,
 } from "../../shared/protocols/rate-limiting/store-operations.ts";
@@ -20,12 +20,12 @@ export interface StepContext {
 /** Performs a write, unless it was already applied or has expired. A retry gets the first result. */
 export function idempotent<Reply>(
   context: StepContext,
-  call: Once,
+  call: IdempotentWrite,
   write: () => Reply,
 ): Reply | Expired {
   const row = context.rows.named(call.operation);
-  const known = row.get<Reply>("answer");
-  if (known !== undefined) return known;
+  const storedReply = row.get<Reply>("answer");
+  if (storedReply !== undefined) return storedReply;
   if (context.nowMs > call.expiresAtMs) return { kind: "expired", storeNowMs: context.nowMs };
   const reply = write();
   row.set("answer", reply, call.answerUntilMs - context.nowMs);
@@ -42,13 +42,17 @@ export function settleOnce<State>(
   settle: () => { readonly units: number; readonly facts: State },
 ): SettleReply<State> | Expired {
   const { fingerprint, nonce } = call;
-  const first = idempotent(context, { ...call, operation: `${call.operation} ${call.key}` }, () => {
-    return { kind: "settled", ...settle(), fingerprint, nonce } as const;
-  });
-  if (first.kind === "expired") return first;
-  if (first.fingerprint !== fingerprint) return { kind: "idempotency_mismatch" };
-  const { kind, units, facts } = first;
-  return { kind, units, facts, isReplay: first.nonce !== nonce };
+  const firstResult = idempotent(
+    context,
+    { ...call, operation: `${call.operation} ${call.key}` },
+    () => {
+      return { kind: "settled", ...settle(), fingerprint, nonce } as const;
+    },
+  );
+  if (firstResult.kind === "expired") return firstResult;
+  if (firstResult.fingerprint !== fingerprint) return { kind: "idempotency_mismatch" };
+  const { kind, units, facts } = firstResult;
+  return { kind, units, facts, isReplay: firstResult.nonce !== nonce };
 }
 
 /**

@@ -29,7 +29,7 @@ import type {
 } from "../../shared/protocols/rate-limiting/store-operations.ts";
 import { registerExportedClass } from "../binding-fallback.ts";
 import { wakeBy } from "../set-alarm.ts";
-import { type Run, runIfExpected } from "./expected-policy.ts";
+import { type RunStep, runIfExpected } from "./expected-policy.ts";
 import { STEPS } from "./operations.ts";
 import { createRows, Rows, sweep } from "./rows.ts";
 
@@ -37,21 +37,21 @@ import { createRows, Rows, sweep } from "./rows.ts";
  * The delay between a write and the sweep of expired rows. Each deletion is billed as a written row, and the delay
  * avoids that cost for keys that are used again before the sweep.
  */
-const SWEEP_AFTER_MS = 3_600_000;
+const SWEEP_DELAY_MS = 3_600_000;
 
 /** The minimum interval between sweeps while the storage is full and calls keep failing. A sweep reads every row. */
-const FULL_SWEEP_EVERY_MS = 60_000;
+const STORAGE_FULL_SWEEP_INTERVAL_MS = 60_000;
 
 const BINDING = "LIMIT_COUNTER";
 
 interface Peers {
-  getByName(name: string): { readonly run: Run };
+  getByName(name: string): { readonly run: RunStep };
 }
 
 registerExportedClass("LimitCounter");
 
 export class LimitCounter extends DurableObject<WorkerEnv> {
-  #isSweepPlanned = false;
+  #isSweepScheduled = false;
   #nextFullSweepMs = 0;
 
   constructor(ctx: DurableObjectState, env: WorkerEnv) {
@@ -64,9 +64,9 @@ export class LimitCounter extends DurableObject<WorkerEnv> {
     const nowMs = Date.now();
     const rows = new Rows(storage.sql, nowMs);
     const reply = STEPS[step]({ rows, nowMs }, call);
-    if (this.#save(rows, nowMs) && !this.#isSweepPlanned) {
-      await wakeBy(storage, nowMs + SWEEP_AFTER_MS);
-      this.#isSweepPlanned = true;
+    if (this.#save(rows, nowMs) && !this.#isSweepScheduled) {
+      await wakeBy(storage, nowMs + SWEEP_DELAY_MS);
+      this.#isSweepScheduled = true;
     }
     return reply;
   }
@@ -76,20 +76,20 @@ export class LimitCounter extends DurableObject<WorkerEnv> {
    * which is usually much closer to this object than to the Worker. Returns null if this object cannot reach its peers.
    */
   async runIfExpected<Name extends StepName>(
-    guessed: GuessedStep<Name>,
+    guessedStep: GuessedStep<Name>,
   ): Promise<VerifiedReply<Name> | null> {
     const peers: Peers | undefined =
       exportedNamespace<Peers>(BINDING) ?? Reflect.get(this.env, BINDING);
     if (peers === undefined) return null;
-    return await runIfExpected(guessed, {
-      policies: (step, call) => peers.getByName(guessed.policiesObject).run(step, call),
+    return await runIfExpected(guessedStep, {
+      policies: (step, call) => peers.getByName(guessedStep.policiesObject).run(step, call),
       counts: (step, call) => this.run(step, call),
     });
   }
 
   /** Deletes expired rows an hour after a write. When idle, it fires once more, after the last row expires. */
   override async alarm(): Promise<void> {
-    this.#isSweepPlanned = false;
+    this.#isSweepScheduled = false;
     const atMs = sweep(this.ctx.storage.sql, Date.now());
     if (atMs !== null) await this.ctx.storage.setAlarm(atMs);
   }
@@ -104,7 +104,7 @@ export class LimitCounter extends DurableObject<WorkerEnv> {
       return storage.transactionSync(() => rows.save());
     } catch (error) {
       if (isStorageFull(error) && nowMs >= this.#nextFullSweepMs) {
-        this.#nextFullSweepMs = nowMs + FULL_SWEEP_EVERY_MS;
+        this.#nextFullSweepMs = nowMs + STORAGE_FULL_SWEEP_INTERVAL_MS;
         this.ctx.waitUntil(wakeBy(storage, nowMs));
       }
       throw error;

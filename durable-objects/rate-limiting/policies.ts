@@ -19,12 +19,12 @@ interface StoredPolicy
   readonly since: number;
 }
 
-const POLICIES = "policies";
+const POLICIES_ROW = "policies";
 
 export function putPolicy(context: StepContext, requested: PolicyWrite): ReplyOf<"putPolicy"> {
   return idempotent(context, requested, () => {
     const { name, definition, continuity, timeZone } = requested;
-    const policies = context.rows.named(POLICIES);
+    const policies = context.rows.named(POLICIES_ROW);
     const stored = policies.get<StoredPolicy>(name);
     if (!stored && policies.entries.length >= requested.policiesMax) return { kind: "too_many" };
     const kind = stored ? classifyWrite(stored, requested) : "created";
@@ -48,12 +48,12 @@ export function putPolicy(context: StepContext, requested: PolicyWrite): ReplyOf
 }
 
 function classifyWrite(stored: StoredPolicy, requested: PolicyWrite) {
-  const olderBy = stored.definitionRevision - requested.definitionRevision;
-  const isNumbered = requested.definitionRevision > 0;
-  if (isNumbered && olderBy > 0) return "unchanged";
+  const revisionsBehind = stored.definitionRevision - requested.definitionRevision;
+  const hasRevision = requested.definitionRevision > 0;
+  if (hasRevision && revisionsBehind > 0) return "unchanged";
   if (stored.continuity !== requested.continuity) return "differs";
   if (stored.definition === requested.definition) return "unchanged";
-  return isNumbered && olderBy === 0 ? "same_revision" : "changed";
+  return hasRevision && revisionsBehind === 0 ? "same_revision" : "changed";
 }
 
 function nextRevision({ rows }: StepContext): number {
@@ -68,20 +68,22 @@ export function deletePolicy(
   call: CallOf<"deletePolicy">,
 ): ReplyOf<"deletePolicy"> {
   return idempotent(context, call, () => {
-    context.rows.named(POLICIES).delete(call.name);
+    context.rows.named(POLICIES_ROW).delete(call.name);
     return { kind: "deleted" };
   });
 }
 
 export function readPolicies(
   { rows }: StepContext,
-  { name: only }: CallOf<"readPolicies">,
+  { name: nameFilter }: CallOf<"readPolicies">,
 ): ReplyOf<"readPolicies"> {
-  const policies = rows.named(POLICIES);
-  return (only === "" ? policies.entries.map(([name]) => name) : [only]).flatMap((name) => {
-    const stored = policies.get<StoredPolicy>(name);
-    return stored ? [{ name, ...toPolicyRow(stored) }] : [];
-  });
+  const policies = rows.named(POLICIES_ROW);
+  return (nameFilter === "" ? policies.entries.map(([name]) => name) : [nameFilter]).flatMap(
+    (name) => {
+      const stored = policies.get<StoredPolicy>(name);
+      return stored ? [{ name, ...toPolicyRow(stored) }] : [];
+    },
+  );
 }
 
 export function policyTexts(

@@ -26,7 +26,7 @@ export function createRows(sql: Sql): void {
 export class Rows {
   readonly #sql: Sql;
   readonly #nowMs: number;
-  readonly #open = new Map<string, Row>();
+  readonly #loadedRows = new Map<string, Row>();
 
   constructor(sql: Sql, nowMs: number) {
     this.#sql = sql;
@@ -51,14 +51,14 @@ export class Rows {
   }
 
   named(name: string): Row {
-    const row = this.#open.get(name) ?? new Row(this.#read(name), this.#nowMs);
-    this.#open.set(name, row);
+    const row = this.#loadedRows.get(name) ?? new Row(this.#read(name), this.#nowMs);
+    this.#loadedRows.set(name, row);
     return row;
   }
 
   /** Writes the rows that have changed, and returns whether there were any. */
   save(): boolean {
-    const changed = [...this.#open].filter(([, row]) => row.isChanged);
+    const changed = [...this.#loadedRows].filter(([, row]) => row.isChanged);
     for (const [name, { entries }] of changed) {
       // With `VALUES`, a full database would abort the transaction and reset the object, which then could not schedule
       // a sweep.
@@ -90,7 +90,7 @@ export class Row {
   }
 
   get<Value>(name: string): Value | undefined {
-    return this.entries.find(([one]) => one === name)?.[1] as Value | undefined;
+    return this.entries.find(([entryName]) => entryName === name)?.[1] as Value | undefined;
   }
 
   /** An entry without `ttlMs` never expires. */
@@ -102,9 +102,9 @@ export class Row {
   }
 
   delete(name: string): void {
-    const others = this.entries.filter(([one]) => one !== name);
-    this.isChanged ||= others.length < this.entries.length;
-    this.entries = others;
+    const otherEntries = this.entries.filter(([entryName]) => entryName !== name);
+    this.isChanged ||= otherEntries.length < this.entries.length;
+    this.entries = otherEntries;
   }
 }
 

@@ -6,9 +6,9 @@
 import {
   type CallOf,
   type ReplyOf,
-  refilled,
+  refillBucket,
   type Tokens,
-  weighted,
+  weightedPreviousCount,
 } from "../../shared/protocols/rate-limiting/store-operations.ts";
 import { effectiveUnits, type StepContext, settleOnce } from "./idempotency.ts";
 
@@ -19,7 +19,8 @@ export function countWindow(
 ): ReplyOf<"slidingWindow"> {
   const { limit, windowMs, nowMs, cost, charges } = call;
   const { used, usedBefore, ttlMs } = readCounters(context, call);
-  const allowed = weighted(usedBefore, nowMs % windowMs, windowMs) + used + cost <= limit;
+  const allowed =
+    weightedPreviousCount(usedBefore, nowMs % windowMs, windowMs) + used + cost <= limit;
   if (!allowed || !charges) return { allowed, used, usedBefore };
   context.rows.ofKey(call.key).set(call.counter, used + cost, ttlMs);
   return { allowed, used: used + cost, usedBefore };
@@ -32,13 +33,22 @@ export function settleCounter(
   return settleOnce(context, call, () => {
     const { key, counter, previous, limit, nowMs, units } = call;
     const { used, usedBefore, ttlMs } = readCounters(context, call);
-    const by = effectiveUnits(units, { used, usedMax: 2 * limit });
-    const earlier = effectiveUnits(units - by, { used: usedBefore, usedMax: usedBefore });
+    const currentDelta = effectiveUnits(units, { used, usedMax: 2 * limit });
+    const previousDelta = effectiveUnits(units - currentDelta, {
+      used: usedBefore,
+      usedMax: usedBefore,
+    });
     const row = context.rows.ofKey(key);
-    if (by !== 0) row.set(counter, used + by, ttlMs);
-    if (earlier !== 0 && previous !== undefined) row.set(previous, usedBefore + earlier, ttlMs);
-    const facts = { limit, nowMs, used: used + by, usedBefore: usedBefore + earlier };
-    return { units: by + earlier, facts };
+    if (currentDelta !== 0) row.set(counter, used + currentDelta, ttlMs);
+    if (previousDelta !== 0 && previous !== undefined)
+      row.set(previous, usedBefore + previousDelta, ttlMs);
+    const facts = {
+      limit,
+      nowMs,
+      used: used + currentDelta,
+      usedBefore: usedBefore + previousDelta,
+    };
+    return { units: currentDelta + previousDelta, facts };
   });
 }
 
@@ -54,10 +64,13 @@ export function takeTokens(
   context: StepContext,
   call: CallOf<"tokenBucket">,
 ): ReplyOf<"tokenBucket"> {
-  const found = readBucket(context, call);
-  const allowed = found.tokens >= call.cost;
-  if (!allowed || !call.charges) return { allowed, ...found };
-  return { allowed, ...storeBucket(context, call, { ...found, tokens: found.tokens - call.cost }) };
+  const currentBucket = readBucket(context, call);
+  const allowed = currentBucket.tokens >= call.cost;
+  if (!allowed || !call.charges) return { allowed, ...currentBucket };
+  return {
+    allowed,
+    ...storeBucket(context, call, { ...currentBucket, tokens: currentBucket.tokens - call.cost }),
+  };
 }
 
 export function settleBucket(
@@ -66,29 +79,29 @@ export function settleBucket(
 ): ReplyOf<"settleBucket"> {
   return settleOnce(context, call, () => {
     const { limit, burst, nowMs } = call;
-    const found = readBucket(context, call);
+    const currentBucket = readBucket(context, call);
     const units = effectiveUnits(call.units, {
-      used: burst - found.tokens,
+      used: burst - currentBucket.tokens,
       usedMax: burst + limit,
     });
-    const left = { ...found, tokens: found.tokens - units };
-    if (units !== 0) storeBucket(context, call, left);
-    return { units, facts: { limit, nowMs, ...left } };
+    const updatedBucket = { ...currentBucket, tokens: currentBucket.tokens - units };
+    if (units !== 0) storeBucket(context, call, updatedBucket);
+    return { units, facts: { limit, nowMs, ...updatedBucket } };
   });
 }
 
 type BucketCall = CallOf<"tokenBucket" | "settleBucket">;
 
 function readBucket({ rows }: StepContext, call: BucketCall): Tokens {
-  return refilled(rows.ofKey(call.key).get<Tokens>(call.bucket), call);
+  return refillBucket(rows.ofKey(call.key).get<Tokens>(call.bucket), call);
 }
 
 /** The bucket expires once it has refilled completely. */
-function storeBucket({ rows }: StepContext, call: BucketCall, left: Tokens): Tokens {
+function storeBucket({ rows }: StepContext, call: BucketCall, updatedBucket: Tokens): Tokens {
   const { key, bucket, limit, windowMs, burst, base = 0 } = call;
-  const ttlMs = Math.ceil((burst - left.tokens) / limit) * windowMs;
-  rows.ofKey(key).set(bucket, { ...left, tokens: left.tokens - base }, ttlMs);
-  return left;
+  const ttlMs = Math.ceil((burst - updatedBucket.tokens) / limit) * windowMs;
+  rows.ofKey(key).set(bucket, { ...updatedBucket, tokens: updatedBucket.tokens - base }, ttlMs);
+  return updatedBucket;
 }
 
 export function readWindows(

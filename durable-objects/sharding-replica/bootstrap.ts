@@ -6,8 +6,8 @@
  * any point and resume from there.
  */
 import type { StoreShard } from "../../shared/config/databases.ts";
-import { takeBack } from "./cutover.ts";
-import { firstMembers, ownersByMarks } from "./ownership.ts";
+import { restoreSourceOwnership } from "./cutover.ts";
+import { initialMembers, ownersByMarks } from "./ownership.ts";
 import { mark, readShardState, type ShardStore } from "./redis/migration-scripts.ts";
 import type { DirectoryRows, OwnerRow } from "./rows.ts";
 
@@ -30,7 +30,7 @@ export async function bootstrap(parts: BootstrapParts, isLossAccepted: boolean):
         }),
       ),
     );
-    const owners = ownersByMarks(marks, firstMembers(shards), isLossAccepted);
+    const owners = ownersByMarks(marks, initialMembers(shards), isLossAccepted);
     if (owners === null) return false;
     const all = [...marks.values()].flatMap((shardMarks) => [...shardMarks.values()]);
     rows.begin(all.reduce((highest, { epoch }) => Math.max(highest, epoch), 0));
@@ -81,8 +81,8 @@ export async function acceptLoss(parts: BootstrapParts): Promise<number> {
     const { marks } = await readShardState(storeOf(shard.id));
     const missing = owned.flatMap(({ slot }) => (marks.has(slot) ? [] : [slot]));
     const stale = owned.flatMap(({ slot, since }) => {
-      const found = marks.get(slot);
-      return found?.state === "own" && found.epoch < since ? [slot] : [];
+      const slotMark = marks.get(slot);
+      return slotMark?.state === "own" && slotMark.epoch < since ? [slot] : [];
     });
     if (missing.length + stale.length === 0) continue;
     // Allocated before the epoch of the marks, because a directory that is rebuilt from the marks must not reuse this
@@ -110,14 +110,17 @@ async function returnToSources(
   shard: string,
   slots: readonly number[],
 ): Promise<readonly number[]> {
-  const left = new Set(slots);
+  const remainingSlots = new Set(slots);
   const moved = parts.rows
     .moves()
-    .filter(({ slot, target, step }) => left.has(slot) && target === shard && step === "switched");
+    .filter(
+      ({ slot, target, step }) =>
+        remainingSlots.has(slot) && target === shard && step === "switched",
+    );
   for (const source of new Set(moved.map((move) => move.source))) {
     const sourceSlots = moved.flatMap((move) => (move.source === source ? [move.slot] : []));
-    const empty = await takeBack(parts, { source, slots: sourceSlots });
-    for (const slot of sourceSlots) if (!empty.includes(slot)) left.delete(slot);
+    const empty = await restoreSourceOwnership(parts, { source, slots: sourceSlots });
+    for (const slot of sourceSlots) if (!empty.includes(slot)) remainingSlots.delete(slot);
   }
-  return [...left];
+  return [...remainingSlots];
 }

@@ -8,21 +8,21 @@
  * Invariants:
  *
  * 1. No two shards accept writes to the same slot. The target becomes the owner only after the source is fenced. The
- *    source regains ownership only if the target can no longer become the owner (`disown`), or if no map names the
+ *    source regains ownership only if the target can no longer become the owner (`revokeImport`), or if no map names the
  *    target (a rollback).
  * 2. If the target does not respond, the source accepts writes again, unless the target may already own the slot.
  */
 import {
-  change,
   copy,
   findDifferingSlots,
   loadMoves,
   type MoveContext,
   prune,
-  restart,
+  restartMoves,
   type SlotBatch,
   SourceLost,
   slotOf,
+  updateMoves,
 } from "./move-slots.ts";
 import { mark } from "./redis/migration-scripts.ts";
 import type { Move } from "./rows.ts";
@@ -39,7 +39,7 @@ export async function cutOver(context: MoveContext, batch: SlotBatch): Promise<v
   }
   const fencedAtMs = clock();
   const epoch = rows.nextEpoch();
-  if (!steps.has("handing_over")) change(rows, slots, () => ({ step: "switching" }));
+  if (!steps.has("handing_over")) updateMoves(rows, slots, () => ({ step: "switching" }));
   const fence = { epoch, state: "fenced", after: ["own", "fenced"] } as const;
   if ((await mark(storeOf(source), slots, fence)).size > 0) throw new SourceLost(source);
   try {
@@ -53,17 +53,17 @@ async function handOver(context: MoveContext, batch: SlotBatch, epoch: number): 
   const { rows, storeOf } = context;
   const { slots, target } = batch;
   const differing = await finishCopy(context, batch);
-  change(rows, slots, () => ({ step: "handing_over" }));
+  updateMoves(rows, slots, () => ({ step: "handing_over" }));
   const matching = slots.filter((slot) => !differing.has(slot));
   // Fencing has advanced the source's sequence number, and with it the cursor, to the source's current time.
   const reached = Math.max(0, ...loadMoves(rows, matching).map(({ cursor }) => cursor));
   const own = { epoch, state: "own", after: ["importing"], reached } as const;
   const blocked = matching.length === 0 ? differing : await mark(storeOf(target), matching, own);
-  publish(
+  publishNewOwners(
     context,
     matching.filter((slot) => !blocked.has(slot)).map((slot) => ({ slot, since: epoch })),
   );
-  await abandon(
+  await abandonCutover(
     context,
     slots.filter((slot) => differing.has(slot) || blocked.has(slot)),
   );
@@ -81,13 +81,13 @@ async function finishCopy(context: MoveContext, batch: SlotBatch): Promise<Reado
     return new Set([...rejected, ...(await findDifferingSlots(context, differing))]);
   } catch (error) {
     const moves = loadMoves(context.rows, batch.slots);
-    if (moves.every(({ step }) => step === "switching")) await giveBack(context, batch);
+    if (moves.every(({ step }) => step === "switching")) await unfenceSource(context, batch);
     throw error;
   }
 }
 
 /** Lets the source accept writes again. Requires that the target can no longer become the owner. */
-export async function giveBack(
+export async function unfenceSource(
   { rows, storeOf }: MoveContext,
   { source, slots }: SlotBatch,
 ): Promise<void> {
@@ -97,18 +97,18 @@ export async function giveBack(
   rows.publish(() => {
     for (const slot of slots) rows.saveOwner(slot, source, since);
   });
-  change(rows, slots, () => ({ step: "verified" }));
+  updateMoves(rows, slots, () => ({ step: "verified" }));
 }
 
 /**
  * Returns slots to their sources and restarts their moves from scratch. If the target already owns a slot, the map is
  * corrected instead, and that slot counts as switched.
  */
-async function abandon(context: MoveContext, slots: readonly number[]): Promise<void> {
+async function abandonCutover(context: MoveContext, slots: readonly number[]): Promise<void> {
   for (const move of loadMoves(context.rows, slots)) {
-    if ((await disown(context, move)) === "switched") continue;
-    await giveBack(context, { ...move, slots: [move.slot] });
-    restart(context.rows, [move.slot]);
+    if ((await revokeImport(context, move)) === "switched") continue;
+    await unfenceSource(context, { ...move, slots: [move.slot] });
+    restartMoves(context.rows, [move.slot]);
   }
 }
 
@@ -116,18 +116,18 @@ async function abandon(context: MoveContext, slots: readonly number[]): Promise<
  * Makes the source the owner again after the target lost slots or never received them. The source serves what it had at
  * the switch. Returns the slots that the source no longer has.
  */
-export async function takeBack(
+export async function restoreSourceOwnership(
   { rows, storeOf }: Pick<MoveContext, "rows" | "storeOf">,
   { source, slots }: Pick<SlotBatch, "source" | "slots">,
 ): Promise<readonly number[]> {
   const epoch = rows.nextEpoch();
   const own = { epoch, state: "own", after: ["fenced"] } as const;
   const rejected = await mark(storeOf(source), slots, own);
-  const taken = slots.filter((slot) => !rejected.has(slot));
+  const restoredSlots = slots.filter((slot) => !rejected.has(slot));
   rows.publish(() => {
-    for (const slot of taken) rows.saveOwner(slot, source, epoch);
+    for (const slot of restoredSlots) rows.saveOwner(slot, source, epoch);
   });
-  restart(rows, taken);
+  restartMoves(rows, restoredSlots);
   return [...rejected.keys()];
 }
 
@@ -135,7 +135,7 @@ export async function takeBack(
  * Ensures that this move can no longer make the target the owner. Returns `switched` if the target already is the
  * owner.
  */
-export async function disown(
+export async function revokeImport(
   context: MoveContext,
   { slot, target }: Move,
 ): Promise<"disowned" | "switched"> {
@@ -147,11 +147,11 @@ export async function disown(
   });
   const blocked = rejected.get(slot);
   if (blocked?.state !== "own") return "disowned";
-  publish(context, [{ slot, since: blocked.epoch }]);
+  publishNewOwners(context, [{ slot, since: blocked.epoch }]);
   return "switched";
 }
 
-function publish(
+function publishNewOwners(
   { rows, clock }: MoveContext,
   owned: readonly { readonly slot: number; readonly since: number }[],
 ): void {
@@ -162,6 +162,6 @@ function publish(
       if (move !== undefined) rows.saveOwner(slot, move.target, since);
     }
   });
-  change(rows, owned.map(slotOf), () => ({ step: "switched" }));
+  updateMoves(rows, owned.map(slotOf), () => ({ step: "switched" }));
   rows.recordSwitch(clock());
 }

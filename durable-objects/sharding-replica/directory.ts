@@ -102,13 +102,13 @@ export class Directory {
   readonly #rows: DirectoryRows;
   readonly #bootstrapParts: BootstrapParts;
   #queueTail: Promise<void> = Promise.resolve();
-  #waiting = 0;
+  #queuedTasks = 0;
   /** Reasons why a migration is stalled, keyed by the database or shard that causes the stall. */
-  readonly #troubles = new Map<string, string>();
+  readonly #stallReasons = new Map<string, string>();
   /** Databases that rejected their last write because they were full. */
-  readonly #full = new Set<string>();
+  readonly #fullDatabases = new Set<string>();
   /** Why the last `work()` failed. Each reason is logged once. */
-  #loggedTrouble: string | undefined;
+  #loggedStallReason: string | undefined;
 
   constructor(parts: DirectoryParts) {
     this.#parts = parts;
@@ -184,7 +184,7 @@ export class Directory {
     const { phase, totalSlots, copiedKeys, longestPauseMs } = migration;
     const movedSlots = this.#movedSlots(migration);
     const isRunning = rows.runningMigration()?.id === migration.id;
-    const stalled = isRunning ? [...this.#troubles.values()].slice(0, 1) : [];
+    const stalled = isRunning ? [...this.#stallReasons.values()].slice(0, 1) : [];
     const trouble = [...rows.notices(migration.id), ...stalled].join(" ") || null;
     return { phase, movedSlots, totalSlots, copiedKeys, longestPauseMs, trouble };
   }
@@ -212,7 +212,7 @@ export class Directory {
       if (row === undefined || configured === undefined) return { kind: "unknown_shard" };
       const { replicas } = resolveDatabases(this.#parts, row);
       const candidates = configured.replicas.filter(({ database }) => replicas.includes(database));
-      return await promote(this.#promoters(), row, candidates);
+      return await promote(this.#promotionContext(), row, candidates);
     });
   }
 
@@ -228,37 +228,37 @@ export class Directory {
    */
   work(): Promise<number | null> {
     return this.#serialized(async () => {
-      const untilMs = this.#parts.clock() + WORK_MS_MAX;
-      const mayContinue = () => this.#waiting === 0 && this.#parts.clock() < untilMs;
+      const deadlineMs = this.#parts.clock() + WORK_MS_MAX;
+      const mayContinue = () => this.#queuedTasks === 0 && this.#parts.clock() < deadlineMs;
       const notify = (text: string) => this.#notify(text);
       const context = { ...this.#bootstrapParts, clock: this.#parts.clock, mayContinue, notify };
       try {
-        await resumeOldPrimaries(this.#promoters());
+        await resumeOldPrimaries(this.#promotionContext());
         const waitMs = await migrate(context);
-        this.#troubles.clear();
-        this.#loggedTrouble = undefined;
+        this.#stallReasons.clear();
+        this.#loggedStallReason = undefined;
         return waitMs ?? (this.hasWork() ? RETRY_MS : null);
       } catch (error) {
         // The subrequest limit is not a shard failure, and the next alarm has a new budget.
         if (isUpstreamSubrequestLimit(error)) return 0;
-        this.#noteStall(error);
+        this.#recordStall(error);
         throw error;
       }
     });
   }
 
-  #noteStall(error: unknown): void {
+  #recordStall(error: unknown): void {
     if (error instanceof SourceLost) {
       const text = `Shard ${error.shard} has lost the data of some slots. Restore its Redis database, or accept the loss: POST /sharding-replica/bootstrap.`;
-      this.#troubles.set(error.shard, text);
+      this.#stallReasons.set(error.shard, text);
     }
-    for (const database of isFull(error) ? this.#full : []) {
+    for (const database of isFull(error) ? this.#fullDatabases : []) {
       const text = `The Redis database ${database} is full. Free space in it or upgrade its plan, or roll the migration back.`;
-      this.#troubles.set(database, text);
+      this.#stallReasons.set(database, text);
     }
-    const [trouble] = this.#troubles.values();
-    if (trouble === undefined || trouble === this.#loggedTrouble) return;
-    this.#loggedTrouble = trouble;
+    const [trouble] = this.#stallReasons.values();
+    if (trouble === undefined || trouble === this.#loggedStallReason) return;
+    this.#loggedStallReason = trouble;
     const migration = this.#rows.runningMigration();
     if (migration !== null) console.warn(`Shard migration ${migration.id} is stalled. ${trouble}`);
   }
@@ -270,7 +270,7 @@ export class Directory {
     console.warn(`Shard migration ${migration.id}: ${text}`);
   }
 
-  #promoters(): PromotionContext {
+  #promotionContext(): PromotionContext {
     const { clock, sleep, addressOf } = this.#parts;
     return { ...this.#bootstrapParts, clock, sleep, addressOf };
   }
@@ -278,9 +278,9 @@ export class Directory {
   /** Runs tasks one at a time. While another task is waiting, a migration yields after its current batches of slots. */
   async #serialized<Result>(work: () => Promise<Result>): Promise<Result> {
     const before = this.#queueTail;
-    this.#waiting += 1;
+    this.#queuedTasks += 1;
     const result = before.then(() => {
-      this.#waiting -= 1;
+      this.#queuedTasks -= 1;
       return work();
     });
     this.#queueTail = result.then(
@@ -311,13 +311,13 @@ export class Directory {
       () => redisNamed(database),
       (error, isWrite) => {
         // A full database does not necessarily stall the migration, because a call that frees space is retried.
-        if (isFull(error)) this.#full.add(database);
+        if (isFull(error)) this.#fullDatabases.add(database);
         else if (error !== null) {
           const text = `The Redis database ${database} is failing (${error.fault}). Check that it is running and reachable.`;
-          this.#troubles.set(database, text);
-        } else if (isWrite || !this.#full.has(database)) {
-          this.#full.delete(database);
-          this.#troubles.delete(database);
+          this.#stallReasons.set(database, text);
+        } else if (isWrite || !this.#fullDatabases.has(database)) {
+          this.#fullDatabases.delete(database);
+          this.#stallReasons.delete(database);
         }
       },
     );

@@ -12,11 +12,11 @@ import {
   WRITE_ATTEMPT_MS_MAX,
 } from "../../shared/protocols/sharding-replica/shard-map.ts";
 import { isFull } from "../../shared/redis/even-if-full.ts";
-import { cutOver, giveBack } from "./cutover.ts";
+import { cutOver, unfenceSource } from "./cutover.ts";
 import {
+  clearNonOwnerCopy,
+  clearSlots,
   copy,
-  empty,
-  emptyCopy,
   loadMoves,
   type MoveContext,
   prepare,
@@ -28,7 +28,7 @@ import { canBeUndone, type MigrationPhase, type Move, type MoveStep } from "./ro
 /** Number of slots that move together in one batch. They share a single write pause during cutover. */
 const BATCH_SLOTS = 16;
 /** Number of batches that move concurrently. Each batch makes one or two calls at a time. */
-const BATCHES_AT_ONCE = 3;
+const BATCH_CONCURRENCY = 3;
 
 /**
  * If the copies of a slot differ more often than this, copying again will not help, and the migration is rolled back.
@@ -61,14 +61,15 @@ export async function migrate(context: MigrationContext): Promise<number | null>
     if (migration === null) return null;
     const { id, phase } = migration;
     const shouldContinue = () => mayContinue() && rows.migration(id)?.phase === phase;
-    const findHopeless = () => (canBeUndone(phase) ? rows.moves().find(isHopeless) : undefined);
+    const findFailedMove = () =>
+      canBeUndone(phase) ? rows.moves().find(hasExceededRestarts) : undefined;
     while (
       shouldContinue() &&
-      !findHopeless() &&
+      !findFailedMove() &&
       (await runNextSteps(context, phase, shouldContinue))
     );
     if (!mayContinue()) return 0;
-    const move = findHopeless();
+    const move = findFailedMove();
     if (move !== undefined) {
       notify(
         `The migration gave up, because the copy of slot ${move.slot} on shard ${move.target} differed from shard ${move.source} ${move.restarts} times. Check that neither database evicts keys and that no other program changes them, then start the migration again.`,
@@ -80,15 +81,15 @@ export async function migrate(context: MigrationContext): Promise<number | null>
       const waitMs = switchedAtMs + ROLLBACK_MS - clock();
       if (waitMs > 0 && rows.migration(id)?.phase === phase) return waitMs;
     }
-    rows.setPhase(id, phase, NEXT[phase]);
+    rows.setPhase(id, phase, NEXT_PHASE[phase]);
   }
 }
 
-function isHopeless({ restarts }: Move): boolean {
+function hasExceededRestarts({ restarts }: Move): boolean {
   return restarts > RESTARTS_MAX;
 }
 
-const NEXT: Readonly<Record<MigrationPhase, MigrationPhase>> = {
+const NEXT_PHASE: Readonly<Record<MigrationPhase, MigrationPhase>> = {
   dual: "copying",
   copying: "verifying",
   verifying: "switching",
@@ -99,10 +100,10 @@ const NEXT: Readonly<Record<MigrationPhase, MigrationPhase>> = {
   rolled_back: "rolled_back",
 };
 
-type Work = (moveContext: MigrationContext, batch: SlotBatch) => Promise<void>;
-type Steps = Partial<Readonly<Record<MoveStep, Work>>>;
+type StepAction = (moveContext: MigrationContext, batch: SlotBatch) => Promise<void>;
+type Steps = Partial<Readonly<Record<MoveStep, StepAction>>>;
 
-const copyOnce: Work = async (moveContext, batch) => {
+const copyOnce: StepAction = async (moveContext, batch) => {
   await copy(moveContext, batch);
   for (const slot of batch.slots) {
     const move = moveContext.rows.move(slot);
@@ -110,8 +111,8 @@ const copyOnce: Work = async (moveContext, batch) => {
   }
 };
 
-const clean: Work = async (moveContext, { source, target, slots }) => {
-  await emptyCopy(moveContext, { owner: target, other: source, slots });
+const deleteSourceCopy: StepAction = async (moveContext, { source, target, slots }) => {
+  await clearNonOwnerCopy(moveContext, { owner: target, other: source, slots });
   for (const slot of slots) moveContext.rows.endMove(slot);
 };
 
@@ -119,9 +120,9 @@ const clean: Work = async (moveContext, { source, target, slots }) => {
  * Deletes the copy on a target that owns none of the slots. If the target does not respond, its next import deletes the
  * copy.
  */
-const discardCopy: Work = async (moveContext, { target, slots }) => {
+const discardCopy: StepAction = async (moveContext, { target, slots }) => {
   try {
-    await empty(moveContext, target, slots);
+    await clearSlots(moveContext, target, slots);
   } catch (error) {
     if (!(error instanceof UpstreamError) || isUpstreamSubrequestLimit(error)) throw error;
     if (loadMoves(moveContext.rows, slots).some(({ importEpoch }) => importEpoch > 0)) {
@@ -137,7 +138,7 @@ const discardCopy: Work = async (moveContext, { target, slots }) => {
  * Reverses the move of a switched slot. The data must be copied back, because only the target has the writes made since
  * the switch.
  */
-const reverse: Work = async ({ rows }, { slots }) => {
+const reverseMove: StepAction = async ({ rows }, { slots }) => {
   for (const slot of slots) {
     const move = rows.move(slot);
     if (move === null) continue;
@@ -146,11 +147,11 @@ const reverse: Work = async ({ rows }, { slots }) => {
   }
 };
 
-const PREPARED: Steps = { planned: prepare };
-const COPIED: Steps = { ...PREPARED, copying: copyOnce };
-const VERIFIED: Steps = { ...COPIED, copied: verify };
-const SWITCHED: Steps = {
-  ...VERIFIED,
+const STEPS_UNTIL_PREPARED: Steps = { planned: prepare };
+const STEPS_UNTIL_COPIED: Steps = { ...STEPS_UNTIL_PREPARED, copying: copyOnce };
+const STEPS_UNTIL_VERIFIED: Steps = { ...STEPS_UNTIL_COPIED, copied: verify };
+const STEPS_UNTIL_SWITCHED: Steps = {
+  ...STEPS_UNTIL_VERIFIED,
   verified: cutOver,
   switching: cutOver,
   handing_over: cutOver,
@@ -159,25 +160,25 @@ const SWITCHED: Steps = {
  * Steps for slots that must finish their move: slots that are moving back, and slots that restarted while others were
  * already being cleaned up.
  */
-const TO_THE_END: Steps = { ...SWITCHED, switched: clean };
+const ALL_STEPS: Steps = { ...STEPS_UNTIL_SWITCHED, switched: deleteSourceCopy };
 
 /** The action that each phase takes for a slot at each step. A slot at an unlisted step has finished the phase. */
-const STEPS: Readonly<Record<MigrationPhase, Steps>> = {
-  dual: PREPARED,
-  copying: COPIED,
-  verifying: VERIFIED,
-  switching: SWITCHED,
-  cleaning: TO_THE_END,
+const STEPS_BY_PHASE: Readonly<Record<MigrationPhase, Steps>> = {
+  dual: STEPS_UNTIL_PREPARED,
+  copying: STEPS_UNTIL_COPIED,
+  verifying: STEPS_UNTIL_VERIFIED,
+  switching: STEPS_UNTIL_SWITCHED,
+  cleaning: ALL_STEPS,
   done: {},
   rolling_back: {
     planned: discardCopy,
     copying: discardCopy,
     copied: discardCopy,
     verified: discardCopy,
-    switching: giveBack,
+    switching: unfenceSource,
     // The target may own the slots, but no map has named it, so it has received no writes.
-    handing_over: giveBack,
-    switched: reverse,
+    handing_over: unfenceSource,
+    switched: reverseMove,
   },
   rolled_back: {},
 };
@@ -188,7 +189,7 @@ async function runNextSteps(
   phase: MigrationPhase,
   shouldContinue: () => boolean,
 ): Promise<boolean> {
-  const stepsFor = ({ isBack }: Move) => (isBack === 1 ? TO_THE_END : STEPS[phase]);
+  const stepsFor = ({ isBack }: Move) => (isBack === 1 ? ALL_STEPS : STEPS_BY_PHASE[phase]);
   const moves = context.rows.moves().filter((move) => stepsFor(move)[move.step] !== undefined);
   await forEachBatch(groupIntoBatches(moves), shouldContinue, async ({ first, ...batch }) => {
     await stepsFor(first)[first.step]?.(context, batch);
@@ -201,16 +202,16 @@ interface MoveBatch extends SlotBatch {
 }
 
 function groupIntoBatches(moves: readonly Move[]): readonly MoveBatch[] {
-  const open = new Map<string, MoveBatch & { slots: number[] }>();
+  const openBatches = new Map<string, MoveBatch & { slots: number[] }>();
   const batches: MoveBatch[] = [];
   for (const move of moves) {
     const { source, target, step, isBack, slot } = move;
     const name = `${source} ${target} ${step} ${isBack}`;
-    const batch = open.get(name);
+    const batch = openBatches.get(name);
     if (batch !== undefined && batch.slots.length < BATCH_SLOTS) batch.slots.push(slot);
     else {
       const next = { source, target, slots: [slot], first: move };
-      open.set(name, next);
+      openBatches.set(name, next);
       batches.push(next);
     }
   }
@@ -223,10 +224,14 @@ async function forEachBatch(
   shouldContinue: () => boolean,
   work: (batch: MoveBatch) => Promise<void>,
 ): Promise<void> {
-  const left = [...batches];
+  const queue = [...batches];
   const failures: unknown[] = [];
   const worker = async () => {
-    for (let batch = left.shift(); batch !== undefined && shouldContinue(); batch = left.shift()) {
+    for (
+      let batch = queue.shift();
+      batch !== undefined && shouldContinue();
+      batch = queue.shift()
+    ) {
       try {
         await work(batch);
       } catch (error) {
@@ -235,6 +240,6 @@ async function forEachBatch(
       }
     }
   };
-  await Promise.all(Array.from({ length: BATCHES_AT_ONCE }, worker));
+  await Promise.all(Array.from({ length: BATCH_CONCURRENCY }, worker));
   if (failures.length > 0) throw failures[0];
 }

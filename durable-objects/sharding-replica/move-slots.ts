@@ -36,8 +36,8 @@ import {
   pruneRecords,
   type RawRecord,
   readDigests,
-  removeLeftovers,
   removeRecords,
+  removeStaleIndexEntries,
   type ShardStore,
   type SlotChanges,
 } from "./redis/migration-scripts.ts";
@@ -85,18 +85,18 @@ export async function prepare(
   { source, target, slots }: SlotBatch,
 ): Promise<void> {
   const { rows, storeOf } = context;
-  await emptyCopy(context, { owner: source, other: target, slots });
+  await clearNonOwnerCopy(context, { owner: source, other: target, slots });
   const importEpoch = rows.nextEpoch();
   const importing = { epoch: importEpoch, state: "importing", after: ["gone"] } as const;
   await mark(storeOf(target), slots, importing);
-  change(rows, slots, () => ({ step: "copying", importEpoch, cursor: 0 }));
+  updateMoves(rows, slots, () => ({ step: "copying", importEpoch, cursor: 0 }));
 }
 
 /**
  * Deletes the copy on the shard that does not own the slots. First checks that the owner still has its data, because
  * otherwise this may be the only copy.
  */
-export async function emptyCopy(
+export async function clearNonOwnerCopy(
   context: MoveContext,
   {
     owner,
@@ -106,11 +106,11 @@ export async function emptyCopy(
 ): Promise<void> {
   const cursors = slots.map((slot) => ({ slot, after: 0 }));
   requireOwner(owner, await changesAfter(context.storeOf(owner), cursors, 1));
-  await empty(context, other, slots);
+  await clearSlots(context, other, slots);
 }
 
 /** Deletes the records of slots on a shard that does not own them. */
-export async function empty(
+export async function clearSlots(
   { rows, storeOf }: MoveContext,
   shard: string,
   slots: readonly number[],
@@ -120,17 +120,17 @@ export async function empty(
   // The shard may have the mark `own` if it was given the slots, its reply was lost, and the move was then rolled back.
   const after = ["absent", "gone", "importing", "fenced", "own"] as const;
   const rejected = await mark(store, slots, { epoch, state: "gone", after });
-  let left = slots.filter((slot) => !rejected.has(slot));
-  while (left.length > 0) {
-    const cursors = left.map((slot) => ({ slot, after: 0 }));
+  let remainingSlots = slots.filter((slot) => !rejected.has(slot));
+  while (remainingSlots.length > 0) {
+    const cursors = remainingSlots.map((slot) => ({ slot, after: 0 }));
     const pages = await changesAfter(store, cursors, PAGE_RECORDS);
     const records = pages.flatMap(({ changes }) => changes);
-    const skipped = records.length === 0 ? NONE : await removeRecords(store, epoch, records);
-    left = pages.flatMap(({ slot, isAll }) => (isAll || skipped.has(slot) ? [] : [slot]));
+    const skipped = records.length === 0 ? NO_SLOTS : await removeRecords(store, epoch, records);
+    remainingSlots = pages.flatMap(({ slot, isAll }) => (isAll || skipped.has(slot) ? [] : [slot]));
   }
 }
 
-const NONE: ReadonlySet<number> = new Set();
+const NO_SLOTS: ReadonlySet<number> = new Set();
 
 /** Copies everything that has changed since the last copy. Returns the slots that the target rejects. */
 export async function copy(
@@ -139,20 +139,20 @@ export async function copy(
 ): Promise<ReadonlySet<number>> {
   const { rows, storeOf } = context;
   const rejected = new Set<number>();
-  let left = slots;
-  while (left.length > 0) {
-    const moves = loadMoves(rows, left);
+  let remainingSlots = slots;
+  while (remainingSlots.length > 0) {
+    const moves = loadMoves(rows, remainingSlots);
     const cursors = moves.map(({ slot, cursor }) => ({ slot, after: cursor }));
     const pages = await changesAfter(storeOf(source), cursors, PAGE_RECORDS);
     requireOwner(source, pages);
     const changes = pages.flatMap((page) => page.changes);
     const members = changes.map(({ member }) => member);
-    const found =
+    const exportedRecords =
       members.length === 0 ? [] : await exportRecords(storeOf(source), members, PAGE_BYTES);
-    const leftovers = findLeftovers(changes, found);
-    if (leftovers.length > 0) await removeLeftovers(storeOf(source), leftovers);
+    const leftovers = findStaleIndexEntries(changes, exportedRecords);
+    if (leftovers.length > 0) await removeStaleIndexEntries(storeOf(source), leftovers);
     const epochs = new Map(moves.map(({ slot, importEpoch }) => [slot, importEpoch]));
-    const records = found.flatMap((record, index) => {
+    const records = exportedRecords.flatMap((record, index) => {
       const { slot = -1, member = "" } = changes[index] ?? {};
       return record === null ? [] : [{ slot, member, record, epoch: epochs.get(slot) ?? 0 }];
     });
@@ -163,9 +163,9 @@ export async function copy(
       for (const slot of await importRecords({ redis: port, keys }, records)) rejected.add(slot);
       rows.countCopied(records.length);
     }
-    const copied = new Set(changes.slice(0, found.length));
-    left = pages.flatMap((page) => {
-      const reached = advance(rows, page, (listed) => copied.has(listed));
+    const copied = new Set(changes.slice(0, exportedRecords.length));
+    remainingSlots = pages.flatMap((page) => {
+      const reached = advanceCursor(rows, page, (listed) => copied.has(listed));
       return rejected.has(page.slot) || (page.isAll && reached === page.upTo) ? [] : [page.slot];
     });
   }
@@ -176,9 +176,12 @@ export async function copy(
  * Finds stale entries in the expiry index: a Worker of an earlier version changed their records without updating the
  * index. The target never receives such an entry, so the digests would differ for as long as the source has it.
  */
-function findLeftovers(changes: readonly Change[], found: readonly RawRecord[]): readonly Change[] {
-  return changes.slice(0, found.length).filter(({ entry, sequence }, index) => {
-    return entry !== undefined && sequenceOf(found[index]?.[0] ?? "") !== sequence;
+function findStaleIndexEntries(
+  changes: readonly Change[],
+  exportedRecords: readonly RawRecord[],
+): readonly Change[] {
+  return changes.slice(0, exportedRecords.length).filter(({ entry, sequence }, index) => {
+    return entry !== undefined && sequenceOf(exportedRecords[index]?.[0] ?? "") !== sequence;
   });
 }
 
@@ -189,15 +192,15 @@ function requireOwner(shard: string, slots: readonly SlotChanges[]): void {
 }
 
 /** Saves and returns the sequence number up to which the slot has been copied. */
-function advance(
+function advanceCursor(
   rows: DirectoryRows,
   { slot, changes, upTo }: SlotChanges,
-  isCopied: (change: SlotChanges["changes"][number]) => boolean,
+  isCopied: (updateMoves: SlotChanges["changes"][number]) => boolean,
 ): number {
   const before = loadMoves(rows, [slot])[0]?.cursor ?? 0;
   const missing = changes.findIndex((listed) => !isCopied(listed));
   const cursor = missing === -1 ? upTo : (changes[missing - 1]?.sequence ?? before);
-  change(rows, [slot], () => ({ cursor }));
+  updateMoves(rows, [slot], () => ({ cursor }));
   return cursor;
 }
 
@@ -217,12 +220,12 @@ export async function prune(
       changesAfter(storeOf(target), cursors, PAGE_NAMES),
     ]);
     requireOwner(source, originals);
-    const known = new Set(originals.flatMap(({ changes }) => changes.map(changeId)));
+    const sourceChangeIds = new Set(originals.flatMap(({ changes }) => changes.map(changeId)));
     const pages = copies.map((copy, index) => {
       const after = Math.min(completeUpTo(copy), completeUpTo(originals[index]));
       const epoch = rows.move(copy.slot)?.importEpoch ?? 0;
       const stale = copy.changes.filter(
-        (listed) => listed.sequence <= after && !known.has(changeId(listed)),
+        (listed) => listed.sequence <= after && !sourceChangeIds.has(changeId(listed)),
       );
       return { slot: copy.slot, after, stale: stale.map((listed) => ({ ...listed, epoch })) };
     });
@@ -251,21 +254,22 @@ export async function verify(context: MoveContext, batch: SlotBatch): Promise<vo
   let differing = batch.slots;
   for (let round = 0; round < VERIFY_ROUNDS && differing.length > 0; round += 1) {
     const rejected = await copy(context, { ...batch, slots: differing });
-    restart(rows, [...rejected]);
+    restartMoves(rows, [...rejected]);
     differing = await findDifferingSlots(context, {
       ...batch,
       slots: differing.filter((slot) => !rejected.has(slot)),
     });
     const cursors = loadMoves(rows, differing).map(({ slot, cursor }) => ({ slot, after: cursor }));
-    const since = cursors.length === 0 ? [] : await changesAfter(storeOf(batch.source), cursors, 1);
-    const idle = since.flatMap(({ slot, changes }) => (changes.length === 0 ? [slot] : []));
+    const newChanges =
+      cursors.length === 0 ? [] : await changesAfter(storeOf(batch.source), cursors, 1);
+    const idle = newChanges.flatMap(({ slot, changes }) => (changes.length === 0 ? [slot] : []));
     const pruned = await prune(context, { ...batch, slots: idle });
     const unexplained = idle.filter((slot) => !pruned.has(slot));
-    restart(rows, unexplained);
+    restartMoves(rows, unexplained);
     differing = differing.filter((slot) => !unexplained.includes(slot));
   }
   const copied = loadMoves(rows, batch.slots).filter(({ step }) => step === "copied");
-  change(rows, copied.map(slotOf), () => ({ step: "verified" }));
+  updateMoves(rows, copied.map(slotOf), () => ({ step: "verified" }));
 }
 
 /** Returns the slots whose records differ between source and target. */
@@ -284,16 +288,16 @@ export async function findDifferingSlots(
   return slots.filter((_, index) => sourceDigests[index] !== targetDigests[index]);
 }
 
-export function restart(rows: DirectoryRows, slots: readonly number[]): void {
-  change(rows, slots, ({ restarts }) => ({ step: "planned", restarts: restarts + 1 }));
+export function restartMoves(rows: DirectoryRows, slots: readonly number[]): void {
+  updateMoves(rows, slots, ({ restarts }) => ({ step: "planned", restarts: restarts + 1 }));
 }
 
-export function change(
+export function updateMoves(
   rows: DirectoryRows,
   slots: readonly number[],
-  by: (move: Move) => Partial<Move>,
+  getUpdate: (move: Move) => Partial<Move>,
 ): void {
-  for (const move of loadMoves(rows, slots)) rows.saveMove({ ...move, ...by(move) });
+  for (const move of loadMoves(rows, slots)) rows.saveMove({ ...move, ...getUpdate(move) });
 }
 
 export function loadMoves(rows: DirectoryRows, slots: readonly number[]): readonly Move[] {

@@ -23,7 +23,7 @@ import type { Mark } from "../../shared/protocols/sharding-replica/slot-marks.ts
 /** Number of configured shards that get slots on the first start. Other shards get slots when an operator adds them. */
 const INITIAL_MEMBERS = 3;
 
-export function firstMembers(shards: readonly StoreShard[]): readonly string[] {
+export function initialMembers(shards: readonly StoreShard[]): readonly string[] {
   return shards.slice(0, INITIAL_MEMBERS).map(({ id }) => id);
 }
 
@@ -46,9 +46,9 @@ export function ownersByMarks(
   const isNew = [...marks.values()].every((shardMarks) => shardMarks.size === 0);
   const owners: SlotOwner[] = [];
   for (const [slot, shard] of assign(members, SLOTS).entries()) {
-    const known = findOwner(marks, slot);
-    if (known === null && !isNew && !isLossAccepted) return null;
-    owners.push(known ?? { shard, since: null });
+    const markedOwner = findOwner(marks, slot);
+    if (markedOwner === null && !isNew && !isLossAccepted) return null;
+    owners.push(markedOwner ?? { shard, since: null });
   }
   return owners;
 }

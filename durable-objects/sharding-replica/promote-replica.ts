@@ -23,8 +23,8 @@ import {
   WRITE_ATTEMPT_MS_MAX,
 } from "../../shared/protocols/sharding-replica/shard-map.ts";
 import type { Mark } from "../../shared/protocols/sharding-replica/slot-marks.ts";
-import { disown, takeBack } from "./cutover.ts";
-import { type MoveContext, restart } from "./move-slots.ts";
+import { restoreSourceOwnership, revokeImport } from "./cutover.ts";
+import { type MoveContext, restartMoves } from "./move-slots.ts";
 import {
   mark,
   type NewMark,
@@ -64,7 +64,7 @@ export type Promotion =
 const CATCH_UP_MS_MAX = 2_000;
 const POLL_INTERVAL_MS = 20;
 
-const ANY = ["absent", "own", "fenced", "importing", "gone"] as const;
+const ALL_MARK_STATES = ["absent", "own", "fenced", "importing", "gone"] as const;
 
 interface Candidate {
   readonly id: string;
@@ -78,13 +78,13 @@ export async function promote(
   replicas: StoreShard["replicas"],
 ): Promise<Promotion> {
   const { rows, clock } = context;
-  const findCandidate = () => mostAdvanced(context, row.id, replicas);
-  const found = await findCandidate();
-  if (found === null) return await resumeOldPrimary(context, row);
+  const findCandidate = () => findMostAdvancedReplica(context, row.id, replicas);
+  const initialCandidate = await findCandidate();
+  if (initialCandidate === null) return await resumeOldPrimary(context, row);
   const fence = await fenceOldPrimary(context, row);
   const candidate = await (fence === null
     ? findCandidate()
-    : waitForCatchUp(context, row.id, found, fence));
+    : waitForCatchUp(context, row.id, initialCandidate, fence));
   // A new incarnation signals to sessions that the new primary may lack data that they have seen.
   const incarnation = fence === null ? rows.nextEpoch() : row.incarnation;
   const promoted = { ...row, incarnation };
@@ -120,7 +120,7 @@ export async function resumeOldPrimaries(context: PromotionContext): Promise<voi
   }
 }
 
-async function mostAdvanced(
+async function findMostAdvancedReplica(
   { storeAt }: PromotionContext,
   shard: string,
   replicas: StoreShard["replicas"],
@@ -142,14 +142,14 @@ async function fenceOldPrimary(context: PromotionContext, row: ShardRow): Promis
   const { rows, sleep, storeOf } = context;
   const epoch = rows.nextEpoch();
   const fence = { epoch, state: "fenced", after: ["own", "fenced"] } as const;
-  const owned = ownedBy(context, row.id);
+  const owned = slotsOwnedBy(context, row.id);
   const send = () => orNull(mark(storeOf(row.id), owned, fence));
   let rejectedSlots = await send();
   if (rejectedSlots === null) {
     rows.publish(() => rows.saveShard({ ...row, isDown: 1 }));
-    const oldMapsEnd = sleep(MAP_TTL_MS + WRITE_ATTEMPT_MS_MAX);
+    const oldMapsExpired = sleep(MAP_TTL_MS + WRITE_ATTEMPT_MS_MAX);
     rejectedSlots = await send();
-    await oldMapsEnd;
+    await oldMapsExpired;
   }
   const hasLostAll = owned.length > 0 && rejectedSlots?.size === owned.length;
   return rejectedSlots === null || hasLostAll ? null : epoch;
@@ -162,12 +162,12 @@ async function waitForCatchUp(
   candidate: Candidate,
   fence: number,
 ): Promise<Candidate | null> {
-  const untilMs = clock() + CATCH_UP_MS_MAX;
+  const deadlineMs = clock() + CATCH_UP_MS_MAX;
   for (;;) {
     const state = await orNull(readShardState(storeAt(candidate.database, shard)));
-    const isThere = [...(state?.marks.values() ?? [])].some(({ epoch }) => epoch === fence);
-    if (state !== null && isThere) return { ...candidate, state };
-    if (clock() >= untilMs) return null;
+    const hasMark = [...(state?.marks.values() ?? [])].some(({ epoch }) => epoch === fence);
+    if (state !== null && hasMark) return { ...candidate, state };
+    if (clock() >= deadlineMs) return null;
     await sleep(POLL_INTERVAL_MS);
   }
 }
@@ -188,18 +188,18 @@ async function takeOver(
   if ((await orNull(markAs(store, [], { epoch: 0, state: "gone" }))) === null) return null;
   await settleMoves(context, row.id, state);
   const { owned, others } = settledSlots(context, row.id);
-  const isThere = (slot: number) => isOwner(state.marks.get(slot));
-  const lost = owned.filter((slot) => !isThere(slot));
+  const hasMark = (slot: number) => isOwner(state.marks.get(slot));
+  const lost = owned.filter((slot) => !hasMark(slot));
   const since = rows.nextEpoch();
   const results = [
     await orNull(markAs(store, others, { epoch: since, state: "gone" })),
     await orNull(markAs(store, lost, { epoch: since, state: "absent" })),
-    await orNull(markAs(store, owned.filter(isThere), { epoch: since, state: "own" })),
+    await orNull(markAs(store, owned.filter(hasMark), { epoch: since, state: "own" })),
   ];
   if (results.includes(null)) return null;
   rows.publish(() => {
     rows.saveShard({ ...row, promoted: addressOf(database), isDown: 0 });
-    for (const slot of ownedBy(context, row.id)) rows.saveOwner(slot, row.id, since);
+    for (const slot of slotsOwnedBy(context, row.id)) rows.saveOwner(slot, row.id, since);
   });
   return lost.length;
 }
@@ -213,12 +213,13 @@ async function settleMoves(
   for (const move of rows.moves()) {
     const { slot, source, target, step } = move;
     if (source === shard && isInCutover(move)) {
-      const isSwitched = step === "handing_over" && (await disown(context, move)) === "switched";
-      if (!isSwitched) restart(rows, [slot]);
+      const isSwitched =
+        step === "handing_over" && (await revokeImport(context, move)) === "switched";
+      if (!isSwitched) restartMoves(rows, [slot]);
     }
     // A slot that had just moved to the shard may not have reached the replica. Its source still has it.
     if (target !== shard || step !== "switched" || isOwner(marks.get(slot))) continue;
-    await takeBack(context, { source, slots: [slot] });
+    await restoreSourceOwnership(context, { source, slots: [slot] });
   }
 }
 
@@ -226,8 +227,10 @@ async function settleMoves(
  * Returns the slots that the map assigns to this shard and to all others, excluding slots in the middle of a cutover.
  */
 function settledSlots({ rows }: PromotionContext, shard: string) {
-  const between = new Set(rows.moves().flatMap((move) => (isInCutover(move) ? [move.slot] : [])));
-  const settled = rows.owners().filter(({ slot }) => !between.has(slot));
+  const cutoverSlots = new Set(
+    rows.moves().flatMap((move) => (isInCutover(move) ? [move.slot] : [])),
+  );
+  const settled = rows.owners().filter(({ slot }) => !cutoverSlots.has(slot));
   const slotsWhere = (isOwned: boolean) =>
     settled.flatMap((owner) => ((owner.shard === shard) === isOwned ? [owner.slot] : []));
   return { owned: slotsWhere(true), others: slotsWhere(false) };
@@ -242,10 +245,10 @@ function markAs(
   slots: readonly number[],
   { epoch, state }: Pick<NewMark, "epoch" | "state">,
 ) {
-  return mark(store, slots, { epoch, state, after: ANY });
+  return mark(store, slots, { epoch, state, after: ALL_MARK_STATES });
 }
 
-function ownedBy({ rows }: PromotionContext, shard: string): readonly number[] {
+function slotsOwnedBy({ rows }: PromotionContext, shard: string): readonly number[] {
   return rows.owners().flatMap((owner) => (owner.shard === shard ? [owner.slot] : []));
 }
 

@@ -81,7 +81,7 @@ export interface ShardRow {
 }
 
 /** Returns the databases of a shard, from the configuration and the promotions. */
-export type Databases = (shard: ShardRow) => {
+export type DatabaseResolver = (shard: ShardRow) => {
   readonly primary: string;
   readonly replicas: readonly string[];
 };
@@ -110,7 +110,7 @@ const SCHEMA = `
   CREATE TABLE IF NOT EXISTS notices (migration TEXT NOT NULL, text TEXT NOT NULL, PRIMARY KEY (migration, text));
 `;
 
-const PLANNED = {
+const INITIAL_MOVE_STATE = {
   step: "planned",
   isBack: 0,
   importEpoch: 0,
@@ -119,7 +119,7 @@ const PLANNED = {
 } as const;
 
 /** Number of migrations that are retained. */
-const MIGRATIONS_KEPT = 100;
+const RETAINED_MIGRATIONS_MAX = 100;
 
 /** Alias for the ID of the newest migration. */
 const LATEST = "latest";
@@ -131,16 +131,16 @@ export function canBeUndone(phase: MigrationPhase): boolean {
   return ["dual", "copying", "verifying", "switching"].includes(phase);
 }
 
-const FINISHED: ReadonlySet<MigrationPhase> = new Set(["done", "rolled_back"]);
+const FINISHED_PHASES: ReadonlySet<MigrationPhase> = new Set(["done", "rolled_back"]);
 
 export class DirectoryRows {
   readonly #sql: Sql;
-  readonly #databases: Databases;
+  readonly #resolveDatabases: DatabaseResolver;
   #map: ShardMap | null = null;
 
-  constructor(sql: Sql, databases: Databases) {
+  constructor(sql: Sql, databases: DatabaseResolver) {
     this.#sql = sql;
-    this.#databases = databases;
+    this.#resolveDatabases = databases;
     sql.exec(SCHEMA);
   }
 
@@ -195,7 +195,7 @@ export class DirectoryRows {
   /** Returns the unfinished migration. There is at most one. */
   runningMigration(): Migration | null {
     const latest = this.migration(LATEST);
-    return latest === null || FINISHED.has(latest.phase) ? null : latest;
+    return latest === null || FINISHED_PHASES.has(latest.phase) ? null : latest;
   }
 
   /** @param id a migration's ID, or `LATEST` */
@@ -215,10 +215,10 @@ export class DirectoryRows {
     const insert = `INSERT INTO migrations SELECT ${values} FROM migrations`;
     this.#sql.exec(insert, id, shard, kind, moves.length);
     const old = "SELECT rowid FROM migrations ORDER BY rowid DESC LIMIT -1 OFFSET ?";
-    this.#sql.exec(`DELETE FROM migrations WHERE rowid IN (${old})`, MIGRATIONS_KEPT);
+    this.#sql.exec(`DELETE FROM migrations WHERE rowid IN (${old})`, RETAINED_MIGRATIONS_MAX);
     this.#sql.exec("DELETE FROM notices WHERE migration NOT IN (SELECT id FROM migrations)");
     this.#sql.exec("DELETE FROM moves");
-    for (const move of moves) this.saveMove({ ...move, ...PLANNED });
+    for (const move of moves) this.saveMove({ ...move, ...INITIAL_MOVE_STATE });
   }
 
   /** Changes the phase, unless the migration is no longer in the phase `from`. */
@@ -276,15 +276,15 @@ export class DirectoryRows {
     const slots = this.owners();
     return {
       epoch: epochs.map,
-      shards: shards.map((shard) => this.#mapped(shard)),
+      shards: shards.map((shard) => this.#toMappedShard(shard)),
       owners: slots.map(({ shard }) => positions.get(shard) ?? -1),
       since: slots.map(({ since }) => since),
     };
   }
 
-  #mapped(shard: ShardRow): MappedShard {
+  #toMappedShard(shard: ShardRow): MappedShard {
     const { id, incarnation, isDown } = shard;
-    const { primary, replicas } = this.#databases(shard);
+    const { primary, replicas } = this.#resolveDatabases(shard);
     return { id, incarnation, primary: isDown === 1 ? null : primary, replicas };
   }
 

@@ -40,13 +40,13 @@ import {
 import { SourceLost } from "./move-slots.ts";
 
 /** Deadline of one call to a shard, including retries. */
-const CALL_MS = 5_000;
+const CALL_DEADLINE_MS = 5_000;
 /** Delay until the next alarm if an alarm handler never finishes. */
 const WATCHDOG_MS = 60_000;
 /** Maximum backoff while a shard does not respond. */
 const RETRY_MS_MAX = 60_000;
 /** Storage key for the time at which the work became blocked. */
-const BLOCKED_SINCE = "blockedSinceMs";
+const BLOCKED_SINCE_KEY = "blockedSinceMs";
 
 const clock = () => Date.now();
 
@@ -124,26 +124,26 @@ export class ShardDirectory extends DurableObject<WorkerEnv> {
     const { storage } = this.ctx;
     if (!this.#directory.hasWork()) return;
     await storage.setAlarm(clock() + WATCHDOG_MS);
-    const pauseMs = await this.#pauseMs(await this.#work());
+    const pauseMs = await this.#nextAlarmDelayMs(await this.#work());
     if (this.#directory.hasWork()) await storage.setAlarm(clock() + pauseMs);
     else await storage.deleteAlarm();
   }
 
   /** Resumes work after an operator's change. Shards that did not respond are retried immediately. */
   async #resume(): Promise<void> {
-    await this.ctx.storage.delete(BLOCKED_SINCE);
+    await this.ctx.storage.delete(BLOCKED_SINCE_KEY);
     await this.ctx.storage.setAlarm(clock());
   }
 
   /** Returns the delay until the next alarm. During an outage, it is a quarter of the outage's duration so far. */
-  async #pauseMs(waitMs: number | null): Promise<number> {
+  async #nextAlarmDelayMs(waitMs: number | null): Promise<number> {
     const { storage } = this.ctx;
-    const sinceMs = await storage.get<number>(BLOCKED_SINCE);
+    const sinceMs = await storage.get<number>(BLOCKED_SINCE_KEY);
     if (waitMs !== RETRY_MS) {
-      if (sinceMs !== undefined) await storage.delete(BLOCKED_SINCE);
+      if (sinceMs !== undefined) await storage.delete(BLOCKED_SINCE_KEY);
       return waitMs ?? 0;
     }
-    if (sinceMs === undefined) await storage.put(BLOCKED_SINCE, clock());
+    if (sinceMs === undefined) await storage.put(BLOCKED_SINCE_KEY, clock());
     const quarterMs = (clock() - (sinceMs ?? clock())) / 4;
     return Math.min(RETRY_MS_MAX, Math.max(RETRY_MS, quarterMs));
   }
@@ -164,7 +164,7 @@ function retryingRedis({ redisNamed }: ObjectStores): (name: string) => RedisPor
     const withRetries = <Result>(
       call: (redis: RedisPort, timeoutMs: number) => Promise<Result>,
     ) => {
-      const deadline = deadlineAfter(clock, CALL_MS);
+      const deadline = deadlineAfter(clock, CALL_DEADLINE_MS);
       const redis = redisNamed(name, deadline);
       const attempts = { deadline, clock, random: Math.random, sleep };
       return attemptRead(attempts, (timeoutMs) => call(redis, timeoutMs));

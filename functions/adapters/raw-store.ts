@@ -29,7 +29,10 @@ export interface RawStore {
   set(key: string, value: RawValue, options: KeyOptions): Promise<unknown>;
 }
 
-const IDENTITY: Codec = { encode: (content: RawValue) => content, decode: (content) => content };
+const IDENTITY_CODEC: Codec = {
+  encode: (content: RawValue) => content,
+  decode: (content) => content,
+};
 
 const ENCODER = /* @__PURE__ */ new TextEncoder();
 const DECODER = /* @__PURE__ */ new TextDecoder("utf-8", { fatal: false, ignoreBOM: true });
@@ -43,7 +46,7 @@ export function rawStore(store: AnyStore, name: string): RawStore {
   const withCodec = asRecord(store)[WITH_CODEC];
   if (typeof withCodec !== "function")
     throw new TypeError(`${name} must be the result of kv.store(name).`);
-  return withCodec(IDENTITY);
+  return withCodec(IDENTITY_CODEC);
 }
 
 /** Returns `null` unless the value is a string, an `ArrayBuffer` or a view of one. */

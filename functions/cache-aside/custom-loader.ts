@@ -19,7 +19,7 @@ import { acquireLoaderLease, dropEntry, fillItem, type Grant, releaseItem } from
 import type { ItemRef } from "./redis/keys.ts";
 
 /** Placeholder version for loaded values, which have none. A null version would mark the entry as a missing item. */
-const VERSION = "0";
+const PLACEHOLDER_VERSION = "0";
 
 /**
  * Maximum time until every waiting client has polled again after a value is stored. Between polls, a client pauses for
@@ -65,32 +65,32 @@ export async function pollLoaded(
   const { redis, attempts, count } = context;
   const lease = (expired: number, timeoutMs: number) =>
     acquireLoaderLease(redis, item, { token, expired, timeoutMs });
-  const first =
+  const firstLookup =
     cursor === undefined
       ? await attemptRead(attempts, (timeoutMs) =>
           lookUp(context, item, { lease: mayStore ? () => lease(0, timeoutMs) : null, timeoutMs }),
         )
       : undefined;
-  const cached = first?.kind === "entry" ? first.entry : null;
+  const cached = firstLookup?.kind === "entry" ? firstLookup.entry : null;
   if (cached !== null && (cached.loadMs === 0 || cached.freshUntilMs > attempts.clock())) {
     count("hits");
     return toValueResult(cached, attempts.clock());
   }
   if (!mayStore) return { kind: "none" };
   const expired = cursor ?? cached?.loadedAtMs ?? 0;
-  const leased =
-    first?.kind === "granted" || first?.kind === "held"
-      ? first
+  const leaseResult =
+    firstLookup?.kind === "granted" || firstLookup?.kind === "held"
+      ? firstLookup
       : await attemptRead(attempts, (timeoutMs) => lease(expired, timeoutMs));
-  if (leased.kind === "granted") {
+  if (leaseResult.kind === "granted") {
     count("misses");
-    return { kind: "granted", grant: { token, grant: leased.grant } };
+    return { kind: "granted", grant: { token, grant: leaseResult.grant } };
   }
-  if (leased.kind === "entry") {
-    if (leased.entry !== null) {
+  if (leaseResult.kind === "entry") {
+    if (leaseResult.entry !== null) {
       count("coalesced");
-      expectHit(context, item, leased.entry);
-      return toValueResult(leased.entry, attempts.clock());
+      expectHit(context, item, leaseResult.entry);
+      return toValueResult(leaseResult.entry, attempts.clock());
     }
     await attemptRead(attempts, (timeoutMs) => dropEntry(redis, item, timeoutMs));
   }
@@ -145,7 +145,7 @@ export async function storeLoaded(
   // unnecessary if more than half of the TTL is left, because they all poll again before the value expires.
   const retentionMs = 2 * loadMs > ttlMs ? Math.max(ttlMs, loadMs + maxPollDelayMs(loadMs)) : ttlMs;
   const entry = {
-    version: VERSION,
+    version: PLACEHOLDER_VERSION,
     value: text,
     loadedAtMs,
     // A value that has already expired must count as expired on a Worker whose clock is behind, too.

@@ -5,7 +5,7 @@ import {
   ABSENT_FRESH_MS,
   classifyFreshness,
   FRESH_MS,
-  JITTER,
+  FRESHNESS_JITTER,
   pickLifetime,
   REVALIDATE_MS,
   STALE_IF_ERROR_MS,
@@ -71,7 +71,7 @@ describe("lifetime", () => {
       fc.property(fc.boolean(), fc.double({ min: 0, max: 1, noNaN: true }), (isAbsent, chance) => {
         const meanMs = isAbsent ? ABSENT_FRESH_MS : FRESH_MS;
         const { freshMs, retentionMs } = pickLifetime(isAbsent, () => chance);
-        expect(Math.abs(freshMs - meanMs)).toBeLessThanOrEqual(meanMs * JITTER + 1);
+        expect(Math.abs(freshMs - meanMs)).toBeLessThanOrEqual(meanMs * FRESHNESS_JITTER + 1);
         expect(retentionMs - freshMs).toBe(isAbsent ? 0 : STALE_IF_ERROR_MS);
       }),
     );

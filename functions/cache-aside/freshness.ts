@@ -24,23 +24,23 @@ export const REVALIDATE_MS = 30_000;
 export const STALE_IF_ERROR_MS = 300_000;
 
 /** Freshness varies randomly by up to this fraction, so that entries loaded together do not expire together. */
-export const JITTER = 0.1;
+export const FRESHNESS_JITTER = 0.1;
 
 /** XFetch's beta. Values above 1 refresh entries earlier, values below 1 later. */
-const EARLY_BETA = 1;
+const XFETCH_BETA = 1;
 
 export type Freshness = "fresh" | "early" | "revalidate" | "last_resort" | "gone";
 
 export function classifyFreshness(entry: CacheEntry, nowMs: number, random: Random): Freshness {
-  const leftMs = entry.freshUntilMs - nowMs;
-  if (entry.version === null) return leftMs > 0 ? "fresh" : "gone";
-  if (leftMs > 0) {
+  const remainingFreshMs = entry.freshUntilMs - nowMs;
+  if (entry.version === null) return remainingFreshMs > 0 ? "fresh" : "gone";
+  if (remainingFreshMs > 0) {
     // 1 - random() is in (0, 1], so the logarithm is finite.
-    const headStartMs = entry.loadMs * EARLY_BETA * -Math.log(1 - random());
-    return headStartMs >= leftMs ? "early" : "fresh";
+    const headStartMs = entry.loadMs * XFETCH_BETA * -Math.log(1 - random());
+    return headStartMs >= remainingFreshMs ? "early" : "fresh";
   }
-  if (-leftMs < REVALIDATE_MS) return "revalidate";
-  return -leftMs < STALE_IF_ERROR_MS ? "last_resort" : "gone";
+  if (-remainingFreshMs < REVALIDATE_MS) return "revalidate";
+  return -remainingFreshMs < STALE_IF_ERROR_MS ? "last_resort" : "gone";
 }
 
 export interface Lifetime {
@@ -52,6 +52,6 @@ export interface Lifetime {
 
 export function pickLifetime(isAbsent: boolean, random: Random): Lifetime {
   const meanMs = isAbsent ? ABSENT_FRESH_MS : FRESH_MS;
-  const freshMs = Math.round(meanMs * (1 - JITTER + 2 * JITTER * random()));
+  const freshMs = Math.round(meanMs * (1 - FRESHNESS_JITTER + 2 * FRESHNESS_JITTER * random()));
   return { freshMs, retentionMs: freshMs + (isAbsent ? 0 : STALE_IF_ERROR_MS) };
 }

@@ -14,7 +14,7 @@ import { STALE_IF_ERROR_MS } from "./freshness.ts";
 import { getEntry, type LeaseResult } from "./redis/cache.ts";
 import { dataKey, type ItemRef } from "./redis/keys.ts";
 
-export const EXPECTED_HITS: BoundedCacheOptions = {
+export const EXPECTED_HITS_CACHE: BoundedCacheOptions = {
   entriesMax: 5_000,
   ttlMs: Number.POSITIVE_INFINITY,
 };
@@ -49,11 +49,11 @@ export async function lookUp(
     throw error;
   };
   const key = dataKey(item);
-  const isExpected = clock() < (expectedHits.get(key, clock()) ?? 0);
-  const found = await (isExpected || lease === null ? get() : lease().catch(fallBackToGet));
-  if (found.kind === "entry" && found.entry !== null) expectHit(context, item, found.entry);
+  const isHitExpected = clock() < (expectedHits.get(key, clock()) ?? 0);
+  const result = await (isHitExpected || lease === null ? get() : lease().catch(fallBackToGet));
+  if (result.kind === "entry" && result.entry !== null) expectHit(context, item, result.entry);
   else expectedHits.delete(key);
-  return found;
+  return result;
 }
 
 /** Records that the entry is now in Redis. */

@@ -6,7 +6,7 @@
  * A run is scheduled when a write is confirmed, when a write leaves a tombstone, or when a read that queried Postgres
  * finds rows abandoned by other writes. Runs may overlap, because they are idempotent.
  */
-import { type PendingInvalidation, settle } from "./outbox.ts";
+import { type PendingInvalidation, processOutbox } from "./outbox.ts";
 import type { AfterReply, CacheStores } from "./stores.ts";
 
 /** Delay before a run, during which further writes can join it. */
@@ -25,7 +25,7 @@ const BACKOFF_MS = 5_000;
  * Maximum number of confirmed writes per run. Further rows are left for a later run, which invalidates their items
  * again.
  */
-const CONFIRMED_MAX = 2_000;
+const CONFIRMED_WRITES_MAX = 2_000;
 
 /** What the scheduler needs from the request that triggers a run. */
 interface RequestContext extends Pick<CacheStores, "attempts"> {
@@ -38,21 +38,22 @@ export interface OutboxScheduler {
 }
 
 export function createOutboxScheduler(): OutboxScheduler {
-  let waiting: PendingInvalidation[] = [];
+  let confirmedWrites: PendingInvalidation[] = [];
   let scheduledUntilMs = 0;
 
   const schedule: OutboxScheduler["schedule"] = (request, instance, confirmed) => {
     const { clock } = request.attempts;
-    if (confirmed !== undefined && waiting.length < CONFIRMED_MAX) waiting.push(confirmed);
+    if (confirmed !== undefined && confirmedWrites.length < CONFIRMED_WRITES_MAX)
+      confirmedWrites.push(confirmed);
     if (clock() < scheduledUntilMs) return;
     scheduledUntilMs = clock() + SCHEDULE_TTL_MS;
     request.afterReply(async (stores) => {
       await stores.attempts.sleep(BATCH_WINDOW_MS);
-      const batch = waiting;
-      waiting = [];
+      const batch = confirmedWrites;
+      confirmedWrites = [];
       scheduledUntilMs = 0;
       try {
-        for (const abandoned of await settle(stores, instance, batch))
+        for (const abandoned of await processOutbox(stores, instance, batch))
           schedule(request, instance, abandoned);
       } catch (error) {
         scheduledUntilMs = clock() + BACKOFF_MS;

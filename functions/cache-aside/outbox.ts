@@ -30,7 +30,7 @@ const DRAIN_ROUNDS_MAX = 250;
 const DRAIN_ROUND_MS = 2_000;
 
 /** Counting stops at this limit, so that a large backlog does not slow down the query. */
-const PENDING_COUNTED_MAX = 100_000;
+const PENDING_COUNT_MAX = 100_000;
 
 /** A written item whose old value may still be cached. */
 export interface PendingInvalidation {
@@ -41,7 +41,7 @@ export interface PendingInvalidation {
 type OutboxStores = Pick<CacheStores, "redis" | "postgres" | "attempts">;
 
 /** Skips rows that a write has locked, because they are about to get a newer version. */
-const SETTLE = `WITH done AS (
+const CLEAN_OUTBOX_SQL = `WITH done AS (
   SELECT * FROM unnest($2::text[], $3::text[], $4::bigint[]) AS d (tenant, id, version)
 ), settled AS (
   SELECT o.tenant, o.id FROM done d
@@ -75,13 +75,13 @@ export interface SettleOptions {
  * Deletes old tombstones, and the rows of writes whose invalidation Redis has confirmed. Then invalidates a batch of
  * items whose rows were abandoned by other writes, and returns that batch so that the next call can delete its rows.
  */
-export async function settle(
+export async function processOutbox(
   { redis, postgres, attempts }: OutboxStores,
   instance: string,
   confirmed: readonly PendingInvalidation[],
   { abandonedAfterMs = ABANDONED_AFTER_MS, tombstoneTtlMs = TOMBSTONE_TTL_MS }: SettleOptions = {},
 ): Promise<readonly PendingInvalidation[]> {
-  const rows = await postgres.query(SETTLE, [
+  const rows = await postgres.query(CLEAN_OUTBOX_SQL, [
     instance,
     confirmed.map(({ item }) => item.tenant),
     confirmed.map(({ item }) => item.id),
@@ -99,29 +99,29 @@ export async function settle(
   return abandoned;
 }
 
-/** Calls `settle` until no abandoned rows remain or the deadline is near. Returns the number of invalidated items. */
+/** Calls `processOutbox` until no abandoned rows remain or the deadline is near. Returns the number of invalidated items. */
 export async function drainOutbox(
   stores: OutboxStores,
   instance: string,
   options?: SettleOptions,
 ): Promise<number> {
-  let drained = 0;
+  let invalidatedCount = 0;
   let confirmed: readonly PendingInvalidation[] = [];
   for (let round = 0; round < DRAIN_ROUNDS_MAX; round += 1) {
     if (stores.attempts.deadline.remainingMs() < DRAIN_ROUND_MS) break;
-    confirmed = await settle(stores, instance, confirmed, options);
-    drained += confirmed.length;
+    confirmed = await processOutbox(stores, instance, confirmed, options);
+    invalidatedCount += confirmed.length;
     if (confirmed.length === 0) break;
   }
-  return drained;
+  return invalidatedCount;
 }
 
-const COUNT = `SELECT count(*) AS pending FROM (
+const COUNT_PENDING_SQL = `SELECT count(*) AS pending FROM (
   SELECT queued_at FROM edge_kv_items_outbox WHERE instance = $1 LIMIT $2
 ) counted`;
 
-/** Counts the items whose invalidation is pending, up to `PENDING_COUNTED_MAX`. */
+/** Counts the items whose invalidation is pending, up to `PENDING_COUNT_MAX`. */
 export async function countPending(postgres: PostgresPort, instance: string): Promise<number> {
-  const [row] = await postgres.query(COUNT, [instance, PENDING_COUNTED_MAX]);
+  const [row] = await postgres.query(COUNT_PENDING_SQL, [instance, PENDING_COUNT_MAX]);
   return Number(row?.["pending"]);
 }

@@ -14,7 +14,7 @@ import type { CacheEntry } from "./entry.ts";
 import { classifyFreshness } from "./freshness.ts";
 import { loadItems } from "./postgres/items.ts";
 import {
-  halfOfTimeLeft,
+  halfRemainingMs,
   type ItemResult,
   isRedisDown,
   LOAD_RESERVE_MS,
@@ -27,7 +27,7 @@ import {
   waitForLoader,
   withReadLimit,
 } from "./read.ts";
-import type { Cached } from "./redis/cache.ts";
+import type { CacheReadResult } from "./redis/cache.ts";
 import {
   dropEntries,
   fillItems,
@@ -61,20 +61,20 @@ export async function readItems(
   const results: Results = new Map();
   let missing: readonly MissingItem[] = items.map((item) => ({ item, stale: null }));
   try {
-    const cached = await getEntries(context.redis, items, halfOfTimeLeft(context));
+    const cached = await getEntries(context.redis, items, halfRemainingMs(context));
     missing = await serveCached(context, { items, cached, results });
     await loadOrWait(context, missing, results);
   } catch (error) {
     if (!isRedisDown(error)) throw error;
-    const rest = missing.filter(({ item }) => !results.has(item.id));
-    await readDirectly(context, serveStale(context, rest, results), results);
+    const remainingItems = missing.filter(({ item }) => !results.has(item.id));
+    await readDirectly(context, serveStale(context, remainingItems, results), results);
   }
   return results;
 }
 
 interface BatchLookup {
   readonly items: readonly ItemRef[];
-  readonly cached: readonly Cached[];
+  readonly cached: readonly CacheReadResult[];
   readonly results: Results;
 }
 
@@ -99,7 +99,7 @@ async function serveCached(
     }
   }
   if (due.length > 0) refreshInBackground(context, due);
-  if (unusable.length > 0) await dropEntries(context.redis, unusable, halfOfTimeLeft(context));
+  if (unusable.length > 0) await dropEntries(context.redis, unusable, halfRemainingMs(context));
   return missing;
 }
 
@@ -109,12 +109,12 @@ function serveStale(
   missing: readonly MissingItem[],
   results: Results,
 ): readonly ItemRef[] {
-  const rest: ItemRef[] = [];
+  const remainingItems: ItemRef[] = [];
   for (const { item, stale } of missing) {
-    if (stale === null) rest.push(item);
+    if (stale === null) remainingItems.push(item);
     else results.set(item.id, serve(context, stale, "stale"));
   }
-  return rest;
+  return remainingItems;
 }
 
 type GrantedItem = MissingItem & ItemGrant;
@@ -129,23 +129,23 @@ async function loadOrWait(
   results: Results,
 ): Promise<void> {
   const token = context.newId();
-  let waiting = missing;
-  for (let poll = 0; waiting.length > 0; poll += 1) {
+  let pendingItems = missing;
+  for (let poll = 0; pendingItems.length > 0; poll += 1) {
     const granted: GrantedItem[] = [];
-    const held: MissingItem[] = [];
-    for (const { item, stale, lease } of await leaseAll(context, waiting, token)) {
+    const leasedByOthers: MissingItem[] = [];
+    for (const { item, stale, lease } of await leaseAll(context, pendingItems, token)) {
       if (lease.kind === "granted") granted.push({ item, stale, token, grant: lease.grant });
       else if (stale !== null) results.set(item.id, serve(context, stale, "stale"));
-      else if (lease.kind === "held" || lease.entry === null) held.push({ item, stale });
+      else if (lease.kind === "held" || lease.entry === null) leasedByOthers.push({ item, stale });
       else results.set(item.id, serve(context, lease.entry, poll === 0 ? "hit" : "collapsed"));
     }
     if (granted.length > 0) {
-      const finish = held.length > 0 ? runImmediately(context) : context.afterReply;
+      const finish = leasedByOthers.length > 0 ? runImmediately(context) : context.afterReply;
       await loadGranted(context, granted, { results, finish });
     }
-    waiting = held;
-    if (waiting.length > 0 && (poll === POLLS_MAX || !(await waitForLoader(context, poll)))) {
-      for (const { item } of waiting) results.set(item.id, { kind: "waited" });
+    pendingItems = leasedByOthers;
+    if (pendingItems.length > 0 && (poll === POLLS_MAX || !(await waitForLoader(context, poll)))) {
+      for (const { item } of pendingItems) results.set(item.id, { kind: "waited" });
       return;
     }
   }
@@ -156,7 +156,7 @@ async function leaseAll(context: ReadContext, missing: readonly MissingItem[], t
     return { item, mode: stale === null ? ("absent" as const) : ("refresh" as const) };
   });
   const leases = await attemptRead(context.attempts, () =>
-    leaseItems(context.redis, requests, { token, timeoutMs: halfOfTimeLeft(context) }),
+    leaseItems(context.redis, requests, { token, timeoutMs: halfRemainingMs(context) }),
   );
   return missing.map((missingItem, i) => ({
     ...missingItem,
@@ -164,13 +164,13 @@ async function leaseAll(context: ReadContext, missing: readonly MissingItem[], t
   }));
 }
 
-type Finish = (work: (stores: ReadStores) => Promise<unknown>) => unknown;
+type CacheUpdateRunner = (work: (stores: ReadStores) => Promise<unknown>) => unknown;
 
 /**
  * Runs a cache update immediately instead of after the response. Redis failures are ignored, since they only make other
  * reads wait a little longer.
  */
-function runImmediately(context: ReadContext): Finish {
+function runImmediately(context: ReadContext): CacheUpdateRunner {
   return async (work) => {
     try {
       await work(context);
@@ -182,7 +182,7 @@ function runImmediately(context: ReadContext): Finish {
 
 interface LoadOptions {
   readonly results: Results;
-  readonly finish: Finish;
+  readonly finish: CacheUpdateRunner;
 }
 
 async function loadGranted(
@@ -191,13 +191,13 @@ async function loadGranted(
   { results, finish }: LoadOptions,
 ): Promise<void> {
   const items = granted.map(({ item }) => item);
-  const needed = granted.filter(({ stale }) => stale === null);
+  const grantsWithoutFallback = granted.filter(({ stale }) => stale === null);
   try {
     // If every item has a stale entry to fall back on, the load gets only half of the remaining time.
     const loaded =
-      needed.length > 0
+      grantsWithoutFallback.length > 0
         ? await loadAllWithRetries(context, items)
-        : await loadAll(context, items, halfOfTimeLeft(context));
+        : await loadAll(context, items, halfRemainingMs(context));
     for (const [id, { entry }] of loaded) results.set(id, serve(context, entry, "miss"));
     await finish((stores) => fillAll(context, stores, granted, loaded));
   } catch (error) {
@@ -207,7 +207,8 @@ async function loadGranted(
     }
     // Grants for items that were served stale are not released, so that no other read retries the load until the lease
     // expires.
-    if (needed.length > 0) await finish(({ redis }) => releaseItems(redis, needed));
+    if (grantsWithoutFallback.length > 0)
+      await finish(({ redis }) => releaseItems(redis, grantsWithoutFallback));
   }
 }
 
@@ -239,8 +240,8 @@ async function readDirectly(
   try {
     const loaded = await withReadLimit(context, () => loadAllWithRetries(context, items));
     for (const { id } of items) {
-      const found = loaded?.get(id);
-      const result = found && serve(context, found.entry, "bypass");
+      const loadedEntry = loaded?.get(id);
+      const result = loadedEntry && serve(context, loadedEntry.entry, "bypass");
       results.set(id, result ?? { kind: "overloaded" });
     }
   } catch (error) {
@@ -301,15 +302,15 @@ async function fillAll(
   const send = async () => {
     const fills = batch;
     [batch, characters] = [[], 0];
-    const filled = await attemptRead(attempts, () => fillItems(redis, fills));
-    for (let n = 0; n < filled; n += 1) count("fills");
+    const filledCount = await attemptRead(attempts, () => fillItems(redis, fills));
+    for (let n = 0; n < filledCount; n += 1) count("fills");
   };
   for (const grant of grants) {
-    const found = loaded.get(grant.item.id);
-    if (found === undefined) continue;
-    const { length } = found.entry.value;
+    const loadedEntry = loaded.get(grant.item.id);
+    if (loadedEntry === undefined) continue;
+    const { length } = loadedEntry.entry.value;
     if (batch.length > 0 && characters + length > FILL_CHARACTERS_MAX) await send();
-    batch.push({ ...grant, ...found });
+    batch.push({ ...grant, ...loadedEntry });
     characters += length;
   }
   if (batch.length > 0) await send();

@@ -32,7 +32,7 @@ import {
   releaseItem,
 } from "./redis/cache.ts";
 import type { ItemRef } from "./redis/keys.ts";
-import type { Count } from "./stats.ts";
+import type { CacheEvent } from "./stats.ts";
 import type { AfterReply, CacheStores } from "./stores.ts";
 
 /** Maximum number of concurrent Postgres reads per isolate while Redis is unavailable. */
@@ -56,7 +56,7 @@ export interface ReadContext extends Pick<Deps, "clock" | "random" | "newId">, R
   readonly expectedHits: LookupContext["expectedHits"];
   readonly afterReply: AfterReply;
   readonly readLimit: ReadLimit;
-  readonly count: (what: Count) => void;
+  readonly count: (event: CacheEvent) => void;
   /** Completes invalidations that other requests have abandoned. Shared by all requests of an isolate. */
   readonly outboxScheduler?: OutboxScheduler;
 }
@@ -83,12 +83,12 @@ export type ItemResult =
 /** Reads an item. If the item does not exist, the entry's version is null. */
 export async function readItem(context: ReadContext, item: ItemRef): Promise<ItemResult> {
   const token = context.newId();
-  const found = await firstLookup(context, item, token);
-  if (found === "down") return await readDirectly(context, item);
-  if (found.kind !== "entry" || found.entry === null) {
-    return await loadOrWait(context, item, token, found);
+  const lookup = await firstLookup(context, item, token);
+  if (lookup === "down") return await readDirectly(context, item);
+  if (lookup.kind !== "entry" || lookup.entry === null) {
+    return await loadOrWait(context, item, token, lookup);
   }
-  const cached = found.entry;
+  const cached = lookup.entry;
   switch (classifyFreshness(cached, context.clock(), context.random)) {
     case "early":
       refreshInBackground(context, item);
@@ -105,16 +105,16 @@ export async function readItem(context: ReadContext, item: ItemRef): Promise<Ite
   }
 }
 
-const COUNTED_AS = {
+const COUNTER_BY_SOURCE = {
   hit: "hits",
   stale: "stale",
   miss: "misses",
   collapsed: "coalesced",
   bypass: "misses",
-} as const satisfies Record<Source, Count>;
+} as const satisfies Record<Source, CacheEvent>;
 
 export function serve(context: ReadContext, entry: CacheEntry, source: Source): ItemResult {
-  context.count(COUNTED_AS[source]);
+  context.count(COUNTER_BY_SOURCE[source]);
   return { kind: "item", entry, source };
 }
 
@@ -123,7 +123,7 @@ async function firstLookup(
   item: ItemRef,
   token: string,
 ): Promise<LookupResult | "down"> {
-  const timeoutMs = halfOfTimeLeft(context);
+  const timeoutMs = halfRemainingMs(context);
   const lease = () => leaseItem(context.redis, item, { token, mode: "absent", timeoutMs });
   try {
     return await lookUp(context, item, { lease, ...fixedTimeout(timeoutMs) });
@@ -137,30 +137,30 @@ async function firstLookup(
  * Loads the item, or waits until the read that holds the lease has cached it. After `LEASE_MS`, the next waiting read
  * loads it too.
  *
- * @param first the result of the first request. If it is an entry, that entry is unusable
+ * @param firstResult the result of the first request. If it is an entry, that entry is unusable
  */
 async function loadOrWait(
   context: ReadContext,
   item: ItemRef,
   token: string,
-  first: LookupResult,
+  firstResult: LookupResult,
 ): Promise<ItemResult> {
   const { redis, attempts } = context;
   const lease = () =>
     attemptRead(attempts, () =>
-      leaseItem(redis, item, { token, mode: "absent", timeoutMs: halfOfTimeLeft(context) }),
+      leaseItem(redis, item, { token, mode: "absent", timeoutMs: halfRemainingMs(context) }),
     );
-  const hasLeased = first.kind === "granted" || first.kind === "held";
+  const hasLeased = firstResult.kind === "granted" || firstResult.kind === "held";
   try {
-    if (first.kind === "entry") await dropEntry(redis, item, halfOfTimeLeft(context));
+    if (firstResult.kind === "entry") await dropEntry(redis, item, halfRemainingMs(context));
     for (let poll = 0; poll < POLLS_MAX; poll += 1) {
-      const leased = poll === 0 && hasLeased ? first : await lease();
-      if (leased.kind === "granted") {
-        return await loadAndFill(context, item, { token, grant: leased.grant });
+      const leaseResult = poll === 0 && hasLeased ? firstResult : await lease();
+      if (leaseResult.kind === "granted") {
+        return await loadAndFill(context, item, { token, grant: leaseResult.grant });
       }
-      if (leased.kind === "entry" && leased.entry !== null) {
-        expectHit(context, item, leased.entry);
-        return serve(context, leased.entry, poll === 0 ? "hit" : "collapsed");
+      if (leaseResult.kind === "entry" && leaseResult.entry !== null) {
+        expectHit(context, item, leaseResult.entry);
+        return serve(context, leaseResult.entry, poll === 0 ? "hit" : "collapsed");
       }
       if (!(await waitForLoader(context, poll))) break;
     }
@@ -176,9 +176,9 @@ export async function waitForLoader(
   { attempts, random }: Pick<ReadContext, "attempts" | "random">,
   poll: number,
 ): Promise<boolean> {
-  const leftMs = attempts.deadline.remainingMs() - LOAD_RESERVE_MS;
-  if (leftMs <= 0) return false;
-  const maxMs = Math.min(POLL_MAX_MS * POLL_GROWTH ** poll, leftMs);
+  const waitBudgetMs = attempts.deadline.remainingMs() - LOAD_RESERVE_MS;
+  if (waitBudgetMs <= 0) return false;
+  const maxMs = Math.min(POLL_MAX_MS * POLL_GROWTH ** poll, waitBudgetMs);
   const ceilingMs = exponentialDelayMs(poll, { firstMs: POLL_FIRST_MS, maxMs });
   await jitteredPause({ ...attempts, random }, { minMs: ceilingMs / 2, maxMs: ceilingMs });
   return true;
@@ -209,12 +209,12 @@ async function refreshNow(
   stale: CacheEntry,
 ): Promise<ItemResult> {
   const token = context.newId();
-  const timeoutMs = halfOfTimeLeft(context);
+  const timeoutMs = halfRemainingMs(context);
   try {
-    const leased = await leaseItem(context.redis, item, { token, mode: "refresh", timeoutMs });
-    if (leased.kind !== "granted") return serve(context, stale, "stale");
-    const { grant } = leased;
-    const loaded = await load(context, item, halfOfTimeLeft(context));
+    const leaseResult = await leaseItem(context.redis, item, { token, mode: "refresh", timeoutMs });
+    if (leaseResult.kind !== "granted") return serve(context, stale, "stale");
+    const { grant } = leaseResult;
+    const loaded = await load(context, item, halfRemainingMs(context));
     context.afterReply((stores) => fill(context, stores, item, { token, grant, ...loaded }));
     return serve(context, loaded.entry, "miss");
   } catch (error) {
@@ -229,10 +229,10 @@ function refreshInBackground(context: ReadContext, item: ItemRef): void {
   const token = context.newId();
   context.afterReply(async (stores) => {
     const timeoutMs = stores.attempts.deadline.remainingMs();
-    const leased = await leaseItem(stores.redis, item, { token, mode: "refresh", timeoutMs });
-    if (leased.kind !== "granted") return;
+    const leaseResult = await leaseItem(stores.redis, item, { token, mode: "refresh", timeoutMs });
+    if (leaseResult.kind !== "granted") return;
     const loaded = await load({ ...context, postgres: stores.postgres }, item, timeoutMs);
-    await fill(context, stores, item, { token, grant: leased.grant, ...loaded });
+    await fill(context, stores, item, { token, grant: leaseResult.grant, ...loaded });
   });
 }
 
@@ -245,11 +245,11 @@ async function fill(
   context: ReadContext,
   { redis, attempts }: ReadStores,
   item: ItemRef,
-  filling: Fill,
+  fillRequest: Fill,
 ): Promise<void> {
-  if (!(await attemptRead(attempts, () => fillItem(redis, item, filling)))) return;
+  if (!(await attemptRead(attempts, () => fillItem(redis, item, fillRequest)))) return;
   context.count("fills");
-  expectHit(context, item, filling.entry);
+  expectHit(context, item, fillRequest.entry);
 }
 
 /** Reads from Postgres, bypassing the cache. Concurrency is limited, because every read now costs a query. */
@@ -318,6 +318,6 @@ export function toLoadedEntry(
  * Returns half of the time until the deadline, as the timeout for a Redis call. The other half is reserved for
  * Postgres. The timeout is generous because bypassing Redis costs a query for every read.
  */
-export function halfOfTimeLeft({ attempts }: Pick<ReadContext, "attempts">): number {
+export function halfRemainingMs({ attempts }: Pick<ReadContext, "attempts">): number {
   return Math.floor(attempts.deadline.remainingMs() / 2);
 }

@@ -4,14 +4,21 @@ import type { Deps } from "../runtime/deps.ts";
 import { countPending } from "./outbox.ts";
 import type { CacheStores } from "./stores.ts";
 
-/** The events that the pattern counts in the metrics, under `SUBJECT`. */
-export const COUNTS = ["hits", "misses", "stale", "fills", "coalesced", "databaseQueries"] as const;
+/** The events that the pattern counts in the metrics, under `METRICS_SUBJECT`. */
+export const CACHE_EVENTS = [
+  "hits",
+  "misses",
+  "stale",
+  "fills",
+  "coalesced",
+  "databaseQueries",
+] as const;
 
-export type Count = (typeof COUNTS)[number];
+export type CacheEvent = (typeof CACHE_EVENTS)[number];
 
-export const SUBJECT = "cache-aside";
+export const METRICS_SUBJECT = "cache-aside";
 
-export interface Stats extends Readonly<Record<Count, number>> {
+export interface Stats extends Readonly<Record<CacheEvent, number>> {
   /** Null while Postgres, which holds the outbox, is unavailable. */
   readonly outboxPending: number | null;
 }
@@ -26,10 +33,10 @@ export async function readStats(
 ): Promise<Stats> {
   const [totals, outboxPending] = await Promise.all([
     metricsTotals(isolate, stores),
-    pendingOrNull(stores, config.instance),
+    tryCountPending(stores, config.instance),
   ]);
-  const events = totals[SUBJECT] ?? {};
-  const total = (count: Count) => events[`event:${count}`] ?? 0;
+  const events = totals[METRICS_SUBJECT] ?? {};
+  const total = (count: CacheEvent) => events[`event:${count}`] ?? 0;
   return {
     hits: total("hits"),
     misses: total("misses"),
@@ -41,7 +48,10 @@ export async function readStats(
   };
 }
 
-async function pendingOrNull({ postgres }: CacheStores, instance: string): Promise<number | null> {
+async function tryCountPending(
+  { postgres }: CacheStores,
+  instance: string,
+): Promise<number | null> {
   try {
     return await countPending(postgres, instance);
   } catch (error) {

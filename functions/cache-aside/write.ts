@@ -14,7 +14,7 @@
 
 import { attemptRead, attemptWrite } from "../../shared/kernel/attempts.ts";
 import { UpstreamError } from "../../shared/kernel/errors.ts";
-import { OPEN_MS } from "../../shared/kernel/store-calls/circuit-breaker.ts";
+import { OPEN_DURATION_MS } from "../../shared/kernel/store-calls/circuit-breaker.ts";
 import { createOutboxScheduler, type OutboxScheduler } from "./outbox-scheduler.ts";
 import {
   DISK_FULL,
@@ -38,16 +38,16 @@ type WriteStores = Pick<CacheStores, "redis" | "postgres" | "attempts">;
 /** `strict` waits for Redis before responding. `async` does not, so later reads can return the old value. */
 export type Invalidation = "strict" | "async";
 
-type Applied = Extract<ItemWriteResult, { readonly kind: "written" | "deleted" }>;
+type AppliedWrite = Extract<ItemWriteResult, { readonly kind: "written" | "deleted" }>;
 
 export type WriteOutcome =
-  | (Applied & {
+  | (AppliedWrite & {
       /** `confirmed`: no read returns an older value from now on. `pending`: the caller did not want to wait. */
       readonly invalidation: "confirmed" | "pending";
     })
   /** Applied, but Redis did not confirm the removal of the old value, so reads can still return it. */
   | { readonly kind: "invalidation_pending"; readonly version: string | null }
-  | Exclude<ItemWriteResult, Applied | { readonly kind: "expired" }>;
+  | Exclude<ItemWriteResult, AppliedWrite | { readonly kind: "expired" }>;
 
 /**
  * Takes one round trip to Postgres and one to Redis before responding. Afterwards, one more Postgres round trip is
@@ -59,34 +59,34 @@ export async function write(
   invalidation: Invalidation,
 ): Promise<WriteOutcome> {
   const { afterReply, outboxScheduler = createOutboxScheduler() } = context;
-  const written = await applyWrite(context, change);
-  if (written.kind === "mismatch") return written;
+  const result = await applyWrite(context, change);
+  if (result.kind === "mismatch") return result;
   const { item } = change;
-  const { version } = written;
-  const settleLater = () =>
+  const { version } = result;
+  const scheduleOutboxRun = () =>
     outboxScheduler.schedule(
       context,
       item.instance,
       version === null ? undefined : { item, version },
     );
-  if (written.kind === "refused") {
+  if (result.kind === "refused") {
     // A rejected write to a missing item leaves a tombstone, which must be cleaned up.
-    if (version === null) settleLater();
-    return written;
+    if (version === null) scheduleOutboxRun();
+    return result;
   }
   if (invalidation === "async") {
-    afterReply((stores) => invalidate(stores, item).then(settleLater));
-    return { ...written, invalidation: "pending" };
+    afterReply((stores) => invalidate(stores, item).then(scheduleOutboxRun));
+    return { ...result, invalidation: "pending" };
   }
   try {
     await invalidate(context, item);
   } catch (error) {
     if (!(error instanceof UpstreamError)) throw error;
-    afterReply((stores) => retryLater(stores, item).then(settleLater));
+    afterReply((stores) => retryInvalidation(stores, item).then(scheduleOutboxRun));
     return { kind: "invalidation_pending", version };
   }
-  settleLater();
-  return { ...written, invalidation: "confirmed" };
+  scheduleOutboxRun();
+  return { ...result, invalidation: "confirmed" };
 }
 
 async function applyWrite(
@@ -134,7 +134,7 @@ function invalidate({ redis, attempts }: Pick<CacheStores, "redis" | "attempts">
  * Retries the invalidation once, when the circuit breaker allows calls again. If that fails too, the outbox row
  * remains.
  */
-async function retryLater(stores: WriteStores, item: ItemRef): Promise<void> {
-  await stores.attempts.sleep(OPEN_MS);
+async function retryInvalidation(stores: WriteStores, item: ItemRef): Promise<void> {
+  await stores.attempts.sleep(OPEN_DURATION_MS);
   await invalidate(stores, item);
 }

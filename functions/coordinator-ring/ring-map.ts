@@ -11,7 +11,7 @@ import {
   parseConfiguration,
 } from "../../shared/protocols/coordinator-ring/configuration.ts";
 import {
-  DELETED_REPORT_MS,
+  DELETION_REPORT_INTERVAL_MS,
   type RingMap,
   type RingReportKind,
   ringError,
@@ -44,88 +44,95 @@ const MAP_TTL_MS = 5_000;
 /** If the cached map is older than this, a request waits for a new map, because the leaders may have changed. */
 const MAP_TTL_MS_MAX = 30_000;
 /** Minimum interval between background refreshes. */
-const RENEW_MS = 500;
+const BACKGROUND_REFRESH_INTERVAL_MS = 500;
 /** Minimum interval between blocking refreshes after a node has failed. */
-const REFRESH_MS = 50;
+const BLOCKING_REFRESH_INTERVAL_MS = 50;
 /** Minimum interval between reports of the same failure. */
-const REPORT_MS = 200;
+const REPORT_INTERVAL_MS = 200;
 /** Minimum interval between reports that a node responds again. The map takes a while to show that the node is back. */
-const RETURNED_MS = 5_000;
+const RETURN_REPORT_INTERVAL_MS = 5_000;
 const REPORTS_MAX = 1_000;
 /** A node that did not respond is avoided for this long, even if the coordinator considers it alive. */
-const DOUBT_MS = 1_000;
+const AVOID_FAILED_NODE_MS = 1_000;
 
 /** An isolate's cached map, shared by its requests. */
 export class RingMapCache {
   #texts: readonly string[] = [];
   #configurations: (Configuration | undefined)[] = [];
-  #down: ReadonlySet<string> = new Set();
+  #downNodes: ReadonlySet<string> = new Set();
   #requestedAtMs = Number.NEGATIVE_INFINITY;
-  #isSuspect = false;
+  #mayBeStale = false;
   /** The last call to the coordinator failed. */
   #isCoordinatorDown = false;
   #renewedAtMs = Number.NEGATIVE_INFINITY;
-  readonly #reports = new Map<string, number>();
+  readonly #reportedAtMs = new Map<string, number>();
   /** Reports to send when the coordinator next responds. */
-  readonly #postponed = new Map<string, Report>();
+  readonly #postponedReports = new Map<string, Report>();
   /** When each node last failed to respond. */
-  readonly #silentAtMs = new Map<string, number>();
+  readonly #failedAtMs = new Map<string, number>();
 
   /** Returns a view of the map for one request. */
   mapFor(source: MapSource, clock: Clock): RingMap {
     return {
-      configurationOf: async (partition, beyond) => {
-        const known = this.#configurationOf(partition);
-        if (known !== null && known.epoch > beyond && !this.#mustRefresh(clock())) {
-          this.#renew(source, clock());
-          return known;
+      configurationOf: async (partition, staleEpoch) => {
+        const cached = this.#configurationOf(partition);
+        if (cached !== null && cached.epoch > staleEpoch && !this.#mustRefresh(clock())) {
+          this.#refreshInBackground(source, clock());
+          return cached;
         }
-        const found = await this.#refreshed(source, clock, partition);
-        if (found === null) throw ringError("NO_LEADER", "not_applied");
-        if (found.epoch <= beyond) {
-          this.#report(source, clock(), { partition, node: found.leader, news: "ahead" });
+        const refreshed = await this.#refreshAndGet(source, clock, partition);
+        if (refreshed === null) throw ringError("NO_LEADER", "not_applied");
+        if (refreshed.epoch <= staleEpoch) {
+          this.#report(source, clock(), { partition, node: refreshed.leader, news: "ahead" });
           throw ringError("STALE_EPOCH", "not_applied");
         }
-        return found;
+        return refreshed;
       },
       isDoubtful: (node) => {
-        const silentAtMs = this.#silentAtMs.get(node);
-        const isSilent = silentAtMs !== undefined && Math.abs(clock() - silentAtMs) < DOUBT_MS;
-        return isSilent || this.#down.has(node);
+        const failedAtMs = this.#failedAtMs.get(node);
+        const hasFailedRecently =
+          failedAtMs !== undefined && Math.abs(clock() - failedAtMs) < AVOID_FAILED_NODE_MS;
+        return hasFailedRecently || this.#downNodes.has(node);
       },
       reportFailure: (partition, node, failure) => {
-        if (failure !== "absent") this.#silentAtMs.set(node, clock());
-        const isKnown = failure !== "absent" && this.#down.has(node);
+        if (failure !== "absent") this.#failedAtMs.set(node, clock());
+        const isKnownDown = failure !== "absent" && this.#downNodes.has(node);
         const isFollower = this.#configurationOf(partition)?.leader !== node;
-        this.#isSuspect ||= failure !== "behind" && !(isKnown && isFollower);
+        this.#mayBeStale ||= failure !== "behind" && !(isKnownDown && isFollower);
         const report = { partition, node, news: failure };
-        if (!isKnown) this.#report(source, clock(), report);
+        if (!isKnownDown) this.#report(source, clock(), report);
         else if (failure === "behind") this.#postpone(report);
         // The node is down but is still the leader, because too few other nodes were available for an election. Report
         // it again, since one of those nodes may be back.
-        else if (!isFollower) this.#report(source, clock(), report, RETURNED_MS);
+        else if (!isFollower) this.#report(source, clock(), report, RETURN_REPORT_INTERVAL_MS);
       },
       reportResponse: (partition, node) => {
-        if (!this.#down.has(node)) return;
-        this.#report(source, clock(), { partition, node, news: "returned" }, RETURNED_MS);
+        if (!this.#downNodes.has(node)) return;
+        this.#report(
+          source,
+          clock(),
+          { partition, node, news: "returned" },
+          RETURN_REPORT_INTERVAL_MS,
+        );
       },
       reportDeleted: (partition, inMs = 0) => {
-        const expiry = inMs < DELETED_REPORT_MS ? {} : { inMs: roundDownTtl(inMs) };
+        const expiry = inMs < DELETION_REPORT_INTERVAL_MS ? {} : { inMs: roundDownTtl(inMs) };
         const report = { partition, node: "", news: "deleted", ...expiry } as const;
-        this.#report(source, clock(), report, DELETED_REPORT_MS);
+        this.#report(source, clock(), report, DELETION_REPORT_INTERVAL_MS);
       },
     };
   }
 
   #mustRefresh(nowMs: number): boolean {
     const ageMs = nowMs - this.#requestedAtMs;
-    const isOld = ageMs < 0 || ageMs >= (this.#isSuspect ? REFRESH_MS : MAP_TTL_MS_MAX);
+    const isOld =
+      ageMs < 0 || ageMs >= (this.#mayBeStale ? BLOCKING_REFRESH_INTERVAL_MS : MAP_TTL_MS_MAX);
     return isOld && !this.#isCoordinatorDown;
   }
 
-  #renew(source: MapSource, nowMs: number): void {
-    const isYoung = !this.#isCoordinatorDown && nowMs - this.#requestedAtMs < MAP_TTL_MS;
-    if (isYoung || Math.abs(nowMs - this.#renewedAtMs) < RENEW_MS) return;
+  #refreshInBackground(source: MapSource, nowMs: number): void {
+    const isFresh = !this.#isCoordinatorDown && nowMs - this.#requestedAtMs < MAP_TTL_MS;
+    if (isFresh || Math.abs(nowMs - this.#renewedAtMs) < BACKGROUND_REFRESH_INTERVAL_MS) return;
     this.#renewedAtMs = nowMs;
     source.mapLater((map) => {
       this.#store(map, nowMs);
@@ -133,7 +140,7 @@ export class RingMapCache {
     });
   }
 
-  async #refreshed(
+  async #refreshAndGet(
     source: MapSource,
     clock: Clock,
     partition: number,
@@ -156,41 +163,42 @@ export class RingMapCache {
     if (texts.length === 0 || requestedAtMs < this.#requestedAtMs) return;
     this.#texts = texts;
     this.#configurations = [];
-    this.#down = new Set(down);
+    this.#downNodes = new Set(down);
     this.#requestedAtMs = requestedAtMs;
-    this.#isSuspect = false;
+    this.#mayBeStale = false;
   }
 
   #configurationOf(partition: number): Configuration | null {
     const text = this.#texts[partition];
     if (text === undefined) return null;
-    const known = this.#configurations[partition] ?? parseConfiguration(text);
-    this.#configurations[partition] = known;
-    return known;
+    const cached = this.#configurations[partition] ?? parseConfiguration(text);
+    this.#configurations[partition] = cached;
+    return cached;
   }
 
-  #report(source: MapSource, nowMs: number, report: Report, everyMs = REPORT_MS): void {
+  #report(source: MapSource, nowMs: number, report: Report, intervalMs = REPORT_INTERVAL_MS): void {
     const name = reportKey(report);
-    const lastMs = this.#reports.get(name) ?? Number.NEGATIVE_INFINITY;
-    if (Math.abs(nowMs - lastMs) < everyMs) {
+    const lastMs = this.#reportedAtMs.get(name) ?? Number.NEGATIVE_INFINITY;
+    if (Math.abs(nowMs - lastMs) < intervalMs) {
       if (report.news === "behind") this.#postpone(report);
       return;
     }
-    if (this.#reports.size >= REPORTS_MAX) this.#reports.clear();
-    this.#reports.set(name, nowMs);
+    if (this.#reportedAtMs.size >= REPORTS_MAX) this.#reportedAtMs.clear();
+    this.#reportedAtMs.set(name, nowMs);
     source.report(report, () => this.#postpone(report));
   }
 
   #postpone(report: Report): void {
-    if (this.#postponed.size < REPORTS_MAX) this.#postponed.set(reportKey(report), report);
+    if (this.#postponedReports.size < REPORTS_MAX)
+      this.#postponedReports.set(reportKey(report), report);
   }
 
   #sendPostponed(source: MapSource): void {
-    const reports = [...this.#postponed.values()];
-    this.#postponed.clear();
+    const reports = [...this.#postponedReports.values()];
+    this.#postponedReports.clear();
     for (const report of reports) {
       // A node that is down is fully synchronized when it returns, so it needs no report.
-      if (!this.#down.has(report.node)) source.report(report, () => this.#postpone(report));
+      if (!this.#downNodes.has(report.node)) source.report(report, () => this.#postpone(report));
     }
   }
 }
@@ -200,9 +208,9 @@ function reportKey({ partition, node, news, inMs = 0 }: Report): string {
 }
 
 /**
- * Rounds `ms` down to `DELETED_REPORT_MS` times a power of two, so that one report covers all values with a similar
+ * Rounds `ms` down to `DELETION_REPORT_INTERVAL_MS` times a power of two, so that one report covers all values with a similar
  * TTL.
  */
 function roundDownTtl(ms: number): number {
-  return DELETED_REPORT_MS * 2 ** Math.floor(Math.log2(ms / DELETED_REPORT_MS));
+  return DELETION_REPORT_INTERVAL_MS * 2 ** Math.floor(Math.log2(ms / DELETION_REPORT_INTERVAL_MS));
 }

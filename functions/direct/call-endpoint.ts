@@ -8,7 +8,7 @@ import { onAbort } from "../../shared/client/abortable.ts";
 import type { ApiRequest } from "../../shared/client/request.ts";
 import type { ApiResult, ResponseLike } from "../../shared/client/response.ts";
 import type { WorkerEnv } from "../../shared/config/read-binding.ts";
-import { outliving } from "../http/client-disconnect.ts";
+import { surviveDisconnect } from "../http/client-disconnect.ts";
 import type { Endpoint, IncomingBody, IncomingCall } from "../http/endpoint.ts";
 import { type CallResult, perform, recordMetrics } from "../http/perform.ts";
 import { tooLarge } from "../http/problems/common-problems.ts";
@@ -49,9 +49,9 @@ export async function callEndpoint(
   // Look up `waitUntil` in advance, because an abort ends the call immediately and cannot wait for the lookup.
   if (signal !== undefined) await findWaitUntil();
   signal?.throwIfAborted();
-  let registering: Promise<void> | undefined;
+  let pendingKeepAlive: Promise<void> | undefined;
   const waitUntil = (work: Promise<unknown>) => {
-    registering = keepAlive(work) ?? registering;
+    pendingKeepAlive = keepAlive(work) ?? pendingKeepAlive;
   };
   const startedAtMs = performance.now();
   const { operation, takesBytes = false } = endpoint.spec;
@@ -67,7 +67,7 @@ export async function callEndpoint(
     // Release a lock or messages that arrived after the caller stopped waiting.
     if (outcome.reply.kind === "late" && signal?.aborted) outcome.reply.giveBack();
     const result = toApiResult(outcome);
-    return registering === undefined ? result : registering.then(() => result);
+    return pendingKeepAlive === undefined ? result : pendingKeepAlive.then(() => result);
   });
   if (signal === undefined) return await pending;
   return await new Promise((resolve, reject) => {
@@ -80,9 +80,9 @@ export async function callEndpoint(
 }
 
 /** Runs `work` and keeps it alive even if the current request ends first. */
-export async function outlivingRequest<Result>(work: () => Promise<Result>): Promise<Result> {
+export async function runWithKeepAlive<Result>(work: () => Promise<Result>): Promise<Result> {
   const waitUntil = await findWaitUntil();
-  return await outliving({ waitUntil }, work());
+  return await surviveDisconnect({ waitUntil }, work());
 }
 
 function toApiResult({ reply, headers }: CallResult): ApiResult {
@@ -94,9 +94,9 @@ function toApiResult({ reply, headers }: CallResult): ApiResult {
     case "late":
       return { data: JSON.parse(reply.json()) };
     case "json_text":
-      return { data: JSON.parse(reply.text), response: responseLike(reply.text, headers) };
+      return { data: JSON.parse(reply.text), response: toResponseLike(reply.text, headers) };
     case "content": {
-      const response = responseLike(reply.content, {
+      const response = toResponseLike(reply.content, {
         ...headers,
         "Content-Type": reply.contentType,
       });
@@ -115,7 +115,7 @@ const ENCODER = new TextEncoder();
  * Builds a minimal stand-in for a `Response`, because a real one costs more than the rest of the call. Its header
  * lookup is case-sensitive.
  */
-function responseLike(body: ContentReply["content"], headers: ReplyHeaders): ResponseLike {
+function toResponseLike(body: ContentReply["content"], headers: ReplyHeaders): ResponseLike {
   return {
     ok: true,
     headers: { get: (name) => headers[name] ?? null },
@@ -189,11 +189,11 @@ class DirectCall implements IncomingCall {
 /** Converts parameter values to the strings that a URL would carry. */
 function toStrings(
   values: Readonly<Record<string, unknown>> = {},
-  isTaken: (name: string) => boolean = () => true,
+  shouldInclude: (name: string) => boolean = () => true,
 ): Record<string, string> {
   const texts: Record<string, string> = {};
   for (const [name, value] of Object.entries(values)) {
-    if (value !== undefined && isTaken(name)) texts[name] = String(value);
+    if (value !== undefined && shouldInclude(name)) texts[name] = String(value);
   }
   return texts;
 }

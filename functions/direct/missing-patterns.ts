@@ -31,8 +31,8 @@ export function missingPattern(id: string | undefined): Problem {
 }
 
 /** Builds a prototype with a failing stub for each member of the patterns that were left out. */
-export function missingMembers(givenIds: readonly string[]): object {
-  const missing = Object.entries(PATTERN_OF_MEMBER).filter(([, id]) => !givenIds.includes(id));
+export function createMissingMemberStubs(includedIds: readonly string[]): object {
+  const missing = Object.entries(PATTERN_OF_MEMBER).filter(([, id]) => !includedIds.includes(id));
   if (missing.length === 0) return Object.prototype;
   return Object.fromEntries(missing.map(([member, id]) => [member, failingStub(id)]));
 }

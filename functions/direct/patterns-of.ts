@@ -18,8 +18,8 @@ import type { Pattern } from "../http/hono/pattern-type.ts";
 import { isSubrequestProblem } from "../http/problems/store-limits.ts";
 import { type Caller, toPrincipal } from "../http/request/principal.ts";
 import { assertEnv } from "../runtime/assert-env.ts";
-import { callEndpoint, findEndpoint, outlivingRequest } from "./call-endpoint.ts";
-import { missingMembers } from "./missing-patterns.ts";
+import { callEndpoint, findEndpoint, runWithKeepAlive } from "./call-endpoint.ts";
+import { createMissingMemberStubs } from "./missing-patterns.ts";
 import { routeDispatcher } from "./request.ts";
 
 export interface PatternsOptions extends Pick<Caller, "tenant"> {
@@ -37,26 +37,26 @@ export interface PatternsOptions extends Pick<Caller, "tenant"> {
 export function patternsOf<Id extends keyof PatternMembers>(
   ...given: readonly Pattern<Id>[]
 ): (env: unknown, options?: PatternsOptions) => Pick<Kv, PatternMembers[Id]> & RequestApi<Id> {
-  const serviceIn = createDirectService(given);
-  const missing = missingMembers(given.map(({ id }) => id));
-  const membersIn = (env: WorkerEnv, options: PatternsOptions): object => {
-    const service = serviceIn(env, options);
+  const createService = createDirectService(given);
+  const missing = createMissingMemberStubs(given.map(({ id }) => id));
+  const createMembers = (env: WorkerEnv, options: PatternsOptions): object => {
+    const service = createService(env, options);
     const apis = given.map(({ methods }) => methods(service as never));
     const { lock, ...kv }: Partial<Kv> = Object.assign({}, ...apis);
     const caller = toCaller(options);
     const request = requester(routeDispatcher(service, { patterns: given, env, caller }));
-    return { ...kv, ...(lock && { lock: outlivingLock(lock) }), request };
+    return { ...kv, ...(lock && { lock: withKeepAlive(lock) }), request };
   };
-  const withoutOptions = new WeakMap<WorkerEnv, object>();
+  const defaultMembersByEnv = new WeakMap<WorkerEnv, object>();
   return (maybeEnv, options) => {
     const env = maybeEnv ?? NO_ENV;
     assertEnv(env, "patterns(env)");
     checkOptions("patterns", options, ["tenant"]);
     const members =
       options === undefined
-        ? (withoutOptions.get(env) ?? membersIn(env, {}))
-        : membersIn(env, options);
-    if (options === undefined) withoutOptions.set(env, members);
+        ? (defaultMembersByEnv.get(env) ?? createMembers(env, {}))
+        : createMembers(env, options);
+    if (options === undefined) defaultMembersByEnv.set(env, members);
     return Object.assign(Object.create(missing), members);
   };
 }
@@ -71,8 +71,8 @@ const NO_ENV = {};
  * Keeps a locked section running after its request ends. Otherwise the work would stop half-way, and the lock would
  * stay held.
  */
-function outlivingLock(lock: Kv["lock"]): Kv["lock"] {
-  return (...given) => outlivingRequest(() => lock(...given));
+function withKeepAlive(lock: Kv["lock"]): Kv["lock"] {
+  return (...given) => runWithKeepAlive(() => lock(...given));
 }
 
 const REDIS_SETTINGS = ["UPSTASH_REDIS_REST_URL", "UPSTASH_REDIS_REST_TOKEN"];
@@ -119,7 +119,9 @@ function endpointsById(pattern: Pattern<string>): [id: string, () => Map<string,
   }
   const byRoute = once(() => {
     const endpoints = pattern.endpoints() as readonly Endpoint[];
-    return new Map(endpoints.map((one) => [`${one.method} /${pattern.id}${one.path}`, one]));
+    return new Map(
+      endpoints.map((endpoint) => [`${endpoint.method} /${pattern.id}${endpoint.path}`, endpoint]),
+    );
   });
   return [pattern.id, byRoute];
 }

@@ -11,10 +11,10 @@
 import type { LockServer } from "../../durable-objects/distributed-lock/lock-server.ts";
 import type { ExtendLeaseResult } from "../../durable-objects/distributed-lock/lock-space.ts";
 import type {
-  Acquired,
+  AcquireOutcome,
   AcquireRequest,
+  CallCost,
   CallRef,
-  Effort,
   Grant,
 } from "../../durable-objects/distributed-lock/queue/lock-queue.ts";
 import {
@@ -73,43 +73,43 @@ export interface AcquireOptions
   readonly requestId: string | null;
 }
 
-export interface Held extends Grant, Pick<Effort, "hasWaited"> {
+export interface HeldLease extends Grant, Pick<CallCost, "hasWaited"> {
   /** Ends the lease because the response did not reach the caller. The request can then be retried. */
   readonly giveBack: () => void;
 }
 
-export type AcquireOutcome = Held | Exclude<Acquired, Grant>;
+export type AcquireCallResult = HeldLease | Exclude<AcquireOutcome, Grant>;
 
 /**
  * Backoff between the calls of one request. The first delay is short, because a restarted object waits only briefly for
  * its earlier waiters. The delays grow, so that 10,000 waiting requests do not overload a slow object.
  */
-const PAUSE_MS_FIRST = 40;
-const PAUSE_MS_MAX = 200;
+const BACKOFF_FIRST_MS = 40;
+const BACKOFF_MAX_MS = 200;
 const CALLS_MAX = 50;
 
-const pauseMs = (calls: number, random: Random): number =>
-  random() * exponentialDelayMs(calls - 1, { firstMs: PAUSE_MS_FIRST, maxMs: PAUSE_MS_MAX });
+const backoffMs = (calls: number, random: Random): number =>
+  random() * exponentialDelayMs(calls - 1, { firstMs: BACKOFF_FIRST_MS, maxMs: BACKOFF_MAX_MS });
 
 /** Returns functions that send an acquire request and withdraw it. */
 function prepareRequest(
   context: LockContext,
-  { requestId, locks: requested, ...params }: AcquireOptions,
+  { requestId, locks: requestedLocks, ...params }: AcquireOptions,
 ) {
   const { space } = context;
-  const locks = [...new Set(requested)].sort();
+  const locks = [...new Set(requestedLocks)].sort();
   const [lock = ""] = locks;
   const [call, id] = [context.newId(), requestId ?? context.newId()];
-  const isSeveral = locks.length > 1;
+  const isMultiLock = locks.length > 1;
   // Scopes the request ID to this set of locks, just as a single-lock ID is scoped to its lock. Lock names contain no
   // commas.
-  const request = isSeveral ? [...locks, id].join() : id;
+  const request = isMultiLock ? [...locks, id].join() : id;
   const args = { ...params, lock, request, call, isRemembered: requestId !== null };
   const ref: CallRef = { lock, owner: params.owner, request, call };
   return {
     send: (waitedMs: number) =>
       context.callSpace((stub) =>
-        isSeveral
+        isMultiLock
           ? stub.acquireAll(space, { ...args, locks, waitedMs })
           : stub.acquire(space, { ...args, waitedMs }),
       ),
@@ -126,7 +126,7 @@ export async function acquire(
   context: LockContext,
   params: AcquireOptions,
   signal: AbortSignal,
-): Promise<AcquireOutcome> {
+): Promise<AcquireCallResult> {
   if (signal.aborted) return { kind: "left" };
   const { clock, sleep, random, deadline } = context.attempts;
   const { send, leave } = prepareRequest(context, params);
@@ -149,16 +149,18 @@ export async function acquire(
       }
       const isTransient = result.kind === "too_few_nodes" && result.refusal === undefined;
       if (!isTransient || !canRetry) return result;
-      await sleep(pauseMs(calls, random));
+      await sleep(backoffMs(calls, random));
     } catch (error) {
-      const ms = pauseMs(calls, random);
+      const delayMs = backoffMs(calls, random);
       const isLast =
-        calls === CALLS_MAX || isUpstreamSubrequestLimit(error) || deadline.remainingMs() <= ms;
+        calls === CALLS_MAX ||
+        isUpstreamSubrequestLimit(error) ||
+        deadline.remainingMs() <= delayMs;
       if (!(error instanceof UpstreamError) || isLast || signal.aborted) {
         leave();
         throw error;
       }
-      await sleep(ms);
+      await sleep(delayMs);
     }
   }
 }
@@ -167,7 +169,7 @@ export async function acquire(
  * Extends a lease, given any of its locks. Retries while too few nodes respond, which is safe because a heartbeat never
  * shortens a lease.
  */
-export async function keep(
+export async function extendLease(
   { space, callSpace, attempts, countTrips }: LockContext,
   lock: string,
   lease: string,
@@ -185,12 +187,12 @@ export async function keep(
     const hasTime = deadline.remainingMs() > RETRY_TIME_MIN_MS;
     const isTransient = renewal.kind === "too_few_nodes" && renewal.refusal === undefined;
     if (!isTransient || !hasTime) return renewal;
-    await sleep(pauseMs(calls, random));
+    await sleep(backoffMs(calls, random));
   }
 }
 
 /** Subtracts the network time from the lease's remaining time. `callMs` is the total duration of the call. */
-function subtractTravelTime<Result extends Effort & { readonly expiresInMs: number }>(
+function subtractTravelTime<Result extends CallCost & { readonly expiresInMs: number }>(
   result: Result,
   callMs: number,
 ): Result {
@@ -198,7 +200,7 @@ function subtractTravelTime<Result extends Effort & { readonly expiresInMs: numb
   return { ...result, expiresInMs: Math.max(0, result.expiresInMs - travelMs) };
 }
 
-export type Released = "released" | "not_held" | "ambiguous";
+export type ReleaseOutcome = "released" | "not_held" | "ambiguous";
 
 /**
  * Releases a lease with all its locks, given any one of them. `ambiguous` means that the lease is not held, possibly
@@ -208,7 +210,7 @@ export async function release(
   context: LockContext,
   lock: string,
   lease: string,
-): Promise<Released> {
+): Promise<ReleaseOutcome> {
   const op = context.newId();
   const { reply, wasAmbiguous } = await attemptWrite(
     "durable-object",
@@ -229,13 +231,13 @@ async function raceDisconnect<Result>(
   result: Promise<Result>,
 ): Promise<Result | null> {
   let stop = () => {};
-  const gone = new Promise<null>((resolve) => {
+  const disconnected = new Promise<null>((resolve) => {
     stop = () => resolve(null);
     signal.addEventListener("abort", stop);
     if (signal.aborted) stop();
   });
   try {
-    return await Promise.race([result, gone]);
+    return await Promise.race([result, disconnected]);
   } finally {
     signal.removeEventListener("abort", stop);
   }

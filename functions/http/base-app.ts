@@ -2,7 +2,7 @@ import { Hono } from "hono";
 import { getPath } from "hono/utils/url";
 import type { DepsFor } from "../runtime/deps.ts";
 import type { AppEnv } from "./app-env.ts";
-import { unmatched } from "./not-found.ts";
+import { handleUnmatched } from "./not-found.ts";
 import { toProblem } from "./problems/common-problems.ts";
 import { requestMiddleware } from "./request-middleware.ts";
 import { respond, toErrorResult } from "./respond.ts";
@@ -23,5 +23,5 @@ export function baseApp(
   return app
     .use(requestMiddleware(depsFor))
     .onError((error, c) => respond(c, toErrorResult(c, toProblem(error, c.get("deps")))))
-    .notFound((c) => unmatched(c, app.router, app.routes));
+    .notFound((c) => handleUnmatched(c, app.router, app.routes));
 }

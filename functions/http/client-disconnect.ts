@@ -12,9 +12,9 @@ import type { Deps } from "../runtime/deps.ts";
 import type { LateReply } from "./reply.ts";
 
 /** A long poll that takes at least this long is treated as having waited, whatever the time was spent on. */
-const SLOW_MS = 100;
+const WAIT_THRESHOLD_MS = 100;
 /** The number of padding bytes, which are written one at a time. */
-export const PROBES = 3;
+export const PROBE_COUNT = 3;
 
 /**
  * Whether the client may have disconnected unnoticed. That is possible after any wait, however short, because a
@@ -27,7 +27,7 @@ export function mayHaveDisconnected({
   hasWaited: boolean;
   tookMs: number;
 }): boolean {
-  return hasWaited || tookMs >= SLOW_MS;
+  return hasWaited || tookMs >= WAIT_THRESHOLD_MS;
 }
 
 /** Whether the client is still connected. Call this after writing each probe. */
@@ -40,7 +40,7 @@ export async function isStillConnected(signal: AbortSignal): Promise<boolean> {
 }
 
 /** Keeps `work` running if the client disconnects. The platform cancels all other work of the request immediately. */
-export function outliving<Result>(
+export function surviveDisconnect<Result>(
   { waitUntil }: Pick<Deps, "waitUntil">,
   work: Promise<Result>,
 ): Promise<Result> {
@@ -57,8 +57,8 @@ export function sendIfConnected(
   signal: AbortSignal,
   { waitUntil }: Pick<Deps, "waitUntil">,
 ): ReadableStream {
-  const announced = json();
-  const bytes = ENCODER.encode(" ".repeat(PROBES) + announced);
+  const initialJson = json();
+  const bytes = ENCODER.encode(" ".repeat(PROBE_COUNT) + initialJson);
   const { readable, writable } = new FixedLengthStream(bytes.length);
   const writer = writable.getWriter();
   const sendProbe = (probe: number) =>
@@ -67,14 +67,14 @@ export function sendIfConnected(
       () => false,
     );
   const send = async () => {
-    for (let probe = 0; probe < PROBES; probe += 1) {
+    for (let probe = 0; probe < PROBE_COUNT; probe += 1) {
       if (await sendProbe(probe)) continue;
       giveBack();
       return await writer.abort();
     }
-    const rest = bytes.subarray(PROBES);
+    const rest = bytes.subarray(PROBE_COUNT);
     const text = json();
-    if (text !== announced) ENCODER.encodeInto(text, rest.fill(SPACE));
+    if (text !== initialJson) ENCODER.encodeInto(text, rest.fill(SPACE));
     await writer.write(rest);
     await writer.close();
   };

@@ -7,7 +7,7 @@
  * This module adds headers to the existing response instead.
  */
 import type { Context } from "hono";
-import { isListed } from "../../shared/config/origins.ts";
+import { isOriginAllowed } from "../../shared/config/origins.ts";
 import type { AppEnv } from "./app-env.ts";
 import {
   DEADLINE,
@@ -66,12 +66,12 @@ const EXPOSED_HEADERS = [
  * `Allow` header.
  */
 export function applyCors(c: Context<AppEnv>, origins: readonly string[]): void {
-  const isAny = origins.includes("*");
-  if (!isAny) c.res.headers.append("Vary", "Origin");
+  const allowsAnyOrigin = origins.includes("*");
+  if (!allowsAnyOrigin) c.res.headers.append("Vary", "Origin");
   const origin = foreignOrigin(c);
   if (origin === null) return;
-  if (isAny) allow(c, "*");
-  else if (isListed(origins, { origin, url: c.get("url") })) allow(c, origin);
+  if (allowsAnyOrigin) setAllowHeaders(c, "*");
+  else if (isOriginAllowed(origins, { origin, url: c.get("url") })) setAllowHeaders(c, origin);
 }
 
 /** Like `applyCors`, for calls that carry a session cookie. `origins` must be listed explicitly, without `*`. */
@@ -80,9 +80,9 @@ export function applySessionCors(c: Context<AppEnv>, origins: readonly string[])
   if (origins.length === 0) return;
   c.res.headers.append("Vary", "Origin");
   const origin = foreignOrigin(c);
-  if (origin === null || !isListed(origins, { origin, url: c.get("url") })) return;
+  if (origin === null || !isOriginAllowed(origins, { origin, url: c.get("url") })) return;
   c.res.headers.set("Access-Control-Allow-Credentials", "true");
-  allow(c, origin);
+  setAllowHeaders(c, origin);
 }
 
 /**
@@ -94,7 +94,7 @@ function foreignOrigin(c: Context<AppEnv>): string | null {
   return origin === undefined || c.get("url").startsWith(`${origin}/`) ? null : origin;
 }
 
-function allow(c: Context<AppEnv>, origin: string): void {
+function setAllowHeaders(c: Context<AppEnv>, origin: string): void {
   const { headers } = c.res;
   headers.set("Access-Control-Allow-Origin", origin);
   const isPreflight =

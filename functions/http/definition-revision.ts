@@ -33,11 +33,11 @@ export const SAME_REVISION: ProblemEntry = {
 /**
  * Builds the details of a `same_revision` problem.
  *
- * @param thing such as `policy "api"`
+ * @param resource such as `policy "api"`
  * @param errors the fields of the body that differ
  */
-export function sameRevision(thing: string, errors: readonly FieldError[]): ProblemDetails {
+export function sameRevision(resource: string, errors: readonly FieldError[]): ProblemDetails {
   const fields = errors.map(({ at }) => at.replace("body.", "")).join(", ");
-  const detail = `The ${thing} is stored with the same revision, but differs in ${fields}. Nothing was changed. Raise \`revision\` to replace it.`;
+  const detail = `The ${resource} is stored with the same revision, but differs in ${fields}. Nothing was changed. Raise \`revision\` to replace it.`;
   return { detail, errors };
 }

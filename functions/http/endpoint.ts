@@ -145,29 +145,31 @@ export interface Call<Params = unknown, Query = unknown, Body = unknown>
   addCookie(cookie: string): void;
 }
 
-type Checked<Schema> = Schema extends z.ZodType ? z.output<Schema> : unknown;
+type SchemaOutput<Schema> = Schema extends z.ZodType ? z.output<Schema> : unknown;
 
 export type CallOf<Spec extends EndpointSpec> = Call<
-  Checked<Spec["params"]>,
-  Checked<Spec["query"]>,
-  Checked<Spec["body"]>
+  SchemaOutput<Spec["params"]>,
+  SchemaOutput<Spec["query"]>,
+  SchemaOutput<Spec["body"]>
 >;
 
 /** The replies that a handler may return under the given declaration. */
-export type ReplyOf<Spec extends EndpointSpec> = OtherReply | OrAny<DeclaredJson<Spec["replies"]>>;
+export type ReplyOf<Spec extends EndpointSpec> =
+  | OtherReply
+  | OrAnyJson<DeclaredJson<Spec["replies"]>>;
 
 /** Allows any JSON if the declaration has no response schema. */
-type OrAny<Json> = [Json] extends [never] ? JsonReply : Json;
+type OrAnyJson<Json> = [Json] extends [never] ? JsonReply : Json;
 
 type DeclaredJson<Replies> = {
   [Status in keyof Replies & number]: Replies[Status] extends { readonly schema: infer Schema }
-    ? JsonReply<Frozen<Checked<Schema>>, Status>
+    ? JsonReply<DeepReadonly<SchemaOutput<Schema>>, Status>
     : never;
 }[keyof Replies & number];
 
 /** Reply data is never mutated, so a handler may return read-only arrays. */
-type Frozen<Data> = Data extends object
-  ? { readonly [Key in keyof Data]: Frozen<Data[Key]> }
+type DeepReadonly<Data> = Data extends object
+  ? { readonly [Key in keyof Data]: DeepReadonly<Data[Key]> }
   : Data;
 
 export interface ReplySpec {

@@ -6,7 +6,7 @@
 import { type Context, Hono, type MiddlewareHandler } from "hono";
 import type { RouterRoute } from "hono/types";
 import type { Config } from "../../shared/config/config.ts";
-import type { SettingFault } from "../../shared/config/read-binding.ts";
+import type { SettingError } from "../../shared/config/read-binding.ts";
 import { PLAIN_NAME, PLAIN_NAME_RULE } from "../../shared/kernel/name-rule.ts";
 import type { Deps } from "../runtime/deps.ts";
 import type { AppEnv } from "./app-env.ts";
@@ -17,7 +17,7 @@ import {
   badPath,
   invalid,
   malformedJson,
-  otherTenant,
+  tenantSwitchDenied,
   tooLarge,
   unauthorized,
   unsupportedEncoding,
@@ -55,18 +55,18 @@ export function validationMiddleware(spec: EndpointSpec): MiddlewareHandler<AppE
       c.set("call", call);
       return empty(204);
     };
-    const checked = await performRequest(c, { spec, handle });
-    return checked.reply instanceof ErrorReply ? respond(c, checked) : await next();
+    const result = await performRequest(c, { spec, handle });
+    return result.reply instanceof ErrorReply ? respond(c, result) : await next();
   });
 }
 
 /** The property under which a Hono handler carries its declaration, for the OpenAPI document. */
 const ENDPOINT: unique symbol = Symbol("endpoint");
 
-type Declared = Pick<Endpoint, "spec">;
+type SpecHolder = Pick<Endpoint, "spec">;
 
 function attachSpec(
-  endpoint: Declared,
+  endpoint: SpecHolder,
   handler: MiddlewareHandler<AppEnv>,
 ): MiddlewareHandler<AppEnv> {
   return Object.assign(handler, { [ENDPOINT]: endpoint });
@@ -74,7 +74,7 @@ function attachSpec(
 
 /** The declaration that a route carries; null for plain middleware. */
 export function getEndpointSpec(route: Pick<RouterRoute, "handler">): EndpointSpec | null {
-  return (route.handler as { readonly [ENDPOINT]?: Declared })[ENDPOINT]?.spec ?? null;
+  return (route.handler as { readonly [ENDPOINT]?: SpecHolder })[ENDPOINT]?.spec ?? null;
 }
 
 function performRequest(
@@ -114,11 +114,11 @@ class HttpCall implements IncomingCall {
   }
 
   caller(): Principal | ErrorReply {
-    const found = this.#c.get("caller");
-    if (found === undefined) return callerByKey(this.#c);
-    return found.kind === "known"
-      ? found.principal
-      : unauthorized(found.kind, this.header("Authorization"));
+    const authentication = this.#c.get("caller");
+    if (authentication === undefined) return callerByKey(this.#c);
+    return authentication.kind === "known"
+      ? authentication.principal
+      : unauthorized(authentication.kind, this.header("Authorization"));
   }
 
   header(name: string): string | undefined {
@@ -132,8 +132,9 @@ class HttpCall implements IncomingCall {
   async body(bytesMax: number, hasRoomFor: HasRoomFor): Promise<IncomingBody> {
     const { takesBytes } = this.#spec;
     const contentType = takesBytes ? undefined : this.header("Content-Type");
-    const typeFault = contentType === undefined ? null : jsonTypeFault(contentType);
-    if (typeFault !== null) return unsupportedMediaType(typeFault);
+    const contentTypeError =
+      contentType === undefined ? null : validateJsonContentType(contentType);
+    if (contentTypeError !== null) return unsupportedMediaType(contentTypeError);
     const request = decodedRequest(this.#c.req.raw);
     if (request === null) return unsupportedEncoding();
     if (takesBytes) {
@@ -155,21 +156,23 @@ export function callerByKey(c: Context<AppEnv>): Principal | ErrorReply {
   const { config, keyring, clock } = c.get("deps");
   if (keyring === null) throw new NotConfigured(explainMissingKeys(config));
   const authorization = c.req.header("Authorization");
-  const found = authenticate(keyring, authorization, clock());
-  if (found.kind !== "known") return unauthorized(found.kind, authorization);
+  const authentication = authenticate(keyring, authorization, clock());
+  if (authentication.kind !== "known") return unauthorized(authentication.kind, authorization);
   const tenant = c.req.header("Kv-Tenant");
-  return tenant === undefined ? found.principal : inTenant(found.principal, tenant);
+  return tenant === undefined
+    ? authentication.principal
+    : switchTenant(authentication.principal, tenant);
 }
 
 /** Applies the key's scopes to the tenant named in the `Kv-Tenant` header, if the key is allowed to switch tenants. */
-function inTenant(principal: Principal, tenant: string): Principal | ErrorReply {
+function switchTenant(principal: Principal, tenant: string): Principal | ErrorReply {
   if (tenant === principal.tenant) return principal;
-  if (!principal.isForAnyTenant) return otherTenant();
+  if (!principal.isForAnyTenant) return tenantSwitchDenied();
   if (PLAIN_NAME.test(tenant)) return { ...principal, tenant };
   return badHeader({ at: "header.Kv-Tenant", message: PLAIN_NAME_RULE });
 }
 
-function explainMissingKeys({ faults }: Config): SettingFault | string {
+function explainMissingKeys({ faults }: Config): SettingError | string {
   return (
     faults.instance ??
     faults.apiKeys ??
@@ -192,7 +195,7 @@ const UTF_8 = /^(?:utf-?8|(?:us-)?ascii)$/i;
  * other than UTF-8. Types that an HTML form can send are never accepted, because a form on another site could then call
  * the endpoints that take a session cookie.
  */
-function jsonTypeFault(contentType: string): string | null {
+function validateJsonContentType(contentType: string): string | null {
   if (contentType === "application/json") return null;
   if (JSON_TYPE.test(contentType)) {
     const [, charset = "utf-8"] = CHARSET.exec(contentType) ?? [];

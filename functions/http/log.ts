@@ -5,7 +5,7 @@
  * Invariant: no data from callers or stores reaches the log. Only an error's class and source location are logged,
  * because its message may contain a value, and its stack begins with the message.
  */
-import { LOGGED_ONE_IN } from "../../shared/config/log-sample.ts";
+import { LOG_SAMPLE_INTERVAL } from "../../shared/config/log-sample.ts";
 import { UpstreamError } from "../../shared/kernel/errors.ts";
 import { NotConfigured } from "./problems/not-configured.ts";
 
@@ -46,7 +46,7 @@ export interface Sample extends Pick<Failure, "requestId" | "operation"> {
 }
 
 export function logSample(sample: Sample): void {
-  console.log(JSON.stringify({ level: "info", ...sample, oneIn: LOGGED_ONE_IN }));
+  console.log(JSON.stringify({ level: "info", ...sample, oneIn: LOG_SAMPLE_INTERVAL }));
 }
 
 export function failureLine({ requestId, operation, code, status, error }: Failure): FailureLine {
@@ -56,23 +56,23 @@ export function failureLine({ requestId, operation, code, status, error }: Failu
     operation,
     code,
     ...(status === undefined ? {} : { status }),
-    ...errorPart(error),
+    ...errorFields(error),
   };
 }
 
-function errorPart(error: unknown): Partial<FailureLine> {
-  if (error instanceof UpstreamError) return upstreamPart(error);
-  return error instanceof NotConfigured ? { detail: error.message } : unexpectedPart(error);
+function errorFields(error: unknown): Partial<FailureLine> {
+  if (error instanceof UpstreamError) return upstreamErrorFields(error);
+  return error instanceof NotConfigured ? { detail: error.message } : unexpectedErrorFields(error);
 }
 
-function upstreamPart({ dependency, fault, storeCode }: UpstreamError) {
+function upstreamErrorFields({ dependency, fault, storeCode }: UpstreamError) {
   return { dependency, fault, ...(storeCode === null ? {} : { storeCode }) };
 }
 
 const CLASS_NAME = /^[A-Za-z]{1,40}$/;
 const SOURCE_LOCATION = /([\w.-]{1,60}\.(?:js|ts|mjs):\d{1,9}:\d{1,9})\)?$/;
 
-function unexpectedPart(error: unknown): { readonly error?: string; readonly at?: string } {
+function unexpectedErrorFields(error: unknown): { readonly error?: string; readonly at?: string } {
   if (!(error instanceof Error)) return {};
   const name = CLASS_NAME.test(error.name) ? error.name : "Error";
   const at = findSourceLocation(error);

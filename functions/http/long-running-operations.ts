@@ -21,11 +21,11 @@ export interface OperationSpecs {
 
 export function operationSpecs({ pattern, counted, problems }: OperationSpecs) {
   const description = `For \`GET /${pattern}/operations/{operation}\``;
-  const Begun = z.object({ operation: z.string().meta({ description }) });
+  const StartedResponse = z.object({ operation: z.string().meta({ description }) });
   const begin = {
     scope: "operator",
     mutates: true,
-    replies: { 202: { description: "The operation has started", schema: Begun } },
+    replies: { 202: { description: "The operation has started", schema: StartedResponse } },
   } as const;
   return {
     /** The shared part of every endpoint that starts an operation. */
@@ -58,14 +58,14 @@ const Progress = z.object({
   detail: z.string(),
 });
 
-/** @param found null when no operation has the id */
-export function operationReply(found: z.output<typeof Progress> | null) {
-  if (found === null) {
+/** @param progress null when no operation has the id */
+export function operationReply(progress: z.output<typeof Progress> | null) {
+  if (progress === null) {
     const detail =
       "There is no operation with this id. Check the id: only the last 100 operations are retained.";
     const title = "No such operation";
     return new ErrorReply({ status: 404, code: "no_such_operation", title, detail });
   }
-  const { state, moved, total, detail } = found;
+  const { state, moved, total, detail } = progress;
   return json({ state, moved, total, detail }, 200);
 }

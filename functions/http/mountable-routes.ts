@@ -14,7 +14,7 @@ import type { Endpoint } from "./endpoint.ts";
 import { checkCallbacks } from "./hono/callbacks.ts";
 import { getExecutionContext } from "./hono/execution-context.ts";
 import type { Pattern } from "./hono/pattern-type.ts";
-import { joinHeaders } from "./hono/response-headers.ts";
+import { preserveHeaders } from "./hono/response-headers.ts";
 import { toHono } from "./hono-routes.ts";
 import type { Authentication } from "./request/auth.ts";
 import { type MountOptions, toAuthentication } from "./request/principal.ts";
@@ -39,12 +39,16 @@ interface PatternParts {
 
 export function pattern<Id extends string>(id: Id, parts: PatternParts): Pattern<Id> {
   const { endpoints, methods, routes = () => toHono(endpoints()), tenants } = parts;
-  const mount = (options?: MountOptions) => mounted(routes(), options);
+  const mount = (options?: MountOptions) => createMountableApp(routes(), options);
   return Object.assign(mount, { id, endpoints, methods, tenants });
 }
 
 /** @param paths the paths that the routes handle. Default: all */
-export function mounted(routes: Hono<AppEnv>, options: MountOptions = {}, paths = ["*"]): Hono {
+export function createMountableApp(
+  routes: Hono<AppEnv>,
+  options: MountOptions = {},
+  paths = ["*"],
+): Hono {
   const { caller } = options;
   checkCallbacks(options, ["caller"]);
   const hostRequests = new WeakMap<Request, HostRequest>();
@@ -64,7 +68,7 @@ export function mounted(routes: Hono<AppEnv>, options: MountOptions = {}, paths 
       caller: authentication,
     });
     const reply = await app.fetch(request, c.env ?? {}, getExecutionContext(c));
-    joinHeaders(c);
+    preserveHeaders(c);
     if (isPersonal(reply)) c.header("Cache-Control", undefined);
     return reply;
   });
@@ -76,8 +80,8 @@ export function mounted(routes: Hono<AppEnv>, options: MountOptions = {}, paths 
  */
 function prefixLength(c: Context, paths: readonly string[]): number {
   const route = routePath(c);
-  const own = paths.find((path) => route.endsWith(path)) ?? route;
-  const segments = route.slice(0, -own.length).split("/").filter(Boolean).length;
+  const matchedPath = paths.find((path) => route.endsWith(path)) ?? route;
+  const segments = route.slice(0, -matchedPath.length).split("/").filter(Boolean).length;
   return Math.max(basePath(c).length, c.req.path.split("/", segments + 1).join("/").length);
 }
 

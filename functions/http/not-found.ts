@@ -15,7 +15,7 @@ import { type MethodTable, routeFor } from "./route-lookup.ts";
 const METHODS = ["GET", "PUT", "POST", "PATCH", "DELETE"] as const;
 
 /** @param routes all routes of the app, used to suggest the one that the caller meant */
-export function unmatched(
+export function handleUnmatched(
   c: Context<AppEnv>,
   router: MethodTable,
   routes: readonly RouterRoute[] = [],
@@ -55,11 +55,11 @@ const DOCS = "/docs";
  * paths as `/docs` does, and never echo the caller's input.
  */
 function pathHints(path: string, routes: readonly RouterRoute[]): string {
-  const given = path.split("/").slice(1);
-  const known = routes.filter((route) => getEndpointSpec(route) !== null);
+  const requestSegments = path.split("/").slice(1);
+  const endpointRoutes = routes.filter((route) => getEndpointSpec(route) !== null);
   return (
-    firstHint(missingParameter, given, known) ??
-    firstHint(slashInParameter, given, known) ??
+    firstHint(missingParameterHint, requestSegments, endpointRoutes) ??
+    firstHint(slashInParameterHint, requestSegments, endpointRoutes) ??
     defaultHint(routes)
   );
 }
@@ -70,15 +70,15 @@ function defaultHint(routes: readonly RouterRoute[]): string {
   return `${hasDocs ? `GET ${DOCS}` : "The pattern's documentation"} lists all endpoints.`;
 }
 
-type Advise = (given: readonly string[], route: RouterRoute) => string | null;
+type HintProvider = (requestSegments: readonly string[], route: RouterRoute) => string | null;
 
 function firstHint(
-  advise: Advise,
-  given: readonly string[],
-  known: readonly RouterRoute[],
+  getHint: HintProvider,
+  requestSegments: readonly string[],
+  endpointRoutes: readonly RouterRoute[],
 ): string | null {
-  for (const route of known) {
-    const advice = advise(given, route);
+  for (const route of endpointRoutes) {
+    const advice = getHint(requestSegments, route);
     if (advice !== null) return advice;
   }
   return null;
@@ -89,24 +89,30 @@ const isParameter = (segment: string | undefined) => segment?.startsWith(":") ??
 const displayPath = ({ path }: RouterRoute) => path.replace(/:(\w+)/g, "{$1}");
 
 /** Detects paths such as `/leaderboard/boards//top`. */
-const missingParameter: Advise = (given, route) => {
+const missingParameterHint: HintProvider = (requestSegments, route) => {
   const segments = splitPath(route);
-  const missing = segments.filter((segment, at) => given[at] === "" && isParameter(segment));
-  const isSame = segments.every((segment, at) => isParameter(segment) || segment === given[at]);
-  if (given.length !== segments.length || missing.length === 0 || !isSame) return null;
+  const missing = segments.filter(
+    (segment, position) => requestSegments[position] === "" && isParameter(segment),
+  );
+  const isSame = segments.every(
+    (segment, position) => isParameter(segment) || segment === requestSegments[position],
+  );
+  if (requestSegments.length !== segments.length || missing.length === 0 || !isSame) return null;
   const names = missing.map((segment) => `{${segment.slice(1)}}`).join(" and ");
   return `${names} is missing in ${displayPath(route)}. Was a variable empty?`;
 };
 
 /** Detects paths such as `/coordinator-ring/keys/a/b`. */
-const slashInParameter: Advise = (given, route) => {
+const slashInParameterHint: HintProvider = (requestSegments, route) => {
   const segments = splitPath(route);
   const last = segments.length - 1;
   const name = segments[last]?.slice(1) ?? "";
   const isLonger =
-    given.length > segments.length &&
+    requestSegments.length > segments.length &&
     isParameter(segments[last]) &&
-    segments.slice(0, last).every((segment, at) => isParameter(segment) || segment === given[at]);
+    segments
+      .slice(0, last)
+      .every((segment, position) => isParameter(segment) || segment === requestSegments[position]);
   if (!isLonger || !mayHaveSlash(route, name)) return null;
   return `In ${displayPath(route)}, encode a slash inside {${name}} as %2F.`;
 };

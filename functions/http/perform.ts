@@ -7,7 +7,7 @@
  * learns nothing about what would be valid.
  */
 import * as z from "zod";
-import { hasScope, isLimited } from "../../shared/config/scopes-and-tenants.ts";
+import { hasScope, isPatternScope } from "../../shared/config/scopes-and-tenants.ts";
 import { parseJson } from "../../shared/kernel/json/parse-json.ts";
 import type { Deps } from "../runtime/deps.ts";
 import type { Call, Endpoint, EndpointSpec, IncomingCall } from "./endpoint.ts";
@@ -18,7 +18,7 @@ import {
   badHeader,
   badPath,
   invalid,
-  limitedKey,
+  limitedKeyProblem,
   malformedJson,
   missingScope,
   toProblem,
@@ -90,8 +90,9 @@ export async function perform(
     // Anonymous callers can reach the routes of a pattern that the deployment does not use. That must not trigger the
     // alert.
     const isAnonymous = call.principal === ANONYMOUS && call.credential === null;
-    const isUnused = isAnonymous && error instanceof NotConfigured && call.deps.keyring !== null;
-    return isUnused ? { ...result, alertOutcome: null } : result;
+    const isUnusedPattern =
+      isAnonymous && error instanceof NotConfigured && call.deps.keyring !== null;
+    return isUnusedPattern ? { ...result, alertOutcome: null } : result;
   } finally {
     memory?.release();
   }
@@ -122,8 +123,9 @@ export function recordMetrics(
   if (status >= 500) logFailure({ requestId, operation, status, code: code ?? "none", error });
 }
 
-function toResult(call: CheckedCall, given: Reply, error?: unknown): CallResult {
-  const reply = given instanceof ErrorReply ? completeProblem(given, call) : given;
+function toResult(call: CheckedCall, handlerReply: Reply, error?: unknown): CallResult {
+  const reply =
+    handlerReply instanceof ErrorReply ? completeProblem(handlerReply, call) : handlerReply;
   const code = "code" in reply ? (reply.code ?? null) : null;
   const headers = Object.assign(call.replyHeaders, reply.headers);
   const alertOutcome = reply.kind === "json" ? reply.failedKey : undefined;
@@ -149,7 +151,7 @@ class CheckedCall implements Call {
   bodyBytes = NO_BYTES;
   readonly replyHeaders: Record<string, string> = {};
   readonly cookies: string[] = [];
-  readonly #arrival: IncomingCall;
+  readonly #incoming: IncomingCall;
 
   constructor(spec: EndpointSpec, incoming: IncomingCall) {
     this.spec = spec;
@@ -157,15 +159,15 @@ class CheckedCall implements Call {
     this.method = incoming.method;
     this.url = incoming.url;
     this.definition = incoming.definition;
-    this.#arrival = incoming;
+    this.#incoming = incoming;
   }
 
   header(name: string): string | undefined {
-    return this.#arrival.header(name);
+    return this.#incoming.header(name);
   }
 
   signal(): AbortSignal {
-    return this.#arrival.signal();
+    return this.#incoming.signal();
   }
 
   setHeader(name: string, value: string): void {
@@ -185,20 +187,20 @@ function checkCaller(call: CheckedCall, incoming: IncomingCall): ErrorReply | nu
     call.credential = admitted;
     return null;
   }
-  const asGuest = guest?.admit(incoming) ?? null;
-  if (asGuest instanceof ErrorReply) return asGuest;
-  if (asGuest !== null) {
-    call.principal = asGuest.principal;
-    call.credential = asGuest.credential;
+  const guestCaller = guest?.admit(incoming) ?? null;
+  if (guestCaller instanceof ErrorReply) return guestCaller;
+  if (guestCaller !== null) {
+    call.principal = guestCaller.principal;
+    call.credential = guestCaller.credential;
     return null;
   }
   const principal = incoming.caller();
   if (principal instanceof ErrorReply) return principal;
   const operation = call.spec.onBehalfOf?.(incoming) ?? call.spec.operation;
   if (!hasScope(principal.scopes, scope, operation)) {
-    const held = [...principal.scopes];
-    return held.some(isLimited)
-      ? limitedKey(held, scope, operation)
+    const grantedScopes = [...principal.scopes];
+    return grantedScopes.some(isPatternScope)
+      ? limitedKeyProblem(grantedScopes, scope, operation)
       : missingScope(scope, incoming);
   }
   call.principal = principal;
@@ -243,7 +245,7 @@ function checkHeaders(call: Call): ErrorReply | null {
   return null;
 }
 
-const NO_FIELDS = { kind: "json", value: {} } as const;
+const EMPTY_JSON_BODY = { kind: "json", value: {} } as const;
 
 function checkBody(call: CheckedCall, body: string | Uint8Array<ArrayBuffer>): ErrorReply | null {
   if (typeof body !== "string") {
@@ -251,7 +253,7 @@ function checkBody(call: CheckedCall, body: string | Uint8Array<ArrayBuffer>): E
     return null;
   }
   const { spec } = call;
-  const parsed = spec.isBodyOptional && body === "" ? NO_FIELDS : parseJson(body);
+  const parsed = spec.isBodyOptional && body === "" ? EMPTY_JSON_BODY : parseJson(body);
   if (parsed.kind === "malformed") return malformedJson(parsed.fault);
   const { bodyDepthMax = JSON_DEPTH_MAX } = spec;
   if (isTooDeep(body, parsed.value, bodyDepthMax)) {

@@ -16,14 +16,14 @@ export type OtherReply =
 
 export type ReplyHeaders = Readonly<Record<string, string>>;
 
-export interface Head<Kind extends string, Status extends number = 200> {
+export interface ReplyBase<Kind extends string, Status extends number = 200> {
   readonly kind: Kind;
   readonly status: Status;
   readonly headers?: ReplyHeaders | undefined;
 }
 
 export interface JsonReply<Data = unknown, Status extends number = number>
-  extends Head<"json", Status> {
+  extends ReplyBase<"json", Status> {
   /**
    * The data to pass to `JSON.stringify`. Callers' values in it may contain numbers that `parseExactly` has preserved
    * verbatim.
@@ -65,7 +65,7 @@ export function jsonOrBytes<Data>(inProcess: unknown, encode: () => Data): JsonR
   };
 }
 
-interface TextReply extends Head<"json_text"> {
+interface TextReply extends ReplyBase<"json_text"> {
   readonly text: string;
 }
 
@@ -74,13 +74,13 @@ export function jsonText(text: string, headers?: ReplyHeaders): TextReply {
   return { kind: "json_text", status: 200, text, headers };
 }
 
-export interface ContentReply extends Head<"content"> {
+export interface ContentReply extends ReplyBase<"content"> {
   readonly content: string | Uint8Array<ArrayBuffer>;
   readonly contentType: string;
 }
 
 /** A reply with bytes or text of any content type. */
-export function typed(
+export function contentReply(
   content: ContentReply["content"],
   contentType: string,
   headers?: ReplyHeaders,
@@ -88,13 +88,13 @@ export function typed(
   return { kind: "content", status: 200, content, contentType, headers };
 }
 
-type EmptyReply = Head<"empty", 204 | 304>;
+type EmptyReply = ReplyBase<"empty", 204 | 304>;
 
 export function empty(status: 204 | 304, headers?: ReplyHeaders): EmptyReply {
   return { kind: "empty", status, headers };
 }
 
-export interface EventsReply extends Head<"events"> {
+export interface EventsReply extends ReplyBase<"events"> {
   /** Called when the response starts. The signal is aborted when the caller disconnects. */
   readonly texts: (signal: AbortSignal) => AsyncGenerator<string>;
 }
@@ -104,7 +104,7 @@ export function eventStream(texts: EventsReply["texts"]): EventsReply {
   return { kind: "events", status: 200, texts };
 }
 
-export interface LateReply extends Head<"late"> {
+export interface LateReply extends ReplyBase<"late"> {
   /** Returns the response body. It may be called again just before sending, and must not return a longer text then. */
   readonly json: () => string;
   /**

@@ -6,8 +6,8 @@
  * Each header that is read or set is a call into the runtime, and those are the most expensive part of this file.
  */
 import type { Context, MiddlewareHandler } from "hono";
-import { LOGGED_ONE_IN } from "../../shared/config/log-sample.ts";
-import type { Spent } from "../../shared/kernel/store-calls/store-call-counter.ts";
+import { LOG_SAMPLE_INTERVAL } from "../../shared/config/log-sample.ts";
+import type { StoreUsage } from "../../shared/kernel/store-calls/store-call-counter.ts";
 import type { Deps, DepsFor } from "../runtime/deps.ts";
 import type { AppEnv } from "./app-env.ts";
 import { applyCors, applySessionCors } from "./cors.ts";
@@ -53,7 +53,7 @@ export function requestMiddleware(depsFor: DepsFor): MiddlewareHandler<AppEnv> {
     const durationMs = performance.now() - startedAtMs;
     recordMetrics(deps, operation, outcome, durationMs);
     const { status, code } = outcome;
-    if (status < 500 && deps.random() < 1 / LOGGED_ONE_IN) {
+    if (status < 500 && deps.random() < 1 / LOG_SAMPLE_INTERVAL) {
       logSample({ requestId: deps.requestId, operation, status, code, durationMs });
     }
   };
@@ -80,11 +80,11 @@ function setHeaders(c: Context<AppEnv>, { requestId, config, traffic }: Deps): v
   } else if (config.corsOrigins.length > 0) applyCors(c, config.corsOrigins);
 }
 
-function serverTiming({ durationMs }: Spent): string {
+function serverTiming({ durationMs }: StoreUsage): string {
   const { redis = 0, postgres = 0, "durable-object": object = 0 } = durationMs;
-  return `redis;dur=${tenths(redis)}, db;dur=${tenths(postgres)}, do;dur=${tenths(object)}`;
+  return `redis;dur=${roundToTenths(redis)}, db;dur=${roundToTenths(postgres)}, do;dur=${roundToTenths(object)}`;
 }
 
-function tenths(ms: number): number {
+function roundToTenths(ms: number): number {
   return Math.round(ms * 10) / 10;
 }

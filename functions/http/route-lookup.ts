@@ -32,13 +32,13 @@ export function normalizePath(request: Request, router: MethodTable, path: strin
   const trimmed = path.startsWith("//") ? path.replace(/^\/+/, "/") : path;
   if (!trimmed.endsWith("/") || trimmed === "/") return trimmed;
   const method = routingMethod(request);
-  const whole = trimmed.slice(0, -1);
-  const route = routeFor(router, method, whole);
+  const withoutTrailingSlash = trimmed.slice(0, -1);
+  const route = routeFor(router, method, withoutTrailingSlash);
   const isComplete =
     route !== null &&
     !/:[^/]*$/.test(route.path) &&
     routeFor(router, method, `${trimmed}x`) === null;
-  return isComplete ? whole : trimmed;
+  return isComplete ? withoutTrailingSlash : trimmed;
 }
 
 /** Returns the method to route by: GET for HEAD, as in Hono, and the requested method for a preflight. */

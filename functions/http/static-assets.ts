@@ -10,7 +10,7 @@ interface Assets {
 
 type MaybeAsyncResponse = Response | Promise<Response>;
 
-const PAGE = /^\/(?:console\/|llms\.txt$|(?:docs)?(?:\?|$))/;
+const STATIC_PATH = /^\/(?:console\/|llms\.txt$|(?:docs)?(?:\?|$))/;
 
 /**
  * Serves the static page that the request is for. Falls back to `api` for any other path, and if ASSETS is the user's
@@ -24,7 +24,7 @@ export function servePageOr(
   const { ASSETS }: { readonly ASSETS?: Partial<Assets> } = env;
   const { method, url } = request;
   const path = url.slice(url.indexOf("/", "https://".length));
-  if (!PAGE.test(path) || !/^(?:GET|HEAD)$/.test(method)) return api();
+  if (!STATIC_PATH.test(path) || !/^(?:GET|HEAD)$/.test(method)) return api();
   const page = ASSETS?.fetch?.(request);
-  return page?.then((found) => (found.status === 404 ? api() : found)) ?? api();
+  return page?.then((response) => (response.status === 404 ? api() : response)) ?? api();
 }

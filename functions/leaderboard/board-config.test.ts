@@ -2,8 +2,8 @@ import fc from "fast-check";
 import { describe, it } from "vitest";
 import { MalformedReply } from "../../shared/redis/reply.ts";
 import {
-  differences,
   encodeDefinition,
+  findDifferences,
   MODES,
   ORDERS,
   parseBoard,
@@ -64,8 +64,8 @@ describe("board configuration", () => {
     expect,
   }) => {
     const board = definitionOf({ order: "asc", windows: ["daily"] });
-    expect(differences(board, { ...board })).toEqual([]);
-    expect(differences(board, definitionOf())).toEqual([
+    expect(findDifferences(board, { ...board })).toEqual([]);
+    expect(findDifferences(board, definitionOf())).toEqual([
       { field: "order", present: '"asc"' },
       { field: "windows", present: '["daily"]' },
     ]);

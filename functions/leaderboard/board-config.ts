@@ -82,16 +82,16 @@ export function storedDefinition({ text }: Board): string {
 }
 
 /**
- * Placeholder revisions for a guessed board. `EXACT` requires the stored board to have this definition, and `ANY`
+ * Placeholder revisions for a guessed board. `EXACT_DEFINITION_REVISION` requires the stored board to have this definition, and `ANY_BOARD_REVISION`
  * accepts any board.
  */
-const [EXACT, ANY] = ["?", "*"];
+const [EXACT_DEFINITION_REVISION, ANY_BOARD_REVISION] = ["?", "*"];
 
 /**
  * The definition that is assumed when nothing is known about a board. It covers the keys of every UTC board and does
  * not negate scores. `adopt-board.lua` replaces it with the stored board's settings.
  */
-const WIDEST = "2 asc set earliest daily,weekly,monthly dense UTC";
+const CATCH_ALL_DEFINITION = "2 asc set earliest daily,weekly,monthly dense UTC";
 
 /**
  * Builds the placeholder that scripts receive when the isolate has not cached the board.
@@ -99,13 +99,17 @@ const WIDEST = "2 asc set earliest daily,weekly,monthly dense UTC";
  * @param definition the caller's definition from `encodeDefinition`, if there is one
  */
 export function guessBoard(definition: string | undefined): Board {
-  return parseBoard(definition === undefined ? `${ANY} 0 ${WIDEST}` : `${EXACT} 0 ${definition}`);
+  return parseBoard(
+    definition === undefined
+      ? `${ANY_BOARD_REVISION} 0 ${CATCH_ALL_DEFINITION}`
+      : `${EXACT_DEFINITION_REVISION} 0 ${definition}`,
+  );
 }
 
 function oneOf<Value extends string>(values: readonly Value[], text: string | undefined): Value {
-  const found = values.find((value) => value === text);
-  if (found === undefined) throw new MalformedReply();
-  return found;
+  const match = values.find((value) => value === text);
+  if (match === undefined) throw new MalformedReply();
+  return match;
 }
 
 export interface Difference {
@@ -115,11 +119,11 @@ export interface Difference {
 }
 
 /** Lists the fields in which the requested definition differs from the board. */
-export function differences(board: BoardDefinition, requested: BoardDefinition): Difference[] {
+export function findDifferences(board: BoardDefinition, requested: BoardDefinition): Difference[] {
   const fields = ["order", "mode", "tie", "windows", "rankMode", "dense", "timeZone"] as const;
-  const [present, other] = [toPublicForm(board), toPublicForm(requested)];
+  const [present, requestedFields] = [toPublicForm(board), toPublicForm(requested)];
   return fields
-    .filter((field) => String(present[field]) !== String(other[field]))
+    .filter((field) => String(present[field]) !== String(requestedFields[field]))
     .map((field) => ({ field, present: JSON.stringify(present[field]) }));
 }
 

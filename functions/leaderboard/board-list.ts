@@ -70,7 +70,7 @@ async function scanBoards(
   return { items: names.slice(0, limit), next };
 }
 
-interface FoundNames {
+interface NameScan {
   readonly limit: number;
   /** All names that the scan found, sorted. */
   readonly names: readonly string[];
@@ -81,14 +81,15 @@ interface FoundNames {
 /** Computes the position of the next page, or null if this scan was the last. */
 function nextPosition(
   { from, rest, keys = KEYS_PER_SCAN }: ListPosition,
-  { limit, names, next }: FoundNames,
+  { limit, names, next }: NameScan,
 ): ListPosition | null {
   const after = names[limit - 1];
   if (after !== undefined && names.length > limit) {
     const isWholeStore = from === SCAN_START && next === SCAN_START;
     const reducedKeys = Math.floor((keys * limit) / (2 * names.length));
-    const isCrowded = names.length > 2 * limit && reducedKeys >= KEYS_PER_SCAN_MIN;
-    if (rest === null && isCrowded && !isWholeStore) return { from, rest: null, keys: reducedKeys };
+    const hasTooManyMatches = names.length > 2 * limit && reducedKeys >= KEYS_PER_SCAN_MIN;
+    if (rest === null && hasTooManyMatches && !isWholeStore)
+      return { from, rest: null, keys: reducedKeys };
     return { from, rest: { after, next: rest?.next ?? next }, ...withScanSize(keys) };
   }
   const nextCursor = rest?.next ?? next;

@@ -16,7 +16,7 @@ import {
 } from "../../shared/redis/cached-config.ts";
 import type { RedisCallOptions, RedisPort } from "../../shared/redis/port.ts";
 import { type Board, guessBoard, parseBoard, storedDefinition } from "./board-config.ts";
-import type { Correction, OtherDay } from "./redis/corrections.ts";
+import type { Correction, DayMismatch } from "./redis/corrections.ts";
 import { type BoardSpace, boardKeys } from "./redis/keys.ts";
 import { toDay } from "./time-windows.ts";
 
@@ -105,9 +105,9 @@ export async function withBoard<Reply extends { readonly kind: string }>(
     options,
     async (board) => {
       if (differsFromDefinition(context, board)) return { kind: "no_such_board" };
-      const sent = await send(board, toDay(nowMs, board.timeZone));
-      if (!isOtherDay(sent)) return sent;
-      nowMs = sent.storeNowMs;
+      const result = await send(board, toDay(nowMs, board.timeZone));
+      if (!isDayMismatch(result)) return result;
+      nowMs = result.storeNowMs;
       return { kind: "again" };
     },
   );
@@ -117,17 +117,17 @@ export async function withBoard<Reply extends { readonly kind: string }>(
 /** Calls `send` with the UTC day, and retries with a corrected day until it matches the store's clock. */
 export async function withDay<Reply extends { readonly kind: string }>(
   context: LeaderboardContext,
-  send: (day: number) => Promise<Reply | OtherDay>,
+  send: (day: number) => Promise<Reply | DayMismatch>,
 ): Promise<Reply> {
   let day = toDay(context.attempts.clock());
   for (let corrections = 0; corrections <= CORRECTIONS_MAX; corrections += 1) {
     const reply = await send(day);
-    if (!isOtherDay(reply)) return reply;
+    if (!isDayMismatch(reply)) return reply;
     day = toDay(reply.storeNowMs);
   }
   throw unstableConfigError();
 }
 
-function isOtherDay(reply: { readonly kind: string }): reply is OtherDay {
+function isDayMismatch(reply: { readonly kind: string }): reply is DayMismatch {
   return reply.kind === "other_day";
 }

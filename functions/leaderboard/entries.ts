@@ -36,27 +36,27 @@ export interface RankingSlice {
 }
 
 /** Length of an element's tiebreaker prefix: 16 digits and a colon. */
-const PLACE_CHARACTERS = 17;
+const TIEBREAKER_LENGTH = 17;
 
-function placeCharacters({ tie }: Pick<Board, "tie">): number {
-  return tie === "member" ? 0 : PLACE_CHARACTERS;
+function getTiebreakerLength({ tie }: Pick<Board, "tie">): number {
+  return tie === "member" ? 0 : TIEBREAKER_LENGTH;
 }
 
 export function toEntries(
   { from, better, elements, storedScores, metadata }: RankingSlice,
   board: Pick<Board, "order" | "tie" | "rankMode">,
 ): RankingEntry[] {
-  const skip = placeCharacters(board);
+  const prefixLength = getTiebreakerLength(board);
   let rank = better + 1;
   return elements.map((element, i) => {
-    const stored = storedScores[i] ?? 0;
-    const isTied = i > 0 && stored === storedScores[i - 1];
+    const storedScore = storedScores[i] ?? 0;
+    const isTied = i > 0 && storedScore === storedScores[i - 1];
     if (board.rankMode === "ordinal") rank = from + i + 1;
     else if (i > 0 && !isTied) rank = board.rankMode === "dense" ? rank + 1 : from + i + 1;
     return {
       rank,
-      member: element.slice(skip),
-      score: flipForOrder(stored, board.order),
+      member: element.slice(prefixLength),
+      score: flipForOrder(storedScore, board.order),
       metadata: metadata[i] ?? null,
     };
   });

@@ -61,8 +61,8 @@ export function findPeriodRanking(
  * the all-time ranking.
  */
 export function everyRankingId(day: number): string[] {
-  const periods = [day, day - 1, day + 1].flatMap((local) =>
-    WINDOWS.flatMap((window) => [getPeriod(window, local), getPreviousPeriod(window, local)]),
+  const periods = [day, day - 1, day + 1].flatMap((localDay) =>
+    WINDOWS.flatMap((window) => [getPeriod(window, localDay), getPreviousPeriod(window, localDay)]),
   );
   return [ALL_TIME, ...new Set(periods.map(({ id }) => id))];
 }

@@ -6,8 +6,13 @@ import type { LeaderboardContext } from "./context.ts";
 import { type RankingEntry, type RankingSlice, toEntries } from "./entries.ts";
 import { type Cursor, encodeCursor } from "./http/cursor.ts";
 import type { RankingChoice } from "./open-rankings.ts";
-import { runAmong, runAround, runPage, runRanks } from "./redis/ranking-scripts.ts";
-import { type NotReadable, type PeriodEnd, readRanking, type Target } from "./resolve-ranking.ts";
+import { runAround, runPage, runRankAmong, runRanks } from "./redis/ranking-scripts.ts";
+import {
+  type PeriodEnd,
+  type RankingNotFound,
+  type ResolvedRanking,
+  readRanking,
+} from "./resolve-ranking.ts";
 import { flipForOrder } from "./score-encoding.ts";
 
 /** Maximum number of entries in a response. */
@@ -52,7 +57,7 @@ export async function readTop(
   name: string,
   choice: RankingChoice,
   { limit, cursor }: { readonly limit: number; readonly cursor: Cursor | null },
-): Promise<Page | StaleCursor | NotReadable> {
+): Promise<Page | StaleCursor | RankingNotFound> {
   const start = cursor === null ? 0 : { storedScore: cursor.storedScore, element: cursor.element };
   return await readRanking(context, name, choice, {
     send: (target, timeoutMs) => fetchPage(context, target, { start, limit, timeoutMs }),
@@ -71,7 +76,7 @@ export async function readRange(
   name: string,
   choice: RankingChoice,
   { from, to }: { readonly from: number; readonly to: number },
-): Promise<Page | NotReadable> {
+): Promise<Page | RankingNotFound> {
   return await readRanking(context, name, choice, {
     send: (target, timeoutMs) =>
       fetchPage(context, target, { start: from - 1, limit: to - from + 1, timeoutMs }),
@@ -88,7 +93,7 @@ export async function readAround(
   name: string,
   choice: RankingChoice,
   { member, radius }: { readonly member: string; readonly radius: number },
-): Promise<Page | NoSuchMember | NotReadable> {
+): Promise<Page | NoSuchMember | RankingNotFound> {
   return await readRanking(context, name, choice, {
     send: ({ board, keys, rankingId, day }, timeoutMs) =>
       runAround(
@@ -116,7 +121,7 @@ export async function readRank(
   name: string,
   choice: RankingChoice,
   member: string,
-): Promise<Rank | NoSuchMember | NotReadable> {
+): Promise<Rank | NoSuchMember | RankingNotFound> {
   return await readRanking(context, name, choice, {
     send: (target, timeoutMs) =>
       fetchRanks(context, target, { members: [member], countsEntries: 1, timeoutMs }),
@@ -137,7 +142,7 @@ export async function readRanks(
   name: string,
   choice: RankingChoice,
   members: readonly string[],
-): Promise<Ranks | NotReadable> {
+): Promise<Ranks | RankingNotFound> {
   return await readRanking(context, name, choice, {
     send: (target, timeoutMs) =>
       fetchRanks(context, target, { members, countsEntries: 0, timeoutMs }),
@@ -160,7 +165,7 @@ interface RanksCall {
 
 function fetchRanks(
   context: LeaderboardContext,
-  { board, keys, rankingId, day }: Target,
+  { board, keys, rankingId, day }: ResolvedRanking,
   { members, countsEntries, timeoutMs }: RanksCall,
 ) {
   return runRanks(
@@ -173,7 +178,7 @@ function fetchRanks(
 
 function fetchPage(
   context: LeaderboardContext,
-  target: Target,
+  target: ResolvedRanking,
   {
     start,
     limit,
@@ -186,30 +191,30 @@ function fetchPage(
   },
 ) {
   const { board, keys, rankingId, day } = target;
-  const place =
+  const startArgs =
     typeof start === "number"
       ? ([start, "", ""] as const)
       : (["", start.storedScore, start.element] as const);
   return runPage(
     context.redis,
     [keys.board, keys.ranking(rankingId), keys.metadata, keys.scores(rankingId)],
-    [board.text, day, limit, ...place],
+    [board.text, day, limit, ...startArgs],
     { timeoutMs },
   );
 }
 
-function toPage(slice: RankingSlice, { board, rankingId, ending }: Target): Page {
+function toPage(slice: RankingSlice, { board, rankingId, ending }: ResolvedRanking): Page {
   const { total, from, elements, storedScores } = slice;
   const element = elements.at(-1);
   const storedScore = storedScores.at(-1);
-  const isEnd =
+  const isLastPage =
     element === undefined || storedScore === undefined || from + elements.length >= total;
   return {
     kind: "page",
     entries: toEntries(slice, board),
     total,
     ...ending,
-    cursor: isEnd
+    cursor: isLastPage
       ? null
       : encodeCursor({ revision: board.revision, rankingId, storedScore, element }),
   };
@@ -232,11 +237,11 @@ export async function rankAmong(
   name: string,
   choice: RankingChoice,
   members: readonly string[],
-): Promise<RelativeRanking | NotReadable> {
+): Promise<RelativeRanking | RankingNotFound> {
   const distinctMembers = [...new Set(members)];
   return await readRanking(context, name, choice, {
     send: ({ board, keys, rankingId, day }, timeoutMs) =>
-      runAmong(
+      runRankAmong(
         context.redis,
         [keys.board, keys.ranking(rankingId), keys.members, keys.metadata],
         [board.text, day, rankingId, 0, ...distinctMembers],
@@ -272,11 +277,11 @@ export function compareElements(a: SortedSetElement, b: SortedSetElement): numbe
 /** UTF-8 byte order equals code point order. JavaScript's string order differs from it beyond U+FFFF. */
 function compareBytes(a: string, b: string): number {
   const [left, right] = [[...a], [...b]];
-  const at = left.findIndex((character, i) => character !== right[i]);
-  if (at === -1) return left.length - right.length;
-  return pointAt(left, at) - pointAt(right, at);
+  const position = left.findIndex((character, i) => character !== right[i]);
+  if (position === -1) return left.length - right.length;
+  return getCodePoint(left, position) - getCodePoint(right, position);
 }
 
-function pointAt(characters: readonly string[], at: number): number {
-  return characters[at]?.codePointAt(0) ?? -1;
+function getCodePoint(characters: readonly string[], position: number): number {
+  return characters[position]?.codePointAt(0) ?? -1;
 }

@@ -19,7 +19,7 @@ import type { ReadResult } from "./redis/ranking-scripts.ts";
 import { formatDaySpan, toDay } from "./time-windows.ts";
 
 /** One ranking of a board, resolved from the cached configuration. */
-export interface Target {
+export interface ResolvedRanking {
   readonly board: Board;
   readonly keys: BoardKeys;
   readonly rankingId: string;
@@ -39,13 +39,16 @@ export interface NoSuchWindow {
   readonly kind: "no_such_window";
 }
 
-export type NotReadable = NoSuchBoard | NoSuchWindow;
+export type RankingNotFound = NoSuchBoard | NoSuchWindow;
 
 interface RankingRead<Reply, Result> {
   /** Runs the script. The target's board may be a guess. */
-  readonly send: (target: Target, timeoutMs: number) => Promise<ReadResult<Reply> | Correction>;
+  readonly send: (
+    target: ResolvedRanking,
+    timeoutMs: number,
+  ) => Promise<ReadResult<Reply> | Correction>;
   /** Interprets the reply according to the stored board. */
-  readonly finish: (reply: Reply, target: Target) => Result;
+  readonly finish: (reply: Reply, target: ResolvedRanking) => Result;
 }
 
 /**
@@ -57,10 +60,10 @@ export async function readRanking<Reply, Result extends { readonly kind: string 
   name: string,
   choice: RankingChoice,
   { send, finish }: RankingRead<Reply, Result>,
-): Promise<Result | NotReadable> {
+): Promise<Result | RankingNotFound> {
   const keys = boardKeys(context.space, name);
   return await attemptRead(context.attempts, (timeoutMs) =>
-    withBoard<Result | NotReadable>(
+    withBoard<Result | RankingNotFound>(
       context,
       name,
       { timeoutMs, mayGuess: true },
@@ -70,14 +73,16 @@ export async function readRanking<Reply, Result extends { readonly kind: string 
         const read = await send(target, timeoutMs);
         if (read.kind !== "read") return read;
         if (read.adopted === undefined) return finish(read.reply, target);
-        const { board: stored, storeNowMs } = read.adopted;
-        rememberBoard(context, name, stored);
-        if (differsFromDefinition(context, stored)) return { kind: "no_such_board" };
-        const storedDay = choice.window === undefined ? day : toDay(storeNowMs, stored.timeZone);
-        const actual = resolveTarget(keys, stored, choice, storedDay);
-        if (actual === null) return { kind: "no_such_window" };
-        if (actual.rankingId !== target.rankingId) return { kind: "stale", text: stored.text };
-        return finish(read.reply, actual);
+        const { board: storedBoard, storeNowMs } = read.adopted;
+        rememberBoard(context, name, storedBoard);
+        if (differsFromDefinition(context, storedBoard)) return { kind: "no_such_board" };
+        const storedDay =
+          choice.window === undefined ? day : toDay(storeNowMs, storedBoard.timeZone);
+        const actualTarget = resolveTarget(keys, storedBoard, choice, storedDay);
+        if (actualTarget === null) return { kind: "no_such_window" };
+        if (actualTarget.rankingId !== target.rankingId)
+          return { kind: "stale", text: storedBoard.text };
+        return finish(read.reply, actualTarget);
       },
     ),
   );
@@ -89,7 +94,7 @@ function resolveTarget(
   board: Board,
   choice: RankingChoice,
   day: number,
-): Target | null {
+): ResolvedRanking | null {
   const rankingId = chosenRankingId(board, choice, day);
   if (rankingId === null) return null;
   const period = chosenPeriod(choice, day, board.timeZone);

@@ -27,10 +27,10 @@ import type { Submission } from "./submission.ts";
  */
 export const MEMBERS_MAX = 1_000_000;
 
-export type Submitted = SubmitOutcome | NoSuchBoard;
+export type SubmitScoresResult = SubmitOutcome | NoSuchBoard;
 
 /** The board no longer exists, and an earlier attempt whose reply was lost may have been applied to it. */
-export interface Ambiguous {
+export interface AmbiguousOutcome {
   readonly kind: "ambiguous";
 }
 
@@ -45,7 +45,7 @@ export async function submitScores(
   name: string,
   submissions: readonly Submission[],
   caller: CallerOperation | null,
-): Promise<Submitted | Ambiguous> {
+): Promise<SubmitScoresResult | AmbiguousOutcome> {
   const keys = boardKeys(context.space, name);
   const operation = createOperation(context.newId(), caller, () => fingerprint(submissions));
   const onAdopted = (board: Board) => rememberBoard(context, name, board);

@@ -74,7 +74,7 @@ function periodBounds(window: Window, day: number): readonly [first: number, nex
     case "daily":
       return [day, day + 1];
     case "weekly": {
-      const monday = day - weekdayOf(day);
+      const monday = day - getWeekday(day);
       return [monday, monday + 7];
     }
     case "monthly": {
@@ -86,7 +86,7 @@ function periodBounds(window: Window, day: number): readonly [first: number, nex
 }
 
 /** 0 is Monday. Day 0 (January 1, 1970) was a Thursday. */
-function weekdayOf(day: number): number {
+function getWeekday(day: number): number {
   return (((day + 3) % 7) + 7) % 7;
 }
 

@@ -27,7 +27,7 @@ import {
 } from "./context.ts";
 import type { Group } from "./group-config.ts";
 import { encodeReceipt, type Receipt, type ReceiptStatus } from "./identifiers/receipt.ts";
-import { LETTERS_MAX } from "./poll.ts";
+import { DEAD_LETTERS_MAX } from "./poll.ts";
 import { runSettle } from "./redis/settle-scripts.ts";
 import { countAcks } from "./retention-warning.ts";
 
@@ -48,7 +48,7 @@ export type Settlement =
   | { readonly kind: "return"; readonly delayMs?: number }
   | { readonly kind: "extend"; readonly visibilityMs: number };
 
-export type Settled =
+export type SettleResult =
   | {
       readonly kind: "settled";
       readonly statuses: readonly ReceiptStatus[];
@@ -63,10 +63,10 @@ export async function settle(
   { topic, group: groupName }: GroupName,
   receipts: readonly Receipt[],
   settlement: Settlement,
-): Promise<Settled> {
+): Promise<SettleResult> {
   const keys = getTopicKeys(context, topic);
   const groupKeys = keys.group(groupName);
-  const touched = [...new Set(receipts.map(({ partition }) => partition))];
+  const affectedPartitions = [...new Set(receipts.map(({ partition }) => partition))];
   const extendOperationId = workerOperationId(context.newId());
   const operationKey = (group: string) =>
     keys.operation(
@@ -82,7 +82,7 @@ export async function settle(
         [
           operationKey(group.revision),
           groupKeys.group,
-          ...partitionKeys(keys, groupKeys, touched),
+          ...partitionKeys(keys, groupKeys, affectedPartitions),
           ...(failure ? [groupKeys.dead, groupKeys.letters] : []),
           // Legacy operation key. The first release keyed operations by the group's name rather than its revision.
           operationKey(groupName),
@@ -98,9 +98,9 @@ export async function settle(
           failure ? (failure.permanent ? "permanent" : "failed") : "",
           failure?.error ?? "",
           group.maxDeliveries,
-          LETTERS_MAX,
+          DEAD_LETTERS_MAX,
           ...receipts.flatMap(({ partition, streamId, nonce }) => [
-            touched.indexOf(partition) + 1,
+            affectedPartitions.indexOf(partition) + 1,
             streamId,
             nonce,
           ]),
@@ -118,7 +118,7 @@ export async function settle(
     countAcks(context, { topic, group: usedGroup, count: receipts.length });
   const isOrdered = usedGroup?.ordered ?? false;
   // A dead letter no longer blocks its partition.
-  const dueInMs = isOrdered && deadLetters.length > 0 ? 0 : dueAfter(settlement, isOrdered);
+  const dueInMs = isOrdered && deadLetters.length > 0 ? 0 : getDueInMs(settlement, isOrdered);
   if (reply.isAwaited && dueInMs !== null && statuses.includes("ok")) {
     await notifyMonitor(context, (monitor) => monitor.due(topic, groupName, dueInMs));
   }
@@ -142,7 +142,7 @@ function settlementDurationMs(settlement: Settlement): number {
  * Time until this settlement makes messages available to other consumers, or null if it never does. In an ordered
  * group, an acknowledgement unblocks the following messages.
  */
-function dueAfter(settlement: Settlement, isOrdered: boolean): number | null {
+function getDueInMs(settlement: Settlement, isOrdered: boolean): number | null {
   switch (settlement.kind) {
     case "nack":
     case "return":

@@ -13,7 +13,7 @@
 import type { Attempts } from "../../shared/kernel/attempts.ts";
 import { deadlineAfter } from "../../shared/kernel/deadline.ts";
 import { isUpstreamSubrequestLimit, UpstreamError } from "../../shared/kernel/errors.ts";
-import type { Waiter, Wake } from "../../shared/protocols/waiting/monitor.ts";
+import type { Waiter, WakeAction } from "../../shared/protocols/waiting/monitor.ts";
 import { settle } from "./acknowledge.ts";
 import type { GroupName, StreamsContext } from "./context.ts";
 import {
@@ -26,21 +26,21 @@ import {
 import { withConsumerSlot } from "./reassignments.ts";
 
 /** Deadline of a fetch after a wake-up. */
-const FETCH_MS = 2_000;
+const FETCH_TIMEOUT_MS = 2_000;
 /** Minimum deadline of a fetch. */
-const FETCH_MS_MIN = 300;
+const FETCH_TIMEOUT_MS_MIN = 300;
 /**
  * How long before the end of a wait the last fetch starts. Randomly increased to up to twice this value, so that polls
  * that started together do not fetch together, and capped at half of the wait.
  */
 const LAST_FETCH_LEAD_MS = 1_000;
 /** Minimum duration of an empty wait after which a consumer becomes idle. */
-const IDLE_MS_MIN = 5_000;
+const IDLE_AFTER_MS = 5_000;
 /** Maximum number of registrations per poll. A poll registers again when the monitor has lost track of it. */
 const REGISTRATIONS_MAX = 10;
 
 /** Minimum pause before fetching again. In an ordered group, a message can be due but blocked by an earlier message. */
-const DUE_MS_MIN = 250;
+const REFETCH_DELAY_MS_MIN = 250;
 /** Maximum number of fetches per poll. */
 const FETCHES_MAX = 200;
 
@@ -56,29 +56,31 @@ export async function consume(
   options: FetchOptions,
   signal: AbortSignal,
 ): Promise<ConsumeResult> {
-  const found =
+  const result =
     options.waitMs === 0
       ? await fetchWithSlot(context, options, context.attempts)
       : await waitForMessages(context, options, signal);
-  if (found.kind !== "messages" || found.messages.length === 0) return found;
+  if (result.kind !== "messages" || result.messages.length === 0) return result;
   const { topic, group } = options;
-  if (signal.aborted) giveBack(context, options, found.messages);
-  else if (found.isAwaited) {
-    context.afterReply(({ monitor }) => monitor.due(topic, group, found.visibilityMs));
+  if (signal.aborted) returnUndelivered(context, options, result.messages);
+  else if (result.isAwaited) {
+    context.afterReply(({ monitor }) => monitor.due(topic, group, result.visibilityMs));
   }
-  return found;
+  return result;
 }
 
 /**
  * Returns messages that never reached their consumer to the group. They are due immediately, and the delivery does not
  * count.
  */
-export function giveBack(
+export function returnUndelivered(
   context: StreamsContext,
   { topic, group }: GroupName,
   messages: readonly Delivery[],
 ): void {
-  context.afterReply((later) => settle(later, { topic, group }, messages, { kind: "return" }));
+  context.afterReply((backgroundContext) =>
+    settle(backgroundContext, { topic, group }, messages, { kind: "return" }),
+  );
 }
 
 function fetchWithSlot(
@@ -97,14 +99,14 @@ async function waitForMessages(
 ): Promise<ConsumeResult> {
   const waiter = { topic: options.topic, group: options.group, waiter: context.newId() };
   const endsAtMs = context.attempts.clock() + options.waitMs;
-  let found: ConsumeResult | "unknown" = "unknown";
+  let result: ConsumeResult | "unknown" = "unknown";
   try {
     for (let registrations = 0; registrations < REGISTRATIONS_MAX; registrations += 1) {
       const registered = await context.monitor.register(waiter, options.consumer);
       if (registered === "too_many_waiters") return { kind: registered };
       const hasWaited = registrations > 0;
-      found = await fetchUntil(context, options, { waiter, endsAtMs, signal, hasWaited });
-      if (found !== "unknown") return found;
+      result = await fetchUntil(context, options, { waiter, endsAtMs, signal, hasWaited });
+      if (result !== "unknown") return result;
     }
     throw new UpstreamError({
       dependency: "durable-object",
@@ -112,11 +114,11 @@ async function waitForMessages(
       outcome: "not_applied",
     });
   } finally {
-    const last = found !== "unknown" && found.kind === "messages" ? found : null;
-    const wakesNext = last?.hasMore === true || signal.aborted;
+    const lastResult = result !== "unknown" && result.kind === "messages" ? result : null;
+    const wakesNext = lastResult?.hasMore === true || signal.aborted;
     context.afterReply(
       ({ monitor }) => monitor.done(waiter, wakesNext),
-      last?.idlePeriod === "goes_on",
+      lastResult?.idlePeriod === "goes_on",
     );
   }
 }
@@ -134,19 +136,19 @@ async function fetchUntil(
   options: FetchOptions,
   { waiter, endsAtMs, signal, hasWaited }: Wait,
 ): Promise<FetchResult | "unknown"> {
-  const leftMs = () => Math.max(0, endsAtMs - context.attempts.clock());
+  const remainingWaitMs = () => Math.max(0, endsAtMs - context.attempts.clock());
   const lastFetchLeadMs = Math.min(LAST_FETCH_LEAD_MS * (1 + context.random()), options.waitMs / 2);
   let attempts = withTimeout(context, context.attempts.deadline.remainingMs() - options.waitMs);
-  let isLast = false;
+  let isLastFetch = false;
   let emptyResult: FetchResult | null = null;
   for (let fetches = 1; ; fetches += 1) {
     const fetchOptions: FetchOptions = {
       ...options,
-      waitMs: leftMs() + 1,
-      mayBecomeIdle: isLast && options.waitMs >= IDLE_MS_MIN,
+      waitMs: remainingWaitMs() + 1,
+      mayBecomeIdle: isLastFetch && options.waitMs >= IDLE_AFTER_MS,
     };
     const fetcher = fetches === 1 ? fetchUnlessIdle : fetchMessages;
-    const found: FetchResult = await fetchWithSlot(context, fetchOptions, attempts, fetcher).catch(
+    const result: FetchResult = await fetchWithSlot(context, fetchOptions, attempts, fetcher).catch(
       (error: unknown) => {
         // The poll ran out of subrequests because other consumers kept taking the messages that woke it. The caller
         // will poll again.
@@ -154,31 +156,31 @@ async function fetchUntil(
         throw error;
       },
     );
-    if (found === emptyResult) return found;
-    emptyResult = found;
-    if (found.kind !== "messages") return found;
-    if (found.messages.length > 0 || fetches === FETCHES_MAX) {
-      return { ...found, hasWaited: hasWaited || fetches > 1 };
+    if (result === emptyResult) return result;
+    emptyResult = result;
+    if (result.kind !== "messages") return result;
+    if (result.messages.length > 0 || fetches === FETCHES_MAX) {
+      return { ...result, hasWaited: hasWaited || fetches > 1 };
     }
     // An idle consumer needs no last fetch, because the next poll's check finds anything that a wake-up missed.
-    const isFinal: boolean = isLast || found.idlePeriod !== undefined;
-    const waitMs: number = leftMs() - (isFinal ? 0 : lastFetchLeadMs);
+    const isFinalWait: boolean = isLastFetch || result.idlePeriod !== undefined;
+    const waitMs: number = remainingWaitMs() - (isFinalWait ? 0 : lastFetchLeadMs);
     const dueInMs: number | null =
-      found.dueInMs === null ? null : Math.max(DUE_MS_MIN, found.dueInMs);
-    const wake: Wake =
+      result.dueInMs === null ? null : Math.max(REFETCH_DELAY_MS_MIN, result.dueInMs);
+    const wake: WakeAction =
       waitMs <= 0
         ? "over"
-        : await orDisconnected(signal, waitForWakeup(context, waiter, waitMs, dueInMs));
-    if (signal.aborted || wake === "dismissed" || (wake === "over" && isFinal)) return found;
+        : await raceWithDisconnect(signal, waitForWakeup(context, waiter, waitMs, dueInMs));
+    if (signal.aborted || wake === "dismissed" || (wake === "over" && isFinalWait)) return result;
     if (wake === "unknown") return wake;
-    isLast ||= wake === "over";
-    attempts = withTimeout(context, wake === "over" ? leftMs() : FETCH_MS);
+    isLastFetch ||= wake === "over";
+    attempts = withTimeout(context, wake === "over" ? remainingWaitMs() : FETCH_TIMEOUT_MS);
   }
 }
 
 function withTimeout({ attempts }: StreamsContext, ms: number): Attempts {
-  const boundMs = Math.max(FETCH_MS_MIN, Math.min(ms, attempts.deadline.remainingMs()));
-  return { ...attempts, deadline: deadlineAfter(attempts.clock, boundMs) };
+  const timeoutMs = Math.max(FETCH_TIMEOUT_MS_MIN, Math.min(ms, attempts.deadline.remainingMs()));
+  return { ...attempts, deadline: deadlineAfter(attempts.clock, timeoutMs) };
 }
 
 /**
@@ -190,7 +192,7 @@ async function waitForWakeup(
   waiter: Waiter,
   waitMs: number,
   dueInMs: number | null,
-): Promise<Wake> {
+): Promise<WakeAction> {
   try {
     return await monitor.next(waiter, waitMs, dueInMs);
   } catch (error) {
@@ -200,10 +202,13 @@ async function waitForWakeup(
 }
 
 /** Resolves with `wake`, or with `over` as soon as the caller disconnects. */
-async function orDisconnected(signal: AbortSignal, wake: Promise<Wake>): Promise<Wake> {
+async function raceWithDisconnect(
+  signal: AbortSignal,
+  wake: Promise<WakeAction>,
+): Promise<WakeAction> {
   if (signal.aborted) return "over";
   let stop = () => {};
-  const disconnected = new Promise<Wake>((resolve) => {
+  const disconnected = new Promise<WakeAction>((resolve) => {
     stop = () => resolve("over");
     signal.addEventListener("abort", stop);
   });

@@ -16,7 +16,11 @@ import {
 import { MAINTENANCE_MS_MIN } from "../../shared/protocols/line-streams/limits.ts";
 import type { TopicSignal } from "../../shared/protocols/metrics/health-signals.ts";
 import type { Monitor } from "../../shared/protocols/waiting/monitor.ts";
-import { type CachedConfig, type Stale, withConfig } from "../../shared/redis/cached-config.ts";
+import {
+  type CachedConfig,
+  type StaleConfig,
+  withConfig,
+} from "../../shared/redis/cached-config.ts";
 import type { RedisCallOptions, RedisPort } from "../../shared/redis/port.ts";
 import { type Group, parseGroup } from "./group-config.ts";
 import { type DeclaredTopicSettings, parseTopic, type Topic } from "./topic-config.ts";
@@ -49,7 +53,7 @@ export interface StreamsContext {
    */
   readonly announced: <Reply>(topic: string, write: () => Promise<Reply>) => Promise<Reply | null>;
   /** Reports topic activity to monitoring, which raises an alert when consumers have stopped. */
-  readonly note: (topic: string, sign: TopicSignal) => void;
+  readonly note: (topic: string, signal: TopicSignal) => void;
   /**
    * Runs work after the response, with its own deadline. If `isIdle` is set, the work triggers no call to the metrics
    * hub.
@@ -115,7 +119,7 @@ export async function withGroup<Reply extends { readonly kind: string }>(
   topic: string,
   name: string,
   options: RedisCallOptions,
-  send: (group: Group) => Promise<Reply | Stale>,
+  send: (group: Group) => Promise<Reply | StaleConfig>,
 ): Promise<Reply | NoSuchGroup> {
   const reply = await withConfig(context, groupConfig(context, topic, name), options, send);
   return reply ?? { kind: "no_such_group" };
@@ -135,7 +139,7 @@ export async function writeToGroup<Reply extends { readonly kind: string }>(
   context: StreamsContext,
   topic: string,
   name: string,
-  send: (group: Group, write: GroupWrite) => Promise<Reply | Stale | Expired>,
+  send: (group: Group, write: GroupWrite) => Promise<Reply | StaleConfig | Expired>,
 ): Promise<Reply | NoSuchGroup> {
   const operation = getTopicKeys(context, topic).operation(workerOperationId(context.newId()));
   const { reply } = await attemptWrite("redis", context.attempts, ({ timeoutMs, expiresAtMs }) =>
@@ -167,7 +171,7 @@ export async function notifyMonitor(
  * The time until which no further maintenance request is needed. Keyed by the cached configuration, and evicted with
  * it.
  */
-const scheduledUntilMs = new WeakMap<Topic | Group, number>();
+const maintenanceScheduledUntilMs = new WeakMap<Topic | Group, number>();
 
 /**
  * Requests a maintenance round in `inMs`, after the response. Sends at most one request per half of that time, because
@@ -179,13 +183,13 @@ export function scheduleMaintenance(
   { of, inMs }: { readonly of: Topic | Group; readonly inMs: number },
 ): void {
   const nowMs = context.attempts.clock();
-  if (nowMs < (scheduledUntilMs.get(of) ?? 0)) return;
-  scheduledUntilMs.set(of, nowMs + Math.max(MAINTENANCE_MS_MIN, inMs) / 2);
+  if (nowMs < (maintenanceScheduledUntilMs.get(of) ?? 0)) return;
+  maintenanceScheduledUntilMs.set(of, nowMs + Math.max(MAINTENANCE_MS_MIN, inMs) / 2);
   context.afterReply(async ({ monitor }) => {
     try {
       await monitor.watch(topic, inMs);
     } catch (error) {
-      scheduledUntilMs.delete(of);
+      maintenanceScheduledUntilMs.delete(of);
       throw error;
     }
   });

@@ -9,7 +9,7 @@
 
 import { assert } from "../../shared/kernel/assert.ts";
 import { attemptRead } from "../../shared/kernel/attempts.ts";
-import type { Stale } from "../../shared/redis/cached-config.ts";
+import type { StaleConfig } from "../../shared/redis/cached-config.ts";
 import { evenIfFull } from "../../shared/redis/even-if-full.ts";
 import {
   type GroupName,
@@ -26,7 +26,7 @@ import { messageId, parseMessageId, parseProducedAt } from "./message-id.ts";
 import {
   type DeadLetter,
   runDiscard,
-  runLetters,
+  runListDeadLetters,
   runRedrive,
 } from "./redis/dead-letters/dead-letter-scripts.ts";
 
@@ -37,7 +37,7 @@ const REDRIVE_MAX = 1_000;
  * Maximum number of redrive calls that are recorded individually in a partition's marker key. Other groups subtract the
  * redriven entries when they compute their lag.
  */
-const CALLS_LISTED_MAX = 16;
+const TRACKED_REDRIVES_MAX = 16;
 /** Keeps a response within 4 MiB, including JSON overhead. */
 const PAGE_BYTES_MAX = 3_500_000;
 
@@ -59,28 +59,39 @@ export async function readLetters(
 ): Promise<LettersPage> {
   const { group: groupKey, dead, letters } = getTopicKeys(context, topic).group(name);
   const id = after === null ? "" : messageId(after);
-  const age = after === null ? "" : parseProducedAt(after.streamId);
+  const producedAtMs = after === null ? "" : parseProducedAt(after.streamId);
   return await attemptRead(context.attempts, (timeoutMs) =>
-    withGroup(context, topic, name, { timeoutMs }, async (group): Promise<LettersPage | Stale> => {
-      const args = [group.text, limit, id, age] as const;
-      const found = await runLetters(context.redis, [groupKey, dead, letters], [...args], {
-        timeoutMs,
-      });
-      if (found.kind !== "found") return found;
-      if (after !== null && !isCursorOf(after, group)) return { kind: "bad_cursor" };
-      const page = withinBytes(found.letters);
-      const isLastPage = page.length < limit && page.length === found.letters.length;
-      const last = isLastPage ? null : parseMessageId(page.at(-1)?.id ?? "");
-      return {
-        kind: "letters",
-        letters: page,
-        cursor: last === null ? null : encodeCursor(last, group),
-      };
-    }),
+    withGroup(
+      context,
+      topic,
+      name,
+      { timeoutMs },
+      async (group): Promise<LettersPage | StaleConfig> => {
+        const args = [group.text, limit, id, producedAtMs] as const;
+        const found = await runListDeadLetters(
+          context.redis,
+          [groupKey, dead, letters],
+          [...args],
+          {
+            timeoutMs,
+          },
+        );
+        if (found.kind !== "found") return found;
+        if (after !== null && !isCursorOf(after, group)) return { kind: "bad_cursor" };
+        const page = truncateToByteLimit(found.letters);
+        const isLastPage = page.length < limit && page.length === found.letters.length;
+        const last = isLastPage ? null : parseMessageId(page.at(-1)?.id ?? "");
+        return {
+          kind: "letters",
+          letters: page,
+          cursor: last === null ? null : encodeCursor(last, group),
+        };
+      },
+    ),
   );
 }
 
-function withinBytes(letters: readonly DeadLetter[]): readonly DeadLetter[] {
+function truncateToByteLimit(letters: readonly DeadLetter[]): readonly DeadLetter[] {
   let bytes = 0;
   const end = letters.findIndex(({ payload, lastError = "" }, index) => {
     bytes += new TextEncoder().encode(payload + JSON.stringify(lastError)).byteLength;
@@ -105,7 +116,7 @@ export async function redriveIds(
   const keys = getTopicKeys(context, topic);
   const { group: groupKey, dead, letters } = keys.group(name);
   const partitions = ids.map((id) => parseMessageId(id)?.partition ?? 0);
-  const touched = [...new Set(partitions)];
+  const affectedPartitions = [...new Set(partitions)];
   const reply = await context.announced(topic, () =>
     writeToGroup(context, topic, name, (group, { operation, until, timeoutMs }) =>
       runRedrive(
@@ -115,15 +126,18 @@ export async function redriveIds(
           groupKey,
           dead,
           letters,
-          ...touched.map(keys.stream),
-          ...touched.map(keys.mark),
+          ...affectedPartitions.map(keys.stream),
+          ...affectedPartitions.map(keys.mark),
         ],
         [
           group.text,
           ...until,
           name,
-          CALLS_LISTED_MAX,
-          ...ids.flatMap((id, index) => [touched.indexOf(partitions[index] ?? 0) + 1, id]),
+          TRACKED_REDRIVES_MAX,
+          ...ids.flatMap((id, index) => [
+            affectedPartitions.indexOf(partitions[index] ?? 0) + 1,
+            id,
+          ]),
         ],
         { timeoutMs },
       ),

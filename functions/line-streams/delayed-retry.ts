@@ -13,12 +13,12 @@ import type { MessagePosition } from "./message-id.ts";
  * How much longer than the original delay a retry's recomputed delay may be. It is normally shorter, but the clocks of
  * two senders can differ.
  */
-const GROWTH_MS_MAX = 1_000;
+const DELAY_GROWTH_MS_MAX = 1_000;
 /**
  * How much earlier than the original due time a retry's due time may be. The original was computed when its request
  * reached the store, so it includes that request's latency.
  */
-const EARLIER_MS_MAX = 30_000;
+const DUE_TIME_TOLERANCE_MS = 30_000;
 
 export interface NewMessage {
   readonly key: string | null;
@@ -56,19 +56,23 @@ export function fingerprintMessages(messages: readonly NewMessage[]): string {
   return shortHash(JSON.stringify(parts));
 }
 
-export function isRetryOf(earlier: EarlierSend, messages: readonly NewMessage[]): boolean {
-  const dueAtMs = (index: number) => Number.parseInt(earlier.positions[index]?.streamId ?? "", 10);
-  const relative = messages.flatMap(({ deliverAtMs }, index) =>
+export function isRetryOf(earlierSend: EarlierSend, messages: readonly NewMessage[]): boolean {
+  const dueAtMs = (index: number) =>
+    Number.parseInt(earlierSend.positions[index]?.streamId ?? "", 10);
+  const delayedDueTimesMs = messages.flatMap(({ deliverAtMs }, index) =>
     deliverAtMs === undefined ? dueAtMs(index) : [],
   );
-  const sentAtMs = Math.max(...relative) - earlier.longestDelayMs;
-  const original = messages.map((message, index) => ({
+  const sentAtMs = Math.max(...delayedDueTimesMs) - earlierSend.longestDelayMs;
+  const originalMessages = messages.map((message, index) => ({
     ...message,
     delayMs: dueAtMs(index) - sentAtMs,
   }));
-  const isSameTime = ({ delayMs = 0, deliverAtMs }: NewMessage, index: number) =>
+  const hasSameDueTime = ({ delayMs = 0, deliverAtMs }: NewMessage, index: number) =>
     deliverAtMs !== undefined ||
-    (sentAtMs + delayMs < dueAtMs(index) + GROWTH_MS_MAX &&
-      earlier.nowMs + delayMs >= dueAtMs(index) - EARLIER_MS_MAX);
-  return fingerprintMessages(original) === earlier.fingerprint && messages.every(isSameTime);
+    (sentAtMs + delayMs < dueAtMs(index) + DELAY_GROWTH_MS_MAX &&
+      earlierSend.nowMs + delayMs >= dueAtMs(index) - DUE_TIME_TOLERANCE_MS);
+  return (
+    fingerprintMessages(originalMessages) === earlierSend.fingerprint &&
+    messages.every(hasSameDueTime)
+  );
 }

@@ -23,20 +23,24 @@ import { listPartitions } from "./topic-config.ts";
 import { readTopicWithGroups } from "./topics.ts";
 
 /** Maximum number of attempts to delete a topic while new groups keep being created. */
-const ROUNDS_MAX = 3;
+const DELETE_ATTEMPTS_MAX = 3;
 
 /** Deletes a group with its pending messages and dead letters. Succeeds if the group does not exist. One round trip. */
-export async function removeGroup(
+export async function deleteGroup(
   context: StreamsContext,
   topic: string,
   name: string,
 ): Promise<void> {
-  await deleteGroup(context, topic, name);
+  await deleteGroupKeys(context, topic, name);
   // Old messages that only this group still needed can now be trimmed.
   await notifyMonitor(context, (monitor) => monitor.watch(topic, 0));
 }
 
-async function deleteGroup(context: StreamsContext, topic: string, name: string): Promise<void> {
+async function deleteGroupKeys(
+  context: StreamsContext,
+  topic: string,
+  name: string,
+): Promise<void> {
   const keys = getTopicKeys(context, topic);
   const group = keys.group(name);
   await writeToGroup(context, topic, name, (cached, { operation, until, timeoutMs }) =>
@@ -63,22 +67,22 @@ async function deleteGroup(context: StreamsContext, topic: string, name: string)
  *
  * @throws UpstreamError with outcome `unknown` if only some groups were deleted. Calling again deletes the rest
  */
-export async function removeTopic(context: StreamsContext, name: string): Promise<void> {
-  let groups = 0;
+export async function deleteTopic(context: StreamsContext, name: string): Promise<void> {
+  let deletedGroupCount = 0;
   try {
-    for (let rounds = 0; rounds < ROUNDS_MAX; rounds += 1) {
-      const registered = await attemptRead(context.attempts, (timeoutMs) =>
+    for (let rounds = 0; rounds < DELETE_ATTEMPTS_MAX; rounds += 1) {
+      const topicWithGroups = await attemptRead(context.attempts, (timeoutMs) =>
         readTopicWithGroups(context, name, { timeoutMs }),
       );
-      if (registered === null) return;
-      for (const group of registered.groups) {
-        await deleteGroup(context, name, group);
-        groups += 1;
+      if (topicWithGroups === null) return;
+      for (const group of topicWithGroups.groups) {
+        await deleteGroupKeys(context, name, group);
+        deletedGroupCount += 1;
       }
       if (await deleteEmptyTopic(context, name)) return;
     }
   } catch (error) {
-    throw toPartialFailure(error, groups);
+    throw toPartialFailure(error, deletedGroupCount);
   }
   throw new UpstreamError({ dependency: "redis", fault: "refused", outcome: "unknown" });
 }

@@ -41,7 +41,7 @@ export interface StoredGroup extends Group {
   readonly definitionRevision?: number;
 }
 
-const FORMAT = "1";
+const FORMAT_VERSION = "1";
 
 export function encodeGroup(definition: GroupDefinition): string {
   const { from, visibilityMs, maxDeliveries, ordered } = definition;
@@ -52,7 +52,7 @@ export function encodeGroup(definition: GroupDefinition): string {
 export function parseGroup(text: string): Group {
   const [format, revision, createdAt, partitions, from, visibilityMs, maxDeliveries, ordered] =
     text.split(" ");
-  if (format !== FORMAT || !revision || !from) throw new MalformedReply();
+  if (format !== FORMAT_VERSION || !revision || !from) throw new MalformedReply();
   return {
     revision,
     createdAtMs: integer(createdAt),
@@ -77,7 +77,7 @@ export interface Difference {
 }
 
 /** Lists the fields in which the group differs from the requested definition. */
-export function differences(group: GroupDefinition, requested: GroupDefinition): Difference[] {
+export function findDifferences(group: GroupDefinition, requested: GroupDefinition): Difference[] {
   const fields = ["from", "visibilityMs", "maxDeliveries", "ordered"] as const;
   return fields
     .filter((field) => group[field] !== requested[field])

@@ -5,7 +5,7 @@
 
 import { attemptRead, attemptWrite } from "../../shared/kernel/attempts.ts";
 import { RESULT_MARGIN_MS, workerOperationId } from "../../shared/kernel/idempotency.ts";
-import { rememberConfig } from "../../shared/redis/cached-config.ts";
+import { cacheConfig } from "../../shared/redis/cached-config.ts";
 import { evenIfFull } from "../../shared/redis/even-if-full.ts";
 import { decodedRead, integer, list, nullable, text } from "../../shared/redis/reply.ts";
 import {
@@ -103,7 +103,7 @@ export async function putGroup(
     ),
   );
   if (!("group" in reply)) return reply;
-  rememberConfig(context, groupConfig(context, topic, name), reply.group.text);
+  cacheConfig(context, groupConfig(context, topic, name), reply.group.text);
   // Wake the waiting polls. A poll may still be waiting on a deleted group with this name, and must fetch again because
   // the new group has no record of that poll. Also, turning off `ordered` can unblock messages.
   if (reply.kind === "created" || reply.kind === "changed") {
@@ -121,10 +121,10 @@ export async function readGroup(
   const cached = groupConfig(context, topic, name);
   return await attemptRead(context.attempts, (timeoutMs) =>
     decodedRead(async () => {
-      const read = ["HMGET", cached.key, "config", "defined"] as const;
-      const [config, defined] = list(await context.redis.command(read, { timeoutMs }));
-      const group = rememberConfig(context, cached, nullable(config, text));
-      return group && storedGroup(group, integer(defined ?? 0));
+      const command = ["HMGET", cached.key, "config", "defined"] as const;
+      const [config, storedRevision] = list(await context.redis.command(command, { timeoutMs }));
+      const group = cacheConfig(context, cached, nullable(config, text));
+      return group && storedGroup(group, integer(storedRevision ?? 0));
     }),
   );
 }

@@ -20,9 +20,9 @@ import { listPartitions } from "./topic-config.ts";
 
 export const IDLE_PERIOD_MS = 10 * 60_000;
 /** Tolerates small backward adjustments of the store's clock. */
-const MARGIN_MS = 1_000;
+const CLOCK_ADJUSTMENT_MARGIN_MS = 1_000;
 
-interface Check extends GroupName {
+interface IdleCheck extends GroupName {
   readonly consumer: string;
   readonly waitMs: number;
 }
@@ -30,17 +30,17 @@ interface Check extends GroupName {
 /** Whether the consumer has nothing to receive, and nothing becomes due during its wait. One round trip, three commands. */
 export async function isStillIdle(
   context: StreamsContext,
-  { topic, group: name, consumer, waitMs }: Check,
+  { topic, group: name, consumer, waitMs }: IdleCheck,
   { group, sinceMs, storeAheadMs }: IdleState,
   attempts: Attempts,
 ): Promise<boolean> {
   const keys = getTopicKeys(context, topic);
-  const untilMs = Math.ceil(attempts.clock() + storeAheadMs + waitMs + MARGIN_MS);
+  const untilMs = Math.ceil(attempts.clock() + storeAheadMs + waitMs + CLOCK_ADJUSTMENT_MARGIN_MS);
   return await attemptRead(attempts, (timeoutMs) =>
     runIsIdle(
       context.redis,
       [keys.group(name).group, ...listPartitions(group).map(keys.stream)],
-      [group.text, encodeConsumer(consumer), untilMs, sinceMs - MARGIN_MS],
+      [group.text, encodeConsumer(consumer), untilMs, sinceMs - CLOCK_ADJUSTMENT_MARGIN_MS],
       { timeoutMs },
     ),
   );

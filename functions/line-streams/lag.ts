@@ -15,7 +15,7 @@ export interface Lag {
 }
 
 /** A group's progress on one partition. */
-export interface PartitionRead {
+export interface PartitionProgress {
   readonly partition: number;
   /** The id of the last entry that the group has read. */
   readonly lastId: string;
@@ -51,8 +51,8 @@ export interface RedrivenEntries {
  */
 export function parseRedriven(mark: string, firstId: string): RedrivenEntries {
   if (mark === "" || firstId === "") return { runs: [], deleted: [0, 0] };
-  const [unlisted = "", ...listed] = mark.split(";");
-  const runs = [`0-0 ${unlisted}`, ...listed].map((text): RedrivenRange => {
+  const [mergedRange = "", ...rangeTexts] = mark.split(";");
+  const runs = [`0-0 ${mergedRange}`, ...rangeTexts].map((text): RedrivenRange => {
     const [first = "", last = "", count, ...group] = text.split(" ");
     return {
       first: parseStreamId(first),
@@ -68,24 +68,26 @@ export function parseRedriven(mark: string, firstId: string): RedrivenEntries {
 /** Sums the lag over all partitions. `redriven` is indexed by partition. */
 export function computeLag(
   group: { readonly name: string; readonly revision: string },
-  reads: readonly PartitionRead[],
+  reads: readonly PartitionProgress[],
   redriven: readonly RedrivenEntries[],
 ): Lag {
-  const own = `${group.name} ${group.revision}`;
+  const ownGroupId = `${group.name} ${group.revision}`;
   let lag = 0;
   let lagIsExact = true;
   for (const { partition, lastId, unread, isTruncated } of reads) {
     const { runs, deleted } = redriven[partition] ?? parseRedriven("", "");
-    const read = parseStreamId(lastId);
-    const from = isAfter(deleted, read) ? deleted : read;
-    const others = runs.filter((run) => run.group !== own).map((run) => entriesAfter(run, from));
-    lag += Math.max(0, unread - others.reduce((sum, { most }) => sum + most, 0));
-    lagIsExact &&= !isTruncated && others.every(({ isExact }) => isExact);
+    const lastReadPosition = parseStreamId(lastId);
+    const from = isAfter(deleted, lastReadPosition) ? deleted : lastReadPosition;
+    const otherGroupCounts = runs
+      .filter((run) => run.group !== ownGroupId)
+      .map((run) => countEntriesAfter(run, from));
+    lag += Math.max(0, unread - otherGroupCounts.reduce((sum, { most }) => sum + most, 0));
+    lagIsExact &&= !isTruncated && otherGroupCounts.every(({ isExact }) => isExact);
   }
   return { lag, lagIsExact };
 }
 
-function entriesAfter({ first, last, count }: RedrivenRange, from: Position) {
+function countEntriesAfter({ first, last, count }: RedrivenRange, from: Position) {
   if (!isAfter(last, from)) return { most: 0, isExact: true };
   if (isAfter(first, from)) return { most: count, isExact: true };
   // Redis gives the entries of one script consecutive ids, unless its clock was previously set back.

@@ -3,8 +3,8 @@
  * Lists the messages that were delivered and not yet acknowledged.
  */
 import { attemptRead } from "../../shared/kernel/attempts.ts";
-import { NOBODY } from "../../shared/protocols/line-streams/reassign.ts";
-import { type Stale, staleOrExpired } from "../../shared/redis/cached-config.ts";
+import { PLACEHOLDER_CONSUMER } from "../../shared/protocols/line-streams/reassign.ts";
+import { decodeStaleOrExpired, type StaleConfig } from "../../shared/redis/cached-config.ts";
 import type { RedisReply } from "../../shared/redis/port.ts";
 import { integer, list, MalformedReply, text } from "../../shared/redis/reply.ts";
 import { defineScript } from "../../shared/redis/script.ts";
@@ -58,30 +58,39 @@ export async function readPending(
   const keys = getTopicKeys(context, topic);
   const { group: groupKey, held } = keys.group(name);
   return await attemptRead(context.attempts, (timeoutMs) =>
-    withGroup(context, topic, name, { timeoutMs }, async (group): Promise<PendingPage | Stale> => {
-      const partitions = listPartitions(group).slice(after?.partition ?? 0);
-      const found = await runPending(
-        context.redis,
-        [groupKey, ...partitions.flatMap((partition) => [keys.stream(partition), held(partition)])],
-        [
-          group.text,
-          name,
-          consumer === null ? "" : encodeConsumer(consumer),
-          limit,
-          after === null ? "-" : `(${after.streamId}`,
-        ],
-        { timeoutMs },
-      );
-      if (found.kind !== "found") return found;
-      if (after !== null && !isCursorOf(after, group)) return { kind: "bad_cursor" };
-      const pending = found.rows.map((row) => decodePending(row, partitions));
-      const last = pending.length === limit ? pending.at(-1) : undefined;
-      return {
-        kind: "pending",
-        pending,
-        cursor: last === undefined ? null : encodeCursor(last, group),
-      };
-    }),
+    withGroup(
+      context,
+      topic,
+      name,
+      { timeoutMs },
+      async (group): Promise<PendingPage | StaleConfig> => {
+        const partitions = listPartitions(group).slice(after?.partition ?? 0);
+        const result = await runPending(
+          context.redis,
+          [
+            groupKey,
+            ...partitions.flatMap((partition) => [keys.stream(partition), held(partition)]),
+          ],
+          [
+            group.text,
+            name,
+            consumer === null ? "" : encodeConsumer(consumer),
+            limit,
+            after === null ? "-" : `(${after.streamId}`,
+          ],
+          { timeoutMs },
+        );
+        if (result.kind !== "found") return result;
+        if (after !== null && !isCursorOf(after, group)) return { kind: "bad_cursor" };
+        const pending = result.rows.map((row) => decodePending(row, partitions));
+        const last = pending.length === limit ? pending.at(-1) : undefined;
+        return {
+          kind: "pending",
+          pending,
+          cursor: last === undefined ? null : encodeCursor(last, group),
+        };
+      },
+    ),
   );
 }
 
@@ -94,7 +103,9 @@ function decodePending(
   return {
     partition,
     streamId: text(id),
-    consumer: text(consumer).startsWith(NOBODY) ? null : decodeConsumer(text(consumer)),
+    consumer: text(consumer).startsWith(PLACEHOLDER_CONSUMER)
+      ? null
+      : decodeConsumer(text(consumer)),
     deliveries: integer(deliveries),
     idleMs: integer(idleMs),
   };
@@ -104,11 +115,11 @@ function decodePending(
 const runPending = defineScript<
   [group: string, ...partitions: string[]],
   [group: string, name: string, consumer: string, limit: number, from: string],
-  { readonly kind: "found"; readonly rows: readonly RedisReply[][] } | Stale
+  { readonly kind: "found"; readonly rows: readonly RedisReply[][] } | StaleConfig
 >(pendingSource, (reply) => {
   const [kind, flat] = list(reply);
   if (kind === "pending") return { kind: "found", rows: toRows(list(flat), 5) };
-  const correction = staleOrExpired(reply);
+  const correction = decodeStaleOrExpired(reply);
   if (correction.kind === "expired") throw new MalformedReply();
   return correction;
 });

@@ -27,10 +27,10 @@ import { RESULT_MARGIN_MS, workerOperationId } from "../../shared/kernel/idempot
 import { partitionKeys } from "../../shared/protocols/line-streams/keys.ts";
 import {
   CONSUMERS_MAX,
-  deadAfterMs,
+  consumerTimeoutMs,
   PENDING_MAX,
 } from "../../shared/protocols/line-streams/limits.ts";
-import type { Stale } from "../../shared/redis/cached-config.ts";
+import type { StaleConfig } from "../../shared/redis/cached-config.ts";
 import { evenIfFull } from "../../shared/redis/even-if-full.ts";
 import {
   getTopicKeys,
@@ -55,7 +55,7 @@ const REPLY_BYTES_MAX = 3_500_000;
  * Maximum number of dead letters per group. Beyond this, a message that has used up its deliveries stays pending and is
  * not delivered.
  */
-export const LETTERS_MAX = 100_000;
+export const DEAD_LETTERS_MAX = 100_000;
 export const WAIT_MS_MAX = 20_000;
 /**
  * A special `waitMs` for push consumers: do not wait, but report when the next message is due, however far off that is.
@@ -82,7 +82,7 @@ export interface FetchOptions {
   readonly mayBecomeIdle?: boolean;
 }
 
-export interface Messages extends PollResult {
+export interface FetchedMessages extends PollResult {
   readonly messages: readonly Delivery[];
   readonly visibilityMs: number;
   /** Whether an earlier fetch of the same poll found nothing. */
@@ -95,7 +95,7 @@ export interface Messages extends PollResult {
 }
 
 export type FetchResult =
-  | Messages
+  | FetchedMessages
   | { readonly kind: "too_many_pending" }
   | { readonly kind: "too_many_consumers" }
   | NoSuchGroup;
@@ -129,7 +129,7 @@ export async function fetchMessages(
   attempts: Attempts,
 ): Promise<FetchResult> {
   const nonces = new Map<number, string>();
-  const first = Math.floor(context.random() * PARTITIONS_MAX);
+  const startOffset = Math.floor(context.random() * PARTITIONS_MAX);
   let isOrdered = false;
   const { topic, group: groupName, mayBecomeIdle = false } = options;
   const key = getTopicKeys(context, topic).group(groupName).group;
@@ -140,39 +140,42 @@ export async function fetchMessages(
       topic,
       groupName,
       attempt,
-      async (group): Promise<FetchResult | Stale | Expired> => {
+      async (group): Promise<FetchResult | StaleConfig | Expired> => {
         const { revision = group.revision, config = group.text } = options;
         if (revision !== group.revision || config !== group.text) return { kind: "no_such_group" };
         isOrdered = group.ordered;
-        scheduleMaintenance(context, topic, { of: group, inMs: deadAfterMs(group.visibilityMs) });
+        scheduleMaintenance(context, topic, {
+          of: group,
+          inMs: consumerTimeoutMs(group.visibilityMs),
+        });
         let dueInMs: number | null = null;
         let isAwaited = false;
         let claimedAtMs = 0;
         let rejection: FetchResult | null = null;
         let sinceMs: number | null = null;
         let isIdle = true;
-        const chunks = toChunks(rotated(listPartitions(group), first));
+        const chunks = toChunks(rotate(listPartitions(group), startOffset));
         for (const [index, partitions] of chunks.entries()) {
           const nonce = nonces.get(index) ?? context.newId();
           nonces.set(index, nonce);
-          const found = await fetchPartitions(
+          const result = await fetchPartitions(
             context,
             { ...options, group, groupName, partitions, nonce },
             attempt,
           );
-          isIdle &&= found.kind === "messages" && showsIdle(found);
+          isIdle &&= result.kind === "messages" && provesIdle(result);
           if (!isIdle) context.idle.delete(key);
-          if (found.kind === "too_many_pending") {
-            rejection = found;
+          if (result.kind === "too_many_pending") {
+            rejection = result;
             continue;
           }
-          if (found.kind !== "messages") return found;
-          if (found.messages.length > 0) {
-            return { ...found, hasMore: found.hasMore || index + 1 < chunks.length };
+          if (result.kind !== "messages") return result;
+          if (result.messages.length > 0) {
+            return { ...result, hasMore: result.hasMore || index + 1 < chunks.length };
           }
-          dueInMs = earlier(dueInMs, found.dueInMs);
-          isAwaited ||= found.isAwaited;
-          claimedAtMs = found.claimedAtMs;
+          dueInMs = minOrNull(dueInMs, result.dueInMs);
+          isAwaited ||= result.isAwaited;
+          claimedAtMs = result.claimedAtMs;
           sinceMs ??= claimedAtMs;
         }
         if (rejection !== null) return rejection;
@@ -198,7 +201,7 @@ export async function fetchMessages(
  * Whether a fetch result proves that the group is idle. An empty result with `hasMore` does not, because it is the
  * stored result of an earlier duplicate of the call.
  */
-function showsIdle({ messages, dueInMs, hasMore }: PollResult): boolean {
+function provesIdle({ messages, dueInMs, hasMore }: PollResult): boolean {
   return messages.length === 0 && dueInMs === null && !hasMore;
 }
 
@@ -213,7 +216,7 @@ async function fetchPartitions(
   context: StreamsContext,
   { topic, group, groupName, consumer, max, partitions, nonce, ...wait }: PartitionFetch,
   { timeoutMs, expiresAtMs }: WriteAttempt,
-): Promise<FetchResult | Stale | Expired> {
+): Promise<FetchResult | StaleConfig | Expired> {
   const keys = getTopicKeys(context, topic);
   const groupKeys = keys.group(groupName);
   const waitMs = wait.mayBecomeIdle ? IDLE_PERIOD_MS : Math.min(wait.waitMs, WAIT_MS_MAX);
@@ -244,7 +247,7 @@ async function fetchPartitions(
       PENDING_MAX,
       CONSUMERS_MAX,
       REPLY_BYTES_MAX,
-      LETTERS_MAX,
+      DEAD_LETTERS_MAX,
       groupName,
       WAIT_MS_MAX,
       ...partitions,
@@ -257,8 +260,8 @@ async function fetchPartitions(
   return { ...reply, messages, visibilityMs: group.visibilityMs };
 }
 
-function rotated(partitions: readonly number[], first: number): number[] {
-  const from = first % partitions.length;
+function rotate(partitions: readonly number[], startOffset: number): number[] {
+  const from = startOffset % partitions.length;
   return [...partitions.slice(from), ...partitions.slice(0, from)];
 }
 
@@ -270,7 +273,7 @@ function toChunks(partitions: readonly number[]): number[][] {
   return chunks;
 }
 
-function earlier(a: number | null, b: number | null): number | null {
+function minOrNull(a: number | null, b: number | null): number | null {
   if (a === null || b === null) return a ?? b;
   return Math.min(a, b);
 }

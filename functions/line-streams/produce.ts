@@ -30,7 +30,7 @@ import {
   RESULT_MARGIN_MS,
   workerOperationId,
 } from "../../shared/kernel/idempotency.ts";
-import type { Again, Stale } from "../../shared/redis/cached-config.ts";
+import type { RetrySignal, StaleConfig } from "../../shared/redis/cached-config.ts";
 import { evenIfFull } from "../../shared/redis/even-if-full.ts";
 import {
   getTopicKeys,
@@ -42,8 +42,8 @@ import {
 import { fingerprintMessages, isDelayed, isRetryOf, type NewMessage } from "./delayed-retry.ts";
 import { type MessagePosition, parseProducedAt } from "./message-id.ts";
 import {
-  type Appended,
-  type Cancelled,
+  type AppendResult,
+  type CancelResult,
   runCancel,
   runDelay,
   runProduce,
@@ -66,31 +66,35 @@ export const BACKLOG_RETRY_MS = 1_000;
 const TRIM_MAX = 200;
 export const DELAYED_MS_MAX = 7 * 86_400_000;
 /** Maximum number of delayed messages per topic. */
-export const DELAYED_MAX = 100_000;
+export const DELAYED_MESSAGES_MAX = 100_000;
 /** Range of the random number that picks a partition for keyless messages. Far larger than any number of partitions. */
-const SPREAD = 1_000_003;
+const KEYLESS_HASH_RANGE = 1_000_003;
 /** The scope of a send's idempotency key. */
-const SCOPE = "messages";
+const IDEMPOTENCY_SCOPE = "messages";
 
 /**
  * For each partition of a cached topic, the time until which it has nothing to trim. The script reports this, so that
  * later calls can skip trimming.
  */
-const idleUntilMs = new WeakMap<Topic, Map<number, number>>();
+const skipTrimUntilMs = new WeakMap<Topic, Map<number, number>>();
 
 /** The group names of a cached topic, as last reported by the delay script. */
 const groupNames = new WeakMap<Topic, string>();
 
 export type { NewMessage };
 
-export interface Delayed {
+export interface DelayedResult {
   readonly kind: "delayed";
   /** Each message's partition, with `<due time>-<number in the topic>` as its `streamId`. */
   readonly positions: readonly MessagePosition[];
   readonly isReplay: boolean;
 }
 
-export type ProduceResult = Appended | Delayed | NoSuchTopic | { readonly kind: "too_many_topics" };
+export type ProduceResult =
+  | AppendResult
+  | DelayedResult
+  | NoSuchTopic
+  | { readonly kind: "too_many_topics" };
 
 /**
  * Appends 1 to 100 messages atomically. One round trip, whether or not the topic is cached. If any message has a delay,
@@ -104,21 +108,23 @@ export async function produce(
   messages: readonly NewMessage[],
   idempotencyKey: string | null,
 ): Promise<ProduceResult> {
-  const caller = idempotencyKey === null ? null : { idempotencyKey, scope: SCOPE };
+  const caller = idempotencyKey === null ? null : { idempotencyKey, scope: IDEMPOTENCY_SCOPE };
   const hasDelays = isDelayed(messages);
   const operation = createOperation(context.newId(), caller, () => fingerprintMessages(messages));
-  const keylessHash = Math.floor(context.random() * SPREAD);
-  const send = hasDelays ? delay : append;
+  const keylessHash = Math.floor(context.random() * KEYLESS_HASH_RANGE);
+  const send = hasDelays ? storeDelayed : append;
   const startedAtMs = context.attempts.clock();
   // Allow for upload time, or a large batch would time out and be resent while it is still in flight.
-  const sendingMs = uploadMs(messages.reduce((sum, { payload }) => sum + payload.length, 0));
+  const uploadAllowanceMs = uploadMs(
+    messages.reduce((sum, { payload }) => sum + payload.length, 0),
+  );
   const written = await context.announced(name, () =>
     attemptWrite("redis", context.attempts, (attempt) =>
       withTopic(context, name, { timeoutMs: attempt.timeoutMs, mayGuess: true }, (topic) =>
         send(
           context,
           { name, topic, messages, operation, keyless: keylessHash, startedAtMs },
-          { ...attempt, timeoutMs: attempt.timeoutMs + sendingMs },
+          { ...attempt, timeoutMs: attempt.timeoutMs + uploadAllowanceMs },
         ),
       ),
     ),
@@ -155,15 +161,15 @@ export async function cancel(
   context: StreamsContext,
   name: string,
   idempotencyKey: string,
-): Promise<Cancelled | NoSuchTopic> {
+): Promise<CancelResult | NoSuchTopic> {
   if (context.definition === null) return { kind: "no_such_topic" };
   const keys = getTopicKeys(context, name);
   const operation = keys.operation(workerOperationId(context.newId()));
-  const sent = keys.operation(callerOperationId(SCOPE, idempotencyKey));
+  const sendOperationKey = keys.operation(callerOperationId(IDEMPOTENCY_SCOPE, idempotencyKey));
   const { reply } = await attemptWrite("redis", context.attempts, ({ timeoutMs, expiresAtMs }) =>
     runCancel(
       evenIfFull(context.redis),
-      [operation, sent, keys.topic, keys.delayed, keys.delayedMessages],
+      [operation, sendOperationKey, keys.topic, keys.delayed, keys.delayedMessages],
       [expiresAtMs, expiresAtMs + RESULT_MARGIN_MS],
       { timeoutMs },
     ),
@@ -171,7 +177,7 @@ export async function cancel(
   return reply;
 }
 
-interface Append {
+interface AppendRequest {
   readonly name: string;
   readonly topic: Topic;
   readonly messages: readonly NewMessage[];
@@ -183,19 +189,19 @@ interface Append {
 
 async function append(
   context: StreamsContext,
-  { name, topic, messages, operation, keyless: keylessHash }: Append,
+  { name, topic, messages, operation, keyless: keylessHash }: AppendRequest,
   { timeoutMs, expiresAtMs }: WriteAttempt,
-): Promise<Appended | Stale | Expired> {
+): Promise<AppendResult | StaleConfig | Expired> {
   const keys = getTopicKeys(context, name);
-  const { partitions, touched } = partitionsFor(messages, topic, keylessHash);
-  const maintain = (config: Topic) => {
+  const { partitions, touched } = assignPartitions(messages, topic, keylessHash);
+  const scheduleTrim = (config: Topic) => {
     if (config.retentionMs !== null)
       scheduleMaintenance(context, name, { of: config, inMs: config.retentionMs });
   };
-  maintain(topic);
+  scheduleTrim(topic);
   const nowMs = context.attempts.clock();
-  const isIdle = touched.every(
-    (partition) => nowMs < (idleUntilMs.get(topic)?.get(partition) ?? 0),
+  const canSkipTrim = touched.every(
+    (partition) => nowMs < (skipTrimUntilMs.get(topic)?.get(partition) ?? 0),
   );
   const reply = await runProduce(
     context.redis,
@@ -211,7 +217,7 @@ async function append(
       expiresAtMs + RESULT_MARGIN_MS,
       operation.fingerprint,
       operation.nonce,
-      isIdle ? 0 : (topic.maxLength ?? LENGTH_MAX),
+      canSkipTrim ? 0 : (topic.maxLength ?? LENGTH_MAX),
       topic.retentionMs ?? 0,
       TRIM_MAX,
       ...messages.flatMap(({ key, payload }, index) => {
@@ -224,35 +230,37 @@ async function append(
   if (reply.kind === "stale" || reply.kind === "expired") return reply;
   const { idleMs, adopted, ...result } = reply;
   const stored = adopted ? rememberTopic(context, name, adopted) : topic;
-  if (adopted) maintain(stored);
+  if (adopted) scheduleTrim(stored);
   if (idleMs !== null && result.kind === "appended") {
-    const idle = idleUntilMs.get(stored) ?? new Map<number, number>();
-    idleUntilMs.set(stored, idle);
-    for (const { partition } of result.positions) idle.set(partition, nowMs + idleMs);
+    const untilMsByPartition = skipTrimUntilMs.get(stored) ?? new Map<number, number>();
+    skipTrimUntilMs.set(stored, untilMsByPartition);
+    for (const { partition } of result.positions) untilMsByPartition.set(partition, nowMs + idleMs);
   }
   return result;
 }
 
-async function delay(
+async function storeDelayed(
   context: StreamsContext,
-  { name, topic, messages, operation, keyless: keylessHash, startedAtMs }: Append,
+  { name, topic, messages, operation, keyless: keylessHash, startedAtMs }: AppendRequest,
   { timeoutMs, expiresAtMs }: WriteAttempt,
-): Promise<Appended | Stale | Expired | Again> {
+): Promise<AppendResult | StaleConfig | Expired | RetrySignal> {
   const keys = getTopicKeys(context, name);
-  const { partitions, touched } = partitionsFor(messages, topic, keylessHash);
+  const { partitions, touched } = assignPartitions(messages, topic, keylessHash);
   // The poll that later appends these messages does not trim, so maintenance has to.
-  const maintain = (config: Topic) => {
+  const scheduleTrim = (config: Topic) => {
     if (hasLimits(config))
       scheduleMaintenance(context, name, { of: config, inMs: config.retentionMs ?? 0 });
   };
-  maintain(topic);
+  scheduleTrim(topic);
   const groups = groupNames.get(topic) ?? "";
   // Messages can be cancelled by their idempotency key until they are due, so the result of a send with such a key is
   // also retained for the length of the delay.
   const hasCallerKey = operation.resultTtlMs === CALLER_RESULT_TTL_MS;
   const longestDelayMs = Math.max(...messages.map(({ delayMs = 0 }) => delayMs));
   const lastAtMs = Math.max(...messages.map(({ deliverAtMs = 0 }) => deliverAtMs));
-  const waitsMs = hasCallerKey ? Math.max(longestDelayMs, Math.ceil(lastAtMs - startedAtMs)) : 0;
+  const extraResultTtlMs = hasCallerKey
+    ? Math.max(longestDelayMs, Math.ceil(lastAtMs - startedAtMs))
+    : 0;
   const reply = await runDelay(
     context.redis,
     [
@@ -268,18 +276,18 @@ async function delay(
     [
       topic.text,
       expiresAtMs,
-      expiresAtMs + waitsMs + operation.resultTtlMs,
+      expiresAtMs + extraResultTtlMs + operation.resultTtlMs,
       expiresAtMs + RESULT_MARGIN_MS,
       operation.fingerprint,
       // cancel.lua recognizes a delayed send by this prefix. The result otherwise has the same form as that of an
       // immediate send.
-      `delayed:${waitsMs}:${longestDelayMs}:${operation.nonce}`,
-      DELAYED_MAX,
+      `delayed:${extraResultTtlMs}:${longestDelayMs}:${operation.nonce}`,
+      DELAYED_MESSAGES_MAX,
       groups,
       ...messages.flatMap(({ key, payload, delayMs = 0, deliverAtMs }, index) => {
         const partition = partitions[index] ?? 0;
-        const when = deliverAtMs === undefined ? delayMs : `@${deliverAtMs}`;
-        return [touched.indexOf(partition) + 1, partition, when, key ?? "", payload];
+        const dueTime = deliverAtMs === undefined ? delayMs : `@${deliverAtMs}`;
+        return [touched.indexOf(partition) + 1, partition, dueTime, key ?? "", payload];
       }),
     ],
     { timeoutMs },
@@ -293,7 +301,7 @@ async function delay(
   if (adopted) {
     const stored = rememberTopic(context, name, adopted);
     groupNames.set(stored, groups);
-    maintain(stored);
+    scheduleTrim(stored);
   }
   return result;
 }
@@ -315,7 +323,7 @@ function rememberTopic(context: StreamsContext, name: string, topic: Topic): Top
  * count is unknown, so in that case it returns the hashes of the keys, which the script maps to partitions, and lists
  * all partitions as affected.
  */
-function partitionsFor(messages: readonly NewMessage[], topic: Topic, keylessHash: number) {
+function assignPartitions(messages: readonly NewMessage[], topic: Topic, keylessHash: number) {
   if (isGuess(topic)) {
     const hashes = messages.map(({ key }) => (key === null ? keylessHash : hash32(key)));
     return { partitions: hashes, touched: listPartitions(topic) };

@@ -10,10 +10,10 @@ import { type Attempts, attemptRead } from "../../shared/kernel/attempts.ts";
 import { partitionKeys } from "../../shared/protocols/line-streams/keys.ts";
 import { CONSUMERS_MAX, PENDING_MAX } from "../../shared/protocols/line-streams/limits.ts";
 import {
-  type AfterReassign,
-  type Moved,
-  NOBODY,
+  PLACEHOLDER_CONSUMER,
+  type ReassignResult,
   runReassign,
+  type SourceConsumerAction,
   type TooManyConsumers,
 } from "../../shared/protocols/line-streams/reassign.ts";
 import { evenIfFull } from "../../shared/redis/even-if-full.ts";
@@ -45,41 +45,41 @@ export function reassign(
   context: StreamsContext,
   groupName: GroupName,
   reassignment: Reassignment,
-): Promise<Moved | TooManyConsumers | NoSuchGroup> {
+): Promise<ReassignResult | TooManyConsumers | NoSuchGroup> {
   const { from, to, minIdleMs } = reassignment;
   const stored = { from: encodeConsumer(from), to: encodeConsumer(to), minIdleMs };
-  return move(context, groupName, stored, "keep");
+  return moveMessages(context, groupName, stored, "keep");
 }
 
 /**
  * Removes a consumer and ends its waiting polls. Its unacknowledged messages become due immediately for other
  * consumers, unless it returned them with a delay. One round trip.
  *
- * @param then `leave` for a graceful shutdown, in which the consumer has settled every message that it received
+ * @param sourceAction `leave` for a graceful shutdown, in which the consumer has settled every message that it received
  */
 export function removeConsumer(
   context: StreamsContext,
   groupName: GroupName,
   consumer: string,
-  then: "remove" | "leave" = "remove",
-): Promise<Moved | TooManyConsumers | NoSuchGroup> {
-  const removal = { from: encodeConsumer(consumer), to: NOBODY, minIdleMs: 0 };
+  sourceAction: "remove" | "leave" = "remove",
+): Promise<ReassignResult | TooManyConsumers | NoSuchGroup> {
+  const removal = { from: encodeConsumer(consumer), to: PLACEHOLDER_CONSUMER, minIdleMs: 0 };
   // End the consumer's polls explicitly. A proxy may hide that the client has disconnected, and its poll would then
   // take the next message.
-  return move(context, groupName, removal, then, consumer);
+  return moveMessages(context, groupName, removal, sourceAction, consumer);
 }
 
 /**
- * Moves messages between two consumers, given by their stored names. The polls of `dismissed` are ended before any poll
+ * Moves messages between two consumers, given by their stored names. The polls of `dismissedConsumer` are ended before any poll
  * is woken.
  */
-async function move(
+async function moveMessages(
   context: StreamsContext,
   { topic, group: name }: GroupName,
   { from, to, minIdleMs }: Reassignment,
-  then: AfterReassign,
-  dismissed?: string,
-): Promise<Moved | TooManyConsumers | NoSuchGroup> {
+  sourceAction: SourceConsumerAction,
+  dismissedConsumer?: string,
+): Promise<ReassignResult | TooManyConsumers | NoSuchGroup> {
   const keys = getTopicKeys(context, topic);
   const groupKeys = keys.group(name);
   const reply = await withConsumerSlot(context, { topic, group: name }, context.attempts, () =>
@@ -95,7 +95,7 @@ async function move(
           to,
           minIdleMs,
           PENDING_MAX,
-          then,
+          sourceAction,
           0,
           PENDING_MAX,
           CONSUMERS_MAX,
@@ -105,8 +105,8 @@ async function move(
     ),
   );
   if (reply.kind !== "moved" || !reply.isAwaited) return reply;
-  if (dismissed !== undefined)
-    await notifyMonitor(context, (monitor) => monitor.dismiss(topic, name, dismissed));
+  if (dismissedConsumer !== undefined)
+    await notifyMonitor(context, (monitor) => monitor.dismiss(topic, name, dismissedConsumer));
   if (reply.moved > 0) await notifyMonitor(context, (monitor) => monitor.due(topic, name, 0));
   return reply;
 }
@@ -114,7 +114,7 @@ async function move(
 /** Number of slots that are freed at once, so that only one new consumer in a hundred has to wait for an eviction. */
 const SLOTS_TO_FREE = 100;
 /** Maximum number of evictions per call, since other consumers may take all freed slots first. */
-const ROUNDS_MAX = 5;
+const EVICTION_ROUNDS_MAX = 5;
 
 /**
  * Sends a call that may need a slot for a new consumer. If the group is full, evicts consumers without messages and
@@ -128,8 +128,12 @@ export async function withConsumerSlot<Reply extends { readonly kind: string }>(
 ): Promise<Reply> {
   const keys = getTopicKeys(context, topic);
   let reply = await send();
-  for (let rounds = 0; reply.kind === "too_many_consumers" && rounds < ROUNDS_MAX; rounds += 1) {
-    const freed = await attemptRead(attempts, (timeoutMs) =>
+  for (
+    let rounds = 0;
+    reply.kind === "too_many_consumers" && rounds < EVICTION_ROUNDS_MAX;
+    rounds += 1
+  ) {
+    const eviction = await attemptRead(attempts, (timeoutMs) =>
       withGroup(context, topic, name, { timeoutMs }, (group) =>
         runRemoveIdle(
           evenIfFull(context.redis),
@@ -139,7 +143,7 @@ export async function withConsumerSlot<Reply extends { readonly kind: string }>(
         ),
       ),
     );
-    if (freed.kind === "places" && freed.free <= 0) break;
+    if (eviction.kind === "places" && eviction.free <= 0) break;
     reply = await send();
   }
   return reply;

@@ -18,13 +18,13 @@ import { hasLimits } from "./topic-config.ts";
  * Number of retained messages that triggers the warning. At the maximum payload size, this is a quarter of Upstash's
  * free database.
  */
-const RETAINED_MAX = 1_000;
+const RETAINED_WARNING_THRESHOLD = 1_000;
 const ACKS_PER_CHECK = 1_000;
 /**
  * Age up to which a group counts as new. An older group's earlier acknowledgements were probably counted by other
  * isolates, and those counts are not available here.
  */
-const NEW_GROUP_MS = 3_600_000;
+const NEW_GROUP_AGE_MS = 3_600_000;
 
 /** This isolate's acknowledgements since the last check. Evicted with the cached group. */
 const acks = new WeakMap<Group, number>();
@@ -35,12 +35,15 @@ export function countAcks(
 ): void {
   const total = (acks.get(group) ?? initialCount(context, group)) + count;
   acks.set(group, total % ACKS_PER_CHECK);
-  if (total >= ACKS_PER_CHECK) context.afterReply((later) => warnIfRetaining(later, topic));
+  if (total >= ACKS_PER_CHECK)
+    context.afterReply((backgroundContext) => warnIfRetaining(backgroundContext, topic));
 }
 
 /** Starting at a random count gives short-lived isolates the same check rate as long-lived ones. */
 function initialCount({ attempts, random }: StreamsContext, { createdAtMs }: Group): number {
-  return attempts.clock() - createdAtMs < NEW_GROUP_MS ? 0 : Math.floor(random() * ACKS_PER_CHECK);
+  return attempts.clock() - createdAtMs < NEW_GROUP_AGE_MS
+    ? 0
+    : Math.floor(random() * ACKS_PER_CHECK);
 }
 
 async function warnIfRetaining(context: StreamsContext, name: string): Promise<void> {
@@ -49,9 +52,9 @@ async function warnIfRetaining(context: StreamsContext, name: string): Promise<v
   );
   if (topic === null || hasLimits(topic)) return;
   const { length = 0, groups = [] } = (await readStats(context, name)) ?? {};
-  const needed = Math.max(0, ...groups.map(({ lag, pending }) => lag + pending));
-  if (length - needed < RETAINED_MAX) return;
+  const unacknowledgedCount = Math.max(0, ...groups.map(({ lag, pending }) => lag + pending));
+  if (length - unacknowledgedCount < RETAINED_WARNING_THRESHOLD) return;
   warnOnce(
-    `The topic "${name}" retains at least ${RETAINED_MAX} acknowledged messages and has no retention, so it will grow until Redis is full. Set one: kv.topic("${name}", { retentionMs }).`,
+    `The topic "${name}" retains at least ${RETAINED_WARNING_THRESHOLD} acknowledged messages and has no retention, so it will grow until Redis is full. Set one: kv.topic("${name}", { retentionMs }).`,
   );
 }

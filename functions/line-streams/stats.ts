@@ -4,8 +4,8 @@
  */
 import { attemptRead } from "../../shared/kernel/attempts.ts";
 import { UpstreamError } from "../../shared/kernel/errors.ts";
-import { deadAfterMs } from "../../shared/protocols/line-streams/limits.ts";
-import { NOBODY } from "../../shared/protocols/line-streams/reassign.ts";
+import { consumerTimeoutMs } from "../../shared/protocols/line-streams/limits.ts";
+import { PLACEHOLDER_CONSUMER } from "../../shared/protocols/line-streams/reassign.ts";
 import { withClock } from "../../shared/redis/clock.ts";
 import type { RedisReply } from "../../shared/redis/port.ts";
 import { integer, list, MalformedReply, text } from "../../shared/redis/reply.ts";
@@ -13,7 +13,7 @@ import { defineScript } from "../../shared/redis/script.ts";
 import { getTopicKeys, type StreamsContext } from "./context.ts";
 import { type Group, parseGroup } from "./group-config.ts";
 import { decodeConsumer } from "./identifiers/consumer-name.ts";
-import { computeLag, type PartitionRead, parseRedriven, type RedrivenEntries } from "./lag.ts";
+import { computeLag, type PartitionProgress, parseRedriven, type RedrivenEntries } from "./lag.ts";
 import { parseProducedAt } from "./message-id.ts";
 import { toRows } from "./redis/reply-rows.ts";
 import statsSource from "./redis/stats.lua";
@@ -24,9 +24,9 @@ import { readTopicWithGroups } from "./topics.ts";
  * Redis does not know the lag of a group that started in the middle of a stream, so its messages are counted, up to
  * this limit.
  */
-const LAG_COUNTED_MAX = 1_000;
+const LAG_COUNT_MAX = 1_000;
 /** Maximum number of attempts to read a topic while its groups keep being created or deleted. */
-const ROUNDS_MAX = 3;
+const READ_ATTEMPTS_MAX = 3;
 
 export interface ConsumerStats {
   readonly consumer: string;
@@ -61,11 +61,11 @@ export async function readStats(context: StreamsContext, name: string): Promise<
   if (context.definition === null) return null;
   const keys = getTopicKeys(context, name);
   return await attemptRead(context.attempts, async (timeoutMs) => {
-    for (let rounds = 0; rounds < ROUNDS_MAX; rounds += 1) {
-      const registered = await readTopicWithGroups(context, name, { timeoutMs });
-      if (registered === null) return null;
-      const { topic, groups } = registered;
-      const found = await runStats(
+    for (let rounds = 0; rounds < READ_ATTEMPTS_MAX; rounds += 1) {
+      const topicWithGroups = await readTopicWithGroups(context, name, { timeoutMs });
+      if (topicWithGroups === null) return null;
+      const { topic, groups } = topicWithGroups;
+      const statsReply = await runStats(
         context.redis,
         [
           keys.topic,
@@ -74,22 +74,24 @@ export async function readStats(context: StreamsContext, name: string): Promise<
           ...groups.map(keys.group).flatMap(({ group, dead }) => [group, dead]),
           keys.delayed,
         ],
-        [topic.text, topic.partitions, LAG_COUNTED_MAX, ...groups],
+        [topic.text, topic.partitions, LAG_COUNT_MAX, ...groups],
         { timeoutMs },
       );
-      if (found.kind === "stats") return toTopicStats(found, groups);
+      if (statsReply.kind === "stats") return toTopicStats(statsReply, groups);
     }
     throw new UpstreamError({ dependency: "redis", fault: "refused", outcome: "not_applied" });
   });
 }
 
-function toTopicStats(found: StatsReply, groups: readonly string[]): TopicStats {
-  const lengths = found.partitions.map(({ length }) => length);
+function toTopicStats(statsReply: StatsReply, groups: readonly string[]): TopicStats {
+  const lengths = statsReply.partitions.map(({ length }) => length);
   return {
     length: lengths.reduce((sum, length) => sum + length, 0),
     partitions: lengths,
-    delayed: found.delayed,
-    groups: groups.map((group, index) => toGroupStats(group, found.rows[index] ?? [], found)),
+    delayed: statsReply.delayed,
+    groups: groups.map((group, index) =>
+      toGroupStats(group, statsReply.rows[index] ?? [], statsReply),
+    ),
   };
 }
 
@@ -98,7 +100,7 @@ function toGroupStats(
   row: readonly RedisReply[],
   { nowMs, partitions, due }: StatsReply,
 ): GroupStats {
-  const [reads, pending, oldest, dead, fields] = row;
+  const [reads, pending, oldestPendingId, dead, fields] = row;
   const stored = new Map(
     toRows(list(fields), 2).map(([field, value]) => [text(field), text(value)] as const),
   );
@@ -106,7 +108,7 @@ function toGroupStats(
   const redriven = partitions.map((partition) => partition.redriven);
   const { lag, lagIsExact } = computeLag(
     { name, revision: group.revision },
-    decodeReads(reads),
+    decodeProgress(reads),
     redriven,
   );
   return {
@@ -116,7 +118,9 @@ function toGroupStats(
     lagIsExact,
     pending: integer(pending),
     oldestPendingMs:
-      text(oldest) === "" ? null : Math.max(0, nowMs - parseProducedAt(text(oldest))),
+      text(oldestPendingId) === ""
+        ? null
+        : Math.max(0, nowMs - parseProducedAt(text(oldestPendingId))),
     dead: integer(dead),
     consumers: toConsumerStats(stored, group, nowMs),
   };
@@ -130,10 +134,10 @@ function toConsumerStats(
   const names = new Set(
     [...stored.keys()].filter((field) => /^[cs] /.test(field)).map((field) => field.slice(2)),
   );
-  names.delete(NOBODY);
-  const all = [...names].sort().map((consumer) => {
+  names.delete(PLACEHOLDER_CONSUMER);
+  const consumers = [...names].sort().map((consumer) => {
     const idleMs = Math.max(0, nowMs - integer(stored.get(`s ${consumer}`) ?? 0));
-    const alive = idleMs < deadAfterMs(group.visibilityMs);
+    const alive = idleMs < consumerTimeoutMs(group.visibilityMs);
     return {
       consumer: decodeConsumer(consumer),
       pending: integer(stored.get(`c ${consumer}`) ?? 0),
@@ -142,7 +146,7 @@ function toConsumerStats(
     };
   });
   // Omit consumers that are no longer alive and hold no messages, even though their names may still be stored.
-  return all.filter(({ alive, pending }) => alive || pending > 0);
+  return consumers.filter(({ alive, pending }) => alive || pending > 0);
 }
 
 interface PartitionReply {
@@ -156,7 +160,7 @@ interface StatsReply {
   readonly nowMs: number;
   readonly partitions: readonly PartitionReply[];
   /**
-   * One row per group: its progress (`decodeReads`), its pending count, the id of its oldest pending message or "", its
+   * One row per group: its progress (`decodeProgress`), its pending count, the id of its oldest pending message or "", its
    * dead-letter count, and the fields of its hash.
    */
   readonly rows: readonly RedisReply[][];
@@ -192,7 +196,7 @@ const runStats = defineScript<
 });
 
 /** Decodes a group's progress on each partition. */
-function decodeReads(reply: RedisReply | undefined): PartitionRead[] {
+function decodeProgress(reply: RedisReply | undefined): PartitionProgress[] {
   return toRows(list(reply), 4).map(([index, lastId, unread, isTruncated]) => ({
     partition: integer(index) - 1,
     lastId: text(lastId),

@@ -59,30 +59,30 @@ export interface StoredTopic extends Topic {
   readonly definitionRevision?: number;
 }
 
-const FORMAT = "1";
-const NONE = "-";
+const FORMAT_VERSION = "1";
+const NO_LIMIT = "-";
 
 /** Encodes the limits, which are the only part of the stored text that can change. */
 export function encodeLimits({ maxLength, retentionMs }: TopicLimits): string {
-  return `${maxLength ?? NONE} ${retentionMs ?? NONE}`;
+  return `${maxLength ?? NO_LIMIT} ${retentionMs ?? NO_LIMIT}`;
 }
 
 /** @throws MalformedReply if the text is not a stored topic configuration */
 export function parseTopic(text: string): Topic {
   const [format, revision, createdAt, partitions, maxLength, retentionMs] = text.split(" ");
-  if (format !== FORMAT || !revision) throw new MalformedReply();
+  if (format !== FORMAT_VERSION || !revision) throw new MalformedReply();
   return {
     revision,
     createdAtMs: integer(createdAt),
     partitions: integer(partitions),
-    maxLength: maxLength === NONE ? null : integer(maxLength),
-    retentionMs: retentionMs === NONE ? null : integer(retentionMs),
+    maxLength: maxLength === NO_LIMIT ? null : integer(maxLength),
+    retentionMs: retentionMs === NO_LIMIT ? null : integer(retentionMs),
     text,
   };
 }
 
 /** Placeholder revision of a guessed topic. */
-const GUESS = "?";
+const GUESSED_REVISION = "?";
 
 /**
  * Builds the placeholder that a send uses when the isolate has not cached the topic. The send passes the keys of all
@@ -91,12 +91,19 @@ const GUESS = "?";
 export function guessTopic(declared: DeclaredTopicSettings | undefined): Topic {
   const partitions = declared?.partitions ?? PARTITIONS_MAX;
   const limits = declared === undefined || declared.isStored ? "" : encodeLimits(declared);
-  const text = `${GUESS} ${partitions} ${limits}`;
-  return { revision: GUESS, createdAtMs: 0, partitions, maxLength: null, retentionMs: null, text };
+  const text = `${GUESSED_REVISION} ${partitions} ${limits}`;
+  return {
+    revision: GUESSED_REVISION,
+    createdAtMs: 0,
+    partitions,
+    maxLength: null,
+    retentionMs: null,
+    text,
+  };
 }
 
 export function isGuess({ revision }: Topic): boolean {
-  return revision === GUESS;
+  return revision === GUESSED_REVISION;
 }
 
 /** @param definitionRevision 0 if there is none */

@@ -7,10 +7,10 @@ import { attemptRead, attemptWrite } from "../../shared/kernel/attempts.ts";
 import { UpstreamError } from "../../shared/kernel/errors.ts";
 import { RESULT_MARGIN_MS, workerOperationId } from "../../shared/kernel/idempotency.ts";
 import {
-  type Again,
+  cacheConfig,
+  type RetrySignal,
   readConfig,
-  rememberConfig,
-  type Stale,
+  type StaleConfig,
   withConfig,
 } from "../../shared/redis/cached-config.ts";
 import { evenIfFull } from "../../shared/redis/even-if-full.ts";
@@ -68,12 +68,14 @@ export async function putTopic(
   definitionRevision = 0,
 ): Promise<PutTopicResult> {
   const mode = settings.partitions === undefined ? "limits" : "change";
-  const putWith = (partitions: number) =>
+  const putWithPartitions = (partitions: number) =>
     put(context, name, { ...settings, partitions }, { mode, definitionRevision });
-  if (settings.partitions !== undefined) return await putWith(settings.partitions);
+  if (settings.partitions !== undefined) return await putWithPartitions(settings.partitions);
   const cached = context.topics.get(getTopicKeys(context, name).topic, context.attempts.clock());
-  const first = await putWith(cached?.partitions ?? PARTITIONS_DEFAULT);
-  return first.kind === "differs" ? await putWith(first.topic.partitions) : first;
+  const firstResult = await putWithPartitions(cached?.partitions ?? PARTITIONS_DEFAULT);
+  return firstResult.kind === "differs"
+    ? await putWithPartitions(firstResult.topic.partitions)
+    : firstResult;
 }
 
 /** Maximum number of times that one call recreates a missing topic. */
@@ -93,7 +95,7 @@ export async function withTopic<Reply extends { readonly kind: string }>(
   context: StreamsContext,
   name: string,
   { mayGuess, ...options }: TopicCallOptions,
-  send: (topic: Topic) => Promise<Reply | Stale | Again>,
+  send: (topic: Topic) => Promise<Reply | StaleConfig | RetrySignal>,
 ): Promise<Reply | NoSuchTopic | { readonly kind: "too_many_topics" }> {
   const { definition } = context;
   if (definition === null) return NO_SUCH_TOPIC;
@@ -101,19 +103,19 @@ export async function withTopic<Reply extends { readonly kind: string }>(
     ...topicConfig(context, name),
     guess: mayGuess && (() => guessTopic(definition)),
   };
-  const lacksLimits = (topic: Topic) =>
+  const differsFromDeclaredLimits = (topic: Topic) =>
     definition?.isStored === false &&
     !isGuess(topic) &&
     limitDifferences(topic, definition).length > 0;
   const cached = context.topics.get(config.key, context.attempts.clock());
   // Confirm the mismatch with the store, because the definition may have just been stored.
-  if (cached && lacksLimits(cached)) context.topics.delete(config.key);
+  if (cached && differsFromDeclaredLimits(cached)) context.topics.delete(config.key);
   for (let creations = 0; creations <= CREATIONS_MAX; creations += 1) {
     const reply = await withConfig<Topic, Reply | NoSuchTopic>(
       context,
       config,
       options,
-      async (topic) => (lacksLimits(topic) ? NO_SUCH_TOPIC : await send(topic)),
+      async (topic) => (differsFromDeclaredLimits(topic) ? NO_SUCH_TOPIC : await send(topic)),
     );
     if (reply !== null) return reply;
     if (definition !== undefined) return NO_SUCH_TOPIC;
@@ -167,7 +169,7 @@ async function put(
     ),
   );
   if (!("topic" in reply)) return reply;
-  rememberConfig(context, topicConfig(context, name), reply.topic.text);
+  cacheConfig(context, topicConfig(context, name), reply.topic.text);
   if (reply.kind === "created" || !hasLimits(reply.topic)) return reply;
   // Request maintenance even if nothing changed, because the earlier call that made the change may have failed before
   // it requested maintenance. Clients store their definition again every minute, and those calls do not wait for the
@@ -189,12 +191,12 @@ export async function readTopic(
   return await attemptRead(context.attempts, async (timeoutMs) => {
     const readNumber = (reply: Promise<RedisReply>) =>
       decodedRead(async () => integer((await reply) ?? 0));
-    const [topic, delayed, defined] = await Promise.all([
+    const [topic, delayed, storedRevision] = await Promise.all([
       readConfig(context, topicConfig(context, name), { timeoutMs }),
       readNumber(context.redis.command(["ZCARD", keys.delayed], { timeoutMs, mayBeBehind: true })),
       readNumber(context.redis.command(["HGET", keys.mark(0), "defined"], { timeoutMs })),
     ]);
-    return topic === null ? null : { topic: storedTopic(topic, defined), delayed };
+    return topic === null ? null : { topic: storedTopic(topic, storedRevision), delayed };
   });
 }
 
@@ -204,7 +206,7 @@ export interface TopicWithGroups {
   readonly groups: readonly string[];
 }
 
-const GROUP_FIELD = "g ";
+const GROUP_FIELD_PREFIX = "g ";
 
 /** Reads a topic with the names of its groups, or returns null if it does not exist. One round trip. */
 export async function readTopicWithGroups(
@@ -220,11 +222,11 @@ export async function readTopicWithGroups(
     const rows = toRows(list(reply), 2).map(([field, value]) => [text(field), value] as const);
     const config = rows.find(([field]) => field === "config")?.[1];
     if (config === undefined) return null;
-    const topic = rememberConfig(context, topicConfig(context, name), text(config));
+    const topic = cacheConfig(context, topicConfig(context, name), text(config));
     if (topic === null) return null;
     const groups = rows
-      .filter(([field]) => field.startsWith(GROUP_FIELD))
-      .map(([field]) => field.slice(GROUP_FIELD.length));
+      .filter(([field]) => field.startsWith(GROUP_FIELD_PREFIX))
+      .map(([field]) => field.slice(GROUP_FIELD_PREFIX.length));
     return { topic, groups: groups.sort() };
   });
 }
@@ -237,7 +239,7 @@ export interface NamesPage {
 }
 
 /** Sorts after every character that a name can contain. */
-const LAST = "\x7f";
+const NAME_UPPER_BOUND = "\x7f";
 
 /**
  * Lists the tenant's topic names in order, with a null `next` on the last page. Takes one round trip, whose cost
@@ -250,19 +252,19 @@ export async function listTopics(
 ): Promise<{ readonly topics: readonly string[]; readonly next: string | null }> {
   const { topics, topicNames } = getTopicKeys(context, "");
   const from = after >= prefix && after !== "" ? `(${after}` : `[${prefix}`;
-  const to = prefix === "" ? "+" : `(${prefix}${LAST}`;
-  const found = await attemptRead(context.attempts, async (timeoutMs) => {
+  const to = prefix === "" ? "+" : `(${prefix}${NAME_UPPER_BOUND}`;
+  const matchingNames = await attemptRead(context.attempts, async (timeoutMs) => {
     const page = [from, to, limit + 1] as const;
     const names = await runListTopics(context.redis, [topics, topicNames], [...page], {
       timeoutMs,
     });
     if (names !== null) return names;
     context.afterReply(({ redis }) => runIndexTopics(redis, [topics, topicNames], []));
-    const all = await decodedRead(async () =>
+    const allNames = await decodedRead(async () =>
       list(await context.redis.command(["SMEMBERS", topics], { timeoutMs })).map(text),
     );
-    return all.filter((name) => name.startsWith(prefix) && name > after).sort();
+    return allNames.filter((name) => name.startsWith(prefix) && name > after).sort();
   });
-  const page = found.slice(0, limit);
-  return { topics: page, next: found.length > limit ? (page.at(-1) ?? null) : null };
+  const page = matchingNames.slice(0, limit);
+  return { topics: page, next: matchingNames.length > limit ? (page.at(-1) ?? null) : null };
 }

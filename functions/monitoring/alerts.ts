@@ -4,7 +4,10 @@
  * cause.
  */
 import type { Config } from "../../shared/config/config.ts";
-import type { Failing, HealthSnapshot } from "../../shared/protocols/metrics/health-signals.ts";
+import type {
+  HealthSnapshot,
+  OngoingFailure,
+} from "../../shared/protocols/metrics/health-signals.ts";
 import type { DependencyState } from "./probe.ts";
 
 export interface Alert {
@@ -25,11 +28,11 @@ const CONFIRM_AFTER_MS = 30_000;
 
 export function evaluateAlerts(
   config: Config,
-  watched: Pick<HealthSnapshot, "failing" | "stopped" | "isEmptied"> | null,
+  snapshot: Pick<HealthSnapshot, "failing" | "stopped" | "isEmptied"> | null,
   dependencies: readonly DependencyState[],
 ): Alert[] {
-  const { failing = [], stopped = [], isEmptied = false } = watched ?? {};
-  const isConfirmed = (failure: Failing) =>
+  const { failing = [], stopped = [], isEmptied = false } = snapshot ?? {};
+  const isConfirmed = (failure: OngoingFailure) =>
     needsProbe(failure) &&
     dependencies.some(({ name, state }) => state === "down" && isSuspect(name, failure));
   const alerts: Alert[] = [
@@ -53,12 +56,12 @@ export function evaluateAlerts(
 }
 
 /** Whether the failure becomes an alert if its store fails a probe now. */
-export function needsProbe({ isAlarm, forMs }: Failing): boolean {
+export function needsProbe({ isAlarm, forMs }: OngoingFailure): boolean {
   return !isAlarm && forMs >= CONFIRM_AFTER_MS;
 }
 
 /** Whether the dependency with this name may have caused the failure. */
-export function isSuspect(name: string, { pattern, cause }: Failing): boolean {
+export function isSuspect(name: string, { pattern, cause }: OngoingFailure): boolean {
   if (name.endsWith("/primary")) {
     return pattern === "sharding-replica" && cause === "redis_unavailable";
   }
@@ -86,9 +89,9 @@ function dataLossAlert(config: Config): Alert {
  * a request needs it.
  */
 function settingsAlerts({ faults, limitStore, lockStore, isWithoutRedis }: Config): Alert[] {
-  const { redis, ...others } = faults;
+  const { redis, ...otherFaults } = faults;
   const invalid = [
-    ...Object.values(others).filter((fault) => fault?.kind === "malformed"),
+    ...Object.values(otherFaults).filter((fault) => fault?.kind === "malformed"),
     isWithoutRedis ? null : redis,
     limitStore.kind === "malformed" ? limitStore : null,
     lockStore?.kind === "malformed" ? lockStore : null,

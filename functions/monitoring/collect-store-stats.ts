@@ -30,7 +30,7 @@ import { toLabels } from "./alerts.ts";
  */
 const CLOCK_SKEW_MS_MAX = 1_000;
 
-const READ = { outcome: "not_applied" } as const;
+const READ_OPTIONS = { outcome: "not_applied" } as const;
 
 const gauge = (name: GaugeName, labels: Gauge[1], value: number | boolean): Gauge => [
   name,
@@ -92,11 +92,11 @@ async function collectHints(deps: Deps, stores: AllStores): Promise<Gauge[]> {
 
 async function collectShards(deps: Deps, stores: AllStores): Promise<Gauge[]> {
   const context = new RequestContext(deps, "", stores);
-  const overview = await callDirectory(context.directory, READ, (stub) => stub.overview());
+  const overview = await callDirectory(context.directory, READ_OPTIONS, (stub) => stub.overview());
   if (overview === null) return [];
   const id = overview.migration?.id;
   const migration = id
-    ? await callDirectory(context.directory, READ, (s) => s.migration(id))
+    ? await callDirectory(context.directory, READ_OPTIONS, (s) => s.migration(id))
     : null;
   const replicas = (await shardStates(context, overview.map)).flatMap((shard) => shard.replicas);
   return [
@@ -114,7 +114,9 @@ async function collectDamage(
 ): Promise<Gauge[]> {
   const [tenant = "", store = ""] = path.split("/");
   const scope = { config, isolate, traffic: stores.traffic, attempts: stores.attempts };
-  const isDamaged = await callStore(scope, { tenant, store }, READ, (stub) => stub.stats()).then(
+  const isDamaged = await callStore(scope, { tenant, store }, READ_OPTIONS, (stub) =>
+    stub.stats(),
+  ).then(
     (stats) => stats.damage !== null,
     (error: unknown) => error instanceof CorruptStore || Promise.reject(error),
   );
@@ -133,9 +135,9 @@ async function collectGroups(
   const [tenant = "", topic = ""] = path.split("/");
   const context = createContextWithDeadline({ deps, principal: { tenant } }, 5_000);
   const atMs = deps.clock();
-  const found = (await readStats(context, topic))?.groups ?? [];
+  const groupStats = (await readStats(context, topic))?.groups ?? [];
   for (const group of knownGroups) {
-    const { lag, pending } = found.find((candidate) => candidate.group === group) ?? {};
+    const { lag, pending } = groupStats.find((candidate) => candidate.group === group) ?? {};
     if (lag === undefined) signs.push({ kind: "gone", of: path, group });
     else if (lag === 0) signs.push({ kind: "received", of: path, group, atMs });
     // In an ordered group, messages may be blocked behind a message that is waiting for its retry.
@@ -143,7 +145,7 @@ async function collectGroups(
       signs.push({ kind: "sent", of: path, group, atMs: atMs - CLOCK_SKEW_MS_MAX });
     }
   }
-  return found.flatMap(({ group, lag, dead, oldestPendingMs }) => {
+  return groupStats.flatMap(({ group, lag, dead, oldestPendingMs }) => {
     const labels = { ...toLabels(path, "topic"), group };
     return [
       gauge("group_lag", labels, lag),

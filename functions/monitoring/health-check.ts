@@ -7,7 +7,7 @@ import { UpstreamError } from "../../shared/kernel/errors.ts";
 import { after } from "../../shared/kernel/time.ts";
 import type { HealthSnapshot, Report } from "../../shared/protocols/metrics/health-signals.ts";
 import type { Totals } from "../../shared/protocols/metrics/totals.ts";
-import { type MetricsHubStub, NO_HUB } from "../http/metrics/hub-client.ts";
+import { HUB_NOT_BOUND_MESSAGE, type MetricsHubStub } from "../http/metrics/hub-client.ts";
 import { NotConfigured } from "../http/problems/not-configured.ts";
 import type { Deps, Stores } from "../runtime/deps.ts";
 import { callObject } from "../runtime/durable-object-call.ts";
@@ -34,16 +34,16 @@ export async function queryHub(
   const { isolate, config } = deps;
   const marker = isolate.redis === null ? null : markerKey(config);
   await callHub(deps, stores, async () => await isolate.flush?.now());
-  const checked = await callHub<HealthCheck>(deps, stores, (hub) =>
+  const result = await callHub<HealthCheck>(deps, stores, (hub) =>
     hub.check({ marker, showsGauges }),
   );
-  const { survey } = checked;
+  const { survey } = result;
   if (survey !== null) {
-    deps.afterReply(async (laterStores) =>
-      report(deps, laterStores, await collectStoreStats(deps, laterStores, survey)),
+    deps.afterReply(async (backgroundStores) =>
+      report(deps, backgroundStores, await collectStoreStats(deps, backgroundStores, survey)),
     );
   }
-  return checked;
+  return result;
 }
 
 /**
@@ -79,7 +79,7 @@ function callHub<Reply>(
   { traffic, attempts: { deadline } }: Stores,
   call: (hub: MetricsHubStub) => Promise<Reply>,
 ): Promise<Reply> {
-  if (metricsHub === null) throw new NotConfigured(NO_HUB);
+  if (metricsHub === null) throw new NotConfigured(HUB_NOT_BOUND_MESSAGE);
   const options = { timeoutMs: PROBE_TIMEOUT_MS, outcome: "not_applied" } as const;
   return callObject({ traffic, deadline, after }, options, () => call(metricsHub()));
 }

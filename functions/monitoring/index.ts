@@ -1,9 +1,9 @@
 import type { Context, Hono } from "hono";
 import { UpstreamError } from "../../shared/kernel/errors.ts";
 import { getExecutionContext } from "../http/hono/execution-context.ts";
-import { type MiddlewareOutcome, watcher } from "../http/hono/monitoring-hook.ts";
+import { type MiddlewareOutcome, monitoringHook } from "../http/hono/monitoring-hook.ts";
 import { toHono } from "../http/hono-routes.ts";
-import { mounted } from "../http/mountable-routes.ts";
+import { createMountableApp } from "../http/mountable-routes.ts";
 import { recordMetrics } from "../http/perform.ts";
 import { toProblem } from "../http/problems/common-problems.ts";
 import { NotConfigured } from "../http/problems/not-configured.ts";
@@ -24,10 +24,10 @@ import { monitoringRoutes } from "./routes.ts";
  * app.route("/", monitoring());
  */
 export function monitoring(options?: MountOptions): Hono {
-  watcher.tell = recordOutcome;
+  monitoringHook.tell = recordOutcome;
   const routes = monitoringRoutes({ needsApiKeys: false });
   const paths = routes.map(({ path }) => path);
-  return mounted(toHono(routes), options, paths);
+  return createMountableApp(toHono(routes), options, paths);
 }
 
 /**

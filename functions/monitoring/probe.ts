@@ -6,7 +6,7 @@
 import { deadlineAfter } from "../../shared/kernel/deadline.ts";
 import { UpstreamError } from "../../shared/kernel/errors.ts";
 import { after } from "../../shared/kernel/time.ts";
-import { NO_HUB } from "../http/metrics/hub-client.ts";
+import { HUB_NOT_BOUND_MESSAGE } from "../http/metrics/hub-client.ts";
 import { STORE_LIMITS } from "../http/problems/store-limits.ts";
 import type { Deps } from "../runtime/deps.ts";
 import {
@@ -35,14 +35,14 @@ export const PROBE_TIMEOUT_MS = 1_000;
 export const POSTGRES_TIMEOUT_MS = 3_000;
 
 /** Deadline of all probes. The caller's deadline is ignored, because the result is shared with other callers. */
-const PROBE_ALL_MS = POSTGRES_TIMEOUT_MS + PROBE_TIMEOUT_MS;
+const PROBES_DEADLINE_MS = POSTGRES_TIMEOUT_MS + PROBE_TIMEOUT_MS;
 
 /** Probes the Redis and Postgres databases whose names pass `shouldProbe`. */
 export function probeStores(
   { isolate, traffic, clock }: Deps,
   shouldProbe: (name: string) => boolean,
 ): Promise<DependencyState[]> {
-  const scope = { traffic, deadline: deadlineAfter(clock, PROBE_ALL_MS) };
+  const scope = { traffic, deadline: deadlineAfter(clock, PROBES_DEADLINE_MS) };
   const redis = [...isolate.redisByName]
     .filter(([name]) => shouldProbe(name))
     .map(([name, database]) =>
@@ -56,7 +56,7 @@ export function probeStores(
 }
 
 export function probeCoordinators({ isolate, traffic, clock }: Deps): Promise<DependencyState[]> {
-  const scope = { traffic, deadline: deadlineAfter(clock, PROBE_ALL_MS) };
+  const scope = { traffic, deadline: deadlineAfter(clock, PROBES_DEADLINE_MS) };
   return Promise.all(
     COORDINATORS.flatMap((coordinator) => {
       const stubs = isolate.objects(coordinator.of);
@@ -75,7 +75,7 @@ export function listUnconfigured({ isolate }: Deps): DependencyState[] {
     faults.redisNodes === null ? null : notConfigured("node/*", faults.redisNodes.sentence),
     faults.redisShards === null ? null : notConfigured("shard/*", faults.redisShards.sentence),
     getPostgres(isolate) === null ? notConfigured("postgres", faults.postgres?.sentence) : null,
-    isolate.metricsHub === null ? notConfigured("metrics-hub", NO_HUB) : null,
+    isolate.metricsHub === null ? notConfigured("metrics-hub", HUB_NOT_BOUND_MESSAGE) : null,
     ...COORDINATORS.map(({ name, of }) =>
       isolate.objects(of) === null ? notConfigured(name, notBound(of).message) : null,
     ),
@@ -130,10 +130,10 @@ export async function probe(name: string, call: () => Promise<unknown>): Promise
   const startedAtMs = performance.now();
   try {
     await call();
-    return { name, state: "up", latencyMs: sinceMs(startedAtMs) };
+    return { name, state: "up", latencyMs: elapsedMs(startedAtMs) };
   } catch (error) {
     const detail = error instanceof UpstreamError ? describeError(error) : "internal";
-    return { name, state: "down", latencyMs: sinceMs(startedAtMs), detail };
+    return { name, state: "down", latencyMs: elapsedMs(startedAtMs), detail };
   }
 }
 
@@ -143,7 +143,7 @@ function describeError({ fault, storeCode }: UpstreamError): string {
   return storeCode === null ? fault : `${fault} ${storeCode}`;
 }
 
-function sinceMs(startedAtMs: number): number {
+function elapsedMs(startedAtMs: number): number {
   return Math.round((performance.now() - startedAtMs) * 10) / 10;
 }
 

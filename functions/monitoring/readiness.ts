@@ -3,7 +3,7 @@
  * The readiness report: active alerts, the state of each dependency, and the guarantees that this deployment does not
  * provide.
  */
-import { type Config, settingFaults } from "../../shared/config/config.ts";
+import { type Config, listSettingErrors } from "../../shared/config/config.ts";
 import { duplicateDatabaseWarnings } from "../../shared/config/databases.ts";
 import { resolveLockStore } from "../../shared/config/store-choice.ts";
 import { sleep } from "../../shared/kernel/time.ts";
@@ -98,7 +98,7 @@ async function checkReadiness(deps: Deps, { needsApiKeys }: ReadinessOptions): P
     alarms: [...distinctAlerts.values()],
     durability: config.durability,
     notPromised: listMissingGuarantees(config),
-    configuration: settingFaults(config).map(({ sentence }) => sentence),
+    configuration: listSettingErrors(config).map(({ sentence }) => sentence),
     dependencies,
     version: VERSION,
   };
@@ -135,14 +135,14 @@ function listMissingGuarantees(config: Config): string[] {
         `distributed-lock stores its locks only in Durable Objects, because ${reason}. It does not exclude other Redlock clients.`,
       ];
   if (config.isWithoutRedis) return lockWarnings;
-  const replicating = locksUseRedis
+  const replicatedPatterns = locksUseRedis
     ? "coordinator-ring, quorum-consistency and distributed-lock"
     : "coordinator-ring and quorum-consistency";
   const { redisNodes, redisShards, faults } = config;
   // A malformed list does not fall back to the main database. `configuration` reports it.
   const singleDatabaseWarnings = [
     redisNodes === null && faults.redisNodes === null
-      ? `${replicating} have all their nodes in one Redis database. They are consistent, but they do not survive the loss of that database. To change that, set REDIS_NODES: see docs/deploying.md.`
+      ? `${replicatedPatterns} have all their nodes in one Redis database. They are consistent, but they do not survive the loss of that database. To change that, set REDIS_NODES: see docs/deploying.md.`
       : null,
     redisShards === null && faults.redisShards === null
       ? "sharding-replica has all its shards in one Redis database. It does not spread the load, and it has no replicas. To change that, set REDIS_SHARDS: see docs/deploying.md."

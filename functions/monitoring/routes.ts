@@ -2,7 +2,7 @@ import * as z from "zod";
 import type { Gauge } from "../../shared/protocols/metrics/health-signals.ts";
 import { type Endpoint, endpoint } from "../http/endpoint.ts";
 import { healthText, PROMETHEUS_TYPE, prometheusText } from "../http/metrics/prometheus.ts";
-import { json, typed } from "../http/reply.ts";
+import { contentReply, json } from "../http/reply.ts";
 import type { Deps } from "../runtime/deps.ts";
 import { evaluateAlerts, isSuspect, needsProbe } from "./alerts.ts";
 import { checkMarker, queryHub } from "./health-check.ts";
@@ -107,7 +107,7 @@ export function monitoringRoutes(options: ReadinessOptions): Endpoint[] {
       };
     }),
     endpoint("GET /metrics", METRICS, async ({ deps }) =>
-      typed(await metricsText(deps), PROMETHEUS_TYPE),
+      contentReply(await metricsText(deps), PROMETHEUS_TYPE),
     ),
   ];
 }
@@ -116,15 +116,15 @@ export function monitoringRoutes(options: ReadinessOptions): Endpoint[] {
 async function metricsText(deps: Deps): Promise<string> {
   const check = await queryHub(deps, deps, true);
   const { totals, gauges, failing } = check;
-  const [watched, suspects] = await Promise.all([
+  const [snapshot, probeResults] = await Promise.all([
     checkMarker(deps, check),
     probeStores(deps, (name) =>
       failing.some((failure) => needsProbe(failure) && isSuspect(name, failure)),
     ),
   ]);
-  const alerts = evaluateAlerts(deps.config, watched, suspects).map(
+  const alerts = evaluateAlerts(deps.config, snapshot, probeResults).map(
     ({ cause, labels }): Gauge => ["alarm", { cause, ...labels }, 1],
   );
-  const shown: Gauge[] = alerts.length === 0 ? [["alarm", {}, 0]] : alerts;
-  return healthText(totals, [...shown, ...gauges]) + prometheusText(totals);
+  const alertGauges: Gauge[] = alerts.length === 0 ? [["alarm", {}, 0]] : alerts;
+  return healthText(totals, [...alertGauges, ...gauges]) + prometheusText(totals);
 }

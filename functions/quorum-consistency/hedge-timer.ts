@@ -14,7 +14,7 @@ interface Hedge {
   onCancel: () => void;
 }
 
-const collect = /* @__PURE__ */ collectInTick<Hedge>((hedges) => {
+const addToBatch = /* @__PURE__ */ collectInTick<Hedge>((hedges) => {
   const isNeeded = () => hedges.some(({ work }) => work !== null);
   if (!isNeeded()) return;
   const timer = after(Math.max(...hedges.map(({ ms }) => ms)), () => {
@@ -28,7 +28,7 @@ const collect = /* @__PURE__ */ collectInTick<Hedge>((hedges) => {
 
 export const hedgeAfter: After = (ms, work) => {
   const hedge: Hedge = { ms, work, onCancel: () => {} };
-  collect(hedge);
+  addToBatch(hedge);
   return {
     cancel() {
       hedge.work = null;

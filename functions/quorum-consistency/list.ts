@@ -7,7 +7,7 @@ import type { Quorum } from "../../shared/protocols/quorum-consistency/query-vot
 import { type FoundValue, readMany } from "../../shared/protocols/quorum-consistency/read-many.ts";
 import { stripTenant, tenantKey } from "../../shared/redis/keys.ts";
 
-export interface ListKeys {
+export interface ListKeysQuery {
   readonly tenant: string;
   readonly prefix: string;
   /** The last key of the previous page, or null for the first page. */
@@ -30,7 +30,7 @@ export interface KeysPage {
  */
 export async function listKeys(
   quorum: Quorum,
-  { tenant, prefix, after, limit, valueBytes }: ListKeys,
+  { tenant, prefix, after, limit, valueBytes }: ListKeysQuery,
 ): Promise<KeysPage> {
   const { names, next } = await listNames(quorum, {
     prefix: tenantKey(tenant, prefix),

@@ -3,7 +3,7 @@
  * Reports the nodes' state to operators.
  */
 import { UpstreamError } from "../../shared/kernel/errors.ts";
-import { present } from "../../shared/protocols/quorum-consistency/read.ts";
+import { toVisibleRecord } from "../../shared/protocols/quorum-consistency/read.ts";
 import { versionOf } from "../../shared/protocols/quorum-consistency/record.ts";
 import type { MaintenanceQuorum } from "../../shared/protocols/quorum-consistency/recover-node.ts";
 
@@ -28,7 +28,7 @@ export async function readReplicas({ voters }: MaintenanceQuorum, name: string) 
     if (reply === null) return { node, state: "unreachable" as const, version: null };
     if (reply.kind !== "holds") return { node, state: "recovering" as const, version: null };
     const state = reply.ballot === newest ? ("ok" as const) : ("behind" as const);
-    return { node, state, version: versionOf(present(reply).record) };
+    return { node, state, version: versionOf(toVisibleRecord(reply).record) };
   });
 }
 

@@ -1,12 +1,12 @@
 import { describe, it } from "vitest";
 import { boundedCache } from "../../shared/kernel/bounded-cache.ts";
 import {
-  BLOCKED,
   type CachedRejection,
   getCachedRejection,
+  REJECTION_CACHE_OPTIONS,
   recordChange,
   rejectionKey,
-  stillBlocked,
+  reuseRejection,
 } from "./blocked-cache.ts";
 import type { Algorithm } from "./policy.ts";
 
@@ -32,38 +32,38 @@ const asked = (
 
 describe("a cached rejection", () => {
   it("is returned with the remaining delay", ({ expect }) => {
-    expect(stillBlocked(blocked, asked([2, 1]), 5_150)?.map(({ verdict }) => verdict)).toEqual([
+    expect(reuseRejection(blocked, asked([2, 1]), 5_150)?.map(({ verdict }) => verdict)).toEqual([
       { ...refused, resetMs: 750, retryAfterMs: 150 },
       { ...refused, allowed: true, resetMs: 0, retryAfterMs: 0 },
     ]);
   });
 
   it("applies until the retry time, but not after the clock has stepped back", ({ expect }) => {
-    expect(stillBlocked(blocked, asked([2, 1]), 5_199)).not.toBeNull();
-    expect(stillBlocked(blocked, asked([2, 1]), 5_200)).toBeNull();
-    expect(stillBlocked(blocked, asked([2, 1]), 4_999)).toBeNull();
+    expect(reuseRejection(blocked, asked([2, 1]), 5_199)).not.toBeNull();
+    expect(reuseRejection(blocked, asked([2, 1]), 5_200)).toBeNull();
+    expect(reuseRejection(blocked, asked([2, 1]), 4_999)).toBeNull();
   });
 
   it("applies to the same cost or a higher one", ({ expect }) => {
-    expect(stillBlocked(blocked, asked([3, 1]), 5_000)).not.toBeNull();
-    expect(stillBlocked(blocked, asked([1, 1]), 5_000)).toBeNull();
+    expect(reuseRejection(blocked, asked([3, 1]), 5_000)).not.toBeNull();
+    expect(reuseRejection(blocked, asked([1, 1]), 5_000)).toBeNull();
   });
 
   it("reports the retry delay of a higher cost", ({ expect }) => {
     const times = (costs: readonly number[], nowMs = 5_000) =>
-      stillBlocked(blocked, asked(costs), nowMs)?.map(({ verdict }) => verdict.retryAfterMs);
+      reuseRejection(blocked, asked(costs), nowMs)?.map(({ verdict }) => verdict.retryAfterMs);
     // One unit refills every 100 ms, and 9 units of the first policy are used.
     expect(times([3, 1])).toEqual([300, 0]);
     expect(times([10, 1])).toEqual([900, 0]);
     expect(times([10, 1], 5_150)).toEqual([750, 0]);
     expect(times([2, 10])).toEqual([300, 100]);
-    expect(stillBlocked(blocked, asked([2, 10]), 5_000)?.[1]?.verdict.allowed).toBe(false);
+    expect(reuseRejection(blocked, asked([2, 10]), 5_000)?.[1]?.verdict.allowed).toBe(false);
     const window = { ...blocked, judged: blocked.judged.slice(0, 1) };
-    expect(stillBlocked(window, asked([5], [7], "fixed-window"), 5_000)).toEqual(window.judged);
+    expect(reuseRejection(window, asked([5], [7], "fixed-window"), 5_000)).toEqual(window.judged);
   });
 
   it("is invalidated if one of its levels has changed since the check was sent", ({ expect }) => {
-    const cache = boundedCache<CachedRejection>(BLOCKED);
+    const cache = boundedCache<CachedRejection>(REJECTION_CACHE_OPTIONS);
     const find = () => getCachedRejection(cache, ["a", "b"], asked([2, 1]), 5_010);
     cache.set(rejectionKey(["a", "b"]), blocked, 4_900);
     recordChange(cache, ["c"], 5_000);
@@ -74,8 +74,8 @@ describe("a cached rejection", () => {
   });
 
   it("applies to the same policies or older ones", ({ expect }) => {
-    expect(stillBlocked(blocked, asked([2, 1], [6, 1]), 5_000)).not.toBeNull();
-    expect(stillBlocked(blocked, asked([2, 1], [7, 4]), 5_000)).toBeNull();
+    expect(reuseRejection(blocked, asked([2, 1], [6, 1]), 5_000)).not.toBeNull();
+    expect(reuseRejection(blocked, asked([2, 1], [7, 4]), 5_000)).toBeNull();
   });
 
   it("has a short key that is unique to its list of levels", ({ expect }) => {

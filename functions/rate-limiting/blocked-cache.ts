@@ -3,7 +3,7 @@
  * Caches the checks that this isolate has rejected, so that a flood of them costs no round trip.
  *
  * A level is one key's usage of one policy (`gcra.ts`). A rejection is cached only if the store reported exactly when
- * the check can be retried. It applies until that time, and for at most `BLOCKED_MS_MAX`, so that changes from other
+ * the check can be retried. It applies until that time, and for at most `REJECTION_TTL_MS`, so that changes from other
  * isolates soon take effect. A cached rejection also applies to a higher cost, if the retry delay for that cost can be
  * derived from it. It does not apply to a newer policy, to other limits with the same revision (another plan), or after
  * this isolate has changed the usage.
@@ -20,9 +20,12 @@ import { longestRetryAfterMs } from "./decision.ts";
 import { isGcra, type Policy } from "./policy.ts";
 import type { LimitSpace } from "./redis/keys.ts";
 
-const BLOCKED_MS_MAX = 1_000;
+const REJECTION_TTL_MS = 1_000;
 
-export const BLOCKED: BoundedCacheOptions = { entriesMax: 10_000, ttlMs: BLOCKED_MS_MAX };
+export const REJECTION_CACHE_OPTIONS: BoundedCacheOptions = {
+  entriesMax: 10_000,
+  ttlMs: REJECTION_TTL_MS,
+};
 
 export interface CachedRejection {
   readonly judged: readonly PolicyResult[];
@@ -35,21 +38,21 @@ export interface CachedRejection {
   readonly receivedAtMs: number;
 }
 
-const NUMBERS = ["limit", "windowMs", "burst"] as const;
+const LIMIT_FIELDS = ["limit", "windowMs", "burst"] as const;
 
 /** A check, with its policy as this isolate has cached it. */
 export interface CheckInput {
-  readonly policy: Pick<Policy, "algorithm" | "revision" | (typeof NUMBERS)[number]>;
+  readonly policy: Pick<Policy, "algorithm" | "revision" | (typeof LIMIT_FIELDS)[number]>;
   readonly cost: number;
 }
 
 /** Level names contain caller-chosen keys and can be long. A cache key above this length is replaced by its hash. */
-const MEMORY_KEY_LENGTH_MAX = 256;
+const CACHE_KEY_LENGTH_MAX = 256;
 
 /** Returns the cache key for checks of these levels. */
 export function rejectionKey(levels: readonly string[]): string {
   const names = levels.join(" ");
-  return names.length <= MEMORY_KEY_LENGTH_MAX ? names : shortHash(names);
+  return names.length <= CACHE_KEY_LENGTH_MAX ? names : shortHash(names);
 }
 
 /**
@@ -76,12 +79,12 @@ export function getCachedRejection(
     (level) => (blocked.get(changeKey(level), nowMs)?.receivedAtMs ?? -1) > cached.sentAtMs,
   );
   if (hasChanged || wasCorrected(blocked, levels, cached.sentAtMs, nowMs)) return null;
-  return stillBlocked(cached, checks, nowMs);
+  return reuseRejection(cached, checks, nowMs);
 }
 
 /** Whether a rejection may be cached. */
-export function isExact({ judged, costs }: CachedRejection): boolean {
-  return judged.every((one, i) => hasExactRetryTime(one, costs[i] ?? 0));
+export function isCacheable({ judged, costs }: CachedRejection): boolean {
+  return judged.every((result, i) => hasExactRetryTime(result, costs[i] ?? 0));
 }
 
 /**
@@ -94,11 +97,11 @@ export function sharedRejection(
   arrivedAtMs: number,
 ): readonly PolicyResult[] | null {
   const { judged, costs, sentAtMs, receivedAtMs } = rejection;
-  const holds = isExact(rejection)
-    ? arrivedAtMs - sentAtMs < Math.min(validForMs(judged), BLOCKED_MS_MAX)
+  const stillApplies = isCacheable(rejection)
+    ? arrivedAtMs - sentAtMs < Math.min(validForMs(judged), REJECTION_TTL_MS)
     : arrivedAtMs <= sentAtMs && checks.every(({ cost }, i) => cost === costs[i]);
-  return holds
-    ? stillBlocked({ ...rejection, sentAtMs: receivedAtMs }, checks, receivedAtMs)
+  return stillApplies
+    ? reuseRejection({ ...rejection, sentAtMs: receivedAtMs }, checks, receivedAtMs)
     : null;
 }
 
@@ -106,13 +109,15 @@ export function sharedRejection(
  * Whether the algorithm's retry delay is valid only for the same cost and the current window, so that no other delay
  * can be derived from it.
  */
-function isOpaque({ algorithm }: Pick<Policy, "algorithm">): boolean {
+function hasCostSpecificDelay({ algorithm }: Pick<Policy, "algorithm">): boolean {
   return algorithm === "sliding-window" || algorithm === "token-bucket";
 }
 
 function validForMs(judged: readonly PolicyResult[]): number {
-  const ends = judged.flatMap(({ policy, verdict }) => (isOpaque(policy) ? verdict.resetMs : []));
-  return Math.min(longestRetryAfterMs(judged), ...ends);
+  const windowEndsMs = judged.flatMap(({ policy, verdict }) =>
+    hasCostSpecificDelay(policy) ? verdict.resetMs : [],
+  );
+  return Math.min(longestRetryAfterMs(judged), ...windowEndsMs);
 }
 
 /**
@@ -133,7 +138,7 @@ export function recordChange(
  * separate rejection caches.
  */
 const corrections = /* @__PURE__ */ isolateWide("limiter-corrections@1", () =>
-  boundedCache<number>(BLOCKED),
+  boundedCache<number>(REJECTION_CACHE_OPTIONS),
 );
 
 /** Records a reset or a settlement, which invalidates this level's rejections in every cache. */
@@ -158,8 +163,8 @@ export function wasCorrected(
   nowMs: number,
 ): boolean {
   return levels.some((level) => {
-    const here = blocked.get(correctionKey(level), nowMs)?.receivedAtMs ?? -1;
-    return Math.max(here, corrections.get(changeKey(level), nowMs) ?? -1) >= sinceMs;
+    const localCorrectionAtMs = blocked.get(correctionKey(level), nowMs)?.receivedAtMs ?? -1;
+    return Math.max(localCorrectionAtMs, corrections.get(changeKey(level), nowMs) ?? -1) >= sinceMs;
   });
 }
 
@@ -180,7 +185,7 @@ function changeKey(level: string): string {
 }
 
 /** Returns the cached results with their delays adjusted to the current time, or null if the store must be queried. */
-export function stillBlocked(
+export function reuseRejection(
   { judged, costs, revisions, sentAtMs, receivedAtMs }: CachedRejection,
   checks: readonly CheckInput[],
   nowMs: number,
@@ -188,22 +193,22 @@ export function stillBlocked(
   const isDifferentCheck = checks.some(({ policy, cost }, i) => {
     const isCheaper = cost < (costs[i] ?? Number.POSITIVE_INFINITY);
     const newerBy = policy.revision - (revisions[i] ?? 0);
-    const isOtherPlan = NUMBERS.some((number) => policy[number] !== judged[i]?.policy[number]);
-    const isOtherCost = isCheaper || (isOpaque(policy) && cost !== costs[i]);
+    const isOtherPlan = LIMIT_FIELDS.some((number) => policy[number] !== judged[i]?.policy[number]);
+    const isOtherCost = isCheaper || (hasCostSpecificDelay(policy) && cost !== costs[i]);
     return isOtherCost || newerBy > 0 || (newerBy === 0 && isOtherPlan);
   });
   const elapsedMs = Math.floor(nowMs - receivedAtMs);
   if (isDifferentCheck || elapsedMs < 0 || nowMs - sentAtMs >= validForMs(judged)) return null;
   return judged.map(({ policy, verdict }, i) => {
-    const later = {
+    const adjusted = {
       ...verdict,
       resetMs: Math.max(0, verdict.resetMs - elapsedMs),
       retryAfterMs: Math.max(0, verdict.retryAfterMs - elapsedMs),
     };
     const check = checks[i];
-    if (check === undefined || check.cost <= (costs[i] ?? 0)) return { policy, verdict: later };
+    if (check === undefined || check.cost <= (costs[i] ?? 0)) return { policy, verdict: adjusted };
     const adjust = isGcra(check.policy) ? gcraResultAtCost : windowResultAtCost;
-    return { policy, verdict: adjust(check.cost, policy, later) };
+    return { policy, verdict: adjust(check.cost, policy, adjusted) };
   });
 }
 

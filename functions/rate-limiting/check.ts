@@ -7,7 +7,7 @@
  * Invariants:
  * 1. A check is never retried. If its response is lost, its cost stays charged, so one unit never admits two requests.
  * 2. Several checks are one decision: all are charged, or none.
- * 3. When all policies are `open`, each call to the store times out after `OPEN_BUDGET_MS`, or later for a distant
+ * 3. When all policies are `open`, each call to the store times out after `FAIL_OPEN_TIMEOUT_MS`, or later for a distant
  *    store (`store-link.ts`), and the check is then allowed. When a policy is `closed`, the call times out shortly
  *    before the deadline, and the check then fails. A configured `timeoutMs` replaces both timeouts.
  */
@@ -21,11 +21,11 @@ import { keepAliveFor } from "../runtime/wait-until.ts";
 import {
   type CachedRejection,
   getCachedRejection,
-  isExact,
+  isCacheable,
   recordChange,
   rejectionKey,
 } from "./blocked-cache.ts";
-import { type LimiterContext, timeLeft, WrongGuess } from "./context.ts";
+import { type LimiterContext, startTimeBudget, WrongGuess } from "./context.ts";
 import type { PolicyResult } from "./decision.ts";
 import { takeTurn } from "./exhausted-keys.ts";
 import { buildLevel, evaluateLevels, type GcraCheck } from "./gcra.ts";
@@ -35,7 +35,7 @@ import { costMax, hasLevels, type Policy } from "./policy.ts";
 import { evaluateWindow, windowPort } from "./windows/windows.ts";
 
 /** The timeout for a nearby store when all policies are `open`. */
-export const OPEN_BUDGET_MS = 300;
+export const FAIL_OPEN_TIMEOUT_MS = 300;
 
 /**
  * When a policy is `closed`, a check gives up this long before the deadline, so that its response still arrives in
@@ -86,62 +86,66 @@ export interface CheckOptions {
  * Checks against stored policies. Takes one round trip if the isolate has the policies cached or can guess the only
  * one, and none if a cached rejection applies.
  *
- * @returns the decision. The result is also `no_such_policy` if a `carried` definition differs from the stored policy
+ * @returns the decision. The result is also `no_such_policy` if a `carriedPolicy` definition differs from the stored policy
  * and has yet to be stored
  * @throws UpstreamError if the store is unavailable, and a policy is `closed` or unknown to this isolate
  */
-export async function checkNamed(
+export async function checkByName(
   context: LimiterContext,
-  named: readonly NamedCheck[],
+  namedChecks: readonly NamedCheck[],
   hold?: Hold,
-  carried?: CarriedPolicy,
+  carriedPolicy?: CarriedPolicy,
 ): Promise<Decision | Undecidable> {
   const options = { hold, leftAtStartMs: context.attempts.deadline.remainingMs() };
   const decision =
-    (await checkByGuess(context, named, carried, options)) ??
-    (await checkByStored(context, named, options));
+    (await checkByGuess(context, namedChecks, carriedPolicy, options)) ??
+    (await checkByStored(context, namedChecks, options));
   return decision.kind === "judged" && !decision.allowed
-    ? (findExcessiveCost(named, decision.judged) ?? decision)
+    ? (findExcessiveCost(namedChecks, decision.judged) ?? decision)
     : decision;
 }
 
 /** Checks against a guessed policy. Returns null if there is no need to guess, or if the guess was wrong. */
 async function checkByGuess(
   context: LimiterContext,
-  [only, ...others]: readonly NamedCheck[],
-  carried: CarriedPolicy | undefined,
+  [firstCheck, ...others]: readonly NamedCheck[],
+  carriedPolicy: CarriedPolicy | undefined,
   options: CheckOptions,
 ): Promise<Decision | Undecidable | null> {
-  if (only === undefined || others.length > 0) return null;
-  const guess = guessPolicy(context, only.policy, carried);
+  if (firstCheck === undefined || others.length > 0) return null;
+  const guess = guessPolicy(context, firstCheck.policy, carriedPolicy);
   if (guess === null) return null;
   try {
-    const checks = [{ ...only, policy: guess.policy }];
+    const checks = [{ ...firstCheck, policy: guess.policy }];
     const decision = await check({ ...context, store: guess.store }, checks, options);
     // Any other result falls through, because the stored policy may allow what the guess does not.
     if (decision.kind === "judged" || decision.kind === "let_pass") return decision;
   } catch (error) {
     if (!(error instanceof WrongGuess)) throw error;
   }
-  return carried?.isStored === false ? { kind: "no_such_policy", checkIndex: 0 } : null;
+  return carriedPolicy?.isStored === false ? { kind: "no_such_policy", checkIndex: 0 } : null;
 }
 
 async function checkByStored(
   context: LimiterContext,
-  named: readonly NamedCheck[],
+  namedChecks: readonly NamedCheck[],
   options: CheckOptions,
 ): Promise<Decision | Undecidable> {
-  const names = named.map(({ policy }) => policy);
-  const last = lastKnownPolicies(context, names).filter((policy) => policy !== undefined);
-  const known = last.length === names.length ? last : [];
+  const names = namedChecks.map(({ policy }) => policy);
+  const lastKnown = lastKnownPolicies(context, names).filter((policy) => policy !== undefined);
+  const fallbackPolicies = lastKnown.length === names.length ? lastKnown : [];
   let policies: readonly (Policy | null)[];
   try {
-    policies = await loadPolicies(context, names, createTimeouts(context, known, options));
+    policies = await loadPolicies(
+      context,
+      names,
+      createTimeouts(context, fallbackPolicies, options),
+    );
   } catch (error) {
-    return await onFailure(known, error);
+    return await onFailure(fallbackPolicies, error);
   }
   const checks: Check[] = [];
-  for (const [checkIndex, { key, cost }] of named.entries()) {
+  for (const [checkIndex, { key, cost }] of namedChecks.entries()) {
     const policy = policies[checkIndex];
     if (!policy) return { kind: "no_such_policy", checkIndex };
     checks.push({ policy, key, cost });
@@ -154,12 +158,12 @@ async function checkByStored(
  * burst.
  */
 function findExcessiveCost(
-  named: readonly NamedCheck[],
+  namedChecks: readonly NamedCheck[],
   judged: readonly PolicyResult[],
 ): Undecidable | null {
   for (const [checkIndex, { policy }] of judged.entries()) {
     const max = costMax(policy);
-    if ((named[checkIndex]?.cost ?? 0) > max)
+    if ((namedChecks[checkIndex]?.cost ?? 0) > max)
       return { kind: "cost_too_high", checkIndex, costMax: max };
   }
   return null;
@@ -215,7 +219,7 @@ export async function check(
     // This charge makes cached retry delays too short, so invalidate them. That is unnecessary if every window ends at
     // a fixed time.
     if (!policies.every(hasFixedEnd)) recordChange(context.blocked, levels, result.receivedAtMs);
-  } else if (isExact(result)) context.blocked.set(rejectionKey(levels), result, sentAtMs);
+  } else if (isCacheable(result)) context.blocked.set(rejectionKey(levels), result, sentAtMs);
   return { kind: "judged", allowed, judged };
 }
 
@@ -263,7 +267,7 @@ async function evaluate(
   });
   if (reply.wasStale) {
     for (const [i, { policy }] of checks.entries()) {
-      if (context.space.isInline) warnIfOverruled(policy, reply.rates[i]);
+      if (context.space.isInline) warnIfSuperseded(policy, reply.rates[i]);
       else invalidatePolicy(context, policy.name);
     }
   }
@@ -277,7 +281,7 @@ async function evaluate(
  * Warns if the store applied a newer revision of an inline policy, as happens after a rollback. Unlike a stored policy,
  * it cannot be reloaded.
  */
-function warnIfOverruled({ name, revision }: Policy, applied: Rate | undefined): void {
+function warnIfSuperseded({ name, revision }: Policy, applied: Rate | undefined): void {
   if (applied === undefined || applied.revision <= revision) return;
   warnOnce(
     `rateLimit: the policy "${name}" has revision ${revision} here, but callers counted by revision ${applied.revision} keep its limit of ${applied.limit}. This is expected during a deployment. After a rollback, deploy the policy with revision ${applied.revision + 1}.`,
@@ -285,7 +289,7 @@ function warnIfOverruled({ name, revision }: Policy, applied: Rate | undefined):
 }
 
 /** Whether a check is allowed while the store is unavailable. */
-function isOpen(policies: readonly Policy[]): boolean {
+function allFailOpen(policies: readonly Policy[]): boolean {
   return policies.length > 0 && policies.every(({ onError }) => onError === "open");
 }
 
@@ -300,14 +304,14 @@ function createTimeouts(
     Math.max(untilDeadlineMs - RESPONSE_MARGIN_MS, Math.floor(untilDeadlineMs / 2)),
     (timeoutMs ?? Number.POSITIVE_INFINITY) - (leftAtStartMs - untilDeadlineMs),
   );
-  const leftMs = timeLeft(deadline, budgetMs);
-  const failsOpen = isOpen(policies);
-  const nearbyMs = timeoutMs === undefined && failsOpen ? OPEN_BUDGET_MS : budgetMs;
-  return () => ({ timeoutMs: nearbyMs, timeoutMaxMs: leftMs(), failsOpen });
+  const leftMs = startTimeBudget(deadline, budgetMs);
+  const failsOpen = allFailOpen(policies);
+  const baseTimeoutMs = timeoutMs === undefined && failsOpen ? FAIL_OPEN_TIMEOUT_MS : budgetMs;
+  return () => ({ timeoutMs: baseTimeoutMs, timeoutMaxMs: leftMs(), failsOpen });
 }
 
 async function onFailure(policies: readonly Policy[], error: unknown): Promise<Decision> {
-  if (!(error instanceof UpstreamError) || !isOpen(policies)) throw error;
+  if (!(error instanceof UpstreamError) || !allFailOpen(policies)) throw error;
   // A wrong token does not fix itself, so failing open would disable the limiter permanently.
   if (isTokenRejected(error)) throw error;
   // If the store has only become slower, its late response raises the adaptive timeout. Keep the request alive, or the

@@ -63,13 +63,13 @@ function toNetwork(text: string): string {
   const v4 = IPV4_IN_IPV6.exec(address)?.[1];
   if (v4 !== undefined) return v4;
   const [head = "", tail] = address.toLowerCase().split("::", 2);
-  const left = groups(head);
-  const right = tail === undefined ? [] : groups(tail);
+  const left = parseHextets(head);
+  const right = tail === undefined ? [] : parseHextets(tail);
   const zeros = Array.from({ length: Math.max(0, 8 - left.length - right.length) }, () => "0");
-  const all = [...left, ...(tail === undefined ? [] : zeros), ...right];
-  return `${all.slice(0, 4).join(":")}::/64`;
+  const hextets = [...left, ...(tail === undefined ? [] : zeros), ...right];
+  return `${hextets.slice(0, 4).join(":")}::/64`;
 }
 
-function groups(text: string): string[] {
+function parseHextets(text: string): string[] {
   return text === "" ? [] : text.split(":").map((group) => group.replace(/^0+(?=.)/, ""));
 }

@@ -7,7 +7,7 @@ import type { Timeouts } from "../../shared/kernel/store-calls/store-link.ts";
 import type {
   CallOf,
   ExpectedPolicy,
-  Once,
+  IdempotentWrite,
   ReplyOf,
   StepName,
 } from "../../shared/protocols/rate-limiting/store-operations.ts";
@@ -71,22 +71,25 @@ export class WrongGuess extends Error {}
 /** The longest time until every isolate sees a policy change. */
 const POLICY_TTL_MS = 5_000;
 
-export const POLICIES: BoundedCacheOptions = { entriesMax: 1_000, ttlMs: POLICY_TTL_MS };
-export const LAST_KNOWN: BoundedCacheOptions = { entriesMax: 1_000, ttlMs: 600_000 };
+export const POLICY_CACHE_OPTIONS: BoundedCacheOptions = {
+  entriesMax: 1_000,
+  ttlMs: POLICY_TTL_MS,
+};
+export const LAST_KNOWN_CACHE_OPTIONS: BoundedCacheOptions = { entriesMax: 1_000, ttlMs: 600_000 };
 
 /**
  * Starts a time budget, and returns a function that reports how much of it is left. The budget covers all round trips
  * of a call, and excludes stalls.
  */
-export function timeLeft(deadline: Deadline, budgetMs: number): () => number {
-  const beyondMs = deadline.remainingMs() - budgetMs;
-  return () => Math.max(0, deadline.remainingMs() - beyondMs);
+export function startTimeBudget(deadline: Deadline, budgetMs: number): () => number {
+  const reservedMs = deadline.remainingMs() - budgetMs;
+  return () => Math.max(0, deadline.remainingMs() - reservedMs);
 }
 
 /** Retries a write until the store replies. All attempts share one operation ID, so the write takes effect once. */
 export async function writeOnce<Reply extends { readonly kind: string }>(
   { store, attempts, space, newId }: LimiterContext,
-  send: (once: Once, timeoutMs: number) => Promise<Reply | Expired>,
+  send: (once: IdempotentWrite, timeoutMs: number) => Promise<Reply | Expired>,
 ): Promise<Reply> {
   const operation = limitKeys(space).operation(workerOperationId(newId()));
   const { reply } = await attemptWrite(store.dependency, attempts, ({ timeoutMs, expiresAtMs }) =>

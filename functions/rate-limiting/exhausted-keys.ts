@@ -13,9 +13,9 @@
  */
 import { type BoundedCache, boundedCache } from "../../shared/kernel/bounded-cache.ts";
 import {
-  BLOCKED,
   type CachedRejection,
   type CheckInput,
+  REJECTION_CACHE_OPTIONS,
   rejectionKey,
   sharedRejection,
   wasCorrected,
@@ -24,7 +24,7 @@ import type { LimiterContext } from "./context.ts";
 import type { PolicyResult } from "./decision.ts";
 
 /** A key counts as exhausted for this long after a rejection. */
-const EXHAUSTED = { entriesMax: BLOCKED.entriesMax, ttlMs: 10_000 };
+const EXHAUSTED_CACHE_OPTIONS = { entriesMax: REJECTION_CACHE_OPTIONS.entriesMax, ttlMs: 10_000 };
 
 /** The longest wait, in round trips: one for the check in flight, one for the next check, and one for jitter. */
 const WAIT_TRIPS = 3;
@@ -67,17 +67,18 @@ export type Turn =
 /** Waits until the check may be sent, or until it can share another check's rejection. */
 export async function takeTurn(context: LimiterContext, pending: PendingCheck): Promise<Turn> {
   const { clock, sleep, deadline } = context.attempts;
-  const keys = exhaustedKeys.get(context.blocked) ?? boundedCache<ExhaustedKey>(EXHAUSTED);
+  const keys =
+    exhaustedKeys.get(context.blocked) ?? boundedCache<ExhaustedKey>(EXHAUSTED_CACHE_OPTIONS);
   exhaustedKeys.set(context.blocked, keys);
   const name = rejectionKey(pending.levels);
   const arrivedAtMs = clock();
   const key = keys.get(name, arrivedAtMs);
   if (key !== undefined) {
-    const earlier = key.rejection;
-    const tripMs = Math.max(0, key.latest.receivedAtMs - key.latest.sentAtMs);
-    const overdueMs = WAIT_TRIPS * tripMs + WAIT_MARGIN_MS;
-    const pollMs = Math.max(POLL_MS_MIN, Math.ceil(tripMs / POLLS_PER_TRIP));
-    const reservedMs = Math.max(RESERVED_TRIPS * tripMs, pending.budgetMs / 2);
+    const rejectionOnArrival = key.rejection;
+    const roundTripMs = Math.max(0, key.latest.receivedAtMs - key.latest.sentAtMs);
+    const overdueMs = WAIT_TRIPS * roundTripMs + WAIT_MARGIN_MS;
+    const pollMs = Math.max(POLL_MS_MIN, Math.ceil(roundTripMs / POLLS_PER_TRIP));
+    const reservedMs = Math.max(RESERVED_TRIPS * roundTripMs, pending.budgetMs / 2);
     const waitMsMax = Math.min(overdueMs, pending.budgetMs - reservedMs);
     for (let waitedMs = 0; waitedMs < waitMsMax; ) {
       dropSentBefore(key, clock() - overdueMs);
@@ -88,38 +89,42 @@ export async function takeTurn(context: LimiterContext, pending: PendingCheck): 
       deadline.exclude?.({ fromMs: dueAtMs, toMs: clock() });
       waitedMs = Math.max(waitedMs + pollMs, clock() - arrivedAtMs);
       const { rejection } = key;
-      if (rejection === earlier || (pending.mustBeFresh && rejection.sentAtMs < arrivedAtMs))
+      if (
+        rejection === rejectionOnArrival ||
+        (pending.mustBeFresh && rejection.sentAtMs < arrivedAtMs)
+      )
         continue;
       if (wasCorrected(context.blocked, pending.levels, rejection.sentAtMs, clock())) continue;
       const judged = sharedRejection(rejection, pending.checks, arrivedAtMs);
       if (judged !== null) return { kind: "rejected", judged };
     }
   }
-  const flight = { sentAtMs: clock() };
-  key?.inFlight.add(flight);
+  const sentCheck = { sentAtMs: clock() };
+  key?.inFlight.add(sentCheck);
   return {
     kind: "send",
     end(result) {
-      key?.inFlight.delete(flight);
+      key?.inFlight.delete(sentCheck);
       if (result !== null) record(keys, name, result);
     },
   };
 }
 
 function record(keys: BoundedCache<ExhaustedKey>, name: string, result: CachedRejection): void {
-  const known = keys.get(name, result.receivedAtMs);
-  if (known !== undefined && result.sentAtMs >= known.latest.sentAtMs) known.latest = result;
+  const existing = keys.get(name, result.receivedAtMs);
+  if (existing !== undefined && result.sentAtMs >= existing.latest.sentAtMs)
+    existing.latest = result;
   if (result.judged.every(({ verdict }) => verdict.allowed)) return;
-  const key = known ?? { latest: result, rejection: result, inFlight: new Set() };
+  const key = existing ?? { latest: result, rejection: result, inFlight: new Set() };
   key.rejection = result;
   keys.set(name, key, result.receivedAtMs);
 }
 
 /** Drops overdue checks. A check whose request was cancelled never calls `end`. */
 function dropSentBefore({ inFlight }: ExhaustedKey, atMs: number): void {
-  for (const flight of inFlight) {
-    if (flight.sentAtMs >= atMs) return;
-    inFlight.delete(flight);
+  for (const sentCheck of inFlight) {
+    if (sentCheck.sentAtMs >= atMs) return;
+    inFlight.delete(sentCheck);
   }
 }
 

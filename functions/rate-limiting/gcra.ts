@@ -94,10 +94,10 @@ export interface GcraOptions {
  */
 export async function evaluateLevels(
   store: LimitStore,
-  given: readonly GcraCheck[],
+  initialChecks: readonly GcraCheck[],
   { charges, timeout }: GcraOptions,
 ): Promise<LevelResults> {
-  let checks = given;
+  let checks = initialChecks;
   let wasStale = false;
   for (let corrections = 0; corrections <= CORRECTIONS_MAX; corrections += 1) {
     const rates = checks.map(({ rate }) => rate);
@@ -125,16 +125,25 @@ export function tooManyCorrections({ dependency }: LimitStore): UpstreamError {
 }
 
 /** Converts a level to the form that is sent to the store. */
-export function toLevelRules({ key, level, rate, periods, others = NONE }: Level): LevelRules {
+export function toLevelRules({
+  key,
+  level,
+  rate,
+  periods,
+  others = NO_OTHER_LIMITS,
+}: Level): LevelRules {
   const { revision, since = 0, limit, windowMs, burst } = rate;
   const numbers = { revision, since, limit, windowMs, burst };
   return { key, level, rate: numbers, periods: periods?.() ?? null, others: [...others] };
 }
 
-const NONE: ReadonlySet<string> = new Set();
+const NO_OTHER_LIMITS: ReadonlySet<string> = new Set();
 
 /** Returns a copy of the level whose periods follow the store's clock. */
-export function withStoreClock<Given extends Level>(level: Given, storeNowMs: number): Given {
+export function withStoreClock<LevelType extends Level>(
+  level: LevelType,
+  storeNowMs: number,
+): LevelType {
   const { periods } = level;
   return periods === undefined ? level : { ...level, periods: () => periods(storeNowMs) };
 }

@@ -30,34 +30,35 @@ export interface Guess {
 export function guessPolicy(
   context: LimiterContext,
   name: string,
-  carried: CarriedPolicy | undefined,
+  carriedPolicy: CarriedPolicy | undefined,
 ): Guess | null {
   const isUsable = (policy: Policy | undefined): policy is Policy =>
-    policy !== undefined && (carried?.isStored !== false || isSame(policy, carried.definition));
+    policy !== undefined &&
+    (carriedPolicy?.isStored !== false || isSameDefinition(policy, carriedPolicy.definition));
   if (isUsable(cachedPolicy(context, name))) return null;
-  const [last] = lastKnownPolicies(context, [name]);
-  const known = isUsable(last) ? last : carried?.definition;
-  if (known === undefined) return null;
-  const since = last?.since;
-  const policy = { ...known, name, revision: 0, ...(since !== undefined && { since }) };
+  const [lastKnown] = lastKnownPolicies(context, [name]);
+  const guessedDefinition = isUsable(lastKnown) ? lastKnown : carriedPolicy?.definition;
+  if (guessedDefinition === undefined) return null;
+  const since = lastKnown?.since;
+  const policy = { ...guessedDefinition, name, revision: 0, ...(since !== undefined && { since }) };
   const expected = {
     name,
     definition: definitionText(policy),
     timeZone: policy.timeZone ?? "",
     since: since ?? 0,
   };
-  const sinceMs = context.attempts.clock();
+  const sentAtMs = context.attempts.clock();
   const store = context.store.expecting(expected, (text) =>
     decodedRead(async () => {
       const stored = text === null ? undefined : parsePolicy(name, text);
       // Do not cache a policy that is about to be replaced: the reply with its replacement may have arrived first.
-      if (carried?.isStored !== false || isUsable(stored))
-        cachePolicyText(context, name, text, sinceMs);
+      if (carriedPolicy?.isStored !== false || isUsable(stored))
+        cachePolicyText(context, name, text, sentAtMs);
     }),
   );
   return { policy, store };
 }
 
-function isSame(a: PolicyDefinition, b: PolicyDefinition): boolean {
+function isSameDefinition(a: PolicyDefinition, b: PolicyDefinition): boolean {
   return definitionText(a) === definitionText(b) && a.timeZone === b.timeZone;
 }

@@ -1,11 +1,11 @@
 import {
   normalizeRedisUrl,
   readMainRedis,
-  TOKEN_FORM,
-  URL_FORM,
+  TOKEN_FORMAT,
+  URL_FORMAT,
 } from "../../shared/config/main-redis.ts";
 import {
-  requiredFault,
+  requiredSettingError,
   textRule,
   textSetting,
   valueOrNull,
@@ -21,11 +21,11 @@ import { type RedisDatabase, upstashDatabase } from "../../shared/redis/upstash.
 import { NotConfigured } from "../http/problems/not-configured.ts";
 import { assertEnv } from "../runtime/assert-env.ts";
 import { createObjectLookup, type ObjectLookup } from "../runtime/durable-object-call.ts";
-import { APP_TENANT, logged, mainDatabase, PLATFORM } from "../runtime/middleware-redis.ts";
+import { APP_TENANT, logAndReturn, mainDatabase, PLATFORM } from "../runtime/middleware-redis.ts";
 import { newId } from "../runtime/new-id.ts";
-import { BLOCKED, type CachedRejection } from "./blocked-cache.ts";
+import { type CachedRejection, REJECTION_CACHE_OPTIONS } from "./blocked-cache.ts";
 import { RESPONSE_MARGIN_MS } from "./check.ts";
-import { LAST_KNOWN, type LimiterContext, POLICIES } from "./context.ts";
+import { LAST_KNOWN_CACHE_OPTIONS, type LimiterContext, POLICY_CACHE_OPTIONS } from "./context.ts";
 import { countsInObjects, objectStore } from "./durable-object/object-store.ts";
 import type { Policy } from "./policy.ts";
 import type { LimitSpace } from "./redis/keys.ts";
@@ -85,7 +85,7 @@ export function createLimiter(options: LimiterOptions): Limiter {
 }
 
 function newLimiter(options: LimiterOptions): Limiter {
-  const { env, newId: id = newId } = options;
+  const { env, newId: generateId = newId } = options;
   const { clock = PLATFORM.clock, random = PLATFORM.random, sleep = PLATFORM.sleep } = options;
   const location: StoreLocation =
     env === undefined
@@ -101,9 +101,12 @@ function newLimiter(options: LimiterOptions): Limiter {
       const attempts = { deadline, clock, random, sleep };
       const store =
         "objects" in location
-          ? objectStore({ objects: location.objects, traffic, attempts, newId: id, after }, space)
+          ? objectStore(
+              { objects: location.objects, traffic, attempts, newId: generateId, after },
+              space,
+            )
           : redisStore(location.database.port({ traffic, deadline }), space);
-      return { store, attempts, space, newId: id, timeoutMs, ...caches };
+      return { store, attempts, space, newId: generateId, timeoutMs, ...caches };
     },
   };
 }
@@ -122,7 +125,7 @@ function locateStore(env: WorkerEnv): StoreLocation {
     if (redis === null) throw new NotConfigured(faults.redis ?? "");
     return { instance, database: mainDatabase(env, redis) };
   } catch (error) {
-    throw error instanceof NotConfigured ? logged(error) : error;
+    throw error instanceof NotConfigured ? logAndReturn(error) : error;
   }
 }
 
@@ -135,24 +138,24 @@ function parseDatabase({ url, token }: LimiterOptions): {
   readonly token: string;
 } {
   const settings = { url, token };
-  const found = {
-    url: textSetting(settings, "url", textRule(URL_FORM)),
-    token: textSetting(settings, "token", textRule(TOKEN_FORM)),
+  const parsed = {
+    url: textSetting(settings, "url", textRule(URL_FORMAT)),
+    token: textSetting(settings, "token", textRule(TOKEN_FORMAT)),
   };
-  const fault = requiredFault(found.url) ?? requiredFault(found.token);
+  const fault = requiredSettingError(parsed.url) ?? requiredSettingError(parsed.token);
   if (fault !== null) throw new TypeError(`createLimiter: ${fault.sentence}`);
   return {
-    url: normalizeRedisUrl(valueOrNull(found.url) ?? ""),
-    token: valueOrNull(found.token) ?? "",
+    url: normalizeRedisUrl(valueOrNull(parsed.url) ?? ""),
+    token: valueOrNull(parsed.token) ?? "",
   };
 }
 
 /** Creates the caches that an isolate retains between requests. */
 function createCaches(): Pick<LimiterContext, "policies" | "lastKnown" | "blocked"> {
   return {
-    policies: boundedCache<Policy>(POLICIES),
-    lastKnown: boundedCache<Policy>(LAST_KNOWN),
-    blocked: boundedCache<CachedRejection>(BLOCKED),
+    policies: boundedCache<Policy>(POLICY_CACHE_OPTIONS),
+    lastKnown: boundedCache<Policy>(LAST_KNOWN_CACHE_OPTIONS),
+    blocked: boundedCache<CachedRejection>(REJECTION_CACHE_OPTIONS),
   };
 }
 

@@ -8,10 +8,10 @@ import { checkOptions } from "../../shared/client/methods/unknown-options.ts";
 import { assert } from "../../shared/kernel/assert.ts";
 import { UpstreamError } from "../../shared/kernel/errors.ts";
 import { traced } from "../../shared/kernel/trace-hook.ts";
-import { constantResult, isConstant } from "../../shared/protocols/rate-limiting/limits.ts";
+import { constantResult, hasConstantLimit } from "../../shared/protocols/rate-limiting/limits.ts";
 import type { AnyEnv } from "../http/hono/callbacks.ts";
 import { checkCallbacks } from "../http/hono/callbacks.ts";
-import { watched } from "../http/hono/monitoring-hook.ts";
+import { runMonitored } from "../http/hono/monitoring-hook.ts";
 import { problemReply } from "../http/problems/problem-reply.ts";
 import { CHECK_TIMEOUT_MS_MAX, check, type Decision, type Undecidable } from "./check.ts";
 import { clientKey, isUserKey } from "./client-key.ts";
@@ -139,18 +139,18 @@ export function rateLimit<E extends Env = AnyEnv>(options: RateLimitOptions<E>):
   checkOptions("rateLimit", options, ["policies", "timeoutMs", ...CALLBACKS]);
   const getPolicies = policySource(options);
   const charges = new WeakMap<Context, Charge>();
-  const counted = new WeakSet<Context>();
+  const countedRequests = new WeakSet<Context>();
   const inlineContext = (c: Context<E>): LimiterContext => {
-    const given = access(c);
+    const baseContext = access(c);
     return {
-      ...given,
-      space: { ...given.space, isInline: true },
-      timeoutMs: timeoutMs ?? given.timeoutMs,
+      ...baseContext,
+      space: { ...baseContext.space, isInline: true },
+      timeoutMs: timeoutMs ?? baseContext.timeoutMs,
     };
   };
   const limiter: MiddlewareHandler<E> = async (c, next) => {
-    if (counted.has(c)) return await next();
-    counted.add(c);
+    if (countedRequests.has(c)) return await next();
+    countedRequests.add(c);
     const key = clientKey(await identifyCaller(c, options));
     const policies = await getPolicies(c);
     // `cost` may return undefined, such as for a route that is missing from a table of costs.
@@ -160,9 +160,9 @@ export function rateLimit<E extends Env = AnyEnv>(options: RateLimitOptions<E>):
       constantDecision(policies) ?? (await decide(c, () => check(inlineContext(c), checks)));
     const isCharged = decision?.kind === "judged" && decision.allowed;
     if (isCharged) charges.set(c, { policies, key, units, access: () => inlineContext(c) });
-    const isPassing = isCharged || decision?.kind === "let_pass";
+    const isAllowed = isCharged || decision?.kind === "let_pass";
     try {
-      if (isPassing) await next();
+      if (isAllowed) await next();
       else await rejectRequest(c, decision, options.onLimited);
     } finally {
       const listed = listedPolicies(c);
@@ -207,11 +207,11 @@ function policySource<E extends Env>({
   access,
 }: RateLimitOptions<E>): (c: Context<E>) => readonly Policy[] | Promise<readonly Policy[]> {
   if (typeof policies === "function") return async (c) => parseRequestPolicies(await policies(c));
-  const fixed = inlinePolicies(policies, access === undefined ? "env" : "own");
-  return () => fixed;
+  const fixedPolicies = inlinePolicies(policies, access === undefined ? "env" : "own");
+  return () => fixedPolicies;
 }
 
-const CHECK = "rate-limiting.middleware";
+const CHECK_OPERATION = "rate-limiting.middleware";
 
 const CALLBACKS = ["access", "apiKey", "user", "address", "cost", "onLimited"] as const;
 
@@ -252,13 +252,13 @@ async function settleCharge(
 /** Sets the error response for a request that does not reach the route. */
 async function rejectRequest<E extends Env>(
   c: Context<E>,
-  decision: Exclude<Decided, { kind: "let_pass" }>,
+  decision: Exclude<MiddlewareDecision, { kind: "let_pass" }>,
   onLimited: RateLimitOptions<E>["onLimited"],
 ): Promise<void> {
   // Hono copies the headers of outer middleware to a response that replaces `c.res`, but only if `c.res` was read.
   void c.res;
   if (decision === null) c.res = unavailableResponse(c);
-  else if (decision.kind === "cost_too_high") c.res = tooCostly(c);
+  else if (decision.kind === "cost_too_high") c.res = costTooHighResponse(c);
   else {
     const retryAfterMs = longestRetryAfterMs(decision.judged);
     c.res = (await onLimited?.(c, retryAfterMs)) ?? rateLimitedResponse(c, retryAfterMs);
@@ -266,20 +266,25 @@ async function rejectRequest<E extends Env>(
 }
 
 /** Null if the store is unavailable and a policy is `closed`. */
-type Decided = Decision | Extract<Undecidable, { kind: "cost_too_high" }> | null;
+type MiddlewareDecision = Decision | Extract<Undecidable, { kind: "cost_too_high" }> | null;
 
 /** Decides without the store if there is no policy, or if a policy has a limit of 0. Returns null otherwise. */
 function constantDecision(policies: readonly Policy[]): Decision | null {
   const judged = policies
-    .filter(isConstant)
+    .filter(hasConstantLimit)
     .map((policy) => ({ policy, verdict: constantResult(policy) }));
   const allowed = policies.length === 0;
   return allowed || judged.length > 0 ? { kind: "judged", allowed, judged } : null;
 }
 
-async function decide(c: Context, runCheck: () => ReturnType<typeof check>): Promise<Decided> {
+async function decide(
+  c: Context,
+  runCheck: () => ReturnType<typeof check>,
+): Promise<MiddlewareDecision> {
   try {
-    const decision = await watched(c, { operation: CHECK }, () => traced(CHECK, runCheck));
+    const decision = await runMonitored(c, { operation: CHECK_OPERATION }, () =>
+      traced(CHECK_OPERATION, runCheck),
+    );
     const { kind } = decision;
     assert(
       kind === "judged" || kind === "let_pass" || kind === "cost_too_high",
@@ -292,7 +297,7 @@ async function decide(c: Context, runCheck: () => ReturnType<typeof check>): Pro
   }
 }
 
-function tooCostly(c: Context): Response {
+function costTooHighResponse(c: Context): Response {
   return problemReply(c, {
     status: 422,
     code: "cost_too_high",

@@ -4,7 +4,7 @@
  * Worker with only the middleware stays small.
  */
 import { isTimeZone } from "../../shared/kernel/time-zone.ts";
-import { EXACT_MAX } from "../../shared/protocols/rate-limiting/store-operations.ts";
+import { EXACT_INTEGER_MAX } from "../../shared/protocols/rate-limiting/store-operations.ts";
 import {
   ALGORITHMS,
   hasBurst,
@@ -24,7 +24,7 @@ export const SETTING_MAX = 999_999_999_999_999;
 type Setting = "algorithm" | "limit" | "windowMs" | "burst" | "period" | "timeZone" | "onError";
 
 /** A definition that has not been validated. It may come from JavaScript or from `env`. */
-export type GivenDefinition = { readonly [Name in Setting]?: unknown };
+export type DefinitionInput = { readonly [Name in Setting]?: unknown };
 
 export interface SettingIssue {
   /** `invalid`: unusable. `ignored`: it has no effect with this algorithm. `inexact`: counts may be off by rounding. */
@@ -40,38 +40,38 @@ export interface ParsedDefinition {
   readonly issues: readonly SettingIssue[];
 }
 
-export function parseDefinition(given: GivenDefinition): ParsedDefinition {
+export function parseDefinition(input: DefinitionInput): ParsedDefinition {
   const issues: SettingIssue[] = [];
   const oneOf = <Value>(setting: Setting, values: readonly Value[], fallback?: Value) => {
-    const value = given[setting] === undefined ? fallback : given[setting];
-    const match = values.find((one) => one === value);
+    const value = input[setting] === undefined ? fallback : input[setting];
+    const match = values.find((candidate) => candidate === value);
     if (match === undefined) issues.push(invalid(setting, `one of ${values.join(", ")}`, value));
     return match;
   };
-  const count = (setting: Setting, value: unknown) => {
+  const parsePositiveInteger = (setting: Setting, value: unknown) => {
     if (isPositiveInteger(value)) return value;
-    issues.push(invalid(setting, "a positive integer", given[setting]));
+    issues.push(invalid(setting, "a positive integer", input[setting]));
     return 1;
   };
   const ignore = (setting: Setting, message: string) => {
-    if (given[setting] !== undefined) issues.push({ kind: "ignored", setting, message });
+    if (input[setting] !== undefined) issues.push({ kind: "ignored", setting, message });
   };
 
   const algorithm = oneOf("algorithm", [...ALGORITHMS, "quota"] as const);
-  const limit = count("limit", given.limit);
+  const limit = parsePositiveInteger("limit", input.limit);
   const onError = oneOf("onError", ON_ERROR, "closed") ?? "closed";
   if (algorithm === undefined) return { definition: null, issues };
 
   let burst = limit;
   if (!hasBurst(algorithm))
     ignore("burst", "can only be set with the algorithm gcra or token-bucket");
-  else if (given.burst !== undefined) burst = count("burst", given.burst);
+  else if (input.burst !== undefined) burst = parsePositiveInteger("burst", input.burst);
 
   let definition: PolicyDefinition;
   if (algorithm === "quota") {
     ignore("windowMs", "cannot be set with the algorithm quota, which has a period");
     const period = oneOf("period", PERIODS) ?? "day";
-    const { timeZone = "UTC" } = given;
+    const { timeZone = "UTC" } = input;
     if (typeof timeZone !== "string" || !isTimeZone(timeZone)) {
       issues.push(invalid("timeZone", "an IANA time zone, such as Europe/Berlin or UTC", timeZone));
     }
@@ -85,8 +85,14 @@ export function parseDefinition(given: GivenDefinition): ParsedDefinition {
   } else {
     ignore("period", "can only be set with the algorithm quota");
     ignore("timeZone", "can only be set with the algorithm quota");
-    const duration = typeof given.windowMs === "number" ? roundUp(given.windowMs) : given.windowMs;
-    definition = { algorithm, limit, windowMs: count("windowMs", duration), burst, onError };
+    const duration = typeof input.windowMs === "number" ? roundUp(input.windowMs) : input.windowMs;
+    definition = {
+      algorithm,
+      limit,
+      windowMs: parsePositiveInteger("windowMs", duration),
+      burst,
+      onError,
+    };
   }
   if (issues.some(({ kind }) => kind === "invalid")) return { definition: null, issues };
   return { definition, issues: [...issues, ...exactnessIssues(definition)] };
@@ -102,12 +108,12 @@ export function invalid(
   expected: string,
   value: unknown,
 ): SettingIssue {
-  const shown = typeof value === "string" ? JSON.stringify(value) : String(value);
-  const message = value === undefined ? "is missing" : `must be ${expected}, not ${shown}`;
+  const formatted = typeof value === "string" ? JSON.stringify(value) : String(value);
+  const message = value === undefined ? "is missing" : `must be ${expected}, not ${formatted}`;
   return { kind: "invalid", setting, message };
 }
 
-/** Lua and JavaScript count in doubles, so no intermediate value may exceed `EXACT_MAX`. */
+/** Lua and JavaScript count in doubles, so no intermediate value may exceed `EXACT_INTEGER_MAX`. */
 function exactnessIssues(definition: PolicyDefinition): SettingIssue[] {
   const { algorithm, limit, windowMs, burst } = definition;
   const tooLarge = (setting: Setting, rule: string): SettingIssue[] => [
@@ -117,17 +123,20 @@ function exactnessIssues(definition: PolicyDefinition): SettingIssue[] {
     if (definition[setting] > SETTING_MAX) return tooLarge(setting, `use at most ${SETTING_MAX}`);
   }
   // In the worst case, a key has used its whole burst and is a further `limit` units in debt.
-  if (algorithm === "gcra" && (burst + limit) * windowMs > EXACT_MAX) {
-    const most = Math.floor(EXACT_MAX / windowMs);
+  if (algorithm === "gcra" && (burst + limit) * windowMs > EXACT_INTEGER_MAX) {
+    const unitsMax = Math.floor(EXACT_INTEGER_MAX / windowMs);
     return tooLarge(
       burst > limit ? "burst" : "limit",
-      `with this windowMs, limit plus burst can be at most ${most}. Use a shorter window or the algorithm quota`,
+      `with this windowMs, limit plus burst can be at most ${unitsMax}. Use a shorter window or the algorithm quota`,
     );
   }
-  if (algorithm === "token-bucket" && (Math.ceil(burst / limit) + 1) * windowMs > EXACT_MAX) {
+  if (
+    algorithm === "token-bucket" &&
+    (Math.ceil(burst / limit) + 1) * windowMs > EXACT_INTEGER_MAX
+  ) {
     return tooLarge(
       "burst",
-      `an empty bucket must refill within ${EXACT_MAX} ms. Lower it, or raise limit`,
+      `an empty bucket must refill within ${EXACT_INTEGER_MAX} ms. Lower it, or raise limit`,
     );
   }
   return [];

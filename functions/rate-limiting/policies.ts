@@ -25,7 +25,7 @@ export interface StoredPolicy extends Policy {
   readonly definitionRevision?: number;
 }
 
-export type PutPolicy =
+export type PutPolicyResult =
   | { readonly kind: "created" | "changed" | "unchanged"; readonly policy: StoredPolicy }
   /** A policy with this name exists, and its counts cannot be carried over (see `continuityKey`). */
   | { readonly kind: "differs"; readonly policy: StoredPolicy }
@@ -44,7 +44,7 @@ export async function putPolicy(
   name: string,
   definition: PolicyDefinition,
   definitionRevision?: number,
-): Promise<PutPolicy> {
+): Promise<PutPolicyResult> {
   const requested = {
     name,
     definition: definitionText(definition),
@@ -53,13 +53,13 @@ export async function putPolicy(
     definitionRevision: definitionRevision ?? 0,
     policiesMax: POLICIES_MAX,
   };
-  const sinceMs = context.attempts.clock();
+  const sentAtMs = context.attempts.clock();
   const reply = await writeOnce(context, (once, timeoutMs) =>
     context.store.run("putPolicy", { ...once, ...requested }, timeoutMs),
   );
   if (reply.kind === "too_many") return reply;
-  const policy = storedPolicy(name, reply);
-  cachePolicy(context, policy, sinceMs);
+  const policy = toStoredPolicy(name, reply);
+  cachePolicy(context, policy, sentAtMs);
   return { kind: reply.kind, policy };
 }
 
@@ -76,10 +76,10 @@ export async function readPolicy(
   context: LimiterContext,
   name: string,
 ): Promise<StoredPolicy | null> {
-  const sinceMs = context.attempts.clock();
-  const [policy = null] = await storedPolicies(context, name);
+  const sentAtMs = context.attempts.clock();
+  const [policy = null] = await readStoredPolicies(context, name);
   if (policy === null) evictPolicy(context, name);
-  else cachePolicy(context, policy, sinceMs);
+  else cachePolicy(context, policy, sentAtMs);
   return policy;
 }
 
@@ -93,7 +93,7 @@ export async function loadPolicy(context: LimiterContext, name: string): Promise
 
 /** All policies of the tenant, sorted by name. One round trip. */
 export async function listPolicies(context: LimiterContext): Promise<readonly StoredPolicy[]> {
-  return (await storedPolicies(context, "")).sort((a, b) => (a.name < b.name ? -1 : 1));
+  return (await readStoredPolicies(context, "")).sort((a, b) => (a.name < b.name ? -1 : 1));
 }
 
 /**
@@ -105,12 +105,12 @@ export async function loadPolicies(
   names: readonly string[],
   timeout: () => Timeout,
 ): Promise<readonly (Policy | null)[]> {
-  const known = names.map((name) => cachedPolicy(context, name));
-  const unknown = names.filter((_, i) => known[i] === undefined);
-  if (unknown.length === 0) return known.map((policy) => policy ?? null);
-  const fetched = await fetchPolicies(context, unknown, timeout);
+  const cached = names.map((name) => cachedPolicy(context, name));
+  const uncachedNames = names.filter((_, i) => cached[i] === undefined);
+  if (uncachedNames.length === 0) return cached.map((policy) => policy ?? null);
+  const fetched = await fetchPolicies(context, uncachedNames, timeout);
   const byName = new Map(fetched.map((policy) => [policy?.name, policy]));
-  return names.map((name, i) => known[i] ?? byName.get(name) ?? null);
+  return names.map((name, i) => cached[i] ?? byName.get(name) ?? null);
 }
 
 /** Returns the policy if the isolate has read it recently enough to use it without verification. */
@@ -132,15 +132,18 @@ export function invalidatePolicy(context: LimiterContext, name: string): void {
   context.policies.delete(cacheKey(context, name));
 }
 
-/** @param only the name of one policy, or "" for all */
-async function storedPolicies(context: LimiterContext, only: string): Promise<StoredPolicy[]> {
+/** @param nameFilter the name of one policy, or "" for all */
+async function readStoredPolicies(
+  context: LimiterContext,
+  nameFilter: string,
+): Promise<StoredPolicy[]> {
   const rows = await attemptRead(context.attempts, (timeoutMs) =>
-    context.store.run("readPolicies", { name: only }, timeoutMs),
+    context.store.run("readPolicies", { name: nameFilter }, timeoutMs),
   );
-  return await decodedRead(async () => rows.map((row) => storedPolicy(row.name, row)));
+  return await decodedRead(async () => rows.map((row) => toStoredPolicy(row.name, row)));
 }
 
-function storedPolicy(name: string, row: PolicyRow): StoredPolicy {
+function toStoredPolicy(name: string, row: PolicyRow): StoredPolicy {
   const { definitionRevision } = row;
   return { ...parsePolicy(name, row.text), ...(definitionRevision > 0 && { definitionRevision }) };
 }
@@ -149,7 +152,7 @@ function storedPolicy(name: string, row: PolicyRow): StoredPolicy {
  * Lets a replica serve the read, which saves a command. A replica may lag, so a missing policy is confirmed on the
  * primary.
  */
-async function storedTexts(
+async function readPolicyTexts(
   { store }: LimiterContext,
   names: readonly string[],
   timeout: () => Timeout,
@@ -165,10 +168,10 @@ async function fetchPolicies(
   names: readonly string[],
   timeout: () => Timeout,
 ): Promise<readonly (Policy | null)[]> {
-  const sinceMs = context.attempts.clock();
-  const texts = await storedTexts(context, names, timeout);
+  const sentAtMs = context.attempts.clock();
+  const texts = await readPolicyTexts(context, names, timeout);
   return await decodedRead(async () =>
-    names.map((name, i) => cachePolicyText(context, name, texts[i] ?? null, sinceMs)),
+    names.map((name, i) => cachePolicyText(context, name, texts[i] ?? null, sentAtMs)),
   );
 }
 
@@ -181,22 +184,22 @@ export function cachePolicyText(
   context: LimiterContext,
   name: string,
   text: string | null,
-  sinceMs: number,
+  sentAtMs: number,
 ): Policy | null {
   const policy = text === null ? null : parsePolicy(name, text);
   if (policy === null) evictPolicy(context, name);
-  else cachePolicy(context, policy, sinceMs);
+  else cachePolicy(context, policy, sentAtMs);
   return policy;
 }
 
 /**
- * @param sinceMs when the request was sent. The TTL counts from then, because the policy may have changed before the
+ * @param sentAtMs when the request was sent. The TTL counts from then, because the policy may have changed before the
  * reply arrived
  */
-function cachePolicy(context: LimiterContext, policy: Policy, sinceMs: number): void {
+function cachePolicy(context: LimiterContext, policy: Policy, sentAtMs: number): void {
   const key = cacheKey(context, policy.name);
-  context.policies.set(key, policy, sinceMs);
-  context.lastKnown.set(key, policy, sinceMs);
+  context.policies.set(key, policy, sentAtMs);
+  context.lastKnown.set(key, policy, sentAtMs);
 }
 
 function evictPolicy(context: LimiterContext, name: string): void {

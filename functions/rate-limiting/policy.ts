@@ -25,7 +25,10 @@ export type Algorithm = (typeof ALGORITHMS)[number];
 export type OnError = (typeof ON_ERROR)[number];
 
 /** The algorithms that have a `burst` setting. The others allow the whole limit at once. */
-const WITH_BURST: ReadonlySet<PolicyDefinition["algorithm"]> = new Set(["gcra", "token-bucket"]);
+const BURST_ALGORITHMS: ReadonlySet<PolicyDefinition["algorithm"]> = new Set([
+  "gcra",
+  "token-bucket",
+]);
 
 /** The settings of a policy that the caller chooses. */
 export interface PolicyDefinition {
@@ -91,7 +94,7 @@ export interface Policy extends PolicyDefinition {
 }
 
 export function hasBurst(algorithm: PolicyDefinition["algorithm"]): boolean {
-  return WITH_BURST.has(algorithm);
+  return BURST_ALGORITHMS.has(algorithm);
 }
 
 export function isGcra({ algorithm }: Pick<PolicyDefinition, "algorithm">): boolean {
@@ -124,41 +127,41 @@ export function continuityKey(definition: PolicyDefinition): string {
     : `${algorithm}/${windowMs}`;
 }
 
-const FORMAT = "1";
+const FORMAT_VERSION = "1";
 
 /** Formats the definition part of the stored text, which excludes the revision, `since` and the time zone. */
 export function definitionText(definition: PolicyDefinition): string {
   const { algorithm, limit, windowMs, burst, onError } = definition;
-  const known = algorithm === "quota" ? "fixed-window" : algorithm;
-  return [FORMAT, known, limit, windowMs, burst, onError].join(" ");
+  const storedAlgorithm = algorithm === "quota" ? "fixed-window" : algorithm;
+  return [FORMAT_VERSION, storedAlgorithm, limit, windowMs, burst, onError].join(" ");
 }
 
 /** @throws MalformedReply when the text is not of this format */
 export function parsePolicy(name: string, text: string): Policy {
   const [revision, format, algorithm, limit, windowMs, burst, onError, since, timeZone] =
     text.split(" ");
-  if (format !== FORMAT) throw new MalformedReply();
+  if (format !== FORMAT_VERSION) throw new MalformedReply();
   return {
     name,
-    revision: wholeNumber(revision),
+    revision: parsePositiveInteger(revision),
     algorithm: timeZone === undefined ? oneOf(ALGORITHMS, algorithm) : "quota",
-    limit: wholeNumber(limit),
-    windowMs: wholeNumber(windowMs),
-    burst: wholeNumber(burst),
+    limit: parsePositiveInteger(limit),
+    windowMs: parsePositiveInteger(windowMs),
+    burst: parsePositiveInteger(burst),
     onError: oneOf(ON_ERROR, onError),
-    ...(since === undefined ? {} : { since: wholeNumber(since) }),
+    ...(since === undefined ? {} : { since: parsePositiveInteger(since) }),
     ...(timeZone === undefined ? {} : { timeZone }),
   };
 }
 
-function wholeNumber(text: string | undefined): number {
+function parsePositiveInteger(text: string | undefined): number {
   const number = Number(text);
   if (!Number.isSafeInteger(number) || number < 1) throw new MalformedReply();
   return number;
 }
 
 function oneOf<Value extends string>(values: readonly Value[], text: string | undefined): Value {
-  const found = values.find((value) => value === text);
-  if (found === undefined) throw new MalformedReply();
-  return found;
+  const match = values.find((value) => value === text);
+  if (match === undefined) throw new MalformedReply();
+  return match;
 }

@@ -18,7 +18,7 @@ import { createOperation, type Operation } from "../../shared/kernel/idempotency
 import {
   type Settle,
   type SettleReply,
-  weighted,
+  weightedPreviousCount,
 } from "../../shared/protocols/rate-limiting/store-operations.ts";
 import { recordCorrection } from "./blocked-cache.ts";
 import type { LimiterContext } from "./context.ts";
@@ -47,7 +47,7 @@ export interface Settlement {
 }
 
 /** The outcome of a settlement. Its `facts` field holds the result that a check of cost 1 would now get. */
-export type Settled = SettleReply<CheckResult>;
+export type SettleOutcome = SettleReply<CheckResult>;
 
 /**
  * Charges additional units after a check, or refunds units. One round trip.
@@ -58,7 +58,7 @@ export async function settleUsage(
   context: LimiterContext,
   settlement: Settlement,
   idempotencyKey: string | null,
-): Promise<Settled> {
+): Promise<SettleOutcome> {
   const { policy, key, units, reservation } = settlement;
   // The scope includes `since`, so that a policy that was deleted and created again replays no results of the old one.
   const scope = `${policy.counter ?? policy.name}/${reservation ? "reserved" : "settle"}/${policy.algorithm}/${policy.since ?? 0}`;
@@ -75,7 +75,7 @@ export async function settleUsage(
   return reply;
 }
 
-interface Call {
+interface SettleAttempt {
   readonly policy: Policy;
   readonly settle: Settle;
   /** The id of the hold to release, or 0 for none. */
@@ -88,7 +88,7 @@ function buildCall(
   { policy, key, units, reservation }: Settlement,
   { id, resultTtlMs, fingerprint, nonce }: Operation,
   attempt: WriteAttempt,
-): Call {
+): SettleAttempt {
   // A clock may return fractional milliseconds, which Redis rejects.
   const expiresAtMs = Math.floor(attempt.expiresAtMs);
   const operation = limitKeys(space).operation(id);
@@ -106,8 +106,8 @@ function buildCall(
 /** Like a check (`gcra.ts`), this takes up to `CORRECTIONS_MAX` extra round trips. */
 async function settleLevel(
   context: LimiterContext,
-  { policy, settle, ends, timeoutMs }: Call,
-): Promise<Settled | Expired> {
+  { policy, settle, ends, timeoutMs }: SettleAttempt,
+): Promise<SettleOutcome | Expired> {
   let level = buildLevel(context, policy, settle.key);
   for (let corrections = 0; corrections <= CORRECTIONS_MAX; corrections += 1) {
     const call = { ...settle, ...toLevelRules(level), ends };
@@ -124,8 +124,8 @@ async function settleLevel(
 
 async function settleWindow(
   context: LimiterContext,
-  { policy, settle, timeoutMs }: Call,
-): Promise<Settled | Expired> {
+  { policy, settle, timeoutMs }: SettleAttempt,
+): Promise<SettleOutcome | Expired> {
   const { store, space, attempts } = context;
   const { algorithm, limit, windowMs, burst } = policy;
   const nowMs = Math.floor(attempts.clock());
@@ -144,27 +144,27 @@ async function settleWindow(
   }
   if (algorithm === "fixed-window") {
     const reply = await store.run("settleCounter", { ...call, counter }, timeoutMs);
-    return withResult(reply, (counted) =>
+    return withResult(reply, (counts) =>
       fixedWindowResult(
-        { ...counted, windowMs },
-        { ...counted, allowed: counted.used < counted.limit },
+        { ...counts, windowMs },
+        { ...counts, allowed: counts.used < counts.limit },
       ),
     );
   }
   // Fails to compile if a new algorithm has no case above. `gcra` and `quota` never reach this function.
   algorithm satisfies "sliding-window" | "gcra" | "quota";
   const reply = await store.run("settleCounter", { ...call, counter, previous: first }, timeoutMs);
-  return withResult(reply, (counted) => {
-    const { used, usedBefore } = counted;
-    const before = weighted(usedBefore, counted.nowMs % windowMs, windowMs);
-    const allowed = before + used < counted.limit;
-    return slidingWindowResult({ ...counted, windowMs }, { ...counted, cost: 1, allowed });
+  return withResult(reply, (counts) => {
+    const { used, usedBefore } = counts;
+    const weightedPrevious = weightedPreviousCount(usedBefore, counts.nowMs % windowMs, windowMs);
+    const allowed = weightedPrevious + used < counts.limit;
+    return slidingWindowResult({ ...counts, windowMs }, { ...counts, cost: 1, allowed });
   });
 }
 
 function withResult<State>(
   reply: SettleReply<State> | Expired,
   toResult: (facts: State) => CheckResult,
-): Settled | Expired {
+): SettleOutcome | Expired {
   return reply.kind === "settled" ? { ...reply, facts: toResult(reply.facts) } : reply;
 }

@@ -13,7 +13,7 @@ import {
   scanPage,
 } from "../http/key-value/skip-empty-pages.ts";
 import { recordCorrection } from "./blocked-cache.ts";
-import { type LimiterContext, timeLeft, writeOnce } from "./context.ts";
+import { type LimiterContext, startTimeBudget, writeOnce } from "./context.ts";
 import type { CheckResult } from "./decision.ts";
 import { buildLevel, evaluateLevels } from "./gcra.ts";
 import { hasLevels, type Policy } from "./policy.ts";
@@ -43,7 +43,7 @@ export async function readUsage(
     context,
     counters.map((policy) => ({ policy, key })),
   );
-  const [strictest] = usages.sort(leastLeftFirst);
+  const [strictest] = usages.sort(byLeastRemaining);
   if (strictest === undefined) throw new MalformedReply();
   return strictest.verdict;
 }
@@ -63,17 +63,20 @@ export async function listLimited(
   start: ScanPosition,
 ): Promise<ScanResult<LimitedKey, ScanPosition>> {
   const { store, attempts } = context;
-  const named = counters.map((policy) => ({ policy, prefix: keyPrefix(context, policy) }));
-  const prefix = named.map((one) => one.prefix).reduce(commonPrefix);
+  const prefixedPolicies = counters.map((policy) => ({
+    policy,
+    prefix: keyPrefix(context, policy),
+  }));
+  const prefix = prefixedPolicies.map((entry) => entry.prefix).reduce(commonPrefix);
   const step = async (cursor: ScanPosition | null) => {
     const { names, next } = await attemptRead(attempts, (timeoutMs) =>
       store.run("scanCounts", { prefix, ...(cursor ?? start) }, timeoutMs),
     );
-    const lookups = named.flatMap(({ policy, prefix }) =>
-      keysAfter(prefix, names).map((key) => ({ policy, key })),
+    const lookups = prefixedPolicies.flatMap(({ policy, prefix }) =>
+      extractKeys(prefix, names).map((key) => ({ policy, key })),
     );
     const exhausted = (await peek(context, lookups)).filter(({ verdict }) => !verdict.allowed);
-    return { items: await withoutLargerPlans(context, exhausted), next };
+    return { items: await dropKeysOnLargerPlans(context, exhausted), next };
   };
   const requestsPerStep = counters.some(recordsPlanLimits) ? 4 : 2;
   const stepsMax =
@@ -82,7 +85,7 @@ export async function listLimited(
       : OBJECT_STEPS_MAX;
   const { items, next } = await scanPage(attempts.deadline, step, stepsMax);
   const byKey = new Map<string, LimitedKey>();
-  for (const { key, verdict } of items.toSorted(leastLeftFirst)) {
+  for (const { key, verdict } of items.toSorted(byLeastRemaining)) {
     const { resetMs, retryAfterMs } = verdict;
     if (!byKey.has(key)) byKey.set(key, { key, resetMs, retryAfterMs });
   }
@@ -116,7 +119,7 @@ async function peek(context: LimiterContext, lookups: readonly Lookup[]): Promis
   const [first] = lookups;
   if (first === undefined) return [];
   const verdicts = await attemptRead(context.attempts, async (timeoutMs) => {
-    const leftMs = timeLeft(context.attempts.deadline, timeoutMs);
+    const leftMs = startTimeBudget(context.attempts.deadline, timeoutMs);
     if (!hasLevels(first.policy)) return await peekWindows(windowPort(context, leftMs), lookups);
     const checks = lookups.map(({ policy, key }) => ({
       ...buildLevel(context, policy, key),
@@ -138,7 +141,7 @@ function recordsPlanLimits(policy: Policy): boolean {
 }
 
 /** Drops the keys that exceed the given limit, but whose own plan has a higher limit that they have not reached. */
-async function withoutLargerPlans(
+async function dropKeysOnLargerPlans(
   context: LimiterContext,
   usages: readonly Usage[],
 ): Promise<Usage[]> {
@@ -147,12 +150,12 @@ async function withoutLargerPlans(
   const lookups = usages
     .filter(({ policy }) => recordsPlanLimits(policy))
     .map(({ policy, key }) => ({ policy: { ...policy, revision: 0 }, key }));
-  const withRoom = (await peek(context, lookups)).filter(({ verdict }) => verdict.allowed);
-  const keys = new Set(withRoom.map(({ key }) => key));
+  const allowedUsages = (await peek(context, lookups)).filter(({ verdict }) => verdict.allowed);
+  const keys = new Set(allowedUsages.map(({ key }) => key));
   return usages.filter(({ policy, key }) => !(recordsPlanLimits(policy) && keys.has(key)));
 }
 
-function leastLeftFirst({ verdict: a }: Usage, { verdict: b }: Usage): number {
+function byLeastRemaining({ verdict: a }: Usage, { verdict: b }: Usage): number {
   return b.retryAfterMs - a.retryAfterMs || a.remaining - b.remaining || b.resetMs - a.resetMs;
 }
 
@@ -168,7 +171,7 @@ function commonPrefix(a: string, b: string): string {
 }
 
 /** The distinct keys in the names that start with `prefix`. */
-function keysAfter(prefix: string, names: readonly string[]): string[] {
+function extractKeys(prefix: string, names: readonly string[]): string[] {
   const encoded = names
     .filter((name) => name.startsWith(prefix))
     .map((name) => name.slice(prefix.length).split(":", 1).join(""));

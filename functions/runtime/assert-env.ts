@@ -8,10 +8,10 @@ import type { WorkerEnv } from "../../shared/config/read-binding.ts";
 import { asRecord } from "../../shared/kernel/as-record.ts";
 
 /** The properties under which frameworks store an object that contains `env`. */
-const HOLDERS = ["cloudflare", "platform", "runtime"];
+const ENV_CONTAINER_KEYS = ["cloudflare", "platform", "runtime"];
 /** The properties that frameworks store next to `env`. */
-const BESIDE_ENV = ["ctx", "context", "executionCtx", "cf", "caches", "request", "req"];
-const OPTIONS = ["tenant", "deadlineMs"];
+const ENV_SIBLING_KEYS = ["ctx", "context", "executionCtx", "cf", "caches", "request", "req"];
+const OPTION_KEYS = ["tenant", "deadlineMs"];
 
 /** @param usage the call to name in the error message, such as `patterns(env)` */
 export function assertEnv(value: unknown, usage: string): asserts value is WorkerEnv {
@@ -30,7 +30,7 @@ function describeMistake(value: unknown): string | null {
   if (isContext(value)) return "a request context";
   if (typeof field("waitUntil") === "function") return "an execution context";
   const names = Object.keys(value);
-  if (names.length > 0 && names.every((name) => OPTIONS.includes(name))) return "the options";
+  if (names.length > 0 && names.every((name) => OPTION_KEYS.includes(name))) return "the options";
   // Catches a Request, a promise or a single binding. `env` is a plain object, or a proxy of one.
   const className = value.constructor?.name ?? "Object";
   return className === "Object" ? null : `an instance of ${className || "a class"}`;
@@ -38,14 +38,15 @@ function describeMistake(value: unknown): string | null {
 
 /** Checks shapes as well as property names, because a variable or binding can have any name. */
 function isContext(value: object): boolean {
-  const env = objectAt(value, "env");
-  const isWrapper = Object.keys(value).length === 1 || BESIDE_ENV.some((name) => name in value);
+  const env = getObjectProperty(value, "env");
+  const isWrapper =
+    Object.keys(value).length === 1 || ENV_SIBLING_KEYS.some((name) => name in value);
   return (
     (env !== undefined && (isWrapper || hasSettings(env))) ||
-    HOLDERS.some((name) => objectAt(objectAt(value, name), "env")) ||
+    ENV_CONTAINER_KEYS.some((name) => getObjectProperty(getObjectProperty(value, name), "env")) ||
     ["request", "req"].some((name) => {
-      const request = objectAt(value, name);
-      return typeof asRecord(request)["url"] === "string" && objectAt(request, "headers");
+      const request = getObjectProperty(value, name);
+      return typeof asRecord(request)["url"] === "string" && getObjectProperty(request, "headers");
     })
   );
 }
@@ -56,7 +57,7 @@ function hasSettings(value: object): boolean {
   );
 }
 
-function objectAt(value: object | undefined, name: string): object | undefined {
+function getObjectProperty(value: object | undefined, name: string): object | undefined {
   const field: unknown = value && Reflect.get(value, name);
   return typeof field === "object" && field !== null ? field : undefined;
 }

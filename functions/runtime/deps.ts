@@ -28,7 +28,7 @@ import { newId } from "./new-id.ts";
 export type { Caches, Isolate } from "./isolate-state.ts";
 
 /** The deadline of background work. The platform cancels it 30 s after the response. */
-const AFTER_REPLY_MS = 10_000;
+const BACKGROUND_DEADLINE_MS = 10_000;
 
 /** The stores for one unit of work, with its deadline and its count of store calls. */
 export interface Stores {
@@ -60,9 +60,12 @@ export interface Deps extends AllStores {
   /**
    * Runs work after the response has been sent, with its own stores and deadline. Failures are counted and logged.
    *
-   * @param isIdle if true, the work's metrics do not trigger a flush, and are delivered with the next one
+   * @param skipsFlush if true, the work's metrics do not trigger a flush, and are delivered with the next one
    */
-  readonly afterReply: (work: (stores: AllStores) => Promise<unknown>, isIdle?: boolean) => void;
+  readonly afterReply: (
+    work: (stores: AllStores) => Promise<unknown>,
+    skipsFlush?: boolean,
+  ) => void;
   /** Extends the deadline by the time that a call may wait. Only ports obtained afterwards use the new deadline. */
   readonly extendDeadline: (waitMs: number) => void;
   /**
@@ -169,10 +172,10 @@ class RequestDeps extends IsolateStores implements Deps {
     this.attempts = { ...this.attempts, deadline };
   };
 
-  readonly afterReply: Deps["afterReply"] = (work, isIdle) => {
+  readonly afterReply: Deps["afterReply"] = (work, skipsFlush) => {
     const { waitUntil, operation = () => UNMATCHED } = this.#request;
     const done = runAfterReply(this, work, operation);
-    waitUntil(isIdle ? done : done.then(() => this.isolate.flush?.plan(waitUntil)));
+    waitUntil(skipsFlush ? done : done.then(() => this.isolate.flush?.plan(waitUntil)));
   };
 }
 
@@ -181,7 +184,7 @@ async function runAfterReply(
   work: (stores: AllStores) => Promise<unknown>,
   operation: () => string,
 ): Promise<void> {
-  const stores = new IsolateStores(isolate, AFTER_REPLY_MS);
+  const stores = new IsolateStores(isolate, BACKGROUND_DEADLINE_MS);
   let outcome: "done" | "failed" = "done";
   try {
     await work(stores);

@@ -20,7 +20,7 @@ import {
 } from "../../shared/kernel/errors.ts";
 import type { StoreTraffic } from "../../shared/kernel/store-calls/store-call-counter.ts";
 import { type StoreLink, storeLink } from "../../shared/kernel/store-calls/store-link.ts";
-import { type After, type Clock, TimedOut, within } from "../../shared/kernel/time.ts";
+import { type After, type Clock, raceTimeout, TimedOut } from "../../shared/kernel/time.ts";
 import { NotConfigured, notBoundMessage } from "../http/problems/not-configured.ts";
 
 export interface ObjectCallScope {
@@ -57,12 +57,12 @@ export function objectBinding<Stub>(binding: string): ObjectBinding<Stub> {
 }
 
 /** Creates a fresh stub for the named object. Stubs are not reused, because one that has thrown may stay broken. */
-export type Stubs<Stub> = (name: string) => Stub;
+export type StubFactory<Stub> = (name: string) => Stub;
 
 /** Returns the stub factory of a binding, or null if the deployment does not have it. */
-export type ObjectLookup = <Stub>(binding: ObjectBinding<Stub>) => Stubs<Stub> | null;
+export type ObjectLookup = <Stub>(binding: ObjectBinding<Stub>) => StubFactory<Stub> | null;
 
-const NO_RPC =
+const NO_RPC_MESSAGE =
   "Calls to Durable Objects need RPC. Raise the Worker's compatibility_date to 2024-04-03 or later.";
 
 export function createObjectLookup(env: object): ObjectLookup {
@@ -78,7 +78,8 @@ export function createObjectLookup(env: object): ObjectLookup {
       if (hint.kind === "malformed") throw new NotConfigured(hint);
       const stub = namespace.getByName(name, options);
       // With RPC enabled, a stub has a method for every possible name.
-      if (stub.id !== undefined && !Reflect.get(stub, "anyMethod")) throw new NotConfigured(NO_RPC);
+      if (stub.id !== undefined && !Reflect.get(stub, "anyMethod"))
+        throw new NotConfigured(NO_RPC_MESSAGE);
       return stub as Stub;
     };
   };
@@ -103,7 +104,8 @@ export async function callNamedObject<Stub, Reply>(
 ): Promise<Reply> {
   const stubs = object.objects(object.of);
   if (stubs === null) throw notBound(object.of);
-  const link = options.timeoutMs === undefined ? newLink(scope.clock) : linkTo(object, scope.clock);
+  const link =
+    options.timeoutMs === undefined ? newLink(scope.clock) : getLink(object, scope.clock);
   // Created outside `callObject`, so that a configuration error is not reported as an outage.
   const stub = stubs(object.name);
   return await callObject(scope, options, () => invoke(stub), link);
@@ -115,14 +117,14 @@ export async function callNamedObject<Stub, Reply>(
  */
 const links = new WeakMap<ObjectLookup, BoundedCache<StoreLink>>();
 
-const LINKS = { entriesMax: 1_000, ttlMs: Number.POSITIVE_INFINITY };
+const LINK_CACHE_OPTIONS = { entriesMax: 1_000, ttlMs: Number.POSITIVE_INFINITY };
 
-function linkTo({ of, objects, name }: NamedObject<unknown>, clock?: Clock): StoreLink {
-  const known = links.get(objects) ?? boundedCache<StoreLink>(LINKS);
-  links.set(objects, known);
+function getLink({ of, objects, name }: NamedObject<unknown>, clock?: Clock): StoreLink {
+  const linkCache = links.get(objects) ?? boundedCache<StoreLink>(LINK_CACHE_OPTIONS);
+  links.set(objects, linkCache);
   const key = `${of.binding} ${name}`;
-  const link = known.get(key, 0) ?? newLink(clock);
-  known.set(key, link, 0);
+  const link = linkCache.get(key, 0) ?? newLink(clock);
+  linkCache.set(key, link, 0);
   return link;
 }
 
@@ -168,7 +170,7 @@ export function isMissingMethod(error: unknown): boolean {
 export function toFailure(error: unknown, outcome: Outcome): UpstreamError {
   if (error instanceof TimedOut) return failure("timeout", outcome);
   if (isSubrequestLimit(error)) return subrequestLimitError("durable-object");
-  if (isUsedUp(error)) return failure("refused", "not_applied", "FREE_TIER");
+  if (isQuotaExhausted(error)) return failure("refused", "not_applied", "FREE_TIER");
   const tokenCode = error instanceof Error ? TOKEN_REJECTED.exec(error.message)?.[1] : undefined;
   if (tokenCode !== undefined) {
     return new UpstreamError({
@@ -196,11 +198,11 @@ function isOverloaded(error: unknown): boolean {
  * Whether the account has exhausted a daily quota of the Free plan, such as requests or written rows. An object saves
  * each change in one transaction, so nothing was applied.
  */
-function isUsedUp(error: unknown): boolean {
-  return error instanceof Error && USED_UP.test(error.message);
+function isQuotaExhausted(error: unknown): boolean {
+  return error instanceof Error && QUOTA_EXHAUSTED_MESSAGE.test(error.message);
 }
 
-const USED_UP = /^Exceeded allowed .+ in Durable Objects free tier/;
+const QUOTA_EXHAUSTED_MESSAGE = /^Exceeded allowed .+ in Durable Objects free tier/;
 
 function failure(fault: UpstreamFault, outcome: Outcome, storeCode?: string): UpstreamError {
   return new UpstreamError({ dependency: "durable-object", fault, outcome, storeCode });
@@ -220,7 +222,11 @@ export function sharedObjectRead<Reply>(): (
   const share = shareInTick<Reply>();
   return async ({ deadline, after }, key, read) => {
     try {
-      return await within(after, deadline.remainingMs(), share(key, read, deadline.expiresAtMs));
+      return await raceTimeout(
+        after,
+        deadline.remainingMs(),
+        share(key, read, deadline.expiresAtMs),
+      );
     } catch (error) {
       throw error instanceof TimedOut ? toFailure(error, "not_applied") : error;
     }

@@ -57,7 +57,7 @@ export function appRedis(env: WorkerEnv): AppRedis {
 function connect(env: WorkerEnv): AppRedis {
   const { instance, redis, faults } = readMainRedis({ ...env });
   const fault = faults.instance ?? faults.redis;
-  if (fault !== null || redis === null) throw logged(new NotConfigured(fault ?? ""));
+  if (fault !== null || redis === null) throw logAndReturn(new NotConfigured(fault ?? ""));
   const { clock } = PLATFORM;
   const database = mainDatabase(env, redis);
   return {
@@ -83,7 +83,7 @@ export function mainDatabase(env: WorkerEnv, address: UpstashDatabase): RedisDat
 }
 
 /** Logs the error and returns it, because the app that catches it may not log it. */
-export function logged(error: NotConfigured): NotConfigured {
+export function logAndReturn(error: NotConfigured): NotConfigured {
   console.error(error.message);
   return error;
 }

@@ -7,7 +7,7 @@ import { storeNodes } from "../../shared/config/databases.ts";
 import type { Isolate } from "./isolate-state.ts";
 
 /** A key has three replicas, so two that reject their tokens leave no majority. */
-const REJECTIONS_FATAL = 2;
+const FATAL_REJECTION_COUNT = 2;
 
 export interface RejectedTokens {
   /** The ids of the nodes whose latest response rejected the token. */
@@ -20,5 +20,5 @@ export function rejectedTokens({ config, redisByName }: Isolate): RejectedTokens
   const nodes = (storeNodes(config) ?? [])
     .filter(({ database }) => redisByName.get(database)?.rejectsToken())
     .map(({ id }) => id);
-  return { nodes, isFatal: nodes.length >= REJECTIONS_FATAL };
+  return { nodes, isFatal: nodes.length >= FATAL_REJECTION_COUNT };
 }

@@ -6,12 +6,12 @@
 import type { Timeouts } from "../../shared/kernel/store-calls/store-link.ts";
 import type { Timer } from "../../shared/kernel/time.ts";
 import {
-  EXPIRED,
+  EXPIRED_MESSAGE,
   type Monitor,
   type MonitorObject,
   type SocketWait,
   WAITERS_HEADER,
-  type Wake,
+  type WakeAction,
 } from "../../shared/protocols/waiting/monitor.ts";
 import type { KeySpace } from "../../shared/redis/keys.ts";
 import {
@@ -99,12 +99,12 @@ async function awaitWake(
   { socket, waiters }: Connection,
   { after }: ObjectCallScope,
   { waitMs, expiresInMs }: { readonly waitMs: number; readonly expiresInMs: number },
-): Promise<Wake> {
+): Promise<WakeAction> {
   const timers: Timer[] = [];
-  const elapsed = (ms: number) => new Promise<void>((resolve) => timers.push(after(ms, resolve)));
-  const received = new Promise<Wake | null>((resolve) => {
+  const delay = (ms: number) => new Promise<void>((resolve) => timers.push(after(ms, resolve)));
+  const received = new Promise<WakeAction | null>((resolve) => {
     socket.addEventListener("message", ({ data }) => {
-      resolve(data as Wake);
+      resolve(data as WakeAction);
       socket.close(1000);
     });
     socket.addEventListener("close", () => resolve(null));
@@ -114,14 +114,14 @@ async function awaitWake(
   const send = (message: string) => {
     if (socket.readyState === WebSocket.OPEN) socket.send(message);
   };
-  const over = elapsed(waitMs).then(() => send("over"));
-  if (expiresInMs < waitMs) timers.push(after(expiresInMs, () => send(EXPIRED)));
+  const waitEnded = delay(waitMs).then(() => send("over"));
+  if (expiresInMs < waitMs) timers.push(after(expiresInMs, () => send(EXPIRED_MESSAGE)));
   try {
     const wake = await received;
     if (wake !== null) return wake;
     // A restart closes all sockets at once. The jitter keeps their waiters from all reconnecting together.
     const jitterMs = Math.random() * (waiters - 1) * RECONNECT_MS_PER_WAITER;
-    if (jitterMs > 0) await Promise.race([over, elapsed(jitterMs)]);
+    if (jitterMs > 0) await Promise.race([waitEnded, delay(jitterMs)]);
     return "unknown";
   } finally {
     for (const timer of timers) timer.cancel();

@@ -1,6 +1,6 @@
 import { describe, it } from "vitest";
 import { roundTripEstimator } from "../../shared/kernel/store-calls/round-trip-time.ts";
-import { timeoutMaxAmong } from "./unmeasured-node.ts";
+import { nodeTimeoutMaxMs } from "./unmeasured-node.ts";
 
 /** The limit for a call of 300 ms to `node/a`, after one response from each of these databases. */
 function limitAfter(responses: Readonly<Record<string, number>>): number {
@@ -8,7 +8,7 @@ function limitAfter(responses: Readonly<Record<string, number>>): number {
     ["redis", "node/a", "node/b"].map((name) => [name, { roundTrip: roundTripEstimator() }]),
   );
   for (const [name, ms] of Object.entries(responses)) databases.get(name)?.roundTrip.observe(ms);
-  return timeoutMaxAmong(databases, "node/a", 300);
+  return nodeTimeoutMaxMs(databases, "node/a", 300);
 }
 
 describe("a node that has never responded", () => {

@@ -6,21 +6,25 @@
  */
 import type { RedisDatabase } from "../../shared/redis/upstash.ts";
 
-type Measured = Pick<RedisDatabase, "roundTrip">;
+type DatabaseWithRoundTrip = Pick<RedisDatabase, "roundTrip">;
 
 /**
  * Returns the `timeoutMaxMs` for a call to the database `name`. It is infinite if that database's round trip has been
  * measured, or if no other node's has.
  */
-export function timeoutMaxAmong(
-  databases: ReadonlyMap<string, Measured>,
+export function nodeTimeoutMaxMs(
+  databases: ReadonlyMap<string, DatabaseWithRoundTrip>,
   name: string,
   timeoutMs: number,
 ): number {
   if (databases.get(name)?.roundTrip.smoothedMs() !== null) return Number.POSITIVE_INFINITY;
-  const known = [...databases]
+  const measuredTimeouts = [...databases]
     // The main database may be in another region than the nodes.
-    .filter(([other, { roundTrip }]) => other !== "redis" && roundTrip.smoothedMs() !== null)
+    .filter(
+      ([otherName, { roundTrip }]) => otherName !== "redis" && roundTrip.smoothedMs() !== null,
+    )
     .map(([, { roundTrip }]) => roundTrip.timeoutMs());
-  return known.length === 0 ? Number.POSITIVE_INFINITY : Math.max(timeoutMs, ...known);
+  return measuredTimeouts.length === 0
+    ? Number.POSITIVE_INFINITY
+    : Math.max(timeoutMs, ...measuredTimeouts);
 }

@@ -29,7 +29,7 @@ export const WORKERS_MODULE = "cloudflare:workers";
  */
 const sharedImport = /* @__PURE__ */ shareInTick<WorkersModule | undefined>();
 
-let found: WaitUntil | undefined;
+let cachedWaitUntil: WaitUntil | undefined;
 
 /**
  * Keeps the current request alive until `work` has ended. The runtime's function is looked up only here, because loading
@@ -38,9 +38,9 @@ let found: WaitUntil | undefined;
  * @returns a promise if the lookup is still running. Await it before the request can end.
  */
 export function keepAlive(work: Promise<unknown>): Promise<void> | undefined {
-  found ??= builtinModule(WORKERS_MODULE)?.waitUntil;
-  if (found === undefined) return findWaitUntil().then((waitUntil) => waitUntil(work));
-  found(work);
+  cachedWaitUntil ??= builtinModule(WORKERS_MODULE)?.waitUntil;
+  if (cachedWaitUntil === undefined) return findWaitUntil().then((waitUntil) => waitUntil(work));
+  cachedWaitUntil(work);
   return undefined;
 }
 
@@ -49,12 +49,12 @@ export function keepAlive(work: Promise<unknown>): Promise<void> | undefined {
  * work continues by itself.
  */
 export async function findWaitUntil(): Promise<WaitUntil> {
-  found ??= builtinModule(WORKERS_MODULE)?.waitUntil ?? (await importedWaitUntil());
-  return found;
+  cachedWaitUntil ??= builtinModule(WORKERS_MODULE)?.waitUntil ?? (await importWaitUntil());
+  return cachedWaitUntil;
 }
 
-async function importedWaitUntil(): Promise<WaitUntil> {
-  const waitUntil = (await sharedImport(WORKERS_MODULE, () => importedModule(WORKERS_MODULE)))
+async function importWaitUntil(): Promise<WaitUntil> {
+  const waitUntil = (await sharedImport(WORKERS_MODULE, () => tryImport(WORKERS_MODULE)))
     ?.waitUntil;
   if (waitUntil === undefined && "WebSocketPair" in globalThis) {
     warnOnce(
@@ -80,7 +80,7 @@ export function builtinModule(name: string): WorkersModule | undefined {
   }
 }
 
-export async function importedModule(name: string): Promise<WorkersModule | undefined> {
+export async function tryImport(name: string): Promise<WorkersModule | undefined> {
   try {
     return await import(/* webpackIgnore: true */ /* @vite-ignore */ name);
   } catch {

@@ -27,12 +27,12 @@ export interface SecondaryStorage {
 const TTL_S_MAX = 366 * 24 * 60 * 60;
 
 /** The errors of a Durable Object or a service that is too old to have `increment`. */
-const OUTDATED = ["outdated_object", "no_such_endpoint"];
+const UNSUPPORTED_ERROR_CODES = ["outdated_object", "no_such_endpoint"];
 /**
  * Maximum number of `increment` attempts. A second attempt is needed after an expired `Counter` has been deleted from
  * the key.
  */
-const INCREMENTS_MAX = 2;
+const INCREMENT_ATTEMPTS_MAX = 2;
 
 type Storage = Pick<Values, "get" | "entry" | "set" | "update" | "delete"> & {
   readonly increment?: Store["increment"] | undefined;
@@ -61,37 +61,38 @@ export function secondaryStorage(values: Storage, clock: Clock = PLATFORM.clock)
     set: async (key, value, ttl) => void (await values.set(storageKey(key), value, expiry(ttl))),
     delete: (key) => values.delete(storageKey(key)),
     async getAndDelete(key) {
-      const found = await values.entry(storageKey(key));
-      if (found === null) return null;
-      return (await deleteIfUnchanged(values, storageKey(key), found.version)) ? found.value : null;
+      const entry = await values.entry(storageKey(key));
+      if (entry === null) return null;
+      return (await deleteIfUnchanged(values, storageKey(key), entry.version)) ? entry.value : null;
     },
     async increment(key, ttl) {
       const name = storageKey(key);
       const { ttlMs } = expiry(ttl);
       /** Counts by compare-and-swap, which is slow under contention. */
       const update = async (options = expiry(ttl)) => {
-        const counted = (old: Counter | number | null): Counter => {
-          const isRunning = typeof old === "object" && old !== null && old.untilMs > clock();
-          if (isRunning) return { ...old, count: old.count + 1 };
-          const count = typeof old === "number" ? old + 1 : 1;
+        const incrementCounter = (previous: Counter | number | null): Counter => {
+          const isWindowOpen =
+            typeof previous === "object" && previous !== null && previous.untilMs > clock();
+          if (isWindowOpen) return { ...previous, count: previous.count + 1 };
+          const count = typeof previous === "number" ? previous + 1 : 1;
           return { count, untilMs: clock() + ttl * 1_000 };
         };
-        return (await values.update(name, counted, options)).count;
+        return (await values.update(name, incrementCounter, options)).count;
       };
       if (values.increment === undefined || ttlMs === undefined) return await update();
-      for (let attempt = 0; attempt < INCREMENTS_MAX; attempt += 1) {
+      for (let attempt = 0; attempt < INCREMENT_ATTEMPTS_MAX; attempt += 1) {
         try {
           return await values.increment(name, { ttlMs });
         } catch (error) {
           const { code, outcome } = asRecord(error);
-          if (OUTDATED.includes(String(code)) && outcome !== "unknown") break;
+          if (UNSUPPORTED_ERROR_CODES.includes(String(code)) && outcome !== "unknown") break;
           if (code !== "not_a_number") throw error;
         }
         // A `Counter` keeps its format until its window ends, because Workers of an earlier version may still share it.
         const stored = await values.entry<Counter | number>(name);
         if (stored === null || typeof stored.value === "number") continue;
-        const leftMs = stored.value.untilMs - clock();
-        if (leftMs > 0) return await update({ ttlMs: leftMs });
+        const remainingMs = stored.value.untilMs - clock();
+        if (remainingMs > 0) return await update({ ttlMs: remainingMs });
         await deleteIfUnchanged(values, name, stored.version);
       }
       return await update();

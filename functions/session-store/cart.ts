@@ -2,10 +2,10 @@ import type { CallerOperation } from "../../shared/kernel/idempotency.ts";
 import { IDEMPOTENCY_KEY } from "../http/request/headers.ts";
 import { FOREIGN_ID_RULE, isForeignId } from "../http/request/utf8-text.ts";
 import type { Change } from "./changes.ts";
-import { invalidError, rejectionError } from "./http/middleware-problems.ts";
+import { invalidArgumentError, rejectionError } from "./http/middleware-problems.ts";
 import { QUANTITY_MAX } from "./lifetime-policy.ts";
 import { cartItemField, type Session } from "./record.ts";
-import type { Updated, UpdateOptions } from "./update.ts";
+import type { UpdateOptions, UpdateSessionResult } from "./update.ts";
 
 /** The quantity of each item, by SKU. */
 type Items = Readonly<Record<string, number>>;
@@ -43,50 +43,56 @@ export interface Cart {
   clear(): Promise<Items>;
 }
 
-type Stored = Pick<Session, "cart" | "version">;
+type CartSnapshot = Pick<Session, "cart" | "version">;
 
 export class SessionCart implements Cart {
-  readonly #update: (params: UpdateOptions) => Promise<Updated>;
-  #known: Stored;
+  readonly #update: (params: UpdateOptions) => Promise<UpdateSessionResult>;
+  #snapshot: CartSnapshot;
 
-  constructor(known: Stored, update: (params: UpdateOptions) => Promise<Updated>) {
-    this.#known = known;
+  constructor(
+    snapshot: CartSnapshot,
+    update: (params: UpdateOptions) => Promise<UpdateSessionResult>,
+  ) {
+    this.#snapshot = snapshot;
     this.#update = update;
   }
 
   get items(): Items {
-    return Object.fromEntries(this.#known.cart);
+    return Object.fromEntries(this.#snapshot.cart);
   }
 
   get skus(): readonly string[] {
-    return this.#known.cart.map(([sku]) => sku);
+    return this.#snapshot.cart.map(([sku]) => sku);
   }
 
   async add(...[sku, quantity = 1, options]: Parameters<Cart["add"]>): Promise<Items> {
     const name = parseSku(sku);
     if (!Number.isInteger(quantity) || !isQuantity(Math.abs(quantity))) {
       const rule = `must be an integer between -${QUANTITY_MAX} and ${QUANTITY_MAX}, and not 0`;
-      throw invalidError("bad_body", `quantity ${rule}`);
+      throw invalidArgumentError("bad_body", `quantity ${rule}`);
     }
     const caller = toCallerOperation(sku, options?.idempotencyKey);
-    return await this.#change([{ kind: "add", name, value: quantity }], caller);
+    return await this.#applyChanges([{ kind: "add", name, value: quantity }], caller);
   }
 
   async set(sku: string, quantity: number): Promise<Items> {
     const name = parseSku(sku);
     if (!isQuantity(quantity)) {
-      throw invalidError("bad_body", `quantity must be an integer between 1 and ${QUANTITY_MAX}`);
+      throw invalidArgumentError(
+        "bad_body",
+        `quantity must be an integer between 1 and ${QUANTITY_MAX}`,
+      );
     }
-    return await this.#change([{ kind: "set", name, value: String(quantity) }]);
+    return await this.#applyChanges([{ kind: "set", name, value: String(quantity) }]);
   }
 
   async remove(sku: string): Promise<Items> {
-    return await this.#change([{ kind: "unset", name: parseSku(sku) }]);
+    return await this.#applyChanges([{ kind: "unset", name: parseSku(sku) }]);
   }
 
   async clear(): Promise<Items> {
-    return await this.#change(
-      this.#known.cart.map(([sku, quantity]) => ({
+    return await this.#applyChanges(
+      this.#snapshot.cart.map(([sku, quantity]) => ({
         kind: "add",
         name: cartItemField(sku),
         value: -quantity,
@@ -96,24 +102,27 @@ export class SessionCart implements Cart {
 
   /** Replaces this cart's contents with those of another session's cart, after a sign-in. */
   become(other: SessionCart): void {
-    this.#known = other.#known;
+    this.#snapshot = other.#snapshot;
   }
 
-  async #change(changes: readonly Change[], caller: CallerOperation | null = null): Promise<Items> {
-    const updated = await this.#update({ changes, caller, needsCart: true });
-    if (updated.kind === "version")
+  async #applyChanges(
+    changes: readonly Change[],
+    caller: CallerOperation | null = null,
+  ): Promise<Items> {
+    const result = await this.#update({ changes, caller, needsCart: true });
+    if (result.kind === "version")
       throw new TypeError("unexpected version conflict in an unconditional cart update");
-    if (updated.kind !== "done") throw rejectionError(updated.kind);
+    if (result.kind !== "done") throw rejectionError(result.kind);
     // Accept only newer versions: a retry replays an old result, and concurrent changes finish in any order.
-    if (Number(updated.version) > Number(this.#known.version)) this.#known = updated;
-    return Object.fromEntries(updated.cart);
+    if (Number(result.version) > Number(this.#snapshot.version)) this.#snapshot = result;
+    return Object.fromEntries(result.cart);
   }
 }
 
 function parseSku(sku: string): Change["name"] {
   // A JavaScript caller can pass undefined.
   if (typeof sku === "string" && isForeignId(sku)) return cartItemField(sku);
-  throw invalidError("bad_name", `sku ${FOREIGN_ID_RULE}`);
+  throw invalidArgumentError("bad_name", `sku ${FOREIGN_ID_RULE}`);
 }
 
 function isQuantity(quantity: number): boolean {
@@ -128,7 +137,7 @@ function toCallerOperation(
   if (idempotencyKey === undefined) return null;
   // A JavaScript caller can pass null, which would otherwise become one idempotency key for all requests.
   if (typeof idempotencyKey !== "string" || !IDEMPOTENCY_KEY.pattern.test(idempotencyKey)) {
-    throw invalidError("bad_header", `The idempotency key ${IDEMPOTENCY_KEY.rule}`);
+    throw invalidArgumentError("bad_header", `The idempotency key ${IDEMPOTENCY_KEY.rule}`);
   }
   return { idempotencyKey, scope: `cart/${sku}/add` };
 }

@@ -5,13 +5,13 @@
  */
 import type { SessionSecret } from "../../shared/config/session-settings.ts";
 import { findSecret } from "../../shared/config/signatures.ts";
-import type { Attempts, Written } from "../../shared/kernel/attempts.ts";
+import type { Attempts, WriteReply } from "../../shared/kernel/attempts.ts";
 import type { TripCount } from "../../shared/kernel/trace-hook.ts";
 import type { RedisPort } from "../../shared/redis/port.ts";
-import { type SessionCookie, sealCookie } from "./cookie.ts";
+import { encodeSignedCookie, type SessionCookie } from "./cookie.ts";
 import type { SessionPolicy } from "./lifetime-policy.ts";
 import { type SessionKeys, sessionKeys } from "./redis/keys.ts";
-import { type LegacyOwner, linkedTenantOf } from "./tenants.ts";
+import { getLinkedTenant, type LegacyOwner } from "./tenants.ts";
 import { deriveSuccessor } from "./tokens.ts";
 
 export interface SessionStores {
@@ -63,7 +63,7 @@ export function linkedCookieKeys(
   cookie: SessionCookie,
   owner: LegacyOwner | undefined,
 ): SessionKeys | null {
-  const tenant = linkedTenantOf(cookie.tenant, owner);
+  const tenant = getLinkedTenant(cookie.tenant, owner);
   return tenant === null ? null : cookieKeys(context, { ...cookie, tenant });
 }
 
@@ -78,17 +78,17 @@ export function signCookie(
   cookie: SessionCookie,
   secret: SessionSecret,
 ): string {
-  return sealCookie(cookie, context.instance, secret);
+  return encodeSignedCookie(cookie, context.instance, secret);
 }
 
 /** The cookie to use from now on, when the one that was sent has been rotated. */
-export type Successor =
+export type SuccessorCookie =
   | { readonly cookie: null }
   /** `lifeMs` is the cookie's lifetime in the browser (`Max-Age`). */
   | { readonly cookie: string; readonly lifeMs: number };
 
 /** The information about a token's successor that a script returns. */
-export interface SuccessorInfo {
+export interface SuccessorTokenInfo {
   /** The id of the secret from which the successor is derived. Empty for the current token, which has no successor. */
   readonly kid: string;
   readonly lifeMs: number;
@@ -101,8 +101,8 @@ export interface SuccessorInfo {
 export function successorCookie(
   context: SessionAccess,
   cookie: SessionCookie,
-  { kid, lifeMs }: SuccessorInfo,
-): Successor {
+  { kid, lifeMs }: SuccessorTokenInfo,
+): SuccessorCookie {
   const secret = kid === "" ? null : findSecret(context.secrets, kid);
   if (secret === null) return { cookie: null };
   const token = deriveSuccessor(cookie.token, secret);
@@ -116,6 +116,6 @@ export function successorCookie(
 export function markAmbiguous<Reply extends { readonly kind: string }>({
   reply,
   wasAmbiguous,
-}: Written<Reply>): Reply {
+}: WriteReply<Reply>): Reply {
   return wasAmbiguous && reply.kind === "no_session" ? { ...reply, isAmbiguous: true } : reply;
 }

@@ -3,12 +3,12 @@ import fc from "fast-check";
 import { describe, it } from "vitest";
 import {
   cookieContext,
-  cookieIn,
-  forgetCookie,
-  openCookie,
+  encodeSignedCookie,
+  findCookie,
+  formatCookieDeletion,
   type SessionCookie,
-  sealCookie,
   setCookie,
+  verifyCookie,
 } from "./cookie.ts";
 
 const K1 = { kid: "k1", secret: "a".repeat(32) };
@@ -33,9 +33,9 @@ const anyCookie = fc.record({
 
 describe("a cookie", () => {
   it("that was verified once still needs its instance and its secret", ({ expect }) => {
-    const sealed = sealCookie(COOKIE, INSTANCE, K1);
+    const sealed = encodeSignedCookie(COOKIE, INSTANCE, K1);
     const open = (instance: string, secret: string) =>
-      openCookie(sealed, { instance, secrets: [{ kid: K1.kid, secret }] });
+      verifyCookie(sealed, { instance, secrets: [{ kid: K1.kid, secret }] });
     expect(open(INSTANCE, K1.secret)).toEqual(COOKIE);
     for (let time = 0; time < 2; time += 1) {
       expect([open("other", K1.secret), open(INSTANCE, K2.secret)]).toEqual([null, null]);
@@ -46,15 +46,15 @@ describe("a cookie", () => {
   it("round-trips, whatever names it contains", ({ expect }) => {
     fc.assert(
       fc.property(anyCookie, (cookie) => {
-        const sealed = sealCookie(cookie, INSTANCE, K1);
-        expect(openCookie(sealed, { instance: INSTANCE, secrets: [K2, K1] })).toEqual(cookie);
+        const sealed = encodeSignedCookie(cookie, INSTANCE, K1);
+        expect(verifyCookie(sealed, { instance: INSTANCE, secrets: [K2, K1] })).toEqual(cookie);
         expect(sealed).toMatch(/^[\x21\x23-\x2b\x2d-\x3a\x3c-\x5b\x5d-\x7e]{1,400}$/);
       }),
     );
   });
 
   it("is signed with HMAC-SHA-256 over the instance and all its content", ({ expect }) => {
-    const sealed = sealCookie(COOKIE, INSTANCE, K1);
+    const sealed = encodeSignedCookie(COOKIE, INSTANCE, K1);
     const { tenant, userHash, publicId, token } = COOKIE;
     const said = `1+k1+${tenant}+${userHash}+${publicId}+${token}`;
     const seal = createHmac("sha256", K1.secret).update(`session-cookie\n${INSTANCE}\n${said}`);
@@ -62,33 +62,33 @@ describe("a cookie", () => {
   });
 
   it("is rejected if a single character is changed", ({ expect }) => {
-    const sealed = sealCookie(COOKIE, INSTANCE, K1);
+    const sealed = encodeSignedCookie(COOKIE, INSTANCE, K1);
     const keys = { instance: INSTANCE, secrets: [K1, { ...K2, secret: K1.secret }] };
     for (let at = 0; at < sealed.length; at += 1) {
       for (const other of ["A", "0", "+", "k", "2"]) {
         if (sealed[at] === other) continue;
         const forged = sealed.slice(0, at) + other + sealed.slice(at + 1);
-        expect(openCookie(forged, keys), forged).toBeNull();
+        expect(verifyCookie(forged, keys), forged).toBeNull();
       }
     }
   });
 
   it("is verified only with the secret that its kid names", ({ expect }) => {
-    const sealed = sealCookie(COOKIE, INSTANCE, K1);
-    expect(openCookie(sealed, { instance: INSTANCE, secrets: [K2] })).toBeNull();
+    const sealed = encodeSignedCookie(COOKIE, INSTANCE, K1);
+    expect(verifyCookie(sealed, { instance: INSTANCE, secrets: [K2] })).toBeNull();
     const swapped = [
       { kid: "k1", secret: K2.secret },
       { kid: "k2", secret: K1.secret },
     ];
-    expect(openCookie(sealed, { instance: INSTANCE, secrets: swapped })).toBeNull();
-    expect(openCookie(sealed, { instance: "other", secrets: [K1] })).toBeNull();
+    expect(verifyCookie(sealed, { instance: INSTANCE, secrets: swapped })).toBeNull();
+    expect(verifyCookie(sealed, { instance: "other", secrets: [K1] })).toBeNull();
   });
 
   it("is rejected at any other length", ({ expect }) => {
-    const sealed = sealCookie(COOKIE, INSTANCE, K1);
+    const sealed = encodeSignedCookie(COOKIE, INSTANCE, K1);
     const keys = { instance: INSTANCE, secrets: [K1] };
     for (const forged of ["", "1", sealed.slice(0, -1), `${sealed}A`, `${sealed} `, ` ${sealed}`]) {
-      expect(openCookie(forged, keys)).toBeNull();
+      expect(verifyCookie(forged, keys)).toBeNull();
     }
   });
 });
@@ -140,7 +140,7 @@ describe("the name and the attributes of the cookie", () => {
     expect(setCookie(secure, "x", 1_999)).toBe(
       "__Host-sid=x; Max-Age=1; Path=/; HttpOnly; Secure; SameSite=Lax",
     );
-    expect(forgetCookie(secure)).toBe(
+    expect(formatCookieDeletion(secure)).toBe(
       "__Host-sid=; Max-Age=0; Path=/; HttpOnly; Secure; SameSite=Lax",
     );
     expect(setCookie(cookieContext("http://127.0.0.1/"), "x", 1_000)).toBe(
@@ -151,7 +151,7 @@ describe("the name and the attributes of the cookie", () => {
 
 describe("a Cookie header", () => {
   const inHeader = (header: string | undefined, name: "sid" | "__Host-sid" = "sid") =>
-    cookieIn(header, name, (text) => (text.startsWith("x") ? null : text));
+    findCookie(header, name, (text) => (text.startsWith("x") ? null : text));
 
   it("yields the cookie with the given name", ({ expect }) => {
     expect(inHeader(undefined)).toBeNull();
@@ -183,7 +183,7 @@ describe("a Cookie header", () => {
   it("has at most eight cookies of a name verified", ({ expect }) => {
     const opened: string[] = [];
     const header = Array.from({ length: 20 }, (_, which) => `sid=${which}`).join("; ");
-    cookieIn(header, "sid", (text) => {
+    findCookie(header, "sid", (text) => {
       opened.push(text);
       return null;
     });
@@ -193,7 +193,7 @@ describe("a Cookie header", () => {
   it("yields the original cookie, however it was encoded in transit", ({ expect }) => {
     fc.assert(
       fc.property(anyCookie, (cookie) => {
-        const sealed = sealCookie(cookie, INSTANCE, K1);
+        const sealed = encodeSignedCookie(cookie, INSTANCE, K1);
         for (const sent of [
           sealed,
           `"${sealed}"`,
@@ -203,9 +203,9 @@ describe("a Cookie header", () => {
           sealed.replaceAll("+", " "),
         ]) {
           const header = `a="1"; sid=${sent}; b=%`;
-          expect(cookieIn(header, "sid", (text) => text)).toBe(sealed);
+          expect(findCookie(header, "sid", (text) => text)).toBe(sealed);
         }
-        expect(cookieIn(`sid=${sealed}; sid="${sealed}"`, "sid", (text) => text)).toBe(sealed);
+        expect(findCookie(`sid=${sealed}; sid="${sealed}"`, "sid", (text) => text)).toBe(sealed);
       }),
     );
   });

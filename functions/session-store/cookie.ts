@@ -21,12 +21,12 @@ export interface SessionCookie extends SessionName {
 }
 
 /** The instance and secrets that a cookie is verified against. */
-export interface CookieKeys {
+export interface CookieSigningConfig {
   readonly instance: string;
   readonly secrets: readonly SessionSecret[];
 }
 
-const VERSION = "1";
+const FORMAT_VERSION = "1";
 /** Names cannot contain this character, and a cookie can contain it without escaping (RFC 6265 section 4.1.1). */
 const SEPARATOR = "+";
 
@@ -34,32 +34,35 @@ const COOKIE = new RegExp(
   `^1\\+([A-Za-z][A-Za-z0-9_-]{0,31})\\+([A-Za-z0-9._~:@-]{1,128}|app!)\\+([0-9a-f]{32})\\+([A-Za-z0-9_-]{22})\\+([A-Za-z0-9_-]{${TOKEN_CHARACTERS}})\\+([A-Za-z0-9_-]{43})$`,
 );
 
-export function sealCookie(
+export function encodeSignedCookie(
   { tenant, userHash, publicId, token }: SessionCookie,
   instance: string,
   { kid, secret }: SessionSecret,
 ): string {
-  const text = [VERSION, kid, tenant, userHash, publicId, token].join(SEPARATOR);
+  const text = [FORMAT_VERSION, kid, tenant, userHash, publicId, token].join(SEPARATOR);
   return text + SEPARATOR + computeMac(text, instance, secret);
 }
 
 /** The secret that signed each recently verified cookie, so that a busy session does not cost an HMAC for every request. */
-const verified = /* @__PURE__ */ boundedCache<string>({
+const verifiedCookies = /* @__PURE__ */ boundedCache<string>({
   entriesMax: 1_000,
   ttlMs: Number.POSITIVE_INFINITY,
 });
 
 /** Verifies and parses a cookie. Returns null unless it was signed for this instance with one of the secrets. */
-export function openCookie(text: string, { instance, secrets }: CookieKeys): SessionCookie | null {
-  const [, kid, tenant, userHash, publicId, token, seal] = COOKIE.exec(text) ?? [];
-  if (!kid || !tenant || !userHash || !publicId || !token || !seal) return null;
+export function verifyCookie(
+  text: string,
+  { instance, secrets }: CookieSigningConfig,
+): SessionCookie | null {
+  const [, kid, tenant, userHash, publicId, token, signature] = COOKIE.exec(text) ?? [];
+  if (!kid || !tenant || !userHash || !publicId || !token || !signature) return null;
   const secret = findSecret(secrets, kid);
   if (secret === null) return null;
   const key = `${instance}\n${text}`;
-  if (verified.get(key, 0) !== secret) {
-    const sealed = text.slice(0, text.length - seal.length - SEPARATOR.length);
-    if (!isTimingSafeEqual(computeMac(sealed, instance, secret), seal)) return null;
-    verified.set(key, secret, 0);
+  if (verifiedCookies.get(key, 0) !== secret) {
+    const signedText = text.slice(0, text.length - signature.length - SEPARATOR.length);
+    if (!isTimingSafeEqual(computeMac(signedText, instance, secret), signature)) return null;
+    verifiedCookies.set(key, secret, 0);
   }
   return { tenant, userHash, publicId, token };
 }
@@ -85,10 +88,10 @@ export interface CookieContext {
  * Matches plain HTTP to this machine, including subdomains of `localhost` (RFC 6761). Request URLs are normalized, so a
  * regular expression is enough.
  */
-const PLAIN =
+const LOCALHOST_HTTP =
   /^http:\/\/(?:(?:[^/:@]+\.)?localhost|127\.\d{1,3}\.\d{1,3}\.\d{1,3}|\[::1\])(?::\d+)?\//;
 /** Matches plain HTTP to a private address (RFC 1918) or a `.local` name (RFC 6762). */
-const LAN =
+const LAN_HTTP =
   /^http:\/\/(?:(?:10\.\d+|172\.(?:1[6-9]|2\d|3[01])|192\.168)\.\d+\.\d+|[^/:@]+\.local)(?::\d+)?\//;
 const SECURE_CONTEXT: CookieContext = { name: "__Host-sid", isSecure: true };
 const PLAIN_CONTEXT: CookieContext = { name: "sid", isSecure: false };
@@ -101,7 +104,9 @@ const PLAIN_CONTEXT: CookieContext = { name: "sid", isSecure: false };
  * terminates TLS forwards requests to such addresses too
  */
 export function cookieContext(url: string, allowsLanHttp = false): CookieContext {
-  return PLAIN.test(url) || (allowsLanHttp && LAN.test(url)) ? PLAIN_CONTEXT : SECURE_CONTEXT;
+  return LOCALHOST_HTTP.test(url) || (allowsLanHttp && LAN_HTTP.test(url))
+    ? PLAIN_CONTEXT
+    : SECURE_CONTEXT;
 }
 
 /**
@@ -111,41 +116,46 @@ export function cookieContext(url: string, allowsLanHttp = false): CookieContext
 const SURROUNDING_SPACE = /^[ \t]+|[ \t]+$/g;
 
 /** The maximum number of cookies with the same name that are verified. Each can cost an HMAC. */
-const SAME_NAME_MAX = 8;
+const SAME_NAME_COOKIES_MAX = 8;
 
 /**
  * Finds and verifies the named cookie in a `Cookie` header. If the name occurs several times, the valid cookie is used.
  * Returns null if none is valid, or if two different ones are, because an attacker may have planted one.
  *
- * @param open verifies a cookie's value, like `openCookie`
+ * @param verify verifies a cookie's value, like `verifyCookie`
  */
-export function cookieIn<Opened>(
+export function findCookie<VerifiedCookie>(
   header: string | undefined,
   name: CookieContext["name"],
-  open: (text: string) => Opened | null,
-): Opened | null {
+  verify: (text: string) => VerifiedCookie | null,
+): VerifiedCookie | null {
   if (header === undefined || !header.includes(name)) return null;
   const texts = header
     .split(";")
     .map((pair) => pair.replace(SURROUNDING_SPACE, ""))
     .filter((pair) => pair.startsWith(`${name}=`))
     .map((pair) => decodeForwarded(pair.slice(name.length + 1)));
-  const valid = [...new Set(texts)].slice(0, SAME_NAME_MAX).flatMap((text) => open(text) ?? []);
-  return valid.length === 1 ? (valid[0] ?? null) : null;
+  const validCookies = [...new Set(texts)]
+    .slice(0, SAME_NAME_COOKIES_MAX)
+    .flatMap((text) => verify(text) ?? []);
+  return validCookies.length === 1 ? (validCookies[0] ?? null) : null;
 }
 
-/** Like `cookieIn`, but prefers the cookie that subdomains share, and falls back to the host-only cookie. */
-export function sessionCookieIn<Opened>(
+/** Like `findCookie`, but prefers the cookie that subdomains share, and falls back to the host-only cookie. */
+export function findSessionCookie<VerifiedCookie>(
   header: string | undefined,
   { name, hostOnly }: CookieContext,
-  open: (text: string) => Opened | null,
-): Opened | null {
-  return cookieIn(header, name, open) ?? (hostOnly ? cookieIn(header, hostOnly.name, open) : null);
+  verify: (text: string) => VerifiedCookie | null,
+): VerifiedCookie | null {
+  return (
+    findCookie(header, name, verify) ??
+    (hostOnly ? findCookie(header, hostOnly.name, verify) : null)
+  );
 }
 
 /**
  * Undoes the changes that backends and proxies make to a forwarded cookie: percent-encoding, quotes, and a `+` decoded
- * to a space. `sealCookie` never produces `%`, quotes or spaces.
+ * to a space. `encodeSignedCookie` never produces `%`, quotes or spaces.
  */
 function decodeForwarded(value: string): string {
   if (!/[%" ]/.test(value)) return value;
@@ -170,6 +180,6 @@ export function setCookie(
 }
 
 /** The value of a `Set-Cookie` header that deletes the cookie. */
-export function forgetCookie(context: CookieContext): string {
+export function formatCookieDeletion(context: CookieContext): string {
   return setCookie(context, "", 0);
 }

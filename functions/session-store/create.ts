@@ -24,13 +24,13 @@ import { roundedFields } from "./fields.ts";
 import { FIELDS_MAX, SESSION_BYTES_MAX, type SessionTimeouts } from "./lifetime-policy.ts";
 import type { Lifetime } from "./record.ts";
 import { sendCreation } from "./redis/create-script.ts";
-import { userHashOf } from "./redis/keys.ts";
+import { hashUserId } from "./redis/keys.ts";
 import { removeAfterReply } from "./revoke.ts";
-import { type LegacyOwner, storedTenantOf, visibleTenants } from "./tenants.ts";
-import { createdToken } from "./tokens.ts";
+import { type LegacyOwner, toStoredTenant, visibleTenants } from "./tenants.ts";
+import { deriveInitialToken } from "./tokens.ts";
 
 /** Maximum time that a deployment takes to roll out a new signing secret to every Worker. */
-const DEPLOYMENT_MS = 10 * 60_000;
+const SECRET_ROLLOUT_MS = 10 * 60_000;
 
 /** How long a repeated sign-in with an adopted session's cookie returns the session that adopted it. */
 const ADOPTION_REPLAY_MS = 10 * 60_000;
@@ -53,7 +53,7 @@ export interface CreateSessionOptions extends SessionTimeouts {
   readonly idempotencyKey: string | null;
 }
 
-export type Created =
+export type CreateSessionResult =
   | (Lifetime & {
       readonly kind: "created";
       readonly cookie: string;
@@ -77,37 +77,38 @@ export async function createSession(
   context: SessionAccess,
   options: CreateSessionOptions,
   legacyOwner?: LegacyOwner,
-): Promise<Created> {
+): Promise<CreateSessionResult> {
   const { userId, data, adopts = null } = options;
-  const tenant = storedTenantOf(options.tenant);
+  const tenant = toStoredTenant(options.tenant);
   if (sizeBytes(data) > SESSION_BYTES_MAX) return { kind: "too_large" };
   if (data.length > FIELDS_MAX) return { kind: "too_many_fields" };
-  const [newest] = context.secrets;
-  const visible = visibleTenants(options.tenant, legacyOwner);
-  const adopted = adopts !== null && visible.includes(adopts.tenant) ? adopts : null;
-  const caller = toCallerOperation(options, adopted);
+  const [newestSecret] = context.secrets;
+  const accessibleTenants = visibleTenants(options.tenant, legacyOwner);
+  const adoptedCookie =
+    adopts !== null && accessibleTenants.includes(adopts.tenant) ? adopts : null;
+  const caller = toCallerOperation(options, adoptedCookie);
   const operation =
-    adopted === null
+    adoptedCookie === null
       ? createOperation(context.newId(), caller, () => fingerprint(options))
       : { ...createOperation(context.newId(), caller, () => "-"), resultTtlMs: ADOPTION_REPLAY_MS };
   const publicId = context.newId();
   const randomToken = newToken(context);
   const deriveToken = (secret: string, nonce: string) =>
-    caller === null ? randomToken : createdToken(secret, { ...caller, nonce });
-  const token = deriveToken(newest.secret, operation.nonce);
+    caller === null ? randomToken : deriveInitialToken(secret, { ...caller, nonce });
+  const token = deriveToken(newestSecret.secret, operation.nonce);
   const { reply } = await attemptWrite("redis", context.attempts, (attempt) =>
     sendCreation(context, {
       ...options,
       tenant,
-      adopts: adopted,
+      adopts: adoptedCookie,
       publicId,
       token,
-      kid: newest.kid,
+      kid: newestSecret.kid,
       operation,
       attempt,
     }),
   );
-  if (reply.kind === "session_ended" && adopted !== null) {
+  if (reply.kind === "session_ended" && adoptedCookie !== null) {
     // The session that adopted this one has ended too, so there is nothing left to adopt.
     return await createSession(context, { ...options, adopts: null, replaces: null });
   }
@@ -118,11 +119,11 @@ export async function createSession(
   const secret = findSecret(context.secrets, kid);
   if (secret === null) {
     const ageMs = context.attempts.clock() - reply.createdAtMs;
-    return { kind: "unknown_secret", isRemoved: ageMs > DEPLOYMENT_MS };
+    return { kind: "unknown_secret", isRemoved: ageMs > SECRET_ROLLOUT_MS };
   }
   const cookie = {
     tenant,
-    userHash: userHashOf(userId),
+    userHash: hashUserId(userId),
     publicId: reply.publicId,
     token: deriveToken(secret, nonce),
   };
@@ -132,10 +133,13 @@ export async function createSession(
 /** Returns the idempotency key and scope that identify a retry. */
 function toCallerOperation(
   { userId, idempotencyKey }: CreateSessionOptions,
-  adopted: SessionCookie | null,
+  adoptedCookie: SessionCookie | null,
 ): CallerOperation | null {
-  if (adopted !== null) {
-    return { idempotencyKey: `${adopted.publicId}-${userHashOf(userId)}`, scope: "adoptions" };
+  if (adoptedCookie !== null) {
+    return {
+      idempotencyKey: `${adoptedCookie.publicId}-${hashUserId(userId)}`,
+      scope: "adoptions",
+    };
   }
   return idempotencyKey === null ? null : { idempotencyKey, scope: "sessions" };
 }
@@ -146,7 +150,7 @@ function toCallerOperation(
  */
 function fingerprint({ userId, device, data, ...options }: CreateSessionOptions): string {
   const { idleMs, absoluteMs, isGuest, adopts } = options;
-  const choices = [idleMs ?? 0, absoluteMs ?? 0, isGuest ? 1 : 0, adopts === undefined ? 0 : 1];
-  const chosen = choices.some((choice) => choice > 0) ? choices : [];
-  return shortHash(JSON.stringify([userId, device, roundedFields(data), ...chosen]));
+  const settings = [idleMs ?? 0, absoluteMs ?? 0, isGuest ? 1 : 0, adopts === undefined ? 0 : 1];
+  const explicitSettings = settings.some((setting) => setting > 0) ? settings : [];
+  return shortHash(JSON.stringify([userId, device, roundedFields(data), ...explicitSettings]));
 }

@@ -4,20 +4,29 @@ import type { Change } from "./changes.ts";
 import type { SessionAccess } from "./context.ts";
 import {
   type CookieContext,
-  forgetCookie,
-  openCookie,
+  formatCookieDeletion,
   type SessionCookie,
   setCookie,
+  verifyCookie,
 } from "./cookie.ts";
 import { fieldJson } from "./fields.ts";
-import { logReturned, rejectionError, withFailureResponse } from "./http/middleware-problems.ts";
+import {
+  logReturnedFailure,
+  rejectionError,
+  withFailureResponse,
+} from "./http/middleware-problems.ts";
 import { cookieLifetimeMs, type Session } from "./record.ts";
-import { type Ended, endSession } from "./revoke.ts";
-import { ROTATION_REASONS, type Rotated, type RotationReason, rotateSession } from "./rotate.ts";
-import { type Updated, type UpdateOptions, updateSession } from "./update.ts";
+import { type EndSessionResult, endSession } from "./revoke.ts";
+import {
+  ROTATION_REASONS,
+  type RotateResult,
+  type RotationReason,
+  rotateSession,
+} from "./rotate.ts";
+import { type UpdateOptions, type UpdateSessionResult, updateSession } from "./update.ts";
 
 /** The reasons why field changes can fail to be stored. */
-export type Unsaved = "no_session" | "too_large" | "too_many_fields";
+export type SaveFailure = "no_session" | "too_large" | "too_many_fields";
 
 /**
  * The session of the current request, as `c.get("session")` returns it. `set` and `unset` change fields in memory;
@@ -35,33 +44,33 @@ export class CurrentSession {
    * Builds a new context for each write, because the deadline of the first read may have passed by the time a slow
    * route finishes.
    */
-  #access: () => SessionAccess;
+  #getAccess: () => SessionAccess;
   readonly #cart: SessionCart;
   #fields: Map<string, string>;
-  readonly #changed = new Set<string>();
+  readonly #changedFields = new Set<string>();
   #cookie: SessionCookie;
   /** The cookie from the latest rotation in this request, or null if there was none. */
-  #next: string | null = null;
+  #rotatedCookie: string | null = null;
   #isEnded = false;
   /** The cookie that Redis rejected during a write, or null if none was rejected. */
-  #lost: SessionCookie | null = null;
+  #invalidatedCookie: SessionCookie | null = null;
 
   constructor(
     access: () => SessionAccess,
     cookie: SessionCookie,
-    found: { readonly session: Session },
+    readResult: { readonly session: Session },
   ) {
-    this.#access = access;
+    this.#getAccess = access;
     this.#cookie = cookie;
-    this.#fields = new Map(found.session.data);
-    this.#cart = new SessionCart(found.session, (options) =>
+    this.#fields = new Map(readResult.session.data);
+    this.#cart = new SessionCart(readResult.session, (options) =>
       withFailureResponse(() => this.#update(options), "unknown"),
     );
-    this.publicId = found.session.publicId;
-    this.userId = found.session.userId;
-    this.isGuest = found.session.isGuest ?? false;
-    this.createdAtMs = found.session.createdAtMs;
-    this.absoluteExpiresAtMs = found.session.absoluteExpiresAtMs;
+    this.publicId = readResult.session.publicId;
+    this.userId = readResult.session.userId;
+    this.isGuest = readResult.session.isGuest ?? false;
+    this.createdAtMs = readResult.session.createdAtMs;
+    this.absoluteExpiresAtMs = readResult.session.absoluteExpiresAtMs;
   }
 
   get cart(): Cart {
@@ -85,12 +94,12 @@ export class CurrentSession {
    */
   set(field: string, value: unknown): void {
     this.#fields.set(field, fieldJson(field, value));
-    this.#changed.add(field);
+    this.#changedFields.add(field);
   }
 
   /** Removes a field, if it exists. */
   unset(field: string): void {
-    if (this.#fields.delete(field)) this.#changed.add(field);
+    if (this.#fields.delete(field)) this.#changedFields.add(field);
   }
 
   /**
@@ -109,14 +118,14 @@ export class CurrentSession {
   }
 
   /** Like `rotateOrThrow`, but logs a failure and returns it. Only `rotated` is a success. */
-  async rotate(reason: RotationReason): Promise<Rotated["kind"]> {
+  async rotate(reason: RotationReason): Promise<RotateResult["kind"]> {
     const { kind } = await this.#rotate(reason);
     if (kind !== "rotated")
-      logReturned("rotate()", kind, "Check the result, or use rotateOrThrow().");
+      logReturnedFailure("rotate()", kind, "Check the result, or use rotateOrThrow().");
     return kind;
   }
 
-  async #rotate(reason: RotationReason = "periodic"): Promise<Rotated> {
+  async #rotate(reason: RotationReason = "periodic"): Promise<RotateResult> {
     // A misspelled "login" would leave the old cookie valid.
     if (!ROTATION_REASONS.includes(reason)) {
       throw new TypeError(
@@ -125,12 +134,12 @@ export class CurrentSession {
     }
     const rotated = await withFailureResponse(() =>
       traced("session-store.middleware-rotate", () =>
-        rotateSession(this.#access(), this.#cookie, reason),
+        rotateSession(this.#getAccess(), this.#cookie, reason),
       ),
     );
     if (rotated.kind !== "rotated") return rotated;
-    this.#next = rotated.cookie;
-    this.#cookie = openCookie(rotated.cookie, this.#access()) ?? this.#cookie;
+    this.#rotatedCookie = rotated.cookie;
+    this.#cookie = verifyCookie(rotated.cookie, this.#getAccess()) ?? this.#cookie;
     return rotated;
   }
 
@@ -145,10 +154,10 @@ export class CurrentSession {
   }
 
   /** Like `endOrThrow`, but logs the failure and returns `left_behind`. */
-  async end(): Promise<Ended["kind"]> {
+  async end(): Promise<EndSessionResult["kind"]> {
     const kind = await this.#end();
     if (kind === "left_behind") {
-      logReturned(
+      logReturnedFailure(
         "end()",
         kind,
         "The session is still open. Check the result, or use endOrThrow().",
@@ -157,9 +166,9 @@ export class CurrentSession {
     return kind;
   }
 
-  async #end(): Promise<Ended["kind"]> {
+  async #end(): Promise<EndSessionResult["kind"]> {
     const { kind } = await withFailureResponse(() =>
-      traced("session-store.middleware-end", () => endSession(this.#access(), this.#cookie)),
+      traced("session-store.middleware-end", () => endSession(this.#getAccess(), this.#cookie)),
     );
     this.#isEnded = kind !== "left_behind";
     return kind;
@@ -173,7 +182,7 @@ export class CurrentSession {
   /** The changes that are not stored yet. */
   changes(): Change[] {
     if (this.#isEnded) return [];
-    return [...this.#changed].map((field): Change => {
+    return [...this.#changedFields].map((field): Change => {
       const value = this.#fields.get(field);
       const name = `d:${field}` as const;
       return value === undefined ? { kind: "unset", name } : { kind: "set", name, value };
@@ -181,9 +190,9 @@ export class CurrentSession {
   }
 
   /** Stores the changed fields atomically. Returns null, or the reason why it failed, which is also logged. */
-  async save(): Promise<Unsaved | null> {
+  async save(): Promise<SaveFailure | null> {
     const changes = this.changes();
-    this.#changed.clear();
+    this.#changedFields.clear();
     if (changes.length === 0) return null;
     const { kind } = await this.#update({ changes });
     switch (kind) {
@@ -192,25 +201,25 @@ export class CurrentSession {
       case "no_session":
       case "too_large":
       case "too_many_fields":
-        logReturned("save()", kind, "The changed fields were not stored.");
+        logReturnedFailure("save()", kind, "The changed fields were not stored.");
         return kind;
       default:
         throw new TypeError(`unexpected result of a field update: ${kind}`);
     }
   }
 
-  async #update(options: UpdateOptions): Promise<Updated> {
+  async #update(options: UpdateOptions): Promise<UpdateSessionResult> {
     const cookie = this.#cookie;
     const updated = await traced("session-store.middleware-save", () =>
-      updateSession(this.#access(), cookie, options),
+      updateSession(this.#getAccess(), cookie, options),
     );
-    if (updated.kind === "no_session" && !this.#isEnded) this.#lost = cookie;
+    if (updated.kind === "no_session" && !this.#isEnded) this.#invalidatedCookie = cookie;
     return updated;
   }
 
   /** Whether a write has found that another request has ended the session, or replaced its cookie. */
   get isLost(): boolean {
-    return this.#lost === this.#cookie;
+    return this.#invalidatedCookie === this.#cookie;
   }
 
   /** Switches to the session that a sign-in has created in this request. */
@@ -219,18 +228,20 @@ export class CurrentSession {
     // package, whose private fields this class cannot read.
     const other = new CurrentSession(...session);
     Object.assign(this, other);
-    this.#access = other.#access;
+    this.#getAccess = other.#getAccess;
     this.#cookie = other.#cookie;
     this.#fields = other.#fields;
     this.#cart.become(other.#cart);
-    this.#changed.clear();
-    this.#next = null;
+    this.#changedFields.clear();
+    this.#rotatedCookie = null;
     this.#isEnded = false;
   }
 
   /** Returns the `Set-Cookie` header for a sign-out or rotation by the route, or null if there was neither. */
   setCookie(context: CookieContext): string | null {
-    if (this.#isEnded) return forgetCookie(context);
-    return this.#next === null ? null : setCookie(context, this.#next, cookieLifetimeMs(this));
+    if (this.#isEnded) return formatCookieDeletion(context);
+    return this.#rotatedCookie === null
+      ? null
+      : setCookie(context, this.#rotatedCookie, cookieLifetimeMs(this));
   }
 }

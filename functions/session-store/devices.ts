@@ -3,7 +3,7 @@ import {
   linkedCookieKeys,
   type NoSession,
   type SessionAccess,
-  type Successor,
+  type SuccessorCookie,
   successorCookie,
 } from "./context.ts";
 import type { SessionCookie } from "./cookie.ts";
@@ -17,12 +17,12 @@ export interface Device extends Omit<ListedSession, "expiresAtMs"> {
   readonly isCurrent: boolean;
 }
 
-export type Devices =
+export type DeviceListResult =
   | ({
       readonly kind: "sessions";
       /** Oldest first. */
       readonly devices: readonly Device[];
-    } & Successor)
+    } & SuccessorCookie)
   | NoSession;
 
 /** Lists where the user is signed in, in one round trip. Counts as use of the session, like a read. */
@@ -30,25 +30,25 @@ export async function listSessions(
   context: SessionAccess,
   cookie: SessionCookie,
   legacyOwner?: LegacyOwner,
-): Promise<Devices> {
+): Promise<DeviceListResult> {
   const linked = linkedCookieKeys(context, cookie, legacyOwner);
-  const found = await attemptRead(context.attempts, (timeoutMs) =>
+  const reply = await attemptRead(context.attempts, (timeoutMs) =>
     sendList(context, cookie, { linked, timeoutMs }),
   );
-  if (found.kind === "no_session") return found;
-  touchIfDue(context, cookie, found);
-  const devices = openSessions(found).map(({ expiresAtMs: _, ...device }) => ({
+  if (reply.kind === "no_session") return reply;
+  touchIfDue(context, cookie, reply);
+  const devices = filterActiveSessions(reply).map(({ expiresAtMs: _, ...device }) => ({
     ...device,
     isCurrent: device.publicId === cookie.publicId,
   }));
-  const { kid, nowMs, absoluteExpiresAtMs } = found;
+  const { kid, nowMs, absoluteExpiresAtMs } = reply;
   const createdAtMs = devices.find(({ isCurrent }) => isCurrent)?.createdAtMs ?? nowMs;
   const lifeMs = cookieLifetimeMs({ createdAtMs, absoluteExpiresAtMs });
   return { kind: "sessions", devices, ...successorCookie(context, cookie, { kid, lifeMs }) };
 }
 
 /** Returns the listed sessions that have not expired, oldest first. */
-export function openSessions({
+export function filterActiveSessions({
   sessions,
   nowMs,
 }: {

@@ -17,12 +17,12 @@ export type EncodedFields =
 export function encodeFields(values: readonly (readonly [string, unknown])[]): EncodedFields {
   const fields: [string, string][] = [];
   for (const [field, value] of values) {
-    let isWritable = true;
+    let hasOnlyFiniteNumbers = true;
     const json = JSON.stringify(value, (_, part: unknown) => {
-      if (typeof part === "number" && !Number.isFinite(part)) isWritable = false;
+      if (typeof part === "number" && !Number.isFinite(part)) hasOnlyFiniteNumbers = false;
       return part;
     });
-    if (!isWritable) return { kind: "not_finite", field };
+    if (!hasOnlyFiniteNumbers) return { kind: "not_finite", field };
     fields.push([field, json]);
   }
   return { kind: "fields", fields };
@@ -40,8 +40,8 @@ export function fieldJson(field: string, value: unknown): string {
   warnAboutDroppedContent(value, json, `session.${field}`);
   if (json === undefined) throw new TypeError(`the value of the field "${field}" must be JSON`);
   // Wrap the value twice before checking its depth, because a request body nests it inside two objects.
-  const asSent = `[[${json}]]`;
-  if (isTooDeep(asSent, JSON.parse(asSent))) {
+  const nestedJson = `[[${json}]]`;
+  if (isTooDeep(nestedJson, JSON.parse(nestedJson))) {
     throw new TypeError(
       `the value of the field "${field}" must be nested at most ${JSON_DEPTH_MAX - 2} deep`,
     );

@@ -1,5 +1,5 @@
 import { describe, it } from "vitest";
-import { LIFE_MS_MAX, LIFE_MS_MIN, validateTimeouts } from "./lifetime-policy.ts";
+import { TIMEOUT_MS_MAX, TIMEOUT_MS_MIN, validateTimeouts } from "./lifetime-policy.ts";
 
 const HOUR_MS = 3_600_000;
 const policy = { absoluteMs: 12 * HOUR_MS };
@@ -8,14 +8,14 @@ describe("the timeouts of a single session", () => {
   it("may be anything from a minute to 400 days", ({ expect }) => {
     const allowed = [
       {},
-      { idleMs: LIFE_MS_MIN },
+      { idleMs: TIMEOUT_MS_MIN },
       { idleMs: 12 * HOUR_MS },
-      { absoluteMs: LIFE_MS_MIN },
-      { idleMs: LIFE_MS_MAX, absoluteMs: LIFE_MS_MAX },
+      { absoluteMs: TIMEOUT_MS_MIN },
+      { idleMs: TIMEOUT_MS_MAX, absoluteMs: TIMEOUT_MS_MAX },
     ];
     for (const life of allowed)
       expect(validateTimeouts(life, policy), JSON.stringify(life)).toBeNull();
-    for (const ms of [0, -1, LIFE_MS_MIN - 1, LIFE_MS_MAX + 1, 60_000.5, Number.NaN]) {
+    for (const ms of [0, -1, TIMEOUT_MS_MIN - 1, TIMEOUT_MS_MAX + 1, 60_000.5, Number.NaN]) {
       expect(validateTimeouts({ idleMs: ms }, policy)).toMatch(
         /^idleMs must be between 60000 and /,
       );

@@ -20,8 +20,8 @@ export const SESSION_POLICY: SessionPolicy = {
 /**
  * The range of the timeouts that can be set for a single session. Browsers retain no cookie for longer than 400 days.
  */
-export const LIFE_MS_MIN = 60_000;
-export const LIFE_MS_MAX: number = 400 * 24 * 60 * 60_000;
+export const TIMEOUT_MS_MIN = 60_000;
+export const TIMEOUT_MS_MAX: number = 400 * 24 * 60 * 60_000;
 
 /** The maximum total size of the fields and the cart, counting names, JSON values and quantities. */
 export const SESSION_BYTES_MAX: number = 16 * 1024;
@@ -49,33 +49,33 @@ export interface SessionTimeouts {
   readonly absoluteMs?: number | undefined;
 }
 
-export const LIFE_RULE: string = `must be between ${LIFE_MS_MIN} and ${LIFE_MS_MAX}`;
+export const TIMEOUT_RULE: string = `must be between ${TIMEOUT_MS_MIN} and ${TIMEOUT_MS_MAX}`;
 
 /** Returns an error message such as `idleMs must …`, or null if the timeouts are valid. */
 export function validateTimeouts(
-  life: SessionTimeouts,
+  timeouts: SessionTimeouts,
   policy: Pick<SessionPolicy, "absoluteMs">,
 ): string | null {
   for (const field of ["idleMs", "absoluteMs"] as const) {
-    const ms = life[field];
+    const ms = timeouts[field];
     const isAllowed =
-      ms === undefined || (Number.isInteger(ms) && ms >= LIFE_MS_MIN && ms <= LIFE_MS_MAX);
-    if (!isAllowed) return `${field} ${LIFE_RULE}`;
+      ms === undefined || (Number.isInteger(ms) && ms >= TIMEOUT_MS_MIN && ms <= TIMEOUT_MS_MAX);
+    if (!isAllowed) return `${field} ${TIMEOUT_RULE}`;
   }
-  return isIdleReachable(life, policy) ? null : `idleMs ${idleRule(policy)}`;
+  return isIdleWithinAbsolute(timeouts, policy) ? null : `idleMs ${formatIdleTimeoutRule(policy)}`;
 }
 
 /**
  * Whether the idle timeout is at most the absolute timeout. A longer idle timeout would never apply, and the caller
  * would get a shorter session than expected.
  */
-export function isIdleReachable(
+export function isIdleWithinAbsolute(
   { idleMs = 0, absoluteMs }: SessionTimeouts,
   policy: Pick<SessionPolicy, "absoluteMs">,
 ): boolean {
   return idleMs <= (absoluteMs ?? policy.absoluteMs);
 }
 
-export function idleRule({ absoluteMs }: Pick<SessionPolicy, "absoluteMs">): string {
+export function formatIdleTimeoutRule({ absoluteMs }: Pick<SessionPolicy, "absoluteMs">): string {
   return `must not exceed absoluteMs, which defaults to ${absoluteMs}`;
 }

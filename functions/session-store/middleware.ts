@@ -9,8 +9,8 @@ import { isolateWide } from "../../shared/kernel/isolate-wide.ts";
 import { traced, tracer } from "../../shared/kernel/trace-hook.ts";
 import type { AnyEnv } from "../http/hono/callbacks.ts";
 import { checkCallbacks } from "../http/hono/callbacks.ts";
-import { watched } from "../http/hono/monitoring-hook.ts";
-import { joinHeaders } from "../http/hono/response-headers.ts";
+import { runMonitored } from "../http/hono/monitoring-hook.ts";
+import { preserveHeaders } from "../http/hono/response-headers.ts";
 import type { SessionAccess } from "./context.ts";
 import { type SessionCookie, setCookie } from "./cookie.ts";
 import { CurrentSession } from "./current-session.ts";
@@ -19,16 +19,16 @@ import { contextFromEnv, sessionDeadlines } from "./http/env-context.ts";
 import { rejectAfterRoute, rejectBeforeRoute } from "./http/middleware-problems.ts";
 import {
   admittedOrigins,
+  catchStoreFailure,
   currentSessions,
+  ignoreBackgroundFailures,
   isFromTrustedOrigin,
-  orUnavailable,
   presentedCookie,
   preventCaching,
   requestCookieContext,
   sendCookie,
   sendsCookie,
-  setCurrent,
-  withoutLateErrors,
+  setCurrentSession,
 } from "./http/request-session.ts";
 import { readSession } from "./read.ts";
 import { cookieLifetimeMs } from "./record.ts";
@@ -85,11 +85,11 @@ type InferredEnv<E extends Env, Variables extends object> = 0 extends 1 & E
   ? Env & { Variables: Variables }
   : E;
 
-const READ = { operation: "session-store.middleware-read", trips: 1 };
-const SAVE = { operation: "session-store.middleware-save" };
+const READ_OPERATION = { operation: "session-store.middleware-read", trips: 1 };
+const SAVE_OPERATION = { operation: "session-store.middleware-save" };
 
 /** The source that each request's session was read from: the `access` option, or "env". */
-const readWith = /* @__PURE__ */ isolateWide(
+const sessionSources = /* @__PURE__ */ isolateWide(
   "session-sources@1",
   () => new WeakMap<Context, unknown>(),
 );
@@ -169,32 +169,32 @@ export function session<E extends SessionEnv>(
     admittedOrigins.set(c, origins);
     if (deadlineMs !== undefined) sessionDeadlines.set(c, deadlineMs);
     // An outer `session()` with the same stores has already read the session, and will store it.
-    if (currentSessions.get(c) && readWith.get(c) === source) return await next();
-    readWith.set(c, source);
-    const access = withoutLateErrors(getAccess(c));
+    if (currentSessions.get(c) && sessionSources.get(c) === source) return await next();
+    sessionSources.set(c, source);
+    const access = ignoreBackgroundFailures(getAccess(c));
     const cookie = presentedCookie(c, access);
-    const found = cookie && (await orUnavailable(() => read(c, access, cookie)));
-    if (found === "store_unavailable") return rejectBeforeRoute(c, found);
-    if (cookie !== null && found?.kind === "session") {
-      setCurrent(c, new CurrentSession(() => getAccess(c), cookie, found));
+    const result = cookie && (await catchStoreFailure(() => loadRequestSession(c, access, cookie)));
+    if (result === "store_unavailable") return rejectBeforeRoute(c, result);
+    if (cookie !== null && result?.kind === "session") {
+      setCurrentSession(c, new CurrentSession(() => getAccess(c), cookie, result));
       await next();
-      return await finish(c, found.cookie);
+      return await saveAndSendCookie(c, result.cookie);
     }
-    setCurrent(c, null);
+    setCurrentSession(c, null);
     if (onNoSession === undefined) return rejectBeforeRoute(c, "no_session");
     // Discard the result of Hono's `next`, which is not a response.
     const response = await onNoSession(c, async () => void (await next()));
     if (response !== undefined) c.res = response;
-    await finish(c, null);
+    await saveAndSendCookie(c, null);
   };
   return async (c, next) => {
-    joinHeaders(c);
-    const outer = { current: currentSessions.get(c), access: readWith.get(c) };
+    preserveHeaders(c);
+    const outer = { current: currentSessions.get(c), access: sessionSources.get(c) };
     await serve(c, next);
     preventCaching(c);
     if (outer.current === undefined || outer.access === source) return;
-    setCurrent(c, outer.current);
-    readWith.set(c, outer.access);
+    setCurrentSession(c, outer.current);
+    sessionSources.set(c, outer.access);
   };
 }
 
@@ -221,15 +221,21 @@ function checkDeadline({ deadlineMs, access }: { deadlineMs?: unknown; access?: 
   );
 }
 
-async function read(c: Context, access: SessionAccess, cookie: SessionCookie) {
-  const migrated = await migrateCookie(access, requestCookieContext(c), c.req.header("Cookie"));
-  const found = await watched(c, READ, () =>
-    traced(READ.operation, () => {
+async function loadRequestSession(c: Context, access: SessionAccess, cookie: SessionCookie) {
+  const migratedCookie = await migrateCookie(
+    access,
+    requestCookieContext(c),
+    c.req.header("Cookie"),
+  );
+  const result = await runMonitored(c, READ_OPERATION, () =>
+    traced(READ_OPERATION.operation, () => {
       tracer.count?.(access.traffic);
       return readSession(access, cookie);
     }),
   );
-  return found.kind === "session" ? { ...found, cookie: found.cookie ?? migrated } : found;
+  return result.kind === "session"
+    ? { ...result, cookie: result.cookie ?? migratedCookie }
+    : result;
 }
 
 /**
@@ -237,11 +243,11 @@ async function read(c: Context, access: SessionAccess, cookie: SessionCookie) {
  *
  * @param successor the replacement for the request's cookie, if that has been rotated or must be migrated
  */
-async function finish(c: Context, successor: string | null): Promise<void> {
+async function saveAndSendCookie(c: Context, successor: string | null): Promise<void> {
   const current = currentSessions.get(c) ?? null;
   if (current === null) return;
-  const save = () => watched(c, SAVE, () => current.save());
-  const saveFailure = c.error === undefined ? await orUnavailable(save) : null;
+  const save = () => runMonitored(c, SAVE_OPERATION, () => current.save());
+  const saveFailure = c.error === undefined ? await catchStoreFailure(save) : null;
   if (saveFailure !== null) rejectAfterRoute(c, saveFailure);
   // The session has ended, and the browser may already have the cookie of a newer session, which must not be
   // overwritten.

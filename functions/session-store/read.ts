@@ -6,7 +6,7 @@ import {
   cookieKeys,
   type NoSession,
   type SessionAccess,
-  type Successor,
+  type SuccessorCookie,
   successorCookie,
 } from "./context.ts";
 import type { SessionCookie } from "./cookie.ts";
@@ -42,7 +42,7 @@ const runRead = defineScript<
   [tokenHash: string],
   SessionFound | NoSession
 >(withClock(readSource), (reply) => {
-  const [kind, now, kid, flat, idle] = list(reply);
+  const [kind, now, kid, flat, idleTimeout] = list(reply);
   if (kind === "no_session") return { kind };
   if (kind !== "session") throw new MalformedReply();
   return {
@@ -50,19 +50,22 @@ const runRead = defineScript<
     session: decodeSession(flat),
     nowMs: integer(now),
     kid: text(kid),
-    idleMs: nullable(idle, integer),
+    idleMs: nullable(idleTimeout, integer),
   };
 });
 
-export type Read =
-  | ({ readonly kind: "session"; readonly session: Session } & Successor)
+export type ReadSessionResult =
+  | ({ readonly kind: "session"; readonly session: Session } & SuccessorCookie)
   | NoSession;
 
 /**
  * Reads a session in one round trip. Once a tenth of the idle timeout has passed, it also renews the session after the
  * response.
  */
-export async function readSession(context: SessionAccess, cookie: SessionCookie): Promise<Read> {
+export async function readSession(
+  context: SessionAccess,
+  cookie: SessionCookie,
+): Promise<ReadSessionResult> {
   const found = await attemptRead(context.attempts, (timeoutMs) =>
     sendRead(context, cookie, timeoutMs),
   );

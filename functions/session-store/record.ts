@@ -68,9 +68,9 @@ export type StoredLine = readonly (string | undefined)[];
 
 /** Decodes the cart, in the order in which the items were added. */
 export function decodeCart(lines: readonly StoredLine[]): CartLine[] {
-  const addedIn = ([, , version]: StoredLine) => Number(version ?? Number.MIN_SAFE_INTEGER);
+  const getAddedVersion = ([, , version]: StoredLine) => Number(version ?? Number.MIN_SAFE_INTEGER);
   return lines
-    .toSorted((a, b) => addedIn(a) - addedIn(b) || byName(a, b))
+    .toSorted((a, b) => getAddedVersion(a) - getAddedVersion(b) || byName(a, b))
     .map(([sku, quantity]) => [decodeURIComponent(text(sku)), integer(quantity)]);
 }
 
@@ -83,13 +83,13 @@ export function decodeSession(flat: RedisReply | undefined): Session {
   const metadata = new Map<string, string>();
   const data: [string, string][] = [];
   const cart: [string, string][] = [];
-  const added = new Map<string, string>();
+  const addedVersionBySku = new Map<string, string>();
   for (const [name, value] of fieldPairs(flat)) {
-    const rest = name.slice(2);
-    if (name.startsWith("d:")) data.push([rest, value]);
-    else if (name.startsWith("c:")) cart.push([rest, value]);
-    else if (name.startsWith("o:")) added.set(rest, value);
-    else if (name.startsWith("m:")) metadata.set(rest, value);
+    const unprefixedName = name.slice(2);
+    if (name.startsWith("d:")) data.push([unprefixedName, value]);
+    else if (name.startsWith("c:")) cart.push([unprefixedName, value]);
+    else if (name.startsWith("o:")) addedVersionBySku.set(unprefixedName, value);
+    else if (name.startsWith("m:")) metadata.set(unprefixedName, value);
   }
   const getMetadata = (name: string) => text(metadata.get(name));
   return {
@@ -97,7 +97,7 @@ export function decodeSession(flat: RedisReply | undefined): Session {
     userId: getMetadata("user"),
     ...(metadata.has("guest") ? { isGuest: true } : {}),
     data: data.sort(byName),
-    cart: decodeCart(cart.map(([sku, quantity]) => [sku, quantity, added.get(sku)])),
+    cart: decodeCart(cart.map(([sku, quantity]) => [sku, quantity, addedVersionBySku.get(sku)])),
     version: getMetadata("version"),
     createdAtMs: integer(getMetadata("created")),
     lastSeenAtMs: integer(getMetadata("seen")),

@@ -18,7 +18,7 @@ import {
   type NoSession,
   newToken,
   type SessionAccess,
-  type Successor,
+  type SuccessorCookie,
   signCookie,
 } from "./context.ts";
 import type { SessionCookie } from "./cookie.ts";
@@ -26,7 +26,7 @@ import { sessionKeys } from "./redis/keys.ts";
 import { sendEnd, sendEndOthers } from "./redis/revoke-script.ts";
 import type { LegacyOwner } from "./tenants.ts";
 
-export type Ended =
+export type EndSessionResult =
   | { readonly kind: "ended" }
   /** The caller's session is open, but the token that was sent is no longer valid for it. */
   | { readonly kind: "left_behind" }
@@ -39,7 +39,7 @@ export async function endSession(
   cookie: SessionCookie,
   publicId: string = cookie.publicId,
   legacyOwner?: LegacyOwner,
-): Promise<Ended> {
+): Promise<EndSessionResult> {
   const isOwn = publicId === cookie.publicId;
   const linked = isOwn ? null : linkedCookieKeys(context, { ...cookie, publicId }, legacyOwner);
   const written = await attemptWrite("redis", context.attempts, (attempt) =>
@@ -51,8 +51,8 @@ export async function endSession(
 /**
  * If the caller sent a cookie from before a rotation, `cookie` is its replacement, and the session's only valid cookie.
  */
-export type OthersEnded =
-  | ({ readonly kind: "ended"; readonly ended: number } & Successor)
+export type EndOthersResult =
+  | ({ readonly kind: "ended"; readonly ended: number } & SuccessorCookie)
   | NoSession;
 
 /** Ends every session of the user but the caller's, in one round trip. */
@@ -60,9 +60,9 @@ export async function endOtherSessions(
   context: SessionAccess,
   cookie: SessionCookie,
   legacyOwner?: LegacyOwner,
-): Promise<OthersEnded> {
+): Promise<EndOthersResult> {
   const linked = linkedCookieKeys(context, cookie, legacyOwner);
-  const [newest] = context.secrets;
+  const [newestSecret] = context.secrets;
   const freshToken = newToken(context);
   const operationId = workerOperationId(context.newId());
   const { reply } = await attemptWrite("redis", context.attempts, (attempt) =>
@@ -74,7 +74,7 @@ export async function endOtherSessions(
   return {
     kind,
     ended,
-    cookie: signCookie(context, { ...cookie, token: freshToken }, newest),
+    cookie: signCookie(context, { ...cookie, token: freshToken }, newestSecret),
     lifeMs,
   };
 }

@@ -33,7 +33,7 @@ import rotateSource from "./redis/rotate.lua";
 import { touchIfDue } from "./redis/touch.ts";
 import { deriveSuccessor, tokenHash } from "./tokens.ts";
 
-export interface Rotation {
+export interface RotationRequest {
   /** The token that replaces the cookie's token. */
   readonly successor: string;
   /** The id of the secret that `successor` is derived from, or "" if the successor is random. */
@@ -43,7 +43,7 @@ export interface Rotation {
   readonly attempt: WriteAttempt;
 }
 
-export interface RotationDone extends Omit<Lifetime, "publicId"> {
+export interface RotationReply extends Omit<Lifetime, "publicId"> {
   readonly kind: "rotated";
   /**
    * The secret id of the stored successor. It can differ from the one sent, if another request rotated the token first.
@@ -58,8 +58,8 @@ export interface RotationDone extends Omit<Lifetime, "publicId"> {
 function sendRotation(
   context: SessionAccess,
   cookie: SessionCookie,
-  { successor, kid, graceMs, attempt: { timeoutMs, expiresAtMs } }: Rotation,
-): Promise<RotationDone | NoSession | Expired> {
+  { successor, kid, graceMs, attempt: { timeoutMs, expiresAtMs } }: RotationRequest,
+): Promise<RotationReply | NoSession | Expired> {
   const keys = cookieKeys(context, cookie);
   return runRotate(
     context.redis,
@@ -79,19 +79,20 @@ const runRotate = defineScript<
     graceMs: number,
     predecessorsMax: number,
   ],
-  RotationDone | NoSession | Expired
+  RotationReply | NoSession | Expired
 >(withClock(rotateSource), (reply) => {
-  const [kind, fact, created, until, absolute, now, idle] = list(reply);
+  const [kind, storedKid, createdAt, idleExpiresAt, absoluteExpiresAt, now, idleTimeout] =
+    list(reply);
   switch (kind) {
     case "rotated":
       return {
         kind,
-        kid: text(fact),
-        createdAtMs: integer(created),
-        idleExpiresAtMs: integer(until),
-        absoluteExpiresAtMs: integer(absolute),
+        kid: text(storedKid),
+        createdAtMs: integer(createdAt),
+        idleExpiresAtMs: integer(idleExpiresAt),
+        absoluteExpiresAtMs: integer(absoluteExpiresAt),
         nowMs: integer(now),
-        idleMs: nullable(idle, integer),
+        idleMs: nullable(idleTimeout, integer),
       };
     case "no_session":
       return { kind };
@@ -104,7 +105,7 @@ export const ROTATION_REASONS = ["login", "periodic"] as const;
 
 export type RotationReason = (typeof ROTATION_REASONS)[number];
 
-export type Rotated =
+export type RotateResult =
   | (Lifetime & { readonly kind: "rotated"; readonly cookie: string })
   | NoSession
   | UnknownSecret;
@@ -114,26 +115,29 @@ export async function rotateSession(
   context: SessionAccess,
   cookie: SessionCookie,
   reason: RotationReason,
-): Promise<Rotated> {
-  const [newest] = context.secrets;
+): Promise<RotateResult> {
+  const [newestSecret] = context.secrets;
   const isLogin = reason === "login";
-  const successor = isLogin ? newToken(context) : deriveSuccessor(cookie.token, newest.secret);
-  const kid = isLogin ? "" : newest.kid;
+  const successor = isLogin
+    ? newToken(context)
+    : deriveSuccessor(cookie.token, newestSecret.secret);
+  const kid = isLogin ? "" : newestSecret.kid;
   const graceMs = isLogin ? 0 : context.policy.graceMs;
   const written = await attemptWrite("redis", context.attempts, (attempt) =>
     sendRotation(context, cookie, { successor, kid, graceMs, attempt }),
   );
   const reply = markAmbiguous(written);
   if (reply.kind === "no_session") return reply;
-  const { kid: knownKid, nowMs, idleMs, ...times } = reply;
-  const next = isLogin
-    ? signCookie(context, { ...cookie, token: successor }, newest)
-    : successorCookie(context, cookie, { kid: knownKid, lifeMs: cookieLifetimeMs(times) }).cookie;
-  if (next === null) return { kind: "unknown_secret" };
+  const { kid: successorKid, nowMs, idleMs, ...times } = reply;
+  const newCookie = isLogin
+    ? signCookie(context, { ...cookie, token: successor }, newestSecret)
+    : successorCookie(context, cookie, { kid: successorKid, lifeMs: cookieLifetimeMs(times) })
+        .cookie;
+  if (newCookie === null) return { kind: "unknown_secret" };
   touchIfDue(context, isLogin ? { ...cookie, token: successor } : cookie, {
     nowMs,
     idleMs,
     ...times,
   });
-  return { ...times, publicId: cookie.publicId, cookie: next };
+  return { ...times, publicId: cookie.publicId, cookie: newCookie };
 }

@@ -20,21 +20,24 @@ const STORED_APP_TENANT = "app!";
 export type LegacyOwner = typeof MAIN_TENANT | typeof LEGACY_TENANT;
 
 /** Where new sessions of a tenant are stored. */
-export function storedTenantOf(tenant: string): string {
+export function toStoredTenant(tenant: string): string {
   return tenant === LEGACY_TENANT ? STORED_APP_TENANT : tenant;
 }
 
 /** The stored tenants whose sessions a caller of `tenant` can list, end and adopt. */
 export function visibleTenants(tenant: string, owner: LegacyOwner = MAIN_TENANT): string[] {
   const seesLegacy = tenant === owner || tenant === LEGACY_TENANT;
-  return seesLegacy ? [storedTenantOf(tenant), LEGACY_TENANT] : [tenant];
+  return seesLegacy ? [toStoredTenant(tenant), LEGACY_TENANT] : [tenant];
 }
 
 /**
  * Returns the linked tenant: a second stored tenant in which the same user can have sessions, because of the legacy
  * sessions. Returns null if there is none.
  */
-export function linkedTenantOf(stored: string, owner: LegacyOwner = MAIN_TENANT): string | null {
-  if (stored === LEGACY_TENANT) return storedTenantOf(owner);
-  return stored === owner || stored === STORED_APP_TENANT ? LEGACY_TENANT : null;
+export function getLinkedTenant(
+  storedTenant: string,
+  owner: LegacyOwner = MAIN_TENANT,
+): string | null {
+  if (storedTenant === LEGACY_TENANT) return toStoredTenant(owner);
+  return storedTenant === owner || storedTenant === STORED_APP_TENANT ? LEGACY_TENANT : null;
 }

@@ -1,6 +1,6 @@
 import { createHash } from "node:crypto";
 import { describe, it } from "vitest";
-import { createdToken, deriveSuccessor, TOKEN_CHARACTERS, tokenHash } from "./tokens.ts";
+import { deriveInitialToken, deriveSuccessor, TOKEN_CHARACTERS, tokenHash } from "./tokens.ts";
 
 const SECRET = "s".repeat(32);
 const TOKEN = "t".repeat(TOKEN_CHARACTERS);
@@ -13,11 +13,11 @@ describe("a derived token", () => {
       deriveSuccessor(TOKEN, `${SECRET}x`),
       deriveSuccessor(`${TOKEN.slice(1)}u`, SECRET),
       deriveSuccessor(deriveSuccessor(TOKEN, SECRET), SECRET),
-      createdToken(SECRET, creation),
-      createdToken(`${SECRET}x`, creation),
-      createdToken(SECRET, { ...creation, nonce: "m" }),
-      createdToken(SECRET, { ...creation, idempotencyKey: "j" }),
-      createdToken(SECRET, { idempotencyKey: TOKEN, nonce: "" }),
+      deriveInitialToken(SECRET, creation),
+      deriveInitialToken(`${SECRET}x`, creation),
+      deriveInitialToken(SECRET, { ...creation, nonce: "m" }),
+      deriveInitialToken(SECRET, { ...creation, idempotencyKey: "j" }),
+      deriveInitialToken(SECRET, { idempotencyKey: TOKEN, nonce: "" }),
     ];
     expect(new Set(tokens).size).toBe(tokens.length);
     expect(deriveSuccessor(TOKEN, SECRET)).toBe(tokens[0]);

@@ -28,7 +28,7 @@ export function deriveSuccessor(token: string, secret: string): string {
  * Derives the first token of a session that was created with an idempotency key. `nonce` comes from the first request
  * with that key.
  */
-export function createdToken(
+export function deriveInitialToken(
   secret: string,
   creation: { readonly idempotencyKey: string; readonly nonce: string },
 ): string {

@@ -14,7 +14,12 @@ import { shortHash } from "../../shared/kernel/encoding/short-hash.ts";
 import { type CallerOperation, createOperation } from "../../shared/kernel/idempotency.ts";
 import { roundedJson } from "../../shared/kernel/json/lossless-numbers.ts";
 import type { Change } from "./changes.ts";
-import { type NoSession, type SessionAccess, type Successor, successorCookie } from "./context.ts";
+import {
+  type NoSession,
+  type SessionAccess,
+  type SuccessorCookie,
+  successorCookie,
+} from "./context.ts";
 import type { SessionCookie } from "./cookie.ts";
 import { sendUpdate, type UpdateResult } from "./redis/update-script.ts";
 
@@ -26,9 +31,9 @@ export interface UpdateOptions {
   readonly caller?: CallerOperation | null;
 }
 
-export type Updated =
+export type UpdateSessionResult =
   /** `isReplay` is true if this is the stored result of an earlier request with the same idempotency key. */
-  | (UpdateResult & { readonly isReplay: boolean } & Successor)
+  | (UpdateResult & { readonly isReplay: boolean } & SuccessorCookie)
   | { readonly kind: "idempotency_mismatch" }
   | NoSession;
 
@@ -37,7 +42,7 @@ export async function updateSession(
   context: SessionAccess,
   cookie: SessionCookie,
   { changes, version = null, needsCart = false, caller = null }: UpdateOptions,
-): Promise<Updated> {
+): Promise<UpdateSessionResult> {
   const operation = createOperation(context.newId(), caller, () =>
     shortHash(JSON.stringify(changes.map(toFingerprintForm))),
   );

@@ -12,7 +12,7 @@ import {
   scanPage,
 } from "../http/key-value/skip-empty-pages.ts";
 import type { SessionAccess } from "./context.ts";
-import { openSessions } from "./devices.ts";
+import { filterActiveSessions } from "./devices.ts";
 import {
   countUserSessions,
   readSessionOwners,
@@ -39,7 +39,7 @@ export async function listUserSessions(
   const found = await attemptRead(context.attempts, (timeoutMs) =>
     sendListByUser(context.redis, user, timeoutMs),
   );
-  return openSessions(found);
+  return filterActiveSessions(found);
 }
 
 /** Ends all sessions of a user, and returns how many were active. Sessions that are created later are not affected. */
@@ -105,14 +105,14 @@ export function listUsers(
     const prefix = userKeys(space, "").user;
     const scan = { from, glob: `${prefix}*`, count: KEYS_PER_SCAN };
     const found = await attemptRead(attempts, (timeoutMs) => scanKeys(redis, scan, { timeoutMs }));
-    const read = async <Item>(script: Script<Item>, keys: readonly string[]) =>
+    const runScript = async <Item>(script: Script<Item>, keys: readonly string[]) =>
       keys.length === 0
         ? []
         : await attemptRead(attempts, (timeoutMs) => script(redis, keys, [], { timeoutMs }));
     // Skip the keys that hold the results of writes.
     const users = found.keys.filter((key) => !key.includes(":", prefix.length));
-    const counts = await read(countUserSessions, users);
-    const owners = await read(
+    const counts = await runScript(countUserSessions, users);
+    const owners = await runScript(
       readSessionOwners,
       counts.map(({ publicId }) => sessionKey(space, publicId)),
     );
@@ -127,4 +127,4 @@ export function listUsers(
   return scanPage(attempts.deadline, scanStep, SCAN_REQUESTS_MAX / REQUESTS_PER_STEP);
 }
 
-type Script<Item> = (...given: Parameters<typeof readSessionOwners>) => Promise<Item[]>;
+type Script<Item> = (...args: Parameters<typeof readSessionOwners>) => Promise<Item[]>;

@@ -26,7 +26,7 @@
  */
 import { fromBase64Url, toBase64Url } from "../../shared/kernel/encoding/base64.ts";
 import {
-  CLOCKS_DIFFER_MS_MAX,
+  CLOCK_SKEW_MS_MAX,
   SEQUENCES_PER_MS,
   timeOfSequence,
 } from "../../shared/protocols/sharding-replica/sequence.ts";
@@ -39,22 +39,22 @@ const PRIMARY_ONLY = 255;
 /** Incarnations start at 1, so a read treats this value as a primary that no longer exists. */
 const NO_PRIMARY = 0;
 /** Maximum length of a varint. No number in a token exceeds 2^53. */
-const NUMBER_BYTES_MAX = 8;
+const VARINT_BYTES_MAX = 8;
 /** Maximum length of a stripe and its sequence number in base64url. */
-const STRIPE_CHARACTERS_MAX = ((1 + NUMBER_BYTES_MAX) * 4) / 3;
+const STRIPE_CHARACTERS_MAX = ((1 + VARINT_BYTES_MAX) * 4) / 3;
 
-type Seen = Map<number, number> | "primary_only";
+type StripeSequences = Map<number, number> | "primary_only";
 
 export class Session {
   #epoch: number;
-  readonly #seen: Map<number, Seen>;
+  readonly #seen: Map<number, StripeSequences>;
   /** The latest expiry time that this session has seen pass. */
-  #reachedMs: number;
+  #latestExpiryMs: number;
 
-  constructor(epoch = 0, seen = new Map<number, Seen>(), reachedMs = 0) {
+  constructor(epoch = 0, seen = new Map<number, StripeSequences>(), latestExpiryMs = 0) {
     this.#epoch = epoch;
     this.#seen = seen;
-    this.#reachedMs = reachedMs;
+    this.#latestExpiryMs = latestExpiryMs;
   }
 
   /** The epoch of the newest map that has served this session. */
@@ -84,11 +84,12 @@ export class Session {
 
   /** Whether `atMs` has passed, either by the serving database's clock or by an earlier observation of this session. */
   isOver({ atMs, nowMs }: { readonly atMs: number; readonly nowMs: number }): boolean {
-    const reachedMs = this.#reachedMs <= nowMs + CLOCKS_DIFFER_MS_MAX ? this.#reachedMs : 0;
-    const isOver = atMs <= Math.max(nowMs, reachedMs);
-    if (isOver && !hasPassedEverywhere(atMs, nowMs))
-      this.#reachedMs = Math.max(this.#reachedMs, atMs);
-    return isOver;
+    const latestExpiryMs =
+      this.#latestExpiryMs <= nowMs + CLOCK_SKEW_MS_MAX ? this.#latestExpiryMs : 0;
+    const hasExpired = atMs <= Math.max(nowMs, latestExpiryMs);
+    if (hasExpired && !hasPassedEverywhere(atMs, nowMs))
+      this.#latestExpiryMs = Math.max(this.#latestExpiryMs, atMs);
+    return hasExpired;
   }
 
   /** Forgets primaries that no longer exist. Returns whether there were any. */
@@ -123,36 +124,39 @@ export class Session {
 
   /** Shortens the token by about `characters`. The primaries with the most stripes become "primary only" first. */
   #shorten(characters: number): void {
-    const exact = [...this.#seen].filter(([, seen]) => stripeCount(seen) > 0);
-    if (exact.length === 0) {
+    const perStripeEntries = [...this.#seen].filter(([, seen]) => stripeCount(seen) > 0);
+    if (perStripeEntries.length === 0) {
       this.#seen.clear();
       this.#seen.set(NO_PRIMARY, "primary_only");
     }
-    let left = characters;
-    for (const [incarnation, seen] of exact.sort(
+    let remaining = characters;
+    for (const [incarnation, seen] of perStripeEntries.sort(
       ([, a], [, b]) => stripeCount(b) - stripeCount(a),
     )) {
-      if (left <= 0) return;
+      if (remaining <= 0) return;
       this.#seen.set(incarnation, "primary_only");
-      left -= stripeCount(seen) * STRIPE_CHARACTERS_MAX;
+      remaining -= stripeCount(seen) * STRIPE_CHARACTERS_MAX;
     }
   }
 
   #bytes(): number[] {
     let highest = highestSequence(this.#seen);
-    if (this.#reachedMs > 0 && !hasPassedEverywhere(this.#reachedMs, timeOfSequence(highest))) {
-      highest = Math.max(highest + 1, this.#reachedMs * SEQUENCES_PER_MS);
+    if (
+      this.#latestExpiryMs > 0 &&
+      !hasPassedEverywhere(this.#latestExpiryMs, timeOfSequence(highest))
+    ) {
+      highest = Math.max(highest + 1, this.#latestExpiryMs * SEQUENCES_PER_MS);
     }
     const bytes = [FORMAT];
-    pushNumber(bytes, this.#epoch);
-    pushNumber(bytes, highest);
+    pushVarint(bytes, this.#epoch);
+    pushVarint(bytes, highest);
     for (const [incarnation, seen] of this.#seen) {
-      pushNumber(bytes, incarnation);
+      pushVarint(bytes, incarnation);
       bytes.push(seen === "primary_only" ? PRIMARY_ONLY : seen.size);
       if (seen === "primary_only") continue;
       for (const [stripe, sequence] of seen) {
         bytes.push(stripe);
-        pushNumber(bytes, highest - sequence);
+        pushVarint(bytes, highest - sequence);
       }
     }
     return bytes;
@@ -163,16 +167,16 @@ export class Session {
 export function parseSession(text: string): Session | null {
   const bytes = text.length > SESSION_CHARACTERS_MAX ? null : fromBase64Url(text);
   if (bytes === null) return null;
-  const reader = new Reader(bytes);
+  const reader = new TokenReader(bytes);
   if (reader.byte() !== FORMAT) return null;
   const [epoch, highest] = [reader.number(), reader.number()];
-  const seen = new Map<number, Seen>();
+  const seen = new Map<number, StripeSequences>();
   while (!reader.isAtEnd && !reader.isBroken) {
     const incarnation = reader.number();
     const count = reader.byte();
     if (seen.has(incarnation) || (count > STRIPES && count !== PRIMARY_ONLY)) return null;
     const stripes = new Map<number, number>();
-    for (let left = count === PRIMARY_ONLY ? 0 : count; left > 0; left -= 1) {
+    for (let remaining = count === PRIMARY_ONLY ? 0 : count; remaining > 0; remaining -= 1) {
       const stripe = reader.byte();
       const sequence = highest - reader.number();
       if (stripe >= STRIPES || stripes.has(stripe) || sequence < 0) return null;
@@ -186,10 +190,10 @@ export function parseSession(text: string): Session | null {
 
 /** Whether `atMs` has passed on every database's clock, allowing for clock skew. */
 function hasPassedEverywhere(atMs: number, nowMs: number): boolean {
-  return atMs + CLOCKS_DIFFER_MS_MAX <= nowMs;
+  return atMs + CLOCK_SKEW_MS_MAX <= nowMs;
 }
 
-function highestSequence(all: ReadonlyMap<number, Seen>): number {
+function highestSequence(all: ReadonlyMap<number, StripeSequences>): number {
   let highest = 0;
   for (const seen of all.values()) {
     if (seen === "primary_only") continue;
@@ -198,7 +202,7 @@ function highestSequence(all: ReadonlyMap<number, Seen>): number {
   return highest;
 }
 
-function stripeCount(seen: Seen): number {
+function stripeCount(seen: StripeSequences): number {
   return seen === "primary_only" ? 0 : seen.size;
 }
 
@@ -206,15 +210,15 @@ function stripeCount(seen: Seen): number {
  * Appends a varint. Each request encodes and decodes hundreds of varints. `&` is exact up to 2^53, and much faster than
  * `%` beyond 2^31.
  */
-function pushNumber(bytes: number[], value: number): void {
+function pushVarint(bytes: number[], value: number): void {
   let rest = value;
   for (; rest >= 128; rest = Math.floor(rest / 128)) bytes.push((rest & 127) + 128);
   bytes.push(rest | 0);
 }
 
-class Reader {
+class TokenReader {
   readonly #bytes: Uint8Array;
-  #at = 0;
+  #offset = 0;
   isBroken = false;
 
   constructor(bytes: Uint8Array) {
@@ -222,19 +226,23 @@ class Reader {
   }
 
   get isAtEnd(): boolean {
-    return this.#at === this.#bytes.length;
+    return this.#offset === this.#bytes.length;
   }
 
   byte(): number {
-    const byte = this.#bytes[this.#at];
+    const byte = this.#bytes[this.#offset];
     if (byte === undefined) this.isBroken = true;
-    else this.#at += 1;
+    else this.#offset += 1;
     return byte ?? 0;
   }
 
   number(): number {
     let value = 0;
-    for (let place = 0, weight = 1; place < NUMBER_BYTES_MAX; place += 1, weight *= 128) {
+    for (
+      let byteIndex = 0, weight = 1;
+      byteIndex < VARINT_BYTES_MAX;
+      byteIndex += 1, weight *= 128
+    ) {
       const byte = this.byte();
       value += (byte & 127) * weight;
       if (byte < 128) {

@@ -23,7 +23,7 @@ export interface ShardingContext {
   readonly redisNamed: (name: string) => RedisPort;
   /** Fetches the current map from the shard directory. */
   readonly fetchMap: () => Promise<ShardMap>;
-  /** The isolate's cached map, stored as the single entry `MAP`. */
+  /** The isolate's cached map, stored as the single entry `MAP_CACHE_KEY`. */
   readonly maps: BoundedCache<CachedMap>;
   /** Each database's recent latency, as measured by this isolate (`replica-choice.ts`). */
   readonly loads: BoundedCache<number>;
@@ -45,15 +45,15 @@ export interface CachedMap {
  * How long reads may use an old map while the directory is unavailable. The marks on the shards keep such reads
  * correct.
  */
-const OLD_MAP_MS_MAX = 60_000;
+const STALE_MAP_MS_MAX = 60_000;
 
-export const MAP_CACHE = { entriesMax: 1, ttlMs: OLD_MAP_MS_MAX } as const;
+export const MAP_CACHE = { entriesMax: 1, ttlMs: STALE_MAP_MS_MAX } as const;
 export const LATENCY_CACHE = { entriesMax: 1_000, ttlMs: 60_000 } as const;
 
 /** A map of this age is refreshed in the background, so that a busy isolate never waits for the directory. */
-const RENEWED_AFTER_MS = 0.8 * MAP_TTL_MS;
+const REFRESH_AGE_MS = 0.8 * MAP_TTL_MS;
 
-const MAP = "map";
+const MAP_CACHE_KEY = "map";
 
 /**
  * Returns the cached map, or fetches a new map if the cached one is older than `MAP_TTL_MS`. Promotions rely on that
@@ -61,12 +61,12 @@ const MAP = "map";
  */
 export async function currentMap(context: ShardingContext): Promise<ShardMap> {
   const nowMs = context.attempts.clock();
-  const known = context.maps.get(MAP, nowMs);
-  if (known === undefined || nowMs - known.requestedAtMs >= MAP_TTL_MS)
-    return await freshMap(context);
-  if (nowMs - known.requestedAtMs >= RENEWED_AFTER_MS && !known.isBeingRenewed)
-    renew(context, known);
-  return known.map;
+  const cached = context.maps.get(MAP_CACHE_KEY, nowMs);
+  if (cached === undefined || nowMs - cached.requestedAtMs >= MAP_TTL_MS)
+    return await refreshMap(context);
+  if (nowMs - cached.requestedAtMs >= REFRESH_AGE_MS && !cached.isBeingRenewed)
+    refreshInBackground(context, cached);
+  return cached.map;
 }
 
 /**
@@ -75,15 +75,15 @@ export async function currentMap(context: ShardingContext): Promise<ShardMap> {
  */
 export function expiredMap({ maps, attempts }: ShardingContext): ShardMap | null {
   const nowMs = attempts.clock();
-  const known = maps.get(MAP, nowMs);
-  return known !== undefined && nowMs - known.requestedAtMs >= MAP_TTL_MS ? known.map : null;
+  const cached = maps.get(MAP_CACHE_KEY, nowMs);
+  return cached !== undefined && nowMs - cached.requestedAtMs >= MAP_TTL_MS ? cached.map : null;
 }
 
-function renew(context: ShardingContext, known: CachedMap): void {
+function refreshInBackground(context: ShardingContext, cached: CachedMap): void {
   if (context.afterReply === undefined) return;
-  context.maps.set(MAP, { ...known, isBeingRenewed: true }, known.requestedAtMs);
+  context.maps.set(MAP_CACHE_KEY, { ...cached, isBeingRenewed: true }, cached.requestedAtMs);
   // If this fails, the next call that needs a newer map fetches it and reports any failure.
-  context.afterReply((later) => freshMap(later).catch(() => undefined));
+  context.afterReply((backgroundContext) => refreshMap(backgroundContext).catch(() => undefined));
 }
 
 /** Like `currentMap`, but falls back to an old map if the directory is unavailable. For reads only. */
@@ -91,45 +91,49 @@ export async function mapForRead(context: ShardingContext): Promise<ShardMap> {
   try {
     return await currentMap(context);
   } catch (error) {
-    const known = context.maps.get(MAP, context.attempts.clock());
-    if (known === undefined || !(error instanceof UpstreamError)) throw error;
-    return known.map;
+    const cached = context.maps.get(MAP_CACHE_KEY, context.attempts.clock());
+    if (cached === undefined || !(error instanceof UpstreamError)) throw error;
+    return cached.map;
   }
 }
 
 /** Fetches the current map from the directory, and caches it. */
-export async function freshMap(context: ShardingContext): Promise<ShardMap> {
+export async function refreshMap(context: ShardingContext): Promise<ShardMap> {
   const requestedAtMs = context.attempts.clock();
   const map = await context.fetchMap();
-  const meanwhile = context.maps.get(MAP, requestedAtMs);
-  if (meanwhile !== undefined && meanwhile.requestedAtMs > requestedAtMs) return meanwhile.map;
-  context.maps.set(MAP, { map, requestedAtMs }, requestedAtMs);
+  const latestCached = context.maps.get(MAP_CACHE_KEY, requestedAtMs);
+  if (latestCached !== undefined && latestCached.requestedAtMs > requestedAtMs)
+    return latestCached.map;
+  context.maps.set(MAP_CACHE_KEY, { map, requestedAtMs }, requestedAtMs);
   return map;
 }
 
-/** Like `freshMap`, but returns `known` if the directory is unavailable. */
-export async function nextMap(context: ShardingContext, known: ShardMap): Promise<ShardMap> {
+/** Like `refreshMap`, but returns `cached` if the directory is unavailable. */
+export async function refreshMapOrFallBack(
+  context: ShardingContext,
+  cached: ShardMap,
+): Promise<ShardMap> {
   try {
-    return await freshMap(context);
+    return await refreshMap(context);
   } catch (error) {
     if (!(error instanceof UpstreamError)) throw error;
-    return known;
+    return cached;
   }
 }
 
 /** Backoff between map fetches while a slot is in the middle of a cutover. */
-const PAUSE_FIRST_MS = 2;
-const PAUSE_MAX_MS = 100;
+const BACKOFF_FIRST_MS = 2;
+const BACKOFF_MAX_MS = 100;
 
 /** Returns the delay before retrying a call that reached the wrong shard. The first retry (`round` 0) is immediate. */
-export function pauseBeforeMs(round: number): number {
+export function rerouteDelayMs(round: number): number {
   return round === 0
     ? 0
-    : exponentialDelayMs(round, { firstMs: PAUSE_FIRST_MS, maxMs: PAUSE_MAX_MS });
+    : exponentialDelayMs(round, { firstMs: BACKOFF_FIRST_MS, maxMs: BACKOFF_MAX_MS });
 }
 
 /** Sleeps on a timer that the parallel calls of one request share, so that their retries are batched too. */
-export function pauseTogether({ attempts }: ShardingContext, ms: number): Promise<void> {
+export function sharedSleep({ attempts }: ShardingContext, ms: number): Promise<void> {
   return jitteredPause(attempts, { minMs: ms, maxMs: ms });
 }
 

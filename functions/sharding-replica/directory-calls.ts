@@ -35,7 +35,7 @@ export class DataLost extends Error {
 }
 
 /** Default timeout of a call. */
-const CALL_MS = 2_000;
+const CALL_TIMEOUT_MS = 2_000;
 
 export interface DirectoryScope extends ObjectCallScope {
   readonly objects: ObjectLookup;
@@ -45,21 +45,24 @@ export interface DirectoryScope extends ObjectCallScope {
 /** Makes one call to the directory. `outcome` is reported to the caller if the call fails. */
 export function callDirectory<Result>(
   scope: DirectoryScope,
-  { outcome, timeoutMs = CALL_MS }: { readonly outcome: Outcome; readonly timeoutMs?: number },
+  {
+    outcome,
+    timeoutMs = CALL_TIMEOUT_MS,
+  }: { readonly outcome: Outcome; readonly timeoutMs?: number },
   call: (stub: ShardDirectoryStub) => Promise<Result>,
 ): Promise<Result> {
   const directory = { of: SHARD_DIRECTORY, objects: scope.objects, name: scope.instance };
   return callNamedObject(scope, directory, { outcome, timeoutMs }, call);
 }
 
-const sharedMap = /* @__PURE__ */ sharedObjectRead<MapReply>();
+const sharedMapFetch = /* @__PURE__ */ sharedObjectRead<MapReply>();
 
 /**
  * Fetches the shard map. Parallel calls of one request share a single call to the directory.
  * @throws DataLost if data was lost and no operator has accepted the loss
  */
 export async function fetchMap(scope: DirectoryScope): Promise<ShardMap> {
-  const reply = await sharedMap(scope, scope.instance, () =>
+  const reply = await sharedMapFetch(scope, scope.instance, () =>
     callDirectory(scope, { outcome: "not_applied" }, (stub) => stub.map()),
   );
   if (reply.kind === "data_lost") throw new DataLost();

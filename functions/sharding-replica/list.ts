@@ -6,7 +6,7 @@
  *
  * 1. A key that exists from the first page to the last one is listed exactly once: its slot and its name never change,
  *    whatever is written and wherever the slot moves meanwhile.
- * 2. One call scans at most `SCANNED_MAX` keys, so it never blocks a shard for long.
+ * 2. One call scans at most `SCAN_MEMBERS_MAX` keys, so it never blocks a shard for long.
  */
 
 import type { ShardKeys } from "../../shared/protocols/sharding-replica/keys.ts";
@@ -35,7 +35,7 @@ export interface ListPosition {
   readonly after: string;
 }
 
-export const BEGIN: ListPosition = { slot: 0, after: "" };
+export const START_POSITION: ListPosition = { slot: 0, after: "" };
 
 export interface ListedMember extends Member {
   /** The position of a page that starts with this member. */
@@ -59,7 +59,7 @@ export interface ShardPageRequest {
 }
 
 /** Maximum number of members that one call scans, which takes a few milliseconds. */
-const SCANNED_MAX = 5_000;
+const SCAN_MEMBERS_MAX = 5_000;
 /** Number of slots that the first round of calls scans. That many slots fill a page, unless few keys match. */
 const INITIAL_SLOTS = 64;
 /** A page ends after this many rounds of calls, even if it is empty. */
@@ -72,20 +72,16 @@ export async function findPage(
   { prefix, from, limit, place }: ShardPageRequest,
 ): Promise<NamePage | UnservedResult> {
   const slots = Array.from({ length: SLOTS - place.slot }, (_, index) => {
-    return new SlotSearch(index === 0 ? place : { slot: place.slot + index, after: "" });
+    return new SlotScan(index === 0 ? place : { slot: place.slot + index, after: "" });
   });
-  let [width, isReset] = [INITIAL_SLOTS, false];
+  let [slotCount, isReset] = [INITIAL_SLOTS, false];
   for (let round = 1; ; round += 1) {
-    const { results, isReset: isLost } = await queryShards<SlotSearch, NamesReply>(
-      context,
-      session,
-      {
-        queries: slots.slice(0, width).filter(({ isDone }) => !isDone),
-        from,
-        execute: (redis, keys, queries, timeoutMs) =>
-          findNames(redis, keys, { queries, prefix, limit, scannedMax: SCANNED_MAX, timeoutMs }),
-      },
-    );
+    const { results, isReset: isLost } = await queryShards<SlotScan, NamesReply>(context, session, {
+      queries: slots.slice(0, slotCount).filter(({ isDone }) => !isDone),
+      from,
+      execute: (redis, keys, queries, timeoutMs) =>
+        findNames(redis, keys, { queries, prefix, limit, scannedMax: SCAN_MEMBERS_MAX, timeoutMs }),
+    });
     isReset ||= isLost;
     for (const [slot, result] of results) {
       if (result.kind !== "read") return result;
@@ -95,12 +91,12 @@ export async function findPage(
     const isEnough = page.members.length === limit || page.next === null || round >= ROUNDS_MAX;
     // The first slot must be complete, or the next page would start at the same position as this one.
     if (isEnough && slots[0]?.isDone) return { kind: "page", ...page, isReset };
-    if (slots.slice(0, width).every(({ isDone }) => isDone)) width = SLOTS;
+    if (slots.slice(0, slotCount).every(({ isDone }) => isDone)) slotCount = SLOTS;
   }
 }
 
 /** The scan of one slot: the members found so far, and the query that continues it. */
-class SlotSearch implements NamesQuery {
+class SlotScan implements NamesQuery {
   readonly place: ListPosition;
   after = 0;
   isDone = false;
@@ -126,10 +122,7 @@ class SlotSearch implements NamesQuery {
   }
 }
 
-function buildPage(
-  slots: readonly SlotSearch[],
-  limit: number,
-): Pick<NamePage, "members" | "next"> {
+function buildPage(slots: readonly SlotScan[], limit: number): Pick<NamePage, "members" | "next"> {
   const members: ListedMember[] = [];
   for (const search of slots) {
     let { place } = search;

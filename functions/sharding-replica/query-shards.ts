@@ -28,13 +28,13 @@ import {
   connectPrimary,
   currentMap,
   expiredMap,
-  freshMap,
   keysOf,
   mapForRead,
-  nextMap,
-  pauseBeforeMs,
-  pauseTogether,
+  refreshMap,
+  refreshMapOrFallBack,
+  rerouteDelayMs,
   type ShardingContext,
+  sharedSleep,
 } from "./context.ts";
 import { evaluateFreshness, type ReadFreshness, type SlotView } from "./read-consistency.ts";
 import { chooseReplica, startTiming } from "./replica-choice.ts";
@@ -43,7 +43,7 @@ import { chooseReplica, startTiming } from "./replica-choice.ts";
 export type ReadFrom = "primary" | "replica" | "any";
 
 /** How long to wait for a replica before falling back to the primary. */
-const REPLICA_MS = 300;
+const REPLICA_TIMEOUT_MS = 300;
 
 /** A query about one slot. */
 export interface SlotQuery {
@@ -100,40 +100,46 @@ export async function queryShards<TQuery extends SlotQuery, TResult extends Slot
   const { attempts } = context;
   const send = (map: ShardMap, batch: readonly PendingQuery<TQuery>[]) =>
     Promise.all(
-      byStore(context, map, batch, session).map((group) => queryGroup(context, group, execute)),
+      groupByDatabase(context, map, batch, session).map((group) =>
+        queryGroup(context, group, execute),
+      ),
     );
   const isStrict = from === "primary";
-  let left: readonly PendingQuery<TQuery>[] = queries.map((query) => ({
+  let pendingQueries: readonly PendingQuery<TQuery>[] = queries.map((query) => ({
     query,
     from,
     isStrict,
     refetches: 0,
   }));
   const expired = expiredMap(context);
-  const confirming = mapFor(context, session, from);
-  let early = expired === null ? null : send(expired, left).catch(() => null);
-  let { map, isReset } = await confirming;
-  if (isReset) left = left.map((pending) => ({ ...pending, from: "primary" }));
-  if (isReset || expired === null || !isSameMap(expired, map)) early = null;
+  const mapConfirmation = mapForSession(context, session, from);
+  let speculativeReplies =
+    expired === null ? null : send(expired, pendingQueries).catch(() => null);
+  let { map, isReset } = await mapConfirmation;
+  if (isReset) pendingQueries = pendingQueries.map((pending) => ({ ...pending, from: "primary" }));
+  if (isReset || expired === null || !isSameMap(expired, map)) speculativeReplies = null;
   const results = new Map<TQuery, QueryResult<TResult>>();
-  while (left.length > 0) {
-    const replies = (await early) ?? (await send(map, left));
-    early = null;
+  while (pendingQueries.length > 0) {
+    const replies = (await speculativeReplies) ?? (await send(map, pendingQueries));
+    speculativeReplies = null;
     const evaluated = replies.flatMap((reply) => evaluateGroup(session, map, reply));
-    const again: PendingQuery<TQuery>[] = [];
+    const retries: PendingQuery<TQuery>[] = [];
     for (const { pending, freshness, result } of evaluated) {
       results.set(pending.query, result);
       isReset ||= freshness === "reset";
-      if (freshness === "behind") again.push({ ...pending, from: "primary" });
-      if (freshness === "moved") again.push({ ...pending, refetches: pending.refetches + 1 });
+      if (freshness === "behind") retries.push({ ...pending, from: "primary" });
+      if (freshness === "moved") retries.push({ ...pending, refetches: pending.refetches + 1 });
     }
-    left = again;
-    const refetches = left.reduce((most, pending) => Math.max(most, pending.refetches), 0);
+    pendingQueries = retries;
+    const refetches = pendingQueries.reduce(
+      (most, pending) => Math.max(most, pending.refetches),
+      0,
+    );
     if (evaluated.every(({ freshness }) => freshness !== "moved")) continue;
-    const pauseMs = pauseBeforeMs(refetches - 1);
+    const pauseMs = rerouteDelayMs(refetches - 1);
     if (attempts.deadline.remainingMs() <= RETRY_TIME_MIN_MS + pauseMs) break;
-    if (pauseMs > 0) await pauseTogether(context, pauseMs);
-    map = await nextMap(context, map);
+    if (pauseMs > 0) await sharedSleep(context, pauseMs);
+    map = await refreshMapOrFallBack(context, map);
   }
   return { results, isReset };
 }
@@ -144,23 +150,23 @@ function isSameMap(a: ShardMap, b: ShardMap): boolean {
 }
 
 /** Maximum attempts to fetch a map that is at least as new as the session's. */
-const NEWER_MAP_ROUNDS = 8;
+const MAP_FETCH_ATTEMPTS_MAX = 8;
 
-async function mapFor(
+async function mapForSession(
   context: ShardingContext,
   session: Session,
   from: ReadFrom,
 ): Promise<{ map: ShardMap; isReset: boolean }> {
   // The primary in an old map may have been replaced without being fenced.
   let map = await (from === "primary" ? currentMap(context) : mapForRead(context));
-  for (let round = 0; map.epoch < session.epoch && round < NEWER_MAP_ROUNDS; round += 1) {
-    await pauseTogether(context, pauseBeforeMs(round));
-    map = await freshMap(context);
+  for (let round = 0; map.epoch < session.epoch && round < MAP_FETCH_ATTEMPTS_MAX; round += 1) {
+    await sharedSleep(context, rerouteDelayMs(round));
+    map = await refreshMap(context);
   }
-  const isFromElsewhere = map.epoch < session.epoch;
-  if (isFromElsewhere) session.forgetAll();
+  const isForeignSession = map.epoch < session.epoch;
+  if (isForeignSession) session.forgetAll();
   const hasLost = session.keepOnly(new Set(map.shards.map(({ incarnation }) => incarnation)));
-  return { map, isReset: hasLost || isFromElsewhere };
+  return { map, isReset: hasLost || isForeignSession };
 }
 
 interface PendingQuery<TQuery> {
@@ -182,20 +188,20 @@ interface Group<TQuery> {
  * Groups the reads so that each database gets one call. All reads of a shard that may use a replica use the same
  * replica.
  */
-function byStore<TQuery extends SlotQuery>(
+function groupByDatabase<TQuery extends SlotQuery>(
   context: ShardingContext,
   map: ShardMap,
-  left: readonly PendingQuery<TQuery>[],
+  pendingQueries: readonly PendingQuery<TQuery>[],
   session: Session,
 ): readonly Group<TQuery>[] {
-  const chosen = new Map<string, string | null>();
+  const replicaByShard = new Map<string, string | null>();
   const groups = new Map<string, Group<TQuery>>();
-  for (const pending of left) {
+  for (const pending of pendingQueries) {
     const place = locateSlot(map, pending.query.slot);
     const { shard, slot } = place;
     const choose = (from: "replica" | "any") => {
-      const replica = chosen.get(shard.id) ?? chooseReplica(context, shard, from);
-      chosen.set(shard.id, replica);
+      const replica = replicaByShard.get(shard.id) ?? chooseReplica(context, shard, from);
+      replicaByShard.set(shard.id, replica);
       return replica;
     };
     const isForPrimary = !Number.isFinite(session.needs(shard.incarnation, stripeOf(slot)));
@@ -230,15 +236,17 @@ async function queryGroup<TQuery extends SlotQuery, TResult extends SlotReply>(
     const redis = replica === null ? connectPrimary(context, shard) : context.redisNamed(replica);
     return execute(redis, keysOf(context, shard.id), queries, timeoutMs);
   };
-  const measure = startTiming(context, shard, replica);
+  const timing = startTiming(context, shard, replica);
   try {
     const isPrimary = replica === null;
-    const replies = await (isPrimary ? attemptRead(context.attempts, send) : send(REPLICA_MS));
-    measure.succeeded();
+    const replies = await (isPrimary
+      ? attemptRead(context.attempts, send)
+      : send(REPLICA_TIMEOUT_MS));
+    timing.succeeded();
     return { group, replies };
   } catch (error) {
     if (!(error instanceof UpstreamError)) throw error;
-    if (!isUpstreamSubrequestLimit(error)) measure.failed();
+    if (!isUpstreamSubrequestLimit(error)) timing.failed();
     return { group, replies: error };
   }
 }

@@ -56,16 +56,23 @@ export async function readAll(
     if (result.kind !== "read") reads.set(member, result);
     else {
       const { shardReply, servedBy } = result;
-      reads.set(member, { kind: "read", found: unexpired(session, shardReply), servedBy });
+      reads.set(member, {
+        kind: "read",
+        found: recordUnlessExpired(session, shardReply),
+        servedBy,
+      });
     }
   }
   return { reads, isReset };
 }
 
-function unexpired(session: Session, { found, expiry, last }: ShardRead): FoundRecord | null {
+function recordUnlessExpired(
+  session: Session,
+  { found, expiry, last }: ShardRead,
+): FoundRecord | null {
   if (expiry === null) return found;
   const { atMs } = expiry;
   const nowMs = timeOfStripe(last, expiry.nowMs);
-  const isOver = session.isOver({ atMs, nowMs });
-  return found === null || isOver ? null : { ...found, expiresInMs: atMs - nowMs };
+  const hasExpired = session.isOver({ atMs, nowMs });
+  return found === null || hasExpired ? null : { ...found, expiresInMs: atMs - nowMs };
 }

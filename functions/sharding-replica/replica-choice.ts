@@ -8,15 +8,15 @@ import type { MappedShard } from "../../shared/protocols/sharding-replica/shard-
 import type { ShardingContext } from "./context.ts";
 
 /** The weight of a new measurement in the moving average. */
-const WEIGHT = 0.2;
+const SMOOTHING_FACTOR = 0.2;
 /** The latency recorded for a failed call. */
-const FAILED_MS = 1_000;
+const FAILURE_PENALTY_MS = 1_000;
 
 type LatencyContext = Pick<ShardingContext, "attempts" | "loads">;
 
 /**
  * Returns the name of a replica's database, or null for the primary. The primary is used if the shard has no replicas,
- * and is one of the candidates if `from` is `any`.
+ * and is one of the candidates if `from` is `pickRandom`.
  */
 export function chooseReplica(
   { attempts, loads }: LatencyContext,
@@ -26,10 +26,10 @@ export function chooseReplica(
   const withPrimary = from === "any" && shard.primary !== null;
   const choices = withPrimary ? [null, ...shard.replicas] : shard.replicas;
   if (choices.length < 2) return choices[0] ?? null;
-  const any = () => choices[Math.floor(attempts.random() * choices.length)] ?? null;
+  const pickRandom = () => choices[Math.floor(attempts.random() * choices.length)] ?? null;
   const latency = (replica: string | null) =>
     loads.get(latencyKey(shard, replica), attempts.clock()) ?? 0;
-  const [one, other] = [any(), any()];
+  const [one, other] = [pickRandom(), pickRandom()];
   return latency(other) < latency(one) ? other : one;
 }
 
@@ -41,11 +41,11 @@ export function startTiming(context: LatencyContext, shard: MappedShard, replica
     const name = latencyKey(shard, replica);
     const nowMs = attempts.clock();
     const before = loads.get(name, nowMs) ?? tookMs;
-    loads.set(name, before * (1 - WEIGHT) + tookMs * WEIGHT, nowMs);
+    loads.set(name, before * (1 - SMOOTHING_FACTOR) + tookMs * SMOOTHING_FACTOR, nowMs);
   };
   return {
     succeeded: () => record(attempts.clock() - startedAtMs),
-    failed: () => record(FAILED_MS),
+    failed: () => record(FAILURE_PENALTY_MS),
   };
 }
 

@@ -11,7 +11,7 @@
  * 3. The outcome `unknown` is reported only after the write has expired. From then on no duplicate of it can take
  *    effect.
  */
-import { attemptWrite, isCutShort } from "../../shared/kernel/attempts.ts";
+import { attemptWrite, isCutShortByDeadline } from "../../shared/kernel/attempts.ts";
 import { WRITE_EXPIRY_MARGIN_MS } from "../../shared/kernel/deadline.ts";
 import { UpstreamError } from "../../shared/kernel/errors.ts";
 import type {
@@ -30,10 +30,10 @@ import {
   connectPrimary,
   currentMap,
   keysOf,
-  nextMap,
-  pauseBeforeMs,
-  pauseTogether,
+  refreshMapOrFallBack,
+  rerouteDelayMs,
   type ShardingContext,
+  sharedSleep,
 } from "./context.ts";
 import { type MemberWrite, type ShardWritten, writeRecords } from "./redis/records.ts";
 
@@ -43,7 +43,7 @@ export interface Writes {
   readonly condition: Precondition;
 }
 
-export type Written =
+export type KeyWriteResult =
   | { readonly kind: "judged"; readonly written: RecordWritten; readonly shard: string }
   /** No shard accepted writes to the slot before the deadline. */
   | { readonly kind: "moving"; readonly outcome: "not_applied" | "unknown" }
@@ -56,31 +56,34 @@ export async function writeAll(
   context: ShardingContext,
   session: Session,
   request: Writes,
-): Promise<ReadonlyMap<string, Written>> {
+): Promise<ReadonlyMap<string, KeyWriteResult>> {
   const { attempts } = context;
-  const results = new Map<string, Written>();
-  let left = request.writes;
+  const results = new Map<string, KeyWriteResult>();
+  let pendingWrites = request.writes;
   let map = await currentMap(context);
-  for (let round = 0; left.length > 0; round += 1) {
+  for (let round = 0; pendingWrites.length > 0; round += 1) {
     const moved: MemberWrite[] = [];
-    const leftMs = attempts.deadline.remainingMs() - WRITE_EXPIRY_MARGIN_MS;
+    const remainingMs = attempts.deadline.remainingMs() - WRITE_EXPIRY_MARGIN_MS;
     await Promise.all(
-      byShard(map, left).map(async ({ shard, writes }) => {
+      groupByShard(map, pendingWrites).map(async ({ shard, writes }) => {
         const shardWrites = { ...request, writes };
         for (const [write, written] of await writeShard(context, session, shard, shardWrites)) {
-          const isByOldMap = written.kind === "lost" && round === 0;
-          const reported = isByOldMap ? ({ ...written, kind: "moving" } as const) : written;
-          results.set(write.member, withEarlier(results.get(write.member), reported, leftMs));
+          const mayBeStaleMap = written.kind === "lost" && round === 0;
+          const reported = mayBeStaleMap ? ({ ...written, kind: "moving" } as const) : written;
+          results.set(
+            write.member,
+            mergeWithPrevious(results.get(write.member), reported, remainingMs),
+          );
           if (reported.kind === "moving") moved.push(write);
         }
       }),
     );
-    left = moved;
-    if (left.length === 0) break;
-    const pauseMs = pauseBeforeMs(round);
+    pendingWrites = moved;
+    if (pendingWrites.length === 0) break;
+    const pauseMs = rerouteDelayMs(round);
     if (attempts.deadline.remainingMs() <= WRITE_EXPIRY_MARGIN_MS + pauseMs) break;
-    if (pauseMs > 0) await pauseTogether(context, pauseMs);
-    map = await nextMap(context, map);
+    if (pauseMs > 0) await sharedSleep(context, pauseMs);
+    map = await refreshMapOrFallBack(context, map);
   }
   if ([...results.values()].some(isUnknown)) {
     await attempts.sleep(Math.max(0, attempts.deadline.remainingMs() - WRITE_EXPIRY_MARGIN_MS));
@@ -88,7 +91,7 @@ export async function writeAll(
   return results;
 }
 
-function isUnknown(written: Written): boolean {
+function isUnknown(written: KeyWriteResult): boolean {
   if (written.kind === "judged") return false;
   return (written.kind === "failed" ? written.error : written).outcome === "unknown";
 }
@@ -98,13 +101,17 @@ function isUnknown(written: Written): boolean {
  * shard does not prove that another shard has not applied an earlier copy. If the deadline cut the last attempt short,
  * the more informative `moving` is reported.
  */
-function withEarlier(before: Written | undefined, written: Written, leftMs: number): Written {
+function mergeWithPrevious(
+  before: KeyWriteResult | undefined,
+  written: KeyWriteResult,
+  remainingMs: number,
+): KeyWriteResult {
   if (before?.kind !== "moving" || written.kind === "judged") return written;
   const { outcome: reported } = written.kind === "failed" ? written.error : written;
   const isNotApplied = before.outcome === "not_applied" && reported === "not_applied";
   const outcome = isNotApplied ? "not_applied" : "unknown";
   if (written.kind !== "failed") return { ...written, outcome };
-  if (isCutShort(written.error, leftMs)) return { kind: "moving", outcome };
+  if (isCutShortByDeadline(written.error, remainingMs)) return { kind: "moving", outcome };
   return { kind: "failed", error: written.error.withOutcome(outcome) };
 }
 
@@ -113,7 +120,7 @@ interface ShardGroup {
   readonly writes: readonly MemberWrite[];
 }
 
-function byShard(map: ShardMap, writes: readonly MemberWrite[]): readonly ShardGroup[] {
+function groupByShard(map: ShardMap, writes: readonly MemberWrite[]): readonly ShardGroup[] {
   const groups = new Map<string, { shard: MappedShard; writes: MemberWrite[] }>();
   for (const write of writes) {
     const { shard } = locateSlot(map, write.slot);
@@ -129,7 +136,7 @@ async function writeShard(
   session: Session,
   { id }: MappedShard,
   { writes, op, condition }: Writes,
-): Promise<readonly (readonly [MemberWrite, Written])[]> {
+): Promise<readonly (readonly [MemberWrite, KeyWriteResult])[]> {
   const keys = keysOf(context, id);
   try {
     const { reply, wasAmbiguous } = await attemptWrite(
@@ -137,7 +144,7 @@ async function writeShard(
       context.attempts,
       async (attempt) => {
         const map = await currentMap(context);
-        const shard = map.shards.find((known) => known.id === id);
+        const shard = map.shards.find((candidate) => candidate.id === id);
         if (shard === undefined) return { kind: "answered" as const, writes: [], shard: null };
         const shardReply = await writeRecords(connectPrimary(context, shard), keys, {
           writes,
@@ -162,7 +169,7 @@ async function writeShard(
         const fault = { dependency: "redis", fault: "refused", outcome } as const;
         return [write, { kind: "failed", error: new UpstreamError(fault) }];
       }
-      if (reply.shard !== null) remember(session, reply.shard, write.slot, result);
+      if (reply.shard !== null) recordInSession(session, reply.shard, write.slot, result);
       return [write, { kind: "judged", written: result.written, shard: id }];
     });
   } catch (error) {
@@ -171,7 +178,7 @@ async function writeShard(
   }
 }
 
-function remember(
+function recordInSession(
   session: Session,
   { incarnation }: MappedShard,
   slot: number,

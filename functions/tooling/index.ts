@@ -6,7 +6,7 @@
 import { Hono } from "hono";
 import { TOOLING_PATH } from "../../shared/tooling.ts";
 import type { Pattern } from "../http/hono/pattern-type.ts";
-import { mounted } from "../http/mountable-routes.ts";
+import { createMountableApp } from "../http/mountable-routes.ts";
 import { toolingRoutes } from "./routes.ts";
 
 export interface ToolingOptions {
@@ -34,7 +34,7 @@ export interface ToolingOptions {
  */
 export function tooling(options: ToolingOptions): Hono {
   assertOptions(options);
-  const app = mounted(toolingRoutes(options.patterns));
+  const app = createMountableApp(toolingRoutes(options.patterns));
   return options.path === undefined ? app : new Hono().route(options.path, app);
 }
 

@@ -44,11 +44,11 @@ const requireApiKey: MiddlewareHandler<AppEnv> = async (c, next) => {
  * accepted only together with a key that has the scope and belongs to the session's tenant. Otherwise any key, even a
  * public one, would let users edit their own session data.
  */
-function keyOnly(endpoint: Endpoint): Endpoint {
-  return mapSpec(endpoint, keyOnlySpec);
+function withApiKeyRequired(endpoint: Endpoint): Endpoint {
+  return mapSpec(endpoint, requireApiKeyInSpec);
 }
 
-function keyOnlySpec({ guest: _, credential, ...spec }: EndpointSpec): EndpointSpec {
+function requireApiKeyInSpec({ guest: _, credential, ...spec }: EndpointSpec): EndpointSpec {
   if (credential === undefined) return spec;
   const scope = spec.mutates ? "write" : "read";
   const admit: CredentialSpec["admit"] = (incoming) => {
@@ -62,12 +62,12 @@ function keyOnlySpec({ guest: _, credential, ...spec }: EndpointSpec): EndpointS
 
 export function toolingRoutes(patterns: readonly Pattern<string>[]): Hono<AppEnv> {
   const byId = new Map(patterns.map((pattern) => [pattern.id, pattern]));
-  const tenantsOf = (id: string) => byId.get(id)?.tenants as TenantSource | undefined;
+  const getTenantSource = (id: string) => byId.get(id)?.tenants as TenantSource | undefined;
   const app = new Hono<AppEnv>();
   const endpoints = [
     ...backupRoutes(() => app.routes, {
-      stores: tenantsOf("bloom-sstable"),
-      items: tenantsOf("cache-aside"),
+      stores: getTenantSource("bloom-sstable"),
+      items: getTenantSource("cache-aside"),
     }),
     ...[...byId.values()].flatMap(({ id, endpoints }) =>
       withPrefix(`/${id}`, endpoints() as readonly Endpoint[]),
@@ -82,7 +82,7 @@ export function toolingRoutes(patterns: readonly Pattern<string>[]): Hono<AppEnv
       return respond(c, toErrorResult(c, notFound(advice)));
     })
     .get(MANIFEST_PATH, (c) => manifestResponse(c, [...byId.keys()].filter(isPatternId)))
-    .route("/", toHono(endpoints.map(keyOnly)));
+    .route("/", toHono(endpoints.map(withApiKeyRequired)));
 }
 
 /** Responds with the manifest. It is not an endpoint, because any valid key may read it, whatever its scopes. */

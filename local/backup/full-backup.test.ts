@@ -22,7 +22,7 @@ import { join } from "node:path";
 import { parseEnv, promisify } from "node:util";
 import { afterAll, beforeAll, describe, it, onTestFinished, vi } from "vitest";
 import { type Client, createClient } from "../../shared/client/index.ts";
-import { readableTwice } from "../../shared/kernel/json/lossless-numbers.ts";
+import { withCachedBody } from "../../shared/kernel/json/lossless-numbers.ts";
 import { findService } from "../command/find-service.ts";
 import { clearApp } from "../dev/app-file.ts";
 import { devVarsFile } from "../supervisor/worker/worker-bindings.ts";
@@ -68,7 +68,7 @@ const clientOf = (tenant = "main", refused?: Refused): Client =>
       }
       const headers = { ...init.headers, "Kv-Tenant": tenant };
       return await fetch(url, { ...init, headers }).then((reply) =>
-        isList(url) ? readableTwice(reply) : reply,
+        isList(url) ? withCachedBody(reply) : reply,
       );
     },
   });

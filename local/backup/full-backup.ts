@@ -16,7 +16,7 @@ import {
 import { dirname, join } from "node:path";
 import * as z from "zod";
 import type { Client } from "../../shared/client/index.ts";
-import { missingSettingIn } from "../../shared/client/older-services.ts";
+import { parseMissingSetting } from "../../shared/client/older-services.ts";
 import { asRecord } from "../../shared/kernel/as-record.ts";
 import { hash32 } from "../../shared/kernel/encoding/hash32.ts";
 import type { Manifest } from "../../shared/tooling.ts";
@@ -152,7 +152,7 @@ async function isPartlyConfigured(
   if (mount) return mount.databases.redis;
   const { alarms = [] } = (await clientOf().request("GET /health/ready")).data ?? {};
   return alarms.some(
-    ({ detail, missingSetting = missingSettingIn(detail) }) => missingSetting === missing,
+    ({ detail, missingSetting = parseMissingSetting(detail) }) => missingSetting === missing,
   );
 }
 
@@ -294,7 +294,7 @@ const DATABASE_SETTINGS = ["DATABASE_URL", "UPSTASH_REDIS_REST_URL", "REDIS_NODE
  */
 function missingDatabase(error: unknown): string | undefined {
   if (!(error instanceof ServiceFailed) || error.code !== "not_configured") return undefined;
-  const name = error.missingSetting ?? missingSettingIn(error.message);
+  const name = error.missingSetting ?? parseMissingSetting(error.message);
   return DATABASE_SETTINGS.find((setting) => setting === name);
 }
 

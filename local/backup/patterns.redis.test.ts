@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, type ExpectStatic, inject, it, vi } from "vitest";
 import { type Client, createClient } from "../../shared/client/index.ts";
-import { readableTwice } from "../../shared/kernel/json/lossless-numbers.ts";
+import { withCachedBody } from "../../shared/kernel/json/lossless-numbers.ts";
 import { startTestRedis } from "../testing/stores.ts";
 import { startWorkerProcesses } from "../testing/worker-processes.ts";
 import { createTransfer, type ExportablePattern } from "./patterns/patterns.ts";
@@ -25,7 +25,7 @@ beforeAll(async () => {
   service = { url: `${worker.urls[0]}`, key: inject("apiKey") };
   client = createClient({
     ...service,
-    fetch: async (url, init) => readableTwice(await fetch(url, init)),
+    fetch: async (url, init) => withCachedBody(await fetch(url, init)),
   });
   return () => worker.stop().then(() => redis.stop());
 });
@@ -194,7 +194,7 @@ describe("export and import", () => {
     const listing = createClient({
       ...service,
       async fetch(url, init) {
-        if (!url.includes("/boards?")) return await readableTwice(await fetch(url, init));
+        if (!url.includes("/boards?")) return await withCachedBody(await fetch(url, init));
         pages += 1;
         const page = await fetch(url.replace("cursor=7", "cursor="), init);
         const { boards } = Object(await page.json());
@@ -212,7 +212,7 @@ describe("export and import", () => {
     const losing = createClient({
       ...service,
       async fetch(url, init) {
-        const response = await readableTwice(await fetch(url, init));
+        const response = await withCachedBody(await fetch(url, init));
         if (!url.endsWith("/restore") || lost > 0) return response;
         lost += 1;
         throw new Error("the connection is reset");

@@ -2,7 +2,7 @@
 import { resolve } from "node:path";
 import { invalidAddress } from "../../shared/client/client.ts";
 import { type Client, createClient } from "../../shared/client/index.ts";
-import { readableTwice } from "../../shared/kernel/json/lossless-numbers.ts";
+import { withCachedBody } from "../../shared/kernel/json/lossless-numbers.ts";
 import { PLAIN_NAME, PLAIN_NAME_RULE } from "../../shared/kernel/name-rule.ts";
 import type { Parsed } from "../command/command-line.ts";
 import {
@@ -259,7 +259,9 @@ function createTargetClient(
     key,
     deadlineMs: CALL_MS,
     fetch: async (url, init) =>
-      readableTwice(await targetFetch(url, { ...init, headers: { ...init.headers, ...inTenant } })),
+      withCachedBody(
+        await targetFetch(url, { ...init, headers: { ...init.headers, ...inTenant } }),
+      ),
   });
 }
 

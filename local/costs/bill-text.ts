@@ -1,5 +1,5 @@
 /** @module Formats the monthly bill for `costs`, with every number needed to check it by hand. */
-import { LOGGED_ONE_IN } from "../../shared/config/log-sample.ts";
+import { LOG_SAMPLE_INTERVAL } from "../../shared/config/log-sample.ts";
 import type { PatternId } from "../../shared/patterns.ts";
 import { pagePath } from "../command/install-location.ts";
 import { ALTERNATIVES } from "./alternatives.ts";
@@ -181,7 +181,7 @@ function assumptions(app: App, { amounts, operations, setup, lockNodes }: Bill):
       : `The patterns run in your Worker, which gets ${number(app.requestsPerDay)} requests a day. With --service each call is a request.`,
     `A call, or a message of a batch, takes ${ASSUMED.cpuMs} ms of CPU: the most that the load lab measured. Your own code is extra.`,
     "An alternative needs as many Worker requests and as much CPU as its pattern.",
-    `One request in ${number(LOGGED_ONE_IN)} is logged, with ${LOGS.entryKb} KB, for ${LOGS.keptDays} days. Invocation logs are off: a million cost $${LOG_ENTRIES_USD.toFixed(2)}.`,
+    `One request in ${number(LOG_SAMPLE_INTERVAL)} is logged, with ${LOGS.entryKb} KB, for ${LOGS.keptDays} days. Invocation logs are off: a million cost $${LOG_ENTRIES_USD.toFixed(2)}.`,
     Boolean(amounts.objectRequests) &&
       `A Durable Object runs for ${ASSUMED.objectMs} ms per request, and is billed for ${OBJECT_TIME.gb} GB.`,
     hasRedis && `Peak traffic is ${app.peak} times the average (--peak).`,

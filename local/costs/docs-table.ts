@@ -1,5 +1,5 @@
 /** @module Generates the cost tables in `docs/costs.md`. */
-import { LOGGED_ONE_IN } from "../../shared/config/log-sample.ts";
+import { LOG_SAMPLE_INTERVAL } from "../../shared/config/log-sample.ts";
 import type { Measured, OperationCounts } from "./measure.ts";
 import {
   DAYS_A_MONTH,
@@ -31,7 +31,7 @@ export function adviceText(measured: Measured): string {
 }
 
 export function logsText(): string {
-  return `Cloudflare bills logs by size. The average entry is ${LOGS.entryKb} KB, so a million entries retained for ${LOGS.keptDays} days cost $${LOG_ENTRIES_USD.toFixed(2)} beyond the plan's allowance. The HTTP service logs every failure (status 500 and above) and one in ${number(LOGGED_ONE_IN)} other requests.`;
+  return `Cloudflare bills logs by size. The average entry is ${LOGS.entryKb} KB, so a million entries retained for ${LOGS.keptDays} days cost $${LOG_ENTRIES_USD.toFixed(2)} beyond the plan's allowance. The HTTP service logs every failure (status 500 and above) and one in ${number(LOG_SAMPLE_INTERVAL)} other requests.`;
 }
 
 export function costsText(measured: Measured): string {

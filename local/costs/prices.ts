@@ -3,7 +3,7 @@
  * The providers' prices in US dollars, and the limits of their free plans. The `costs` command, the load lab and the
  * tables in the docs all read them from here.
  */
-import { LOGGED_ONE_IN } from "../../shared/config/log-sample.ts";
+import { LOG_SAMPLE_INTERVAL } from "../../shared/config/log-sample.ts";
 import type { OperationCounts } from "./measure.ts";
 
 /** When the prices were last checked against `SOURCES`. */
@@ -204,9 +204,9 @@ export const PRICES: readonly Price[] = [
   {
     count: "workerRequests",
     name: "logs",
-    perMillion: LOG_ENTRIES_USD / LOGGED_ONE_IN,
+    perMillion: LOG_ENTRIES_USD / LOG_SAMPLE_INTERVAL,
     freePerDay:
-      (WORKERS_FREE.logGb.included / DAYS_A_MONTH / LOGS.entryKb) * MILLION * LOGGED_ONE_IN,
+      (WORKERS_FREE.logGb.included / DAYS_A_MONTH / LOGS.entryKb) * MILLION * LOG_SAMPLE_INTERVAL,
   },
 ];
 

@@ -2,7 +2,7 @@
  * @module
  * Estimates an app's monthly usage of each billed meter from its traffic, the measured counts and the assumptions.
  */
-import { LOGGED_ONE_IN } from "../../shared/config/log-sample.ts";
+import { LOG_SAMPLE_INTERVAL } from "../../shared/config/log-sample.ts";
 import type { PatternId } from "../../shared/patterns.ts";
 import { ALTERNATIVES, type Alternative } from "./alternatives.ts";
 import type { Measured } from "./measure.ts";
@@ -216,7 +216,7 @@ function estimateWork(app: App, operations: readonly UsedOperation[]): Amounts {
     ? Math.min(workerRequests, ASSUMED.hubCallsPerDayMax * DAYS_A_MONTH)
     : 0;
   const objectRequests = taken("objectRequests") + hubCalls;
-  const logGb = (workerRequests / LOGGED_ONE_IN) * (LOGS.entryKb / MILLION);
+  const logGb = (workerRequests / LOG_SAMPLE_INTERVAL) * (LOGS.entryKb / MILLION);
   const redisRequests = monthly(({ takes }) => Math.ceil(takes.redisRequests ?? 0));
   const awakeHours =
     (monthly(({ takes }) => Math.sign(takes.sqlStatements ?? 0)) * NEON.sleepsAfterMinutes) / 60;

@@ -1,5 +1,5 @@
 import { describe, it } from "vitest";
-import { type SettingFault, unsetFault } from "../../shared/config/read-binding.ts";
+import { type SettingError, unsetSettingError } from "../../shared/config/read-binding.ts";
 import type { KnownValues, Source } from "./binding-values.ts";
 import { type Deployment, deploymentNotes, deploymentProblems } from "./preflight.ts";
 
@@ -22,12 +22,12 @@ const known = (
 ): KnownValues =>
   Object.fromEntries(Object.entries(values).map(([name, value]) => [name, { value, source }]));
 
-const malformedKeys = (sentence: string): SettingFault => ({
+const malformedKeys = (sentence: string): SettingError => ({
   kind: "malformed",
   name: "API_KEYS",
   sentence,
 });
-const problems = (change: Partial<Deployment>, faults: readonly SettingFault[] = []) =>
+const problems = (change: Partial<Deployment>, faults: readonly SettingError[] = []) =>
   deploymentProblems({ ...COMPLETE, ...change }, () => faults);
 
 const nodes = (...roles: readonly string[]) =>
@@ -114,7 +114,10 @@ describe("the preflight checks", () => {
   });
 
   it("report the Worker's own validation errors for the known values", ({ expect }) => {
-    const faults = [malformedKeys("API_KEYS is not valid JSON."), unsetFault("DATABASE_URL")];
+    const faults = [
+      malformedKeys("API_KEYS is not valid JSON."),
+      unsetSettingError("DATABASE_URL"),
+    ];
     expect(problems({ known: known({ API_KEYS: "{" }) }, faults)).toMatchObject([
       { what: "API_KEYS is not valid JSON." },
     ]);

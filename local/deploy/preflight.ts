@@ -8,7 +8,7 @@
 import * as z from "zod";
 import {
   jsonListSetting,
-  type SettingFault,
+  type SettingError,
   valueOrNull,
 } from "../../shared/config/read-binding.ts";
 import { readStores } from "../../shared/config/redis-stores.ts";
@@ -54,7 +54,7 @@ const LOCAL_HOSTS: readonly RegExp[] = [
 /** @param findFaults the Worker's own validation of its bindings, so that the messages match what callers would see */
 export function deploymentProblems(
   deployment: Deployment,
-  findFaults: (values: Readonly<Record<string, string>>) => readonly SettingFault[],
+  findFaults: (values: Readonly<Record<string, string>>) => readonly SettingError[],
 ): readonly Problem[] {
   return [
     ...missingSecrets(deployment),
@@ -213,7 +213,7 @@ function missingBindings({ env, bindings }: Deployment): readonly Problem[] {
 
 function malformedValues(
   deployment: Deployment,
-  findFaults: (values: Readonly<Record<string, string>>) => readonly SettingFault[],
+  findFaults: (values: Readonly<Record<string, string>>) => readonly SettingError[],
 ): readonly Problem[] {
   const { known } = deployment;
   return findFaults(toPlainValues(known)).flatMap((fault) => {

@@ -13,9 +13,9 @@ const BACKOFF_MS_MAX = 10_000;
  * Bypasses caches, because Next.js would otherwise bake the response into a prerendered page. A Worker with an old
  * compatibility date throws on this option, so it is set only where `Request` supports it.
  */
-const UNCACHED: RequestInit = /* @__PURE__ */ uncached();
+const NO_STORE_INIT: RequestInit = /* @__PURE__ */ buildNoStoreInit();
 
-function uncached(): RequestInit {
+function buildNoStoreInit(): RequestInit {
   try {
     return { cache: new Request("http://a", { cache: "no-store" }).cache };
   } catch {
@@ -40,7 +40,7 @@ export interface Timeout {
  *
  * @param isStream whether `signal` also aborts the body, which is read after this function returns
  */
-export async function exchange<Result>(
+export async function fetchWithTimeout<Result>(
   fetch: Fetch,
   url: string,
   init: RequestInit,
@@ -51,17 +51,17 @@ export async function exchange<Result>(
   const request = new AbortController();
   // `AbortSignal.timeout` would not keep a Node process alive.
   const timer = setTimeout(
-    () => request.abort(new Error(`no response within ${wholeMs(timeoutMs)} ms`)),
-    wholeMs(timeoutMs),
+    () => request.abort(new Error(`no response within ${toTimerDelayMs(timeoutMs)} ms`)),
+    toTimerDelayMs(timeoutMs),
   );
   const unlisten = onAbort(signal, () => request.abort(signal?.reason));
-  const stopped = new Promise<never>((_, reject) =>
+  const aborted = new Promise<never>((_, reject) =>
     onAbort(request.signal, () => reject(request.signal.reason)),
   );
   const fetchAndRead = async () =>
-    read(await fetch(url, { ...UNCACHED, ...init, signal: request.signal }));
+    read(await fetch(url, { ...NO_STORE_INIT, ...init, signal: request.signal }));
   try {
-    return await Promise.race([fetchAndRead(), stopped]);
+    return await Promise.race([fetchAndRead(), aborted]);
   } finally {
     clearTimeout(timer);
     if (!isStream) unlisten();
@@ -77,7 +77,7 @@ export async function pause(ms: number, signal?: AbortSignal): Promise<void> {
       unlisten();
       resolve();
     };
-    const timer = setTimeout(end, wholeMs(ms));
+    const timer = setTimeout(end, toTimerDelayMs(ms));
     const unlisten = onAbort(signal, end);
   });
 }
@@ -92,6 +92,6 @@ export function onAbort(signal: AbortSignal | undefined, listener: () => void): 
   return () => signal?.removeEventListener("abort", listener);
 }
 
-function wholeMs(ms: number): number {
+function toTimerDelayMs(ms: number): number {
   return Math.min(TIMER_MS_MAX, Math.max(0, Math.floor(ms))) || 0;
 }

@@ -8,7 +8,7 @@ import { errorCodeTable } from "../../local/package/error-code-table.ts";
 import { type ApiDocument, clientTypes } from "../../local/package/generate-client-types.ts";
 import { llmsText } from "../../local/package/llms-text.ts";
 import { replaceBlocks } from "../testing/program-edits.ts";
-import { isRaw, isRead, isSafeToRetry, isStream, takesKey } from "./routes.ts";
+import { isRaw, isRead, isSafeToRetry, isStream, takesIdempotencyKey } from "./routes.ts";
 
 const RENEW = "npx vitest run shared/client/api.test.ts --update";
 const CONTEXT = { waitUntil: () => undefined, passThroughOnException: () => undefined, props: {} };
@@ -62,7 +62,7 @@ describe("the client's description of the service", () => {
     const declared = all.filter(({ operation: { parameters = [] } }) =>
       parameters.some(({ name }) => name === "Idempotency-Key"),
     );
-    const known = all.filter(({ route }) => takesKey(route));
+    const known = all.filter(({ route }) => takesIdempotencyKey(route));
     expect(known.map(({ route }) => route)).toEqual(declared.map(({ route }) => route));
   });
 
@@ -78,7 +78,7 @@ describe("the client's description of the service", () => {
     expect,
   }) => {
     const posts = (await operations()).filter(({ route }) => route.startsWith("POST "));
-    const others = posts.filter(({ route }) => !isRead(route) && !takesKey(route));
+    const others = posts.filter(({ route }) => !isRead(route) && !takesIdempotencyKey(route));
     const repeated = others.filter(({ route }) => isSafeToRetry(route, {}));
     expect(repeated.map(({ route }) => route.replace(/^POST /, ""))).toEqual([
       "/cache-aside/loaded/{id}/heartbeat",

@@ -13,14 +13,14 @@
  */
 
 import { asRecord } from "../kernel/as-record.ts";
-import { backoffMs, exchange, type Fetch, pause, type Timeout } from "./abortable.ts";
+import { backoffMs, type Fetch, fetchWithTimeout, pause, type Timeout } from "./abortable.ts";
 import { badHeader, headerProblem } from "./header-check.ts";
 import {
-  ATTEMPT_MS_FIRST,
   ATTEMPTS_MAX,
   DEADLINE_MS_MAX,
-  SERVICE_MS_MAX,
-  TRAVEL_MS,
+  FIRST_ATTEMPT_TIMEOUT_MS,
+  SERVICE_DEADLINE_MS_MAX,
+  TRANSIT_MS,
   uploadMs,
 } from "./limits.ts";
 import type { Problem } from "./problem.ts";
@@ -70,12 +70,13 @@ async function callWithRetries(service: Service, route: Route, input: Input): Pr
   if (!(deadlineMs > 0)) return { error: invalidDeadline(request, deadlineMs) };
   const endsAtMs = service.clock() + request.waitMs + Math.min(deadlineMs, DEADLINE_MS_MAX);
   const mayRetry = isSafeToRetry(route, input.body);
-  const sendingMs = typeof request.body === "string" ? uploadMs(request.body.length) : 0;
+  const uploadTimeMs = typeof request.body === "string" ? uploadMs(request.body.length) : 0;
   let mayHaveApplied = false;
   for (let attempt = 0; ; attempt += 1) {
     const leftMs = endsAtMs - service.clock();
-    const growingMs = request.waitMs + sendingMs + ATTEMPT_MS_FIRST * 2 ** attempt;
-    const timeoutMs = mayRetry ? Math.min(leftMs, growingMs) : leftMs;
+    const attemptTimeoutMs =
+      request.waitMs + uploadTimeMs + FIRST_ATTEMPT_TIMEOUT_MS * 2 ** attempt;
+    const timeoutMs = mayRetry ? Math.min(leftMs, attemptTimeoutMs) : leftMs;
     const result = await send(service, request, { timeoutMs, signal });
     const { error } = result;
     if (!error) return result;
@@ -88,14 +89,17 @@ async function callWithRetries(service: Service, route: Route, input: Input): Pr
     const neededMs = pauseMs + request.waitMs + backoffMs(0);
     const isLast = attempt + 1 >= ATTEMPTS_MAX || neededMs >= endsAtMs - service.clock();
     // The cache is only an optimization, so its calls are retried only while another caller is loading the value.
-    const isUseless = !error.retryable || (route.includes("/loaded/") && error.code !== "deadline");
-    const isUnsafe = error.outcome === "applied" || (error.outcome === "unknown" && !mayRetry);
-    const isStale = input.failsOnContention && error.code === "contended" && !mayHaveApplied;
+    const isRetryPointless =
+      !error.retryable || (route.includes("/loaded/") && error.code !== "deadline");
+    const isRetryUnsafe = error.outcome === "applied" || (error.outcome === "unknown" && !mayRetry);
+    const isConditionStale =
+      input.failsOnContention && error.code === "contended" && !mayHaveApplied;
     const giveUp = () => {
       result.report?.();
       return { ...result, error: finalProblem(error, request, mayHaveApplied) };
     };
-    if (isLast || service.isFinal?.(error) || isUseless || isUnsafe || isStale) return giveUp();
+    if (isLast || service.isFinal?.(error) || isRetryPointless || isRetryUnsafe || isConditionStale)
+      return giveUp();
     await pause(pauseMs, signal);
     signal?.throwIfAborted();
     // The pause ends late if the event loop was blocked or the machine was asleep.
@@ -124,7 +128,7 @@ function invalidDeadline({ route, input }: ApiRequest, deadlineMs: number): Prob
 /**
  * Sends one attempt of a request.
  *
- * @param travelMs the part of the timeout that is reserved for network transit, so that the service's own error arrives
+ * @param transitMs the part of the timeout that is reserved for network transit, so that the service's own error arrives
  * in time
  * @throws the reason of `timeout.signal`, and the errors of Next.js
  */
@@ -132,14 +136,16 @@ export async function send(
   service: Pick<Service, "fetch" | "perform">,
   request: ApiRequest,
   timeout: Timeout,
-  travelMs: number = TRAVEL_MS,
+  transitMs: number = TRANSIT_MS,
 ): Promise<ApiResult> {
   const { url, method, body = null, headers, waitMs } = request;
   const invalid = headerProblem(headers);
   if (invalid) return { error: invalid };
   // A heartbeat may be sent after its lease has ended. The service rejects a deadline below 1.
   const timeMs = Math.max(1, timeout.timeoutMs - waitMs);
-  const serviceMs = Math.ceil(Math.min(SERVICE_MS_MAX, Math.max(timeMs - travelMs, timeMs * 0.75)));
+  const serviceMs = Math.ceil(
+    Math.min(SERVICE_DEADLINE_MS_MAX, Math.max(timeMs - transitMs, timeMs * 0.75)),
+  );
   if (service.perform) return service.perform(request, serviceMs, timeout.signal);
   const init = {
     method,
@@ -149,7 +155,7 @@ export async function send(
   } as const;
   const read = (response: Response) => readResponse(request, response);
   try {
-    return await exchange(service.fetch, url, init, read, timeout, isStream(request.route));
+    return await fetchWithTimeout(service.fetch, url, init, read, timeout, isStream(request.route));
   } catch (error) {
     timeout.signal?.throwIfAborted();
     // Next.js throws an error with a `digest` to signal that a page cannot be prerendered. It is not a request failure.
@@ -165,12 +171,12 @@ function finalProblem(
   mayHaveApplied: boolean,
 ): Problem {
   const isUnknown = mayHaveApplied && error.outcome !== "applied" && !error.neverApplied;
-  const isOlder = error.code === "no_such_endpoint" || error.code === "method_not_allowed";
+  const isUnsupported = error.code === "no_such_endpoint" || error.code === "method_not_allowed";
   return {
     ...error,
     ...(isUnknown && { outcome: "unknown" }),
     ...(idempotencyKey !== undefined && { idempotencyKey }),
-    ...(isOlder && {
+    ...(isUnsupported && {
       detail: `${new URL(url).origin} has no operation "${route}". Update the service, add the pattern to its tooling mount, or check the address.`,
     }),
   };

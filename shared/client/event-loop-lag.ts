@@ -6,7 +6,7 @@ import { pause } from "./abortable.ts";
 
 let hasWarned = false;
 
-export interface Holding {
+export interface RenewalContext {
   readonly clock: () => number;
   readonly signal: AbortSignal;
 }
@@ -15,17 +15,17 @@ export interface Holding {
  * Sleeps between two renewals, and returns how late it woke up. Logs a warning the first time that the delay puts the
  * lease at risk.
  *
- * @param heldMs how long the lease lasts without a renewal
+ * @param leaseMs how long the lease lasts without a renewal
  */
-export async function pauseHolding(
+export async function sleepUntilRenewal(
   ms: number,
-  { clock, signal }: Holding,
-  heldMs: number,
+  { clock, signal }: RenewalContext,
+  leaseMs: number,
 ): Promise<number> {
-  const dueMs = clock() + ms;
+  const dueAtMs = clock() + ms;
   await pause(ms, signal);
-  const lateMs = clock() - dueMs;
-  if (lateMs > heldMs / 3 && !hasWarned) {
+  const lateMs = clock() - dueAtMs;
+  if (lateMs > leaseMs / 3 && !hasWarned) {
     hasWarned = true;
     console.warn(
       `The event loop was blocked for ${Math.round(lateMs)} ms, so messages and locks may be lost. Compute in a worker thread, or raise visibilityMs or ttlMs.`,

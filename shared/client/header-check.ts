@@ -18,7 +18,7 @@ const OUTER_WHITESPACE = /^[\t\n\r ]+|[\t\n\r ]+$/g;
  */
 export function headerProblem(headers: Readonly<Record<string, unknown>>): Problem | undefined {
   for (const [name, value] of Object.entries(headers)) {
-    const message = findFault(name, value);
+    const message = validateHeader(name, value);
     if (message !== undefined) return badHeader({ at: `header.${name}`, message });
   }
   return undefined;
@@ -29,7 +29,7 @@ export function badHeader(error: { readonly at: string; readonly message: string
   return { code: "bad_header", status: 400, retryable: false, detail, errors: [error] };
 }
 
-function findFault(name: string, value: unknown): string | undefined {
+function validateHeader(name: string, value: unknown): string | undefined {
   if (!NAME.test(name)) return "is not a valid header name";
   // `buildRequest` turns NaN and Infinity into null. Sent as "null", all such idempotency keys would collide.
   if (value === null) return "must be a string, not null, NaN or Infinity";

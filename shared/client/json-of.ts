@@ -1,7 +1,7 @@
-type Same = string | number | boolean | null | undefined;
+type JsonPrimitive = string | number | boolean | null | undefined;
 
 /** Values that JSON cannot represent: they are omitted from objects, and become `null` in arrays. */
-type Nothing = undefined | symbol | ((...input: never) => unknown);
+type Unserializable = undefined | symbol | ((...input: never) => unknown);
 
 /**
  * The type of a value after a round trip through JSON: a `Date` becomes a string, and methods are dropped. A `bigint`
@@ -9,21 +9,25 @@ type Nothing = undefined | symbol | ((...input: never) => unknown);
  */
 export type JsonOf<Value> = unknown extends Value
   ? Value
-  : Value extends Same
+  : Value extends JsonPrimitive
     ? Value
     : Value extends { toJSON(...input: never): infer Written }
       ? JsonOf<Written>
-      : Value extends Nothing
+      : Value extends Unserializable
         ? undefined
         : Value extends bigint
           ? never
           : Value extends readonly unknown[]
-            ? { [At in keyof Value]: NullIfNothing<JsonOf<Value[At]>> }
+            ? { [At in keyof Value]: NullIfUndefined<JsonOf<Value[At]>> }
             : Value extends ReadonlyMap<unknown, unknown> | ReadonlySet<unknown>
               ? Record<string, never>
               : Value extends object
-                ? { [Name in keyof Value as KeptName<Name, Value[Name]>]: JsonOf<Value[Name]> }
+                ? { [Name in keyof Value as SerializedKey<Name, Value[Name]>]: JsonOf<Value[Name]> }
                 : Value;
 
-type NullIfNothing<Value> = Value extends undefined ? null : Value;
-type KeptName<Name, Value> = Name extends symbol ? never : [Value] extends [Nothing] ? never : Name;
+type NullIfUndefined<Value> = Value extends undefined ? null : Value;
+type SerializedKey<Name, Value> = Name extends symbol
+  ? never
+  : [Value] extends [Unserializable]
+    ? never
+    : Name;

@@ -14,13 +14,13 @@ export const DEADLINE_MS = 10_000;
 export const DEADLINE_MS_MAX = 50_000;
 export const ATTEMPTS_MAX = 6;
 /** Timeout of the first attempt. It doubles with each retry, so that a slow service can still respond. */
-export const ATTEMPT_MS_FIRST = 2_500;
+export const FIRST_ATTEMPT_TIMEOUT_MS = 2_500;
 /** Extra time for uploading a body of this length: a second per megabyte, and none for ordinary requests. */
 export const uploadMs = (characters: number): number => 100 * Math.floor(characters / 100_000);
 /** The largest `Kv-Deadline-Ms` that the service accepts. */
-export const SERVICE_MS_MAX = 10_000;
+export const SERVICE_DEADLINE_MS_MAX = 10_000;
 /** Time reserved for network transit, at most a quarter of the attempt. */
-export const TRAVEL_MS = 250;
+export const TRANSIT_MS = 250;
 /**
  * Maximum length of one header. Servers reject much longer headers, or close the connection, before the service sees
  * them.
@@ -37,12 +37,12 @@ export const REQUEST_TIMEOUT_MS = 10_000;
 /** Consecutive failed requests after which a time-limited wait for a lock gives up. */
 export const FAILURES_MAX = 6;
 /** A heartbeat is sent after a third of the remaining lease, so two may be lost. */
-export const BEATS_PER_LEASE = 3;
-export const BEAT_MS_MIN = 20;
+export const HEARTBEATS_PER_LEASE = 3;
+export const HEARTBEAT_INTERVAL_MS_MIN = 20;
 /** A heartbeat's timeout is at least this multiple of the last round trip. */
-export const ROUND_TRIPS_PER_BEAT = 2;
+export const HEARTBEAT_TIMEOUT_ROUND_TRIPS = 2;
 /** The minimum timeout for a release or a late heartbeat, which are worth sending even if the lease may have ended. */
-export const RESPONSE_MS_MIN = 1_000;
+export const RESPONSE_TIMEOUT_MS_MIN = 1_000;
 
 // Consumers
 
@@ -63,9 +63,9 @@ export const EXTENSIONS_PER_TIMEOUT = 3;
 
 // The cache
 
-export const CACHED_MS = 60_000;
+export const CACHE_TTL_MS = 60_000;
 /** The longest TTL that the service allows: 366 days. */
-export const CACHED_MS_MAX = 31_622_400_000;
+export const CACHE_TTL_MS_MAX = 31_622_400_000;
 /** The most ids that one invalidation request accepts. */
 export const FORGET_BATCH_MAX = 1_000;
 /** Limits on the local copies that an isolate holds for reads with `maxStaleMs`. */
@@ -80,19 +80,19 @@ export const LOCAL_COPIES_MAX = 5_000;
  */
 export const DEFINITION_TTL_MS = 60_000;
 /** The longest that refreshing a definition may delay a call. A failed refresh is retried after `REFRESH_RETRY_MS`. */
-export const REFRESH_MS = 1_000;
+export const REFRESH_TIMEOUT_MS = 1_000;
 export const REFRESH_RETRY_MS = 10_000;
 export const DEFINITIONS_MAX = 1_000;
 /** How long a fail-open limiter waits for the service, beyond the time that its calls usually take. */
 export const FAIL_OPEN_MS = 1_000;
-export const UPDATES_MAX = 50;
+export const UPDATE_ATTEMPTS_MAX = 50;
 /** Added to the maximum backoff of `update` after each attempt. */
 export const UPDATE_PAUSE_STEP_MS = 10;
 /**
  * For a distant store, the maximum backoff of `update` is the duration of its read multiplied by this factor (about two
  * attempts), up to `UPDATE_PAUSE_MS_MAX`.
  */
-export const UPDATE_PAUSE_READS = 6;
+export const UPDATE_PAUSE_READ_MULTIPLIER = 6;
 export const UPDATE_PAUSE_MS_MAX = 2_000;
 /** The longest wait for a change that the service allows. */
 export const WATCH_WAIT_MS = 50_000;

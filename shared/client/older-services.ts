@@ -6,7 +6,7 @@
 import type { Problem } from "./problem.ts";
 
 /** The error code with which a service rejects each feature that it lacks. */
-const REJECTIONS = {
+const UNSUPPORTED_ERROR_CODES = {
   /** 0.1.0: its first two releases have no endpoints for `kv.cached`. */
   cachedValues: "no_such_endpoint",
   /** 0.1.0 does not accept `token` when reading a cached value, and waits within the request. */
@@ -22,11 +22,11 @@ const REJECTIONS = {
 } as const;
 
 /** Whether a request that used the feature may have failed because the service is too old. If so, retry without it. */
-export function mayLack(
-  feature: keyof typeof REJECTIONS,
+export function mayBeUnsupported(
+  feature: keyof typeof UNSUPPORTED_ERROR_CODES,
   error: Pick<Problem, "code"> | undefined,
 ): boolean {
-  return error?.code === REJECTIONS[feature];
+  return error?.code === UNSUPPORTED_ERROR_CODES[feature];
 }
 
 /** 0.1.0 has no `failedOpen` field, and reports only in a header that it allowed a check without its store. */
@@ -35,6 +35,6 @@ export function hasFailOpenHeader(headers: { get(name: string): string | null } 
 }
 
 /** 0.2.0 has no `missingSetting` field. Its errors and alerts name the setting only in their `detail`, with these words. */
-export function missingSettingIn(detail: string): string | undefined {
+export function parseMissingSetting(detail: string): string | undefined {
   return /(?:^|\. )(\w+) is not set\./.exec(detail)?.[1];
 }

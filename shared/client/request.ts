@@ -5,7 +5,7 @@
 import { asRecord } from "../kernel/as-record.ts";
 import { jsonValue, toJson } from "../kernel/json/opaque-values.ts";
 import { newId } from "./new-id.ts";
-import { isRaw, type Route, takesKey } from "./routes.ts";
+import { isRaw, type Route, takesIdempotencyKey } from "./routes.ts";
 
 /** Undefined values are omitted from the request. */
 type Values = Readonly<Record<string, unknown>>;
@@ -56,7 +56,7 @@ export interface ApiRequest {
  * The prefix of an idempotency key that the service retains for only a minute. By then the client has sent its last
  * retry.
  */
-const MINUTE_KEY = "kv-minute-";
+const MINUTE_KEY_PREFIX = "kv-minute-";
 
 const PARAMETER = /{(\w+)}/g;
 /** Segments that URL parsers remove, which would address a different resource, or that cannot be encoded. */
@@ -80,8 +80,8 @@ export function buildRequest(
   const pathname = template.replace(PARAMETER, (_, name) => encodeURIComponent(`${path[name]}`));
   const search = input.query ? buildSearch(query) : "";
   const isJson = body !== undefined && !isRaw(route.replace("PUT", "GET"));
-  const idempotencyKey = takesKey(route)
-    ? (input.idempotencyKey ?? MINUTE_KEY + newId())
+  const idempotencyKey = takesIdempotencyKey(route)
+    ? (input.idempotencyKey ?? MINUTE_KEY_PREFIX + newId())
     : undefined;
   return {
     route,

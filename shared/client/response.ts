@@ -23,24 +23,24 @@ export interface ResponseLike extends Pick<Response, "ok" | "arrayBuffer"> {
 
 export async function readResponse(request: ApiRequest, response: Response): Promise<ApiResult> {
   const { ok, status, headers } = response;
-  const isOurs = headers.has("Kv-Request-Id");
+  const isFromService = headers.has("Kv-Request-Id");
   // A captive portal's sign-in page has status 200, and must not be mistaken for a value.
-  const isPage = !isOurs && /html/.test(`${headers.get("Content-Type")}`);
-  if (isRaw(request.route) && ((ok && !isPage) || status === 304)) {
-    const isWhole = status === 304 || isStream(request.route);
+  const isForeignPage = !isFromService && /html/.test(`${headers.get("Content-Type")}`);
+  if (isRaw(request.route) && ((ok && !isForeignPage) || status === 304)) {
+    const isPassedThrough = status === 304 || isStream(request.route);
     // Read the body now, so that a broken connection is detected here and the request is retried.
-    const data = isWhole ? response : new Response(await response.arrayBuffer(), response);
+    const data = isPassedThrough ? response : new Response(await response.arrayBuffer(), response);
     return { data, response: data };
   }
   if (status === 204 || status === 304) return { data: undefined, response };
   const text = await response.text();
-  if (!ok && !isOurs && isSameZoneError(text))
-    return { error: sameZone(request, status), response };
+  if (!ok && !isFromService && isSameZoneError(text))
+    return { error: sameZoneProblem(request, status), response };
   const body = tryParseJson(text);
   const isProblem = !ok && asRecord(body)["retryable"] !== undefined;
   if (isProblem) return { error: body as Problem, response };
   // Some error statuses carry data rather than a problem, such as a limiter's decision or a readiness report.
-  const isData = body !== undefined && (ok || isOurs);
+  const isData = body !== undefined && (ok || isFromService);
   return isData
     ? { data: body, response }
     : { error: foreignResponse(request, response, text), response };
@@ -52,7 +52,7 @@ const ADVICE =
 /** Builds the error for a request that got no response in time. */
 export function noResponse(request: ApiRequest, error: unknown): ApiResult {
   return {
-    error: ownProblem(request, {
+    error: toClientProblem(request, {
       code: "no_answer",
       status: 0,
       retryable: true,
@@ -79,15 +79,16 @@ function foreignResponse(
   { status, headers, type }: Response,
   text: string,
 ): Problem {
-  const to = headers.get("Location") ?? (type === "opaqueredirect" && "a hidden address");
+  const redirectTarget =
+    headers.get("Location") ?? (type === "opaqueredirect" && "a hidden address");
   const excerpt = /<title>\s*([^<]*?)\s*</i.exec(text)?.[1] ?? text.slice(0, 80);
-  return ownProblem(request, {
+  return toClientProblem(request, {
     code: "not_the_service",
     status,
     retryable: status >= 500 || status === 429,
     retryAfterMs: Number(headers.get("Retry-After")) * 1_000 || 0,
-    detail: to
-      ? `redirects to ${to}. Use that address, or sign in there.`
+    detail: redirectTarget
+      ? `redirects to ${redirectTarget}. Use that address, or sign in there.`
       : `responded with status ${status} and ${headers.get("Content-Type") ?? "no readable content"}, which is not a response of this service: "${excerpt}". ${ADVICE}`,
   });
 }
@@ -96,13 +97,13 @@ function foreignResponse(
  * Builds the error for a request that Cloudflare rejected because the service is in the caller's own zone. The request
  * never reached the service, so the error has no `outcome`.
  */
-function sameZone({ url }: ApiRequest, status: number): Problem<ClientCode> {
+function sameZoneProblem({ url }: ApiRequest, status: number): Problem<ClientCode> {
   const detail = `${new URL(url).origin} was not reached. ${SAME_ZONE_ADVICE}`;
   return { code: "not_the_service", status, retryable: false, detail };
 }
 
 /** @param problem its `detail` continues a sentence that starts with the service's origin */
-function ownProblem({ url, route }: ApiRequest, problem: Problem<ClientCode>): Problem {
+function toClientProblem({ url, route }: ApiRequest, problem: Problem<ClientCode>): Problem {
   return {
     ...problem,
     detail: `${new URL(url).origin} ${problem.detail}`,
@@ -110,10 +111,10 @@ function ownProblem({ url, route }: ApiRequest, problem: Problem<ClientCode>): P
   };
 }
 
-export function tryParseJson(text: string, otherwise?: string): unknown {
+export function tryParseJson(text: string, fallback?: string): unknown {
   try {
     return JSON.parse(text);
   } catch {
-    return otherwise;
+    return fallback;
   }
 }

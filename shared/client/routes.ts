@@ -10,7 +10,7 @@ import type { Operations } from "./api.ts";
 export type Route = keyof Operations;
 
 /** Writes that take an `Idempotency-Key`: a retry with the same key is applied once and gets the first response. */
-const TAKES_KEY: ReadonlySet<string> = new Set<Route>([
+const IDEMPOTENCY_KEY_ROUTES: ReadonlySet<string> = new Set<Route>([
   "PUT /bloom-sstable/stores/{store}/keys/{key}",
   "DELETE /bloom-sstable/stores/{store}/keys/{key}",
   "POST /bloom-sstable/stores/{store}/keys/{key}/increment",
@@ -34,7 +34,7 @@ const TAKES_KEY: ReadonlySet<string> = new Set<Route>([
 ]);
 
 /** Reads that use POST because they need a body. */
-const READING_POSTS: ReadonlySet<string> = new Set<Route>([
+const READ_ONLY_POSTS: ReadonlySet<string> = new Set<Route>([
   "POST /bloom-sstable/stores/{store}/mget",
   "POST /cache-aside/mget",
   "POST /coordinator-ring/mget",
@@ -78,9 +78,9 @@ const RAW_READS: ReadonlySet<string> = new Set<Route>([
   EVENT_STREAM,
 ]);
 
-export const takesKey = (route: string): boolean => TAKES_KEY.has(route);
+export const takesIdempotencyKey = (route: string): boolean => IDEMPOTENCY_KEY_ROUTES.has(route);
 export const isRead = (route: string): boolean =>
-  route.startsWith("GET ") || READING_POSTS.has(route);
+  route.startsWith("GET ") || READ_ONLY_POSTS.has(route);
 export const isRaw = (route: string): boolean => RAW_READS.has(route);
 export const isStream = (route: string): boolean => route === EVENT_STREAM;
 
@@ -88,7 +88,7 @@ export const isStream = (route: string): boolean => route === EVENT_STREAM;
 export function isSafeToRetry(route: string, body: unknown): boolean {
   return (
     isRead(route) ||
-    takesKey(route) ||
+    takesIdempotencyKey(route) ||
     route.startsWith("PUT ") ||
     IDEMPOTENT_POSTS.has(route) ||
     // The lock service recognizes a retry by its `requestId`.

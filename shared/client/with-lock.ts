@@ -7,17 +7,17 @@ import { BrandedError } from "../kernel/isolate-wide.ts";
 import { backoffMs, type Fetch, onAbort, pause, type Timeout } from "./abortable.ts";
 import type { Operations } from "./api.ts";
 import { badPath, call, type Service, send } from "./call.ts";
-import { pauseHolding } from "./event-loop-lag.ts";
+import { sleepUntilRenewal } from "./event-loop-lag.ts";
 import type { HeartbeatThread } from "./heartbeat-thread.ts";
 import {
-  BEAT_MS_MIN,
-  BEATS_PER_LEASE,
   FAILURES_MAX,
+  HEARTBEAT_INTERVAL_MS_MIN,
+  HEARTBEAT_TIMEOUT_ROUND_TRIPS,
+  HEARTBEATS_PER_LEASE,
   LEASE_MS,
   LOCK_WAIT_MS,
   REQUEST_TIMEOUT_MS,
-  RESPONSE_MS_MIN,
-  ROUND_TRIPS_PER_BEAT,
+  RESPONSE_TIMEOUT_MS_MIN,
 } from "./limits.ts";
 import { isEmptyList, roundDurations } from "./methods/options.ts";
 import { storedName } from "./methods/stored-name.ts";
@@ -56,21 +56,21 @@ export function withLock<Result>(
   limitMs?: number,
 ): Promise<Result> {
   const workSignal = limitMs === undefined ? params.signal : undefined;
-  return hold(service, params, work, { limitMs, workSignal });
+  return acquireAndRun(service, params, work, { limitMs, workSignal });
 }
 
-interface Holding {
+interface HoldOptions {
   /** The maximum total wait for the lock. */
   readonly limitMs: number | undefined;
   /** Aborts the signal of the work. */
   readonly workSignal: AbortSignal | undefined;
 }
 
-async function hold<Result>(
+async function acquireAndRun<Result>(
   service: LockService,
   params: ClientLockOptions,
   work: (held: HeldLock) => Result | Promise<Result>,
-  { limitMs, workSignal }: Holding,
+  { limitMs, workSignal }: HoldOptions,
 ): Promise<Result> {
   checkOptions("lock", params, [
     "space",
@@ -98,24 +98,27 @@ async function hold<Result>(
   );
   const { lease, fence, redisKeys } = granted.data;
   const path = { space, name: names[0] };
-  const over = new AbortController();
+  const workEnded = new AbortController();
   /** Controls the signal that `work` receives. */
-  const stop = new AbortController();
-  const unlisten = forwardAbort(workSignal, stop);
+  const workController = new AbortController();
+  const unlisten = forwardAbort(workSignal, workController);
   const body = { lease, ttlMs };
-  const heartbeats = sendHeartbeats(service, granted, { path, body, signal: over.signal }, (why) =>
-    stop.abort(new LockLost(`The lock is lost: ${why}.`)),
+  const heartbeats = sendHeartbeats(
+    service,
+    granted,
+    { path, body, signal: workEnded.signal },
+    (reason) => workController.abort(new LockLost(`The lock is lost: ${reason}.`)),
   );
   try {
     const proof = `${path.space}/${path.name}/${fence}`;
-    const { signal } = stop;
+    const { signal } = workController;
     const lock = lockWithin(signal);
     return await work({ fence, proof, redisKey: `${redisKeys[0]}`, signal, lock });
   } finally {
-    over.abort();
+    workEnded.abort();
     unlisten();
     const leftMs = (await heartbeats) - service.clock();
-    const deadlineMs = Math.max(RESPONSE_MS_MIN, leftMs);
+    const deadlineMs = Math.max(RESPONSE_TIMEOUT_MS_MIN, leftMs);
     await call({ ...service, deadlineMs }, `POST ${LOCK}/release`, { path, body: { lease } });
   }
 }
@@ -131,10 +134,13 @@ function nestedLock(
     { space = outer.space, waitMs = Infinity, signal, ...options } = {},
   ) => {
     const waiting = new AbortController();
-    const listeners = [outer.signal, signal].map((one) => forwardAbort(one, waiting));
+    const listeners = [outer.signal, signal].map((source) => forwardAbort(source, waiting));
     const params = { ...options, space, name, owner: outer.owner, signal: waiting.signal };
     try {
-      return await hold(service, params, work, { limitMs: waitMs, workSignal: outer.signal });
+      return await acquireAndRun(service, params, work, {
+        limitMs: waitMs,
+        workSignal: outer.signal,
+      });
     } finally {
       for (const unlisten of listeners) unlisten();
     }
@@ -276,9 +282,10 @@ async function acquireLease(
     failures = code === "held" ? 0 : failures + 1;
     // A lost response may have granted the lock, so a failed request is retried even after the wait has run out.
     const retryBudgetMs = leftMs() + (failures && REQUEST_TIMEOUT_MS);
-    const isOver = retryBudgetMs <= 0 || (limitMs !== undefined && failures >= FAILURES_MAX);
+    const shouldGiveUp = retryBudgetMs <= 0 || (limitMs !== undefined && failures >= FAILURES_MAX);
     const isFinished = code === "request_finished";
-    if (isOver || !(retryable || isFinished)) throw new LockRefused(code, detail, result.error);
+    if (shouldGiveUp || !(retryable || isFinished))
+      throw new LockRefused(code, detail, result.error);
     if (isFinished) requestId = newId();
     const pauseMs = failures && service.random() * backoffMs(failures);
     await pause(Math.min(retryBudgetMs, Math.max(retryAfterMs, pauseMs)), signal);
@@ -292,18 +299,18 @@ interface Heartbeat extends Input {
 }
 
 /**
- * Sends heartbeats until their signal is aborted, or calls `lose` once the lease may have ended. Returns the time at
+ * Sends heartbeats until their signal is aborted, or calls `onLost` once the lease may have ended. Returns the time at
  * which the lease ends. It never rejects, because it is not awaited until the work has finished.
  */
 async function sendHeartbeats(
   service: LockService,
   granted: LeaseResult,
   input: Heartbeat,
-  lose: (why: string) => void,
+  onLost: (reason: string) => void,
 ): Promise<number> {
   const { clock, heartbeatThread } = service;
   const { lease, ttlMs } = input.body;
-  const over = input.signal;
+  const workEnded = input.signal;
   const heartbeat: LockRequest = [`POST ${LOCK}/heartbeat`, input];
   let { data, endsAtMs } = granted;
   const leftMs = () => endsAtMs - clock();
@@ -311,21 +318,24 @@ async function sendHeartbeats(
   // already gone on arrival.
   let roundTripMs = Math.min(granted.tookMs, Math.max(0, ttlMs - leftMs()));
   try {
-    while (!over.aborted) {
+    while (!workEnded.aborted) {
       // The response has to arrive before the lease ends, so a distant caller renews earlier.
       const spareMs = leftMs() - roundTripMs;
-      const beatMs = Math.min(leftMs(), Math.max(BEAT_MS_MIN, spareMs / BEATS_PER_LEASE));
+      const intervalMs = Math.min(
+        leftMs(),
+        Math.max(HEARTBEAT_INTERVAL_MS_MIN, spareMs / HEARTBEATS_PER_LEASE),
+      );
       const hasHeartbeatThread = heartbeatThread?.(lease, ttlMs, ...heartbeat) ?? false;
-      const lateMs = await pauseHolding(beatMs, { clock, signal: over }, ttlMs);
-      if (over.aborted) break;
+      const lateMs = await sleepUntilRenewal(intervalMs, { clock, signal: workEnded }, ttlMs);
+      if (workEnded.aborted) break;
       // The heartbeat thread may have renewed the lease while this thread was blocked, so only the service can confirm
       // when it ends.
-      const isUncertain = hasHeartbeatThread && lateMs > beatMs;
+      const isUncertain = hasHeartbeatThread && lateMs > intervalMs;
       // The timeout stays within the lease, and is short enough that a hung heartbeat leaves time for the next one.
-      const expectedMs = Math.max(beatMs, ROUND_TRIPS_PER_BEAT * roundTripMs);
-      const timeoutMs = isUncertain ? RESPONSE_MS_MIN : Math.min(leftMs(), expectedMs);
+      const expectedMs = Math.max(intervalMs, HEARTBEAT_TIMEOUT_ROUND_TRIPS * roundTripMs);
+      const timeoutMs = isUncertain ? RESPONSE_TIMEOUT_MS_MIN : Math.min(leftMs(), expectedMs);
       // Reserve no time for transit: a late renewal is worth more than a timely error.
-      const result = await sendOnce(service, heartbeat, { timeoutMs, signal: over }, 0);
+      const result = await sendOnce(service, heartbeat, { timeoutMs, signal: workEnded }, 0);
       if (!result.error) {
         data = result.data;
         roundTripMs = result.tookMs;
@@ -334,15 +344,15 @@ async function sendHeartbeats(
       if (result.error?.status === 409 || leftMs() <= 0) {
         // Detect whether `maxHoldMs` was reached. The last lease ends slightly before that limit to allow for clock
         // drift, hence the tolerance.
-        const beyondMs = data.holdDeadlineInMs - data.expiresInMs;
-        const isLimit = leftMs() <= 0 && beyondMs < ttlMs / 50 + 5;
-        lose(isLimit ? "it was held for maxHoldMs" : "its lease expired or was ended");
+        const holdTimeAfterLeaseMs = data.holdDeadlineInMs - data.expiresInMs;
+        const reachedMaxHold = leftMs() <= 0 && holdTimeAfterLeaseMs < ttlMs / 50 + 5;
+        onLost(reachedMaxHold ? "it was held for maxHoldMs" : "its lease expired or was ended");
         break;
       }
     }
   } catch {
     // Usually this is the abort from work that finished during a heartbeat.
-    if (!over.aborted) lose("its heartbeat failed");
+    if (!workEnded.aborted) onLost("its heartbeat failed");
   } finally {
     heartbeatThread?.(lease, 0, ...heartbeat);
   }
@@ -371,13 +381,13 @@ async function sendOnce(
   service: LockService,
   [route, input]: LockRequest,
   { timeoutMs, signal }: Timeout,
-  travelMs?: number,
+  transitMs?: number,
 ): Promise<LeaseResult> {
   const sentAtMs = service.clock();
   const request = buildRequest(service, route, input);
   const work = async () =>
     request
-      ? send(service, request, { timeoutMs: request.waitMs + timeoutMs, signal }, travelMs)
+      ? send(service, request, { timeoutMs: request.waitMs + timeoutMs, signal }, transitMs)
       : badPath(route, input);
   const { data, error } = await (service.trace?.(route, work) ?? work());
   const lease = (data ?? {}) as LeaseResult["data"];

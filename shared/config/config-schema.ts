@@ -6,7 +6,7 @@
 import * as z from "zod";
 import { isOrigin, parseOrigins } from "./origins.ts";
 import { Instance, isUniqueBy } from "./redis-stores.ts";
-import { isKeyScope, isMixed, type KeyScope, SCOPES } from "./scopes-and-tenants.ts";
+import { hasMixedScopes, isKeyScope, type KeyScope, SCOPES } from "./scopes-and-tenants.ts";
 
 const Sha256 = z
   .string("it must be a string")
@@ -20,7 +20,10 @@ const Scopes = z
     ),
   )
   .min(1)
-  .refine((scopes) => !isMixed(scopes), "either all scopes of a key must name a pattern, or none");
+  .refine(
+    (scopes) => !hasMixedScopes(scopes),
+    "either all scopes of a key must name a pattern, or none",
+  );
 
 /**
  * Unknown fields are normally ignored. A `pattern` or `patterns` field is rejected, because its author would wrongly

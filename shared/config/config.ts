@@ -16,19 +16,19 @@ import {
   type Bindings,
   jsonListSetting,
   jsonSetting,
-  optionalFault,
-  requiredFault,
+  optionalSettingError,
+  requiredSettingError,
   type Setting,
-  type SettingFault,
+  type SettingError,
   textListSetting,
   textSetting,
   valueOrNull,
 } from "./read-binding.ts";
 import {
-  type ReadStores,
+  type ParsedStoresConfig,
   readStores,
   type StoresConfig,
-  type StoresFaults,
+  type StoresConfigErrors,
 } from "./redis-stores.ts";
 import { readCookieDomain, SESSION_SECRETS, type SessionSecret } from "./session-settings.ts";
 import { type LimitStoreChoice, readLimitStore } from "./store-choice.ts";
@@ -37,7 +37,9 @@ import { type Webhook, Webhooks } from "./webhooks.ts";
 /** Whether a deployment survives the loss of a Redis database: `replicated` needs both REDIS_NODES and REDIS_SHARDS. */
 export type Durability = "replicated" | "single-database";
 
-export interface Config extends StoresConfig, Pick<ReadStores, "isWithoutRedis" | "lockStore"> {
+export interface Config
+  extends StoresConfig,
+    Pick<ParsedStoresConfig, "isWithoutRedis" | "lockStore"> {
   readonly apiKeys: z.output<typeof ApiKeys> | null;
   readonly databaseUrl: string | null;
   /** Origins that CORS allows. `*` allows any origin. */
@@ -52,30 +54,30 @@ export interface Config extends StoresConfig, Pick<ReadStores, "isWithoutRedis" 
   /** Endpoints to which line-streams delivers messages. */
   readonly webhooks: readonly Webhook[];
   readonly durability: Durability;
-  readonly faults: ConfigFaults;
+  readonly faults: ConfigErrors;
 }
 
 /** The reason why each setting is unusable, or null if it is usable. */
-export interface ConfigFaults extends StoresFaults {
-  readonly apiKeys: SettingFault | null;
-  readonly postgres: SettingFault | null;
-  readonly corsOrigins: SettingFault | null;
-  readonly sessionSecrets: SettingFault | null;
-  readonly sessionOrigins: SettingFault | null;
-  readonly webhooks: SettingFault | null;
+export interface ConfigErrors extends StoresConfigErrors {
+  readonly apiKeys: SettingError | null;
+  readonly postgres: SettingError | null;
+  readonly corsOrigins: SettingError | null;
+  readonly sessionSecrets: SettingError | null;
+  readonly sessionOrigins: SettingError | null;
+  readonly webhooks: SettingError | null;
 }
 
 /** Lists every unusable setting, whether or not the deployment needs it. */
-export function settingFaults({
+export function listSettingErrors({
   faults,
   limitStore,
   lockStore,
   cookieDomain,
-}: Config): SettingFault[] {
+}: Config): SettingError[] {
   const choices = [limitStore, lockStore, cookieDomain].map((choice) =>
     choice?.kind === "malformed" ? choice : null,
   );
-  return [...Object.values<SettingFault | null>({ ...faults }), ...choices].filter(
+  return [...Object.values<SettingError | null>({ ...faults }), ...choices].filter(
     (fault) => fault !== null,
   );
 }
@@ -102,12 +104,12 @@ export function readConfig(env: Bindings): Config {
     durability: isReplicated ? "replicated" : "single-database",
     faults: {
       ...faults,
-      apiKeys: requiredFault(apiKeys),
-      postgres: requiredFault(databaseUrl),
-      corsOrigins: optionalFault(corsOrigins),
-      sessionSecrets: requiredFault(sessionSecrets),
-      sessionOrigins: optionalFault(sessionOrigins),
-      webhooks: optionalFault(webhooks),
+      apiKeys: requiredSettingError(apiKeys),
+      postgres: requiredSettingError(databaseUrl),
+      corsOrigins: optionalSettingError(corsOrigins),
+      sessionSecrets: requiredSettingError(sessionSecrets),
+      sessionOrigins: optionalSettingError(sessionOrigins),
+      webhooks: optionalSettingError(webhooks),
     },
   };
 }

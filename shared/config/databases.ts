@@ -3,7 +3,7 @@
  * Maps a deployment's nodes and shards to Redis databases. Without REDIS_NODES and REDIS_SHARDS, the nodes and shards
  * are logical: they share the main database and use different keys.
  */
-import type { StoresConfig, StoresFaults } from "./redis-stores.ts";
+import type { StoresConfig, StoresConfigErrors } from "./redis-stores.ts";
 
 /** A Redis database. Its name appears in health reports, fault rules and logs. */
 export interface NamedDatabase {
@@ -13,12 +13,12 @@ export interface NamedDatabase {
   readonly isReplica: boolean;
 }
 
-const MAIN = "redis";
+const MAIN_DATABASE = "redis";
 
 /** Lists all configured Redis databases: `redis`, `node/…`, `shard/…/primary`, `shard/…/replica/…`. */
 export function redisDatabases({ redis, redisNodes, redisShards }: StoresConfig): NamedDatabase[] {
   return [
-    ...(redis === null ? [] : [{ name: MAIN, ...redis, isReplica: false }]),
+    ...(redis === null ? [] : [{ name: MAIN_DATABASE, ...redis, isReplica: false }]),
     ...(redisNodes ?? []).map(({ id, url, token }) => ({
       name: `node/${id}`,
       url,
@@ -37,8 +37,8 @@ export function redisDatabases({ redis, redisNodes, redisShards }: StoresConfig)
   ];
 }
 
-interface Nodes extends StoresConfig {
-  readonly faults: StoresFaults;
+interface StoresWithErrors extends StoresConfig {
+  readonly faults: StoresConfigErrors;
 }
 
 /** One of several peer Redis nodes. Every key on a node contains the node's ID (see `storeKey`). */
@@ -50,10 +50,10 @@ export interface StoreNode {
 }
 
 const LOGICAL_NODES: readonly StoreNode[] = [
-  { id: "node-1", role: "voter", database: MAIN },
-  { id: "node-2", role: "voter", database: MAIN },
-  { id: "node-3", role: "voter", database: MAIN },
-  { id: "node-4", role: "spare", database: MAIN },
+  { id: "node-1", role: "voter", database: MAIN_DATABASE },
+  { id: "node-2", role: "voter", database: MAIN_DATABASE },
+  { id: "node-3", role: "voter", database: MAIN_DATABASE },
+  { id: "node-4", role: "spare", database: MAIN_DATABASE },
 ];
 
 /**
@@ -63,7 +63,7 @@ const LOGICAL_NODES: readonly StoreNode[] = [
 export function storeNodes({
   redisNodes,
   faults,
-}: Pick<Nodes, "redisNodes" | "faults">): readonly StoreNode[] | null {
+}: Pick<StoresWithErrors, "redisNodes" | "faults">): readonly StoreNode[] | null {
   if (faults.redisNodes !== null) return null;
   if (redisNodes === null) return LOGICAL_NODES;
   return redisNodes.map(({ id, role }) => ({ id, role, database: `node/${id}` }));
@@ -78,14 +78,14 @@ export interface StoreShard {
 }
 
 const LOGICAL_SHARDS: readonly StoreShard[] = ["shard-1", "shard-2", "shard-3", "shard-4"].map(
-  (id) => ({ id, primary: MAIN, replicas: [] }),
+  (id) => ({ id, primary: MAIN_DATABASE, replicas: [] }),
 );
 
 /** Returns the shards, or null if REDIS_SHARDS is set but unusable. */
 export function storeShards({
   redisShards,
   faults,
-}: Pick<Nodes, "redisShards" | "faults">): readonly StoreShard[] | null {
+}: Pick<StoresWithErrors, "redisShards" | "faults">): readonly StoreShard[] | null {
   if (faults.redisShards !== null) return null;
   if (redisShards === null) return LOGICAL_SHARDS;
   return redisShards.map(({ id, replicas }) => ({
@@ -114,20 +114,20 @@ export function duplicateDatabaseWarnings({ redisNodes, redisShards }: StoresCon
     ...replicas.map((replica) => ({ id: `${replica.id} of ${id}`, url: replica.url })),
   ]);
   return [
-    ...duplicates(redisNodes ?? []).map(
+    ...findDuplicateIds(redisNodes ?? []).map(
       (ids) =>
         `REDIS_NODES lists the same database for ${ids}. coordinator-ring, quorum-consistency and distributed-lock may not survive the loss of that database. Give each node its own: see docs/deploying.md.`,
     ),
-    ...duplicates(servers).map(
+    ...findDuplicateIds(servers).map(
       (ids) =>
         `REDIS_SHARDS lists the same database for ${ids}. They share its capacity, and are lost with it. Give each its own: see docs/deploying.md.`,
     ),
   ];
 }
 
-function duplicates(listed: readonly ListedDatabase[]): string[] {
+function findDuplicateIds(databases: readonly ListedDatabase[]): string[] {
   const groups = new Map<string, string[]>();
-  for (const { id, url } of listed) {
+  for (const { id, url } of databases) {
     const address = normalizeUrl(url);
     groups.set(address, [...(groups.get(address) ?? []), id]);
   }

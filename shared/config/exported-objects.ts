@@ -14,9 +14,9 @@ const registeredClasses = /* @__PURE__ */ isolateWide(
   () => new Map<string, () => unknown>(),
 );
 
-/** @param find returns the Worker's export named `className` */
-export function registerClass(className: string, find: () => unknown): void {
-  registeredClasses.set(className, find);
+/** @param getExport returns the Worker's export named `className` */
+export function registerClass(className: string, getExport: () => unknown): void {
+  registeredClasses.set(className, getExport);
 }
 
 /**
@@ -24,9 +24,9 @@ export function registerClass(className: string, find: () => unknown): void {
  * class and declares storage for it.
  */
 export function exportedNamespace<Namespace>(binding: string): Namespace | undefined {
-  const found = registeredClasses.get(toClassName(binding))?.();
+  const exportedValue = registeredClasses.get(toClassName(binding))?.();
   // A class that wrangler.toml does not declare is also exported, but not as a namespace.
-  return "getByName" in asRecord(found) ? (found as Namespace) : undefined;
+  return "getByName" in asRecord(exportedValue) ? (exportedValue as Namespace) : undefined;
 }
 
 /** Converts a binding name to its class name: `LOCK_SERVER` becomes `LockServer`. */

@@ -7,8 +7,11 @@ import { type Bindings, type Setting, textRule, textSetting } from "./read-bindi
 
 const REGIONS = "wnam|enam|sam|weur|eeur|apac|apac-ne|apac-se|oc|afr|me";
 
-const HINT = textRule({ form: new RegExp(`^(?:${REGIONS})$`), message: `it must be ${REGIONS}` });
+const LOCATION_HINT_RULE = textRule({
+  form: new RegExp(`^(?:${REGIONS})$`),
+  message: `it must be ${REGIONS}`,
+});
 
 export function readLocationHint(env: Bindings): Setting<string> {
-  return textSetting(env, "LOCATION_HINT", HINT);
+  return textSetting(env, "LOCATION_HINT", LOCATION_HINT_RULE);
 }

@@ -1,2 +1,2 @@
 /** Only one in this many successful requests is logged, because Cloudflare bills logs by size. */
-export const LOGGED_ONE_IN = 1_000;
+export const LOG_SAMPLE_INTERVAL = 1_000;

@@ -7,24 +7,24 @@
 import { PLAIN_NAME, PLAIN_NAME_RULE } from "../kernel/name-rule.ts";
 import {
   type Bindings,
-  optionalFault,
-  requiredFault,
-  type SettingFault,
-  type TextForm,
+  optionalSettingError,
+  requiredSettingError,
+  type SettingError,
+  type TextFormat,
   textRule,
   textSetting,
   valueOrNull,
 } from "./read-binding.ts";
 
 /** The format of names and IDs, which must be safe to use in a URL path. */
-export const NAME_FORM: TextForm = { form: PLAIN_NAME, message: `it ${PLAIN_NAME_RULE}` };
+export const NAME_FORMAT: TextFormat = { form: PLAIN_NAME, message: `it ${PLAIN_NAME_RULE}` };
 
-export const URL_FORM: TextForm = {
+export const URL_FORMAT: TextFormat = {
   form: /^https?:\/\/[^\s#$./?][^\s?#]*$/i,
   message: "it must be an http or https URL",
 };
 
-export const TOKEN_FORM: TextForm = {
+export const TOKEN_FORMAT: TextFormat = {
   form: /^[\x21-\x7e]+$/,
   message: "it must be a token without spaces",
 };
@@ -38,21 +38,21 @@ export interface MainRedis {
   /** Whether the URL or the token is set, even if malformed. */
   readonly isConfigured: boolean;
   /** The reason why each setting is unusable, or null if it is usable. */
-  readonly faults: { readonly instance: SettingFault | null; readonly redis: SettingFault | null };
+  readonly faults: { readonly instance: SettingError | null; readonly redis: SettingError | null };
 }
 
 export function readMainRedis(env: Bindings): MainRedis {
-  const instance = textSetting(env, "INSTANCE", textRule(NAME_FORM));
-  const redisUrl = textSetting(env, "UPSTASH_REDIS_REST_URL", textRule(URL_FORM));
-  const redisToken = textSetting(env, "UPSTASH_REDIS_REST_TOKEN", textRule(TOKEN_FORM));
+  const instance = textSetting(env, "INSTANCE", textRule(NAME_FORMAT));
+  const redisUrl = textSetting(env, "UPSTASH_REDIS_REST_URL", textRule(URL_FORMAT));
+  const redisToken = textSetting(env, "UPSTASH_REDIS_REST_TOKEN", textRule(TOKEN_FORMAT));
   const [url, token] = [valueOrNull(redisUrl), valueOrNull(redisToken)];
   return {
     instance: valueOrNull(instance) ?? INSTANCE_DEFAULT,
     redis: url === null || token === null ? null : { url: normalizeRedisUrl(url), token },
     isConfigured: redisUrl.kind !== "unset" || redisToken.kind !== "unset",
     faults: {
-      instance: optionalFault(instance),
-      redis: requiredFault(redisUrl) ?? requiredFault(redisToken),
+      instance: optionalSettingError(instance),
+      redis: requiredSettingError(redisUrl) ?? requiredSettingError(redisToken),
     },
   };
 }

@@ -1,5 +1,5 @@
 import { describe, it } from "vitest";
-import { isListed } from "./origins.ts";
+import { isOriginAllowed } from "./origins.ts";
 
 const HERE = "http://127.0.0.1:8787/session-store/session";
 const DEPLOYED = "https://api.example/session-store/session";
@@ -8,9 +8,9 @@ describe("a list of origins", () => {
   it("allows a listed origin, for any service", ({ expect }) => {
     const origins = ["https://app.example"];
     for (const url of [HERE, DEPLOYED]) {
-      expect(isListed(origins, { origin: "https://app.example", url })).toBe(true);
-      expect(isListed(origins, { origin: "https://app.example:444", url })).toBe(false);
-      expect(isListed(origins, { origin: "http://localhost:3000", url })).toBe(false);
+      expect(isOriginAllowed(origins, { origin: "https://app.example", url })).toBe(true);
+      expect(isOriginAllowed(origins, { origin: "https://app.example:444", url })).toBe(false);
+      expect(isOriginAllowed(origins, { origin: "http://localhost:3000", url })).toBe(false);
     }
   });
 
@@ -21,10 +21,12 @@ describe("a list of origins", () => {
     "http://127.0.0.1:3000",
     "http://[::1]:3000",
   ])("with localhost allows %s, but only for a service on this machine", (origin, { expect }) => {
-    expect(isListed(["localhost"], { origin, url: HERE })).toBe(true);
-    expect(isListed(["localhost"], { origin, url: "http://localhost/" })).toBe(true);
-    expect(isListed(["localhost"], { origin, url: DEPLOYED })).toBe(false);
-    expect(isListed(["localhost"], { origin, url: "https://localhost.example/" })).toBe(false);
+    expect(isOriginAllowed(["localhost"], { origin, url: HERE })).toBe(true);
+    expect(isOriginAllowed(["localhost"], { origin, url: "http://localhost/" })).toBe(true);
+    expect(isOriginAllowed(["localhost"], { origin, url: DEPLOYED })).toBe(false);
+    expect(isOriginAllowed(["localhost"], { origin, url: "https://localhost.example/" })).toBe(
+      false,
+    );
   });
 
   it.for([
@@ -36,6 +38,6 @@ describe("a list of origins", () => {
     "null",
     "",
   ])("with localhost does not allow %s", (origin, { expect }) => {
-    expect(isListed(["localhost"], { origin, url: HERE })).toBe(false);
+    expect(isOriginAllowed(["localhost"], { origin, url: HERE })).toBe(false);
   });
 });

@@ -16,7 +16,7 @@ export const LOCALHOST = "localhost";
 const LOOPBACK_URL = /^https?:\/\/(?:localhost|127\.0\.0\.1|\[::1\])(?::\d+)?(?:\/|$)/;
 
 /** Whether the list allows a page from `origin` to call `url`. */
-export function isListed(
+export function isOriginAllowed(
   origins: readonly string[],
   { origin, url }: { readonly origin: string; readonly url: string },
 ): boolean {
@@ -24,7 +24,7 @@ export function isListed(
   return origins.includes(LOCALHOST) && LOOPBACK_URL.test(origin) && LOOPBACK_URL.test(url);
 }
 
-export function isOnThisMachine(url: string): boolean {
+export function isLoopbackUrl(url: string): boolean {
   return LOOPBACK_URL.test(url);
 }
 

@@ -45,13 +45,13 @@ export function defineRule<Value>(
   };
 }
 
-export interface TextForm {
+export interface TextFormat {
   readonly form: RegExp;
   /** The error message for a mismatch, such as "it must be a list". */
   readonly message: string;
 }
 
-export function textRule({ form, message }: TextForm): Rule<string> {
+export function textRule({ form, message }: TextFormat): Rule<string> {
   return defineRule((value) =>
     typeof value === "string" && form.test(value) ? { data: value } : { message },
   );
@@ -63,7 +63,7 @@ export type Setting<Value> =
   | MalformedSetting;
 
 /** Why a setting cannot be used. Code branches on `kind` and `name`, never on `sentence`. */
-export interface SettingFault {
+export interface SettingError {
   readonly kind: "unset" | "malformed";
   /** The variable that is at fault, such as `API_KEYS_2`. */
   readonly name: string;
@@ -71,12 +71,12 @@ export interface SettingFault {
   readonly sentence: string;
 }
 
-export interface MalformedSetting extends SettingFault {
+export interface MalformedSetting extends SettingError {
   readonly kind: "malformed";
 }
 
 /** Do not reword the message: released versions of `export --all` look for it at the start of a problem's `detail`. */
-export function unsetFault(name: string): SettingFault {
+export function unsetSettingError(name: string): SettingError {
   return { kind: "unset", name, sentence: `${name} is not set.` };
 }
 
@@ -85,13 +85,13 @@ export function valueOrNull<Value>(setting: Setting<Value>): Value | null {
 }
 
 /** Returns the fault of an optional setting, or null if the setting is valid or unset. */
-export function optionalFault(setting: Setting<unknown>): SettingFault | null {
+export function optionalSettingError(setting: Setting<unknown>): SettingError | null {
   return setting.kind === "malformed" ? setting : null;
 }
 
 /** Returns the fault of a required setting, or null if the setting is valid. */
-export function requiredFault(setting: Setting<unknown>): SettingFault | null {
-  return setting.kind === "unset" ? unsetFault(setting.name) : optionalFault(setting);
+export function requiredSettingError(setting: Setting<unknown>): SettingError | null {
+  return setting.kind === "unset" ? unsetSettingError(setting.name) : optionalSettingError(setting);
 }
 
 export function textSetting<Value>(
@@ -113,8 +113,8 @@ export function jsonSetting<Value>(
   const value = trimmed(env[name]);
   if (value === "") return { kind: "unset", name };
   if (typeof value !== "string") return validate(value, schema, pathUnder(name));
-  const pasted = detectPasteMistake(name, value);
-  if (pasted !== null) return pasted;
+  const pasteError = detectPasteMistake(name, value);
+  if (pasteError !== null) return pasteError;
   const parsed = parseJson(value);
   if (parsed.kind === "malformed") {
     return { kind: "malformed", name, sentence: `${name} ${parsed.fault}.` };
@@ -206,8 +206,8 @@ function detectPasteMistake(name: string, value: unknown): MalformedSetting | nu
   if (value.startsWith("export ") || value.startsWith(`${name}=`)) {
     return malformed(`it must be the value alone, without "export" and "${name}=" in front`);
   }
-  const ends = `${value.slice(0, 1)}${value.slice(-1)}`;
-  return value.length > 1 && QUOTES.includes(ends)
+  const outerCharacters = `${value.slice(0, 1)}${value.slice(-1)}`;
+  return value.length > 1 && QUOTES.includes(outerCharacters)
     ? malformed("leave out the quotes around it")
     : null;
 }

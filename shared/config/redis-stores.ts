@@ -3,27 +3,33 @@
  * Reads the settings of all Redis databases. The Worker and its Durable Objects read the same bindings.
  */
 import * as z from "zod";
-import { NAME_FORM, normalizeRedisUrl, readMainRedis, TOKEN_FORM, URL_FORM } from "./main-redis.ts";
+import {
+  NAME_FORMAT,
+  normalizeRedisUrl,
+  readMainRedis,
+  TOKEN_FORMAT,
+  URL_FORMAT,
+} from "./main-redis.ts";
 import {
   type Bindings,
   jsonListSetting,
-  optionalFault,
+  optionalSettingError,
   type Setting,
-  type SettingFault,
-  type TextForm,
+  type SettingError,
+  type TextFormat,
   valueOrNull,
 } from "./read-binding.ts";
 import { type LockStoreChoice, readLockStore } from "./store-choice.ts";
 
-const text = ({ form, message }: TextForm): z.ZodString =>
+const stringMatching = ({ form, message }: TextFormat): z.ZodString =>
   z.string("it must be a string").regex(form, message);
 
-export const Instance: z.ZodString = text(NAME_FORM);
+export const Instance: z.ZodString = stringMatching(NAME_FORMAT);
 
 /** A Redis database that is accessed through Upstash's REST API. */
 const Database = z.object({
-  url: text(URL_FORM).transform(normalizeRedisUrl),
-  token: text(TOKEN_FORM),
+  url: stringMatching(URL_FORMAT).transform(normalizeRedisUrl),
+  token: stringMatching(TOKEN_FORMAT),
 });
 
 const NamedDatabase = Database.extend({ id: Instance });
@@ -68,10 +74,10 @@ interface NamedAddress extends RedisAddress {
 }
 
 /** The reason why each setting is unusable, or null if it is usable. */
-export type StoresFaults = Readonly<Record<keyof StoresConfig, SettingFault | null>>;
+export type StoresConfigErrors = Readonly<Record<keyof StoresConfig, SettingError | null>>;
 
-export interface ReadStores extends StoresConfig {
-  readonly faults: StoresFaults;
+export interface ParsedStoresConfig extends StoresConfig {
+  readonly faults: StoresConfigErrors;
   /** Whether both REDIS_NODES and REDIS_SHARDS are set, even if malformed. */
   readonly isReplicated: boolean;
   /** Whether all Redis settings are absent. False if any is set, even if it is malformed or incomplete. */
@@ -80,7 +86,7 @@ export interface ReadStores extends StoresConfig {
   readonly lockStore: LockStoreChoice | undefined;
 }
 
-export function readStores(env: Bindings): ReadStores {
+export function readStores(env: Bindings): ParsedStoresConfig {
   const { instance, redis, isConfigured, faults } = readMainRedis(env);
   const redisNodes = jsonListSetting(env, "REDIS_NODES", RedisNodes);
   const redisShards = jsonListSetting(env, "REDIS_SHARDS", RedisShards);
@@ -92,8 +98,8 @@ export function readStores(env: Bindings): ReadStores {
     redisShards: valueOrNull(redisShards),
     faults: {
       ...faults,
-      redisNodes: optionalFault(redisNodes),
-      redisShards: optionalFault(redisShards),
+      redisNodes: optionalSettingError(redisNodes),
+      redisShards: optionalSettingError(redisShards),
     },
     isReplicated: isSet(redisNodes) && isSet(redisShards),
     isWithoutRedis: !isConfigured && !isSet(redisNodes) && !isSet(redisShards),

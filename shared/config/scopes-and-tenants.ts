@@ -43,16 +43,16 @@ export function isPatternId(name: string): name is PatternId {
 }
 
 /** Whether the scope is restricted to one pattern. */
-export function isLimited(scope: string): boolean {
-  return !SCOPES.some((unlimited) => unlimited === scope);
+export function isPatternScope(scope: string): boolean {
+  return !SCOPES.some((globalScope) => globalScope === scope);
 }
 
 /**
  * Whether restricted and unrestricted scopes are mixed. Such a list is misleading: `["read", "leaderboard:read"]` looks
  * restricted, but would allow reading everything.
  */
-export function isMixed(scopes: readonly string[]): boolean {
-  return scopes.some(isLimited) && !scopes.every(isLimited);
+export function hasMixedScopes(scopes: readonly string[]): boolean {
+  return scopes.some(isPatternScope) && !scopes.every(isPatternScope);
 }
 
 /** @param operation `pattern.verb`, as an endpoint declares it */
@@ -76,10 +76,10 @@ export function expandScopes(
   scopes: readonly KeyScope[],
   { isOnlyTenant }: { readonly isOnlyTenant: boolean },
 ): ReadonlySet<KeyScope> {
-  const all = new Set(scopes);
+  const expandedScopes = new Set(scopes);
   for (const [scope, equivalent] of isOnlyTenant ? SINGLE_TENANT_EQUIVALENTS : []) {
-    if (all.has(equivalent)) all.add(scope);
+    if (expandedScopes.has(equivalent)) expandedScopes.add(scope);
   }
-  if (all.has("operator")) all.add("operator:read");
-  return all;
+  if (expandedScopes.has("operator")) expandedScopes.add("operator:read");
+  return expandedScopes;
 }

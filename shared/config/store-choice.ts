@@ -6,7 +6,7 @@
  */
 import { type Bindings, type MalformedSetting, textRule, textSetting } from "./read-binding.ts";
 
-const STORE = textRule({
+const STORE_NAME_RULE = textRule({
   form: /^(?:redis|durable-objects)$/,
   message: "it must be redis or durable-objects",
 });
@@ -24,12 +24,14 @@ export type LimitStoreChoice =
 
 /** Selects the store for rate-limit counters, from `RATE_LIMIT_STORE`. */
 export function readLimitStore(env: Bindings): LimitStoreChoice {
-  const setting = textSetting(env, "RATE_LIMIT_STORE", STORE);
+  const setting = textSetting(env, "RATE_LIMIT_STORE", STORE_NAME_RULE);
   if (setting.kind === "malformed") return setting;
   if (setting.kind === "set") {
     return { kind: setting.value === "redis" ? "redis" : "objects", isExplicit: true };
   }
-  const hasRedis = REDIS_SETTINGS.some((name) => textSetting(env, name, STORE).kind !== "unset");
+  const hasRedis = REDIS_SETTINGS.some(
+    (name) => textSetting(env, name, STORE_NAME_RULE).kind !== "unset",
+  );
   return { kind: hasRedis ? "redis" : "objects", isExplicit: false };
 }
 
@@ -45,7 +47,7 @@ export type LockStoreChoice = { readonly kind: "redis" | "objects" } | Malformed
 
 /** Returns undefined if `LOCK_STORE` is not set. */
 export function readLockStore(env: Bindings): LockStoreChoice | undefined {
-  const setting = textSetting(env, "LOCK_STORE", STORE);
+  const setting = textSetting(env, "LOCK_STORE", STORE_NAME_RULE);
   if (setting.kind === "unset") return undefined;
   if (setting.kind === "malformed") return setting;
   return { kind: setting.value === "redis" ? "redis" : "objects" };

@@ -15,7 +15,7 @@ import {
   VISIBILITY_MS_MAX,
   VISIBILITY_MS_MIN,
 } from "../protocols/line-streams/limits.ts";
-import { isOnThisMachine } from "./origins.ts";
+import { isLoopbackUrl } from "./origins.ts";
 import type { Rule } from "./read-binding.ts";
 import { Instance } from "./redis-stores.ts";
 
@@ -63,7 +63,7 @@ export interface Webhook extends ConsumerSettings, TopicOptions {
   readonly previousSecret?: string | undefined;
 }
 
-function between(min: number, max: number) {
+function integerBetween(min: number, max: number) {
   const rule = `it must be an integer between ${min} and ${max}`;
   return z.int(rule).min(min, rule).max(max, rule);
 }
@@ -85,30 +85,30 @@ const Name = z
   .string("it must be text")
   .regex(NAME, "it must be 1 to 128 of A-Z a-z 0-9 . _ ~ : @ -");
 
-const consumer = {
+const consumerFields = {
   topic: Name,
   group: Name,
-  parallel: between(1, PARALLEL_MAX).default(PARALLEL_DEFAULT),
-  perKey: between(1, PARALLEL_MAX).optional(),
+  parallel: integerBetween(1, PARALLEL_MAX).default(PARALLEL_DEFAULT),
+  perKey: integerBetween(1, PARALLEL_MAX).optional(),
   ordered: z.boolean("it must be true or false").default(false),
   retryMs: duration(0, 3_600_000).default(1_000),
   timeoutMs: duration(1, TIMEOUT_MS_MAX).optional(),
-  maxDeliveries: between(1, DELIVERIES_MAX).default(GROUP_DEFAULTS.maxDeliveries),
+  maxDeliveries: integerBetween(1, DELIVERIES_MAX).default(GROUP_DEFAULTS.maxDeliveries),
   visibilityMs: duration(VISIBILITY_MS_MIN, VISIBILITY_MS_MAX).default(GROUP_DEFAULTS.visibilityMs),
   from: z
     .enum(["earliest", "latest"], "it must be earliest or latest")
     .default(GROUP_DEFAULTS.from),
-  revision: between(1, 1_000_000_000).default(1),
+  revision: integerBetween(1, 1_000_000_000).default(1),
 };
 
 /** Validates a consumer that is declared in code, apart from its handler. */
-export const DeclaredConsumer: Rule<ConsumerSettings> = z.strictObject(consumer);
+export const DeclaredConsumer: Rule<ConsumerSettings> = z.strictObject(consumerFields);
 
 const topicOptions = {
   retentionMs: duration(1, RETENTION_MS_MAX).optional(),
-  maxLength: between(1, LENGTH_MAX).optional(),
-  partitions: between(1, PARTITIONS_MAX).optional(),
-  revision: consumer.revision,
+  maxLength: integerBetween(1, LENGTH_MAX).optional(),
+  partitions: integerBetween(1, PARTITIONS_MAX).optional(),
+  revision: consumerFields.revision,
 };
 
 /** The definition of a topic in `consumers()`. */
@@ -121,8 +121,8 @@ const Secret = z
     "it must be whsec_ and 24 to 64 bytes as base64",
   );
 
-const webhook = {
-  ...consumer,
+const webhookFields = {
+  ...consumerFields,
   ...topicOptions,
   tenant: Instance,
   url: z
@@ -132,10 +132,10 @@ const webhook = {
   previousSecret: Secret.optional(),
 };
 
-export const WEBHOOK_FIELDS: readonly string[] = /* @__PURE__ */ Object.keys(webhook);
+export const WEBHOOK_FIELDS: readonly string[] = /* @__PURE__ */ Object.keys(webhookFields);
 
 export const Webhooks: Rule<readonly Webhook[]> = z
-  .array(z.object(webhook), "it must be a list")
+  .array(z.object(webhookFields), "it must be a list")
   .refine(
     (entries) =>
       new Set(entries.map((entry) => [entry.tenant, entry.topic, entry.group].join())).size ===
@@ -146,5 +146,5 @@ export const Webhooks: Rule<readonly Webhook[]> = z
 function isWebhookUrl(text: string): boolean {
   if (!URL.canParse(text)) return false;
   const { protocol, origin, href } = new URL(text);
-  return href.startsWith(`${origin}/`) && (protocol === "https:" || isOnThisMachine(href));
+  return href.startsWith(`${origin}/`) && (protocol === "https:" || isLoopbackUrl(href));
 }

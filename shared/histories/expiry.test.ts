@@ -1,5 +1,5 @@
 import { describe, it } from "vitest";
-import { findOutlivedValue, withExpiries } from "./expiry.ts";
+import { findReadAfterExpiry, withExpiries } from "./expiry.ts";
 import type { Operation } from "./history.ts";
 import { checkLinearizable } from "./linearizability.ts";
 import { type KeyValueCall, type KeyValueResult, registerModel } from "./register-model.ts";
@@ -20,7 +20,7 @@ function judged(...reads: readonly (readonly [at: number, value: string | null])
   ];
   const options = { stepsMax: 10_000 };
   const { kind } = checkLinearizable(registerModel, withExpiries(operations, APART_MS), options);
-  return findOutlivedValue(operations, APART_MS) === null ? kind : "outlived";
+  return findReadAfterExpiry(operations, APART_MS) === null ? kind : "outlived";
 }
 
 describe("a value that expires, in a history", () => {

@@ -33,7 +33,7 @@ export function withExpiries(
 }
 
 /** Finds a call that observed a value which had expired before the call began. Returns the write and that call. */
-export function findOutlivedValue(
+export function findReadAfterExpiry(
   operations: readonly KeyOperation[],
   skewMs: number,
 ): readonly [write: KeyOperation, shown: KeyOperation] | null {
@@ -42,15 +42,15 @@ export function findOutlivedValue(
     if (call.kind !== "write" || call.ttlMs === undefined || ended?.answer.kind !== "done")
       continue;
     const { version } = ended.answer;
-    const goneAt = ended.at + call.ttlMs + skewMs;
-    const shown = operations.find((other) => {
+    const expiredAt = ended.at + call.ttlMs + skewMs;
+    const lateRead = operations.find((other) => {
       const answer = other.ended?.answer;
-      if (other.key !== write.key || other.startedAt <= goneAt) return false;
+      if (other.key !== write.key || other.startedAt <= expiredAt) return false;
       const record = answer?.kind === "done" ? null : answer?.record;
       if (record?.value !== undefined) return record.value === call.value;
       return record?.version !== undefined && record.version === version;
     });
-    if (shown !== undefined) return [write, shown];
+    if (lateRead !== undefined) return [write, lateRead];
   }
   return null;
 }

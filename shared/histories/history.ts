@@ -16,7 +16,7 @@ export interface Operation<Call, Result> {
 }
 
 /** Records the outcome of a call. Call exactly one of these methods, once. */
-export interface Pending<Result> {
+export interface PendingCall<Result> {
   ended(answer: Result): void;
   unknown(): void;
   /** The call certainly had no effect. The history leaves it out. */
@@ -38,7 +38,7 @@ export class History<Call, Result> {
     this.#clock = clock;
   }
 
-  begin(client: string, key: string, call: Call): Pending<Result> {
+  begin(client: string, key: string, call: Call): PendingCall<Result> {
     const begun = { client, key, call, startedAt: this.#clock() };
     const entry: RecordedCall<Call, Result> = { begun, outcome: "pending" };
     this.#entries.push(entry);

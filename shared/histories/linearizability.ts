@@ -42,21 +42,21 @@ export function checkLinearizable<State, Call, Result>(
 ): LinearizabilityResult<Call, Result> {
   const undecided: string[] = [];
   for (const [key, keyOperations] of groupBy(operations, (operation) => operation.key)) {
-    const found = searchOrder(model, keyOperations, stepsMax);
-    if (found.kind === "undecided") undecided.push(key);
-    if (found.kind !== "none") continue;
-    const fewest = minimizeViolation(model, keyOperations, stepsMax);
+    const search = searchOrder(model, keyOperations, stepsMax);
+    if (search.kind === "undecided") undecided.push(key);
+    if (search.kind !== "none") continue;
+    const minimalViolation = minimizeViolation(model, keyOperations, stepsMax);
     return {
       kind: "violation",
       key,
-      operations: fewest,
-      reason: reasonFor(fewest.length),
+      operations: minimalViolation,
+      reason: describeViolation(minimalViolation.length),
     };
   }
   return undecided.length === 0 ? { kind: "linearizable" } : { kind: "undecided", keys: undecided };
 }
 
-const reasonFor = (calls: number): string =>
+const describeViolation = (calls: number): string =>
   calls === 1
     ? "no write by any client explains this result"
     : `no order of these ${calls} calls explains their results`;
@@ -67,18 +67,18 @@ function minimizeViolation<State, Call, Result>(
   stepsMax: number,
 ): readonly Operation<Call, Result>[] {
   let stepsLeft = stepsMax;
-  const isWrongFor = (checker: typeof model) => (some: typeof operations) => {
-    const found = searchOrder(checker, some, stepsLeft);
-    stepsLeft -= found.steps;
-    return found.kind === "none";
+  const violatesModel = (checker: typeof model) => (subset: typeof operations) => {
+    const search = searchOrder(checker, subset, stepsLeft);
+    stepsLeft -= search.steps;
+    return search.kind === "none";
   };
   const ordered = operations.toSorted((a, b) => a.startedAt - b.startedAt);
   const { simpler = model } = model;
-  const checker = isWrongFor(simpler)(ordered) ? simpler : model;
+  const checker = violatesModel(simpler)(ordered) ? simpler : model;
   return shrink(
     ordered,
     ({ call, ended }) => checker.trace?.(call, ended?.answer ?? null) ?? NO_TRACE,
-    isWrongFor(checker),
+    violatesModel(checker),
   );
 }
 

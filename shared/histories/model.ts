@@ -41,14 +41,18 @@ export interface Trace {
 }
 
 /** The name of the state before the first change, if that state has no other name. */
-export const BEGINNING = "";
+export const INITIAL_STATE_NAME = "";
 
 /**
  * Returns a function that resolves the name of the state that an operation observed, or `null` if the operation reveals
  * nothing.
  */
-export function foundAmong(traces: readonly Trace[]): (trace: Trace) => string | null {
-  const left = new Set(traces.flatMap(({ leaves }) => leaves));
+export function createObservedStateResolver(
+  traces: readonly Trace[],
+): (trace: Trace) => string | null {
+  const producedStates = new Set(traces.flatMap(({ leaves }) => leaves));
   return ({ shows }) =>
-    shows.length === 0 ? null : (shows.find((name) => left.has(name)) ?? BEGINNING);
+    shows.length === 0
+      ? null
+      : (shows.find((name) => producedStates.has(name)) ?? INITIAL_STATE_NAME);
 }

@@ -46,14 +46,18 @@ export function checkRegister(operations: readonly RegisterOperation[]): Registe
   for (const [key, keyOperations] of groupBy(operations, (operation) => operation.key)) {
     const conflict = findConflict(keyOperations);
     if (conflict === null) continue;
-    const needed = new Set(evidence(conflict));
-    const few = keyOperations.filter((operation) => needed.has(operation));
-    const fewest = shrink(few, traceOf, (some) => findConflict(some) !== null);
+    const needed = new Set(conflictEvidence(conflict));
+    const conflictOperations = keyOperations.filter((operation) => needed.has(operation));
+    const minimalViolation = shrink(
+      conflictOperations,
+      traceOf,
+      (subset) => findConflict(subset) !== null,
+    );
     return {
       kind: "violation",
       key,
-      operations: fewest.toSorted((a, b) => a.startedAt - b.startedAt),
-      reason: explain(findConflict(fewest) ?? conflict),
+      operations: minimalViolation.toSorted((a, b) => a.startedAt - b.startedAt),
+      reason: explain(findConflict(minimalViolation) ?? conflict),
     };
   }
   return { kind: "linearizable" };
@@ -97,12 +101,17 @@ function findConflict(operations: readonly RegisterOperation[]): Conflict | null
   const known = clusters.filter(({ firstEnd }) => firstEnd < Number.POSITIVE_INFINITY);
   // The earlier clusters do not conflict with each other, so only the one with the latest start can conflict with the
   // current one.
-  let furthest: Cluster | null = null;
+  let latestStartingCluster: Cluster | null = null;
   for (const cluster of known.toSorted((a, b) => a.firstEnd - b.firstEnd)) {
-    if (furthest !== null && mustPrecede(cluster, furthest) && mustPrecede(furthest, cluster)) {
-      return { kind: "each before the other", clusters: [furthest, cluster] };
+    if (
+      latestStartingCluster !== null &&
+      mustPrecede(cluster, latestStartingCluster) &&
+      mustPrecede(latestStartingCluster, cluster)
+    ) {
+      return { kind: "each before the other", clusters: [latestStartingCluster, cluster] };
     }
-    if (furthest === null || cluster.lastStart > furthest.lastStart) furthest = cluster;
+    if (latestStartingCluster === null || cluster.lastStart > latestStartingCluster.lastStart)
+      latestStartingCluster = cluster;
   }
   return null;
 }
@@ -151,7 +160,7 @@ function buildClusters(operations: readonly RegisterOperation[]): readonly Clust
 }
 
 /** Returns the calls that demonstrate the conflict. */
-function evidence(conflict: Conflict): readonly (RegisterOperation | null)[] {
+function conflictEvidence(conflict: Conflict): readonly (RegisterOperation | null)[] {
   switch (conflict.kind) {
     case "never written":
       return [conflict.read];
@@ -177,9 +186,9 @@ function explain(conflict: Conflict): string {
       if (one.value === null) {
         return `${one.startedLast?.client} found nothing, although ${describe(other.endedFirst)} had ended before that read began`;
       }
-      const back = `${describe(other.endedFirst)} ended before ${describe(one.startedLast)} began`;
-      const forth = `${describe(one.endedFirst)} ended before ${describe(other.startedLast)} began`;
-      return `"${one.value}" came back after "${other.value}" had replaced it: ${forth}, and ${back}`;
+      const reverseOrder = `${describe(other.endedFirst)} ended before ${describe(one.startedLast)} began`;
+      const forwardOrder = `${describe(one.endedFirst)} ended before ${describe(other.startedLast)} began`;
+      return `"${one.value}" came back after "${other.value}" had replaced it: ${forwardOrder}, and ${reverseOrder}`;
     }
   }
 }

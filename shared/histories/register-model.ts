@@ -31,36 +31,37 @@ export type KeyValueCall =
   | { readonly kind: "delete"; readonly only?: Condition };
 
 /** The fields of an existing record that a response reports. */
-export interface Shown {
+export interface ReportedRecord {
   readonly value?: string;
   readonly version?: string;
 }
 
 export type KeyValueResult =
-  | { readonly kind: "found"; readonly record: Shown | null }
+  | { readonly kind: "found"; readonly record: ReportedRecord | null }
   /** `created`: whether there was no record before. */
   | { readonly kind: "done"; readonly version?: string; readonly created?: boolean }
   /** The condition did not hold (a 412). */
-  | { readonly kind: "refused"; readonly record?: Shown | null };
+  | { readonly kind: "refused"; readonly record?: ReportedRecord | null };
 
-export type Held = (Shown & { readonly value: string }) | null;
+export type RegisterRecord = (ReportedRecord & { readonly value: string }) | null;
 
 export interface Register {
-  readonly record: Held;
+  readonly record: RegisterRecord;
   /** Versions that were revealed only by later responses. No other write may have them. */
   readonly learnt: readonly string[];
 }
 
 type KeyValueModel = Model<Register, KeyValueCall, KeyValueResult>;
 
-const createModel = (isCreatedBelieved: boolean): KeyValueModel => ({
+const createModel = (checksCreatedFlag: boolean): KeyValueModel => ({
   initial: { record: null, learnt: [] },
   step: (register, call, answer) => {
-    if (answer?.kind === "found") return call.kind === "read" ? shown(register, answer.record) : [];
+    if (answer?.kind === "found")
+      return call.kind === "read" ? applyObservation(register, answer.record) : [];
     if (call.kind === "read") return answer === null ? [register] : [];
     if (answer?.kind === "refused") return afterRejection(register, call.only, answer.record);
-    if (isCreatedBelieved && answer?.created === (register.record !== null)) return [];
-    return admitted(register, call.only).flatMap((before): readonly Register[] => {
+    if (checksCreatedFlag && answer?.created === (register.record !== null)) return [];
+    return applyCondition(register, call.only).flatMap((before): readonly Register[] => {
       if (call.kind === "delete") return [{ ...before, record: null }];
       const { value } = call;
       const version = answer?.version;
@@ -71,18 +72,21 @@ const createModel = (isCreatedBelieved: boolean): KeyValueModel => ({
   },
   key: ({ record, learnt }) => JSON.stringify([record?.value, record?.version, ...learnt]),
   trace: (call, answer) => ({
-    shows: shownBy(call, answer, isCreatedBelieved),
-    leaves: leftBy(call, answer),
+    shows: observedStateNames(call, answer, checksCreatedFlag),
+    leaves: producedStateNames(call, answer),
   }),
 });
 
 export const registerModel: KeyValueModel = { ...createModel(true), simpler: createModel(false) };
 
 /** Returns the register updated with what the response reveals, or no state if the response contradicts it. */
-function shown(register: Register, seen: Shown | null): readonly Register[] {
+function applyObservation(
+  register: Register,
+  reported: ReportedRecord | null,
+): readonly Register[] {
   const { record, learnt } = register;
-  if (record === null || seen === null) return record === seen ? [register] : [];
-  const { value = record.value, version = record.version } = seen;
+  if (record === null || reported === null) return record === reported ? [register] : [];
+  const { value = record.value, version = record.version } = reported;
   if (value !== record.value) return [];
   if (version === undefined || version === record.version) return [register];
   if (record.version !== undefined || learnt.includes(version)) return [];
@@ -90,7 +94,7 @@ function shown(register: Register, seen: Shown | null): readonly Register[] {
 }
 
 /** Returns the register updated with what the condition implies, or no state if the condition does not hold. */
-function admitted(register: Register, only: Condition | undefined): readonly Register[] {
+function applyCondition(register: Register, only: Condition | undefined): readonly Register[] {
   const { record } = register;
   switch (only?.kind) {
     case undefined:
@@ -101,7 +105,7 @@ function admitted(register: Register, only: Condition | undefined): readonly Reg
       return record === null ? [] : [register];
     case "version":
     case "value":
-      return record === null ? [] : shown(register, only);
+      return record === null ? [] : applyObservation(register, only);
   }
 }
 
@@ -112,20 +116,20 @@ function admitted(register: Register, only: Condition | undefined): readonly Reg
 function afterRejection(
   register: Register,
   only: Condition | undefined,
-  seen: Shown | null | undefined,
+  reported: ReportedRecord | null | undefined,
 ): readonly Register[] {
-  return (seen === undefined ? [register] : shown(register, seen)).filter(
+  return (reported === undefined ? [register] : applyObservation(register, reported)).filter(
     (state) =>
-      admitted(state, only).length === 0 ||
+      applyCondition(state, only).length === 0 ||
       (only?.kind === "version" && state.record?.version === undefined),
   );
 }
 
-/** Returns the states that a result implies, under the names that `leftBy` gives them. */
-function shownBy(
+/** Returns the states that a result implies, under the names that `producedStateNames` gives them. */
+function observedStateNames(
   call: KeyValueCall,
   answer: KeyValueResult | null,
-  isCreatedBelieved: boolean,
+  checksCreatedFlag: boolean,
 ): Trace["shows"] {
   if (answer?.kind === "found") return stateNames(answer.record);
   const only = call.kind === "read" ? undefined : call.only;
@@ -135,23 +139,23 @@ function shownBy(
     return only?.kind === "present" ? ["absent"] : ["changed"];
   }
   const before = only === undefined ? [] : conditionNames(only);
-  if (!isCreatedBelieved || answer?.created === undefined) return before;
+  if (!checksCreatedFlag || answer?.created === undefined) return before;
   return [...before, answer.created ? "absent" : "present"];
 }
 
 const conditionNames = (only: Condition): Trace["shows"] =>
   only.kind === "absent" || only.kind === "present" ? [only.kind] : stateNames(only);
 
-function stateNames(seen: Shown | null): Trace["shows"] {
-  if (seen === null) return ["absent"];
-  const { value, version } = seen;
+function stateNames(reported: ReportedRecord | null): Trace["shows"] {
+  if (reported === null) return ["absent"];
+  const { value, version } = reported;
   // A version that no write reported belongs to a write whose response was lost or had no version.
-  const otherwise = value === undefined ? "untold version" : `value ${value}`;
-  if (version !== undefined) return [`version ${version}`, otherwise];
-  return value === undefined ? ["present"] : [otherwise];
+  const fallbackName = value === undefined ? "untold version" : `value ${value}`;
+  if (version !== undefined) return [`version ${version}`, fallbackName];
+  return value === undefined ? ["present"] : [fallbackName];
 }
 
-function leftBy(call: KeyValueCall, answer: KeyValueResult | null): Trace["leaves"] {
+function producedStateNames(call: KeyValueCall, answer: KeyValueResult | null): Trace["leaves"] {
   if (call.kind === "read" || answer?.kind === "refused") return [];
   if (call.kind === "delete") return ["changed", "absent"];
   const version = answer?.kind === "done" ? answer.version : undefined;

@@ -15,7 +15,7 @@ export interface Violation<Call, Result> {
   readonly reason: string;
 }
 
-export interface Wording<Call, Result> {
+export interface TimelineLabels<Call, Result> {
   readonly call: (call: Call) => string;
   readonly answer: (answer: Result, call: Call) => string;
   /** The unit of the times, such as `ms`. */
@@ -29,31 +29,31 @@ const NEIGHBOURS_MAX = 24;
 export function timelinePage<Call, Result>(
   violation: Violation<Call, Result>,
   history: readonly Operation<Call, Result>[],
-  wording: Wording<Call, Result>,
+  labels: TimelineLabels<Call, Result>,
 ): string {
   const { key, reason } = violation;
   const marked = new Set(violation.operations);
-  const drawn = [...marked, ...neighbours(violation, history)].toSorted(
+  const drawnOperations = [...marked, ...nearestCalls(violation, history)].toSorted(
     (a, b) => a.startedAt - b.startedAt,
   );
-  const times = [...new Set(drawn.flatMap(timesOf))].toSorted((a, b) => a - b);
-  const clients = [...new Set(drawn.map(({ client }) => client))];
-  const bars = drawn.map((operation) => {
+  const times = [...new Set(drawnOperations.flatMap(timesOf))].toSorted((a, b) => a - b);
+  const clients = [...new Set(drawnOperations.map(({ client }) => client))];
+  const bars = drawnOperations.map((operation) => {
     const row = clients.indexOf(operation.client) + 2;
-    return bar(operation, { row, times, isMarked: marked.has(operation) }, wording);
+    return renderBar(operation, { row, times, isMarked: marked.has(operation) }, labels);
   });
   const title = `Key ${key}: these results contradict each other`;
   return `<!doctype html>
 <html lang="en"><head><meta charset="utf-8">
 <meta name="viewport" content="width=device-width, initial-scale=1">
-<title>${escaped(title)}</title><style>${CSS}</style></head>
-<body><h1>${escaped(title)}</h1>
-<p>${escaped(reason)}.</p>
+<title>${escapeHtml(title)}</title><style>${CSS}</style></head>
+<body><h1>${escapeHtml(title)}</h1>
+<p>${escapeHtml(reason)}.</p>
 <p>At least one of the red results is wrong. Each row is a client, each box a call: it begins where the call was sent and
 ends where its response arrived. Calls that share a column ran at the same time, so they may have taken effect in either order.</p>
 <div class="scroll" tabindex="0"><div class="chart" style="--columns:${times.length};--rows:${clients.length + 1}">
-${times.map((time, place) => instant(time - (times[0] ?? time), place, wording.unit)).join("\n")}
-${clients.map((client, place) => `<div class="client" style="grid-row:${place + 2}">${escaped(client)}</div>`).join("\n")}
+${times.map((time, index) => renderTimeLabel(time - (times[0] ?? time), index, labels.unit)).join("\n")}
+${clients.map((client, index) => `<div class="client" style="grid-row:${index + 2}">${escapeHtml(client)}</div>`).join("\n")}
 ${bars.join("\n")}
 </div></div>
 <p class="legend"><span class="call marked">results that contradict each other</span>
@@ -68,7 +68,7 @@ const timesOf = ({ startedAt, ended }: Operation<unknown, unknown>): readonly nu
   ended === null ? [startedAt] : [startedAt, ended.at];
 
 /** The calls on the same key that began or ended nearest to those of the violation. */
-function neighbours<Call, Result>(
+function nearestCalls<Call, Result>(
   { key, operations }: Violation<Call, Result>,
   history: readonly Operation<Call, Result>[],
 ): readonly Operation<Call, Result>[] {
@@ -91,22 +91,22 @@ interface BarLayout {
   readonly isMarked: boolean;
 }
 
-function bar<Call, Result>(
+function renderBar<Call, Result>(
   { call, startedAt, ended }: Operation<Call, Result>,
   { row, times, isMarked }: BarLayout,
-  wording: Wording<Call, Result>,
+  labels: TimelineLabels<Call, Result>,
 ): string {
   const from = times.indexOf(startedAt) + 2;
   const to = ended === null ? -1 : times.indexOf(ended.at) + 3;
   const classes = ["call", ...(isMarked ? ["marked"] : []), ...(ended === null ? ["open"] : [])];
-  const answer = ended === null ? "outcome unknown" : wording.answer(ended.answer, call);
-  return `<div class="${classes.join(" ")}" style="grid-area:${row}/${from}/auto/${to}"><b>${escaped(wording.call(call))}</b> ${escaped(answer)}</div>`;
+  const answer = ended === null ? "outcome unknown" : labels.answer(ended.answer, call);
+  return `<div class="${classes.join(" ")}" style="grid-area:${row}/${from}/auto/${to}"><b>${escapeHtml(labels.call(call))}</b> ${escapeHtml(answer)}</div>`;
 }
 
-const instant = (sinceFirst: number, place: number, unit: string): string =>
-  `<div class="time" style="grid-column:${place + 2}">${+sinceFirst.toFixed(3)} ${escaped(unit)}</div>`;
+const renderTimeLabel = (sinceFirst: number, index: number, unit: string): string =>
+  `<div class="time" style="grid-column:${index + 2}">${+sinceFirst.toFixed(3)} ${escapeHtml(unit)}</div>`;
 
-const escaped = (text: string): string =>
+const escapeHtml = (text: string): string =>
   text
     .replaceAll("&", "&amp;")
     .replaceAll("<", "&lt;")

@@ -14,7 +14,7 @@
 import { exponentialDelayMs } from "./backoff.ts";
 import { jitteredPause } from "./batching/jittered-pause.ts";
 import { type Deadline, WRITE_EXPIRY_MARGIN_MS } from "./deadline.ts";
-import { type Dependency, SUBREQUESTS, UpstreamError } from "./errors.ts";
+import { type Dependency, SUBREQUEST_LIMIT_CODE, UpstreamError } from "./errors.ts";
 import type { Clock, Random, Sleep } from "./time.ts";
 
 export const READ_ATTEMPTS_MAX = 3;
@@ -32,7 +32,7 @@ export const RETRY_TIME_MIN_MS: number = BACKOFF_MAX_MS;
  * Error codes that a retry cannot fix: unknown user or database, missing permission, a read-only or disabled store, or
  * an exceeded plan limit.
  */
-const PERMANENT = new Set([
+const PERMANENT_ERROR_CODES = new Set([
   "NOAUTH",
   "WRONGPASS",
   "NOPERM",
@@ -52,7 +52,7 @@ const PERMANENT = new Set([
   "REQUEST_SIZE",
   "RESPONSE_SIZE",
   "FREE_TIER",
-  SUBREQUESTS,
+  SUBREQUEST_LIMIT_CODE,
 ]);
 
 export interface Attempts {
@@ -76,7 +76,7 @@ export interface Expired {
   readonly storeNowMs: number;
 }
 
-export interface Written<Reply> {
+export interface WriteReply<Reply> {
   readonly reply: Reply;
   /**
    * Whether an earlier attempt may have been applied. If so, that attempt may be the cause of a rejection in `reply`.
@@ -96,13 +96,13 @@ export async function attemptRead<Reply>(
   let wasAmbiguous = false;
   for (let attempt = 0; ; attempt += 1) {
     try {
-      const leftMs = attempts.deadline.remainingMs();
+      const remainingMs = attempts.deadline.remainingMs();
       // The last attempt may use all the remaining time, because a busy store responds slowly.
       const isLast = attempt + 1 === READ_ATTEMPTS_MAX;
-      return await send(isLast ? leftMs : attemptTimeoutMs(attempt, leftMs));
+      return await send(isLast ? remainingMs : attemptTimeoutMs(attempt, remainingMs));
     } catch (error) {
       if (!(error instanceof UpstreamError)) throw error;
-      const isLast = attempt + 1 >= READ_ATTEMPTS_MAX || isFinal(error);
+      const isLast = attempt + 1 >= READ_ATTEMPTS_MAX || isNonRetryable(error);
       if (isLast || attempts.deadline.remainingMs() <= RETRY_TIME_MIN_MS) {
         throw wasAmbiguous && error.outcome === "not_applied"
           ? error.withOutcome("unknown")
@@ -110,7 +110,7 @@ export async function attemptRead<Reply>(
       }
       wasAmbiguous ||= error.outcome !== "not_applied";
     }
-    await pause(attempts, attempt);
+    await backOff(attempts, attempt);
   }
 }
 
@@ -129,36 +129,36 @@ export async function attemptWrite<Reply extends { readonly kind: string }>(
   dependency: Dependency,
   attempts: Attempts,
   send: (attempt: WriteAttempt) => Promise<Reply | Expired>,
-): Promise<Written<Reply>> {
+): Promise<WriteReply<Reply>> {
   const expiresAtMs = attempts.deadline.expiresAtMs - WRITE_EXPIRY_MARGIN_MS;
-  let offsetMs: number | null = null;
+  let clockSkewMs: number | null = null;
   let wasAmbiguous = false;
-  let last: UpstreamError | null = null;
+  let lastError: UpstreamError | null = null;
   for (let attempt = 0; attempt < WRITE_ATTEMPTS_MAX; attempt += 1) {
-    const leftMs = expiresAtMs - attempts.clock();
-    if (leftMs <= 0) break;
+    const remainingMs = expiresAtMs - attempts.clock();
+    if (remainingMs <= 0) break;
     try {
       const reply = await send({
-        timeoutMs: attemptTimeoutMs(attempt, leftMs),
-        expiresAtMs: expiresAtMs + (offsetMs ?? 0),
+        timeoutMs: attemptTimeoutMs(attempt, remainingMs),
+        expiresAtMs: expiresAtMs + (clockSkewMs ?? 0),
         wasAmbiguous,
       });
       if (!isExpired(reply)) return { reply, wasAmbiguous };
-      if (offsetMs !== null || wasAmbiguous) break;
-      offsetMs = reply.storeNowMs - attempts.clock();
+      if (clockSkewMs !== null || wasAmbiguous) break;
+      clockSkewMs = reply.storeNowMs - attempts.clock();
       continue;
     } catch (error) {
       if (!(error instanceof UpstreamError)) throw error;
-      if (last === null || !isCutShort(error, leftMs)) last = error;
+      if (lastError === null || !isCutShortByDeadline(error, remainingMs)) lastError = error;
       wasAmbiguous ||= error.outcome !== "not_applied";
-      if (isFinal(error) && !wasAmbiguous) break;
+      if (isNonRetryable(error) && !wasAmbiguous) break;
     }
-    await pause(attempts, attempt, expiresAtMs - attempts.clock());
+    await backOff(attempts, attempt, expiresAtMs - attempts.clock());
   }
-  last ??= new UpstreamError({ dependency, fault: "timeout", outcome: "not_applied" });
-  if (!wasAmbiguous) throw last.withOutcome("not_applied");
+  lastError ??= new UpstreamError({ dependency, fault: "timeout", outcome: "not_applied" });
+  if (!wasAmbiguous) throw lastError.withOutcome("not_applied");
   await attempts.sleep(Math.max(0, expiresAtMs - attempts.clock()));
-  throw last.withOutcome("unknown");
+  throw lastError.withOutcome("unknown");
 }
 
 /**
@@ -174,8 +174,8 @@ export function growingTimeout(clock: Clock, firstMs: number): () => number {
  * Whether the deadline ended an attempt early. Such an error is less informative than the error of the previous
  * attempt.
  */
-export function isCutShort({ fault }: UpstreamError, leftMs: number): boolean {
-  return fault === "timeout" && leftMs < FIRST_TIMEOUT_MS;
+export function isCutShortByDeadline({ fault }: UpstreamError, remainingMs: number): boolean {
+  return fault === "timeout" && remainingMs < FIRST_TIMEOUT_MS;
 }
 
 function isExpired(reply: { readonly kind: string }): reply is Expired {
@@ -183,27 +183,30 @@ function isExpired(reply: { readonly kind: string }): reply is Expired {
 }
 
 /** Whether an immediate retry against the same store would fail in the same way. */
-export function isFinal(error: UpstreamError): boolean {
-  return error.fault === "circuit_open" || PERMANENT.has(error.storeCode ?? "");
+export function isNonRetryable(error: UpstreamError): boolean {
+  return error.fault === "circuit_open" || PERMANENT_ERROR_CODES.has(error.storeCode ?? "");
 }
 
-function attemptTimeoutMs(attempt: number, leftMs: number): number {
-  return exponentialDelayMs(Math.min(attempt, 10), { firstMs: FIRST_TIMEOUT_MS, maxMs: leftMs });
+function attemptTimeoutMs(attempt: number, remainingMs: number): number {
+  return exponentialDelayMs(Math.min(attempt, 10), {
+    firstMs: FIRST_TIMEOUT_MS,
+    maxMs: remainingMs,
+  });
 }
 
 /**
  * Backs off with equal jitter (Brooker, "Exponential Backoff And Jitter"), so that callers do not all retry at the same
  * moment.
  */
-async function pause(
+async function backOff(
   attempts: Attempts,
   attempt: number,
-  leftMs = Number.POSITIVE_INFINITY,
+  remainingMs = Number.POSITIVE_INFINITY,
 ): Promise<void> {
   const ceilingMs = exponentialDelayMs(attempt, {
     firstMs: BACKOFF_FIRST_MS,
     maxMs: BACKOFF_MAX_MS,
   });
-  const maxMs = Math.max(0, Math.min(ceilingMs, leftMs));
+  const maxMs = Math.max(0, Math.min(ceilingMs, remainingMs));
   await jitteredPause(attempts, { minMs: Math.min(ceilingMs / 2, maxMs), maxMs });
 }

@@ -55,7 +55,7 @@ export class UpstreamError extends BrandedError {
  * by default 10,000 on the Paid plan (Workers limits, "Subrequests"). The runtime rejects further requests without
  * sending them, so the error does not reflect the store's health.
  */
-export const SUBREQUESTS = "SUBREQUESTS";
+export const SUBREQUEST_LIMIT_CODE = "SUBREQUESTS";
 
 /** Whether `error` is the runtime's own error for the subrequest limit. */
 export function isSubrequestLimit(error: unknown): boolean {
@@ -72,7 +72,7 @@ export function isStorageFull(error: unknown): boolean {
 
 /** Whether `error` is an adapter's `UpstreamError` for the subrequest limit. */
 export function isUpstreamSubrequestLimit(error: unknown): boolean {
-  return error instanceof UpstreamError && error.storeCode === SUBREQUESTS;
+  return error instanceof UpstreamError && error.storeCode === SUBREQUEST_LIMIT_CODE;
 }
 
 /**
@@ -82,5 +82,10 @@ export function subrequestLimitError(
   dependency: Dependency,
   outcome: Outcome = "not_applied",
 ): UpstreamError {
-  return new UpstreamError({ dependency, fault: "refused", storeCode: SUBREQUESTS, outcome });
+  return new UpstreamError({
+    dependency,
+    fault: "refused",
+    storeCode: SUBREQUEST_LIMIT_CODE,
+    outcome,
+  });
 }

@@ -35,9 +35,13 @@ export function isInstanceOf(type: { readonly prototype: object }, value: unknow
   if (typeof value !== "object" || value === null) return false;
   const brand = getOwnBrand(type);
   // Only prototypes count, so parsed JSON cannot pass for an instance.
-  for (let link = Object.getPrototypeOf(value); link; link = Object.getPrototypeOf(link)) {
-    if (link === type.prototype) return true;
-    if (brand !== undefined && getOwnBrand(link.constructor) === brand) return true;
+  for (
+    let ancestor = Object.getPrototypeOf(value);
+    ancestor;
+    ancestor = Object.getPrototypeOf(ancestor)
+  ) {
+    if (ancestor === type.prototype) return true;
+    if (brand !== undefined && getOwnBrand(ancestor.constructor) === brand) return true;
   }
   return false;
 }

@@ -21,11 +21,11 @@ const POLL_MS_MAX = 100;
  * A writer is skipped after this multiple of the previous turn's duration, within the bounds below. The timeout thus
  * adapts to the store's latency.
  */
-const SKIP_FACTOR = 3;
-const SKIP_MS_MIN = 500;
-const SKIP_MS_MAX = 2_500;
+const TURN_TIMEOUT_FACTOR = 3;
+const TURN_TIMEOUT_MS_MIN = 500;
+const TURN_TIMEOUT_MS_MAX = 2_500;
 /** The assumed duration of a turn, until one has been measured. */
-const FIRST_TURN_MS = 500;
+const INITIAL_TURN_ESTIMATE_MS = 500;
 
 /**
  * Maximum number of keys with a queue. A cancelled writer leaves its queue behind, so beyond this number the queues of
@@ -50,7 +50,7 @@ export class KeyMutex {
     entriesMax: KEYS_MAX,
     ttlMs: Number.POSITIVE_INFINITY,
   });
-  #lastTurnMs = FIRST_TURN_MS;
+  #lastTurnMs = INITIAL_TURN_ESTIMATE_MS;
 
   /** Runs `work` when it is the caller's turn. If the queue is empty, `work` starts synchronously. */
   async take<Result>(
@@ -81,12 +81,15 @@ export class KeyMutex {
 
   /** Skips overdue writers, and returns how long `turn` should sleep, or null if it may write now. */
   #pollMs(queue: Turn[], turn: Turn): number | null {
-    const skipMs = Math.min(SKIP_MS_MAX, Math.max(SKIP_MS_MIN, SKIP_FACTOR * this.#lastTurnMs));
+    const turnTimeoutMs = Math.min(
+      TURN_TIMEOUT_MS_MAX,
+      Math.max(TURN_TIMEOUT_MS_MIN, TURN_TIMEOUT_FACTOR * this.#lastTurnMs),
+    );
     for (let first = queue[0]; first !== undefined && first !== turn; first = queue[0]) {
       const ageMs = Math.abs(turn.seenAtMs - first.seenAtMs);
-      if (ageMs < skipMs) {
-        const place = Math.max(1, queue.indexOf(turn));
-        return Math.min(POLL_MS_MAX, place * Math.max(POLL_MS_MIN, POLL_SHARE * ageMs));
+      if (ageMs < turnTimeoutMs) {
+        const position = Math.max(1, queue.indexOf(turn));
+        return Math.min(POLL_MS_MAX, position * Math.max(POLL_MS_MIN, POLL_SHARE * ageMs));
       }
       queue.shift();
     }

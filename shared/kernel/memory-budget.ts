@@ -52,13 +52,13 @@ export class MemoryBudget {
   /** Returns false, and leaves the claim unchanged, if the new size does not fit. */
   resize(claim: MemoryClaim, bytes: number, nowMs: number): boolean {
     if (!this.#claims.has(claim)) return true;
-    const more = bytes - claim.bytes;
-    if (more > 0 && !this.#fits(more, bytes)) {
-      this.#forgetOld(nowMs);
-      if (!this.#fits(more, bytes)) return false;
+    const extraBytes = bytes - claim.bytes;
+    if (extraBytes > 0 && !this.#fits(extraBytes, bytes)) {
+      this.#releaseExpiredClaims(nowMs);
+      if (!this.#fits(extraBytes, bytes)) return false;
     }
     claim.bytes = bytes;
-    this.#usedBytes += more;
+    this.#usedBytes += extraBytes;
     return true;
   }
 
@@ -66,12 +66,12 @@ export class MemoryBudget {
     if (this.#claims.delete(claim)) this.#usedBytes -= claim.bytes;
   }
 
-  #fits(more: number, bytes: number): boolean {
+  #fits(extraBytes: number, bytes: number): boolean {
     const { bytesMax, reservedBytes, largeBytes } = this.#limits;
-    return this.#usedBytes + more <= bytesMax - (bytes > largeBytes ? reservedBytes : 0);
+    return this.#usedBytes + extraBytes <= bytesMax - (bytes > largeBytes ? reservedBytes : 0);
   }
 
-  #forgetOld(nowMs: number): void {
+  #releaseExpiredClaims(nowMs: number): void {
     for (const claim of this.#claims) {
       if (Math.abs(nowMs - claim.sinceMs) < CLAIM_MS_MAX) return;
       this.release(claim);

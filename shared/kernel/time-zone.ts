@@ -7,13 +7,13 @@ import { boundedCache } from "./bounded-cache.ts";
 
 const DAY_MS = 86_400_000;
 
-const zones = boundedCache<true>({ entriesMax: 1_000, ttlMs: DAY_MS });
+const validTimeZones = boundedCache<true>({ entriesMax: 1_000, ttlMs: DAY_MS });
 
 /** Caches valid names, because a policy that is chosen per request is validated on every request. */
 export function isTimeZone(name: string): boolean {
   try {
-    if (zones.get(name, 0) === undefined) createOffsetLookup(name);
-    zones.set(name, true, 0);
+    if (validTimeZones.get(name, 0) === undefined) createOffsetLookup(name);
+    validTimeZones.set(name, true, 0);
     return true;
   } catch (error) {
     if (error instanceof RangeError) return false;
@@ -31,9 +31,9 @@ export function createOffsetLookup(timeZone: string): OffsetAt {
   const format = new Intl.DateTimeFormat("en-US", { timeZone, timeZoneName: "longOffset" });
   return (atMs) => {
     const parts = format.formatToParts(atMs);
-    const found = OFFSET.exec(parts.find(({ type }) => type === "timeZoneName")?.value ?? "");
-    assert(found !== null, "the offset of a time zone is written as GMT+01:00");
-    const [, sign, hours = 0, minutes = 0, seconds = 0] = found;
+    const match = OFFSET.exec(parts.find(({ type }) => type === "timeZoneName")?.value ?? "");
+    assert(match !== null, "the offset of a time zone is written as GMT+01:00");
+    const [, sign, hours = 0, minutes = 0, seconds = 0] = match;
     const offsetMs = ((Number(hours) * 60 + Number(minutes)) * 60 + Number(seconds)) * 1_000;
     return sign === "-" ? -offsetMs : offsetMs;
   };

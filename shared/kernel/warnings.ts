@@ -31,14 +31,14 @@ export function throttledWarning(clock: Clock): (message: string) => void {
  * Maximum number of warnings to remember. Only a program that generates names reaches this limit, and its warnings are
  * then logged again.
  */
-const REMEMBERED_MAX = 1_000;
+const LOGGED_WARNINGS_MAX = 1_000;
 
-const logged = /* @__PURE__ */ isolateWide("warnings@1", () => new Set<string>());
+const loggedWarnings = /* @__PURE__ */ isolateWide("warnings@1", () => new Set<string>());
 
 /** Logs `message`, unless this isolate or process has already logged it. */
 export function warnOnce(message: string): void {
-  if (logged.has(message)) return;
-  if (logged.size >= REMEMBERED_MAX) logged.clear();
-  logged.add(message);
+  if (loggedWarnings.has(message)) return;
+  if (loggedWarnings.size >= LOGGED_WARNINGS_MAX) loggedWarnings.clear();
+  loggedWarnings.add(message);
   console.warn(message);
 }

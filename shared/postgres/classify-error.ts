@@ -16,7 +16,7 @@ export interface ClassifiedError {
 }
 
 /** Matches the driver's message for an HTTP status other than 200 or 400. */
-const OTHER_STATUS = /^Server error \(HTTP status (\d+)\): (.*)$/s;
+const HTTP_STATUS_MESSAGE = /^Server error \(HTTP status (\d+)\): (.*)$/s;
 const PAYMENT_REQUIRED = "402";
 
 /** A monthly quota of the plan is exhausted, such as compute time or data transfer. */
@@ -26,7 +26,7 @@ const QUOTA = "QUOTA";
  * Prefixes of the errors that the proxy returns before it sends a statement. An entry without a code means that the
  * database was unreachable.
  */
-const NOT_SENT: readonly (readonly [start: RegExp, storeCode?: string])[] = [
+const ERRORS_BEFORE_SEND: readonly (readonly [start: RegExp, storeCode?: string])[] = [
   [/^Your (?:account or )?project has exceeded /, QUOTA],
   [/^(?:The endpoint has been|Control plane request failed: endpoint is) disabled/, "DISABLED"],
   [/^(?:The requested|Control plane request failed:) endpoint c.* be found/, "NO_ENDPOINT"],
@@ -41,30 +41,30 @@ const NOT_SENT: readonly (readonly [start: RegExp, storeCode?: string])[] = [
 ];
 
 /** The statement ran, but its result exceeds the proxy's size limit. */
-const TOO_MANY_ROWS = /^response is too large/;
+const RESPONSE_TOO_LARGE = /^response is too large/;
 
 /**
  * SQLSTATE classes after which a statement may have committed: connection exceptions, operator intervention and system
  * errors (PostgreSQL docs, appendix A). In any other class, the statement was rolled back. The excluded codes mean that
  * no connection was established.
  */
-const MAYBE_COMMITTED = /^(?:08(?!00[14])|57P(?!03)|58|XX)/;
+const MAYBE_COMMITTED_SQLSTATE = /^(?:08(?!00[14])|57P(?!03)|58|XX)/;
 
 /** Returns null if the message is not an error from Neon or Postgres. */
 export function classifyPostgresError(
   message: string,
   sqlState: string | undefined,
 ): ClassifiedError | null {
-  const [, status, body = ""] = OTHER_STATUS.exec(message) ?? [];
+  const [, status, body = ""] = HTTP_STATUS_MESSAGE.exec(message) ?? [];
   const error = status === undefined ? { message, code: sqlState } : parseErrorBody(body);
   if (status === PAYMENT_REQUIRED) return notApplied(QUOTA);
-  const known = NOT_SENT.find(([start]) => start.test(error.message));
-  if (known !== undefined) return notApplied(known[1]);
-  if (TOO_MANY_ROWS.test(error.message)) {
+  const proxyError = ERRORS_BEFORE_SEND.find(([start]) => start.test(error.message));
+  if (proxyError !== undefined) return notApplied(proxyError[1]);
+  if (RESPONSE_TOO_LARGE.test(error.message)) {
     return { fault: "refused", outcome: "unknown", storeCode: "RESPONSE_SIZE" };
   }
   if (!error.code) return null;
-  const outcome = MAYBE_COMMITTED.test(error.code) ? "unknown" : "not_applied";
+  const outcome = MAYBE_COMMITTED_SQLSTATE.test(error.code) ? "unknown" : "not_applied";
   return { fault: "refused", outcome, storeCode: error.code };
 }
 

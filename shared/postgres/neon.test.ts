@@ -7,7 +7,7 @@ import { useTestStores } from "../../local/testing/use-test-stores.ts";
 import { inTime } from "../../local/testing/within-deadline.ts";
 import { deadlineAfter } from "../kernel/deadline.ts";
 import { UpstreamError } from "../kernel/errors.ts";
-import { FAILURES_TO_OPEN, OPEN_AFTER_MS } from "../kernel/store-calls/circuit-breaker.ts";
+import { FAILURE_SPAN_MS_MIN, FAILURES_TO_OPEN } from "../kernel/store-calls/circuit-breaker.ts";
 import { storeTraffic } from "../kernel/store-calls/store-call-counter.ts";
 import { neonDatabase } from "./neon.ts";
 import type { PostgresPort } from "./port.ts";
@@ -241,8 +241,9 @@ describe("the Neon adapter", () => {
     let nowMs = 0;
     const { port, breaker } = connect({ clock: () => nowMs });
     inject({ kind: "drop-request", count: FAILURES_TO_OPEN });
-    const openAtMs = FAILURES_TO_OPEN * OPEN_AFTER_MS;
-    for (; nowMs < openAtMs; nowMs += OPEN_AFTER_MS) await catchError(port.query("SELECT 1", []));
+    const openAtMs = FAILURES_TO_OPEN * FAILURE_SPAN_MS_MIN;
+    for (; nowMs < openAtMs; nowMs += FAILURE_SPAN_MS_MIN)
+      await catchError(port.query("SELECT 1", []));
     const before = stores.http.counters().requests;
     expect(await catchError(port.query("SELECT 1", []))).toMatchObject({
       fault: "circuit_open",
@@ -259,7 +260,7 @@ describe("the Neon adapter", () => {
     inject({ kind: "drop-request", count: FAILURES_TO_OPEN - 1 });
     for (let failures = 1; failures < FAILURES_TO_OPEN; failures += 1) {
       await catchError(port.query("SELECT 1", []));
-      nowMs += OPEN_AFTER_MS;
+      nowMs += FAILURE_SPAN_MS_MIN;
     }
     await port.query("SELECT 1", []);
     inject({ kind: "drop-request", count: 1 });
@@ -273,7 +274,7 @@ describe("the Neon adapter", () => {
     for (let rejections = 0; rejections <= FAILURES_TO_OPEN; rejections += 1) {
       const error = await catchError(port.query("SELECT 1 / 0", []));
       expect(error).toMatchObject({ fault: "refused" });
-      nowMs += OPEN_AFTER_MS;
+      nowMs += FAILURE_SPAN_MS_MIN;
     }
     expect(breaker.state(nowMs)).toBe("closed");
   });

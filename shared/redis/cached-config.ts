@@ -19,7 +19,7 @@ import { decodedRead, expired, list, nullable, text } from "./reply.ts";
 export const CORRECTIONS_MAX = 3;
 
 /** A script's reply when the cached configuration is outdated. The script has done nothing. */
-export interface Stale {
+export interface StaleConfig {
   readonly kind: "stale";
   /** The stored configuration, or null if it has been deleted. */
   readonly text: string | null;
@@ -29,12 +29,12 @@ export interface Stale {
  * Returned by `send` when the store corrected something other than the configuration. `send` is then called again with
  * the same configuration.
  */
-export interface Again {
+export interface RetrySignal {
   readonly kind: "again";
 }
 
 /** Decodes the two replies that all such scripts share: `{ 'stale', configuration }` and `{ 'expired', now }`. */
-export function staleOrExpired(reply: RedisReply): Stale | Expired {
+export function decodeStaleOrExpired(reply: RedisReply): StaleConfig | Expired {
   const [kind, stored] = list(reply);
   return kind === "stale" ? { kind, text: nullable(stored, text) } : expired(reply);
 }
@@ -65,7 +65,7 @@ export async function withConfig<Config, Reply extends { readonly kind: string }
   context: ConfigContext,
   cached: CachedConfig<Config>,
   options: RedisCallOptions,
-  send: (config: Config) => Promise<Reply | Stale | Again>,
+  send: (config: Config) => Promise<Reply | StaleConfig | RetrySignal>,
 ): Promise<Reply | null> {
   let config: Config | null =
     cached.cache.get(cached.key, context.attempts.clock()) ??
@@ -74,9 +74,9 @@ export async function withConfig<Config, Reply extends { readonly kind: string }
   for (let corrections = 0; corrections <= CORRECTIONS_MAX; corrections += 1) {
     if (config === null) return null;
     const reply = await send(config);
-    if (isAgain(reply)) continue;
+    if (isRetrySignal(reply)) continue;
     if (!isStale(reply)) return reply;
-    config = await decodedRead(async () => rememberConfig(context, cached, reply.text));
+    config = await decodedRead(async () => cacheConfig(context, cached, reply.text));
   }
   throw unstableConfigError();
 }
@@ -85,11 +85,11 @@ export function unstableConfigError(): UpstreamError {
   return new UpstreamError({ dependency: "redis", fault: "refused", outcome: "not_applied" });
 }
 
-function isStale(reply: { readonly kind: string }): reply is Stale {
+function isStale(reply: { readonly kind: string }): reply is StaleConfig {
   return reply.kind === "stale";
 }
 
-function isAgain(reply: { readonly kind: string }): reply is Again {
+function isRetrySignal(reply: { readonly kind: string }): reply is RetrySignal {
   return reply.kind === "again";
 }
 
@@ -101,7 +101,7 @@ export async function readConfig<Config>(
 ): Promise<Config | null> {
   return await decodedRead(async () => {
     const reply = await context.redis.command(cached.command, options);
-    return rememberConfig(context, cached, nullable(reply, text));
+    return cacheConfig(context, cached, nullable(reply, text));
   });
 }
 
@@ -110,7 +110,7 @@ export async function readConfig<Config>(
  *
  * @throws MalformedReply if this version cannot parse it
  */
-export function rememberConfig<Config>(
+export function cacheConfig<Config>(
   { attempts }: Pick<ConfigContext, "attempts">,
   { cache, key, parse }: CachedConfig<Config>,
   stored: string | null,

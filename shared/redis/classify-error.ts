@@ -38,7 +38,7 @@ export const MAX_REQUEST_SIZE = "MAX_REQUEST_SIZE";
  * have the code `ERR`, so they are mapped to more specific codes here. `OOM` is the code that Redis itself uses when it
  * is full.
  */
-const LIMITS: readonly (readonly [start: string, storeCode: string])[] = [
+const PLAN_LIMIT_ERRORS: readonly (readonly [start: string, storeCode: string])[] = [
   ["ERR max requests limit exceeded", MAX_REQUESTS],
   ["ERR max daily request limit exceeded", MAX_REQUESTS],
   ["ERR max monthly bandwidth limit exceeded", MAX_REQUESTS],
@@ -59,29 +59,32 @@ export function isTokenRejected({ storeCode }: UpstreamError): boolean {
 const REDIS_CODE = /^[A-Z]{2,}/;
 
 /** The suffix of a Redis error that aborted a script. The script may already have changed data. */
-const STOPPED_SCRIPT = / script: \S+, on @\w+:\d+\.$/;
+const ABORTED_SCRIPT_SUFFIX = / script: \S+, on @\w+:\d+\.$/;
 
 /**
  * The prefix of an Upstash error that aborted a script. The original error and a stack trace follow (upstash/redis-js,
  * `functions.integration.test.ts`). A rethrown error has more than one source position.
  */
-const STOPPED_UPSTASH_SCRIPT = /^ERR Error running script: (?:@\w+:\d+: )*/;
+const UPSTASH_ABORTED_SCRIPT_PREFIX = /^ERR Error running script: (?:@\w+:\d+: )*/;
 
 /** Returns null if the text is not a Redis error. */
 export function classifyRedisError(error: string): ClassifiedError | null {
-  const inner = error.replace(STOPPED_UPSTASH_SCRIPT, "");
-  if (inner !== error) {
+  const innerError = error.replace(UPSTASH_ABORTED_SCRIPT_PREFIX, "");
+  if (innerError !== error) {
     // The outcome is unknown for any code: Upstash checks each command of a script separately, so earlier commands may
     // have taken effect.
-    return { storeCode: classifyRedisError(inner)?.storeCode ?? "ERR", outcome: "unknown" };
+    return { storeCode: classifyRedisError(innerError)?.storeCode ?? "ERR", outcome: "unknown" };
   }
   // Upstash also reports a wrong token as a 401 with this message (Upstash docs, "REST API").
   if (/^Unauthorized\b/.test(error)) return { storeCode: "WRONGPASS", outcome: "not_applied" };
   const code = REDIS_CODE.exec(error)?.[0];
   if (code === undefined) return null;
-  const limit = LIMITS.find(([start]) => error.startsWith(start));
+  const limit = PLAN_LIMIT_ERRORS.find(([start]) => error.startsWith(start));
   if (limit !== undefined) {
-    return { storeCode: limit[1], outcome: STOPPED_SCRIPT.test(error) ? "unknown" : "not_applied" };
+    return {
+      storeCode: limit[1],
+      outcome: ABORTED_SCRIPT_SUFFIX.test(error) ? "unknown" : "not_applied",
+    };
   }
   return {
     storeCode: code,

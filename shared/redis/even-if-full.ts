@@ -29,20 +29,22 @@ export function evenIfFull(redis: RedisPort): RedisPort {
     async script(script, ...call) {
       try {
         return await redis.script(script, ...call);
-      } catch (first) {
-        if (!(first instanceof UpstreamError && isFull(first))) throw first;
-        return await redis.script(await allowingOom(script), ...call).catch((second: unknown) => {
-          if (!(second instanceof UpstreamError)) throw second;
-          const outcome = first.outcome === "unknown" ? "unknown" : second.outcome;
-          // `ERR` means that the database does not support the flag.
-          throw (second.storeCode === "ERR" ? first : second).withOutcome(outcome);
-        });
+      } catch (firstError) {
+        if (!(firstError instanceof UpstreamError && isFull(firstError))) throw firstError;
+        return await redis
+          .script(await withAllowOomFlag(script), ...call)
+          .catch((retryError: unknown) => {
+            if (!(retryError instanceof UpstreamError)) throw retryError;
+            const outcome = firstError.outcome === "unknown" ? "unknown" : retryError.outcome;
+            // `ERR` means that the database does not support the flag.
+            throw (retryError.storeCode === "ERR" ? firstError : retryError).withOutcome(outcome);
+          });
       }
     },
   };
 }
 
-async function allowingOom(script: Script): Promise<Script> {
+async function withAllowOomFlag(script: Script): Promise<Script> {
   const source = script.source.replace("\n", ",allow-oom\n");
   const digest = await crypto.subtle.digest("SHA-1", new TextEncoder().encode(source));
   const bytes = Array.from(new Uint8Array(digest), (byte) => byte.toString(16).padStart(2, "0"));

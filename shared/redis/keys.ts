@@ -14,9 +14,9 @@ export interface KeySpace {
  * @throws URIError if a component is not well-formed Unicode. Callers validate names first.
  */
 export function storeKey(space: KeySpace, ...parts: readonly string[]): string {
-  const node = space.node === null ? "-" : component(space.node).replace(/^-$/, "%2D");
-  const path = parts.map((part) => `:${component(part)}`).join("");
-  return `${component(space.instance)}:${component(space.pattern)}:${node}:${component(space.tenant)}${path}`;
+  const node = space.node === null ? "-" : encodeComponent(space.node).replace(/^-$/, "%2D");
+  const path = parts.map((part) => `:${encodeComponent(part)}`).join("");
+  return `${encodeComponent(space.instance)}:${encodeComponent(space.pattern)}:${node}:${encodeComponent(space.tenant)}${path}`;
 }
 
 /**
@@ -24,7 +24,7 @@ export function storeKey(space: KeySpace, ...parts: readonly string[]): string {
  * same order everywhere.
  */
 export function tenantKey(tenant: string, key: string): string {
-  return `${component(tenant)}:${component(key)}`;
+  return `${encodeComponent(tenant)}:${encodeComponent(key)}`;
 }
 
 /** Extracts the key from the result of `tenantKey`. */
@@ -32,8 +32,8 @@ export function stripTenant(name: string): string {
   return decodeURIComponent(name.slice(name.indexOf(":") + 1));
 }
 
-const PLAIN = /^[A-Za-z0-9._~-]*$/;
+const NEEDS_NO_ENCODING = /^[A-Za-z0-9._~-]*$/;
 
-function component(text: string): string {
-  return PLAIN.test(text) ? text : encodeURIComponent(text);
+function encodeComponent(text: string): string {
+  return NEEDS_NO_ENCODING.test(text) ? text : encodeURIComponent(text);
 }

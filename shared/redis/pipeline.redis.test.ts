@@ -5,10 +5,10 @@ import { useTestStores } from "../../local/testing/use-test-stores.ts";
 import { attemptRead } from "../kernel/attempts.ts";
 import { deadlineAfter } from "../kernel/deadline.ts";
 import type { UpstreamError } from "../kernel/errors.ts";
-import { OPEN_AFTER_MS } from "../kernel/store-calls/circuit-breaker.ts";
+import { FAILURE_SPAN_MS_MIN } from "../kernel/store-calls/circuit-breaker.ts";
 import { storeTraffic } from "../kernel/store-calls/store-call-counter.ts";
 import { type Clock, sleep } from "../kernel/time.ts";
-import { SHRUNK_MS } from "./pipeline.ts";
+import { REDUCED_LIMIT_DURATION_MS } from "./pipeline.ts";
 import type { RedisPort } from "./port.ts";
 import { text } from "./reply.ts";
 import { defineScript } from "./script.ts";
@@ -124,7 +124,7 @@ describe("a lost pipeline", () => {
     let nowMs = 0;
     const { port, database } = connect(() => nowMs);
     inject({ kind: "drop-response", count: 2 });
-    for (; nowMs <= OPEN_AFTER_MS; nowMs += OPEN_AFTER_MS) {
+    for (; nowMs <= FAILURE_SPAN_MS_MIN; nowMs += FAILURE_SPAN_MS_MIN) {
       const results = await times(20, (index) => echo(port, index).catch(summary));
       expect(new Set(results)).toEqual(new Set(["unreachable unknown"]));
     }
@@ -182,7 +182,7 @@ describe("a pipeline whose response is too large", () => {
     const readAll = () => times(8, () => port.command(["GET", "value"], PATIENT));
     inject(TOO_LARGE);
     expect(await readAll()).toEqual(Array(8).fill("v"));
-    nowMs += SHRUNK_MS;
+    nowMs += REDUCED_LIMIT_DURATION_MS;
     await readAll();
     expect(sizes()).toEqual([8, 2, 2, 2, 2, 8]);
   });

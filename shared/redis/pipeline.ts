@@ -19,10 +19,10 @@ const PIPELINE_COMMANDS_MAX = 64;
 const PIPELINE_SIZE_MAX = 1_000_000;
 
 /** How long pipelines stay smaller after a response was too large. */
-export const SHRUNK_MS = 60_000;
+export const REDUCED_LIMIT_DURATION_MS = 60_000;
 
 /** Commands that can take long or block. They are sent alone, so that they delay no other call. */
-const SLOW = new Set(["SCAN", "INFO", "REPLICAOF", "WAIT"]);
+const SLOW_COMMANDS = new Set(["SCAN", "INFO", "REPLICAOF", "WAIT"]);
 
 export interface Command {
   readonly args: readonly [string, ...RedisArgument[]];
@@ -46,23 +46,23 @@ export function encode(commands: readonly Command[]): readonly Command["args"][]
 
 /** Returns a command's size in characters, including the quotes and comma around each argument. */
 export function sizeOf({ args }: Command): number {
-  if (SLOW.has(args[0])) return Number.POSITIVE_INFINITY;
+  if (SLOW_COMMANDS.has(args[0])) return Number.POSITIVE_INFINITY;
   return args.reduce<number>((size, argument) => size + String(argument).length + 3, 0);
 }
 
 /** The limits for one database, which adapt to the size of its responses. */
 export class PipelineLimits {
   readonly #clock: Clock;
-  #shrunkTo = PIPELINE_COMMANDS_MAX;
-  #shrunkUntilMs = 0;
+  #reducedCommandsMax = PIPELINE_COMMANDS_MAX;
+  #reducedUntilMs = 0;
 
   constructor(clock: Clock) {
     this.#clock = clock;
   }
 
   current(): { readonly commandsMax: number; readonly sizeMax: number } {
-    const isShrunk = this.#clock() < this.#shrunkUntilMs;
-    const commandsMax = isShrunk ? this.#shrunkTo : PIPELINE_COMMANDS_MAX;
+    const isReduced = this.#clock() < this.#reducedUntilMs;
+    const commandsMax = isReduced ? this.#reducedCommandsMax : PIPELINE_COMMANDS_MAX;
     return { commandsMax, sizeMax: PIPELINE_SIZE_MAX };
   }
 
@@ -71,7 +71,7 @@ export class PipelineLimits {
    * fits even with values of maximum size.
    */
   shrinkBelow(commands: number): void {
-    this.#shrunkTo = Math.min(this.current().commandsMax, Math.ceil(commands / 4));
-    this.#shrunkUntilMs = this.#clock() + SHRUNK_MS;
+    this.#reducedCommandsMax = Math.min(this.current().commandsMax, Math.ceil(commands / 4));
+    this.#reducedUntilMs = this.#clock() + REDUCED_LIMIT_DURATION_MS;
   }
 }

@@ -8,20 +8,20 @@ import type { RedisArgument } from "./port.ts";
 const commandSet = (names: string): ReadonlySet<string> => new Set(names.split(" "));
 
 /** Commands that only the primary accepts. */
-const WRITES = commandSet(
+const WRITE_COMMANDS = commandSet(
   "DEL EVAL FLUSHALL GETEX HDEL HINCRBY HSET INCR LPUSH MSET PERSIST PEXPIRE PEXPIREAT RENAME RPUSH SADD SET SREM UNLINK XADD ZADD ZREM",
 );
 
 /** Commands that read no key, so any server can handle them. */
-const KEYLESS = commandSet("ECHO INFO PING REPLICAOF TIME WAIT");
+const KEYLESS_COMMANDS = commandSet("ECHO INFO PING REPLICAOF TIME WAIT");
 
 /** Reads whose first argument is their only key. */
-const READS_OF_ONE_KEY = commandSet(
+const SINGLE_KEY_READS = commandSet(
   "GET HEXISTS HGET HGETALL HKEYS HLEN HMGET HVALS LRANGE PEXPIRETIME PTTL SMEMBERS TYPE XLEN XRANGE ZCARD ZRANGE ZSCORE",
 );
 
 /** Reads whose arguments are all keys. */
-const READS_OF_KEYS = commandSet("EXISTS MGET");
+const MULTI_KEY_READS = commandSet("EXISTS MGET");
 
 type Args = readonly [string, ...RedisArgument[]];
 
@@ -37,13 +37,13 @@ export type Route =
  */
 export function routeCommand(args: Args, mayBeBehind: boolean): Route {
   const [name, ...rest] = args;
-  const isRead = READS_OF_ONE_KEY.has(name) || READS_OF_KEYS.has(name);
-  if (mayBeBehind || WRITES.has(name) || KEYLESS.has(name))
+  const isRead = SINGLE_KEY_READS.has(name) || MULTI_KEY_READS.has(name);
+  if (mayBeBehind || WRITE_COMMANDS.has(name) || KEYLESS_COMMANDS.has(name))
     return { kind: "command", args, isRead };
   // Without options `GETEX` changes nothing, but Upstash treats it as a write.
   if (name === "GET") return { kind: "command", args: ["GETEX", ...rest], isRead };
   if (isRead) {
-    const keys = (READS_OF_KEYS.has(name) ? rest : rest.slice(0, 1)).map(String);
+    const keys = (MULTI_KEY_READS.has(name) ? rest : rest.slice(0, 1)).map(String);
     return { kind: "script", keys, args: [name, ...rest.slice(keys.length)] };
   }
   throw new TypeError(

@@ -9,15 +9,19 @@ import type { LsmStore } from "../lsm-store.ts";
 
 /** Maximum number of steps per alarm. Each compaction step writes at most one table. */
 const STEPS_MAX = 16;
-const ALARM_MS = 10_000;
+const ALARM_BUDGET_MS = 10_000;
 
 /** Flushes and compacts. If `store.prepareWork()` is true afterwards, the caller sets the next alarm. */
 export async function workForOneAlarm(
   store: LsmStore,
   { clock, sleep }: { readonly clock: Clock; readonly sleep: Sleep },
 ): Promise<void> {
-  const untilMs = clock() + ALARM_MS;
-  for (let steps = 1; (await store.work()) && steps < STEPS_MAX && clock() <= untilMs; steps += 1) {
+  const deadlineMs = clock() + ALARM_BUDGET_MS;
+  for (
+    let steps = 1;
+    (await store.work()) && steps < STEPS_MAX && clock() <= deadlineMs;
+    steps += 1
+  ) {
     await sleep(0);
   }
   await store.removeOrphans();

@@ -20,18 +20,18 @@ import { withoutExpired } from "../table/entry.ts";
 import { type TableMeta, TableWriter } from "../table/table.ts";
 import { type EntrySize, entrySize, hasMuchGarbage, withHiddenBytes } from "./garbage.ts";
 import {
-  type Collection,
   type Compaction,
-  firstEndingFrom,
+  findTableIndex,
+  type GarbageCollectionPass,
   type Levels,
   nextCollectionStep,
   nextCompaction,
-  nextExpired,
+  nextExpiryCompaction,
   nextExpiryMs,
   nextFullCompactionStep,
   overlapping,
   sizeOfLevel,
-  withCompacted,
+  withCompactionApplied,
 } from "./levels.ts";
 import { merge, type Run } from "./merge.ts";
 import { tableIterator } from "./table-iterator.ts";
@@ -42,7 +42,7 @@ import { tableIterator } from "./table-iterator.ts";
  */
 const OVERLAP_MAX = 10;
 /** Number of blocks to merge before yielding to requests. */
-const BLOCKS_AT_ONCE = 16;
+const BLOCKS_PER_YIELD = 16;
 /**
  * Once a compaction's pending outputs reach the size of this many tables, they are added to the manifest at the end of
  * the next input table.
@@ -63,8 +63,8 @@ export interface CompactorParts {
 export class Compactor {
   readonly #parts: CompactorParts;
   /** The running garbage collection pass. `#queued` is the key range of the next pass. */
-  #pass: Collection | null = null;
-  #queued: KeyRange | null = null;
+  #gcPass: GarbageCollectionPass | null = null;
+  #queuedGcRange: KeyRange | null = null;
 
   constructor(parts: CompactorParts) {
     this.#parts = parts;
@@ -74,7 +74,8 @@ export class Compactor {
   prepareWork(): boolean {
     const { compaction, damage, whole } = this.#parts.rows.metadata;
     return (
-      damage === null && (compaction ?? whole ?? this.#due() ?? this.#nextCollectionStep()) !== null
+      damage === null &&
+      (compaction ?? whole ?? this.#findDueCompaction() ?? this.#nextCollectionStep()) !== null
     );
   }
 
@@ -83,7 +84,7 @@ export class Compactor {
     const { damage, compaction } = this.#parts.rows.metadata;
     if (damage !== null) return false;
     // The next step of a pass depends on the outputs of its running compaction.
-    return (compaction !== null && this.#pass !== null) || this.#nextCollectionStep() !== null;
+    return (compaction !== null && this.#gcPass !== null) || this.#nextCollectionStep() !== null;
   }
 
   /** When expiring values will next trigger a compaction, or null if they never will. */
@@ -102,20 +103,20 @@ export class Compactor {
 
   /** Schedules garbage collection for a range. The range is merged with any range that is already queued. */
   planCollection(range: KeyRange): void {
-    const before = this.#queued ?? range;
+    const before = this.#queuedGcRange ?? range;
     const [from = ""] = [range.from, before.from].sort();
     const end =
       range.end === null || before.end === null
         ? null
         : ([range.end, before.end].sort()[1] ?? null);
-    this.#queued = { from, end };
+    this.#queuedGcRange = { from, end };
   }
 
   /** Writes at most one table. Does nothing if no compaction is due, or if damage has halted compaction. */
   async step(): Promise<void> {
     const { rows } = this.#parts;
     if (!this.prepareWork()) return;
-    const running = rows.metadata.compaction ?? this.#begin();
+    const running = rows.metadata.compaction ?? this.#startCompaction();
     if (running === null) return;
     try {
       await this.#advance(this.#fitToFreeSpace(running));
@@ -139,15 +140,16 @@ export class Compactor {
     const compaction = { ...running, inputs: running.inputs.filter((id) => !newer.includes(id)) };
     const { whole } = rows.metadata;
     rows.updateMetadata({ compaction, whole: whole && { ...whole, level: 0, after: "" } });
-    this.#pass &&= { ...this.#pass, level: 0, after: "" };
+    this.#gcPass &&= { ...this.#gcPass, level: 0, after: "" };
     return compaction;
   }
 
   async #advance(running: RunningCompaction): Promise<void> {
     const { rows, state, expiry, storage, newId, settings } = this.#parts;
     const inputs = resolveInputs(state.levels, running);
-    const below = state.levels[running.level + 1] ?? [];
-    if (this.#isTrivialMove(running, inputs, below)) return this.#finish(running, inputs, inputs);
+    const nextLevelTables = state.levels[running.level + 1] ?? [];
+    if (this.#isTrivialMove(running, inputs, nextLevelTables))
+      return this.#finish(running, inputs, inputs);
     // The last input is not replaced until the compaction finishes.
     const replaced = (state.levels[running.level] ?? [])
       .filter((table) => inputs.includes(table))
@@ -159,17 +161,17 @@ export class Compactor {
     const mayHideGarbage = !running.isBottom && inputs.some(hasGarbage);
     const sizes: EntrySize[] = [];
     let after = running.after ?? "";
-    let firstBelow: number | null = null;
+    let firstOverlapIndex: number | null = null;
     const nowMs = expiry.nowMs();
-    const isOver = await merge(this.#runs(running, inputs), (newest) => {
+    const isFinished = await merge(this.#openRuns(running, inputs), (newest) => {
       const entry = withoutExpired(newest, nowMs);
       if (!(running.isBottom && entry.content === null)) writer.add(entry.key, entry);
       if (mayHideGarbage) sizes.push(entrySize(entry));
       after = entry.key;
-      const indexBelow = firstEndingFrom(below, entry.key);
-      firstBelow ??= indexBelow;
+      const overlapIndex = findTableIndex(nextLevelTables, entry.key);
+      firstOverlapIndex ??= overlapIndex;
       const hasRoom =
-        writer.sizeBytes < settings.tableBytes && indexBelow - firstBelow < OVERLAP_MAX;
+        writer.sizeBytes < settings.tableBytes && overlapIndex - firstOverlapIndex < OVERLAP_MAX;
       return hasRoom && !canInstall(after);
     });
     const covered = canInstall(after) ? replaced.filter(({ lastKey }) => lastKey <= after) : [];
@@ -180,7 +182,7 @@ export class Compactor {
       const older = state.levels.map((tables, level) => (level > running.level ? tables : []));
       outputs.push(await withHiddenBytes(meta, sizes, { older, reader: state.reader }));
     }
-    if (isOver) this.#finish(running, inputs, outputs);
+    if (isFinished) this.#finish(running, inputs, outputs);
     else if (covered.length === 0)
       rows.updateMetadata({ compaction: { ...running, outputs, after } });
     else {
@@ -197,26 +199,29 @@ export class Compactor {
   #isTrivialMove(
     { after, from, level, isBottom }: RunningCompaction,
     inputs: readonly TableMeta[],
-    below: readonly TableMeta[],
+    nextLevelTables: readonly TableMeta[],
   ): boolean {
-    const [only] = inputs;
-    if (only === undefined || inputs.length > 1 || after !== null) return false;
+    const [onlyInput] = inputs;
+    if (onlyInput === undefined || inputs.length > 1 || after !== null) return false;
     if (from === level || this.#dropsDamage) return false;
-    return !(isBottom && only.deletions > 0) && overlapping(below, inputs).length <= OVERLAP_MAX;
+    return (
+      !(isBottom && onlyInput.deletions > 0) &&
+      overlapping(nextLevelTables, inputs).length <= OVERLAP_MAX
+    );
   }
 
   get #dropsDamage(): boolean {
     return this.#parts.rows.metadata.whole?.dropsDamage ?? false;
   }
 
-  #due(): Compaction | null {
+  #findDueCompaction(): Compaction | null {
     const { state, rows, expiry, headroom, settings } = this.#parts;
     const { compactedTo } = rows.metadata;
     // Level 0 may hold several copies of a key, which a store that is short of space cannot afford.
     const sizes = headroom.isShort ? { ...settings, flushedMax: 1 } : settings;
     return (
       nextCompaction(state.levels, sizes, (level) => compactedTo[level] ?? "") ??
-      nextExpired(state.levels, expiry.nowMs())
+      nextExpiryCompaction(state.levels, expiry.nowMs())
     );
   }
 
@@ -226,19 +231,19 @@ export class Compactor {
    */
   #nextCollectionStep(): ReturnType<typeof nextCollectionStep> {
     const { state, expiry, settings } = this.#parts;
-    const next = this.#pass && nextCollectionStep(state.levels, this.#pass);
+    const next = this.#gcPass && nextCollectionStep(state.levels, this.#gcPass);
     if (next !== null) return next;
-    const range = hasMuchGarbage(state.levels, settings) ? ALL_KEYS : this.#queued;
-    this.#pass = range && { ...range, atMs: expiry.nowMs(), level: 0, after: "" };
-    this.#queued = null;
-    const first = this.#pass && nextCollectionStep(state.levels, this.#pass);
-    if (first === null) this.#pass = null;
+    const range = hasMuchGarbage(state.levels, settings) ? ALL_KEYS : this.#queuedGcRange;
+    this.#gcPass = range && { ...range, atMs: expiry.nowMs(), level: 0, after: "" };
+    this.#queuedGcRange = null;
+    const first = this.#gcPass && nextCollectionStep(state.levels, this.#gcPass);
+    if (first === null) this.#gcPass = null;
     return first;
   }
 
-  #begin(): RunningCompaction | null {
+  #startCompaction(): RunningCompaction | null {
     const { rows, state, expiry } = this.#parts;
-    const due = this.#due() ?? this.#advancePass();
+    const due = this.#findDueCompaction() ?? this.#advancePass();
     const { whole } = rows.metadata;
     const planned =
       due === null && whole !== null
@@ -257,11 +262,11 @@ export class Compactor {
 
   #advancePass(): Compaction | null {
     const next = this.#nextCollectionStep();
-    this.#pass = next?.pass ?? null;
+    this.#gcPass = next?.pass ?? null;
     return next?.compaction ?? null;
   }
 
-  #runs({ after }: RunningCompaction, inputs: readonly TableMeta[]): readonly Run[] {
+  #openRuns({ after }: RunningCompaction, inputs: readonly TableMeta[]): readonly Run[] {
     const { state, sleep } = this.#parts;
     const range = after === null ? ALL_KEYS : { ...ALL_KEYS, from: `${after}\0` };
     const options = { skipsDamage: this.#dropsDamage };
@@ -271,7 +276,7 @@ export class Compactor {
       return {
         async next() {
           blocks += 1;
-          if (blocks % BLOCKS_AT_ONCE === 0) await sleep(0);
+          if (blocks % BLOCKS_PER_YIELD === 0) await sleep(0);
           return await run.next();
         },
       };
@@ -303,7 +308,7 @@ export class Compactor {
     const storedBytes = rows.metadata.storedBytes + sizeOfLevel(written);
     const ids = inputs.map(({ id }) => id);
     rows.compacted(level, ids, outputs, { ...progress, storedBytes });
-    state.compacted(withCompacted(state.levels, { level, inputs }, outputs), retired);
+    state.compacted(withCompactionApplied(state.levels, { level, inputs }, outputs), retired);
   }
 }
 

@@ -12,11 +12,11 @@ import { type Levels, sizeOfLevel, tablesFor } from "./levels.ts";
 import { tableIterator } from "./table-iterator.ts";
 
 /**
- * Sample sizes for each new table: `GUESSES_MAX` keys are checked against the manifest, and `LOOKUPS_MAX` of those are
+ * Sample sizes for each new table: `MANIFEST_SAMPLES_MAX` keys are checked against the manifest, and `LOOKUP_SAMPLES_MAX` of those are
  * looked up in older tables.
  */
-const GUESSES_MAX = 256;
-const LOOKUPS_MAX = 16;
+const MANIFEST_SAMPLES_MAX = 256;
+const LOOKUP_SAMPLES_MAX = 16;
 /** Roughly what a table stores for an entry besides its key and value. */
 const ENTRY_OVERHEAD_BYTES = 32;
 /** Garbage is collected once it makes up this share of the tables. That rewrites at most twice as much as it frees. */
@@ -36,7 +36,7 @@ export function entrySize({ key, content }: KeyedEntry): EntrySize {
  * Estimates how many bytes of older values an entry shadows, without any reads. Assumes that each older table whose
  * range includes the key has an average-sized value for that key.
  */
-export function guessHiddenBytes(older: Levels, entry: EntrySize): number {
+export function estimateHiddenBytes(older: Levels, entry: EntrySize): number {
   let bytes = 0;
   for (const table of tablesFor(older, entry.key)) bytes += shrinkage(averageBytes(table), entry);
   return bytes;
@@ -48,17 +48,18 @@ export async function withHiddenBytes(
   entries: readonly EntrySize[],
   { older, reader }: { readonly older: Levels; readonly reader: TableReader },
 ): Promise<TableMeta> {
-  const guessed = sample(entries, GUESSES_MAX);
-  const candidates = guessed.filter((entry) => guessHiddenBytes(older, entry) > 0);
+  const manifestSample = sample(entries, MANIFEST_SAMPLES_MAX);
+  const candidates = manifestSample.filter((entry) => estimateHiddenBytes(older, entry) > 0);
   if (candidates.length === 0) return table;
-  const lookedUp = sample(candidates, LOOKUPS_MAX);
+  const lookupSample = sample(candidates, LOOKUP_SAMPLES_MAX);
   let bytes = 0;
-  for (const entry of lookedUp) {
+  for (const entry of lookupSample) {
     for (const olderTable of tablesFor(older, entry.key)) {
       bytes += shrinkage(await storedBytes(reader, olderTable, entry.key), entry);
     }
   }
-  const scale = (entries.length / guessed.length) * (candidates.length / lookedUp.length);
+  const scale =
+    (entries.length / manifestSample.length) * (candidates.length / lookupSample.length);
   // At least 1, so that garbage collection still visits the table in case the sample missed some garbage.
   return { ...table, hiddenBytes: Math.max(1, Math.round(bytes * scale)) };
 }
@@ -87,11 +88,11 @@ function averageBytes({ sizeBytes, entries }: TableMeta): number {
  */
 async function storedBytes(reader: TableReader, table: TableMeta, key: string): Promise<number> {
   const run = tableIterator(reader, [table], { from: key, end: null }, { skipsDamage: true });
-  const [found] = (await run.next()) ?? [];
-  if (found?.key !== key || found.content === null) return 0;
+  const [storedEntry] = (await run.next()) ?? [];
+  if (storedEntry?.key !== key || storedEntry.content === null) return 0;
   // Tables compress key prefixes, so a small entry may take much less space than its length suggests.
-  const bytes = Math.min(entrySize(found).sizeBytes ?? 0, averageBytes(table));
-  return Math.max(bytes, found.content.value.length);
+  const bytes = Math.min(entrySize(storedEntry).sizeBytes ?? 0, averageBytes(table));
+  return Math.max(bytes, storedEntry.content.value.length);
 }
 
 /**

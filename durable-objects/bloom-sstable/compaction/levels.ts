@@ -26,21 +26,21 @@ export interface Compaction {
 }
 
 /** Returns the levels with a newly flushed table added to level 0. */
-export function withFlushed(levels: Levels, table: TableMeta): Levels {
+export function withFlushedTable(levels: Levels, table: TableMeta): Levels {
   const [flushed = [], ...deeper] = levels;
   return [[table, ...flushed], ...deeper];
 }
 
-export function withCompacted(
+export function withCompactionApplied(
   levels: Levels,
   { level, inputs }: Pick<Compaction, "level" | "inputs">,
   outputs: readonly TableMeta[],
 ): Levels {
   const removed = new Set(inputs.map(({ id }) => id));
   const depth = Math.max(levels.length, level + 1);
-  return Array.from({ length: depth }, (_, at) => {
-    const remaining = (levels[at] ?? []).filter(({ id }) => !removed.has(id));
-    if (at !== level) return remaining;
+  return Array.from({ length: depth }, (_, levelIndex) => {
+    const remaining = (levels[levelIndex] ?? []).filter(({ id }) => !removed.has(id));
+    if (levelIndex !== level) return remaining;
     return [...remaining, ...outputs].sort((a, b) => (a.firstKey < b.firstKey ? -1 : 1));
   });
 }
@@ -50,7 +50,7 @@ export function* tablesFor(levels: Levels, key: string): Generator<TableMeta> {
   const [flushed = [], ...deeper] = levels;
   for (const table of flushed) if (covers(table, key)) yield table;
   for (const level of deeper) {
-    const table = level[firstEndingFrom(level, key)];
+    const table = level[findTableIndex(level, key)];
     if (table !== undefined && covers(table, key)) yield table;
   }
 }
@@ -60,7 +60,7 @@ function covers({ firstKey, lastKey }: TableMeta, key: string): boolean {
 }
 
 /** Returns the index of the first table in a sorted level whose last key is at least `key`. */
-export function firstEndingFrom(level: readonly TableMeta[], key: string): number {
+export function findTableIndex(level: readonly TableMeta[], key: string): number {
   return lowerBound(level.length, (index) => (level[index]?.lastKey ?? "") < key);
 }
 
@@ -103,7 +103,7 @@ export function nextCompaction(
  * Chooses a table to rewrite because at least half of it has expired, so that the rewrite never writes more than it
  * frees. Returns null if there is no such table. Level 0 is skipped, because its few tables are merged soon anyway.
  */
-export function nextExpired(levels: Levels, nowMs: number): Compaction | null {
+export function nextExpiryCompaction(levels: Levels, nowMs: number): Compaction | null {
   for (const [level, tables] of levels.entries()) {
     const next = level === 0 ? undefined : tables.find((table) => halfExpiredMs(table) <= nowMs);
     if (next !== undefined) return planRewrite(levels, level, next);
@@ -111,7 +111,7 @@ export function nextExpired(levels: Levels, nowMs: number): Compaction | null {
   return null;
 }
 
-/** Returns when `nextExpired` will first find a table, or null if it never will. */
+/** Returns when `nextExpiryCompaction` will first find a table, or null if it never will. */
 export function nextExpiryMs(levels: Levels): number | null {
   const tables = levels.slice(1).flat();
   const atMs = tables.reduce((firstMs, table) => Math.min(firstMs, halfExpiredMs(table)), Infinity);
@@ -123,7 +123,7 @@ function halfExpiredMs({ expiry }: TableMeta): number {
 }
 
 /** A garbage collection pass over a key range, from the top level down. */
-export interface Collection extends KeyRange {
+export interface GarbageCollectionPass extends KeyRange {
   /** Values that expire later are left for another pass. */
   readonly atMs: number;
   /** All levels above this one are done, and so are the tables of this level up to the key `after`. */
@@ -138,8 +138,8 @@ export interface Collection extends KeyRange {
  */
 export function nextCollectionStep(
   levels: Levels,
-  pass: Collection,
-): { readonly compaction: Compaction; readonly pass: Collection } | null {
+  pass: GarbageCollectionPass,
+): { readonly compaction: Compaction; readonly pass: GarbageCollectionPass } | null {
   const { from, end, atMs } = pass;
   for (let { level, after } = pass; level < levels.length; level += 1, after = "") {
     const tables = levels[level] ?? [];
@@ -190,9 +190,11 @@ export function nextFullCompactionStep(
   let { level, after } = whole;
   for (; level <= deepest; level += 1, after = "") {
     const tables = levels[level] ?? [];
-    const isAll = level < deepest || whole.dropsDamage;
+    const includesAllTables = level < deepest || whole.dropsDamage;
     const next = tables.find(({ firstKey, expiry }) => {
-      return firstKey > after && (isAll || (expiry !== undefined && expiry.firstMs <= nowMs));
+      return (
+        firstKey > after && (includesAllTables || (expiry !== undefined && expiry.firstMs <= nowMs))
+      );
     });
     if (next === undefined) continue;
     if (level === 0) {

@@ -27,31 +27,31 @@ export function createRun(entries: readonly KeyedEntry[]): Run {
 class Cursor {
   readonly #run: Run;
   #chunk: readonly KeyedEntry[] = [];
-  #at = 0;
-  #isOver = false;
+  #index = 0;
+  #isExhausted = false;
 
   constructor(run: Run) {
     this.#run = run;
   }
 
   get entry(): KeyedEntry | undefined {
-    return this.#chunk[this.#at];
+    return this.#chunk[this.#index];
   }
 
   get needsPart(): boolean {
-    return this.#at >= this.#chunk.length && !this.#isOver;
+    return this.#index >= this.#chunk.length && !this.#isExhausted;
   }
 
   advance(): void {
-    this.#at += 1;
+    this.#index += 1;
   }
 
   async load(): Promise<void> {
     while (this.needsPart) {
       const chunk = await this.#run.next();
-      this.#isOver = chunk === null;
+      this.#isExhausted = chunk === null;
       this.#chunk = chunk ?? [];
-      this.#at = 0;
+      this.#index = 0;
     }
   }
 }
@@ -83,18 +83,21 @@ export async function merge(
  * Returns the newest entry of the smallest key (or the largest, if reversed), and advances all cursors past that key.
  */
 function takeNext(cursors: readonly Cursor[], isReversed: boolean): KeyedEntry {
-  let found: KeyedEntry | undefined;
+  let firstEntry: KeyedEntry | undefined;
   for (const { entry } of cursors) {
     if (entry === undefined) continue;
-    if (found === undefined || (isReversed ? entry.key > found.key : entry.key < found.key)) {
-      found = entry;
+    if (
+      firstEntry === undefined ||
+      (isReversed ? entry.key > firstEntry.key : entry.key < firstEntry.key)
+    ) {
+      firstEntry = entry;
     }
   }
-  let newest = found as KeyedEntry;
+  let newest = firstEntry as KeyedEntry;
   for (const cursor of cursors) {
     const { entry } = cursor;
     if (entry?.key !== newest.key) continue;
-    if (entry !== found) newest = { key: newest.key, ...supersede(entry, newest) };
+    if (entry !== firstEntry) newest = { key: newest.key, ...supersede(entry, newest) };
     cursor.advance();
   }
   return newest;

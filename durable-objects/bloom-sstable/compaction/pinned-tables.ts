@@ -4,7 +4,7 @@
  */
 import type { TableMeta } from "../table/table.ts";
 
-interface Retired {
+interface RetiredTables {
   /** Reads that started in this epoch or earlier may still use these tables. */
   readonly epoch: number;
   readonly tables: readonly TableMeta[];
@@ -14,7 +14,7 @@ export class PinnedTables {
   #epoch = 0;
   /** The number of running reads, by the epoch in which they started. */
   readonly #readers = new Map<number, number>();
-  #retired: readonly Retired[] = [];
+  #retired: readonly RetiredTables[] = [];
 
   async during<Result>(work: () => Promise<Result>): Promise<Result> {
     const epoch = this.#epoch;
@@ -22,9 +22,9 @@ export class PinnedTables {
     try {
       return await work();
     } finally {
-      const left = (this.#readers.get(epoch) ?? 1) - 1;
-      if (left === 0) this.#readers.delete(epoch);
-      else this.#readers.set(epoch, left);
+      const remainingReaders = (this.#readers.get(epoch) ?? 1) - 1;
+      if (remainingReaders === 0) this.#readers.delete(epoch);
+      else this.#readers.set(epoch, remainingReaders);
     }
   }
 
@@ -41,8 +41,8 @@ export class PinnedTables {
   /** Returns replaced tables that no read uses any more. Each table is returned once. */
   release(): readonly TableMeta[] {
     const oldest = Math.min(...this.#readers.keys());
-    const free = this.#retired.filter(({ epoch }) => epoch < oldest);
-    if (free.length > 0) this.#retired = this.#retired.filter(({ epoch }) => epoch >= oldest);
-    return free.flatMap(({ tables }) => tables);
+    const unpinned = this.#retired.filter(({ epoch }) => epoch < oldest);
+    if (unpinned.length > 0) this.#retired = this.#retired.filter(({ epoch }) => epoch >= oldest);
+    return unpinned.flatMap(({ tables }) => tables);
   }
 }

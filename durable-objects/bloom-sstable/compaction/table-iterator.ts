@@ -10,15 +10,15 @@ import type { KeyRange } from "../table/byte-key.ts";
 import { type KeyedEntry, Lost } from "../table/entry.ts";
 import type { TableMeta } from "../table/table.ts";
 import type { TableIndex } from "../table/table-index.ts";
-import { firstEndingFrom } from "./levels.ts";
+import { findTableIndex } from "./levels.ts";
 import type { Run } from "./merge.ts";
 
 /**
  * Bounds of the read-ahead size. It starts small, because often only the start of a run is read, and quadruples with
  * each read.
  */
-const AHEAD_BYTES_MIN = 4_096;
-const AHEAD_BYTES_MAX = 256 * 1_024;
+const READ_AHEAD_BYTES_MIN = 4_096;
+const READ_AHEAD_BYTES_MAX = 256 * 1_024;
 
 /**
  * Creates a run from tables whose key ranges do not overlap. Each chunk is one block. The run starts at the start of
@@ -44,7 +44,7 @@ export function tableIterator(
   const step = range.isReversed ? -1 : 1;
   let at = firstTable(tables, range);
   let position: number | null = null;
-  let aheadBytes = AHEAD_BYTES_MIN;
+  let readAheadBytes = READ_AHEAD_BYTES_MIN;
   let blocks: (Uint8Array<ArrayBuffer> | Corrupt)[] = [];
   /** Loads the next blocks. Returns false at the end. */
   const load = async (): Promise<boolean> => {
@@ -52,11 +52,11 @@ export function tableIterator(
       const index = await loadIndex(table);
       const next = position ?? (index === null ? 0 : firstBlock(index, range));
       if (index !== null && next >= 0 && next < index.blockCount) {
-        const { first, sizeBytes } = spanAt(index, next, aheadBytes, range);
+        const { first, sizeBytes } = spanAt(index, next, readAheadBytes, range);
         blocks = [...(await reader.span(table, index, first, sizeBytes))];
         if (range.isReversed) blocks.reverse();
         position = next + step * blocks.length;
-        aheadBytes = Math.min(4 * aheadBytes, AHEAD_BYTES_MAX);
+        readAheadBytes = Math.min(4 * readAheadBytes, READ_AHEAD_BYTES_MAX);
         return true;
       }
       at += step;
@@ -79,7 +79,7 @@ export function tableIterator(
 }
 
 function firstTable(tables: readonly TableMeta[], { from, end, isReversed }: KeyRange): number {
-  if (!isReversed) return firstEndingFrom(tables, from);
+  if (!isReversed) return findTableIndex(tables, from);
   const endIndex =
     end === null
       ? tables.length
@@ -97,12 +97,12 @@ function firstBlock(index: TableIndex, { from, end, isReversed }: KeyRange): num
 function spanAt(
   index: TableIndex,
   position: number,
-  aheadBytes: number,
+  readAheadBytes: number,
   { isReversed }: KeyRange,
 ): { readonly first: number; readonly sizeBytes: number } {
-  if (!isReversed) return { first: position, sizeBytes: aheadBytes };
+  if (!isReversed) return { first: position, sizeBytes: readAheadBytes };
   const at = index.offset(position);
-  const first = lowerBound(position, (block) => index.offset(block) <= at - aheadBytes);
+  const first = lowerBound(position, (block) => index.offset(block) <= at - readAheadBytes);
   return { first, sizeBytes: at - index.offset(first) + 1 };
 }
 

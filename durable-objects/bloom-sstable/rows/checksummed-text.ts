@@ -17,7 +17,7 @@ export function checksummedText(value: object | string): string {
 
 /** Encodes a single copy, for a value whose second copy is stored in another row. */
 export function encodeSingleCopy(value: object | string): string {
-  const json = JSON.stringify(value).replace(/[^\0-\x7f]/g, escaped);
+  const json = JSON.stringify(value).replace(/[^\0-\x7f]/g, escapeCharacter);
   return checksum(json) + json;
 }
 
@@ -50,6 +50,6 @@ function checksum(json: string): string {
   return crc32c(ENCODER.encode(json)).toString(16).padStart(CHECKSUM_SIZE, "0");
 }
 
-function escaped(character: string): string {
+function escapeCharacter(character: string): string {
   return `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`;
 }

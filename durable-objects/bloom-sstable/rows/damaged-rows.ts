@@ -4,23 +4,23 @@
  * opening.
  */
 import type { CorruptLocation } from "../corruption.ts";
-import { unsealed } from "../table/checksum.ts";
+import { stripValidChecksum } from "../table/checksum.ts";
 import { isIntact } from "./checksummed-text.ts";
 import type { Sql } from "./sql.ts";
 import { deleteDamagedMetadata, StoreRows } from "./store-rows.ts";
 import { emptyLogRow, type LogRow, readLogRow } from "./wal-row.ts";
 
 export function damagedRows(rows: StoreRows): readonly CorruptLocation[] {
-  const inLog: CorruptLocation[] = [];
+  const logDamage: CorruptLocation[] = [];
   for (const row of rows.log()) {
     const detail = describeDamage(row);
-    if (detail !== null) inLog.push({ table: "wal", block: row.lastSequence, detail });
+    if (detail !== null) logDamage.push({ table: "wal", block: row.lastSequence, detail });
   }
-  const inTexts = rows.damagedTexts().map((rowName) => {
+  const manifestDamage = rows.damagedTexts().map((rowName) => {
     const detail = `one copy of ${rowName} is damaged; nothing is lost as long as the other copy is intact`;
     return { table: "manifest", block: null, detail };
   });
-  return [...inLog, ...inTexts, ...rows.ops.damaged()];
+  return [...logDamage, ...manifestDamage, ...rows.ops.damaged()];
 }
 
 /** Separates the table name from the last checked row in a cursor. SSTable IDs never contain this character. */
@@ -37,11 +37,11 @@ export function checkMirroredRows(
   after: string,
 ): { readonly corrupt: readonly CorruptLocation[]; readonly after: string | null } {
   const [first, second] = rows.mirroredTables;
-  const begin = `${second.table}${SEPARATOR}`;
-  const mirrored = after.startsWith(begin) ? second : first;
+  const secondTableCursor = `${second.table}${SEPARATOR}`;
+  const mirrored = after.startsWith(secondTableCursor) ? second : first;
   const { corrupt, last } = mirrored.check(after.slice(mirrored.table.length + 1));
   if (last !== null) return { corrupt, after: `${mirrored.table}${SEPARATOR}${last}` };
-  return { corrupt, after: mirrored === first ? begin : null };
+  return { corrupt, after: mirrored === first ? secondTableCursor : null };
 }
 
 function describeDamage(row: LogRow): string | null {
@@ -49,8 +49,8 @@ function describeDamage(row: LogRow): string | null {
   if ((readLogRow(row)?.lastSequence ?? lastSequence) !== lastSequence) {
     return "the number of the row is damaged; nothing is lost, and the next flush or restart corrects it";
   }
-  const hasKeys = unsealed(keys) !== null;
-  if (unsealed(bytes) !== null) {
+  const hasKeys = stripValidChecksum(keys) !== null;
+  if (stripValidChecksum(bytes) !== null) {
     if (hasKeys || keys.length === 0) {
       return known === "" || isIntact(known)
         ? null
@@ -73,21 +73,21 @@ function describeDamage(row: LogRow): string | null {
 export function dropDamagedRows(sql: Sql): void {
   deleteDamagedMetadata(sql);
   const rows = new StoreRows(sql);
-  const [lost, fillers]: [LogRow[], LogRow[]] = [[], []];
+  const [lostRows, fillers]: [LogRow[], LogRow[]] = [[], []];
   let previousSequence = rows.metadata.flushedSequence;
   const fillTo = (lastSequence: number) => {
     if (lastSequence > previousSequence)
       fillers.push(emptyLogRow({ previousSequence, lastSequence }));
   };
   for (const row of rows.log()) {
-    const read = readLogRow(row);
-    if (read === null) lost.push(row);
+    const decodedRow = readLogRow(row);
+    if (decodedRow === null) lostRows.push(row);
     else {
-      fillTo(read.previousSequence);
-      previousSequence = read.lastSequence;
+      fillTo(decodedRow.previousSequence);
+      previousSequence = decodedRow.lastSequence;
     }
   }
   // The lost writes' sequence numbers were returned to callers as versions, so they must not be reused.
-  fillTo(lost.at(-1)?.lastSequence ?? 0);
-  rows.leaveOutDamage(lost, fillers);
+  fillTo(lostRows.at(-1)?.lastSequence ?? 0);
+  rows.leaveOutDamage(lostRows, fillers);
 }

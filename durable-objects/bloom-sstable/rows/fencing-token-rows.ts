@@ -4,7 +4,7 @@
  * separately from the SSTables, so that writes without a token usually cost nothing extra.
  */
 import {
-  FENCES_KEPT_MS,
+  FENCE_RETENTION_MS,
   type KnownOp,
   opsText,
   parseOps,
@@ -20,7 +20,7 @@ const SCHEMA = `
   CREATE INDEX IF NOT EXISTS fences_that_end ON fences (until_ms) WHERE until_ms > 0;
 `;
 
-const LOST =
+const TOKENS_LOST_MESSAGE =
   "the fencing tokens of this key are damaged: it accepts only writes without Kv-Fence, until a day after it is deleted";
 
 export class FencingTokenRows {
@@ -35,7 +35,11 @@ export class FencingTokenRows {
 
   constructor(sql: Sql) {
     this.#sql = sql;
-    this.rows = new MirroredRows(sql, { table: "fences", schema: SCHEMA, lost: LOST });
+    this.rows = new MirroredRows(sql, {
+      table: "fences",
+      schema: SCHEMA,
+      lost: TOKENS_LOST_MESSAGE,
+    });
     this.#hasTokens = sql.all("SELECT 1 FROM fences LIMIT 1").length > 0;
     this.#hasExpiringTokens = this.#queryHasExpiringTokens();
   }
@@ -58,10 +62,10 @@ export class FencingTokenRows {
     }
     if (!this.#hasTokens) return;
     for (const { key, content } of entries) {
-      const goneMs = content === null ? nowMs : content.untilMs;
-      if (goneMs !== undefined) this.#hasExpiringTokens = true;
+      const keyEndsAtMs = content === null ? nowMs : content.untilMs;
+      if (keyEndsAtMs !== undefined) this.#hasExpiringTokens = true;
       if (!this.#hasExpiringTokens) continue;
-      const untilMs = goneMs === undefined ? 0 : goneMs + FENCES_KEPT_MS;
+      const untilMs = keyEndsAtMs === undefined ? 0 : keyEndsAtMs + FENCE_RETENTION_MS;
       this.#sql.run("UPDATE fences SET until_ms = ? WHERE name = ?", untilMs, key);
     }
   }

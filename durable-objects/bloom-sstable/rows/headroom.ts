@@ -15,7 +15,7 @@ import type { StoreRows } from "./store-rows.ts";
 /** The size of a filler row as a fraction of the reserve. This is the precision of the probe. */
 const FILLER_SHARE = 1 / 16;
 /** The share of the reserve that the database is assumed to hold without a probe, so that small stores never probe. */
-const ASSUMED_SHARE = 1 / 4;
+const ASSUMED_CAPACITY_SHARE = 1 / 4;
 /** How long a measured limit is trusted. It is measured again afterwards, because a plan upgrade may have raised it. */
 const LIMIT_TTL_MS = 60_000;
 
@@ -44,7 +44,7 @@ export class Headroom {
   constructor(parts: HeadroomParts) {
     this.#parts = parts;
     this.#capacityBytes =
-      parts.rows.metadata.capacityBytes ?? ASSUMED_SHARE * parts.settings.reserveBytes;
+      parts.rows.metadata.capacityBytes ?? ASSUMED_CAPACITY_SHARE * parts.settings.reserveBytes;
   }
 
   /** Whether the last measurement found less free space than the reserve. */
@@ -61,12 +61,12 @@ export class Headroom {
     const sizeBytes = sql.sizeBytes();
     // Rewriting a small store needs no more free space than the store's current size.
     const reserveBytes = Math.min(settings.reserveBytes, sizeBytes);
-    const left = () => (this.#capacityBytes - sizeBytes - incomingBytes) / reserveBytes;
-    if (left() < 1 && clock() >= this.#nextProbeMs) {
+    const freeReserves = () => (this.#capacityBytes - sizeBytes - incomingBytes) / reserveBytes;
+    if (freeReserves() < 1 && clock() >= this.#nextProbeMs) {
       this.#probe({ sizeBytes, wantedBytes: incomingBytes + 2 * reserveBytes });
     }
-    this.#isShort = left() < 1;
-    return left();
+    this.#isShort = freeReserves() < 1;
+    return freeReserves();
   }
 
   #probe({ sizeBytes, wantedBytes }: Record<"sizeBytes" | "wantedBytes", number>): void {

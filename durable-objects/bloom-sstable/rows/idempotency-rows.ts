@@ -22,9 +22,9 @@ import { pagedRows } from "./sql.ts";
 const BATCHES_MAX = 1_000_000;
 const ROWS_PER_BATCH = 2;
 /** Page size for reading. It is small because a row holds many writes, at a few hundred bytes each. */
-const ROWS_AT_ONCE = 10;
+const READ_PAGE_SIZE = 10;
 /** Number of writes per row when results are copied out of the log. */
-const COPIED_AT_ONCE = 500;
+const COPY_BATCH_SIZE = 500;
 /** No row is retained this long, so a row with a later expiry must be damaged. */
 const RETENTION_MS_MAX = 48 * 60 * 60_000;
 
@@ -46,7 +46,7 @@ export function deserializeOps(known: string): readonly KnownOp[] {
 }
 
 /** The last row of `ops` before a copy. The rows up to `lastPlace`, a rowid, are obsolete once the flush completes. */
-export interface Copied {
+export interface CopyCheckpoint {
   readonly lastPlace: string;
 }
 
@@ -66,7 +66,7 @@ export class OpRows {
   }
 
   keep(ops: readonly KnownOp[], batches: readonly KnownOp[]): void {
-    if (ops.length > 0) this.#insert(ops, lastUntilMs(ops));
+    if (ops.length > 0) this.#insert(ops, latestExpiryMs(ops));
     for (const op of batches) {
       this.batches.put({ name: op.id, text: opsText([op]) }, op.untilMs);
     }
@@ -78,27 +78,27 @@ export class OpRows {
    *
    * @param pause yields to requests
    */
-  async copy(ops: readonly KnownOp[], pause: () => Promise<void>): Promise<Copied> {
+  async copy(ops: readonly KnownOp[], pause: () => Promise<void>): Promise<CopyCheckpoint> {
     const [last] = this.#sql.all<{ place: string | null }>(
       "SELECT CAST(MAX(place) AS TEXT) AS place FROM ops",
     );
     // All rows get the same expiry. Otherwise `forget` could empty the table during a pause, and the next row would
     // reuse an older row's number.
-    const untilMs = lastUntilMs(ops);
-    for (let at = 0; at < ops.length; at += COPIED_AT_ONCE) {
+    const untilMs = latestExpiryMs(ops);
+    for (let at = 0; at < ops.length; at += COPY_BATCH_SIZE) {
       if (at > 0) await pause();
-      this.#insert(ops.slice(at, at + COPIED_AT_ONCE), untilMs);
+      this.#insert(ops.slice(at, at + COPY_BATCH_SIZE), untilMs);
     }
     return { lastPlace: last?.place ?? "0" };
   }
 
-  replace({ lastPlace }: Copied): void {
+  replace({ lastPlace }: CopyCheckpoint): void {
     this.#sql.run("DELETE FROM ops WHERE place <= CAST(? AS INTEGER)", lastPlace);
   }
 
   /** Yields the unexpired writes in this table, oldest first. */
   *known(nowMs: number): Generator<readonly KnownOp[]> {
-    for (const { known } of this.#all()) {
+    for (const { known } of this.#readAllRows()) {
       yield deserializeOps(known).filter(({ untilMs }) => untilMs >= nowMs);
     }
   }
@@ -118,9 +118,13 @@ export class OpRows {
    */
   forget(nowMs: number): void {
     for (const table of ["ops", "batches"]) {
-      const firstKept = `SELECT rowid FROM ${table} WHERE until_ms BETWEEN ? AND ? ORDER BY rowid LIMIT 1`;
-      const kept = `COALESCE((${firstKept}), ${Number.MAX_SAFE_INTEGER})`;
-      this.#sql.run(`DELETE FROM ${table} WHERE rowid < ${kept}`, nowMs, nowMs + RETENTION_MS_MAX);
+      const firstLiveRowQuery = `SELECT rowid FROM ${table} WHERE until_ms BETWEEN ? AND ? ORDER BY rowid LIMIT 1`;
+      const firstLiveRowid = `COALESCE((${firstLiveRowQuery}), ${Number.MAX_SAFE_INTEGER})`;
+      this.#sql.run(
+        `DELETE FROM ${table} WHERE rowid < ${firstLiveRowid}`,
+        nowMs,
+        nowMs + RETENTION_MS_MAX,
+      );
     }
     const newest = "SELECT MAX(rowid) FROM batches";
     const rowsMax = ROWS_PER_BATCH * BATCHES_MAX;
@@ -130,7 +134,7 @@ export class OpRows {
   /** Lists the damaged rows of `ops`. The `batches` table is checked separately. */
   damaged(): readonly CorruptLocation[] {
     const damaged: CorruptLocation[] = [];
-    for (const { place, known } of this.#all()) {
+    for (const { place, known } of this.#readAllRows()) {
       if (isIntact(known) || isLegacy(known)) continue;
       const detail =
         parseChecksummedText(known) === null
@@ -145,13 +149,13 @@ export class OpRows {
     this.#sql.run("INSERT INTO ops (until_ms, known) VALUES (?, ?)", untilMs, serializeOps(ops));
   }
 
-  #all() {
+  #readAllRows() {
     const query = `SELECT CAST(place AS TEXT) AS place, known FROM ops
       WHERE ops.place > CAST(? AS INTEGER) ORDER BY ops.place LIMIT ?`;
-    return pagedRows<{ place: string; known: string }>(this.#sql, query, ROWS_AT_ONCE);
+    return pagedRows<{ place: string; known: string }>(this.#sql, query, READ_PAGE_SIZE);
   }
 }
 
-function lastUntilMs(ops: readonly KnownOp[]): number {
+function latestExpiryMs(ops: readonly KnownOp[]): number {
   return ops.reduce((lastMs, { untilMs }) => Math.max(lastMs, untilMs), 0);
 }

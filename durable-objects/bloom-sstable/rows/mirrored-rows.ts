@@ -11,9 +11,9 @@ import type { Sql } from "./sql.ts";
 export const MIRRORED_COLUMNS =
   "name TEXT NOT NULL, copy INTEGER NOT NULL, until_ms INTEGER NOT NULL, known TEXT NOT NULL, PRIMARY KEY (name, copy)";
 
-const CHECKED_AT_ONCE = 1_000;
+const CHECK_PAGE_SIZE = 1_000;
 
-interface Named {
+interface NamedText {
   readonly name: string;
   readonly text: string;
 }
@@ -29,12 +29,12 @@ interface MirroredTable {
 export class MirroredRows {
   readonly table: string;
   readonly #sql: Sql;
-  readonly #lost: string;
+  readonly #lostMessage: string;
 
   constructor(sql: Sql, { table, schema, lost }: MirroredTable) {
     this.#sql = sql;
     this.table = table;
-    this.#lost = lost;
+    this.#lostMessage = lost;
     const legacyRows = this.#takeLegacyRows();
     sql.run(schema);
     for (const { name, until_ms, text } of legacyRows) this.put({ name, text }, until_ms);
@@ -48,16 +48,18 @@ export class MirroredRows {
     );
     let isLost = false;
     for (const { known } of rows) {
-      const named = decodeSingleCopy<Named>(known);
-      if (named?.name === name) return named.text;
-      isLost ||= named === null;
+      const namedText = decodeSingleCopy<NamedText>(known);
+      if (namedText?.name === name) return namedText.text;
+      isLost ||= namedText === null;
     }
-    return isLost ? new Corrupt({ table: this.table, block: null, detail: this.#lost }) : null;
+    return isLost
+      ? new Corrupt({ table: this.table, block: null, detail: this.#lostMessage })
+      : null;
   }
 
-  put(named: Named, untilMs: number): void {
+  put(namedText: NamedText, untilMs: number): void {
     const statement = `INSERT OR REPLACE INTO ${this.table} VALUES (?1, 0, ?2, ?3), (?1, 1, ?2, ?3)`;
-    this.#sql.run(statement, named.name, untilMs, encodeSingleCopy(named));
+    this.#sql.run(statement, namedText.name, untilMs, encodeSingleCopy(namedText));
   }
 
   /**
@@ -67,19 +69,21 @@ export class MirroredRows {
     readonly corrupt: readonly CorruptLocation[];
     readonly last: string | null;
   } {
-    const differ = ["known", "until_ms"].map((column) => `MIN(${column}) < MAX(${column})`);
-    const isDamaged = ["COUNT(*) < 2", ...differ].join(" OR ");
-    const found = this.#sql.all<{ name: string; is_damaged: number }>(
-      `SELECT name, ${isDamaged} AS is_damaged FROM ${this.table} WHERE name > ? GROUP BY name LIMIT ${CHECKED_AT_ONCE}`,
+    const mismatchConditions = ["known", "until_ms"].map(
+      (column) => `MIN(${column}) < MAX(${column})`,
+    );
+    const isDamaged = ["COUNT(*) < 2", ...mismatchConditions].join(" OR ");
+    const checkedRows = this.#sql.all<{ name: string; is_damaged: number }>(
+      `SELECT name, ${isDamaged} AS is_damaged FROM ${this.table} WHERE name > ? GROUP BY name LIMIT ${CHECK_PAGE_SIZE}`,
       after,
     );
-    const corrupt = found
+    const corrupt = checkedRows
       .filter(({ is_damaged }) => is_damaged === 1)
       .map(({ name }) => {
         const detail = `one of the two rows of ${textOfKey(name)} is damaged; nothing is lost as long as the other row is intact`;
         return { table: this.table, block: null, detail };
       });
-    return { corrupt, last: found.at(-1)?.name ?? null };
+    return { corrupt, last: checkedRows.at(-1)?.name ?? null };
   }
 
   /** Earlier versions stored one row for each name, without a checksum. Returns these rows and drops their table. */
@@ -87,7 +91,7 @@ export class MirroredRows {
     const columns = this.#sql.all<{ name: string }>(`PRAGMA table_info(${this.table})`);
     const [first] = columns;
     if (first === undefined || columns.some(({ name }) => name === "copy")) return [];
-    const rows = this.#sql.all<Named & { readonly until_ms: number }>(
+    const rows = this.#sql.all<NamedText & { readonly until_ms: number }>(
       `SELECT ${first.name} AS name, until_ms, known AS text FROM ${this.table} ORDER BY until_ms`,
     );
     this.#sql.run(`DROP TABLE ${this.table}`);

@@ -5,7 +5,7 @@
  */
 
 /** The lowest possible SQLite rowid. */
-const FIRST_PLACE = "-9223372036854775808";
+const ROWID_MIN = "-9223372036854775808";
 
 /**
  * Reads rows in pages, ordered by the integer column `place`, because they may not all fit into an isolate's memory.
@@ -18,10 +18,10 @@ const FIRST_PLACE = "-9223372036854775808";
 export function* pagedRows<Row extends { readonly place: string }>(
   sql: Sql,
   query: string,
-  rowsAtOnce: number,
+  pageSize: number,
 ): Generator<Row> {
-  for (let after: string | undefined = FIRST_PLACE; after !== undefined; ) {
-    const rows: readonly Row[] = sql.all(query, after, rowsAtOnce);
+  for (let after: string | undefined = ROWID_MIN; after !== undefined; ) {
+    const rows: readonly Row[] = sql.all(query, after, pageSize);
     yield* rows;
     after = rows.at(-1)?.place;
   }

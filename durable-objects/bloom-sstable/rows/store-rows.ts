@@ -19,7 +19,7 @@ import type { KeyedEntry } from "../table/entry.ts";
 import type { TableMeta } from "../table/table.ts";
 import { checksummedText, isIntact, parseChecksummedText } from "./checksummed-text.ts";
 import { FencingTokenRows } from "./fencing-token-rows.ts";
-import { type Copied, deserializeOps, OpRows, serializeOps } from "./idempotency-rows.ts";
+import { type CopyCheckpoint, deserializeOps, OpRows, serializeOps } from "./idempotency-rows.ts";
 import type { MirroredRows } from "./mirrored-rows.ts";
 import type { Sql } from "./sql.ts";
 import { pagedRows } from "./sql.ts";
@@ -88,7 +88,7 @@ interface ManifestRow {
 }
 
 /** Everything that a group of writes saves. */
-export interface Group {
+export interface WriteGroupRows {
   readonly rows: readonly LogRow[];
   readonly entries: readonly KeyedEntry[];
   readonly ops: readonly KnownOp[];
@@ -117,7 +117,7 @@ export class StoreRows {
     }
     const text = this.#metadataText();
     const known = text === null ? {} : parseChecksummedText<Partial<StoreMetadata>>(text);
-    if (known === null) throw damagedText("the metadata row");
+    if (known === null) throw damagedRowError("the metadata row");
     this.#metadata = { ...INITIAL_METADATA, ...known };
     this.#repairRowNumbers();
   }
@@ -127,7 +127,7 @@ export class StoreRows {
   }
 
   log(): Iterable<LogRow> {
-    return storedLog(this.#sql);
+    return readLogRows(this.#sql);
   }
 
   /**
@@ -136,7 +136,7 @@ export class StoreRows {
    */
   #repairRowNumbers(): boolean {
     const isMisplaced = "last_sequence <> last_again";
-    const rows = [...storedLog(this.#sql, isMisplaced)];
+    const rows = [...readLogRows(this.#sql, isMisplaced)];
     if (rows.length === 0) return false;
     this.#sql.atomically(() => {
       this.#sql.run(`DELETE FROM wal WHERE ${isMisplaced}`);
@@ -155,7 +155,7 @@ export class StoreRows {
   }
 
   /** Saves a group of writes. Returns how many bytes it has added to the log. */
-  append(group: Group, nowMs: number): number {
+  append(group: WriteGroupRows, nowMs: number): number {
     try {
       return this.#append(group, nowMs);
     } catch (error) {
@@ -165,7 +165,7 @@ export class StoreRows {
     }
   }
 
-  #append({ rows, entries, ops, batches, fences }: Group, nowMs: number): number {
+  #append({ rows, entries, ops, batches, fences }: WriteGroupRows, nowMs: number): number {
     const last = rows.at(-1);
     const logged = rows.map((row) => (row === last ? { ...row, known: serializeOps(ops) } : row));
     this.#sql.atomically(() => {
@@ -182,7 +182,7 @@ export class StoreRows {
    */
   *known(nowMs: number): Generator<readonly KnownOp[]> {
     yield* this.ops.known(nowMs);
-    for (const { known } of storedResults(this.#sql)) {
+    for (const { known } of readLoggedResults(this.#sql)) {
       yield deserializeOps(known).filter(({ untilMs }) => untilMs >= nowMs);
     }
   }
@@ -198,7 +198,7 @@ export class StoreRows {
     const levels: TableMeta[][] = [[]];
     for (const row of this.#manifest()) {
       const known = parseChecksummedText<TableMeta & { readonly level?: number }>(row.meta);
-      if (known === null) throw damagedText(`the row of table ${row.table_id}`);
+      if (known === null) throw damagedRowError(`the row of table ${row.table_id}`);
       // Earlier versions stored the level only in the column, not in the text.
       const { level = row.level, ...table } = known;
       while (levels.length <= level) levels.push([]);
@@ -213,21 +213,21 @@ export class StoreRows {
   }
 
   /**
-   * Adds a flushed table, and truncates the log up to the sequence number `through`. The write results in those log
+   * Adds a flushed table, and truncates the log up to the sequence number `throughSequence`. The write results in those log
    * rows must already have been copied.
    */
   flushed(
     table: TableMeta,
-    through: number,
-    copied: Copied,
-    changed: Partial<StoreMetadata>,
+    throughSequence: number,
+    checkpoint: CopyCheckpoint,
+    changes: Partial<StoreMetadata>,
   ): void {
     this.#repairRowNumbers();
     this.#sql.atomically(() => {
       this.#insert(table, 0);
-      this.#sql.run("DELETE FROM wal WHERE last_sequence <= ?", through);
-      this.ops.replace(copied);
-      this.updateMetadata({ ...changed, flushedSequence: through });
+      this.#sql.run("DELETE FROM wal WHERE last_sequence <= ?", throughSequence);
+      this.ops.replace(checkpoint);
+      this.updateMetadata({ ...changes, flushedSequence: throughSequence });
     });
   }
 
@@ -235,19 +235,19 @@ export class StoreRows {
     level: number,
     inputs: readonly string[],
     outputs: readonly TableMeta[],
-    changed: Partial<StoreMetadata>,
+    changes: Partial<StoreMetadata>,
   ): void {
     this.#sql.atomically(() => {
       for (const id of inputs) this.#deleteFromManifest(id);
       for (const table of outputs) this.#insert(table, level);
-      this.updateMetadata(changed);
+      this.updateMetadata(changes);
     });
   }
 
-  updateMetadata(changed: Partial<StoreMetadata>): void {
-    const facts = { ...this.#metadata, ...changed };
-    this.#sql.run("INSERT OR REPLACE INTO facts VALUES (1, ?)", checksummedText(facts));
-    this.#metadata = facts;
+  updateMetadata(changes: Partial<StoreMetadata>): void {
+    const storedMetadata = { ...this.#metadata, ...changes };
+    this.#sql.run("INSERT OR REPLACE INTO facts VALUES (1, ?)", checksummedText(storedMetadata));
+    this.#metadata = storedMetadata;
   }
 
   get mirroredTables(): readonly [MirroredRows, MirroredRows] {
@@ -256,10 +256,10 @@ export class StoreRows {
 
   /** Describes the rows of `metadata` and `manifest` that have a damaged copy. */
   damagedTexts(): readonly string[] {
-    const facts = this.#metadataText();
+    const storedMetadata = this.#metadataText();
     const tables = this.#manifest().filter(({ meta }) => !isIntact(meta));
     return [
-      ...(facts === null || isIntact(facts) ? [] : ["the metadata row"]),
+      ...(storedMetadata === null || isIntact(storedMetadata) ? [] : ["the metadata row"]),
       ...tables.map(({ table_id }) => `the row of table ${table_id}`),
     ];
   }
@@ -319,20 +319,20 @@ export function deleteDamagedMetadata(sql: Sql): void {
   if (row !== undefined && parseChecksummedText(row.facts) === null) sql.run("DELETE FROM facts");
 }
 
-function damagedText(rowName: string): Corrupt {
+function damagedRowError(rowName: string): Corrupt {
   const detail = `${rowName} is damaged`;
   return new Corrupt({ table: "manifest", block: null, detail });
 }
 
 /** Page size for reading the log. A row can hold 2 MB, but is usually much smaller. */
-const ROWS_AT_ONCE = 16;
-const KNOWN_AT_ONCE = 1_000;
+const LOG_PAGE_SIZE = 16;
+const RESULTS_PAGE_SIZE = 1_000;
 
 /** Reads the log rows that match `condition`, in order. */
-function* storedLog(sql: Sql, condition = "TRUE"): Generator<LogRow> {
+function* readLogRows(sql: Sql, condition = "TRUE"): Generator<LogRow> {
   const query = `SELECT CAST(last_sequence AS TEXT) AS place, bytes, keys, known FROM wal
     WHERE last_sequence > CAST(? AS INTEGER) AND ${condition} ORDER BY last_sequence LIMIT ?`;
-  for (const { place, bytes, keys, known } of pagedRows<StoredRow>(sql, query, ROWS_AT_ONCE)) {
+  for (const { place, bytes, keys, known } of pagedRows<StoredRow>(sql, query, LOG_PAGE_SIZE)) {
     yield {
       lastSequence: Number(place),
       bytes: new Uint8Array(bytes),
@@ -343,10 +343,10 @@ function* storedLog(sql: Sql, condition = "TRUE"): Generator<LogRow> {
 }
 
 /** Reads only the write results from the log. */
-function storedResults(sql: Sql): Iterable<{ readonly known: string }> {
+function readLoggedResults(sql: Sql): Iterable<{ readonly known: string }> {
   const query = `SELECT CAST(last_sequence AS TEXT) AS place, known FROM wal
     WHERE last_sequence > CAST(? AS INTEGER) AND known <> '' ORDER BY last_sequence LIMIT ?`;
-  return pagedRows<{ place: string; known: string }>(sql, query, KNOWN_AT_ONCE);
+  return pagedRows<{ place: string; known: string }>(sql, query, RESULTS_PAGE_SIZE);
 }
 
 type StoredBytes = ArrayBuffer | Uint8Array<ArrayBuffer>;

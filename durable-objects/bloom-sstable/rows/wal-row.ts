@@ -14,7 +14,7 @@
 import { Corrupt } from "../corruption.ts";
 import { ByteReader } from "../table/byte-reader.ts";
 import { ByteWriter } from "../table/byte-writer.ts";
-import { sealed, unsealed } from "../table/checksum.ts";
+import { stripValidChecksum, withChecksum } from "../table/checksum.ts";
 import { canExpire, type KeyedEntry, LOST, readEntry, writeEntry } from "../table/entry.ts";
 
 const VERSION = 2;
@@ -57,7 +57,11 @@ function encodeRow({ entries, ...sequences }: LoggedWrites): LogRow {
     writeEntry(bytes, entry);
     writeKey(keys, entry.key);
   }
-  return { lastSequence: sequences.lastSequence, bytes: sealed(bytes), keys: sealed(keys) };
+  return {
+    lastSequence: sequences.lastSequence,
+    bytes: withChecksum(bytes),
+    keys: withChecksum(keys),
+  };
 }
 
 function writeHeader(version: number, sequences: Omit<LoggedWrites, "entries">): ByteWriter {
@@ -83,13 +87,13 @@ export function sizeOfLogRow({ bytes, keys, known = "" }: LogRow): number {
  * @throws Corrupt when a later version wrote the row
  */
 export function readLogRow({ lastSequence: rowNumber, bytes, keys }: LogRow): LoggedWrites | null {
-  const writes = unsealed(bytes);
-  const content = writes ?? unsealed(keys);
+  const writes = stripValidChecksum(bytes);
+  const content = writes ?? stripValidChecksum(keys);
   if (content === null) return null;
   const reader = new ByteReader(content);
   const version = reader.byte();
   if (version > VERSION_WITH_EXPIRY)
-    throw damaged(rowNumber, "a later version of the software wrote this row");
+    throw damagedRowError(rowNumber, "a later version of the software wrote this row");
   const previousSequence = reader.varint();
   const lastSequence = version === 1 ? rowNumber : reader.varint();
   const entries: KeyedEntry[] = [];
@@ -103,12 +107,12 @@ export function readLogRow({ lastSequence: rowNumber, bytes, keys }: LogRow): Lo
 
 /** @throws Corrupt when the whole row is damaged, or when the row before it is missing */
 export function entriesOfLogRow(row: LogRow, previousSequence: number): readonly KeyedEntry[] {
-  const read = readLogRow(row);
-  if (read === null) throw damaged(row.lastSequence, "the row is damaged");
-  if (read.previousSequence === previousSequence) return read.entries;
-  throw damaged(row.lastSequence, "the row before it is missing");
+  const decodedRow = readLogRow(row);
+  if (decodedRow === null) throw damagedRowError(row.lastSequence, "the row is damaged");
+  if (decodedRow.previousSequence === previousSequence) return decodedRow.entries;
+  throw damagedRowError(row.lastSequence, "the row before it is missing");
 }
 
-function damaged(row: number, detail: string): Corrupt {
+function damagedRowError(row: number, detail: string): Corrupt {
   return new Corrupt({ table: "wal", block: row, detail });
 }

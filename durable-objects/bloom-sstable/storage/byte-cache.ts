@@ -2,7 +2,7 @@
  * @module
  * An LRU cache with a maximum size in bytes.
  */
-import type { Account, Holder } from "../write/isolate-memory.ts";
+import type { MemoryAccount, MemoryHolder } from "../write/isolate-memory.ts";
 
 export interface CacheCounts {
   readonly hits: number;
@@ -10,13 +10,13 @@ export interface CacheCounts {
   readonly bytes: number;
 }
 
-export class ByteCache<Value> implements Holder {
+export class ByteCache<Value> implements MemoryHolder {
   readonly #entries = new Map<string, { readonly value: Value; readonly bytes: number }>();
-  readonly #account: Account;
+  readonly #account: MemoryAccount;
   readonly #bytesMax: number;
   #counts = { hits: 0, misses: 0, bytes: 0 };
 
-  constructor(account: Account, bytesMax: number) {
+  constructor(account: MemoryAccount, bytesMax: number) {
     this.#account = account;
     this.#bytesMax = bytesMax;
     account.addHolder(this);
@@ -41,7 +41,7 @@ export class ByteCache<Value> implements Holder {
   set(key: string, value: Value, bytes: number): void {
     this.delete(key);
     this.#entries.set(key, { value, bytes });
-    this.#change(bytes);
+    this.#adjustBytes(bytes);
     for (const oldest of this.#entries.keys()) {
       if (this.#counts.bytes <= this.#bytesMax && !this.#account.isScarce()) break;
       this.delete(oldest);
@@ -52,14 +52,14 @@ export class ByteCache<Value> implements Holder {
     const entry = this.#entries.get(key);
     if (entry === undefined) return;
     this.#entries.delete(key);
-    this.#change(-entry.bytes);
+    this.#adjustBytes(-entry.bytes);
   }
 
   release(): void {
     for (const key of this.#entries.keys()) this.delete(key);
   }
 
-  #change(bytes: number): void {
+  #adjustBytes(bytes: number): void {
     this.#counts.bytes += bytes;
     this.#account.add(bytes);
   }

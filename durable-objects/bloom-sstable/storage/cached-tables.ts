@@ -10,7 +10,7 @@
 import { fromBase64, toBase64 } from "../../../shared/kernel/encoding/base64.ts";
 import { UpstreamError } from "../../../shared/kernel/errors.ts";
 import type { RedisArgument, RedisPort, RedisReply } from "../../../shared/redis/port.ts";
-import { unsealed } from "../table/checksum.ts";
+import { stripValidChecksum } from "../table/checksum.ts";
 import type { TableStorage } from "./table-storage.ts";
 
 const PART_BYTES_MAX = 16_384;
@@ -42,17 +42,19 @@ export function cachedTables({ tables, redis, cacheKey, counts }: CachedTablesPa
   };
   return {
     ...tables,
-    async read(table, at, sizeBytes, isFresh) {
-      if (isFresh || sizeBytes > PART_BYTES_MAX) return await tables.read(table, at, sizeBytes);
-      const key = cacheKey(table, `${at}-${sizeBytes}`);
+    async read(table, offset, sizeBytes, bypassCache) {
+      if (bypassCache || sizeBytes > PART_BYTES_MAX)
+        return await tables.read(table, offset, sizeBytes);
+      const key = cacheKey(table, `${offset}-${sizeBytes}`);
       const cached = decodePart(await tryRedis("GET", key));
       if (cached !== null) {
         counts.hits += 1;
         return cached;
       }
       counts.misses += 1;
-      const bytes = await tables.read(table, at, sizeBytes);
-      if (unsealed(bytes) !== null) void tryRedis("SET", key, toBase64(bytes), "PX", TTL_MS);
+      const bytes = await tables.read(table, offset, sizeBytes);
+      if (stripValidChecksum(bytes) !== null)
+        void tryRedis("SET", key, toBase64(bytes), "PX", TTL_MS);
       return bytes;
     },
   };
@@ -62,7 +64,7 @@ function decodePart(reply: RedisReply): Uint8Array<ArrayBuffer> | null {
   if (typeof reply !== "string") return null;
   try {
     const bytes = fromBase64(reply);
-    return unsealed(bytes) === null ? null : bytes;
+    return stripValidChecksum(bytes) === null ? null : bytes;
   } catch {
     return null;
   }

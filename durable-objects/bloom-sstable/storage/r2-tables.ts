@@ -3,11 +3,11 @@
  * Stores tables in R2, for stores that are too large for a Durable Object. R2 is strongly consistent: every
  * read after a confirmed write sees it (Cloudflare docs, "Consistency model").
  */
-import { after, within } from "../../../shared/kernel/time.ts";
+import { after, raceTimeout } from "../../../shared/kernel/time.ts";
 import type { TableStorage } from "./table-storage.ts";
 
 /** Maximum number of objects that one call can delete (Cloudflare docs, "Workers API reference"). */
-const REMOVED_AT_ONCE = 1_000;
+const DELETE_BATCH_SIZE = 1_000;
 /** The error code of R2 for a range that begins after the end of the object. */
 const RANGE_ERROR_CODE = "(10039)";
 
@@ -19,7 +19,7 @@ const TIMEOUT_MS = 30_000;
 
 /** @param prefix the key prefix of this store's objects, which must be unique to the store */
 export function r2Tables(bucket: R2Bucket, prefix: string): TableStorage {
-  const withTimeout = <Result>(call: Promise<Result>) => within(after, TIMEOUT_MS, call);
+  const withTimeout = <Result>(call: Promise<Result>) => raceTimeout(after, TIMEOUT_MS, call);
   return {
     async write(table, bytes) {
       await withTimeout(bucket.put(prefix + table, bytes));
@@ -36,8 +36,8 @@ export function r2Tables(bucket: R2Bucket, prefix: string): TableStorage {
       }
     },
     async remove(tables) {
-      for (let at = 0; at < tables.length; at += REMOVED_AT_ONCE) {
-        const next = tables.slice(at, at + REMOVED_AT_ONCE);
+      for (let at = 0; at < tables.length; at += DELETE_BATCH_SIZE) {
+        const next = tables.slice(at, at + DELETE_BATCH_SIZE);
         await withTimeout(bucket.delete(next.map((table) => prefix + table)));
       }
     },

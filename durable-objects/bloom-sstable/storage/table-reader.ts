@@ -8,11 +8,11 @@ import { Corrupt } from "../corruption.ts";
 import { lowerBound } from "../lower-bound.ts";
 import { findInBlock } from "../table/block.ts";
 import { mayContain } from "../table/bloom-filter.ts";
-import { unsealed } from "../table/checksum.ts";
+import { stripValidChecksum } from "../table/checksum.ts";
 import type { StoreEntry } from "../table/entry.ts";
 import { readIndex, type TableMeta } from "../table/table.ts";
 import type { TableIndex } from "../table/table-index.ts";
-import type { Account } from "../write/isolate-memory.ts";
+import type { MemoryAccount } from "../write/isolate-memory.ts";
 import { ByteCache, type CacheCounts } from "./byte-cache.ts";
 import type { TableStorage } from "./table-storage.ts";
 
@@ -42,7 +42,7 @@ export class TableReader {
   #blocksRead = 0;
   #finds = 0;
 
-  constructor(storage: TableStorage, account: Account) {
+  constructor(storage: TableStorage, account: MemoryAccount) {
     this.#storage = storage;
     this.#blocks = new ByteCache(account, BLOCKS_BYTES_MAX);
     this.#indexes = new ByteCache(account, INDEXES_BYTES_MAX);
@@ -121,7 +121,9 @@ export class TableReader {
         index.offset(position) - from,
         index.offset(position + 1) - from,
       );
-      blocks.push(unsealed(block) ?? damaged(table, position, "the block is damaged"));
+      blocks.push(
+        stripValidChecksum(block) ?? damagedTableError(table, position, "the block is damaged"),
+      );
     }
     return blocks;
   }
@@ -137,8 +139,10 @@ export class TableReader {
     const cached = this.#blocks.get(name);
     if (cached !== undefined) return cached;
     const at = index.offset(position);
-    const block = unsealed(await this.#storage.read(table.id, at, index.offset(position + 1) - at));
-    if (block === null) throw damaged(table, position, "the block is damaged");
+    const block = stripValidChecksum(
+      await this.#storage.read(table.id, at, index.offset(position + 1) - at),
+    );
+    if (block === null) throw damagedTableError(table, position, "the block is damaged");
     this.#blocks.set(name, block, block.length);
     return block;
   }
@@ -157,15 +161,17 @@ export class TableReader {
     this.#indexes.delete(table.id);
   }
 
-  async #readIndexAndFilter(table: TableMeta, isFresh = false): Promise<IndexAndFilter> {
+  async #readIndexAndFilter(table: TableMeta, bypassCache = false): Promise<IndexAndFilter> {
     const { id, indexAt, sizeBytes } = table;
-    const bytes = unsealed(await this.#storage.read(id, indexAt, sizeBytes - indexAt, isFresh));
-    if (bytes === null) throw damaged(table, null, "the index is damaged");
+    const bytes = stripValidChecksum(
+      await this.#storage.read(id, indexAt, sizeBytes - indexAt, bypassCache),
+    );
+    if (bytes === null) throw damagedTableError(table, null, "the index is damaged");
     const index = readIndex(bytes, indexAt);
     if (index === null)
-      throw damaged(table, null, "a later version of the software wrote this table");
+      throw damagedTableError(table, null, "a later version of the software wrote this table");
     const { at, sizeBytes: filterBytes } = index.filter;
-    const filter = unsealed(await this.#storage.read(id, at, filterBytes, isFresh));
+    const filter = stripValidChecksum(await this.#storage.read(id, at, filterBytes, bypassCache));
     const loaded = { index, filter };
     const memoryBytes = INDEX_OVERHEAD_BYTES + filterBytes + index.memoryBytes;
     this.#indexes.set(id, loaded, memoryBytes);
@@ -173,6 +179,6 @@ export class TableReader {
   }
 }
 
-function damaged({ id }: TableMeta, block: number | null, detail: string): Corrupt {
+function damagedTableError({ id }: TableMeta, block: number | null, detail: string): Corrupt {
   return new Corrupt({ table: id, block, detail });
 }

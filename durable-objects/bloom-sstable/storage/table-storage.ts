@@ -8,13 +8,13 @@ export interface TableStorage {
    * Returns fewer bytes if the table ends earlier, and none if it does not exist. The result is never a view of a
    * larger buffer, so a cache may keep it.
    *
-   * @param isFresh bypasses any cache
+   * @param bypassCache bypasses any cache
    */
   read(
     table: string,
-    at: number,
+    offset: number,
     sizeBytes: number,
-    isFresh?: boolean,
+    bypassCache?: boolean,
   ): Promise<Uint8Array<ArrayBuffer>>;
   remove(tables: readonly string[]): Promise<void>;
   /** The ids of all stored tables. */

@@ -9,37 +9,37 @@
  */
 import { ByteReader } from "./byte-reader.ts";
 import type { ByteWriter } from "./byte-writer.ts";
-import { seal } from "./checksum.ts";
+import { appendChecksum } from "./checksum.ts";
 import { type KeyedEntry, readEntry, type StoreEntry, writeEntry } from "./entry.ts";
 
-const RESTART_EVERY = 16;
+const RESTART_INTERVAL = 16;
 const UINT32_BYTES = 4;
 
 /** Appends one block to the bytes of a table. */
 export class BlockWriter {
   readonly #writer: ByteWriter;
-  readonly #from: number;
+  readonly #startOffset: number;
   readonly #restarts: number[] = [];
   #entries = 0;
   #lastKey = "";
 
   constructor(writer: ByteWriter) {
     this.#writer = writer;
-    this.#from = writer.sizeBytes;
+    this.#startOffset = writer.sizeBytes;
   }
 
   get sizeBytes(): number {
-    return this.#writer.sizeBytes - this.#from;
+    return this.#writer.sizeBytes - this.#startOffset;
   }
 
   /** Keys must be added in strictly ascending order. */
   add(key: string, entry: StoreEntry): void {
-    const isRestart = this.#entries % RESTART_EVERY === 0;
+    const isRestart = this.#entries % RESTART_INTERVAL === 0;
     if (isRestart) this.#restarts.push(this.sizeBytes);
-    const common = isRestart ? 0 : commonPrefixLength(this.#lastKey, key);
-    this.#writer.varint(common);
-    this.#writer.varint(key.length - common);
-    this.#writer.key(key, common);
+    const sharedLength = isRestart ? 0 : commonPrefixLength(this.#lastKey, key);
+    this.#writer.varint(sharedLength);
+    this.#writer.varint(key.length - sharedLength);
+    this.#writer.key(key, sharedLength);
     writeEntry(this.#writer, entry);
     this.#lastKey = key;
     this.#entries += 1;
@@ -48,15 +48,16 @@ export class BlockWriter {
   finish(): void {
     for (const at of this.#restarts) this.#writer.uint32(at);
     this.#writer.uint32(this.#restarts.length);
-    seal(this.#writer, this.#from);
+    appendChecksum(this.#writer, this.#startOffset);
   }
 }
 
 function commonPrefixLength(a: string, b: string): number {
   const max = Math.min(a.length, b.length);
-  let common = 0;
-  while (common < max && a.charCodeAt(common) === b.charCodeAt(common)) common += 1;
-  return common;
+  let sharedLength = 0;
+  while (sharedLength < max && a.charCodeAt(sharedLength) === b.charCodeAt(sharedLength))
+    sharedLength += 1;
+  return sharedLength;
 }
 
 /** Finds a key in a block whose checksum has been verified and stripped. Returns null if the key is absent. */
@@ -100,6 +101,6 @@ function readLayout(block: Uint8Array<ArrayBuffer>) {
 }
 
 function readKey(reader: ByteReader, previous: string): string {
-  const common = reader.varint();
-  return previous.slice(0, common) + reader.key(reader.varint());
+  const sharedLength = reader.varint();
+  return previous.slice(0, sharedLength) + reader.key(reader.varint());
 }

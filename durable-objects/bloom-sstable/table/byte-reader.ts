@@ -12,23 +12,23 @@ let lastText = { text: "", bytes: new Uint8Array() };
 /** Reads what a `ByteWriter` wrote. The checksum was already verified, so a malformed format is a bug. */
 export class ByteReader {
   readonly #bytes: Uint8Array<ArrayBuffer>;
-  #at: number;
+  #offset: number;
 
   constructor(bytes: Uint8Array<ArrayBuffer>, at = 0) {
     this.#bytes = bytes;
-    this.#at = at;
+    this.#offset = at;
   }
 
   get at(): number {
-    return this.#at;
+    return this.#offset;
   }
 
   get isAtEnd(): boolean {
-    return this.#at >= this.#bytes.length;
+    return this.#offset >= this.#bytes.length;
   }
 
   byte(): number {
-    const value = this.#bytes[this.#at++];
+    const value = this.#bytes[this.#offset++];
     assert(value !== undefined, "a format ends too early");
     return value;
   }
@@ -48,10 +48,10 @@ export class ByteReader {
 
   /** Returns a view, not a copy. */
   bytes(sizeBytes: number): Uint8Array<ArrayBuffer> {
-    const from = this.#at;
-    this.#at += sizeBytes;
-    assert(this.#at <= this.#bytes.length, "a format ends too early");
-    return this.#bytes.subarray(from, this.#at);
+    const from = this.#offset;
+    this.#offset += sizeBytes;
+    assert(this.#offset <= this.#bytes.length, "a format ends too early");
+    return this.#bytes.subarray(from, this.#offset);
   }
 
   key(sizeBytes: number): string {
@@ -61,7 +61,7 @@ export class ByteReader {
   text(): string {
     const sizeBytes = this.varint();
     if (sizeBytes === lastText.bytes.length && this.#continuesWith(lastText.bytes)) {
-      this.#at += sizeBytes;
+      this.#offset += sizeBytes;
     } else {
       const bytes = this.bytes(sizeBytes).slice();
       lastText = { text: DECODER.decode(bytes), bytes };
@@ -71,7 +71,7 @@ export class ByteReader {
 
   #continuesWith(expected: Uint8Array): boolean {
     for (let offset = 0; offset < expected.length; offset += 1) {
-      if (this.#bytes[this.#at + offset] !== expected[offset]) return false;
+      if (this.#bytes[this.#offset + offset] !== expected[offset]) return false;
     }
     return true;
   }

@@ -71,8 +71,8 @@ export class ByteWriter {
     return this.#bytes.subarray(from, this.#size);
   }
 
-  #reserve(more: number): void {
-    const needed = this.#size + more;
+  #reserve(extraBytes: number): void {
+    const needed = this.#size + extraBytes;
     if (needed <= this.#bytes.length) return;
     const grown = new Uint8Array(Math.max(needed, 2 * this.#bytes.length));
     grown.set(this.#bytes.subarray(0, this.#size));

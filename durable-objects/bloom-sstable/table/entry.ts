@@ -77,7 +77,7 @@ export function canExpire({ content }: StoreEntry): boolean {
 }
 
 /** Copies the value of an entry if it is a view of a larger buffer. */
-export function ownEntry<Kind extends StoreEntry>(entry: Kind): Kind {
+export function withCopiedValue<Kind extends StoreEntry>(entry: Kind): Kind {
   const { content } = entry;
   if (content === null || content.value.length === content.value.buffer.byteLength) return entry;
   return { ...entry, content: { ...content, value: content.value.slice() } };

@@ -1,7 +1,7 @@
 import { describe, it } from "vitest";
 import { type LogRow, logRow, readLogRow } from "../rows/wal-row.ts";
 import { entriesOfBlock } from "./block.ts";
-import { unsealed } from "./checksum.ts";
+import { stripValidChecksum } from "./checksum.ts";
 import { type EntryContent, type KeyedEntry, LOST, Lost } from "./entry.ts";
 import { readIndex, TableWriter } from "./table.ts";
 
@@ -42,9 +42,11 @@ describe("entries that do not expire", () => {
       keys: fromHex(EARLIER.keys),
     };
     expect(readLogRow(row)?.entries).toEqual(ENTRIES);
-    const index = unsealed(fromHex(EARLIER.table).slice(meta.indexAt)) ?? new Uint8Array();
+    const index =
+      stripValidChecksum(fromHex(EARLIER.table).slice(meta.indexAt)) ?? new Uint8Array();
     const blockBytes = readIndex(index, meta.indexAt)?.offset(1);
-    const stored = unsealed(fromHex(EARLIER.table).slice(0, blockBytes)) ?? new Uint8Array();
+    const stored =
+      stripValidChecksum(fromHex(EARLIER.table).slice(0, blockBytes)) ?? new Uint8Array();
     expect(entriesOfBlock(stored)).toEqual(ENTRIES);
   });
 });

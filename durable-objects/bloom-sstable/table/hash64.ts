@@ -18,11 +18,11 @@ export function hash64(key: string): Hash64 {
     b = Math.imul(b ^ byte, 0x5bd1e995);
     b ^= b >>> 15;
   }
-  const high = mixed(a ^ mixed(b));
-  return { high, low: mixed(b + high) };
+  const high = finalizeHash(a ^ finalizeHash(b));
+  return { high, low: finalizeHash(b + high) };
 }
 
-function mixed(value: number): number {
+function finalizeHash(value: number): number {
   let hash = Math.imul(value ^ (value >>> 16), 0x85ebca6b);
   hash = Math.imul(hash ^ (hash >>> 13), 0xc2b2ae35);
   return (hash ^ (hash >>> 16)) >>> 0;

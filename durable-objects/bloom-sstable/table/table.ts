@@ -15,7 +15,7 @@ import { BlockWriter } from "./block.ts";
 import { bloomFilter } from "./bloom-filter.ts";
 import { ByteReader } from "./byte-reader.ts";
 import { ByteWriter } from "./byte-writer.ts";
-import { seal } from "./checksum.ts";
+import { appendChecksum } from "./checksum.ts";
 import { canExpire, Lost, type StoreEntry } from "./entry.ts";
 import { TableIndex } from "./table-index.ts";
 
@@ -23,7 +23,7 @@ const VERSION = 1;
 const VERSION_WITH_LOST = 3;
 const VERSION_WITH_EXPIRY = 4;
 /** Extra buffer capacity for the last entry, the filter and the index of a full table. */
-const SPARE_ROOM = 1.25;
+const BUFFER_CAPACITY_FACTOR = 1.25;
 
 /** The description of a table in the manifest. */
 export interface TableMeta {
@@ -64,7 +64,7 @@ export class TableWriter {
    */
   constructor({ blockBytes, tableBytes }: Pick<SizeSettings, "blockBytes" | "tableBytes">) {
     this.#blockBytes = blockBytes;
-    this.#bytes = new ByteWriter(Math.ceil(SPARE_ROOM * tableBytes));
+    this.#bytes = new ByteWriter(Math.ceil(BUFFER_CAPACITY_FACTOR * tableBytes));
     this.#block = new BlockWriter(this.#bytes);
   }
 
@@ -100,12 +100,12 @@ export class TableWriter {
     const filterAt = bytes.sizeBytes;
     const expiry = summarizeExpiry(this.#expiring, filterAt);
     bytes.bytes(bloomFilter(this.#keys));
-    seal(bytes, filterAt);
+    appendChecksum(bytes, filterAt);
     const indexAt = bytes.sizeBytes;
     bytes.byte(this.#version);
     bytes.uint32(indexAt - filterAt);
     bytes.bytes(this.#index.view());
-    seal(bytes, indexAt);
+    appendChecksum(bytes, indexAt);
     const meta = {
       id,
       sizeBytes: bytes.sizeBytes,

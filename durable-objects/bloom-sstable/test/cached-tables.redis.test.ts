@@ -9,7 +9,7 @@ import { cachedTables } from "../storage/cached-tables.ts";
 import { sqliteTables } from "../storage/sqlite-tables.ts";
 import type { TableStorage } from "../storage/table-storage.ts";
 import { ByteWriter } from "../table/byte-writer.ts";
-import { sealed } from "../table/checksum.ts";
+import { withChecksum } from "../table/checksum.ts";
 import { TestStore } from "./store.ts";
 
 const redis = useDirectRedis();
@@ -46,7 +46,7 @@ function opened(port: RedisPort) {
 const part = (text: string) => {
   const writer = new ByteWriter();
   writer.text(text);
-  return sealed(writer);
+  return withChecksum(writer);
 };
 
 /** The cache is filled after the read has returned. */

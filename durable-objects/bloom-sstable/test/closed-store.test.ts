@@ -6,7 +6,7 @@ import { dropDamagedRows } from "../rows/damaged-rows.ts";
 import type { Sql } from "../rows/sql.ts";
 import { DEFAULT_SIZES } from "../size-settings.ts";
 import { ByteWriter } from "../table/byte-writer.ts";
-import { crc32c, sealed, unsealed } from "../table/checksum.ts";
+import { crc32c, stripValidChecksum, withChecksum } from "../table/checksum.ts";
 import { damage, filled, LOGGED, listCells, readResult } from "./filled-store.ts";
 import { TestStore } from "./store.ts";
 
@@ -140,7 +140,7 @@ describe("a store that damage has closed", () => {
       const { store } = await filled(nodeSql());
       const writer = new ByteWriter();
       writer.bytes(Uint8Array.of(99, 1, 1, 1));
-      listCells(store.sql, "wal", column)[2]?.write(sealed(writer));
+      listCells(store.sql, "wal", column)[2]?.write(withChecksum(writer));
       if (column === "keys") damage(store.sql, "wal", "bytes", 2);
       for (const damaged of ["bytes", "keys"]) damage(store.sql, "wal", damaged, 0);
       const rows = () => store.sql.all("SELECT * FROM wal");
@@ -158,10 +158,10 @@ describe("a store of an earlier version", () => {
    */
   function makeEarlier(sql: Sql): void {
     for (const { bytes, write } of listCells(sql, "wal", "bytes")) {
-      const [, previousSequence = 0, , ...writes] = unsealed(bytes) ?? [];
+      const [, previousSequence = 0, , ...writes] = stripValidChecksum(bytes) ?? [];
       const writer = new ByteWriter();
       writer.bytes(Uint8Array.of(1, previousSequence, ...writes));
-      write(sealed(writer));
+      write(withChecksum(writer));
     }
     for (const column of ["keys", "last_again"]) sql.run(`ALTER TABLE wal DROP COLUMN ${column}`);
     for (const [table, column] of [

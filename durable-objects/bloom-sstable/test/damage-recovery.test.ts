@@ -5,7 +5,7 @@ import { DEFAULT_SIZES } from "../size-settings.ts";
 import { collectStats } from "../stats.ts";
 import { sqliteTables } from "../storage/sqlite-tables.ts";
 import type { TableStorage } from "../storage/table-storage.ts";
-import { LEDGER_BYTES_MAX } from "../write/isolate-memory.ts";
+import { ISOLATE_BYTES_MAX } from "../write/isolate-memory.ts";
 import { TestStore } from "./store.ts";
 
 const MIB = 1_024 * 1_024;
@@ -248,7 +248,7 @@ describe("a list", () => {
       return [entries.length, after];
     };
     expect(await scan()).toEqual([10, null]);
-    account.add(0.9 * LEDGER_BYTES_MAX);
+    account.add(0.9 * ISOLATE_BYTES_MAX);
     expect(await scan()).toEqual([2, "11"]);
   });
 

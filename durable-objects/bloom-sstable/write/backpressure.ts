@@ -11,32 +11,32 @@
  * being applied, and the Worker retries it until its deadline.
  */
 import type { After, Sleep } from "../../../shared/kernel/time.ts";
-import { TimedOut, within } from "../../../shared/kernel/time.ts";
+import { raceTimeout, TimedOut } from "../../../shared/kernel/time.ts";
 import { type Levels, levelFill } from "../compaction/levels.ts";
 import type { StoreRows } from "../rows/store-rows.ts";
 import type { SizeSettings } from "../size-settings.ts";
 import type { StoreState } from "../store-state.ts";
 import type { Stalled, StoreBatch, StoreWritten } from "../write-types.ts";
-import type { Account } from "./isolate-memory.ts";
+import type { MemoryAccount } from "./isolate-memory.ts";
 import { sizeOfEntry } from "./memtable.ts";
 import type { SpaceGuard } from "./space-guard.ts";
 
-/** Writes are throttled when level 0 has `FLUSHED_SLOW` tables, and rejected when it has `FLUSHED_STOP`. */
-const FLUSHED_SLOW = 10;
-const FLUSHED_STOP = 20;
+/** Writes are throttled when level 0 has `LEVEL0_SLOWDOWN_TABLES` tables, and rejected when it has `LEVEL0_STOP_TABLES`. */
+const LEVEL0_SLOWDOWN_TABLES = 10;
+const LEVEL0_STOP_TABLES = 20;
 /**
  * The throttling and rejection thresholds for unflushed data, in multiples of a full memtable or of a memtable's
  * maximum log size.
  */
-const UNSORTED_SLOW = 2;
-const UNSORTED_STOP = 4;
+const UNFLUSHED_SLOWDOWN_RATIO = 2;
+const UNFLUSHED_STOP_RATIO = 4;
 /**
  * Writes are also throttled, increasingly, as a deeper level grows between these multiples of its target size.
  * Throttling by level 0 alone would oscillate, because each of its compactions empties it and pushes the work to the
  * levels below.
  */
-const FILL_SLOW = 2;
-const FILL_SLOWEST = 12;
+const THROTTLE_START_FILL = 2;
+const THROTTLE_MAX_FILL = 12;
 /**
  * At the largest backlog, each written byte must be paid for by compacting this many bytes. This is well above the
  * write amplification of any store.
@@ -51,12 +51,12 @@ const WAIT_MS_MAX = 250;
 const WAIT_STEPS_MAX = 8;
 /** The delay of a write when memory is almost exhausted. */
 const DELAY_MS_MAX = 20;
-const STALLED_MS = 1_000;
+const STALL_RETRY_AFTER_MS = 1_000;
 
 export interface BackpressureParts {
   readonly state: StoreState;
   readonly rows: StoreRows;
-  readonly account: Account;
+  readonly account: MemoryAccount;
   readonly settings: SizeSettings;
   readonly clock: () => number;
   readonly sleep: Sleep;
@@ -101,17 +101,17 @@ export class Backpressure {
   ): Promise<StoreWritten> {
     const isGrowing = operations.some(({ content }) => content !== null);
     const bytes = operations.reduce((sum, { key, content }) => sum + sizeOfEntry(key, content), 0);
-    this.#count(bytes);
+    this.#trackArrivingBytes(bytes);
     try {
       const incoming = { isGrowing, bytes: this.#arrivingBytes };
       const rejection = await this.#parts.space.rejection(incoming);
       return rejection ?? (await this.#throttle(bytes, expiresAtMs)) ?? (await work());
     } finally {
-      this.#count(-bytes);
+      this.#trackArrivingBytes(-bytes);
     }
   }
 
-  #count(bytes: number): void {
+  #trackArrivingBytes(bytes: number): void {
     this.#arrivingBytes += bytes;
     this.#parts.account.add(bytes);
   }
@@ -123,12 +123,12 @@ export class Backpressure {
     if (this.#pressure() <= 0 && this.#backlog() <= 0) return null;
     this.#stalls += 1;
     onBehind();
-    const hasMemory = this.#arrivingBytes < UNSORTED_STOP * settings.memtableBytes;
+    const hasMemory = this.#arrivingBytes < UNFLUSHED_STOP_RATIO * settings.memtableBytes;
     if (!hasMemory || account.pressure() >= 1) return this.#stalled();
     // Use at most half of the remaining time, to leave time for the response.
-    const untilMs = clock() + Math.min(WAIT_MS_MAX, (expiresAtMs - clock()) / 2);
+    const deadlineMs = clock() + Math.min(WAIT_MS_MAX, (expiresAtMs - clock()) / 2);
     for (let steps = 0; this.#isBehind() && background.prepareWork(); steps += 1) {
-      const step = steps < WAIT_STEPS_MAX ? await this.#awaitStep(untilMs) : "late";
+      const step = steps < WAIT_STEPS_MAX ? await this.#awaitStep(deadlineMs) : "late";
       if (step === "late") return this.#stalled();
       // While the storage is down, writes continue up to the limits. The alarm reports the error.
       if (step === "failed") break;
@@ -141,13 +141,13 @@ export class Backpressure {
     return null;
   }
 
-  async #awaitStep(untilMs: number): Promise<"done" | "late" | "failed"> {
+  async #awaitStep(deadlineMs: number): Promise<"done" | "late" | "failed"> {
     const { background, after, clock } = this.#parts;
     this.#step ??= background.work().finally(() => {
       this.#step = null;
     });
     try {
-      await within(after, Math.max(0, untilMs - clock()), this.#step);
+      await raceTimeout(after, Math.max(0, deadlineMs - clock()), this.#step);
       return "done";
     } catch (error) {
       return error instanceof TimedOut ? "late" : "failed";
@@ -156,7 +156,7 @@ export class Backpressure {
 
   #stalled(): Stalled {
     const damage = this.#compactionLag() >= 1 ? this.#parts.rows.metadata.damage : null;
-    return { kind: "stalled", retryAfterMs: STALLED_MS, damage };
+    return { kind: "stalled", retryAfterMs: STALL_RETRY_AFTER_MS, damage };
   }
 
   #isBehind(): boolean {
@@ -179,21 +179,25 @@ export class Backpressure {
     if (this.#deepFill.levels !== levels) {
       this.#deepFill = { levels, highest: Math.max(0, ...levelFill(levels, settings).slice(1)) };
     }
-    const deepLag = (this.#deepFill.highest - FILL_SLOW) / (FILL_SLOWEST - FILL_SLOW);
+    const deepLag =
+      (this.#deepFill.highest - THROTTLE_START_FILL) / (THROTTLE_MAX_FILL - THROTTLE_START_FILL);
     return Math.min(1, Math.max(0, this.#compactionLag(), deepLag));
   }
 
   #compactionLag(): number {
-    const flushed = this.#parts.state.levels[0]?.length ?? 0;
-    return (flushed - FLUSHED_SLOW) / (FLUSHED_STOP - FLUSHED_SLOW);
+    const level0Tables = this.#parts.state.levels[0]?.length ?? 0;
+    return (level0Tables - LEVEL0_SLOWDOWN_TABLES) / (LEVEL0_STOP_TABLES - LEVEL0_SLOWDOWN_TABLES);
   }
 
   #flushLag(arrivingBytes: number): number {
     const { state, settings } = this.#parts;
-    const unsorted = Math.max(
+    const unflushedRatio = Math.max(
       (state.unsortedBytes + arrivingBytes) / settings.memtableBytes,
       state.logBytes / settings.logBytes,
     );
-    return (unsorted - UNSORTED_SLOW) / (UNSORTED_STOP - UNSORTED_SLOW);
+    return (
+      (unflushedRatio - UNFLUSHED_SLOWDOWN_RATIO) /
+      (UNFLUSHED_STOP_RATIO - UNFLUSHED_SLOWDOWN_RATIO)
+    );
   }
 }

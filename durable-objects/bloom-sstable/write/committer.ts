@@ -4,9 +4,9 @@
  * visible to readers.
  */
 import {
-  conditionIn,
+  conditionSuffix,
   evaluateWrite,
-  fencesIn,
+  fenceEntries,
   isReplay,
   type KnownOp,
   knownOp,
@@ -27,7 +27,7 @@ import type {
   StoreWritten,
 } from "../write-types.ts";
 import type { IdempotencyCache } from "./idempotency-cache.ts";
-import { incremented } from "./increment.ts";
+import { applyIncrement } from "./increment.ts";
 import { sizeOfEntry } from "./memtable.ts";
 
 /**
@@ -51,10 +51,10 @@ export type PendingWrite =
 
 type PendingBatch = Extract<PendingWrite, { readonly kind: "batch" }>;
 
-export type Committed = StoreWritten | { readonly kind: "look_again" } | Corrupt;
+export type CommitResult = StoreWritten | { readonly kind: "look_again" } | Corrupt;
 
 /** The effects of a group before they are saved. */
-class Staged {
+class StagedGroup {
   readonly entries: KeyedEntry[] = [];
   readonly latest = new Map<string, StoreEntry>();
   readonly replaced = new Map<string, StoreEntry | null>();
@@ -85,7 +85,7 @@ class Staged {
 export class Committer {
   readonly #state: StoreState;
   readonly #rows: StoreRows;
-  readonly #recent: IdempotencyCache;
+  readonly #idempotencyCache: IdempotencyCache;
   readonly #expiry: Expiry;
   readonly #clock: () => number;
   readonly #firstSequence: number;
@@ -107,7 +107,7 @@ export class Committer {
     this.#firstSequence = parts.firstSequence;
     this.#state = parts.state;
     this.#rows = parts.rows;
-    this.#recent = parts.recent;
+    this.#idempotencyCache = parts.recent;
     this.#expiry = parts.expiry;
     this.#clock = parts.clock;
     this.#commitWindow = parts.commitWindow;
@@ -125,9 +125,9 @@ export class Committer {
    * Returns the stored result of a retried write, regardless of later changes to its key. Returns null for a new write.
    */
   findReplay(write: StoreWrite | StoreIncrement): RecordWritten | null {
-    const known = this.#recent.get(write.op);
-    if (known === undefined) return null;
-    const decision = evaluateWrite({ version: null, ops: [known] }, write, this.#clock());
+    const recordedOp = this.#idempotencyCache.get(write.op);
+    if (recordedOp === undefined) return null;
+    const decision = evaluateWrite({ version: null, ops: [recordedOp] }, write, this.#clock());
     return decision.kind === "answered" ? this.#flagIfForgotten(decision.written) : null;
   }
 
@@ -135,36 +135,40 @@ export class Committer {
    * Adds `mayHaveForgotten` to a rejection: an earlier attempt may have been applied and then evicted from the
    * idempotency cache.
    */
-  #flagIfForgotten<Result extends Committed>(committed: Result): Result {
+  #flagIfForgotten<Result extends CommitResult>(committed: Result): Result {
     if (committed instanceof Corrupt || committed.kind !== "refused") return committed;
-    return { ...committed, mayHaveForgotten: this.#recent.mayHaveForgotten() };
+    return { ...committed, mayHaveForgotten: this.#idempotencyCache.mayHaveForgotten() };
   }
 
   hasSeenBatch(op: Op): boolean {
-    return this.#knownBatch(op) !== null;
+    return this.#findBatchResult(op) !== null;
   }
 
-  #knownBatch(op: Op): KnownOp | Corrupt | null {
+  #findBatchResult(op: Op): KnownOp | Corrupt | null {
     // Check the applied batches first, so that a rejection under the same Idempotency-Key cannot hide an applied batch.
-    return (op.body === "" ? null : this.#rows.ops.batch(op.id)) ?? this.#recent.get(op) ?? null;
+    return (
+      (op.body === "" ? null : this.#rows.ops.batch(op.id)) ??
+      this.#idempotencyCache.get(op) ??
+      null
+    );
   }
 
   /** Returns all writes that may still be retried, except batches that are retained for a day. */
   remembered(): readonly KnownOp[] {
-    this.#recent.release(this.#clock());
-    return this.#recent.all();
+    this.#idempotencyCache.release(this.#clock());
+    return this.#idempotencyCache.all();
   }
 
   /** Commits a group of writes. If this throws, none of them was applied. */
-  commit(group: readonly PendingWrite[]): readonly Committed[] {
+  commit(group: readonly PendingWrite[]): readonly CommitResult[] {
     const nowMs = this.#clock();
-    this.#recent.release(nowMs);
+    this.#idempotencyCache.release(nowMs);
     if (nowMs >= this.#cleanupAtMs) {
       this.#cleanupAtMs = nowMs + CLEANUP_INTERVAL_MS;
       this.#rows.forgetOps(nowMs);
     }
     const previousSequence = Math.max(this.#state.sequence, this.#firstSequence);
-    const staged = new Staged(previousSequence, this.#expiry.nowMs());
+    const staged = new StagedGroup(previousSequence, this.#expiry.nowMs());
     const results = group.map((pending) =>
       this.#flagIfForgotten(
         pending.kind === "write"
@@ -177,7 +181,7 @@ export class Committer {
     const loggedBytes = this.#rows.append({ ...staged, rows }, nowMs);
     this.#commitWindow.stored();
     this.#state.apply(staged, loggedBytes);
-    for (const op of staged.ops) this.#recent.add(op);
+    for (const op of staged.ops) this.#idempotencyCache.add(op);
     for (const { key, content } of staged.entries) {
       this.#userBytes += key.length + (content?.value.length ?? 0);
     }
@@ -187,39 +191,44 @@ export class Committer {
 
   #evaluate(
     { write, lookup }: Extract<PendingWrite, { readonly kind: "write" }>,
-    staged: Staged,
+    staged: StagedGroup,
     nowMs: number,
-  ): Committed {
+  ): CommitResult {
     const { key, op } = write;
-    const known = staged.ops.find((stagedOp) => isReplay(stagedOp, op)) ?? this.#recent.get(op);
-    const found = this.#currentEntry(key, lookup, staged);
-    if (found === null) return { kind: "look_again" };
-    const version = liveVersion(found.entry, staged.nowMs);
+    const recordedOp =
+      staged.ops.find((stagedOp) => isReplay(stagedOp, op)) ?? this.#idempotencyCache.get(op);
+    const keyState = this.#currentEntry(key, lookup, staged);
+    if (keyState === null) return { kind: "look_again" };
+    const version = liveVersion(keyState.entry, staged.nowMs);
     const isFenced = write.condition.fence !== undefined;
     const fences = isFenced ? this.#currentFences(key, staged) : [];
     if (fences instanceof Corrupt) return fences;
-    const ops = known === undefined ? fences : [known, ...fences];
+    const ops = recordedOp === undefined ? fences : [recordedOp, ...fences];
     const decision = evaluateWrite({ version, ops }, write, nowMs);
     if (decision.kind === "answered") return decision.written;
     if (decision.kind === "expired") return decision;
-    if (this.#recent.isFull()) return { kind: "too_many_ops" };
+    if (this.#idempotencyCache.isFull()) return { kind: "too_many_ops" };
     if (decision.kind === "refused") {
-      if (version === null) this.#expiry.recordExpiry(found.entry);
+      if (version === null) this.#expiry.recordExpiry(keyState.entry);
       staged.ops.push(knownOp(write, "refused", version));
       return { kind: "refused", version, isReplayed: false };
     }
     staged.replaced.set(key, lookup.entry);
     const written =
       "by" in write
-        ? this.#stageIncrement(write, found.entry, staged)
+        ? this.#stageIncrement(write, keyState.entry, staged)
         : stageWrite(write, version, staged);
-    if (isFenced && written.kind !== "refused") staged.fences.set(key, fencesIn(decision.ops));
+    if (isFenced && written.kind !== "refused") staged.fences.set(key, fenceEntries(decision.ops));
     return written;
   }
 
-  #stageIncrement(write: StoreIncrement, entry: StoreEntry | null, staged: Staged): RecordWritten {
+  #stageIncrement(
+    write: StoreIncrement,
+    entry: StoreEntry | null,
+    staged: StagedGroup,
+  ): RecordWritten {
     const current = this.#expiry.existing(entry, staged.nowMs)?.content ?? null;
-    const result = incremented(current, write, staged.nowMs);
+    const result = applyIncrement(current, write, staged.nowMs);
     if (result === null) {
       // The rejection is recorded, so that a late copy cannot take effect after the caller has seen the failure.
       staged.ops.push(knownOp(write, "refused", null));
@@ -231,61 +240,63 @@ export class Committer {
     return { kind: "written", version: result.sum, isCreated, isReplayed: false };
   }
 
-  #evaluateBatch(pending: PendingBatch, staged: Staged, nowMs: number): Committed {
+  #evaluateBatch(pending: PendingBatch, staged: StagedGroup, nowMs: number): CommitResult {
     const { batch } = pending;
     const { op } = batch;
     const isSame = ({ id, effect, nonce }: KnownOp) =>
-      id === op.id && (effect !== "refused" || conditionIn(nonce) === conditionIn(op.nonce));
-    const known = staged.batches.find(isSame) ?? staged.ops.find(isSame) ?? this.#knownBatch(op);
-    if (known instanceof Corrupt) return known;
+      id === op.id &&
+      (effect !== "refused" || conditionSuffix(nonce) === conditionSuffix(op.nonce));
+    const recordedOp =
+      staged.batches.find(isSame) ?? staged.ops.find(isSame) ?? this.#findBatchResult(op);
+    if (recordedOp instanceof Corrupt) return recordedOp;
     const unconditional = { ...batch, condition: { kind: "none" } } as const;
     const decision = evaluateWrite(
-      { version: null, ops: known ? [known] : [] },
+      { version: null, ops: recordedOp ? [recordedOp] : [] },
       unconditional,
       nowMs,
     );
     if (decision.kind === "answered") return decision.written;
     if (decision.kind === "expired") return decision;
-    if (this.#recent.isFull()) return { kind: "too_many_ops" };
+    if (this.#idempotencyCache.isFull()) return { kind: "too_many_ops" };
     const rejection = this.#evaluateConditions(pending, staged, nowMs);
     if (rejection !== null) return rejection;
     const version = staged.add(batch.operations);
-    const done = knownOp(unconditional, "updated", version);
-    if (op.body === "" || batch.isBrief) staged.ops.push(done);
-    else staged.batches.push({ ...done, untilMs: batch.expiresAtMs + BATCH_RETENTION_MS });
+    const appliedOp = knownOp(unconditional, "updated", version);
+    if (op.body === "" || batch.isBrief) staged.ops.push(appliedOp);
+    else staged.batches.push({ ...appliedOp, untilMs: batch.expiresAtMs + BATCH_RETENTION_MS });
     return { kind: "written", version, isCreated: false, isReplayed: false } as RecordWritten;
   }
 
   /** Returns null if all conditions of a batch hold. Only then are its fencing tokens staged. */
   #evaluateConditions(
     { batch, lookup }: PendingBatch,
-    staged: Staged,
+    staged: StagedGroup,
     nowMs: number,
-  ): Committed | null {
+  ): CommitResult | null {
     const { op, expiresAtMs } = batch;
-    const fenced = new Map<string, readonly KnownOp[]>();
-    for (const [at, { key, condition }] of batch.operations.entries()) {
+    const fencesByKey = new Map<string, readonly KnownOp[]>();
+    for (const [operationIndex, { key, condition }] of batch.operations.entries()) {
       if (condition === undefined) continue;
-      const found =
+      const keyState =
         condition.kind === "none"
           ? { entry: null }
           : this.#currentEntry(key, lookup.get(key), staged);
-      if (found === null) return { kind: "look_again" };
+      if (keyState === null) return { kind: "look_again" };
       const ops = condition.fence === undefined ? [] : this.#currentFences(key, staged);
       if (ops instanceof Corrupt) return ops;
       const write = { op, condition, expiresAtMs };
-      const version = liveVersion(found.entry, staged.nowMs);
+      const version = liveVersion(keyState.entry, staged.nowMs);
       const decision = evaluateWrite({ version, ops }, write, nowMs);
       if (decision.kind === "answered") return decision.written;
       if (decision.kind === "expired") return decision;
-      if (version === null) this.#expiry.recordExpiry(found.entry);
+      if (version === null) this.#expiry.recordExpiry(keyState.entry);
       if (decision.kind === "refused") {
-        staged.ops.push(knownOp(write, "refused", String(at)));
-        return { kind: "refused", version: String(at), isReplayed: false };
+        staged.ops.push(knownOp(write, "refused", String(operationIndex)));
+        return { kind: "refused", version: String(operationIndex), isReplayed: false };
       }
-      if (condition.fence !== undefined) fenced.set(key, fencesIn(decision.ops));
+      if (condition.fence !== undefined) fencesByKey.set(key, fenceEntries(decision.ops));
     }
-    for (const [key, fences] of fenced) staged.fences.set(key, fences);
+    for (const [key, fences] of fencesByKey) staged.fences.set(key, fences);
     return null;
   }
 
@@ -296,14 +307,14 @@ export class Committer {
   #currentEntry(
     key: string,
     lookup: KeyLookup | undefined,
-    staged: Staged,
+    staged: StagedGroup,
   ): Pick<KeyLookup, "entry"> | null {
     const entry = staged.latest.get(key);
     if (entry !== undefined) return { entry };
     return lookup === undefined ? null : this.#state.revalidate(key, lookup);
   }
 
-  #currentFences(key: string, staged: Staged): readonly KnownOp[] | Corrupt {
+  #currentFences(key: string, staged: StagedGroup): readonly KnownOp[] | Corrupt {
     return staged.fences.get(key) ?? this.#rows.fences.of(key);
   }
 }
@@ -312,7 +323,7 @@ export class Committer {
 const BATCH_RETENTION_MS = 24 * 60 * 60 * 1_000;
 
 /** @param version the key's version before the write, or null if the key does not exist */
-function stageWrite(write: StoreWrite, version: string | null, staged: Staged): RecordWritten {
+function stageWrite(write: StoreWrite, version: string | null, staged: StagedGroup): RecordWritten {
   const { key, content } = write;
   const written = staged.add([{ key, content }]);
   const effect = content === null ? "deleted" : version === null ? "created" : "updated";
@@ -335,7 +346,7 @@ function logRows(previousSequence: number, entries: readonly KeyedEntry[]): read
   const rows: LogRow[] = [];
   let [previous, bytes] = [previousSequence, 0];
   let row: KeyedEntry[] = [];
-  const end = () => {
+  const finishRow = () => {
     if (row.length === 0) return;
     rows.push(logRow(previous, row));
     previous = row.at(-1)?.sequence ?? previous;
@@ -343,10 +354,10 @@ function logRows(previousSequence: number, entries: readonly KeyedEntry[]): read
     bytes = 0;
   };
   for (const entry of entries) {
-    if (bytes > ROW_BYTES && entry.sequence !== row.at(-1)?.sequence) end();
+    if (bytes > ROW_BYTES && entry.sequence !== row.at(-1)?.sequence) finishRow();
     row.push(entry);
     bytes += sizeOfEntry(entry.key, entry.content) + entry.key.length;
   }
-  end();
+  finishRow();
   return rows;
 }

@@ -1,18 +1,18 @@
 import type { Sleep } from "../../../shared/kernel/time.ts";
 import { type EntrySize, entrySize, withHiddenBytes } from "../compaction/garbage.ts";
-import { withFlushed } from "../compaction/levels.ts";
+import { withFlushedTable } from "../compaction/levels.ts";
 import type { Expiry } from "../expiry.ts";
 import type { StoreRows } from "../rows/store-rows.ts";
 import type { SizeSettings } from "../size-settings.ts";
 import type { TableStorage } from "../storage/table-storage.ts";
-import type { Frozen, StoreState } from "../store-state.ts";
+import type { FrozenMemtable, StoreState } from "../store-state.ts";
 import { ALL_KEYS } from "../table/byte-key.ts";
 import { withoutExpired } from "../table/entry.ts";
 import { TableWriter } from "../table/table.ts";
 import type { Committer } from "./committer.ts";
 
 /** Number of entries that a flush writes before yielding to requests. */
-const ENTRIES_AT_ONCE = 1_000;
+const ENTRIES_PER_YIELD = 1_000;
 
 export interface FlushParts {
   readonly state: StoreState;
@@ -26,17 +26,20 @@ export interface FlushParts {
 }
 
 /** Writes a memtable to a level 0 table, and deletes the memtable's log rows. */
-export async function flush({ memtable, through }: Frozen, parts: FlushParts): Promise<void> {
+export async function flush(
+  { memtable, through }: FrozenMemtable,
+  parts: FlushParts,
+): Promise<void> {
   const { state, rows, committer, expiry, storage, settings, sleep, newId } = parts;
   const writer = new TableWriter({ ...settings, tableBytes: memtable.bytes });
   const nowMs = expiry.nowMs();
   const entries = memtable.list(ALL_KEYS, { liveMax: Number.POSITIVE_INFINITY, nowMs });
   const sizes: EntrySize[] = [];
-  for (const [index, listed] of entries.entries()) {
-    const entry = withoutExpired(listed, nowMs);
+  for (const [index, memtableEntry] of entries.entries()) {
+    const entry = withoutExpired(memtableEntry, nowMs);
     writer.add(entry.key, entry);
     sizes.push(entrySize(entry));
-    if (index % ENTRIES_AT_ONCE === ENTRIES_AT_ONCE - 1) await sleep(0);
+    if (index % ENTRIES_PER_YIELD === ENTRIES_PER_YIELD - 1) await sleep(0);
   }
   const table = writer.finish(newId());
   await storage.write(table.meta.id, table.bytes);
@@ -44,12 +47,12 @@ export async function flush({ memtable, through }: Frozen, parts: FlushParts): P
     older: state.levels,
     reader: state.reader,
   });
-  const copied = await rows.ops.copy(committer.remembered(), () => sleep(0));
+  const checkpoint = await rows.ops.copy(committer.remembered(), () => sleep(0));
   const { userBytes, loggedBytes } = committer.takeBytes();
   const { metadata } = rows;
-  rows.flushed(meta, through, copied, {
+  rows.flushed(meta, through, checkpoint, {
     userBytes: metadata.userBytes + userBytes,
     storedBytes: metadata.storedBytes + loggedBytes + meta.sizeBytes,
   });
-  state.flushed(withFlushed(state.levels, meta));
+  state.flushed(withFlushedTable(state.levels, meta));
 }

@@ -3,13 +3,13 @@
  * Holds the operation ids and results of a store's recent writes in memory, to deduplicate retries.
  */
 import {
-  conditionIn,
-  isPastFlight,
+  conditionSuffix,
+  isNoLongerInFlight,
   isReplay,
   type KnownOp,
 } from "../../../shared/protocols/records/write-conditions.ts";
 import type { Op } from "../../../shared/protocols/records/write-types.ts";
-import type { Account, Holder } from "./isolate-memory.ts";
+import type { MemoryAccount, MemoryHolder } from "./isolate-memory.ts";
 
 /** The store rejects new writes while the cache holds this many results. */
 export const OPS_MAX = 60_000;
@@ -17,8 +17,8 @@ export const OPS_MAX = 60_000;
 export const CALLER_OPS_MAX = 20_000;
 const OP_BYTES = 320;
 
-export class IdempotencyCache implements Holder {
-  readonly #account: Account;
+export class IdempotencyCache implements MemoryHolder {
+  readonly #account: MemoryAccount;
   /**
    * Writes with a Worker-generated ID, and writes with a caller's Idempotency-Key, which are retained longer. Both maps
    * are ordered from oldest to newest.
@@ -26,7 +26,7 @@ export class IdempotencyCache implements Holder {
   readonly #workerOps = new Map<string, KnownOp>();
   readonly #callerOps = new Map<string, KnownOp>();
 
-  constructor(account: Account) {
+  constructor(account: MemoryAccount) {
     this.#account = account;
     account.addHolder(this);
   }
@@ -63,17 +63,18 @@ export class IdempotencyCache implements Holder {
     this.#evict(this.#workerOps, ({ untilMs }) => untilMs < nowMs);
     this.#evict(this.#callerOps, (op) => {
       return (
-        op.untilMs < nowMs || (this.#callerOps.size > CALLER_OPS_MAX && isPastFlight(op, nowMs))
+        op.untilMs < nowMs ||
+        (this.#callerOps.size > CALLER_OPS_MAX && isNoLongerInFlight(op, nowMs))
       );
     });
   }
 
-  #evict(ops: Map<string, KnownOp>, isPast: (op: KnownOp) => boolean): void {
+  #evict(ops: Map<string, KnownOp>, isEvictable: (op: KnownOp) => boolean): void {
     // When full, scan all entries: a write from a Worker whose clock is ahead expires late, and may be followed by many
     // expired writes.
     const scansAll = this.isFull();
     for (const [name, op] of ops) {
-      if (isPast(op)) {
+      if (isEvictable(op)) {
         ops.delete(name);
         this.#account.add(-OP_BYTES);
       } else if (!scansAll) break;
@@ -83,5 +84,5 @@ export class IdempotencyCache implements Holder {
 
 /** Rejections are keyed by ID and condition, because a caller may reuse an ID with a different condition. */
 function rejectionKey({ id, nonce }: Op): string {
-  return `${id}${conditionIn(nonce)}`;
+  return `${id}${conditionSuffix(nonce)}`;
 }

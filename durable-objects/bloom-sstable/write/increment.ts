@@ -10,7 +10,7 @@ const JSON_NUMBER = /^\s*-?(?:0|[1-9]\d*)(?:\.\d+)?(?:e[+-]?\d+)?\s*$/i;
 const ENCODER = new TextEncoder();
 const DECODER = new TextDecoder();
 
-export interface Incremented {
+export interface IncrementResult {
   /** The new value as JSON. */
   readonly sum: string;
   readonly content: NewContent;
@@ -22,11 +22,11 @@ export interface Incremented {
  *
  * @param current null if the key is missing or has expired, which counts as 0
  */
-export function incremented(
+export function applyIncrement(
   current: EntryContent | null,
   { by, ttlMs }: Pick<StoreIncrement, "by" | "ttlMs">,
   nowMs: number,
-): Incremented | null {
+): IncrementResult | null {
   const text = current === null ? "0" : DECODER.decode(current.value);
   if (!JSON_NUMBER.test(text)) return null;
   const before = Number(text);

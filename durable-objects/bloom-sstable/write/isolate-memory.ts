@@ -6,27 +6,27 @@
  * An evicted object stops counting once it has been garbage-collected. Workers with a compatibility date before
  * 2025-05-05 have no `WeakRef`, so there a store stops counting while it is idle.
  */
-export const LEDGER_BYTES_MAX: number = 48 * 1_024 * 1_024;
+export const ISOLATE_BYTES_MAX: number = 48 * 1_024 * 1_024;
 
 /**
- * Fractions of the maximum: caches shrink at `SCARCE`, writes are throttled at `SLOW`, and writes are rejected at 1.
+ * Fractions of the maximum: caches shrink at `CACHE_SHRINK_THRESHOLD`, writes are throttled at `THROTTLE_THRESHOLD`, and writes are rejected at 1.
  */
-const SCARCE = 0.7;
-const SLOW = 0.8;
+const CACHE_SHRINK_THRESHOLD = 0.7;
+const THROTTLE_THRESHOLD = 0.8;
 /**
  * The fraction of the maximum that is allotted to memtables. It is divided equally among the stores. When memory is
  * scarce, a store that exceeds its share is flushed.
  */
-const UNSORTED = 0.25;
+const MEMTABLE_SHARE = 0.25;
 /** How long to wait for a flush before another store is flushed. */
-const FLUSH_MS = 1_000;
+const FLUSH_WAIT_MS = 1_000;
 /** The platform may evict an object that has been idle for this long. */
 const IDLE_MS = 10_000;
 
 export class IsolateMemory {
-  readonly #accounts = new Set<WeakRef<Account>>();
+  readonly #accounts = new Set<WeakRef<MemoryAccount>>();
   /** When each account last changed. Used instead of `#accounts` if `WeakRef` is unavailable. */
-  readonly #changedAtMs = typeof WeakRef === "undefined" ? new Map<Account, number>() : null;
+  readonly #changedAtMs = typeof WeakRef === "undefined" ? new Map<MemoryAccount, number>() : null;
   /**
    * The total memory use. It still includes the accounts that were garbage-collected since the last call of
    * `#liveAccounts`.
@@ -36,8 +36,8 @@ export class IsolateMemory {
   #flushUntilMs = 0;
 
   /** @param flush flushes this store's memtable. Called when any store in the isolate needs memory */
-  open(flush: () => Promise<unknown>): Account {
-    const account = new Account(this, flush);
+  open(flush: () => Promise<unknown>): MemoryAccount {
+    const account = new MemoryAccount(this, flush);
     if (this.#changedAtMs === null) this.#accounts.add(new WeakRef(account));
     // Drops references to evicted stores, even if memory never becomes scarce.
     else this.#liveAccounts();
@@ -49,12 +49,12 @@ export class IsolateMemory {
    * scarce.
    */
   get bytes(): number {
-    if (this.#bytes > SCARCE * LEDGER_BYTES_MAX) this.#liveAccounts();
+    if (this.#bytes > CACHE_SHRINK_THRESHOLD * ISOLATE_BYTES_MAX) this.#liveAccounts();
     return this.#bytes;
   }
 
-  /** Adds `bytes` to the total. Called only by `Account`. */
-  add(account: Account, bytes: number): void {
+  /** Adds `bytes` to the total. Called only by `MemoryAccount`. */
+  add(account: MemoryAccount, bytes: number): void {
     const wasIdle = this.#changedAtMs?.has(account) === false;
     this.#bytes += wasIdle ? account.bytes : bytes;
     this.#changedAtMs?.set(account, Date.now());
@@ -62,59 +62,59 @@ export class IsolateMemory {
 
   /** Frees memory in all stores, because idle stores never free any on their own. */
   reclaim(nowMs: number): void {
-    const open = this.#liveAccounts();
-    for (const account of open) account.release(nowMs);
-    if (nowMs >= this.#flushUntilMs) this.#flushNext(open, nowMs);
+    const accounts = this.#liveAccounts();
+    for (const account of accounts) account.release(nowMs);
+    if (nowMs >= this.#flushUntilMs) this.#flushNext(accounts, nowMs);
   }
 
   /**
    * Flushes one store at a time, because a flush itself needs memory. Stores are chosen round-robin, because a flush
    * may free nothing.
    */
-  #flushNext(open: readonly Account[], nowMs: number): void {
-    const shareBytes = (UNSORTED * LEDGER_BYTES_MAX) / open.length;
-    const large = open.filter(({ unsortedBytes }) => unsortedBytes > shareBytes);
-    const next = large[this.#flushes % large.length];
+  #flushNext(accounts: readonly MemoryAccount[], nowMs: number): void {
+    const shareBytes = (MEMTABLE_SHARE * ISOLATE_BYTES_MAX) / accounts.length;
+    const oversizedAccounts = accounts.filter(({ unsortedBytes }) => unsortedBytes > shareBytes);
+    const next = oversizedAccounts[this.#flushes % oversizedAccounts.length];
     if (next === undefined) return;
     this.#flushes += 1;
-    this.#flushUntilMs = nowMs + FLUSH_MS;
+    this.#flushUntilMs = nowMs + FLUSH_WAIT_MS;
     const done = () => {
       this.#flushUntilMs = 0;
     };
     next.flush().then(done, () => undefined);
   }
 
-  #liveAccounts(): readonly Account[] {
-    const open: Account[] = [];
+  #liveAccounts(): readonly MemoryAccount[] {
+    const accounts: MemoryAccount[] = [];
     for (const reference of this.#accounts) {
       const account = reference.deref();
       if (account === undefined) this.#accounts.delete(reference);
-      else open.push(account);
+      else accounts.push(account);
     }
     for (const [account, changedAtMs] of this.#changedAtMs ?? []) {
       if (Date.now() - changedAtMs > IDLE_MS) this.#changedAtMs?.delete(account);
-      else open.push(account);
+      else accounts.push(account);
     }
-    this.#bytes = open.reduce((sum, { bytes }) => sum + bytes, 0);
-    return open;
+    this.#bytes = accounts.reduce((sum, { bytes }) => sum + bytes, 0);
+    return accounts;
   }
 }
 
 /** An owner of memory that can be reclaimed, such as cached or expired data. */
-export interface Holder {
+export interface MemoryHolder {
   release(nowMs: number): void;
 }
 
 /** Tracks the memory of one store. */
-export class Account {
+export class MemoryAccount {
   readonly flush: () => Promise<unknown>;
-  readonly #ledger: IsolateMemory;
-  readonly #holders: Holder[] = [];
+  readonly #isolateMemory: IsolateMemory;
+  readonly #holders: MemoryHolder[] = [];
   #bytes = 0;
   #unsortedBytes = 0;
 
-  constructor(ledger: IsolateMemory, flush: () => Promise<unknown>) {
-    this.#ledger = ledger;
+  constructor(isolateMemory: IsolateMemory, flush: () => Promise<unknown>) {
+    this.#isolateMemory = isolateMemory;
     this.flush = flush;
   }
 
@@ -127,13 +127,13 @@ export class Account {
   }
 
   get ledgerBytes(): number {
-    return this.#ledger.bytes;
+    return this.#isolateMemory.bytes;
   }
 
   /** `bytes` is negative when memory is freed. */
   add(bytes: number): void {
     this.#bytes += bytes;
-    this.#ledger.add(this, bytes);
+    this.#isolateMemory.add(this, bytes);
   }
 
   /** Like `add`, for memtable memory, which a flush frees. */
@@ -142,7 +142,7 @@ export class Account {
     this.add(bytes);
   }
 
-  addHolder(holder: Holder): void {
+  addHolder(holder: MemoryHolder): void {
     this.#holders.push(holder);
   }
 
@@ -152,16 +152,16 @@ export class Account {
 
   /** Frees memory in all stores of the isolate. */
   reclaim(nowMs: number): void {
-    this.#ledger.reclaim(nowMs);
+    this.#isolateMemory.reclaim(nowMs);
   }
 
   isScarce(): boolean {
-    return this.ledgerBytes > SCARCE * LEDGER_BYTES_MAX;
+    return this.ledgerBytes > CACHE_SHRINK_THRESHOLD * ISOLATE_BYTES_MAX;
   }
 
   /** Returns the memory pressure: 0 while there is enough memory, rising to 1 when it is exhausted. */
   pressure(): number {
-    const part = this.ledgerBytes / LEDGER_BYTES_MAX;
-    return Math.min(1, Math.max(0, (part - SLOW) / (1 - SLOW)));
+    const usedFraction = this.ledgerBytes / ISOLATE_BYTES_MAX;
+    return Math.min(1, Math.max(0, (usedFraction - THROTTLE_THRESHOLD) / (1 - THROTTLE_THRESHOLD)));
   }
 }

@@ -18,7 +18,7 @@ import {
 const ENTRY_OVERHEAD_BYTES = 160;
 
 /** Limits a listing to `liveMax` keys that are live at `nowMs`. */
-export interface LiveMax {
+export interface LiveKeyLimit {
   readonly liveMax: number;
   readonly nowMs: number;
 }
@@ -26,8 +26,8 @@ export interface LiveMax {
 export class Memtable {
   readonly #entries = new Map<string, StoreEntry>();
   /** `#ordered` holds the sorted keys, and `#fresh` holds the keys added since the last sort. */
-  #ordered: string[] = [];
-  #fresh: string[] = [];
+  #sortedKeys: string[] = [];
+  #unsortedKeys: string[] = [];
   #bytes = 0;
 
   /** The memtable's estimated memory use. */
@@ -45,7 +45,7 @@ export class Memtable {
 
   put(key: string, entry: StoreEntry): void {
     const old = this.#entries.get(key);
-    if (old === undefined) this.#fresh.push(key);
+    if (old === undefined) this.#unsortedKeys.push(key);
     const oldBytes = old === undefined ? 0 : sizeOfEntry(key, old.content);
     const stored = old === undefined ? entry : supersede(old, entry);
     this.#bytes += sizeOfEntry(key, stored.content) - oldBytes;
@@ -53,45 +53,48 @@ export class Memtable {
   }
 
   /** Lists the entries of a range in order, stopping after `liveMax` live keys. */
-  list({ from, end, isReversed }: KeyRange, { liveMax, nowMs }: LiveMax): readonly KeyedEntry[] {
-    const keys = this.#order();
+  list(
+    { from, end, isReversed }: KeyRange,
+    { liveMax, nowMs }: LiveKeyLimit,
+  ): readonly KeyedEntry[] {
+    const keys = this.#sortKeys();
     const findIndex = (target: string) =>
       lowerBound(keys.length, (index) => (keys[index] ?? "") < target);
     const [first, endIndex] = [findIndex(from), end === null ? keys.length : findIndex(end)];
-    const [begin, step] = isReversed ? [endIndex - 1, -1] : [first, 1];
-    const found: KeyedEntry[] = [];
-    let live = 0;
-    for (let at = begin; at >= first && at < endIndex && live < liveMax; at += step) {
+    const [startIndex, step] = isReversed ? [endIndex - 1, -1] : [first, 1];
+    const entries: KeyedEntry[] = [];
+    let liveCount = 0;
+    for (let at = startIndex; at >= first && at < endIndex && liveCount < liveMax; at += step) {
       const key = keys[at] ?? "";
       const entry = this.#entries.get(key);
       if (entry === undefined) continue;
-      found.push({ key, sequence: entry.sequence, content: entry.content });
-      if (isLive(entry, nowMs)) live += 1;
+      entries.push({ key, sequence: entry.sequence, content: entry.content });
+      if (isLive(entry, nowMs)) liveCount += 1;
     }
-    return found;
+    return entries;
   }
 
-  #order(): readonly string[] {
-    if (this.#fresh.length > 0) {
-      this.#ordered = merged(this.#ordered, this.#fresh.sort());
-      this.#fresh = [];
+  #sortKeys(): readonly string[] {
+    if (this.#unsortedKeys.length > 0) {
+      this.#sortedKeys = mergeSorted(this.#sortedKeys, this.#unsortedKeys.sort());
+      this.#unsortedKeys = [];
     }
-    return this.#ordered;
+    return this.#sortedKeys;
   }
 }
 
 /** Merges two ascending lists that have no key in common. */
-function merged(a: readonly string[], b: readonly string[]): string[] {
+function mergeSorted(a: readonly string[], b: readonly string[]): string[] {
   const all: string[] = [];
-  let [atA, atB] = [0, 0];
-  while (atA < a.length || atB < b.length) {
-    const [fromA, fromB] = [a[atA], b[atB]];
+  let [indexA, indexB] = [0, 0];
+  while (indexA < a.length || indexB < b.length) {
+    const [fromA, fromB] = [a[indexA], b[indexB]];
     if (fromB === undefined || (fromA !== undefined && fromA < fromB)) {
       all.push(fromA ?? "");
-      atA += 1;
+      indexA += 1;
     } else {
       all.push(fromB);
-      atB += 1;
+      indexB += 1;
     }
   }
   return all;

@@ -12,7 +12,7 @@ import type { Headroom } from "../rows/headroom.ts";
 import type { StoreRows } from "../rows/store-rows.ts";
 import type { SizeSettings } from "../size-settings.ts";
 import type { StoreState } from "../store-state.ts";
-import type { Full, Stalled } from "../write-types.ts";
+import type { Stalled, StoreFull } from "../write-types.ts";
 
 /**
  * When less than this share of the reserve is free, deletes are stalled, because compactions need the remaining space.
@@ -21,8 +21,8 @@ const RESERVE_FOR_COMPACTION = 1 / 2;
 /** When less than this share of the reserve is free, there is no room even for a flush. */
 const RESERVE_FOR_FLUSH = 1 / 8;
 
-const COLLECTING: Stalled = { kind: "stalled", retryAfterMs: 250, damage: null };
-const FULL: Full = { kind: "full" };
+const STALLED_FOR_GC: Stalled = { kind: "stalled", retryAfterMs: 250, damage: null };
+const FULL: StoreFull = { kind: "full" };
 
 export interface SpaceGuardParts {
   readonly state: StoreState;
@@ -37,7 +37,7 @@ export interface SpaceGuardParts {
   readonly onWork: () => void;
 }
 
-export interface Incoming {
+export interface IncomingWrite {
   /** False if the write only deletes. */
   readonly isGrowing: boolean;
   /** The size of this write and of all others that are not in the log yet. */
@@ -52,7 +52,7 @@ export class SpaceGuard {
   }
 
   /** Returns why the write must be rejected, or null if it may proceed. */
-  async rejection(incoming: Incoming): Promise<Stalled | Full | null> {
+  async rejection(incoming: IncomingWrite): Promise<Stalled | StoreFull | null> {
     const { rows, headroom, compactor, clock, collect, onWork } = this.#parts;
     if (this.#fits(incoming)) return null;
     // Normally only accepted writes prune expired results, but a day's batch results can fill the database.
@@ -62,10 +62,10 @@ export class SpaceGuard {
     if (this.#fits(incoming)) return null;
     if (!canCollect || !compactor.prepareWork()) return incoming.isGrowing ? FULL : null;
     onWork();
-    return incoming.isGrowing && !compactor.prepareCollection() ? FULL : COLLECTING;
+    return incoming.isGrowing && !compactor.prepareCollection() ? FULL : STALLED_FOR_GC;
   }
 
-  #fits({ isGrowing, bytes }: Incoming): boolean {
+  #fits({ isGrowing, bytes }: IncomingWrite): boolean {
     const { state, headroom, settings } = this.#parts;
     const reserves = headroom.measure(bytes);
     if (!isGrowing) return reserves >= RESERVE_FOR_COMPACTION;

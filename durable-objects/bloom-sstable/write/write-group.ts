@@ -3,9 +3,9 @@ import type { Sleep } from "../../../shared/kernel/time.ts";
 import type { GroupCommitWindow } from "../../group-commit-window.ts";
 
 /** Maximum number of writes in a group. A larger group would save little and wait longer. */
-const GROUP_MAX = 32;
+const GROUP_SIZE_MAX = 32;
 
-interface Waiting<Item, Result> {
+interface PendingItem<Item, Result> {
   readonly item: Item;
   readonly resolve: (result: Result) => void;
   readonly reject: (error: unknown) => void;
@@ -15,9 +15,9 @@ export class WriteGroup<Item, Result> {
   readonly #commit: (items: readonly Item[]) => readonly Result[];
   readonly #sleep: Sleep;
   readonly #commitWindow: GroupCommitWindow;
-  #waiting: Waiting<Item, Result>[] = [];
+  #waiting: PendingItem<Item, Result>[] = [];
   /** The number of writes that joined the previous group after its first write. */
-  #others = 0;
+  #previousFollowerCount = 0;
 
   /** @param commit returns the result of each item. If it throws, no item was committed */
   constructor(
@@ -33,21 +33,21 @@ export class WriteGroup<Item, Result> {
   add(item: Item): Promise<Result> {
     return new Promise((resolve, reject) => {
       this.#waiting.push({ item, resolve, reject });
-      if (this.#waiting.length === 1) this.#gather().catch(reject);
-      else if (this.#waiting.length >= GROUP_MAX) this.#close();
+      if (this.#waiting.length === 1) this.#commitAfterWindow().catch(reject);
+      else if (this.#waiting.length >= GROUP_SIZE_MAX) this.#commitGroup();
     });
   }
 
-  async #gather(): Promise<void> {
+  async #commitAfterWindow(): Promise<void> {
     const group = this.#waiting;
-    await this.#sleep(this.#commitWindow.msFor(this.#others));
-    if (group === this.#waiting) this.#close();
+    await this.#sleep(this.#commitWindow.msFor(this.#previousFollowerCount));
+    if (group === this.#waiting) this.#commitGroup();
   }
 
-  #close(): void {
+  #commitGroup(): void {
     const group = this.#waiting;
     this.#waiting = [];
-    this.#others = group.length - 1;
+    this.#previousFollowerCount = group.length - 1;
     try {
       const results = this.#commit(group.map(({ item }) => item));
       for (const [index, { resolve }] of group.entries()) resolve(results[index] as Result);

@@ -7,7 +7,7 @@
  */
 import { describe, it } from "vitest";
 import { findDetectingSeeds, RUNS } from "../../../local/testing/bug-detection-rate.ts";
-import { findOutlivedValue, withExpiries } from "../../../shared/histories/expiry.ts";
+import { findReadAfterExpiry, withExpiries } from "../../../shared/histories/expiry.ts";
 import { checkLinearizable } from "../../../shared/histories/linearizability.ts";
 import { registerModel } from "../../../shared/histories/register-model.ts";
 import { type ChaosOptions, CLOCK_STEP_MS, runChaos } from "./chaos-ring.ts";
@@ -46,7 +46,7 @@ async function judged(seed: number, planted: Planted = {}, options?: ChaosOption
   const operations = withExpiries(history.operations(), apartMs);
   const result = checkLinearizable(registerModel, operations, { stepsMax: STEPS_MAX });
   const answered = operations.filter(({ ended }) => ended !== null).length;
-  const late = findOutlivedValue(operations, apartMs);
+  const late = findReadAfterExpiry(operations, apartMs);
   return { verdict: result, epochs, isSettled, answered, contradictions, late };
 }
 

@@ -3,8 +3,8 @@
  * Deliberate bugs, each of which looks like a simplification. They prove that the simulation can find bugs.
  */
 import type {
-  InPartition,
   NodeRejection,
+  PartitionScope,
   RecordsRequest,
   RingMaintenance,
 } from "../../../shared/protocols/coordinator-ring/node-interface.ts";
@@ -30,14 +30,14 @@ export interface Planted {
 }
 
 class NoEpochCheck extends NodeModel {
-  override raised(request: InPartition): Partition | NodeRejection {
+  override raised(request: PartitionScope): Partition | NodeRejection {
     const promised = this.partitions.get(request.partition)?.promised ?? 0;
     return super.raised({ ...request, epoch: Math.max(request.epoch, promised) });
   }
 }
 
 class BelievesItself extends NodeModel {
-  override raised(request: InPartition): Partition | NodeRejection {
+  override raised(request: PartitionScope): Partition | NodeRejection {
     const meta = super.raised(request);
     if (!("kind" in meta)) meta.complete = request.epoch;
     return meta;
@@ -45,7 +45,7 @@ class BelievesItself extends NodeModel {
 }
 
 class VotesWhenEmpty extends NodeModel {
-  override raised(request: InPartition): Partition | NodeRejection {
+  override raised(request: PartitionScope): Partition | NodeRejection {
     if (!this.partitions.has(request.partition)) {
       this.partitions.set(request.partition, {
         promised: request.epoch,
@@ -100,7 +100,7 @@ class RestartsTtl extends NodeModel {
 }
 
 class IgnoresMinEpoch extends NodeModel {
-  override served({ partition }: InPartition): Partition | undefined {
+  override served({ partition }: PartitionScope): Partition | undefined {
     return this.partitions.get(partition);
   }
 }

@@ -2,7 +2,7 @@ import { UpstreamError } from "../../../shared/kernel/errors.ts";
 import type { RingClient } from "../../../shared/protocols/coordinator-ring/protocol-context.ts";
 import {
   type RingWrite,
-  type RingWritten,
+  type RingWriteResult,
   writeRecord,
 } from "../../../shared/protocols/coordinator-ring/write.ts";
 import type { Simulation } from "../../../shared/testing/simulation/simulation.ts";
@@ -23,7 +23,7 @@ export class Repeats {
   async maybeRepeat(
     clientNow: () => RingClient,
     write: RingWrite,
-    original: RingWritten["written"],
+    original: RingWriteResult["written"],
   ): Promise<void> {
     const world = this.#world;
     if (original.kind === "ambiguous" || !world.chance(RETRIED_SHARE)) return;

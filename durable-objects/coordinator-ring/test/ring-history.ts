@@ -1,6 +1,6 @@
 import type { History } from "../../../shared/histories/history.ts";
 import type { KeyValueCall, KeyValueResult } from "../../../shared/histories/register-model.ts";
-import type { RingWritten } from "../../../shared/protocols/coordinator-ring/write.ts";
+import type { RingWriteResult } from "../../../shared/protocols/coordinator-ring/write.ts";
 
 export type RingHistory = History<KeyValueCall, KeyValueResult>;
 
@@ -17,7 +17,7 @@ export interface Ran {
 /** Adds a write's result to the history. Returns the version in that result, if there is one. */
 export function settled(
   pending: ReturnType<RingHistory["begin"]>,
-  written: RingWritten["written"],
+  written: RingWriteResult["written"],
 ): string | null {
   if (written.kind === "written") {
     const { version, isCreated } = written;

@@ -20,13 +20,13 @@ import type { RingReportKind } from "../../../shared/protocols/coordinator-ring/
 import type { NodeModel } from "../../../shared/protocols/coordinator-ring/test/node-model.ts";
 import type { Simulation } from "../../../shared/testing/simulation/simulation.ts";
 import { newRow, planBootstrap } from "../bootstrap.ts";
-import { inspect, remainingWork, runRound } from "../maintenance-round.ts";
-import { PROBE_EVERY_MS } from "../node-health.ts";
+import { inspectNode, remainingWork, runRound } from "../maintenance-round.ts";
+import { PROBE_INTERVAL_MS } from "../node-health.ts";
 import { nextStep, type Target } from "../partition-plan.ts";
 import { prepareConfiguration } from "../prepare-configuration.ts";
 import type { Ledger, PartitionRow, RoundParts } from "../round-context.ts";
-import { withMissed } from "../sync-partitions.ts";
-import { withDeleted } from "../tombstone-sweep.ts";
+import { withMissedWrite } from "../sync-partitions.ts";
+import { withSweepScheduled } from "../tombstone-sweep.ts";
 
 interface Parts {
   readonly world: Simulation;
@@ -159,10 +159,10 @@ export class SimulatedCoordinator {
     const row = ledger.row(partition);
     if (news === "deleted") {
       const times = { collectAfterMs, deletedReportMs: DELETED_REPORT_MS, inMs };
-      ledger.save(withDeleted(row, world.clock(), times));
+      ledger.save(withSweepScheduled(row, world.clock(), times));
     } else if (nodesOf(row.current).includes(node)) {
       this.#isRoundRequested = true;
-      if (news === "behind" && !row.missed.includes(node)) ledger.save(withMissed(row, node));
+      if (news === "behind" && !row.missed.includes(node)) ledger.save(withMissedWrite(row, node));
     }
     this.#wake();
   }
@@ -201,7 +201,7 @@ export class SimulatedCoordinator {
     };
     let examinedAtMs = world.clock();
     for (;;) {
-      const isOld = world.clock() - examinedAtMs >= PROBE_EVERY_MS;
+      const isOld = world.clock() - examinedAtMs >= PROBE_INTERVAL_MS;
       if (this.#isRoundRequested || this.#down.size > 0 || isOld) {
         this.#isRoundRequested = false;
         examinedAtMs = world.clock();
@@ -227,7 +227,7 @@ export class SimulatedCoordinator {
   async #examine(parts: RoundParts, node: string): Promise<void> {
     const wasDown = this.#down.has(node);
     try {
-      await inspect(parts, node);
+      await inspectNode(parts, node);
       this.#down.delete(node);
     } catch (error) {
       if (!(error instanceof UpstreamError)) throw error;

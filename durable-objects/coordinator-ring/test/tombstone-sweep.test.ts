@@ -7,7 +7,7 @@ import { newRow } from "../bootstrap.ts";
 import { runRound } from "../maintenance-round.ts";
 import { nextWakeupMs } from "../next-wakeup.ts";
 import type { Ledger, PartitionRow, RoundParts } from "../round-context.ts";
-import { withDeleted } from "../tombstone-sweep.ts";
+import { withSweepScheduled } from "../tombstone-sweep.ts";
 import { memoryLedger } from "./memory-rows.ts";
 
 const NODES = ["a", "b", "c"];
@@ -46,7 +46,7 @@ function deletedEverywhere(ops = ""): PartitionRow[] {
       model.accept({ partition, epoch: 1, expiresAtMs: nowMs, records });
     }
     const row = { ...newRow(partition, current), synced: NODES, syncedAtMs: nowMs };
-    return withDeleted(row, nowMs, TIMES);
+    return withSweepScheduled(row, nowMs, TIMES);
   });
 }
 
@@ -141,7 +141,7 @@ describe("deleted keys", () => {
     calls = 0;
     await runRounds(memoryLedger(rows), 1);
     expect(calls).toBe(0);
-    const ledger = memoryLedger(rows.map((row) => withDeleted(row, nowMs, TIMES)));
+    const ledger = memoryLedger(rows.map((row) => withSweepScheduled(row, nowMs, TIMES)));
     nowMs += REMOVED_MS;
     await runRounds(ledger, 40);
     expect(left()).toBe(0);
@@ -154,7 +154,7 @@ describe("deleted keys", () => {
   it("are removed by a later sweep if they were reported during a sweep", async ({ expect }) => {
     const rows = deletedEverywhere();
     nowMs += REMOVED_MS;
-    const ledger = memoryLedger(rows.map((row) => withDeleted(row, nowMs, TIMES)));
+    const ledger = memoryLedger(rows.map((row) => withSweepScheduled(row, nowMs, TIMES)));
     await runRounds(ledger, 40);
     expect(left()).toBe(0);
     // The Worker reports no further deletions for a while.

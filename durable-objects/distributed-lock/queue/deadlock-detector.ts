@@ -10,10 +10,10 @@ export interface Wait {
   readonly lock: string;
 }
 
-export interface WaitGraph<Waiting extends Wait> {
+export interface WaitGraph<WaitType extends Wait> {
   /** Returns the owners that must finish before this wait can end. */
-  readonly getBlockers: (wait: Waiting) => readonly string[];
-  readonly getWaits: (owner: string) => readonly Waiting[];
+  readonly getBlockers: (wait: WaitType) => readonly string[];
+  readonly getWaits: (owner: string) => readonly WaitType[];
 }
 
 /**
@@ -26,17 +26,17 @@ export interface CycleLink {
   readonly waitsFor: string;
 }
 
-interface Path<Waiting extends Wait> {
-  readonly wait: Waiting;
-  readonly before: Path<Waiting> | null;
+interface Path<WaitType extends Wait> {
+  readonly wait: WaitType;
+  readonly before: Path<WaitType> | null;
 }
 
 /** Returns the shortest cycle, starting with the owner of the new wait, or null if there is no cycle. */
-export function findCycleClosedBy<Waiting extends Wait>(
-  wait: Waiting,
-  graph: WaitGraph<Waiting>,
+export function findCycleClosedBy<WaitType extends Wait>(
+  wait: WaitType,
+  graph: WaitGraph<WaitType>,
 ): readonly CycleLink[] | null {
-  const paths: Path<Waiting>[] = [{ wait, before: null }];
+  const paths: Path<WaitType>[] = [{ wait, before: null }];
   const seen = new Set<string>();
   for (const path of paths) {
     for (const owner of graph.getBlockers(path.wait)) {
@@ -53,8 +53,8 @@ function toCycleLinks(last: Path<Wait>): CycleLink[] {
   const waits: Wait[] = [];
   for (let path: Path<Wait> | null = last; path !== null; path = path.before)
     waits.unshift(path.wait);
-  return waits.map(({ owner, lock }, at) => {
-    const holds = (waits[at - 1] ?? last.wait).lock;
+  return waits.map(({ owner, lock }, index) => {
+    const holds = (waits[index - 1] ?? last.wait).lock;
     return { owner, holds, waitsFor: lock };
   });
 }

@@ -4,7 +4,7 @@
  * one request: they share its queue position and its result.
  */
 import type { After, Timer } from "../../../shared/kernel/time.ts";
-import { type Lease, leftMs } from "../lease.ts";
+import { type Lease, remainingLeaseMs } from "../lease.ts";
 import type { TooFewNodes } from "../majority-vote.ts";
 import type { CycleLink, Wait } from "./deadlock-detector.ts";
 
@@ -45,7 +45,7 @@ export interface Grant {
 
 export type CallRef = Pick<AcquireRequest, "lock" | "owner" | "request" | "call">;
 
-export type Acquired =
+export type AcquireOutcome =
   | Grant
   /**
    * `holder` is null if another Redlock client holds the lock. For a multi-lock request, `lock` names the unavailable
@@ -74,14 +74,14 @@ export function toGrant(lease: Lease, nowMs: number): Grant {
     kind: "granted",
     lease: lease.lease,
     fence: lease.fence,
-    expiresInMs: leftMs(lease, nowMs),
+    expiresInMs: remainingLeaseMs(lease, nowMs),
     holdDeadlineInMs: Math.max(0, lease.holdEndsAtMs - nowMs),
     isReplayed: false,
   };
 }
 
 /** The cost of producing a result. */
-export interface Effort {
+export interface CallCost {
   /** Round trips to the nodes. */
   readonly trips: number;
   /** Time spent in the Durable Object. */
@@ -90,10 +90,10 @@ export interface Effort {
   readonly hasWaited?: boolean;
 }
 
-export type CountedResult = Acquired & Omit<Effort, "tookMs">;
+export type OutcomeWithCost = AcquireOutcome & Omit<CallCost, "tookMs">;
 
 interface Call {
-  readonly resolve: (result: CountedResult) => void;
+  readonly resolve: (result: OutcomeWithCost) => void;
   readonly reject: (error: unknown) => void;
 }
 
@@ -149,11 +149,11 @@ export class Waiter implements Wait {
 
   /** The only call that would receive a grant, or null if there are several calls. */
   get onlyCall(): string | null {
-    const [only, ...others] = this.#calls.keys();
-    return others.length === 0 ? (only ?? this.params.call) : null;
+    const [firstCall, ...otherCalls] = this.#calls.keys();
+    return otherCalls.length === 0 ? (firstCall ?? this.params.call) : null;
   }
 
-  addCall(call: string): Promise<CountedResult> {
+  addCall(call: string): Promise<OutcomeWithCost> {
     this.leave(call);
     return new Promise((resolve, reject) => this.#calls.set(call, { resolve, reject }));
   }
@@ -163,7 +163,7 @@ export class Waiter implements Wait {
     this.#calls.delete(call);
   }
 
-  resolve(result: Acquired): void {
+  resolve(result: AcquireOutcome): void {
     this.timer.cancel();
     const { trips, hasWaited } = this;
     for (const { resolve } of this.#calls.values()) resolve({ ...result, trips, hasWaited });
@@ -186,7 +186,7 @@ export const requestKey = ({ owner, request }: RequestName) => `${request} ${own
  * Why the first waiter failed to acquire a lock that no lease of this space holds. `foreign` means that another Redlock
  * client holds it.
  */
-interface Obstacle {
+interface AcquireFailure {
   readonly why: { readonly kind: "foreign" } | TooFewNodes;
   /** The number of consecutive failures. */
   readonly times: number;
@@ -196,17 +196,17 @@ interface Obstacle {
 
 export class LockQueue {
   readonly #waiters: Waiter[] = [];
-  #numbers = 0;
+  #lastTiebreaker = 0;
   /**
    * The waiters whose owners also wait for another lock, in queue order. The deadlock search follows only these
    * waiters.
    */
-  readonly #crossing: Waiter[] = [];
+  readonly #multiWaitWaiters: Waiter[] = [];
   /** An index for fast lookup, because up to 10,000 waiters retry at once after a restart. */
   readonly #byRequest = new Map<string, Waiter>();
   /** The waiter whose lease is being acquired on the nodes, or for which the lock is reserved. */
   taking: Waiter | null = null;
-  obstacle: Obstacle | null = null;
+  obstacle: AcquireFailure | null = null;
   /**
    * Whether the free lock is being held back for a request that timed out ahead of the first waiter. That request may
    * be retried at any moment.
@@ -215,7 +215,7 @@ export class LockQueue {
   /** The end of the cooldown during which the free lock is not held back for timed-out requests. */
   keepsFromMs = 0;
   readonly #after: After;
-  #wake = NO_TIMER;
+  #wakeTimer = NO_TIMER;
 
   constructor(after: After) {
     this.#after = after;
@@ -226,25 +226,25 @@ export class LockQueue {
   }
 
   get crossing(): readonly Waiter[] {
-    return this.#crossing;
+    return this.#multiWaitWaiters;
   }
 
   /** Inserts a waiter in arrival order. A requeued waiter gets its former position back. */
   add(waiter: Waiter): void {
-    this.#numbers += 1;
+    this.#lastTiebreaker += 1;
     // The waiter is being requeued, because the nodes did not grant the lock.
     if (waiter.number !== null) waiter.hasWaited = true;
-    waiter.number ??= this.#numbers;
+    waiter.number ??= this.#lastTiebreaker;
     insert(this.#waiters, waiter);
     this.#byRequest.set(requestKey(waiter.params), waiter);
   }
 
   markCrossing(waiter: Waiter): void {
-    insert(this.#crossing, waiter);
+    insert(this.#multiWaitWaiters, waiter);
   }
 
   unmarkCrossing(waiter: Waiter): void {
-    this.#crossing.splice(this.#crossing.indexOf(waiter), 1);
+    this.#multiWaitWaiters.splice(this.#multiWaitWaiters.indexOf(waiter), 1);
   }
 
   /** Finds the waiter of a request, even while its lease is being acquired. */
@@ -259,17 +259,21 @@ export class LockQueue {
   /** Removes a waiter, and returns its 1-based position, or null if it is not in the queue. */
   remove(waiter: Waiter): number | null {
     if (!this.#byRequest.delete(requestKey(waiter.params))) return null;
-    const at = this.#waiters.indexOf(waiter);
-    this.#waiters.splice(at, 1);
-    return at + 1;
+    const index = this.#waiters.indexOf(waiter);
+    this.#waiters.splice(index, 1);
+    return index + 1;
   }
 
   /**
    * Records an obstacle, and calls `tryAgain` after `delayMs(times)`. Until then, no waiter tries to acquire the lock.
    */
-  obstruct(why: Obstacle["why"], delayMs: (times: number) => number, tryAgain: () => void): void {
+  obstruct(
+    why: AcquireFailure["why"],
+    delayMs: (times: number) => number,
+    tryAgain: () => void,
+  ): void {
     const times = (this.obstacle?.times ?? 0) + 1;
-    const obstacle: Obstacle = { why, times, isFresh: true };
+    const obstacle: AcquireFailure = { why, times, isFresh: true };
     this.obstacle = obstacle;
     this.wakeIn(delayMs(times), () => {
       obstacle.isFresh = false;
@@ -280,17 +284,17 @@ export class LockQueue {
   /** Schedules `work`, replacing any previously scheduled work. */
   wakeIn(ms: number, work: () => void): void {
     this.sleep();
-    this.#wake = this.#after(ms, work);
+    this.#wakeTimer = this.#after(ms, work);
   }
 
   sleep(): void {
-    this.#wake.cancel();
-    this.#wake = NO_TIMER;
+    this.#wakeTimer.cancel();
+    this.#wakeTimer = NO_TIMER;
   }
 }
 
 function insert(waiters: Waiter[], waiter: Waiter): void {
-  let at = waiters.length;
-  while (at > 0 && waiters[at - 1]?.isBefore(waiter) === false) at -= 1;
-  waiters.splice(at, 0, waiter);
+  let index = waiters.length;
+  while (index > 0 && waiters[index - 1]?.isBefore(waiter) === false) index -= 1;
+  waiters.splice(index, 0, waiter);
 }

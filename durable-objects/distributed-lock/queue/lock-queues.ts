@@ -4,7 +4,7 @@
  */
 
 import type { After } from "../../../shared/kernel/time.ts";
-import { LISTED_MAX } from "../../../shared/protocols/distributed-lock/limits.ts";
+import { LISTED_WAITERS_MAX } from "../../../shared/protocols/distributed-lock/limits.ts";
 import { type CycleLink, findCycleClosedBy } from "./deadlock-detector.ts";
 import { LockQueue, type Waiter } from "./lock-queue.ts";
 
@@ -27,7 +27,7 @@ export class LockQueues {
   readonly #after: After;
   readonly #getHolders: GetHolders;
   readonly #hasRoom: HasRoom;
-  #waiting = 0;
+  #waiterCount = 0;
 
   constructor(after: After, getHolders: GetHolders, hasRoom: HasRoom) {
     this.#after = after;
@@ -36,7 +36,7 @@ export class LockQueues {
   }
 
   get waiting(): number {
-    return this.#waiting;
+    return this.#waiterCount;
   }
 
   locks(): readonly string[] {
@@ -62,14 +62,14 @@ export class LockQueues {
   add(waiter: Waiter): void {
     const { owner } = waiter;
     this.open(waiter.lock).add(waiter);
-    this.#waiting += 1;
+    this.#waiterCount += 1;
     // A request with a `waitMs` of 0 returns immediately, so it cannot be part of a deadlock.
     if (waiter.params.waitMs === 0) return;
     const waits = this.#waitsByOwner.get(owner) ?? new Set();
     this.#waitsByOwner.set(owner, waits.add(waiter));
-    const crossing = waits.size === 2 ? waits : [waiter];
+    const multiWaitWaiters = waits.size === 2 ? waits : [waiter];
     if (waits.size > 1)
-      for (const wait of crossing) this.#queues.get(wait.lock)?.markCrossing(wait);
+      for (const wait of multiWaitWaiters) this.#queues.get(wait.lock)?.markCrossing(wait);
   }
 
   /**
@@ -85,20 +85,20 @@ export class LockQueues {
   remove(waiter: Waiter): number | null {
     const position = this.#queues.get(waiter.lock)?.remove(waiter) ?? null;
     if (position === null) return null;
-    this.#waiting -= 1;
+    this.#waiterCount -= 1;
     const waits = this.#waitsByOwner.get(waiter.owner);
     if (!waits?.delete(waiter)) return position;
-    const crossing = waits.size === 1 ? [waiter, ...waits] : [waiter];
+    const multiWaitWaiters = waits.size === 1 ? [waiter, ...waits] : [waiter];
     if (waits.size > 0)
-      for (const wait of crossing) this.#queues.get(wait.lock)?.unmarkCrossing(wait);
+      for (const wait of multiWaitWaiters) this.#queues.get(wait.lock)?.unmarkCrossing(wait);
     else this.#waitsByOwner.delete(waiter.owner);
     return position;
   }
 
   /** Returns the waiters that have a reservation on a lock. */
   reserved(): readonly Waiter[] {
-    const taking = [...this.#queues.values()].flatMap((queue) => queue.taking ?? []);
-    return taking.filter(({ isReserved }) => isReserved);
+    const acquiringWaiters = [...this.#queues.values()].flatMap((queue) => queue.taking ?? []);
+    return acquiringWaiters.filter(({ isReserved }) => isReserved);
   }
 
   /** Returns the cycle that a waiter closes, or null if there is none. The waiter must already be in its queue. */
@@ -127,10 +127,10 @@ export class LockQueues {
     const { lock } = wait;
     if (this.#hasRoom(wait)) return [];
     const blockers = positions.has(lock) ? [] : [...this.#getHolders(lock)];
-    const crossing = this.#queues.get(lock)?.crossing ?? [];
+    const multiWaitWaiters = this.#queues.get(lock)?.crossing ?? [];
     let position = positions.get(lock) ?? 0;
-    for (; crossing[position]?.isBefore(wait); position += 1) {
-      blockers.push(crossing[position]?.owner ?? "");
+    for (; multiWaitWaiters[position]?.isBefore(wait); position += 1) {
+      blockers.push(multiWaitWaiters[position]?.owner ?? "");
     }
     positions.set(lock, position);
     return blockers;
@@ -140,11 +140,11 @@ export class LockQueues {
     const edges: WaitEdge[] = [];
     for (const [lock, { waiters }] of this.#queues) {
       const holders = this.#getHolders(lock);
-      for (const { owner } of waiters.slice(0, LISTED_MAX / (holders.length || 1))) {
+      for (const { owner } of waiters.slice(0, LISTED_WAITERS_MAX / (holders.length || 1))) {
         for (const waitsFor of holders) edges.push({ owner, waitsFor, lock });
       }
-      if (edges.length >= LISTED_MAX) break;
+      if (edges.length >= LISTED_WAITERS_MAX) break;
     }
-    return edges.slice(0, LISTED_MAX);
+    return edges.slice(0, LISTED_WAITERS_MAX);
   }
 }

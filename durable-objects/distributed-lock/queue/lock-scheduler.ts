@@ -20,7 +20,7 @@
 import { exponentialDelayMs } from "../../../shared/kernel/backoff.ts";
 import type { After, Random, Timer } from "../../../shared/kernel/time.ts";
 import { WAITERS_MAX } from "../../../shared/protocols/distributed-lock/limits.ts";
-import { closedForMs, type Lease, leaseLocks, leftMs } from "../lease.ts";
+import { type Lease, leaseLocks, remainingLeaseMs, unavailableForMs } from "../lease.ts";
 import type { LeaseStore, LeaseStoreParts } from "../lease-store.ts";
 import { NODE_TIMEOUT_MS, NODE_TIMEOUT_MS_MAX } from "../lock-node.ts";
 import type { VoteOutcome } from "../majority-vote.ts";
@@ -29,14 +29,14 @@ import type { CycleLink } from "./deadlock-detector.ts";
 import {
   type AcquireRequest,
   type CallRef,
-  type CountedResult,
   type LockQueue,
   type OnTurn,
+  type OutcomeWithCost,
   toGrant,
   Waiter,
 } from "./lock-queue.ts";
 import { LockQueues, type WaitEdge } from "./lock-queues.ts";
-import { EXPECTED_MS, ReservedPositions } from "./reserved-positions.ts";
+import { HOLD_BACK_MS, ReservedPositions } from "./reserved-positions.ts";
 import { RetryAfter } from "./retry-after.ts";
 
 /** After a restart, waiting callers retry within this time. */
@@ -95,7 +95,7 @@ export class LockScheduler {
   join(
     params: AcquireRequest,
     onTurn: OnTurn | null = null,
-  ): CountedResult | Promise<CountedResult> {
+  ): OutcomeWithCost | Promise<OutcomeWithCost> {
     const { lock, call } = params;
     const nowMs = this.#parts.clock();
     const existing = this.#queues.of(lock)?.find(params);
@@ -149,9 +149,10 @@ export class LockScheduler {
     const { lock, waitedMs } = params;
     const nowMs = this.#parts.clock();
     const waiter = new Waiter(params, nowMs - waitedMs);
-    const closedMs = this.#closedForMs(params, nowMs);
+    const unavailableMs = this.#unavailableForMs(params, nowMs);
     const isWaitedFor = this.#isRecovering || this.#queues.of(lock) !== undefined;
-    if (isWaitedFor || closedMs + this.#reservedPositions.keepForMs(waiter, nowMs) > 0) return null;
+    if (isWaitedFor || unavailableMs + this.#reservedPositions.keepForMs(waiter, nowMs) > 0)
+      return null;
     waiter.isReserved = true;
     this.#queues.open(lock).taking = waiter;
     return waiter;
@@ -173,7 +174,8 @@ export class LockScheduler {
     if (queue?.taking !== waiter) return;
     queue.taking = null;
     if (outcome?.kind === "done") this.#recordGrant(queue, owner, lock);
-    if (outcome !== null && outcome.kind !== "done") this.#obstruct(queue, lock, outcome);
+    if (outcome !== null && outcome.kind !== "done")
+      this.#backOffAfterFailure(queue, lock, outcome);
     else this.advance(lock);
   }
 
@@ -198,10 +200,11 @@ export class LockScheduler {
     }
     if (this.#isRecovering || queue.obstacle?.isFresh) return;
     const nowMs = this.#parts.clock();
-    const closedMs = this.#closedForMs(first.params, nowMs);
-    const keptMs = closedMs > 0 ? 0 : this.#reservedPositions.keepFree(queue, first, nowMs);
-    if (closedMs + keptMs > 0) {
-      queue.wakeIn(closedMs + keptMs, () => this.advance(lock));
+    const unavailableMs = this.#unavailableForMs(first.params, nowMs);
+    const holdBackMs =
+      unavailableMs > 0 ? 0 : this.#reservedPositions.keepFree(queue, first, nowMs);
+    if (unavailableMs + holdBackMs > 0) {
+      queue.wakeIn(unavailableMs + holdBackMs, () => this.advance(lock));
       return;
     }
     queue.sleep();
@@ -240,8 +243,8 @@ export class LockScheduler {
   }
 
   #createWaiter(params: AcquireRequest, nowMs: number, onTurn: OnTurn | null): Waiter {
-    const newestMs = this.#queues.of(params.lock)?.waiters.at(-1)?.arrivedAtMs ?? 0;
-    const waiter = new Waiter(params, Math.max(newestMs, nowMs) - params.waitedMs, onTurn);
+    const lastArrivalMs = this.#queues.of(params.lock)?.waiters.at(-1)?.arrivedAtMs ?? 0;
+    const waiter = new Waiter(params, Math.max(lastArrivalMs, nowMs) - params.waitedMs, onTurn);
     const recoveryMs = this.#isRecovering ? RECOVERY_MS : 0;
     const waitMs = Math.max(recoveryMs, params.waitMs - params.waitedMs);
     waiter.isOver = waitMs <= 0;
@@ -255,8 +258,10 @@ export class LockScheduler {
     const cycle = this.#enqueueAtFormerPosition(waiter, nowMs);
     const reserved = cycle === null ? [] : this.#queues.reserved();
     // If the request has reservations of its own, `multi-lock.ts` releases them and starts over.
-    const hasOwn = reserved.some(({ params }) => params.request === waiter.params.request);
-    if (hasOwn || reserved.length === 0) return cycle;
+    const hasOwnReservation = reserved.some(
+      ({ params }) => params.request === waiter.params.request,
+    );
+    if (hasOwnReservation || reserved.length === 0) return cycle;
     for (const other of reserved) this.endReservation(other);
     return this.#enqueueAtFormerPosition(waiter, nowMs);
   }
@@ -268,10 +273,10 @@ export class LockScheduler {
   #enqueueAtFormerPosition(waiter: Waiter, nowMs: number): readonly CycleLink[] | null {
     const { params, arrivedAtMs } = waiter;
     const { rows } = this.#parts;
-    const formerMs = params.isRemembered
+    const formerArrivalMs = params.isRemembered
       ? rows.findPosition(params, nowMs - params.waitedMs)
       : null;
-    waiter.arrivedAtMs = Math.min(arrivedAtMs, formerMs ?? arrivedAtMs);
+    waiter.arrivedAtMs = Math.min(arrivedAtMs, formerArrivalMs ?? arrivedAtMs);
     const cycle = this.#addUnlessCycle(waiter);
     if (cycle === null || waiter.arrivedAtMs === arrivedAtMs) return cycle;
     // The former position causes a deadlock with an owner that joined the queue while this waiter was absent. Queuing
@@ -298,7 +303,7 @@ export class LockScheduler {
     const queue = this.#queues.of(waiter.lock);
     const isNearlyServed = queue?.obstacle === null && this.#hasRoom(waiter);
     if (isNearlyServed || (queue?.isKept && queue.waiters[0] === waiter)) {
-      waiter.timer = this.#parts.after(EXPECTED_MS, () => this.#endWait(waiter));
+      waiter.timer = this.#parts.after(HOLD_BACK_MS, () => this.#endWait(waiter));
     } else this.#rejectWaiter(waiter);
   }
 
@@ -310,8 +315,8 @@ export class LockScheduler {
     const nowMs = this.#parts.clock();
     const [holder = null] = this.#getHolders(lock);
     if (this.#savePosition(waiter, nowMs)) this.#reservedPositions.expect(waiter, nowMs);
-    const why = this.#queues.of(lock)?.obstacle?.why;
-    if (holder === null && why?.kind === "too_few_nodes") waiter.resolve(why);
+    const reason = this.#queues.of(lock)?.obstacle?.why;
+    if (holder === null && reason?.kind === "too_few_nodes") waiter.resolve(reason);
     else {
       const retryAfterMs = this.#retryAfter.refused({ owner, lock, waitMs }, nowMs);
       waiter.resolve({ kind: "held", holder, position, retryAfterMs });
@@ -321,32 +326,32 @@ export class LockScheduler {
 
   async #serve(queue: LockQueue, first: Waiter): Promise<void> {
     const { lock, owner } = first.params;
-    const nodeMs =
+    const nodeTimeoutMs =
       queue.obstacle?.why.kind === "too_few_nodes" ? NODE_TIMEOUT_MS_MAX : NODE_TIMEOUT_MS;
     const slot = this.#leases.freeSlot(lock);
-    const taken = await this.#leases.take(
+    const takeResult = await this.#leases.take(
       { ...first.params, lock: slot },
-      nodeMs,
+      nodeTimeoutMs,
       () => first.onlyCall,
     );
-    const { decision, lease } = taken;
+    const { decision, lease } = takeResult;
     queue.taking = null;
-    first.trips += taken.trips;
+    first.trips += takeResult.trips;
     if (lease !== null) {
       this.#recordGrant(queue, owner, lock);
       if (first.isAbandoned) return this.end(slot, lease, null);
       first.resolve(toGrant(lease, this.#parts.clock()));
       return this.advance(lock);
     }
-    this.#obstruct(queue, lock, decision);
+    this.#backOffAfterFailure(queue, lock, decision);
     if (first.isAbandoned) return this.advance(lock);
     this.#queues.add(first);
-    const hasTooFew = decision.kind === "too_few_nodes";
-    if (hasTooFew && decision.refusal !== undefined) {
+    const hasTooFewNodes = decision.kind === "too_few_nodes";
+    if (hasTooFewNodes && decision.refusal !== undefined) {
       for (const waiter of [...queue.waiters]) this.#rejectWaiter(waiter);
       return;
     }
-    const getsOneRetry = hasTooFew && queue.obstacle?.times === 1;
+    const getsOneRetry = hasTooFewNodes && queue.obstacle?.times === 1;
     if (!first.isOver) this.#recordWait(first);
     else if (!getsOneRetry) this.#rejectWaiter(first);
     // A request with an earlier position may be retried and served first, so this waiter needs a new timeout.
@@ -362,18 +367,18 @@ export class LockScheduler {
    * Records that the nodes did not grant a lock, and schedules a retry. If another Redlock client holds the lock, the
    * retry happens no later than when its key expires.
    */
-  #obstruct(queue: LockQueue, lock: string, decision: VoteOutcome): void {
-    const why = decision.kind === "too_few_nodes" ? decision : ({ kind: "foreign" } as const);
-    const knownMs = decision.kind === "refused" ? decision.leftMs : null;
-    const probeMs = (times: number) => {
-      const backoffMs = exponentialDelayMs(times - 1, {
+  #backOffAfterFailure(queue: LockQueue, lock: string, decision: VoteOutcome): void {
+    const reason = decision.kind === "too_few_nodes" ? decision : ({ kind: "foreign" } as const);
+    const foreignTtlMs = decision.kind === "refused" ? decision.leftMs : null;
+    const probeMs = (failureCount: number) => {
+      const backoffMs = exponentialDelayMs(failureCount - 1, {
         firstMs: PROBE_MS_MIN,
         maxMs: PROBE_MS_MAX,
       });
       const jitteredMs = backoffMs * (0.5 + this.#parts.random() / 2);
-      return Math.min(jitteredMs, (knownMs ?? jitteredMs) + 1);
+      return Math.min(jitteredMs, (foreignTtlMs ?? jitteredMs) + 1);
     };
-    queue.obstruct(why, probeMs, () => this.advance(lock));
+    queue.obstruct(reason, probeMs, () => this.advance(lock));
   }
 
   /**
@@ -390,10 +395,10 @@ export class LockScheduler {
    * Returns 0 if the request may share the lock with the current leases, and otherwise the time until the first of them
    * frees its slot.
    */
-  #closedForMs(params: AcquireRequest, nowMs: number): number {
+  #unavailableForMs(params: AcquireRequest, nowMs: number): number {
     const leases = this.#leases.closedSlots(params.lock, nowMs).map(({ lease }) => lease);
     if (mayShare([...leases, params])) return 0;
-    return Math.min(...leases.map((lease) => closedForMs(lease, nowMs)));
+    return Math.min(...leases.map((lease) => unavailableForMs(lease, nowMs)));
   }
 
   #hasRoom(waiter: Waiter): boolean {
@@ -408,8 +413,10 @@ export class LockScheduler {
 
   #getHolders(lock: string): readonly string[] {
     const nowMs = this.#parts.clock();
-    const held = this.#leases.listSlots(lock).filter(({ lease }) => leftMs(lease, nowMs) > 0);
-    const taking = this.#queues.of(lock)?.taking ?? [];
-    return [taking, held.map(({ lease }) => lease)].flat().map(({ owner }) => owner);
+    const held = this.#leases
+      .listSlots(lock)
+      .filter(({ lease }) => remainingLeaseMs(lease, nowMs) > 0);
+    const acquiringWaiter = this.#queues.of(lock)?.taking ?? [];
+    return [acquiringWaiter, held.map(({ lease }) => lease)].flat().map(({ owner }) => owner);
   }
 }

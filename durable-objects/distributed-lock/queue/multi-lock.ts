@@ -16,9 +16,9 @@
 import type { LeaseStore } from "../lease-store.ts";
 import { NODE_TIMEOUT_MS, NODE_TIMEOUT_MS_MAX } from "../lock-node.ts";
 import {
-  type Acquired,
+  type AcquireOutcome,
   type AcquireRequest,
-  type CountedResult,
+  type OutcomeWithCost,
   requestKey,
   toGrant,
   Waiter,
@@ -29,9 +29,9 @@ import type { LockScheduler, LockSchedulerParts } from "./lock-scheduler.ts";
  * Limit on how often a request may queue for one of its locks. A 30 s wait needs less than a tenth of this, even while
  * polling the nodes.
  */
-const TURNS_MAX = 10_000;
+const QUEUE_ATTEMPTS_MAX = 10_000;
 
-const LEFT = { kind: "left" } as const;
+const CALLER_DISCONNECTED = { kind: "left" } as const;
 
 interface PendingRequest {
   readonly params: AcquireRequest;
@@ -59,14 +59,14 @@ export class MultiLock {
   }
 
   /** Resolves when all locks are granted or the wait is over. */
-  join(params: AcquireRequest): Promise<CountedResult> {
+  join(params: AcquireRequest): Promise<OutcomeWithCost> {
     const existing = this.#pending.get(requestKey(params));
     if (existing !== undefined) return existing.callers.addCall(params.call);
     const startedAtMs = this.#parts.clock() - params.waitedMs;
     const callers = new Waiter(params, startedAtMs);
     const pending = { params, startedAtMs, callers, waitsFor: null, nodeMs: NODE_TIMEOUT_MS };
     const result = callers.addCall(params.call);
-    void this.#fulfil({ ...pending, reserved: new Map(), seen: new Set() });
+    void this.#runRequest({ ...pending, reserved: new Map(), seen: new Set() });
     return result;
   }
 
@@ -79,24 +79,24 @@ export class MultiLock {
     this.#scheduler.leave({ lock: pending.waitsFor, owner, request, call: request });
   }
 
-  async #fulfil(pending: PendingRequest): Promise<void> {
+  async #runRequest(pending: PendingRequest): Promise<void> {
     const { params, callers } = pending;
     this.#pending.set(requestKey(params), pending);
-    const end = () => {
+    const cleanUp = () => {
       this.#pending.delete(requestKey(params));
       this.#endReservations(pending);
     };
     try {
-      const result = await this.#obtain(pending);
-      end();
+      const result = await this.#acquireAll(pending);
+      cleanUp();
       callers.resolve(result);
     } catch (error) {
-      end();
+      cleanUp();
       callers.fail(error);
     }
   }
 
-  async #obtain(pending: PendingRequest): Promise<Acquired> {
+  async #acquireAll(pending: PendingRequest): Promise<AcquireOutcome> {
     const { callers, seen, reserved } = pending;
     const { locks = [], isRemembered } = pending.params;
     const { rows, clock } = this.#parts;
@@ -104,17 +104,17 @@ export class MultiLock {
       const limit = rows.checkCapacity({ lock, isRemembered }, clock());
       if (limit !== null) return { kind: limit };
     }
-    for (let turns = 0; turns < TURNS_MAX; turns += 1) {
-      if (callers.isAbandoned) return LEFT;
+    for (let turns = 0; turns < QUEUE_ATTEMPTS_MAX; turns += 1) {
+      if (callers.isAbandoned) return CALLER_DISCONNECTED;
       let missing = locks.filter((lock) => !this.#reserve(pending, lock));
       if (missing.length === 0) {
-        const taken = await this.#take(pending);
-        if (typeof taken !== "string") return taken;
-        missing = [taken];
+        const takeResult = await this.#take(pending);
+        if (typeof takeResult !== "string") return takeResult;
+        missing = [takeResult];
       }
-      const unseen = missing.find((lock) => !seen.has(lock));
-      if (unseen !== undefined) this.#endReservations(pending);
-      const result = await this.#wait(pending, unseen ?? missing[0] ?? "");
+      const neverAvailableLock = missing.find((lock) => !seen.has(lock));
+      if (neverAvailableLock !== undefined) this.#endReservations(pending);
+      const result = await this.#wait(pending, neverAvailableLock ?? missing[0] ?? "");
       if (result?.kind === "deadlock" && reserved.size > 0) {
         this.#endReservations(pending);
         seen.clear();
@@ -150,10 +150,10 @@ export class MultiLock {
   }
 
   /** Waits in one lock's queue. Returns null once that lock is reserved. */
-  async #wait(pending: PendingRequest, lock: string): Promise<Acquired | null> {
+  async #wait(pending: PendingRequest, lock: string): Promise<AcquireOutcome | null> {
     pending.waitsFor = lock;
     pending.callers.hasWaited = true;
-    const result = await new Promise<CountedResult | null>((resolve, reject) => {
+    const result = await new Promise<OutcomeWithCost | null>((resolve, reject) => {
       const onTurn = (waiter: Waiter) => {
         this.#recordReservation(pending, lock, waiter);
         resolve(null);
@@ -168,25 +168,26 @@ export class MultiLock {
   }
 
   /** Acquires all the reserved locks on the nodes. If the nodes do not grant one of them, returns that lock's name. */
-  async #take(pending: PendingRequest): Promise<Acquired | string> {
+  async #take(pending: PendingRequest): Promise<AcquireOutcome | string> {
     const { params, callers, reserved, nodeMs, seen } = pending;
     for (const waiter of reserved.values()) waiter.isReserved = false;
-    const taken = await this.#leases.take(params, nodeMs, () => callers.onlyCall);
-    const { decision, lease, lock } = taken;
-    callers.trips += taken.trips;
+    const takeResult = await this.#leases.take(params, nodeMs, () => callers.onlyCall);
+    const { decision, lease, lock } = takeResult;
+    callers.trips += takeResult.trips;
     if (lease === null) {
-      const isTooFew = decision.kind === "too_few_nodes";
-      if (isTooFew && decision.refusal !== undefined) return decision;
-      const missed = reserved.get(lock);
-      if (missed !== undefined) this.#scheduler.endReservation(missed, decision);
-      if (isTooFew) pending.nodeMs = NODE_TIMEOUT_MS_MAX;
+      const hasTooFewNodes = decision.kind === "too_few_nodes";
+      if (hasTooFewNodes && decision.refusal !== undefined) return decision;
+      const failedReservation = reserved.get(lock);
+      if (failedReservation !== undefined)
+        this.#scheduler.endReservation(failedReservation, decision);
+      if (hasTooFewNodes) pending.nodeMs = NODE_TIMEOUT_MS_MAX;
       seen.delete(lock);
       return lock;
     }
     for (const waiter of reserved.values()) this.#scheduler.endReservation(waiter, decision);
     if (!callers.isAbandoned) return toGrant(lease, this.#parts.clock());
     this.#scheduler.end(lock, lease, null);
-    return LEFT;
+    return CALLER_DISCONNECTED;
   }
 
   #endReservations({ reserved }: PendingRequest): void {
@@ -200,9 +201,9 @@ export class MultiLock {
     const { locks = [], owner, request } = params;
     if (!params.isRemembered || params.waitMs === 0) return;
     for (const lock of locks) {
-      const place = { lock, owner, request };
-      const formerMs = rows.findPosition(place, startedAtMs) ?? startedAtMs;
-      rows.savePosition(place, Math.min(formerMs, startedAtMs), clock());
+      const requestRef = { lock, owner, request };
+      const formerArrivalMs = rows.findPosition(requestRef, startedAtMs) ?? startedAtMs;
+      rows.savePosition(requestRef, Math.min(formerArrivalMs, startedAtMs), clock());
     }
   }
 

@@ -9,7 +9,7 @@
 import { type LockQueue, type RequestName, requestKey, type Waiter } from "./lock-queue.ts";
 
 /** How long a free lock is held back for a caller after its wait has timed out. */
-export const EXPECTED_MS = 250;
+export const HOLD_BACK_MS = 250;
 
 /**
  * After a lock was held back for a caller that did not return, it is not held back again for this long, because doing
@@ -17,7 +17,7 @@ export const EXPECTED_MS = 250;
  */
 const COOLDOWN_MS = 10_000;
 
-interface Ended {
+interface EndedWait {
   readonly waiter: Waiter;
   readonly endedAtMs: number;
 }
@@ -28,17 +28,17 @@ const reservationKey = (params: LockRequest) => `${params.lock} ${requestKey(par
 
 export class ReservedPositions {
   /** Ordered by the time at which the waits ended. */
-  readonly #ended = new Map<string, Ended>();
+  readonly #endedWaits = new Map<string, EndedWait>();
 
   expect(waiter: Waiter, nowMs: number): void {
     this.#evictExpired(nowMs);
-    this.#ended.delete(reservationKey(waiter.params));
-    this.#ended.set(reservationKey(waiter.params), { waiter, endedAtMs: nowMs });
+    this.#endedWaits.delete(reservationKey(waiter.params));
+    this.#endedWaits.set(reservationKey(waiter.params), { waiter, endedAtMs: nowMs });
   }
 
   /** Removes a caller's reservation, and returns whether it had one. */
   cancelReservation(params: LockRequest): boolean {
-    return this.#ended.delete(reservationKey(params));
+    return this.#endedWaits.delete(reservationKey(params));
   }
 
   /**
@@ -47,29 +47,29 @@ export class ReservedPositions {
    * @returns how long to hold the lock back
    */
   keepFree(queue: LockQueue, first: Waiter, nowMs: number): number {
-    const forMs = nowMs < queue.keepsFromMs ? 0 : this.keepForMs(first, nowMs);
-    if (queue.isKept && forMs === 0) queue.keepsFromMs = nowMs + COOLDOWN_MS;
-    queue.isKept = forMs > 0;
-    return forMs;
+    const holdBackMs = nowMs < queue.keepsFromMs ? 0 : this.keepForMs(first, nowMs);
+    if (queue.isKept && holdBackMs === 0) queue.keepsFromMs = nowMs + COOLDOWN_MS;
+    queue.isKept = holdBackMs > 0;
+    return holdBackMs;
   }
 
   /** Returns how long to hold a free lock back for callers that were ahead of this waiter. */
   keepForMs(first: Waiter, nowMs: number): number {
     this.#evictExpired(nowMs);
-    let forMs = 0;
-    for (const { waiter, endedAtMs } of this.#ended.values()) {
-      const isOther = waiter.lock === first.lock && waiter.owner !== first.owner;
-      if (isOther && waiter.isBefore(first)) forMs = endedAtMs + EXPECTED_MS - nowMs;
+    let holdBackMs = 0;
+    for (const { waiter, endedAtMs } of this.#endedWaits.values()) {
+      const isCompetitor = waiter.lock === first.lock && waiter.owner !== first.owner;
+      if (isCompetitor && waiter.isBefore(first)) holdBackMs = endedAtMs + HOLD_BACK_MS - nowMs;
     }
-    return forMs;
+    return holdBackMs;
   }
 
   #evictExpired(nowMs: number): void {
-    for (const [key, { endedAtMs }] of this.#ended) {
+    for (const [key, { endedAtMs }] of this.#endedWaits) {
       const ageMs = nowMs - endedAtMs;
       // A negative age means that the clock was set back, so the entry counts as expired.
-      if (ageMs >= 0 && ageMs < EXPECTED_MS) return;
-      this.#ended.delete(key);
+      if (ageMs >= 0 && ageMs < HOLD_BACK_MS) return;
+      this.#endedWaits.delete(key);
     }
   }
 }

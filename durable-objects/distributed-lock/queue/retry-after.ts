@@ -9,11 +9,11 @@ import { type BoundedCache, boundedCache } from "../../../shared/kernel/bounded-
 import type { Random } from "../../../shared/kernel/time.ts";
 import type { AcquireRequest } from "./lock-queue.ts";
 
-const FIRST_MS = 100;
+const RETRY_MS_MIN = 100;
 const RETRY_MS_MAX = 10_000;
 /** The backoff resets after this long without a request. */
 const RESET_AFTER_MS = 60_000;
-const TRACKED_MAX = 10_000;
+const TRACKED_REQUESTS_MAX = 10_000;
 
 type RejectedRequest = Pick<AcquireRequest, "owner" | "lock" | "waitMs">;
 
@@ -24,15 +24,18 @@ export class RetryAfter {
 
   constructor(random: Random) {
     this.#random = random;
-    this.#rejections = boundedCache({ entriesMax: TRACKED_MAX, ttlMs: RESET_AFTER_MS });
+    this.#rejections = boundedCache({ entriesMax: TRACKED_REQUESTS_MAX, ttlMs: RESET_AFTER_MS });
   }
 
   /** Records a rejection, and returns the retry delay in milliseconds. */
   refused({ owner, lock, waitMs }: RejectedRequest, nowMs: number): number {
     const key = `${lock} ${owner}`;
-    const times = this.#rejections.get(key, nowMs) ?? 0;
-    this.#rejections.set(key, times + 1, nowMs);
-    const ceilingMs = exponentialDelayMs(times, { firstMs: FIRST_MS, maxMs: RETRY_MS_MAX });
+    const rejectionCount = this.#rejections.get(key, nowMs) ?? 0;
+    this.#rejections.set(key, rejectionCount + 1, nowMs);
+    const ceilingMs = exponentialDelayMs(rejectionCount, {
+      firstMs: RETRY_MS_MIN,
+      maxMs: RETRY_MS_MAX,
+    });
     const backoffMs = this.#random() * ceilingMs;
     return 1 + Math.max(0, Math.floor(backoffMs) - waitMs);
   }

@@ -4,8 +4,11 @@
  * after the slot got a newer mark changes nothing. Only an import needs free space.
  */
 
-import { FENCES_KEPT_MS } from "../../../shared/protocols/records/write-conditions.ts";
-import { memberIn, withExpiring } from "../../../shared/protocols/sharding-replica/expiring.ts";
+import { FENCE_RETENTION_MS } from "../../../shared/protocols/records/write-conditions.ts";
+import {
+  parseMemberName,
+  withExpiring,
+} from "../../../shared/protocols/sharding-replica/expiring.ts";
 import type { ShardKeys } from "../../../shared/protocols/sharding-replica/keys.ts";
 import { TOMBSTONE_MS } from "../../../shared/protocols/sharding-replica/sequence.ts";
 import { stripeOf } from "../../../shared/protocols/sharding-replica/shard-map.ts";
@@ -116,12 +119,15 @@ export async function changesAfter(
   return cursors.map(({ slot, after }, index) => {
     const [mark, last, live, dead, guarded, expiring] = list(replies[index]);
     const entries = parseChanges(slot, expiring).map((change) => {
-      return { ...change, member: memberIn(change.member), entry: change.member };
+      return { ...change, member: parseMemberName(change.member), entry: change.member };
     });
-    const found = [...[live, dead, guarded].map((members) => parseChanges(slot, members)), entries];
-    const all = found.flat().sort((a, b) => a.sequence - b.sequence);
+    const changesByIndex = [
+      ...[live, dead, guarded].map((members) => parseChanges(slot, members)),
+      entries,
+    ];
+    const all = changesByIndex.flat().sort((a, b) => a.sequence - b.sequence);
     const changes = all.slice(0, max);
-    const isAll = found.every(({ length }) => length < max) && all.length <= max;
+    const isAll = changesByIndex.every(({ length }) => length < max) && all.length <= max;
     const lastSequence = changes.at(-1)?.sequence ?? after;
     const upTo = isAll ? Math.max(nullable(last, integer) ?? 0, lastSequence) : lastSequence;
     return { slot, mark: parseMark(nullable(mark, text) ?? ""), changes, upTo, isAll };
@@ -158,7 +164,7 @@ const runExport = defineScript<string[], [number], readonly RawRecord[]>(exportS
   }),
 );
 
-export interface Import {
+export interface ImportedRecord {
   readonly slot: number;
   /** The slot must have the mark `importing` of this epoch. */
   readonly epoch: number;
@@ -169,11 +175,11 @@ export interface Import {
 /** Copies records to a shard. Returns the slots that reject them. */
 export function importRecords(
   { redis, keys }: ShardStore,
-  records: readonly Import[],
+  records: readonly ImportedRecord[],
 ): Promise<ReadonlySet<number>> {
   return runImport(redis, recordKeys(keys, records), [
     TOMBSTONE_MS,
-    FENCES_KEPT_MS,
+    FENCE_RETENTION_MS,
     ...records.flatMap(({ slot, epoch, member, record }) => [
       slot,
       `${epoch} importing`,
@@ -209,7 +215,7 @@ const runRemove = defineScript<string[], (string | number)[], ReadonlySet<number
  */
 export function pruneRecords(
   { redis, keys }: ShardStore,
-  records: readonly (Change & Pick<Import, "epoch">)[],
+  records: readonly (Change & Pick<ImportedRecord, "epoch">)[],
 ): Promise<ReadonlySet<number>> {
   const args = records.flatMap(({ slot, epoch, member, entry = "", sequence }) => {
     return [slot, `${epoch} importing`, member, entry, sequence];
@@ -223,7 +229,7 @@ const runPrune = defineScript<string[], (string | number)[], ReadonlySet<number>
 );
 
 /** Removes entries from the expiry index, unless they still match their records. */
-export function removeLeftovers(
+export function removeStaleIndexEntries(
   { redis, keys }: ShardStore,
   changes: readonly Pick<Change, "slot" | "member" | "entry">[],
 ): Promise<null> {

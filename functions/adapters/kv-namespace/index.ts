@@ -18,7 +18,7 @@ import { attachMetadata, hasMetadata, splitMetadata } from "./metadata.ts";
 /** `cacheTtl` is ignored, because nothing is cached. */
 type GetOptions = string | { readonly type?: string } | undefined;
 
-interface Found {
+interface ValueWithMetadata {
   readonly value: unknown;
   readonly metadata: unknown;
 }
@@ -39,7 +39,11 @@ const DECODERS: Readonly<Record<string, Decode>> = {
 /** The bulk read limit of Workers KV. It also bounds the memory that one call needs. */
 const BULK_KEYS_MAX = 100;
 
-async function getOne(store: RawStore, key: string, options: GetOptions): Promise<Found> {
+async function getOne(
+  store: RawStore,
+  key: string,
+  options: GetOptions,
+): Promise<ValueWithMetadata> {
   const stored = await store.get(key);
   return stored === null ? { value: null, metadata: null } : decoderFor(options, DECODERS)(stored);
 }
@@ -49,13 +53,13 @@ async function getBulk(
   store: RawStore,
   keys: readonly string[],
   options: GetOptions,
-): Promise<[string, Found | null][]> {
+): Promise<[string, ValueWithMetadata | null][]> {
   const decode = decoderFor(options, BULK_DECODERS);
   if (keys.length < 1 || keys.length > BULK_KEYS_MAX) {
     throw new RangeError(`A bulk read takes 1 to ${BULK_KEYS_MAX} keys, not ${keys.length}.`);
   }
-  const found = (await store.getMany(keys)).map((stored) => stored && decode(stored));
-  return keys.map((key, index) => [key, found[index] ?? null]);
+  const result = (await store.getMany(keys)).map((stored) => stored && decode(stored));
+  return keys.map((key, index) => [key, result[index] ?? null]);
 }
 
 function decoderFor(options: GetOptions, decoders: Readonly<Record<string, Decode>>) {
@@ -64,7 +68,7 @@ function decoderFor(options: GetOptions, decoders: Readonly<Record<string, Decod
   if (decode === undefined) {
     throw new TypeError(`type must be one of ${Object.keys(decoders).join(", ")}, not ${type}.`);
   }
-  return (stored: RawValue): Found => {
+  return (stored: RawValue): ValueWithMetadata => {
     const { bytes, metadata } = splitMetadata(stored);
     return { value: decode(bytes), metadata };
   };
@@ -94,7 +98,7 @@ async function put(
     );
   }
   const stored = attachMetadata(content, options?.metadata);
-  if (stored.body.length > LIMITS.valueBytes) throw tooLarge();
+  if (stored.body.length > LIMITS.valueBytes) throw tooLargeError();
   const ttlMs = expiration === undefined ? undefined : expiration * 1_000 - Date.now();
   await store.set(key, stored, { ttlMs });
 }
@@ -129,21 +133,21 @@ async function readAll(stream: ReadableStream): Promise<ArrayBuffer> {
     const bytes = typeof chunk === "string" ? undefined : toRawValue(chunk)?.body;
     if (bytes === undefined) throw new TypeError("The stream must consist of bytes.");
     size += bytes.length;
-    if (size > LIMITS.valueBytes) throw tooLarge();
+    if (size > LIMITS.valueBytes) throw tooLargeError();
     chunks.push(bytes);
   }
   return await new Blob(chunks).arrayBuffer();
 }
 
-function tooLarge(): RangeError {
+function tooLargeError(): RangeError {
   return new RangeError(
     `The value and its metadata must be at most ${LIMITS.valueBytes} bytes (256 KiB) together. Keep larger values in R2 or Workers KV.`,
   );
 }
 
-const KEYS_MAX = 1_000;
+const LIST_LIMIT_DEFAULT = 1_000;
 /** Maximum number of store requests per `list` call. This leaves most of the Free plan's 50 subrequests to the app. */
-const REQUESTS_MAX = 20;
+const LIST_REQUESTS_MAX = 20;
 
 /**
  * Returns one page of names, expirations and metadata.
@@ -157,11 +161,11 @@ async function list(
 ): Promise<KVNamespaceListResult<unknown>> {
   const prefix = options?.prefix ?? "";
   const requested = Math.trunc(options?.limit ?? 0);
-  const limit = requested > 0 ? requested : KEYS_MAX;
+  const limit = requested > 0 ? requested : LIST_LIMIT_DEFAULT;
   const keys: KVNamespaceListKey<unknown>[] = [];
   let cursor = options?.cursor ?? "";
   let values = false;
-  for (let requests = 0; requests < REQUESTS_MAX && keys.length < limit; requests += 1) {
+  for (let requests = 0; requests < LIST_REQUESTS_MAX && keys.length < limit; requests += 1) {
     const nowMs = Date.now();
     const page = await store.list({ prefix, cursor, limit: limit - keys.length, values });
     // Metadata is stored with the value, so a page that has metadata is read again, this time with values.
@@ -199,7 +203,9 @@ export function kvNamespace<Key extends string = string>(store: AnyStore): KVNam
     async get(key: string | string[], options: GetOptions) {
       if (!Array.isArray(key)) return (await getOne(raw, String(key), options)).value;
       const entries = await getBulk(raw, key.map(String), options);
-      return new Map(entries.map(([name, found]) => [name, found === null ? null : found.value]));
+      return new Map(
+        entries.map(([name, result]) => [name, result === null ? null : result.value]),
+      );
     },
     async getWithMetadata(key: string | string[], options: GetOptions) {
       if (Array.isArray(key)) return new Map(await getBulk(raw, key.map(String), options));

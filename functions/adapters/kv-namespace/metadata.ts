@@ -6,12 +6,13 @@
  */
 import { type RawValue, utf8Bytes, utf8String } from "../raw-store.ts";
 
-const WITH_METADATA = "application/vnd.edge-kv-patterns.metadata-and-value";
+const METADATA_CONTENT_TYPE = "application/vnd.edge-kv-patterns.metadata-and-value";
 const NEWLINE = 0x0a;
 /** The metadata size limit of Workers KV. */
 const METADATA_BYTES_MAX = 1_024;
 
-export const hasMetadata = ({ contentType }: RawValue): boolean => contentType === WITH_METADATA;
+export const hasMetadata = ({ contentType }: RawValue): boolean =>
+  contentType === METADATA_CONTENT_TYPE;
 
 export function attachMetadata(value: RawValue, metadata: unknown): RawValue {
   if (metadata === undefined || metadata === null) return value;
@@ -24,7 +25,7 @@ export function attachMetadata(value: RawValue, metadata: unknown): RawValue {
   const body = new Uint8Array(json.length + 1 + value.body.length);
   body.set([...json, NEWLINE]);
   body.set(value.body, json.length + 1);
-  return { body, contentType: WITH_METADATA };
+  return { body, contentType: METADATA_CONTENT_TYPE };
 }
 
 export function splitMetadata(stored: RawValue): { bytes: RawValue["body"]; metadata: unknown } {

@@ -42,10 +42,10 @@ const KEYS_PER_PAGE = 1_000;
  */
 export default function storeDriver(options: StoreDriverOptions): StoreDriver {
   checkOptions("The unstorage driver", options, ["store", "ttl"]);
-  const given = options?.store;
-  const store = typeof given === "function" ? given : () => given;
+  const storeOption = options?.store;
+  const store = typeof storeOption === "function" ? storeOption : () => storeOption;
   const raw = () => rawStore(store(), "The unstorage driver's option store");
-  const toText = (found: RawValue | null = null) => found && utf8String(found.body);
+  const toText = (stored: RawValue | null = null) => stored && utf8String(stored.body);
 
   async function write(key: string, value: unknown, itemOptions?: ItemOptions) {
     const content = toRawValue(value);
@@ -66,8 +66,8 @@ export default function storeDriver(options: StoreDriverOptions): StoreDriver {
     getItem: async (key) => toText(await raw().get(key)),
     async getItems(items) {
       const keys = items.map(({ key }) => key);
-      const found = await raw().getMany(keys);
-      return keys.map((key, index) => ({ key, value: toText(found[index]) }));
+      const stored = await raw().getMany(keys);
+      return keys.map((key, index) => ({ key, value: toText(stored[index]) }));
     },
     getItemRaw: async (key) => (await raw().get(key))?.body ?? null,
     async getMeta(key) {

@@ -31,18 +31,18 @@ interface Batch {
  * A stored rejection is replayed only for an identical batch, so `idempotency_mismatch` always means that a batch was
  * applied.
  */
-export async function writeBatch(call: StoreCall, sent: Batch) {
-  const parsed = withExactNumbers(sent, call.bodyText).map(toBatchOperation);
-  const tooLarge = parsed.findIndex(
+export async function writeBatch(call: StoreCall, requestBody: Batch) {
+  const parsed = withExactNumbers(requestBody, call.bodyText).map(toBatchOperation);
+  const tooLargeIndex = parsed.findIndex(
     ({ content }) => (content?.value.length ?? 0) > VALUE_BYTES_MAX,
   );
-  if (tooLarge >= 0) {
+  if (tooLargeIndex >= 0) {
     const message = `must be at most ${VALUE_BYTES_MAX} bytes`;
-    return invalid("bad_body", [{ at: `body.operations.${tooLarge}.put.value`, message }]);
+    return invalid("bad_body", [{ at: `body.operations.${tooLargeIndex}.put.value`, message }]);
   }
   const hasConditions = parsed.some((item) => item.condition !== undefined);
   const idempotencyKey = call.header("Idempotency-Key");
-  const body = idempotencyKey === undefined ? "" : await fingerprint(sent);
+  const body = idempotencyKey === undefined ? "" : await fingerprint(requestBody);
   const condition = hasConditions ? body : "";
   const op = buildOp({ method: "POST", idempotencyKey, body, condition }, call.deps.newId);
   const isBrief = idempotencyKey?.startsWith(MINUTE_KEY_PREFIX) ?? false;
@@ -87,9 +87,9 @@ function withExactNumbers({ operations }: Batch, bodyText: string): readonly Ope
   const hasJson = operations.some(({ put }) => put?.value !== undefined);
   if (!hasJson || !mayChangeNumbers(bodyText)) return operations;
   const exact = parseExactly(bodyText) as Batch;
-  return operations.map((operation, at) => {
+  return operations.map((operation, index) => {
     const { put } = operation;
-    return put ? { put: { ...put, value: exact.operations[at]?.put?.value } } : operation;
+    return put ? { put: { ...put, value: exact.operations[index]?.put?.value } } : operation;
   });
 }
 

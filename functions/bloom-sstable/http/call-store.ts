@@ -7,7 +7,7 @@ import type { Call } from "../../http/endpoint.ts";
 import type { WriteOutcome } from "../../http/key-value/routes.ts";
 import type { ErrorReply } from "../../http/problems/problem.ts";
 import { CorruptStore, callStore, type SstableStoreStub, type StoreRef } from "../store-calls.ts";
-import { reject, stalled } from "./problems.ts";
+import { reject, stalledProblem } from "./problems.ts";
 
 export type StoreCall = Call<{ readonly store: string }>;
 
@@ -27,14 +27,19 @@ export function callRequestStore<Result>(
   { timeoutMs }: { readonly timeoutMs?: number } = {},
 ): Promise<Result> {
   const outcome = call.spec.mutates ? "unknown" : "not_applied";
-  const bound = timeoutMs === undefined ? {} : { timeoutMs };
+  const timeoutOption = timeoutMs === undefined ? {} : { timeoutMs };
   const ref = getStoreRef(call);
   call.deps.isolate.metrics.note({ kind: "store", of: `${ref.tenant}/${ref.store}` });
-  return callStore(call.deps, ref, { outcome, ...bound }, send);
+  return callStore(call.deps, ref, { outcome, ...timeoutOption }, send);
 }
 
 /** The results which mean that this attempt of a write was not applied. */
-const NOT_APPLIED: ReadonlySet<string> = new Set(["stalled", "full", "too_many_ops", "outdated"]);
+const NOT_APPLIED_KINDS: ReadonlySet<string> = new Set([
+  "stalled",
+  "full",
+  "too_many_ops",
+  "outdated",
+]);
 
 /** `outdated` means that the Durable Object runs an earlier version that lacks the method. */
 type WriteResult = StoreWritten | { readonly kind: "outdated" };
@@ -47,7 +52,7 @@ const STALL_BACKOFF = { firstMs: 10, maxMs: 250 };
  * A stalled write is not retried with less than this time left, because a timeout would turn `not_applied` into
  * `unknown`.
  */
-const RESEND_MS_MIN = 500;
+const RETRY_BUDGET_MS_MIN = 500;
 
 /**
  * Retries a write until the store reports whether it was applied. Waits out a stall for as long as the deadline allows.
@@ -69,8 +74,9 @@ export async function writeUntilKnown(
     if (reply.kind !== "stalled") return reply;
     const pauseMs = exponentialDelayMs(stalls, STALL_BACKOFF) * (0.5 + random() / 2);
     // A stall caused by damage lasts until an operator intervenes, so it is not retried.
-    const shouldRetry = reply.damage === null && deadline.remainingMs() >= pauseMs + RESEND_MS_MIN;
-    if (!shouldRetry) return stalled(reply);
+    const shouldRetry =
+      reply.damage === null && deadline.remainingMs() >= pauseMs + RETRY_BUDGET_MS_MIN;
+    if (!shouldRetry) return stalledProblem(reply);
     await sleep(pauseMs);
   }
 }
@@ -81,17 +87,17 @@ export async function writeUntilKnown(
  */
 function sendWithRetries(call: StoreCall, send: SendWrite) {
   const dependency = "durable-object";
-  let sent = 0;
+  let attemptCount = 0;
   return attemptWrite(dependency, call.deps.attempts, async (attempt) => {
-    sent += 1;
-    const isFirst = sent === 1;
+    attemptCount += 1;
+    const isFirst = attemptCount === 1;
     try {
       const result = await callRequestStore(
         call,
         (stub) => send(stub, attempt.expiresAtMs),
         attempt,
       );
-      if (isFirst || !NOT_APPLIED.has(result.kind)) return result;
+      if (isFirst || !NOT_APPLIED_KINDS.has(result.kind)) return result;
     } catch (error) {
       if (isFirst || !(error instanceof CorruptStore)) throw error;
     }

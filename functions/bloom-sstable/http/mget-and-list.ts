@@ -1,13 +1,16 @@
 /** @module Reads several keys of a store in one request: by name (mget), or as a page of a listing. */
 import type * as z from "zod";
-import type { Listed, ListQuery } from "../../../durable-objects/bloom-sstable/sstable-store.ts";
+import type {
+  ListQuery,
+  ListResult,
+} from "../../../durable-objects/bloom-sstable/sstable-store.ts";
 import type {
   ReadValue,
   StoredValue,
 } from "../../../durable-objects/bloom-sstable/stored-value.ts";
 import { attemptRead } from "../../../shared/kernel/attempts.ts";
 import { toBase64 } from "../../../shared/kernel/encoding/base64.ts";
-import { keyCursor, keyIn, type Order } from "../../http/key-value/key-cursor.ts";
+import { keyCursor, type Order, parseKeyCursor } from "../../http/key-value/key-cursor.ts";
 import { fitIntoResponse, type ReadItem } from "../../http/key-value/mget-and-list-schema.ts";
 import { skipEmptyPages } from "../../http/key-value/skip-empty-pages.ts";
 import { json, jsonOrBytes } from "../../http/reply.ts";
@@ -20,7 +23,7 @@ import type { LIST } from "./schema.ts";
 /** Returns the values of several keys. A key that is requested twice is read once. */
 export async function readKeys(call: StoreCall, keys: readonly string[]) {
   const uniqueKeys = [...new Set(keys)];
-  const read = await withReplyMemory(call, READ_SIZE, () =>
+  const read = await withReplyMemory(call, MGET_REPLY_MEMORY, () =>
     attemptRead(call.deps.attempts, (timeoutMs) =>
       callRequestStore(call, (stub) => stub.mget(uniqueKeys), { timeoutMs }),
     ),
@@ -36,7 +39,7 @@ function toItem(key: string, read: ReadValue | null): ReadItem {
 }
 
 /** Memory for a response: the values, their base64, and the response as text and as bytes. */
-const READ_SIZE: ReplySize<readonly (ReadValue | null)[]> = {
+const MGET_REPLY_MEMORY: ReplySize<readonly (ReadValue | null)[]> = {
   copies: 5,
   sizeOf: (read) => read.reduce((sum, item) => sum + (item?.value.length ?? 0), 0),
 };
@@ -65,7 +68,7 @@ function encodeCursor(list: ListRef, key: string): string {
  * key.
  */
 function decodeCursor(list: ListRef, text: string): Cursor {
-  const key = keyIn(listName(list), text, listOrder(list));
+  const key = parseKeyCursor(listName(list), text, listOrder(list));
   return { key: key ?? text, isLegacy: key === null };
 }
 
@@ -73,18 +76,18 @@ const listName = ({ tenant, store }: StoreRef) => `${tenant}/${store}`;
 const listOrder = ({ isReversed }: ListRef): Order => (isReversed ? "2" : "1");
 
 /** A sentinel page, which means that the store has no entry for a legacy cursor's key. */
-const BAD_CURSOR: Listed = { items: [], next: null };
+const BAD_CURSOR_PAGE: ListResult = { items: [], next: null };
 
 /** Responds with one page of a store's keys. */
 export async function listKeys(call: StoreCall, params: z.output<typeof LIST.query>) {
   const { cursor, start, end = null, prefix, limit } = params;
   const isReversed = params.reverse === "true";
   const list = { ...getStoreRef(call), isReversed };
-  const last = cursor === "" ? null : decodeCursor(list, cursor);
-  if (last !== null && !last.key.startsWith(prefix)) return reject("bad_cursor");
+  const requestCursor = cursor === "" ? null : decodeCursor(list, cursor);
+  if (requestCursor !== null && !requestCursor.key.startsWith(prefix)) return reject("bad_cursor");
   const { attempts } = call.deps;
   const page = await skipEmptyPages(attempts.deadline, async (from: string | null) => {
-    const previous = from === null ? last : { key: from, isLegacy: false };
+    const previous = from === null ? requestCursor : { key: from, isLegacy: false };
     const query: ListQuery = {
       prefix,
       limit,
@@ -94,7 +97,7 @@ export async function listKeys(call: StoreCall, params: z.output<typeof LIST.que
         ? { start, end }
         : remainingRange({ start, end, isReversed }, previous)),
     };
-    const listed = await withReplyMemory(call, PAGE_SIZE, () =>
+    const listResult = await withReplyMemory(call, LIST_REPLY_MEMORY, () =>
       attemptRead(attempts, (timeoutMs) =>
         callRequestStore(
           call,
@@ -105,9 +108,9 @@ export async function listKeys(call: StoreCall, params: z.output<typeof LIST.que
         ),
       ),
     );
-    return listed ?? BAD_CURSOR;
+    return listResult ?? BAD_CURSOR_PAGE;
   });
-  if (page === BAD_CURSOR) return reject("bad_cursor");
+  if (page === BAD_CURSOR_PAGE) return reject("bad_cursor");
   const next = page.next === null ? null : encodeCursor(list, page.next);
   const items = page.items.map(({ key, version, type, value, expiresInMs }) => {
     return { key, version, contentType: type, bytes: value, expiresInMs };
@@ -131,7 +134,7 @@ function remainingRange(
 }
 
 /** Memory for a response: the values, their base64, and the response as text and as bytes. */
-const PAGE_SIZE: ReplySize<Listed | null> = {
+const LIST_REPLY_MEMORY: ReplySize<ListResult | null> = {
   copies: 5,
   sizeOf: (page) => (page?.items ?? []).reduce((sum, { value }) => sum + value.length, 0),
 };

@@ -68,19 +68,19 @@ export function explainCorruptStore(error: unknown): ErrorReply | null {
   if (!(error instanceof CorruptStore)) return null;
   const { table, block, detail } = error.place;
   const { isClosed } = error;
-  const where = block === null ? table : `${table}, block ${block}`;
+  const location = block === null ? table : `${table}, block ${block}`;
   const advice = isClosed
     ? 'The store serves no key until POST …/compact with {"dropDamage":true} discards the damaged data.'
     : "Other keys are still served. POST …/verify lists all damage.";
   // A batch's result is stored only after the batch was applied, so the outcome cannot be `not_applied`.
   const isBatchResult = table === "batches";
   return reject("corrupt", {
-    detail: `Damage in ${where}: ${detail}. ${advice}`,
+    detail: `Damage in ${location}: ${detail}. ${advice}`,
     ...(isBatchResult ? { outcome: "unknown" } : {}),
   });
 }
 
-export function stalled({ retryAfterMs, damage }: Stalled): ErrorReply {
+export function stalledProblem({ retryAfterMs, damage }: Stalled): ErrorReply {
   if (damage === null) return reject("stalled", { retryAfterMs });
   const detail = `Compactions have stopped because ${damage.table} is damaged. POST …/compact with {"dropDamage":true} discards the damaged data. Nothing was applied.`;
   return reject("stalled", { retryAfterMs, detail });

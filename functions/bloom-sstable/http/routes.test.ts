@@ -5,7 +5,7 @@ import type {
   StoreWritten,
 } from "../../../durable-objects/bloom-sstable/write-types.ts";
 import { toHono } from "../../http/hono-routes.ts";
-import { mounted } from "../../http/mountable-routes.ts";
+import { createMountableApp } from "../../http/mountable-routes.ts";
 import { bloomSstableRoutes } from "./routes.ts";
 
 /** A store that returns these results for successive writes. `null` means that the response is lost. */
@@ -17,7 +17,9 @@ function serviceThatAnswers(answers: readonly (StoreWritten | Damaged | null)[])
     return result.kind === "corrupt" ? result : { kind: "answered", answer: result };
   };
   const env = { SSTABLE_STORE: { getByName: () => ({ write }) } };
-  const app = mounted(toHono(bloomSstableRoutes), { caller: () => ({ tenant: "test" }) });
+  const app = createMountableApp(toHono(bloomSstableRoutes), {
+    caller: () => ({ tenant: "test" }),
+  });
   return async (headers: Record<string, string> = {}) => {
     const reply = await app.request("/stores/s/keys/a", { method: "PUT", body: "1", headers }, env);
     return { status: reply.status, body: await reply.json() };
@@ -75,7 +77,9 @@ describe("several keys", () => {
       return { kind: "answered", answer: keys.map(() => null) };
     };
     const env = { SSTABLE_STORE: { getByName: () => ({ mget }) } };
-    const app = mounted(toHono(bloomSstableRoutes), { caller: () => ({ tenant: "test" }) });
+    const app = createMountableApp(toHono(bloomSstableRoutes), {
+      caller: () => ({ tenant: "test" }),
+    });
     const body = JSON.stringify({ keys: ["a", "b", "a"] });
     const sent = { method: "POST", headers: { "Content-Type": "application/json" }, body };
     const reply = await app.request("/stores/s/mget", sent, env);
@@ -94,7 +98,9 @@ describe("a store of an earlier version", () => {
     };
     const writeBatchIf = async () => ({ kind: "answered", answer: STALLED });
     const env = { SSTABLE_STORE: { getByName: () => ({ writeBatchExpiring, writeBatchIf }) } };
-    const app = mounted(toHono(bloomSstableRoutes), { caller: () => ({ tenant: "test" }) });
+    const app = createMountableApp(toHono(bloomSstableRoutes), {
+      caller: () => ({ tenant: "test" }),
+    });
     const headers = { "Content-Type": "application/json", "Idempotency-Key": "once" };
     const body = JSON.stringify({
       operations: [{ put: { ttlMs: 5_000, valueBase64: "", key: "a", ...put } }],

@@ -28,33 +28,39 @@ import {
 
 const keyRoutes = keyValueRoutes(KEYS, {
   async read(call, key) {
-    const found = await attemptRead(call.deps.attempts, (timeoutMs) =>
+    const entry = await attemptRead(call.deps.attempts, (timeoutMs) =>
       callRequestStore(call, (stub) => stub.get(key), { timeoutMs }),
     );
-    if (found === null) return null;
-    const { type, ...stored } = found;
+    if (entry === null) return null;
+    const { type, ...stored } = entry;
     return { ...stored, contentType: type };
   },
   write(call, { content, ttlMs, op, ...params }) {
     // An Idempotency-Key is scoped to one key, but the store's operation IDs are shared by all its keys.
     const id = op.body === "" ? op.id : shortHash(`${op.id} ${params.key}`);
     const value = call.bodyBytes;
-    const inStore = content === null ? null : { type: content.contentType, value, ttlMs };
-    const write = { ...params, op: { ...op, id }, content: inStore };
+    const storedContent = content === null ? null : { type: content.contentType, value, ttlMs };
+    const write = { ...params, op: { ...op, id }, content: storedContent };
     return writeUntilKnown(call, (stub, expiresAtMs) => {
-      const timely = { ...write, expiresAtMs };
-      return ttlMs === undefined ? stub.write(timely) : stub.writeExpiring(timely);
+      const writeWithDeadline = { ...write, expiresAtMs };
+      return ttlMs === undefined
+        ? stub.write(writeWithDeadline)
+        : stub.writeExpiring(writeWithDeadline);
     });
   },
 });
 
 export const bloomSstableRoutes = withErrorHandler(explainCorruptStore, [
   endpoint("GET /stores", STORES, async ({ deps, principal, query }) => {
-    const own = `${principal.tenant}/`;
-    const page = { prefix: own + query.prefix, after: own + query.cursor, limit: query.limit };
+    const tenantPrefix = `${principal.tenant}/`;
+    const page = {
+      prefix: tenantPrefix + query.prefix,
+      after: tenantPrefix + query.cursor,
+      limit: query.limit,
+    };
     const { names, next } = await listStores(deps, page);
-    const stores = names.map((name) => ({ store: name.slice(own.length) }));
-    return json({ stores, cursor: next?.slice(own.length) ?? null }, 200);
+    const stores = names.map((name) => ({ store: name.slice(tenantPrefix.length) }));
+    return json({ stores, cursor: next?.slice(tenantPrefix.length) ?? null }, 200);
   }),
   ...withPrefix("/stores/{store}", keyRoutes),
   endpoint("POST /stores/{store}/keys/{key}/increment", INCREMENT, (call) =>

@@ -22,14 +22,14 @@ import {
   ValueBase64,
   Version,
 } from "../../http/key-value/schema.ts";
-import { PAGE_END } from "../../http/key-value/skip-empty-pages.ts";
+import { PAGE_END_DESCRIPTION } from "../../http/key-value/skip-empty-pages.ts";
 import { implicitConstraint } from "../../http/openapi/implicit-constraint.ts";
 import { IDEMPOTENCY_KEY, KV_FENCE } from "../../http/request/headers.ts";
-import { Name, NextNames, namesPage } from "../../http/request/names.ts";
+import { Name, NextNames, namesPageQuery } from "../../http/request/names.ts";
 
 /** A batch must fit into one log row. Its stored values are never larger than they were in the request. */
 const BATCH_BYTES_MAX = 1_024 * 1_024;
-const BATCH_MAX = 1_000;
+const BATCH_OPERATIONS_MAX = 1_000;
 const VERSION_CHARACTERS_MAX = 128;
 
 const StoreParams = z.strictObject({ store: Name });
@@ -98,7 +98,7 @@ export const INCREMENT = {
   },
 } as const satisfies EndpointSpec;
 
-const TARGET = {
+const KEY_AND_CONDITION_FIELDS = {
   key: PlainKey,
   ifVersion: z.string().min(1).max(VERSION_CHARACTERS_MAX).optional().meta({
     description: "Only if the stored value has this version. `*`: only if the key exists",
@@ -113,7 +113,7 @@ const JsonValue = z.unknown().meta({
 /** Keep the order of these fields: retries are recognized by a hash of the parsed body, even across an upgrade. */
 const Put = z
   .strictObject({
-    ...TARGET,
+    ...KEY_AND_CONDITION_FIELDS,
     valueBase64: ValueBase64.optional(),
     value: JsonValue.optional(),
     contentType: ContentType,
@@ -123,12 +123,15 @@ const Put = z
     if (value === undefined) return valueBase64 !== undefined;
     return valueBase64 === undefined && contentType === ContentType.parse(undefined);
   }, "must have either value, or valueBase64 with its contentType");
-const WITH_KEY = { properties: { key: KEY_RULE } };
+const KEY_CONSTRAINT = { properties: { key: KEY_RULE } };
 const OPERATION_RULE =
   'must be {"put":{"key":…,"valueBase64":…}} or {"delete":{"key":…}}, with a valid key and value';
 
 const PutOrDelete = z
-  .strictObject({ put: Put.optional(), delete: z.strictObject(TARGET).optional() })
+  .strictObject({
+    put: Put.optional(),
+    delete: z.strictObject(KEY_AND_CONDITION_FIELDS).optional(),
+  })
   .refine((operation) => Object.keys(operation).length === 1, OPERATION_RULE)
   .refine(
     ({ put, delete: target = put }) => target?.ifVersion === undefined || !target.ifAbsent,
@@ -155,8 +158,12 @@ export const BATCH = {
     operations: z
       .array(z.union([PutOrDelete, PlainDelete], OPERATION_RULE))
       .min(1)
-      .max(BATCH_MAX)
-      .meta(implicitConstraint({ items: { properties: { put: WITH_KEY, delete: WITH_KEY } } })),
+      .max(BATCH_OPERATIONS_MAX)
+      .meta(
+        implicitConstraint({
+          items: { properties: { put: KEY_CONSTRAINT, delete: KEY_CONSTRAINT } },
+        }),
+      ),
   }),
   bodyBytesMax: BATCH_BYTES_MAX,
   example: {
@@ -201,7 +208,7 @@ export const LIST = {
   }),
   replies: {
     200: {
-      description: `One page, read from one snapshot. It holds at most 3 MiB of values or, with \`values=false\`, passes over at most 8 MiB. ${PAGE_END}`,
+      description: `One page, read from one snapshot. It holds at most 3 MiB of values or, with \`values=false\`, passes over at most 8 MiB. ${PAGE_END_DESCRIPTION}`,
       schema: ListReply.extend({ items: z.array(ListedItem) }),
     },
   },
@@ -217,7 +224,7 @@ export const STORES = {
   summary: "List all stores that have been written to, by name",
   scope: "read",
   mutates: false,
-  query: namesPage((cursor) => NAME.test(cursor)),
+  query: namesPageQuery((cursor) => NAME.test(cursor)),
   replies: {
     200: {
       description: "One page",
@@ -233,7 +240,7 @@ const DamageLocation = z.object({
   detail: z.string(),
 });
 
-const ADMIN = {
+const ADMIN_ENDPOINT_DEFAULTS = {
   scope: "admin",
   mutates: true,
   params: StoreParams,
@@ -241,14 +248,14 @@ const ADMIN = {
 } as const;
 
 export const FLUSH = {
-  ...ADMIN,
+  ...ADMIN_ENDPOINT_DEFAULTS,
   operation: "bloom-sstable.flush",
   summary: "Flush the memtable to SSTables",
   replies: { 202: { description: "Done", schema: z.object({}) } },
 } as const satisfies EndpointSpec;
 
 export const COMPACT = {
-  ...ADMIN,
+  ...ADMIN_ENDPOINT_DEFAULTS,
   operation: "bloom-sstable.compact",
   summary: "Compact all tables into one level, dropping deleted, overwritten and expired values",
   isBodyOptional: true,
@@ -268,7 +275,7 @@ export const COMPACT = {
 } as const satisfies EndpointSpec;
 
 export const VERIFY = {
-  ...ADMIN,
+  ...ADMIN_ENDPOINT_DEFAULTS,
   problems: { 400: ["bad_cursor"], ...OBJECT_PROBLEMS },
   operation: "bloom-sstable.verify",
   summary: "Check the log and all tables, and list what is damaged",

@@ -15,7 +15,7 @@ import {
 } from "../../../local/testing/write-contract.ts";
 import type { AppEnv } from "../../http/app-env.ts";
 import { toHono } from "../../http/hono-routes.ts";
-import { mounted } from "../../http/mountable-routes.ts";
+import { createMountableApp } from "../../http/mountable-routes.ts";
 import { bloomSstableRoutes } from "../http/routes.ts";
 
 const Reply = z.object({
@@ -44,7 +44,7 @@ const createDriver = (kind: "put" | "increment"): WriteDriver => ({
         await next();
       })
       .route("/", toHono(bloomSstableRoutes));
-    const app = mounted(routes, { caller: () => ({ tenant: "test" }) });
+    const app = createMountableApp(routes, { caller: () => ({ tenant: "test" }) });
     const increment = async () => {
       const key = crypto.randomUUID();
       return {

@@ -8,11 +8,11 @@ import type { ItemPage } from "../postgres/item-list.ts";
 import type { BatchItemResult, BatchResults } from "../read-many.ts";
 
 /** Upper bound on the length of an item's JSON, excluding its value. */
-const ITEM_CHARACTERS = 256;
+const ITEM_OVERHEAD_CHARACTERS = 256;
 
 /** @param ids the requested ids. The response has one item for each, in the same order */
 export function serializeItems(ids: readonly string[], found: BatchResults): string {
-  let remainingLength = JSON_BODY_BYTES_MAX - ids.length * ITEM_CHARACTERS;
+  let remainingLength = JSON_BODY_BYTES_MAX - ids.length * ITEM_OVERHEAD_CHARACTERS;
   const items = ids.map((id) => {
     const { length } = getValueText(found.get(id));
     const fitsResponse = length <= remainingLength;
@@ -27,7 +27,8 @@ function serializeItem(
   found: BatchItemResult | undefined,
   fitsResponse: boolean,
 ): string {
-  const toJson = (status: number, rest = "") => `{"id":"${id}","status":${status}${rest}}`;
+  const toJson = (status: number, extraFields = "") =>
+    `{"id":"${id}","status":${status}${extraFields}}`;
   if (found?.kind !== "item") return toJson(503);
   const { version, value } = found.entry;
   if (version === null) return toJson(404);

@@ -8,7 +8,11 @@ import { attemptRead } from "../../../shared/kernel/attempts.ts";
 import { isScanCursor, SCAN_START, scanKeys } from "../../../shared/redis/scan.ts";
 import { type Call, type Endpoint, type EndpointSpec, endpoint } from "../../http/endpoint.ts";
 import { TTL_MS_MAX } from "../../http/key-value/expiry.ts";
-import { SCAN_PAGE, SCAN_REQUESTS_MAX, scanPage } from "../../http/key-value/skip-empty-pages.ts";
+import {
+  SCAN_PAGE_DESCRIPTION,
+  SCAN_REQUESTS_MAX,
+  scanPage,
+} from "../../http/key-value/skip-empty-pages.ts";
 import { json, jsonText } from "../../http/reply.ts";
 import { VALUE_BYTES_MAX } from "../../http/request/body.ts";
 import { NextNames, pageCursor, queryInteger } from "../../http/request/names.ts";
@@ -30,7 +34,7 @@ const TTL_MS_DEFAULT = 60_000;
 const TOKEN = /^[\w-]{1,64}$/;
 const GRANT = /^([\w-]{1,64})\.(\d{16})$/;
 
-const Id = z.strictObject({ id: CacheId });
+const IdParams = z.strictObject({ id: CacheId });
 const Value = z.unknown().optional().meta({
   description: "The loaded value as JSON. Omitted for `undefined`",
 });
@@ -50,7 +54,7 @@ const GET_LOADED = {
     "Read a value that callers load themselves, or get a grant to load it. Without `token`, waits while another caller loads it",
   scope: "read",
   mutates: false,
-  params: Id,
+  params: IdParams,
   query: z.strictObject({
     token: z
       .string()
@@ -94,7 +98,7 @@ const HEARTBEAT_LOADED = {
   summary: `Keep other callers waiting for a slow load. Without a heartbeat, the next one loads after ${LOADER_LEASE_MS} ms`,
   scope: "write",
   mutates: true,
-  params: Id,
+  params: IdParams,
   query: z.strictObject({
     grant: GrantText,
     leaseMs: queryInteger({ min: LOADER_LEASE_MS, max: LOADER_LEASE_MS_MAX })
@@ -119,7 +123,7 @@ const PUT_LOADED = {
   summary: "Store a value that was loaded with a grant, unless its id was invalidated since then",
   scope: "write",
   mutates: true,
-  params: Id,
+  params: IdParams,
   query: z.strictObject({
     grant: GrantText,
     ttlMs: queryInteger({ min: 0, max: TTL_MS_MAX }).default(TTL_MS_DEFAULT).meta({
@@ -183,8 +187,8 @@ export const loadedRoutes = [
   }),
   endpoint("PUT /{id}", PUT_LOADED, async (call) => {
     const item = toLoadedRef(call, call.params.id);
-    const { grant, ...times } = call.query;
-    const value = { grant: parseGrant(grant), text: call.bodyText, ...times };
+    const { grant, ...durations } = call.query;
+    const value = { grant: parseGrant(grant), text: call.bodyText, ...durations };
     return json({ stored: await storeLoaded(createReadContext(call.deps), item, value) }, 200);
   }),
 ];
@@ -205,7 +209,7 @@ function parseGrant(text: string): Grant {
   return { token, grant };
 }
 
-const KEYS_PER_STEP = 1_000;
+const KEYS_PER_SCAN = 1_000;
 
 const LIST_LOADED = {
   operation: "cache-aside.list-loaded",
@@ -215,7 +219,7 @@ const LIST_LOADED = {
   query: z.strictObject({ cursor: pageCursor(isScanCursor) }),
   replies: {
     200: {
-      description: SCAN_PAGE,
+      description: SCAN_PAGE_DESCRIPTION,
       schema: z.object({ ids: z.array(z.string()), cursor: NextNames }),
     },
   },
@@ -229,13 +233,13 @@ export const listLoadedRoute: Endpoint = endpoint("GET /loaded", LIST_LOADED, as
   const { config, redis, attempts } = call.deps;
   const { tenant } = call.principal;
   const prefix = dataKey({ instance: config.instance, tenant, id: "", kind: "loaded" });
-  const step = async (cursor: string | null) => {
+  const scanOnce = async (cursor: string | null) => {
     const from = cursor ?? (call.query.cursor || SCAN_START);
     const { keys, next } = await attemptRead(attempts, (timeoutMs) =>
-      scanKeys(redis, { from, glob: `${prefix}*`, count: KEYS_PER_STEP }, { timeoutMs }),
+      scanKeys(redis, { from, glob: `${prefix}*`, count: KEYS_PER_SCAN }, { timeoutMs }),
     );
     return { items: keys.map((key) => decodeURIComponent(key.slice(prefix.length))), next };
   };
-  const { items, next } = await scanPage(attempts.deadline, step, SCAN_REQUESTS_MAX);
+  const { items, next } = await scanPage(attempts.deadline, scanOnce, SCAN_REQUESTS_MAX);
   return json({ ids: items, cursor: next }, 200);
 });

@@ -3,12 +3,12 @@ import { defineProblems, type ErrorReply } from "../../http/problems/problem.ts"
 import { WRONG_TOKEN } from "../../http/problems/store-limits.ts";
 import { IDEMPOTENCY_KEY } from "../../http/request/headers.ts";
 import { isSchemaMissing } from "../postgres/auto-migrate.ts";
-import { OPS_MAX } from "../postgres/items.ts";
+import { UNEXPIRED_WRITES_MAX } from "../postgres/items.ts";
 
 /** After this time the circuit breaker lets a request through to Redis again. */
-const RETRY_REDIS_MS = 1_000;
+const REDIS_RETRY_AFTER_MS = 1_000;
 
-const PENDING =
+const INVALIDATION_PENDING_DETAIL =
   "The write is stored in Postgres, but Redis did not confirm that it removed the old value. Reads can return the old value until it does. The service keeps trying.";
 
 /** The problems that only cache-aside returns. */
@@ -21,14 +21,14 @@ export const reject = defineProblems({
   invalidation_pending: {
     status: 503,
     title: "Invalidation pending",
-    detail: `${PENDING} To find out when it is done, send writes with an Idempotency-Key and retry them.`,
+    detail: `${INVALIDATION_PENDING_DETAIL} To find out when it is done, send writes with an Idempotency-Key and retry them.`,
     outcome: "applied",
-    retryAfterMs: RETRY_REDIS_MS,
+    retryAfterMs: REDIS_RETRY_AFTER_MS,
   },
   too_many_ops: {
     status: 503,
     title: "Too many writes to one item",
-    detail: `An item can have at most ${OPS_MAX} writes whose deadline has not passed. Spread the writes over more items, or send a shorter Kv-Deadline-Ms.`,
+    detail: `An item can have at most ${UNEXPIRED_WRITES_MAX} writes whose deadline has not passed. Spread the writes over more items, or send a shorter Kv-Deadline-Ms.`,
   },
   postgres_unavailable: {
     status: 503,
@@ -43,7 +43,7 @@ export const reject = defineProblems({
     title: "Overloaded",
     detail:
       "Redis is unavailable, and this Worker has reached its limit of concurrent Postgres reads. Try again later.",
-    retryAfterMs: RETRY_REDIS_MS,
+    retryAfterMs: REDIS_RETRY_AFTER_MS,
   },
   deadline: {
     status: 504,
@@ -62,12 +62,12 @@ export function explainOutdatedTables(error: unknown): ErrorReply | null {
 export function invalidationPending(call: Call, version: string | null): ErrorReply {
   const headers = version === null ? {} : { ETag: `"${version}"` };
   if (call.deps.isolate.redis?.rejectsToken()) {
-    const detail = `${PENDING} ${WRONG_TOKEN.detail}`;
+    const detail = `${INVALIDATION_PENDING_DETAIL} ${WRONG_TOKEN.detail}`;
     return reject("invalidation_pending", { ...WRONG_TOKEN, headers, detail });
   }
   if (call.header(IDEMPOTENCY_KEY.name) === undefined) {
     return reject("invalidation_pending", { headers });
   }
-  const detail = `${PENDING} To find out when it is done, retry the request with the same Idempotency-Key within a minute.`;
+  const detail = `${INVALIDATION_PENDING_DETAIL} To find out when it is done, retry the request with the same Idempotency-Key within a minute.`;
   return reject("invalidation_pending", { headers, detail });
 }

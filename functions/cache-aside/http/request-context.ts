@@ -3,12 +3,12 @@ import { boundedCache } from "../../../shared/kernel/bounded-cache.ts";
 import type { PostgresPort } from "../../../shared/postgres/port.ts";
 import type { Deps, Stores } from "../../runtime/deps.ts";
 import { postgresPort } from "../../runtime/postgres.ts";
-import { EXPECTED_HITS } from "../lookup.ts";
+import { EXPECTED_HITS_CACHE } from "../lookup.ts";
 import { createOutboxScheduler } from "../outbox-scheduler.ts";
 import { createMigrationState, withAutoMigration } from "../postgres/auto-migrate.ts";
 import { createReadLimit } from "../postgres-read-limit.ts";
 import { DIRECT_READS_MAX, type ReadContext } from "../read.ts";
-import { SUBJECT } from "../stats.ts";
+import { METRICS_SUBJECT } from "../stats.ts";
 import type { AfterReply, CacheStores } from "../stores.ts";
 
 /** State shared by the requests of an isolate. No guarantee of the pattern depends on it. */
@@ -18,7 +18,7 @@ function createIsolateState() {
   return {
     readLimit: createReadLimit(DIRECT_READS_MAX),
     schema: createMigrationState(),
-    expectedHits: boundedCache<number>(EXPECTED_HITS),
+    expectedHits: boundedCache<number>(EXPECTED_HITS_CACHE),
     outboxScheduler: createOutboxScheduler(),
   };
 }
@@ -49,7 +49,7 @@ function createPostgres(deps: Deps, stores: Stores): PostgresPort {
     postgresPort(isolate, stores),
     getIsolateState(deps).schema,
     stores.attempts,
-    () => isolate.metrics.countFailure(SUBJECT, "postgres_empty"),
+    () => isolate.metrics.countFailure(METRICS_SUBJECT, "postgres_empty"),
   );
 }
 
@@ -90,7 +90,7 @@ class RequestReadContext implements ReadContext {
     this.readLimit = state.readLimit;
     this.expectedHits = state.expectedHits;
     this.outboxScheduler = state.outboxScheduler;
-    this.count = (event) => deps.countEvent(SUBJECT, event);
+    this.count = (event) => deps.countEvent(METRICS_SUBJECT, event);
   }
 
   /** Created lazily, because a cache hit does not need Postgres. */

@@ -2,7 +2,7 @@ import { evicting } from "../../../shared/client/cache/local-copies.ts";
 import { attemptRead } from "../../../shared/kernel/attempts.ts";
 import { UpstreamError } from "../../../shared/kernel/errors.ts";
 import { NAME } from "../../../shared/kernel/name-rule.ts";
-import { outliving } from "../../http/client-disconnect.ts";
+import { surviveDisconnect } from "../../http/client-disconnect.ts";
 import { type Call, endpoint, withErrorHandler, withPrefix } from "../../http/endpoint.ts";
 import {
   badHeader,
@@ -63,10 +63,10 @@ export const cacheAsideRoutes = withErrorHandler(explainOutdatedTables, [
   endpoint("POST /mget", MGET, async (call) => {
     const { ids } = call.body;
     const items = [...new Set(ids)].map((id) => toItemRef(call, id));
-    const found = await withReplyMemory(call, MGET_SIZE, () =>
+    const result = await withReplyMemory(call, MGET_SIZE, () =>
       readItems(createReadContext(call.deps), items),
     );
-    return jsonText(serializeItems(ids, found));
+    return jsonText(serializeItems(ids, result));
   }),
   endpoint("POST /invalidate", INVALIDATE, async (call) => {
     const { redis, attempts } = call.deps;
@@ -121,8 +121,8 @@ async function handleWrite(call: Call, { method, id, value, invalidate }: WriteC
   const context = { ...getCacheStores(deps), afterReply, outboxScheduler };
   const change = { item: toItemRef(call, id), value, op, condition };
   try {
-    const written = withLocalEviction(call, [id], () => write(context, change, invalidate));
-    return toWriteResponse(call, id, await outliving(call.deps, written));
+    const pendingWrite = withLocalEviction(call, [id], () => write(context, change, invalidate));
+    return toWriteResponse(call, id, await surviveDisconnect(call.deps, pendingWrite));
   } catch (error) {
     if (!(error instanceof UpstreamError) || error.storeCode !== TOO_MANY_OPS) throw error;
     return reject("too_many_ops", { outcome: error.outcome });
@@ -150,8 +150,8 @@ function toWriteResponse(call: Call, id: string, outcome: WriteOutcome) {
 }
 
 async function handleRead(call: Call, id: string) {
-  const found = await readItem(createReadContext(call.deps), toItemRef(call, id));
-  switch (found.kind) {
+  const result = await readItem(createReadContext(call.deps), toItemRef(call, id));
+  switch (result.kind) {
     case "overloaded":
       return reject("overloaded");
     case "waited":
@@ -159,13 +159,13 @@ async function handleRead(call: Call, id: string) {
     case "item":
       return toItemResponse(
         call,
-        found.entry,
-        cachingHeaders(found.entry, found.source, call.deps.clock()),
+        result.entry,
+        cachingHeaders(result.entry, result.source, call.deps.clock()),
       );
   }
 }
 
-const STATUS = {
+const CACHE_STATUS_BY_SOURCE = {
   hit: "hit",
   stale: "fwd=stale",
   miss: "fwd=miss",
@@ -177,7 +177,10 @@ const STATUS = {
 function cachingHeaders(entry: CacheEntry, source: Source, nowMs: number): Record<string, string> {
   const ageS = Math.max(0, Math.floor((nowMs - entry.loadedAtMs) / 1_000));
   const ttlS = source === "bypass" ? 0 : Math.floor((entry.freshUntilMs - nowMs) / 1_000);
-  return { Age: String(ageS), "Cache-Status": `edge-kv; ${STATUS[source]}; ttl=${ttlS}` };
+  return {
+    Age: String(ageS),
+    "Cache-Status": `edge-kv; ${CACHE_STATUS_BY_SOURCE[source]}; ttl=${ttlS}`,
+  };
 }
 
 function toItemResponse(

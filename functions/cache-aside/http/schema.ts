@@ -9,7 +9,7 @@ import {
   IF_NONE_MATCH_ANY,
 } from "../../http/request/headers.ts";
 import { JSON_DEPTH_MAX } from "../../http/request/json-depth.ts";
-import { BAD_NAME, EXAMPLE, Name, NextNames, namesPage } from "../../http/request/names.ts";
+import { BAD_NAME, EXAMPLE, Name, NextNames, namesPageQuery } from "../../http/request/names.ts";
 import {
   FOREIGN_ID_BYTES_MAX,
   FOREIGN_ID_RULE,
@@ -18,20 +18,20 @@ import {
 import { PAGE_BYTES_MAX } from "../postgres/item-list.ts";
 
 /** The escaped form in which the library sends strings that are not valid ids (`storedCacheId`). */
-const ESCAPED = /^[\w.~:@=-]{128}={129}$/;
+const ESCAPED_ID = /^[\w.~:@=-]{128}={129}$/;
 
 /**
  * Schema for the id of a value that callers load themselves.
  */
 export const CacheId = z
   .string()
-  .refine((id) => isForeignId(id) || ESCAPED.test(id), {
+  .refine((id) => isForeignId(id) || ESCAPED_ID.test(id), {
     error: FOREIGN_ID_RULE,
     params: { [BAD_NAME]: true },
   })
   .meta({
     description: `1 to ${FOREIGN_ID_BYTES_MAX} bytes of UTF-8 without control characters, not \`.\` or \`..\`, percent-encoded in a path. The library sends any other string escaped, and padded with \`=\` to 257 characters`,
-    pattern: `^(?!\\.{1,2}$)[^\\u0000-\\u001f\\u007f-\\u009f]{1,256}$|${ESCAPED.source}`,
+    pattern: `^(?!\\.{1,2}$)[^\\u0000-\\u001f\\u007f-\\u009f]{1,256}$|${ESCAPED_ID.source}`,
     ...EXAMPLE,
   });
 
@@ -55,12 +55,12 @@ const Version = z
   .string()
   .meta({ description: "Changes with every write. Compare it only for equality" });
 
-const KEY = {
+const ITEM_IDEMPOTENCY_KEY = {
   ...IDEMPOTENCY_KEY,
   description: `${IDEMPOTENCY_KEY.description} An item remembers it for a minute after the write's deadline.`,
 };
 
-const CONDITIONS = [KEY, IF_MATCH, IF_NONE_MATCH_ANY];
+const WRITE_REQUEST_HEADERS = [ITEM_IDEMPOTENCY_KEY, IF_MATCH, IF_NONE_MATCH_ANY];
 
 const WRITE_PROBLEMS = {
   412: ["precondition_failed"],
@@ -69,15 +69,15 @@ const WRITE_PROBLEMS = {
   504: ["deadline"],
 } as const;
 
-const WRITE_HEADERS = {
+const WRITE_RESPONSE_HEADERS = {
   "Idempotency-Replayed":
     "`true` if this is the stored response to an earlier request with the same Idempotency-Key",
   "Kv-Invalidation": "`pending` after `invalidate=async`: reads can still return the old value",
 };
 
-const WRITTEN_HEADERS = { ...WRITE_HEADERS, ETag: "The version, quoted" };
+const PUT_RESPONSE_HEADERS = { ...WRITE_RESPONSE_HEADERS, ETag: "The version, quoted" };
 
-const Written = z.object({ id: Name, version: Version });
+const PutResponse = z.object({ id: Name, version: Version });
 
 export const PUT_ITEM = {
   operation: "cache-aside.put",
@@ -89,14 +89,18 @@ export const PUT_ITEM = {
   body: AnyJson,
   example: { name: "Mug", price: 12 },
   bodyBytesMax: VALUE_BYTES_MAX,
-  headers: CONDITIONS,
+  headers: WRITE_REQUEST_HEADERS,
   replies: {
     200: {
       description: "The item was replaced. No later read returns an older value",
-      schema: Written,
-      headers: WRITTEN_HEADERS,
+      schema: PutResponse,
+      headers: PUT_RESPONSE_HEADERS,
     },
-    201: { description: "The item was created", schema: Written, headers: WRITTEN_HEADERS },
+    201: {
+      description: "The item was created",
+      schema: PutResponse,
+      headers: PUT_RESPONSE_HEADERS,
+    },
   },
   problems: WRITE_PROBLEMS,
 } as const satisfies EndpointSpec;
@@ -108,11 +112,11 @@ export const DELETE_ITEM = {
   mutates: true,
   params: ItemParams,
   query: WriteQuery,
-  headers: CONDITIONS,
+  headers: WRITE_REQUEST_HEADERS,
   replies: {
     204: {
       description: "The item was deleted, or did not exist. No later read finds it",
-      headers: WRITE_HEADERS,
+      headers: WRITE_RESPONSE_HEADERS,
     },
   },
   problems: WRITE_PROBLEMS,
@@ -183,7 +187,7 @@ export const LIST_ITEMS = {
   summary: "List the items with their values, by id. Reads Postgres, and does not fill the cache",
   scope: "read",
   mutates: false,
-  query: namesPage((cursor) => NAME.test(cursor)),
+  query: namesPageQuery((cursor) => NAME.test(cursor)),
   replies: {
     200: {
       description: `One page: at most \`limit\` items, fewer if their values exceed ${PAGE_BYTES_MAX / 1024 ** 2} MiB. Not a snapshot: an item that changes during the listing has its old or its new value`,
@@ -226,7 +230,7 @@ export const INVALIDATE = {
   problems: { 503: ["redis_unavailable"], 504: ["deadline"] },
 } as const satisfies EndpointSpec;
 
-const Sum = z.int().min(0);
+const Counter = z.int().min(0);
 
 export const STATS = {
   operation: "cache-aside.stats",
@@ -237,19 +241,19 @@ export const STATS = {
     200: {
       description: "Totals across all isolates",
       schema: z.object({
-        hits: Sum.meta({
+        hits: Counter.meta({
           description: "Reads served from a fresh entry, including a cached miss",
         }),
-        misses: Sum.meta({
+        misses: Counter.meta({
           description: "Reads that had to load the value",
         }),
-        stale: Sum.meta({ description: "Reads served from a stale entry" }),
-        fills: Sum.meta({ description: "Loaded values that were stored in the cache" }),
-        coalesced: Sum.meta({
+        stale: Counter.meta({ description: "Reads served from a stale entry" }),
+        fills: Counter.meta({ description: "Loaded values that were stored in the cache" }),
+        coalesced: Counter.meta({
           description: "Reads that waited until another read had loaded the value",
         }),
-        databaseQueries: Sum.meta({ description: "Queries that load an item from Postgres" }),
-        outboxPending: Sum.nullable().meta({
+        databaseQueries: Counter.meta({ description: "Queries that load an item from Postgres" }),
+        outboxPending: Counter.nullable().meta({
           description:
             "Written items whose old value may still be cached, because Redis has not confirmed the removal. Null while Postgres is unavailable",
         }),

@@ -9,7 +9,7 @@
  * 2. Statements use the current table names. If these do not exist, the statement is retried with the legacy names, and
  *    is written so that only this service's tables can match it. The isolate caches which names exist.
  * 3. One request per isolate applies the schema while the others wait. After a failure, no request tries again for
- *    `PAUSE_MS`.
+ *    `MIGRATION_BACKOFF_MS`.
  * 4. If the tables of an earlier version cannot be migrated, the operations that they support keep working
  *    (`loadItem`).
  */
@@ -20,16 +20,16 @@ import { UpstreamError } from "../../../shared/kernel/errors.ts";
 import type { PostgresPort } from "../../../shared/postgres/port.ts";
 import SCHEMA from "./schema.sql";
 
-const PAUSE_MS = 10_000;
+const MIGRATION_BACKOFF_MS = 10_000;
 
 const POLL_INTERVAL_MS = 100;
 const ATTEMPTS_MAX = 50;
 
 /** `undefined_table`, `undefined_function` and `undefined_column` (PostgreSQL docs, appendix A). */
-const MISSING = new Set(["42P01", "42883", "42703"]);
+const UNDEFINED_OBJECT_CODES = new Set(["42P01", "42883", "42703"]);
 
 /** Prefix of the current table and function names. The legacy names have no prefix. */
-const PREFIX = "edge_kv_";
+const TABLE_PREFIX = "edge_kv_";
 
 /**
  * Error code for a statement that needs a table or function that could not be created. An immediate retry will not
@@ -41,11 +41,11 @@ export function isSchemaMissing(error: unknown): boolean {
   return error instanceof UpstreamError && error.storeCode === SCHEMA_MISSING;
 }
 
-const STATE = "state";
+const PROGRESS_KEY = "state";
 
 /** An isolate's cached state of the schema. */
 export interface MigrationState {
-  /** Whether a migration is running or has failed. Expires after `PAUSE_MS`. */
+  /** Whether a migration is running or has failed. Expires after `MIGRATION_BACKOFF_MS`. */
   readonly progress: BoundedCache<"running" | "failed">;
   hasLegacyNames: boolean;
   /** Statements that have succeeded before. The set is bounded, because all statements are constants. */
@@ -54,7 +54,7 @@ export interface MigrationState {
 
 export function createMigrationState(): MigrationState {
   return {
-    progress: boundedCache({ entriesMax: 1, ttlMs: PAUSE_MS }),
+    progress: boundedCache({ entriesMax: 1, ttlMs: MIGRATION_BACKOFF_MS }),
     hasLegacyNames: false,
     succeeded: new Set(),
   };
@@ -74,22 +74,22 @@ export function withAutoMigration(
   const { clock } = attempts;
   const { progress } = state;
   const migrate = async () => {
-    progress.set(STATE, "running", clock());
+    progress.set(PROGRESS_KEY, "running", clock());
     try {
       await postgres.query(SCHEMA, []);
     } catch (error) {
       if (!(error instanceof UpstreamError)) throw error;
-      progress.set(STATE, "failed", clock());
+      progress.set(PROGRESS_KEY, "failed", clock());
     }
   };
   const queryWithFallback: PostgresPort["query"] = async (text, ...rest) => {
     const { hasLegacyNames } = state;
     const send = (useLegacyNames: boolean) =>
-      postgres.query(useLegacyNames ? text.replaceAll(PREFIX, "") : text, ...rest);
+      postgres.query(useLegacyNames ? text.replaceAll(TABLE_PREFIX, "") : text, ...rest);
     try {
       return await send(hasLegacyNames);
     } catch (error) {
-      if (!isMissing(error)) throw error;
+      if (!isUndefinedObjectError(error)) throw error;
       const rows = await send(!hasLegacyNames);
       state.hasLegacyNames = !hasLegacyNames;
       return rows;
@@ -103,19 +103,19 @@ export function withAutoMigration(
           state.succeeded.add(text);
           return rows;
         } catch (error) {
-          if (!isMissing(error)) throw error;
+          if (!isUndefinedObjectError(error)) throw error;
           if (state.succeeded.delete(text)) onTablesLost();
-          const isFailed = progress.get(STATE, clock()) === "failed";
-          if (isFailed || attempt === ATTEMPTS_MAX) throw schemaMissing();
+          const isFailed = progress.get(PROGRESS_KEY, clock()) === "failed";
+          if (isFailed || attempt === ATTEMPTS_MAX) throw schemaMissingError();
         }
-        if (progress.get(STATE, clock()) === undefined) await migrate();
+        if (progress.get(PROGRESS_KEY, clock()) === undefined) await migrate();
         else await jitteredPause(attempts, { minMs: POLL_INTERVAL_MS, maxMs: POLL_INTERVAL_MS });
       }
     },
   };
 }
 
-function schemaMissing(): UpstreamError {
+function schemaMissingError(): UpstreamError {
   return new UpstreamError({
     dependency: "postgres",
     fault: "circuit_open",
@@ -124,6 +124,6 @@ function schemaMissing(): UpstreamError {
   });
 }
 
-function isMissing(error: unknown): boolean {
-  return error instanceof UpstreamError && MISSING.has(error.storeCode ?? "");
+function isUndefinedObjectError(error: unknown): boolean {
+  return error instanceof UpstreamError && UNDEFINED_OBJECT_CODES.has(error.storeCode ?? "");
 }

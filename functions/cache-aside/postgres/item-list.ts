@@ -36,20 +36,20 @@ export interface ItemPage {
  * Skips rows with invalid ids, which other programs can write but no request could read. The outbox is referenced so
  * that the statement fails if a table named `items` belongs to another application (`auto-migrate.ts`).
  */
-const LISTED = `instance = $1 AND tenant = $2 AND deleted_at IS NULL AND starts_with(id, $4) AND id ~ $6
+const LIST_FILTER_SQL = `instance = $1 AND tenant = $2 AND deleted_at IS NULL AND starts_with(id, $4) AND id ~ $6
   AND NOT EXISTS (SELECT queued_at FROM edge_kv_items_outbox WHERE false)`;
 
 /**
  * Walks the items one by one, so that it reads at most one value more than it returns. A thousand values could total
  * 250 MiB.
  */
-const LIST = `WITH RECURSIVE page AS (
+const LIST_ITEMS_SQL = `WITH RECURSIVE page AS (
   (SELECT id, value, version, 1 AS place, octet_length(value::text)::bigint AS bytes
-    FROM edge_kv_items WHERE ${LISTED} AND id > $3 ORDER BY id LIMIT 1)
+    FROM edge_kv_items WHERE ${LIST_FILTER_SQL} AND id > $3 ORDER BY id LIMIT 1)
   UNION ALL
   SELECT following.id, following.value, following.version, place + 1, bytes + octet_length(following.value::text)
     FROM page CROSS JOIN LATERAL (
-      SELECT id, value, version FROM edge_kv_items WHERE ${LISTED} AND id > page.id ORDER BY id LIMIT 1
+      SELECT id, value, version FROM edge_kv_items WHERE ${LIST_FILTER_SQL} AND id > page.id ORDER BY id LIMIT 1
     ) AS following
     WHERE place <= $5 AND (place = 1 OR bytes <= ${PAGE_BYTES_MAX})
 )
@@ -65,7 +65,7 @@ export async function listItems(
   timeoutMs: number,
 ): Promise<ItemPage> {
   const parameters = [instance, tenant, after, prefix, limit, ids];
-  const rows = await postgres.query(LIST, parameters, { timeoutMs });
+  const rows = await postgres.query(LIST_ITEMS_SQL, parameters, { timeoutMs });
   const items = rows.map(decodeItem);
   const isLast = rows.at(-1)?.["more"] !== "t";
   return { items, next: isLast ? null : (items.at(-1)?.id ?? null) };
@@ -78,8 +78,8 @@ function decodeItem({ id, version, value }: PostgresRow): ListedItem {
   return { id, version, value };
 }
 
-/** Skips from one tenant to the next in the primary key. References the outbox for the same reason as `LISTED`. */
-const TENANTS = `WITH RECURSIVE found(name) AS (SELECT $2::text UNION ALL
+/** Skips from one tenant to the next in the primary key. References the outbox for the same reason as `LIST_FILTER_SQL`. */
+const LIST_TENANTS_SQL = `WITH RECURSIVE found(name) AS (SELECT $2::text UNION ALL
 SELECT (SELECT min(tenant) FROM edge_kv_items WHERE instance = $1 AND tenant > name AND deleted_at IS NULL) FROM found WHERE name IS NOT NULL)
 SELECT name FROM found WHERE name <> $2 AND NOT EXISTS (SELECT queued_at FROM edge_kv_items_outbox WHERE false) LIMIT 1000`;
 
@@ -89,6 +89,6 @@ export async function listItemTenants(
   { instance, after }: Pick<ListOptions, "instance" | "after">,
   timeoutMs: number,
 ): Promise<readonly string[]> {
-  const rows = await postgres.query(TENANTS, [instance, after], { timeoutMs });
+  const rows = await postgres.query(LIST_TENANTS_SQL, [instance, after], { timeoutMs });
   return rows.map(({ name }) => String(name));
 }

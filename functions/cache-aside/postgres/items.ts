@@ -36,18 +36,18 @@ export type ItemWriteResult =
   | { readonly kind: "expired"; readonly storeNowMs: number };
 
 /**
- * Error code that `edge_kv_items_write_v3` raises when an item already has `OPS_MAX` unexpired writes and cannot record
+ * Error code that `edge_kv_items_write_v3` raises when an item already has `UNEXPIRED_WRITES_MAX` unexpired writes and cannot record
  * another.
  */
 export const TOO_MANY_OPS = "KV001";
 
 /** Maximum number of unexpired writes that an item records for deduplication. */
-export const OPS_MAX = 64;
+export const UNEXPIRED_WRITES_MAX = 64;
 
 /** How long an item retains the record of a write with an idempotency key after the write has expired. */
 export const IDEMPOTENCY_TTL_MS = 60_000;
 
-const WRITE =
+const WRITE_SQL =
   "SELECT kind, at_version, created, replayed, now_ms FROM edge_kv_items_write_v3($1, $2, $3, $4::json, $5, $6, $7, $8, $9, $10)";
 
 /** Sends one attempt of a write. A retry with the same operation ID changes nothing and returns the first result. */
@@ -57,7 +57,7 @@ export async function writeItem(
   { timeoutMs, expiresAtMs }: { readonly timeoutMs: number; readonly expiresAtMs: number },
 ): Promise<ItemWriteResult> {
   const rows = await postgres.query(
-    WRITE,
+    WRITE_SQL,
     [
       item.instance,
       item.tenant,
@@ -83,7 +83,7 @@ export const DISK_FULL = "53100";
  * This also prevents a late duplicate of this statement from deleting a newer value. References the outbox for the same
  * reason as `LISTED` in `item-list.ts`.
  */
-const PURGE = `WITH clock AS (
+const PURGE_SQL = `WITH clock AS (
   SELECT floor(extract(epoch FROM clock_timestamp()) * 1000) AS now_ms
 ), purged AS (
   DELETE FROM edge_kv_items i USING clock
@@ -111,7 +111,7 @@ export async function purgeItem(
   { instance, tenant, id }: ItemRef,
   { timeoutMs, expiresAtMs }: { readonly timeoutMs: number; readonly expiresAtMs: number },
 ): Promise<ItemWriteResult | null> {
-  const [row] = await postgres.query(PURGE, [instance, tenant, id, expiresAtMs], { timeoutMs });
+  const [row] = await postgres.query(PURGE_SQL, [instance, tenant, id, expiresAtMs], { timeoutMs });
   return row?.["kind"] === "kept" ? null : decodeWriteResult(row);
 }
 
@@ -148,7 +148,7 @@ export interface StoredItem {
   readonly hasAbandonedRows: boolean;
 }
 
-const LOAD = `SELECT id, value, version, EXISTS (
+const LOAD_SQL = `SELECT id, value, version, EXISTS (
   SELECT FROM edge_kv_items_outbox WHERE instance = $1 AND queued_at <= now() - interval '${ABANDONED_AFTER_MS} ms'
 ) AS due
 FROM edge_kv_items
@@ -192,9 +192,9 @@ async function load(
 ): Promise<readonly PostgresRow[]> {
   const query = (text: string) => postgres.query(text, parameters, { timeoutMs, isRead: true });
   try {
-    return await query(`${LOAD} AND ${idFilter} AND ${HAS_CURRENT_SCHEMA}`);
+    return await query(`${LOAD_SQL} AND ${idFilter} AND ${HAS_CURRENT_SCHEMA}`);
   } catch (error) {
-    if (isSchemaMissing(error)) return await query(`${LOAD} AND ${idFilter}`);
+    if (isSchemaMissing(error)) return await query(`${LOAD_SQL} AND ${idFilter}`);
     throw error;
   }
 }

@@ -8,7 +8,7 @@ import type { RedisPort } from "../../../shared/redis/port.ts";
 import { decodedRead, integer, list } from "../../../shared/redis/reply.ts";
 import { defineScript } from "../../../shared/redis/script.ts";
 import {
-  type Cached,
+  type CacheReadResult,
   decodeCached,
   decodeLease,
   type Fill,
@@ -29,7 +29,7 @@ export async function getEntries(
   redis: RedisPort,
   items: readonly ItemRef[],
   timeoutMs: number,
-): Promise<readonly Cached[]> {
+): Promise<readonly CacheReadResult[]> {
   const replies = await decodedRead(async () =>
     list(await redis.command(["MGET", ...items.map(dataKey)], fixedTimeout(timeoutMs))),
   );
@@ -51,7 +51,7 @@ function forEachItem(
   { keys, args }: { readonly keys: number; readonly args: number },
 ) {
   const [header, ...body] = source.split("\n");
-  const part = (name: string, size: number) =>
+  const luaSlice = (name: string, size: number) =>
     `{ unpack(${name}, ${size} * i + 1, ${size} * (i + 1)) }`;
   return [
     header,
@@ -60,7 +60,7 @@ function forEachItem(
     "end",
     "local replies = {}",
     `for i = 0, #KEYS / ${keys} - 1 do`,
-    `  replies[i + 1] = of_item(${part("KEYS", keys)}, ${part("ARGV", args)})`,
+    `  replies[i + 1] = of_item(${luaSlice("KEYS", keys)}, ${luaSlice("ARGV", args)})`,
     "end",
     "return replies",
   ].join("\n");

@@ -40,17 +40,17 @@ export function fixedTimeout(timeoutMs: number): RedisCallOptions {
 }
 
 /** `unusable`: the key holds something other than an entry in the current format. */
-export type Cached = CacheEntry | "none" | "unusable";
+export type CacheReadResult = CacheEntry | "none" | "unusable";
 
 export async function getEntry(
   redis: RedisPort,
   item: ItemRef,
   options: RedisCallOptions,
-): Promise<Cached> {
+): Promise<CacheReadResult> {
   return decodeCached(await redis.command(["GET", dataKey(item)], options));
 }
 
-export function decodeCached(reply: RedisReply): Cached {
+export function decodeCached(reply: RedisReply): CacheReadResult {
   if (reply === null) return "none";
   return (typeof reply === "string" ? decodeEntry(reply) : null) ?? "unusable";
 }
@@ -135,8 +135,8 @@ export interface Fill extends Grant {
 }
 
 /** Stores a loaded item in the cache. Returns false if the grant is no longer valid. Safe to retry. */
-export async function fillItem(redis: RedisPort, item: ItemRef, filling: Fill): Promise<boolean> {
-  return (await runFill(redis, [dataKey(item), leaseKey(item)], fillArguments(filling))) === 1;
+export async function fillItem(redis: RedisPort, item: ItemRef, fill: Fill): Promise<boolean> {
+  return (await runFill(redis, [dataKey(item), leaseKey(item)], fillArguments(fill))) === 1;
 }
 
 type FillArguments = [

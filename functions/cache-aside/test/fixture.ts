@@ -1,6 +1,6 @@
 import type { PostgresPort } from "../../../shared/postgres/port.ts";
 import type { RedisPort } from "../../../shared/redis/port.ts";
-import { OPS_MAX } from "../postgres/items.ts";
+import { UNEXPIRED_WRITES_MAX } from "../postgres/items.ts";
 import type { BatchItemResult } from "../read-many.ts";
 import { GRANT_TTL_MS, LEASE_MS } from "../redis/cache.ts";
 import type { ItemRef } from "../redis/keys.ts";
@@ -101,7 +101,7 @@ export async function crowdWithOps(postgres: PostgresPort, item: ItemRef): Promi
   await postgres.query(
     `UPDATE edge_kv_items SET ops = (SELECT jsonb_object_agg('op ' || n, ${op}) FROM generate_series(1, $5::int) n)
      WHERE instance = $1 AND tenant = $2 AND id = $3`,
-    [item.instance, item.tenant, item.id, Date.now() + 60_000, OPS_MAX],
+    [item.instance, item.tenant, item.id, Date.now() + 60_000, UNEXPIRED_WRITES_MAX],
   );
 }
 

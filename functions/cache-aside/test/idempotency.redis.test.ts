@@ -1,6 +1,6 @@
 import { describe, inject, it } from "vitest";
 import type { UpstreamError } from "../../../shared/kernel/errors.ts";
-import { IDEMPOTENCY_TTL_MS, OPS_MAX, TOO_MANY_OPS } from "../postgres/items.ts";
+import { IDEMPOTENCY_TTL_MS, TOO_MANY_OPS, UNEXPIRED_WRITES_MAX } from "../postgres/items.ts";
 import { createArrivals } from "./arrivals.ts";
 import { itemsOf } from "./names.ts";
 
@@ -55,11 +55,11 @@ describe("the operation ID of a write", () => {
 });
 
 describe("the operation IDs of an item", () => {
-  it(`are limited to ${OPS_MAX} unexpired ones, and a further write is rejected and not recorded`, async ({
+  it(`are limited to ${UNEXPIRED_WRITES_MAX} unexpired ones, and a further write is rejected and not recorded`, async ({
     expect,
   }) => {
     const item = named("ops");
-    for (let n = 0; n < OPS_MAX; n += 1) {
+    for (let n = 0; n < UNEXPIRED_WRITES_MAX; n += 1) {
       await written(item, { value: String(n), key: `k${n}`, expiresInMs: 10_000 });
     }
     const tooMany = arrive(item, { value: "64", key: "k64" });
@@ -69,18 +69,18 @@ describe("the operation IDs of an item", () => {
       outcome: "not_applied",
     } satisfies Partial<UpstreamError>);
     expect(await arrive(item, { value: "0", key: "k0" })).toMatchObject({ isReplayed: true });
-    expect(await storedValue(item)).toBe(String(OPS_MAX - 1));
+    expect(await storedValue(item)).toBe(String(UNEXPIRED_WRITES_MAX - 1));
   });
 
   it("are retained after their expiry only while there is space", async ({ expect }) => {
     const item = named("ops-expire");
     for (let round = 0; round < 3; round += 1) {
-      for (let n = 0; n < OPS_MAX; n += 1)
+      for (let n = 0; n < UNEXPIRED_WRITES_MAX; n += 1)
         await written(item, { value: "1", key: `${round} ${n}` });
       await setBack(item, 6_000);
     }
     await written(item, { value: "2" });
-    expect(await opsOf(item)).toBe(2 * OPS_MAX);
+    expect(await opsOf(item)).toBe(2 * UNEXPIRED_WRITES_MAX);
     expect(await written(item, { key: "2 0" })).toMatchObject({ isReplayed: true });
     expect(await written(item, { key: "0 63" })).toMatchObject({ isReplayed: false });
   });

@@ -1,7 +1,7 @@
 import { describe, inject, it } from "vitest";
 import { NAME } from "../../../shared/kernel/name-rule.ts";
 import type { PostgresPort } from "../../../shared/postgres/port.ts";
-import { settle } from "../outbox.ts";
+import { processOutbox } from "../outbox.ts";
 import { listItems } from "../postgres/item-list.ts";
 import { loadItem } from "../postgres/items.ts";
 import type { ItemRef } from "../redis/keys.ts";
@@ -170,10 +170,10 @@ describe("tombstones", () => {
         "SELECT count(*) AS n FROM edge_kv_items WHERE instance = $1 AND deleted_at IS NOT NULL";
       return Number((await postgres.query(count, [dead.instance]))[0]?.["n"]);
     };
-    await settle(stores, dead.instance, []);
-    await settle(stores, "another instance", [], { tombstoneTtlMs: 0 });
+    await processOutbox(stores, dead.instance, []);
+    await processOutbox(stores, "another instance", [], { tombstoneTtlMs: 0 });
     expect(await left()).toBe(1);
-    await settle(stores, dead.instance, [], { tombstoneTtlMs: 0 });
+    await processOutbox(stores, dead.instance, [], { tombstoneTtlMs: 0 });
     expect(await left()).toBe(0);
     expect(await storedValue(alive)).toBe("1");
     expect(await written(dead)).toMatchObject({ isCreated: true });

@@ -12,14 +12,14 @@ import type { Precondition } from "../../../shared/protocols/records/write-types
 import type { RedisPort } from "../../../shared/redis/port.ts";
 import { upstashDatabase } from "../../../shared/redis/upstash.ts";
 import { buildOp } from "../../http/request/idempotency-key.ts";
-import { EXPECTED_HITS, expectMiss } from "../lookup.ts";
+import { EXPECTED_HITS_CACHE, expectMiss } from "../lookup.ts";
 import { createOutboxScheduler } from "../outbox-scheduler.ts";
 import { createMigrationState, withAutoMigration } from "../postgres/auto-migrate.ts";
 import { createReadLimit, type ReadLimit } from "../postgres-read-limit.ts";
 import { DIRECT_READS_MAX, type ItemResult, type ReadContext, readItem } from "../read.ts";
 import { type BatchResults, readItems } from "../read-many.ts";
 import type { ItemRef } from "../redis/keys.ts";
-import type { Count } from "../stats.ts";
+import type { CacheEvent } from "../stats.ts";
 import type { CacheStores } from "../stores.ts";
 import { type Invalidation, type WriteOutcome, write } from "../write.ts";
 
@@ -50,7 +50,7 @@ export type Service = ReturnType<typeof createService>;
 export function createService(addresses: Addresses, options: ServiceOptions = {}) {
   const isolate = createIsolate(addresses, options);
   const { clock, random, newId, stores, afterReply, readLimit, outboxScheduler, counts } = isolate;
-  const expectedHits = boundedCache<number>(EXPECTED_HITS);
+  const expectedHits = boundedCache<number>(EXPECTED_HITS_CACHE);
 
   const change = (
     method: "PUT" | "DELETE",
@@ -68,7 +68,7 @@ export function createService(addresses: Addresses, options: ServiceOptions = {}
     expectMiss(expectedHits, item);
     return write(writing, { item, value, op, condition }, invalidation);
   };
-  const count = (what: Count) => {
+  const count = (what: CacheEvent) => {
     counts[what] += 1;
   };
 

@@ -1,7 +1,7 @@
 /** @module A client that keeps large JSON numbers exact, because users edit what they see and send it back. */
 import { type Client, createClient, type Route } from "../../../shared/client/index.ts";
 import type { Input } from "../../../shared/client/request.ts";
-import { exactData, readableTwice } from "../../../shared/kernel/json/lossless-numbers.ts";
+import { exactData, withCachedBody } from "../../../shared/kernel/json/lossless-numbers.ts";
 
 export type AnyCall = (route: Route, input?: Input) => ReturnType<Client["request"]>;
 
@@ -23,7 +23,7 @@ export function exactClient({
     url,
     key,
     fetch: async (url, init) =>
-      readableTwice(
+      withCachedBody(
         await fetch(url, { ...init, credentials, keepalive: closed?.aborted ?? false }),
       ),
   });

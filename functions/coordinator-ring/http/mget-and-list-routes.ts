@@ -12,11 +12,11 @@ import type {
 } from "../../../shared/protocols/coordinator-ring/node-interface.ts";
 import { partitionOf } from "../../../shared/protocols/coordinator-ring/partition.ts";
 import {
-  type FoundMany,
+  type RecordsByLocation,
   readRecords,
 } from "../../../shared/protocols/coordinator-ring/read-many.ts";
 import { type Call, endpoint } from "../../http/endpoint.ts";
-import { keyCursor, keyIn } from "../../http/key-value/key-cursor.ts";
+import { keyCursor, parseKeyCursor } from "../../http/key-value/key-cursor.ts";
 import {
   describeKeyFailure,
   fitIntoResponse,
@@ -25,7 +25,7 @@ import {
 } from "../../http/key-value/mget-and-list-schema.ts";
 import { rejectKey } from "../../http/key-value/problems.ts";
 import {
-  keysUntilFound,
+  listLiveKeys,
   type NamesQuery,
   type ScanResult,
 } from "../../http/key-value/skip-empty-pages.ts";
@@ -45,11 +45,13 @@ export const manyKeyRoutes = [
   endpoint("POST /mget", MGET, async (call) => {
     const { keys } = call.body;
     const places = new Map(keys.map((key) => [key, locateKey(call, key)]));
-    const found = await withReplyMemory(call, FOUND_SIZE, () =>
+    const readResults = await withReplyMemory(call, RECORDS_REPLY_SIZE, () =>
       readRecords(createRingClient(call, REPLY_BYTES_MAX), [...places.values()], REPLY_BYTES_MAX),
     );
-    const items = keys.map((key) => toReadItem(key, found.get(places.get(key) as KeyLocation)));
-    const error = [...found.values()].find((result) => result instanceof UpstreamError);
+    const items = keys.map((key) =>
+      toReadItem(key, readResults.get(places.get(key) as KeyLocation)),
+    );
+    const error = [...readResults.values()].find((result) => result instanceof UpstreamError);
     const failedKey = describeKeyFailure(call, error, explainRingFault(error));
     return { ...json({ items: fitIntoResponse(items) }, 200), failedKey };
   }),
@@ -57,10 +59,10 @@ export const manyKeyRoutes = [
     const { prefix, limit, cursor, values } = call.query;
     const { tenant } = call.principal;
     const list = `coordinator-ring/${tenant}`;
-    const after = cursor === "" ? null : keyIn(list, cursor);
+    const after = cursor === "" ? null : parseKeyCursor(list, cursor);
     if (cursor !== "" && !after?.startsWith(prefix)) return rejectKey("bad_cursor");
     const query = { after, limit, valueBytes: values === "true" ? REPLY_BYTES_MAX : 0 };
-    const { items, next } = await keysUntilFound(call.deps.attempts.deadline, query, (names) =>
+    const { items, next } = await listLiveKeys(call.deps.attempts.deadline, query, (names) =>
       scanKeys(call, { tenant, prefix, ...names }),
     );
     return json({ items, cursor: next === null ? null : keyCursor(list, next) }, 200);
@@ -77,10 +79,10 @@ async function scanKeys(
   const hasValues = valueBytes > 0;
   const bytesMax = hasValues ? valueBytes : NO_VALUES;
   const { places, isLast } = await listKeys(createRingClient(call), range);
-  const found = await withReplyMemory(call, FOUND_SIZE, () =>
+  const readResults = await withReplyMemory(call, RECORDS_REPLY_SIZE, () =>
     readRecords(createRingClient(call, bytesMax), places, bytesMax),
   );
-  const { items, looked: covered } = buildPage(places, found, hasValues);
+  const { items, looked: covered } = buildPage(places, readResults, hasValues);
   assert(covered > 0 || places.length === 0, "the first value of a page is never left out");
   const last = isLast && covered === places.length ? undefined : places[covered - 1];
   return { items, next: last?.key.key ?? null };
@@ -90,24 +92,29 @@ async function scanKeys(
  * Memory estimate with four copies of each value: the nodes' reply text, the parsed value, and the response as text and
  * as bytes.
  */
-const FOUND_SIZE: ReplySize<FoundMany> = {
+const RECORDS_REPLY_SIZE: ReplySize<RecordsByLocation> = {
   copies: 4,
-  sizeOf: (found) => {
-    const values = [...found.values()].map((result) => ("value" in result ? result.value : null));
+  sizeOf: (readResults) => {
+    const values = [...readResults.values()].map((result) =>
+      "value" in result ? result.value : null,
+    );
     return values.reduce((sum, value) => sum + (value?.valueBase64.length ?? 0), 0);
   },
 };
 
 export function locateKey(call: Call, key: string): KeyLocation {
-  const place = { tenant: call.principal.tenant, key };
-  return { partition: partitionOf(place), key: place };
+  const ringKey = { tenant: call.principal.tenant, key };
+  return { partition: partitionOf(ringKey), key: ringKey };
 }
 
-function toReadItem(key: string, found: RingRecord | UpstreamError | undefined): ReadItem {
-  if (found === undefined || found instanceof UpstreamError) return { key, status: 503 };
-  if (found.value === null) return { key, status: 404 };
-  const { version } = found.value;
-  return found.isLeftOut ? { key, status: 413, version } : { key, status: 200, ...found.value };
+function toReadItem(key: string, readResults: RingRecord | UpstreamError | undefined): ReadItem {
+  if (readResults === undefined || readResults instanceof UpstreamError)
+    return { key, status: 503 };
+  if (readResults.value === null) return { key, status: 404 };
+  const { version } = readResults.value;
+  return readResults.isLeftOut
+    ? { key, status: 413, version }
+    : { key, status: 200, ...readResults.value };
 }
 
 /**
@@ -116,15 +123,15 @@ function toReadItem(key: string, found: RingRecord | UpstreamError | undefined):
  */
 function buildPage(
   places: readonly KeyLocation[],
-  found: FoundMany,
+  readResults: RecordsByLocation,
   hasValues: boolean,
 ): { readonly items: readonly ListItem[]; readonly looked: number } {
-  const records = places.map((at) => found.get(at));
+  const records = places.map((at) => readResults.get(at));
   const failure = records.find((record) => record instanceof UpstreamError);
   if (failure !== undefined) throw failure;
   const read = fitIntoResponse(places.map(({ key }, at) => toReadItem(key.key, records[at])));
-  const cut = hasValues ? read.findIndex(({ status }) => status === 413) : -1;
-  const covered = cut === -1 ? places.length : cut;
+  const firstOmittedIndex = hasValues ? read.findIndex(({ status }) => status === 413) : -1;
+  const covered = firstOmittedIndex === -1 ? places.length : firstOmittedIndex;
   const items = places.slice(0, covered).flatMap(({ key }, at): ListItem[] => {
     const record = records[at];
     if (record === undefined || !("value" in record) || record.value === null) return [];

@@ -15,7 +15,7 @@ import {
 } from "../../../shared/protocols/coordinator-ring/redis/node-keys.ts";
 import {
   NODE_TIMEOUT_MS,
-  nodeGone,
+  nodeRemovedError,
   redisNodes,
 } from "../../../shared/protocols/coordinator-ring/redis/redis-nodes.ts";
 import type { Call } from "../../http/endpoint.ts";
@@ -28,7 +28,7 @@ import {
   sharedObjectRead,
 } from "../../runtime/durable-object-call.ts";
 import { rejectedTokens } from "../../runtime/rejected-tokens.ts";
-import { timeoutMaxAmong } from "../../runtime/unmeasured-node.ts";
+import { nodeTimeoutMaxMs } from "../../runtime/unmeasured-node.ts";
 import { type MapSource, type MapText, RingMapCache } from "../ring-map.ts";
 
 type CoordinatorStub = Pick<
@@ -57,7 +57,7 @@ interface IsolateRing {
   readonly databases: ReadonlyMap<string, string>;
 }
 
-const rings = new WeakMap<Config, IsolateRing>();
+const ringByConfig = new WeakMap<Config, IsolateRing>();
 
 /**
  * Creates the ring client for a request.
@@ -66,24 +66,24 @@ const rings = new WeakMap<Config, IsolateRing>();
 export function createRingClient(call: Call, bytesMax?: number): RingClient {
   const { deps } = call;
   const { config, clock, attempts } = deps;
-  let ring = rings.get(config);
+  let ring = ringByConfig.get(config);
   if (ring === undefined) {
-    ring = isolateRing(config);
-    rings.set(config, ring);
+    ring = createIsolateRing(config);
+    ringByConfig.set(config, ring);
   }
   const { known, keysOf, databases } = ring;
   const redisOf = (node: string) => {
     const database = databases.get(node);
-    if (database === undefined) throw nodeGone();
+    if (database === undefined) throw nodeRemovedError();
     return deps.redisNamed(database);
   };
   const timeoutMs = growingTimeout(clock, firstTimeoutMs(call, NODE_TIMEOUT_MS, bytesMax));
   const databaseOf = (node: string) => deps.isolate.redisByName.get(databases.get(node) ?? "");
   const timeoutMaxMs = (node: string, ms: number) =>
-    timeoutMaxAmong(deps.isolate.redisByName, databases.get(node) ?? "", ms);
+    nodeTimeoutMaxMs(deps.isolate.redisByName, databases.get(node) ?? "", ms);
   return {
     nodes: redisNodes({ keysOf, redisOf, timeoutMs, timeoutMaxMs }),
-    map: known.mapFor(mapSource(deps), clock),
+    map: known.mapFor(createMapSource(deps), clock),
     attempts,
     afterReply: deps.waitUntil,
     subrequestLimit: { isReached: false },
@@ -91,7 +91,7 @@ export function createRingClient(call: Call, bytesMax?: number): RingClient {
   };
 }
 
-function isolateRing(config: Config): IsolateRing {
+function createIsolateRing(config: Config): IsolateRing {
   const nodes = storeNodes(config);
   if (nodes === null) throw new NotConfigured(config.faults.redisNodes ?? "");
   // Without this check, every node would merely look unavailable, and the error would advise the caller to retry.
@@ -104,11 +104,14 @@ function isolateRing(config: Config): IsolateRing {
 }
 
 /** Parallel calls of one request fetch the map once. */
-const sharedMap = /* @__PURE__ */ sharedObjectRead<MapText>();
+const sharedMapFetch = /* @__PURE__ */ sharedObjectRead<MapText>();
 
-function mapSource(deps: Deps): MapSource {
+function createMapSource(deps: Deps): MapSource {
   const { config, isolate } = deps;
-  const callLater = (invoke: (stub: CoordinatorStub) => Promise<unknown>, onFailure?: () => void) =>
+  const callInBackground = (
+    invoke: (stub: CoordinatorStub) => Promise<unknown>,
+    onFailure?: () => void,
+  ) =>
     deps.afterReply(async ({ traffic, attempts }) => {
       try {
         await callCoordinator({ config, isolate, traffic, attempts }, invoke);
@@ -119,7 +122,7 @@ function mapSource(deps: Deps): MapSource {
     });
   return {
     async map() {
-      const map = await sharedMap(
+      const map = await sharedMapFetch(
         { deadline: deps.attempts.deadline, after },
         config.instance,
         () => callCoordinator(deps, (stub) => stub.map()),
@@ -127,13 +130,13 @@ function mapSource(deps: Deps): MapSource {
       await checkTokens(deps, map);
       return map;
     },
-    mapLater: (onMap) => callLater(async (stub) => onMap(await stub.map())),
+    mapLater: (onMap) => callInBackground(async (stub) => onMap(await stub.map())),
     report: ({ news, ...report }, onFailure) =>
-      callLater((stub) => stub.complain([{ ...report, complaint: news }]), onFailure),
+      callInBackground((stub) => stub.complain([{ ...report, complaint: news }]), onFailure),
   };
 }
 
-const CALL_MS = 1_000;
+const CALL_TIMEOUT_MS = 1_000;
 
 type CoordinatorCallDeps = Pick<Deps, "config" | "isolate" | "traffic"> & {
   readonly attempts: Pick<Deps["attempts"], "deadline">;
@@ -142,7 +145,7 @@ type CoordinatorCallDeps = Pick<Deps, "config" | "isolate" | "traffic"> & {
 export function callCoordinator<Result>(
   { config, isolate, traffic, attempts: { deadline } }: CoordinatorCallDeps,
   invoke: (stub: CoordinatorStub) => Promise<Result>,
-  timeoutMs = CALL_MS,
+  timeoutMs = CALL_TIMEOUT_MS,
 ) {
   const coordinator = {
     of: RING_COORDINATOR,
@@ -153,10 +156,10 @@ export function callCoordinator<Result>(
   return callNamedObject({ traffic, deadline, after }, coordinator, options, invoke);
 }
 
-const PING_MS = 500;
+const PING_TIMEOUT_MS = 500;
 
 /** The isolates that have already pinged the nodes. An isolate's secrets never change, so one ping is enough. */
-const checked = new WeakSet<Deps["isolate"]>();
+const pingedIsolates = new WeakSet<Deps["isolate"]>();
 
 /**
  * Pings every node if the coordinator could not create the ring, or if one node has rejected its token. This detects
@@ -168,12 +171,12 @@ const checked = new WeakSet<Deps["isolate"]>();
 async function checkTokens(deps: Deps, { texts }: MapText): Promise<void> {
   const { isolate } = deps;
   if (texts.length > 0 && rejectedTokens(isolate).nodes.length === 0) return;
-  if (!checked.has(isolate)) {
-    checked.add(isolate);
+  if (!pingedIsolates.has(isolate)) {
+    pingedIsolates.add(isolate);
     const databases = new Set(storeNodes(deps.config)?.map(({ database }) => database));
     await Promise.allSettled(
       [...databases].map((name) =>
-        deps.redisNamed(name).command(["PING"], { timeoutMaxMs: PING_MS }),
+        deps.redisNamed(name).command(["PING"], { timeoutMaxMs: PING_TIMEOUT_MS }),
       ),
     );
   }

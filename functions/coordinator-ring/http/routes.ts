@@ -6,7 +6,7 @@ import type {
   Rejection,
   StartResult,
 } from "../../../durable-objects/coordinator-ring/membership-changes.ts";
-import type { Recovered } from "../../../durable-objects/coordinator-ring/recovery.ts";
+import type { RecoveryResult } from "../../../durable-objects/coordinator-ring/recovery.ts";
 import type { Configuration } from "../../../shared/protocols/coordinator-ring/configuration.ts";
 import { readRecord } from "../../../shared/protocols/coordinator-ring/read.ts";
 import { writeRecord } from "../../../shared/protocols/coordinator-ring/write.ts";
@@ -31,7 +31,7 @@ import {
 } from "./schema.ts";
 
 /** Timeout of a recovery, which calls each node several times with all partitions in every message. */
-const RECOVERY_MS = 20_000;
+const RECOVERY_TIMEOUT_MS = 20_000;
 
 const keyRoutes = watchedKeyRoutes(
   KEYS,
@@ -96,8 +96,8 @@ const ringRoutes = [
     const { deps } = call;
     const reply = await callCoordinator(
       deps,
-      async (stub): Promise<Recovered | Rejection> => await stub.recover(),
-      RECOVERY_MS,
+      async (stub): Promise<RecoveryResult | Rejection> => await stub.recover(),
+      RECOVERY_TIMEOUT_MS,
     );
     if (reply.kind === "refused") return rejectedOperation(reply);
     return json({ recovered: reply.recovered, lost: reply.lost }, 200);

@@ -7,7 +7,7 @@ import type { EndpointSpec } from "../../http/endpoint.ts";
 import { manyKeysSpecs } from "../../http/key-value/mget-and-list-schema.ts";
 import { Key, keyValueSpecs, NO_QUERY } from "../../http/key-value/schema.ts";
 import { operationSpecs } from "../../http/long-running-operations.ts";
-import { LogPage, Name } from "../../http/request/names.ts";
+import { LogPageQuery, Name } from "../../http/request/names.ts";
 
 const RING_PROBLEMS = {
   421: ["stale_epoch"],
@@ -25,14 +25,14 @@ export const KEYS = keyValueSpecs({
   writeProblems: RING_PROBLEMS,
 });
 
-const MANY_KEYS = manyKeysSpecs({
+const MANY_KEYS_SPECS = manyKeysSpecs({
   pattern: "coordinator-ring",
   readQuery: NO_QUERY,
   replyHeaders: {},
   readProblems: RING_PROBLEMS,
 });
-export const MGET = MANY_KEYS.mget;
-export const LIST = MANY_KEYS.list;
+export const MGET = MANY_KEYS_SPECS.mget;
+export const LIST = MANY_KEYS_SPECS.list;
 
 const OBJECT_PROBLEMS = {
   503: ["no_leader", "durable_object_unavailable"],
@@ -40,7 +40,7 @@ const OBJECT_PROBLEMS = {
 } as const;
 
 const Epoch = z.int().meta({ description: "Increases whenever the replicas or the leader change" });
-const Instant = z.int().meta({ description: "Milliseconds since 1970 UTC" });
+const Timestamp = z.int().meta({ description: "Milliseconds since 1970 UTC" });
 
 const RingReply = z.object({
   epoch: Epoch,
@@ -59,7 +59,7 @@ const RingReply = z.object({
       id: z.string(),
       state: z.enum(["alive", "suspect", "down", "joining", "leaving"]),
       partitions: z.object({ leader: z.int(), follower: z.int() }),
-      lastProbeAt: Instant.nullable(),
+      lastProbeAt: Timestamp.nullable(),
       probeMs: z.number().nullable(),
     }),
   ),
@@ -126,7 +126,7 @@ export const EVENTS = {
   summary: "List past elections, failures and operations, oldest first",
   scope: "read",
   mutates: false,
-  query: LogPage,
+  query: LogPageQuery,
   replies: {
     200: {
       description: "A page of events. Send `next` as `after` to get the following page",
@@ -134,7 +134,7 @@ export const EVENTS = {
         events: z.array(
           z.object({
             seq: z.int(),
-            at: Instant,
+            at: Timestamp,
             kind: z.string(),
             node: z.string().optional(),
             partition: z.int().optional(),
@@ -149,14 +149,14 @@ export const EVENTS = {
   problems: OBJECT_PROBLEMS,
 } as const satisfies EndpointSpec;
 
-const OPERATIONS = operationSpecs({
+const OPERATION_SPECS = operationSpecs({
   pattern: "coordinator-ring",
   counted: "`moved` is the number of finished partitions, `total` the number being reassigned",
   problems: OBJECT_PROBLEMS,
 });
 
-export const BOOTSTRAP = OPERATIONS.bootstrap;
-export const OPERATION = OPERATIONS.operation;
+export const BOOTSTRAP = OPERATION_SPECS.bootstrap;
+export const OPERATION = OPERATION_SPECS.operation;
 
 export const RECOVER = {
   operation: "coordinator-ring.recover",
@@ -185,8 +185,8 @@ export const RECOVER = {
   problems: { 422: ["would_lose_quorum"], ...OBJECT_PROBLEMS },
 } as const satisfies EndpointSpec;
 
-const ADMIN = {
-  ...OPERATIONS.begin,
+const ADMIN_SPEC_BASE = {
+  ...OPERATION_SPECS.begin,
   problems: {
     409: ["operation_running", "already_member"],
     422: ["unknown_node", "would_lose_quorum"],
@@ -195,7 +195,7 @@ const ADMIN = {
 } as const;
 
 export const JOIN = {
-  ...ADMIN,
+  ...ADMIN_SPEC_BASE,
   operation: "coordinator-ring.join",
   summary: "Add a node from REDIS_NODES to the ring",
   body: z.strictObject({ id: Name }),
@@ -203,7 +203,7 @@ export const JOIN = {
 } as const satisfies EndpointSpec;
 
 export const LEAVE = {
-  ...ADMIN,
+  ...ADMIN_SPEC_BASE,
   operation: "coordinator-ring.leave",
   summary: "Move all data off a node and remove it from the ring, or cancel adding it",
   params: z.strictObject({ id: Name }),

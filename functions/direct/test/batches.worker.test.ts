@@ -12,7 +12,7 @@ import type { StoreWrite } from "../../../durable-objects/bloom-sstable/write-ty
 import { LockServer } from "../../../durable-objects/distributed-lock/lock-server.ts";
 import { restApi } from "../../../shared/redis/rest-api.ts";
 import { session, signInOrThrow } from "../../session-store/index.ts";
-import { userHashOf } from "../../session-store/redis/keys.ts";
+import { hashUserId } from "../../session-store/redis/keys.ts";
 import { type Kv, type KvError, patterns, type Values } from "../index.ts";
 import { BOARD, envOf, newName, POLICY } from "./transports.ts";
 
@@ -168,7 +168,7 @@ describe.for(Object.entries(PATTERNS))("parallel calls of %s", ([, pattern]) => 
 
   it("are not affected if Redis rejects the commands of one of them", async ({ expect }) => {
     const rejectingSecond = ([, victim = ""]: readonly string[]): Network => {
-      const isVictim = (text: string) => text.includes(victim) || text.includes(userHashOf(victim));
+      const isVictim = (text: string) => text.includes(victim) || text.includes(hashUserId(victim));
       return (commands, send) =>
         send(commands.map((one) => (isVictim(one.join()) ? REJECTED : one)));
     };

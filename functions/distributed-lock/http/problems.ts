@@ -1,7 +1,7 @@
 import {
-  LEASE_KEPT_MS,
+  ENDED_LEASE_RETENTION_MS,
   LOCKS_MAX,
-  REMEMBERED_MS,
+  REQUEST_DEDUP_WINDOW_MS,
   REQUESTS_MAX,
   RESOURCES_MAX,
   WAITERS_MAX,
@@ -63,13 +63,13 @@ export const reject = defineProblems({
   too_many_finished_requests: {
     status: 429,
     title: "Too many finished requests",
-    detail: `A space remembers at most ${REQUESTS_MAX} finished requests with a requestId, each for ${REMEMBERED_MS / 60_000} minutes. Try again later, omit the requestId, or spread the locks over more spaces.`,
+    detail: `A space remembers at most ${REQUESTS_MAX} finished requests with a requestId, each for ${REQUEST_DEDUP_WINDOW_MS / 60_000} minutes. Try again later, omit the requestId, or spread the locks over more spaces.`,
     outcome: "not_applied",
   },
   too_many_locks: {
     status: 409,
     title: "Too many locks",
-    detail: `A space can have at most ${LOCKS_MAX} locks that were held in the last ${LEASE_KEPT_MS / 1_000} seconds. Spread the locks over more spaces.`,
+    detail: `A space can have at most ${LOCKS_MAX} locks that were held in the last ${ENDED_LEASE_RETENTION_MS / 1_000} seconds. Spread the locks over more spaces.`,
   },
   too_many_resources: {
     status: 409,

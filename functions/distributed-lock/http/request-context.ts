@@ -29,7 +29,7 @@ export function createLockContext(call: SpaceCall): RequestContext {
   const { instance } = deps.config;
   const { tenant } = call.principal;
   const space = { instance, tenant, space: call.params.space };
-  const redisNodes = getVoters(deps);
+  const redisNodes = getVoterIds(deps);
   const name = `${instance}/${tenant}/${space.space}`;
   const object = { of: LOCK_SERVER, objects: deps.isolate.objects, name };
   const outcome = call.spec.mutates ? "unknown" : "not_applied";
@@ -54,23 +54,23 @@ export function createLockContext(call: SpaceCall): RequestContext {
 }
 
 /** Caches the IDs of the voting nodes, so that they are computed once per isolate. */
-const VOTERS = new WeakMap<Deps["config"], readonly string[]>();
+const VOTER_IDS_BY_CONFIG = new WeakMap<Deps["config"], readonly string[]>();
 
-function getVoters(deps: Deps): readonly string[] {
-  const cached = VOTERS.get(deps.config);
+function getVoterIds(deps: Deps): readonly string[] {
+  const cached = VOTER_IDS_BY_CONFIG.get(deps.config);
   if (cached !== undefined) return cached;
-  const { faults } = deps.config;
+  const { faults: configErrors } = deps.config;
   // INSTANCE is part of the Durable Object's name. Falling back to the default would make a held lock look free.
-  if (faults.instance !== null) throw new NotConfigured(faults.instance);
+  if (configErrors.instance !== null) throw new NotConfigured(configErrors.instance);
   const store = resolveLockStore(deps.config);
   if (store.kind === "malformed") throw new NotConfigured(store);
   const nodes = store.kind === "objects" ? [] : storeNodes(deps.config);
-  if (nodes === null) throw new NotConfigured(faults.redisNodes ?? "");
+  if (nodes === null) throw new NotConfigured(configErrors.redisNodes ?? "");
   const voters = lockVoters(nodes);
   // Throws if a database is not configured. The Durable Object uses the same databases, but could not report which one
   // is missing.
   for (const { database } of voters) deps.redisNamed(database);
   const ids = voters.map(({ id }) => id);
-  VOTERS.set(deps.config, ids);
+  VOTER_IDS_BY_CONFIG.set(deps.config, ids);
   return ids;
 }

@@ -1,7 +1,7 @@
 import { describe, it, onTestFinished, vi } from "vitest";
-import type { Acquired } from "../../../durable-objects/distributed-lock/queue/lock-queue.ts";
+import type { AcquireOutcome } from "../../../durable-objects/distributed-lock/queue/lock-queue.ts";
 import { toHono } from "../../http/hono-routes.ts";
-import { mounted } from "../../http/mountable-routes.ts";
+import { createMountableApp } from "../../http/mountable-routes.ts";
 import type { LockServerStub } from "../lock-calls.ts";
 import { distributedLockRoutes } from "./routes.ts";
 
@@ -15,7 +15,7 @@ const EFFORT = { trips: 0, tookMs: 0 };
 /** The routes, backed by the given stub of the Durable Object. */
 function serviceOver(object: Partial<LockServerStub>, settings: object = ENV) {
   const env = { ...settings, LOCK_SERVER: { getByName: () => object } };
-  const app = mounted(toHono(distributedLockRoutes), { caller: () => CALLER });
+  const app = createMountableApp(toHono(distributedLockRoutes), { caller: () => CALLER });
   const works: Promise<unknown>[] = [];
   const context = { waitUntil: (work: Promise<unknown>) => works.push(work) };
   const send = async (method: string, path: string, body?: object) => {
@@ -95,7 +95,7 @@ describe("a request that waits for a lock", () => {
   it("is kept alive until it has a result, so that a disconnect is reported", async ({
     expect,
   }) => {
-    const results: ((result: Acquired & typeof EFFORT) => void)[] = [];
+    const results: ((result: AcquireOutcome & typeof EFFORT) => void)[] = [];
     const { call, works } = serviceOver({
       acquire: () => new Promise((resolve) => results.push(resolve)),
     });

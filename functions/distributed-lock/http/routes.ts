@@ -7,7 +7,7 @@ import type { TooFewNodes } from "../../../durable-objects/distributed-lock/majo
 import { attemptRead } from "../../../shared/kernel/attempts.ts";
 import { after } from "../../../shared/kernel/time.ts";
 import { spaceKeys } from "../../../shared/protocols/distributed-lock/redis-keys.ts";
-import { mayHaveDisconnected, outliving } from "../../http/client-disconnect.ts";
+import { mayHaveDisconnected, surviveDisconnect } from "../../http/client-disconnect.ts";
 import { endpoint } from "../../http/endpoint.ts";
 import { staleFence } from "../../http/problems/common-problems.ts";
 import type { ProblemDetails } from "../../http/problems/problem.ts";
@@ -17,8 +17,8 @@ import { callNamedObject, objectBinding } from "../../runtime/durable-object-cal
 import {
   type AcquireOptions,
   acquire,
-  type Held,
-  keep,
+  extendLease,
+  type HeldLease,
   type LockServerStub,
   release,
 } from "../lock-calls.ts";
@@ -32,13 +32,13 @@ const SPACE_LIST = objectBinding<Pick<LockServer, "spaces">>("LOCK_SERVER");
 /** Three heartbeats per lease, so that two consecutive heartbeats may be lost. */
 const HEARTBEATS_PER_LEASE = 3;
 
-/** Computes a lease's remaining times, `passedMs` after its grant was received. */
-function remainingTimes(held: Held, ttlMs: number, passedMs: number) {
-  const leftMs = (ms: number) => Math.max(0, ms - Math.max(0, passedMs));
-  const expiresInMs = leftMs(held.expiresInMs);
+/** Computes a lease's remaining times, `elapsedMs` after its grant was received. */
+function remainingTimes(held: HeldLease, ttlMs: number, elapsedMs: number) {
+  const subtractElapsed = (ms: number) => Math.max(0, ms - Math.max(0, elapsedMs));
+  const expiresInMs = subtractElapsed(held.expiresInMs);
   // A replayed or delayed grant has less time left, so it needs an earlier heartbeat.
   const heartbeatMs = Math.floor(Math.min(ttlMs / HEARTBEATS_PER_LEASE, expiresInMs / 2));
-  return { expiresInMs, heartbeatMs, holdDeadlineInMs: leftMs(held.holdDeadlineInMs) };
+  return { expiresInMs, heartbeatMs, holdDeadlineInMs: subtractElapsed(held.holdDeadlineInMs) };
 }
 
 /** Returns the problem details if a limit of the databases' plan is the reason why too few nodes responded. */
@@ -75,7 +75,7 @@ async function acquireAndRespond<KeyFields extends object>(
   const context = createLockContext(call);
   const signal = call.signal();
   const request = { ...options, locks, requestId: requestId ?? null };
-  const result = await outliving(call.deps, acquire(context, request, signal));
+  const result = await surviveDisconnect(call.deps, acquire(context, request, signal));
   switch (result.kind) {
     case "granted": {
       const grantedAtMs = clock();
@@ -124,7 +124,7 @@ export const distributedLockRoutes = [
     const { lease, ttlMs = null } = call.body;
     const { clock } = call.deps;
     const startedMs = clock();
-    const renewal = await keep(createLockContext(call), name, lease, ttlMs);
+    const renewal = await extendLease(createLockContext(call), name, lease, ttlMs);
     if (renewal.kind === "too_few_nodes") return reject(renewal.kind, planLimitDetails(renewal));
     if (renewal.kind !== "kept") return reject(renewal.kind);
     const { expiresInMs, holdDeadlineInMs } = renewal;
@@ -199,12 +199,14 @@ export const distributedLockRoutes = [
   }),
   endpoint("POST /{space}/fences/{resource}/check", CHECK, async (call) => {
     const { resource } = call.params;
-    const checked = await callWithRetries(call, (stub) => stub.check(resource, call.body.fence));
-    switch (checked.kind) {
+    const checkResult = await callWithRetries(call, (stub) =>
+      stub.check(resource, call.body.fence),
+    );
+    switch (checkResult.kind) {
       case "accepted":
-        return json({ accepted: true, highest: checked.highest }, 200);
+        return json({ accepted: true, highest: checkResult.highest }, 200);
       case "stale_fence":
-        return staleFence(checked.highest);
+        return staleFence(checkResult.highest);
       case "too_many_resources":
         return reject("too_many_resources");
     }

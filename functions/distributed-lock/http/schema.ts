@@ -5,8 +5,8 @@
 import * as z from "zod";
 import {
   HOLDERS_MAX,
-  LOCKS_A_LEASE_MAX,
-  PLACE_KEPT_MS,
+  LOCKS_PER_LEASE_MAX,
+  QUEUE_POSITION_TTL_MS,
   TTL_MS_MAX,
 } from "../../../shared/protocols/distributed-lock/limits.ts";
 import type { EndpointSpec } from "../../http/endpoint.ts";
@@ -15,7 +15,7 @@ import { ForeignId, Name } from "../../http/request/names.ts";
 const TTL_MS_MIN = 100;
 const WAIT_MS_MAX = 30_000;
 const HOLD_MS_MAX = 86_400_000;
-const HOLD_MS = 3_600_000;
+const HOLD_MS_DEFAULT = 3_600_000;
 const LEASE_CHARACTERS_MAX = 256;
 
 export const LockParams = z.strictObject({ space: Name, name: Name });
@@ -59,7 +59,7 @@ const optionFields = {
     description:
       "How long to wait in the queue if another owner holds the lock. To wait longer, resend the request at once with the same `requestId`: a lock that becomes free in the first 250 ms is usually reserved for it. If you disconnect while waiting, you leave the queue, or a lease that was just granted ends at once",
   }),
-  maxHoldMs: z.int().min(TTL_MS_MIN).max(HOLD_MS_MAX).default(HOLD_MS).meta({
+  maxHoldMs: z.int().min(TTL_MS_MIN).max(HOLD_MS_MAX).default(HOLD_MS_DEFAULT).meta({
     description:
       "The longest total time that the lock can be held. The lease then ends, even if a hung process still sends heartbeats",
   }),
@@ -68,22 +68,22 @@ const optionFields = {
       "How many owners may hold the lock at once, this one included. Default: 1. If holders pass different numbers, the lowest applies",
   }),
   requestId: Name.optional().meta({
-    description: `Makes the request safe to retry: a retry gets the same lease while it is held, and \`request_finished\` for 5 minutes after that. A request whose wait timed out keeps its place in the queue if it is retried within ${PLACE_KEPT_MS / 1_000} s`,
+    description: `Makes the request safe to retry: a retry gets the same lease while it is held, and \`request_finished\` for 5 minutes after that. A request whose wait timed out keeps its place in the queue if it is retried within ${QUEUE_POSITION_TTL_MS / 1_000} s`,
   }),
 };
 
-const Waited = z.int().meta({
+const WaitedMs = z.int().meta({
   description:
     "How long the service took to respond. The lease is valid for at least waitedMs + expiresInMs after you sent the request, however late the response arrives",
 });
 
 /** @param keyFields the fields that list the acquired locks' Redis keys, for other Redlock clients */
-function grantWith<KeyFields extends z.ZodRawShape>(keyFields: KeyFields) {
+function grantSchema<KeyFields extends z.ZodRawShape>(keyFields: KeyFields) {
   return z.object({
     lease: z.string(),
     fence: Fence,
     expiresInMs: ExpiresIn,
-    waitedMs: Waited,
+    waitedMs: WaitedMs,
     heartbeatMs: z.int().meta({
       description: "How long to wait between two heartbeats, in milliseconds",
     }),
@@ -110,7 +110,7 @@ export const ACQUIRE = {
   params: LockParams,
   body: z.strictObject(optionFields),
   example: { owner: "docs-example", ttlMs: 60_000 },
-  replies: { 200: { description: "The lock is yours", schema: grantWith(redisKeyFields) } },
+  replies: { 200: { description: "The lock is yours", schema: grantSchema(redisKeyFields) } },
   problems: ACQUIRE_PROBLEMS,
 } as const satisfies EndpointSpec;
 
@@ -122,7 +122,7 @@ export const ACQUIRE_ALL = {
   params: SpaceParams,
   body: z
     .strictObject({
-      locks: z.array(Name).min(1).max(LOCKS_A_LEASE_MAX).meta({
+      locks: z.array(Name).min(1).max(LOCKS_PER_LEASE_MAX).meta({
         description:
           "Their order does not matter. While the request waits, locks that are reserved for it appear held by its `owner`. They are given up when the wait ends, or if they would cause a deadlock",
       }),
@@ -138,7 +138,7 @@ export const ACQUIRE_ALL = {
     200: {
       description:
         "All locks are yours, with one lease and one fencing token. A heartbeat or release of any one of them applies to all",
-      schema: grantWith({
+      schema: grantSchema({
         redisKeys: z
           .array(z.string())
           .meta({ description: "The key of each lock, in your order, for other Redlock clients" }),
@@ -166,7 +166,7 @@ export const HEARTBEAT = {
       description: "The lease is still held, with all its locks",
       schema: z.object({
         expiresInMs: ExpiresIn,
-        waitedMs: Waited,
+        waitedMs: WaitedMs,
         holdDeadlineInMs: HoldDeadlineIn,
       }),
     },

@@ -4,9 +4,12 @@
  */
 import * as z from "zod";
 import { NAME } from "../../../shared/kernel/name-rule.ts";
-import { FORCED_MAX, LISTED_MAX } from "../../../shared/protocols/distributed-lock/limits.ts";
+import {
+  FORCE_RELEASED_LEASES_MAX,
+  LISTED_WAITERS_MAX,
+} from "../../../shared/protocols/distributed-lock/limits.ts";
 import type { EndpointSpec } from "../../http/endpoint.ts";
-import { LogPage, NextNames, namesPage } from "../../http/request/names.ts";
+import { LogPageQuery, NextNames, namesPageQuery } from "../../http/request/names.ts";
 import {
   LockParams,
   NODES_PROBLEMS,
@@ -37,7 +40,7 @@ export const STATE = {
         waiting: z.int().meta({ description: "How many requests wait for the lock" }),
         waiters: z
           .array(z.object({ owner: z.string(), waitedMs: z.int() }))
-          .meta({ description: `The first ${LISTED_MAX} in the queue, in order` }),
+          .meta({ description: `The first ${LISTED_WAITERS_MAX} in the queue, in order` }),
         ...redisKeyFields,
         redisNodes: z
           .array(z.string())
@@ -54,7 +57,7 @@ export const LIST = {
   scope: "read",
   mutates: false,
   params: SpaceParams,
-  query: namesPage((cursor) => NAME.test(cursor.replace(/!\d+$/, ""))),
+  query: namesPageQuery((cursor) => NAME.test(cursor.replace(/!\d+$/, ""))),
   replies: {
     200: {
       description:
@@ -81,7 +84,7 @@ export const SPACES = {
   summary: "List the spaces in which a lock was ever requested, by name",
   scope: "read",
   mutates: false,
-  query: namesPage((cursor) => NAME.test(cursor)),
+  query: namesPageQuery((cursor) => NAME.test(cursor)),
   replies: {
     200: {
       description:
@@ -104,7 +107,7 @@ export const GRAPH = {
       schema: z.object({
         edges: z
           .array(z.object({ owner: z.string(), waitsFor: z.string(), lock: z.string() }))
-          .meta({ description: `At most ${LISTED_MAX}` }),
+          .meta({ description: `At most ${LISTED_WAITERS_MAX}` }),
         cycles: z.array(z.never()),
       }),
     },
@@ -114,11 +117,11 @@ export const GRAPH = {
 
 export const FORCED = {
   operation: "distributed-lock.forced",
-  summary: `List the last ${FORCED_MAX} leases that were force-released, oldest first`,
+  summary: `List the last ${FORCE_RELEASED_LEASES_MAX} leases that were force-released, oldest first`,
   scope: "read",
   mutates: false,
   params: SpaceParams,
-  query: LogPage,
+  query: LogPageQuery,
   replies: {
     200: {
       description: "One page. Pass `next` as `after` to get the following page",

@@ -1,6 +1,6 @@
 import { describe, it } from "vitest";
 import { memorySql } from "../../../local/testing/memory-sql.ts";
-import { PLACE_KEPT_MS } from "../../../shared/protocols/distributed-lock/limits.ts";
+import { QUEUE_POSITION_TTL_MS } from "../../../shared/protocols/distributed-lock/limits.ts";
 import { FORMS } from "./simulated-space.ts";
 import { SPACE, type Space, storiesIn } from "./space-fixture.ts";
 
@@ -58,7 +58,7 @@ describe.for(FORMS)("%s, a request whose wait has ended", (form) => {
       return waiters;
     };
     expect(await waitersAfter(10_000)).toEqual(["bob", "cid"]);
-    expect(await waitersAfter(PLACE_KEPT_MS)).toEqual(["cid", "bob"]);
+    expect(await waitersAfter(QUEUE_POSITION_TTL_MS)).toEqual(["cid", "bob"]);
   });
 
   it("gets a lock that becomes free just before it is retried", ({ expect }) =>

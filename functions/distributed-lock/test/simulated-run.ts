@@ -16,7 +16,7 @@ import {
   type AcquireOptions,
   acquire,
   type CallSpace,
-  keep,
+  extendLease,
   type LockContext,
   type LockServerStub,
   release,
@@ -184,7 +184,7 @@ class LockStory {
     await work();
     await world.sleep(world.between(0, 300));
     if (world.chance(0.3)) {
-      const kept = await keep(this.#access(1_000), lock, lease, null).catch(failure);
+      const kept = await extendLease(this.#access(1_000), lock, lease, null).catch(failure);
       if (kept.kind === "kept") this.checker.keeps(lease, kept.expiresInMs);
       this.answers.push(kept.kind);
     }

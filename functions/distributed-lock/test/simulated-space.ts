@@ -7,8 +7,8 @@
 import { ForcedReleaseLog } from "../../../durable-objects/distributed-lock/forced-release-log.ts";
 import { GroupCommit } from "../../../durable-objects/distributed-lock/group-commit.ts";
 import {
+  NODES_WITHOUT_REDIS,
   type SendSteps,
-  WITHOUT_REDIS,
 } from "../../../durable-objects/distributed-lock/lock-node.ts";
 import { LockRows } from "../../../durable-objects/distributed-lock/lock-rows.ts";
 import { LockSpace } from "../../../durable-objects/distributed-lock/lock-space.ts";
@@ -139,7 +139,7 @@ export class SimulatedSpace {
       clock,
       random: world.random,
       newId: this.newId,
-      nodes: this.#hasRedis ? NODES.map(nodeOf) : WITHOUT_REDIS,
+      nodes: this.#hasRedis ? NODES.map(nodeOf) : NODES_WITHOUT_REDIS,
       after,
       turn: turn.next,
     });

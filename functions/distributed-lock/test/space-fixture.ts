@@ -2,7 +2,13 @@ import type { Sql } from "../../../durable-objects/sql.ts";
 import { deadlineAfter } from "../../../shared/kernel/deadline.ts";
 import { Network } from "../../../shared/testing/simulation/network.ts";
 import { Simulation } from "../../../shared/testing/simulation/simulation.ts";
-import { type AcquireOptions, acquire, keep, type LockContext, release } from "../lock-calls.ts";
+import {
+  type AcquireOptions,
+  acquire,
+  extendLease,
+  type LockContext,
+  release,
+} from "../lock-calls.ts";
 import { type Form, NODES, SimulatedSpace } from "./simulated-space.ts";
 
 export const SPACE = { instance: "i", tenant: "t", space: "s" };
@@ -37,7 +43,8 @@ export function newSpace(newRows: () => Sql, form: Form = "with Redis") {
     if (result.kind !== "granted") throw new Error(result.kind);
     return result;
   };
-  const beat = (lease: string, ttlMs = TTL_MS, lock = "a") => keep(context(), lock, lease, ttlMs);
+  const beat = (lease: string, ttlMs = TTL_MS, lock = "a") =>
+    extendLease(context(), lock, lease, ttlMs);
   const give = (lease: string, lock = "a") => release(context(), lock, lease);
   const foreign = (does: "set" | "delete") => {
     for (const id of NODES) {

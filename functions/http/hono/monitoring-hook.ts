@@ -14,13 +14,13 @@ export interface MiddlewareOutcome {
   readonly error?: unknown;
 }
 
-export const watcher: { tell?: (c: Context, outcome: MiddlewareOutcome) => void } =
+export const monitoringHook: { tell?: (c: Context, outcome: MiddlewareOutcome) => void } =
   /* @__PURE__ */ isolateWide("middleware-watcher@1", () => ({}));
 
 /** Runs work that calls a store, and reports its outcome. */
-export async function watched<Result>(
+export async function runMonitored<Result>(
   c: Context,
-  what: Pick<MiddlewareOutcome, "operation" | "trips">,
+  labels: Pick<MiddlewareOutcome, "operation" | "trips">,
   work: () => Promise<Result>,
 ): Promise<Result> {
   const startedAtMs = Date.now();
@@ -31,6 +31,6 @@ export async function watched<Result>(
     error = thrown;
     throw thrown;
   } finally {
-    watcher.tell?.(c, { ...what, error, durationMs: Date.now() - startedAtMs });
+    monitoringHook.tell?.(c, { ...labels, error, durationMs: Date.now() - startedAtMs });
   }
 }

@@ -11,7 +11,7 @@ import type { Context } from "hono";
  *
  * After this call, a Response that replaces `c.res` keeps the headers of `c` and the cookies of both.
  */
-export function joinHeaders(c: Context): void {
+export function preserveHeaders(c: Context): void {
   void c.res;
   if (Object.hasOwn(c, "res")) return;
   const res = Object.getOwnPropertyDescriptor(Object.getPrototypeOf(c), "res");
@@ -19,10 +19,12 @@ export function joinHeaders(c: Context): void {
     configurable: true,
     get: () => res?.get?.call(c),
     set(reply: Response | undefined) {
-      const own = reply?.headers.getSetCookie() ?? [];
+      const responseCookies = reply?.headers.getSetCookie() ?? [];
       res?.set?.call(c, reply);
-      const lost = own.filter((cookie) => !c.res.headers.getSetCookie().includes(cookie));
-      for (const cookie of lost) c.res.headers.append("Set-Cookie", cookie);
+      const droppedCookies = responseCookies.filter(
+        (cookie) => !c.res.headers.getSetCookie().includes(cookie),
+      );
+      for (const cookie of droppedCookies) c.res.headers.append("Set-Cookie", cookie);
     },
   });
 }

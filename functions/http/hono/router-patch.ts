@@ -7,8 +7,8 @@ import { RegExpRouter } from "hono/router/reg-exp-router";
 import { SmartRouter } from "hono/router/smart-router";
 import { TrieRouter } from "hono/router/trie-router";
 
-const pass: MiddlewareHandler = (_, next) => next();
-const ROUTE = { basePath: "/", path: "/*", method: "ALL", handler: pass } as const;
+const noopMiddleware: MiddlewareHandler = (_, next) => next();
+const NOOP_ROUTE = { basePath: "/", path: "/*", method: "ALL", handler: noopMiddleware } as const;
 
 /** Every router that an app can use. `hono` and `hono/quick` start with the first, and `hono/tiny` with the second. */
 const ROUTERS: readonly { readonly prototype: Router<unknown> }[] = [
@@ -24,15 +24,15 @@ const ROUTERS: readonly { readonly prototype: Router<unknown> }[] = [
  * middleware, Hono sends a route's own Response as it is and drops the headers set on `c` (honojs/hono#1526). A route
  * has no way to prevent that. The middleware is not in `app.routes`, but `matchedRoutes(c)` begins with it, as with any other.
  */
-export function beginWithMiddleware(): void {
+export function prependNoopMiddleware(): void {
   for (const { prototype } of ROUTERS) {
     const { add } = prototype;
-    const begun = new WeakSet<object>();
+    const initializedRouters = new WeakSet<object>();
     prototype.add = function (method, path, target) {
-      if (!begun.has(this) && isFirstOfApp(target)) {
-        add.call(this, ROUTE.method, ROUTE.path, [pass, ROUTE]);
+      if (!initializedRouters.has(this) && isAppRoute(target)) {
+        add.call(this, NOOP_ROUTE.method, NOOP_ROUTE.path, [noopMiddleware, NOOP_ROUTE]);
       }
-      begun.add(this);
+      initializedRouters.add(this);
       add.call(this, method, path, target);
     };
   }
@@ -40,20 +40,20 @@ export function beginWithMiddleware(): void {
 
 /**
  * Whether the request matched one handler and no middleware, in which case Hono ignores `c` if the handler returns its
- * own Response. The no-op from `beginWithMiddleware` is not counted, because it is present in an app's unbundled tests
+ * own Response. The no-op from `prependNoopMiddleware` is not counted, because it is present in an app's unbundled tests
  * but may be missing from its bundle.
  */
 export function isLoneHandler(c: Context): boolean {
   // Hono has deprecated the `matchedRoutes` getter, but unlike the helper function it also works when the app has
   // another copy of Hono.
   const routes = c.req.matchedRoutes ?? matchedRoutes(c);
-  return routes.filter(({ handler }) => handler !== pass).length === 1;
+  return routes.filter(({ handler }) => handler !== noopMiddleware).length === 1;
 }
 
 /**
  * Whether `target` is one of an app's own routes. Some middleware stores other values in these routers, and a
  * `SmartRouter` forwards its routes, including the no-op, to the other routers.
  */
-function isFirstOfApp(target: unknown): boolean {
-  return Array.isArray(target) && typeof target[0] === "function" && target[0] !== pass;
+function isAppRoute(target: unknown): boolean {
+  return Array.isArray(target) && typeof target[0] === "function" && target[0] !== noopMiddleware;
 }

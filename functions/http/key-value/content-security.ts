@@ -16,7 +16,7 @@ import type { ReplyHeaders } from "../reply.ts";
 const PASSIVE_TYPE =
   /^(?:text\/plain|application\/json|image\/(?:avif|gif|jpeg|png|webp))(?:; ?charset=[\w-]+)?$/i;
 
-const SANDBOXED = {
+const SANDBOX_HEADERS = {
   "Content-Security-Policy": "default-src 'none'; style-src 'unsafe-inline'; sandbox",
   // A cached response to `fetch` must not satisfy a `<script>`.
   Vary: "Sec-Fetch-Dest",
@@ -26,21 +26,21 @@ const SANDBOXED = {
  * Also forces a download. The sandbox alone is not enough, because an app that mounts the routes may replace the
  * Content-Security-Policy with its own.
  */
-const DOWNLOADED = { ...SANDBOXED, "Content-Disposition": "attachment" };
+const DOWNLOAD_HEADERS = { ...SANDBOX_HEADERS, "Content-Disposition": "attachment" };
 
 /**
  * Returns headers that stop a value from being rendered as a page of this origin. They do not affect `fetch`, `<img>`
  * or `<video>`.
  */
 export function inertHeaders(contentType: string): ReplyHeaders {
-  return PASSIVE_TYPE.test(contentType) ? SANDBOXED : DOWNLOADED;
+  return PASSIVE_TYPE.test(contentType) ? SANDBOX_HEADERS : DOWNLOAD_HEADERS;
 }
 
 /**
  * Matches the request destinations that execute code: the Fetch standard's "script-like" ones, and XSLT, whose output
  * is a page.
  */
-const RUNS = /^(?:script|xslt|\w*worker|\w*worklet)$/;
+const EXECUTABLE_DESTINATION = /^(?:script|xslt|\w*worker|\w*worklet)$/;
 
 /**
  * Rejects a request that would load a stored value as a script, because no response header stops a script with a
@@ -49,8 +49,8 @@ const RUNS = /^(?:script|xslt|\w*worker|\w*worklet)$/;
 export function rejectScriptLoad(call: Call): ErrorReply | null {
   if (!call.spec.returnsStoredType) return null;
   // Older browsers send only `Service-Worker`.
-  const name = ["Sec-Fetch-Dest", "Service-Worker"].find((one) =>
-    RUNS.test(call.header(one) ?? ""),
+  const name = ["Sec-Fetch-Dest", "Service-Worker"].find((header) =>
+    EXECUTABLE_DESTINATION.test(call.header(header) ?? ""),
   );
   if (name === undefined) return null;
   const message =

@@ -19,8 +19,8 @@ export const ExpiryQuery = z.strictObject({
 /** `ttlMs` as a field of a JSON body. */
 export const TtlMs = z.int().min(1).max(TTL_MS_MAX).optional().meta(TTL);
 
-export const EXPIRES_IN_MS =
+export const EXPIRES_IN_DESCRIPTION =
   "The remaining time to live, in milliseconds. Omitted if the key does not expire";
 
 /** The response header in which reads report the remaining time to live. */
-export const EXPIRES_IN = "Kv-Expires-In-Ms";
+export const EXPIRES_IN_HEADER = "Kv-Expires-In-Ms";

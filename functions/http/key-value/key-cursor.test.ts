@@ -1,15 +1,15 @@
 import { describe, it } from "vitest";
-import { keyCursor, keyIn } from "./key-cursor.ts";
+import { keyCursor, parseKeyCursor } from "./key-cursor.ts";
 
 describe("the cursor of a list of keys", () => {
   it("is valid for its own list only, and exactly as it was given", ({ expect }) => {
     for (const key of ["a", "ü/ ", "1", ""]) {
       const cursor = keyCursor("ann", key);
-      expect(keyIn("ann", cursor)).toBe(key);
+      expect(parseKeyCursor("ann", cursor)).toBe(key);
       for (const wrong of [`${cursor}b`, cursor.slice(1), key]) {
-        expect([wrong, keyIn("ann", wrong)]).toEqual([wrong, null]);
+        expect([wrong, parseKeyCursor("ann", wrong)]).toEqual([wrong, null]);
       }
-      expect(keyIn("bob", cursor)).toBeNull();
+      expect(parseKeyCursor("bob", cursor)).toBeNull();
     }
   });
 });

@@ -20,7 +20,7 @@ export function keyCursor(list: string, key: string, order: Order = "1"): string
 }
 
 /** Returns the key in a cursor, or null if the cursor belongs to another list. */
-export function keyIn(list: string, cursor: string, order?: Order): string | null {
+export function parseKeyCursor(list: string, cursor: string, order?: Order): string | null {
   const key = cursor.slice(1 + HASH_CHARACTERS);
   return keyCursor(list, key, order) === cursor ? key : null;
 }

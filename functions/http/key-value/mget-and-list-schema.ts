@@ -8,9 +8,9 @@ import { toProblem } from "../problems/common-problems.ts";
 import type { ErrorReply } from "../problems/problem.ts";
 import type { JsonReply } from "../reply.ts";
 import { JSON_BODY_BYTES_MAX } from "../request/body.ts";
-import { EXPIRES_IN_MS } from "./expiry.ts";
+import { EXPIRES_IN_DESCRIPTION } from "./expiry.ts";
 import { Key, type KeyValueSpecs, mergeProblems, Version } from "./schema.ts";
-import { PAGE_END } from "./skip-empty-pages.ts";
+import { PAGE_END_DESCRIPTION } from "./skip-empty-pages.ts";
 
 const KEYS_MAX = 100;
 const PAGE_MAX = 1_000;
@@ -18,7 +18,7 @@ const PAGE_DEFAULT = 100;
 
 export const MgetBody = z.strictObject({ keys: z.array(Key).min(1).max(KEYS_MAX) });
 
-const expiresInMs = z.int().optional().meta({ description: EXPIRES_IN_MS });
+const expiresInMs = z.int().optional().meta({ description: EXPIRES_IN_DESCRIPTION });
 
 export const MgetReply = z.object({
   items: z.array(
@@ -100,7 +100,7 @@ export function manyKeysSpecs<ReadQuery extends z.ZodType>({
       query: ListQuery,
       replies: {
         200: {
-          description: `One page. ${PAGE_END}. Not a snapshot: a key that exists throughout is listed once, and one that is written or deleted during the listing may or may not appear`,
+          description: `One page. ${PAGE_END_DESCRIPTION}. Not a snapshot: a key that exists throughout is listed once, and one that is written or deleted during the listing may or may not appear`,
           schema: ListReply,
         },
       },
@@ -116,21 +116,21 @@ export function manyKeysSpecs<ReadQuery extends z.ZodType>({
 export function describeKeyFailure(
   { deps }: Call,
   error: unknown,
-  explained: ErrorReply | null = null,
+  knownProblem: ErrorReply | null = null,
 ): JsonReply["failedKey"] {
   if (error === undefined) return undefined;
-  const { status, code } = explained ?? toProblem(error, deps);
+  const { status, code } = knownProblem ?? toProblem(error, deps);
   return { status, code, error };
 }
 
 /** The size of an item without its key and value. JSON may write one character of a key as six (`\u0000`). */
-const ITEM_BYTES = 512;
+const ITEM_OVERHEAD_BYTES = 512;
 const CHARACTER_BYTES_MAX = 6;
 
 /** Replaces each value that would push the response over `JSON_BODY_BYTES_MAX` with status 413. */
 export function fitIntoResponse(items: readonly ReadItem[]): readonly ReadItem[] {
   let bytes = items.reduce(
-    (sum, { key }) => sum + ITEM_BYTES + key.length * CHARACTER_BYTES_MAX,
+    (sum, { key }) => sum + ITEM_OVERHEAD_BYTES + key.length * CHARACTER_BYTES_MAX,
     0,
   );
   return items.map((item) => {

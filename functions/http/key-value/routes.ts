@@ -21,13 +21,13 @@ import {
   staleFence,
 } from "../problems/common-problems.ts";
 import { ErrorReply } from "../problems/problem.ts";
-import { empty, json, typed } from "../reply.ts";
+import { contentReply, empty, json } from "../reply.ts";
 import { buildOp } from "../request/idempotency-key.ts";
 import { isUnchanged, parseFence, parsePrecondition } from "../request/precondition.ts";
 import { withReplyMemory } from "../request/reply-memory.ts";
 import { inertHeaders } from "./content-security.ts";
 import { parseContentType } from "./content-type.ts";
-import { EXPIRES_IN } from "./expiry.ts";
+import { EXPIRES_IN_HEADER } from "./expiry.ts";
 import { neverApplied, rejectKey } from "./problems.ts";
 import type { keyValueSpecs } from "./schema.ts";
 
@@ -105,21 +105,22 @@ export function readKey<ReadQuery, Params extends { readonly key: string }>(
   );
 }
 
-function valueSize(found: ReadResult): number {
-  if (found === null || found instanceof ErrorReply) return 0;
-  return "value" in found ? found.value.length : found.valueBase64.length;
+function valueSize(result: ReadResult): number {
+  if (result === null || result instanceof ErrorReply) return 0;
+  return "value" in result ? result.value.length : result.valueBase64.length;
 }
 
 /** Builds the response to a read: the value, 404, or 304 if the caller already has this version. */
-export function readReply(call: Call, found: ReadResult) {
-  if (found instanceof ErrorReply) return found;
-  if (found === null) return rejectKey("not_found");
+export function readReply(call: Call, result: ReadResult) {
+  if (result instanceof ErrorReply) return result;
+  if (result === null) return rejectKey("not_found");
   // A 304 needs these headers too, because it updates the headers of the browser's cached copy.
-  const headers = { ETag: `"${found.version}"`, ...inertHeaders(found.contentType) };
-  if (found.expiresInMs !== undefined) call.setHeader(EXPIRES_IN, String(found.expiresInMs));
-  if (isUnchanged(call, found.version)) return empty(304, headers);
-  const bytes = "value" in found ? found.value : fromBase64(found.valueBase64);
-  return typed(bytes, found.contentType, headers);
+  const headers = { ETag: `"${result.version}"`, ...inertHeaders(result.contentType) };
+  if (result.expiresInMs !== undefined)
+    call.setHeader(EXPIRES_IN_HEADER, String(result.expiresInMs));
+  if (isUnchanged(call, result.version)) return empty(304, headers);
+  const bytes = "value" in result ? result.value : fromBase64(result.valueBase64);
+  return contentReply(bytes, result.contentType, headers);
 }
 
 async function write<Params>(
@@ -139,8 +140,8 @@ async function write<Params>(
   const op = buildOp({ method, idempotencyKey, body, condition: conditionText }, call.deps.newId);
   const fence = parseFence(call);
   const fenced = fence === null ? condition : { ...condition, fence };
-  const written = await send(call, { ...record, op, condition: fenced });
-  return written instanceof ErrorReply ? written : writeReply(call, written);
+  const outcome = await send(call, { ...record, op, condition: fenced });
+  return outcome instanceof ErrorReply ? outcome : writeReply(call, outcome);
 }
 
 /**
@@ -153,23 +154,23 @@ function serializeWrite({ content, ttlMs }: Pick<RecordWrite, "content" | "ttlMs
   return ttlMs === undefined ? text : `${text} ${ttlMs}`;
 }
 
-function writeReply(call: Call, written: WriteOutcome) {
-  if ("isReplayed" in written && written.isReplayed) call.setHeader("Idempotency-Replayed", "true");
-  switch (written.kind) {
+function writeReply(call: Call, outcome: WriteOutcome) {
+  if ("isReplayed" in outcome && outcome.isReplayed) call.setHeader("Idempotency-Replayed", "true");
+  switch (outcome.kind) {
     case "written":
-      call.setHeader("ETag", `"${written.version}"`);
-      return json({ version: written.version }, written.isCreated ? 201 : 200);
+      call.setHeader("ETag", `"${outcome.version}"`);
+      return json({ version: outcome.version }, outcome.isCreated ? 201 : 200);
     case "deleted":
       return empty(204);
     case "refused":
-      return preconditionFailed(call, "key", written.version, neverApplied(call, written));
+      return preconditionFailed(call, "key", outcome.version, neverApplied(call, outcome));
     case "mismatch":
       return idempotencyMismatch();
     case "stale_fence":
-      return staleFence(written.highest);
+      return staleFence(outcome.highest);
     case "too_many_ops":
     case "too_many_fences":
     case "ambiguous":
-      return rejectKey(written.kind);
+      return rejectKey(outcome.kind);
   }
 }

@@ -17,7 +17,7 @@ import {
 import { EXAMPLE, type Name } from "../request/names.ts";
 import { isUtf8Within } from "../request/utf8-text.ts";
 import { KV_CONTENT_TYPE } from "./content-type.ts";
-import { EXPIRES_IN, EXPIRES_IN_MS, ExpiryQuery } from "./expiry.ts";
+import { EXPIRES_IN_DESCRIPTION, EXPIRES_IN_HEADER, ExpiryQuery } from "./expiry.ts";
 
 export const KEY_BYTES_MAX: number = LIMITS.keyBytes;
 
@@ -41,9 +41,12 @@ export const Key = PlainKey.meta(implicitConstraint(KEY_RULE));
 /** A value inside a JSON body. */
 export const ValueBase64 = z
   .base64({ error: ({ code }) => (code === "invalid_format" ? "must be base64" : undefined) })
-  .refine((text) => bytesIn(text) <= VALUE_BYTES_MAX, `must be at most ${VALUE_BYTES_MAX} bytes`);
+  .refine(
+    (text) => decodedByteLength(text) <= VALUE_BYTES_MAX,
+    `must be at most ${VALUE_BYTES_MAX} bytes`,
+  );
 
-function bytesIn(base64: string): number {
+function decodedByteLength(base64: string): number {
   const padding = base64.endsWith("==") ? 2 : Number(base64.endsWith("="));
   return (base64.length / 4) * 3 - padding;
 }
@@ -56,7 +59,7 @@ export const ContentType = z
 
 export const Version = z.string().meta({ description: "Opaque: compare it for equality only" });
 
-const Written = z.object({ version: Version });
+const WriteResponse = z.object({ version: Version });
 
 const WRITE_PROBLEMS = {
   409: ["stale_fence", "too_many_fences"],
@@ -66,7 +69,7 @@ const WRITE_PROBLEMS = {
   504: ["deadline"],
 } as const;
 
-const REPLAYED = {
+const REPLAY_HEADERS = {
   "Idempotency-Replayed":
     "`true` if this is the stored response to an earlier request with the same Idempotency-Key",
 };
@@ -108,8 +111,8 @@ export function keyValueSpecs<ReadQuery extends z.ZodType, Param extends string 
     headers: [IDEMPOTENCY_KEY, IF_MATCH, IF_NONE_MATCH_ANY, KV_FENCE, ...headers],
     problems: mergeProblems(mergeProblems(WRITE_PROBLEMS, unavailable), specs.writeProblems),
   } as const;
-  const found = { ...replyHeaders, [EXPIRES_IN]: EXPIRES_IN_MS };
-  const written = { ...replyHeaders, ...REPLAYED, ETag: "The new version, in quotes" };
+  const readHeaders = { ...replyHeaders, [EXPIRES_IN_HEADER]: EXPIRES_IN_DESCRIPTION };
+  const writeHeaders = { ...replyHeaders, ...REPLAY_HEADERS, ETag: "The new version, in quotes" };
   return {
     get: {
       operation: `${pattern}.get`,
@@ -125,11 +128,11 @@ export function keyValueSpecs<ReadQuery extends z.ZodType, Param extends string 
           description: "The value, with the Content-Type that it was written with",
           contentType: "*/*",
           schema: z.any(),
-          headers: { ...found, ETag: "The version, in quotes" },
+          headers: { ...readHeaders, ETag: "The version, in quotes" },
         },
         304: {
           description: "The version in If-None-Match is current",
-          headers: found,
+          headers: readHeaders,
         },
       },
       problems: mergeProblems(
@@ -146,8 +149,12 @@ export function keyValueSpecs<ReadQuery extends z.ZodType, Param extends string 
       takesBytes: true,
       bodyBytesMax: VALUE_BYTES_MAX,
       replies: {
-        200: { description: "The value was replaced", schema: Written, headers: written },
-        201: { description: "The key was created", schema: Written, headers: written },
+        200: {
+          description: "The value was replaced",
+          schema: WriteResponse,
+          headers: writeHeaders,
+        },
+        201: { description: "The key was created", schema: WriteResponse, headers: writeHeaders },
       },
     },
     delete: {
@@ -155,15 +162,21 @@ export function keyValueSpecs<ReadQuery extends z.ZodType, Param extends string 
       operation: `${pattern}.delete`,
       summary: "Delete a key. Succeeds even if the key does not exist",
       replies: {
-        204: { description: "The key does not exist", headers: { ...replyHeaders, ...REPLAYED } },
+        204: {
+          description: "The key does not exist",
+          headers: { ...replyHeaders, ...REPLAY_HEADERS },
+        },
       },
     },
   } as const satisfies Record<string, EndpointSpec>;
 }
 
-export function mergeProblems(common: Problems, own: Problems = {}): Problems {
-  const statuses = new Set([...Object.keys(common), ...Object.keys(own)].map(Number));
+export function mergeProblems(common: Problems, additional: Problems = {}): Problems {
+  const statuses = new Set([...Object.keys(common), ...Object.keys(additional)].map(Number));
   return Object.fromEntries(
-    [...statuses].map((status) => [status, [...(common[status] ?? []), ...(own[status] ?? [])]]),
+    [...statuses].map((status) => [
+      status,
+      [...(common[status] ?? []), ...(additional[status] ?? [])],
+    ]),
   );
 }

@@ -1,6 +1,6 @@
 import { describe, it } from "vitest";
 import { DEADLINE_MS, slowWorld } from "../../../shared/kernel/test/manual-clock.ts";
-import { keysUntilFound, type NamesQuery, skipEmptyPages } from "./skip-empty-pages.ts";
+import { listLiveKeys, type NamesQuery, skipEmptyPages } from "./skip-empty-pages.ts";
 
 /** A list with one entry at `place`. Each scan takes `lookMs`. */
 function listWith({ place = 0, end = 1_000, lookMs = 100 }) {
@@ -64,7 +64,7 @@ describe("a list of names, most of which are deleted", () => {
       return { items: ["x", "y", "z"].map((key) => ({ key })), next: null };
     };
     const wanted = { after: null, limit: 2, valueBytes: 4_000_000 };
-    expect(await keysUntilFound(deadline, wanted, look)).toEqual({
+    expect(await listLiveKeys(deadline, wanted, look)).toEqual({
       items: [{ key: "x" }, { key: "y" }],
       next: "y",
     });

@@ -9,11 +9,11 @@
 import type { Deadline } from "../../../shared/kernel/deadline.ts";
 
 /** The API documentation of a page, for lists that use `skipEmptyPages`. */
-export const PAGE_END =
+export const PAGE_END_DESCRIPTION =
   "`cursor` is null on the last page. An earlier page is empty only if the deadline passed before anything was found: send its `cursor` to continue";
 
 /** The API documentation of a page, for lists that use `scanPage`. */
-export const SCAN_PAGE =
+export const SCAN_PAGE_DESCRIPTION =
   "One page, in no particular order. An entry can appear on two pages. A page covers a bounded part of the store and may be empty: continue until `cursor` is null";
 
 /**
@@ -23,7 +23,7 @@ export const SCAN_PAGE =
 export const SCAN_REQUESTS_MAX = 30;
 
 /** The target size of a scanned page. The page ends after the step that reaches this many items. */
-const SCAN_ITEMS = 100;
+const SCAN_PAGE_ITEMS = 100;
 
 /** The fraction of the remaining time that is reserved for the last scan and the response. */
 const RESERVED_FRACTION = 1 / 4;
@@ -47,18 +47,18 @@ export async function skipEmptyPages<Item, Cursor, Result extends ScanResult<Ite
   { enough, stepsMax }: PageBounds = { enough: 1, stepsMax: Number.POSITIVE_INFINITY },
 ): Promise<Result> {
   const reservedMs = RESERVED_FRACTION * deadline.remainingMs();
-  let found = await scan(null);
+  let page = await scan(null);
   for (let steps = 1; steps < stepsMax && deadline.remainingMs() > reservedMs; steps += 1) {
-    if (found.items.length >= enough || found.next === null) break;
+    if (page.items.length >= enough || page.next === null) break;
     try {
-      const further = await scan(found.next);
-      found = { ...further, items: [...found.items, ...further.items] };
+      const followUp = await scan(page.next);
+      page = { ...followUp, items: [...page.items, ...followUp.items] };
     } catch {
       // Return what was found so far. The next request starts with this scan, and reports the error if it recurs.
       break;
     }
   }
-  return found;
+  return page;
 }
 
 /**
@@ -70,16 +70,16 @@ export function scanPage<Item, Cursor>(
   step: (from: Cursor | null) => Promise<ScanResult<Item, Cursor>>,
   stepsMax: number,
 ): Promise<ScanResult<Item, Cursor>> {
-  return skipEmptyPages(deadline, step, { enough: SCAN_ITEMS, stepsMax });
+  return skipEmptyPages(deadline, step, { enough: SCAN_PAGE_ITEMS, stepsMax });
 }
 
 /** The minimum number of names that a follow-up scan fetches, however few items the caller requested. */
-const FURTHER_NAMES = 1_000;
+const FOLLOW_UP_NAMES_MIN = 1_000;
 /**
  * The most bytes of values that a follow-up scan reads. Most of the names are probably deleted, and the caller may need
  * only one item.
  */
-const FURTHER_BYTES = 256 * 1_024;
+const FOLLOW_UP_BYTES_MAX = 256 * 1_024;
 
 export interface NamesQuery {
   /** The key after which to start, or null to start at the beginning. */
@@ -90,22 +90,22 @@ export interface NamesQuery {
 }
 
 /** Like `skipEmptyPages`, for lists that take names from an index and then read the keys that still exist. */
-export async function keysUntilFound<Item extends { readonly key: string }>(
+export async function listLiveKeys<Item extends { readonly key: string }>(
   deadline: Deadline,
   query: NamesQuery,
   scan: (names: NamesQuery) => Promise<ScanResult<Item, string>>,
 ): Promise<ScanResult<Item, string>> {
   const { limit, valueBytes } = query;
-  const further = {
-    limit: Math.max(limit, FURTHER_NAMES),
-    valueBytes: Math.min(valueBytes, FURTHER_BYTES),
+  const followUp = {
+    limit: Math.max(limit, FOLLOW_UP_NAMES_MIN),
+    valueBytes: Math.min(valueBytes, FOLLOW_UP_BYTES_MAX),
   };
-  const found = await skipEmptyPages(deadline, (after: string | null) =>
-    scan(after === null ? query : { ...further, after }),
+  const page = await skipEmptyPages(deadline, (after: string | null) =>
+    scan(after === null ? query : { ...followUp, after }),
   );
-  const items = found.items.slice(0, limit);
+  const items = page.items.slice(0, limit);
   return {
     items,
-    next: items.length < found.items.length ? (items.at(-1)?.key ?? null) : found.next,
+    next: items.length < page.items.length ? (items.at(-1)?.key ?? null) : page.next,
   };
 }

@@ -2,12 +2,12 @@ import type { Call } from "../endpoint.ts";
 import { expectedReplyBytes } from "../request/reply-memory.ts";
 
 /** From this size on, transferring a value takes longer than a node's base latency. */
-const LARGE_BYTES = 64 * 1024;
+const LARGE_VALUE_BYTES = 64 * 1024;
 /**
  * The fraction of the remaining time that each node initially gets for a large value. The request may already have
  * spent time waiting for memory.
  */
-const LARGE_PART = 1 / 2;
+const LARGE_VALUE_TIME_FRACTION = 1 / 2;
 
 /**
  * Returns the initial timeout for a call to one of several nodes. It is longer for large values, so that a node that is
@@ -17,6 +17,9 @@ const LARGE_PART = 1 / 2;
  */
 export function firstTimeoutMs(call: Call, nodeTimeoutMs: number, bytesMax = 0): number {
   const bytes = Math.max(expectedReplyBytes(call), call.bodyBytes.length, bytesMax);
-  if (bytes < LARGE_BYTES) return nodeTimeoutMs;
-  return Math.max(nodeTimeoutMs, LARGE_PART * call.deps.attempts.deadline.remainingMs());
+  if (bytes < LARGE_VALUE_BYTES) return nodeTimeoutMs;
+  return Math.max(
+    nodeTimeoutMs,
+    LARGE_VALUE_TIME_FRACTION * call.deps.attempts.deadline.remainingMs(),
+  );
 }

@@ -35,15 +35,15 @@ import {
 } from "./routes.ts";
 import { type keyValueSpecs, mergeProblems, PlainKey } from "./schema.ts";
 
-const WATCHED = "watched:";
+const WATCHED_PREFIX = "watched:";
 /** The longest wait. It is under a minute, because proxies close connections that are idle for that long. */
 const WAIT_MS_MAX = 50_000;
 
-const isWatched = (key: string) => key.startsWith(WATCHED);
+const isWatched = (key: string) => key.startsWith(WATCHED_PREFIX);
 
 const WatchParams = z.strictObject({
-  key: PlainKey.regex(new RegExp(`^${WATCHED}`), `must begin with ${WATCHED}`).meta({
-    examples: [`${WATCHED}flags`],
+  key: PlainKey.regex(new RegExp(`^${WATCHED_PREFIX}`), `must begin with ${WATCHED_PREFIX}`).meta({
+    examples: [`${WATCHED_PREFIX}flags`],
   }),
 });
 
@@ -65,11 +65,11 @@ const reject = defineProblems({
 /**
  * Returns `keyValueRoutes` with writes that wake watchers, plus `GET /keys/{key}/watch`.
  *
- * @param newest the query for a read that sees every completed write
+ * @param consistentQuery the query for a read that sees every completed write
  */
 export function watchedKeyRoutes<ReadQuery>(
   specs: ReturnType<typeof keyValueSpecs<z.ZodType<ReadQuery>>>,
-  newest: NoInfer<ReadQuery>,
+  consistentQuery: NoInfer<ReadQuery>,
   pattern: KeyValuePattern<ReadQuery, Record<"key", string>>,
 ) {
   const spec = {
@@ -91,31 +91,33 @@ export function watchedKeyRoutes<ReadQuery>(
     endpoint("GET /keys/{key}/watch", spec, async (call) => {
       const { key } = call.params;
       const { waitMs = 0 } = call.query;
-      const read = () => readKey(call, pattern, newest);
+      const read = () => readKey(call, pattern, consistentQuery);
       return waitMs === 0 ? readReply(call, await read()) : await watch(call, key, waitMs, read);
     }),
   ];
 }
 
 /**
- * Wakes the watchers of these keys once `writing` has settled. That includes failures, because a failed write may have
+ * Wakes the watchers of these keys once `pendingWrite` has settled. That includes failures, because a failed write may have
  * been applied.
  */
 export function notifyWatchers<Written>(
   call: Call,
   writes: readonly { readonly key: string }[],
-  writing: Promise<Written>,
+  pendingWrite: Promise<Written>,
 ): Promise<Written> {
-  if (!writes.some(({ key }) => isWatched(key))) return writing;
+  if (!writes.some(({ key }) => isWatched(key))) return pendingWrite;
   const keys = writes.map(({ key }) => key).filter(isWatched);
-  return writing.finally(() =>
-    call.deps.afterReply((later) => getMonitor(call, later).changed(topicName(call), keys)),
+  return pendingWrite.finally(() =>
+    call.deps.afterReply((backgroundStores) =>
+      getMonitor(call, backgroundStores).changed(topicName(call), keys),
+    ),
   );
 }
 
 async function watch(call: Call, key: string, waitMs: number, read: () => Promise<ReadResult>) {
   const { deps } = call;
-  const readMs = deps.attempts.deadline.remainingMs();
+  const readBudgetMs = deps.attempts.deadline.remainingMs();
   const waiter = { topic: topicName(call), group: key, waiter: deps.newId() };
   const monitor = getMonitor(call, deps);
   const registering = monitor.register(waiter, "", true);
@@ -126,7 +128,7 @@ async function watch(call: Call, key: string, waitMs: number, read: () => Promis
   }
   const wait = deadlineAfter(deps.clock, waitMs);
   const readAfterWait = () => {
-    deps.extendDeadline(readMs - deps.attempts.deadline.remainingMs());
+    deps.extendDeadline(readBudgetMs - deps.attempts.deadline.remainingMs());
     return read();
   };
   const readInTurn = async () => {
@@ -134,12 +136,16 @@ async function watch(call: Call, key: string, waitMs: number, read: () => Promis
     await monitor.next(waiter, waitMs, null).catch(() => null);
     return await readAfterWait();
   };
-  const leave = () => deps.afterReply((later) => getMonitor(call, later).done(waiter, false), true);
-  const unlisten = onAbort(call.signal(), leave);
+  const deregister = () =>
+    deps.afterReply(
+      (backgroundStores) => getMonitor(call, backgroundStores).done(waiter, false),
+      true,
+    );
+  const unlisten = onAbort(call.signal(), deregister);
   try {
     const reading = registration === "queued" ? readInTurn : read;
-    const { reply, isChanged, expiresInMs } = await reading().then((found) =>
-      detectChange(call, found),
+    const { reply, isChanged, expiresInMs } = await reading().then((result) =>
+      detectChange(call, result),
     );
     const leftMs = wait.remainingMs();
     if (isChanged || leftMs <= 0) return reply;
@@ -148,7 +154,7 @@ async function watch(call: Call, key: string, waitMs: number, read: () => Promis
     return readReply(call, await readAfterWait());
   } finally {
     unlisten();
-    leave();
+    deregister();
   }
 }
 
@@ -156,17 +162,17 @@ async function watch(call: Call, key: string, waitMs: number, read: () => Promis
  * Determines whether the key has changed, and builds the response. The response includes the value only if it has
  * changed.
  */
-function detectChange(call: Call, found: ReadResult) {
+function detectChange(call: Call, result: ReadResult) {
   const expiresInMs = Number.POSITIVE_INFINITY;
-  if (found === null) {
+  if (result === null) {
     const isChanged = call.header("If-None-Match") !== undefined;
     return { reply: rejectKey("not_found"), isChanged, expiresInMs };
   }
-  if (found instanceof ErrorReply || !isUnchanged(call, found.version)) {
-    return { reply: readReply(call, found), isChanged: true, expiresInMs };
+  if (result instanceof ErrorReply || !isUnchanged(call, result.version)) {
+    return { reply: readReply(call, result), isChanged: true, expiresInMs };
   }
-  const reply = empty(304, { ETag: `"${found.version}"` });
-  return { reply, isChanged: false, expiresInMs: found.expiresInMs ?? expiresInMs };
+  const reply = empty(304, { ETag: `"${result.version}"` });
+  return { reply, isChanged: false, expiresInMs: result.expiresInMs ?? expiresInMs };
 }
 
 /**

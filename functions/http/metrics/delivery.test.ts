@@ -2,7 +2,7 @@ import fc from "fast-check";
 import { describe, it } from "vitest";
 import { Ledger } from "../../../durable-objects/metrics/ledger.ts";
 import type { Batch } from "../../../shared/protocols/metrics/totals.ts";
-import { BATCH_KEPT_MS, BATCHES_MAX, delivery } from "./delivery.ts";
+import { BATCH_RETENTION_MS, BATCHES_MAX, delivery } from "./delivery.ts";
 import { metricsRegistry } from "./registry.ts";
 
 function isolate() {
@@ -60,8 +60,8 @@ describe("delivering counts", () => {
     const { registry, deliver } = isolate();
     registry.countEvent("a", "x");
     deliver.next(0);
-    expect(deliver.next(BATCH_KEPT_MS - 1)?.sequence).toBe(1);
-    expect(deliver.next(BATCH_KEPT_MS)).toMatchObject({
+    expect(deliver.next(BATCH_RETENTION_MS - 1)?.sequence).toBe(1);
+    expect(deliver.next(BATCH_RETENTION_MS)).toMatchObject({
       sequence: 2,
       earlier: [],
       delta: { metrics: { "event:batches_lost": 1 } },

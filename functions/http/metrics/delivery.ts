@@ -6,17 +6,17 @@
  * 1. Each count belongs to one batch with one sequence number. Every delivery contains all batches that are not yet
  *    confirmed as stored, and the hub ignores duplicates. A delivery may therefore be lost or arrive twice, and a
  *    restarted hub misses nothing.
- * 2. A batch that is still unconfirmed after `BATCH_KEPT_MS` is dropped and counted as lost, because by then the hub
+ * 2. A batch that is still unconfirmed after `BATCH_RETENTION_MS` is dropped and counted as lost, because by then the hub
  *    may have forgotten which sequence numbers it has seen. Counts may be lost, but never doubled.
  */
-import type { Batch, Counted } from "../../../shared/protocols/metrics/totals.ts";
+import type { Batch, CounterBatch } from "../../../shared/protocols/metrics/totals.ts";
 import type { MetricsRegistry } from "./registry.ts";
 
 /**
  * How long an unconfirmed batch is resent. This is well below the time for which the hub remembers sequence numbers
  * (`SOURCE_KEPT_MS`).
  */
-export const BATCH_KEPT_MS = 10 * 60_000;
+export const BATCH_RETENTION_MS = 10 * 60_000;
 
 /**
  * The maximum number of unconfirmed batches. At this limit the hub is required to store them, and new counts wait in
@@ -37,33 +37,33 @@ export interface Delivery {
 
 export function delivery(source: string, registry: MetricsRegistry): Delivery {
   let sequence = 0;
-  let unstored: { readonly batch: Counted; readonly sinceMs: number }[] = [];
+  let pendingBatches: { readonly batch: CounterBatch; readonly sinceMs: number }[] = [];
   let isFull = false;
   return {
     next(nowMs) {
-      const retained = unstored.filter(({ sinceMs }) => nowMs - sinceMs < BATCH_KEPT_MS);
-      const lost = unstored.length - retained.length;
-      if (lost > 0) registry.countEvent(METRICS_SUBJECT, "batches_lost", lost);
-      unstored = retained;
-      isFull = unstored.length >= BATCHES_MAX;
+      const retained = pendingBatches.filter(({ sinceMs }) => nowMs - sinceMs < BATCH_RETENTION_MS);
+      const lostCount = pendingBatches.length - retained.length;
+      if (lostCount > 0) registry.countEvent(METRICS_SUBJECT, "batches_lost", lostCount);
+      pendingBatches = retained;
+      isFull = pendingBatches.length >= BATCHES_MAX;
       const delta = isFull ? null : registry.drain();
       const signs = isFull ? [] : registry.drainSigns();
       if (delta !== null || signs.length > 0) {
         sequence += 1;
         const batch = { sequence, delta: delta ?? {}, ...(signs.length > 0 ? { signs } : {}) };
-        unstored.push({ batch, sinceMs: nowMs });
+        pendingBatches.push({ batch, sinceMs: nowMs });
       }
-      const batches = unstored.map(({ batch }) => batch);
+      const batches = pendingBatches.map(({ batch }) => batch);
       const last = batches.pop();
       if (last === undefined) return null;
-      return { source, ...last, earlier: batches, canWait: unstored.length < BATCHES_MAX };
+      return { source, ...last, earlier: batches, canWait: pendingBatches.length < BATCHES_MAX };
     },
-    stored(upTo) {
-      unstored = unstored.filter(({ batch }) => batch.sequence > upTo);
+    stored(lastStoredSequence) {
+      pendingBatches = pendingBatches.filter(({ batch }) => batch.sequence > lastStoredSequence);
     },
     get isAllStored() {
       // If the last delivery was full, more counts may be waiting in the registry.
-      return unstored.length === 0 && !isFull;
+      return pendingBatches.length === 0 && !isFull;
     },
   };
 }

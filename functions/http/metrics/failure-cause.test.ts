@@ -2,7 +2,7 @@ import { describe, it } from "vitest";
 import {
   type Dependency,
   SQLITE_FULL,
-  SUBREQUESTS,
+  SUBREQUEST_LIMIT_CODE,
   UpstreamError,
 } from "../../../shared/kernel/errors.ts";
 import { classifyFailure } from "./failure-cause.ts";
@@ -24,7 +24,7 @@ describe("the cause of a failure", () => {
       1,
       "durable_object_full",
     ],
-    [503, "redis_unavailable", of("redis", SUBREQUESTS), 1, "redis_unavailable"],
+    [503, "redis_unavailable", of("redis", SUBREQUEST_LIMIT_CODE), 1, "redis_unavailable"],
     [503, "too_few_replicas", of("redis", "TOO_FEW_REPLICAS"), 1, "too_few_replicas"],
     [503, "postgres_unavailable", of("postgres", "QUOTA"), 1, "postgres_refused"],
     [504, "deadline", of("postgres", ""), 1_900, "postgres_unavailable"],

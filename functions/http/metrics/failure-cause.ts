@@ -5,7 +5,7 @@ import { STORE_LIMITS } from "../problems/store-limits.ts";
 /** A 504 that comes sooner than this is attributed to the caller's short deadline. */
 const SHORT_DEADLINE_MS = 500;
 
-const FULL: ReadonlySet<string | null> = new Set(["OOM", "53100", SQLITE_FULL]);
+const STORAGE_FULL_CODES: ReadonlySet<string | null> = new Set(["OOM", "53100", SQLITE_FULL]);
 
 interface FailedCall {
   readonly status: number;
@@ -22,9 +22,9 @@ export function classifyFailure(
   if (status === 504 && durationMs < SHORT_DEADLINE_MS) return null;
   if (!(error instanceof UpstreamError)) return code ?? "internal";
   const store = error.dependency.replace("-", "_");
-  if (FULL.has(error.storeCode)) return `${store}_full`;
+  if (STORAGE_FULL_CODES.has(error.storeCode)) return `${store}_full`;
   // Only a limit that rejects all requests has a `retryAfterMs`.
-  const isClosed = STORE_LIMITS.get(error.storeCode)?.retryAfterMs !== undefined;
-  if (isClosed) return `${store}_refused`;
+  const rejectsAllRequests = STORE_LIMITS.get(error.storeCode)?.retryAfterMs !== undefined;
+  if (rejectsAllRequests) return `${store}_refused`;
   return code === "deadline" || code === null ? `${store}_unavailable` : code;
 }

@@ -1,11 +1,11 @@
 /**
  * @module
- * Schedules the delivery of an isolate's counts to the hub: at most once every `FLUSH_EVERY_MS`, after a response has
+ * Schedules the delivery of an isolate's counts to the hub: at most once every `FLUSH_INTERVAL_MS`, after a response has
  * been sent.
  *
  * The first request that counts something schedules a flush in its own `waitUntil`, and later requests do nothing until
  * that flush runs. The hub may hold the counts in memory while traffic continues. If no request follows for
- * `FLUSH_EVERY_MS`, a final flush makes the hub store them, before it is evicted after 10 s without a call.
+ * `FLUSH_INTERVAL_MS`, a final flush makes the hub store them, before it is evicted after 10 s without a call.
  */
 
 import { exponentialDelayMs } from "../../../shared/kernel/backoff.ts";
@@ -17,16 +17,16 @@ import type { Delivery } from "./delivery.ts";
  * The interval between flushes. It must be well below the 10 s after which an idle hub is evicted, so that the final
  * flush arrives in time.
  */
-const FLUSH_EVERY_MS = 5_000;
+const FLUSH_INTERVAL_MS = 5_000;
 
 /** The maximum backoff after failures. The platform cancels background work 30 s after the response. */
-const FLUSH_EVERY_MS_MAX = 15_000;
+const FLUSH_INTERVAL_MS_MAX = 15_000;
 
 /**
  * A scheduled flush never runs if the platform cancels its request. Once a flush is overdue by this long, another can
  * be scheduled.
  */
-const PLAN_KEPT_MS = 5_000;
+const OVERDUE_GRACE_MS = 5_000;
 
 /** The part of the hub that a flush needs. */
 export interface BatchSink {
@@ -53,8 +53,8 @@ export interface FlushParts {
 }
 
 export function metricsFlush({ delivery, sink, clock, sleep }: FlushParts): MetricsFlush {
-  let plannedUntilMs = 0;
-  let plans = 0;
+  let scheduledUntilMs = 0;
+  let latestScheduleId = 0;
   let failures = 0;
 
   const send = async (isLast: boolean) => {
@@ -64,7 +64,7 @@ export function metricsFlush({ delivery, sink, clock, sleep }: FlushParts): Metr
     delivery.stored(stored ?? batch.sequence);
   };
 
-  const attempt = async (isLast: boolean) => {
+  const trySend = async (isLast: boolean) => {
     try {
       await send(isLast);
       failures = 0;
@@ -73,27 +73,27 @@ export function metricsFlush({ delivery, sink, clock, sleep }: FlushParts): Metr
     }
   };
 
-  const later = async (delayMs: number, plan: number) => {
+  const flushAfterDelay = async (delayMs: number, scheduleId: number) => {
     await sleep(delayMs);
-    plannedUntilMs = 0;
-    await attempt(false);
+    scheduledUntilMs = 0;
+    await trySend(false);
     if (delivery.isAllStored) return;
-    await sleep(FLUSH_EVERY_MS);
-    if (plans === plan) await attempt(true);
+    await sleep(FLUSH_INTERVAL_MS);
+    if (latestScheduleId === scheduleId) await trySend(true);
   };
 
   return {
     now: () => send(false),
     plan(waitUntil) {
       const nowMs = clock();
-      if (nowMs < plannedUntilMs) return;
+      if (nowMs < scheduledUntilMs) return;
       const delayMs = exponentialDelayMs(failures, {
-        firstMs: FLUSH_EVERY_MS,
-        maxMs: FLUSH_EVERY_MS_MAX,
+        firstMs: FLUSH_INTERVAL_MS,
+        maxMs: FLUSH_INTERVAL_MS_MAX,
       });
-      plannedUntilMs = nowMs + delayMs + PLAN_KEPT_MS;
-      plans += 1;
-      waitUntil(later(delayMs, plans));
+      scheduledUntilMs = nowMs + delayMs + OVERDUE_GRACE_MS;
+      latestScheduleId += 1;
+      waitUntil(flushAfterDelay(delayMs, latestScheduleId));
     },
   };
 }

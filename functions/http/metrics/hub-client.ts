@@ -18,7 +18,7 @@ const METRICS_HUB = objectBinding<MetricsHubStub>("METRICS_HUB");
 /**
  * The hub is the only Durable Object that requires a binding, so that a deployment can turn metrics off by omitting it.
  */
-export const NO_HUB =
+export const HUB_NOT_BOUND_MESSAGE =
   "METRICS_HUB is not bound. Export and declare the class MetricsHub, and bind it in wrangler.toml.";
 
 /**
@@ -31,7 +31,7 @@ export function findMetricsHub(objects: ObjectLookup): (() => MetricsHubStub) | 
 }
 
 /** Timeout of one call to the hub. */
-const HUB_CALL_MS = 1_000;
+const HUB_TIMEOUT_MS = 1_000;
 
 /**
  * Reads the all-time totals, including this isolate's latest counts.
@@ -42,9 +42,9 @@ export async function metricsTotals(
   { metricsHub, flush }: Pick<Isolate, "metricsHub" | "flush">,
   { traffic, attempts: { deadline } }: Stores,
 ): Promise<Totals> {
-  if (metricsHub === null || flush === null) throw new NotConfigured(NO_HUB);
+  if (metricsHub === null || flush === null) throw new NotConfigured(HUB_NOT_BOUND_MESSAGE);
   const scope = { traffic, deadline, after };
-  const options = { timeoutMs: HUB_CALL_MS, outcome: "not_applied" } as const;
+  const options = { timeoutMs: HUB_TIMEOUT_MS, outcome: "not_applied" } as const;
   await callObject(scope, options, () => flush.now());
   return await callObject(scope, options, () => metricsHub().read());
 }

@@ -3,7 +3,7 @@ import { env } from "cloudflare:workers";
 import { describe, inject, it, vi } from "vitest";
 import {
   COUNTERS_MAX,
-  OTHER,
+  OVERFLOW_LABEL,
   SUBJECTS_MAX,
   type Totals,
 } from "../../../shared/protocols/metrics/totals.ts";
@@ -241,6 +241,6 @@ describe("the metrics hub", () => {
     await evictDurableObject(full);
     const totals: Totals = await full.read();
     expect(Object.keys(totals).length).toBe(SUBJECTS_MAX + 1);
-    expect(totals[OTHER]?.[`code:${"x".repeat(60)}0`]).toBe(20_000_000);
+    expect(totals[OVERFLOW_LABEL]?.[`code:${"x".repeat(60)}0`]).toBe(20_000_000);
   });
 });

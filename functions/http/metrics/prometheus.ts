@@ -4,7 +4,7 @@
  * line by line.
  */
 import { PATTERNS } from "../../../shared/patterns.ts";
-import { FAILURE, type Gauge } from "../../../shared/protocols/metrics/health-signals.ts";
+import { FAILURE_COUNTER, type Gauge } from "../../../shared/protocols/metrics/health-signals.ts";
 import type { Counters, Totals } from "../../../shared/protocols/metrics/totals.ts";
 import { LATENCY_BOUNDS_S } from "./registry.ts";
 
@@ -63,9 +63,9 @@ const COUNTERS: readonly Family[] = [
   },
 ];
 
-const DURATION = "edge_kv_request_duration_seconds";
+const DURATION_METRIC = "edge_kv_request_duration_seconds";
 
-const FAILURES = "edge_kv_failures_total";
+const FAILURES_METRIC = "edge_kv_failures_total";
 
 /**
  * Gauge names without the `edge_kv_` prefix, and their help texts. All values except `alarm` can be up to 5 minutes
@@ -89,16 +89,19 @@ export type GaugeName = keyof typeof GAUGES;
 /** Renders the gauges of `/metrics` and each pattern's failure count. */
 export function healthText(totals: Totals, gauges: readonly Gauge[]): string {
   const lines = [
-    `# HELP ${FAILURES} Requests that failed on the service's side.`,
-    `# TYPE ${FAILURES} counter`,
+    `# HELP ${FAILURES_METRIC} Requests that failed on the service's side.`,
+    `# TYPE ${FAILURES_METRIC} counter`,
     // Include patterns with no failures, because Prometheus sees no increase in the first sample of a series.
-    ...PATTERNS.map(({ id }) => `${FAILURES}{pattern="${id}"} ${countFailures(totals, id)}`),
+    ...PATTERNS.map(({ id }) => `${FAILURES_METRIC}{pattern="${id}"} ${countFailures(totals, id)}`),
     ...Object.entries(GAUGES).flatMap(([family, help]) => [
       `# HELP edge_kv_${family} ${help}`,
       `# TYPE edge_kv_${family} gauge`,
       ...gauges
         .filter(([name]) => name === family)
-        .map(([name, labels, value]) => `edge_kv_${name}${braces(Object.entries(labels))} ${value}`)
+        .map(
+          ([name, labels, value]) =>
+            `edge_kv_${name}${formatLabels(Object.entries(labels))} ${value}`,
+        )
         .sort(),
     ]),
   ];
@@ -107,8 +110,13 @@ export function healthText(totals: Totals, gauges: readonly Gauge[]): string {
 
 function countFailures(totals: Totals, pattern: string): number {
   return Object.entries(totals)
-    .flatMap(([subject, all]) => (subject.split(".")[0] === pattern ? Object.entries(all) : []))
-    .reduce((sum, [name, count]) => (name.startsWith(`${FAILURE}:`) ? sum + count : sum), 0);
+    .flatMap(([subject, subjectCounters]) =>
+      subject.split(".")[0] === pattern ? Object.entries(subjectCounters) : [],
+    )
+    .reduce(
+      (sum, [name, count]) => (name.startsWith(`${FAILURE_COUNTER}:`) ? sum + count : sum),
+      0,
+    );
 }
 
 /** Renders the counters and the latency histogram of `/metrics`. */
@@ -120,8 +128,8 @@ export function prometheusText(totals: Totals): string {
     ...subjects.flatMap(([subject, counters]) => samples(family, subject, counters)),
   ]);
   lines.push(
-    `# HELP ${DURATION} Time from a request's arrival to its response.`,
-    `# TYPE ${DURATION} histogram`,
+    `# HELP ${DURATION_METRIC} Time from a request's arrival to its response.`,
+    `# TYPE ${DURATION_METRIC} histogram`,
     ...subjects.flatMap(([subject, counters]) => histogram(subject, counters)),
   );
   return `${lines.join("\n")}\n`;
@@ -134,7 +142,7 @@ function samples({ name, kind, label }: Family, subject: string, counters: Count
     .map((counter) => {
       const labels = toLabels(subject);
       if (label !== undefined) labels.push([label, counter.slice(kind.length + 1)]);
-      return `${name}${braces(labels)} ${counters[counter]}`;
+      return `${name}${formatLabels(labels)} ${counters[counter]}`;
     });
 }
 
@@ -143,20 +151,20 @@ function histogram(subject: string, counters: Counters): string[] {
   const bounds = Object.keys(counters).filter((counter) => counter.startsWith("le:"));
   if (bounds.length === 0) return [];
   const labels = toLabels(subject);
-  const stored = bounds.map((counter) => Number(counter.slice(3))).filter(Number.isFinite);
-  const finite = [...new Set([...LATENCY_BOUNDS_S, ...stored])].sort((a, b) => a - b);
+  const storedBounds = bounds.map((counter) => Number(counter.slice(3))).filter(Number.isFinite);
+  const finiteBounds = [...new Set([...LATENCY_BOUNDS_S, ...storedBounds])].sort((a, b) => a - b);
   let count = 0;
-  const buckets = finite.map((bound) => {
+  const buckets = finiteBounds.map((bound) => {
     count += counters[`le:${bound}`] ?? 0;
-    return `${DURATION}_bucket${braces([...labels, ["le", String(bound)]])} ${count}`;
+    return `${DURATION_METRIC}_bucket${formatLabels([...labels, ["le", String(bound)]])} ${count}`;
   });
   count += counters["le:+Inf"] ?? 0;
   const { durationMs = 0 }: { readonly durationMs?: number } = counters;
   return [
     ...buckets,
-    `${DURATION}_bucket${braces([...labels, ["le", "+Inf"]])} ${count}`,
-    `${DURATION}_sum${braces(labels)} ${durationMs / 1000}`,
-    `${DURATION}_count${braces(labels)} ${count}`,
+    `${DURATION_METRIC}_bucket${formatLabels([...labels, ["le", "+Inf"]])} ${count}`,
+    `${DURATION_METRIC}_sum${formatLabels(labels)} ${durationMs / 1000}`,
+    `${DURATION_METRIC}_count${formatLabels(labels)} ${count}`,
   ];
 }
 
@@ -175,11 +183,11 @@ function toLabels(subject: string): Label[] {
   ];
 }
 
-function braces(labels: readonly Label[]): string {
+function formatLabels(labels: readonly Label[]): string {
   if (labels.length === 0) return "";
-  return `{${labels.map(([name, value]) => `${name}="${escaped(value)}"`).join(",")}}`;
+  return `{${labels.map(([name, value]) => `${name}="${escapeLabelValue(value)}"`).join(",")}}`;
 }
 
-function escaped(value: string): string {
+function escapeLabelValue(value: string): string {
   return value.replace(/\\/g, "\\\\").replace(/"/g, '\\"').replace(/\n/g, "\\n");
 }

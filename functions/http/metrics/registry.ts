@@ -8,11 +8,14 @@
  * 2. Names come only from declarations and constants. Their number is capped anyway.
  */
 
-import { FAILURE, type HealthSignal } from "../../../shared/protocols/metrics/health-signals.ts";
+import {
+  FAILURE_COUNTER,
+  type HealthSignal,
+} from "../../../shared/protocols/metrics/health-signals.ts";
 import {
   addCounters,
   type Counters,
-  OTHER,
+  OVERFLOW_LABEL,
   SUBJECTS_MAX,
   type Totals,
 } from "../../../shared/protocols/metrics/totals.ts";
@@ -72,9 +75,9 @@ export function metricsRegistry(): MetricsRegistry {
   const signs = new Map<string, HealthSignal>();
 
   const getTally = (subject: string): Tally => {
-    const known = tallies.get(subject);
-    if (known !== undefined) return known;
-    const name = tallies.size < SUBJECTS_MAX ? subject : OTHER;
+    const existing = tallies.get(subject);
+    if (existing !== undefined) return existing;
+    const name = tallies.size < SUBJECTS_MAX ? subject : OVERFLOW_LABEL;
     const tally = tallies.get(name) ?? emptyTally();
     tallies.set(name, tally);
     return tally;
@@ -100,20 +103,20 @@ export function metricsRegistry(): MetricsRegistry {
       increment(getTally(subject).others, `event:${event}`, times);
     },
     countFailure(operation, cause) {
-      increment(getTally(operation).others, `${FAILURE}:${cause}`, 1);
+      increment(getTally(operation).others, `${FAILURE_COUNTER}:${cause}`, 1);
     },
     note(sign) {
       const name = `${sign.kind} ${sign.of} ${"group" in sign ? sign.group : ""}`;
-      const known = signs.get(name);
+      const existing = signs.get(name);
       signs.delete(name);
       if (signs.size >= SIGNALS_MAX) return;
-      const wasBusy = known?.kind === "read" && known.isBusy;
+      const wasBusy = existing?.kind === "read" && existing.isBusy;
       signs.set(name, wasBusy && sign.kind === "read" ? { ...sign, isBusy: true } : sign);
     },
     drainSigns() {
-      const noted = [...signs.values()];
+      const drained = [...signs.values()];
       signs.clear();
-      return noted;
+      return drained;
     },
     drain() {
       if (tallies.size === 0) return null;

@@ -104,8 +104,8 @@ export function openApiDocument(endpoints: readonly MountedEndpoint[]): OpenApiD
 }
 
 function buildTags(endpoints: readonly MountedEndpoint[]) {
-  const used = new Set(endpoints.map(({ spec }) => findTag(spec)));
-  const patterns = PATTERNS.filter(({ id }) => used.has(id));
+  const usedTags = new Set(endpoints.map(({ spec }) => findTag(spec)));
+  const patterns = PATTERNS.filter(({ id }) => usedTags.has(id));
   return [
     ...patterns.map(({ id, promise }) => ({ name: id, description: promise })),
     { name: SERVICE_TAG, description: "Health, metrics, backups and this document" },
@@ -120,9 +120,9 @@ function findTag({ operation }: EndpointSpec): string {
 function buildSecurity({ scope, credential, guest }: EndpointSpec): Record<string, string[]>[] {
   if (credential !== undefined) return [{ [credential.scheme]: [] }];
   if (scope === null) return [];
-  const enough = SINGLE_TENANT_EQUIVALENTS.get(scope);
+  const singleTenantScope = SINGLE_TENANT_EQUIVALENTS.get(scope);
   return [
-    ...(enough === undefined ? [] : [{ apiKey: [enough] }]),
+    ...(singleTenantScope === undefined ? [] : [{ apiKey: [singleTenantScope] }]),
     { apiKey: [scope] },
     ...(guest === undefined ? [] : [{ [guest.scheme]: [] }]),
   ];
@@ -163,14 +163,17 @@ function buildParameters({ params, query, headers = [] }: EndpointSpec): Paramet
   ];
 }
 
-function buildFieldParameters(place: "path" | "query", schema: z.ZodType | undefined): Parameter[] {
+function buildFieldParameters(
+  location: "path" | "query",
+  schema: z.ZodType | undefined,
+): Parameter[] {
   if (!(schema instanceof z.ZodObject)) return [];
   const { properties = {}, required = [] } = toJsonSchema(schema, "input");
   return Object.entries(properties).map(([name, field]) => {
     const { description } = schema.shape[name];
     const [example] = field.examples ?? [];
     return {
-      in: place,
+      in: location,
       name,
       schema: field,
       ...(required.includes(name) ? { required: true as const } : {}),

@@ -50,7 +50,7 @@ export const COMMON_HEADERS = headerObjects({
   "Retry-After": "Whole seconds, at least 1",
 });
 
-const EVERY_RESPONSE = headerRefs(
+const COMMON_HEADER_REFS = headerRefs(
   "Kv-Request-Id",
   "Kv-Cost",
   "Kv-Object-Trips",
@@ -96,7 +96,7 @@ function declaredResponse({
 }: ReplySpec): ResponseObject {
   return {
     description,
-    headers: { ...EVERY_RESPONSE, ...headerObjects(headers ?? {}) },
+    headers: { ...COMMON_HEADER_REFS, ...headerObjects(headers ?? {}) },
     ...(schema === undefined
       ? {}
       : {
@@ -113,12 +113,13 @@ function declaredResponse({
  */
 export function problemCodes(spec: EndpointSpec): ReadonlyMap<number, ReadonlySet<string>> {
   const codes = new Map<number, Set<string>>();
-  const add = (status: number, ...more: readonly string[]) => {
-    const known = codes.get(status) ?? new Set();
-    for (const code of more) known.add(code);
-    codes.set(status, known);
+  const add = (status: number, ...newCodes: readonly string[]) => {
+    const statusCodes = codes.get(status) ?? new Set();
+    for (const code of newCodes) statusCodes.add(code);
+    codes.set(status, statusCodes);
   };
-  for (const [status, own] of Object.entries(spec.problems ?? {})) add(Number(status), ...own);
+  for (const [status, declaredCodes] of Object.entries(spec.problems ?? {}))
+    add(Number(status), ...declaredCodes);
   add(400, "bad_query", "bad_header");
   if (spec.params !== undefined || spec.body !== undefined) add(400, "bad_name");
   if (hasKey(spec)) add(400, "bad_key");
@@ -159,7 +160,7 @@ function withProblem(
   return {
     description: reply?.description ?? STATUS_TEXT[status] ?? "Problem",
     headers: {
-      ...EVERY_RESPONSE,
+      ...COMMON_HEADER_REFS,
       ...(WITH_RETRY_AFTER.has(status) ? headerRefs("Retry-After") : {}),
       ...reply?.headers,
     },

@@ -3,7 +3,7 @@ import { utf8ToBytes } from "@noble/hashes/utils.js";
 import type { RouterRoute } from "hono/types";
 import * as z from "zod";
 import { endpoint } from "../endpoint.ts";
-import { jsonText, typed } from "../reply.ts";
+import { contentReply, jsonText } from "../reply.ts";
 import { DOCS_STYLE } from "./docs-page.ts";
 import { renderDocs, renderOpenApi } from "./reference.ts";
 
@@ -41,7 +41,7 @@ export function openApiRoutes(routes: () => readonly RouterRoute[]) {
     }),
     endpoint("GET /docs", DOCS, () => {
       page ??= renderDocs(routes());
-      return typed(page, "text/html; charset=utf-8", {
+      return contentReply(page, "text/html; charset=utf-8", {
         "Cache-Control": CACHE_CONTROL,
         "Content-Security-Policy": contentSecurityPolicy(),
         "Referrer-Policy": "no-referrer",

@@ -11,7 +11,7 @@ import { RETRY_TIME_MIN_MS } from "../../../shared/kernel/attempts.ts";
 import { UpstreamError } from "../../../shared/kernel/errors.ts";
 import type { Deps } from "../../runtime/deps.ts";
 import type { Call, IncomingCall } from "../endpoint.ts";
-import { type Authentication, credentialFault } from "../request/auth.ts";
+import { type Authentication, explainMalformedAuthorization } from "../request/auth.ts";
 import { ACCEPT_ENCODING, BrokenEncoding } from "../request/content-encoding.ts";
 import { Overloaded } from "../request/overloaded.ts";
 import { NotConfigured } from "./not-configured.ts";
@@ -90,7 +90,7 @@ export function unauthorized(
 ): ErrorReply {
   const detail = {
     missing: "Send an API key: `Authorization: Bearer <key>`.",
-    malformed: `The Authorization header must be \`Bearer <key>\`. ${credentialFault(authorization)}`,
+    malformed: `The Authorization header must be \`Bearer <key>\`. ${explainMalformedAuthorization(authorization)}`,
     unknown:
       "This API key is not valid for this deployment. Check the URL and the key; the local stack prints both when it starts.",
     stranger: "You are not authenticated. Sign in first.",
@@ -107,15 +107,15 @@ export function unauthorized(
 
 export function missingScope(scope: Scope, { isByKey }: Pick<IncomingCall, "isByKey">): ErrorReply {
   const isMounted = !isByKey;
-  const toDo = isMounted
+  const remedy = isMounted
     ? "To grant it, return it in the scopes from the `caller` option of the app that mounts these routes."
     : "Add it to your key's entry in API_KEYS, or use another key.";
   const needed = isMounted ? "the scope" : "an API key with the scope";
-  const enough = SINGLE_TENANT_EQUIVALENTS.get(scope);
-  const why =
-    enough &&
-    `The call affects all tenants, so "${enough}" is enough only while there is a single tenant. `;
-  const detail = `This call needs ${needed} "${scope}". ${why ?? ""}${toDo}`;
+  const singleTenantScope = SINGLE_TENANT_EQUIVALENTS.get(scope);
+  const explanation =
+    singleTenantScope &&
+    `The call affects all tenants, so "${singleTenantScope}" is enough only while there is a single tenant. `;
+  const detail = `This call needs ${needed} "${scope}". ${explanation ?? ""}${remedy}`;
   return new ErrorReply({ status: 403, code: "missing_scope", title: "Missing scope", detail });
 }
 
@@ -123,14 +123,18 @@ export function missingScope(scope: Scope, { isByKey }: Pick<IncomingCall, "isBy
  * Rejects an API key that is limited to certain patterns. The message does not suggest adding the scope, because the
  * key may be public.
  */
-export function limitedKey(held: readonly string[], scope: Scope, operation: string): ErrorReply {
-  const ofPattern = `${operation.split(".", 1)[0]}:${scope}`;
-  const needed = isKeyScope(ofPattern) ? `"${scope}" or "${ofPattern}"` : `"${scope}"`;
-  const detail = `This call needs an API key with the scope ${needed}. This key is limited to ${held.join(", ")}: use another one.`;
+export function limitedKeyProblem(
+  grantedScopes: readonly string[],
+  scope: Scope,
+  operation: string,
+): ErrorReply {
+  const patternScope = `${operation.split(".", 1)[0]}:${scope}`;
+  const needed = isKeyScope(patternScope) ? `"${scope}" or "${patternScope}"` : `"${scope}"`;
+  const detail = `This call needs an API key with the scope ${needed}. This key is limited to ${grantedScopes.join(", ")}: use another one.`;
   return new ErrorReply({ status: 403, code: "missing_scope", title: "Missing scope", detail });
 }
 
-export function otherTenant(): ErrorReply {
+export function tenantSwitchDenied(): ErrorReply {
   const detail = 'Kv-Tenant needs an API key whose entry in API_KEYS lists the scope "operator".';
   return new ErrorReply({ status: 403, code: "missing_scope", title: "Missing scope", detail });
 }
@@ -155,11 +159,11 @@ export function methodNotAllowed(allowed: readonly string[]): ErrorReply {
 /** @param version the stored version, or null if the resource does not exist */
 export function preconditionFailed(
   call: Pick<Call, "header">,
-  thing: "item" | "key" | "session",
+  resource: "item" | "key" | "session",
   version: string | null,
   members: Problem["members"] = {},
 ): ErrorReply {
-  const present =
+  const conflict =
     call.header("If-None-Match") === "*" ? "already exists" : "has a different version";
   return new ErrorReply({
     status: 412,
@@ -167,8 +171,8 @@ export function preconditionFailed(
     title: "Precondition failed",
     detail:
       version === null
-        ? `The ${thing} does not exist, so the precondition cannot be met. Create it first, or drop the condition.`
-        : `The ${thing} ${present}. The ETag header has its current version: read it again, and retry if your change still applies.`,
+        ? `The ${resource} does not exist, so the precondition cannot be met. Create it first, or drop the condition.`
+        : `The ${resource} ${conflict}. The ETag header has its current version: read it again, and retry if your change still applies.`,
     headers: version === null ? {} : { ETag: `"${version}"` },
     members,
   });

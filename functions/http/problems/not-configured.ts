@@ -1,5 +1,5 @@
 import { toClassName } from "../../../shared/config/exported-objects.ts";
-import type { SettingFault } from "../../../shared/config/read-binding.ts";
+import type { SettingError } from "../../../shared/config/read-binding.ts";
 import { BrandedError } from "../../../shared/kernel/isolate-wide.ts";
 import { type Problem, problemParts } from "./problem-reply.ts";
 
@@ -20,7 +20,7 @@ export class NotConfigured extends BrandedError {
    * @param fault the faulty setting, or the complete message
    * @param alternative another way to fix it, as a sentence
    */
-  constructor(fault: SettingFault | string, alternative?: string) {
+  constructor(fault: SettingError | string, alternative?: string) {
     const message = typeof fault === "string" ? fault : withRemedy(fault);
     super(alternative === undefined ? message : `${message} ${alternative}`);
     this.#missingSetting = typeof fault !== "string" && fault.kind === "unset" ? fault.name : null;
@@ -54,23 +54,23 @@ const DEV_OPTIONS: Readonly<Record<string, string>> = {
 };
 
 /** Adds instructions for an unset setting. The message for a malformed setting already states the rule. */
-function withRemedy({ kind, name, sentence }: SettingFault): string {
+function withRemedy({ kind, name, sentence }: SettingError): string {
   if (kind === "malformed") return sentence;
   const option = DEV_OPTIONS[name];
-  const locally =
+  const localAdvice =
     option === undefined
       ? "and for `wrangler dev` in .dev.vars."
       : `or for local development run \`npx edge-kv-patterns dev${option}\`, which provides it.`;
-  return `${sentence} Set it with \`npx wrangler secret put ${name}\`, ${locally}`;
+  return `${sentence} Set it with \`npx wrangler secret put ${name}\`, ${localAdvice}`;
 }
 
 /** The message for a Durable Object class that the Worker does not have. */
 export function notBoundMessage(binding: string): string {
-  const object = toClassName(binding);
-  return `${binding} is not bound. Export ${object} from the Worker, and add to wrangler.toml (compatibility_date 2025-11-17 or later):
-[exports.${object}]
+  const className = toClassName(binding);
+  return `${binding} is not bound. Export ${className} from the Worker, and add to wrangler.toml (compatibility_date 2025-11-17 or later):
+[exports.${className}]
 type = "durable-object"
 storage = "sqlite"
-If the file has [[migrations]], add one with new_sqlite_classes = ["${object}"] instead.
+If the file has [[migrations]], add one with new_sqlite_classes = ["${className}"] instead.
 On Node 20, wrangler is too old for this: npm install -D node@24 wrangler@latest`;
 }

@@ -8,7 +8,7 @@ import { isInstanceOf } from "../../../shared/kernel/isolate-wide.ts";
 import type { Deps } from "../../runtime/deps.ts";
 import { rejectedTokens } from "../../runtime/rejected-tokens.ts";
 import type { Problem } from "./problem-reply.ts";
-import { USED_UP, WRONG_TOKEN } from "./store-limits.ts";
+import { REDIS_QUOTA_EXHAUSTED, WRONG_TOKEN } from "./store-limits.ts";
 
 /** An error reply. It is a class so that `instanceof` can distinguish it from any successful result. */
 export class ErrorReply {
@@ -57,14 +57,14 @@ export function completeProblem({ problem }: ErrorReply, call: RejectedCall): Er
   });
 }
 
-const CONFLICTS: ReadonlySet<number> = new Set([409, 412, 421, 423]);
+const CONFLICT_STATUSES: ReadonlySet<number> = new Set([409, 412, 421, 423]);
 
 function defaultOutcome({ status }: Problem): Outcome | undefined {
-  if (CONFLICTS.has(status)) return "not_applied";
+  if (CONFLICT_STATUSES.has(status)) return "not_applied";
   return status >= 500 ? "unknown" : undefined;
 }
 
-const NO_MAJORITY: ReadonlySet<string> = new Set([
+const NO_MAJORITY_CODES: ReadonlySet<string> = new Set([
   "no_leader",
   "too_few_replicas",
   "too_few_nodes",
@@ -78,19 +78,19 @@ function explainOutage(
   { deps }: RejectedCall,
   { status, code, detail }: Problem,
 ): Partial<Problem> {
-  if (status !== 503 || detail === USED_UP.detail) return {};
+  if (status !== 503 || detail === REDIS_QUOTA_EXHAUSTED.detail) return {};
   const { nodes, isFatal } = rejectedTokens(deps.isolate);
-  if (NO_MAJORITY.has(code) && nodes.length > 0) {
+  if (NO_MAJORITY_CODES.has(code) && nodes.length > 0) {
     const reason = `${WRONG_TOKEN.detail} Affected nodes: ${nodes.join(", ")}.`;
     return isFatal ? { ...WRONG_TOKEN, detail: reason } : { detail: `${detail} ${reason}` };
   }
   const databases = [...deps.isolate.redisByName.values()];
   if (!databases.some((database) => database.isUsedUp())) return {};
-  return { detail: `${detail} ${USED_UP.detail}` };
+  return { detail: `${detail} ${REDIS_QUOTA_EXHAUSTED.detail}` };
 }
 
 /** The not-found codes of resources whose names are scoped to a tenant. */
-const TENANT_SCOPED: ReadonlySet<string> = new Set([
+const TENANT_SCOPED_CODES: ReadonlySet<string> = new Set([
   "no_such_board",
   "no_such_group",
   "no_such_policy",
@@ -106,7 +106,7 @@ function addTenantHint(
   { deps, principal }: RejectedCall,
   { code, detail }: Problem,
 ): Partial<Problem> {
-  if (principal === undefined || !TENANT_SCOPED.has(code)) return {};
+  if (principal === undefined || !TENANT_SCOPED_CODES.has(code)) return {};
   const { instance } = deps.config;
   const { tenant } = principal;
   return { detail: `${detail} This is the tenant "${tenant}" of INSTANCE "${instance}".` };

@@ -2,30 +2,34 @@
  * @module
  * Error details for a database that rejects all requests until someone changes its plan, its settings or a secret.
  */
-import { SQLITE_FULL, SUBREQUESTS } from "../../../shared/kernel/errors.ts";
+import { SQLITE_FULL, SUBREQUEST_LIMIT_CODE } from "../../../shared/kernel/errors.ts";
 import { MAX_REQUESTS } from "../../../shared/redis/classify-error.ts";
 import type { Problem } from "./problem-reply.ts";
 
 type StoreLimit = Pick<Problem, "detail" | "retryable" | "retryAfterMs" | "members">;
 
 /** A failure that persists until an operator intervenes. */
-const closed = (detail: string): StoreLimit => ({ detail, retryable: false, retryAfterMs: 60_000 });
+const persistentFailure = (detail: string): StoreLimit => ({
+  detail,
+  retryable: false,
+  retryAfterMs: 60_000,
+});
 
 /** Unlike a wrong secret, an exhausted quota resets by itself, so clients treat it as an outage. */
 const overQuota = (detail: string): StoreLimit => ({
-  ...closed(detail),
+  ...persistentFailure(detail),
   members: { overQuota: true },
 });
 
-export const USED_UP: StoreLimit = /* @__PURE__ */ overQuota(
+export const REDIS_QUOTA_EXHAUSTED: StoreLimit = /* @__PURE__ */ overQuota(
   "The Redis database has reached the monthly limit of its plan or budget, and rejects commands until next month. Upgrade the plan in the Upstash console, or raise the budget.",
 );
 
-const WRONG_DATABASE_URL = closed(
+const WRONG_DATABASE_URL = persistentFailure(
   "Neon rejected the database name, user or password in DATABASE_URL. Copy the connection string from the Neon console, and set the secret again.",
 );
 
-export const WRONG_TOKEN: StoreLimit = /* @__PURE__ */ closed(
+export const WRONG_TOKEN: StoreLimit = /* @__PURE__ */ persistentFailure(
   "The Redis database rejected the token. Copy it from the Upstash console, and set the secret again.",
 );
 
@@ -51,16 +55,16 @@ export const STORE_LIMITS: ReadonlyMap<string | null, StoreLimit> = new Map([
     },
   ],
   [
-    SUBREQUESTS,
+    SUBREQUEST_LIMIT_CODE,
     {
       detail:
         "This request exceeded the subrequest limit of the Workers plan (50 on the Free plan). Split it into smaller requests, or upgrade to the Workers Paid plan.",
     },
   ],
-  ["DISABLED", closed("The Neon endpoint is disabled. Enable it in the Neon console.")],
+  ["DISABLED", persistentFailure("The Neon endpoint is disabled. Enable it in the Neon console.")],
   [
     "NOT_ALLOWED",
-    closed(
+    persistentFailure(
       "Neon's IP allow list blocks the Worker's address. Remove the IP allow list in the Neon console.",
     ),
   ],
@@ -70,7 +74,7 @@ export const STORE_LIMITS: ReadonlyMap<string | null, StoreLimit> = new Map([
   ["3D000", WRONG_DATABASE_URL],
   [
     "42501",
-    closed(
+    persistentFailure(
       "The user in DATABASE_URL lacks a privilege on the library's tables. Grant it, or use the connection string of the tables' owner.",
     ),
   ],
@@ -85,11 +89,11 @@ export const STORE_LIMITS: ReadonlyMap<string | null, StoreLimit> = new Map([
   ["NOAUTH", WRONG_TOKEN],
   [
     "NOPERM",
-    closed(
+    persistentFailure(
       "The Redis token lacks a permission, and may be the read-only one. Copy the read-write token from the Upstash console, and set the secret again.",
     ),
   ],
-  [MAX_REQUESTS, USED_UP],
+  [MAX_REQUESTS, REDIS_QUOTA_EXHAUSTED],
   [
     "MAX_REQUEST_SIZE",
     {
@@ -112,5 +116,5 @@ export const STORE_LIMITS: ReadonlyMap<string | null, StoreLimit> = new Map([
  * code is the same as for any unavailable store.
  */
 export function isSubrequestProblem(problem: object): boolean {
-  return "detail" in problem && problem.detail === STORE_LIMITS.get(SUBREQUESTS)?.detail;
+  return "detail" in problem && problem.detail === STORE_LIMITS.get(SUBREQUEST_LIMIT_CODE)?.detail;
 }

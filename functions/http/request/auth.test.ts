@@ -3,7 +3,7 @@ import { describe, it } from "vitest";
 import { boundedCache } from "../../../shared/kernel/bounded-cache.ts";
 import {
   authenticate,
-  credentialFault,
+  explainMalformedAuthorization,
   type Keyring,
   type Principal,
   VERIFIED_TTL_MS,
@@ -68,8 +68,8 @@ describe("authentication", () => {
       ["Bearer a b", "nothing else"],
     ] as const) {
       expect([header, authenticate(keyring(), header, 0).kind]).toEqual([header, "malformed"]);
-      expect(credentialFault(header)).toContain(advice);
-      expect(credentialFault(header)).not.toContain(KEY);
+      expect(explainMalformedAuthorization(header)).toContain(advice);
+      expect(explainMalformedAuthorization(header)).not.toContain(KEY);
     }
   });
 });

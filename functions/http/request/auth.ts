@@ -53,15 +53,15 @@ export function authenticate(
   if (header === undefined) return { kind: "missing" };
   const token = BEARER.exec(header)?.[1];
   if (token === undefined) return { kind: "malformed" };
-  const remembered = keyring.verified.get(token, nowMs);
-  if (remembered !== undefined) return { kind: "known", principal: remembered };
+  const cached = keyring.verified.get(token, nowMs);
+  if (cached !== undefined) return { kind: "known", principal: cached };
   const principal = keyring.principals.get(bytesToHex(sha256(utf8ToBytes(token))));
   if (principal === undefined) return { kind: "unknown" };
   keyring.verified.set(token, principal, nowMs);
   return { kind: "known", principal };
 }
 
-const MISTAKES: readonly (readonly [pattern: RegExp, advice: string])[] = [
+const COMMON_MISTAKES: readonly (readonly [pattern: RegExp, advice: string])[] = [
   [/^(?:bearer)?$/i, "It has no key. Was a variable empty?"],
   [/^bearer +bearer\b/i, "It has the word Bearer twice. Remove one."],
   [/^bearer +["'\u0080-\uffff]/i, "Remove the quotes around the key."],
@@ -80,7 +80,7 @@ const MISTAKES: readonly (readonly [pattern: RegExp, advice: string])[] = [
  * Explains what is wrong with a malformed `Authorization` header. It never quotes the header, which may contain the
  * key.
  */
-export function credentialFault(header: string): string {
-  const found = MISTAKES.find(([pattern]) => pattern.test(header));
-  return found?.[1] ?? "It must have one key and nothing else.";
+export function explainMalformedAuthorization(header: string): string {
+  const mistake = COMMON_MISTAKES.find(([pattern]) => pattern.test(header));
+  return mistake?.[1] ?? "It must have one key and nothing else.";
 }

@@ -21,7 +21,7 @@ const STRICT_UTF8 = new TextDecoder("utf-8", { fatal: true, ignoreBOM: false });
  * How much of an oversized body is read and discarded. A client that sends its whole body before reading then gets the
  * error response instead of a connection reset.
  */
-const DROPPED_BYTES_MAX = 16 * 1024 * 1024;
+const DRAIN_BYTES_MAX = 16 * 1024 * 1024;
 
 /** Reserves memory for a body of the given size. Returns false if the isolate has too little left. */
 export type HasRoomFor = (bodyBytes: number) => boolean;
@@ -36,11 +36,11 @@ export async function readBytes(
   bytesMax: number,
   hasRoomFor: HasRoomFor = () => true,
 ): Promise<Uint8Array<ArrayBuffer> | null> {
-  const announced = Number(request.headers.get("Content-Length") ?? Number.NaN);
-  if (announced > DROPPED_BYTES_MAX) return null;
-  if (announced <= bytesMax && !hasRoomFor(announced)) throw new Overloaded();
+  const contentLength = Number(request.headers.get("Content-Length") ?? Number.NaN);
+  if (contentLength > DRAIN_BYTES_MAX) return null;
+  if (contentLength <= bytesMax && !hasRoomFor(contentLength)) throw new Overloaded();
   const bytes =
-    announced <= bytesMax
+    contentLength <= bytesMax
       ? new Uint8Array(await request.arrayBuffer())
       : await readBounded(request, bytesMax, hasRoomFor);
   return bytes === null || bytes.byteLength > bytesMax ? null : bytes;
@@ -56,7 +56,7 @@ export async function readText(
   try {
     return { kind: "text", text: STRICT_UTF8.decode(bytes) };
   } catch {
-    return { kind: "not_utf8", fault: utf8Fault(bytes) };
+    return { kind: "not_utf8", fault: explainInvalidUtf8(bytes) };
   }
 }
 
@@ -74,23 +74,23 @@ async function readBounded(
     const { value, done } = await reader.read();
     if (done) break;
     sizeBytes += value.byteLength;
-    const isKept = sizeBytes <= bytesMax;
-    if (isKept && hasRoomFor(sizeBytes)) chunks.push(value);
-    else if (isKept || sizeBytes > DROPPED_BYTES_MAX) {
+    const isWithinLimit = sizeBytes <= bytesMax;
+    if (isWithinLimit && hasRoomFor(sizeBytes)) chunks.push(value);
+    else if (isWithinLimit || sizeBytes > DRAIN_BYTES_MAX) {
       await reader.cancel();
-      if (isKept) throw new Overloaded();
+      if (isWithinLimit) throw new Overloaded();
       return null;
     }
   }
   return sizeBytes > bytesMax ? null : concatBytes(chunks);
 }
 
-const lenient = new TextDecoder();
+const lenientDecoder = new TextDecoder();
 
 /**
  * Explains why the bytes are not valid UTF-8. The result completes the sentence "The body …", without the final period.
  */
-function utf8Fault(bytes: Uint8Array): string {
+function explainInvalidUtf8(bytes: Uint8Array): string {
   const [first, second] = bytes;
   if (first === 0x1f && second === 0x8b) {
     return "is compressed with gzip. Send the header `Content-Encoding: gzip` with it";
@@ -98,8 +98,8 @@ function utf8Fault(bytes: Uint8Array): string {
   if ((first === 0xff && second === 0xfe) || (first === 0xfe && second === 0xff)) {
     return "is in UTF-16. Save it as UTF-8";
   }
-  const before = lenient.decode(bytes).split("\ufffd", 1)[0] ?? "";
-  const lines = before.split(/\r\n?|\n/);
+  const validPrefix = lenientDecoder.decode(bytes).split("\ufffd", 1)[0] ?? "";
+  const lines = validPrefix.split(/\r\n?|\n/);
   const column = (lines.at(-1)?.length ?? 0) + 1;
   return `is not in UTF-8 at line ${lines.length}, column ${column}. Save it as UTF-8`;
 }

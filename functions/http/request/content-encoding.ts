@@ -15,12 +15,12 @@ const FORMATS: Readonly<Record<string, Format>> = {
 export const ACCEPT_ENCODING = "gzip, deflate, identity";
 
 /** The size of a full chunk from the decompressor. A shorter chunk means that no more output is ready. */
-const PIECE_BYTES = 4096;
+const OUTPUT_CHUNK_BYTES = 4096;
 /**
- * How many compressed bytes are decoded at a time. They can expand a thousandfold. This is less than `PIECE_BYTES`, so
+ * How many compressed bytes are decoded at a time. They can expand a thousandfold. This is less than `OUTPUT_CHUNK_BYTES`, so
  * that incompressible data also ends in a short chunk, and the reader does not wait for more.
  */
-const SLICE_BYTES = 4000;
+const INPUT_SLICE_BYTES = 4000;
 
 /** Thrown while reading a body that is truncated or does not match its `Content-Encoding`. */
 export class BrokenEncoding extends Error {
@@ -29,9 +29,9 @@ export class BrokenEncoding extends Error {
 
 /** Returns the request with its body decoded and without `Content-Length`, or null if the encoding is not supported. */
 export function decodedRequest(request: Request): Request | null {
-  const given = request.headers.get("Content-Encoding");
-  if (given === null) return request;
-  const encodings = given
+  const header = request.headers.get("Content-Encoding");
+  if (header === null) return request;
+  const encodings = header
     .toLowerCase()
     .split(",")
     .map((name) => name.trim())
@@ -41,7 +41,7 @@ export function decodedRequest(request: Request): Request | null {
   const format = Object.hasOwn(FORMATS, encoding) ? FORMATS[encoding] : undefined;
   if (format === undefined || encodings.length > 1) return null;
   if (request.body === null) return request;
-  const body = decoded(request.body, format);
+  const body = decompressLazily(request.body, format);
   return new Request(request.url, { method: request.method, body, duplex: "half" } as RequestInit);
 }
 
@@ -49,18 +49,21 @@ export function decodedRequest(request: Request): Request | null {
  * Decodes the next slice only after all earlier output has been read. Otherwise workerd would decode the whole body
  * ahead of the reader, and a small body can expand to gigabytes.
  */
-function decoded(body: ReadableStream<Uint8Array>, format: Format): ReadableStream<Uint8Array> {
+function decompressLazily(
+  body: ReadableStream<Uint8Array>,
+  format: Format,
+): ReadableStream<Uint8Array> {
   const { writable, readable } = new DecompressionStream(format);
   const [writer, reader, source] = [writable.getWriter(), readable.getReader(), body.getReader()];
   const slices = slicesFrom(source);
-  let reading: ReturnType<typeof reader.read> | null = null;
-  let isAllRead = true;
-  let isEnded = false;
-  /** Errors here surface as a rejection of `reading`. */
+  let pendingRead: ReturnType<typeof reader.read> | null = null;
+  let isOutputDrained = true;
+  let isInputEnded = false;
+  /** Errors here surface as a rejection of `pendingRead`. */
   const decodeNext = async () => {
     try {
       const { value, done } = await slices.next();
-      isEnded = done === true;
+      isInputEnded = done === true;
       await (value === undefined ? writer.close() : writer.write(value));
     } catch (error) {
       await writer.abort(error).catch(() => undefined);
@@ -68,12 +71,12 @@ function decoded(body: ReadableStream<Uint8Array>, format: Format): ReadableStre
   };
   const next = async () => {
     for (;;) {
-      reading ??= reader.read();
-      if (isAllRead && !isEnded) await Promise.race([reading, decodeNext()]);
-      const read = await (isEnded ? reading : Promise.race([reading, sleep(0)]));
-      isAllRead = read === undefined || (read.value?.length ?? 0) < PIECE_BYTES;
+      pendingRead ??= reader.read();
+      if (isOutputDrained && !isInputEnded) await Promise.race([pendingRead, decodeNext()]);
+      const read = await (isInputEnded ? pendingRead : Promise.race([pendingRead, sleep(0)]));
+      isOutputDrained = read === undefined || (read.value?.length ?? 0) < OUTPUT_CHUNK_BYTES;
       if (read === undefined) continue;
-      reading = null;
+      pendingRead = null;
       return read;
     }
   };
@@ -97,8 +100,8 @@ async function* slicesFrom(source: ReadableStreamDefaultReader<Uint8Array>) {
   for (;;) {
     const { value, done } = await source.read();
     if (done) return;
-    for (let at = 0; at < value.length; at += SLICE_BYTES) {
-      yield value.subarray(at, at + SLICE_BYTES);
+    for (let offset = 0; offset < value.length; offset += INPUT_SLICE_BYTES) {
+      yield value.subarray(offset, offset + INPUT_SLICE_BYTES);
     }
   }
 }

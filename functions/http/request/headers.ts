@@ -32,15 +32,15 @@ export const DEADLINE: RequestHeader = {
 };
 
 /** Elements of a list may be empty (RFC 9110 section 5.6.1). */
-const GAP = "[ \\t,]*";
+const LIST_SEPARATORS = "[ \\t,]*";
 /** A weak tag is treated as strong, because an edge server that compresses a response weakens its tag. */
-const VERSION = '(?:W/)?"[!#-~]{1,128}"';
+const VERSION_TAG = '(?:W/)?"[!#-~]{1,128}"';
 /** Also matches tags issued by other servers (RFC 9110 section 8.8.3). */
-const TAG = '(?:W/)?"[!#-~\\x80-\\uffff]*"';
+const ANY_ENTITY_TAG = '(?:W/)?"[!#-~\\x80-\\uffff]*"';
 
 export const IF_MATCH: RequestHeader = {
   name: "If-Match",
-  pattern: new RegExp(`^(?:\\*|${GAP}${VERSION}${GAP})$`),
+  pattern: new RegExp(`^(?:\\*|${LIST_SEPARATORS}${VERSION_TAG}${LIST_SEPARATORS})$`),
   rule: 'must be * or one version in double quotes, such as "7". A write does not accept a list of versions',
   description:
     "Writes only if the stored version is this one. `*`: only if something is stored. An empty header counts as none, because the platform drops it.",
@@ -49,7 +49,9 @@ export const IF_MATCH: RequestHeader = {
 
 export const IF_NONE_MATCH: RequestHeader = {
   name: "If-None-Match",
-  pattern: new RegExp(`^(?:\\*|${GAP}(?:${TAG}[ \\t]*(?:,${GAP}|$))*)$`),
+  pattern: new RegExp(
+    `^(?:\\*|${LIST_SEPARATORS}(?:${ANY_ENTITY_TAG}[ \\t]*(?:,${LIST_SEPARATORS}|$))*)$`,
+  ),
   rule: 'must be * or versions in double quotes, such as "7", "8"',
   description: "Returns 304 if the stored version is one of these. `*`: if anything is stored.",
 };

@@ -22,7 +22,7 @@ export function buildOp(
   newId: () => string,
 ): Op {
   if (idempotencyKey === undefined) return { id: newId(), body: "", nonce: "" };
-  const mark = condition === "" ? "" : `.${hash32(condition).toString(36)}`;
+  const conditionSuffix = condition === "" ? "" : `.${hash32(condition).toString(36)}`;
   const id = shortHash(`${method} ${idempotencyKey}`);
-  return { id, body: shortHash(body), nonce: `${newId()}${mark}` };
+  return { id, body: shortHash(body), nonce: `${newId()}${conditionSuffix}` };
 }

@@ -31,13 +31,13 @@ const BUDGET = /* @__PURE__ */ isolateWide(
 const BODY_COPIES = 4;
 
 /** Smaller requests are not tracked, because a thousand of them fit outside the budget. */
-const COUNTED_BYTES_MIN = 40 * 1024;
+const TRACKED_BYTES_MIN = 40 * 1024;
 
 /** One request's share of the memory budget. */
 export class RequestMemory {
   readonly #deps: Deps;
   #claim: MemoryClaim | null = null;
-  #end = () => {};
+  #endKeepAlive = () => {};
 
   constructor(deps: Deps) {
     this.#deps = deps;
@@ -45,7 +45,7 @@ export class RequestMemory {
 
   /** Sets the request's total claim to `bytes`. Returns false if that does not fit. */
   take(bytes: number): boolean {
-    if (bytes < COUNTED_BYTES_MIN) return true;
+    if (bytes < TRACKED_BYTES_MIN) return true;
     const nowMs = this.#deps.clock();
     const claim = this.#claim ?? BUDGET.begin(nowMs);
     if (!BUDGET.resize(claim, bytes, nowMs)) {
@@ -53,7 +53,7 @@ export class RequestMemory {
       this.release();
       return false;
     }
-    if (this.#claim === null) this.#begin(claim);
+    if (this.#claim === null) this.#holdClaim(claim);
     return true;
   }
 
@@ -64,18 +64,18 @@ export class RequestMemory {
     if (this.#claim === null) return;
     BUDGET.release(this.#claim);
     this.#claim = null;
-    this.#end();
+    this.#endKeepAlive();
   }
 
   /**
    * Keeps the request running after a client disconnect. Otherwise it would be cancelled silently and never release its
    * claim.
    */
-  #begin(claim: MemoryClaim): void {
-    const ended = new Promise<void>((resolve) => {
-      this.#end = resolve;
+  #holdClaim(claim: MemoryClaim): void {
+    const released = new Promise<void>((resolve) => {
+      this.#endKeepAlive = resolve;
     });
-    this.#deps.waitUntil(ended);
+    this.#deps.waitUntil(released);
     this.#claim = claim;
   }
 }

@@ -54,8 +54,8 @@ export function isBadName(error: z.ZodError): boolean {
 
 /** An integer in a query string, within bounds. */
 export function queryInteger({ min, max }: { readonly min: number; readonly max: number }) {
-  const isOpen = max === Number.MAX_SAFE_INTEGER;
-  const rule = `must be an integer ${isOpen ? `from ${min} on` : `between ${min} and ${max}`}`;
+  const isUnbounded = max === Number.MAX_SAFE_INTEGER;
+  const rule = `must be an integer ${isUnbounded ? `from ${min} on` : `between ${min} and ${max}`}`;
   return z
     .string()
     .regex(/^-?\d{1,16}$/, rule)
@@ -67,24 +67,24 @@ export function queryInteger({ min, max }: { readonly min: number; readonly max:
 const LOG_PAGE_MAX = 1_000;
 
 /** The query for one page of a log: the entries numbered above `after`, oldest first. */
-export const LogPage = z.strictObject({
+export const LogPageQuery = z.strictObject({
   after: queryInteger({ min: 0, max: Number.MAX_SAFE_INTEGER }).default(0),
   limit: queryInteger({ min: 1, max: LOG_PAGE_MAX }).default(100),
 });
 
 const NAMES_PAGE_MAX = 1_000;
-const NAME_START = new RegExp(`^(?:${NAME_CHARACTERS})?$`);
+const NAME_PREFIX = new RegExp(`^(?:${NAME_CHARACTERS})?$`);
 
 /**
  * The query for one page of a list of names.
  *
  * @param isCursor whether a text is a valid cursor for this list
  */
-export function namesPage(isCursor: (text: string) => boolean) {
+export function namesPageQuery(isCursor: (text: string) => boolean) {
   return z.strictObject({
     prefix: z
       .string()
-      .regex(NAME_START, "must be a prefix of a name: A-Z a-z 0-9 . _ ~ : @ -")
+      .regex(NAME_PREFIX, "must be a prefix of a name: A-Z a-z 0-9 . _ ~ : @ -")
       .default("")
       .meta({ description: "List only names that start with this prefix" }),
     limit: queryInteger({ min: 1, max: NAMES_PAGE_MAX }).default(100),

@@ -6,11 +6,11 @@ import type { Call } from "../endpoint.ts";
  * weakens its tag.
  */
 export function versionOfTag(tag: string): string {
-  return versionsIn(tag)[0] ?? "";
+  return parseVersions(tag)[0] ?? "";
 }
 
 /** The versions in a list of entity tags. */
-function versionsIn(tags: string): string[] {
+function parseVersions(tags: string): string[] {
   return Array.from(tags.matchAll(/"([^"]*)"/g), ([, version = ""]) => version);
 }
 
@@ -19,8 +19,11 @@ function versionsIn(tags: string): string[] {
  * so that its format has been validated.
  */
 export function isUnchanged(call: Pick<Call, "header">, version: string): boolean {
-  const known = call.header("If-None-Match");
-  return known !== undefined && (known === "*" || versionsIn(known).includes(version));
+  const ifNoneMatch = call.header("If-None-Match");
+  return (
+    ifNoneMatch !== undefined &&
+    (ifNoneMatch === "*" || parseVersions(ifNoneMatch).includes(version))
+  );
 }
 
 /**
@@ -40,6 +43,6 @@ export function parsePrecondition(call: Pick<Call, "header">): Precondition | nu
 export function parseFence(call: Pick<Call, "header">): Fence | null {
   const fence = call.header("Kv-Fence");
   if (fence === undefined) return null;
-  const numberAt = fence.lastIndexOf("/");
-  return { lock: fence.slice(0, numberAt), number: Number(fence.slice(numberAt + 1)) };
+  const slashIndex = fence.lastIndexOf("/");
+  return { lock: fence.slice(0, slashIndex), number: Number(fence.slice(slashIndex + 1)) };
 }

@@ -4,12 +4,12 @@ export type Query =
   | { readonly kind: "parsed"; readonly values: Readonly<Record<string, string>> }
   | { readonly kind: "malformed"; readonly error: FieldError };
 
-const NONE: Query = { kind: "parsed", values: Object.freeze({}) };
+const EMPTY_QUERY: Query = { kind: "parsed", values: Object.freeze({}) };
 
 /** Parses the query string of a URL (`application/x-www-form-urlencoded`). Each parameter may appear only once. */
 export function parseQuery(url: string): Query {
   const start = url.indexOf("?");
-  if (start === -1) return NONE;
+  if (start === -1) return EMPTY_QUERY;
   const end = url.indexOf("#", start);
   const text = url.slice(start + 1, end === -1 ? undefined : end).replaceAll("+", " ");
   if (text.includes("%") && !isDecodable(text)) {

@@ -33,7 +33,7 @@ const POLL_MS = 10;
 const UNKNOWN_BYTES = 4 * Math.ceil(VALUE_BYTES_MAX / 3) + 1;
 
 /** The size limit of a first read, if the store supports one. A larger value costs a second round trip. */
-const LIMITED_BYTES = 64 * 1024;
+const FIRST_READ_BYTES_MAX = 64 * 1024;
 
 /** The expected reply size of each operation. Bounded by the number of endpoints. */
 const expectedBytes = new Map<string, number>();
@@ -64,24 +64,24 @@ export async function withReplyMemory<Reply>(
   const operation = call.spec.operation;
   const memory = new RequestMemory(call.deps);
   if (!expectedBytes.has(operation)) expectedBytes.set(operation, UNKNOWN_BYTES);
-  const readAny = async () => {
-    await claim(call, memory, () => copies * expectedReplyBytes(call));
+  const readUnlimited = async () => {
+    await waitForMemory(call, memory, () => copies * expectedReplyBytes(call));
     return await read();
   };
   const readSmallFirst = async () => {
-    await claim(call, memory, () => copies * LIMITED_BYTES);
+    await waitForMemory(call, memory, () => copies * FIRST_READ_BYTES_MAX);
     try {
-      return await read(LIMITED_BYTES);
+      return await read(FIRST_READ_BYTES_MAX);
     } catch (error) {
       if (!(error instanceof ValueTooLarge)) throw error;
       // Reset the estimate, because a concurrent read of a small value may have lowered it in the meantime.
       expectedBytes.set(operation, UNKNOWN_BYTES);
-      return await readAny();
+      return await readUnlimited();
     }
   };
   try {
     const isUnknown = expectedReplyBytes(call) === UNKNOWN_BYTES;
-    const reply = await (canLimit && isUnknown ? readSmallFirst() : readAny());
+    const reply = await (canLimit && isUnknown ? readSmallFirst() : readUnlimited());
     const expected = expectedReplyBytes(call);
     const rememberedBytes = expected === UNKNOWN_BYTES ? 0 : Math.floor(DECAY_FACTOR * expected);
     expectedBytes.set(operation, Math.max(sizeOf(reply), rememberedBytes));
@@ -91,12 +91,16 @@ export async function withReplyMemory<Reply>(
   }
 }
 
-async function claim(call: Call, memory: RequestMemory, bytes: () => number): Promise<void> {
+async function waitForMemory(
+  call: Call,
+  memory: RequestMemory,
+  bytes: () => number,
+): Promise<void> {
   const { attempts } = call.deps;
   const { deadline } = attempts;
-  const lastMs = deadline.remainingMs() / 2;
+  const reservedMs = deadline.remainingMs() / 2;
   while (!memory.take(bytes())) {
-    if (deadline.remainingMs() <= lastMs) throw new Overloaded();
+    if (deadline.remainingMs() <= reservedMs) throw new Overloaded();
     await jitteredPause(attempts, { minMs: POLL_MS, maxMs: POLL_MS });
   }
 }

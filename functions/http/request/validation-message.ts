@@ -25,19 +25,19 @@ export const validationMessage: z.core.$ZodErrorMap = (issue) => {
     case "invalid_type":
       return `must be ${TYPES[issue.expected] ?? issue.expected}`;
     case "too_small":
-      return bound(issue, issue.exact ? "exactly" : "at least", issue.minimum);
+      return boundMessage(issue, issue.exact ? "exactly" : "at least", issue.minimum);
     case "too_big":
-      return bound(issue, issue.exact ? "exactly" : "at most", issue.maximum);
+      return boundMessage(issue, issue.exact ? "exactly" : "at most", issue.maximum);
     case "invalid_value":
       return `must be ${oneOf(issue.values)}`;
     case "unrecognized_keys":
-      return `has ${listed(issue.keys)}, which this call does not know. Remove it, or check the spelling`;
+      return `has ${formatKeys(issue.keys)}, which this call does not know. Remove it, or check the spelling`;
     default:
       return null;
   }
 };
 
-function bound(issue: Issue, limit: string, value: number | bigint): string {
+function boundMessage(issue: Issue, limit: string, value: number | bigint): string {
   const unit = "origin" in issue ? UNITS[String(issue.origin)] : undefined;
   if (unit === undefined) return `must be ${limit} ${value}`;
   return `must have ${limit} ${value} ${unit}${Number(value) === 1 ? "" : "s"}`;
@@ -48,7 +48,7 @@ function oneOf(values: readonly unknown[]): string {
   return values.length === 1 ? texts : `one of ${texts}`;
 }
 
-function listed(keys: readonly string[]): string {
+function formatKeys(keys: readonly string[]): string {
   const texts = keys.slice(0, 3).map((key) => JSON.stringify(key));
   return keys.length > 3 ? `${texts.join(", ")} and others` : texts.join(", ");
 }

@@ -5,8 +5,8 @@ import * as z from "zod";
 import type { AppEnv } from "../app-env.ts";
 import { endpoint } from "../endpoint.ts";
 import { toHono } from "../hono-routes.ts";
-import { mounted } from "../mountable-routes.ts";
-import { typed } from "../reply.ts";
+import { createMountableApp } from "../mountable-routes.ts";
+import { contentReply } from "../reply.ts";
 import type { Caller } from "../request/principal.ts";
 
 const STORE = {
@@ -28,9 +28,9 @@ const EMPTY = {
 
 const routes = toHono([
   endpoint("POST /scores", STORE, (call) =>
-    typed(`${call.principal.tenant} ${call.bodyText}`, "text/plain"),
+    contentReply(`${call.principal.tenant} ${call.bodyText}`, "text/plain"),
   ),
-  endpoint("POST /empty", EMPTY, (call) => typed(call.principal.tenant, "text/plain")),
+  endpoint("POST /empty", EMPTY, (call) => contentReply(call.principal.tenant, "text/plain")),
 ]);
 
 const SCORE = '{"score": 9007199254740993}';
@@ -43,13 +43,16 @@ describe("mounted routes", () => {
         await c.req.json();
         await next();
       })
-      .route("/game", mounted(routes, { caller: () => ({ tenant: "shop" }) }));
+      .route("/game", createMountableApp(routes, { caller: () => ({ tenant: "shop" }) }));
     const reply = await app.request("/game/scores", post);
     expect([reply.status, await reply.text()]).toEqual([200, `shop ${SCORE}`]);
   });
 
   it("find their prefix when Hono has lost the base path of a nested app", async ({ expect }) => {
-    const inner = new Hono().route("/:shop/game", mounted(routes, { caller: () => ({}) }));
+    const inner = new Hono().route(
+      "/:shop/game",
+      createMountableApp(routes, { caller: () => ({}) }),
+    );
     const app = new Hono().basePath("/api");
     // As `route()` copies them in Hono 4.11.
     for (const { method, path, handler } of inner.routes) app.on(method, path, handler);
@@ -59,13 +62,16 @@ describe("mounted routes", () => {
   it("use the names of the API keys' default tenant, unless the app names another", async ({
     expect,
   }) => {
-    const app = mounted(routes, { caller: () => ({}) });
+    const app = createMountableApp(routes, { caller: () => ({}) });
     expect(await (await app.request("/scores", post)).text()).toBe(`main ${SCORE}`);
   });
 
   it("let an admin reach beyond a tenant only if the app names none", async ({ expect }) => {
     const empty = async (caller: Caller) => {
-      const reply = await mounted(routes, { caller: () => caller }).request("/empty", post);
+      const reply = await createMountableApp(routes, { caller: () => caller }).request(
+        "/empty",
+        post,
+      );
       return [reply.status, await reply.text()];
     };
     expect(await empty({ scopes: ["admin"] })).toEqual([200, "main"]);
@@ -90,7 +96,7 @@ describe("mounted routes", () => {
           c.header("Cache-Control", "public, max-age=60");
           await next();
         })
-        .route("/shop", mounted(own));
+        .route("/shop", createMountableApp(own));
       const { headers } = await app.request("/shop/in", { method: "POST" });
       expect(headers.getSetCookie()).toEqual(["lang=de; Path=/", "sid=1"]);
       expect(headers.get("Cache-Control")).toBe("no-store");
@@ -102,7 +108,7 @@ describe("mounted routes", () => {
   it("reject a caller whose tenant is unknown to the app", async ({ expect }) => {
     const faults: unknown[] = [];
     // Like an app that forgot to add `session()` first: its variables have the type `any`.
-    const app = mounted(routes, { caller: (c) => ({ tenant: c.get("user")?.shop }) });
+    const app = createMountableApp(routes, { caller: (c) => ({ tenant: c.get("user")?.shop }) });
     app.onError((error, c) => {
       faults.push(error.message);
       return c.text("", 500);
@@ -113,11 +119,11 @@ describe("mounted routes", () => {
 
   it("explain invalid options from JavaScript callers", async ({ expect }) => {
     const tenant = { tenant: "shop" };
-    expect(() => mounted(routes, { caller: tenant as never })).toThrow(
+    expect(() => createMountableApp(routes, { caller: tenant as never })).toThrow(
       "`caller` must be a function",
     );
     const answer = async (caller: unknown) => {
-      const app = mounted(routes, { caller: () => caller as never });
+      const app = createMountableApp(routes, { caller: () => caller as never });
       app.onError((error, c) => c.text(error.message, 500));
       const reply = await app.request("/scores", post);
       return [reply.status, await reply.text()];

@@ -12,7 +12,7 @@ import { createApp } from "../../app.ts";
 import { createDepsFor } from "../../runtime/deps.ts";
 import { endpoint } from "../endpoint.ts";
 import { toHono } from "../hono-routes.ts";
-import { mounted } from "../mountable-routes.ts";
+import { createMountableApp } from "../mountable-routes.ts";
 import type { Operation } from "../openapi/spec-types.ts";
 import { json } from "../reply.ts";
 import { type ExampleAnswer, type ExampleCalls, tryExamples } from "./examples.ts";
@@ -211,7 +211,7 @@ describe("the header Kv-Tenant", () => {
     const who = endpoint("GET /who", spec, ({ principal }) => json(principal.tenant, 200));
     const context = { waitUntil() {}, passThroughOnException() {}, props: {} };
     const request = new Request("http://x/who", { headers: { "Kv-Tenant": "bob" } });
-    const reply = await mounted(toHono([who]), { caller }).fetch(request, env, context);
+    const reply = await createMountableApp(toHono([who]), { caller }).fetch(request, env, context);
     expect(await reply.json()).toBe("ann");
   });
 });

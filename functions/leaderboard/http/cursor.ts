@@ -20,24 +20,24 @@ export interface Cursor {
 
 export const CURSOR_CHARACTERS_MAX = 512;
 
-const FORMAT = "1";
+const FORMAT_VERSION = "1";
 
 /** An element is a member (`ForeignId`), optionally prefixed with its 17-character tiebreaker. */
-const FIELDS =
+const CURSOR_PATTERN =
   /^1 ([A-Za-z0-9_-]{1,64}) ([a-zA-Z0-9-]{1,16}) (0|-?[1-9]\d{0,15}) ([^\p{Cc}\p{Surrogate}]{1,273})$/u;
 
 const encoder = new TextEncoder();
 const decoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
 export function encodeCursor({ revision, rankingId, storedScore, element }: Cursor): string {
-  const text = [FORMAT, revision, rankingId, storedScore, element].join(" ");
+  const text = [FORMAT_VERSION, revision, rankingId, storedScore, element].join(" ");
   return toBase64Url(encoder.encode(text));
 }
 
 /** Returns null for text that `encodeCursor` cannot have produced. */
 export function decodeCursor(text: string): Cursor | null {
   const bytes = text.length > CURSOR_CHARACTERS_MAX ? null : fromBase64Url(text);
-  const fields = bytes && FIELDS.exec(decodeUtf8(bytes));
+  const fields = bytes && CURSOR_PATTERN.exec(decodeUtf8(bytes));
   if (fields === null) return null;
   const [, revision = "", rankingId = "", score = "", element = ""] = fields;
   const cursor = { revision, rankingId, storedScore: Number(score), element };

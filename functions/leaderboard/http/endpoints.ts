@@ -4,23 +4,23 @@
  */
 import { revisionQuery } from "../../http/definition-revision.ts";
 import type { EndpointSpec } from "../../http/endpoint.ts";
-import { PAGE_END } from "../../http/key-value/skip-empty-pages.ts";
+import { PAGE_END_DESCRIPTION } from "../../http/key-value/skip-empty-pages.ts";
 import { IDEMPOTENCY_KEY } from "../../http/request/headers.ts";
 import { JSON_DEPTH_MAX } from "../../http/request/json-depth.ts";
 import { KEYS_PER_SCAN } from "../board-list.ts";
 import {
-  AmongResponse,
   AroundQuery,
   BoardBody,
   BoardParams,
   BoardResponse,
   BoardsQuery,
   BoardsResponse,
-  ChoiceQuery,
   EntriesResponse,
   MemberParams,
   MetadataBody,
   RangeQuery,
+  RankAmongResponse,
+  RankingChoiceQuery,
   RankResponse,
   RanksBody,
   RanksResponse,
@@ -34,7 +34,7 @@ import {
   TopResponse,
 } from "./schema.ts";
 
-const REPLAYED = {
+const REPLAY_HEADERS = {
   "Idempotency-Replayed":
     "`true` when this is the stored response to an earlier request with the same Idempotency-Key. A result is stored for 24 hours, or until the board is reset or deleted. A rejection is stored only until its request expires",
 };
@@ -85,7 +85,7 @@ export const LIST_BOARDS = {
   query: BoardsQuery,
   replies: {
     200: {
-      description: `One page. ${PAGE_END}. In a database with more than ${KEYS_PER_SCAN} keys, a page can be short although more boards follow, and a board can appear on two pages`,
+      description: `One page. ${PAGE_END_DESCRIPTION}. In a database with more than ${KEYS_PER_SCAN} keys, a page can be short although more boards follow, and a board can appear on two pages`,
       schema: BoardsResponse,
     },
   },
@@ -137,7 +137,7 @@ export const SUBMIT = {
     200: {
       description: "The member's score and its rank in the all-time ranking",
       schema: SubmitResponse,
-      headers: REPLAYED,
+      headers: REPLAY_HEADERS,
     },
   },
   problems: SUBMIT_PROBLEMS,
@@ -156,7 +156,7 @@ export const SUBMIT_BATCH = {
     200: {
       description: "One result for each score, in the order of the request",
       schema: SubmitBatchResponse,
-      headers: REPLAYED,
+      headers: REPLAY_HEADERS,
     },
   },
   problems: SUBMIT_PROBLEMS,
@@ -251,7 +251,7 @@ export const RANK = {
   scope: "read",
   mutates: false,
   params: MemberParams,
-  query: ChoiceQuery,
+  query: RankingChoiceQuery,
   replies: { 200: { description: "The rank and the score of the member", schema: RankResponse } },
   problems: { ...READ_PROBLEMS, 404: ["no_such_board", "no_such_member"] },
 } as const satisfies EndpointSpec;
@@ -279,7 +279,7 @@ export const RANKS = {
   scope: "read",
   mutates: false,
   params: BoardParams,
-  query: ChoiceQuery,
+  query: RankingChoiceQuery,
   body: RanksBody,
   example: { members: ["ann", "ben"] },
   replies: {
@@ -292,19 +292,19 @@ export const RANKS = {
   problems: READ_PROBLEMS,
 } as const satisfies EndpointSpec;
 
-export const AMONG = {
+export const RANK_AMONG = {
   operation: "leaderboard.rank-among",
   summary: "Rank 1 to 100 members among themselves, such as a player and their friends",
   scope: "read",
   mutates: false,
   params: BoardParams,
-  query: ChoiceQuery,
+  query: RankingChoiceQuery,
   body: RanksBody,
   example: { members: ["ann", "ben"] },
   replies: {
     200: {
       description: "Best first. `rank` counts only these members",
-      schema: AmongResponse,
+      schema: RankAmongResponse,
     },
   },
   problems: READ_PROBLEMS,

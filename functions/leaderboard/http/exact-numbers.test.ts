@@ -1,13 +1,13 @@
 import fc from "fast-check";
 import { describe, it } from "vitest";
-import { findNonIntegerScores, isWhole, withExactMetadata } from "./exact-numbers.ts";
+import { findNonIntegerScores, isIntegerLiteral, withExactMetadata } from "./exact-numbers.ts";
 
 describe("scores as they were sent", () => {
   it("count as integers in every notation of an integer", ({ expect }) => {
     const whole = ["0", "-0", "0.0", "0e-400", "7", "-7.00", "1e3", "1.5e1", "1200e-2", "0.07E2"];
     const broken = ["0.5", "-7.01", "1e-400", "9007199254740990.5", "1.5e0", "1201e-2", "0.007e2"];
-    expect(whole.filter((number) => !isWhole(number))).toEqual([]);
-    expect(broken.filter(isWhole)).toEqual([]);
+    expect(whole.filter((number) => !isIntegerLiteral(number))).toEqual([]);
+    expect(broken.filter(isIntegerLiteral)).toEqual([]);
   });
 
   it("count as integers exactly when their value is an integer", ({ expect }) => {
@@ -16,7 +16,7 @@ describe("scores as they were sent", () => {
       fc.property(part, part, shift, (whole, fraction, exponent) => {
         const text = `${whole}.${String(fraction).padStart(4, "0")}e${exponent}`;
         const scaled = BigInt(whole * 10_000 + fraction) * 10n ** BigInt(exponent + 6);
-        expect(isWhole(text)).toBe(scaled % 10n ** 10n === 0n);
+        expect(isIntegerLiteral(text)).toBe(scaled % 10n ** 10n === 0n);
       }),
     );
   });

@@ -9,7 +9,7 @@ import { mayChangeNumbers, parseExactly } from "../../../shared/kernel/json/loss
 import type { SubmissionInput } from "../submission.ts";
 
 /** The reviver's third argument (ECMA-262, JSON.parse source text access). */
-interface Source {
+interface ReviverContext {
   readonly source?: string;
 }
 
@@ -23,18 +23,21 @@ const FRACTION_OR_EXPONENT = /\d[.eE]/;
 export function findNonIntegerScores(bodyText: string): number[] {
   if (!FRACTION_OR_EXPONENT.test(bodyText)) return [];
   const sourceTexts = new Map<unknown, string>();
-  const body = JSON.parse(bodyText, function (this: unknown, key, value: unknown, at?: Source) {
-    if (key === "score" && at?.source !== undefined) sourceTexts.set(this, at.source);
-    return value;
-  }) as { readonly scores?: readonly unknown[] };
+  const body = JSON.parse(
+    bodyText,
+    function (this: unknown, key, value: unknown, context?: ReviverContext) {
+      if (key === "score" && context?.source !== undefined) sourceTexts.set(this, context.source);
+      return value;
+    },
+  ) as { readonly scores?: readonly unknown[] };
   const submissions = body.scores ?? [body];
   return submissions.flatMap((submission, index) =>
-    isWhole(sourceTexts.get(submission) ?? "0") ? [] : [index],
+    isIntegerLiteral(sourceTexts.get(submission) ?? "0") ? [] : [index],
   );
 }
 
 /** Whether the text of a JSON number denotes an integer, as `1.50e1` does. */
-export function isWhole(number: string): boolean {
+export function isIntegerLiteral(number: string): boolean {
   const [, whole = "", fraction = "", exponent = "0"] =
     /^-?(\d+)(?:\.(\d+))?(?:[eE]([+-]?\d+))?$/.exec(number) ?? [];
   const digits = (whole + fraction).replace(/0+$/, "");
@@ -55,10 +58,10 @@ export function withExactMetadata(
   const body = parseExactly(bodyText, Number.isFinite) as SubmissionInput & {
     scores?: readonly SubmissionInput[];
   };
-  const sent = body.scores ?? [body];
+  const exactSubmissions = body.scores ?? [body];
   return submissions.map((submission, index) => ({
     ...submission,
-    metadata: sent[index]?.metadata,
+    metadata: exactSubmissions[index]?.metadata,
   }));
 }
 

@@ -1,6 +1,6 @@
 import { defineProblems } from "../../http/problems/problem.ts";
 import type { FieldError } from "../../http/problems/problem-reply.ts";
-import { type BoardDefinition, differences } from "../board-config.ts";
+import { type BoardDefinition, findDifferences } from "../board-config.ts";
 import { SCORE_MAX } from "../score-encoding.ts";
 import { BOARD_METADATA_MB_MAX, METADATA_BYTES_MAX } from "../submission.ts";
 import { MEMBERS_MAX } from "../submit-scores.ts";
@@ -94,7 +94,7 @@ export function describeDifferences(
   present: BoardDefinition,
   requested: BoardDefinition,
 ): FieldError[] {
-  return differences(present, requested).map(({ field, present }) => ({
+  return findDifferences(present, requested).map(({ field, present }) => ({
     at: `body.${field}`,
     message: `is ${present} on the board`,
   }));

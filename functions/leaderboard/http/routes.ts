@@ -25,12 +25,11 @@ import {
   readRanks,
   readTop,
 } from "../read-ranking.ts";
-import type { NotReadable, PeriodEnd } from "../resolve-ranking.ts";
+import type { PeriodEnd, RankingNotFound } from "../resolve-ranking.ts";
 import { validateMetadata } from "../submission.ts";
 import type { Window } from "../time-windows.ts";
 import { decodeCursor } from "./cursor.ts";
 import {
-  AMONG,
   AROUND,
   DELETE_BOARD,
   GET_BOARD,
@@ -38,6 +37,7 @@ import {
   PUT_BOARD,
   RANGE,
   RANK,
+  RANK_AMONG,
   RANKS,
   REMOVE_MEMBER,
   RESET,
@@ -47,7 +47,7 @@ import {
 import { parseExactMetadata } from "./exact-numbers.ts";
 import { describeDifferences, reject } from "./problems.ts";
 import { createContext, toDefinition } from "./request-context.ts";
-import { RANGE_DEFAULT } from "./schema.ts";
+import { RANGE_LENGTH_DEFAULT } from "./schema.ts";
 import { rejectInvalid, scoreRoutes } from "./score-routes.ts";
 
 /** The routes that read a ranking. */
@@ -62,24 +62,24 @@ const rankingRoutes = [
       cursor,
     });
     if (page.kind === "stale_cursor") return reject("stale_cursor");
-    if (page.kind !== "page") return notReadable(page);
+    if (page.kind !== "page") return rejectRead(page);
     return json({ ...toPageJson(page), cursor: page.cursor }, 200);
   }),
   endpoint("GET /boards/{board}/range", RANGE, async (call) => {
-    const { from, to = from + RANGE_DEFAULT - 1, ...query } = call.query;
+    const { from, to = from + RANGE_LENGTH_DEFAULT - 1, ...query } = call.query;
     const { board } = call.params;
     const page = await readRange(createContext(call), board, toRankingChoice(query), { from, to });
-    if (page.kind !== "page") return notReadable(page);
+    if (page.kind !== "page") return rejectRead(page);
     return json(toPageJson(page), 200);
   }),
   endpoint("GET /boards/{board}/members/{member}", RANK, async (call) => {
     const { board, member } = call.params;
     const choice = toRankingChoice(call.query);
-    const found = await readRank(createContext(call), board, choice, member);
-    if (found.kind === "no_such_member") return reject("no_such_member");
-    if (found.kind !== "rank") return notReadable(found);
-    const { rank, score, total } = found;
-    return json({ rank, member, score, total, ...toEndsAtJson(found) }, 200);
+    const result = await readRank(createContext(call), board, choice, member);
+    if (result.kind === "no_such_member") return reject("no_such_member");
+    if (result.kind !== "rank") return rejectRead(result);
+    const { rank, score, total } = result;
+    return json({ rank, member, score, total, ...toEndsAtJson(result) }, 200);
   }),
   endpoint("GET /boards/{board}/members/{member}/around", AROUND, async (call) => {
     const { board, member } = call.params;
@@ -89,23 +89,31 @@ const rankingRoutes = [
       radius,
     });
     if (page.kind === "no_such_member") return reject("no_such_member");
-    if (page.kind !== "page") return notReadable(page);
+    if (page.kind !== "page") return rejectRead(page);
     return json(toPageJson(page), 200);
   }),
   endpoint("POST /boards/{board}/members/ranks", RANKS, async (call) => {
     const { members } = call.body;
     const choice = toRankingChoice(call.query);
     const ranks = await readRanks(createContext(call), call.params.board, choice, members);
-    if (ranks.kind !== "ranks") return notReadable(ranks);
+    if (ranks.kind !== "ranks") return rejectRead(ranks);
     return json({ entries: ranks.entries, ...toEndsAtJson(ranks) }, 200);
   }),
-  endpoint("POST /boards/{board}/rank-among", AMONG, async (call) => {
+  endpoint("POST /boards/{board}/rank-among", RANK_AMONG, async (call) => {
     const { members } = call.body;
     const choice = toRankingChoice(call.query);
-    const among = await rankAmong(createContext(call), call.params.board, choice, members);
-    if (among.kind !== "among") return notReadable(among);
-    const { entries, unknown } = among;
-    return json({ entries: entries.map(toEntryJson), unknown, ...toEndsAtJson(among) }, 200);
+    const relativeRanking = await rankAmong(
+      createContext(call),
+      call.params.board,
+      choice,
+      members,
+    );
+    if (relativeRanking.kind !== "among") return rejectRead(relativeRanking);
+    const { entries, unknown } = relativeRanking;
+    return json(
+      { entries: entries.map(toEntryJson), unknown, ...toEndsAtJson(relativeRanking) },
+      200,
+    );
   }),
 ];
 
@@ -134,10 +142,10 @@ export const leaderboardRoutes = [
   endpoint("GET /boards/{board}", GET_BOARD, async (call) => {
     const { board } = call.params;
     const context = createContext(call);
-    const found = await attemptRead(context.attempts, (timeoutMs) =>
+    const result = await attemptRead(context.attempts, (timeoutMs) =>
       readBoard(context, board, { timeoutMs }),
     );
-    return found === null ? reject("no_such_board") : json(toBoardJson(board, found), 200);
+    return result === null ? reject("no_such_board") : json(toBoardJson(board, result), 200);
   }),
   endpoint("POST /boards/{board}/reset", RESET, async (call) => {
     const cleared = await resetBoard(createContext(call), call.params.board);
@@ -188,7 +196,7 @@ function toBoardJson(board: string, stored: Board) {
   };
 }
 
-function notReadable({ kind }: NotReadable): ErrorReply {
+function rejectRead({ kind }: RankingNotFound): ErrorReply {
   return reject(kind);
 }
 

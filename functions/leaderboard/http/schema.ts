@@ -8,7 +8,7 @@ import {
   ForeignId,
   Name,
   NextNames,
-  namesPage,
+  namesPageQuery,
   queryInteger,
   TimeZone,
 } from "../../http/request/names.ts";
@@ -28,7 +28,7 @@ const SCORES_MAX = 100;
 const RADIUS_DEFAULT = 5;
 const LIMIT_DEFAULT = 10;
 /** Number of entries in a range when `to` is omitted. */
-export const RANGE_DEFAULT = 100;
+export const RANGE_LENGTH_DEFAULT = 100;
 
 export const BoardParams = z.strictObject({ board: Name });
 
@@ -37,7 +37,7 @@ export const MemberParams = z.strictObject({
   member: ForeignId.meta({ examples: ["ann"] }),
 });
 
-const definition = {
+const definitionFields = {
   order: z.enum(ORDERS).meta({
     description: "`desc`: the highest score is the best. `asc`: the lowest score is the best",
   }),
@@ -63,16 +63,16 @@ const Dense = z.literal(true).optional().meta({
   description: "With `rankMode` `competition`: no rank is skipped, 1, 2, 2, 3",
 });
 
-const BoardZone = TimeZone.optional().meta({
+const BoardTimeZone = TimeZone.optional().meta({
   description:
     "The IANA time zone at whose midnight windows start, such as `Europe/Berlin`. Default: `UTC`",
 });
 
 export const BoardBody = z
   .strictObject({
-    order: definition.order.default("desc"),
-    mode: definition.mode,
-    tie: definition.tie.default("earliest"),
+    order: definitionFields.order.default("desc"),
+    mode: definitionFields.mode,
+    tie: definitionFields.tie.default("earliest"),
     windows: Windows.refine((windows) => new Set(windows).size === windows.length, {
       error: "must not contain a window twice",
     })
@@ -84,7 +84,7 @@ export const BoardBody = z
       }),
     rankMode: RankMode.default("ordinal"),
     dense: Dense,
-    timeZone: BoardZone,
+    timeZone: BoardTimeZone,
   })
   .refine(({ dense, rankMode }) => !dense || rankMode === "competition", {
     error: "requires the rankMode competition",
@@ -93,18 +93,18 @@ export const BoardBody = z
 
 export const BoardResponse = z.strictObject({
   board: Name,
-  ...definition,
+  ...definitionFields,
   windows: Windows,
   rankMode: RankMode,
   dense: Dense,
-  timeZone: BoardZone,
+  timeZone: BoardTimeZone,
   revision: z
     .string()
     .meta({ description: "Changes when the board is created and when it is reset" }),
   createdAt: z.int().meta({ description: "Unix time in milliseconds" }),
 });
 
-export const BoardsQuery = namesPage((cursor) => decodePosition(cursor) !== null);
+export const BoardsQuery = namesPageQuery((cursor) => decodePosition(cursor) !== null);
 
 export const BoardsResponse = z.strictObject({
   boards: z.array(z.strictObject({ board: Name })),
@@ -148,18 +148,18 @@ export const ScoresBody = z.strictObject({
   scores: z.array(ScoreBody).min(1).max(SCORES_MAX),
 });
 
-const PERIOD = "Omit both for the all-time ranking";
+const ALL_TIME_HINT = "Omit both for the all-time ranking";
 
 export const RestoreBody = ScoresBody.extend({
   window: z
     .enum(WINDOWS)
     .optional()
-    .meta({ description: `The window of the ranking. ${PERIOD}` }),
+    .meta({ description: `The window of the ranking. ${ALL_TIME_HINT}` }),
   endsAt: z
     .int()
     .optional()
     .meta({
-      description: `The period of the window, as the \`endsAt\` that reads return. ${PERIOD}`,
+      description: `The period of the window, as the \`endsAt\` that reads return. ${ALL_TIME_HINT}`,
     }),
   mode: z.enum(RESTORE_MODES).optional().meta({
     description:
@@ -241,7 +241,7 @@ export const RanksResponse = z.strictObject({
   endsAt: EndsAt,
 });
 
-export const AmongResponse = z.strictObject({
+export const RankAmongResponse = z.strictObject({
   entries: z.array(RankingEntry),
   unknown: z
     .array(ForeignId)
@@ -251,7 +251,7 @@ export const AmongResponse = z.strictObject({
 
 export const ResetResponse = z.strictObject({ removed: z.int().min(0) });
 
-const choice = {
+const rankingChoiceFields = {
   window: z
     .enum(WINDOWS)
     .optional()
@@ -261,42 +261,44 @@ const choice = {
   }),
 };
 
-const hasWindow = ({ window, period }: { window?: unknown; period?: unknown }) =>
+const hasWindowIfPeriod = ({ window, period }: { window?: unknown; period?: unknown }) =>
   period === undefined || window !== undefined;
 
 const NEEDS_WINDOW = { error: "can only be used together with window", path: ["period"] };
 
-export const ChoiceQuery = z.strictObject(choice).refine(hasWindow, NEEDS_WINDOW);
+export const RankingChoiceQuery = z
+  .strictObject(rankingChoiceFields)
+  .refine(hasWindowIfPeriod, NEEDS_WINDOW);
 
 export const TopQuery = z
   .strictObject({
-    ...choice,
+    ...rankingChoiceFields,
     limit: queryInteger({ min: 1, max: PAGE_ENTRIES_MAX }).default(LIMIT_DEFAULT),
     cursor: z.string().min(1).max(CURSOR_CHARACTERS_MAX).optional(),
   })
-  .refine(hasWindow, NEEDS_WINDOW);
+  .refine(hasWindowIfPeriod, NEEDS_WINDOW);
 
 export const AroundQuery = z
   .strictObject({
-    ...choice,
+    ...rankingChoiceFields,
     radius: queryInteger({ min: 0, max: RADIUS_MAX }).default(RADIUS_DEFAULT),
   })
-  .refine(hasWindow, NEEDS_WINDOW);
+  .refine(hasWindowIfPeriod, NEEDS_WINDOW);
 
 const Position = queryInteger({ min: 1, max: Number.MAX_SAFE_INTEGER });
 
 export const RangeQuery = z
   .strictObject({
-    ...choice,
+    ...rankingChoiceFields,
     from: Position.default(1).meta({
       description:
         "First position, inclusive. Positions count entries from 1, with every `rankMode`",
     }),
     to: Position.optional().meta({
-      description: `Last position, inclusive. Default: from + ${RANGE_DEFAULT - 1}`,
+      description: `Last position, inclusive. Default: from + ${RANGE_LENGTH_DEFAULT - 1}`,
     }),
   })
-  .refine(hasWindow, NEEDS_WINDOW)
+  .refine(hasWindowIfPeriod, NEEDS_WINDOW)
   .refine(({ from, to }) => to === undefined || to >= from, {
     error: "must be at least as large as from",
     path: ["to"],

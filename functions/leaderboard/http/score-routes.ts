@@ -17,7 +17,7 @@ import {
   type SubmissionInput,
   validateSubmission,
 } from "../submission.ts";
-import { type Ambiguous, type Submitted, submitScores } from "../submit-scores.ts";
+import { type AmbiguousOutcome, type SubmitScoresResult, submitScores } from "../submit-scores.ts";
 import { RESTORE, SUBMIT, SUBMIT_BATCH } from "./endpoints.ts";
 import { findNonIntegerScores, withExactMetadata } from "./exact-numbers.ts";
 import { reject } from "./problems.ts";
@@ -92,31 +92,34 @@ function validateSubmissions(
     if ("kind" in submission) return rejectInvalid(at(index), submission);
     submissions.push(submission);
   }
-  const [nonInteger] = findNonIntegerScores(call.bodyText);
-  if (nonInteger === undefined) return submissions;
+  const [nonIntegerIndex] = findNonIntegerScores(call.bodyText);
+  if (nonIntegerIndex === undefined) return submissions;
   return reject("score_range", {
-    errors: [{ at: `${at(nonInteger)}.score`, message: "must be an integer" }],
+    errors: [{ at: `${at(nonIntegerIndex)}.score`, message: "must be an integer" }],
   });
 }
 
-type Rejected = Exclude<Submitted | RestoreResult | Ambiguous, { readonly kind: "done" }>;
+type Rejection = Exclude<
+  SubmitScoresResult | RestoreResult | AmbiguousOutcome,
+  { readonly kind: "done" }
+>;
 
-function rejectScores(rejected: Rejected, at: ScorePath): ErrorReply {
-  switch (rejected.kind) {
+function rejectScores(rejection: Rejection, at: ScorePath): ErrorReply {
+  switch (rejection.kind) {
     case "score_range":
       return reject("score_range", {
-        errors: [{ at: `${at(rejected.index)}.score`, message: SUM_OUT_OF_RANGE }],
+        errors: [{ at: `${at(rejection.index)}.score`, message: SUM_OUT_OF_RANGE }],
       });
     case "idempotency_mismatch":
       return idempotencyMismatch();
     default:
-      return reject(rejected.kind);
+      return reject(rejection.kind);
   }
 }
 
-/** @param part the path of the invalid submission in the request */
-export function rejectInvalid(part: string, { kind, at, message }: InvalidSubmission): ErrorReply {
-  const error = { at: `${part}.${at}`, message };
+/** @param path the path of the invalid submission in the request */
+export function rejectInvalid(path: string, { kind, at, message }: InvalidSubmission): ErrorReply {
+  const error = { at: `${path}.${at}`, message };
   switch (kind) {
     case "score_range":
       return reject("score_range", { errors: [error] });

@@ -9,7 +9,7 @@ import { defineScript } from "../../../shared/redis/script.ts";
 import { type Board, parseBoard } from "../board-config.ts";
 import type { NoSuchBoard } from "../context.ts";
 import clearSource from "./clear-board.lua";
-import { type OtherDay, otherDayOrExpired } from "./corrections.ts";
+import { type DayMismatch, decodeDayMismatch } from "./corrections.ts";
 import createSource from "./create-board.lua";
 import removeSource from "./remove-member.lua";
 import setSource from "./set-metadata.lua";
@@ -43,7 +43,7 @@ export const runCreateBoard = defineScript<
 export const runClearBoard = defineScript<
   [operation: string, board: string, ...rest: string[]],
   [revision: string, expiresAtMs: number, resultUntilMs: number, day: number],
-  ClearResult | OtherDay | Expired
+  ClearResult | DayMismatch | Expired
 >(withClock(clearSource), (reply) => {
   const [kind, removed] = list(reply);
   switch (kind) {
@@ -52,7 +52,7 @@ export const runClearBoard = defineScript<
     case "no_such_board":
       return { kind };
     default:
-      return otherDayOrExpired(reply);
+      return decodeDayMismatch(reply);
   }
 });
 
@@ -67,11 +67,11 @@ export const runRemoveMember = defineScript<
     day: number,
     ...idsThenDefinition: string[],
   ],
-  RemoveResult | OtherDay | Expired
+  RemoveResult | DayMismatch | Expired
 >(withClock(removeSource), (reply) => {
   const [kind] = list(reply);
   if (kind === "removed" || kind === "no_such_board") return { kind };
-  return otherDayOrExpired(reply);
+  return decodeDayMismatch(reply);
 });
 
 export interface SetMetadataResult {

@@ -4,26 +4,26 @@
  * is outdated.
  */
 import type { Expired } from "../../../shared/kernel/attempts.ts";
-import { type Stale, staleOrExpired } from "../../../shared/redis/cached-config.ts";
+import { decodeStaleOrExpired, type StaleConfig } from "../../../shared/redis/cached-config.ts";
 import type { RedisReply } from "../../../shared/redis/port.ts";
 import { expired, integer, list } from "../../../shared/redis/reply.ts";
 
 /** The store's clock is on a different day than the Worker's. */
-export interface OtherDay {
+export interface DayMismatch {
   readonly kind: "other_day";
   readonly storeNowMs: number;
 }
 
-export type Correction = Stale | OtherDay;
+export type Correction = StaleConfig | DayMismatch;
 
 /** Decodes the correction from a script that checks both the board and the day. */
 export function decodeCorrection(reply: RedisReply): Correction | Expired {
   const [kind] = list(reply);
-  return kind === "stale" ? staleOrExpired(reply) : otherDayOrExpired(reply);
+  return kind === "stale" ? decodeStaleOrExpired(reply) : decodeDayMismatch(reply);
 }
 
 /** Decodes the correction from a script that checks only the day. */
-export function otherDayOrExpired(reply: RedisReply): OtherDay | Expired {
+export function decodeDayMismatch(reply: RedisReply): DayMismatch | Expired {
   const [kind, nowMs] = list(reply);
   return kind === "day" ? { kind: "other_day", storeNowMs: integer(nowMs) } : expired(reply);
 }

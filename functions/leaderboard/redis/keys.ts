@@ -39,14 +39,18 @@ export function boardKeys(space: BoardSpace, board: string): BoardKeys {
 
 /** Returns a glob and a parser for finding the boards whose names start with `prefix`, by their configuration keys. */
 export function boardKeyMatcher(space: BoardSpace, prefix: string) {
-  const [start, begin, end] = [boardPrefix(space, ""), boardPrefix(space, prefix), ":board"];
+  const [basePrefix, matchPrefix, suffix] = [
+    boardPrefix(space, ""),
+    boardPrefix(space, prefix),
+    ":board",
+  ];
   return {
     /** This glob can also match keys that are not boards. */
-    glob: `${begin}*${end}`,
+    glob: `${matchPrefix}*${suffix}`,
     /** Returns the board's name, or null if the key is not a board's configuration. */
     parseName(key: string): string | null {
-      if (!key.startsWith(begin) || !key.endsWith(end)) return null;
-      const name = key.slice(start.length, -end.length);
+      if (!key.startsWith(matchPrefix) || !key.endsWith(suffix)) return null;
+      const name = key.slice(basePrefix.length, -suffix.length);
       return name === "" || name.includes(":") ? null : decodeURIComponent(name);
     },
   };

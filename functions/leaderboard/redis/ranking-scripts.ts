@@ -21,7 +21,7 @@ import readBoardSource from "./read-board.lua";
  * The arguments that a script checks before it reads: the text of the cached or guessed board, and the current day
  * (empty for the all-time ranking).
  */
-type Guard = [board: string, day: string];
+type GuardArgs = [board: string, day: string];
 
 export interface ReadResult<Reply> {
   readonly kind: "read";
@@ -36,21 +36,26 @@ export interface ReadResult<Reply> {
 /** Reads entries starting at a position, or after a given entry if `position` is empty. */
 export const runPage = defineScript<
   [board: string, ranking: string, metadata: string, scores: string],
-  [...Guard, limit: number, position: number | "", storedScore: number | "", element: string],
+  [...GuardArgs, limit: number, position: number | "", storedScore: number | "", element: string],
   ReadResult<RankingSlice> | Correction
 >(withClock(readBoardSource, pageSource), (reply) => decodeRead(reply, decodeSlice));
 
 /** Reads a member's entry and its neighbours. The reply is null if the member is not in the ranking. */
 export const runAround = defineScript<
   [board: string, ranking: string, metadata: string, members: string, scores: string],
-  [...Guard, rankingId: string, member: string, radius: number],
+  [...GuardArgs, rankingId: string, member: string, radius: number],
   ReadResult<RankingSlice | null> | Correction
 >(withClock(readBoardSource, aroundSource), (reply) =>
   decodeRead(reply, (fields) => (fields[0] === "no_such_member" ? null : decodeSlice(fields))),
 );
 
 /** The arguments of `member-scores.lua`. */
-type MemberScoresArgs = [...Guard, rankingId: string, countsEntries: 0 | 1, ...members: string[]];
+type MemberScoresArgs = [
+  ...GuardArgs,
+  rankingId: string,
+  countsEntries: 0 | 1,
+  ...members: string[],
+];
 
 export interface FoundRanks {
   /** In request order. */
@@ -81,7 +86,7 @@ interface FoundMember {
 }
 
 /** Reads each member's entry in request order, with null for members that are not in the ranking. */
-export const runAmong = defineScript<
+export const runRankAmong = defineScript<
   [board: string, ranking: string, members: string, metadata: string],
   MemberScoresArgs,
   ReadResult<readonly (FoundMember | null)[]> | Correction

@@ -27,7 +27,7 @@ export type SubmitOutcome =
   | { readonly kind: "idempotency_mismatch" };
 
 /** The reply to a submit that was sent with a guessed board. */
-interface Adopted {
+interface GuessedBoardReply {
   readonly kind: "adopted";
   readonly board: Board;
   readonly outcome: SubmitOutcome;
@@ -121,7 +121,7 @@ const runSubmit = defineScript<
     order: string,
     ...rankingsThenScores: (string | number)[],
   ],
-  SubmitOutcome | Adopted | Correction | Expired
+  SubmitOutcome | GuessedBoardReply | Correction | Expired
 >(withClock(adoptSource, submitSource), (reply) => {
   const [kind, storedResult, isReplay, board] = list(reply);
   if (kind === "mismatch") return { kind: "idempotency_mismatch" };

@@ -18,13 +18,13 @@ import type { MessageFetcher } from "./message-fetcher.ts";
 import type { ConsumedMessage } from "./registry.ts";
 import type { ConsumedGroup } from "./schedule-wakeup.ts";
 import { type BudgetedCall, reportsSubrequestLimit } from "./subrequest-budget.ts";
-import { post, WebhookError } from "./webhook.ts";
+import { postWebhook, WebhookError } from "./webhook.ts";
 
 /**
  * Webhook retries are delayed by up to this additional fraction, so that a backlog does not hit the receiver all at
  * once again.
  */
-const JITTER = 0.1;
+const WEBHOOK_RETRY_JITTER = 0.1;
 
 export interface HandlerHost {
   readonly env: object;
@@ -42,13 +42,13 @@ export class Handler {
   readonly #watchdog: Watchdog;
   readonly #calls = new WeakMap<Message, BudgetedCall>();
 
-  constructor(of: ConsumedGroup, fetcher: MessageFetcher, host: HandlerHost) {
-    this.#group = of;
+  constructor(consumedGroup: ConsumedGroup, fetcher: MessageFetcher, host: HandlerHost) {
+    this.#group = consumedGroup;
     this.#fetcher = fetcher;
     this.#host = host;
     const { timeoutMs } = fetcher.declared;
     this.#watchdog = new Watchdog({
-      ...of,
+      ...consumedGroup,
       timeoutMs,
       stalledMs: host.visibilityMs,
       clock: host.clock,
@@ -59,21 +59,24 @@ export class Handler {
     const { declared, budget } = this.#fetcher;
     const { env, clock } = this.#host;
     const { receipt: _, ...fields } = message;
-    const leave = this.#fetcher.enter(message.key);
+    const releaseKey = this.#fetcher.enter(message.key);
     const call = budget.startCall();
     this.#calls.set(message, call);
     try {
       if ("handle" in declared) {
-        const consumed = this.#toConsumedMessage(message);
-        await this.#watchdog.run((aborted) => declared.handle(consumed, env, aborted), signal);
+        const consumedMessage = this.#toConsumedMessage(message);
+        await this.#watchdog.run(
+          (handlerSignal) => declared.handle(consumedMessage, env, handlerSignal),
+          signal,
+        );
       } else {
         // Send the stored text, because parsing would round large numbers.
         const { payload } = this.#fetcher.getDelivery(message);
-        await post(declared, { ...fields, payload }, { clock, after, signal });
+        await postWebhook(declared, { ...fields, payload }, { clock, after, signal });
       }
     } finally {
       call.end();
-      leave();
+      releaseKey();
     }
   }
 
@@ -93,7 +96,7 @@ export class Handler {
   }
 
   /** Reports what the handler threw. */
-  #reportThrown(error: unknown, message: Message, advice = ""): void {
+  #reportHandlerError(error: unknown, message: Message, advice = ""): void {
     const { declared } = this.#fetcher;
     const onError = "handle" in declared ? declared.onError : undefined;
     if (onError === undefined || advice !== "") this.report(error, message, advice);
@@ -113,7 +116,8 @@ export class Handler {
     this.report(error, message);
     if (pauseMs > 0) this.#host.pause(pauseMs);
     const backoffMs = retryDelayMs(this.#fetcher.declared.retryMs, message.deliveries);
-    const delayMs = Math.max(backoffMs, retryAfterMs) * (1 + JITTER * this.#host.random());
+    const delayMs =
+      Math.max(backoffMs, retryAfterMs) * (1 + WEBHOOK_RETRY_JITTER * this.#host.random());
     // If the webhook is disabled, the delivery does not count and the message waits until it is enabled again.
     const settlement: Settlement =
       pauseMs === Infinity
@@ -133,10 +137,10 @@ export class Handler {
       // limit too, which reveals the real cause.
       try {
         await fetcher.settleOnce(message, nack);
-        return this.#reportThrown(error, message);
+        return this.#reportHandlerError(error, message);
       } catch (failure) {
         if (!isUpstreamSubrequestLimit(failure)) {
-          this.#reportThrown(error, message);
+          this.#reportHandlerError(error, message);
           throw failure;
         }
       }
@@ -145,7 +149,7 @@ export class Handler {
     if (call.callsPerAlarm === 1) {
       const advice =
         " It needs more subrequests than the Workers plan allows. Split the work, or change to the Paid plan.";
-      this.#reportThrown(error, message, advice);
+      this.#reportHandlerError(error, message, advice);
       return await fetcher.settle(message, nack);
     }
     warnOnce(

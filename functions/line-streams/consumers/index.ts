@@ -9,7 +9,7 @@
 import { StreamMonitor } from "../../../durable-objects/line-streams/stream-monitor.ts";
 import { tracer } from "../../../shared/kernel/trace-hook.ts";
 import { PushConsumer } from "./push-consumer.ts";
-import { declare, type Handlers } from "./registry.ts";
+import { type Handlers, registerConsumers } from "./registry.ts";
 import type { ConsumedGroup, ConsumerObject, WakeupResult } from "./schedule-wakeup.ts";
 
 export { PermanentError } from "../../../shared/client/consumer/failure.ts";
@@ -53,7 +53,7 @@ export type { ConsumedMessage } from "./registry.ts";
  * sendMail(message.payload) } });
  */
 export function consumers<Env = object>(handlers: Handlers<Env>): typeof StreamMonitor {
-  declare(handlers);
+  registerConsumers(handlers);
   return DeliveringMonitor;
 }
 

@@ -12,7 +12,7 @@ import { warnOnce } from "../../../shared/kernel/warnings.ts";
 import { NotConfigured } from "../../http/problems/not-configured.ts";
 import { type Settlement, settle } from "../acknowledge.ts";
 import type { StreamsContext } from "../context.ts";
-import { differences, encodeGroup, type Group, parseGroup } from "../group-config.ts";
+import { encodeGroup, findDifferences, type Group, parseGroup } from "../group-config.ts";
 import { putGroup, readGroup } from "../groups.ts";
 import { serializeMessage } from "../http/message-json.ts";
 import type { Receipt } from "../identifiers/receipt.ts";
@@ -26,26 +26,26 @@ import type { ConsumedGroup } from "./schedule-wakeup.ts";
 import { SubrequestBudget } from "./subrequest-budget.ts";
 
 /** The consumer name under which the Durable Object receives messages. */
-export const CONSUMER = "worker";
+export const CONSUMER_NAME = "worker";
 /**
  * Maximum number of consumer names. Messages that wait for a retry or for their key stay pending, and a consumer's
  * pending messages are limited. To keep them from blocking other messages, the object then continues as `worker-2`,
  * `worker-3` and so on.
  */
-const NAMES_MAX = 500;
+const CONSUMER_NAMES_MAX = 500;
 /**
  * Handler calls per alarm, unless `parallel` is higher. On the Free plan, this leaves six subrequests for each function
  * call. A webhook call needs only one.
  */
-const FUNCTION_CALLS = 5;
-const WEBHOOK_CALLS = 15;
+const FUNCTION_CALLS_PER_ALARM = 5;
+const WEBHOOK_CALLS_PER_ALARM = 15;
 /**
  * Maximum number of alarms that a Redis request waits for when no subrequests are left. Each alarm resets the
  * subrequest count, but running handlers can use it up again.
  */
-const ALARMS_MAX = 10;
+const ALARM_WAITS_MAX = 10;
 /** Pause before fetching again when a message in an ordered group is due but blocked by an earlier message. */
-const BLOCKED_MS = 250;
+const BLOCKED_REFETCH_MS = 250;
 
 export interface FetchedBatch {
   readonly messages: readonly Message[];
@@ -65,7 +65,7 @@ interface StoredDefinition {
   readonly config: string;
 }
 
-const DEFINED = "defined";
+const DEFINITION_STORAGE_KEY = "defined";
 
 export interface FetcherHost {
   readonly storage: SyncKvStorage;
@@ -82,16 +82,16 @@ export class MessageFetcher {
   readonly #host: FetcherHost;
   readonly #deliveries = new WeakMap<Message, Delivery>();
   /** Index of the consumer name in use. */
-  #nameIndex = 0;
+  #consumerIndex = 0;
   /** Number of consecutive consumer names that were at their limit of pending messages. */
-  #fullNames = 0;
+  #fullConsumerCount = 0;
   /** The group configuration that this run assumes. Cleared once the first fetch has confirmed it. */
   #assumedConfig: string | undefined;
   #isOrdered = false;
-  #limit: KeyLimit | null = null;
+  #keyLimit: KeyLimit | null = null;
 
   constructor(consumedGroup: ConsumedGroup, declared: ConsumerDefinition, host: FetcherHost) {
-    const calls = "handle" in declared ? FUNCTION_CALLS : WEBHOOK_CALLS;
+    const calls = "handle" in declared ? FUNCTION_CALLS_PER_ALARM : WEBHOOK_CALLS_PER_ALARM;
     this.budget = new SubrequestBudget(Math.max(calls, declared.parallel));
     this.declared = declared;
     this.#group = consumedGroup;
@@ -111,12 +111,12 @@ export class MessageFetcher {
     const mustPrecedeSend =
       from === "latest" || getTopicOptions(this.declared)?.partitions !== undefined;
     const { topic, group } = this.#group;
-    const config = this.#definedConfig();
+    const config = this.#getStoredConfig();
     const isStored =
       config !== undefined &&
       (!mustPrecedeSend ||
         (await readGroup(this.#host.createContext(), topic, group))?.text === config);
-    return isStored || (await this.#put()) !== null;
+    return isStored || (await this.#storeDefinition()) !== null;
   }
 
   /**
@@ -124,48 +124,54 @@ export class MessageFetcher {
    * does not exist.
    */
   async begin(): Promise<Group | null> {
-    const config = this.#definedConfig();
+    const config = this.#getStoredConfig();
     if (
       config === undefined &&
       (await readTopic(this.#host.createContext(), this.#group.topic)) === null
     )
       return null;
-    const group = config === undefined ? await this.#put() : parseGroup(config);
+    const group = config === undefined ? await this.#storeDefinition() : parseGroup(config);
     if (group === null) return null;
     this.#assumedConfig = group.text;
     const { perKey } = this.declared;
     this.#isOrdered = group.ordered;
     // Reused across runs, so that it still tracks the parked messages after a pause.
-    if (perKey === undefined || group.ordered) this.#limit = null;
-    else this.#limit ??= new KeyLimit(perKey, this.#settleAll);
+    if (perKey === undefined || group.ordered) this.#keyLimit = null;
+    else this.#keyLimit ??= new KeyLimit(perKey, this.#settleAll);
     return group;
   }
 
-  async #put(): Promise<Group | null> {
+  async #storeDefinition(): Promise<Group | null> {
     const { topic, group: name } = this.#group;
     const { revision } = this.declared;
     const options = getTopicOptions(this.declared);
     if (options && !(await defineTopic(this.#host.createContext(), topic, options))) return null;
-    const put = await putGroup(this.#host.createContext(), topic, name, this.declared, revision);
-    if (put.kind === "too_many_topics") return null;
-    if (!("group" in put))
+    const putResult = await putGroup(
+      this.#host.createContext(),
+      topic,
+      name,
+      this.declared,
+      revision,
+    );
+    if (putResult.kind === "too_many_topics") return null;
+    if (!("group" in putResult))
       throw new NotConfigured(
-        `The group ${topic}.${name} cannot be created: ${put.kind}. Delete an unused group of the topic.`,
+        `The group ${topic}.${name} cannot be created: ${putResult.kind}. Delete an unused group of the topic.`,
       );
     // The stored settings win if their revision is equal or higher, as after a rollback.
-    if (differences(put.group, this.declared).length > 0) {
+    if (findDifferences(putResult.group, this.declared).length > 0) {
       const advice =
-        put.kind === "differs"
-          ? `Set from to ${put.group.from}`
-          : `Raise revision above ${put.group.definitionRevision}`;
+        putResult.kind === "differs"
+          ? `Set from to ${putResult.group.from}`
+          : `Raise revision above ${putResult.group.definitionRevision}`;
       warnOnce(`${topic}.${name} keeps its stored settings. ${advice} to change them.`);
     }
-    const stored = { declaration: this.#declaration(), config: put.group.text };
-    this.#host.storage.put(DEFINED, stored satisfies StoredDefinition);
-    return put.group;
+    const stored = { declaration: this.#serializeDeclaration(), config: putResult.group.text };
+    this.#host.storage.put(DEFINITION_STORAGE_KEY, stored satisfies StoredDefinition);
+    return putResult.group;
   }
 
-  #declaration(): string {
+  #serializeDeclaration(): string {
     const { declared } = this;
     const { partitions, maxLength, retentionMs, revision } = getTopicOptions(declared) ?? {};
     return [
@@ -181,19 +187,20 @@ export class MessageFetcher {
   /**
    * Returns the group's configuration, or undefined if this object has not stored the currently declared definition.
    */
-  #definedConfig(): string | undefined {
-    const stored = this.#host.storage.get<StoredDefinition>(DEFINED);
-    return stored?.declaration === this.#declaration() ? stored.config : undefined;
+  #getStoredConfig(): string | undefined {
+    const stored = this.#host.storage.get<StoredDefinition>(DEFINITION_STORAGE_KEY);
+    return stored?.declaration === this.#serializeDeclaration() ? stored.config : undefined;
   }
 
   /**
-   * Fetches at most `room` messages. Returns `changed` if the group differs from what `begin` returned, in which case
+   * Fetches at most `capacity` messages. Returns `changed` if the group differs from what `begin` returned, in which case
    * the run must restart.
    */
-  async take(room: number, holdsNoMessages: boolean): Promise<FetchedBatch | "changed"> {
+  async take(capacity: number, holdsNoMessages: boolean): Promise<FetchedBatch | "changed"> {
     const { topic, group } = this.#group;
-    const max = (await this.#limit?.prepare(room)) ?? room;
-    const consumer = this.#nameIndex === 0 ? CONSUMER : `${CONSUMER}-${this.#nameIndex + 1}`;
+    const max = (await this.#keyLimit?.prepare(capacity)) ?? capacity;
+    const consumer =
+      this.#consumerIndex === 0 ? CONSUMER_NAME : `${CONSUMER_NAME}-${this.#consumerIndex + 1}`;
     const fetchOptions = {
       topic,
       group,
@@ -202,34 +209,34 @@ export class MessageFetcher {
       waitMs: REPORT_NEXT_DUE,
       config: this.#assumedConfig,
     };
-    const found = await this.#send("line-streams.poll", (context) =>
+    const result = await this.#send("line-streams.poll", (context) =>
       withConsumerSlot(context, fetchOptions, context.attempts, () =>
         fetchMessages(context, fetchOptions, context.attempts),
       ),
     );
-    if (found.kind === "no_such_group" && fetchOptions.config !== undefined) {
-      this.#host.storage.delete(DEFINED);
+    if (result.kind === "no_such_group" && fetchOptions.config !== undefined) {
+      this.#host.storage.delete(DEFINITION_STORAGE_KEY);
       return "changed";
     }
     this.#assumedConfig = undefined;
-    if (found.kind === "too_many_pending" && this.#fullNames < NAMES_MAX) {
-      this.#nameIndex = (this.#nameIndex + 1) % NAMES_MAX;
-      this.#fullNames += 1;
+    if (result.kind === "too_many_pending" && this.#fullConsumerCount < CONSUMER_NAMES_MAX) {
+      this.#consumerIndex = (this.#consumerIndex + 1) % CONSUMER_NAMES_MAX;
+      this.#fullConsumerCount += 1;
       return { messages: [], hasMore: true, dueInMs: Infinity, isDrained: false };
     }
-    this.#fullNames = 0;
-    if (found.kind !== "messages")
+    this.#fullConsumerCount = 0;
+    if (result.kind !== "messages")
       throw new NotConfigured(
-        `The group ${topic}.${group} cannot fetch messages: ${found.kind}. It will retry.`,
+        `The group ${topic}.${group} cannot fetch messages: ${result.kind}. It will retry.`,
       );
-    const admitted = (await this.#limit?.admit(found.messages, room)) ?? found.messages;
+    const admitted = (await this.#keyLimit?.admit(result.messages, capacity)) ?? result.messages;
     // Messages that are blocked by a running handler are fetched when that handler finishes.
-    const blockedMs = this.#isOrdered && !holdsNoMessages ? Infinity : BLOCKED_MS;
+    const blockedMs = this.#isOrdered && !holdsNoMessages ? Infinity : BLOCKED_REFETCH_MS;
     return {
       messages: admitted.map((delivery) => this.#toMessage(delivery)),
-      hasMore: found.hasMore || admitted.length < found.messages.length,
-      dueInMs: found.dueInMs === 0 ? blockedMs : (found.dueInMs ?? Infinity),
-      isDrained: found.isDrained === true && found.dueInMs !== 0,
+      hasMore: result.hasMore || admitted.length < result.messages.length,
+      dueInMs: result.dueInMs === 0 ? blockedMs : (result.dueInMs ?? Infinity),
+      isDrained: result.isDrained === true && result.dueInMs !== 0,
     };
   }
 
@@ -247,7 +254,7 @@ export class MessageFetcher {
 
   /** Registers a running call against the `perKey` limit, and returns a function that unregisters it. */
   enter(key: string | null): () => void {
-    return this.#limit?.enter(key) ?? (() => {});
+    return this.#keyLimit?.enter(key) ?? (() => {});
   }
 
   async settle(message: Message, settlement: Settlement): Promise<void> {
@@ -284,7 +291,7 @@ export class MessageFetcher {
       try {
         return await request(context);
       } catch (error) {
-        if (!isUpstreamSubrequestLimit(error) || attempt === ALARMS_MAX) throw error;
+        if (!isUpstreamSubrequestLimit(error) || attempt === ALARM_WAITS_MAX) throw error;
       } finally {
         this.budget.spend(context.sent());
       }
@@ -303,16 +310,16 @@ async function defineTopic(
   { partitions, maxLength, retentionMs, revision }: TopicOptions,
 ): Promise<boolean> {
   const limits = { maxLength: maxLength ?? null, retentionMs: retentionMs ?? null };
-  let put = await putTopic(context, name, { ...limits, partitions }, revision);
-  if (put.kind === "differs") {
+  let putResult = await putTopic(context, name, { ...limits, partitions }, revision);
+  if (putResult.kind === "differs") {
     warnOnce(partitionsWarning(name, partitions));
-    put = await putTopic(context, name, limits, revision);
+    putResult = await putTopic(context, name, limits, revision);
   }
-  if (put.kind === "too_many_topics") return false;
+  if (putResult.kind === "too_many_topics") return false;
   // The stored limits win if their revision is equal or higher, as after a rollback.
-  if (limitDifferences(put.topic, limits).length > 0) {
+  if (limitDifferences(putResult.topic, limits).length > 0) {
     warnOnce(
-      `The topic "${name}" keeps its stored limits. Raise its revision above ${put.topic.definitionRevision} to change them.`,
+      `The topic "${name}" keeps its stored limits. Raise its revision above ${putResult.topic.definitionRevision} to change them.`,
     );
   }
   return true;

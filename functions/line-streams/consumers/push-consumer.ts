@@ -26,7 +26,7 @@ import { type Deps, depsFor } from "../../runtime/deps.ts";
 import { createContext } from "../http/request-context.ts";
 import { lineStreams } from "../index.ts";
 import { Handler } from "./handler.ts";
-import { CONSUMER, MessageFetcher } from "./message-fetcher.ts";
+import { CONSUMER_NAME, MessageFetcher } from "./message-fetcher.ts";
 import { listConsumers } from "./registry.ts";
 import type { ConsumedGroup, WakeupResult } from "./schedule-wakeup.ts";
 import { WebhookPause } from "./webhook.ts";
@@ -39,13 +39,13 @@ interface StoredState {
   readonly failures: number;
 }
 
-const STORED = "consumed";
+const STATE_STORAGE_KEY = "consumed";
 /** Maximum time between two alarms during a run. */
 const ALARM_INTERVAL_MS = 10_000;
 const BACKOFF_MS_FIRST = 1_000;
 const BACKOFF_MS_MAX = 300_000;
 /** Deadline of a fetch. */
-const FETCH_MS = 10_000;
+const FETCH_TIMEOUT_MS = 10_000;
 const OPERATION = "line-streams.deliver";
 
 const createService = createDirectService([lineStreams]);
@@ -56,15 +56,15 @@ export class PushConsumer {
   readonly #pause: WebhookPause;
   #fetcher: MessageFetcher | undefined;
   /** Stops the current run. Null between runs. */
-  #stop: AbortController | null = null;
+  #runController: AbortController | null = null;
   /** Set when messages may have become available since the last fetch started. */
   #shouldFetch = true;
   /** Set while the last fetch is known to have drained the group. */
-  #drained: { readonly fetchedAtMs: number; readonly dueAtMs: number } | null = null;
+  #drainedState: { readonly fetchedAtMs: number; readonly dueAtMs: number } | null = null;
   /** Resumes a run that is waiting. */
   #resume = () => {};
   /** Requests that wait for the next alarm. */
-  readonly #awaitingAlarm: (() => void)[] = [];
+  readonly #alarmWaiters: (() => void)[] = [];
 
   constructor(ctx: DurableObjectState, env: WorkerEnv) {
     this.#ctx = ctx;
@@ -73,7 +73,7 @@ export class PushConsumer {
   }
 
   get hasGroup(): boolean {
-    return this.#stored() !== undefined;
+    return this.#loadState() !== undefined;
   }
 
   async expect(of: ConsumedGroup, forMs: number): Promise<WakeupResult> {
@@ -83,16 +83,16 @@ export class PushConsumer {
     } catch (error) {
       // Log the cause here, because it does not reach the sender.
       logFailure({
-        requestId: this.#deps().requestId,
+        requestId: this.#createDeps().requestId,
         operation: OPERATION,
         code: "define_failed",
         error,
       });
       throw error;
     }
-    const { expectedUntilMs = 0, failures = 0 } = this.#stored() ?? {};
-    const untilMs = this.#deps().clock() + forMs;
-    this.#store({ of, expectedUntilMs: Math.max(expectedUntilMs, untilMs), failures });
+    const { expectedUntilMs = 0, failures = 0 } = this.#loadState() ?? {};
+    const untilMs = this.#createDeps().clock() + forMs;
+    this.#saveState({ of, expectedUntilMs: Math.max(expectedUntilMs, untilMs), failures });
     await wakeBy(this.#ctx.storage, untilMs);
     return "expected";
   }
@@ -103,31 +103,31 @@ export class PushConsumer {
   }
 
   async alarm(): Promise<void> {
-    await this.#ctx.storage.setAlarm(this.#deps().clock() + ALARM_INTERVAL_MS);
-    this.#fetcher?.budget.renew(this.#deps().clock());
-    for (const resume of this.#awaitingAlarm.splice(0)) resume();
+    await this.#ctx.storage.setAlarm(this.#createDeps().clock() + ALARM_INTERVAL_MS);
+    this.#fetcher?.budget.renew(this.#createDeps().clock());
+    for (const resume of this.#alarmWaiters.splice(0)) resume();
     this.#requestFetch();
-    const stored = this.#stored();
-    if (this.#stop !== null || stored === undefined) return;
-    this.#stop = new AbortController();
-    this.#ctx.waitUntil(this.#run(stored.of, this.#stop.signal));
+    const state = this.#loadState();
+    if (this.#runController !== null || state === undefined) return;
+    this.#runController = new AbortController();
+    this.#ctx.waitUntil(this.#run(state.of, this.#runController.signal));
   }
 
-  async #run(of: ConsumedGroup, stop: AbortSignal): Promise<void> {
+  async #run(of: ConsumedGroup, stopSignal: AbortSignal): Promise<void> {
     try {
-      const beganAtMs = this.#deps().clock();
+      const startedAtMs = this.#createDeps().clock();
       this.#shouldFetch = false;
-      this.#drained = null;
+      this.#drainedState = null;
       // Undefined if the consumer was removed from the code, or if the deployment that adds it reached the sender
       // before this object.
       const fetcher = this.#getFetcher(of);
       const pausedUntilMs = fetcher ? this.#pause.untilMs(fetcher.declared) : 0;
-      if (pausedUntilMs > beganAtMs)
-        return await this.#sleep({ untilMs: pausedUntilMs, failures: 0 });
+      if (pausedUntilMs > startedAtMs)
+        return await this.#endRun({ untilMs: pausedUntilMs, failures: 0 });
       const group = await fetcher?.begin();
       if (!fetcher || !group) {
-        const untilMs = this.#shouldFetch ? beganAtMs : this.#expectedAfter(beganAtMs);
-        return await this.#sleep({ untilMs, failures: 0 });
+        const untilMs = this.#shouldFetch ? startedAtMs : this.#getAnnouncedUntilMs(startedAtMs);
+        return await this.#endRun({ untilMs, failures: 0 });
       }
       const { visibilityMs, ordered: isOrdered } = group;
       const service = this.#createSettleService(of);
@@ -137,11 +137,11 @@ export class PushConsumer {
           return { data: { messages: await this.#poll(fetcher, max) } };
         }
         // After a failed extension, a message can be lost without `onError` being called.
-        if (route.endsWith("/extend")) this.#drained = null;
+        if (route.endsWith("/extend")) this.#drainedState = null;
         return await call(service, route, input);
       };
       const path = { topic: of.topic, group: of.group };
-      const { clock, random } = this.#deps();
+      const { clock, random } = this.#createDeps();
       const pause = (forMs: number) => this.#pause.set(fetcher.declared, clock() + forMs);
       const handler = new Handler(of, fetcher, {
         env: this.#env,
@@ -153,7 +153,7 @@ export class PushConsumer {
       await new Consumer(
         { request: requester(dispatch), clock: service.clock, path, visibilityMs },
         {
-          consumer: CONSUMER,
+          consumer: CONSUMER_NAME,
           leaves: false,
           isOrdered,
           isOnePerPartition: true,
@@ -165,11 +165,11 @@ export class PushConsumer {
             this.#requestFetch();
             handler.report(error, message);
           },
-          onReleased: () => (this.#drained === null ? this.#requestFetch() : this.#resume()),
+          onReleased: () => (this.#drainedState === null ? this.#requestFetch() : this.#resume()),
         },
-      ).run(stop);
+      ).run(stopSignal);
     } catch (error) {
-      await this.#handleFailure(error, !stop.aborted);
+      await this.#handleFailure(error, !stopSignal.aborted);
     }
   }
 
@@ -192,26 +192,26 @@ export class PushConsumer {
   /**
    * Handles a poll from the `Consumer`. After an empty result, the `Consumer` polls again with its current capacity.
    */
-  async #poll(fetcher: MessageFetcher, free: number): Promise<readonly Message[]> {
+  async #poll(fetcher: MessageFetcher, freeSlots: number): Promise<readonly Message[]> {
     const { storage } = this.#ctx;
-    const { clock } = this.#deps();
+    const { clock } = this.#createDeps();
     const { budget, declared } = fetcher;
-    const holdsNoMessages = free === declared.parallel;
+    const holdsNoMessages = freeSlots === declared.parallel;
     const pausedUntilMs = this.#pause.untilMs(declared);
     const isPaused = pausedUntilMs > clock();
     if (isPaused && holdsNoMessages) {
-      await this.#sleep({ untilMs: pausedUntilMs, failures: 0 });
+      await this.#endRun({ untilMs: pausedUntilMs, failures: 0 });
       return [];
     }
-    if (holdsNoMessages && !this.#shouldFetch && this.#drained !== null) {
-      const { dueAtMs, fetchedAtMs } = this.#drained;
-      const untilMs = Math.min(dueAtMs, this.#expectedAfter(fetchedAtMs));
-      await this.#sleep({ untilMs, failures: 0 });
+    if (holdsNoMessages && !this.#shouldFetch && this.#drainedState !== null) {
+      const { dueAtMs, fetchedAtMs } = this.#drainedState;
+      const untilMs = Math.min(dueAtMs, this.#getAnnouncedUntilMs(fetchedAtMs));
+      await this.#endRun({ untilMs, failures: 0 });
       return [];
     }
     const needsFetch = !isPaused && (this.#shouldFetch || holdsNoMessages);
-    const room = Math.min(free, budget.room);
-    if (!needsFetch || room === 0) {
+    const capacity = Math.min(freeSlots, budget.room);
+    if (!needsFetch || capacity === 0) {
       const resumed = new Promise<void>((resolve) => {
         this.#resume = resolve;
       });
@@ -221,19 +221,19 @@ export class PushConsumer {
       return [];
     }
     this.#shouldFetch = false;
-    this.#drained = null;
+    this.#drainedState = null;
     const fetchedAtMs = clock();
     try {
-      const batch = await fetcher.take(room, holdsNoMessages);
+      const batch = await fetcher.take(capacity, holdsNoMessages);
       if (batch === "changed") {
-        await this.#sleep({ untilMs: clock(), failures: this.#stored()?.failures ?? 0 });
+        await this.#endRun({ untilMs: clock(), failures: this.#loadState()?.failures ?? 0 });
         return [];
       }
       const { messages, hasMore, dueInMs, isDrained } = batch;
       this.#shouldFetch ||= hasMore;
       const dueAtMs = clock() + dueInMs;
       if (isDrained || (messages.length === 0 && holdsNoMessages))
-        this.#drained = { fetchedAtMs, dueAtMs };
+        this.#drainedState = { fetchedAtMs, dueAtMs };
       if (dueAtMs < Infinity) await wakeBy(storage, dueAtMs);
       return messages;
     } catch (error) {
@@ -246,19 +246,19 @@ export class PushConsumer {
    * Returns the time until which announced sends may still append messages, or Infinity if that time is not after
    * `atMs`.
    */
-  #expectedAfter(atMs: number): number {
-    const { expectedUntilMs = 0 } = this.#stored() ?? {};
+  #getAnnouncedUntilMs(atMs: number): number {
+    const { expectedUntilMs = 0 } = this.#loadState() ?? {};
     return expectedUntilMs > atMs ? expectedUntilMs : Infinity;
   }
 
   /** Sets an immediate alarm. No further handler call starts until it fires. */
   #setAlarmNow(): Promise<void> {
     this.#fetcher?.budget.suspend();
-    return wakeBy(this.#ctx.storage, this.#deps().clock());
+    return wakeBy(this.#ctx.storage, this.#createDeps().clock());
   }
 
   async #nextAlarm(): Promise<void> {
-    const fired = new Promise<void>((resolve) => this.#awaitingAlarm.push(resolve));
+    const fired = new Promise<void>((resolve) => this.#alarmWaiters.push(resolve));
     await this.#setAlarmNow();
     await fired;
   }
@@ -273,31 +273,33 @@ export class PushConsumer {
    * its next alarm.
    */
   async #handleFailure(error: unknown, endsRun: boolean): Promise<void> {
-    const { requestId, clock } = this.#deps();
+    const { requestId, clock } = this.#createDeps();
     logFailure({ requestId, operation: OPERATION, code: "look_failed", error });
     if (!endsRun) return;
-    const { failures = 0 } = this.#stored() ?? {};
+    const { failures = 0 } = this.#loadState() ?? {};
     const pauseMs = exponentialDelayMs(failures, {
       firstMs: BACKOFF_MS_FIRST,
       maxMs: BACKOFF_MS_MAX,
     });
-    await this.#sleep({ untilMs: clock() + pauseMs, failures: failures + 1 });
+    await this.#endRun({ untilMs: clock() + pauseMs, failures: failures + 1 });
   }
 
   /** Ends the run. Nothing is awaited before the alarm is changed, so no wake-up can arrive in between. */
-  #sleep({ untilMs, failures }: { untilMs: number; failures: number }): Promise<void> {
+  #endRun({ untilMs, failures }: { untilMs: number; failures: number }): Promise<void> {
     const { storage } = this.#ctx;
-    this.#stop?.abort();
-    this.#stop = null;
-    const stored = this.#stored();
-    if (stored !== undefined && stored.failures !== failures) this.#store({ ...stored, failures });
+    this.#runController?.abort();
+    this.#runController = null;
+    const state = this.#loadState();
+    if (state !== undefined && state.failures !== failures) this.#saveState({ ...state, failures });
     return untilMs === Infinity ? storage.deleteAlarm() : storage.setAlarm(untilMs);
   }
 
   /** Returns undefined if the Worker does not declare this consumer. */
   #getFetcher(of: ConsumedGroup): MessageFetcher | undefined {
-    const declared = listConsumers(this.#deps().config, of).find(({ group }) => group === of.group);
-    const createStreamsContext = () => createContext({ deps: this.#deps(), principal: of });
+    const declared = listConsumers(this.#createDeps().config, of).find(
+      ({ group }) => group === of.group,
+    );
+    const createStreamsContext = () => createContext({ deps: this.#createDeps(), principal: of });
     const nextAlarm = () => this.#nextAlarm();
     this.#fetcher ??=
       declared &&
@@ -309,16 +311,20 @@ export class PushConsumer {
     return this.#fetcher;
   }
 
-  #deps(): Deps {
+  #createDeps(): Deps {
     const waitUntil = (work: Promise<unknown>) => this.#ctx.waitUntil(work);
-    return depsFor(this.#env, { deadlineMs: FETCH_MS, waitUntil, operation: () => OPERATION });
+    return depsFor(this.#env, {
+      deadlineMs: FETCH_TIMEOUT_MS,
+      waitUntil,
+      operation: () => OPERATION,
+    });
   }
 
-  #stored(): StoredState | undefined {
-    return this.#ctx.storage.kv.get(STORED);
+  #loadState(): StoredState | undefined {
+    return this.#ctx.storage.kv.get(STATE_STORAGE_KEY);
   }
 
-  #store(stored: StoredState): void {
-    this.#ctx.storage.kv.put(STORED, stored);
+  #saveState(state: StoredState): void {
+    this.#ctx.storage.kv.put(STATE_STORAGE_KEY, state);
   }
 }

@@ -5,7 +5,7 @@
  */
 import type { Message } from "../../../shared/client/consumer/poll-loop.ts";
 import type { TopicDefinition } from "../../../shared/client/patterns/topic-definition.ts";
-import type { Rule, SettingFault } from "../../../shared/config/read-binding.ts";
+import type { Rule, SettingError } from "../../../shared/config/read-binding.ts";
 import {
   type ConsumerSettings,
   DeclaredConsumer,
@@ -33,9 +33,9 @@ interface HandlerFunctions<Env> {
   onError?(error: unknown, message: ConsumedMessage): void;
 }
 
-export interface Handling<Env> extends Partial<ConsumerSettings>, HandlerFunctions<Env> {}
+export interface HandlerOptions<Env> extends Partial<ConsumerSettings>, HandlerFunctions<Env> {}
 
-type GroupHandler<Env> = Handling<Env> | Handling<Env>["handle"];
+type GroupHandler<Env> = HandlerOptions<Env> | HandlerOptions<Env>["handle"];
 
 /**
  * Handlers by topic and group. Each is a function, or an object with settings and a `handle` function. A topic's own
@@ -62,7 +62,7 @@ export type ConsumerDefinition =
 /** The subset of the runtime's `Config` that is needed here. The full type cannot be included in the package. */
 interface Config {
   readonly webhooks: readonly Webhook[];
-  readonly faults: { readonly webhooks: SettingFault | null };
+  readonly faults: { readonly webhooks: SettingError | null };
 }
 
 const TOPIC_SETTINGS = ["retentionMs", "maxLength", "partitions", "revision"];
@@ -79,7 +79,7 @@ const declaredGroups = /* @__PURE__ */ isolateWide(
 );
 
 /** @throws TypeError if a name or setting is invalid, so that the Worker fails at start-up */
-export function declare(handlers: Handlers<unknown>): void {
+export function registerConsumers(handlers: Handlers<unknown>): void {
   for (const [topic, groups] of Object.entries(handlers)) {
     const declared = parseTopic(topic, groups);
     declaredConsumers.set(topic, declared);
@@ -110,7 +110,7 @@ function parseTopic(topic: string, entries: Handlers<unknown>[string]): Consumer
     );
   }
   return groups.map(([group, input]) => {
-    const { handle, onError, ...rest }: Handling<unknown> =
+    const { handle, onError, ...rest }: HandlerOptions<unknown> =
       typeof input === "function" ? { handle: input } : { ...input };
     const subject = `The consumer ${topic}.${group}`;
     if (typeof handle !== "function")

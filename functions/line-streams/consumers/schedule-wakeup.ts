@@ -19,21 +19,21 @@ export type WakeupResult = "expected" | "too_many_topics";
 /** The Durable Object of one group. */
 export interface ConsumerObject {
   /**
-   * Announces that messages may be appended during the next `forMs`. A result of `expected` guarantees that the group
+   * Announces that messages may be appended during the next `durationMs`. A result of `expected` guarantees that the group
    * exists and will fetch after that time.
    */
-  expect(of: ConsumedGroup, forMs: number): Promise<WakeupResult>;
+  expect(source: ConsumedGroup, durationMs: number): Promise<WakeupResult>;
   /** Signals that messages may have been appended. */
   wake(): Promise<void>;
 }
 
-const OBJECTS = objectBinding<ConsumerObject>("STREAM_MONITOR");
+const MONITOR_BINDING = objectBinding<ConsumerObject>("STREAM_MONITOR");
 
 /** How long this isolate reuses an announcement for further sends to the same topic. */
-const SHARED_MS = 15_000;
+const ANNOUNCEMENT_REUSE_MS = 15_000;
 /** Allowance for clock skew. */
-const MARGIN_MS = 5_000;
-const ANNOUNCED = { entriesMax: 1_000, ttlMs: SHARED_MS };
+const CLOCK_SKEW_MS = 5_000;
+const ANNOUNCEMENT_CACHE = { entriesMax: 1_000, ttlMs: ANNOUNCEMENT_REUSE_MS };
 
 /**
  * Announces a write to the topic's push consumers, if any, then runs it and wakes them. Returns null without writing if
@@ -42,14 +42,14 @@ const ANNOUNCED = { entriesMax: 1_000, ttlMs: SHARED_MS };
 export async function withWakeup<Reply>(
   deps: Deps,
   stores: Stores,
-  of: TopicName,
+  source: TopicName,
   write: () => Promise<Reply>,
 ): Promise<Reply | null> {
-  const groups = groupsToWake(deps.config, of);
+  const groups = groupsToWake(deps.config, source);
   if (groups.length === 0) return await write();
   // Checked here, because an error thrown by the Durable Object would not reach the caller.
   if (deps.isolate.redis === null) throw missingStore(deps.config, "redis");
-  const topic = `${deps.config.instance}/${of.tenant}/${of.topic}`;
+  const topic = `${deps.config.instance}/${source.tenant}/${source.topic}`;
   const callAll = <Result>(
     { traffic, attempts: { deadline } }: Stores,
     call: (stub: ConsumerObject, group: string) => Promise<Result>,
@@ -58,25 +58,27 @@ export async function withWakeup<Reply>(
       groups.map((group) =>
         callNamedObject(
           { traffic, deadline, after },
-          { of: OBJECTS, objects: deps.isolate.objects, name: `${topic}/${group}` },
+          { of: MONITOR_BINDING, objects: deps.isolate.objects, name: `${topic}/${group}` },
           { outcome: "not_applied" },
           (stub) => call(stub, group),
         ),
       ),
     );
-  const coveredUntilMs = deps.caches.named<number>("line-streams.announced", ANNOUNCED);
+  const coveredUntilMs = deps.caches.named<number>("line-streams.announced", ANNOUNCEMENT_CACHE);
   const { expiresAtMs } = stores.attempts.deadline;
   const nowMs = deps.clock();
   if ((coveredUntilMs.get(topic, nowMs) ?? 0) < expiresAtMs) {
-    const untilMs = expiresAtMs + SHARED_MS;
-    const forMs = untilMs - nowMs + MARGIN_MS;
-    const results = await callAll(stores, (stub, group) => stub.expect({ ...of, group }, forMs));
+    const untilMs = expiresAtMs + ANNOUNCEMENT_REUSE_MS;
+    const durationMs = untilMs - nowMs + CLOCK_SKEW_MS;
+    const results = await callAll(stores, (stub, group) =>
+      stub.expect({ ...source, group }, durationMs),
+    );
     if (results.includes("too_many_topics")) return null;
     coveredUntilMs.set(topic, untilMs, nowMs);
   }
   try {
     return await write();
   } finally {
-    deps.afterReply((later) => callAll(later, (stub) => stub.wake()));
+    deps.afterReply((backgroundStores) => callAll(backgroundStores, (stub) => stub.wake()));
   }
 }

@@ -1,6 +1,6 @@
 import { describe, it } from "vitest";
 import { KvError } from "../../../shared/client/problem.ts";
-import { SUBREQUESTS } from "../../../shared/kernel/errors.ts";
+import { SUBREQUEST_LIMIT_CODE } from "../../../shared/kernel/errors.ts";
 import { STORE_LIMITS } from "../../http/problems/store-limits.ts";
 import { reportsSubrequestLimit, SubrequestBudget } from "./subrequest-budget.ts";
 
@@ -30,7 +30,7 @@ describe("the subrequest budget", () => {
 });
 
 describe("a handler's error", () => {
-  const detail = STORE_LIMITS.get(SUBREQUESTS)?.detail ?? "";
+  const detail = STORE_LIMITS.get(SUBREQUEST_LIMIT_CODE)?.detail ?? "";
 
   it.for([
     [new Error("No mail.", { cause: new Error("Too many subrequests.") }), true],

@@ -14,9 +14,9 @@ import { isSubrequestProblem } from "../../http/problems/store-limits.ts";
 /** Maximum number of the object's own requests per alarm, excluding acknowledgements. */
 const OWN_REQUESTS_MAX = 10;
 /** How long a lowered limit lasts. One expensive message must not slow its group down permanently. */
-const LOWERED_MS = 600_000;
+const LOWERED_LIMIT_TTL_MS = 600_000;
 /** How deep to look into `error.cause`. */
-const CAUSES_MAX = 5;
+const CAUSE_DEPTH_MAX = 5;
 
 /** One call of a handler. */
 export interface BudgetedCall {
@@ -29,9 +29,9 @@ export class SubrequestBudget {
   readonly #callsPerAlarmMax: number;
   #callsPerAlarm: number;
   #loweredUntilMs = 0;
-  #running = 0;
+  #runningCalls = 0;
   /** Calls that have run since the last alarm, including those that started before it. */
-  #calls = 0;
+  #callsSinceAlarm = 0;
   #ownRequests = 0;
 
   constructor(callsPerAlarm: number) {
@@ -42,18 +42,18 @@ export class SubrequestBudget {
   /** How many calls may start before the next alarm. */
   get room(): number {
     if (this.#ownRequests >= OWN_REQUESTS_MAX) return 0;
-    return Math.max(0, this.#callsPerAlarm - this.#calls);
+    return Math.max(0, this.#callsPerAlarm - this.#callsSinceAlarm);
   }
 
   /** Whether an alarm would free capacity. False if a running call has to end first. */
   get isRenewable(): boolean {
-    return this.#running < this.#callsPerAlarm;
+    return this.#runningCalls < this.#callsPerAlarm;
   }
 
   /** Resets the budget when an alarm fires. */
   renew(nowMs: number): void {
     if (nowMs >= this.#loweredUntilMs) this.#callsPerAlarm = this.#callsPerAlarmMax;
-    this.#calls = this.#running;
+    this.#callsSinceAlarm = this.#runningCalls;
     this.#ownRequests = 0;
   }
 
@@ -68,12 +68,12 @@ export class SubrequestBudget {
   }
 
   startCall(): BudgetedCall {
-    this.#calls += 1;
-    this.#running += 1;
+    this.#callsSinceAlarm += 1;
+    this.#runningCalls += 1;
     return {
       callsPerAlarm: this.#callsPerAlarm,
       end: () => {
-        this.#running -= 1;
+        this.#runningCalls -= 1;
       },
     };
   }
@@ -84,7 +84,7 @@ export class SubrequestBudget {
    */
   lowerAfter({ callsPerAlarm }: BudgetedCall, nowMs: number): void {
     this.#callsPerAlarm = Math.min(this.#callsPerAlarm, Math.max(1, Math.floor(callsPerAlarm / 2)));
-    this.#loweredUntilMs = nowMs + LOWERED_MS;
+    this.#loweredUntilMs = nowMs + LOWERED_LIMIT_TTL_MS;
     this.suspend();
   }
 
@@ -97,7 +97,7 @@ export class SubrequestBudget {
 /** Whether a handler's error, or one of its causes, reports the limit on subrequests or on their depth. */
 export function reportsSubrequestLimit(error: unknown): boolean {
   let cause = error;
-  for (let depth = 0; depth < CAUSES_MAX && cause instanceof Error; depth += 1) {
+  for (let depth = 0; depth < CAUSE_DEPTH_MAX && cause instanceof Error; depth += 1) {
     // The runtime gives these errors no code.
     if (isSubrequestLimit(cause) || cause.message.includes("Subrequest depth limit")) return true;
     if (isSubrequestProblem(cause)) return true;

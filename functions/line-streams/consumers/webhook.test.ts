@@ -3,7 +3,7 @@ import { createServer, type IncomingHttpHeaders, type RequestListener } from "no
 import type { AddressInfo } from "node:net";
 import { describe, it, onTestFinished, vi } from "vitest";
 import type { After } from "../../../shared/kernel/time.ts";
-import { post } from "./webhook.ts";
+import { postWebhook } from "./webhook.ts";
 
 const NOW_MS = Date.parse("2026-12-24T12:00:00Z");
 const NEVER: After = () => ({ cancel() {} });
@@ -16,7 +16,7 @@ async function postTo(receive: RequestListener, { after = NEVER, secrets = {} } 
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/`;
   const hook = { tenant: "t", topic: "o", group: "g", url, secret: "whsec_AAAA", ...secrets };
   const { signal } = new AbortController();
-  await post(hook, { id: "1", payload: "1" }, { clock: () => NOW_MS, after, signal });
+  await postWebhook(hook, { id: "1", payload: "1" }, { clock: () => NOW_MS, after, signal });
 }
 
 describe("a webhook", () => {

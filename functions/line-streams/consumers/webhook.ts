@@ -27,16 +27,16 @@ const USER_AGENT = "edge-kv-patterns-webhooks/1";
 const RETRY_AFTER_MS_MAX = 86_400_000;
 /** Pause after an overload status without `Retry-After`. */
 const THROTTLE_MS = 1_000;
-const OVERLOADED = [429, 502, 504];
+const OVERLOAD_STATUSES = [429, 502, 504];
 /** The statuses with which Cloudflare reports error 1042, a blocked request to another Worker in the same zone. */
-const SAME_ZONE = [404, 530];
+const SAME_ZONE_ERROR_STATUSES = [404, 530];
 
 const GONE_ADVICE =
   "The webhook responded with 410 Gone and is disabled. Its messages wait in the topic. " +
   "To resume, change its url or raise its revision in WEBHOOKS. To drop them, remove the entry and delete the group.";
 
 /** With this header, a response other than 2xx makes the message a dead letter. */
-const PERMANENT = "Kv-Permanent-Failure";
+const PERMANENT_FAILURE_HEADER = "Kv-Permanent-Failure";
 
 /** A delivery that the receiver did not accept. The error message never includes the URL, which may contain a token. */
 export class WebhookError extends Error {
@@ -74,7 +74,7 @@ type Endpoint = Omit<Webhook, keyof ConsumerSettings> & Pick<Webhook, "timeoutMs
  *
  * @throws WebhookError unless the response is 2xx, or the runtime's error if no subrequests are left
  */
-export async function post(
+export async function postWebhook(
   endpoint: Endpoint,
   message: WebhookMessage,
   { clock, after, signal }: PostOptions,
@@ -93,10 +93,12 @@ export async function post(
       );
     });
     const reader = response.body?.getReader();
-    const first = SAME_ZONE.includes(response.status) ? await reader?.read().catch(() => {}) : null;
+    const firstChunk = SAME_ZONE_ERROR_STATUSES.includes(response.status)
+      ? await reader?.read().catch(() => {})
+      : null;
     await reader?.cancel().catch(() => {});
     if (!response.ok)
-      throw toWebhookError(response, new TextDecoder().decode(first?.value), clock());
+      throw toWebhookError(response, new TextDecoder().decode(firstChunk?.value), clock());
   } finally {
     timer.cancel();
   }
@@ -112,10 +114,10 @@ function signedRequest(
   // The id is the same for every delivery of a message, but differs between groups.
   const id = `msg_${shortHash([tenant, topic, group, message.id].join("/"))}`;
   const seconds = String(Math.floor(nowMs / 1_000));
-  const signed = utf8ToBytes(`${id}.${seconds}.${body}`);
+  const signedContent = utf8ToBytes(`${id}.${seconds}.${body}`);
   const signatures = (previousSecret === undefined ? [secret] : [secret, previousSecret])
     .map((text) => fromBase64(text.replace("whsec_", "")))
-    .map((key) => `v1,${toBase64(hmac(sha256, key, signed))}`);
+    .map((key) => `v1,${toBase64(hmac(sha256, key, signedContent))}`);
   const headers = {
     accept: "*/*",
     "content-type": "application/json",
@@ -132,20 +134,23 @@ function toWebhookError(
   bodyStart: string,
   nowMs: number,
 ): WebhookError {
-  if (headers.get(PERMANENT)?.toLowerCase() === "true") {
-    return new WebhookError(`The webhook responded with ${status} and ${PERMANENT}.`, {
-      isPermanent: true,
-    });
+  if (headers.get(PERMANENT_FAILURE_HEADER)?.toLowerCase() === "true") {
+    return new WebhookError(
+      `The webhook responded with ${status} and ${PERMANENT_FAILURE_HEADER}.`,
+      {
+        isPermanent: true,
+      },
+    );
   }
   if (status === 410) return new WebhookError(GONE_ADVICE, { pauseMs: Infinity });
   const retryAfterMs = parseRetryAfter(headers.get("retry-after") ?? "", nowMs);
-  const throttleMs = OVERLOADED.includes(status) ? retryAfterMs || THROTTLE_MS : 0;
+  const throttleMs = OVERLOAD_STATUSES.includes(status) ? retryAfterMs || THROTTLE_MS : 0;
   const pauseMs = status === 503 ? retryAfterMs : throttleMs;
-  const message = `The webhook responded with ${status}. ${adviceFor(status, bodyStart)}`;
+  const message = `The webhook responded with ${status}. ${getAdvice(status, bodyStart)}`;
   return new WebhookError(message.trimEnd(), { retryAfterMs, pauseMs });
 }
 
-function adviceFor(status: number, bodyStart: string): string {
+function getAdvice(status: number, bodyStart: string): string {
   if (isSameZoneError(bodyStart)) return SAME_ZONE_ADVICE;
   if (status === 401 || status === 403) {
     return `Check that the receiver has the same secret, and that its firewall allows the User-Agent ${USER_AGENT}.`;

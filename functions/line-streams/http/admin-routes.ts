@@ -5,7 +5,7 @@
 import { endpoint } from "../../http/endpoint.ts";
 import { empty, json, jsonText } from "../../http/reply.ts";
 import { discardAll, discardIds, readLetters, redriveAll, redriveIds } from "../dead-letters.ts";
-import { removeGroup, removeTopic } from "../delete.ts";
+import { deleteGroup, deleteTopic } from "../delete.ts";
 import { decodeCursor } from "../identifiers/cursor.ts";
 import { messageId } from "../message-id.ts";
 import { readPending } from "../pending.ts";
@@ -61,8 +61,13 @@ export const adminRoutes = [
     REMOVE_CONSUMER,
     async (call) => {
       const { topic, group, consumer } = call.params;
-      const then = call.query.settled === "true" ? "leave" : "remove";
-      const result = await removeConsumer(createContext(call), { topic, group }, consumer, then);
+      const removalMode = call.query.settled === "true" ? "leave" : "remove";
+      const result = await removeConsumer(
+        createContext(call),
+        { topic, group },
+        consumer,
+        removalMode,
+      );
       return result.kind === "moved"
         ? json({ transferred: result.moved }, 200)
         : reject(result.kind);
@@ -71,13 +76,13 @@ export const adminRoutes = [
   endpoint("DELETE /topics/{topic}/groups/{group}", DELETE_GROUP, async (call) => {
     const { topic, group } = call.params;
     const context = createContext(call);
-    await removeGroup(context, topic, group);
+    await deleteGroup(context, topic, group);
     context.note(topic, { kind: "gone", group });
     return empty(204);
   }),
   endpoint("DELETE /topics/{topic}", DELETE_TOPIC, async (call) => {
     const context = createContext(call);
-    await removeTopic(context, call.params.topic);
+    await deleteTopic(context, call.params.topic);
     context.note(call.params.topic, { kind: "gone" });
     return empty(204);
   }),

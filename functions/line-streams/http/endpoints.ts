@@ -32,7 +32,7 @@ import {
   TopicParams,
   TopicResponse,
 } from "./schema.ts";
-import { TICKET } from "./tickets.ts";
+import { TICKET_AUTH } from "./tickets.ts";
 
 export const STORE_PROBLEMS = { 503: ["redis_unavailable"], 504: ["deadline"] } as const;
 
@@ -173,7 +173,7 @@ export const POLL = {
   },
 } as const satisfies EndpointSpec;
 
-const SETTLE = {
+const SETTLE_SPEC_BASE = {
   scope: "write",
   mutates: true,
   params: GroupParams,
@@ -193,7 +193,7 @@ const SETTLE = {
 } as const satisfies Partial<EndpointSpec>;
 
 export const ACK = {
-  ...SETTLE,
+  ...SETTLE_SPEC_BASE,
   operation: "line-streams.ack",
   summary: "Acknowledge messages; responds with 409 if no receipt is valid",
   body: AckBody,
@@ -201,7 +201,7 @@ export const ACK = {
 } as const satisfies EndpointSpec;
 
 export const NACK = {
-  ...SETTLE,
+  ...SETTLE_SPEC_BASE,
   operation: "line-streams.nack",
   summary:
     "Return messages for redelivery, immediately or after a delay, or report that they failed permanently",
@@ -210,7 +210,7 @@ export const NACK = {
 } as const satisfies EndpointSpec;
 
 export const EXTEND = {
-  ...SETTLE,
+  ...SETTLE_SPEC_BASE,
   operation: "line-streams.extend",
   summary: "Extend the visibility timeout of messages; their receipts stay valid",
   body: ExtendBody,
@@ -239,7 +239,7 @@ export const SUBSCRIBE = {
   operation: "line-streams.subscribe",
   summary: "Receive messages as server-sent events, each with its receipt",
   scope: "write",
-  guest: TICKET,
+  guest: TICKET_AUTH,
   mutates: true,
   params: GroupParams,
   query: SubscribeQuery,

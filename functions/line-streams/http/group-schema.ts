@@ -11,23 +11,23 @@ import {
 } from "../../../shared/protocols/line-streams/limits.ts";
 import { DefinitionRevision } from "../../http/definition-revision.ts";
 import { Name } from "../../http/request/names.ts";
-import { isStart, START_PATTERN } from "../identifiers/start-position.ts";
+import { isStartPosition, START_PATTERN } from "../identifiers/start-position.ts";
 import { duration } from "./durations.ts";
 
-const FROM =
+const START_DESCRIPTION =
   "Where the group starts: `earliest`; `latest`; the id of a message, for those that were produced after it, on every partition; or a time, for those that were produced since: `2026-12-24` (in UTC), `2026-12-24T18:00:00+01:00`, or milliseconds since 1970";
 
-const START = {
+const START_ERROR = {
   error:
     "must be earliest, latest, the id of a message, or a time: 2026-12-24, 2026-12-24T18:00:00Z or milliseconds since 1970",
 };
 
-const From = z
-  .union([z.string(), z.number()], START)
+const StartPosition = z
+  .union([z.string(), z.number()], START_ERROR)
   .transform((from) => (typeof from === "number" ? String(Math.floor(from)) : from))
-  .refine(isStart, START)
+  .refine(isStartPosition, START_ERROR)
   .meta({
-    description: FROM,
+    description: START_DESCRIPTION,
     writtenAs: {
       anyOf: [
         { type: "string", pattern: START_PATTERN.source },
@@ -38,7 +38,7 @@ const From = z
 
 export const VisibilityMs = duration({ min: VISIBILITY_MS_MIN, max: VISIBILITY_MS_MAX });
 
-const VISIBILITY = {
+const VISIBILITY_META = {
   description: "How long a consumer has to acknowledge a message before it is redelivered",
 };
 const MaxDeliveries = z.int().min(1).max(DELIVERIES_MAX).meta({
@@ -52,8 +52,8 @@ const Ordered = z.boolean().meta({
 });
 
 export const GroupBody = z.strictObject({
-  from: From.prefault(GROUP_DEFAULTS.from),
-  visibilityMs: VisibilityMs.meta(VISIBILITY).default(GROUP_DEFAULTS.visibilityMs),
+  from: StartPosition.prefault(GROUP_DEFAULTS.from),
+  visibilityMs: VisibilityMs.meta(VISIBILITY_META).default(GROUP_DEFAULTS.visibilityMs),
   maxDeliveries: MaxDeliveries.default(GROUP_DEFAULTS.maxDeliveries),
   ordered: Ordered.default(false),
 });
@@ -61,8 +61,8 @@ export const GroupBody = z.strictObject({
 export const GroupResponse = z.strictObject({
   topic: Name,
   group: Name,
-  from: z.string().meta({ description: FROM }),
-  visibilityMs: z.int().min(VISIBILITY_MS_MIN).max(VISIBILITY_MS_MAX).meta(VISIBILITY),
+  from: z.string().meta({ description: START_DESCRIPTION }),
+  visibilityMs: z.int().min(VISIBILITY_MS_MIN).max(VISIBILITY_MS_MAX).meta(VISIBILITY_META),
   maxDeliveries: MaxDeliveries,
   ordered: Ordered,
   createdAt: z.int(),

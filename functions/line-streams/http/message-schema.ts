@@ -28,14 +28,14 @@ export const Payload = z.unknown().meta({
 });
 
 const hasPayload = (message: { readonly payload?: unknown }) => message.payload !== undefined;
-const NEEDS_PAYLOAD = { error: "is missing", path: ["payload"] };
+const MISSING_PAYLOAD_ERROR = { error: "is missing", path: ["payload"] };
 
 const DelayMs = delay(DELAYED_MS_MAX).meta({
   description:
     "How long the message waits before any group receives it. It is then appended after everything sent so far. A negative delay counts as 0. Default: 0",
 });
 
-const TIME = {
+const TIME_FORMAT_ERROR = {
   error: "must be a time in Unix milliseconds, or in ISO 8601 with a zone: 2026-12-24T18:00:00Z",
 };
 /**
@@ -45,15 +45,26 @@ const TIME = {
 const TIME_MS_MIN = 1e12;
 
 const DeliverAt = z
-  .union([z.number(TIME).min(TIME_MS_MIN, TIME), z.iso.datetime({ offset: true, ...TIME })], TIME)
+  .union(
+    [
+      z.number(TIME_FORMAT_ERROR).min(TIME_MS_MIN, TIME_FORMAT_ERROR),
+      z.iso.datetime({ offset: true, ...TIME_FORMAT_ERROR }),
+    ],
+    TIME_FORMAT_ERROR,
+  )
   .meta({
     description:
       "Instead of `delayMs`: when the message is due, in Unix milliseconds or ISO 8601. At most 7 days ahead. A time in the past means now",
   });
 
-const hasOneTime = (message: { readonly delayMs?: unknown; readonly deliverAt?: unknown }) =>
-  message.delayMs === undefined || message.deliverAt === undefined;
-const NEEDS_ONE_TIME = { error: "cannot be combined with delayMs", path: ["deliverAt"] };
+const hasAtMostOneDueTime = (message: {
+  readonly delayMs?: unknown;
+  readonly deliverAt?: unknown;
+}) => message.delayMs === undefined || message.deliverAt === undefined;
+const CONFLICTING_DUE_TIMES_ERROR = {
+  error: "cannot be combined with delayMs",
+  path: ["deliverAt"],
+};
 
 const Message = z
   .strictObject({
@@ -62,8 +73,8 @@ const Message = z
     delayMs: DelayMs.optional(),
     deliverAt: DeliverAt.optional(),
   })
-  .refine(hasPayload, NEEDS_PAYLOAD)
-  .refine(hasOneTime, NEEDS_ONE_TIME);
+  .refine(hasPayload, MISSING_PAYLOAD_ERROR)
+  .refine(hasAtMostOneDueTime, CONFLICTING_DUE_TIMES_ERROR);
 
 /** One message (`key`, `payload`, and `delayMs` or `deliverAt`), or several (`messages`). */
 export const MessagesBody = z
@@ -77,7 +88,7 @@ export const MessagesBody = z
         "Several messages, instead of the other fields. Either all of them are appended or none",
     }),
   })
-  .refine((body) => hasPayload(body) || body.messages !== undefined, NEEDS_PAYLOAD)
+  .refine((body) => hasPayload(body) || body.messages !== undefined, MISSING_PAYLOAD_ERROR)
   .refine((body) => body.messages === undefined || !("key" in body || "payload" in body), {
     error: "cannot be combined with key or payload",
     path: ["messages"],
@@ -90,7 +101,7 @@ export const MessagesBody = z
     error: "must be set on each message, not on the batch",
     path: ["deliverAt"],
   })
-  .refine(hasOneTime, NEEDS_ONE_TIME)
+  .refine(hasAtMostOneDueTime, CONFLICTING_DUE_TIMES_ERROR)
   .meta(
     implicitConstraint({
       if: { required: ["messages"] },

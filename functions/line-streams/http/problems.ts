@@ -8,8 +8,8 @@ import { SAME_REVISION, sameRevision } from "../../http/definition-revision.ts";
 import { defineProblems, type ProblemDetails } from "../../http/problems/problem.ts";
 import type { FieldError } from "../../http/problems/problem-reply.ts";
 import type { GroupName } from "../context.ts";
-import { differences, GROUPS_MAX, type Group, type GroupDefinition } from "../group-config.ts";
-import { BACKLOG_RETRY_MS, DELAYED_MAX } from "../produce.ts";
+import { findDifferences, GROUPS_MAX, type Group, type GroupDefinition } from "../group-config.ts";
+import { BACKLOG_RETRY_MS, DELAYED_MESSAGES_MAX } from "../produce.ts";
 import { limitDifferences, TOPICS_MAX, type Topic, type TopicLimits } from "../topic-config.ts";
 import { PAYLOAD_BYTES_MAX } from "./message-schema.ts";
 
@@ -94,7 +94,7 @@ export const reject = defineProblems({
   delayed_full: {
     status: 429,
     title: "Too many delayed messages",
-    detail: `At most ${DELAYED_MAX} messages of a topic can be delayed at the same time. Nothing was stored. Try again when some of them are due.`,
+    detail: `At most ${DELAYED_MESSAGES_MAX} messages of a topic can be delayed at the same time. Nothing was stored. Try again when some of them are due.`,
     outcome: "not_applied",
   },
   partition_full: {
@@ -177,7 +177,7 @@ export function topicRevisionConflict(
 
 /** Returns an error for each field in which the group differs from the requested definition. */
 export function describeDifferences(present: Group, requested: GroupDefinition): FieldError[] {
-  return differences(present, requested).map(({ field, present }) => ({
+  return findDifferences(present, requested).map(({ field, present }) => ({
     at: `body.${field}`,
     message: `is ${present} on the group`,
   }));

@@ -5,7 +5,7 @@
 import { type MessagePosition, messageId } from "../message-id.ts";
 import { DELAYED_MS_MAX, type NewMessage } from "../produce.ts";
 import { PAYLOAD_BYTES_MAX } from "./message-schema.ts";
-import { payloadTexts } from "./raw-payloads.ts";
+import { extractPayloadTexts } from "./raw-payloads.ts";
 
 /**
  * Allowance for clock skew, so that a `deliverAt` of exactly seven days from now is accepted even if the caller's clock
@@ -31,7 +31,7 @@ export function parseMessages(
   nowMs: number,
 ): ParsedMessages {
   const inputs = body.messages ?? [body];
-  const payloads = payloadTexts(json);
+  const payloads = extractPayloadTexts(json);
   const messages = inputs.map(({ key, delayMs = 0, deliverAt }, index) => ({
     key: key ?? null,
     payload: payloads[index] ?? "null",
@@ -39,11 +39,13 @@ export function parseMessages(
     deliverAtMs: deliverAt === undefined ? undefined : toTimeMs(deliverAt),
   }));
   const messagePath = (index: number) => (body.messages ? `body.messages.${index}` : "body");
-  const large = messages.findIndex(({ payload }) => isTooLarge(payload));
-  if (large >= 0) return { kind: "too_large", at: `${messagePath(large)}.payload` };
+  const oversizedIndex = messages.findIndex(({ payload }) => isTooLarge(payload));
+  if (oversizedIndex >= 0)
+    return { kind: "too_large", at: `${messagePath(oversizedIndex)}.payload` };
   const latestMs = nowMs + DELAYED_MS_MAX + CLOCK_SKEW_MS;
-  const late = messages.findIndex(({ deliverAtMs = 0 }) => deliverAtMs > latestMs);
-  if (late >= 0) return { kind: "too_late", at: `${messagePath(late)}.deliverAt` };
+  const tooFarAheadIndex = messages.findIndex(({ deliverAtMs = 0 }) => deliverAtMs > latestMs);
+  if (tooFarAheadIndex >= 0)
+    return { kind: "too_late", at: `${messagePath(tooFarAheadIndex)}.deliverAt` };
   return { kind: "messages", messages };
 }
 

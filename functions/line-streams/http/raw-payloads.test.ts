@@ -1,6 +1,6 @@
 import fc from "fast-check";
 import { describe, it } from "vitest";
-import { payloadTexts } from "./raw-payloads.ts";
+import { extractPayloadTexts } from "./raw-payloads.ts";
 
 /** Generates a JSON value, and its text with irregular whitespace. */
 function spaced(value: unknown, space: string): string {
@@ -18,8 +18,8 @@ describe("the text of a payload", () => {
           const members = texts.map(
             (text, i) => `{ "key":"a\\"}k${i}" ,\n"payload" :${space}${text}${space}}`,
           );
-          expect(payloadTexts(`{"messages": [ ${members.join(" , ")} ]}`)).toEqual(texts);
-          expect(payloadTexts(` {"payload":${texts[0]},"key":"{[,"}`)).toEqual([texts[0]]);
+          expect(extractPayloadTexts(`{"messages": [ ${members.join(" , ")} ]}`)).toEqual(texts);
+          expect(extractPayloadTexts(` {"payload":${texts[0]},"key":"{[,"}`)).toEqual([texts[0]]);
         },
       ),
     );
@@ -27,8 +27,8 @@ describe("the text of a payload", () => {
 
   it("keeps numbers that a double cannot hold, and uses the last duplicate key", ({ expect }) => {
     const text = '{"payload":1,"key":"k","p\\u0061yload":123456789012345678901.50e400}';
-    expect(payloadTexts(text)).toEqual(["123456789012345678901.50e400"]);
-    expect(payloadTexts('{"messages":[{"payload":null},{"payload":"]}"}]}')).toEqual([
+    expect(extractPayloadTexts(text)).toEqual(["123456789012345678901.50e400"]);
+    expect(extractPayloadTexts('{"messages":[{"payload":null},{"payload":"]}"}]}')).toEqual([
       "null",
       '"]}"',
     ]);

@@ -6,48 +6,48 @@
  */
 
 /** Returns the payload of `{payload}`, or the payloads of `{messages: [{payload}, …]}` in order. */
-export function payloadTexts(json: string): string[] {
-  const root = memberTexts(json, 0);
+export function extractPayloadTexts(json: string): string[] {
+  const root = splitObject(json, 0);
   const messages = root.get("messages");
   if (messages === undefined) return [root.get("payload") ?? "null"];
-  return elementTexts(messages).map((text) => memberTexts(text, 0).get("payload") ?? "null");
+  return splitArray(messages).map((text) => splitObject(text, 0).get("payload") ?? "null");
 }
 
 /** Maps each key of the object that begins at `from` to the text of its value. The last duplicate key wins. */
-function memberTexts(json: string, from: number): Map<string, string> {
+function splitObject(json: string, from: number): Map<string, string> {
   const members = new Map<string, string>();
-  let at = skipSpace(json, skipSpace(json, from) + 1);
-  while (json[at] !== "}" && at < json.length) {
-    const nameEnd = endOfString(json, at);
-    const name: unknown = JSON.parse(json.slice(at, nameEnd));
+  let offset = skipSpace(json, skipSpace(json, from) + 1);
+  while (json[offset] !== "}" && offset < json.length) {
+    const nameEnd = endOfString(json, offset);
+    const name: unknown = JSON.parse(json.slice(offset, nameEnd));
     const start = skipSpace(json, skipSpace(json, nameEnd) + 1);
     const end = endOfValue(json, start);
     members.set(String(name), json.slice(start, end));
-    at = afterComma(json, end);
+    offset = skipComma(json, end);
   }
   return members;
 }
 
-function elementTexts(json: string): string[] {
+function splitArray(json: string): string[] {
   const elements: string[] = [];
-  let at = skipSpace(json, skipSpace(json, 0) + 1);
-  while (json[at] !== "]" && at < json.length) {
-    const end = endOfValue(json, at);
-    elements.push(json.slice(at, end));
-    at = afterComma(json, end);
+  let offset = skipSpace(json, skipSpace(json, 0) + 1);
+  while (json[offset] !== "]" && offset < json.length) {
+    const end = endOfValue(json, offset);
+    elements.push(json.slice(offset, end));
+    offset = skipComma(json, end);
   }
   return elements;
 }
 
-function afterComma(json: string, end: number): number {
-  const at = skipSpace(json, end);
-  return json[at] === "," ? skipSpace(json, at + 1) : at;
+function skipComma(json: string, end: number): number {
+  const offset = skipSpace(json, end);
+  return json[offset] === "," ? skipSpace(json, offset + 1) : offset;
 }
 
 function skipSpace(json: string, from: number): number {
-  let at = from;
-  while (at < json.length && json.charCodeAt(at) <= 0x20) at += 1;
-  return at;
+  let offset = from;
+  while (offset < json.length && json.charCodeAt(offset) <= 0x20) offset += 1;
+  return offset;
 }
 
 function endOfValue(json: string, start: number): number {
@@ -55,19 +55,19 @@ function endOfValue(json: string, start: number): number {
   if (first === '"') return endOfString(json, start);
   if (first !== "{" && first !== "[") return endOfScalar(json, start);
   let depth = 0;
-  for (let at = start; at < json.length; at += 1) {
-    const character = json[at];
-    if (character === '"') at = endOfString(json, at) - 1;
+  for (let offset = start; offset < json.length; offset += 1) {
+    const character = json[offset];
+    if (character === '"') offset = endOfString(json, offset) - 1;
     else if (character === "{" || character === "[") depth += 1;
-    else if ((character === "}" || character === "]") && --depth === 0) return at + 1;
+    else if ((character === "}" || character === "]") && --depth === 0) return offset + 1;
   }
   return json.length;
 }
 
 function endOfString(json: string, start: number): number {
-  for (let at = start + 1; at < json.length; at += 1) {
-    if (json[at] === "\\") at += 1;
-    else if (json[at] === '"') return at + 1;
+  for (let offset = start + 1; offset < json.length; offset += 1) {
+    if (json[offset] === "\\") offset += 1;
+    else if (json[offset] === '"') return offset + 1;
   }
   return json.length;
 }

@@ -101,15 +101,15 @@ class RequestContext implements StreamsContext {
     return withWakeup(this.#deps, this.#stores, { tenant: this.space.tenant, topic }, write);
   }
 
-  note(topic: string, sign: TopicSignal): void {
+  note(topic: string, signal: TopicSignal): void {
     // Ticket subscribers are not monitored, because a browser tab may close at any time. Their server's
     // acknowledgements do not start monitoring either: only polls do.
     if (this.#caller.credential) return;
     const { isolate, waitUntil } = this.#deps;
-    isolate.metrics.note({ ...sign, of: `${this.space.tenant}/${topic}` });
+    isolate.metrics.note({ ...signal, of: `${this.space.tenant}/${topic}` });
     // Flush the metrics here, because subscriptions and push consumers have no end of request that would trigger a
     // flush. Idle polls are excluded, since they must not call the metrics hub.
-    if (sign.kind !== "read" || sign.isBusy) isolate.flush?.plan(waitUntil);
+    if (signal.kind !== "read" || signal.isBusy) isolate.flush?.plan(waitUntil);
   }
 
   readonly afterReply: StreamsContext["afterReply"] = (work, isIdle) => {

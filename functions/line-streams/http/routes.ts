@@ -6,13 +6,13 @@
 import { assert } from "../../../shared/kernel/assert.ts";
 import { attemptRead } from "../../../shared/kernel/attempts.ts";
 import { readConfig } from "../../../shared/redis/cached-config.ts";
-import { mayHaveDisconnected, outliving } from "../../http/client-disconnect.ts";
+import { mayHaveDisconnected, surviveDisconnect } from "../../http/client-disconnect.ts";
 import { type Call, endpoint } from "../../http/endpoint.ts";
 import { badHeader, idempotencyMismatch, invalid } from "../../http/problems/common-problems.ts";
 import { eventStream, json, jsonText, lateReply } from "../../http/reply.ts";
 import { IDEMPOTENCY_KEY, LAST_EVENT_ID } from "../../http/request/headers.ts";
 import { type Settlement, settle } from "../acknowledge.ts";
-import { consume, giveBack } from "../consume.ts";
+import { consume, returnUndelivered } from "../consume.ts";
 import { type GroupName, groupConfig } from "../context.ts";
 import type { StoredGroup } from "../group-config.ts";
 import { putGroup, readGroup } from "../groups.ts";
@@ -56,46 +56,53 @@ export const lineStreamsRoutes = [
     const { topic } = call.params;
     const { partitions, maxLength = null, retentionMs = null } = call.body;
     const requested = { partitions, maxLength, retentionMs };
-    const put = await putTopic(createContext(call), topic, requested, call.query.revision);
-    switch (put.kind) {
+    const putResult = await putTopic(createContext(call), topic, requested, call.query.revision);
+    switch (putResult.kind) {
       case "created":
-        return json(toTopicJson(topic, put.topic), 201);
+        return json(toTopicJson(topic, putResult.topic), 201);
       case "changed":
       case "unchanged":
-        return json(toTopicJson(topic, put.topic), 200);
+        return json(toTopicJson(topic, putResult.topic), 200);
       case "differs":
         return reject("topic_differs", {
-          errors: [{ at: "body.partitions", message: `is ${put.topic.partitions} on the topic` }],
+          errors: [
+            { at: "body.partitions", message: `is ${putResult.topic.partitions} on the topic` },
+          ],
         });
       case "same_revision":
-        return reject(put.kind, topicRevisionConflict(topic, put.topic, requested));
+        return reject(putResult.kind, topicRevisionConflict(topic, putResult.topic, requested));
       case "too_many_topics":
-        return reject(put.kind);
+        return reject(putResult.kind);
     }
   }),
   endpoint("GET /topics/{topic}", GET_TOPIC, async (call) => {
     const { topic } = call.params;
-    const found = await readTopic(createContext(call), topic);
-    if (found === null) return reject("no_such_topic");
-    return json({ ...toTopicJson(topic, found.topic), delayed: found.delayed }, 200);
+    const storedConfig = await readTopic(createContext(call), topic);
+    if (storedConfig === null) return reject("no_such_topic");
+    return json({ ...toTopicJson(topic, storedConfig.topic), delayed: storedConfig.delayed }, 200);
   }),
   endpoint("POST /topics/{topic}/messages", PRODUCE, async (call) => {
     const { topic } = call.params;
     const { body } = call;
     if (body.messages?.length === 0) return json({ results: [] }, 201);
-    const read = parseMessages(body, call.bodyText, call.deps.clock());
-    if (read.kind !== "messages") {
-      if (read.kind === "too_large") return reject("too_large", largePayload(read.at));
-      return invalid("bad_body", [{ at: read.at, message: "must be at most 7 days ahead" }]);
+    const parsed = parseMessages(body, call.bodyText, call.deps.clock());
+    if (parsed.kind !== "messages") {
+      if (parsed.kind === "too_large") return reject("too_large", largePayload(parsed.at));
+      return invalid("bad_body", [{ at: parsed.at, message: "must be at most 7 days ahead" }]);
     }
     const idempotencyKey = call.header(IDEMPOTENCY_KEY.name) ?? null;
-    const produced = await produce(createContext(call), topic, read.messages, idempotencyKey);
-    switch (produced.kind) {
+    const produceResult = await produce(
+      createContext(call),
+      topic,
+      parsed.messages,
+      idempotencyKey,
+    );
+    switch (produceResult.kind) {
       case "appended":
       case "delayed": {
-        if (produced.isReplay) call.setHeader("Idempotency-Replayed", "true");
-        const results = produced.positions.map(
-          produced.kind === "delayed" ? toDelayedJson : toSentJson,
+        if (produceResult.isReplay) call.setHeader("Idempotency-Replayed", "true");
+        const results = produceResult.positions.map(
+          produceResult.kind === "delayed" ? toDelayedJson : toSentJson,
         );
         if (body.messages !== undefined) return json({ results }, 201);
         const [result] = results;
@@ -112,7 +119,7 @@ export const lineStreamsRoutes = [
       case "no_such_topic":
       case "partition_full":
       case "too_many_topics":
-        return reject(produced.kind);
+        return reject(produceResult.kind);
     }
   }),
   endpoint("POST /topics/{topic}/cancel", CANCEL, async (call) => {
@@ -124,30 +131,35 @@ export const lineStreamsRoutes = [
     const { topic, group } = call.params;
     const requested = call.body;
     const { revision, createdAt, ifAbsent } = call.query;
-    const put = await putGroup(createContext(call), topic, group, requested, revision, {
+    const putResult = await putGroup(createContext(call), topic, group, requested, revision, {
       createdAtMs: createdAt && Math.min(createdAt, call.deps.clock()),
       ifAbsent: ifAbsent !== undefined,
     });
-    switch (put.kind) {
+    switch (putResult.kind) {
       case "created":
-        return json(toGroupJson(topic, group, put.group), 201);
+        return json(toGroupJson(topic, group, putResult.group), 201);
       case "changed":
       case "unchanged":
-        return json(toGroupJson(topic, group, put.group), 200);
+        return json(toGroupJson(topic, group, putResult.group), 200);
       case "differs":
-        return reject("group_differs", { errors: describeDifferences(put.group, requested) });
+        return reject("group_differs", { errors: describeDifferences(putResult.group, requested) });
       case "same_revision":
-        return reject(put.kind, groupRevisionConflict({ topic, group }, put.group, requested));
+        return reject(
+          putResult.kind,
+          groupRevisionConflict({ topic, group }, putResult.group, requested),
+        );
       case "no_such_topic":
       case "too_many_groups":
       case "too_many_topics":
-        return reject(put.kind);
+        return reject(putResult.kind);
     }
   }),
   endpoint("GET /topics/{topic}/groups/{group}", GET_GROUP, async (call) => {
     const { topic, group } = call.params;
-    const found = await readGroup(createContext(call), topic, group);
-    return found === null ? reject("no_such_group") : json(toGroupJson(topic, group, found), 200);
+    const storedConfig = await readGroup(createContext(call), topic, group);
+    return storedConfig === null
+      ? reject("no_such_group")
+      : json(toGroupJson(topic, group, storedConfig), 200);
   }),
   endpoint("POST /topics/{topic}/groups/{group}/poll", POLL, async (call) => {
     const { topic, group } = call.params;
@@ -157,13 +169,16 @@ export const lineStreamsRoutes = [
     deps.extendDeadline(waitMs);
     const context = createContext(call);
     const options = { topic, group, consumer, max, waitMs };
-    const polled = await outliving(call.deps, consume(context, options, call.signal()));
-    if (polled.kind !== "messages") return reject(polled.kind);
-    const { messages, hasWaited = false } = polled;
+    const pollResult = await surviveDisconnect(call.deps, consume(context, options, call.signal()));
+    if (pollResult.kind !== "messages") return reject(pollResult.kind);
+    const { messages, hasWaited = false } = pollResult;
     const text = `{"messages":${serializeMessages(messages)}}`;
     const tookMs = deps.clock() - startedAtMs;
     return messages.length > 0 && waitMs > 0 && mayHaveDisconnected({ hasWaited, tookMs })
-      ? lateReply({ json: () => text, giveBack: () => giveBack(context, options, messages) })
+      ? lateReply({
+          json: () => text,
+          giveBack: () => returnUndelivered(context, options, messages),
+        })
       : jsonText(text);
   }),
   endpoint("POST /topics/{topic}/groups/{group}/ack", ACK, (call) =>
@@ -192,9 +207,9 @@ export const lineStreamsRoutes = [
     );
     if (config === null) return reject("no_such_group");
     if (ticket !== null && !isTicketFor(config, ticket)) return reject("bad_ticket");
-    const last = call.header(LAST_EVENT_ID.name);
-    const lastEvent = last === undefined ? null : decodeEventId(last);
-    if (last !== undefined && lastEvent === null) {
+    const lastEventHeader = call.header(LAST_EVENT_ID.name);
+    const lastEvent = lastEventHeader === undefined ? null : decodeEventId(lastEventHeader);
+    if (lastEventHeader !== undefined && lastEvent === null) {
       return badHeader({ at: `header.${LAST_EVENT_ID.name}`, message: LAST_EVENT_ID.rule });
     }
     if (lastEvent !== null) await resume(context, subscriber, lastEvent);

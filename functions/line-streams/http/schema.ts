@@ -9,7 +9,13 @@ import { NAME } from "../../../shared/kernel/name-rule.ts";
 import { VISIBILITY_MS_MAX } from "../../../shared/protocols/line-streams/limits.ts";
 import { DefinitionRevision } from "../../http/definition-revision.ts";
 import { implicitConstraint } from "../../http/openapi/implicit-constraint.ts";
-import { ForeignId, Name, NextNames, namesPage, queryInteger } from "../../http/request/names.ts";
+import {
+  ForeignId,
+  Name,
+  NextNames,
+  namesPageQuery,
+  queryInteger,
+} from "../../http/request/names.ts";
 import { DELAY_MS_MAX, RECEIPTS_MAX } from "../acknowledge.ts";
 import { LETTERS_PAGE_MAX } from "../dead-letters.ts";
 import { parseMessageId } from "../message-id.ts";
@@ -34,7 +40,7 @@ const MaxLength = z.int().min(1).max(LENGTH_MAX).meta({
   description:
     "The maximum number of messages per partition. Beyond it, the oldest are deleted, except those that a group has not yet acknowledged",
 });
-const RETENTION = {
+const RETENTION_META = {
   description:
     "Messages older than this are deleted, except those that a group has not yet acknowledged. Without a limit, acknowledged messages stay until the database is full",
 };
@@ -46,26 +52,26 @@ export const TopicBody = z.strictObject({
       "Cannot change, because it determines the partition of each key. Default: 4 for a new topic, and unchanged for an existing one",
   }),
   maxLength: MaxLength.optional(),
-  retentionMs: duration({ min: 1, max: RETENTION_MS_MAX }).optional().meta(RETENTION),
+  retentionMs: duration({ min: 1, max: RETENTION_MS_MAX }).optional().meta(RETENTION_META),
 });
 
 export const TopicResponse = z.strictObject({
   topic: Name,
   partitions: Partitions,
   maxLength: MaxLength.nullable(),
-  retentionMs: z.int().min(1).max(RETENTION_MS_MAX).meta(RETENTION).nullable(),
+  retentionMs: z.int().min(1).max(RETENTION_MS_MAX).meta(RETENTION_META).nullable(),
   createdAt: z.int(),
   definitionRevision: DefinitionRevision,
 });
 
-const Delayed = z.int().min(0).meta({
+const DelayedCount = z.int().min(0).meta({
   description:
     "Delayed messages that are not in the topic yet. The first poll after they are due appends them",
 });
 
-export const StoredTopicResponse = TopicResponse.extend({ delayed: Delayed });
+export const StoredTopicResponse = TopicResponse.extend({ delayed: DelayedCount });
 
-export const TopicsQuery = namesPage((cursor) => NAME.test(cursor));
+export const TopicsQuery = namesPageQuery((cursor) => NAME.test(cursor));
 
 export const TopicsResponse = z.strictObject({
   topics: z.array(z.strictObject({ topic: Name })),
@@ -238,7 +244,7 @@ export const DiscardResponse = z.strictObject({ discarded: Count });
 export const StatsResponse = z.strictObject({
   length: Count.meta({ description: "Messages in the topic" }),
   partitions: z.array(Count).meta({ description: "Messages in each partition" }),
-  delayed: Delayed,
+  delayed: DelayedCount,
   groups: z.array(
     z.strictObject({
       group: Name,

@@ -13,12 +13,16 @@
  */
 
 import { isUpstreamSubrequestLimit } from "../../../shared/kernel/errors.ts";
-import { after, TimedOut, within } from "../../../shared/kernel/time.ts";
+import { after, raceTimeout, TimedOut } from "../../../shared/kernel/time.ts";
 import { partitionKeys } from "../../../shared/protocols/line-streams/keys.ts";
 import { PENDING_MAX } from "../../../shared/protocols/line-streams/limits.ts";
 import { evenIfFull } from "../../../shared/redis/even-if-full.ts";
-import { isStillConnected, mayHaveDisconnected, PROBES } from "../../http/client-disconnect.ts";
-import { type ConsumeResult, consume, giveBack } from "../consume.ts";
+import {
+  isStillConnected,
+  mayHaveDisconnected,
+  PROBE_COUNT,
+} from "../../http/client-disconnect.ts";
+import { type ConsumeResult, consume, returnUndelivered } from "../consume.ts";
 import {
   type GroupName,
   getTopicKeys,
@@ -28,8 +32,8 @@ import {
 } from "../context.ts";
 import { encodeConsumer } from "../identifiers/consumer-name.ts";
 import type { MessagePosition } from "../message-id.ts";
-import { type Delivery, type Messages, WAIT_MS_MAX } from "../poll.ts";
-import { type Resumed, runResume } from "../redis/settle-scripts.ts";
+import { type Delivery, type FetchedMessages, WAIT_MS_MAX } from "../poll.ts";
+import { type ResumeResult, runResume } from "../redis/settle-scripts.ts";
 import { listPartitions } from "../topic-config.ts";
 import { serializeMessage } from "./message-json.ts";
 
@@ -44,9 +48,9 @@ const POLL_MARGIN_MS = 2_000;
 /** Pause after a rejection such as `too_many_pending`. */
 const REJECTED_PAUSE_MS = 1_000;
 /** How long a browser waits before it reconnects. */
-const RETRY_MS = 1_000;
+const RECONNECT_DELAY_MS = 1_000;
 /** The reconnection delay after the stream has ended normally. */
-const RETRY_AFTER_END_MS = 10;
+const RECONNECT_AFTER_END_MS = 10;
 /** Subrequests reserved for returning messages to the group. */
 const SUBREQUESTS_RESERVED = 5;
 /**
@@ -56,7 +60,7 @@ const SUBREQUESTS_RESERVED = 5;
 const SUBREQUEST_LIMIT_MIN = 40;
 
 /** The subrequest limit of the Workers plan. It is unknown until a subscription in this isolate hits it. */
-const plan = { sentMax: Number.POSITIVE_INFINITY };
+const learnedPlanLimit = { sentMax: Number.POSITIVE_INFINITY };
 
 export interface Subscriber extends GroupName {
   readonly consumer: string;
@@ -74,7 +78,7 @@ export async function resume(
   context: StreamsContext,
   { topic, group: name, consumer }: Subscriber,
   { claimedAtMs, nonce, unsent }: EventId,
-): Promise<Resumed | NoSuchGroup> {
+): Promise<ResumeResult | NoSuchGroup> {
   const keys = getTopicKeys(context, topic);
   const groupKeys = keys.group(name);
   return await writeToGroup(context, topic, name, (group, { operation, until, timeoutMs }) =>
@@ -108,36 +112,40 @@ export async function* streamEvents(
 ): AsyncGenerator<string> {
   const { clock, sleep } = createContext(POLL_MARGIN_MS).attempts;
   const { endsAtMs = Number.POSITIVE_INFINITY } = subscription;
-  const lastAtMs = Math.min(endsAtMs, clock() + SUBSCRIPTION_MS);
+  const closesAtMs = Math.min(endsAtMs, clock() + SUBSCRIPTION_MS);
   const returnUnsent = (messages: readonly Delivery[]) =>
-    giveBack(createContext(POLL_MARGIN_MS), subscription, messages);
-  let sent = 0;
-  yield `retry: ${RETRY_MS}\n\n`;
-  while (clock() < lastAtMs && sent < plan.sentMax - SUBREQUESTS_RESERVED && !signal.aborted) {
-    const waitMs = Math.min(WAIT_MS_MAX, lastAtMs - clock());
+    returnUndelivered(createContext(POLL_MARGIN_MS), subscription, messages);
+  let subrequestCount = 0;
+  yield `retry: ${RECONNECT_DELAY_MS}\n\n`;
+  while (
+    clock() < closesAtMs &&
+    subrequestCount < learnedPlanLimit.sentMax - SUBREQUESTS_RESERVED &&
+    !signal.aborted
+  ) {
+    const waitMs = Math.min(WAIT_MS_MAX, closesAtMs - clock());
     const pollOptions = { ...subscription, max: POLL_MESSAGES_MAX, waitMs };
     const startedAtMs = clock();
     const context = createContext(POLL_MARGIN_MS + waitMs);
-    const found = yield* withHeartbeat(
-      consumeWithinPlan(context, pollOptions, signal),
+    const result = yield* withHeartbeat(
+      consumeUntilSubrequestLimit(context, pollOptions, signal),
       returnUnsent,
     );
-    sent += context.sent();
-    if (found === null) {
-      plan.sentMax = Math.max(sent, SUBREQUEST_LIMIT_MIN);
+    subrequestCount += context.sent();
+    if (result === null) {
+      learnedPlanLimit.sentMax = Math.max(subrequestCount, SUBREQUEST_LIMIT_MIN);
       break;
     }
-    if (found.kind === "no_such_group" || signal.aborted) return;
-    if (found.kind !== "messages") {
-      yield `: ${found.kind}\n\n`;
+    if (result.kind === "no_such_group" || signal.aborted) return;
+    if (result.kind !== "messages") {
+      yield `: ${result.kind}\n\n`;
       await sleep(REJECTED_PAUSE_MS);
-    } else if (found.messages.length === 0) yield HEARTBEAT;
+    } else if (result.messages.length === 0) yield HEARTBEAT;
     else {
       const tookMs = clock() - startedAtMs;
-      yield* eventTexts(found, { tookMs, signal }, returnUnsent);
+      yield* generateEvents(result, { tookMs, signal }, returnUnsent);
     }
   }
-  if (sent > SUBREQUESTS_RESERVED) yield `retry: ${RETRY_AFTER_END_MS}\n\n`;
+  if (subrequestCount > SUBREQUESTS_RESERVED) yield `retry: ${RECONNECT_AFTER_END_MS}\n\n`;
 }
 
 /**
@@ -149,23 +157,23 @@ async function* withHeartbeat(
   returnUnsent: (unsent: readonly Delivery[]) => void,
 ): AsyncGenerator<string, ConsumeResult | null> {
   try {
-    return await within(after, HEARTBEAT_MS, poll);
+    return await raceTimeout(after, HEARTBEAT_MS, poll);
   } catch (error) {
     if (!(error instanceof TimedOut)) throw error;
   }
-  let isRead = false;
+  let wasHeartbeatRead = false;
   try {
     yield HEARTBEAT;
-    isRead = true;
+    wasHeartbeatRead = true;
   } finally {
-    const found = isRead ? null : await poll.catch(() => null);
-    if (found?.kind === "messages" && found.messages.length > 0) returnUnsent(found.messages);
+    const result = wasHeartbeatRead ? null : await poll.catch(() => null);
+    if (result?.kind === "messages" && result.messages.length > 0) returnUnsent(result.messages);
   }
   return await poll;
 }
 
 /** Like `consume`, but returns null if the request has run out of subrequests. In that case it holds no messages. */
-async function consumeWithinPlan(
+async function consumeUntilSubrequestLimit(
   ...options: Parameters<typeof consume>
 ): Promise<ConsumeResult | null> {
   try {
@@ -176,27 +184,27 @@ async function consumeWithinPlan(
   }
 }
 
-interface Client {
+interface ConnectionState {
   readonly tookMs: number;
   readonly signal: AbortSignal;
 }
 
 /** Yields an event for each message. If the client disconnects, the unsent messages are returned to the group. */
-async function* eventTexts(
-  { messages, claimedAtMs, hasWaited = false }: Messages,
-  { tookMs, signal }: Client,
+async function* generateEvents(
+  { messages, claimedAtMs, hasWaited = false }: FetchedMessages,
+  { tookMs, signal }: ConnectionState,
   returnUnsent: (unsent: readonly Delivery[]) => void,
 ): AsyncGenerator<string> {
   let unsent = messages;
   try {
-    const probes = mayHaveDisconnected({ hasWaited, tookMs }) ? PROBES : 0;
+    const probes = mayHaveDisconnected({ hasWaited, tookMs }) ? PROBE_COUNT : 0;
     for (let probe = 0; probe < probes; probe += 1) {
       yield ":\n\n";
       if (!(await isStillConnected(signal))) return;
     }
     for (const message of messages) {
       unsent = unsent.slice(1);
-      yield eventText(message, { claimedAtMs, nonce: message.nonce, unsent });
+      yield formatEvent(message, { claimedAtMs, nonce: message.nonce, unsent });
     }
   } finally {
     if (unsent.length > 0) returnUnsent(unsent);
@@ -204,7 +212,7 @@ async function* eventTexts(
 }
 
 /** A line break in JSON text is always between tokens, so a `data:` line can end there. */
-function eventText(message: Delivery, id: EventId): string {
+function formatEvent(message: Delivery, id: EventId): string {
   const data = serializeMessage(message).replace(/\r\n?|\n/g, "\ndata: ");
   return `id: ${encodeEventId(id)}\nevent: message\ndata: ${data}\n\n`;
 }
@@ -228,16 +236,16 @@ const EVENT_ID_CHARACTERS_MAX = 2_048;
 const EVENT_ID = /^1\.(\d{1,15})\.([A-Za-z0-9_-]{16,64})\.((?:\d{1,2}:\d{1,15}-\d{1,15},)*)$/;
 
 export function encodeEventId({ claimedAtMs, nonce, unsent }: EventId): string {
-  const rest = unsent.map(({ partition, streamId }) => `${partition}:${streamId},`).join("");
-  return `1.${claimedAtMs}.${nonce}.${rest}`;
+  const unsentText = unsent.map(({ partition, streamId }) => `${partition}:${streamId},`).join("");
+  return `1.${claimedAtMs}.${nonce}.${unsentText}`;
 }
 
 /** Returns null for text that `encodeEventId` cannot have produced. */
 export function decodeEventId(text: string): EventId | null {
   if (text.length > EVENT_ID_CHARACTERS_MAX) return null;
-  const [, claimedAt, nonce, rest] = EVENT_ID.exec(text) ?? [];
-  if (nonce === undefined || rest === undefined) return null;
-  const unsent = rest
+  const [, claimedAt, nonce, unsentText] = EVENT_ID.exec(text) ?? [];
+  if (nonce === undefined || unsentText === undefined) return null;
+  const unsent = unsentText
     .split(",")
     .filter((position) => position !== "")
     .map((position) => {

@@ -11,7 +11,7 @@ import type { Call, GuestSpec } from "../../http/endpoint.ts";
 import { ErrorReply } from "../../http/problems/problem.ts";
 import { getSigningSecrets } from "../../runtime/signing-secrets.ts";
 import { type GroupName, withGroup } from "../context.ts";
-import { openTicket, sealTicket, type Ticket } from "../identifiers/ticket.ts";
+import { signTicket, type Ticket, verifyTicket } from "../identifiers/ticket.ts";
 import { reject } from "./problems.ts";
 import { createContext } from "./request-context.ts";
 
@@ -25,7 +25,7 @@ export async function issueTicket(
   { consumer, ttlMs }: { readonly consumer: string; readonly ttlMs: number },
 ): Promise<{ readonly ticket: string; readonly expiresAt: number }> {
   const { config, clock } = call.deps;
-  const [newest] = getSigningSecrets(config);
+  const [newestSecret] = getSigningSecrets(config);
   const expiresAt = clock() + ttlMs;
   const { tenant } = call.principal;
   const scope = { instance: config.instance, topic, group };
@@ -38,11 +38,11 @@ export async function issueTicket(
   );
   const issued = lookup.kind === "known" ? { revision: lookup.revision, atMs: clock() } : null;
   const ticket = { tenant, consumer, expiresAtMs: expiresAt, issued };
-  return { ticket: sealTicket(ticket, scope, newest), expiresAt };
+  return { ticket: signTicket(ticket, scope, newestSecret), expiresAt };
 }
 
 /** Admits callers that have a ticket for the subscription in the path. */
-export const TICKET: GuestSpec = {
+export const TICKET_AUTH: GuestSpec = {
   scheme: "ticket",
   admit({ deps, params, query }) {
     const text = query instanceof ErrorReply ? undefined : query["ticket"];
@@ -50,7 +50,7 @@ export const TICKET: GuestSpec = {
     const { config, clock } = deps;
     const { topic = "", group = "" } = params;
     const scope = { instance: config.instance, topic, group };
-    const ticket = openTicket(text, scope, getSigningSecrets(config));
+    const ticket = verifyTicket(text, scope, getSigningSecrets(config));
     if (ticket === null) return reject("bad_ticket");
     if (clock() >= ticket.expiresAtMs) return reject("ticket_expired");
     const principal = { keyId: "ticket", tenant: ticket.tenant, scopes: new Set<never>() };
@@ -60,8 +60,8 @@ export const TICKET: GuestSpec = {
 
 /** Returns the ticket with which the caller was admitted, or null if it used an API key. */
 export function getTicket(call: Call): Ticket | null {
-  const admitted = call.credential;
-  return admitted instanceof TicketCredential ? admitted.ticket : null;
+  const credential = call.credential;
+  return credential instanceof TicketCredential ? credential.ticket : null;
 }
 
 /** A class, so that `getTicket` can distinguish it from another pattern's credential. */

@@ -1,6 +1,6 @@
 import fc from "fast-check";
 import { describe, it } from "vitest";
-import { NOBODY } from "../../../shared/protocols/line-streams/reassign.ts";
+import { PLACEHOLDER_CONSUMER } from "../../../shared/protocols/line-streams/reassign.ts";
 import { decodeConsumer, encodeConsumer } from "./consumer-name.ts";
 
 describe("the stored name of a consumer", () => {
@@ -18,6 +18,6 @@ describe("the stored name of a consumer", () => {
       }),
     );
     expect(encodeConsumer("auth0|62 é%")).toBe("auth0%7C62%20%C3%A9%25");
-    expect(encodeConsumer(NOBODY)).not.toBe(NOBODY);
+    expect(encodeConsumer(PLACEHOLDER_CONSUMER)).not.toBe(PLACEHOLDER_CONSUMER);
   });
 });

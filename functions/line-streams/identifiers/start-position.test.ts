@@ -1,5 +1,5 @@
 import { describe, it } from "vitest";
-import { isStart, toStreamId } from "./start-position.ts";
+import { isStartPosition, toStreamId } from "./start-position.ts";
 
 const EVE_MS = Date.UTC(2026, 11, 24);
 const justBefore = (ms: number) => `${ms - 1}-999999999999999`;
@@ -19,7 +19,7 @@ describe("a group's start position", () => {
   ];
   for (const [text, behind] of read) {
     it(`is parsed from ${text}`, ({ expect }) => {
-      expect([isStart(text), toStreamId(text)]).toEqual([true, behind]);
+      expect([isStartPosition(text), toStreamId(text)]).toEqual([true, behind]);
     });
   }
 
@@ -39,7 +39,7 @@ describe("a group's start position", () => {
       "5-6-7",
       "1795400000000-3",
     ]) {
-      expect([text, isStart(text)]).toEqual([text, false]);
+      expect([text, isStartPosition(text)]).toEqual([text, false]);
     }
   });
 });

@@ -7,9 +7,9 @@
  * time.
  */
 const DATE = String.raw`\d{4}-(?:0[1-9]|1[0-2])-(?:0[1-9]|[12]\d|3[01])`;
-const CLOCK = String.raw`(?:[01]\d|2[0-3]):[0-5]\d(?::[0-5]\d(?:\.\d{1,9})?)?`;
+const TIME_OF_DAY = String.raw`(?:[01]\d|2[0-3]):[0-5]\d(?::[0-5]\d(?:\.\d{1,9})?)?`;
 const ZONE = String.raw`(?:Z|[+-](?:[01]\d|2[0-3]):[0-5]\d)`;
-const TIME = new RegExp(`^(${DATE})(?:T${CLOCK}${ZONE})?$`);
+const TIME = new RegExp(`^(${DATE})(?:T${TIME_OF_DAY}${ZONE})?$`);
 const MILLISECONDS = /^[1-9]\d{12}$/;
 /**
  * A message id begins with its 13-digit timestamp; fewer digits would mean a time before 2001. The exception is
@@ -17,12 +17,12 @@ const MILLISECONDS = /^[1-9]\d{12}$/;
  */
 const MESSAGE_ID = /^(?:0|[1-9]\d{12})-\d{1,15}-\d{1,2}$/;
 
-/** Matches everything that `isStart` accepts, but also nonexistent dates such as February 30. */
+/** Matches everything that `isStartPosition` accepts, but also nonexistent dates such as February 30. */
 export const START_PATTERN = new RegExp(
   `^(?:earliest|latest|${[MESSAGE_ID, MILLISECONDS, TIME].map(({ source }) => source.slice(1, -1)).join("|")})$`,
 );
 
-export function isStart(text: string): boolean {
+export function isStartPosition(text: string): boolean {
   return START_PATTERN.test(text) && (!TIME.test(text) || parseTime(text) !== null);
 }
 
@@ -54,7 +54,7 @@ function parseTime(text: string): number | null {
   if (date === undefined) return null;
   const midnightMs = Date.parse(`${date}T00:00:00Z`);
   // `Date.parse` may read February 30 as March 2.
-  const isInCalendar =
+  const isRealDate =
     !Number.isNaN(midnightMs) && new Date(midnightMs).toISOString().startsWith(date);
-  return isInCalendar ? Date.parse(text) : null;
+  return isRealDate ? Date.parse(text) : null;
 }

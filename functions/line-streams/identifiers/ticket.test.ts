@@ -1,5 +1,5 @@
 import { describe, it } from "vitest";
-import { isTicketFor, openTicket, sealTicket, type TicketScope } from "./ticket.ts";
+import { isTicketFor, signTicket, type TicketScope, verifyTicket } from "./ticket.ts";
 
 const ONE = { kid: "one", secret: "1".repeat(32) };
 const TWO = { kid: "two", secret: "2".repeat(32) };
@@ -13,9 +13,9 @@ const TICKET = {
 
 describe("a ticket", () => {
   it("is valid for its subscription, even if its secret is not the newest", ({ expect }) => {
-    const text = sealTicket(TICKET, SCOPE, ONE);
+    const text = signTicket(TICKET, SCOPE, ONE);
     expect(encodeURIComponent(text)).toBe(text);
-    expect(openTicket(text, SCOPE, [TWO, ONE])).toEqual(TICKET);
+    expect(verifyTicket(text, SCOPE, [TWO, ONE])).toEqual(TICKET);
   });
 
   it("is valid for any group with its name if it was issued before the group existed, or by the first version", ({
@@ -24,8 +24,8 @@ describe("a ticket", () => {
     const text =
       "1.one.1795400000000.YXV0aDB8NjIvw6k.vCW9oO0Wpv_BAQJ5B7YAX9OmLZsnUc20PaSJ-W6UqDY.shop.eu";
     const ticket = { ...TICKET, issued: null };
-    expect(sealTicket(ticket, SCOPE, ONE)).toBe(text);
-    expect(openTicket(text, SCOPE, [ONE])).toEqual(ticket);
+    expect(signTicket(ticket, SCOPE, ONE)).toBe(text);
+    expect(verifyTicket(text, SCOPE, [ONE])).toEqual(ticket);
     expect(isTicketFor({ revision: "r-2", createdAtMs: 2_000_000_000_000 }, ticket)).toBe(true);
   });
 
@@ -38,24 +38,25 @@ describe("a ticket", () => {
   });
 
   it("is valid for no other subscription", ({ expect }) => {
-    const text = sealTicket(TICKET, SCOPE, ONE);
+    const text = signTicket(TICKET, SCOPE, ONE);
     const others = [{ topic: "new" }, { group: "page" }, { instance: "staging" }];
-    for (const other of others) expect(openTicket(text, { ...SCOPE, ...other }, [ONE])).toBe(null);
-    expect(openTicket(text, SCOPE, [TWO])).toBe(null);
-    expect(openTicket(text, SCOPE, [{ ...ONE, secret: TWO.secret }])).toBe(null);
+    for (const other of others)
+      expect(verifyTicket(text, { ...SCOPE, ...other }, [ONE])).toBe(null);
+    expect(verifyTicket(text, SCOPE, [TWO])).toBe(null);
+    expect(verifyTicket(text, SCOPE, [{ ...ONE, secret: TWO.secret }])).toBe(null);
   });
 
   it("is invalid if any part of it is changed", ({ expect }) => {
-    const text = sealTicket(TICKET, SCOPE, ONE);
+    const text = signTicket(TICKET, SCOPE, ONE);
     for (let at = 0; at < text.length; at += 1) {
       for (const character of ["A", "1", "."]) {
         const forged = text.slice(0, at) + character + text.slice(at + 1);
         if (forged !== text)
-          expect([forged, openTicket(forged, SCOPE, [ONE])]).toEqual([forged, null]);
+          expect([forged, verifyTicket(forged, SCOPE, [ONE])]).toEqual([forged, null]);
       }
     }
     for (const forged of ["", "1", `${text}x`, ` ${text}`]) {
-      expect(openTicket(forged, SCOPE, [ONE])).toBe(null);
+      expect(verifyTicket(forged, SCOPE, [ONE])).toBe(null);
     }
   });
 });

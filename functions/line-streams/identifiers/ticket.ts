@@ -32,30 +32,39 @@ export interface TicketScope extends GroupName {
 const TICKET =
   /^(1|2\.([A-Za-z0-9_-]{1,64})\.(\d{1,15}))\.([A-Za-z][A-Za-z0-9_-]{0,31})\.(\d{1,15})\.([A-Za-z0-9_-]{1,342})\.([A-Za-z0-9_-]{43})\.([A-Za-z0-9._~:@-]{1,128})$/;
 
-export function sealTicket(
+export function signTicket(
   { tenant, consumer, expiresAtMs, issued }: Ticket,
   scope: TicketScope,
   { kid, secret }: SessionSecret,
 ): string {
-  const name = toBase64Url(new TextEncoder().encode(consumer));
+  const encodedConsumer = toBase64Url(new TextEncoder().encode(consumer));
   const version = issued === null ? "1" : `2.${issued.revision}.${issued.atMs}`;
-  const head = [version, kid, expiresAtMs, name].join(".");
+  const head = [version, kid, expiresAtMs, encodedConsumer].join(".");
   return `${head}.${computeMac(head, tenant, scope, secret)}.${tenant}`;
 }
 
 /** Returns null unless the text was signed with one of the secrets for this scope. Does not check expiry. */
-export function openTicket(
+export function verifyTicket(
   text: string,
   scope: TicketScope,
   secrets: readonly SessionSecret[],
 ): Ticket | null {
-  const [, version, revision, issuedAt, kid = "", expiresAt, name = "", seal = "", tenant = ""] =
-    TICKET.exec(text) ?? [];
+  const [
+    ,
+    version,
+    revision,
+    issuedAt,
+    kid = "",
+    expiresAt,
+    encodedConsumer = "",
+    signature = "",
+    tenant = "",
+  ] = TICKET.exec(text) ?? [];
   const secret = findSecret(secrets, kid);
   if (secret === null) return null;
-  const head = [version, kid, expiresAt, name].join(".");
-  const bytes = fromBase64Url(name);
-  if (bytes === null || !isTimingSafeEqual(computeMac(head, tenant, scope, secret), seal))
+  const head = [version, kid, expiresAt, encodedConsumer].join(".");
+  const bytes = fromBase64Url(encodedConsumer);
+  if (bytes === null || !isTimingSafeEqual(computeMac(head, tenant, scope, secret), signature))
     return null;
   const consumer = new TextDecoder().decode(bytes);
   const issued = revision === undefined ? null : { revision, atMs: Number(issuedAt) };

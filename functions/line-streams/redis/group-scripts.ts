@@ -1,5 +1,5 @@
 import type { Expired } from "../../../shared/kernel/attempts.ts";
-import { type Stale, staleOrExpired } from "../../../shared/redis/cached-config.ts";
+import { decodeStaleOrExpired, type StaleConfig } from "../../../shared/redis/cached-config.ts";
 import { withClock } from "../../../shared/redis/clock.ts";
 import { integer, list, text } from "../../../shared/redis/reply.ts";
 import { defineScript } from "../../../shared/redis/script.ts";
@@ -38,10 +38,10 @@ export const runPutGroup = defineScript<
       readonly group: StoredGroup;
     }
   | { readonly kind: "too_many_groups" }
-  | Stale
+  | StaleConfig
   | Expired
 >(withClock(appendDueSource, putSource), (reply) => {
-  const [kind, defined, config] = list(reply);
+  const [kind, definitionRevision, config] = list(reply);
   switch (kind) {
     case "too_many":
       return { kind: "too_many_groups" };
@@ -50,9 +50,9 @@ export const runPutGroup = defineScript<
     case "unchanged":
     case "differs":
     case "same_revision":
-      return { kind, group: storedGroup(parseGroup(text(config)), integer(defined)) };
+      return { kind, group: storedGroup(parseGroup(text(config)), integer(definitionRevision)) };
     default:
-      return staleOrExpired(reply);
+      return decodeStaleOrExpired(reply);
   }
 });
 
@@ -60,18 +60,18 @@ export const runPutGroup = defineScript<
 export const runRemoveIdle = defineScript<
   [group: string, ...streams: string[]],
   [group: string, name: string, consumersMax: number, places: number],
-  { readonly kind: "places"; readonly free: number } | Stale | Expired
+  { readonly kind: "places"; readonly free: number } | StaleConfig | Expired
 >(removeIdleSource, (reply) => {
   const [kind, free] = list(reply);
-  return kind === "places" ? { kind, free: integer(free) } : staleOrExpired(reply);
+  return kind === "places" ? { kind, free: integer(free) } : decodeStaleOrExpired(reply);
 });
 
 /** Deletes a group with its pending messages and dead letters. */
 export const runDeleteGroup = defineScript<
   [operation: string, topic: string, group: string, ...rest: string[]],
   [group: string, name: string, expiresAtMs: number, resultUntilMs: number],
-  { readonly kind: "deleted" } | Stale | Expired
+  { readonly kind: "deleted" } | StaleConfig | Expired
 >(withClock(deleteSource), (reply) => {
   const [kind] = list(reply);
-  return kind === "deleted" ? { kind } : staleOrExpired(reply);
+  return kind === "deleted" ? { kind } : decodeStaleOrExpired(reply);
 });

@@ -1,6 +1,6 @@
 import type { Expired } from "../../../shared/kernel/attempts.ts";
 import { withPendingLimit } from "../../../shared/protocols/line-streams/script-parts.ts";
-import { type Stale, staleOrExpired } from "../../../shared/redis/cached-config.ts";
+import { decodeStaleOrExpired, type StaleConfig } from "../../../shared/redis/cached-config.ts";
 import { withClock } from "../../../shared/redis/clock.ts";
 import type { RedisReply } from "../../../shared/redis/port.ts";
 import { integer, list, text } from "../../../shared/redis/reply.ts";
@@ -9,8 +9,8 @@ import type { MessagePosition } from "../message-id.ts";
 import addLetterSource from "./dead-letters/add.lua";
 import appendDueSource from "./delayed/append-due.lua";
 import pollSource from "./poll/poll.lua";
-import newSource from "./poll/poll-new.lua";
-import againSource from "./poll/poll-redeliver.lua";
+import newMessagesSource from "./poll/poll-new.lua";
+import redeliverSource from "./poll/poll-redeliver.lua";
 import waitSource from "./poll/poll-wait.lua";
 import { toRows } from "./reply-rows.ts";
 
@@ -19,8 +19,8 @@ const POLL_SOURCE = withClock(
     addLetterSource,
     appendDueSource,
     pollSource,
-    againSource,
-    newSource,
+    redeliverSource,
+    newMessagesSource,
     waitSource,
   ),
 );
@@ -56,7 +56,7 @@ export interface PollResult {
 type PollReply =
   | PollResult
   | { readonly kind: "too_many_pending" | "too_many_consumers" }
-  | Stale
+  | StaleConfig
   | Expired;
 
 /**
@@ -94,7 +94,7 @@ export const runPoll = defineScript<
 function decodePollReply(reply: RedisReply): PollReply {
   const [kind, dueInMs, isAwaited, flat, nowMs, hasMore, isDrained] = list(reply);
   if (kind === "too_many_pending" || kind === "too_many_consumers") return { kind };
-  if (kind !== "messages") return staleOrExpired(reply);
+  if (kind !== "messages") return decodeStaleOrExpired(reply);
   return {
     kind,
     dueInMs: integer(dueInMs) < 0 ? null : integer(dueInMs),

@@ -1,6 +1,6 @@
 import type { Expired } from "../../../shared/kernel/attempts.ts";
 import { trimmingSource } from "../../../shared/protocols/line-streams/script-parts.ts";
-import { type Stale, staleOrExpired } from "../../../shared/redis/cached-config.ts";
+import { decodeStaleOrExpired, type StaleConfig } from "../../../shared/redis/cached-config.ts";
 import { withClock } from "../../../shared/redis/clock.ts";
 import type { RedisReply } from "../../../shared/redis/port.ts";
 import {
@@ -24,7 +24,7 @@ import trimSource from "./produce-trim.lua";
 
 const PRODUCE_SOURCE = withClock(trimmingSource(trimSource, produceSource, appendSource));
 
-export type Appended =
+export type AppendResult =
   | {
       readonly kind: "appended";
       readonly positions: readonly MessagePosition[];
@@ -45,7 +45,7 @@ export type Appended =
   /** `earlier` is set if the idempotency key belongs to a delayed send. */
   | { readonly kind: "idempotency_mismatch"; readonly earlier?: EarlierSend | undefined };
 
-export interface Adopted {
+export interface GuessedTopicReply {
   /** The stored topic, if the script was given a guess and accepted it. */
   readonly adopted: Topic | null;
 }
@@ -73,7 +73,7 @@ export const runProduce = defineScript<
     trimMax: number,
     ...messages: (string | number)[],
   ],
-  (Appended & Adopted & TrimState) | Stale | Expired
+  (AppendResult & GuessedTopicReply & TrimState) | StaleConfig | Expired
 >(PRODUCE_SOURCE, (reply) => {
   const produced = decodeProduceReply(reply);
   if (produced.kind === "stale" || produced.kind === "expired") return produced;
@@ -82,19 +82,21 @@ export const runProduce = defineScript<
 });
 
 /** Decodes the reply of a script that is built on `produce.lua`. */
-export function decodeProduceReply(reply: RedisReply): (Appended & Adopted) | Stale | Expired {
+export function decodeProduceReply(
+  reply: RedisReply,
+): (AppendResult & GuessedTopicReply) | StaleConfig | Expired {
   const outcome = decodeOutcome(reply);
   if (outcome.kind === "stale" || outcome.kind === "expired") return outcome;
   const [, , , , , topic] = list(reply);
   return { ...outcome, adopted: topic ? parseTopic(text(topic)) : null };
 }
 
-function decodeOutcome(reply: RedisReply): Appended | Stale | Expired {
+function decodeOutcome(reply: RedisReply): AppendResult | StaleConfig | Expired {
   const [kind, result, isReplay, isAwaited] = list(reply);
   if (kind === "mismatch")
     return { kind: "idempotency_mismatch", earlier: decodeEarlierSend(reply) };
   if (kind === "already_cancelled") return { kind };
-  if (kind !== "answer") return staleOrExpired(reply);
+  if (kind !== "answer") return decodeStaleOrExpired(reply);
   const resultText = text(result);
   if (isRejection(resultText)) return { kind: resultText };
   return {
@@ -113,13 +115,13 @@ const DELAYED_RESULT = /^(\S+) delayed:(\d+):(?:(\d+):)?[^, ]+(,\d+)? (.+)$/;
 
 function decodeEarlierSend(reply: RedisReply): EarlierSend | undefined {
   const [, stored, nowMs] = list(reply);
-  const [, fingerprint, keptMs, delayMs, cancelled, positions] =
+  const [, fingerprint, retainedMs, delayMs, cancelled, positions] =
     DELAYED_RESULT.exec(text(stored)) ?? [];
   if (fingerprint === undefined || positions === undefined) return undefined;
   return {
     fingerprint,
     positions: positions.split(";").map(parsePosition),
-    longestDelayMs: integer(delayMs ?? keptMs),
+    longestDelayMs: integer(delayMs ?? retainedMs),
     isCancelled: cancelled !== undefined,
     nowMs: integer(nowMs),
   };
@@ -137,7 +139,7 @@ function parsePosition(text: string): MessagePosition {
   return { partition: integer(partition), streamId };
 }
 
-export interface OtherGroups {
+export interface GroupNamesCorrection {
   readonly kind: "groups";
   /** The names of the topic's groups, separated by spaces. */
   readonly names: string;
@@ -157,13 +159,13 @@ export const runDelay = defineScript<
     groups: string,
     ...messages: (string | number)[],
   ],
-  (Appended & Adopted) | OtherGroups | Stale | Expired
+  (AppendResult & GuessedTopicReply) | GroupNamesCorrection | StaleConfig | Expired
 >(withClock(appendDueSource, produceSource, delaySource), (reply) => {
   const [kind, names] = list(reply);
   return kind === "groups" ? { kind, names: text(names) } : decodeProduceReply(reply);
 });
 
-export type Cancelled =
+export type CancelResult =
   | { readonly kind: "cancelled"; readonly cancelled: number; readonly tooLate: number }
   | { readonly kind: "no_such_message" };
 
@@ -171,7 +173,7 @@ export type Cancelled =
 export const runCancel = defineScript<
   [operation: string, sent: string, topic: string, delayed: string, messages: string],
   [expiresAtMs: number, resultUntilMs: number],
-  Cancelled | Expired
+  CancelResult | Expired
 >(withClock(cancelSource), (reply) => {
   const [kind, cancelled, tooLate] = list(reply);
   if (kind === "no_such_message") return { kind };

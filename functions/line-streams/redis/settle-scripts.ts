@@ -1,5 +1,5 @@
 import type { Expired } from "../../../shared/kernel/attempts.ts";
-import { type Stale, staleOrExpired } from "../../../shared/redis/cached-config.ts";
+import { decodeStaleOrExpired, type StaleConfig } from "../../../shared/redis/cached-config.ts";
 import { withClock } from "../../../shared/redis/clock.ts";
 import { integer, list, MalformedReply, text } from "../../../shared/redis/reply.ts";
 import { defineScript } from "../../../shared/redis/script.ts";
@@ -40,17 +40,17 @@ export const runSettle = defineScript<
       /** The ids of the messages that were dead-lettered. */
       readonly deadLetters: readonly string[];
     }
-  | Stale
+  | StaleConfig
   | Expired
 >(withClock(addLetterSource, settleSource), (reply) => {
-  const [kind, letters, isAwaited, dead] = list(reply);
-  if (kind !== "settled") return staleOrExpired(reply);
-  const statuses = [...text(letters)].map((letter) => STATUSES.get(letter) ?? malformed());
+  const [kind, statusCodes, isAwaited, deadLetterIds] = list(reply);
+  if (kind !== "settled") return decodeStaleOrExpired(reply);
+  const statuses = [...text(statusCodes)].map((code) => STATUSES.get(code) ?? malformed());
   return {
     kind,
     statuses,
     isAwaited: integer(isAwaited) === 1,
-    deadLetters: list(dead ?? []).map(text),
+    deadLetters: list(deadLetterIds ?? []).map(text),
   };
 });
 
@@ -58,7 +58,7 @@ function malformed(): never {
   throw new MalformedReply();
 }
 
-export interface Resumed {
+export interface ResumeResult {
   readonly kind: "resumed";
   /** How many messages were returned to the group. */
   readonly resumed: number;
@@ -82,8 +82,8 @@ export const runResume = defineScript<
     nonce: string,
     ...unsent: string[],
   ],
-  Resumed | Stale | Expired
+  ResumeResult | StaleConfig | Expired
 >(withClock(resumeSource), (reply) => {
   const [kind, resumed] = list(reply);
-  return kind === "resumed" ? { kind, resumed: integer(resumed) } : staleOrExpired(reply);
+  return kind === "resumed" ? { kind, resumed: integer(resumed) } : decodeStaleOrExpired(reply);
 });

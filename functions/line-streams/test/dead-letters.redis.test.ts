@@ -3,7 +3,7 @@ import { createTap } from "../../../local/testing/redis-interceptor.ts";
 import { UpstreamError } from "../../../shared/kernel/errors.ts";
 import type { RedisPort } from "../../../shared/redis/port.ts";
 import { discardIds, readLetters, redriveAll } from "../dead-letters.ts";
-import { removeTopic } from "../delete.ts";
+import { deleteTopic } from "../delete.ts";
 import { ACK, type Calls, createCalls, nack, payloadsOf } from "./calls.ts";
 import { createFixture, type Fixture } from "./fixture.ts";
 
@@ -142,6 +142,6 @@ describe("a call of several steps that fails after the first", () => {
       "unknown",
     );
     expect((await calls.take(topic)).length).toBe(100);
-    expect(await outcomeOf(removeTopic(failingBehind(3).request(short()), topic))).toBe("unknown");
+    expect(await outcomeOf(deleteTopic(failingBehind(3).request(short()), topic))).toBe("unknown");
   });
 });

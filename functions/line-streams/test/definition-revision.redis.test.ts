@@ -2,7 +2,7 @@ import { beforeEach, describe, inject, it } from "vitest";
 import { FaultyLink } from "../../../local/testing/faulty-link.ts";
 import { useDirectRedis } from "../../../local/testing/use-test-stores.ts";
 import { FAULTS, withFault } from "../../../local/testing/write-contract.ts";
-import { removeGroup } from "../delete.ts";
+import { deleteGroup } from "../delete.ts";
 import type { GroupDefinition } from "../group-config.ts";
 import { putGroup, readGroup } from "../groups.ts";
 import { ACK, createCalls, GROUP, told } from "./calls.ts";
@@ -96,7 +96,7 @@ describe("definitions of a group with revisions", () => {
         kind: "changed",
         group: { maxDeliveries: old, definitionRevision: old },
       });
-      await removeGroup(fixture.request(), topic, GROUP);
+      await deleteGroup(fixture.request(), topic, GROUP);
       await put({ maxDeliveries: newer }, 1);
       await link.deliverLate();
       expect(await read()).toMatchObject({ maxDeliveries: newer, definitionRevision: 1 });

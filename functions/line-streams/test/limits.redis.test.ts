@@ -7,7 +7,7 @@ import {
 import { GROUPS_MAX } from "../group-config.ts";
 import { putGroup } from "../groups.ts";
 import { readPending } from "../pending.ts";
-import { type Delivery, LETTERS_MAX } from "../poll.ts";
+import { DEAD_LETTERS_MAX, type Delivery } from "../poll.ts";
 import { reassign, removeConsumer } from "../reassignments.ts";
 import { readStats } from "../stats.ts";
 import { TOPICS_MAX } from "../topic-config.ts";
@@ -179,11 +179,13 @@ describe("the limit", () => {
     const keys = fixture.keys(topic).group("group");
     const { redis } = fixture.request();
     const fill = `for i = 1, tonumber(ARGV[1]) do redis.call('HSET', KEYS[1], i, '') end`;
-    await redis.command(["EVAL", fill, 1, keys.letters, LETTERS_MAX - 1], { timeoutMs: 10_000 });
+    await redis.command(["EVAL", fill, 1, keys.letters, DEAD_LETTERS_MAX - 1], {
+      timeoutMs: 10_000,
+    });
     expect(told(await calls.take(topic))).toEqual(["a 1", "b 1"]);
     await new Promise((resolve) => setTimeout(resolve, 1_050));
     expect(await calls.take(topic)).toEqual([]);
-    expect(await redis.command(["HLEN", keys.letters])).toBe(LETTERS_MAX);
+    expect(await redis.command(["HLEN", keys.letters])).toBe(DEAD_LETTERS_MAX);
     expect(await redis.command(["ZCARD", keys.due(0)])).toBe(1);
   });
 

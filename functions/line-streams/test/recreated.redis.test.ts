@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { beforeEach, describe, inject, it } from "vitest";
 import { readLetters, redriveAll } from "../dead-letters.ts";
-import { removeGroup, removeTopic } from "../delete.ts";
+import { deleteGroup, deleteTopic } from "../delete.ts";
 import { streamEvents } from "../http/subscribe.ts";
 import { decodeCursor } from "../identifiers/cursor.ts";
 import { encodeReceipt } from "../identifiers/receipt.ts";
@@ -25,7 +25,7 @@ describe("an idempotency key that was used for a deleted topic", () => {
     const first = await calls.produce(topic, ["a"], { key: "k" });
     const other = createCalls(fixture.another());
     expect(await other.produce(topic, ["a"], { key: "k" })).toMatchObject({ isReplay: true });
-    await removeTopic(fixture.request(), topic);
+    await deleteTopic(fixture.request(), topic);
     for (const isReplay of [false, true]) {
       const again = await other.produce(topic, ["a"], { key: "k" });
       expect(again).toMatchObject({ kind: "appended", isReplay });
@@ -35,7 +35,7 @@ describe("an idempotency key that was used for a deleted topic", () => {
     }
     await calls.newGroup(topic);
     expect(payloadsOf(await calls.take(topic))).toEqual(["a"]);
-    await removeTopic(fixture.request(), topic);
+    await deleteTopic(fixture.request(), topic);
     expect(await calls.produce(topic, ["b"], { key: "k" })).toMatchObject({ isReplay: false });
   });
 
@@ -51,7 +51,7 @@ describe("an idempotency key that was used for a deleted topic", () => {
     await redis.command(["SET", key, old]);
     const replayed = await calls.produce(topic, ["a"], { key: "k" });
     expect(replayed).toEqual({ ...first, isReplay: true, isAwaited: true });
-    await removeTopic(fixture.request(), topic);
+    await deleteTopic(fixture.request(), topic);
     await sleep(2);
     expect(await calls.produce(topic, ["a"], { key: "k" })).toMatchObject({ isReplay: false });
   });
@@ -71,7 +71,7 @@ describe("a group that is recreated under the name of a deleted one", () => {
   it("does not receive what was redriven for the old one", async ({ expect }) => {
     const topic = await withLetters(["a", "b"]);
     await redriveAll(fixture.request(), { ...OF, topic });
-    await removeGroup(fixture.request(), topic, GROUP);
+    await deleteGroup(fixture.request(), topic, GROUP);
     await calls.newGroup(topic);
     expect(told(await calls.take(topic))).toEqual(["a 1", "b 1"]);
   });
@@ -85,7 +85,7 @@ describe("a group that is recreated under the name of a deleted one", () => {
     if (!a || !b) throw new Error("two messages");
     for (const some of [[a], [a, b]]) {
       await calls.settle(topic, some, ACK);
-      await removeGroup(fixture.request(), topic, GROUP);
+      await deleteGroup(fixture.request(), topic, GROUP);
       await calls.newGroup(topic);
       expect(new Set(await calls.settle(topic, some, ACK))).toEqual(new Set(["gone"]));
     }
@@ -134,7 +134,7 @@ describe("a group that is recreated under the name of a deleted one", () => {
     expect(await pendingAfter(cursor)).toMatchObject({ kind: "pending", pending: [{}] });
     const old = `${partition}.${streamId}`;
     expect(await pendingAfter(old)).toMatchObject({ kind: "pending", pending: [{}] });
-    await removeGroup(fixture.request(), topic, GROUP);
+    await deleteGroup(fixture.request(), topic, GROUP);
     await calls.newGroup(topic);
     expect(await pendingAfter(cursor)).toEqual({ kind: "bad_cursor" });
     const letters = { limit: 1, after: decodeCursor(cursor) };
@@ -156,7 +156,7 @@ describe("a group that is recreated under the name of a deleted one", () => {
     expect((await events.next()).value).toBe("retry: 1000\n\n");
     const next = events.next();
     await sleep(300);
-    await removeGroup(fixture.request(), topic, GROUP);
+    await deleteGroup(fixture.request(), topic, GROUP);
     await calls.newGroup(topic);
     await calls.produce(topic, ["a"]);
     expect((await next).done).toBe(true);

@@ -1,5 +1,5 @@
 import { describe, inject, it } from "vitest";
-import { removeTopic } from "../delete.ts";
+import { deleteTopic } from "../delete.ts";
 import { listTopics, putTopic } from "../topics.ts";
 import { createFixture, type Fixture } from "./fixture.ts";
 
@@ -41,7 +41,7 @@ describe("the list of topics", () => {
   it("omits deleted topics and those of other deployments", async ({ expect }) => {
     await fixtureWith(["other"]);
     const fixture = await fixtureWith(["a", "b"]);
-    await removeTopic(fixture.request(), "a");
+    await deleteTopic(fixture.request(), "a");
     expect((await page(fixture)).topics).toEqual(["b"]);
   });
 

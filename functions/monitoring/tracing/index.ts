@@ -4,7 +4,7 @@
  */
 import { tracer } from "../../../shared/kernel/trace-hook.ts";
 import { warnOnce } from "../../../shared/kernel/warnings.ts";
-import { builtinModule, importedModule, WORKERS_MODULE } from "../../runtime/wait-until.ts";
+import { builtinModule, tryImport, WORKERS_MODULE } from "../../runtime/wait-until.ts";
 import { workersTracer } from "./workers-tracer.ts";
 
 /**
@@ -22,7 +22,7 @@ import { workersTracer } from "./workers-tracer.ts";
 export function enableTracing(): void {
   const workers = builtinModule(WORKERS_MODULE);
   if (workers !== undefined) install(workers.tracing);
-  else void importedModule(WORKERS_MODULE).then((imported) => install(imported?.tracing));
+  else void tryImport(WORKERS_MODULE).then((imported) => install(imported?.tracing));
 }
 
 /** Older runtimes have only part of the tracing API, or none of it. */

@@ -17,10 +17,10 @@ export interface SpanResult {
   readonly outcome?: string | undefined;
 }
 
-export const DELIVERY = "line-streams.deliver";
+export const DELIVERY_SPAN = "line-streams.deliver";
 
 /** The `kind` values of successful results. Any other `kind` is the reason for a rejection. */
-const SUCCESSES = [
+const SUCCESS_KINDS = [
   "judged",
   "session",
   "created",
@@ -44,12 +44,12 @@ export function describeResult(span: string, traced: TracedResult = {}): SpanRes
       return { result: "fail_open", code: "limiter_unavailable" };
     if ((allowed ?? success) === false) return { result: "rejected", code: "rate_limited" };
   }
-  const isOk = kind === undefined || SUCCESSES.includes(kind);
+  const isOk = kind === undefined || SUCCESS_KINDS.includes(kind);
   return isOk ? { result: "ok" } : { result: "rejected", code: kind };
 }
 
 export function describeError(span: string, error: unknown): SpanResult {
-  if (span === DELIVERY) {
+  if (span === DELIVERY_SPAN) {
     const code = error instanceof PermanentError ? "permanent_error" : "handler_failed";
     return { result: "failed", code };
   }

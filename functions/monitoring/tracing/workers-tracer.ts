@@ -10,10 +10,10 @@
  *    message of an error that left a span's callback.
  */
 import type { TracedResult, Tracer, TripCount } from "../../../shared/kernel/trace-hook.ts";
-import { DELIVERY, describeError, describeResult, type SpanResult } from "./span-result.ts";
+import { DELIVERY_SPAN, describeError, describeResult, type SpanResult } from "./span-result.ts";
 
 /** The root span of an object's latest invocation. */
-interface Latest {
+interface LatestInvocation {
   root: Span;
 }
 
@@ -25,8 +25,11 @@ interface Latest {
  * its spans.
  */
 class ObjectInvocations {
-  readonly #latest = new WeakMap<object, Latest>();
-  readonly #origins = new WeakMap<Span, { readonly root: Span; readonly latest: Latest }>();
+  readonly #latest = new WeakMap<object, LatestInvocation>();
+  readonly #origins = new WeakMap<
+    Span,
+    { readonly root: Span; readonly latest: LatestInvocation }
+  >();
 
   add(object: object, root: Span): void {
     const latest = this.#latest.get(object) ?? { root };
@@ -59,7 +62,7 @@ const NO_TRIPS: Trips = { stores: 0, objects: 0 };
 
 export function workersTracer(tracing: Tracing): Tracer {
   /** Round trips counted so far for each open span. The runtime's active span serves as the async context. */
-  const open = new WeakMap<Span, SpanTrips>();
+  const tripsByOpenSpan = new WeakMap<Span, SpanTrips>();
   const invocations = new ObjectInvocations();
 
   /**
@@ -79,7 +82,7 @@ export function workersTracer(tracing: Tracing): Tracer {
   return {
     count(traffic) {
       const span = activeSpan(tracing);
-      if (span && traffic) open.get(span)?.add(traffic);
+      if (span && traffic) tripsByOpenSpan.get(span)?.add(traffic);
     },
 
     invoked(object) {
@@ -94,22 +97,22 @@ export function workersTracer(tracing: Tracing): Tracer {
       enter(name, parent, async (span) => {
         if (!span.isTraced) return;
         const startedAtMs = Date.now();
-        const counted = new SpanTrips(name === DELIVERY ? NO_TRIPS : undefined);
-        const endChild = open.get(parent)?.startChild();
-        open.set(span, counted);
+        const spanTrips = new SpanTrips(name === DELIVERY_SPAN ? NO_TRIPS : undefined);
+        const endChild = tripsByOpenSpan.get(parent)?.startChild();
+        tripsByOpenSpan.set(span, spanTrips);
         pending = startWork(work);
         const result = await pending.then(
           (value) => describeResult(name, value),
           (error) => describeError(name, error),
         );
-        open.delete(span);
-        const trips = counted.total();
+        tripsByOpenSpan.delete(span);
+        const trips = spanTrips.total();
         if (trips !== undefined) endChild?.(trips);
         if (invocations.successorOf(span) === undefined) return record(span, result, trips);
         // The span was dropped when its trace ended, so record the result in a second span.
-        enter(name, span, (last) => {
-          last.setAttribute("kv.duration_ms", Date.now() - startedAtMs);
-          record(last, result, trips);
+        enter(name, span, (resultSpan) => {
+          resultSpan.setAttribute("kv.duration_ms", Date.now() - startedAtMs);
+          record(resultSpan, result, trips);
         });
       });
       return pending ?? work();
@@ -153,10 +156,10 @@ function record(span: Span, { result, code, outcome }: SpanResult, trips: Trips 
  */
 class SpanTrips {
   readonly #attempts: TripCount[] = [];
-  #children: Trips | undefined;
+  #childTrips: Trips | undefined;
 
   constructor(initial: Trips | undefined) {
-    this.#children = initial;
+    this.#childTrips = initial;
   }
 
   add(traffic: TripCount): void {
@@ -165,10 +168,10 @@ class SpanTrips {
 
   /** Starts tracking a child span. Call the returned function with the child's round trips when it ends. */
   startChild(): (trips: Trips) => void {
-    const before = this.#children ?? NO_TRIPS;
+    const before = this.#childTrips ?? NO_TRIPS;
     return ({ stores, objects }) => {
-      const longest = this.#children ?? NO_TRIPS;
-      this.#children = {
+      const longest = this.#childTrips ?? NO_TRIPS;
+      this.#childTrips = {
         stores: Math.max(longest.stores, before.stores + stores),
         objects: Math.max(longest.objects, before.objects + objects),
       };
@@ -182,7 +185,7 @@ class SpanTrips {
         stores: stores + traffic.spent().trips,
         objects: objects + traffic.objectTrips(),
       }),
-      this.#children,
+      this.#childTrips,
     );
   }
 }

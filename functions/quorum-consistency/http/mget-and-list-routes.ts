@@ -4,38 +4,38 @@
  */
 import {
   type FoundValue,
-  type ManyNames,
-  type ManyRead,
+  type ReadManyOutcome,
+  type ReadManyQuery,
   readMany,
   readManyAny,
 } from "../../../shared/protocols/quorum-consistency/read-many.ts";
 import { tenantKey } from "../../../shared/redis/keys.ts";
 import { type Call, endpoint } from "../../http/endpoint.ts";
-import { keyCursor, keyIn } from "../../http/key-value/key-cursor.ts";
+import { keyCursor, parseKeyCursor } from "../../http/key-value/key-cursor.ts";
 import { fitIntoResponse, type ReadItem } from "../../http/key-value/mget-and-list-schema.ts";
 import { rejectKey } from "../../http/key-value/problems.ts";
-import { keysUntilFound } from "../../http/key-value/skip-empty-pages.ts";
+import { listLiveKeys } from "../../http/key-value/skip-empty-pages.ts";
 import { json } from "../../http/reply.ts";
 import { JSON_BODY_BYTES_MAX } from "../../http/request/body.ts";
 import { type ReplySize, withReplyMemory } from "../../http/request/reply-memory.ts";
 import { type KeysPage, listKeys } from "../list.ts";
-import { createQuorum, reportDiffering } from "./request-context.ts";
+import { createQuorum, reportStaleVoters } from "./request-context.ts";
 import { LIST, MGET } from "./schema.ts";
 
 /** Number of copies of a value that are in memory during a read, because every node sends it. */
 export const READ_COPIES = 12;
 
-const bytesIn = (values: readonly (FoundValue | null)[]) =>
+const totalValueBytes = (values: readonly (FoundValue | null)[]) =>
   values.reduce((sum, value) => sum + (value?.valueBase64?.length ?? 0), 0);
 
-const MGET_SIZE: ReplySize<ManyRead["values"]> = {
+const MGET_REPLY_SIZE: ReplySize<ReadManyOutcome["values"]> = {
   copies: READ_COPIES,
-  sizeOf: (values) => bytesIn([...values.values()]),
+  sizeOf: (values) => totalValueBytes([...values.values()]),
 };
 
-const PAGE_SIZE: ReplySize<KeysPage> = {
+const PAGE_REPLY_SIZE: ReplySize<KeysPage> = {
   copies: READ_COPIES,
-  sizeOf: ({ items }) => bytesIn(items),
+  sizeOf: ({ items }) => totalValueBytes(items),
 };
 
 export const manyKeysRoutes = [
@@ -46,7 +46,7 @@ export const manyKeysRoutes = [
     call.setHeader("Kv-Consistency", level === "one" ? "eventual" : "linearizable");
     const names = [...new Set(keys.map((key) => tenantKey(tenant, key)))];
     const query = { names, valueBytes: JSON_BODY_BYTES_MAX };
-    const values = await withReplyMemory(call, MGET_SIZE, () =>
+    const values = await withReplyMemory(call, MGET_REPLY_SIZE, () =>
       level === "one" ? readManyAny(createQuorum(call), query) : readNewest(call, query),
     );
     const items = keys.map((key) => toReadItem(key, values.get(tenantKey(tenant, key))));
@@ -56,11 +56,11 @@ export const manyKeysRoutes = [
     const { prefix, limit, cursor, values } = call.query;
     const { tenant } = call.principal;
     const list = `quorum-consistency/${tenant}`;
-    const after = cursor === "" ? null : keyIn(list, cursor);
+    const after = cursor === "" ? null : parseKeyCursor(list, cursor);
     if (cursor !== "" && !after?.startsWith(prefix)) return rejectKey("bad_cursor");
     const query = { after, limit, valueBytes: values === "true" ? JSON_BODY_BYTES_MAX : 0 };
-    const page = await keysUntilFound(call.deps.attempts.deadline, query, (names) =>
-      withReplyMemory(call, PAGE_SIZE, () =>
+    const page = await listLiveKeys(call.deps.attempts.deadline, query, (names) =>
+      withReplyMemory(call, PAGE_REPLY_SIZE, () =>
         listKeys(createQuorum(call), { tenant, prefix, ...names }),
       ),
     );
@@ -69,9 +69,9 @@ export const manyKeysRoutes = [
   }),
 ];
 
-async function readNewest(call: Call, query: ManyNames): Promise<ManyRead["values"]> {
+async function readNewest(call: Call, query: ReadManyQuery): Promise<ReadManyOutcome["values"]> {
   const { values, differing } = await readMany(createQuorum(call), query);
-  reportDiffering(call.deps, differing);
+  reportStaleVoters(call.deps, differing);
   return values;
 }
 

@@ -1,5 +1,5 @@
 import { describe, it } from "vitest";
-import { COLLECT_AFTER_MS } from "../../../shared/protocols/quorum-consistency/collect-tombstones.ts";
+import { COLLECTION_DELAY_MS } from "../../../shared/protocols/quorum-consistency/collect-tombstones.ts";
 import { createDepsFor } from "../../runtime/deps.ts";
 import { notifyKeeper, reportExpiry } from "./request-context.ts";
 
@@ -15,7 +15,7 @@ describe("a report to the keeper", () => {
     const env = { QUORUM_KEEPER: { getByName: () => ({ attend }) } };
     notifyKeeper(createDepsFor()(env, { deadlineMs: 1_000, waitUntil }), "deleted");
     for (const work of works) await work;
-    expect(reported).toEqual([COLLECT_AFTER_MS, COLLECT_AFTER_MS]);
+    expect(reported).toEqual([COLLECTION_DELAY_MS, COLLECTION_DELAY_MS]);
   });
 
   it("covers only the earliest expiry, because the keeper then finds the others", async ({
@@ -23,7 +23,7 @@ describe("a report to the keeper", () => {
   }) => {
     const reported: number[] = [];
     const attend = async (inMs: number) => {
-      reported.push(inMs - COLLECT_AFTER_MS);
+      reported.push(inMs - COLLECTION_DELAY_MS);
     };
     const works: Promise<unknown>[] = [];
     const waitUntil = (work: Promise<unknown>) => works.push(work);

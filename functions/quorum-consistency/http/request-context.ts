@@ -8,7 +8,7 @@ import { storeNodes } from "../../../shared/config/databases.ts";
 import { attemptRead, growingTimeout } from "../../../shared/kernel/attempts.ts";
 import { KeyMutex } from "../../../shared/kernel/key-mutex.ts";
 import { after } from "../../../shared/kernel/time.ts";
-import { COLLECT_AFTER_MS } from "../../../shared/protocols/quorum-consistency/collect-tombstones.ts";
+import { COLLECTION_DELAY_MS } from "../../../shared/protocols/quorum-consistency/collect-tombstones.ts";
 import type { Quorum } from "../../../shared/protocols/quorum-consistency/query-voters.ts";
 import type { MaintenanceQuorum } from "../../../shared/protocols/quorum-consistency/recover-node.ts";
 import {
@@ -45,8 +45,8 @@ interface QuorumIsolateState {
 const isolateStates = new WeakMap<Config, QuorumIsolateState>();
 
 function getIsolateState(config: Config): QuorumIsolateState {
-  const known = isolateStates.get(config);
-  if (known !== undefined) return known;
+  const cached = isolateStates.get(config);
+  if (cached !== undefined) return cached;
   const nodes = storeNodes(config);
   if (nodes === null) throw new NotConfigured(config.faults.redisNodes ?? "");
   if (nodes.filter(({ role }) => role === "voter").length < VOTERS) {
@@ -61,7 +61,7 @@ function getIsolateState(config: Config): QuorumIsolateState {
 }
 
 /** Fraction of its remaining time that a write may spend waiting for the key's mutex. */
-const WAITING_FRACTION = 3 / 4;
+const LOCK_WAIT_FRACTION = 3 / 4;
 
 /** Serializes this isolate's writes to one key (`key-mutex.ts`). */
 export function withKeyLock<Result>(
@@ -69,7 +69,7 @@ export function withKeyLock<Result>(
   name: string,
   work: () => Promise<Result>,
 ): Promise<Result> {
-  const waitMsMax = WAITING_FRACTION * attempts.deadline.remainingMs();
+  const waitMsMax = LOCK_WAIT_FRACTION * attempts.deadline.remainingMs();
   return getIsolateState(config).turns.take(name, { ...attempts, waitMsMax }, work);
 }
 
@@ -77,7 +77,7 @@ export function withKeyLock<Result>(
  * Limit of open requests per node. A round sends each node two requests, and both may still be pending on a slow node
  * when the next round starts.
  */
-const OPEN_MAX = 2;
+const IN_FLIGHT_PER_NODE_MAX = 2;
 
 /**
  * Creates the quorum for a request.
@@ -114,7 +114,7 @@ export function createQuorumWith(
   const firstMs = Math.max(timeoutMs, FIRST_TIMEOUT_FRACTION * attempts.deadline.remainingMs());
   return {
     voters: makeVoters((database) => stores.redisNamed(database), {
-      openMax: OPEN_MAX,
+      openMax: IN_FLIGHT_PER_NODE_MAX,
       readBytesMax,
       timeoutMs: growingTimeout(attempts.clock, firstMs),
     }),
@@ -142,32 +142,32 @@ const KEEPER_EVENTS = {
    * The keeper removes the tombstone later. Tombstones are retained for longer than this `ttlMs`, so the keeper also
    * finds those that were never reported.
    */
-  deleted: { ttlMs: 60_000, report: (keeper: KeeperStub) => keeper.attend(COLLECT_AFTER_MS) },
+  deleted: { ttlMs: 60_000, report: (keeper: KeeperStub) => keeper.attend(COLLECTION_DELAY_MS) },
 };
 
 /**
  * Reports an event to the keeper after the response has been sent.
- * @param before runs before the report. It is skipped if the report is throttled.
+ * @param beforeReport runs before the report. It is skipped if the report is throttled.
  */
 export function notifyKeeper(
   deps: Deps,
   event: keyof typeof KEEPER_EVENTS,
-  before?: (stores: AllStores) => Promise<void>,
+  beforeReport?: (stores: AllStores) => Promise<void>,
 ): void {
   const { ttlMs, report } = KEEPER_EVENTS[event];
   const reported = deps.caches.named<true>(`quorum-consistency.${event}`, { entriesMax: 1, ttlMs });
   if (reported.get("", deps.clock()) !== undefined) return;
   reported.set("", true, deps.clock());
-  notifyAfterResponse(deps, report, before);
+  notifyAfterResponse(deps, report, beforeReport);
 }
 
 function notifyAfterResponse(
   deps: Deps,
   report: (keeper: KeeperStub) => Promise<void>,
-  before: (stores: AllStores) => Promise<void> = async () => {},
+  beforeReport: (stores: AllStores) => Promise<void> = async () => {},
 ): void {
   deps.afterReply(async (stores) => {
-    await before(stores);
+    await beforeReport(stores);
     // Retry the report, because it is idempotent and may be the only report of this event that the keeper gets.
     await attemptRead(stores.attempts, () => callKeeper(deps, stores, report));
   });
@@ -177,7 +177,7 @@ function notifyAfterResponse(
  * Stores hints for records that voters have missed. The original hints may be lost, or the keeper may not know yet that
  * a node is back.
  */
-export function reportDiffering(deps: Deps, missed: ReadonlyMap<string, readonly Voter[]>): void {
+export function reportStaleVoters(deps: Deps, missed: ReadonlyMap<string, readonly Voter[]>): void {
   if (missed.size === 0) return;
   notifyKeeper(deps, "back", async (stores) => {
     const nodes = createQuorumWith(deps, stores).voters;
@@ -190,7 +190,7 @@ export function reportDiffering(deps: Deps, missed: ReadonlyMap<string, readonly
  * itself. An isolate therefore reports again only for a value that expires earlier, or after a minute.
  */
 export function reportExpiry(deps: Deps, ttlMs: number): void {
-  const inMs = ttlMs + COLLECT_AFTER_MS;
+  const inMs = ttlMs + COLLECTION_DELAY_MS;
   const reported = deps.caches.named<number>("quorum-consistency.expiry", {
     entriesMax: 1,
     ttlMs: KEEPER_EVENTS.deleted.ttlMs,
@@ -201,7 +201,7 @@ export function reportExpiry(deps: Deps, ttlMs: number): void {
   notifyAfterResponse(deps, (keeper) => keeper.attend(inMs));
 }
 
-const CALL = { timeoutMs: 1_000, outcome: "unknown" } as const;
+const KEEPER_CALL_OPTIONS = { timeoutMs: 1_000, outcome: "unknown" } as const;
 
 export function callKeeper<RpcResult>(
   { config, isolate }: Pick<Deps, "config" | "isolate">,
@@ -210,5 +210,5 @@ export function callKeeper<RpcResult>(
 ) {
   const scope = { traffic, deadline: attempts.deadline, after };
   const keeper = { of: QUORUM_KEEPER, objects: isolate.objects, name: config.instance };
-  return callNamedObject(scope, keeper, CALL, invoke);
+  return callNamedObject(scope, keeper, KEEPER_CALL_OPTIONS, invoke);
 }

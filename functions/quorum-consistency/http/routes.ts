@@ -4,7 +4,7 @@
  */
 import type { Operation } from "../../../durable-objects/quorum-consistency/maintenance-rows.ts";
 import { MINUTE_KEY_PREFIX } from "../../../shared/kernel/idempotency.ts";
-import type { Agreed } from "../../../shared/protocols/quorum-consistency/agree.ts";
+import type { ConsensusResult } from "../../../shared/protocols/quorum-consistency/agree.ts";
 import {
   type ReadRecord,
   read,
@@ -29,8 +29,8 @@ import {
   createQuorum,
   createQuorumWith,
   notifyKeeper,
-  reportDiffering,
   reportExpiry,
+  reportStaleVoters,
   withKeyLock,
 } from "./request-context.ts";
 import { BOOTSTRAP, HINTS, KEYS, OPERATION, REPAIR, REPLAY, REPLICAS } from "./schema.ts";
@@ -56,19 +56,19 @@ const keyRoutes = watchedKeyRoutes(
         name,
       );
       setQuorumHeaders(call, { acks, hinted: 0, repaired });
-      if (differing.length > 0) reportDiffering(call.deps, new Map([[name, differing]]));
+      if (differing.length > 0) reportStaleVoters(call.deps, new Map([[name, differing]]));
       return toStoredRecord(found);
     },
     async write(call, { key, ...request }) {
       const name = recordName(call, key);
       const isBrief = call.header("Idempotency-Key")?.startsWith(MINUTE_KEY_PREFIX) ?? false;
       const send = () => write(createQuorum(call), name, { ...request, isBrief });
-      const agreed = await withKeyLock(call.deps, name, send);
-      setQuorumHeaders(call, { acks: agreed.acks, hinted: agreed.failures, repaired: 0 });
-      hintMissedNodes(call, name, agreed);
+      const writeResult = await withKeyLock(call.deps, name, send);
+      setQuorumHeaders(call, { acks: writeResult.acks, hinted: writeResult.failures, repaired: 0 });
+      hintMissedNodes(call, name, writeResult);
       if (request.content === null) notifyKeeper(call.deps, "deleted");
       if (request.ttlMs !== undefined) reportExpiry(call.deps, request.ttlMs);
-      return agreed.result;
+      return writeResult.result;
     },
   },
 );
@@ -89,16 +89,16 @@ function setQuorumHeaders(
 }
 
 /** Waits for the last node after the response has been sent. If that node fails, another node stores a hint for it. */
-function hintMissedNodes(call: Call, name: string, { missed }: Agreed<unknown>): void {
+function hintMissedNodes(call: Call, name: string, { missed }: ConsensusResult<unknown>): void {
   const { deps } = call;
-  const handOver = (missing: readonly Voter[]) => {
-    if (missing.length === 0) return;
+  const storeHints = (missedVoters: readonly Voter[]) => {
+    if (missedVoters.length === 0) return;
     deps.afterReply(async (stores) => {
-      await handOff(createQuorumWith(deps, stores).voters, name, missing);
+      await handOff(createQuorumWith(deps, stores).voters, name, missedVoters);
       notifyKeeper(deps, "missed");
     });
   };
-  call.deps.waitUntil(missed.then(handOver));
+  call.deps.waitUntil(missed.then(storeHints));
 }
 
 export const quorumConsistencyRoutes = withErrorHandler(explainNoAgreement, [

@@ -9,9 +9,9 @@ import { Key, keyValueSpecs, Version } from "../../http/key-value/schema.ts";
 import { operationSpecs } from "../../http/long-running-operations.ts";
 import { Name } from "../../http/request/names.ts";
 
-const NO_QUORUM = ["too_few_nodes", "other_members"] as const;
+const NO_QUORUM_CODES = ["too_few_nodes", "other_members"] as const;
 
-const READ_PROBLEMS = { 503: ["contended", ...NO_QUORUM] } as const;
+const READ_PROBLEMS = { 503: ["contended", ...NO_QUORUM_CODES] } as const;
 
 const ReadQuery = z.strictObject({
   level: z.literal("one").optional().meta({
@@ -19,7 +19,7 @@ const ReadQuery = z.strictObject({
   }),
 });
 
-const CONSISTENCY = {
+const CONSISTENCY_HEADER = {
   "Kv-Consistency": "`eventual` with `level=one`, otherwise `linearizable`",
 } as const;
 
@@ -31,20 +31,20 @@ export const KEYS = keyValueSpecs({
     "Kv-Hinted":
       "How many nodes had failed when the response was sent. They receive the record later",
     "Kv-Repaired": "How many stale nodes this read repaired",
-    ...CONSISTENCY,
+    ...CONSISTENCY_HEADER,
   },
   readProblems: READ_PROBLEMS,
-  writeProblems: { 409: ["contended"], 503: NO_QUORUM },
+  writeProblems: { 409: ["contended"], 503: NO_QUORUM_CODES },
 });
 
-const MANY_KEYS = manyKeysSpecs({
+const MANY_KEYS_SPECS = manyKeysSpecs({
   pattern: "quorum-consistency",
   readQuery: ReadQuery,
-  replyHeaders: CONSISTENCY,
+  replyHeaders: CONSISTENCY_HEADER,
   readProblems: READ_PROBLEMS,
 });
-export const MGET = MANY_KEYS.mget;
-export const LIST = MANY_KEYS.list;
+export const MGET = MANY_KEYS_SPECS.mget;
+export const LIST = MANY_KEYS_SPECS.list;
 
 const NODE_PROBLEMS = { 503: ["redis_unavailable", "too_few_nodes"], 504: ["deadline"] } as const;
 
@@ -105,18 +105,18 @@ export const HINTS = {
 
 const OBJECT_PROBLEMS = { 503: ["durable_object_unavailable"], 504: ["deadline"] } as const;
 
-const OPERATIONS = operationSpecs({
+const OPERATION_SPECS = operationSpecs({
   pattern: "quorum-consistency",
   counted:
     "The progress of the operation. `moved` and `total` count records; for a repair they count the 64 stripes of the key space",
   problems: OBJECT_PROBLEMS,
 });
 
-export const BOOTSTRAP = OPERATIONS.bootstrap;
-export const OPERATION = OPERATIONS.operation;
+export const BOOTSTRAP = OPERATION_SPECS.bootstrap;
+export const OPERATION = OPERATION_SPECS.operation;
 
-const ADMIN = {
-  ...OPERATIONS.begin,
+const ADMIN_SPEC_BASE = {
+  ...OPERATION_SPECS.begin,
   problems: { 422: ["unknown_node"], ...OBJECT_PROBLEMS },
   body: z.strictObject({ node: Name.optional() }),
   isBodyOptional: true,
@@ -124,13 +124,13 @@ const ADMIN = {
 } as const;
 
 export const REPLAY = {
-  ...ADMIN,
+  ...ADMIN_SPEC_BASE,
   operation: "quorum-consistency.replay",
   summary: "Replay missed writes to one node or to all (hinted handoff)",
 } as const satisfies EndpointSpec;
 
 export const REPAIR = {
-  ...ADMIN,
+  ...ADMIN_SPEC_BASE,
   operation: "quorum-consistency.repair",
   summary: "Compare all records on all nodes and bring each node up to date",
 } as const satisfies EndpointSpec;

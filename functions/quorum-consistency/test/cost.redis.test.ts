@@ -3,7 +3,7 @@ import { memorySql } from "../../../local/testing/memory-sql.ts";
 import { useTestNodes } from "../../../local/testing/use-test-stores.ts";
 import { storeTraffic } from "../../../shared/kernel/store-calls/store-call-counter.ts";
 import { sleep } from "../../../shared/kernel/time.ts";
-import { COLLECT_AFTER_MS } from "../../../shared/protocols/quorum-consistency/collect-tombstones.ts";
+import { COLLECTION_DELAY_MS } from "../../../shared/protocols/quorum-consistency/collect-tombstones.ts";
 import { readMany } from "../../../shared/protocols/quorum-consistency/read-many.ts";
 import { listKeys } from "../list.ts";
 import { Fixture, NODES } from "./fixture.ts";
@@ -130,7 +130,7 @@ describe("the keeper", () => {
   /** Collects all tombstones, and counts the commands. */
   const clean = async () => {
     fixture.keeper.deleted(0, Date.now());
-    fixture.laterMs = COLLECT_AFTER_MS;
+    fixture.laterMs = COLLECTION_DELAY_MS;
     const { commands } = await costOf(() => fixture.settle());
     fixture.laterMs = 0;
     return commands;
@@ -148,9 +148,9 @@ describe("the keeper", () => {
     await clean();
     await fixture.put("gone", "1");
     await fixture.put("gone", null);
-    fixture.keeper.deleted(COLLECT_AFTER_MS, Date.now());
+    fixture.keeper.deleted(COLLECTION_DELAY_MS, Date.now());
     const early = await costOf(async () => {
-      expect((await fixture.keeper.round()).inMs).toBeGreaterThan(COLLECT_AFTER_MS / 2);
+      expect((await fixture.keeper.round()).inMs).toBeGreaterThan(COLLECTION_DELAY_MS / 2);
     });
     expect(early.commands).toBe(21);
     expect(await clean()).toBeLessThanOrEqual(81);

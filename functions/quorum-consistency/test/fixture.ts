@@ -16,7 +16,7 @@ import {
   storeTraffic,
 } from "../../../shared/kernel/store-calls/store-call-counter.ts";
 import { type After, after, type Random, sleep } from "../../../shared/kernel/time.ts";
-import type { Agreed } from "../../../shared/protocols/quorum-consistency/agree.ts";
+import type { ConsensusResult } from "../../../shared/protocols/quorum-consistency/agree.ts";
 import { newBallot } from "../../../shared/protocols/quorum-consistency/ballot.ts";
 import { read } from "../../../shared/protocols/quorum-consistency/read.ts";
 import type { MaintenanceQuorum } from "../../../shared/protocols/quorum-consistency/recover-node.ts";
@@ -155,7 +155,7 @@ export class Fixture {
     value: string | null,
     { condition = { kind: "none" }, deadlineMs = DEADLINE_MS, ...expiry }: PutOptions = {},
     traffic?: StoreTraffic,
-  ): Promise<Agreed<RecordWritten>> {
+  ): Promise<ConsensusResult<RecordWritten>> {
     const content = value === null ? null : { valueBase64: btoa(value), contentType: "text/plain" };
     const op = { id: String(++ops).padStart(32, "0"), body: "", nonce: "" };
     const quorum = this.quorum({ deadlineMs, ...(traffic === undefined ? {} : { traffic }) });

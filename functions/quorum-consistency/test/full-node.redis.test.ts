@@ -1,7 +1,7 @@
 import { describe, it } from "vitest";
 import { memorySql } from "../../../local/testing/memory-sql.ts";
 import { useBareRedis } from "../../../local/testing/use-test-stores.ts";
-import { COLLECT_AFTER_MS } from "../../../shared/protocols/quorum-consistency/collect-tombstones.ts";
+import { COLLECTION_DELAY_MS } from "../../../shared/protocols/quorum-consistency/collect-tombstones.ts";
 import { nodeKeys } from "../../../shared/protocols/quorum-consistency/redis/node-keys.ts";
 import { Fixture, NODES } from "./fixture.ts";
 
@@ -22,7 +22,7 @@ describe("a full node that cannot catch up", () => {
     expect(await small.direct.exists(record)).toBe(1);
 
     fixture.keeper.deleted(0, Date.now());
-    fixture.laterMs = 2 * COLLECT_AFTER_MS;
+    fixture.laterMs = 2 * COLLECTION_DELAY_MS;
     expect(await fixture.unhurriedRound()).toMatchObject({ isBlocked: true });
     expect(await small.direct.exists(record)).toBe(0);
   });

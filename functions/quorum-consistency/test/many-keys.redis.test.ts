@@ -4,7 +4,7 @@ import { useTestNodes } from "../../../local/testing/use-test-stores.ts";
 import { sleep } from "../../../shared/kernel/time.ts";
 import { readMany, readManyAny } from "../../../shared/protocols/quorum-consistency/read-many.ts";
 import { tenantKey } from "../../../shared/redis/keys.ts";
-import { type ListKeys, listKeys } from "../list.ts";
+import { type ListKeysQuery, listKeys } from "../list.ts";
 import { Fixture, NODES } from "./fixture.ts";
 
 const BYTES_MAX = 1_000_000;
@@ -69,7 +69,7 @@ describe("several keys", () => {
 
 describe("a listing of keys", () => {
   /** The keys on each page, until the list ends. `between` runs after each page. */
-  const pagesOf = async (request: Partial<ListKeys> = {}, between = async () => {}) => {
+  const pagesOf = async (request: Partial<ListKeysQuery> = {}, between = async () => {}) => {
     const pages: (readonly string[])[] = [];
     for (let after: string | null = null; pages.length === 0 || after !== null; ) {
       const all = { tenant: "t", prefix: "", limit: LIMIT, valueBytes: BYTES_MAX };

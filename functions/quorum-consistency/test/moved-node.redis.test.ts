@@ -2,8 +2,8 @@ import { beforeAll, describe, it } from "vitest";
 import { memorySql } from "../../../local/testing/memory-sql.ts";
 import { useTestNodes } from "../../../local/testing/use-test-stores.ts";
 import {
-  COLLECT_AFTER_MS,
-  collect,
+  COLLECTION_DELAY_MS,
+  collectTombstones,
 } from "../../../shared/protocols/quorum-consistency/collect-tombstones.ts";
 import { listNames } from "../../../shared/protocols/quorum-consistency/list.ts";
 import { Fixture, NODES } from "./fixture.ts";
@@ -22,8 +22,8 @@ beforeAll(async () => {
   after = new Fixture(new Map([...nodes.databases, ["node-3", moved]]), sql);
   await after.settle();
   await after.put("deleted", null);
-  after.laterMs = 2 * COLLECT_AFTER_MS;
-  await collect(after.quorum());
+  after.laterMs = 2 * COLLECTION_DELAY_MS;
+  await collectTombstones(after.quorum());
   after.laterMs = 0;
   await after.put("created", "1");
 });

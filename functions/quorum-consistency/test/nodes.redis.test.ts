@@ -5,8 +5,8 @@ import { useTestNodes } from "../../../local/testing/use-test-stores.ts";
 import { inTime } from "../../../local/testing/within-deadline.ts";
 import { sleep } from "../../../shared/kernel/time.ts";
 import {
-  COLLECT_AFTER_MS,
-  collect,
+  COLLECTION_DELAY_MS,
+  collectTombstones,
 } from "../../../shared/protocols/quorum-consistency/collect-tombstones.ts";
 import { STRIPES, stripeOf } from "../../../shared/protocols/quorum-consistency/node-interface.ts";
 import { read } from "../../../shared/protocols/quorum-consistency/read.ts";
@@ -126,8 +126,8 @@ describe("while nodes fail", () => {
     for (const key of ["abandoned", "gone"]) await fixture.promiseOnly("node-3", key);
     await fixture.settle();
     expect(await fixture.held("abandoned")).toEqual(["2", "2", "2"]);
-    await collect(fixture.quorum(), -1_000);
-    await collect(fixture.quorum(), -1_000);
+    await collectTombstones(fixture.quorum(), -1_000);
+    await collectTombstones(fixture.quorum(), -1_000);
     const [node] = fixture.quorum().voters;
     expect(await node?.ballots(["gone"])).toEqual([""]);
   });
@@ -159,8 +159,8 @@ describe("the keeper", () => {
     const { inMs, isBlocked } = await fixture.keeper.round();
     expect(isBlocked).toBe(false);
     expect(inMs).toBeGreaterThan(1_000);
-    expect(inMs).toBeLessThanOrEqual(COLLECT_AFTER_MS);
-    expect((await collect(fixture.quorum())).nextInMs).toBeGreaterThan(1_000);
+    expect(inMs).toBeLessThanOrEqual(COLLECTION_DELAY_MS);
+    expect((await collectTombstones(fixture.quorum())).nextInMs).toBeGreaterThan(1_000);
   });
 
   it("removes from every node the index entries that an earlier version has left", async ({
@@ -173,7 +173,7 @@ describe("the keeper", () => {
         await fixture.run(id, ["ZADD", of(stripeOf("replaced")), 1, "replaced"]);
       }
     }
-    await collect(fixture.quorum());
+    await collectTombstones(fixture.quorum());
     for (const node of fixture.quorum().voters) {
       const { names, expired } = await node.deleted(2, 10);
       expect([...names, ...expired]).toEqual([]);
@@ -187,8 +187,8 @@ describe("the keeper", () => {
     await fixture.settle();
     fixture.keeper.deleted(0, Date.now());
     for (const target of NODES) nodes.faults.add({ target, kind: "delay", delayMs: 50 });
-    const telling = setInterval(() => fixture.keeper.deleted(COLLECT_AFTER_MS, Date.now()), 5);
-    fixture.laterMs = 2 * COLLECT_AFTER_MS;
+    const telling = setInterval(() => fixture.keeper.deleted(COLLECTION_DELAY_MS, Date.now()), 5);
+    fixture.laterMs = 2 * COLLECTION_DELAY_MS;
     await fixture.keeper.round();
     clearInterval(telling);
     fixture.laterMs = 0;

@@ -1,11 +1,11 @@
 /**
  * @module
- * The limiter's store in Durable Objects. Each tenant has one object for its policies, and `OBJECTS` objects for its
+ * The limiter's store in Durable Objects. Each tenant has one object for its policies, and `COUNTER_OBJECT_COUNT` objects for its
  * counts. A key's hash selects the object that holds all of that key's usage, so checking one key takes one call,
  * however many policies apply.
  */
 
-import { unsetFault } from "../../../shared/config/read-binding.ts";
+import { unsetSettingError } from "../../../shared/config/read-binding.ts";
 import type { LimitStoreChoice } from "../../../shared/config/store-choice.ts";
 import type { Attempts } from "../../../shared/kernel/attempts.ts";
 import { hash32 } from "../../../shared/kernel/encoding/hash32.ts";
@@ -32,8 +32,8 @@ import {
 import {
   type LimitStore,
   type OnStored,
+  startTimeBudget,
   type Timeout,
-  timeLeft,
   timeoutOptions,
   WrongGuess,
 } from "../context.ts";
@@ -45,10 +45,10 @@ import { type LimitSpace, limitKeys } from "../redis/keys.ts";
  * Durable Object per key would be closer to its caller, but each new key would wait for its object to be created, and
  * pay for its own alarm.
  */
-const OBJECTS = 32;
+const COUNTER_OBJECT_COUNT = 32;
 
 /** How long the units of a check that spans several objects stay reserved if its Worker dies. */
-const HOLD_MS = 10_000;
+const HOLD_TTL_MS = 10_000;
 
 export interface LimitCounterStub {
   run<Name extends StepName>(step: Name, call: CallOf<Name>): Promise<ReplyOf<Name>>;
@@ -59,7 +59,7 @@ export interface LimitCounterStub {
 
 const LIMIT_COUNTER: ObjectBinding<LimitCounterStub> = objectBinding("LIMIT_COUNTER");
 
-const MOVED_TO_REDIS =
+const MOVED_TO_REDIS_WARNING =
   "rate-limiting counts in Redis because Redis is configured and RATE_LIMIT_STORE is not set. Counts and policies in the Durable Object LimitCounter do not apply, so every limit and quota counted there starts from zero. Set RATE_LIMIT_STORE to durable-objects to keep using them, or to redis to confirm the choice.";
 
 /**
@@ -70,26 +70,26 @@ const MOVED_TO_REDIS =
 export function countsInObjects(choice: LimitStoreChoice, objects: ObjectLookup): boolean {
   if (choice.kind === "malformed") throw new NotConfigured(choice);
   if (choice.kind === "redis") {
-    if (!choice.isExplicit && objects(LIMIT_COUNTER) !== null) warnOnce(MOVED_TO_REDIS);
+    if (!choice.isExplicit && objects(LIMIT_COUNTER) !== null) warnOnce(MOVED_TO_REDIS_WARNING);
     return false;
   }
   if (objects(LIMIT_COUNTER) !== null) return true;
   const unbound = notBound(LIMIT_COUNTER);
   if (choice.isExplicit) throw unbound;
   throw new NotConfigured(
-    unsetFault("UPSTASH_REDIS_REST_URL"),
+    unsetSettingError("UPSTASH_REDIS_REST_URL"),
     `Or count without Redis: ${unbound.message}`,
   );
 }
 
-export interface ObjectWork extends Omit<ObjectCallScope, "deadline"> {
+export interface ObjectStoreDeps extends Omit<ObjectCallScope, "deadline"> {
   readonly objects: ObjectLookup;
   readonly attempts: Attempts;
   readonly newId: () => string;
 }
 
-export function objectStore(work: ObjectWork, space: LimitSpace): LimitStore {
-  const { objects, traffic, after, attempts, newId } = work;
+export function objectStore(deps: ObjectStoreDeps, space: LimitSpace): LimitStore {
+  const { objects, traffic, after, attempts, newId } = deps;
   const objectName = (object: number | "policies") => `${space.instance}/${space.tenant}/${object}`;
   const send = <Reply>(
     call: CallOf<StepName>,
@@ -111,7 +111,7 @@ export function objectStore(work: ObjectWork, space: LimitSpace): LimitStore {
       const timeouts = timeoutOptions(timeout);
       const { timeoutMs = Number.POSITIVE_INFINITY, timeoutMaxMs = Number.POSITIVE_INFINITY } =
         timeouts;
-      const leftMs = timeLeft(attempts.deadline, timeoutMaxMs);
+      const leftMs = startTimeBudget(attempts.deadline, timeoutMaxMs);
       const evaluate: Run<"judgeLevels"> = (part) =>
         runStep("judgeLevels", part, { ...timeouts, timeoutMs, timeoutMaxMs: leftMs() });
       return evaluateAcrossObjects(evaluate, call, newId);
@@ -119,7 +119,10 @@ export function objectStore(work: ObjectWork, space: LimitSpace): LimitStore {
     async scanCounts(call, timeout) {
       const { names, next } = await runStep("scanCounts", call, timeout);
       const part = Number(call.part) + 1;
-      return { names, next: next ?? (part < OBJECTS ? { part: String(part), after: "" } : null) };
+      return {
+        names,
+        next: next ?? (part < COUNTER_OBJECT_COUNT ? { part: String(part), after: "" } : null),
+      };
     },
   };
   const expecting = (expected: ExpectedPolicy, onStored: OnStored): LimitStore => ({
@@ -162,12 +165,12 @@ type Run<Name extends StepName> = (call: CallOf<Name>, timeout?: Timeout) => Pro
 function objectFor(call: CallOf<StepName>): number | "policies" {
   if ("checks" in call) return objectIndex(call.checks[0]?.key ?? "");
   // The modulo keeps a forged cursor from creating an additional object.
-  if ("part" in call) return Number(call.part) % OBJECTS;
+  if ("part" in call) return Number(call.part) % COUNTER_OBJECT_COUNT;
   return "key" in call ? objectIndex(call.key) : "policies";
 }
 
 function objectIndex(key: string): number {
-  return hash32(key) % OBJECTS;
+  return hash32(key) % COUNTER_OBJECT_COUNT;
 }
 
 /**
@@ -182,30 +185,32 @@ async function evaluateAcrossObjects(
   newId: () => string,
 ): Promise<ReplyOf<"judgeLevels">> {
   const objects = call.checks.map(({ key }) => objectIndex(key));
-  const parts = [...new Set(objects)].map((one) =>
-    call.checks.filter((_, i) => objects[i] === one),
+  const parts = [...new Set(objects)].map((item) =>
+    call.checks.filter((_, i) => objects[i] === item),
   );
   if (parts.length === 1) return await evaluate(call);
   const id = toHoldId(newId());
-  const charges = { id, ttlMs: HOLD_MS };
-  const first = await Promise.allSettled(parts.map((checks) => evaluate({ checks, charges })));
-  const isHeld = first.map((one) => one.status === "fulfilled" && isAllowed(one.value));
+  const charges = { id, ttlMs: HOLD_TTL_MS };
+  const holdResults = await Promise.allSettled(
+    parts.map((checks) => evaluate({ checks, charges })),
+  );
+  const isHeld = holdResults.map((item) => item.status === "fulfilled" && isAllowed(item.value));
   const areAllHeld = isHeld.every(Boolean);
   const replies = await Promise.all(
     parts.map(async (checks, i) => {
-      const one = first[i];
-      if (one?.status !== "fulfilled") return null;
-      if (!isHeld[i]) return one.value;
-      const ended = evaluate({ checks, charges: areAllHeld && call.charges, ends: id });
+      const item = holdResults[i];
+      if (item?.status !== "fulfilled") return null;
+      if (!isHeld[i]) return item.value;
+      const settlement = evaluate({ checks, charges: areAllHeld && call.charges, ends: id });
       // A failed refund must not turn the rejection into an error, or an `open` policy would allow the check.
-      if (!areAllHeld) return await ended.catch(() => one.value);
-      return await ended.catch((error: unknown) => {
+      if (!areAllHeld) return await settlement.catch(() => item.value);
+      return await settlement.catch((error: unknown) => {
         // The other objects may have charged, and callers retry errors that are `not_applied`.
         throw error instanceof UpstreamError ? error.withOutcome("unknown") : error;
       });
     }),
   );
-  for (const one of first) if (one.status === "rejected") throw one.reason;
+  for (const item of holdResults) if (item.status === "rejected") throw item.reason;
   if (areAllHeld && !replies.every(isAllowed)) {
     throw new UpstreamError({ dependency: "durable-object", fault: "timeout", outcome: "unknown" });
   }

@@ -7,8 +7,13 @@ import { after } from "../../../shared/kernel/time.ts";
 import type { Call } from "../../http/endpoint.ts";
 import { NotConfigured } from "../../http/problems/not-configured.ts";
 import { APP_TENANT } from "../../runtime/middleware-redis.ts";
-import { BLOCKED, type CachedRejection } from "../blocked-cache.ts";
-import { LAST_KNOWN, type LimiterContext, type LimitStore, POLICIES } from "../context.ts";
+import { type CachedRejection, REJECTION_CACHE_OPTIONS } from "../blocked-cache.ts";
+import {
+  LAST_KNOWN_CACHE_OPTIONS,
+  type LimiterContext,
+  type LimitStore,
+  POLICY_CACHE_OPTIONS,
+} from "../context.ts";
 import { countsInObjects, objectStore } from "../durable-object/object-store.ts";
 import type { Policy } from "../policy.ts";
 import type { LimitSpace } from "../redis/keys.ts";
@@ -42,9 +47,9 @@ function contextForSpace(deps: Call["deps"], space: LimitSpace): LimiterContext 
     store: createStore(deps, space),
     attempts,
     newId,
-    policies: caches.named<Policy>("rate-limiting.policies", POLICIES),
-    lastKnown: caches.named<Policy>("rate-limiting.last-known", LAST_KNOWN),
-    blocked: caches.named<CachedRejection>("rate-limiting.blocked", BLOCKED),
+    policies: caches.named<Policy>("rate-limiting.policies", POLICY_CACHE_OPTIONS),
+    lastKnown: caches.named<Policy>("rate-limiting.last-known", LAST_KNOWN_CACHE_OPTIONS),
+    blocked: caches.named<CachedRejection>("rate-limiting.blocked", REJECTION_CACHE_OPTIONS),
     space,
   };
 }

@@ -4,7 +4,7 @@
  */
 import { revisionQuery } from "../../http/definition-revision.ts";
 import type { EndpointSpec } from "../../http/endpoint.ts";
-import { SCAN_PAGE } from "../../http/key-value/skip-empty-pages.ts";
+import { SCAN_PAGE_DESCRIPTION } from "../../http/key-value/skip-empty-pages.ts";
 import { IDEMPOTENCY_KEY } from "../../http/request/headers.ts";
 import {
   LimiterCheckBody,
@@ -221,7 +221,7 @@ export const LIST_LIMITED = {
   mutates: false,
   params: PolicyParams,
   query: LimitedQuery,
-  replies: { 200: { description: SCAN_PAGE, schema: LimitedReply } },
+  replies: { 200: { description: SCAN_PAGE_DESCRIPTION, schema: LimitedReply } },
   problems: { 404: ["no_such_policy"], ...STORE_PROBLEMS },
 } as const satisfies EndpointSpec;
 
@@ -324,7 +324,7 @@ export const LIMITER_LIMITED = {
   mutates: false,
   body: LimiterLimitedBody,
   example: { policy: LIMITER_EXAMPLE.policy },
-  replies: { 200: { description: SCAN_PAGE, schema: LimiterLimitedReply } },
+  replies: { 200: { description: SCAN_PAGE_DESCRIPTION, schema: LimiterLimitedReply } },
   problems: STORE_PROBLEMS,
 } as const satisfies EndpointSpec;
 

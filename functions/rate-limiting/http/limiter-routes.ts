@@ -9,14 +9,14 @@
 import * as z from "zod";
 import { warnOnce } from "../../../shared/kernel/warnings.ts";
 import { type Endpoint, type EndpointSpec, endpoint } from "../../http/endpoint.ts";
-import { SCAN_PAGE } from "../../http/key-value/skip-empty-pages.ts";
+import { SCAN_PAGE_DESCRIPTION } from "../../http/key-value/skip-empty-pages.ts";
 import { empty, json } from "../../http/reply.ts";
 import { NextNames } from "../../http/request/names.ts";
 import { check } from "../check.ts";
 import { parseClientKey } from "../client-key.ts";
 import { toHoldId } from "../gcra.ts";
-import { isInList, perCallPolicy, possibleCounters } from "../inline/counter-names.ts";
-import { discoverPolicies, type FoundPolicy } from "../inline/discover-policies.ts";
+import { isInMiddlewareList, perCallPolicy, possibleCounters } from "../inline/counter-names.ts";
+import { type DiscoveredPolicy, discoverPolicies } from "../inline/discover-policies.ts";
 import { ALGORITHMS, hasBurst, type Policy, periodOf } from "../policy.ts";
 import { PERIODS } from "../quota/periods.ts";
 import { listLimited, readUsage, resetUsage } from "../usage.ts";
@@ -65,7 +65,7 @@ const LIMITER_POLICIES = {
   query: LimitedQuery,
   replies: {
     200: {
-      description: SCAN_PAGE,
+      description: SCAN_PAGE_DESCRIPTION,
       schema: z.strictObject({ policies: z.array(ListedPolicy), cursor: NextNames }),
     },
   },
@@ -82,11 +82,11 @@ export const limiterPoliciesRoute: Endpoint = endpoint(
   },
 );
 
-function toListedPolicy(found: FoundPolicy): z.output<typeof ListedPolicy> {
-  const { name, algorithm, limit, windowMs, burst, timeZone = "UTC", unknown } = found;
+function toListedPolicy(discovered: DiscoveredPolicy): z.output<typeof ListedPolicy> {
+  const { name, algorithm, limit, windowMs, burst, timeZone = "UTC", unknown } = discovered;
   const policy =
     algorithm === "quota"
-      ? { name, algorithm, limit, period: periodOf(found), timeZone }
+      ? { name, algorithm, limit, period: periodOf(discovered), timeZone }
       : { name, algorithm, limit, windowMs, ...(hasBurst(algorithm) && { burst }) };
   return { policy, ...(unknown && { unknown }) };
 }
@@ -136,7 +136,7 @@ export const limiterRoutes: readonly Endpoint[] = [
 
 /** The policy with the counters that `kv.limiter` charges. */
 function toChargedPolicy(policy: Policy): Policy {
-  if (isInList(policy)) {
+  if (isInMiddlewareList(policy)) {
     warnOnce(
       `kv.limiter: the middleware has the policy "${policy.name}" in a list, so check, reserve and settle count separately from it. To share one count, give the middleware a function: policies: () => [policy].`,
     );

@@ -34,8 +34,8 @@ const policy = z
     description:
       "The same object that the middleware takes. It is not stored. A caller with the `write` scope can send any limit and reset any key, so give that scope only to your own servers",
   })
-  .transform((given, context) => {
-    const parsed = parseInlinePolicy(given);
+  .transform((input, context) => {
+    const parsed = parseInlinePolicy(input);
     return Array.isArray(parsed) ? rejectSettings(parsed, context) : parsed;
   });
 
@@ -50,8 +50,8 @@ const key = z
       "Who is counted. A string is a user ID, or any other key of your own. In an object, the first of `apiKey`, `user` and `address` that is neither null nor empty counts, as in the middleware",
     ...EXAMPLE,
   })
-  .transform((given, context) => {
-    const { apiKey, user, address } = typeof given === "string" ? { user: given } : given;
+  .transform((input, context) => {
+    const { apiKey, user, address } = typeof input === "string" ? { user: input } : input;
     if (!apiKey && !user && address === undefined) {
       context.addIssue({ code: "custom", message: KEY_RULE });
     }

@@ -17,21 +17,23 @@ const LIMITER_HEADER = "Kv-Limiter";
 /** Headers that hold one item for each policy. */
 export const LIST_HEADERS: ReadonlySet<string> = new Set(["RateLimit-Policy", "RateLimit"]);
 
-/** @param listed the policy names that the response already lists. This decision's policies are added to the set */
+/** @param listedNames the policy names that the response already lists. This decision's policies are added to the set */
 export function rateLimitHeaders(
   decision: Decision,
-  listed: Set<string> = new Set(),
+  listedNames: Set<string> = new Set(),
 ): Readonly<Record<string, string>> {
   if (decision.kind === "let_pass") {
-    return { ...policyHeader(decision.policies, listed), [LIMITER_HEADER]: "fail-open" };
+    return { ...policyHeader(decision.policies, listedNames), [LIMITER_HEADER]: "fail-open" };
   }
   const { allowed, judged } = decision;
-  const shown = strictest(judged).filter(({ policy }) => !listed.has(identifierOf(policy)));
-  const policies = shown.map(({ policy }) => policy);
+  const unlistedResults = strictestPerPolicy(judged).filter(
+    ({ policy }) => !listedNames.has(toPolicyId(policy)),
+  );
+  const policies = unlistedResults.map(({ policy }) => policy);
   return {
-    ...policyHeader(policies, listed),
-    ...(shown.length === 0 ? {} : { RateLimit: shown.map(limit).join(", ") }),
-    ...(allowed ? {} : { "Retry-After": String(seconds(longestRetryAfterMs(judged))) }),
+    ...policyHeader(policies, listedNames),
+    ...(unlistedResults.length === 0 ? {} : { RateLimit: unlistedResults.map(limit).join(", ") }),
+    ...(allowed ? {} : { "Retry-After": String(toSeconds(longestRetryAfterMs(judged))) }),
   };
 }
 
@@ -40,56 +42,56 @@ export function rateLimitHeaders(
  * field must escape.
  */
 export function policyHeader(
-  all: readonly PolicyResult["policy"][],
-  listed: Set<string> = new Set(),
+  allPolicies: readonly PolicyResult["policy"][],
+  listedNames: Set<string> = new Set(),
 ): Readonly<Record<string, string>> {
   const items: string[] = [];
-  for (const policy of all) {
-    if (listed.has(identifierOf(policy))) continue;
-    listed.add(identifierOf(policy));
-    items.push(`"${policy.name}";q=${policy.limit};w=${seconds(policy.windowMs)}`);
+  for (const policy of allPolicies) {
+    if (listedNames.has(toPolicyId(policy))) continue;
+    listedNames.add(toPolicyId(policy));
+    items.push(`"${policy.name}";q=${policy.limit};w=${toSeconds(policy.windowMs)}`);
   }
   return items.length === 0 ? {} : { "RateLimit-Policy": items.join(", ") };
 }
 
 /** A header must not list a policy twice, and names are case-insensitive (draft 12, section 2.1). */
-function identifierOf({ name }: Pick<PolicyResult["policy"], "name">): string {
+function toPolicyId({ name }: Pick<PolicyResult["policy"], "name">): string {
   return name.toLowerCase();
 }
 
 /** Picks the strictest result of each policy, because one decision can check several keys against the same policy. */
-function strictest(judged: readonly PolicyResult[]): readonly PolicyResult[] {
+function strictestPerPolicy(judged: readonly PolicyResult[]): readonly PolicyResult[] {
   const byName = new Map<string, PolicyResult>();
-  for (const one of judged) {
-    const name = identifierOf(one.policy);
+  for (const result of judged) {
+    const name = toPolicyId(result.policy);
     const { retryAfterMs = -1, remaining = 0 } = byName.get(name)?.verdict ?? {};
-    const { verdict } = one;
+    const { verdict } = result;
     const isStricter =
       verdict.retryAfterMs > retryAfterMs ||
       (verdict.retryAfterMs === retryAfterMs && verdict.remaining < remaining);
-    if (isStricter) byName.set(name, one);
+    if (isStricter) byName.set(name, result);
   }
   return [...byName.values()];
 }
 
 function limit({ policy, verdict }: PolicyResult): string {
-  const left = verdict.remaining;
-  const untilMore = seconds(
-    verdict.allowed ? moreAfterMs({ policy, verdict }) : verdict.retryAfterMs,
+  const remainingUnits = verdict.remaining;
+  const refillSeconds = toSeconds(
+    verdict.allowed ? timeUntilRefillMs({ policy, verdict }) : verdict.retryAfterMs,
   );
-  return `"${policy.name}";r=${left};t=${untilMore};a=${left};w=${untilMore}`;
+  return `"${policy.name}";r=${remainingUnits};t=${refillSeconds};a=${remainingUnits};w=${refillSeconds}`;
 }
 
 /**
  * Returns the time until more units are available. `gcra` refills one unit at a time, and the other algorithms refill
  * all at once.
  */
-function moreAfterMs({ policy, verdict: { remaining, resetMs } }: PolicyResult): number {
+function timeUntilRefillMs({ policy, verdict: { remaining, resetMs } }: PolicyResult): number {
   if (!isGcra(policy)) return resetMs;
   const { limit, windowMs, burst } = policy;
   return Math.max(0, resetMs - (Math.max(0, burst - remaining - 1) * windowMs) / limit);
 }
 
-function seconds(ms: number): number {
+function toSeconds(ms: number): number {
   return Math.ceil(ms / 1_000);
 }

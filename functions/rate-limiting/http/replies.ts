@@ -17,7 +17,7 @@ import { reject } from "./problems.ts";
 import { rateLimitHeaders } from "./rate-limit-headers.ts";
 
 export function checkReply(decision: Decision | Undecidable, fields: CheckFields) {
-  if (isUndecidable(decision)) return undecidable(decision, fields);
+  if (isUndecidable(decision)) return undecidableReply(decision, fields);
   const result = singleResult(decision);
   return json(result, result.allowed ? 200 : 429, rateLimitHeaders(decision));
 }
@@ -27,7 +27,7 @@ export function reserveReply(
   fields: CheckFields,
   reservation: string,
 ) {
-  if (isUndecidable(decision)) return undecidable(decision, fields);
+  if (isUndecidable(decision)) return undecidableReply(decision, fields);
   const [result, headers] = [singleResult(decision), rateLimitHeaders(decision)];
   return result.allowed
     ? json({ ...result, reservation }, 200, headers)
@@ -57,7 +57,7 @@ export function singleCheckFields(policy: string, at = "path.policy"): CheckFiel
   return { checks: [{ policy }], policy: () => at, cost: () => "body.cost" };
 }
 
-export function undecidable(decision: Undecidable, fields: CheckFields): ErrorReply {
+export function undecidableReply(decision: Undecidable, fields: CheckFields): ErrorReply {
   const { checkIndex: index } = decision;
   switch (decision.kind) {
     case "no_such_policy":

@@ -7,7 +7,7 @@ import type * as z from "zod";
 import type { Hold } from "../../../shared/protocols/rate-limiting/store-operations.ts";
 import { type Call, endpoint } from "../../http/endpoint.ts";
 import { empty, json } from "../../http/reply.ts";
-import { checkNamed, type Decision, type Undecidable } from "../check.ts";
+import { checkByName, type Decision, type Undecidable } from "../check.ts";
 import { toHoldId } from "../gcra.ts";
 import {
   cachedPolicy,
@@ -47,7 +47,7 @@ import {
   settleReply,
   singleCheckFields,
   toResults,
-  undecidable,
+  undecidableReply,
 } from "./replies.ts";
 import { type CheckBody, formatCursor, PolicyBody, parseCursor } from "./schema.ts";
 
@@ -84,10 +84,10 @@ export const rateLimitingRoutes = [
   }),
   endpoint("POST /check", CHECK_ALL, async (call) => {
     const { checks, timeoutMs } = call.body;
-    const decision = await checkNamed({ ...createContext(call), timeoutMs }, checks);
+    const decision = await checkByName({ ...createContext(call), timeoutMs }, checks);
     if (isUndecidable(decision)) {
       const at = (index: number) => `body.checks.${index}`;
-      return undecidable(decision, {
+      return undecidableReply(decision, {
         checks,
         policy: (index) => `${at(index)}.policy`,
         cost: (index) => `${at(index)}.cost`,
@@ -146,16 +146,16 @@ async function checkOne(
 ): Promise<Decision | Undecidable> {
   const { key, cost, timeoutMs } = call.body;
   const context = { ...createContext(call), timeoutMs };
-  const named = [{ policy: call.params.policy, key, cost }];
-  if (call.definition === undefined) return await checkNamed(context, named, hold);
+  const namedChecks = [{ policy: call.params.policy, key, cost }];
+  if (call.definition === undefined) return await checkByName(context, namedChecks, hold);
   const { body, isStored } = call.definition;
   // A cached policy needs no guess, which saves parsing the definition for each check.
   if (isStored && cachedPolicy(context, call.params.policy))
-    return await checkNamed(context, named, hold);
+    return await checkByName(context, namedChecks, hold);
   const { data: definition } = PolicyBody.safeParse(body);
   // An invalid definition is reported in detail when the client then tries to store it.
   if (definition === undefined) return { kind: "no_such_policy", checkIndex: 0 };
-  return await checkNamed(context, named, hold, { definition, isStored });
+  return await checkByName(context, namedChecks, hold, { definition, isStored });
 }
 
 async function usageReply(call: Call<{ readonly policy: string }>, key: string) {

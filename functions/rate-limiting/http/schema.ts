@@ -112,8 +112,8 @@ export const PolicyBody = z
       ],
     }),
   )
-  .transform((given, context) => {
-    const { definition, issues } = parseDefinition(given);
+  .transform((input, context) => {
+    const { definition, issues } = parseDefinition(input);
     return definition === null || issues.length > 0 ? rejectSettings(issues, context) : definition;
   });
 
@@ -157,9 +157,9 @@ export const ChecksBody = z.strictObject({
   ...timeoutField,
 });
 
-const RESERVATION_MS = 300_000;
+const RESERVATION_TTL_MS = 300_000;
 /** Matches the time for which a quota's level is retained after its period ends. */
-const RESERVATION_MS_MAX = 3_600_000;
+const RESERVATION_TTL_MS_MAX = 3_600_000;
 
 export const reserveFields = {
   cost: Amount.min(0)
@@ -167,8 +167,8 @@ export const reserveFields = {
     .transform(roundUp),
   ttlMs: z
     .number()
-    .max(RESERVATION_MS_MAX)
-    .default(RESERVATION_MS)
+    .max(RESERVATION_TTL_MS_MAX)
+    .default(RESERVATION_TTL_MS)
     .meta({
       description:
         "When an unsettled reservation is released. It is rounded up, to at least 1. Default: 5 minutes",

@@ -31,7 +31,7 @@ const firstPolicies = /* @__PURE__ */ isolateWide(
  * count under their plain name.
  */
 const FIRST_POLICIES_MAX = 1_000;
-const OTHERS_MAX = 16;
+const OTHER_LIMITS_MAX = 16;
 
 /**
  * @param store distinguishes limiters that count in different stores
@@ -53,7 +53,8 @@ export function assignCounter(
   }
   if (first?.numbers === numbers) return { counter: name, others: first.others };
   const { limit, windowMs, burst } = definition;
-  if (first && first.others.size < OTHERS_MAX) first.others.add(`${limit} ${windowMs} ${burst}`);
+  if (first && first.others.size < OTHER_LIMITS_MAX)
+    first.others.add(`${limit} ${windowMs} ${burst}`);
   if (first?.isWarned === false) {
     first.isWarned = true;
     console.warn(
@@ -79,12 +80,12 @@ export function perCallPolicy(policy: Policy): Policy {
  * the first list with this policy name, and for any later list. The policy alone does not reveal which one applies.
  */
 export function possibleCounters(policy: Policy): readonly Policy[] {
-  const numbered = `${policy.name} ${formatLimits(policy)}`;
-  return [perCallPolicy(policy), policy, { ...policy, counter: numbered }];
+  const nameWithLimits = `${policy.name} ${formatLimits(policy)}`;
+  return [perCallPolicy(policy), policy, { ...policy, counter: nameWithLimits }];
 }
 
 /** Whether a middleware in this isolate has a policy of this name and kind in a list. */
-export function isInList(policy: Policy): boolean {
+export function isInMiddlewareList(policy: Policy): boolean {
   return firstPolicies.has(registryKey(policy.name, policy, "env"));
 }
 

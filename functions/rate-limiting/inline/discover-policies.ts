@@ -18,7 +18,7 @@ import { ALGORITHMS, type Policy, type PolicyDefinition } from "../policy.ts";
 import { limitKeys } from "../redis/keys.ts";
 import { declaredCounters } from "./counter-names.ts";
 
-export interface FoundPolicy extends Omit<PolicyDefinition, "onError"> {
+export interface DiscoveredPolicy extends Omit<PolicyDefinition, "onError"> {
   readonly name: string;
   /** A setting that the store does not record. It is reported as 1, or as UTC. */
   readonly unknown?: "limit" | "timeZone";
@@ -44,29 +44,35 @@ const OBJECT_STEPS_MAX = 40;
 export async function discoverPolicies(
   context: LimiterContext,
   start: ScanPosition,
-): Promise<ScanResult<FoundPolicy, ScanPosition>> {
+): Promise<ScanResult<DiscoveredPolicy, ScanPosition>> {
   const { store, attempts, space } = context;
-  const declared = space.tenant === APP_TENANT ? declaredCounters().flatMap(fromNumbers) : [];
+  const declared =
+    space.tenant === APP_TENANT ? declaredCounters().flatMap(parseFixedLimitCounter) : [];
   const prefix = limitKeys(space).inlinePrefix;
   const step = async (cursor: ScanPosition | null) => {
     const { names, next } = await attemptRead(attempts, (timeoutMs) =>
       store.run("scanCounts", { prefix, ...(cursor ?? start) }, timeoutMs),
     );
     const counters = names.map((name) => parseCounter(name.slice(prefix.length)));
-    const unnamed = counters.filter(
+    const countersToProbe = counters.filter(
       ({ name, isWindow }) =>
-        !isWindow && fromNumbers(name).length === 0 && !declared.some((one) => one.name === name),
+        !isWindow &&
+        parseFixedLimitCounter(name).length === 0 &&
+        !declared.some((candidate) => candidate.name === name),
     );
-    const found = [
-      ...counters.flatMap(({ name }) => [...fromNumbers(name), ...fromWindow(name)]),
-      ...(await fromLevels(context, unnamed)),
+    const discovered = [
+      ...counters.flatMap(({ name }) => [
+        ...parseFixedLimitCounter(name),
+        ...parseWindowCounter(name),
+      ]),
+      ...(await probeLevelPolicies(context, countersToProbe)),
     ];
-    return { items: distinct(found), next };
+    return { items: deduplicate(discovered), next };
   };
   const stepsMax =
     store.dependency === "redis" ? SCAN_REQUESTS_MAX / REQUESTS_PER_STEP : OBJECT_STEPS_MAX;
   const { items, next } = await scanPage(attempts.deadline, step, stepsMax);
-  return { items: distinct([...declared, ...items]), next };
+  return { items: deduplicate([...declared, ...items]), next };
 }
 
 /**
@@ -82,9 +88,9 @@ function parseCounter(text: string): Counter {
  * Reconstructs a policy from a counter name that contains its limits. Returns an empty list for any other name.
  * @param counter `<name> <algorithm> <limit> <windowMs> <burst>`, followed by the time zone for a quota
  */
-function fromNumbers(counter: string): FoundPolicy[] {
+function parseFixedLimitCounter(counter: string): DiscoveredPolicy[] {
   const [name = "", text, limit, windowMs, burst, timeZone] = counter.split(" ");
-  const algorithm = [...ALGORITHMS, "quota" as const].find((one) => one === text);
+  const algorithm = [...ALGORITHMS, "quota" as const].find((candidate) => candidate === text);
   if (algorithm === undefined) return [];
   const numbers = { limit: Number(limit), windowMs: Number(windowMs), burst: Number(burst) };
   return [{ name, algorithm, ...numbers, timeZone }];
@@ -94,9 +100,9 @@ function fromNumbers(counter: string): FoundPolicy[] {
  * Reconstructs a policy from a counter name that contains only its window. Returns an empty list for any other name.
  * @param counter `<name> <algorithm>/<windowMs>`
  */
-function fromWindow(counter: string): FoundPolicy[] {
+function parseWindowCounter(counter: string): DiscoveredPolicy[] {
   const [name = "", text, windowMs] = counter.split(/[ /]/);
-  const algorithm = ALGORITHMS.find((one) => one === text);
+  const algorithm = ALGORITHMS.find((candidate) => candidate === text);
   if (algorithm === undefined || algorithm === "gcra" || !counter.includes(`${text}/`)) return [];
   return [{ name, algorithm, limit: 1, windowMs: Number(windowMs), burst: 1, unknown: "limit" }];
 }
@@ -105,7 +111,7 @@ function fromWindow(counter: string): FoundPolicy[] {
  * A policy that is older than any real one. Checking against it makes a level reply with the limits that it was charged
  * under.
  */
-const OUTDATED = {
+const OUTDATED_POLICY = {
   revision: 0,
   limit: 1,
   windowMs: PERIOD_MS.day,
@@ -113,31 +119,36 @@ const OUTDATED = {
   onError: "closed",
 } as const;
 
-async function fromLevels(
+async function probeLevelPolicies(
   context: LimiterContext,
   counters: readonly Counter[],
-): Promise<FoundPolicy[]> {
+): Promise<DiscoveredPolicy[]> {
   if (counters.length === 0) return [];
   const probes = counters.map(({ name: counter, key, isQuota }) => {
     const kind = isQuota
       ? ({ algorithm: "quota", timeZone: "UTC" } as const)
       : ({ algorithm: "gcra" } as const);
-    const policy: Policy = { ...OUTDATED, ...kind, name: counter.split(" ", 1).join(""), counter };
+    const policy: Policy = {
+      ...OUTDATED_POLICY,
+      ...kind,
+      name: counter.split(" ", 1).join(""),
+      counter,
+    };
     return { policy, check: { ...toLevelRules(buildLevel(context, policy, key)), cost: 1 } };
   });
   const checks = probes.map(({ check }) => check);
   const reply = await attemptRead(context.attempts, (timeoutMs) =>
     context.store.run("judgeLevels", { checks, charges: false }, timeoutMs),
   );
-  return probes.flatMap(({ policy: { name, algorithm, timeZone } }, i): FoundPolicy[] => {
+  return probes.flatMap(({ policy: { name, algorithm, timeZone } }, i): DiscoveredPolicy[] => {
     const rate = reply.kind === "stale" ? reply.newer[i] : null;
     if (!rate) return [];
     const { limit, windowMs, burst } = rate;
-    const found = { name, algorithm, limit, windowMs, burst, timeZone };
-    return [timeZone === undefined ? found : { ...found, unknown: "timeZone" }];
+    const discovered = { name, algorithm, limit, windowMs, burst, timeZone };
+    return [timeZone === undefined ? discovered : { ...discovered, unknown: "timeZone" }];
   });
 }
 
-function distinct(policies: readonly FoundPolicy[]): FoundPolicy[] {
+function deduplicate(policies: readonly DiscoveredPolicy[]): DiscoveredPolicy[] {
   return [...new Map(policies.map((policy) => [JSON.stringify(policy), policy])).values()];
 }

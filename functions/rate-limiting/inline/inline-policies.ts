@@ -6,10 +6,13 @@
 import { assert } from "../../../shared/kernel/assert.ts";
 import { PLAIN_NAME } from "../../../shared/kernel/name-rule.ts";
 import { warnOnce } from "../../../shared/kernel/warnings.ts";
-import { countable, isConstant } from "../../../shared/protocols/rate-limiting/limits.ts";
+import {
+  hasConstantLimit,
+  withCountableLimit,
+} from "../../../shared/protocols/rate-limiting/limits.ts";
 import { CHECKS_MAX } from "../check.ts";
 import {
-  type GivenDefinition,
+  type DefinitionInput,
   invalid,
   isPositiveInteger,
   parseDefinition,
@@ -67,19 +70,19 @@ interface CommonSettings {
 export type InlinePolicies = readonly (InlinePolicy | InlineQuota)[];
 
 /** @param store identifies the store in which the policies count: see `assignCounter` */
-export function inlinePolicies(given: InlinePolicies, store: string): readonly Policy[] {
-  return validatePolicies(given).map((policy) => ({
+export function inlinePolicies(input: InlinePolicies, store: string): readonly Policy[] {
+  return validatePolicies(input).map((policy) => ({
     ...policy,
     ...assignCounter(policy.name, policy, store),
   }));
 }
 
 /** Validates the policies that a function has returned for one request. The isolate retains no state for them. */
-export function parseRequestPolicies(given: InlinePolicies): readonly Policy[] {
-  return validatePolicies(given).map(perCallPolicy);
+export function parseRequestPolicies(input: InlinePolicies): readonly Policy[] {
+  return validatePolicies(input).map(perCallPolicy);
 }
 
-export interface GivenPolicy extends GivenDefinition {
+export interface PolicyInput extends DefinitionInput {
   readonly name?: unknown;
   readonly revision?: unknown;
 }
@@ -91,17 +94,17 @@ export interface GivenPolicy extends GivenDefinition {
  *
  * @returns the policy, or its invalid settings
  */
-export function parseInlinePolicy(given: GivenPolicy): Policy | SettingIssue[] {
-  const { name, revision = 1 } = given;
-  if (!isName(name)) return [invalid("name", NAME_FORM, name)];
+export function parseInlinePolicy(input: PolicyInput): Policy | SettingIssue[] {
+  const { name, revision = 1 } = input;
+  if (!isName(name)) return [invalid("name", NAME_FORMAT, name)];
   if (!isPositiveInteger(revision)) return [invalid("revision", "a positive integer", revision)];
-  const { definition, issues } = parseDefinition(given);
+  const { definition, issues } = parseDefinition(input);
   if (definition === null) return issues.filter(({ kind }) => kind === "invalid");
   for (const issue of issues) {
-    const isRedundant = issue.setting === "burst" && given.burst === given.limit;
+    const isRedundant = issue.setting === "burst" && input.burst === input.limit;
     if (issue.kind === "inexact") {
       warnOnce(
-        `rateLimit: ${describe(name, issue)}. The policy applies, but may be off by rounding.`,
+        `rateLimit: ${describeIssue(name, issue)}. The policy applies, but may be off by rounding.`,
       );
     } else if (!isRedundant) {
       warnOnce(
@@ -112,23 +115,26 @@ export function parseInlinePolicy(given: GivenPolicy): Policy | SettingIssue[] {
   return { ...definition, name, revision };
 }
 
-const NAME_FORM = "1 to 128 characters of A-Z a-z 0-9 . _ ~ : @ -";
+const NAME_FORMAT = "1 to 128 characters of A-Z a-z 0-9 . _ ~ : @ -";
 
 /** Validates the policies, and drops those whose limit is `Infinity`. */
-function validatePolicies(given: InlinePolicies): readonly Policy[] {
+function validatePolicies(input: InlinePolicies): readonly Policy[] {
   assert(
-    Array.isArray(given) && given.length <= CHECKS_MAX,
+    Array.isArray(input) && input.length <= CHECKS_MAX,
     "`policies` must be a list of at most 8 entries",
   );
-  const names = new Set(given.map(({ name }) => name).filter(isName));
-  assert(names.size === given.length, `each policy needs its own \`name\`, of ${NAME_FORM}`);
-  const policies = given.flatMap((one) => {
+  const names = new Set(input.map(({ name }) => name).filter(isName));
+  assert(names.size === input.length, `each policy needs its own \`name\`, of ${NAME_FORMAT}`);
+  const policies = input.flatMap((policyInput) => {
     // The other settings are still validated, so that a mistake shows up on every plan.
-    const policy = parseInlinePolicy(countable(one));
+    const policy = parseInlinePolicy(withCountableLimit(policyInput));
     const issues = Array.isArray(policy) ? policy : [];
-    assert(!Array.isArray(policy), issues.map((issue) => describe(one.name, issue)).join("; "));
-    if (!isConstant(one)) return policy;
-    return one.limit === 0 ? { ...policy, limit: 0, burst: 0 } : [];
+    assert(
+      !Array.isArray(policy),
+      issues.map((issue) => describeIssue(policyInput.name, issue)).join("; "),
+    );
+    if (!hasConstantLimit(policyInput)) return policy;
+    return policyInput.limit === 0 ? { ...policy, limit: 0, burst: 0 } : [];
   });
   assert(
     policies.length <= 1 || policies.every(hasLevels),
@@ -142,6 +148,6 @@ function isName(name: unknown): name is string {
   return typeof name === "string" && PLAIN_NAME.test(name);
 }
 
-function describe(name: string, { setting, message }: SettingIssue): string {
+function describeIssue(name: string, { setting, message }: SettingIssue): string {
   return `\`${setting}\` of the policy "${name}" ${message}`;
 }

@@ -25,24 +25,25 @@ export interface Periods {
  * The number of period boundaries to compute: the starts of the previous period, the current one and the next two, and
  * the end of the last.
  */
-const STARTS = 5;
+const BOUNDARY_COUNT = 5;
 
 /**
  * Converts a day to the number of its period (`of`), and a period's number to its first day. Days are counted from
  * 1970-01-01, a Thursday. Weeks begin on Monday.
  */
-const NUMBERS: Readonly<Record<Period, { of(day: number): number; firstDay(of: number): number }>> =
-  {
-    day: { of: (day) => day, firstDay: (number) => number },
-    week: { of: (day) => Math.floor((day + 3) / 7), firstDay: (number) => 7 * number - 3 },
-    month: {
-      of(day) {
-        const date = new Date(day * DAY_MS);
-        return 12 * date.getUTCFullYear() + date.getUTCMonth();
-      },
-      firstDay: (number) => Date.UTC(Math.floor(number / 12), number % 12) / DAY_MS,
+const PERIOD_NUMBERING: Readonly<
+  Record<Period, { of(day: number): number; firstDay(of: number): number }>
+> = {
+  day: { of: (day) => day, firstDay: (number) => number },
+  week: { of: (day) => Math.floor((day + 3) / 7), firstDay: (number) => 7 * number - 3 },
+  month: {
+    of(day) {
+      const date = new Date(day * DAY_MS);
+      return 12 * date.getUTCFullYear() + date.getUTCMonth();
     },
-  };
+    firstDay: (number) => Date.UTC(Math.floor(number / 12), number % 12) / DAY_MS,
+  },
+};
 
 /**
  * Computing the periods takes half a millisecond. They do not depend on the caller, so all requests of an isolate share
@@ -68,10 +69,10 @@ export function cachedPeriods(period: Period, timeZone: string, nowMs: number): 
  */
 export function periodsAround(period: Period, timeZone: string, nowMs: number): Periods {
   const offsetAt = createOffsetLookup(timeZone);
-  const numbers = NUMBERS[period];
-  const first = numbers.of(Math.floor((nowMs + offsetAt(nowMs)) / DAY_MS)) - 1;
-  const startsMs = Array.from({ length: STARTS }, (_, i) =>
-    startOfDay(numbers.firstDay(first + i) * DAY_MS, offsetAt),
+  const numbering = PERIOD_NUMBERING[period];
+  const first = numbering.of(Math.floor((nowMs + offsetAt(nowMs)) / DAY_MS)) - 1;
+  const startsMs = Array.from({ length: BOUNDARY_COUNT }, (_, i) =>
+    startOfDay(numbering.firstDay(first + i) * DAY_MS, offsetAt),
   );
   return { first, startsMs };
 }

@@ -8,8 +8,8 @@ import { UpstreamError } from "../../../shared/kernel/errors.ts";
 import {
   type CallOf,
   type ExpectedPolicy,
-  KEEP_MS_MIN,
   KEYS_PER_SCAN,
+  LEVEL_TTL_MS_MIN,
   type LevelRules,
   type Rate,
   type ReplyOf,
@@ -60,14 +60,14 @@ import tokenBucketSource from "./token-bucket.lua";
  * Steps that run even when Redis is full. `reset` and `deletePolicy` free space. `putPolicy` precedes the checks of a
  * caller that has a definition, and the number of policies is limited.
  */
-const EVEN_IF_FULL: readonly StepName[] = ["reset", "deletePolicy", "putPolicy"];
+const STEPS_ALLOWED_WHEN_FULL: readonly StepName[] = ["reset", "deletePolicy", "putPolicy"];
 
 export function redisStore(redis: RedisPort, space: LimitSpace): LimitStore {
   const storeWith = (guess: Target["guess"]): LimitStore => ({
     dependency: "redis",
     run(step, call, timeout) {
       const isRead = "charges" in call && call.charges === false;
-      const port = isRead || EVEN_IF_FULL.includes(step) ? evenIfFull(redis) : redis;
+      const port = isRead || STEPS_ALLOWED_WHEN_FULL.includes(step) ? evenIfFull(redis) : redis;
       return STEPS[step](call, { redis: port, space, guess, options: timeoutOptions(timeout) });
     },
     expecting: (expected, onStored) => storeWith({ expected, onStored }),
@@ -82,16 +82,19 @@ interface Target {
   readonly guess: { readonly expected: ExpectedPolicy; readonly onStored: OnStored } | null;
 }
 
-type Send<Name extends StepName> = (call: CallOf<Name>, target: Target) => Promise<ReplyOf<Name>>;
+type StepRunner<Name extends StepName> = (
+  call: CallOf<Name>,
+  target: Target,
+) => Promise<ReplyOf<Name>>;
 
 type Run<Reply> = RunScript<string[], RedisArgument[], Reply>;
 
-/** @param given returns the script's KEYS and ARGV */
+/** @param encodeCall returns the script's KEYS and ARGV */
 function script<Name extends StepName>(
   run: Run<ReplyOf<Name>>,
-  given: (call: CallOf<Name>, space: LimitSpace) => readonly [string[], RedisArgument[]],
-): Send<Name> {
-  return (call, { redis, space, options }) => run(redis, ...given(call, space), options);
+  encodeCall: (call: CallOf<Name>, space: LimitSpace) => readonly [string[], RedisArgument[]],
+): StepRunner<Name> {
+  return (call, { redis, space, options }) => run(redis, ...encodeCall(call, space), options);
 }
 
 function fromList<Reply>(decode: (reply: readonly RedisReply[]) => Reply) {
@@ -101,14 +104,14 @@ function fromList<Reply>(decode: (reply: readonly RedisReply[]) => Reply) {
 /** A script that decides a check. It must start with expected-policy.lua, which verifies a guessed policy. */
 function checkScript<Name extends StepName>(
   run: Run<readonly RedisReply[]>,
-  given: (call: CallOf<Name>) => readonly [string[], RedisArgument[]],
+  encodeCall: (call: CallOf<Name>) => readonly [string[], RedisArgument[]],
   decode: (reply: readonly RedisReply[]) => ReplyOf<Name>,
-): Send<Name> {
+): StepRunner<Name> {
   return async (call, { redis, space, options, guess }) => {
-    const [keys, args] = given(call);
+    const [keys, args] = encodeCall(call);
     if (guess === null) {
       const reply = await run(redis, keys, [...args, ""], options);
-      return decodedWrite(() => decode(reply));
+      return decodeWriteReply(() => decode(reply));
     }
     const { name, since, definition, timeZone } = guess.expected;
     // Only the names of counters and buckets depend on `since`.
@@ -119,16 +122,16 @@ function checkScript<Name extends StepName>(
       [...args, expected],
       options,
     );
-    await guess.onStored(decodedWrite(() => text(reply.at(-1))) || null);
+    await guess.onStored(decodeWriteReply(() => text(reply.at(-1))) || null);
     if (reply[0] === "other_policy") throw new WrongGuess();
-    return decodedWrite(() => decode(reply.slice(0, -1)));
+    return decodeWriteReply(() => decode(reply.slice(0, -1)));
   };
 }
 
 /**
  * Decodes the reply to a check. A malformed reply has the outcome `unknown`, because the check may have been counted.
  */
-function decodedWrite<Result>(decode: () => Result): Result {
+function decodeWriteReply<Result>(decode: () => Result): Result {
   try {
     return decode();
   } catch (error) {
@@ -141,14 +144,14 @@ const LEVEL_SOURCE = joinedSource(quotaSource, levelSource, verdictSource);
 
 const GCRA_SOURCE: string = withClock(LEVEL_SOURCE, gcraSource);
 
-const STEPS: { readonly [Name in StepName]: Send<Name> } = {
+const STEPS: { readonly [Name in StepName]: StepRunner<Name> } = {
   judgeLevels: checkScript<"judgeLevels">(
     defineScript(joinedSource(expectedPolicySource, GCRA_SOURCE), list),
     ({ checks, charges }) => [
       checks.map(({ level }) => level),
       [
         ...checks.flatMap((check) => [...encodeRules(check), check.cost]),
-        KEEP_MS_MIN,
+        LEVEL_TTL_MS_MIN,
         typeof charges === "object" ? `${charges.id} ${charges.ttlMs}` : Number(charges),
       ],
     ],
@@ -157,7 +160,7 @@ const STEPS: { readonly [Name in StepName]: Send<Name> } = {
   fixedWindow: checkScript<"fixedWindow">(
     defineScript(joinedSource(expectedPolicySource, fixedWindowSource), list),
     ({ counter, limit, windowMs, cost }) => [[counter], [limit, windowMs, cost]],
-    ([passes, used]) => ({ allowed: integer(passes) === 1, used: integer(used) }),
+    ([allowedFlag, used]) => ({ allowed: integer(allowedFlag) === 1, used: integer(used) }),
   ),
   slidingWindow: checkScript<"slidingWindow">(
     defineScript(joinedSource(expectedPolicySource, slidingWindowSource), list),
@@ -165,8 +168,12 @@ const STEPS: { readonly [Name in StepName]: Send<Name> } = {
       [counter, previous],
       [limit, windowMs, cost, nowMs % windowMs],
     ],
-    ([passes, used, before]) => {
-      return { allowed: integer(passes) === 1, used: integer(used), usedBefore: integer(before) };
+    ([allowedFlag, used, before]) => {
+      return {
+        allowed: integer(allowedFlag) === 1,
+        used: integer(used),
+        usedBefore: integer(before),
+      };
     },
   ),
   tokenBucket: checkScript<"tokenBucket">(
@@ -175,8 +182,12 @@ const STEPS: { readonly [Name in StepName]: Send<Name> } = {
       [bucket],
       [limit, windowMs, burst, nowMs, cost, base],
     ],
-    ([passes, tokens, at]) => {
-      return { allowed: integer(passes) === 1, tokens: integer(tokens), refilledAtMs: integer(at) };
+    ([allowedFlag, tokens, at]) => {
+      return {
+        allowed: integer(allowedFlag) === 1,
+        tokens: integer(tokens),
+        refilledAtMs: integer(at),
+      };
     },
   ),
   settleLevel: script<"settleLevel">(
@@ -193,7 +204,7 @@ const STEPS: { readonly [Name in StepName]: Send<Name> } = {
     ),
     (call) => [
       [call.operation, call.level],
-      [...encodeOperation(call), KEEP_MS_MIN, ...encodeRules(call), call.ends, call.units],
+      [...encodeOperation(call), LEVEL_TTL_MS_MIN, ...encodeRules(call), call.ends, call.units],
     ],
   ),
   settleCounter: script<"settleCounter">(
@@ -289,7 +300,7 @@ const STEPS: { readonly [Name in StepName]: Send<Name> } = {
     defineScript(
       readPoliciesSource,
       fromList((reply) =>
-        inGroups(reply, 3).map(([name, policy, defined]) => {
+        chunk(reply, 3).map(([name, policy, defined]) => {
           return { name: text(name), text: text(policy), definitionRevision: integer(defined) };
         }),
       ),
@@ -302,13 +313,13 @@ const STEPS: { readonly [Name in StepName]: Send<Name> } = {
   async policyTexts({ names, mayBeBehind }, { redis, space, options }) {
     const command = ["HMGET", limitKeys(space).policies, ...names] as const;
     const reply = await redis.command(command, { ...options, ...(mayBeBehind && { mayBeBehind }) });
-    return list(reply).map((one) => nullable(one, text));
+    return list(reply).map((item) => nullable(item, text));
   },
 };
 
 function encodeRules({ rate, periods, others }: LevelRules): RedisArgument[] {
   const { revision, since = 0, limit, windowMs, burst } = rate;
-  const numbers = others.map((one) => ` ${one} `).join("");
+  const numbers = others.map((item) => ` ${item} `).join("");
   return [revision, since, limit, windowMs, burst, periods?.join(" ") ?? "", numbers];
 }
 
@@ -328,7 +339,7 @@ function encodeOperation({
 function decodeCorrection([kind, ...facts]: readonly RedisReply[]) {
   if (kind === "clock") return { kind, storeNowMs: integer(facts[0]) } as const;
   if (kind !== "stale") return null;
-  return { kind, newer: inGroups(facts.map(integer), 4).map(decodeRate) } as const;
+  return { kind, newer: chunk(facts.map(integer), 4).map(decodeRate) } as const;
 }
 
 function decodeRate([
@@ -346,12 +357,17 @@ function decodeLevelResults([
   ...facts
 ]: readonly RedisReply[]): ReplyOf<"judgeLevels"> {
   if (kind !== "judged") throw new MalformedReply();
-  const verdicts = inGroups(facts.map(integer), 4).map(decodeResult);
+  const verdicts = chunk(facts.map(integer), 4).map(decodeResult);
   return { kind, allowed: integer(allowed) === 1, verdicts };
 }
 
-function decodeResult([passes, remaining = 0, resetMs = 0, retryAfterMs = 0]: readonly number[]) {
-  return { allowed: passes === 1, remaining, resetMs, retryAfterMs };
+function decodeResult([
+  allowedFlag,
+  remaining = 0,
+  resetMs = 0,
+  retryAfterMs = 0,
+]: readonly number[]) {
+  return { allowed: allowedFlag === 1, remaining, resetMs, retryAfterMs };
 }
 
 function decodeSettlement<State>(
@@ -381,7 +397,7 @@ function decodePutPolicy(reply: readonly RedisReply[]): ReplyOf<"putPolicy"> {
   }
 }
 
-function inGroups<Item>(items: readonly Item[], size: number): Item[][] {
+function chunk<Item>(items: readonly Item[], size: number): Item[][] {
   const length = Math.ceil(items.length / size);
   return Array.from({ length }, (_, i) => items.slice(size * i, size * (i + 1)));
 }

@@ -1,6 +1,6 @@
 import { setTimeout as pause } from "node:timers/promises";
 import { describe, inject, it } from "vitest";
-import { checkNamed } from "../check.ts";
+import { checkByName } from "../check.ts";
 import { readPolicy } from "../policies.ts";
 import { resetUsage } from "../usage.ts";
 import { createCalls } from "./calls.ts";
@@ -26,7 +26,7 @@ async function isolate() {
   /** A check's retry delay, in units of the narrow policy. 0 if the check is allowed. */
   const units = async (policies: readonly string[], cost: number) => {
     const named = policies.map((policy) => ({ policy, key: "ann", cost }));
-    const decision = await checkNamed(fixture.request(), named);
+    const decision = await checkByName(fixture.request(), named);
     const [first] = decision.kind === "judged" ? decision.judged : [];
     return Math.round((first?.verdict.retryAfterMs ?? Number.NaN) / (HOUR_MS / 10));
   };

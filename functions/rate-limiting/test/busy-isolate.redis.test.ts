@@ -3,7 +3,7 @@ import { setImmediate as nextTick } from "node:timers/promises";
 import { it, vi } from "vitest";
 import { useTestStores } from "../../../local/testing/use-test-stores.ts";
 import type { Clock } from "../../../shared/kernel/time.ts";
-import { check, OPEN_BUDGET_MS } from "../check.ts";
+import { check, FAIL_OPEN_TIMEOUT_MS } from "../check.ts";
 import { createLimiter } from "../limiter.ts";
 import { definitionOf, MONTH_MS } from "./fixture.ts";
 
@@ -27,10 +27,10 @@ function blockFor(ms: number): void {
 }
 
 it("rejects although the isolate computes for longer than the whole budget", async ({ expect }) => {
-  const decide = await setUp({ timeoutMs: OPEN_BUDGET_MS });
+  const decide = await setUp({ timeoutMs: FAIL_OPEN_TIMEOUT_MS });
   const decision = decide("ann");
   await nextTick();
-  blockFor(2 * OPEN_BUDGET_MS);
+  blockFor(2 * FAIL_OPEN_TIMEOUT_MS);
   expect(await decision).toBe(false);
 });
 
@@ -38,13 +38,13 @@ it("has time left for a second round trip after such a stall", async ({
   expect,
   onTestFinished,
 }) => {
-  const decide = await setUp({ timeoutMs: 2 * OPEN_BUDGET_MS });
+  const decide = await setUp({ timeoutMs: 2 * FAIL_OPEN_TIMEOUT_MS });
   redis.faults.add({ target: "main", kind: "error", status: 400, message: "NOSCRIPT", count: 1 });
   const sent = vi.spyOn(globalThis, "fetch");
   onTestFinished(() => sent.mockRestore());
   const decision = decide("ann");
   await nextTick();
-  blockFor(3 * OPEN_BUDGET_MS);
+  blockFor(3 * FAIL_OPEN_TIMEOUT_MS);
   expect([await decision, sent.mock.calls.length]).toEqual([false, 2]);
 });
 
@@ -53,6 +53,6 @@ it("waits beyond its usual timeout on a clock that stands still during computati
 }) => {
   const nowMs = Date.now();
   const decide = await setUp({ clock: () => nowMs });
-  redis.faults.add({ target: "main", kind: "delay-response", delayMs: 2 * OPEN_BUDGET_MS });
+  redis.faults.add({ target: "main", kind: "delay-response", delayMs: 2 * FAIL_OPEN_TIMEOUT_MS });
   expect(await decide("ann")).toBe(false);
 });

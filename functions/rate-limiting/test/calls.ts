@@ -2,11 +2,11 @@
  * @module
  * Shorthands for calling the limiter in tests.
  */
-import { checkNamed } from "../check.ts";
+import { checkByName } from "../check.ts";
 import type { CheckResult } from "../decision.ts";
 import { loadPolicy, putPolicy } from "../policies.ts";
 import type { PolicyDefinition } from "../policy.ts";
-import { type Settled, settleUsage } from "../settle-usage.ts";
+import { type SettleOutcome, settleUsage } from "../settle-usage.ts";
 import { definitionOf, type Fixture } from "./fixture.ts";
 
 interface SettleOptions {
@@ -31,7 +31,7 @@ export function createCalls(fixture: Fixture) {
     },
 
     async check(policy: string, key = "ann", cost = 1): Promise<CheckResult> {
-      const decision = await checkNamed(fixture.request(), [{ policy, key, cost }]);
+      const decision = await checkByName(fixture.request(), [{ policy, key, cost }]);
       const [first] = decision.kind === "judged" ? decision.judged : [];
       if (first === undefined) throw new Error(`the decision is ${decision.kind}`);
       return first.verdict;
@@ -41,7 +41,7 @@ export function createCalls(fixture: Fixture) {
       policy: string,
       units: number,
       { key = "ann", idempotencyKey = null, deadlineMs = 10_000 }: SettleOptions = {},
-    ): Promise<Settled> {
+    ): Promise<SettleOutcome> {
       const known = await loadPolicy(fixture.request(), policy);
       if (known === null) throw new Error("no policy");
       const access = fixture.request({ deadlineMs });

@@ -3,7 +3,7 @@ import { beforeEach, describe, it } from "vitest";
 import { useTestStores } from "../../../local/testing/use-test-stores.ts";
 import { inTime } from "../../../local/testing/within-deadline.ts";
 import { UpstreamError } from "../../../shared/kernel/errors.ts";
-import { checkNamed, OPEN_BUDGET_MS, RESPONSE_MARGIN_MS } from "../check.ts";
+import { checkByName, FAIL_OPEN_TIMEOUT_MS, RESPONSE_MARGIN_MS } from "../check.ts";
 import { readPolicy } from "../policies.ts";
 import { ALGORITHMS } from "../policy.ts";
 import { readUsage, resetUsage } from "../usage.ts";
@@ -25,7 +25,7 @@ beforeEach(() => {
 const trips = (work: () => Promise<unknown>) => roundTrips(redis, work);
 
 const ask = (policies: readonly string[], key = "ann", cost = 1) =>
-  checkNamed(
+  checkByName(
     fixture.request(),
     policies.map((policy) => ({ policy, key, cost })),
   );
@@ -233,15 +233,15 @@ describe("an unresponsive store", () => {
     const decide = async (policies: readonly string[]) => {
       const named = policies.map((policy) => ({ policy, key: "ann", cost: 1 }));
       const startedAtMs = Date.now();
-      const kind = await checkNamed(fixture.request({ deadlineMs }), named).then(
+      const kind = await checkByName(fixture.request({ deadlineMs }), named).then(
         (decision) => decision.kind,
         (error: unknown) => (error instanceof UpstreamError ? error.fault : error),
       );
       return { kind, tookMs: Date.now() - startedAtMs };
     };
-    const first = await inTime(OPEN_BUDGET_MS + 250, decide([open]));
+    const first = await inTime(FAIL_OPEN_TIMEOUT_MS + 250, decide([open]));
     expect(first.kind).toBe("let_pass");
-    expect(first.tookMs).toBeGreaterThanOrEqual(OPEN_BUDGET_MS - 5);
+    expect(first.tookMs).toBeGreaterThanOrEqual(FAIL_OPEN_TIMEOUT_MS - 5);
     const second = await inTime(deadlineMs, decide([open, closed]));
     expect(second.kind).toBe("timeout");
     expect(second.tookMs).toBeGreaterThanOrEqual(deadlineMs - RESPONSE_MARGIN_MS - 5);

@@ -1,7 +1,7 @@
 import { beforeAll, describe, it } from "vitest";
 import { countCommands, countRoundTrips } from "../../../local/testing/store-costs.ts";
 import { useTestStores } from "../../../local/testing/use-test-stores.ts";
-import { checkNamed } from "../check.ts";
+import { checkByName } from "../check.ts";
 import { deletePolicy, listPolicies, loadPolicy, putPolicy, readPolicy } from "../policies.ts";
 import { ALGORITHMS } from "../policy.ts";
 import { readUsage, resetUsage } from "../usage.ts";
@@ -54,7 +54,7 @@ async function managed(): Promise<Record<string, number>> {
     list: () => listPolicies(fixture.request()),
     "read by an isolate that has not cached it": () =>
       loadPolicy(fixture.another().request(), name),
-    "two checks as one decision": () => checkNamed(fixture.request(), pair),
+    "two checks as one decision": () => checkByName(fixture.request(), pair),
     reset: async () => {
       const policy = await loadPolicy(fixture.request(), name);
       if (policy !== null) await resetUsage(fixture.request(), [policy], "ann");
@@ -110,7 +110,7 @@ describe("a check", () => {
   }) => {
     const name = await createCalls(fixture).newPolicy();
     const check = (of: Fixture, policy: string) => () =>
-      checkNamed(of.request(), [{ policy, key: "ann", cost: 1 }]);
+      checkByName(of.request(), [{ policy, key: "ann", cost: 1 }]);
     expect(await countRoundTrips(redis, check(fixture, name))).toBe(1);
     expect(await countRoundTrips(redis, check(fixture.another(), name))).toBe(2);
     expect(await countRoundTrips(redis, check(fixture, "none"))).toBe(2);

@@ -7,7 +7,7 @@ import { Hono } from "hono";
 import { describe, it } from "vitest";
 import { TIMEOUT_MAX_MS } from "../../../shared/kernel/store-calls/round-trip-time.ts";
 import { virtualTime } from "../../../shared/kernel/test/virtual-time.ts";
-import { check, checkNamed } from "../check.ts";
+import { check, checkByName } from "../check.ts";
 import { rateLimit } from "../middleware.ts";
 import { putPolicy } from "../policies.ts";
 import { ALGORITHMS, type Policy, type PolicyDefinition } from "../policy.ts";
@@ -136,7 +136,9 @@ describe("a flood of checks for an exhausted key", () => {
     async ([, laterMs], { expect }) => {
       const { finish, advance, fixture, policy } = setUp({ windowMs: MONTH_MS }, 100);
       const isAllowed = async (cost = 1) => {
-        const decision = await checkNamed(fixture.request(), [{ policy: "api", key: "ann", cost }]);
+        const decision = await checkByName(fixture.request(), [
+          { policy: "api", key: "ann", cost },
+        ]);
         return decision.kind === "judged" && decision.allowed;
       };
       await finish(putPolicy(fixture.request(), "api", policy), 100);

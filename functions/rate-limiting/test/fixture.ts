@@ -15,8 +15,8 @@ import {
   type IsolateOptions,
   type IsolateRequest,
 } from "../../runtime/test/isolate.ts";
-import { BLOCKED, type CachedRejection } from "../blocked-cache.ts";
-import { LAST_KNOWN, type LimiterContext, POLICIES } from "../context.ts";
+import { type CachedRejection, REJECTION_CACHE_OPTIONS } from "../blocked-cache.ts";
+import { LAST_KNOWN_CACHE_OPTIONS, type LimiterContext, POLICY_CACHE_OPTIONS } from "../context.ts";
 import { objectStore } from "../durable-object/object-store.ts";
 import type { Policy, PolicyDefinition } from "../policy.ts";
 import { type LimitKeys, limitKeys } from "../redis/keys.ts";
@@ -64,9 +64,9 @@ export function createFixture(database: IsolateDatabase, options: FixtureOptions
     const traffic = storeTraffic(attempts.clock);
     return objectStore({ objects, traffic, attempts, newId, after: options.after ?? after }, space);
   };
-  const policies = boundedCache<Policy>(POLICIES);
-  const lastKnown = boundedCache<Policy>(LAST_KNOWN);
-  const blocked = boundedCache<CachedRejection>(BLOCKED);
+  const policies = boundedCache<Policy>(POLICY_CACHE_OPTIONS);
+  const lastKnown = boundedCache<Policy>(LAST_KNOWN_CACHE_OPTIONS);
+  const blocked = boundedCache<CachedRejection>(REJECTION_CACHE_OPTIONS);
   return {
     ...isolate,
     request(timed) {

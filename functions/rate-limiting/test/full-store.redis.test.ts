@@ -3,7 +3,7 @@ import { bytesToHex, utf8ToBytes } from "@noble/hashes/utils.js";
 import { describe, it } from "vitest";
 import { useTestStores } from "../../../local/testing/use-test-stores.ts";
 import type { RedisPort } from "../../../shared/redis/port.ts";
-import { checkNamed } from "../check.ts";
+import { checkByName } from "../check.ts";
 import { deletePolicy, readPolicy } from "../policies.ts";
 import { ALGORITHMS } from "../policy.ts";
 import { redisStore } from "../redis/redis-store.ts";
@@ -96,7 +96,7 @@ describe("a store that is full", () => {
     await direct.config("SET", "maxmemory", "1");
     const rejected = { fault: "refused", outcome: "not_applied" };
     const both = [gcra, other].map((policy) => ({ policy, key: "ann", cost: 1 }));
-    await expect(checkNamed(fixture.request(), both)).rejects.toMatchObject(rejected);
+    await expect(checkByName(fixture.request(), both)).rejects.toMatchObject(rejected);
     for (const [i, name] of names.entries()) {
       const policy = policies[i];
       if (!policy) throw new Error("no policy");

@@ -2,7 +2,7 @@ import { beforeEach, describe, it } from "vitest";
 import { useTestStores } from "../../../local/testing/use-test-stores.ts";
 import { seededRandom } from "../../../shared/kernel/seeded-random.ts";
 import type { Rate } from "../../../shared/protocols/rate-limiting/store-operations.ts";
-import { checkNamed } from "../check.ts";
+import { checkByName } from "../check.ts";
 import { evaluateLevels } from "../gcra.ts";
 import { readUsage } from "../usage.ts";
 import { createCalls } from "./calls.ts";
@@ -154,7 +154,7 @@ describe("a check", () => {
     async ({ expect }) => {
       const policy = await calls.newPolicy({ limit: 2, windowMs: HOUR_MS });
       const [known] = await Promise.all([
-        checkNamed(fixture.request(), [{ policy, key: "ann", cost: 1 }]),
+        checkByName(fixture.request(), [{ policy, key: "ann", cost: 1 }]),
       ]);
       const found = known.kind === "judged" ? known.judged[0]?.policy : undefined;
       if (!found) throw new Error("no policy");
@@ -190,7 +190,7 @@ describe("checks by several policies", () => {
     const wide = await calls.newPolicy({ limit: 100, windowMs: HOUR_MS });
     const narrow = await calls.newPolicy({ limit: 2, windowMs: HOUR_MS });
     const both = () =>
-      checkNamed(fixture.request(), [
+      checkByName(fixture.request(), [
         { policy: wide, key: "ann", cost: 10 },
         { policy: narrow, key: "ann", cost: 1 },
       ]);
@@ -207,7 +207,7 @@ describe("checks by several policies", () => {
       { policy: narrow, key: "ann", cost: 1 },
       { policy: wide, key: "ann", cost: 10 },
     ];
-    expect(await checkNamed(fixture.request(), turned)).toMatchObject({ allowed: false });
+    expect(await checkByName(fixture.request(), turned)).toMatchObject({ allowed: false });
     expect(await calls.check(wide, "ann", 80)).toMatchObject({ allowed: true, remaining: 0 });
   });
 });

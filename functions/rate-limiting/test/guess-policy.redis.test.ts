@@ -1,5 +1,5 @@
 import { describe, inject } from "vitest";
-import { checkNamed } from "../check.ts";
+import { checkByName } from "../check.ts";
 import type { LimitStore } from "../context.ts";
 import type { CarriedPolicy } from "../guess-policy.ts";
 import { deletePolicy, putPolicy } from "../policies.ts";
@@ -35,7 +35,7 @@ async function check(fixture: Fixture, carried?: CarriedPolicy, cost = 1) {
   });
   const access = fixture.request();
   const named = [{ policy: "api", key: "ann", cost }];
-  const decision = await checkNamed(
+  const decision = await checkByName(
     { ...access, store: counting(access.store) },
     named,
     undefined,

@@ -1,6 +1,6 @@
 import { describe, it } from "vitest";
 import { useTestStores } from "../../../local/testing/use-test-stores.ts";
-import { checkNamed } from "../check.ts";
+import { checkByName } from "../check.ts";
 import { createCalls } from "./calls.ts";
 import { createFixture } from "./fixture.ts";
 import { itOnBoth, roundTrips } from "./stores/both-stores.ts";
@@ -18,7 +18,8 @@ describe("a decision when the store has a newer policy", () => {
     const newer = createCalls(fixture);
     const policy = await newer.newPolicy(HOURLY);
     const stale = fixture.another();
-    const ask = (key: string, cost: number) => checkNamed(stale.request(), [{ policy, key, cost }]);
+    const ask = (key: string, cost: number) =>
+      checkByName(stale.request(), [{ policy, key, cost }]);
     await ask("warm", 1);
     await newer.change(policy, { ...HOURLY, limit: 5, windowMs: 2 * HOUR_MS });
     await newer.check(policy);
@@ -46,7 +47,7 @@ describe("a decision when the store has a newer policy", () => {
     redis.faults.add({ target: "main", kind: "delay", delayMs: 200 });
     // Each round trip alone would finish in time.
     const access = { ...stale.request(), timeoutMs: 300 };
-    const decision = await checkNamed(access, [{ policy, key: "ann", cost: 1 }]);
+    const decision = await checkByName(access, [{ policy, key: "ann", cost: 1 }]);
     expect(decision).toMatchObject({ kind: "let_pass" });
   });
 });

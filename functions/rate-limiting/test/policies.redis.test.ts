@@ -3,7 +3,7 @@ import { FaultyLink } from "../../../local/testing/faulty-link.ts";
 import { useDirectRedis, useTestStores } from "../../../local/testing/use-test-stores.ts";
 import { FAULTS, withFault } from "../../../local/testing/write-contract.ts";
 import type { RedisPort } from "../../../shared/redis/port.ts";
-import { checkNamed } from "../check.ts";
+import { checkByName } from "../check.ts";
 import { deletePolicy, listPolicies, POLICIES_MAX, putPolicy, readPolicy } from "../policies.ts";
 import { createCalls } from "./calls.ts";
 import { createFixture, definitionOf, type Fixture } from "./fixture.ts";
@@ -182,7 +182,7 @@ describe("an isolate", () => {
       const calls = createCalls(fixture);
       const other = fixture.another();
       const policy = await calls.newPolicy({ limit: 10, windowMs: 3_600_000 });
-      const ask = (key: string) => checkNamed(other.request(), [{ policy, key, cost: 1 }]);
+      const ask = (key: string) => checkByName(other.request(), [{ policy, key, cost: 1 }]);
       expect(await ask("ann")).toMatchObject({ judged: [{ verdict: { limit: 10 } }] });
       await calls.change(policy, { limit: 5, windowMs: 3_600_000 });
       expect(await ask("bob")).toMatchObject({ judged: [{ verdict: { limit: 10 } }] });
@@ -199,7 +199,7 @@ describe("an isolate", () => {
     const other = fixture.another();
     const policy = await calls.newPolicy({ limit: 10 });
     const limit = async () => {
-      const decision = await checkNamed(other.request(), [{ policy, key: "ann", cost: 1 }]);
+      const decision = await checkByName(other.request(), [{ policy, key: "ann", cost: 1 }]);
       return decision.kind === "judged" ? decision.judged[0]?.verdict.limit : decision.kind;
     };
     const late = { target: "main", kind: "delay-response", delayMs: 600, count: 1 } as const;
@@ -220,7 +220,7 @@ describe("an isolate", () => {
     const other = fixture.another();
     const policy = await calls.newPolicy({ limit: 10 });
     const limit = async (key: string) => {
-      const decision = await checkNamed(other.request(), [{ policy, key, cost: 1 }]);
+      const decision = await checkByName(other.request(), [{ policy, key, cost: 1 }]);
       return decision.kind === "judged" ? decision.judged[0]?.verdict.limit : decision.kind;
     };
     expect(await limit("a")).toBe(10);

@@ -1,7 +1,7 @@
 import { describe, it } from "vitest";
 import { countCommands, countRoundTrips } from "../../../local/testing/store-costs.ts";
 import { useTestStores } from "../../../local/testing/use-test-stores.ts";
-import { checkNamed } from "../check.ts";
+import { checkByName } from "../check.ts";
 import { evaluateLevels } from "../gcra.ts";
 import { putPolicy, readPolicy } from "../policies.ts";
 import { type PolicyDefinition, type QuotaDefinition, toQuotaDefinition } from "../policy.ts";
@@ -158,7 +158,7 @@ describe("a quota", () => {
     const burst = await newPolicy({ limit: 4, windowMs: HOUR_MS });
     const fixture = isolate();
     const both = (cost: number) =>
-      checkNamed(fixture.request(), [
+      checkByName(fixture.request(), [
         { policy: burst, key: "ann", cost: 1 },
         { policy: day, key: "ann", cost },
       ]);

@@ -6,7 +6,7 @@
 import { Ratelimit } from "@upstash/ratelimit";
 import { Hono } from "hono";
 import * as z from "zod";
-import { after, TimedOut, within } from "../../../shared/kernel/time.ts";
+import { after, raceTimeout, TimedOut } from "../../../shared/kernel/time.ts";
 import { storeKey } from "../../../shared/redis/keys.ts";
 import type { AppEnv } from "../../http/app-env.ts";
 import type { Call, EndpointSpec } from "../../http/endpoint.ts";
@@ -18,7 +18,7 @@ import { reject } from "../http/problems.ts";
 import { ProtectedReply } from "../http/schema.ts";
 import { sdkMiddleware } from "./middleware.ts";
 import type { SdkLimiter } from "./options.ts";
-import { sdkRedis, timedOut } from "./sdk.ts";
+import { sdkRedis, timeoutError } from "./sdk.ts";
 
 const LIMIT = 100;
 const WINDOW_MS = 60_000;
@@ -84,10 +84,10 @@ function createTenantLimiter({ deps, principal: { tenant } }: Call): SdkLimiter 
     limit: (...request) =>
       traffic
         .run("redis", () =>
-          within(after, attempts.deadline.remainingMs(), ratelimit.limit(...request)),
+          raceTimeout(after, attempts.deadline.remainingMs(), ratelimit.limit(...request)),
         )
         .catch((error: unknown) => {
-          throw error instanceof TimedOut ? timedOut() : error;
+          throw error instanceof TimedOut ? timeoutError() : error;
         }),
   };
 }

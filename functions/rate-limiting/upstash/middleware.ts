@@ -11,7 +11,7 @@ import { isTokenRejected } from "../../../shared/redis/classify-error.ts";
 import type { AnyEnv } from "../../http/hono/callbacks.ts";
 import { checkCallbacks } from "../../http/hono/callbacks.ts";
 import { getExecutionContext } from "../../http/hono/execution-context.ts";
-import { watched } from "../../http/hono/monitoring-hook.ts";
+import { runMonitored } from "../../http/hono/monitoring-hook.ts";
 import { problemReply } from "../../http/problems/problem-reply.ts";
 import { PLATFORM } from "../../runtime/middleware-redis.ts";
 import { type Client, clientKey, lastAddress } from "../client-key.ts";
@@ -24,7 +24,7 @@ import {
 } from "../http/middleware-response.ts";
 import { rateLimitHeaders } from "../http/rate-limit-headers.ts";
 import type { MiddlewareOptions, SdkLimiter, UpstashRateLimitOptions } from "./options.ts";
-import { createRatelimit, timedOut, toUpstreamError, usesDenyLists } from "./sdk.ts";
+import { createRatelimit, timeoutError, toUpstreamError, usesDenyLists } from "./sdk.ts";
 
 type SdkResult = Awaited<ReturnType<SdkLimiter["limit"]>>;
 
@@ -86,20 +86,20 @@ export function sdkMiddleware<E extends Env>(
   getLimiter: (c: Context<E>) => SdkLimiter,
 ): MiddlewareHandler<E> {
   const { name = DEFAULT_NAME, windowMs } = options;
-  const counted = new WeakSet<Context>();
+  const countedRequests = new WeakSet<Context>();
   const warn = throttledWarning(PLATFORM.clock);
   const warnPending = throttledWarning(PLATFORM.clock);
   return async (c, next) => {
-    if (counted.has(c)) return await next();
-    counted.add(c);
+    if (countedRequests.has(c)) return await next();
+    countedRequests.add(c);
     const caller = await identifyCaller(c, options);
     const rate = parseUnits("cost", (await options.cost?.(c)) ?? 1);
     const limiter = getLimiter(c);
-    const request = { ...(usesDenyLists(limiter) && listedValues(c, caller)), rate };
+    const request = { ...(usesDenyLists(limiter) && denyListValues(c, caller)), rate };
     const result = await runSdk(c, () => limiter.limit(toIdentifier(caller), request), warnPending);
     if (result instanceof UpstreamError) {
-      const byDefault = result.fault === "timeout" ? "open" : "closed";
-      const onError = isTokenRejected(result) ? "closed" : (options.onError ?? byDefault);
+      const defaultOnError = result.fault === "timeout" ? "open" : "closed";
+      const onError = isTokenRejected(result) ? "closed" : (options.onError ?? defaultOnError);
       const effect = onError === "open" ? "allowed without a limit" : "rejected with 503";
       warn(`upstashRateLimit "${name}" failed (${result.message}), so requests are ${effect}.`);
       if (onError === "closed") return unavailableResponse(c);
@@ -107,7 +107,7 @@ export function sdkMiddleware<E extends Env>(
         addHeaders(c, rateLimitHeaders({ kind: "let_pass", policies: [] })),
       );
     }
-    if (result.reason === "denyList") return denied(c);
+    if (result.reason === "denyList") return deniedResponse(c);
     const resetMs = Math.max(1, result.reset - PLATFORM.clock());
     try {
       if (result.success) return await next();
@@ -124,7 +124,7 @@ function checkOptions<E extends Env>(options: UpstashRateLimitOptions<E>): void 
   const { ratelimit, limiter, name = DEFAULT_NAME, windowMs = 1, onError = "open" } = options;
   checkCallbacks(options, ["apiKey", "user", "address", "cost", "onLimited"]);
   const { timeout = 0 } = options;
-  const ignored = SDK_OPTIONS.find((option) => options[option] !== undefined);
+  const ignoredOption = SDK_OPTIONS.find((option) => options[option] !== undefined);
   const problem = [
     ratelimit === undefined &&
       typeof limiter !== "function" &&
@@ -134,8 +134,8 @@ function checkOptions<E extends Env>(options: UpstashRateLimitOptions<E>): void 
       typeof ratelimit?.limit !== "function" &&
       "`ratelimit` must be a Ratelimit, or a function of env that returns one",
     ratelimit !== undefined &&
-      ignored !== undefined &&
-      `\`${ignored}\` has no effect together with \`ratelimit\`. Pass it to new Ratelimit()`,
+      ignoredOption !== undefined &&
+      `\`${ignoredOption}\` has no effect together with \`ratelimit\`. Pass it to new Ratelimit()`,
     "redis" in options && "to use your own `redis`, pass a Ratelimit as `ratelimit`",
     !(typeof name === "string" && PLAIN_NAME.test(name)) &&
       "`name` must be 1 to 128 characters of A-Z a-z 0-9 . _ ~ : @ -",
@@ -165,7 +165,7 @@ function toIdentifier(caller: Client): string {
 }
 
 /** The values that the SDK looks up in its deny lists, besides the identifier. It skips empty values. */
-function listedValues(c: Context, { address = "" }: Client) {
+function denyListValues(c: Context, { address = "" }: Client) {
   const country: unknown = c.req.raw.cf?.country;
   return {
     ip: lastAddress(address),
@@ -189,11 +189,11 @@ function runSdk(
       throw toUpstreamError(error);
     });
     getExecutionContext(c).waitUntil(result.pending.catch(onPendingFailure));
-    if (result.reason === "timeout") throw timedOut();
+    if (result.reason === "timeout") throw timeoutError();
     return result;
   };
   const operation = "rate-limiting.middleware";
-  return watched(c, { operation }, () => traced(operation, check)).catch(toUpstreamError);
+  return runMonitored(c, { operation }, () => traced(operation, check)).catch(toUpstreamError);
 }
 
 function buildHeaders(
@@ -218,7 +218,7 @@ function buildHeaders(
 }
 
 /** Not a 429, because waiting does not help. */
-function denied(c: Context): Response {
+function deniedResponse(c: Context): Response {
   return problemReply(c, {
     status: 403,
     code: "caller_denied",

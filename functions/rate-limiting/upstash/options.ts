@@ -30,15 +30,15 @@ export interface MiddlewareOptions<E extends Env> extends CallerOptions<E> {
     | undefined;
 }
 
-interface OwnInstance<E extends Env> extends Partial<Record<keyof SdkConfig, undefined>> {
+interface InstanceOptions<E extends Env> extends Partial<Record<keyof SdkConfig, undefined>> {
   /** Your own instance, or a function that creates it. The function is called once per `env`, so in a Worker once per isolate. */
   readonly ratelimit: SdkLimiter | ((env: Context<E>["env"]) => SdkLimiter);
 }
 
-interface FromEnv extends SdkConfig {
+interface EnvOptions extends SdkConfig {
   readonly ratelimit?: undefined;
 }
 
 /** Either `limiter` with any other options of `new Ratelimit()`, or `ratelimit`. */
 export type UpstashRateLimitOptions<E extends Env> = MiddlewareOptions<E> &
-  (FromEnv | OwnInstance<E>);
+  (EnvOptions | InstanceOptions<E>);

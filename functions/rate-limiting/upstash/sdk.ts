@@ -6,11 +6,15 @@ import { Ratelimit } from "@upstash/ratelimit";
 import { Redis } from "@upstash/redis/cloudflare";
 import { readMainRedis } from "../../../shared/config/main-redis.ts";
 import type { WorkerEnv } from "../../../shared/config/read-binding.ts";
-import { isSubrequestLimit, SUBREQUESTS, UpstreamError } from "../../../shared/kernel/errors.ts";
+import {
+  isSubrequestLimit,
+  SUBREQUEST_LIMIT_CODE,
+  UpstreamError,
+} from "../../../shared/kernel/errors.ts";
 import { classifyRedisError } from "../../../shared/redis/classify-error.ts";
 import { SDK_OPTIONS } from "../../../shared/redis/rest-api.ts";
 import { NotConfigured } from "../../http/problems/not-configured.ts";
-import { logged } from "../../runtime/middleware-redis.ts";
+import { logAndReturn } from "../../runtime/middleware-redis.ts";
 import type { SdkConfig, SdkLimiter } from "./options.ts";
 
 /** The SDK's own default is 5 seconds. */
@@ -45,7 +49,7 @@ export function sdkRedis(
 /** @throws NotConfigured if `env` names no Redis database */
 export function createRatelimit(env: WorkerEnv, config: SdkConfig): SdkLimiter {
   const { redis, faults } = readMainRedis({ ...env });
-  if (redis === null) throw logged(new NotConfigured(faults.redis ?? ""));
+  if (redis === null) throw logAndReturn(new NotConfigured(faults.redis ?? ""));
   return new Ratelimit({
     ...config,
     redis: sdkRedis(redis, config.timeout),
@@ -63,7 +67,7 @@ export function usesDenyLists(limiter: SdkLimiter): boolean {
   return Reflect.get(limiter, "enableProtection") !== false;
 }
 
-export function timedOut(): UpstreamError {
+export function timeoutError(): UpstreamError {
   return new UpstreamError({ dependency: "redis", fault: "timeout", outcome: "unknown" });
 }
 
@@ -71,15 +75,15 @@ export function timedOut(): UpstreamError {
 export function toUpstreamError(error: unknown): UpstreamError {
   if (error instanceof UpstreamError) return error;
   const rejection = isSubrequestLimit(error)
-    ? ({ storeCode: SUBREQUESTS, outcome: "not_applied" } as const)
-    : classifyRedisError(redisMessageOf(error));
+    ? ({ storeCode: SUBREQUEST_LIMIT_CODE, outcome: "not_applied" } as const)
+    : classifyRedisError(getRedisMessage(error));
   return rejection === null
     ? new UpstreamError({ dependency: "redis", fault: "unreachable", outcome: "unknown" })
     : new UpstreamError({ dependency: "redis", fault: "refused", ...rejection });
 }
 
 /** Checks the error's name instead of its class, because the user's instance may come from another copy of the SDK. */
-function redisMessageOf(error: unknown): string {
+function getRedisMessage(error: unknown): string {
   const isFromRedis = error instanceof Error && error.name === "UpstashError";
   return isFromRedis ? error.message.replace(/^Command failed: /, "") : "";
 }

@@ -1,6 +1,6 @@
 import fc from "fast-check";
 import { describe, it } from "vitest";
-import { weighted } from "../../../shared/protocols/rate-limiting/store-operations.ts";
+import { weightedPreviousCount } from "../../../shared/protocols/rate-limiting/store-operations.ts";
 import { slidingWaitMs } from "./decision.ts";
 
 const WINDOWS = [1, 7, 1_000];
@@ -24,7 +24,7 @@ describe("the retry delay of a sliding window", () => {
           const windows = Math.floor((sinceStartMs + afterMs) / windowMs);
           const [before = 0, now = 0] = [[usedBefore, used], [used]][windows] ?? [];
           const atMs = (sinceStartMs + afterMs) % windowMs;
-          return weighted(before, atMs, windowMs) + now + cost <= limit;
+          return weightedPreviousCount(before, atMs, windowMs) + now + cost <= limit;
         };
         fc.pre(!passes(0));
         let first = 1;

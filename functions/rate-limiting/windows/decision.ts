@@ -3,7 +3,7 @@
  * Turns the counts of `fixed-window`, `sliding-window` and `token-bucket` into a decision for the caller.
  */
 
-import { weighted } from "../../../shared/protocols/rate-limiting/store-operations.ts";
+import { weightedPreviousCount } from "../../../shared/protocols/rate-limiting/store-operations.ts";
 import type { CheckResult } from "../decision.ts";
 import type { Policy } from "../policy.ts";
 
@@ -25,7 +25,7 @@ export function fixedWindowResult(
   return { allowed, limit, remaining, resetMs, retryAfterMs: allowed ? 0 : resetMs };
 }
 
-export interface Sliding extends CheckInput {
+export interface SlidingWindowState extends CheckInput {
   readonly cost: number;
   /** Units used in the current window. `usedBefore` is the count of the previous window. */
   readonly used: number;
@@ -34,22 +34,22 @@ export interface Sliding extends CheckInput {
 
 export function slidingWindowResult(
   rules: Rules,
-  { allowed, nowMs, cost, used, usedBefore }: Sliding,
+  { allowed, nowMs, cost, used, usedBefore }: SlidingWindowState,
 ): CheckResult {
   const { limit, windowMs } = rules;
   const sinceStartMs = nowMs % windowMs;
-  const before = weighted(usedBefore, sinceStartMs, windowMs);
+  const weightedPrevious = weightedPreviousCount(usedBefore, sinceStartMs, windowMs);
   const wait = { cost, used, usedBefore, sinceStartMs };
   return {
     allowed,
     limit,
-    remaining: Math.max(0, limit - before - used),
+    remaining: Math.max(0, limit - weightedPrevious - used),
     resetMs: windowMs - sinceStartMs,
     retryAfterMs: allowed ? 0 : slidingWaitMs(rules, wait),
   };
 }
 
-export interface Bucket extends CheckInput {
+export interface TokenBucketState extends CheckInput {
   readonly cost: number;
   /** Negative when the key is in debt. */
   readonly tokens: number;
@@ -58,7 +58,7 @@ export interface Bucket extends CheckInput {
 
 export function tokenBucketResult(
   { limit, windowMs }: Rules,
-  { allowed, nowMs, cost, tokens, refilledAtMs }: Bucket,
+  { allowed, nowMs, cost, tokens, refilledAtMs }: TokenBucketState,
 ): CheckResult {
   const afterMs = (refills: number) => refilledAtMs + refills * windowMs - nowMs;
   const retryAfterMs = allowed ? 0 : afterMs(Math.ceil((cost - tokens) / limit));
@@ -81,20 +81,21 @@ export function slidingWaitMs(
   { limit, windowMs }: Pick<Policy, "limit" | "windowMs">,
   { cost, used, usedBefore, sinceStartMs }: RejectedCheck,
 ): number {
-  const inThisMs = roomAfterMs(usedBefore, limit - cost - used, windowMs);
-  if (inThisMs < windowMs) return Math.max(1, inThisMs - sinceStartMs);
-  return windowMs - sinceStartMs + roomAfterMs(used, limit - cost, windowMs);
+  const offsetInWindowMs = timeUntilDecayedMs(usedBefore, limit - cost - used, windowMs);
+  if (offsetInWindowMs < windowMs) return Math.max(1, offsetInWindowMs - sinceStartMs);
+  return windowMs - sinceStartMs + timeUntilDecayedMs(used, limit - cost, windowMs);
 }
 
 /**
- * Returns how far into a window the weighted count of the previous window drops to `room` or less. Returns `windowMs`
+ * Returns how far into a window the weighted count of the previous window drops to `allowedCount` or less. Returns `windowMs`
  * if that does not happen within the window.
  */
-function roomAfterMs(usedBefore: number, room: number, windowMs: number): number {
-  if (room < 0) return windowMs;
-  const earliestMs = Math.floor(windowMs * (1 - (room + 1) / usedBefore));
-  let afterMs = usedBefore <= room ? 0 : Math.max(0, earliestMs);
+function timeUntilDecayedMs(usedBefore: number, allowedCount: number, windowMs: number): number {
+  if (allowedCount < 0) return windowMs;
+  const earliestMs = Math.floor(windowMs * (1 - (allowedCount + 1) / usedBefore));
+  let afterMs = usedBefore <= allowedCount ? 0 : Math.max(0, earliestMs);
   // Corrects for rounding, in at most two iterations.
-  while (afterMs < windowMs && weighted(usedBefore, afterMs, windowMs) > room) afterMs += 1;
+  while (afterMs < windowMs && weightedPreviousCount(usedBefore, afterMs, windowMs) > allowedCount)
+    afterMs += 1;
   return afterMs;
 }

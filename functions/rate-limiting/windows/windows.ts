@@ -7,7 +7,10 @@
  * limit may be allowed at a window boundary. A check is never retried, because the retry would count again.
  */
 import type { Clock } from "../../../shared/kernel/time.ts";
-import { refilled, weighted } from "../../../shared/protocols/rate-limiting/store-operations.ts";
+import {
+  refillBucket,
+  weightedPreviousCount,
+} from "../../../shared/protocols/rate-limiting/store-operations.ts";
 import type { LimiterContext, LimitStore, Timeout } from "../context.ts";
 import type { CheckResult } from "../decision.ts";
 import type { Policy } from "../policy.ts";
@@ -55,7 +58,7 @@ export async function peekWindows(
     if (areBuckets) {
       const value = stored[i];
       const rules = { ...policy, base: bucketBase(policy), nowMs };
-      const bucket = refilled(
+      const bucket = refillBucket(
         typeof value === "object" && value !== null ? value : undefined,
         rules,
       );
@@ -65,7 +68,7 @@ export async function peekWindows(
     const [usedBefore, used] = [Number(stored[2 * i]), Number(stored[2 * i + 1])];
     if (algorithm === "fixed-window")
       return fixedWindowResult(policy, { used, nowMs, allowed: used < limit });
-    const allowed = weighted(usedBefore, nowMs % windowMs, windowMs) + used < limit;
+    const allowed = weightedPreviousCount(usedBefore, nowMs % windowMs, windowMs) + used < limit;
     return slidingWindowResult(policy, { used, usedBefore, cost: 1, nowMs, allowed });
   });
 }
@@ -95,22 +98,22 @@ export async function evaluateWindow(
   const { algorithm, limit, windowMs, burst } = policy;
   const nowMs = Math.floor(clock());
   const call = { key, limit, windowMs, nowMs, cost, charges: true } as const;
-  const counter = (ago: number) =>
-    counterKey(keys, policy, key, Math.floor(nowMs / windowMs) - ago);
+  const counter = (windowsAgo: number) =>
+    counterKey(keys, policy, key, Math.floor(nowMs / windowMs) - windowsAgo);
   switch (algorithm) {
     case "fixed-window": {
-      const counted = await store.run("fixedWindow", { ...call, counter: counter(0) }, timeout());
-      return fixedWindowResult(policy, { ...counted, nowMs });
+      const counts = await store.run("fixedWindow", { ...call, counter: counter(0) }, timeout());
+      return fixedWindowResult(policy, { ...counts, nowMs });
     }
     case "sliding-window": {
       const counters = { counter: counter(0), previous: counter(1) };
-      const counted = await store.run("slidingWindow", { ...call, ...counters }, timeout());
-      return slidingWindowResult(policy, { ...counted, cost, nowMs });
+      const counts = await store.run("slidingWindow", { ...call, ...counters }, timeout());
+      return slidingWindowResult(policy, { ...counts, cost, nowMs });
     }
     case "token-bucket": {
       const stored = { bucket: bucketKey(keys, policy, key), burst, base: bucketBase(policy) };
-      const counted = await store.run("tokenBucket", { ...call, ...stored }, timeout());
-      return tokenBucketResult(policy, { ...counted, cost, nowMs });
+      const counts = await store.run("tokenBucket", { ...call, ...stored }, timeout());
+      return tokenBucketResult(policy, { ...counts, cost, nowMs });
     }
     case "gcra":
     case "quota":

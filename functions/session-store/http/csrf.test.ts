@@ -1,12 +1,12 @@
 import { describe, it } from "vitest";
-import { isTrusted } from "./csrf.ts";
+import { isTrustedRequest } from "./csrf.ts";
 
 const URL_HERE = "https://api.example/session-store/session";
 const APP = "https://app.example";
 
 const asks = (method: string, origin: string | undefined, site?: string) => {
   const header = (name: string) => (name === "Origin" ? origin : site);
-  return isTrusted({ method, url: URL_HERE, header }, [APP]);
+  return isTrustedRequest({ method, url: URL_HERE, header }, [APP]);
 };
 
 describe("a call with a cookie", () => {

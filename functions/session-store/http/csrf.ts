@@ -4,9 +4,9 @@
  * cookie automatically, whichever page makes the request. `SameSite=Lax` keeps out pages of other sites; this check
  * also keeps out other origins of the same site.
  */
-import { isListed } from "../../../shared/config/origins.ts";
+import { isOriginAllowed } from "../../../shared/config/origins.ts";
 
-const SAFE = new Set(["GET", "HEAD", "OPTIONS"]);
+const SAFE_METHODS = new Set(["GET", "HEAD", "OPTIONS"]);
 
 export interface RequestOrigin {
   readonly method: string;
@@ -15,8 +15,8 @@ export interface RequestOrigin {
 }
 
 /** Whether requests with this method change nothing (RFC 9110 section 9.2.1). */
-export function isSafe(method: string): boolean {
-  return SAFE.has(method);
+export function isSafeMethod(method: string): boolean {
+  return SAFE_METHODS.has(method);
 }
 
 /**
@@ -24,18 +24,19 @@ export function isSafe(method: string): boolean {
  * `Referrer-Policy: no-referrer`, as Hono's `secureHeaders()` sets it, browsers send the origin `null`, and report in
  * `Sec-Fetch-Site` whether the request is same-origin.
  */
-export function isTrusted(
+export function isTrustedRequest(
   { method, url, header }: RequestOrigin,
   origins: readonly string[],
 ): boolean {
-  if (isSafe(method)) return true;
+  if (isSafeMethod(method)) return true;
   const origin = header("Origin");
-  const isKnown =
-    origin !== undefined && (origin === originOf(url) || isListed(origins, { origin, url }));
-  return isKnown || header("Sec-Fetch-Site") === "same-origin";
+  const isAllowedOrigin =
+    origin !== undefined &&
+    (origin === parseOrigin(url) || isOriginAllowed(origins, { origin, url }));
+  return isAllowedOrigin || header("Sec-Fetch-Site") === "same-origin";
 }
 
 /** URLs of requests are normalized, so the origin ends at the first slash of the path. */
-function originOf(url: string): string {
+function parseOrigin(url: string): string {
   return url.slice(0, url.indexOf("/", url.indexOf("://") + 3));
 }

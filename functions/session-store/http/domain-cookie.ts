@@ -15,9 +15,9 @@ import type { SessionAccess } from "../context.ts";
 import {
   type CookieContext,
   cookieContext,
-  cookieIn,
-  forgetCookie,
-  openCookie,
+  findCookie,
+  formatCookieDeletion,
+  verifyCookie,
 } from "../cookie.ts";
 import { endSession } from "../revoke.ts";
 
@@ -52,28 +52,29 @@ export async function migrateCookie(
   header: string | undefined,
 ): Promise<string | null> {
   if (hostOnly === undefined) return null;
-  const open = (text: string) => {
-    const cookie = openCookie(text, context);
+  const verify = (text: string) => {
+    const cookie = verifyCookie(text, context);
     return cookie && { ...cookie, text };
   };
-  const own = cookieIn(header, hostOnly.name, open);
-  if (own === null) return null;
-  const shared = cookieIn(header, name, open);
-  if (shared === null) return own.text;
-  if (shared.publicId !== own.publicId) await endSession(context, own);
-  return shared.text === own.text ? null : shared.text;
+  const hostCookie = findCookie(header, hostOnly.name, verify);
+  if (hostCookie === null) return null;
+  const sharedCookie = findCookie(header, name, verify);
+  if (sharedCookie === null) return hostCookie.text;
+  if (sharedCookie.publicId !== hostCookie.publicId) await endSession(context, hostCookie);
+  return sharedCookie.text === hostCookie.text ? null : sharedCookie.text;
 }
 
 /**
- * Returns the `Set-Cookie` headers for a response: `line`, which sets or deletes the session cookie, plus a deletion of
+ * Returns the `Set-Cookie` headers for a response: `setCookieHeader`, which sets or deletes the session cookie, plus a deletion of
  * the host-only cookie if that is outdated.
  */
 export function cookieHeaders(
-  line: string,
+  setCookieHeader: string,
   { name, hostOnly }: CookieContext,
   header: string | undefined,
 ): string[] {
-  const isOutdated = (text: string) => (line.startsWith(`${name}=${text};`) ? null : true);
-  const hasOutdated = hostOnly && cookieIn(header, hostOnly.name, isOutdated);
-  return hasOutdated ? [line, forgetCookie(hostOnly)] : [line];
+  const isOutdated = (text: string) =>
+    setCookieHeader.startsWith(`${name}=${text};`) ? null : true;
+  const hasOutdated = hostOnly && findCookie(header, hostOnly.name, isOutdated);
+  return hasOutdated ? [setCookieHeader, formatCookieDeletion(hostOnly)] : [setCookieHeader];
 }

@@ -25,10 +25,10 @@ const SET_COOKIE = {
   "Set-Cookie":
     "The session cookie: `__Host-sid`, or `__Secure-sid` with `SESSION_COOKIE_DOMAIN`; HttpOnly, SameSite=Lax. Requests that change the session with it need an `Origin` header: the service's own origin, or one of `SESSION_ORIGINS`, whose pages also get CORS with credentials",
 };
-const SUCCESSOR = {
+const ROTATED_COOKIE_HEADERS = {
   "Set-Cookie": "The new cookie, if the one that was sent has been rotated",
 };
-const REPLAYED = {
+const REPLAY_HEADERS = {
   "Idempotency-Replayed":
     "`true` when this replays the response to an earlier request with the same Idempotency-Key",
 };
@@ -41,7 +41,7 @@ const READ_PROBLEMS = { 401: ["no_session"], ...STORE_PROBLEMS } as const;
 const WRITE_PROBLEMS = { ...READ_PROBLEMS, 403: ["bad_origin"] } as const;
 
 /** The caller needs the session cookie, and no API key. */
-const BY_COOKIE = { scope: null, credential: SESSION_COOKIE } as const;
+const COOKIE_AUTH = { scope: null, credential: SESSION_COOKIE } as const;
 
 export const CREATE = {
   operation: "session-store.create",
@@ -58,7 +58,7 @@ export const CREATE = {
       description:
         "The session was created. If the request has the browser's `Cookie` and an allowed `Origin`, its previous session in this tenant has ended. A retry with the same Idempotency-Key returns the same cookie. If that session has ended, it gets 409 `session_ended`: use a new key. Successful responses are stored for 24 hours, and rejections until the request's deadline",
       schema: CreateReply,
-      headers: { ...SET_COOKIE, ...REPLAYED },
+      headers: { ...SET_COOKIE, ...REPLAY_HEADERS },
     },
   },
   problems: {
@@ -74,10 +74,14 @@ export const CREATE = {
 export const READ = {
   operation: "session-store.read",
   summary: "Read the session",
-  ...BY_COOKIE,
+  ...COOKIE_AUTH,
   mutates: false,
   replies: {
-    200: { description: "The session", schema: SessionReply, headers: { ...ETAG, ...SUCCESSOR } },
+    200: {
+      description: "The session",
+      schema: SessionReply,
+      headers: { ...ETAG, ...ROTATED_COOKIE_HEADERS },
+    },
   },
   problems: READ_PROBLEMS,
 } as const satisfies EndpointSpec;
@@ -85,7 +89,7 @@ export const READ = {
 export const PATCH = {
   operation: "session-store.patch",
   summary: "Update some fields of the session, leaving the others unchanged",
-  ...BY_COOKIE,
+  ...COOKIE_AUTH,
   mutates: true,
   body: PatchBody,
   example: { set: { theme: "light" } },
@@ -95,7 +99,7 @@ export const PATCH = {
     200: {
       description: "The session was updated",
       schema: VersionReply,
-      headers: { ...ETAG, ...SUCCESSOR },
+      headers: { ...ETAG, ...ROTATED_COOKIE_HEADERS },
     },
   },
   problems: {
@@ -109,7 +113,7 @@ export const PATCH = {
 export const END = {
   operation: "session-store.end",
   summary: "Sign out",
-  ...BY_COOKIE,
+  ...COOKIE_AUTH,
   mutates: true,
   replies: {
     204: {
@@ -124,7 +128,7 @@ export const END = {
 export const ROTATE = {
   operation: "session-store.rotate",
   summary: "Rotate the session cookie",
-  ...BY_COOKIE,
+  ...COOKIE_AUTH,
   mutates: true,
   body: RotateBody,
   isBodyOptional: true,
@@ -143,7 +147,7 @@ const CART_REPLY = {
   200: {
     description: "The whole cart",
     schema: CartReply,
-    headers: { ...ETAG, ...SUCCESSOR },
+    headers: { ...ETAG, ...ROTATED_COOKIE_HEADERS },
   },
 };
 
@@ -154,10 +158,10 @@ const CART_PROBLEMS = {
   413: ["too_large"],
 } as const;
 
-export const PUT_ARTICLE = {
+export const PUT_CART_ITEM = {
   operation: "session-store.put-article",
   summary: "Set the quantity of an item in the cart",
-  ...BY_COOKIE,
+  ...COOKIE_AUTH,
   mutates: true,
   params: SkuParams,
   body: QuantityBody,
@@ -167,32 +171,32 @@ export const PUT_ARTICLE = {
   problems: CART_PROBLEMS,
 } as const satisfies EndpointSpec;
 
-export const ADD_ARTICLE = {
+export const ADD_CART_ITEM = {
   operation: "session-store.add-article",
   summary: "Increase or decrease the quantity of an item in the cart",
-  ...BY_COOKIE,
+  ...COOKIE_AUTH,
   mutates: true,
   params: SkuParams,
   body: AddBody,
   example: { quantity: 2 },
   headers: [IDEMPOTENCY_KEY, IF_MATCH],
   replies: {
-    200: { ...CART_REPLY[200], headers: { ...CART_REPLY[200].headers, ...REPLAYED } },
+    200: { ...CART_REPLY[200], headers: { ...CART_REPLY[200].headers, ...REPLAY_HEADERS } },
   },
   problems: { ...CART_PROBLEMS, 422: ["quantity_range", "idempotency_mismatch"] },
 } as const satisfies EndpointSpec;
 
-export const REMOVE_ARTICLE = {
+export const REMOVE_CART_ITEM = {
   operation: "session-store.remove-article",
   summary: "Remove an item from the cart",
-  ...BY_COOKIE,
+  ...COOKIE_AUTH,
   mutates: true,
   params: SkuParams,
   headers: [IF_MATCH],
   replies: {
     204: {
       description: "The item was removed, or was not in the cart",
-      headers: { ...ETAG, ...SUCCESSOR },
+      headers: { ...ETAG, ...ROTATED_COOKIE_HEADERS },
     },
   },
   problems: { ...WRITE_PROBLEMS, 412: ["precondition_failed"] },
@@ -201,10 +205,14 @@ export const REMOVE_ARTICLE = {
 export const LIST = {
   operation: "session-store.list",
   summary: "List the devices where the user is signed in",
-  ...BY_COOKIE,
+  ...COOKIE_AUTH,
   mutates: false,
   replies: {
-    200: { description: "The user's sessions", schema: SessionsReply, headers: SUCCESSOR },
+    200: {
+      description: "The user's sessions",
+      schema: SessionsReply,
+      headers: ROTATED_COOKIE_HEADERS,
+    },
   },
   problems: READ_PROBLEMS,
 } as const satisfies EndpointSpec;
@@ -212,7 +220,7 @@ export const LIST = {
 export const END_ONE = {
   operation: "session-store.end-one",
   summary: "End one of the user's sessions",
-  ...BY_COOKIE,
+  ...COOKIE_AUTH,
   mutates: true,
   params: SessionParams,
   replies: {
@@ -229,13 +237,13 @@ export const END_ONE = {
 export const END_OTHERS = {
   operation: "session-store.end-others",
   summary: "End all of the user's other sessions",
-  ...BY_COOKIE,
+  ...COOKIE_AUTH,
   mutates: true,
   replies: {
     200: {
       description: "The number of sessions that this request ended",
       schema: EndedReply,
-      headers: SUCCESSOR,
+      headers: ROTATED_COOKIE_HEADERS,
     },
   },
   problems: WRITE_PROBLEMS,

@@ -2,7 +2,7 @@ import type { Context } from "hono";
 import { isOrigin, parseOrigins } from "../../../shared/config/origins.ts";
 import {
   jsonSetting,
-  requiredFault,
+  requiredSettingError,
   valueOrNull,
   type WorkerEnv,
 } from "../../../shared/config/read-binding.ts";
@@ -12,9 +12,9 @@ import { isolateWide } from "../../../shared/kernel/isolate-wide.ts";
 import { tracer } from "../../../shared/kernel/trace-hook.ts";
 import { warnOnce } from "../../../shared/kernel/warnings.ts";
 import { getExecutionContext } from "../../http/hono/execution-context.ts";
-import { watcher } from "../../http/hono/monitoring-hook.ts";
+import { monitoringHook } from "../../http/hono/monitoring-hook.ts";
 import { NotConfigured } from "../../http/problems/not-configured.ts";
-import { appRedis, logged } from "../../runtime/middleware-redis.ts";
+import { appRedis, logAndReturn } from "../../runtime/middleware-redis.ts";
 import { newId } from "../../runtime/new-id.ts";
 import type { SessionAccess } from "../context.ts";
 import { SESSION_POLICY } from "../lifetime-policy.ts";
@@ -41,7 +41,7 @@ function readOrigins(env: WorkerEnv): readonly string[] {
 /** The longest time that a request waits for its session, unless `session()` sets `deadlineMs`. */
 const DEADLINE_MS = 2_000;
 /** The deadline for work that runs after the response. The platform cancels such work after 30 s. */
-const AFTER_REPLY_MS = 10_000;
+const BACKGROUND_DEADLINE_MS = 10_000;
 
 /**
  * The `deadlineMs` of the `session()` that each request has passed through. It also applies to a sign-in behind that
@@ -62,7 +62,7 @@ export function contextFromEnv(c: Context): SessionAccess {
   try {
     return buildContext(c);
   } catch (error) {
-    watcher.tell?.(c, { operation: "session-store.middleware-read", error });
+    monitoringHook.tell?.(c, { operation: "session-store.middleware-read", error });
     throw error;
   }
 }
@@ -78,7 +78,7 @@ function buildContext(c: Context): SessionAccess {
     secrets: readSecrets(env),
     policy: SESSION_POLICY,
     newId,
-    afterReply: (work) => getExecutionContext(c).waitUntil(work(forWork(AFTER_REPLY_MS))),
+    afterReply: (work) => getExecutionContext(c).waitUntil(work(forWork(BACKGROUND_DEADLINE_MS))),
   };
 }
 
@@ -88,11 +88,11 @@ type Secrets = readonly [SessionSecret, ...SessionSecret[]];
 const secretsByEnv = new WeakMap<WorkerEnv, Secrets>();
 
 function readSecrets(env: WorkerEnv): Secrets {
-  const read = secretsByEnv.get(env);
-  if (read !== undefined) return read;
+  const cachedSecrets = secretsByEnv.get(env);
+  if (cachedSecrets !== undefined) return cachedSecrets;
   const setting = jsonSetting({ ...env }, "SESSION_SECRETS", SESSION_SECRETS);
   const secrets = valueOrNull(setting);
-  if (secrets === null) throw logged(new NotConfigured(requiredFault(setting) ?? ""));
+  if (secrets === null) throw logAndReturn(new NotConfigured(requiredSettingError(setting) ?? ""));
   secretsByEnv.set(env, secrets);
   return secrets;
 }

@@ -14,7 +14,7 @@ import {
   SESSIONS_MAX,
   SKUS_MAX,
 } from "../lifetime-policy.ts";
-import { isSafe } from "./csrf.ts";
+import { isSafeMethod } from "./csrf.ts";
 
 /** The error codes with which the middleware responds in place of the route. */
 export type RejectionCode = keyof typeof REJECTIONS;
@@ -92,7 +92,7 @@ export const REJECTIONS = {
 
 /** Responds with an error before the route has run. */
 export function rejectBeforeRoute(c: Context, code: RejectionCode): void {
-  respondWithProblem(c, code, isSafe(c.req.method) ? undefined : "not_applied");
+  respondWithProblem(c, code, isSafeMethod(c.req.method) ? undefined : "not_applied");
 }
 
 /**
@@ -104,10 +104,11 @@ export function rejectAfterRoute(c: Context, code: RejectionCode): void {
   const { body, headers } = c.res;
   // Cancel the discarded body. This fails harmlessly if the stream already has a reader.
   body?.cancel().catch(() => undefined);
-  const preserved = new Headers(headers);
-  for (const name of [...preserved.keys()]) if (CONTENT_HEADERS.test(name)) preserved.delete(name);
+  const preservedHeaders = new Headers(headers);
+  for (const name of [...preservedHeaders.keys()])
+    if (CONTENT_HEADERS.test(name)) preservedHeaders.delete(name);
   c.res = undefined;
-  c.res = new Response(null, { headers: preserved });
+  c.res = new Response(null, { headers: preservedHeaders });
   respondWithProblem(c, code, "unknown");
 }
 
@@ -126,13 +127,16 @@ export function rejectionError(code: RejectionCode, outcome?: Outcome): Error {
 }
 
 /** Logs the failure of a call that reports it only in its return value, which the app may ignore. */
-export function logReturned(call: string, kind: string, advice: string): void {
+export function logReturnedFailure(call: string, kind: string, advice: string): void {
   console.error(`session-store: ${call} failed and returned "${kind}". ${advice}`);
 }
 
 /** Builds the 400 error for an invalid argument, which a route has usually taken from its request. */
-export function invalidError(code: "bad_name" | "bad_body" | "bad_header", fault: string): Error {
-  return problemError({ code, status: 400, title: "Invalid request", detail: `${fault}.` });
+export function invalidArgumentError(
+  code: "bad_name" | "bad_body" | "bad_header",
+  reason: string,
+): Error {
+  return problemError({ code, status: 400, title: "Invalid request", detail: `${reason}.` });
 }
 
 /**

@@ -7,14 +7,14 @@
  */
 import type { Context } from "hono";
 import { warnOnce } from "../../../shared/kernel/warnings.ts";
-import { beginWithMiddleware } from "../../http/hono/router-patch.ts";
+import { prependNoopMiddleware } from "../../http/hono/router-patch.ts";
 import type { SessionAccess } from "../context.ts";
 import { DEVICE, DEVICE_CHARACTERS_MAX, DEVICE_RULE } from "../lifetime-policy.ts";
-import { logReturned } from "./middleware-problems.ts";
-import { type SignedIn, type SignInArguments, trySignIn } from "./sign-in.ts";
+import { logReturnedFailure } from "./middleware-problems.ts";
+import { type SignInArguments, type SignInResult, trySignIn } from "./sign-in.ts";
 import type { ParsedSignInOptions, SignIn } from "./sign-in-options.ts";
 
-beginWithMiddleware();
+prependNoopMiddleware();
 
 /**
  * Signs a user in. It differs from `signInOrThrow` in three ways:
@@ -33,7 +33,7 @@ beginWithMiddleware();
  * const { kind } = await signIn(c, { userId: "ann" });
  * if (kind !== "created") return c.text("The sign-in failed", 400);
  */
-export function signIn(c: Context, user: SignIn): Promise<SignedIn>;
+export function signIn(c: Context, user: SignIn): Promise<SignInResult>;
 /**
  * This overload takes your own stores, secrets and policy.
  *
@@ -43,20 +43,20 @@ export function signIn(
   c: Context,
   access: SessionAccess,
   options: ParsedSignInOptions,
-): Promise<SignedIn>;
-export async function signIn(c: Context, ...given: SignInArguments): Promise<SignedIn> {
-  const result = await trySignIn(c, given, withValidDevice);
+): Promise<SignInResult>;
+export async function signIn(c: Context, ...args: SignInArguments): Promise<SignInResult> {
+  const result = await trySignIn(c, args, withValidDevice);
   if (result.kind !== "created") {
-    logReturned(
+    logReturnedFailure(
       "signIn()",
       result.kind,
-      ADVICE + (result.kind === "bad_origin" ? ORIGIN_ADVICE : ""),
+      SIGN_IN_ADVICE + (result.kind === "bad_origin" ? ORIGIN_ADVICE : ""),
     );
   }
   return result;
 }
 
-const ADVICE = "Nobody was signed in. Check the result, or use signInOrThrow().";
+const SIGN_IN_ADVICE = "Nobody was signed in. Check the result, or use signInOrThrow().";
 const ORIGIN_ADVICE = " To let another origin adopt a session, add it to SESSION_ORIGINS.";
 
 /**

@@ -23,7 +23,7 @@ export function createContext(call: Pick<Call, "deps">): SessionAccess {
   };
 }
 
-export function legacyOwnerOf(call: Pick<Call, "deps">): LegacyOwner {
+export function getLegacyOwner(call: Pick<Call, "deps">): LegacyOwner {
   const keys = [...(call.deps.keyring?.principals.values() ?? [])];
   return keys.some(({ tenant }) => tenant === LEGACY_TENANT) ? LEGACY_TENANT : MAIN_TENANT;
 }

@@ -10,9 +10,14 @@ import { UpstreamError } from "../../../shared/kernel/errors.ts";
 import { isolateWide } from "../../../shared/kernel/isolate-wide.ts";
 import { writableHeaders } from "../../http/hono/response-headers.ts";
 import type { SessionAccess } from "../context.ts";
-import { type CookieContext, openCookie, type SessionCookie, sessionCookieIn } from "../cookie.ts";
+import {
+  type CookieContext,
+  findSessionCookie,
+  type SessionCookie,
+  verifyCookie,
+} from "../cookie.ts";
 import type { CurrentSession } from "../current-session.ts";
-import { isTrusted } from "./csrf.ts";
+import { isTrustedRequest } from "./csrf.ts";
 import { cookieContextFor, cookieHeaders } from "./domain-cookie.ts";
 import { envOrigins } from "./env-context.ts";
 
@@ -22,7 +27,7 @@ export const currentSessions: WeakMap<Context, CurrentSession | null> = /* @__PU
   () => new WeakMap(),
 );
 
-export function setCurrent(c: Context, current: CurrentSession | null): void {
+export function setCurrentSession(c: Context, current: CurrentSession | null): void {
   // If there is no session, also hide any that an outer `session()` with other stores has found.
   if (current !== null || currentSessions.get(c)) c.set("session", current ?? undefined);
   currentSessions.set(c, current);
@@ -54,8 +59,8 @@ export function isFromTrustedOrigin(
   origins: Origins = envOrigins(c.env ?? {}),
 ): boolean {
   const { method, url } = c.req;
-  const listed = [origins].flat().flatMap((origin) => parseOrigins(origin ?? ""));
-  return isTrusted({ method, url, header: (name) => c.req.header(name) }, listed);
+  const allowedOrigins = [origins].flat().flatMap((origin) => parseOrigins(origin ?? ""));
+  return isTrustedRequest({ method, url, header: (name) => c.req.header(name) }, allowedOrigins);
 }
 
 export function requestCookieContext(c: Context): CookieContext {
@@ -68,9 +73,9 @@ export function requestCookieContext(c: Context): CookieContext {
 /** Returns the session cookie that applies to this request, or null if there is no valid one. */
 export function presentedCookie(c: Context, context: SessionAccess): SessionCookie | null {
   const created = createdSessions.get(c);
-  if (created !== undefined) return openCookie(created, context);
-  return sessionCookieIn(c.req.header("Cookie"), requestCookieContext(c), (text) =>
-    openCookie(text, context),
+  if (created !== undefined) return verifyCookie(created, context);
+  return findSessionCookie(c.req.header("Cookie"), requestCookieContext(c), (text) =>
+    verifyCookie(text, context),
   );
 }
 
@@ -80,25 +85,28 @@ export function presentedCookie(c: Context, context: SessionAccess): SessionCook
  * @param text the value of the `Set-Cookie` header
  */
 export function sendCookie(c: Context, text: string): void {
-  const others = c.res.headers.getSetCookie().filter((one) => !isOurs(c, one));
-  const ours = cookieHeaders(text, requestCookieContext(c), c.req.header("Cookie"));
+  const otherCookies = c.res.headers
+    .getSetCookie()
+    .filter((cookieHeader) => !isSessionCookie(c, cookieHeader));
+  const sessionCookies = cookieHeaders(text, requestCookieContext(c), c.req.header("Cookie"));
   c.header("Set-Cookie", undefined);
   // `c.header` has made the headers writable, even if the route returned its own Response.
-  for (const one of [...others, ...ours]) c.res.headers.append("Set-Cookie", one);
+  for (const cookieHeader of [...otherCookies, ...sessionCookies])
+    c.res.headers.append("Set-Cookie", cookieHeader);
 }
 
 /** Whether the response already sets or deletes the session cookie. */
 export function sendsCookie(c: Context): boolean {
-  return c.res.headers.getSetCookie().some((one) => isOurs(c, one));
+  return c.res.headers.getSetCookie().some((cookieHeader) => isSessionCookie(c, cookieHeader));
 }
 
-function isOurs(c: Context, cookie: string): boolean {
+function isSessionCookie(c: Context, cookie: string): boolean {
   const { name, hostOnly } = requestCookieContext(c);
   return cookie.startsWith(`${name}=`) || cookie.startsWith(`${hostOnly?.name ?? name}=`);
 }
 
-const VARIES = /(?:^|,)\s*(?:cookie|\*)\s*(?:,|$)/i;
-const PRIVATE = /\b(?:private|no-store)\b/i;
+const VARIES_BY_COOKIE = /(?:^|,)\s*(?:cookie|\*)\s*(?:,|$)/i;
+const PRIVATE_CACHE_CONTROL = /\b(?:private|no-store)\b/i;
 /** Headers that override `Cache-Control` for a CDN. */
 const CDN_CACHE_HEADERS = /^(?:.+-cache|surrogate)-control$/;
 
@@ -108,27 +116,27 @@ const CDN_CACHE_HEADERS = /^(?:.+-cache|surrogate)-control$/;
  */
 export function preventCaching(c: Context): void {
   const headers = writableHeaders(c);
-  const stated = headers.get("Cache-Control");
-  const isSecret = sendsCookie(c);
-  if (stated === null || (isSecret && !PRIVATE.test(stated)))
+  const cacheControl = headers.get("Cache-Control");
+  const setsSessionCookie = sendsCookie(c);
+  if (cacheControl === null || (setsSessionCookie && !PRIVATE_CACHE_CONTROL.test(cacheControl)))
     headers.set("Cache-Control", "no-store");
-  for (const name of isSecret ? [...headers.keys()] : [])
+  for (const name of setsSessionCookie ? [...headers.keys()] : [])
     if (CDN_CACHE_HEADERS.test(name)) headers.delete(name);
-  if (!VARIES.test(headers.get("Vary") ?? "")) headers.append("Vary", "Cookie");
+  if (!VARIES_BY_COOKIE.test(headers.get("Vary") ?? "")) headers.append("Vary", "Cookie");
 }
 
 /**
  * Ignores store failures in work that runs after the response, since the next request repeats that work. In Node, an
  * unhandled rejection would end the process.
  */
-export function withoutLateErrors(context: SessionAccess): SessionAccess {
+export function ignoreBackgroundFailures(context: SessionAccess): SessionAccess {
   return {
     ...context,
-    afterReply: (work) => context.afterReply((stores) => orUnavailable(() => work(stores))),
+    afterReply: (work) => context.afterReply((stores) => catchStoreFailure(() => work(stores))),
   };
 }
 
-export async function orUnavailable<Result>(
+export async function catchStoreFailure<Result>(
   work: () => Promise<Result>,
 ): Promise<Result | "store_unavailable"> {
   try {

@@ -12,8 +12,8 @@ import { empty, json, jsonText } from "../../http/reply.ts";
 import { IDEMPOTENCY_KEY } from "../../http/request/headers.ts";
 import { parsePrecondition } from "../../http/request/precondition.ts";
 import { type Change, type Fields, fieldChanges } from "../changes.ts";
-import type { NoSession, Successor, UnknownSecret } from "../context.ts";
-import { forgetCookie, setCookie } from "../cookie.ts";
+import type { NoSession, SuccessorCookie, UnknownSecret } from "../context.ts";
+import { formatCookieDeletion, setCookie } from "../cookie.ts";
 import { createSession } from "../create.ts";
 import { type Device, listSessions } from "../devices.ts";
 import { encodeFields } from "../fields.ts";
@@ -31,39 +31,40 @@ import { visibleTenants } from "../tenants.ts";
 import { updateSession } from "../update.ts";
 import { cookieContextFor, cookieHeaders, migrateCookie } from "./domain-cookie.ts";
 import {
-  ADD_ARTICLE,
+  ADD_CART_ITEM,
   CREATE,
   END,
   END_ONE,
   END_OTHERS,
   LIST,
   PATCH,
-  PUT_ARTICLE,
+  PUT_CART_ITEM,
   READ,
-  REMOVE_ARTICLE,
+  REMOVE_CART_ITEM,
   ROTATE,
 } from "./endpoints.ts";
 import { entityTag, parseVersion } from "./entity-tag.ts";
 import { reject, SECRET_REMOVED } from "./problems.ts";
-import { createContext, legacyOwnerOf } from "./request-context.ts";
+import { createContext, getLegacyOwner } from "./request-context.ts";
 import { userSessionRoutes } from "./user-session-routes.ts";
 import { presentedCookie, verifiedCookie } from "./verify-cookie.ts";
 
 export const sessionStoreRoutes = [
   endpoint("POST /sessions", CREATE, async (call) => {
-    const { data: given = [], device = null, guest, adopt = false, ...body } = call.body;
-    const data = parseFields(call, "data", given);
+    const { data: rawFields = [], device = null, guest, adopt = false, ...body } = call.body;
+    const data = parseFields(call, "data", rawFields);
     if (data instanceof ErrorReply) return data;
     const { tenant } = call.principal;
     const idempotencyKey = call.header(IDEMPOTENCY_KEY.name) ?? null;
-    const presented = presentedCookie(call);
-    if (adopt && presented === "bad_origin") return reject(presented);
+    const requestCookie = presentedCookie(call);
+    if (adopt && requestCookie === "bad_origin") return reject(requestCookie);
     // Without a trusted `Origin`, the cookie may be another user's, from the backend's cookie jar.
-    const trusted = presented === "bad_origin" ? null : presented;
+    const trustedCookie = requestCookie === "bad_origin" ? null : requestCookie;
     // An API key must not affect another tenant's sessions.
-    const isOwn = trusted && visibleTenants(tenant, legacyOwnerOf(call)).includes(trusted.tenant);
-    const replaces = isOwn ? trusted : null;
-    if (replaces !== null) await migrate(call);
+    const isSameTenant =
+      trustedCookie && visibleTenants(tenant, getLegacyOwner(call)).includes(trustedCookie.tenant);
+    const replaces = isSameTenant ? trustedCookie : null;
+    if (replaces !== null) await migrateRequestCookie(call);
     const options = {
       ...body,
       tenant,
@@ -74,7 +75,7 @@ export const sessionStoreRoutes = [
       ...(adopt ? { adopts: replaces } : {}),
       idempotencyKey,
     };
-    const created = await createSession(createContext(call), options, legacyOwnerOf(call));
+    const created = await createSession(createContext(call), options, getLegacyOwner(call));
     if ("isReplay" in created && created.isReplay) call.setHeader("Idempotency-Replayed", "true");
     switch (created.kind) {
       case "created":
@@ -96,45 +97,48 @@ export const sessionStoreRoutes = [
     }
   }),
   endpoint("GET /sessions", LIST, async (call) => {
-    const found = await listSessions(
+    const result = await listSessions(
       createContext(call),
       verifiedCookie(call),
-      legacyOwnerOf(call),
+      getLegacyOwner(call),
     );
-    if (found.kind === "no_session") return noSession(found);
-    sendCookie(call, found);
-    return json({ sessions: found.devices.map(deviceReply) }, 200);
+    if (result.kind === "no_session") return noSession(result);
+    sendCookie(call, result);
+    return json({ sessions: result.devices.map(deviceReply) }, 200);
   }),
   endpoint("DELETE /sessions", END_OTHERS, async (call) => {
-    const others = await endOtherSessions(
+    const endResult = await endOtherSessions(
       createContext(call),
       verifiedCookie(call),
-      legacyOwnerOf(call),
+      getLegacyOwner(call),
     );
-    if (others.kind === "no_session") return noSession(others);
-    sendCookie(call, others);
-    return json({ ended: others.ended }, 200);
+    if (endResult.kind === "no_session") return noSession(endResult);
+    sendCookie(call, endResult);
+    return json({ ended: endResult.ended }, 200);
   }),
   endpoint("DELETE /sessions/{publicId}", END_ONE, async (call) => {
     const { publicId } = call.params;
     const cookie = verifiedCookie(call);
     if (publicId === cookie.publicId) return await signOut(call);
-    const ended = await endSession(createContext(call), cookie, publicId, legacyOwnerOf(call));
+    const ended = await endSession(createContext(call), cookie, publicId, getLegacyOwner(call));
     if (ended.kind === "no_session") return noSession(ended);
     return ended.kind === "left_behind" ? reject("no_session") : empty(204);
   }),
   endpoint("GET /session", READ, async (call) => {
-    const migrated = await migrate(call);
-    const found = await readSession(createContext(call), verifiedCookie(call));
-    if (found.kind === "no_session") return noSession(found);
-    sendCookie(call, { cookie: found.cookie ?? migrated, lifeMs: cookieLifetimeMs(found.session) });
-    return jsonText(sessionJson(found.session), {
-      ETag: `"${entityTag(found.session)}"`,
+    const migratedCookie = await migrateRequestCookie(call);
+    const result = await readSession(createContext(call), verifiedCookie(call));
+    if (result.kind === "no_session") return noSession(result);
+    sendCookie(call, {
+      cookie: result.cookie ?? migratedCookie,
+      lifeMs: cookieLifetimeMs(result.session),
+    });
+    return jsonText(sessionJson(result.session), {
+      ETag: `"${entityTag(result.session)}"`,
     });
   }),
   endpoint("PATCH /session", PATCH, async (call) => {
-    const { set: given = [], unset = [] } = call.body;
-    const set = parseFields(call, "set", given);
+    const { set: rawFields = [], unset = [] } = call.body;
+    const set = parseFields(call, "set", rawFields);
     if (set instanceof ErrorReply) return set;
     const updated = await update(call, { changes: fieldChanges(set, unset) });
     return updated instanceof ErrorReply ? updated : json({ version: updated.version }, 200);
@@ -150,14 +154,14 @@ export const sessionStoreRoutes = [
     sendCookie(call, { cookie: rotated.cookie, lifeMs: cookieLifetimeMs(rotated) });
     return json(lifetimeReply(rotated), 200);
   }),
-  endpoint("PUT /session/cart/{sku}", PUT_ARTICLE, async (call) => {
+  endpoint("PUT /session/cart/{sku}", PUT_CART_ITEM, async (call) => {
     const { quantity } = call.body;
     const { sku } = call.params;
     const changes: Change[] = [{ kind: "set", name: cartItemField(sku), value: String(quantity) }];
     const updated = await update(call, { changes, needsCart: true });
     return updated instanceof ErrorReply ? updated : json(cartReply(updated.cart), 200);
   }),
-  endpoint("POST /session/cart/{sku}/add", ADD_ARTICLE, async (call) => {
+  endpoint("POST /session/cart/{sku}/add", ADD_CART_ITEM, async (call) => {
     const { quantity } = call.body;
     const { sku } = call.params;
     const changes: Change[] = [{ kind: "add", name: cartItemField(sku), value: quantity }];
@@ -167,7 +171,7 @@ export const sessionStoreRoutes = [
     const updated = await update(call, { changes, needsCart: true, caller });
     return updated instanceof ErrorReply ? updated : json(cartReply(updated.cart), 200);
   }),
-  endpoint("DELETE /session/cart/{sku}", REMOVE_ARTICLE, async (call) => {
+  endpoint("DELETE /session/cart/{sku}", REMOVE_CART_ITEM, async (call) => {
     const changes: Change[] = [{ kind: "unset", name: cartItemField(call.params.sku) }];
     const updated = await update(call, { changes });
     return updated instanceof ErrorReply ? updated : empty(204);
@@ -186,27 +190,31 @@ function unknownSecret({ isRemoved = false }: UnknownSecret): ErrorReply {
 }
 
 /** Sets the new cookie on the response, if there is one. */
-function sendCookie(call: Call, next: Successor): void {
-  if (next.cookie === null) return;
-  addCookie(call, setCookie(callCookieContext(call), next.cookie, next.lifeMs));
+function sendCookie(call: Call, successor: SuccessorCookie): void {
+  if (successor.cookie === null) return;
+  addCookie(call, setCookie(callCookieContext(call), successor.cookie, successor.lifeMs));
 }
 
-function addCookie(call: Call, line: string): void {
-  for (const one of cookieHeaders(line, callCookieContext(call), call.header("Cookie")))
-    call.addCookie(one);
+function addCookie(call: Call, setCookieHeader: string): void {
+  for (const cookieHeader of cookieHeaders(
+    setCookieHeader,
+    callCookieContext(call),
+    call.header("Cookie"),
+  ))
+    call.addCookie(cookieHeader);
 }
 
 const callCookieContext = (call: Call) => cookieContextFor(call.url, call.deps.config);
 
-const migrate = (call: Call) =>
+const migrateRequestCookie = (call: Call) =>
   migrateCookie(createContext(call), callCookieContext(call), call.header("Cookie"));
 
 /** Responds with 204 even if the session had already ended, but with 401 if it is still open under a newer cookie. */
 async function signOut(call: Call) {
-  await migrate(call);
+  await migrateRequestCookie(call);
   const ended = await endSession(createContext(call), verifiedCookie(call));
   if (ended.kind === "left_behind") return reject("no_session");
-  addCookie(call, forgetCookie(callCookieContext(call)));
+  addCookie(call, formatCookieDeletion(callCookieContext(call)));
   return empty(204);
 }
 
@@ -217,9 +225,9 @@ async function signOut(call: Call) {
 function parseFields(
   call: Call,
   part: "data" | "set",
-  given: readonly [string, unknown][],
+  rawFields: readonly [string, unknown][],
 ): Fields | ErrorReply {
-  if (given.length === 0) return [];
+  if (rawFields.length === 0) return [];
   const body = parseExactly(call.bodyText, Number.isFinite) as Readonly<
     Record<string, object | undefined>
   >;

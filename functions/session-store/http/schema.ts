@@ -8,20 +8,20 @@ import {
   DEVICE_CHARACTERS_MAX,
   DEVICE_RULE,
   FIELDS_MAX,
-  idleRule,
-  isIdleReachable,
-  LIFE_MS_MAX,
-  LIFE_MS_MIN,
-  LIFE_RULE,
+  formatIdleTimeoutRule,
+  isIdleWithinAbsolute,
   QUANTITY_MAX,
   SESSION_BYTES_MAX,
   SESSION_POLICY,
   SKUS_MAX,
+  TIMEOUT_MS_MAX,
+  TIMEOUT_MS_MIN,
+  TIMEOUT_RULE,
 } from "../lifetime-policy.ts";
 import { ROTATION_REASONS } from "../rotate.ts";
 
 /** An object of JSON values. Parsed to entries, because a field may be called `__proto__`. */
-const GivenFields = z
+const FieldEntries = z
   .unknown()
   .transform((value, ctx): [string, unknown][] => {
     if (typeof value !== "object" || value === null || Array.isArray(value)) {
@@ -59,17 +59,17 @@ const Device = z
     pattern: `^[^\\u0000-\\u001f\\u007f-\\u009f]{1,${DEVICE_CHARACTERS_MAX}}$`,
   });
 
-const LifeMs = z.int().min(LIFE_MS_MIN, LIFE_RULE).max(LIFE_MS_MAX, LIFE_RULE);
+const TimeoutMs = z.int().min(TIMEOUT_MS_MIN, TIMEOUT_RULE).max(TIMEOUT_MS_MAX, TIMEOUT_RULE);
 
 export const CreateBody = z
   .strictObject({
     userId: ForeignId,
-    data: GivenFields.optional(),
+    data: FieldEntries.optional(),
     device: Device.optional(),
-    idleMs: LifeMs.optional().meta({
+    idleMs: TimeoutMs.optional().meta({
       description: `Idle timeout: the session expires after this long without use. A rotation keeps the setting. At most \`absoluteMs\`. Default: ${SESSION_POLICY.idleMs}, 30 minutes`,
     }),
-    absoluteMs: LifeMs.optional().meta({
+    absoluteMs: TimeoutMs.optional().meta({
       description: `Absolute timeout: the session and its cookie expire this long after creation, regardless of use. Default: ${SESSION_POLICY.absoluteMs}, 12 hours`,
     }),
     guest: z.boolean().optional().meta({
@@ -81,14 +81,14 @@ export const CreateBody = z
         "For a sign-in: takes over the cart and fields of the session in the request's cookie, and ends that session. It must belong to a guest or to the same user. The request needs an `Origin` header, like every call that changes a session by its cookie. Fields in `data` override adopted ones. If there is no such session, the new one starts empty. Forward the browser's `Cookie` and `Origin` headers. A retry or a second click gets the same session. Another user's session is 409 `other_user`",
     }),
   })
-  .refine((life) => isIdleReachable(life, SESSION_POLICY), {
-    error: idleRule(SESSION_POLICY),
+  .refine((timeouts) => isIdleWithinAbsolute(timeouts, SESSION_POLICY), {
+    error: formatIdleTimeoutRule(SESSION_POLICY),
     path: ["idleMs"],
   });
 
 export const PatchBody = z
   .strictObject({
-    set: GivenFields.optional(),
+    set: FieldEntries.optional(),
     unset: z
       .array(Name)
       .max(FIELDS_MAX)
@@ -116,14 +116,14 @@ const Quantity = z.int().min(1, QUANTITY_RULE).max(QUANTITY_MAX, QUANTITY_RULE);
 
 export const QuantityBody = z.strictObject({ quantity: Quantity });
 
-const ADDED_RULE = `must be between -${QUANTITY_MAX} and ${QUANTITY_MAX}, and not 0`;
+const QUANTITY_DELTA_RULE = `must be between -${QUANTITY_MAX} and ${QUANTITY_MAX}, and not 0`;
 
 export const AddBody = z.strictObject({
   quantity: z
     .int()
-    .min(-QUANTITY_MAX, ADDED_RULE)
-    .max(QUANTITY_MAX, ADDED_RULE)
-    .refine((quantity) => quantity !== 0, ADDED_RULE)
+    .min(-QUANTITY_MAX, QUANTITY_DELTA_RULE)
+    .max(QUANTITY_MAX, QUANTITY_DELTA_RULE)
+    .refine((quantity) => quantity !== 0, QUANTITY_DELTA_RULE)
     .meta({
       not: { const: 0 },
       description:
@@ -165,17 +165,17 @@ const LastSeen = Instant.meta({
     "Can lag by up to 3 minutes, because a read is recorded only after a tenth of the idle timeout has passed. With a custom `idleMs`, by up to a tenth of that, and at most a day",
 });
 
-const lifetime = {
+const lifetimeFields = {
   publicId: PublicId,
   createdAt: Instant,
   idleExpiresAt: Instant.meta({ description: "When the session expires unless it is used again" }),
   absoluteExpiresAt: Instant.meta({ description: "When the session expires regardless of use" }),
 };
 
-export const LifetimeReply = z.strictObject(lifetime);
+export const LifetimeReply = z.strictObject(lifetimeFields);
 
 export const CreateReply = z.strictObject({
-  ...lifetime,
+  ...lifetimeFields,
   adopted: z.boolean().optional().meta({
     description: "Present if the request had `adopt`: whether there was a session to adopt",
   }),
@@ -195,7 +195,7 @@ const Version = z.string().meta({
 });
 
 export const SessionReply = z.strictObject({
-  ...lifetime,
+  ...lifetimeFields,
   userId: ForeignId,
   guest: z
     .boolean()
@@ -212,23 +212,25 @@ export const VersionReply = z.strictObject({ version: Version });
 
 export const CartReply = z.strictObject({ cart: Cart, skus: Skus });
 
-const listed = {
+const listedSessionFields = {
   publicId: PublicId,
   device: z.string().nullable(),
   createdAt: Instant,
   lastSeenAt: LastSeen,
 };
 
-const Current = z.boolean().meta({ description: "Whether this is the request's own session" });
+const IsCurrent = z.boolean().meta({ description: "Whether this is the request's own session" });
 
 const OLDEST_FIRST = { description: "Oldest first" };
 
 export const SessionsReply = z.strictObject({
-  sessions: z.array(z.strictObject({ ...listed, current: Current })).meta(OLDEST_FIRST),
+  sessions: z
+    .array(z.strictObject({ ...listedSessionFields, current: IsCurrent }))
+    .meta(OLDEST_FIRST),
 });
 
 export const UserSessionsReply = z.strictObject({
-  sessions: z.array(z.strictObject(listed)).meta(OLDEST_FIRST),
+  sessions: z.array(z.strictObject(listedSessionFields)).meta(OLDEST_FIRST),
 });
 
 /** A cursor is one digit, the index of the stored tenant that is being scanned, followed by the Redis `SCAN` cursor. */

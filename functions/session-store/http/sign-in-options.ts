@@ -17,10 +17,10 @@ import {
   type SessionTimeouts,
   validateTimeouts,
 } from "../lifetime-policy.ts";
-import { invalidError } from "./middleware-problems.ts";
+import { invalidArgumentError } from "./middleware-problems.ts";
 
 /** What happens to the visitor's previous session. */
-export interface Adoption {
+export interface AdoptionOptions {
   /**
    * Takes over the cart and fields of the request's session under the new id, and ends that session. It must belong to
    * a guest or to the same user. If there is none, or another user is still signed in, the new session starts empty.
@@ -37,7 +37,7 @@ export interface Adoption {
 }
 
 /** The options of a sign-in that uses the stores in the Worker's `env`. */
-export interface SignIn extends SessionTimeouts, Adoption {
+export interface SignIn extends SessionTimeouts, AdoptionOptions {
   /** 1 to 256 bytes of UTF-8 without control characters, and not `.` or `..`. */
   readonly userId: string;
   /** Marks a visitor who has not signed in. `userId` must then be unique to the visitor. */
@@ -50,9 +50,9 @@ export interface SignIn extends SessionTimeouts, Adoption {
   readonly tenant?: string | undefined;
 }
 
-export type ParsedSignInOptions = CreateSessionOptions & Adoption;
+export type ParsedSignInOptions = CreateSessionOptions & AdoptionOptions;
 
-const OPTIONS = [
+const OPTION_NAMES = [
   "userId",
   "tenant",
   "guest",
@@ -65,7 +65,7 @@ const OPTIONS = [
 ];
 
 export function parseSignInOptions(user: SignIn): ParsedSignInOptions {
-  warnOfUnknown("signIn", user, OPTIONS);
+  warnOfUnknown("signIn", user, OPTION_NAMES);
   const { userId, tenant = MAIN_TENANT, guest: isGuest, data = {}, device = null } = user;
   const { idleMs, absoluteMs, adopt, origins } = user;
   if (typeof data !== "object" || data === null || Symbol.iterator in data) {
@@ -106,17 +106,18 @@ export function checkOptions(options: ParsedSignInOptions, policy: SessionPolicy
     if (typeof (flag ?? false) !== "boolean")
       throw new TypeError(`\`${name}\` must be true or false`);
   }
-  const fault = validateTimeouts(options, policy);
-  if (fault !== null) throw new TypeError(fault);
-  if (!isForeignId(userId)) throw invalidError("bad_name", `userId ${FOREIGN_ID_RULE}`);
-  if (!isNullOr(DEVICE, device)) throw invalidError("bad_body", `device ${DEVICE_RULE}`);
-  if (!isNullOr(IDEMPOTENCY_KEY.pattern, idempotencyKey)) {
-    throw invalidError("bad_header", `The idempotency key ${IDEMPOTENCY_KEY.rule}`);
+  const timeoutError = validateTimeouts(options, policy);
+  if (timeoutError !== null) throw new TypeError(timeoutError);
+  if (!isForeignId(userId)) throw invalidArgumentError("bad_name", `userId ${FOREIGN_ID_RULE}`);
+  if (!isNullOrMatching(DEVICE, device))
+    throw invalidArgumentError("bad_body", `device ${DEVICE_RULE}`);
+  if (!isNullOrMatching(IDEMPOTENCY_KEY.pattern, idempotencyKey)) {
+    throw invalidArgumentError("bad_header", `The idempotency key ${IDEMPOTENCY_KEY.rule}`);
   }
 }
 
 /** Validates fields that the app has encoded itself, because responses embed their names and JSON unparsed. */
-export function checkEncoded(options: ParsedSignInOptions): ParsedSignInOptions {
+export function validateEncodedFields(options: ParsedSignInOptions): ParsedSignInOptions {
   for (const [field, json] of options.data) {
     const parsed = parseJson(json);
     fieldJson(field, parsed.kind === "json" ? parsed.value : undefined);
@@ -124,6 +125,6 @@ export function checkEncoded(options: ParsedSignInOptions): ParsedSignInOptions 
   return options;
 }
 
-function isNullOr(pattern: RegExp, value: unknown): boolean {
+function isNullOrMatching(pattern: RegExp, value: unknown): boolean {
   return value === null || (typeof value === "string" && pattern.test(value));
 }

@@ -4,12 +4,12 @@
  */
 import type { Context } from "hono";
 import { traced } from "../../../shared/kernel/trace-hook.ts";
-import { watched } from "../../http/hono/monitoring-hook.ts";
-import { joinHeaders } from "../../http/hono/response-headers.ts";
+import { runMonitored } from "../../http/hono/monitoring-hook.ts";
+import { preserveHeaders } from "../../http/hono/response-headers.ts";
 import { isLoneHandler } from "../../http/hono/router-patch.ts";
 import type { SessionAccess } from "../context.ts";
-import { openCookie, type SessionCookie, setCookie } from "../cookie.ts";
-import { type Created, type CreateSessionOptions, createSession } from "../create.ts";
+import { type SessionCookie, setCookie, verifyCookie } from "../cookie.ts";
+import { type CreateSessionOptions, type CreateSessionResult, createSession } from "../create.ts";
 import { CurrentSession } from "../current-session.ts";
 import { readSession } from "../read.ts";
 import { cookieLifetimeMs, type Session } from "../record.ts";
@@ -20,25 +20,25 @@ import {
   admittedOrigins,
   createdSessions,
   currentSessions,
+  ignoreBackgroundFailures,
   isFromTrustedOrigin,
   presentedCookie,
   preventCaching,
   requestCookieContext,
   sendCookie,
-  setCurrent,
-  withoutLateErrors,
+  setCurrentSession,
 } from "./request-session.ts";
 import {
-  checkEncoded,
   checkOptions,
   type ParsedSignInOptions,
   parseSignInOptions,
   type SignIn,
+  validateEncodedFields,
 } from "./sign-in-options.ts";
 
-export type SignedIn = Created | { readonly kind: "bad_origin" };
+export type SignInResult = CreateSessionResult | { readonly kind: "bad_origin" };
 
-export type NewSession = Extract<Created, { readonly kind: "created" }>;
+export type NewSession = Extract<CreateSessionResult, { readonly kind: "created" }>;
 
 export type SignInArguments = readonly [SignIn] | readonly [SessionAccess, ParsedSignInOptions];
 
@@ -76,13 +76,13 @@ export function signInOrThrow(
   access: SessionAccess,
   options: ParsedSignInOptions,
 ): Promise<NewSession>;
-export async function signInOrThrow(c: Context, ...given: SignInArguments): Promise<NewSession> {
+export async function signInOrThrow(c: Context, ...args: SignInArguments): Promise<NewSession> {
   if (!currentSessions.has(c) && isLoneHandler(c)) {
     throw new TypeError(
       "signInOrThrow needs a middleware in front of its route, or Hono may drop the cookie. Add session({ optional: true }) or any other middleware.",
     );
   }
-  const result = await trySignIn(c, given);
+  const result = await trySignIn(c, args);
   if (result.kind === "created") return result;
   if (result.kind === "unknown_secret") throw rejectionError("signing_secret_unknown", "applied");
   throw rejectionError(result.kind, result.kind === "session_ended" ? "applied" : "not_applied");
@@ -91,23 +91,24 @@ export async function signInOrThrow(c: Context, ...given: SignInArguments): Prom
 /** @param adjust transforms the options before they are validated */
 export async function trySignIn(
   c: Context,
-  given: SignInArguments,
+  args: SignInArguments,
   adjust: (options: ParsedSignInOptions) => ParsedSignInOptions = (options) => options,
-): Promise<SignedIn> {
-  const getAccess = () => withoutLateErrors(given.length === 2 ? given[0] : contextFromEnv(c));
+): Promise<SignInResult> {
+  const getAccess = () => ignoreBackgroundFailures(args.length === 2 ? args[0] : contextFromEnv(c));
   const access = getAccess();
   const requested = adjust(
-    given.length === 2 ? checkEncoded(given[1]) : parseSignInOptions(given[0]),
+    args.length === 2 ? validateEncodedFields(args[1]) : parseSignInOptions(args[0]),
   );
   checkOptions(requested, access.policy);
   const { adopt = false, origins = admittedOrigins.get(c), ...options } = requested;
   // Browsers send no cookie with an identity provider's form post. There is then nothing to adopt, so the origin does
   // not matter.
-  const isRisky = adopt && presentedCookie(c, access) !== null;
-  if (isRisky && !isFromTrustedOrigin(c, origins)) return { kind: "bad_origin" };
-  const what = { operation: "session-store.middleware-sign-in", trips: 1 };
-  const create = () => traced(what.operation, () => startSession(c, getAccess, options, adopt));
-  return await withFailureResponse(() => watched(c, what, create));
+  const needsOriginCheck = adopt && presentedCookie(c, access) !== null;
+  if (needsOriginCheck && !isFromTrustedOrigin(c, origins)) return { kind: "bad_origin" };
+  const operationInfo = { operation: "session-store.middleware-sign-in", trips: 1 };
+  const create = () =>
+    traced(operationInfo.operation, () => startSession(c, getAccess, options, adopt));
+  return await withFailureResponse(() => runMonitored(c, operationInfo, create));
 }
 
 async function startSession(
@@ -115,7 +116,7 @@ async function startSession(
   getAccess: () => SessionAccess,
   options: CreateSessionOptions,
   isAdopting: boolean,
-): Promise<Created> {
+): Promise<CreateSessionResult> {
   const access = getAccess();
   const current = currentSessions.get(c);
   // Save the route's pending changes first. They belong to the old session, and may be adopted with it.
@@ -132,18 +133,18 @@ async function startSession(
   if (created.kind === "other_user")
     created = await createSession(access, { ...options, replaces });
   if (created.kind !== "created") return created;
-  joinHeaders(c);
+  preserveHeaders(c);
   sendCookie(c, setCookie(requestCookieContext(c), created.cookie, cookieLifetimeMs(created)));
   preventCaching(c);
-  const cookie = openCookie(created.cookie, access);
+  const cookie = verifyCookie(created.cookie, access);
   if (cookie === null) return created;
   createdSessions.set(c, created.cookie);
   // Do not expose the session without `session()` around the route, because nothing would store its changes.
   if (current === undefined) return created;
-  const session = freshSession(created, options) ?? (await storedSession(access, cookie));
+  const session = buildNewSession(created, options) ?? (await loadSession(access, cookie));
   if (session === null) return created;
   if (current) current.become(getAccess, cookie, { session });
-  else setCurrent(c, new CurrentSession(getAccess, cookie, { session }));
+  else setCurrentSession(c, new CurrentSession(getAccess, cookie, { session }));
   return created;
 }
 
@@ -151,17 +152,14 @@ async function startSession(
  * Builds the new session from the sign-in's options, which saves a round trip. Returns null after an adoption or a
  * replay, because the stored session may then have other fields or a cart.
  */
-function freshSession(created: NewSession, options: CreateSessionOptions): Session | null {
+function buildNewSession(created: NewSession, options: CreateSessionOptions): Session | null {
   if (created.isAdopted || created.isReplay) return null;
   const { userId, data, isGuest } = options;
   const content = { userId, data, cart: [], version: "1", lastSeenAtMs: created.createdAtMs };
   return { ...created, ...content, ...(isGuest ? { isGuest } : {}) };
 }
 
-async function storedSession(
-  access: SessionAccess,
-  cookie: SessionCookie,
-): Promise<Session | null> {
+async function loadSession(access: SessionAccess, cookie: SessionCookie): Promise<Session | null> {
   const found = await readSession(access, cookie);
   return found.kind === "session" ? found.session : null;
 }

@@ -1,5 +1,5 @@
 import type { EndpointSpec } from "../../http/endpoint.ts";
-import { SCAN_PAGE } from "../../http/key-value/skip-empty-pages.ts";
+import { SCAN_PAGE_DESCRIPTION } from "../../http/key-value/skip-empty-pages.ts";
 import {
   EndedReply,
   UserParams,
@@ -18,11 +18,11 @@ export const LIST_USERS = {
   scope: "read",
   mutates: false,
   query: UsersQuery,
-  replies: { 200: { description: SCAN_PAGE, schema: UsersReply } },
+  replies: { 200: { description: SCAN_PAGE_DESCRIPTION, schema: UsersReply } },
   problems: STORE_PROBLEMS,
 } as const satisfies EndpointSpec;
 
-export const LIST_OF_USER = {
+export const LIST_USER_SESSIONS = {
   operation: "session-store.list-of-user",
   summary: "List any user's active sessions. For your backend",
   scope: "read",
@@ -38,7 +38,7 @@ export const LIST_OF_USER = {
   problems: STORE_PROBLEMS,
 } as const satisfies EndpointSpec;
 
-export const END_ALL_OF_USER = {
+export const END_USER_SESSIONS = {
   operation: "session-store.end-all-of-user",
   summary:
     "End all of a user's sessions, for example after a ban or a password change. For your backend",
@@ -56,7 +56,7 @@ export const END_ALL_OF_USER = {
   problems: STORE_PROBLEMS,
 } as const satisfies EndpointSpec;
 
-export const END_ONE_OF_USER = {
+export const END_USER_SESSION = {
   operation: "session-store.end-one-of-user",
   summary: "End one session of any user. For your backend",
   scope: "write",

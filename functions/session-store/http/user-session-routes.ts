@@ -7,14 +7,14 @@ import { type Call, endpoint } from "../../http/endpoint.ts";
 import { invalid } from "../../http/problems/common-problems.ts";
 import { ErrorReply } from "../../http/problems/problem.ts";
 import { empty, json } from "../../http/reply.ts";
-import { userHashOf } from "../redis/keys.ts";
+import { hashUserId } from "../redis/keys.ts";
 import { visibleTenants } from "../tenants.ts";
 import { endUserSession, endUserSessions, listUserSessions, listUsers } from "../user-sessions.ts";
-import { createContext, legacyOwnerOf } from "./request-context.ts";
+import { createContext, getLegacyOwner } from "./request-context.ts";
 import {
-  END_ALL_OF_USER,
-  END_ONE_OF_USER,
-  LIST_OF_USER,
+  END_USER_SESSION,
+  END_USER_SESSIONS,
+  LIST_USER_SESSIONS,
   LIST_USERS,
 } from "./user-session-endpoints.ts";
 
@@ -22,19 +22,19 @@ export const userSessionRoutes = [
   endpoint("GET /users", LIST_USERS, async (call) => {
     const { cursor } = call.query;
     const start = { tenantIndex: Number(cursor.slice(0, 1)), from: cursor.slice(1) || SCAN_START };
-    const { items, next } = await listUsers(createContext(call), tenantsOf(call), start);
+    const { items, next } = await listUsers(createContext(call), getCallerTenants(call), start);
     const users = items.map(({ userId, isGuest, sessions, lastSeenAtMs }) => {
       return { userId, guest: isGuest, sessions, lastSeenAt: lastSeenAtMs };
     });
     return json({ users, cursor: next && `${next.tenantIndex}${next.from}` }, 200);
   }),
-  endpoint("GET /users/{userId}/sessions", LIST_OF_USER, async (call) => {
+  endpoint("GET /users/{userId}/sessions", LIST_USER_SESSIONS, async (call) => {
     const userHash = parseUserHash(call);
     if (userHash instanceof ErrorReply) return userHash;
-    const found = await inTenants(call, (tenant) =>
+    const sessionsByTenant = await mapTenants(call, (tenant) =>
       listUserSessions(createContext(call), { tenant, userHash }),
     );
-    const sessions = found
+    const sessions = sessionsByTenant
       .flat()
       .toSorted((a, b) => a.createdAtMs - b.createdAtMs)
       .map(({ publicId, device, createdAtMs, lastSeenAtMs }) => ({
@@ -45,19 +45,19 @@ export const userSessionRoutes = [
       }));
     return json({ sessions }, 200);
   }),
-  endpoint("DELETE /users/{userId}/sessions", END_ALL_OF_USER, async (call) => {
+  endpoint("DELETE /users/{userId}/sessions", END_USER_SESSIONS, async (call) => {
     const userHash = parseUserHash(call);
     if (userHash instanceof ErrorReply) return userHash;
-    const ended = await inTenants(call, (tenant) =>
+    const ended = await mapTenants(call, (tenant) =>
       endUserSessions(createContext(call), { tenant, userHash }),
     );
     return json({ ended: ended.reduce((sum, count) => sum + count, 0) }, 200);
   }),
-  endpoint("DELETE /users/{userId}/sessions/{publicId}", END_ONE_OF_USER, async (call) => {
+  endpoint("DELETE /users/{userId}/sessions/{publicId}", END_USER_SESSION, async (call) => {
     const userHash = parseUserHash(call);
     if (userHash instanceof ErrorReply) return userHash;
     const { publicId } = call.params;
-    await inTenants(call, (tenant) =>
+    await mapTenants(call, (tenant) =>
       endUserSession(createContext(call), { tenant, userHash }, publicId),
     );
     return empty(204);
@@ -72,20 +72,20 @@ function parseUserHash(call: {
   readonly query: { readonly by: "id" | "hash" };
 }): string | ErrorReply {
   const { userId } = call.params;
-  if (call.query.by === "id") return userHashOf(userId);
+  if (call.query.by === "id") return hashUserId(userId);
   const message = "must be a SHA-256 as 64 hex digits when `by` is `hash`";
   return (
     SHA256.exec(userId.toLowerCase())?.[1] ?? invalid("bad_name", [{ at: "path.userId", message }])
   );
 }
 
-function inTenants<Result>(
+function mapTenants<Result>(
   call: Call,
   run: (tenant: string) => Promise<Result>,
 ): Promise<readonly Result[]> {
-  return Promise.all(tenantsOf(call).map(run));
+  return Promise.all(getCallerTenants(call).map(run));
 }
 
-function tenantsOf(call: Call): readonly string[] {
-  return visibleTenants(call.principal.tenant, legacyOwnerOf(call));
+function getCallerTenants(call: Call): readonly string[] {
+  return visibleTenants(call.principal.tenant, getLegacyOwner(call));
 }

@@ -4,20 +4,20 @@
  */
 import type { Call, CredentialSpec } from "../../http/endpoint.ts";
 import { getSigningSecrets } from "../../runtime/signing-secrets.ts";
-import { openCookie, type SessionCookie, sessionCookieIn } from "../cookie.ts";
-import { storedTenantOf } from "../tenants.ts";
-import { isTrusted } from "./csrf.ts";
+import { findSessionCookie, type SessionCookie, verifyCookie } from "../cookie.ts";
+import { toStoredTenant } from "../tenants.ts";
+import { isTrustedRequest } from "./csrf.ts";
 import { cookieContextFor } from "./domain-cookie.ts";
 import { reject } from "./problems.ts";
 
 export const SESSION_COOKIE: CredentialSpec = {
   scheme: "sessionCookie",
-  admit(arrival, tenant) {
-    const cookie = presentedCookie(arrival);
+  admit(request, tenant) {
+    const cookie = presentedCookie(request);
     if (cookie === "bad_origin") return reject(cookie);
     if (cookie === null) return reject("no_session");
-    const isForeign = tenant !== undefined && cookie.tenant !== storedTenantOf(tenant);
-    return isForeign ? reject("no_session") : new Admitted(cookie);
+    const isOtherTenant = tenant !== undefined && cookie.tenant !== toStoredTenant(tenant);
+    return isOtherTenant ? reject("no_session") : new CookieCredential(cookie);
   },
 };
 
@@ -32,22 +32,22 @@ export function presentedCookie(
   const secrets = getSigningSecrets(call.deps.config);
   const { method, url } = call;
   const header = (name: string) => call.header(name);
-  if (!isTrusted({ method, url, header }, sessionOrigins)) return "bad_origin";
-  return sessionCookieIn(call.header("Cookie"), cookieContextFor(url, call.deps.config), (text) =>
-    openCookie(text, { instance, secrets }),
+  if (!isTrustedRequest({ method, url, header }, sessionOrigins)) return "bad_origin";
+  return findSessionCookie(call.header("Cookie"), cookieContextFor(url, call.deps.config), (text) =>
+    verifyCookie(text, { instance, secrets }),
   );
 }
 
 /** Returns the verified cookie of a call to an endpoint that requires one. */
 export function verifiedCookie(call: Call): SessionCookie {
-  const admitted = call.credential;
-  if (!(admitted instanceof Admitted))
+  const credential = call.credential;
+  if (!(credential instanceof CookieCredential))
     throw new TypeError("this endpoint does not declare SESSION_COOKIE as its credential");
-  return admitted.cookie;
+  return credential.cookie;
 }
 
 /** A class, so that `instanceof` can distinguish it from another pattern's credential. */
-class Admitted {
+class CookieCredential {
   readonly cookie: SessionCookie;
 
   constructor(cookie: SessionCookie) {

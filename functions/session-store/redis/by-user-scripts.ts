@@ -13,12 +13,12 @@ import { defineScript } from "../../../shared/redis/script.ts";
 import countSource from "./count-by-user.lua";
 import type { SessionKeys } from "./keys.ts";
 import listSource from "./list-by-user.lua";
-import { type ListedSession, listedSessions } from "./list-script.ts";
+import { decodeListedSessions, type ListedSession } from "./list-script.ts";
 import endAllSource from "./revoke-all-by-user.lua";
 import endSource from "./revoke-by-user.lua";
 import ownersSource from "./session-owners.lua";
 
-export interface UserSessionsFound {
+export interface UserSessionsReply {
   readonly nowMs: number;
   readonly sessions: readonly ListedSession[];
 }
@@ -28,23 +28,27 @@ export function sendListByUser(
   redis: RedisPort,
   userKey: string,
   timeoutMs: number,
-): Promise<UserSessionsFound> {
+): Promise<UserSessionsReply> {
   return runList(redis, [userKey], [], { timeoutMs });
 }
 
-const runList = defineScript<[user: string], [], UserSessionsFound>(
+const runList = defineScript<[user: string], [], UserSessionsReply>(
   withClock(listSource),
   (reply) => {
     const [now, flat] = list(reply);
-    return { nowMs: integer(now), sessions: listedSessions(flat) };
+    return { nowMs: integer(now), sessions: decodeListedSessions(flat) };
   },
 );
 
 /** Counts each user's active sessions. KEYS are the users' keys. */
 export const countUserSessions = defineScript(withClock(countSource), (reply) =>
   list(reply).map((user) => {
-    const [count, seen, publicId] = list(user);
-    return { sessions: integer(count), lastSeenAtMs: integer(seen), publicId: text(publicId) };
+    const [count, lastSeenAt, publicId] = list(user);
+    return {
+      sessions: integer(count),
+      lastSeenAtMs: integer(lastSeenAt),
+      publicId: text(publicId),
+    };
   }),
 );
 
@@ -58,7 +62,7 @@ export const readSessionOwners = defineScript(ownersSource, (reply) =>
   }),
 );
 
-export interface UserSessionEnding {
+export interface EndSessionRequest {
   readonly publicId: string;
   readonly attempt: WriteAttempt;
 }
@@ -67,7 +71,7 @@ export interface UserSessionEnding {
 export function sendEndByUser(
   redis: RedisPort,
   keys: SessionKeys,
-  { publicId, attempt: { timeoutMs, expiresAtMs } }: UserSessionEnding,
+  { publicId, attempt: { timeoutMs, expiresAtMs } }: EndSessionRequest,
 ): Promise<{ readonly kind: "ended" } | Expired> {
   return runEnd(evenIfFull(redis), [keys.user, keys.session], [publicId, expiresAtMs], {
     timeoutMs,
@@ -83,14 +87,14 @@ const runEnd = defineScript<
   return kind === "ended" ? { kind } : expired(reply);
 });
 
-export interface AllEnding {
+export interface EndAllRequest {
   /** The same for every attempt of one call. */
   readonly operationKey: string;
   readonly userKey: string;
   readonly attempt: WriteAttempt;
 }
 
-export interface AllEnded {
+export interface EndAllReply {
   readonly kind: "ended";
   readonly count: number;
   /** The public ids of the ended sessions. Empty if an earlier attempt ended them. */
@@ -100,8 +104,8 @@ export interface AllEnded {
 /** Sends one attempt to end all sessions. */
 export function sendEndAllByUser(
   redis: RedisPort,
-  { operationKey, userKey, attempt: { timeoutMs, expiresAtMs } }: AllEnding,
-): Promise<AllEnded | Expired> {
+  { operationKey, userKey, attempt: { timeoutMs, expiresAtMs } }: EndAllRequest,
+): Promise<EndAllReply | Expired> {
   return runEndAll(
     evenIfFull(redis),
     [operationKey, userKey],
@@ -115,7 +119,7 @@ export function sendEndAllByUser(
 const runEndAll = defineScript<
   [operation: string, user: string],
   [expiresAtMs: number, answerUntilMs: number],
-  AllEnded | Expired
+  EndAllReply | Expired
 >(withClock(endAllSource), (reply) => {
   const [kind, count, ended] = list(reply);
   if (kind !== "ended") return expired(reply);

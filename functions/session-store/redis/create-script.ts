@@ -15,9 +15,9 @@ import {
 import type { Lifetime } from "../record.ts";
 import { tokenHash } from "../tokens.ts";
 import createSource from "./create.lua";
-import { creationKey, sessionKeys, userHashOf } from "./keys.ts";
+import { creationKey, hashUserId, sessionKeys } from "./keys.ts";
 
-export interface Creation extends SessionTimeouts {
+export interface CreateRequest extends SessionTimeouts {
   readonly tenant: string;
   readonly userId: string;
   readonly data: Fields;
@@ -59,14 +59,15 @@ const REJECTIONS = ["too_many_sessions", "other_user", "too_large", "too_many_fi
 /** Sends one attempt to create a session. */
 export function sendCreation(
   { redis, instance, policy }: SessionAccess,
-  creation: Creation,
+  request: CreateRequest,
 ): Promise<CreationReply | Expired> {
-  const { tenant, userId, device, adopts, publicId, token, kid, operation, attempt } = creation;
-  const { idleMs = policy.idleMs, absoluteMs = policy.absoluteMs } = creation;
+  const { tenant, userId, device, adopts, publicId, token, kid, operation, attempt } = request;
+  const { idleMs = policy.idleMs, absoluteMs = policy.absoluteMs } = request;
   const space = { instance, tenant };
-  const keys = sessionKeys(space, { userHash: userHashOf(userId), publicId });
-  const old = adopts ?? creation.replaces ?? null;
-  const replaced = old && sessionKeys({ instance, tenant: old.tenant }, old);
+  const keys = sessionKeys(space, { userHash: hashUserId(userId), publicId });
+  const previousCookie = adopts ?? request.replaces ?? null;
+  const previousKeys =
+    previousCookie && sessionKeys({ instance, tenant: previousCookie.tenant }, previousCookie);
   const { timeoutMs, expiresAtMs } = attempt;
   return runCreate(
     redis,
@@ -74,7 +75,7 @@ export function sendCreation(
       creationKey(space, operation.id),
       keys.session,
       keys.user,
-      ...(replaced === null ? [] : [replaced.session, replaced.user]),
+      ...(previousKeys === null ? [] : [previousKeys.session, previousKeys.user]),
     ],
     [
       expiresAtMs,
@@ -92,16 +93,16 @@ export function sendCreation(
       SESSIONS_MAX,
       SESSION_BYTES_MAX,
       FIELDS_MAX,
-      old === null ? "" : tokenHash(old.token),
+      previousCookie === null ? "" : tokenHash(previousCookie.token),
       adopts === null ? "" : "adopt",
-      ...optionalHashFields(creation),
+      ...optionalHashFields(request),
     ],
     { timeoutMs },
   );
 }
 
 /** Returns the optional fields of the session's hash, as a flat list of names and values. */
-function optionalHashFields({ data, idleMs, isGuest = false }: Creation): string[] {
+function optionalHashFields({ data, idleMs, isGuest = false }: CreateRequest): string[] {
   return [
     ...data.flatMap(([field, json]) => [`d:${field}`, json]),
     ...(idleMs === undefined ? [] : ["m:idle", String(idleMs)]),
@@ -137,7 +138,8 @@ const runCreate = defineScript<
   if (kind === "mismatch") return { kind: "idempotency_mismatch" };
   if (kind === "session_ended") return { kind };
   if (kind !== "answer") return expired(reply);
-  const [resultKind, kid, publicId, created, until, absolute, adopted] = text(result).split(" ");
+  const [resultKind, kid, publicId, createdAt, idleExpiresAt, absoluteExpiresAt, adopted] =
+    text(result).split(" ");
   const rejection = REJECTIONS.find((rejection) => rejection === resultKind);
   if (rejection !== undefined) return { kind: rejection, isReplay: integer(isReplay) === 1 };
   if (resultKind !== "created") throw new MalformedReply();
@@ -146,9 +148,9 @@ const runCreate = defineScript<
     nonce: text(nonce),
     kid: text(kid),
     publicId: text(publicId),
-    createdAtMs: integer(created),
-    idleExpiresAtMs: integer(until),
-    absoluteExpiresAtMs: integer(absolute),
+    createdAtMs: integer(createdAt),
+    idleExpiresAtMs: integer(idleExpiresAt),
+    absoluteExpiresAtMs: integer(absoluteExpiresAt),
     isAdopted: adopted !== undefined,
     isReplay: integer(isReplay) === 1,
     ended: list(ended).map(text),

@@ -30,25 +30,25 @@ export function sessionKeys(space: SessionSpace, { userHash, publicId }: Session
 }
 
 export function sessionKey(space: SessionSpace, publicId: string): string {
-  return storeKey(spaceOf(space), "session", publicId);
+  return storeKey(toKeySpace(space), "session", publicId);
 }
 
 /** The keys for all sessions of a user. */
 export function userKeys(space: SessionSpace, userHash: string): Omit<SessionKeys, "session"> {
-  const user = storeKey(spaceOf(space), "user", userHash);
+  const user = storeKey(toKeySpace(space), "user", userHash);
   return { user, operation: (id) => `${user}:operation:${id}` };
 }
 
 /** String: the result of a creation. It cannot be stored under the session's key, which a retry does not know. */
 export function creationKey(space: SessionSpace, id: string): string {
-  return `${storeKey(spaceOf(space), "creation")}:${id}`;
+  return `${storeKey(toKeySpace(space), "creation")}:${id}`;
 }
 
 /** Returns the fixed-length hash that represents a user in cookies and keys. */
-export function userHashOf(userId: string): string {
+export function hashUserId(userId: string): string {
   return shortHash(userId);
 }
 
-function spaceOf({ instance, tenant }: SessionSpace): KeySpace {
+function toKeySpace({ instance, tenant }: SessionSpace): KeySpace {
   return { instance, pattern: "session-store", node: null, tenant };
 }

@@ -18,7 +18,7 @@ import { fieldPairs } from "../record.ts";
 import { tokenHash } from "../tokens.ts";
 import type { SessionKeys } from "./keys.ts";
 import listSource from "./list.lua";
-import type { Life } from "./touch.ts";
+import type { SessionExpiry } from "./touch.ts";
 
 export interface ListedSession {
   readonly publicId: string;
@@ -30,7 +30,7 @@ export interface ListedSession {
   readonly expiresAtMs: number;
 }
 
-export interface SessionsFound extends Life {
+export interface SessionsFound extends SessionExpiry {
   readonly kind: "sessions";
   readonly sessions: readonly ListedSession[];
   /** The id of the secret for the token's successor, or "" if the token is current. */
@@ -58,35 +58,35 @@ const runList = defineScript<
   [tokenHash: string],
   SessionsFound | NoSession
 >(withClock(listSource), (reply) => {
-  const [kind, now, kid, until, absolute, flat, idle] = list(reply);
+  const [kind, now, kid, idleExpiresAt, absoluteExpiresAt, flat, idleTimeout] = list(reply);
   if (kind === "no_session") return { kind };
   if (kind !== "sessions") throw new MalformedReply();
   return {
     kind,
-    sessions: listedSessions(flat),
+    sessions: decodeListedSessions(flat),
     nowMs: integer(now),
-    idleExpiresAtMs: integer(until),
-    absoluteExpiresAtMs: integer(absolute),
-    idleMs: nullable(idle, integer),
+    idleExpiresAtMs: integer(idleExpiresAt),
+    absoluteExpiresAtMs: integer(absoluteExpiresAt),
+    idleMs: nullable(idleTimeout, integer),
     kid: text(kid),
   };
 });
 
 /** Decodes the user's hash. */
-export function listedSessions(flat: RedisReply | undefined): ListedSession[] {
+export function decodeListedSessions(flat: RedisReply | undefined): ListedSession[] {
   return fieldPairs(flat)
     .filter(([name]) => name.startsWith("s:"))
-    .map(listedSession);
+    .map(decodeListedSession);
 }
 
-function listedSession([name, value]: readonly [string, string]): ListedSession {
-  const [created, seen, expires, ...device] = value.split(" ");
+function decodeListedSession([name, value]: readonly [string, string]): ListedSession {
+  const [createdAt, lastSeenAt, expiresAt, ...device] = value.split(" ");
   return {
     publicId: name.slice(2),
     device: parseDevice(device.join(" ")),
-    createdAtMs: integer(created),
-    lastSeenAtMs: integer(seen),
-    expiresAtMs: integer(expires),
+    createdAtMs: integer(createdAt),
+    lastSeenAtMs: integer(lastSeenAt),
+    expiresAtMs: integer(expiresAt),
   };
 }
 

@@ -11,7 +11,7 @@ import type { SessionKeys } from "./keys.ts";
 import endSource from "./revoke.lua";
 import endOthersSource from "./revoke-others.lua";
 
-export interface OthersEnding {
+export interface EndOthersRequest {
   /** The same for every attempt of one call. */
   readonly operationId: string;
   /** The new token that the session gets if the caller's token is an old one from before a rotation. */
@@ -21,7 +21,7 @@ export interface OthersEnding {
   readonly attempt: WriteAttempt;
 }
 
-export interface OthersEndingDone {
+export interface EndOthersReply {
   readonly kind: "ended";
   readonly ended: number;
   /** How long the browser must retain the new cookie if the session has switched to `freshToken`, otherwise null. */
@@ -32,8 +32,8 @@ export interface OthersEndingDone {
 export function sendEndOthers(
   context: SessionAccess,
   cookie: SessionCookie,
-  { operationId, freshToken, linked, attempt: { timeoutMs, expiresAtMs } }: OthersEnding,
-): Promise<OthersEndingDone | NoSession | Expired> {
+  { operationId, freshToken, linked, attempt: { timeoutMs, expiresAtMs } }: EndOthersRequest,
+): Promise<EndOthersReply | NoSession | Expired> {
   const keys = cookieKeys(context, cookie);
   return runEndOthers(
     evenIfFull(context.redis),
@@ -63,12 +63,12 @@ const runEndOthers = defineScript<
     expiresAtMs: number,
     answerUntilMs: number,
   ],
-  OthersEndingDone | NoSession | Expired
+  EndOthersReply | NoSession | Expired
 >(withClock(endOthersSource), (reply) => {
-  const [kind, fact, , lifeMs] = list(reply);
+  const [kind, endedCount, , lifeMs] = list(reply);
   switch (kind) {
     case "ended":
-      return { kind, ended: integer(fact), freshLifeMs: nullable(lifeMs, integer) };
+      return { kind, ended: integer(endedCount), freshLifeMs: nullable(lifeMs, integer) };
     case "no_session":
       return { kind };
     default:
@@ -80,7 +80,7 @@ export interface EndReply {
   readonly kind: "ended" | "left_behind" | "no_session";
 }
 
-export interface Ending {
+export interface EndRequest {
   /** The public id of the session to end, which may be the caller's own. */
   readonly publicId: string;
   /** That session's keys in the linked tenant. */
@@ -92,16 +92,16 @@ export interface Ending {
 export function sendEnd(
   context: SessionAccess,
   cookie: SessionCookie,
-  { publicId, linked, attempt: { timeoutMs, expiresAtMs } }: Ending,
+  { publicId, linked, attempt: { timeoutMs, expiresAtMs } }: EndRequest,
 ): Promise<EndReply | Expired> {
   const keys = cookieKeys(context, cookie);
-  const toEnd = cookieKeys(context, { ...cookie, publicId });
+  const targetKeys = cookieKeys(context, { ...cookie, publicId });
   return runEnd(
     evenIfFull(context.redis),
     [
       keys.session,
       keys.user,
-      toEnd.session,
+      targetKeys.session,
       ...(linked === null ? [] : [linked.user, linked.session]),
     ],
     [tokenHash(cookie.token), publicId, expiresAtMs],

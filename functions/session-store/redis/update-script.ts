@@ -11,7 +11,12 @@ import {
 } from "../../../shared/redis/reply.ts";
 import { defineScript } from "../../../shared/redis/script.ts";
 import { type Change, changeArguments } from "../changes.ts";
-import { cookieKeys, type NoSession, type SessionAccess, type SuccessorInfo } from "../context.ts";
+import {
+  cookieKeys,
+  type NoSession,
+  type SessionAccess,
+  type SuccessorTokenInfo,
+} from "../context.ts";
 import type { SessionCookie } from "../cookie.ts";
 import { FIELDS_MAX, QUANTITY_MAX, SESSION_BYTES_MAX, SKUS_MAX } from "../lifetime-policy.ts";
 import { type CartLine, decodeCart } from "../record.ts";
@@ -30,7 +35,7 @@ export type UpdateRejection = "too_large" | "too_many_fields" | "cart_full" | "q
 
 const REJECTIONS = ["too_large", "too_many_fields", "cart_full", "quantity_range"] as const;
 
-export interface Update {
+export interface UpdateRequest {
   readonly changes: readonly Change[];
   readonly operation: Operation;
   /** The version that the session must have for the write to apply, or null for any. */
@@ -40,7 +45,7 @@ export interface Update {
 }
 
 export type UpdateReply =
-  | (SuccessorInfo & {
+  | (SuccessorTokenInfo & {
       readonly kind: "answer";
       readonly answer: UpdateResult;
       readonly isReplay: boolean;
@@ -53,7 +58,7 @@ export type UpdateReply =
 export function sendUpdate(
   context: SessionAccess,
   cookie: SessionCookie,
-  { changes, operation, version, needsCart, attempt }: Update,
+  { changes, operation, version, needsCart, attempt }: UpdateRequest,
 ): Promise<UpdateReply> {
   const keys = cookieKeys(context, cookie);
   const { timeoutMs, expiresAtMs } = attempt;
@@ -100,12 +105,12 @@ const runUpdate = defineScript<
   ],
   UpdateReply
 >(withClock(updateSource), (reply) => {
-  const [kind, fact, isReplay, kid, lifeMs] = list(reply);
+  const [kind, storedResult, isReplay, kid, lifeMs] = list(reply);
   switch (kind) {
     case "answer":
       return {
         kind,
-        answer: parseResult(text(fact)),
+        answer: parseResult(text(storedResult)),
         isReplay: integer(isReplay) === 1,
         kid: text(kid),
         lifeMs: nullable(lifeMs, integer) ?? 0,

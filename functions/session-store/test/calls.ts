@@ -3,12 +3,12 @@
  * Short forms of the operations for tests. A cookie is given as its text.
  */
 import type { Change, Fields } from "../changes.ts";
-import { openCookie, type SessionCookie } from "../cookie.ts";
+import { type SessionCookie, verifyCookie } from "../cookie.ts";
 import { createSession } from "../create.ts";
 import { listSessions } from "../devices.ts";
 import type { SessionTimeouts } from "../lifetime-policy.ts";
 import { readSession } from "../read.ts";
-import { userHashOf } from "../redis/keys.ts";
+import { hashUserId } from "../redis/keys.ts";
 import { endOtherSessions, endSession } from "../revoke.ts";
 import { type RotationReason, rotateSession } from "../rotate.ts";
 import { type UpdateOptions, updateSession } from "../update.ts";
@@ -29,11 +29,11 @@ interface Timed {
   readonly deadlineMs?: number;
 }
 
-const userOf = (userId: string) => ({ tenant: "test", userHash: userHashOf(userId) });
+const userOf = (userId: string) => ({ tenant: "test", userHash: hashUserId(userId) });
 
 export function createCalls(fixture: Fixture) {
   const opened = (text: string): SessionCookie => {
-    const cookie = openCookie(text, {
+    const cookie = verifyCookie(text, {
       instance: fixture.instance,
       secrets: [OLD_SECRET, NEW_SECRET],
     });

@@ -1,7 +1,7 @@
 import { beforeAll, describe, it } from "vitest";
 import { countRoundTrips } from "../../../local/testing/store-costs.ts";
 import { useTestStores } from "../../../local/testing/use-test-stores.ts";
-import { openCookie, type SessionCookie, sealCookie } from "../cookie.ts";
+import { encodeSignedCookie, type SessionCookie, verifyCookie } from "../cookie.ts";
 import { openBrowser, openSignedIn, type Service } from "./browser.ts";
 import { deployed, INSTANCE, SECRET } from "./deployment.ts";
 
@@ -58,13 +58,14 @@ const AGAIN_MAX = COOKIES / 100;
 describe(`${COOKIES} invalid cookies`, () => {
   it("are rejected without a call to the store if their signature is wrong", async ({ expect }) => {
     const real = (await openSignedIn(service, {}, "ann")).cookie.replace("__Host-sid=", "");
-    const parts = openCookie(real, { instance: INSTANCE, secrets: [SECRET] });
+    const parts = verifyCookie(real, { instance: INSTANCE, secrets: [SECRET] });
     if (parts === null) throw new Error("the cookie was not made here");
     const forgers = [
       (index: number) => altered(real, index % real.length),
-      (index: number) => sealCookie(parts, INSTANCE, { ...SECRET, secret: `${index}`.padEnd(32) }),
-      (index: number) => sealCookie(parts, `other-${index}`, SECRET),
-      (index: number) => sealCookie(parts, INSTANCE, { ...SECRET, kid: `k${index + 2}` }),
+      (index: number) =>
+        encodeSignedCookie(parts, INSTANCE, { ...SECRET, secret: `${index}`.padEnd(32) }),
+      (index: number) => encodeSignedCookie(parts, `other-${index}`, SECRET),
+      (index: number) => encodeSignedCookie(parts, INSTANCE, { ...SECRET, kid: `k${index + 2}` }),
       (index: number) => real.slice(0, index % real.length),
     ];
     const { trips, told: reported } = await tried(COOKIES, (index) => {
@@ -80,7 +81,7 @@ describe(`${COOKIES} invalid cookies`, () => {
     expect,
   }) => {
     const ann = await openSignedIn(service, {}, "ann");
-    const known = openCookie(ann.cookie.replace("__Host-sid=", ""), {
+    const known = verifyCookie(ann.cookie.replace("__Host-sid=", ""), {
       instance: INSTANCE,
       secrets: [SECRET],
     });
@@ -101,7 +102,7 @@ describe(`${COOKIES} invalid cookies`, () => {
       const kind = Math.floor(index / CALLS.length) % (unknown.length + 1);
       const fields = unknown[kind]?.(index);
       if (fields === undefined) return endedCookie;
-      return sealCookie({ ...known, ...fields }, INSTANCE, SECRET);
+      return encodeSignedCookie({ ...known, ...fields }, INSTANCE, SECRET);
     });
     expect(trips).toBeLessThanOrEqual(COOKIES + AGAIN_MAX);
     // Here all lanes run in one process, so calls of the same tick share a request.

@@ -6,7 +6,7 @@ import { Hono } from "hono";
 import type { RedisPort } from "../../../shared/redis/port.ts";
 import { list, text } from "../../../shared/redis/reply.ts";
 import type { UpstashDatabase } from "../../../shared/redis/upstash.ts";
-import { sealCookie } from "../cookie.ts";
+import { encodeSignedCookie } from "../cookie.ts";
 import { type CreateSessionOptions, createSession } from "../create.ts";
 import { session, sessionStore, signIn, signInOrThrow } from "../index.ts";
 import { sessionKeys } from "../redis/keys.ts";
@@ -90,7 +90,7 @@ export function ownApp(redis: Pick<UpstashDatabase, "url" | "token">, bindings: 
       const to = sessionKeys({ instance, tenant: "app" }, cookie);
       await access.redis.command(["RENAME", from.session, to.session]);
       await moveFields(access.redis, { from: from.user, to: to.user });
-      return `__Host-sid=${sealCookie({ ...cookie, tenant: "app" }, instance, OLD_SECRET)}`;
+      return `__Host-sid=${encodeSignedCookie({ ...cookie, tenant: "app" }, instance, OLD_SECRET)}`;
     },
   };
 }

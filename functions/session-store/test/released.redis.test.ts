@@ -1,8 +1,8 @@
 import { describe, inject, it } from "vitest";
 import { shortHash } from "../../../shared/kernel/encoding/short-hash.ts";
 import { type Fields, fieldChanges } from "../changes.ts";
-import { sealCookie } from "../cookie.ts";
-import { creationKey, sessionKeys, userHashOf } from "../redis/keys.ts";
+import { encodeSignedCookie } from "../cookie.ts";
+import { creationKey, hashUserId, sessionKeys } from "../redis/keys.ts";
 import { tokenHash } from "../tokens.ts";
 import { createCalls, nextCookie } from "./calls.ts";
 import { createFixture, OLD_SECRET } from "./fixture.ts";
@@ -19,7 +19,7 @@ const { redis } = fixture.request({ deadlineMs: 60_000 });
 async function stored(userId: string, publicId: string): Promise<string> {
   const now = Date.now();
   const [until, absolute] = [now + HOUR_MS / 2, now + 11 * HOUR_MS];
-  const name = { userHash: userHashOf(userId), publicId };
+  const name = { userHash: hashUserId(userId), publicId };
   const keys = sessionKeys(space, name);
   const [old, token] = ["o".repeat(43), "t".repeat(43)];
   await redis.command([
@@ -60,7 +60,7 @@ async function stored(userId: string, publicId: string): Promise<string> {
   const entry = `${now - HOUR_MS} ${now} ${until} "Ann’s phone"`;
   await redis.command(["HSET", keys.user, "epoch", 2, `s:${publicId}`, entry]);
   await redis.command(["PEXPIREAT", keys.user, absolute]);
-  return sealCookie({ tenant: "test", ...name, token }, fixture.instance, OLD_SECRET);
+  return encodeSignedCookie({ tenant: "test", ...name, token }, fixture.instance, OLD_SECRET);
 }
 
 /** What commit d3e4d707 (format 5) stored for a new session that got 2 pens and then 3 of ink. */
@@ -102,7 +102,7 @@ async function storedWithCart(): Promise<string> {
     await redis.command(["HSET", keys[hash], ...Object.entries(WITH_CART[hash]).flat().map(moved)]);
     await redis.command(["PEXPIREAT", keys[hash], moved(WITH_CART.session[end])]);
   }
-  return sealCookie(WITH_CART.cookie, fixture.instance, OLD_SECRET);
+  return encodeSignedCookie(WITH_CART.cookie, fixture.instance, OLD_SECRET);
 }
 
 describe("data of a released version", () => {

@@ -6,7 +6,7 @@
 import type * as z from "zod";
 import { SLOTS } from "../../../shared/protocols/sharding-replica/shard-map.ts";
 import { stripTenant } from "../../../shared/redis/keys.ts";
-import { keyCursor, keyIn } from "../../http/key-value/key-cursor.ts";
+import { keyCursor, parseKeyCursor } from "../../http/key-value/key-cursor.ts";
 import {
   fitIntoResponse,
   type ListReply,
@@ -14,7 +14,7 @@ import {
 } from "../../http/key-value/mget-and-list-schema.ts";
 import type { ListPosition, NamePage } from "../list.ts";
 import type { ShardReadResult } from "../read.ts";
-import type { Written } from "../write.ts";
+import type { KeyWriteResult } from "../write.ts";
 import type { MsetReply } from "./schema.ts";
 
 export type WrittenItem = z.output<typeof MsetReply>["items"][number];
@@ -34,13 +34,13 @@ export function toListItems(
   reads: ReadonlyMap<string, ShardReadResult>,
   hasValues: boolean,
 ): { readonly items: readonly ListItem[]; readonly next: ListPosition | null } {
-  const found = members.map(({ member }) => toReadItem(stripTenant(member), reads.get(member)));
-  const fitting = fitIntoResponse(found);
+  const readItems = members.map(({ member }) => toReadItem(stripTenant(member), reads.get(member)));
+  const fittedItems = fitIntoResponse(readItems);
   const items: ListItem[] = [];
   for (const [index, { member, place }] of members.entries()) {
     const read = reads.get(member);
     if (read?.kind !== "read" || read.found === null) continue;
-    if (hasValues && fitting[index]?.status === 413) return { items, next: place };
+    if (hasValues && fittedItems[index]?.status === 413) return { items, next: place };
     const { valueBase64, ...record } = read.found;
     const value = valueBase64 === null ? {} : { valueBase64 };
     items.push({ key: stripTenant(member), ...record, ...value });
@@ -48,7 +48,7 @@ export function toListItems(
   return { items, next };
 }
 
-export function toWrittenItem(key: string, written: Written | undefined): WrittenItem {
+export function toWrittenItem(key: string, written: KeyWriteResult | undefined): WrittenItem {
   switch (written?.kind) {
     case undefined:
       return { key, status: 503, outcome: "unknown" };
@@ -66,7 +66,7 @@ export function toWrittenItem(key: string, written: Written | undefined): Writte
 
 function toEvaluatedItem(
   key: string,
-  written: Extract<Written, { readonly kind: "judged" }>["written"],
+  written: Extract<KeyWriteResult, { readonly kind: "judged" }>["written"],
 ): WrittenItem {
   if (written.kind === "written") {
     return { key, status: written.isCreated ? 201 : 200, version: written.version };
@@ -78,7 +78,7 @@ function toEvaluatedItem(
  * The start of the next page, as `<slot>.<last listed member of the slot>`. It is wrapped in the cursor format that all
  * key listings share.
  */
-const PLACE = /^(\d{1,4})\.(.*)$/;
+const CURSOR_PATTERN = /^(\d{1,4})\.(.*)$/;
 
 /** @param prefix the prefix of the listed members, including the tenant */
 export function encodeCursor(prefix: string, { slot, after }: ListPosition): string {
@@ -87,7 +87,8 @@ export function encodeCursor(prefix: string, { slot, after }: ListPosition): str
 
 /** Returns null if the text is not a cursor of this listing. */
 export function decodeCursor(prefix: string, text: string): ListPosition | null {
-  const [, slot, after = ""] = PLACE.exec(keyIn(listingName(prefix), text) ?? "") ?? [];
+  const [, slot, after = ""] =
+    CURSOR_PATTERN.exec(parseKeyCursor(listingName(prefix), text) ?? "") ?? [];
   return slot !== undefined && Number(slot) < SLOTS ? { slot: Number(slot), after } : null;
 }
 

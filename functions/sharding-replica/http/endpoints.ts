@@ -5,7 +5,7 @@
 import type { EndpointSpec } from "../../http/endpoint.ts";
 import { ListReply, MgetBody, MgetReply } from "../../http/key-value/mget-and-list-schema.ts";
 import { keyValueSpecs } from "../../http/key-value/schema.ts";
-import { PAGE_END } from "../../http/key-value/skip-empty-pages.ts";
+import { PAGE_END_DESCRIPTION } from "../../http/key-value/skip-empty-pages.ts";
 import { IDEMPOTENCY_KEY, type RequestHeader } from "../../http/request/headers.ts";
 import {
   BootstrapBody,
@@ -29,7 +29,7 @@ import {
  * The header's regular expression accepts any value, because `parseSession` validates the token. An invalid token is
  * rejected with `bad_session`.
  */
-const SESSION: RequestHeader = {
+const SESSION_HEADER: RequestHeader = {
   name: "Kv-Session",
   pattern: /^/,
   rule: "must be the Kv-Session header of the latest response, unchanged",
@@ -37,14 +37,14 @@ const SESSION: RequestHeader = {
     "A consistency token that records what this caller has written and read. Reads never return older data. It has at most 2 KiB, which is enough for four shards; with more, more reads go to primaries.",
 };
 
-const SESSION_REPLIES = {
+const SESSION_RESPONSE_HEADERS = {
   "Kv-Session":
     "The consistency token to send with the next request. Another caller who uses it sees at least what you have seen",
   "Kv-Served-By": "The database that served the request: `<shard>/primary` or `<shard>/replica`",
 } as const;
 
-const READ_REPLIES = {
-  ...SESSION_REPLIES,
+const READ_RESPONSE_HEADERS = {
+  ...SESSION_RESPONSE_HEADERS,
   "Kv-Session-Reset":
     "`true`, once, when data that this session may have seen is lost, for example after a failover",
 } as const;
@@ -55,8 +55,8 @@ const ROUTED_PROBLEMS = { 400: ["bad_session"], 421: ["stale_epoch"], 503: ["dat
 export const KEY_SPECS = keyValueSpecs({
   pattern: "sharding-replica",
   readQuery: ReadQuery,
-  headers: [SESSION],
-  replyHeaders: READ_REPLIES,
+  headers: [SESSION_HEADER],
+  replyHeaders: READ_RESPONSE_HEADERS,
   readProblems: ROUTED_PROBLEMS,
   writeProblems: ROUTED_PROBLEMS,
 });
@@ -67,12 +67,12 @@ export const LIST = {
   scope: "read",
   mutates: false,
   query: KeysQuery,
-  headers: [SESSION],
+  headers: [SESSION_HEADER],
   replies: {
     200: {
-      description: `One page. ${PAGE_END}. A page can have fewer keys than \`limit\` even if more follow. The listing is not a snapshot: a key that exists throughout is listed exactly once, and one that is created or deleted in the meantime may be missing`,
+      description: `One page. ${PAGE_END_DESCRIPTION}. A page can have fewer keys than \`limit\` even if more follow. The listing is not a snapshot: a key that exists throughout is listed exactly once, and one that is created or deleted in the meantime may be missing`,
       schema: ListReply,
-      headers: READ_REPLIES,
+      headers: READ_RESPONSE_HEADERS,
     },
   },
   problems: {
@@ -89,14 +89,14 @@ export const MGET = {
   scope: "read",
   mutates: false,
   query: ReadQuery,
-  headers: [SESSION],
+  headers: [SESSION_HEADER],
   body: MgetBody,
   example: { keys: ["docs-example"] },
   replies: {
     200: {
       description: "One item for each key, in the order of the request",
       schema: MgetReply,
-      headers: READ_REPLIES,
+      headers: READ_RESPONSE_HEADERS,
     },
   },
   problems: { 400: ["bad_session"], ...STORE_PROBLEMS },
@@ -107,7 +107,7 @@ export const MSET = {
   summary: "Write up to 100 keys; each write succeeds or fails independently",
   scope: "write",
   mutates: true,
-  headers: [SESSION, IDEMPOTENCY_KEY],
+  headers: [SESSION_HEADER, IDEMPOTENCY_KEY],
   body: MsetBody,
   example: {
     items: [{ key: "docs-example", valueBase64: "SGVsbG8=", contentType: "text/plain" }],
@@ -116,7 +116,7 @@ export const MSET = {
     200: {
       description: "One item for each key, in the order of the request",
       schema: MsetReply,
-      headers: SESSION_REPLIES,
+      headers: SESSION_RESPONSE_HEADERS,
     },
   },
   problems: { 400: ["bad_session"], ...STORE_PROBLEMS },
@@ -143,7 +143,7 @@ export const LOCATE = {
   problems: STORE_PROBLEMS,
 } as const satisfies EndpointSpec;
 
-const STARTED = {
+const MIGRATION_STARTED_REPLIES = {
   202: { description: "The migration has started", schema: StartedReply },
 } as const;
 
@@ -154,7 +154,7 @@ export const ADD_SHARD = {
   mutates: true,
   body: ShardBody,
   example: { id: "docs-example" },
-  replies: STARTED,
+  replies: MIGRATION_STARTED_REPLIES,
   problems: {
     409: ["already_member", "migration_running"],
     422: ["unknown_shard"],
@@ -168,7 +168,7 @@ export const REMOVE_SHARD = {
   scope: "operator",
   mutates: true,
   params: ShardParams,
-  replies: STARTED,
+  replies: MIGRATION_STARTED_REPLIES,
   problems: { 409: ["migration_running"], 422: ["unknown_shard", "last_shard"], ...STORE_PROBLEMS },
 } as const satisfies EndpointSpec;
 

@@ -15,11 +15,11 @@ import { buildOp } from "../../http/request/idempotency-key.ts";
 import { type ReplySize, withReplyMemory } from "../../http/request/reply-memory.ts";
 import { parseSession, Session } from "../consistency-token.ts";
 import { DataLost } from "../directory-calls.ts";
-import { BEGIN, findPage, type ListPosition, type ShardPageRequest } from "../list.ts";
+import { findPage, type ListPosition, type ShardPageRequest, START_POSITION } from "../list.ts";
 import type { UnservedResult } from "../query-shards.ts";
 import { type ReadResults, readAll, type ShardReadResult } from "../read.ts";
 import { NO_VALUES, toMember } from "../redis/records.ts";
-import { type Written, writeAll } from "../write.ts";
+import { type KeyWriteResult, writeAll } from "../write.ts";
 import {
   decodeCursor,
   encodeCursor,
@@ -78,18 +78,24 @@ export const shardingReplicaRoutes = withErrorHandler(explainDataLost, [
     const context = createContext(call);
     const { cursor, limit, read: from, values, ...query } = call.query;
     const prefix = tenantKey(context.tenant, query.prefix);
-    const place = cursor === "" ? BEGIN : decodeCursor(prefix, cursor);
-    if (place === null) return rejectKey("bad_cursor");
+    const startPosition = cursor === "" ? START_POSITION : decodeCursor(prefix, cursor);
+    if (startPosition === null) return rejectKey("bad_cursor");
     const hasValues = values === "true";
     try {
       const { items, next } = await skipEmptyPages(
         context.attempts.deadline,
-        (later: ListPosition | null) =>
-          scanKeys(call, session, { prefix, from, limit, place: later ?? place, hasValues }),
+        (nextPosition: ListPosition | null) =>
+          scanKeys(call, session, {
+            prefix,
+            from,
+            limit,
+            place: nextPosition ?? startPosition,
+            hasValues,
+          }),
       );
       return json({ items, cursor: next === null ? null : encodeCursor(prefix, next) }, 200);
     } catch (error) {
-      if (error instanceof Unserved) return readFailure(error.result);
+      if (error instanceof UnservedPageError) return readFailure(error.result);
       throw error;
     }
   }),
@@ -100,7 +106,7 @@ export const shardingReplicaRoutes = withErrorHandler(explainDataLost, [
     const { keys } = call.body;
     const members = new Map(keys.map((key) => [key, toMember(context.tenant, key)]));
     const from = call.query.read;
-    const { reads, isReset } = await withReplyMemory(call, MGET_SIZE, () =>
+    const { reads, isReset } = await withReplyMemory(call, MGET_REPLY_SIZE, () =>
       readAll(context, session, [...members.values()], from),
     );
     setSessionHeaders(call, session, servedBy([...reads.values()]));
@@ -125,8 +131,8 @@ export const shardingReplicaRoutes = withErrorHandler(explainDataLost, [
     const idempotencyKey = callersKey === undefined ? undefined : `mset ${callersKey}`;
     const body = call.bodyText;
     const op = buildOp({ method: "PUT", idempotencyKey, body }, call.deps.newId);
-    const writing = writeAll(context, session, { writes, op, condition: { kind: "none" } });
-    const written = await notifyWatchers(call, items, writing);
+    const pendingWrites = writeAll(context, session, { writes, op, condition: { kind: "none" } });
+    const written = await notifyWatchers(call, items, pendingWrites);
     setSessionHeaders(call, session, servedBy([...written.values()]));
     const toItem = ({ key }: { key: string }, index: number) =>
       toWrittenItem(key, written.get(writes[index]?.member ?? ""));
@@ -138,7 +144,7 @@ export const shardingReplicaRoutes = withErrorHandler(explainDataLost, [
 
 function findFailedKey(
   call: Call,
-  results: readonly (ShardReadResult | Written)[],
+  results: readonly (ShardReadResult | KeyWriteResult)[],
 ): JsonReply["failedKey"] {
   if (results.some(({ kind }) => kind === "lost")) {
     return { status: 503, code: "data_lost", error: undefined };
@@ -147,7 +153,7 @@ function findFailedKey(
 }
 
 /** Thrown when the shards could not serve all keys of a page. */
-class Unserved extends Error {
+class UnservedPageError extends Error {
   override readonly name = "Unserved";
   readonly result: UnservedResult;
 
@@ -165,13 +171,13 @@ async function scanKeys(
 ): Promise<ScanResult<ListItem, ListPosition>> {
   const context = createContext(call);
   const page = await findPage(context, session, request);
-  if (page.kind !== "page") throw new Unserved(page);
-  const { reads, isReset } = await withReplyMemory(call, MGET_SIZE, () =>
+  if (page.kind !== "page") throw new UnservedPageError(page);
+  const { reads, isReset } = await withReplyMemory(call, MGET_REPLY_SIZE, () =>
     readAll(context, session, page.members, request.from, hasValues ? PAGE_BYTES : NO_VALUES),
   );
   setSessionHeaders(call, session, servedBy([...reads.values()]));
   if (isReset || page.isReset) call.setHeader("Kv-Session-Reset", "true");
-  for (const read of reads.values()) if (read.kind !== "read") throw new Unserved(read);
+  for (const read of reads.values()) if (read.kind !== "read") throw new UnservedPageError(read);
   return toListItems(page, reads, hasValues);
 }
 
@@ -189,7 +195,7 @@ function readFailure(read: UnservedResult | undefined): ErrorReply {
  * Memory estimate with four copies of each value: the shards' reply text, the parsed value, and the response as text
  * and as bytes.
  */
-const MGET_SIZE: ReplySize<ReadResults> = {
+const MGET_REPLY_SIZE: ReplySize<ReadResults> = {
   copies: 4,
   sizeOf: ({ reads }) =>
     [...reads.values()].reduce((sum, read) => {
@@ -209,7 +215,7 @@ function setSessionHeaders(call: Call, session: Session, servedBy: string): void
   if (servedBy !== "") call.setHeader("Kv-Served-By", servedBy);
 }
 
-function servedBy(results: readonly (ShardReadResult | Written | undefined)[]): string {
+function servedBy(results: readonly (ShardReadResult | KeyWriteResult | undefined)[]): string {
   const stores = results.flatMap((result) => {
     if (result?.kind === "read") return [`${result.servedBy.shard}/${result.servedBy.role}`];
     return result?.kind === "judged" ? [`${result.shard}/primary`] : [];

@@ -26,10 +26,10 @@ import { createContext, type RequestContext } from "./request-context.ts";
  * Timeout of a failover. If the old primary does not respond, the promotion waits until no Worker uses an old shard
  * map.
  */
-const FAIL_OVER_MS = 15_000;
+const FAILOVER_TIMEOUT_MS = 15_000;
 
-const READ = { outcome: "not_applied" } as const;
-const WRITE = { outcome: "unknown" } as const;
+const READ_CALL_OPTIONS = { outcome: "not_applied" } as const;
+const WRITE_CALL_OPTIONS = { outcome: "unknown" } as const;
 
 export const shardRoutes = [
   endpoint("GET /shards", GET_SHARDS, async (call) => {
@@ -54,25 +54,31 @@ export const shardRoutes = [
     const shard = locateSlot(map, slot).shard.id;
     return json({ slot, shard, ...(target === undefined ? {} : { migratingTo: target }) }, 200);
   }),
-  endpoint("POST /shards", ADD_SHARD, (call) => start(call, "join", call.body.id)),
-  endpoint("DELETE /shards/{id}", REMOVE_SHARD, (call) => start(call, "leave", call.params.id)),
+  endpoint("POST /shards", ADD_SHARD, (call) => startMigration(call, "join", call.body.id)),
+  endpoint("DELETE /shards/{id}", REMOVE_SHARD, (call) =>
+    startMigration(call, "leave", call.params.id),
+  ),
   endpoint("GET /migrations/{migration}", GET_MIGRATION, async (call) => {
     const { migration: id } = call.params;
     const { directory } = createContext(call);
-    const migration = await callDirectory(directory, READ, (stub) => stub.migration(id));
+    const migration = await callDirectory(directory, READ_CALL_OPTIONS, (stub) =>
+      stub.migration(id),
+    );
     return migration === null ? problem("no_such_migration") : json({ ...migration }, 200);
   }),
   endpoint("POST /migrations/{migration}/rollback", ROLL_BACK, async (call) => {
     const { migration } = call.params;
     const { directory } = createContext(call);
-    const reply = await callDirectory(directory, WRITE, (stub) => stub.rollBack(migration));
+    const reply = await callDirectory(directory, WRITE_CALL_OPTIONS, (stub) =>
+      stub.rollBack(migration),
+    );
     if (reply.kind === "rolling_back") return json({ migration: reply.migration }, 202);
     return problem(reply.kind === "too_late" ? "too_late" : "no_such_migration");
   }),
   endpoint("POST /shards/{id}/failover", FAIL_OVER, async (call) => {
-    call.deps.extendDeadline(FAIL_OVER_MS);
+    call.deps.extendDeadline(FAILOVER_TIMEOUT_MS);
     const { id } = call.params;
-    const options = { ...WRITE, timeoutMs: FAIL_OVER_MS };
+    const options = { ...WRITE_CALL_OPTIONS, timeoutMs: FAILOVER_TIMEOUT_MS };
     const { directory } = createContext(call);
     const reply = await callDirectory(directory, options, (stub) => stub.failOver(id));
     if (reply.kind === "data_lost") throw new DataLost();
@@ -81,28 +87,32 @@ export const shardRoutes = [
   }),
   endpoint("POST /bootstrap", BOOTSTRAP, async (call) => {
     const { directory } = createContext(call);
-    const emptySlots = await callDirectory(directory, WRITE, (stub) => stub.acceptLoss());
+    const emptySlots = await callDirectory(directory, WRITE_CALL_OPTIONS, (stub) =>
+      stub.acceptLoss(),
+    );
     return json({ emptySlots }, 202);
   }),
 ];
 
-async function start(call: Call, kind: "join" | "leave", shard: string) {
+async function startMigration(call: Call, kind: "join" | "leave", shard: string) {
   const { directory } = createContext(call);
-  const reply = await callDirectory(directory, WRITE, (stub) => stub.start(kind, shard));
+  const reply = await callDirectory(directory, WRITE_CALL_OPTIONS, (stub) =>
+    stub.start(kind, shard),
+  );
   if (reply.kind === "data_lost") throw new DataLost();
   if (reply.kind !== "started") return problem(reply.kind);
   return json({ migration: reply.migration }, 202);
 }
 
 async function fetchOverview({ directory }: RequestContext): Promise<Overview> {
-  const overview = await callDirectory(directory, READ, (stub) => stub.overview());
+  const overview = await callDirectory(directory, READ_CALL_OPTIONS, (stub) => stub.overview());
   if (overview === null) throw new DataLost();
   return overview;
 }
 
-type ShardState = "active" | "joining" | "leaving" | "out";
+type MembershipState = "active" | "joining" | "leaving" | "out";
 
-function membershipState({ migration }: Overview, shard: string, slots: number): ShardState {
+function membershipState({ migration }: Overview, shard: string, slots: number): MembershipState {
   if (migration?.shard === shard) return migration.kind === "join" ? "joining" : "leaving";
   return slots > 0 ? "active" : "out";
 }

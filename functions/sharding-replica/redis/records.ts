@@ -12,7 +12,7 @@ import {
 } from "../../../shared/protocols/records/conditional-script.ts";
 import {
   type ConditionalWrite,
-  FENCES_KEPT_MS,
+  FENCE_RETENTION_MS,
 } from "../../../shared/protocols/records/write-conditions.ts";
 import type { Content, RecordWritten } from "../../../shared/protocols/records/write-types.ts";
 import { withExpiring } from "../../../shared/protocols/sharding-replica/expiring.ts";
@@ -91,7 +91,7 @@ export async function writeRecords(
     [
       ...conditionArgs(conditions),
       TOMBSTONE_MS,
-      FENCES_KEPT_MS,
+      FENCE_RETENTION_MS,
       ...writes.flatMap(({ member, slot, content, ttlMs = "" }) => [
         slot,
         member,

@@ -5,7 +5,7 @@ import { useTestStores } from "../../../local/testing/use-test-stores.ts";
 import { deadlineAfter } from "../../../shared/kernel/deadline.ts";
 import { storeTraffic } from "../../../shared/kernel/store-calls/store-call-counter.ts";
 import { upstashDatabase } from "../../../shared/redis/upstash.ts";
-import { BEGIN, findPage } from "../list.ts";
+import { findPage, START_POSITION } from "../list.ts";
 import { readAll } from "../read.ts";
 import { toMember } from "../redis/records.ts";
 import { writeAll } from "../write.ts";
@@ -43,7 +43,12 @@ describe("what a warm call costs", () => {
     expect(await countRoundTrips(redis, writeMany)).toBe(1);
     const read = () => readAll(worker.request(), newSession(), MEMBERS, "replica");
     expect(await countRoundTrips(redis, read)).toBe(1);
-    const pageRequest = { prefix: "test:", from: "replica", limit: 100, place: BEGIN } as const;
+    const pageRequest = {
+      prefix: "test:",
+      from: "replica",
+      limit: 100,
+      place: START_POSITION,
+    } as const;
     const list = () => findPage(worker.request(), newSession(), pageRequest);
     await list();
     // The first slots have too few keys for a page, so each shard is queried a second time.

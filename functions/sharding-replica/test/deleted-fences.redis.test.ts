@@ -1,7 +1,7 @@
 import { beforeAll, describe, it } from "vitest";
 import { memorySql } from "../../../local/testing/memory-sql.ts";
 import { useDirectRedis } from "../../../local/testing/use-test-stores.ts";
-import { FENCES_KEPT_MS } from "../../../shared/protocols/records/write-conditions.ts";
+import { FENCE_RETENTION_MS } from "../../../shared/protocols/records/write-conditions.ts";
 import { shardKeys } from "../../../shared/protocols/sharding-replica/keys.ts";
 import {
   SEQUENCES_PER_MS,
@@ -46,7 +46,7 @@ describe("the fencing token of a deleted key", () => {
     const isKept = async () => {
       const records = SHARDS.map(({ id }) => shardKeys(fixture.instance, id).record(member));
       const leftMs = await Promise.all(records.map((record) => redis.command(["PTTL", record])));
-      return Math.max(...leftMs.map(Number)) > FENCES_KEPT_MS - 60_000;
+      return Math.max(...leftMs.map(Number)) > FENCE_RETENTION_MS - 60_000;
     };
     await worker.put(newSession(), key, "1", fenced(8));
     await worker.delete(newSession(), key);

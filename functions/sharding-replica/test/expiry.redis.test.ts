@@ -2,7 +2,7 @@ import { beforeEach, describe, it } from "vitest";
 import { memorySql } from "../../../local/testing/memory-sql.ts";
 import { startReplicatedShards } from "../../../local/testing/replicated-shards.ts";
 import { useDirectRedis } from "../../../local/testing/use-test-stores.ts";
-import { FENCES_KEPT_MS } from "../../../shared/protocols/records/write-conditions.ts";
+import { FENCE_RETENTION_MS } from "../../../shared/protocols/records/write-conditions.ts";
 import { shardKeys } from "../../../shared/protocols/sharding-replica/keys.ts";
 import { TOMBSTONE_MS } from "../../../shared/protocols/sharding-replica/sequence.ts";
 import { parseSession, Session } from "../consistency-token.ts";
@@ -110,7 +110,7 @@ describe("a value that expires", () => {
       ({ condition: { kind: "none", fence: { lock: "jobs/lock", number } } }) as const;
     const worker = fixture.isolate();
     await worker.put(newSession(), "k", "1", { ...under(8), ttlMs: 5 });
-    expect((await lifetimes("k"))["record"]).toBe(5 + FENCES_KEPT_MS);
+    expect((await lifetimes("k"))["record"]).toBe(5 + FENCE_RETENTION_MS);
     nowMs += MINUTE_MS;
     const stale = { written: { kind: "stale_fence", highest: 8 } };
     expect(await worker.put(newSession(), "k", "2", under(7))).toMatchObject(stale);

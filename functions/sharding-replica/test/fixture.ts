@@ -17,7 +17,7 @@ import { type CachedMap, LATENCY_CACHE, MAP_CACHE, type ShardingContext } from "
 import type { ReadFrom } from "../query-shards.ts";
 import { readAll, type ShardReadResult } from "../read.ts";
 import { toMember } from "../redis/records.ts";
-import { type Written, writeAll } from "../write.ts";
+import { type KeyWriteResult, writeAll } from "../write.ts";
 
 export interface FixtureParts {
   /** The directory's own database. */
@@ -50,8 +50,8 @@ export interface Fixture {
 export interface Isolate {
   /** Starts a request with its deadline. */
   request(options?: { readonly deadlineMs?: number }): ShardingContext;
-  put(session: Session, key: string, value: string, more?: PutOptions): Promise<Written>;
-  delete(session: Session, key: string): Promise<Written>;
+  put(session: Session, key: string, value: string, more?: PutOptions): Promise<KeyWriteResult>;
+  delete(session: Session, key: string): Promise<KeyWriteResult>;
   get(
     session: Session,
     key: string,
@@ -154,7 +154,7 @@ function isolateOf({
     key: string,
     content: Content | null,
     { op = newOp(), condition = { kind: "none" }, ttlMs, deadlineMs = 5_000 }: PutOptions = {},
-  ): Promise<Written> => {
+  ): Promise<KeyWriteResult> => {
     const member = toMember("test", key);
     const writes = [{ ...member, content, ttlMs }];
     const context = request({ deadlineMs });

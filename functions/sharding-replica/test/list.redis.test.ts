@@ -6,7 +6,7 @@ import { shardKeys } from "../../../shared/protocols/sharding-replica/keys.ts";
 import { locateSlot } from "../../../shared/protocols/sharding-replica/shard-map.ts";
 import { stripTenant } from "../../../shared/redis/keys.ts";
 import type { Session } from "../consistency-token.ts";
-import { BEGIN, findPage, type ListPosition } from "../list.ts";
+import { findPage, type ListPosition, START_POSITION } from "../list.ts";
 import { toMember, writeRecords } from "../redis/records.ts";
 import { clockedRedis } from "./clocked-redis.ts";
 import { contentOf, createFixture, type Fixture, newOp, newSession } from "./fixture.ts";
@@ -37,7 +37,7 @@ interface Listing {
 /** All keys, page by page, each through another Worker. */
 async function listed(own: Fixture, { session, prefix, limit = 20, meanwhile }: Listing = {}) {
   const keys: string[] = [];
-  let place: ListPosition | null = BEGIN;
+  let place: ListPosition | null = START_POSITION;
   for (let number = 1; place !== null; number += 1) {
     const pageRequest = { prefix: `test:${prefix ?? ""}`, from: "replica", limit, place } as const;
     const page = await findPage(own.isolate().request(), session ?? newSession(), pageRequest);

@@ -12,15 +12,15 @@
  *
  * The result `undecided` means that the search for an order reached its step limit. It does not count as a pass.
  */
-import { findOutlivedValue, withExpiries } from "../../../shared/histories/expiry.ts";
+import { findReadAfterExpiry, withExpiries } from "../../../shared/histories/expiry.ts";
 import type { Operation } from "../../../shared/histories/history.ts";
 import { checkLinearizable } from "../../../shared/histories/linearizability.ts";
 import { checkRegister, type RegisterOperation } from "../../../shared/histories/register-check.ts";
 import {
   type KeyValueCall,
   type KeyValueResult,
+  type ReportedRecord,
   registerModel,
-  type Shown,
 } from "../../../shared/histories/register-model.ts";
 
 export type KeyOperation = Operation<KeyValueCall, KeyValueResult>;
@@ -101,12 +101,12 @@ function toRegisterOperation({ call, ended, ...operation }: KeyOperation): Regis
   };
 }
 
-function getReadRecord(answer: KeyValueResult): Shown | null {
+function getReadRecord(answer: KeyValueResult): ReportedRecord | null {
   return answer.kind === "found" ? answer.record : null;
 }
 
 /** Returns the value and version that an operation wrote or read, if its response has both. */
-function getVersionedValue({ call, ended }: KeyOperation): Shown | null {
+function getVersionedValue({ call, ended }: KeyOperation): ReportedRecord | null {
   if (ended === null) return null;
   const { answer } = ended;
   if (answer.kind !== "done") return getReadRecord(answer);
@@ -190,7 +190,7 @@ function findVersionConflict(operations: readonly KeyOperation[]): Violation | n
 }
 
 function findExpiredRead(operations: readonly KeyOperation[]): Violation | null {
-  const found = findOutlivedValue(operations, CLOCK_TOLERANCE_MS);
+  const found = findReadAfterExpiry(operations, CLOCK_TOLERANCE_MS);
   if (found === null) return null;
   const [{ key }] = found;
   return { key, operations: found, reason: "a value was still there after it had expired" };

@@ -10,7 +10,7 @@ import fc from "fast-check";
 import { beforeAll, expect, inject, it } from "vitest";
 import { createClient } from "../../../shared/client/index.ts";
 import { deadlineAfter } from "../../../shared/kernel/deadline.ts";
-import { readableTwice } from "../../../shared/kernel/json/lossless-numbers.ts";
+import { withCachedBody } from "../../../shared/kernel/json/lossless-numbers.ts";
 import { storeTraffic } from "../../../shared/kernel/store-calls/store-call-counter.ts";
 import { neonDatabase } from "../../../shared/postgres/neon.ts";
 import { startTestRedis } from "../../testing/stores.ts";
@@ -89,7 +89,7 @@ const clientOf = (tenant: string) =>
     key: KEY,
     deadlineMs: 50_000,
     fetch: async (to, init) =>
-      readableTwice(
+      withCachedBody(
         await fetch(to, { ...init, headers: { ...init.headers, "Kv-Tenant": tenant } }),
       ),
   });

@@ -4,7 +4,7 @@
  * the stack's key like any other caller.
  */
 import type { IncomingMessage } from "node:http";
-import { isListed } from "../../../shared/config/origins.ts";
+import { isOriginAllowed } from "../../../shared/config/origins.ts";
 import { WORKER_PORTS } from "../ports.ts";
 import type { StackConfig } from "../worker/worker-bindings.ts";
 
@@ -37,7 +37,7 @@ export function corsHeaders(
   origins: readonly string[],
 ): Readonly<Record<string, string>> {
   const { origin, host } = request.headers;
-  if (origin === undefined || !isListed(origins, { origin, url: `http://${host}` })) {
+  if (origin === undefined || !isOriginAllowed(origins, { origin, url: `http://${host}` })) {
     return { vary: "Origin" };
   }
   return {

@@ -6,7 +6,7 @@
 import { readdir, readFile, stat } from "node:fs/promises";
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { join } from "node:path";
-import { isListed, isOrigin, LOCALHOST } from "../../../shared/config/origins.ts";
+import { isOrigin, isOriginAllowed, LOCALHOST } from "../../../shared/config/origins.ts";
 import { PATTERNS } from "../../../shared/patterns.ts";
 import { commandText, ROOT } from "../../command/install-location.ts";
 
@@ -42,7 +42,7 @@ export async function sendReport(
   const text = await (page ? readFile(join(ROOT, page), "utf8") : latestReport(resultsDir));
   // The console that frames the report may be on any port, so the links are rewritten to match.
   const origin = referer.replace(/\/$/, "");
-  const isConsole = isOrigin(origin) && isListed(origins, { origin, url: REPORT_CONSOLE });
+  const isConsole = isOrigin(origin) && isOriginAllowed(origins, { origin, url: REPORT_CONSOLE });
   const ancestors = origins.map((one) => (one === LOCALHOST ? ALL_PORTS : one));
   response.writeHead(200, {
     "content-type": `text/${page ? "plain" : "html"}; charset=utf-8`,

@@ -10,10 +10,10 @@ import { jsonValue, toJson } from "../../kernel/json/opaque-values.ts";
 import { throttledWarning } from "../../kernel/warnings.ts";
 import type { CallOptions, TypedCall } from "../call-types.ts";
 import type { JsonOf } from "../json-of.ts";
-import { CACHED_MS, CACHED_MS_MAX, FORGET_BATCH_MAX } from "../limits.ts";
+import { CACHE_TTL_MS, CACHE_TTL_MS_MAX, FORGET_BATCH_MAX } from "../limits.ts";
 import { storedCacheId } from "../methods/stored-name.ts";
 import { checkOptions } from "../methods/unknown-options.ts";
-import { mayLack } from "../older-services.ts";
+import { mayBeUnsupported } from "../older-services.ts";
 import { clock } from "../platform.ts";
 import { isUnavailable, type Problem, Refused } from "../problem.ts";
 import { awaitValueOrGrant, holdLease, LOAD_MS_MAX } from "./lease.ts";
@@ -56,25 +56,25 @@ export interface CachedOptionsFor<Value> extends Omit<CachedOptions, "ttlMs"> {
  */
 export async function cached<Value>(
   request: TypedCall,
-  givenId: string,
+  rawId: string,
   load: () => Value | PromiseLike<Value>,
-  given: CachedOptionsFor<Value> = {},
+  input: CachedOptionsFor<Value> = {},
   scope?: LocalScope,
 ): Promise<JsonOf<Value>> {
-  checkOptions("kv.cached", given, ["ttlMs", "maxStaleMs"]);
-  const { ttlMs = CACHED_MS, maxStaleMs = 0, ...options } = given;
+  checkOptions("kv.cached", input, ["ttlMs", "maxStaleMs"]);
+  const { ttlMs = CACHE_TTL_MS, maxStaleMs = 0, ...options } = input;
   if (!Number.isFinite(maxStaleMs) || maxStaleMs < 0) throw badMaxStale(maxStaleMs);
   if (typeof ttlMs !== "function") checkTtl(ttlMs);
-  const loading = loadScope(givenId, scope?.name);
-  const loadJson = async () => toLoaded(await loading.run(load), ttlMs);
-  if (loading.isNested) return JSON.parse((await loadJson()).json).value;
-  const id = await storedCacheId(givenId);
+  const nesting = loadScope(rawId, scope?.name);
+  const loadJson = async () => toLoadResult(await nesting.run(load), ttlMs);
+  if (nesting.isNested) return JSON.parse((await loadJson()).json).value;
+  const id = await storedCacheId(rawId);
   options.signal?.throwIfAborted();
   const local = scope && maxStaleMs > 0 ? readLocally(scope, id, maxStaleMs) : undefined;
   if (local?.json !== undefined) return JSON.parse(local.json).value;
   const withTtl = local && "true";
   const { data, error } = await awaitValueOrGrant(request, id, { ...options, withTtl });
-  report(error);
+  warnOrThrow(error);
   const isCached = data && data.grant === undefined && data.cursor === undefined;
   if (isCached && data.ttlMs) local?.keep(JSON.stringify({ value: data.value }), data.ttlMs);
   if (isCached) return data.value as JsonOf<Value>;
@@ -87,7 +87,7 @@ export async function cached<Value>(
   return JSON.parse(json).value;
 }
 
-interface Granted {
+interface LoadGrant {
   readonly id: string;
   readonly grant: string;
   readonly deadlineMs: number | undefined;
@@ -95,9 +95,9 @@ interface Granted {
 
 async function loadAndStore(
   request: TypedCall,
-  { id, grant, deadlineMs }: Granted,
-  load: () => Promise<Loaded>,
-): Promise<Loaded> {
+  { id, grant, deadlineMs }: LoadGrant,
+  load: () => Promise<LoadResult>,
+): Promise<LoadResult> {
   const startedAtMs = clock();
   /** With a TTL of 0, only the callers that are already waiting get the body. */
   const store = async (body: { value?: unknown; grant?: null }, keptMs: number) => {
@@ -113,10 +113,10 @@ async function loadAndStore(
     // waiters poll.
     if (2 * loadMs <= keptMs) return await put();
     const result = await put(loadMs);
-    return mayLack("cacheLoadTime", result.error) ? await put() : result;
+    return mayBeUnsupported("cacheLoadTime", result.error) ? await put() : result;
   };
   const stopHeartbeats = holdLease(request, id, grant);
-  let loaded: Loaded;
+  let loaded: LoadResult;
   try {
     loaded = await load().finally(stopHeartbeats);
   } catch (reason) {
@@ -127,50 +127,51 @@ async function loadAndStore(
   const { json, keptMs } = loaded;
   const stored = await store(JSON.parse(json), keptMs);
   // The value cannot be stored, for example because it is too large, so notify the waiters to stop waiting.
-  if (stored.error?.retryable === false) report((await store({ grant: null }, keptMs)).error);
-  else report(stored.error);
+  if (stored.error?.retryable === false) warnOrThrow((await store({ grant: null }, keptMs)).error);
+  else warnOrThrow(stored.error);
   // A value that was invalidated during its load is known to be outdated.
   return stored.data?.stored === false ? { json, keptMs: 0 } : loaded;
 }
 
-function badMaxStale(given: unknown): Refused {
-  const shown = typeof given === "string" ? `"${given}"` : String(given);
-  const detail = `maxStaleMs must be a finite number of milliseconds, 0 or more, not ${shown}.`;
+function badMaxStale(input: unknown): Refused {
+  const formatted = typeof input === "string" ? `"${input}"` : String(input);
+  const detail = `maxStaleMs must be a finite number of milliseconds, 0 or more, not ${formatted}.`;
   return new Refused({ code: "bad_query", status: 400, retryable: false, detail });
 }
 
 /** @throws Refused with the error that the service would return after the load */
 function checkTtl(ttlMs: number): void {
   // Checked as text, like the query that it becomes: it may come from an environment variable.
-  if (/^\d+$/.test(String(ttlMs)) && ttlMs <= CACHED_MS_MAX) return;
-  const [at, message] = ["query.ttlMs", `must be an integer between 0 and ${CACHED_MS_MAX}`];
+  if (/^\d+$/.test(String(ttlMs)) && ttlMs <= CACHE_TTL_MS_MAX) return;
+  const [at, message] = ["query.ttlMs", `must be an integer between 0 and ${CACHE_TTL_MS_MAX}`];
   const [detail, errors] = [`${at} ${message}.`, [{ at, message }]];
   throw new Refused({ code: "bad_query", status: 400, retryable: false, detail, errors });
 }
 
-interface Loaded {
+interface LoadResult {
   /** `{"value":…}`, which every caller parses, including the loader. `undefined` is omitted, and so preserved. */
   readonly json: string;
   readonly keptMs: number;
 }
 
-function toLoaded<Value>(value: Value, ttlMs: number | ((value: Value) => number)): Loaded {
+function toLoadResult<Value>(value: Value, ttlMs: number | ((value: Value) => number)): LoadResult {
   const json = toJson({ value: jsonValue("The result of the loader", value) });
   if (typeof ttlMs !== "function") return { json, keptMs: ttlMs };
-  const chosen = ttlMs(value);
+  const chosenTtlMs = ttlMs(value);
   // Clamp to 0, because the TTL may have been computed from a time that has passed.
-  const keptMs = typeof chosen === "number" ? Math.max(0, Math.ceil(chosen)) : chosen;
+  const keptMs =
+    typeof chosenTtlMs === "number" ? Math.max(0, Math.ceil(chosenTtlMs)) : chosenTtlMs;
   checkTtl(keptMs);
   return { json, keptMs };
 }
 
 /** @throws Refused if the service did not confirm the invalidation. Retry the call */
 export async function forget(request: TypedCall, ids: string | readonly string[]): Promise<void> {
-  const given = [ids].flat();
+  const input = [ids].flat();
   // Most ids are stored as they are given, so their copies are gone before this function first yields.
-  await evicting(given, async () => {
-    const all = await Promise.all(given.map(storedCacheId));
-    await evicting(all, () => invalidate(request, all));
+  await evicting(input, async () => {
+    const storedIds = await Promise.all(input.map(storedCacheId));
+    await evicting(storedIds, () => invalidate(request, storedIds));
   });
 }
 
@@ -184,8 +185,8 @@ async function invalidate(request: TypedCall, ids: readonly string[]): Promise<v
 }
 
 /** Logs an outage, and throws any other failure. An older service without the operation counts as an outage. */
-function report(error: Problem | undefined): void {
+function warnOrThrow(error: Problem | undefined): void {
   if (!error) return;
-  if (!isUnavailable(error) && !mayLack("cachedValues", error)) throw new Refused(error);
+  if (!isUnavailable(error) && !mayBeUnsupported("cachedValues", error)) throw new Refused(error);
   warn(`kv.cached could not use the cache, so it runs its loader. ${error.detail}`);
 }

@@ -22,7 +22,7 @@ import { exponentialDelayMs } from "../../kernel/backoff.ts";
 import { pause } from "../abortable.ts";
 import type { AnswerOf, CallOptions, TypedCall } from "../call-types.ts";
 import { newId } from "../new-id.ts";
-import { mayLack } from "../older-services.ts";
+import { mayBeUnsupported } from "../older-services.ts";
 import { clock } from "../platform.ts";
 import { warnIfMaybeNested } from "./nested-loads.ts";
 
@@ -32,7 +32,7 @@ import { warnIfMaybeNested } from "./nested-loads.ts";
 export const LOAD_MS_MAX = 300_000;
 
 /** The pauses in the first second. After that, a pause is a fifth of the time waited so far. */
-const EARLY_POLLS = { firstMs: 40, maxMs: 200 };
+const EARLY_POLL_BACKOFF = { firstMs: 40, maxMs: 200 };
 /** Consecutive failed polls after which a waiter gives up on the cache, and loads. */
 const POLL_FAILURES_MAX = 3;
 /**
@@ -73,9 +73,9 @@ export async function awaitValueOrGrant(
       query: { token, cursor, withTtl },
     });
     // An older service does not support `withTtl`. Retry without it, in which case no local copy is made.
-    if (withTtl && mayLack("cacheTtl", result.error))
+    if (withTtl && mayBeUnsupported("cacheTtl", result.error))
       return await awaitValueOrGrant(request, id, { deadlineMs, signal });
-    if (mayLack("cachePolling", result.error))
+    if (mayBeUnsupported("cachePolling", result.error))
       return await request("GET /cache-aside/loaded/{id}", input);
     const waitedMs = clock() - startedAtMs;
     if (result.error) {
@@ -98,9 +98,9 @@ export async function awaitValueOrGrant(
     if (waitedMs > LONG_WAIT_MS) warnIfMaybeNested();
     const leftMs = (deadlineMs ?? LOAD_MS_MAX) - waitedMs;
     if (leftMs <= 0) return result;
-    const earlyMs = exponentialDelayMs(poll, EARLY_POLLS);
-    const lateMs = (clock() - (restartedAtMs ?? startedAtMs)) / 5;
-    await pause(Math.min(leftMs, Math.max(earlyMs, lateMs)), signal);
+    const backoffDelayMs = exponentialDelayMs(poll, EARLY_POLL_BACKOFF);
+    const proportionalDelayMs = (clock() - (restartedAtMs ?? startedAtMs)) / 5;
+    await pause(Math.min(leftMs, Math.max(backoffDelayMs, proportionalDelayMs)), signal);
   }
 }
 

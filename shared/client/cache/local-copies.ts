@@ -20,17 +20,17 @@ interface Copy {
   readonly expiresAtMs: number;
 }
 
-interface Memory {
+interface LocalCache {
   readonly copies: BoundedCache<Copy>;
   readonly generations: BoundedCache<object>;
 }
 
-const BOUNDS = { entriesMax: LOCAL_COPIES_MAX, ttlMs: Number.POSITIVE_INFINITY };
+const CACHE_OPTIONS = { entriesMax: LOCAL_COPIES_MAX, ttlMs: Number.POSITIVE_INFINITY };
 
 /** Shared by all copies of the package, so that the invalidations of one reach the others. */
-const memory = /* @__PURE__ */ isolateWide<Memory>("local-copies@1", () => ({
-  copies: boundedCache({ ...BOUNDS, bytesMax: LOCAL_BYTES_MAX }),
-  generations: boundedCache(BOUNDS),
+const localCache = /* @__PURE__ */ isolateWide<LocalCache>("local-copies@1", () => ({
+  copies: boundedCache({ ...CACHE_OPTIONS, bytesMax: LOCAL_BYTES_MAX }),
+  generations: boundedCache(CACHE_OPTIONS),
 }));
 
 export interface LocalScope {
@@ -52,23 +52,23 @@ export function readLocally(
   id: string,
   maxStaleMs: number,
 ): LocalRead {
-  const { copies, generations } = memory;
+  const { copies, generations } = localCache;
   const readAtMs = clock();
   const key = `${name()} ${id}`;
   const generation = generations.get(id, readAtMs) ?? {};
   generations.set(id, generation, readAtMs);
-  const current = () => {
+  const getCurrentCopy = () => {
     const copy = copies.get(key, clock());
     return copy?.generation === generation ? copy : undefined;
   };
-  const copy = current();
+  const copy = getCurrentCopy();
   const isUsable = copy && readAtMs - copy.readAtMs < maxStaleMs && readAtMs < copy.expiresAtMs;
   return {
     json: isUsable ? copy.json : undefined,
     keep(json, ttlMs) {
       const isEvicted = generations.get(id, clock()) !== generation;
-      const isOvertaken = (current()?.readAtMs ?? readAtMs) > readAtMs;
-      if (isEvicted || isOvertaken) return;
+      const hasNewerCopy = (getCurrentCopy()?.readAtMs ?? readAtMs) > readAtMs;
+      if (isEvicted || hasNewerCopy) return;
       // A string takes up to two bytes per character.
       const bytes = 2 * (key.length + json.length);
       copies.set(
@@ -90,7 +90,7 @@ export async function evicting<Result>(
   invalidate: () => Promise<Result>,
 ): Promise<Result> {
   const evict = () => {
-    for (const id of ids) memory.generations.delete(id);
+    for (const id of ids) localCache.generations.delete(id);
   };
   evict();
   try {

@@ -21,7 +21,7 @@ interface Load {
 }
 
 /** The subset of `AsyncLocalStorage` that tracks the loads enclosing a call. */
-interface Context {
+interface LoadStorage {
   run<Result>(loads: readonly Load[], work: () => Result): Result;
   getStore(): readonly Load[] | undefined;
   readonly endsAtAwait?: true;
@@ -31,7 +31,10 @@ interface Context {
  * The storage is created by the first load, because a Worker takes milliseconds to load `process`, and cache hits
  * should not pay for that.
  */
-const shared = /* @__PURE__ */ isolateWide<{ context?: Context }>("cache-loads@1", () => ({}));
+const sharedState = /* @__PURE__ */ isolateWide<{ context?: LoadStorage }>(
+  "cache-loads@1",
+  () => ({}),
+);
 
 export interface LoadScope {
   readonly isNested: boolean;
@@ -44,8 +47,11 @@ export interface LoadScope {
  * @throws RangeError if the loader is recursive
  */
 export function loadScope(id: string, cacheName: (() => string) | undefined): LoadScope {
-  const outer = shared.context?.getStore()?.filter(({ isRunning }) => isRunning) ?? [];
-  const depth = outer.filter((one) => one.id === id && one.cache === cacheName?.()).length;
+  const enclosingLoads =
+    sharedState.context?.getStore()?.filter(({ isRunning }) => isRunning) ?? [];
+  const depth = enclosingLoads.filter(
+    (enclosing) => enclosing.id === id && enclosing.cache === cacheName?.(),
+  ).length;
   if (depth > 0) {
     const mistake = `kv.cached("${id}") was called inside its own loader`;
     if (depth >= DEPTH_MAX) throw new RangeError(`${mistake}, recursively.`);
@@ -54,12 +60,12 @@ export function loadScope(id: string, cacheName: (() => string) | undefined): Lo
   return {
     isNested: depth > 0,
     async run(load) {
-      const own = { id, cache: cacheName?.(), isRunning: true };
-      shared.context ??= newContext();
+      const currentLoad = { id, cache: cacheName?.(), isRunning: true };
+      sharedState.context ??= createLoadStorage();
       try {
-        return await shared.context.run([...outer, own], load);
+        return await sharedState.context.run([...enclosingLoads, currentLoad], load);
       } finally {
-        own.isRunning = false;
+        currentLoad.isRunning = false;
       }
     },
   };
@@ -70,17 +76,17 @@ export function loadScope(id: string, cacheName: (() => string) | undefined): Lo
  * which may be a secret.
  */
 export function warnIfMaybeNested(): void {
-  if (!shared.context?.endsAtAwait) return;
+  if (!sharedState.context?.endsAtAwait) return;
   warnOnce(
     "kv.cached is still waiting for another load of the same id. If it was called inside its own loader, remove one of the calls. In a Worker, the flag nodejs_compat lets it detect that.",
   );
 }
 
 interface NodeProcess {
-  getBuiltinModule(name: "node:async_hooks"): { readonly AsyncLocalStorage: new () => Context };
+  getBuiltinModule(name: "node:async_hooks"): { readonly AsyncLocalStorage: new () => LoadStorage };
 }
 
-function newContext(): Context {
+function createLoadStorage(): LoadStorage {
   try {
     const process = asRecord(globalThis)["process"] as NodeProcess;
     return new (process.getBuiltinModule("node:async_hooks").AsyncLocalStorage)();

@@ -15,18 +15,18 @@ export function acknowledger({
   path,
 }: Pick<ConsumerGroup, "request" | "path">): Acknowledge {
   /** The receipts for the next request. */
-  const ready: string[] = [];
+  const pendingReceipts: string[] = [];
   const send = () =>
     request("POST /line-streams/topics/{topic}/groups/{group}/ack", {
       path,
-      body: { receipts: ready.splice(0) },
+      body: { receipts: pendingReceipts.splice(0) },
     });
-  let next: ReturnType<typeof send> | undefined;
+  let nextRequest: ReturnType<typeof send> | undefined;
   return async (receipt) => {
-    ready.push(receipt);
+    pendingReceipts.push(receipt);
     // The first receipt schedules the request, and later ones join it.
-    if (ready.length === 1) next = Promise.resolve(next).then(send);
-    const result = await next;
+    if (pendingReceipts.length === 1) nextRequest = Promise.resolve(nextRequest).then(send);
+    const result = await nextRequest;
     if (result?.error) return new Refused(result.error);
     return isOk(result?.data, receipt) ? null : new MessageLost();
   };

@@ -81,21 +81,21 @@ export async function consume(
   const path = { topic, group };
   const read = () =>
     service.request("GET /line-streams/topics/{topic}/groups/{group}", { path, signal });
-  const known = await retryUntilResponse(read, onError, signal);
-  if (!known) return;
+  const groupInfo = await retryUntilResponse(read, onError, signal);
+  if (!groupInfo) return;
   const { clock, perform } = service;
-  const watchdog = new Watchdog({ ...path, timeoutMs, stalledMs: known.visibilityMs, clock });
+  const watchdog = new Watchdog({ ...path, timeoutMs, stalledMs: groupInfo.visibilityMs, clock });
   const options: ConsumerOptions = {
     consumer: params.consumer ?? newId(),
     leaves: params.consumer === undefined,
-    isOrdered: known.ordered,
+    isOrdered: groupInfo.ordered,
     isRemote: perform === undefined,
     parallel,
     retryMs,
     onError,
-    work: (message, lost) => watchdog.run((signal) => work(message, signal), lost),
+    work: (message, lostSignal) => watchdog.run((signal) => work(message, signal), lostSignal),
   };
-  const storedPath = { topic: known.topic, group: known.group };
-  const { visibilityMs } = known;
+  const storedPath = { topic: groupInfo.topic, group: groupInfo.group };
+  const { visibilityMs } = groupInfo;
   await new Consumer({ ...service, path, storedPath, visibilityMs }, options).run(signal);
 }

@@ -6,7 +6,7 @@
 import { BrandedError } from "../../kernel/isolate-wide.ts";
 import type { Operations } from "../api.ts";
 import type { TypedCall } from "../call-types.ts";
-import { pauseHolding } from "../event-loop-lag.ts";
+import { sleepUntilRenewal } from "../event-loop-lag.ts";
 import type { HeartbeatThread } from "../heartbeat-thread.ts";
 import { EXTENSIONS_PER_TIMEOUT } from "../limits.ts";
 import { newId } from "../new-id.ts";
@@ -70,21 +70,25 @@ export class HeldMessages extends Map<string, HeldMessage> {
     this.#notifyHeartbeatThread();
   }
 
-  /** Keeps extending the visibility timeouts until `over` is aborted. */
-  async keep(over: AbortSignal): Promise<void> {
+  /** Keeps extending the visibility timeouts until `stopSignal` is aborted. */
+  async keep(stopSignal: AbortSignal): Promise<void> {
     const { clock, visibilityMs } = this.#group;
     // Start the heartbeat thread now, so that it is running when the first message arrives.
     this.#notifyHeartbeatThread();
     try {
-      for (let sentAtMs = clock(); !over.aborted; ) {
+      for (let sentAtMs = clock(); !stopSignal.aborted; ) {
         const dueAtMs = sentAtMs + visibilityMs / EXTENSIONS_PER_TIMEOUT;
-        const lateMs = await pauseHolding(dueAtMs - clock(), { clock, signal: over }, visibilityMs);
+        const lateMs = await sleepUntilRenewal(
+          dueAtMs - clock(),
+          { clock, signal: stopSignal },
+          visibilityMs,
+        );
         sentAtMs = clock();
         if (lateMs > visibilityMs / EXTENSIONS_PER_TIMEOUT) this.blockedAtMs = sentAtMs;
-        if (!over.aborted) await this.extend(over);
+        if (!stopSignal.aborted) await this.extend(stopSignal);
       }
     } catch (reason) {
-      if (!over.aborted) throw reason;
+      if (!stopSignal.aborted) throw reason;
     } finally {
       this.clear();
       this.#notifyHeartbeatThread();
@@ -101,7 +105,7 @@ export class HeldMessages extends Map<string, HeldMessage> {
     this.#notifyHeartbeatThread();
     if (!this.size) return;
     const untilMs = clock() + visibilityMs;
-    const body = this.#extension();
+    const body = this.#buildExtendBody();
     const deadlineMs = visibilityMs / EXTENSIONS_PER_TIMEOUT;
     const { data, error } = await request(EXTEND, { path, body, deadlineMs, signal });
     for (const receipt of body.receipts) {
@@ -113,7 +117,7 @@ export class HeldMessages extends Map<string, HeldMessage> {
     }
   }
 
-  #extension() {
+  #buildExtendBody() {
     return { receipts: [...this.keys()], visibilityMs: this.#group.visibilityMs };
   }
 
@@ -121,7 +125,7 @@ export class HeldMessages extends Map<string, HeldMessage> {
     const { heartbeatThread, storedPath, visibilityMs } = this.#group;
     const path = storedPath ?? this.#group.path;
     const heldMs = this.size && visibilityMs;
-    heartbeatThread?.(this.#id, heldMs, EXTEND, { path, body: this.#extension() });
+    heartbeatThread?.(this.#id, heldMs, EXTEND, { path, body: this.#buildExtendBody() });
   }
 }
 
@@ -130,5 +134,7 @@ export function isOk(
   data: Operations[typeof EXTEND]["data"] | undefined,
   receipt: string,
 ): boolean {
-  return data?.results.some((one) => one.receipt === receipt && one.status === "ok") ?? false;
+  return (
+    data?.results.some((result) => result.receipt === receipt && result.status === "ok") ?? false
+  );
 }

@@ -9,14 +9,14 @@ import { PARTITIONS_MAX } from "../../protocols/line-streams/limits.ts";
 import { backoffMs, onAbort, pause } from "../abortable.ts";
 import type { Operations } from "../api.ts";
 import { PARALLEL_MAX, POLL_GRACE_MS, POLL_WAIT_MS, RETRY_MS_MAX } from "../limits.ts";
-import { mayLack } from "../older-services.ts";
+import { mayBeUnsupported } from "../older-services.ts";
 import { type Problem, Refused } from "../problem.ts";
 import { type Acknowledge, acknowledger } from "./acknowledge.ts";
 import { deadLetterNotice, toFailure } from "./failure.ts";
 import { type ConsumerGroup, HeldMessages } from "./held-messages.ts";
 
-type Polled = Operations["POST /line-streams/topics/{topic}/groups/{group}/poll"]["data"];
-export type Message = Polled["messages"][number];
+type PollResponse = Operations["POST /line-streams/topics/{topic}/groups/{group}/poll"]["data"];
+export type Message = PollResponse["messages"][number];
 export type Work = (message: Message, signal: AbortSignal) => Promise<unknown>;
 
 export interface ConsumerOptions {
@@ -75,25 +75,25 @@ export async function retryUntilResponse<Data>(
 
 export class Consumer {
   /** False if the service may have missed the `ack` or `nack` of a message. */
-  #hasSettled = true;
-  readonly #held: HeldMessages;
+  #hasSettledAll = true;
+  readonly #heldMessages: HeldMessages;
   /**
    * The running lanes. A lane processes the messages of one partition in sequence, or a single message in an unordered
    * group.
    */
   readonly #lanes = new Set<Promise<void>>();
   /** Errors that stopped the consumer, such as those thrown by `onError`. */
-  readonly #thrown: unknown[] = [];
+  readonly #fatalErrors: unknown[] = [];
   /** Aborted to prevent further polls. */
-  readonly #stop = new AbortController();
+  readonly #stopPolling = new AbortController();
   /** Aborted to cancel the poll that is in flight. */
-  readonly #hangUp = new AbortController();
+  readonly #abortPoll = new AbortController();
   readonly #acknowledge: Acknowledge;
   readonly #group: ConsumerGroup;
   readonly #options: ConsumerOptions;
 
   constructor(group: ConsumerGroup, options: ConsumerOptions) {
-    this.#held = new HeldMessages(group);
+    this.#heldMessages = new HeldMessages(group);
     this.#acknowledge = acknowledger(group);
     this.#group = group;
     this.#options = options;
@@ -101,46 +101,46 @@ export class Consumer {
 
   /** Resolves when `signal` is aborted and the last message is finished. */
   async run(signal: AbortSignal | undefined): Promise<void> {
-    const over = new AbortController();
+    const finished = new AbortController();
     const unlisten = onAbort(signal, () => {
-      this.#stop.abort();
-      void pause(POLL_GRACE_MS, over.signal).then(() => this.#hangUp.abort());
+      this.#stopPolling.abort();
+      void pause(POLL_GRACE_MS, finished.signal).then(() => this.#abortPoll.abort());
     });
-    const extending = this.#held.keep(over.signal).catch((error) => this.#fail(error));
+    const extending = this.#heldMessages.keep(finished.signal).catch((error) => this.#fail(error));
     try {
-      while (!this.#stop.signal.aborted) {
-        const room = this.#room();
-        if (room > 0) await this.#poll(room);
+      while (!this.#stopPolling.signal.aborted) {
+        const capacity = this.#pollCapacity();
+        if (capacity > 0) await this.#poll(capacity);
         else await Promise.race(this.#lanes);
       }
     } catch (error) {
-      if (error !== this.#hangUp.signal.reason) throw error;
+      if (error !== this.#abortPoll.signal.reason) throw error;
     } finally {
       await Promise.all(this.#lanes);
-      over.abort();
+      finished.abort();
       await extending;
       unlisten();
-      if (this.#options.leaves) await this.#leave();
+      if (this.#options.leaves) await this.#leaveGroup();
     }
-    if (this.#thrown.length > 0) throw this.#thrown[0];
+    if (this.#fatalErrors.length > 0) throw this.#fatalErrors[0];
   }
 
   /** How many messages the next poll may take. */
-  #room(): number {
+  #pollCapacity(): number {
     const { parallel, isOrdered, isOnePerPartition } = this.#options;
-    if (!isOrdered || isOnePerPartition) return parallel - this.#held.size;
+    if (!isOrdered || isOnePerPartition) return parallel - this.#heldMessages.size;
     // In an ordered group, each lane occupies one slot however many messages it has queued, so a slow partition does
     // not block the others. One `extend` request must cover all held messages (`PARALLEL_MAX`), so this poll leaves
     // capacity for one message per remaining free slot.
-    const free = Math.min(parallel, PARTITIONS_MAX) - this.#lanes.size;
-    return Math.min(free, PARALLEL_MAX - this.#held.size - (free - 1));
+    const freeSlots = Math.min(parallel, PARTITIONS_MAX) - this.#lanes.size;
+    return Math.min(freeSlots, PARALLEL_MAX - this.#heldMessages.size - (freeSlots - 1));
   }
 
-  /** @throws Refused, what `onError` throws, and the reason of `#hangUp` */
+  /** @throws Refused, what `onError` throws, and the reason of `#abortPoll` */
   async #poll(max: number): Promise<void> {
     const { request, path, clock } = this.#group;
     const { consumer, isOrdered, onError } = this.#options;
-    const signal = this.#hangUp.signal;
+    const signal = this.#abortPoll.signal;
     const sentAtMs = clock();
     const send = () =>
       request("POST /line-streams/topics/{topic}/groups/{group}/poll", {
@@ -148,18 +148,18 @@ export class Consumer {
         body: { consumer, max, waitMs: POLL_WAIT_MS },
         signal,
       });
-    const polled = await retryUntilResponse(send, onError, this.#stop.signal);
+    const polled = await retryUntilResponse(send, onError, this.#stopPolling.signal);
     if (!polled) return;
-    this.#held.add(polled.messages.map(({ receipt }) => receipt));
+    this.#heldMessages.add(polled.messages.map(({ receipt }) => receipt));
     // The event loop was blocked during the poll, so another consumer may already have these messages.
-    if (this.#held.blockedAtMs >= sentAtMs) await this.#held.extend(signal);
+    if (this.#heldMessages.blockedAtMs >= sentAtMs) await this.#heldMessages.extend(signal);
     const lanes = new Map<unknown, Message[]>();
     for (const message of polled.messages) {
       const lane = isOrdered ? message.partition : message.id;
       lanes.set(lane, [...(lanes.get(lane) ?? []), message]);
     }
     for (const messages of lanes.values()) {
-      const lane = this.#workOn(messages)
+      const lane = this.#runLane(messages)
         .catch((error: unknown) => this.#fail(error))
         .finally(() => this.#lanes.delete(lane));
       this.#lanes.add(lane);
@@ -168,65 +168,65 @@ export class Consumer {
 
   /** Ends the consumer with this error, as soon as its other messages are finished. */
   #fail(error: unknown): void {
-    this.#thrown.push(error);
-    this.#hasSettled = false;
-    this.#stop.abort();
-    this.#hangUp.abort();
+    this.#fatalErrors.push(error);
+    this.#hasSettledAll = false;
+    this.#stopPolling.abort();
+    this.#abortPoll.abort();
   }
 
-  async #workOn(messages: readonly Message[]): Promise<void> {
+  async #runLane(messages: readonly Message[]): Promise<void> {
     let isInOrder = true;
     for (const message of messages) {
       // After a `nack`, the service also takes back the partition's later messages, so that they cannot overtake the
       // failed one.
-      if (isInOrder) isInOrder = await this.#finish(message);
-      this.#held.delete(message.receipt);
+      if (isInOrder) isInOrder = await this.#processMessage(message);
+      this.#heldMessages.delete(message.receipt);
       this.#options.onReleased?.();
     }
   }
 
   /** Handles and settles one message. Returns false if it will be redelivered. */
-  async #finish(message: Message): Promise<boolean> {
+  async #processMessage(message: Message): Promise<boolean> {
     const { work, onError, retry } = this.#options;
-    const signal = this.#held.get(message.receipt)?.lost.signal;
+    const signal = this.#heldMessages.get(message.receipt)?.lost.signal;
     if (!signal || signal.aborted) return false;
     try {
       await traced("line-streams.deliver", async () => void (await work(message, signal)));
     } catch (error) {
-      await (retry ? retry(message, error) : this.#return(message, error));
+      await (retry ? retry(message, error) : this.#nack(message, error));
       return false;
     }
     const failure = await this.#acknowledge(message.receipt);
     if (!failure) return true;
-    this.#hasSettled = false;
+    this.#hasSettledAll = false;
     onError(failure, message);
     return false;
   }
 
   /** Reports the failure, and sends a `nack` so that the message is redelivered after a delay. */
-  async #return(message: Message, failure: unknown): Promise<void> {
+  async #nack(message: Message, failure: unknown): Promise<void> {
     const { request, path } = this.#group;
     const { retryMs, onError, isRemote } = this.#options;
     onError(failure, message);
     const delayMs = retryDelayMs(retryMs, message.deliveries);
-    const nack = (reported: object) =>
+    const nack = (failureFields: object) =>
       request("POST /line-streams/topics/{topic}/groups/{group}/nack", {
         path,
-        body: { receipts: [message.receipt], delayMs, ...reported },
+        body: { receipts: [message.receipt], delayMs, ...failureFields },
       });
     const first = await nack(toFailure(failure));
-    const { data, error } = mayLack("nackFailure", first.error) ? await nack({}) : first;
+    const { data, error } = mayBeUnsupported("nackFailure", first.error) ? await nack({}) : first;
     if (isRemote && data?.results[0]?.dead) console.warn(deadLetterNotice(path, message.id));
     if (!error) return;
-    this.#hasSettled = false;
+    this.#hasSettledAll = false;
     onError(new Refused(error), message);
   }
 
-  async #leave(): Promise<void> {
+  async #leaveGroup(): Promise<void> {
     const { request, path } = this.#group;
     await request("DELETE /line-streams/topics/{topic}/groups/{group}/consumers/{consumer}", {
       path: { ...path, consumer: this.#options.consumer },
-      query: { settled: `${this.#hasSettled}` },
+      query: { settled: `${this.#hasSettledAll}` },
     });
   }
 }

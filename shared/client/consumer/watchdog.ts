@@ -27,50 +27,56 @@ export interface WatchdogOptions {
   readonly clock: () => number;
 }
 
-type Call = (signal: AbortSignal) => unknown;
+type HandlerCall = (signal: AbortSignal) => unknown;
 
 export class Watchdog {
   readonly #options: WatchdogOptions;
-  #running = 0;
-  #stalled: ReturnType<typeof setTimeout> | undefined;
-  #silentUntilMs = -Infinity;
+  #runningCount = 0;
+  #stallTimer: ReturnType<typeof setTimeout> | undefined;
+  #nextWarningAtMs = -Infinity;
 
   constructor(options: WatchdogOptions) {
     this.#options = options;
   }
 
   /** @throws HandlerTimeout after `timeoutMs`, even if the call ignores its signal; whatever the call throws */
-  run(call: Call, signal: AbortSignal): Promise<void> {
+  run(call: HandlerCall, signal: AbortSignal): Promise<void> {
     const { timeoutMs } = this.#options;
-    return timeoutMs === undefined ? this.#watch(call, signal) : limit(call, signal, timeoutMs);
+    return timeoutMs === undefined
+      ? this.#watch(call, signal)
+      : runWithTimeout(call, signal, timeoutMs);
   }
 
-  async #watch(call: Call, signal: AbortSignal): Promise<void> {
+  async #watch(call: HandlerCall, signal: AbortSignal): Promise<void> {
     // A single timer tracks the newest call. When it fires, all other calls have been running even longer.
-    if (this.#stalled !== undefined) clearTimeout(this.#stalled);
-    this.#stalled = setTimeout(() => this.#warn(), this.#options.stalledMs);
-    this.#running += 1;
+    if (this.#stallTimer !== undefined) clearTimeout(this.#stallTimer);
+    this.#stallTimer = setTimeout(() => this.#warn(), this.#options.stalledMs);
+    this.#runningCount += 1;
     try {
       await call(signal);
     } finally {
-      this.#running -= 1;
-      if (this.#running === 0) clearTimeout(this.#stalled);
+      this.#runningCount -= 1;
+      if (this.#runningCount === 0) clearTimeout(this.#stallTimer);
     }
   }
 
   #warn(): void {
     const { topic, group, stalledMs, clock } = this.#options;
-    if (clock() < this.#silentUntilMs) return;
-    this.#silentUntilMs = clock() + WARNING_INTERVAL_MS;
+    if (clock() < this.#nextWarningAtMs) return;
+    this.#nextWarningAtMs = clock() + WARNING_INTERVAL_MS;
     console.warn(
-      `${topic}.${group}: every running handler (${this.#running}) has taken more than ${stalledMs} ms and may be hanging. Set timeoutMs to abort such calls and retry their messages.`,
+      `${topic}.${group}: every running handler (${this.#runningCount}) has taken more than ${stalledMs} ms and may be hanging. Set timeoutMs to abort such calls and retry their messages.`,
     );
   }
 }
 
-async function limit(call: Call, lost: AbortSignal, timeoutMs: number): Promise<void> {
+async function runWithTimeout(
+  call: HandlerCall,
+  lostSignal: AbortSignal,
+  timeoutMs: number,
+): Promise<void> {
   const controller = new AbortController();
-  const unlisten = onAbort(lost, () => controller.abort(lost.reason));
+  const unlisten = onAbort(lostSignal, () => controller.abort(lostSignal.reason));
   let timer: ReturnType<typeof setTimeout> | undefined;
   const timeout = new Promise<never>((_, reject) => {
     timer = setTimeout(() => {

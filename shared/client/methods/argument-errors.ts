@@ -3,13 +3,13 @@
  * Restates an error for the caller of a method, who passed arguments and never saw a request.
  */
 
-interface Invalid {
+interface ValidationProblem {
   readonly detail: string;
   readonly errors?: readonly { readonly at: string }[];
 }
 
 /** The parts of a request that are not named like the argument that they come from. */
-const ARGUMENTS: Readonly<Record<string, string>> = {
+const ARGUMENT_NAMES: Readonly<Record<string, string>> = {
   body: "options",
   query: "options",
   "body.locks": "name",
@@ -25,7 +25,7 @@ const HEADER_DETAILS: Readonly<Record<string, string>> = {
 };
 
 /** Replacements that translate HTTP terms in the service's error details into the methods' terms. */
-const TERMS: readonly (readonly [http: RegExp, ours: string])[] = [
+const TERM_REPLACEMENTS: readonly (readonly [http: RegExp, ours: string])[] = [
   [/The ETag header has its current version: read/, "Read"],
   [/(the )?Kv-Deadline-Ms( header)?/g, "deadlineMs"],
   [/Idempotency-Key/g, "idempotencyKey"],
@@ -36,15 +36,18 @@ const TERMS: readonly (readonly [http: RegExp, ours: string])[] = [
 ];
 
 /** Turns `body.messages.0.delayMs must be…` into `messages[0].delayMs must be…`, and headers into options. */
-export function argumentDetail({ detail, errors }: Invalid): string {
+export function argumentDetail({ detail, errors }: ValidationProblem): string {
   const at = errors?.[0]?.at;
   if (at === undefined || !detail.startsWith(`${at} `)) {
-    return TERMS.reduce((text, [http, ours]) => text.replace(http, ours), `${detail}`);
+    return TERM_REPLACEMENTS.reduce(
+      (text, [http, replacement]) => text.replace(http, replacement),
+      `${detail}`,
+    );
   }
-  return HEADER_DETAILS[at] ?? argumentAt(at) + detail.slice(at.length);
+  return HEADER_DETAILS[at] ?? toArgumentPath(at) + detail.slice(at.length);
 }
 
-function argumentAt(at: string): string {
-  const renamed = ARGUMENTS[at.replace(/\.\d+$/, "")];
+function toArgumentPath(at: string): string {
+  const renamed = ARGUMENT_NAMES[at.replace(/\.\d+$/, "")];
   return renamed ?? at.replace(/^(body|query|path)\./, "").replace(/\.(\d+)(?=\.|$)/g, "[$1]");
 }

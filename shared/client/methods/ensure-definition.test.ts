@@ -1,6 +1,6 @@
 import { beforeEach, describe, it, vi } from "vitest";
 import type { Service } from "../call.ts";
-import { DEFINITION_TTL_MS, REFRESH_MS, REFRESH_RETRY_MS } from "../limits.ts";
+import { DEFINITION_TTL_MS, REFRESH_RETRY_MS, REFRESH_TIMEOUT_MS } from "../limits.ts";
 import type { Problem } from "../problem.ts";
 import type { Input } from "../request.ts";
 import { ensureDefinition } from "./ensure-definition.ts";
@@ -51,7 +51,7 @@ describe("a definition that cannot be stored", () => {
     state.putError = UNAVAILABLE;
     state.nowMs += DEFINITION_TTL_MS;
     expect(await Promise.all([top(), top()])).toEqual([{ data: "top" }, { data: "top" }]);
-    expect(state.puts).toEqual([undefined, REFRESH_MS]);
+    expect(state.puts).toEqual([undefined, REFRESH_TIMEOUT_MS]);
     expect(console.warn).toHaveBeenCalledExactlyOnceWith(expect.stringContaining('board "arena"'));
     state.nowMs += REFRESH_RETRY_MS;
     await top();

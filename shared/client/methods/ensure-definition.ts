@@ -12,7 +12,12 @@
 import { asRecord } from "../../kernel/as-record.ts";
 import { warnOnce } from "../../kernel/warnings.ts";
 import type { Service } from "../call.ts";
-import { DEFINITION_TTL_MS, DEFINITIONS_MAX, REFRESH_MS, REFRESH_RETRY_MS } from "../limits.ts";
+import {
+  DEFINITION_TTL_MS,
+  DEFINITIONS_MAX,
+  REFRESH_RETRY_MS,
+  REFRESH_TIMEOUT_MS,
+} from "../limits.ts";
 import type { Problem } from "../problem.ts";
 import type { Input } from "../request.ts";
 import type { ApiResult } from "../response.ts";
@@ -20,7 +25,7 @@ import type { Route } from "../routes.ts";
 import { type Dispatch, dispatcher } from "./invoke.ts";
 import { roundDurations } from "./options.ts";
 
-interface Status {
+interface DefinitionStatus {
   /** False while the first attempt to store the definition is in flight. */
   readonly isStored: boolean;
   /** When to store the definition again. */
@@ -31,7 +36,7 @@ interface Status {
  * The definitions that this process has used. It holds no promises, because a Worker cancels those along with their
  * request.
  */
-const statuses = new Map<string, Status>();
+const statuses = new Map<string, DefinitionStatus>();
 
 export interface Definition {
   /** Raise it with each change: only a higher revision replaces the stored definition. Default: 1. */
@@ -64,9 +69,9 @@ export function ensureDefinition(
   if (!definition) return dispatch;
   const { revision = 1, ...body } = roundDurations(definition);
   const id = JSON.stringify([service.url, service.key, service.database, path, definition]);
-  const setStatus = (isStored: boolean, forMs: number) => {
+  const setStatus = (isStored: boolean, ttlMs: number) => {
     if (statuses.size >= DEFINITIONS_MAX && !statuses.has(id)) statuses.clear();
-    statuses.set(id, { isStored, dueAtMs: service.clock() + forMs });
+    statuses.set(id, { isStored, dueAtMs: service.clock() + ttlMs });
   };
   /** Stores the definition, and returns the failure if there is one. */
   const store = async ({ deadlineMs, signal }: Input): Promise<ApiResult | undefined> => {
@@ -81,7 +86,8 @@ export function ensureDefinition(
     // Report `not_applied`, because the outcome refers to the caller's own write, which was not sent.
     else if (error) return { error: { ...error, outcome: "not_applied" } };
     const definitionRevision = Number(asRecord(data)["definitionRevision"]);
-    if (definitionRevision > revision) warnOnce(overruled(path, { revision, definitionRevision }));
+    if (definitionRevision > revision)
+      warnOnce(supersededWarning(path, { revision, definitionRevision }));
     setStatus(true, DEFINITION_TTL_MS);
     return undefined;
   };
@@ -92,7 +98,10 @@ export function ensureDefinition(
   const refresh = async ({ deadlineMs = service.deadlineMs, signal }: Input) => {
     // Set the status first, so that concurrent calls do not refresh too.
     setStatus(true, REFRESH_RETRY_MS);
-    const failure = await store({ deadlineMs: Math.min(REFRESH_MS, deadlineMs / 4), signal });
+    const failure = await store({
+      deadlineMs: Math.min(REFRESH_TIMEOUT_MS, deadlineMs / 4),
+      signal,
+    });
     const { status = 0, retryable = false } = failure?.error ?? {};
     if (!retryable && status >= 400 && status < 500) {
       statuses.delete(id);
@@ -100,7 +109,7 @@ export function ensureDefinition(
     }
     if (failure)
       warnOnce(
-        `Could not refresh the definition of the ${describe(path)}: ${failure.error?.code}. The stored one stays in use.`,
+        `Could not refresh the definition of the ${describeResource(path)}: ${failure.error?.code}. The stored one stays in use.`,
       );
     return undefined;
   };
@@ -109,7 +118,7 @@ export function ensureDefinition(
    * so they find out if this PUT has failed.
    */
   const storeOnce = (input: Input) => {
-    setStatus(false, REFRESH_MS);
+    setStatus(false, REFRESH_TIMEOUT_MS);
     return store(input);
   };
   // Only the PUT reports an invalid revision, so such a definition is never carried.
@@ -124,8 +133,8 @@ export function ensureDefinition(
    * Resends a call that found no matching definition. It reuses the idempotency key, because an attempt of the first
    * call may still arrive.
    */
-  const resend = async (route: Route, input: Input, first: Problem, failure?: ApiResult) => {
-    const { idempotencyKey = input.idempotencyKey, outcome } = first;
+  const resend = async (route: Route, input: Input, firstError: Problem, failure?: ApiResult) => {
+    const { idempotencyKey = input.idempotencyKey, outcome } = firstError;
     const result = failure ?? (await send(route, { ...input, idempotencyKey }, true));
     const isUnknown = outcome === "unknown" && result.error?.outcome === "not_applied";
     return isUnknown ? { error: { ...result.error, outcome } } : result;
@@ -158,14 +167,14 @@ function isMissing(result: ApiResult): result is ApiResult & { readonly error: P
   return /no_such_(board|policy|topic|group)/.test(`${result.error?.code}`);
 }
 
-function describe(path: Resource["path"]): string {
+function describeResource(path: Resource["path"]): string {
   const names = Object.entries(path).map(([kind, name]) => `${kind} "${name}"`);
   return names.reverse().join(" of the ");
 }
 
-function overruled(
+function supersededWarning(
   path: Resource["path"],
   { revision, definitionRevision }: { revision: number; definitionRevision: number },
 ): string {
-  return `The ${describe(path)} is stored with revision ${definitionRevision}, so this code's revision ${revision} does not apply. This is expected during a deployment. After a rollback, deploy it with revision ${definitionRevision + 1}.`;
+  return `The ${describeResource(path)} is stored with revision ${definitionRevision}, so this code's revision ${revision} does not apply. This is expected during a deployment. After a rollback, deploy it with revision ${definitionRevision + 1}.`;
 }

@@ -22,7 +22,7 @@ import type { Dispatch } from "./invoke.ts";
  * In the library, a check fails open by itself, usually much sooner. This deadline leaves room for the 1.6 s that the
  * middleware also allows when the isolate may have been busy computing (`store-link.ts`).
  */
-const LIBRARY_CHECK_MS = 2_250;
+const LIBRARY_CHECK_DEADLINE_MS = 2_250;
 
 /**
  * Round-trip estimates by service. They expire, so that an estimate that is too short for any call to succeed does not
@@ -33,12 +33,12 @@ const estimates = /* @__PURE__ */ boundedCache<RoundTripEstimator>({
   ttlMs: 10_000,
 });
 
-const warnings = /* @__PURE__ */ boundedCache<(message: string) => void>({
+const warningLoggers = /* @__PURE__ */ boundedCache<(message: string) => void>({
   entriesMax: 100,
   ttlMs: Number.POSITIVE_INFINITY,
 });
 
-export interface OpenLimiter {
+export interface FailOpenOptions {
   readonly limit: number;
   /** Returns the fields that the method's result has in addition to those of a check. */
   readonly fields: () => object;
@@ -48,20 +48,23 @@ export interface OpenLimiter {
 export function failOpen(
   service: Service,
   dispatch: Dispatch,
-  { limit, fields }: OpenLimiter,
+  { limit, fields }: FailOpenOptions,
 ): Dispatch {
   return async (route, input) => {
     const startedAtMs = service.clock();
     const estimate = estimates.get(service.url, startedAtMs);
     const timeoutMs = Number(asRecord(input.body)["timeoutMs"]);
     // Ignore an invalid `timeoutMs` here, so that the call reaches the service, which rejects it.
-    const storeMs = timeoutMs > 0 ? timeoutMs : 0;
-    const usualMs = FAIL_OPEN_MS + storeMs + (estimate?.timeoutMs() ?? INITIAL_TIMEOUT_MS);
+    const storeTimeoutMs = timeoutMs > 0 ? timeoutMs : 0;
+    const defaultDeadlineMs =
+      FAIL_OPEN_MS + storeTimeoutMs + (estimate?.timeoutMs() ?? INITIAL_TIMEOUT_MS);
     const isLibraryCheck = service.perform !== undefined && !route.includes("settle");
-    const { deadlineMs = Math.max(usualMs, isLibraryCheck ? LIBRARY_CHECK_MS : 0) } = input;
+    const {
+      deadlineMs = Math.max(defaultDeadlineMs, isLibraryCheck ? LIBRARY_CHECK_DEADLINE_MS : 0),
+    } = input;
     const result = await dispatch(route, { ...input, deadlineMs });
     // A rejection may have been served from memory, so it is no measure of the round trip.
-    if (asRecord(result.data)["allowed"]) observe(service, service.clock() - startedAtMs);
+    if (asRecord(result.data)["allowed"]) recordRoundTrip(service, service.clock() - startedAtMs);
     const hasFailed = result.error !== undefined && isUnavailable(result.error);
     if (hasFailed || hasFailedOpen(result)) {
       const reason = result.error?.detail ?? "The store failed or did not respond in time.";
@@ -93,14 +96,14 @@ export function hasFailedOpen({ data, response }: ApiResult): boolean {
   return asRecord(data)["failedOpen"] === true || hasFailOpenHeader(response?.headers);
 }
 
-function observe({ url, clock }: Service, elapsedMs: number): void {
+function recordRoundTrip({ url, clock }: Service, elapsedMs: number): void {
   const estimate = estimates.get(url, clock()) ?? roundTripEstimator();
   estimate.observe(elapsedMs);
   estimates.set(url, estimate, clock());
 }
 
 function warn({ url, clock }: Service, message: string): void {
-  const log = warnings.get(url, 0) ?? throttledWarning(clock);
-  warnings.set(url, log, 0);
+  const log = warningLoggers.get(url, 0) ?? throttledWarning(clock);
+  warningLoggers.set(url, log, 0);
   log(message);
 }

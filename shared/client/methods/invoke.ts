@@ -17,15 +17,15 @@ import { checkOptions } from "./unknown-options.ts";
 export type Dispatch = (route: Route, input: Input) => Promise<ApiResult>;
 
 /** Calls an operation and returns its data. @throws KvError */
-export type Invoke = <Of extends Route, Given extends InputOf<Of>>(
+export type Invoke = <Of extends Route, Actual extends InputOf<Of>>(
   route: Of,
-  input: Given & NoUnknownFields<Given, InputOf<Of>>,
+  input: Actual & NoUnknownFields<Actual, InputOf<Of>>,
 ) => Promise<Operations[Of]["data"]>;
 
 /** TypeScript's own check for excess properties does not look into variables and spreads. */
-type NoUnknownFields<Given, Known> = {
-  [Part in keyof Given & ("query" | "body")]: Part extends keyof Known
-    ? Record<Exclude<keyof Given[Part], keyof NonNullable<Known[Part]>>, never>
+type NoUnknownFields<Actual, Expected> = {
+  [Part in keyof Actual & ("query" | "body")]: Part extends keyof Expected
+    ? Record<Exclude<keyof Actual[Part], keyof NonNullable<Expected[Part]>>, never>
     : never;
 };
 
@@ -68,7 +68,10 @@ export function unwrap({ data, error }: ApiResult): unknown {
 }
 
 /** Resolves to `null` if the call fails with `code`, which is an expected result of the method. */
-export async function nullOn<Data>(code: string, pending: Promise<Data>): Promise<Data | null> {
+export async function nullOnErrorCode<Data>(
+  code: string,
+  pending: Promise<Data>,
+): Promise<Data | null> {
   try {
     return await pending;
   } catch (error) {

@@ -25,10 +25,10 @@ export function splitOptions<Options extends IdempotentOptions>(
 }
 
 /** The minimum of each duration. A lower value, computed from a time that has just passed, is raised to it. */
-const ELAPSED: Readonly<Record<string, number>> = { delayMs: 0, waitMs: 0, ttlMs: 1 };
+const DURATION_MINIMUMS: Readonly<Record<string, number>> = { delayMs: 0, waitMs: 0, ttlMs: 1 };
 
 /** A year. A time further in the past is a mistake, such as seconds for milliseconds, and the service rejects it. */
-const ELAPSED_MS_MAX = 365 * 86_400_000;
+const NEGATIVE_DURATION_MS_MAX = 365 * 86_400_000;
 
 /**
  * Makes computed durations valid: rounds each field named `…Ms` up to a whole millisecond, and raises a delay, wait or TTL that
@@ -38,8 +38,8 @@ export function roundDurations<Fields>(fields: Fields): Fields {
   if (typeof fields !== "object" || fields === null) return fields;
   const rounded: Record<string, number> = {};
   for (const [name, ms] of Object.entries(fields)) {
-    if (!name.endsWith("Ms") || typeof ms !== "number" || ms < -ELAPSED_MS_MAX) continue;
-    rounded[name] = Math.max(Math.ceil(ms), ELAPSED[name] ?? -Infinity);
+    if (!name.endsWith("Ms") || typeof ms !== "number" || ms < -NEGATIVE_DURATION_MS_MAX) continue;
+    rounded[name] = Math.max(Math.ceil(ms), DURATION_MINIMUMS[name] ?? -Infinity);
   }
   return { ...fields, ...rounded };
 }

@@ -48,7 +48,7 @@ function escapeCharacter(character: string): string {
 /** The longest cache id that the service stores as it is. */
 const ID_BYTES_MAX = 256;
 /** The character class matches control characters and lone surrogates. Bundlers rewrite `\p{…}` for old browsers. */
-const UNUSABLE = /^\.\.?$|[^ -~\xa0-\ud7ff\ue000-\u{10ffff}]/u;
+const UNSTORABLE_ID = /^\.\.?$|[^ -~\xa0-\ud7ff\ue000-\u{10ffff}]/u;
 
 /**
  * Returns a cache id unchanged if the service accepts it. Any other id is escaped like a name, and padded with `=` to one
@@ -60,6 +60,6 @@ export async function storedCacheId(id: string): Promise<string> {
   if (typeof id !== "string") return typeof id === "number" ? `${id}` : id;
   const isShort =
     id.length <= ID_BYTES_MAX / 3 || new TextEncoder().encode(id).length <= ID_BYTES_MAX;
-  if (isShort && !UNUSABLE.test(id)) return id;
+  if (isShort && !UNSTORABLE_ID.test(id)) return id;
   return (await storedName(id)).padEnd(ID_BYTES_MAX + 1, "=");
 }

@@ -19,38 +19,42 @@ const COMMON_OPTIONS = ["deadlineMs", "signal"];
 /**
  * Rejects another store's option if the method has an equivalent that is not set, and logs any other unknown option once.
  *
- * @param known the method's options, besides `deadlineMs` and `signal`
- * @param elsewhere where to set the equivalents, if the method takes them in another argument
+ * @param knownOptions the method's options, besides `deadlineMs` and `signal`
+ * @param locationHint where to set the equivalents, if the method takes them in another argument
  * @throws KvError
  */
 export function checkOptions(
   method: string,
   options: object | undefined,
-  known: readonly string[],
-  elsewhere = "",
+  knownOptions: readonly string[],
+  locationHint = "",
 ): void {
   if (options && typeof options !== "object") {
-    const fault = `${method} takes its options as an object, not a ${typeof options}.`;
+    const message = `${method} takes its options as an object, not a ${typeof options}.`;
     // Throw if the method has a TTL, because other stores take a TTL or an amount in this position. For other methods
     // only warn, because the value may be the index that `keys.map(store.get)` passes.
-    if (known.includes("ttlMs")) throw badOption(fault);
-    warnOnce(`${fault} The argument is ignored.`);
+    if (knownOptions.includes("ttlMs")) throw badOption(message);
+    warnOnce(`${message} The argument is ignored.`);
     return;
   }
-  const given = asRecord(options);
-  for (const name of Object.keys(given)) {
-    if (known.includes(name) || COMMON_OPTIONS.includes(name)) continue;
-    if (given[name] === undefined || given[name] === false) continue;
-    const fault = `${method} has no option ${name}`;
-    const [ours = ""] = EQUIVALENTS.find(([, theirs]) => theirs.test(name)) ?? [];
-    if (ours && (elsewhere || (known.includes(ours) && given[ours] === undefined))) {
-      const unit = ours === "ttlMs" ? ", a duration in milliseconds" : "";
-      throw badOption(`${fault}. Use ${ours}${elsewhere}${unit}.`);
+  const values = asRecord(options);
+  for (const name of Object.keys(values)) {
+    if (knownOptions.includes(name) || COMMON_OPTIONS.includes(name)) continue;
+    if (values[name] === undefined || values[name] === false) continue;
+    const message = `${method} has no option ${name}`;
+    const [ownName = ""] =
+      EQUIVALENTS.find(([, foreignPattern]) => foreignPattern.test(name)) ?? [];
+    if (
+      ownName &&
+      (locationHint || (knownOptions.includes(ownName) && values[ownName] === undefined))
+    ) {
+      const unit = ownName === "ttlMs" ? ", a duration in milliseconds" : "";
+      throw badOption(`${message}. Use ${ownName}${locationHint}${unit}.`);
     }
-    if (/^keepttl$/i.test(name) && known.includes("ifAbsent")) {
-      throw badOption(`${fault}. Use update with keepTtl.`);
+    if (/^keepttl$/i.test(name) && knownOptions.includes("ifAbsent")) {
+      throw badOption(`${message}. Use update with keepTtl.`);
     }
-    warnOnce(`${fault}, so it is ignored.`);
+    warnOnce(`${message}, so it is ignored.`);
   }
 }
 

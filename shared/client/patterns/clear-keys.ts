@@ -21,31 +21,34 @@ export type ClearResult = {
   cursor: string | null;
 };
 
-interface Clearable {
+interface ClearableStore {
   list(options: ListOptions): Promise<ListPage>;
   batch(operations: { delete: { key: string } }[], options: CallOptions): Promise<unknown>;
 }
 
-const PAGE = { limit: 1_000, values: false };
+const PAGE_OPTIONS = { limit: 1_000, values: false };
 /**
  * A batch request holds at most 1 MiB. A full page of keys fits unless JSON escapes many of their characters, and
- * `SMALL_BATCH` keys always fit.
+ * `SMALL_BATCH_SIZE` keys always fit.
  */
 const BATCH_CHARACTERS_MAX = 340_000;
-const SMALL_BATCH = 300;
+const SMALL_BATCH_SIZE = 300;
 
 export async function clearKeys(
-  store: Clearable,
+  store: ClearableStore,
   options: ClearOptions = { prefix: "" },
 ): Promise<ClearResult> {
-  const { prefix, maxPages = Infinity, cursor: first, ...call } = checked(options);
-  let cursor = first ?? "";
+  const { prefix, maxPages = Infinity, cursor: firstCursor, ...call } = validateOptions(options);
+  let cursor = firstCursor ?? "";
   let deleted = 0;
   try {
     for (let pages = 0; pages < maxPages; pages += 1) {
-      const page = await store.list({ ...call, ...PAGE, prefix, cursor });
+      const page = await store.list({ ...call, ...PAGE_OPTIONS, prefix, cursor });
       const pending = page.items.map(({ key }) => ({ delete: { key } }));
-      const size = JSON.stringify(pending).length > BATCH_CHARACTERS_MAX ? SMALL_BATCH : PAGE.limit;
+      const size =
+        JSON.stringify(pending).length > BATCH_CHARACTERS_MAX
+          ? SMALL_BATCH_SIZE
+          : PAGE_OPTIONS.limit;
       while (pending.length > 0) {
         const operations = pending.splice(0, size);
         await store.batch(operations, call);
@@ -63,15 +66,15 @@ export async function clearKeys(
 }
 
 /** Stricter than other methods: ignoring a misspelled or undefined `prefix` would delete the whole store. */
-function checked(options: ClearOptions): ClearOptions {
-  const all = { prefix: "", ...(options as Partial<ClearOptions>) };
-  const { prefix, maxPages = 1, cursor, deadlineMs, signal, ...unknown } = all;
-  const [name] = Object.keys(unknown);
+function validateOptions(options: ClearOptions): ClearOptions {
+  const withDefaults = { prefix: "", ...(options as Partial<ClearOptions>) };
+  const { prefix, maxPages = 1, cursor, deadlineMs, signal, ...unknownOptions } = withDefaults;
+  const [name] = Object.keys(unknownOptions);
   const isObject = Object.prototype.toString.call(options) === "[object Object]";
   if (!isObject || typeof prefix !== "string") {
     throw badOption("clear takes { prefix }, which must be a string.");
   }
   if (name !== undefined) throw badOption(`clear has no option ${name}.`);
   if (!(maxPages >= 1)) throw badOption("maxPages must be at least 1.");
-  return all;
+  return withDefaults;
 }

@@ -6,7 +6,7 @@ import { jsonValue } from "../../kernel/json/opaque-values.ts";
 import type { Service } from "../call.ts";
 import type { CallOptions } from "../call-types.ts";
 import { type Definition, ensureDefinition } from "../methods/ensure-definition.ts";
-import { invoker, nullOn } from "../methods/invoke.ts";
+import { invoker, nullOnErrorCode } from "../methods/invoke.ts";
 import { type IdempotentOptions, isEmptyList, splitOptions } from "../methods/options.ts";
 import { type PageOptions, type Pages, paginate } from "../methods/pages.ts";
 
@@ -214,13 +214,16 @@ function leaderboard(
     rank(member, options) {
       const [call, query] = splitOptions(options);
       const input = { ...call, path: { board, member }, query };
-      return nullOn("no_such_member", invoke(`GET ${BOARD}/members/{member}`, input));
+      return nullOnErrorCode("no_such_member", invoke(`GET ${BOARD}/members/{member}`, input));
     },
 
     around(member, options) {
       const [call, query] = splitOptions(options);
       const input = { ...call, path: { board, member }, query };
-      return nullOn("no_such_member", invoke(`GET ${BOARD}/members/{member}/around`, input));
+      return nullOnErrorCode(
+        "no_such_member",
+        invoke(`GET ${BOARD}/members/{member}/around`, input),
+      );
     },
 
     async among(members, options) {

@@ -9,7 +9,7 @@ import { type ConsumeOptions, consume } from "../consumer/consume.ts";
 import type { Message, Work } from "../consumer/poll-loop.ts";
 import type { JsonOf } from "../json-of.ts";
 import type { Definition } from "../methods/ensure-definition.ts";
-import { type Dispatch, invoker, nullOn, requester } from "../methods/invoke.ts";
+import { type Dispatch, invoker, nullOnErrorCode, requester } from "../methods/invoke.ts";
 import {
   type IdempotentOptions,
   isEmptyList,
@@ -284,7 +284,7 @@ function createTopic(
 
     cancel(idempotencyKey, options) {
       const input = { ...options, path, body: { idempotencyKey } };
-      return nullOn("no_such_message", invoke(`POST ${TOPIC}/cancel`, input));
+      return nullOnErrorCode("no_such_message", invoke(`POST ${TOPIC}/cancel`, input));
     },
 
     stats(options) {

@@ -116,16 +116,21 @@ async function readInto(
   keys: readonly string[],
   options: ReadOptions,
 ): Promise<void> {
-  for (let left = keys; left.length > 0; left = left.filter((key) => !values.has(key))) {
-    const results = await mget(space, left.map(keyText), options);
-    for (const [at, key] of left.entries()) {
-      const result = results[at];
+  for (
+    let remainingKeys = keys;
+    remainingKeys.length > 0;
+    remainingKeys = remainingKeys.filter((key) => !values.has(key))
+  ) {
+    const results = await mget(space, remainingKeys.map(keyText), options);
+    for (const [index, key] of remainingKeys.entries()) {
+      const result = results[index];
       if (result?.status === 200) values.set(key, decode(result, space.codec));
       else if (result?.status === 404) values.set(key, null);
     }
     // If no key succeeded, fall back to a single read, which either makes progress or throws the cause.
-    const [first = ""] = left;
-    if (!left.some((key) => values.has(key))) values.set(first, await space.get(first, options));
+    const [first = ""] = remainingKeys;
+    if (!remainingKeys.some((key) => values.has(key)))
+      values.set(first, await space.get(first, options));
   }
 }
 

@@ -2,7 +2,7 @@
  * @module
  * `kv.limiter` and `kv.rateLimit`: rate limits and quotas.
  */
-import { countable, isConstant } from "../../protocols/rate-limiting/limits.ts";
+import { hasConstantLimit, withCountableLimit } from "../../protocols/rate-limiting/limits.ts";
 import type { Service } from "../call.ts";
 import type { CallOptions } from "../call-types.ts";
 import { constantDispatcher } from "../methods/constant-limit.ts";
@@ -41,7 +41,7 @@ export interface RateLimitingApi {
    */
   rateLimit<Algorithm extends ComputedDefinition["algorithm"]>(
     policy: string,
-    definition?: RateLimitDefinition | (ComputedDefinition & UnknownKind<Algorithm>),
+    definition?: RateLimitDefinition | (ComputedDefinition & UndeterminedAlgorithm<Algorithm>),
     options?: LimitOptions,
   ): RateLimit;
 }
@@ -135,7 +135,7 @@ export interface ComputedDefinition
 }
 
 /** Matches only an algorithm that may or may not be a quota, so that the fields of a known one are still checked. */
-type UnknownKind<Algorithm> = { algorithm: Algorithm } & ("quota" extends Algorithm
+type UndeterminedAlgorithm<Algorithm> = { algorithm: Algorithm } & ("quota" extends Algorithm
   ? [Algorithm] extends ["quota"]
     ? never
     : unknown
@@ -219,35 +219,47 @@ const LIMITER = "/rate-limiting/limiter";
 
 function limiter(
   service: Service,
-  given: LimiterPolicy,
+  policyInput: LimiterPolicy,
   defaults: LimitOptions | undefined,
 ): Limiter {
-  const policy = policyFields(given);
-  const stored = dispatcher(service);
-  const dispatch = isConstant(policy) ? constantDispatcher(policy, unheldReservation) : stored;
+  const policy = policyFields(policyInput);
+  const remoteDispatch = dispatcher(service);
+  const dispatch = hasConstantLimit(policy)
+    ? constantDispatcher(policy, placeholderReservation)
+    : remoteDispatch;
   const invoke = invoker(dispatch);
-  const invokeOr = (fields: () => object) => checkInvoker(service, dispatch, policy, fields);
+  const invokerWithFallback = (fields: () => object) =>
+    checkInvoker(service, dispatch, policy, fields);
   return {
     check(key, options) {
       const [call, fields] = splitOptions(options);
-      const body = { ...withDefaults(fields, defaults), policy, key: keyFields(key) };
-      return invokeOr(() => ({}))(`POST ${LIMITER}/check`, { ...call, body });
+      const body = { ...withDefaults(fields, defaults), policy, key: normalizeKey(key) };
+      return invokerWithFallback(() => ({}))(`POST ${LIMITER}/check`, { ...call, body });
     },
 
     reserve(key, cost, options) {
       const [call, fields] = splitOptions(options);
-      const body = { ...withDefaults(fields, defaults), policy, key: keyFields(key), cost };
-      return invokeOr(unheldReservation)(`POST ${LIMITER}/reserve`, { ...call, body });
+      const body = { ...withDefaults(fields, defaults), policy, key: normalizeKey(key), cost };
+      return invokerWithFallback(placeholderReservation)(`POST ${LIMITER}/reserve`, {
+        ...call,
+        body,
+      });
     },
 
     settle(key, units, options) {
       const [call, fields] = splitOptions(options);
-      const body = { ...fields, policy, key: keyFields(key), units };
-      return invokeOr(() => ({ settled: 0 }))(`POST ${LIMITER}/settle`, { ...call, body });
+      const body = { ...fields, policy, key: normalizeKey(key), units };
+      return invokerWithFallback(() => ({ settled: 0 }))(`POST ${LIMITER}/settle`, {
+        ...call,
+        body,
+      });
     },
 
     usage(key, options) {
-      return invoke(`POST ${LIMITER}/usage`, { ...options, body: { policy, key: keyFields(key) } });
+      return invoke(`POST ${LIMITER}/usage`, {
+        ...options,
+        body: { policy, key: normalizeKey(key) },
+      });
     },
 
     limited(options) {
@@ -262,8 +274,8 @@ function limiter(
 
     reset(key, options) {
       // The key may still have a count from another plan. Any finite limit addresses the same counter.
-      const body = { policy: countable(policy), key: keyFields(key) };
-      return invoker(stored)(`POST ${LIMITER}/reset`, { ...options, body });
+      const body = { policy: withCountableLimit(policy), key: normalizeKey(key) };
+      return invoker(remoteDispatch)(`POST ${LIMITER}/reset`, { ...options, body });
     },
   };
 }
@@ -286,7 +298,7 @@ function policyFields(policy: LimiterPolicy) {
  * Normalizes a key. Like the middleware, it accepts numeric IDs from JavaScript, and counts all callers without an
  * address together.
  */
-function keyFields(key: LimiterKey): LimiterKey {
+function normalizeKey(key: LimiterKey): LimiterKey {
   if (typeof key !== "object" || key === null) return normalizeId(key);
   const { apiKey, user, address } = key;
   return {
@@ -310,8 +322,8 @@ function rateLimit(
 ): RateLimit {
   const path = { policy };
   const dispatch =
-    definition && isConstant(definition)
-      ? constantDispatcher(definition, unheldReservation)
+    definition && hasConstantLimit(definition)
+      ? constantDispatcher(definition, placeholderReservation)
       : ensureDefinition(service, {
           route: `PUT ${POLICY}`,
           path,
@@ -321,18 +333,23 @@ function rateLimit(
           isOutage: hasFailedOpen,
         });
   const invoke = invoker(dispatch);
-  const invokeOr = (fields: () => object) => checkInvoker(service, dispatch, definition, fields);
+  const invokerWithFallback = (fields: () => object) =>
+    checkInvoker(service, dispatch, definition, fields);
   return {
     check(key, options) {
       const [call, fields] = splitOptions(options);
       const body = { ...withDefaults(fields, defaults), key: normalizeId(key) };
-      return invokeOr(() => ({}))(`POST ${POLICY}/check`, { ...call, path, body });
+      return invokerWithFallback(() => ({}))(`POST ${POLICY}/check`, { ...call, path, body });
     },
 
     reserve(key, cost, options) {
       const [call, fields] = splitOptions(options);
       const body = { ...withDefaults(fields, defaults), key: normalizeId(key), cost };
-      return invokeOr(unheldReservation)(`POST ${POLICY}/reserve`, { ...call, path, body });
+      return invokerWithFallback(placeholderReservation)(`POST ${POLICY}/reserve`, {
+        ...call,
+        path,
+        body,
+      });
     },
 
     settle(key, units, options) {
@@ -384,7 +401,7 @@ function checkInvoker(
   rule: Pick<RateRule, "limit" | "onError"> | undefined,
   fields: () => object,
 ): Invoke {
-  if (rule?.onError !== "open" || isConstant(rule)) return invoker(dispatch);
+  if (rule?.onError !== "open" || hasConstantLimit(rule)) return invoker(dispatch);
   return invoker(failOpen(service, dispatch, { limit: rule.limit, fields }));
 }
 
@@ -392,6 +409,6 @@ function checkInvoker(
  * Returns an ID for a reservation that holds no units. Settling it charges the usage once, as for an expired
  * reservation.
  */
-function unheldReservation(): Pick<ReserveResult, "reservation"> {
+function placeholderReservation(): Pick<ReserveResult, "reservation"> {
   return { reservation: newId() };
 }

@@ -50,18 +50,24 @@ export interface ShardingReplicaApi {
 }
 
 export function coordinatorRingApi(service: Service): CoordinatorRingApi {
-  return { ring: keysAt(service, "/coordinator-ring/keys/{key}") };
+  return { ring: createReplicatedKeys(service, "/coordinator-ring/keys/{key}") };
 }
 
 export function quorumConsistencyApi(service: Service): QuorumConsistencyApi {
-  return { quorum: keysAt(service, "/quorum-consistency/keys/{key}") };
+  return { quorum: createReplicatedKeys(service, "/quorum-consistency/keys/{key}") };
 }
 
 export function shardingReplicaApi(service: Service): ShardingReplicaApi {
-  return { shards: keysAt(service, "/sharding-replica/keys/{key}", { read: "primary" }) };
+  return {
+    shards: createReplicatedKeys(service, "/sharding-replica/keys/{key}", { read: "primary" }),
+  };
 }
 
-function keysAt(service: Service, keyPath: WatchablePath, readDefaults?: ReplicaOptions) {
+function createReplicatedKeys(
+  service: Service,
+  keyPath: WatchablePath,
+  readDefaults?: ReplicaOptions,
+) {
   const values = createValues(service, keyPath, { readDefaults });
   return withTyped({ ...values, watch: createWatch(dispatcher(service), keyPath) });
 }

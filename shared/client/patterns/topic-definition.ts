@@ -7,7 +7,7 @@ import { warnOnce } from "../../kernel/warnings.ts";
 import type { Service } from "../call.ts";
 import { type Definition, ensureDefinition } from "../methods/ensure-definition.ts";
 import { type Dispatch, dispatcher } from "../methods/invoke.ts";
-import { mayLack } from "../older-services.ts";
+import { mayBeUnsupported } from "../older-services.ts";
 
 export interface TopicDefinition extends Definition {
   /**
@@ -69,7 +69,7 @@ export function groupDispatcher(
     const put = { path, body: {}, deadlineMs, signal };
     // Another caller may have created it by now.
     const created = await dispatch(putRoute, { ...put, query: { ifAbsent: "true" } });
-    const { error } = mayLack("groupIfAbsent", created.error)
+    const { error } = mayBeUnsupported("groupIfAbsent", created.error)
       ? await dispatch(putRoute, put)
       : created;
     return error ? { error: { ...error, outcome: "not_applied" } } : await dispatch(route, input);

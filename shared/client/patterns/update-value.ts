@@ -11,10 +11,10 @@ import { pause } from "../abortable.ts";
 import type { Service } from "../call.ts";
 import type { CallOptions } from "../call-types.ts";
 import {
+  UPDATE_ATTEMPTS_MAX,
   UPDATE_PAUSE_MS_MAX,
-  UPDATE_PAUSE_READS,
+  UPDATE_PAUSE_READ_MULTIPLIER,
   UPDATE_PAUSE_STEP_MS,
-  UPDATES_MAX,
 } from "../limits.ts";
 
 /** The operations on one key that `update` needs. */
@@ -27,13 +27,17 @@ export interface VersionedKey {
     readonly expiresInMs?: number;
   } | null>;
   /**
-   * Writes if the key has this version or, if `version` is undefined, if the key does not exist. `leftMs` is its
+   * Writes if the key has this version or, if `version` is undefined, if the key does not exist. `remainingTtlMs` is its
    * remaining TTL.
    */
-  write(value: unknown, version: string | undefined, leftMs: number | undefined): Promise<unknown>;
+  write(
+    value: unknown,
+    version: string | undefined,
+    remainingTtlMs: number | undefined,
+  ): Promise<unknown>;
 }
 
-const turns = /* @__PURE__ */ new KeyMutex();
+const updateMutex = /* @__PURE__ */ new KeyMutex();
 
 export async function updateValue(
   service: Pick<Service, "url" | "key" | "deadlineMs" | "clock" | "random">,
@@ -49,27 +53,34 @@ export async function updateValue(
   // The API key selects the tenant.
   const name = `${service.url} ${service.key} ${key.name}`;
   for (let attempt = 1; ; attempt += 1) {
-    const result = await turns.take(name, { clock, sleep, waitMsMax: deadlineMs }, async () => {
-      const startedAtMs = clock();
-      const current = await key.read();
-      const readMs = clock() - startedAtMs;
-      const value = await change(current?.value ?? null);
-      // Measured from before the read, to compensate for the time that the write spends in transit.
-      const leftMs =
-        current?.expiresInMs === undefined
-          ? undefined
-          : current.expiresInMs - (clock() - startedAtMs);
-      try {
-        await key.write(value, current?.version, leftMs);
-        return { kind: "written", value } as const;
-      } catch (error) {
-        if (!hasLostRace(error) || attempt >= UPDATES_MAX) throw error;
-        return { kind: "lost", readMs } as const;
-      }
-    });
+    const result = await updateMutex.take(
+      name,
+      { clock, sleep, waitMsMax: deadlineMs },
+      async () => {
+        const startedAtMs = clock();
+        const current = await key.read();
+        const readMs = clock() - startedAtMs;
+        const value = await change(current?.value ?? null);
+        // Measured from before the read, to compensate for the time that the write spends in transit.
+        const remainingTtlMs =
+          current?.expiresInMs === undefined
+            ? undefined
+            : current.expiresInMs - (clock() - startedAtMs);
+        try {
+          await key.write(value, current?.version, remainingTtlMs);
+          return { kind: "written", value } as const;
+        } catch (error) {
+          if (!hasLostRace(error) || attempt >= UPDATE_ATTEMPTS_MAX) throw error;
+          return { kind: "lost", readMs } as const;
+        }
+      },
+    );
     if (result.kind === "written") return result.value;
-    const distanceMs = Math.min(UPDATE_PAUSE_MS_MAX, UPDATE_PAUSE_READS * result.readMs);
-    await sleep(random() * Math.max(UPDATE_PAUSE_STEP_MS * attempt, distanceMs));
+    const latencyBackoffMs = Math.min(
+      UPDATE_PAUSE_MS_MAX,
+      UPDATE_PAUSE_READ_MULTIPLIER * result.readMs,
+    );
+    await sleep(random() * Math.max(UPDATE_PAUSE_STEP_MS * attempt, latencyBackoffMs));
   }
 }
 

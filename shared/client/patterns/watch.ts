@@ -46,20 +46,20 @@ export function createWatch(dispatch: Dispatch, keyPath: WatchablePath): Watchin
      * The ETag of the value that the listener last received. Null if the key had no value, and undefined before the
      * first read.
      */
-    let known: string | null | undefined;
-    const next = async () => {
+    let lastEtag: string | null | undefined;
+    const poll = async () => {
       const result = await dispatch(`GET ${keyPath}/watch`, {
         path: { key },
-        query: { waitMs: known === undefined ? 0 : WATCH_WAIT_MS },
-        headers: { "If-None-Match": known ?? undefined },
+        query: { waitMs: lastEtag === undefined ? 0 : WATCH_WAIT_MS },
+        headers: { "If-None-Match": lastEtag ?? undefined },
         signal,
       });
       return result.error?.code === "not_found" ? { data: new Response("null") } : result;
     };
     while (!signal?.aborted) {
-      const response = (await retryUntilResponse(next, onError, signal)) as ResponseLike | null;
-      if (response?.ok && known !== response.headers.get("ETag")) {
-        known = response.headers.get("ETag");
+      const response = (await retryUntilResponse(poll, onError, signal)) as ResponseLike | null;
+      if (response?.ok && lastEtag !== response.headers.get("ETag")) {
+        lastEtag = response.headers.get("ETag");
         await listener((await readValue(response, JSON_OR_BYTES)) as never);
       }
       await pause(WATCH_PAUSE_MS, signal);

@@ -3,15 +3,15 @@
  * Tracks which states the calls that are not yet placed in the order still need to observe. An order that overwrites
  * such a state for good cannot be valid, and detecting this early prunes the search.
  */
-import { BEGINNING, foundAmong, type Trace } from "../model.ts";
+import { createObservedStateResolver, INITIAL_STATE_NAME, type Trace } from "../model.ts";
 
-export interface Witness {
+export interface CallDependencies {
   readonly trace: Trace;
   /** Whether the call must be placed. A call with an unknown outcome is optional. */
   readonly isOwed: boolean;
 }
 
-interface State {
+interface StateCounts {
   /**
    * `wanted` is the number of unplaced calls that are valid only in this state. `owed` counts those among them that
    * must be placed.
@@ -24,58 +24,60 @@ interface State {
 
 interface StateUsage {
   readonly isOwed: boolean;
-  readonly found: State | null;
-  readonly left: readonly State[];
+  readonly found: StateCounts | null;
+  readonly left: readonly StateCounts[];
 }
 
-export class Witnesses {
+export class NeededStates {
   readonly #calls: readonly StateUsage[];
-  readonly #beginning: readonly State[];
+  readonly #initialStates: readonly StateCounts[];
 
-  constructor(witnesses: readonly Witness[]) {
-    const states = new Map<string, State>();
-    const stateOf = (name: string): State => {
+  constructor(calls: readonly CallDependencies[]) {
+    const states = new Map<string, StateCounts>();
+    const stateOf = (name: string): StateCounts => {
       const state = states.get(name) ?? { wanted: 0, owed: 0, sources: 0 };
       states.set(name, state);
       return state;
     };
-    const foundBy = foundAmong(witnesses.map(({ trace }) => trace));
-    this.#beginning = [stateOf(BEGINNING)];
-    this.#calls = witnesses.map(({ trace, isOwed }) => {
-      const found = foundBy(trace);
+    const observedStateOf = createObservedStateResolver(calls.map(({ trace }) => trace));
+    this.#initialStates = [stateOf(INITIAL_STATE_NAME)];
+    this.#calls = calls.map(({ trace, isOwed }) => {
+      const found = observedStateOf(trace);
       const left = trace.leaves.map(stateOf);
       return { isOwed, found: found === null ? null : stateOf(found), left };
     });
-    for (const place of this.#calls.keys()) this.putBack(place);
+    for (const index of this.#calls.keys()) this.putBack(index);
   }
 
   /**
-   * Whether the call can follow the last change, which the call `before` made. `before` is `null` if nothing has
+   * Whether the call can follow the last change, which the call `lastWriter` made. `lastWriter` is `null` if nothing has
    * changed yet.
    */
-  fitsAfter(place: number, before: number | null): boolean {
-    const found = this.#calls[place]?.found ?? null;
-    return found === null || before === null || this.#leftBy(before).includes(found);
+  fitsAfter(index: number, lastWriter: number | null): boolean {
+    const found = this.#calls[index]?.found ?? null;
+    return (
+      found === null || lastWriter === null || this.#statesProducedBy(lastWriter).includes(found)
+    );
   }
 
   /** Marks the call as placed, so that it no longer counts as needing or producing a state. */
-  remove(place: number): void {
-    this.#count(place, -1);
+  remove(index: number): void {
+    this.#adjustCounts(index, -1);
   }
 
-  putBack(place: number): void {
-    this.#count(place, 1);
+  putBack(index: number): void {
+    this.#adjustCounts(index, 1);
   }
 
   /**
    * Whether this call overwrites a state that an unplaced call still needs and that no unplaced call can restore. That
-   * state was produced by the call `before`, or is the initial state if `before` is `null`. Call this after
+   * state was produced by the call `lastWriter`, or is the initial state if `lastWriter` is `null`. Call this after
    * `remove(place)`.
    */
-  losesState(place: number, before: number | null): boolean {
-    const left = this.#leftBy(place);
+  losesState(index: number, lastWriter: number | null): boolean {
+    const left = this.#statesProducedBy(index);
     if (left.length === 0) return false;
-    return this.#leftBy(before).some(
+    return this.#statesProducedBy(lastWriter).some(
       (state) => state.owed > 0 && state.sources === 0 && !left.includes(state),
     );
   }
@@ -86,27 +88,30 @@ export class Witnesses {
    * never the case before the first change, because a later state may equal the initial one without sharing its name.
    * Call this after `remove(place)`.
    */
-  isIndifferent(place: number, before: number | null): boolean {
-    if (before === null || (this.#calls[place]?.found?.sources ?? 0) > 0) return false;
-    return this.isUnwanted(place) && this.#leftBy(before).every(({ wanted }) => wanted === 0);
+  isIndifferent(index: number, lastWriter: number | null): boolean {
+    if (lastWriter === null || (this.#calls[index]?.found?.sources ?? 0) > 0) return false;
+    return (
+      this.isUnwanted(index) &&
+      this.#statesProducedBy(lastWriter).every(({ wanted }) => wanted === 0)
+    );
   }
 
   /** Whether no unplaced call needs the state that this call produces. */
-  isUnwanted(place: number): boolean {
-    return this.#leftBy(place).every(({ wanted }) => wanted === 0);
+  isUnwanted(index: number): boolean {
+    return this.#statesProducedBy(index).every(({ wanted }) => wanted === 0);
   }
 
-  #leftBy(place: number | null): readonly State[] {
-    return place === null ? this.#beginning : (this.#calls[place]?.left ?? []);
+  #statesProducedBy(index: number | null): readonly StateCounts[] {
+    return index === null ? this.#initialStates : (this.#calls[index]?.left ?? []);
   }
 
-  #count(place: number, by: 1 | -1): void {
-    const call = this.#calls[place];
+  #adjustCounts(index: number, delta: 1 | -1): void {
+    const call = this.#calls[index];
     if (call === undefined) return;
     if (call.found !== null) {
-      call.found.wanted += by;
-      if (call.isOwed) call.found.owed += by;
+      call.found.wanted += delta;
+      if (call.isOwed) call.found.owed += delta;
     }
-    for (const state of call.left) state.sources += by;
+    for (const state of call.left) state.sources += delta;
   }
 }

@@ -5,13 +5,13 @@
  */
 import type { Operation } from "../history.ts";
 import type { Model, Trace } from "../model.ts";
-import { type Witness, Witnesses } from "./needed-states.ts";
+import { type CallDependencies, NeededStates } from "./needed-states.ts";
 
 /**
  * The indexes 0 to n - 1 as a linked list. Removing an index and restoring it take constant time. Indexes must be
  * restored in the reverse order of their removal.
  */
-class Unplaced {
+class UnplacedList {
   readonly #next: Int32Array;
   readonly #previous: Int32Array;
   readonly #end: number;
@@ -19,10 +19,10 @@ class Unplaced {
   constructor(length: number) {
     this.#end = length;
     // One extra sentinel entry links the last number to the first.
-    this.#next = Int32Array.from({ length: length + 1 }, (_, place) => (place + 1) % (length + 1));
+    this.#next = Int32Array.from({ length: length + 1 }, (_, index) => (index + 1) % (length + 1));
     this.#previous = Int32Array.from(
       { length: length + 1 },
-      (_, place) => (place + length) % (length + 1),
+      (_, index) => (index + length) % (length + 1),
     );
   }
 
@@ -31,25 +31,25 @@ class Unplaced {
     return this.after(this.#end);
   }
 
-  after(place: number): number {
-    return this.#next[place] ?? this.#end;
+  after(index: number): number {
+    return this.#next[index] ?? this.#end;
   }
 
-  remove(place: number): void {
-    const [previous, next] = [this.#previous[place] ?? this.#end, this.after(place)];
+  remove(index: number): void {
+    const [previous, next] = [this.#previous[index] ?? this.#end, this.after(index)];
     this.#next[previous] = next;
     this.#previous[next] = previous;
   }
 
-  putBack(place: number): void {
-    this.#next[this.#previous[place] ?? this.#end] = place;
-    this.#previous[this.after(place)] = place;
+  putBack(index: number): void {
+    this.#next[this.#previous[index] ?? this.#end] = index;
+    this.#previous[this.after(index)] = index;
   }
 
-  /** Serializes the remaining numbers below `place`. */
-  before(place: number): string {
+  /** Serializes the remaining numbers below `index`. */
+  before(index: number): string {
     let text = "";
-    for (let at = this.first(); at < place; at = this.after(at)) text += `${at},`;
+    for (let at = this.first(); at < index; at = this.after(at)) text += `${at},`;
     return text;
   }
 }
@@ -83,7 +83,7 @@ interface Position<State> {
   readonly owed: number;
 }
 
-interface Placed<State> {
+interface PlacedCall<State> {
   readonly call: number;
   readonly from: Position<State>;
   /** True if no other position for this call can lead to a valid order, so backtracking skips the call. */
@@ -94,12 +94,12 @@ class OrderSearch<State, Call, Result> {
   readonly #model: Model<State, Call, Result>;
   readonly #stepsMax: number;
   /** Sorted by start time. */
-  readonly #calls: readonly Traced<Call, Result>[];
-  readonly #unplaced: Unplaced;
-  readonly #witnesses: Witnesses;
-  readonly #order: Placed<State>[] = [];
+  readonly #calls: readonly TracedCall<Call, Result>[];
+  readonly #unplaced: UnplacedList;
+  readonly #neededStates: NeededStates;
+  readonly #order: PlacedCall<State>[] = [];
   /** The combinations of placed calls and resulting states that have already been tried. */
-  readonly #tried = new Set<string>();
+  readonly #visited = new Set<string>();
   #position: Position<State>;
   #steps = 0;
 
@@ -110,9 +110,9 @@ class OrderSearch<State, Call, Result> {
   ) {
     this.#model = model;
     this.#stepsMax = stepsMax;
-    this.#calls = withoutUnwanted(tracedCalls(model, operations));
-    this.#unplaced = new Unplaced(this.#calls.length);
-    this.#witnesses = new Witnesses(this.#calls);
+    this.#calls = dropUnneededCalls(tracedCalls(model, operations));
+    this.#unplaced = new UnplacedList(this.#calls.length);
+    this.#neededStates = new NeededStates(this.#calls);
     const states = [model.initial];
     const owed = this.#calls.filter(({ isOwed }) => isOwed).length;
     this.#position = {
@@ -121,7 +121,7 @@ class OrderSearch<State, Call, Result> {
       changedBy: null,
       latest: -1,
       owed,
-      ...this.#fromTheFirst(),
+      ...this.#firstCandidate(),
     };
   }
 
@@ -130,14 +130,14 @@ class OrderSearch<State, Call, Result> {
       const { at, firstEnd } = this.#position;
       const call = this.#calls[at];
       if (call === undefined || call.startedAt > firstEnd) {
-        if (!this.#takeBack()) return { kind: "none", steps: this.#steps };
+        if (!this.#backtrack()) return { kind: "none", steps: this.#steps };
         continue;
       }
       if (this.#steps >= this.#stepsMax) return { kind: "undecided", steps: this.#steps };
       this.#steps += 1;
       const next = this.#place(call);
       if (next !== null) this.#position = next;
-      else this.#position = this.#passOver(this.#position);
+      else this.#position = this.#skipCandidate(this.#position);
     }
     return { kind: "some", steps: this.#steps };
   }
@@ -146,26 +146,30 @@ class OrderSearch<State, Call, Result> {
    * Appends the call to the order. Returns `null` if the call is not valid here, or if no valid order can continue
    * after it.
    */
-  #place(call: Traced<Call, Result>): Position<State> | null {
+  #place(call: TracedCall<Call, Result>): Position<State> | null {
     const from = this.#position;
     const { at } = from;
-    if (!this.#witnesses.fitsAfter(at, from.changedBy)) return null;
-    const after = this.#after(from.states, call);
+    if (!this.#neededStates.fitsAfter(at, from.changedBy)) return null;
+    const after = this.#nextStates(from.states, call);
     if (after.size === 0) return null;
     const statesText = joinKeys([...after.keys()].toSorted());
     const latest = Math.max(from.latest, at);
     this.#unplaced.remove(at);
-    this.#witnesses.remove(at);
-    const tried = `${latest}:${this.#unplaced.before(latest)}:${statesText}`;
-    const isIdle = !call.isOwed && this.#witnesses.isUnwanted(at);
-    if (isIdle || this.#witnesses.losesState(at, from.changedBy) || this.#tried.has(tried)) {
+    this.#neededStates.remove(at);
+    const visitKey = `${latest}:${this.#unplaced.before(latest)}:${statesText}`;
+    const isUnneeded = !call.isOwed && this.#neededStates.isUnwanted(at);
+    if (
+      isUnneeded ||
+      this.#neededStates.losesState(at, from.changedBy) ||
+      this.#visited.has(visitKey)
+    ) {
       this.#putBack(at);
       return null;
     }
-    this.#tried.add(tried);
+    this.#visited.add(visitKey);
     const { changes } = call;
     const isSettled = changes
-      ? this.#witnesses.isIndifferent(at, from.changedBy)
+      ? this.#neededStates.isIndifferent(at, from.changedBy)
       : statesText === from.statesText;
     this.#order.push({ call: at, from, isSettled });
     return {
@@ -174,11 +178,14 @@ class OrderSearch<State, Call, Result> {
       latest,
       changedBy: changes ? at : from.changedBy,
       owed: from.owed - (call.isOwed ? 1 : 0),
-      ...this.#fromTheFirst(),
+      ...this.#firstCandidate(),
     };
   }
 
-  #after(states: readonly State[], { call, ended }: Traced<Call, Result>): Map<string, State> {
+  #nextStates(
+    states: readonly State[],
+    { call, ended }: TracedCall<Call, Result>,
+  ): Map<string, State> {
     const after = new Map<string, State>();
     for (const state of states) {
       for (const next of this.#model.step(state, call, ended?.answer ?? null)) {
@@ -192,26 +199,26 @@ class OrderSearch<State, Call, Result> {
    * Backtracks to the last call that may fit elsewhere, and continues with the next candidate. Returns false if there
    * is none.
    */
-  #takeBack(): boolean {
+  #backtrack(): boolean {
     for (let last = this.#order.pop(); last !== undefined; last = this.#order.pop()) {
       this.#putBack(last.call);
       if (last.isSettled) continue;
-      this.#position = this.#passOver(last.from);
+      this.#position = this.#skipCandidate(last.from);
       return true;
     }
     return false;
   }
 
-  #putBack(place: number): void {
-    this.#unplaced.putBack(place);
-    this.#witnesses.putBack(place);
+  #putBack(index: number): void {
+    this.#unplaced.putBack(index);
+    this.#neededStates.putBack(index);
   }
 
-  #fromTheFirst(): Pick<Position<State>, "at" | "firstEnd"> {
+  #firstCandidate(): Pick<Position<State>, "at" | "firstEnd"> {
     return { at: this.#unplaced.first(), firstEnd: Number.POSITIVE_INFINITY };
   }
 
-  #passOver(position: Position<State>): Position<State> {
+  #skipCandidate(position: Position<State>): Position<State> {
     const end = this.#calls[position.at]?.ended?.at ?? Number.POSITIVE_INFINITY;
     const firstEnd = Math.min(position.firstEnd, end);
     return { ...position, at: this.#unplaced.after(position.at), firstEnd };
@@ -222,28 +229,28 @@ class OrderSearch<State, Call, Result> {
 const joinKeys = (keys: readonly string[]): string =>
   keys.map((key) => `${key.length}:${key}`).join("");
 
-interface Traced<Call, Result> extends Operation<Call, Result>, Witness {
+interface TracedCall<Call, Result> extends Operation<Call, Result>, CallDependencies {
   /** Whether the call may change the state. */
   readonly changes: boolean;
 }
 
 /** The trace for a model without `trace`: each call may have observed the state that any other call produced. */
-const ANYTHING: Trace = { shows: ["anything"], leaves: ["anything"] };
+const WILDCARD_TRACE: Trace = { shows: ["anything"], leaves: ["anything"] };
 
 const tracedCalls = <State, Call, Result>(
   model: Model<State, Call, Result>,
   operations: readonly Operation<Call, Result>[],
-): readonly Traced<Call, Result>[] =>
+): readonly TracedCall<Call, Result>[] =>
   operations
     .map((operation) => {
       const { call, ended } = operation;
-      const trace = model.trace?.(call, ended?.answer ?? null) ?? ANYTHING;
+      const trace = model.trace?.(call, ended?.answer ?? null) ?? WILDCARD_TRACE;
       return { ...operation, trace, isOwed: ended !== null, changes: trace.leaves.length > 0 };
     })
     .toSorted((a, b) => a.startedAt - b.startedAt);
 
 /** Drops calls with an unknown outcome that no other call depends on, because they may never have happened. */
-function withoutUnwanted<Call extends Witness>(calls: readonly Call[]): readonly Call[] {
-  const witnesses = new Witnesses(calls);
-  return calls.filter(({ isOwed }, place) => isOwed || !witnesses.isUnwanted(place));
+function dropUnneededCalls<Call extends CallDependencies>(calls: readonly Call[]): readonly Call[] {
+  const neededStates = new NeededStates(calls);
+  return calls.filter(({ isOwed }, index) => isOwed || !neededStates.isUnwanted(index));
 }

@@ -5,7 +5,13 @@
  */
 import fc from "fast-check";
 import type { Operation } from "../history.ts";
-import type { Condition, Held, KeyValueCall, KeyValueResult, Shown } from "../register-model.ts";
+import type {
+  Condition,
+  KeyValueCall,
+  KeyValueResult,
+  RegisterRecord,
+  ReportedRecord,
+} from "../register-model.ts";
 
 export interface StoreCall {
   readonly call: KeyValueCall;
@@ -64,8 +70,8 @@ const oneIn = (sides: number): fc.Arbitrary<boolean> =>
 export function simulateStore(
   calls: readonly StoreCall[],
 ): readonly Operation<KeyValueCall, KeyValueResult>[] {
-  let now: Held = null;
-  let before: Held = null;
+  let now: RegisterRecord = null;
+  let before: RegisterRecord = null;
   let writes = 0;
   return calls
     .toSorted((a, b) => a.startedAt + a.lasts * a.effect - (b.startedAt + b.lasts * b.effect))
@@ -87,7 +93,10 @@ export function simulateStore(
     });
 }
 
-function shownPart(found: Held, { value, version }: StoreCall["tells"]): Shown | null {
+function shownPart(
+  found: RegisterRecord,
+  { value, version }: StoreCall["tells"],
+): ReportedRecord | null {
   if (found === null) return null;
   return {
     ...(value ? { value: found.value } : {}),
@@ -95,7 +104,7 @@ function shownPart(found: Held, { value, version }: StoreCall["tells"]): Shown |
   };
 }
 
-function holds(only: Condition | undefined, found: Held): boolean {
+function holds(only: Condition | undefined, found: RegisterRecord): boolean {
   if (only === undefined) return true;
   if (only.kind === "absent") return found === null;
   if (only.kind === "present") return found !== null;

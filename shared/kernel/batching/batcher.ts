@@ -66,34 +66,34 @@ export function batcher<Command, Reply>(
   store: BatchedStore<Command, Reply>,
 ): (command: Command, scope: CallScope) => Promise<Reply> {
   const collect = collectInTick<Call<Command, Reply>>((calls) => {
-    for (const batch of split(store, calls)) dispatch(store, batch);
+    for (const batch of splitIntoBatches(store, calls)) dispatch(store, batch);
   });
   return (command, scope) =>
     new Promise((resolve, reject) => collect({ command, scope, resolve, reject }));
 }
 
-function split<Command, Reply>(
+function splitIntoBatches<Command, Reply>(
   store: BatchedStore<Command, Reply>,
   calls: readonly Call<Command, Reply>[],
 ): readonly (readonly Call<Command, Reply>[])[] {
   if (calls.length === 1) return [calls];
   const { commandsMax, sizeMax } = store.limits();
   const batches: Call<Command, Reply>[][] = [];
-  let open: Call<Command, Reply>[] = [];
-  let openSize = 0;
+  let currentBatch: Call<Command, Reply>[] = [];
+  let currentBatchSize = 0;
   for (const call of calls) {
     const size = store.sizeOf(call.command);
     if (size > sizeMax) {
       batches.push([call]);
       continue;
     }
-    if (open.length >= commandsMax || openSize + size > sizeMax) {
-      open = [];
-      openSize = 0;
+    if (currentBatch.length >= commandsMax || currentBatchSize + size > sizeMax) {
+      currentBatch = [];
+      currentBatchSize = 0;
     }
-    if (open.length === 0) batches.push(open);
-    open.push(call);
-    openSize += size;
+    if (currentBatch.length === 0) batches.push(currentBatch);
+    currentBatch.push(call);
+    currentBatchSize += size;
   }
   return batches;
 }
@@ -106,11 +106,11 @@ function dispatch<Command, Reply>(
   store: BatchedStore<Command, Reply>,
   calls: readonly Call<Command, Reply>[],
 ): void {
-  const [payer, ...others] = new Set(calls.map(({ scope }) => scope.traffic));
-  const sent = payer?.run(store.dependency, () => {
-    const ended = exchange(store, calls);
-    for (const traffic of others) traffic.join(store.dependency, ended);
-    return ended;
+  const [chargedTraffic, ...otherTraffic] = new Set(calls.map(({ scope }) => scope.traffic));
+  const sent = chargedTraffic?.run(store.dependency, () => {
+    const completion = sendBatch(store, calls);
+    for (const traffic of otherTraffic) traffic.join(store.dependency, completion);
+    return completion;
   });
   sent?.catch((error: unknown) => {
     for (const call of calls) call.reject(error);
@@ -122,7 +122,7 @@ interface TimedCall<Command, Reply> extends Timeouts {
 }
 
 /** Sends one request, with the longest timeout of its calls. Resolves when every call has settled. */
-async function exchange<Command, Reply>(
+async function sendBatch<Command, Reply>(
   store: BatchedStore<Command, Reply>,
   batch: readonly Call<Command, Reply>[],
 ): Promise<void> {
@@ -145,31 +145,31 @@ async function exchange<Command, Reply>(
     const fault = error instanceof TimedOut ? "timeout" : "unreachable";
     return new UpstreamError({ dependency, fault, outcome: "unknown" });
   };
-  const longest = {
+  const longestTimeouts = {
     timeoutMs: Math.max(...calls.map((timed) => timed.timeoutMs)),
     timeoutMaxMs: Math.max(...calls.map((timed) => timed.timeoutMaxMs)),
     failsOpen: calls.some((timed) => timed.failsOpen),
   };
   const deadlines = calls.map(({ call }) => call.scope.deadline);
   const timers: Timer[] = [];
-  const timeOutAfter = (ms: number, due: readonly TimedCall<Command, Reply>[]) => {
+  const timeOutAfter = (ms: number, dueCalls: readonly TimedCall<Command, Reply>[]) => {
     const timer = new StoreTimer({ clock: link.clock, after, deadlines });
     timers.push(timer);
     timer.start(ms, () => {
-      for (const timed of due) {
+      for (const timed of dueCalls) {
         const graceMs = link.graceMs({ ...timed, timeoutMs: ms });
         if (graceMs > 0) timeOutAfter(graceMs, [{ ...timed, failsOpen: false }]);
         else timed.call.reject(toFailure(new TimedOut()));
       }
     });
   };
-  for (const [ms, due] of calls.length > 1 ? shorterTimeouts(calls, longest) : []) {
-    timeOutAfter(ms, due);
+  for (const [ms, dueCalls] of calls.length > 1 ? shorterTimeouts(calls, longestTimeouts) : []) {
+    timeOutAfter(ms, dueCalls);
   }
   const commands = calls.map(({ call }) => call.command);
   try {
     const send = (signal: AbortSignal | null) => store.send(commands, signal);
-    const results = await link.request({ ...longest, deadlines, send, toFailure });
+    const results = await link.request({ ...longestTimeouts, deadlines, send, toFailure });
     for (const [index, result] of results.entries()) {
       if (result instanceof UpstreamError) calls[index]?.call.reject(result);
       else calls[index]?.call.resolve(result);
@@ -186,7 +186,7 @@ function shorterTimeouts<Command, Reply>(
   calls: readonly TimedCall<Command, Reply>[],
   request: Timeouts,
 ): ReadonlyMap<number, readonly TimedCall<Command, Reply>[]> {
-  const ends = calls.map((call) => {
+  const callTimeouts = calls.map((call) => {
     const { timeoutMs, timeoutMaxMs, failsOpen } = call;
     // The link extends the request's timeout while it waits for a connection, up to `timeoutMaxMs`. The link's grace
     // period applies only to calls that fail open.
@@ -196,7 +196,7 @@ function shorterTimeouts<Command, Reply>(
   });
   const groups = new Map<number, TimedCall<Command, Reply>[]>();
   let groupMs = request.timeoutMaxMs;
-  for (const { call, ms } of ends.sort((a, b) => b.ms - a.ms)) {
+  for (const { call, ms } of callTimeouts.sort((a, b) => b.ms - a.ms)) {
     if (ms < groupMs - TIMEOUT_SLACK_MS) {
       groupMs = ms;
       groups.set(groupMs, []);

@@ -30,20 +30,20 @@ interface Member<Item> {
 
 /** Returns a function that collects items. `flush` gets them in order, within the same tick, and must not throw. */
 export function collectInTick<Item>(flush: (items: readonly Item[]) => void): (item: Item) => void {
-  let last: Member<Item> | null = null;
+  let lastMember: Member<Item> | null = null;
   return (item) => {
     const member: Member<Item> = { earlier: [], next: null };
-    if (last !== null) last.next = member;
-    last = member;
-    let left = QUIET_MICROTASKS;
+    if (lastMember !== null) lastMember.next = member;
+    lastMember = member;
+    let remainingMicrotasks = QUIET_MICROTASKS;
     const countDown = (): void => {
-      left -= 1;
-      if (member.next === null && left > 0) return void RESOLVED.then(countDown);
+      remainingMicrotasks -= 1;
+      if (member.next === null && remainingMicrotasks > 0) return void RESOLVED.then(countDown);
       const items = member.earlier;
       items.push(item);
       if (member.next !== null) member.next.earlier = items;
       else {
-        last = null;
+        lastMember = null;
         flush(items);
       }
     };
@@ -68,10 +68,10 @@ export function shareInTick<Result>(): (
   priority?: number,
 ) => Promise<Result> {
   const collect = collectInTick<Caller<Result>>((callers) => {
-    const started = new Map<string, Promise<Result>>();
+    const resultsByKey = new Map<string, Promise<Result>>();
     for (const { key, work, resolve } of callers.toSorted((a, b) => b.priority - a.priority)) {
-      const result = started.get(key) ?? new Promise<Result>((settle) => settle(work()));
-      started.set(key, result);
+      const result = resultsByKey.get(key) ?? new Promise<Result>((settle) => settle(work()));
+      resultsByKey.set(key, result);
       resolve(result);
     }
   });

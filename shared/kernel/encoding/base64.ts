@@ -5,14 +5,14 @@
  */
 
 /** The native methods of newer runtimes (ECMAScript, "Uint8Array to/from Base64"), which are ten times faster. */
-interface Native {
+interface NativeBase64 {
   readonly prototype: { toBase64?(this: Uint8Array, form?: typeof URL_SAFE): string };
   fromBase64?(text: string, form?: typeof URL_SAFE): Uint8Array<ArrayBuffer>;
 }
 
 const URL_SAFE = { alphabet: "base64url", omitPadding: true } as const;
 
-const native = Uint8Array as unknown as Native;
+const native = Uint8Array as unknown as NativeBase64;
 
 /** Bytes per `String.fromCharCode` call, because engines limit the number of arguments. */
 const CHUNK_BYTES = 8_192;
@@ -20,8 +20,8 @@ const CHUNK_BYTES = 8_192;
 export function toBase64(bytes: Uint8Array): string {
   if (native.prototype.toBase64 !== undefined) return native.prototype.toBase64.call(bytes);
   let text = "";
-  for (let at = 0; at < bytes.length; at += CHUNK_BYTES) {
-    text += String.fromCharCode(...bytes.subarray(at, at + CHUNK_BYTES));
+  for (let offset = 0; offset < bytes.length; offset += CHUNK_BYTES) {
+    text += String.fromCharCode(...bytes.subarray(offset, offset + CHUNK_BYTES));
   }
   return btoa(text);
 }

@@ -7,22 +7,22 @@
  * ECMA-262, "JSON.parse source text access". TypeScript has no types for it yet. On a runtime without it, numbers are
  * rounded.
  */
-interface Json {
+interface JsonWithRawSupport {
   readonly rawJSON?: (text: string) => unknown;
   readonly isRawJSON?: (value: unknown) => boolean;
 }
 
 /** The reviver's third argument. */
-interface Source {
+interface ReviverContext {
   readonly source?: string;
 }
 
 /** Matches every number that a JSON round trip would change. False positives are common and harmless. */
-const MAY_CHANGE = /[\d.]{16}|\d[eE][-+]?\d|\.\d*0(?!\d)|\.0{6}|-0/;
+const LOSSY_NUMBER_PATTERN = /[\d.]{16}|\d[eE][-+]?\d|\.\d*0(?!\d)|\.0{6}|-0/;
 
 /** Returns false if a plain JSON round trip is certain to preserve all numbers. */
 export function mayChangeNumbers(text: string): boolean {
-  return MAY_CHANGE.test(text);
+  return LOSSY_NUMBER_PATTERN.test(text);
 }
 
 /**
@@ -35,10 +35,10 @@ export function parseExactly(
   text: string,
   shouldPreserve: (value: number) => boolean = () => true,
 ): unknown {
-  const { rawJSON } = JSON as Json;
+  const { rawJSON } = JSON as JsonWithRawSupport;
   if (rawJSON === undefined || !mayChangeNumbers(text)) return JSON.parse(text);
-  return JSON.parse(text, (_, value: unknown, at?: Source) => {
-    const source = at?.source ?? "";
+  return JSON.parse(text, (_, value: unknown, context?: ReviverContext) => {
+    const source = context?.source ?? "";
     const isChanged = typeof value === "number" && `${value}` !== source;
     return isChanged && shouldPreserve(value) ? rawJSON(source) : value;
   });
@@ -46,7 +46,7 @@ export function parseExactly(
 
 /** Whether `value` is a number that `parseExactly` preserved as raw JSON. Its `typeof` is "object". */
 export function isPreservedNumber(value: unknown): boolean {
-  return (JSON as Json).isRawJSON?.(value) ?? false;
+  return (JSON as JsonWithRawSupport).isRawJSON?.(value) ?? false;
 }
 
 /**
@@ -67,7 +67,7 @@ interface JsonResponse {
  * Caches the body of a JSON response, so that both the client and `exactData` can read it. Use this in the client's
  * `fetch`. Other responses are returned unchanged.
  */
-export async function readableTwice<Reply extends JsonResponse>(response: Reply): Promise<Reply> {
+export async function withCachedBody<Reply extends JsonResponse>(response: Reply): Promise<Reply> {
   if (!response.headers.get("Content-Type")?.includes("json")) return response;
   // Read lazily, because the client reads a key's value as bytes even if it is JSON.
   const read = response.text.bind(response);

@@ -42,22 +42,22 @@ export function warnAboutDroppedContent(
   path: string,
 ): void {
   if (!json?.includes("{}")) return;
-  const steps = [path];
+  const pathSegments = [path];
   const messages = new Set<string>();
   const visit = (part: object) => {
     const kind = opaqueKind(part);
     if (kind && messages.size < WARNINGS_MAX) {
-      const at = steps.join(".").replace(/^\./, "").replaceAll(".[]", "[]");
-      messages.add(`The ${kind} at ${at} is stored as {}. ${ADVICE}`);
+      const location = pathSegments.join(".").replace(/^\./, "").replaceAll(".[]", "[]");
+      messages.add(`The ${kind} at ${location} is stored as {}. ${ADVICE}`);
     }
     if (kind || "toJSON" in part || ArrayBuffer.isView(part)) return;
     const isList = Array.isArray(part);
     for (const key of isList ? part.keys() : Object.keys(part)) {
       const child: unknown = Reflect.get(part, key);
       if (typeof child !== "object" || child === null) continue;
-      steps.push(isList ? "[]" : `${key}`);
+      pathSegments.push(isList ? "[]" : `${key}`);
       visit(child);
-      steps.pop();
+      pathSegments.pop();
     }
   };
   visit(asRecord(value));

@@ -26,47 +26,48 @@ export function parseJson(
   try {
     return { kind: "json", value: JSON.parse(json) };
   } catch (error) {
-    return { kind: "malformed", fault: describeFault(json, String(error), isSingleLine) };
+    return { kind: "malformed", fault: describeSyntaxError(json, String(error), isSingleLine) };
   }
 }
 
 /**
  * Matches the V8 messages that include a position. Only these are passed on, because the other messages quote the text.
  */
-const WITH_POSITION =
+const MESSAGE_WITH_POSITION =
   /^SyntaxError: ([^"]+?)(?: in JSON)? at position (\d+)(?: \(line \d+ column \d+\))?$/;
-const ENDS_EARLY = "SyntaxError: Unexpected end of JSON input";
+const UNEXPECTED_END_MESSAGE = "SyntaxError: Unexpected end of JSON input";
 
-function describeFault(text: string, message: string, isSingleLine: boolean): string {
-  const faultAt = (at: number, problem: string) =>
-    `is not valid JSON at ${formatPosition(text, at, isSingleLine)}: ${problem}`;
+function describeSyntaxError(text: string, message: string, isSingleLine: boolean): string {
+  const errorAt = (offset: number, problem: string) =>
+    `is not valid JSON at ${formatPosition(text, offset, isSingleLine)}: ${problem}`;
   if (text.trim() === "") return "is empty. It must be one JSON value";
-  if (message === ENDS_EARLY) return faultAt(text.length, "the input ends unexpectedly");
-  const [, reason, position] = WITH_POSITION.exec(message) ?? [];
+  if (message === UNEXPECTED_END_MESSAGE)
+    return errorAt(text.length, "the input ends unexpectedly");
+  const [, reason, position] = MESSAGE_WITH_POSITION.exec(message) ?? [];
   if (reason !== undefined) {
-    const at = Number(position);
+    const offset = Number(position);
     const isInString = /string|escape/i.test(reason);
-    return faultAt(at, (isInString ? null : hintAt(text, at)) ?? lowercaseFirst(reason));
+    return errorAt(offset, (isInString ? null : hintAt(text, offset)) ?? lowercaseFirst(reason));
   }
-  let at = unexpectedTokenAt(text);
-  if (at === null) return "is not valid JSON";
+  let offset = unexpectedTokenAt(text);
+  if (offset === null) return "is not valid JSON";
   // If a word only starts like `true`, `false` or `null`, point at the start of the word.
-  while (/[a-z]/.test(text.charAt(at - 1))) at -= 1;
-  return faultAt(at, hintAt(text, at) ?? unexpected(text.charAt(at)));
+  while (/[a-z]/.test(text.charAt(offset - 1))) offset -= 1;
+  return errorAt(offset, hintAt(text, offset) ?? describeUnexpectedToken(text.charAt(offset)));
 }
 
 const lowercaseFirst = (sentence: string) => sentence.charAt(0).toLowerCase() + sentence.slice(1);
 
 /** Formats a position. Lines and columns count from 1, as in editors. */
-function formatPosition(text: string, at: number, isSingleLine: boolean): string {
+function formatPosition(text: string, offset: number, isSingleLine: boolean): string {
   let [line, lineStart] = [1, 0];
-  for (let before = 0; before < at; before += 1) {
-    const char = text[before];
-    if (char !== "\n" && (char !== "\r" || text[before + 1] === "\n")) continue;
+  for (let index = 0; index < offset; index += 1) {
+    const char = text[index];
+    if (char !== "\n" && (char !== "\r" || text[index + 1] === "\n")) continue;
     line += 1;
-    lineStart = before + 1;
+    lineStart = index + 1;
   }
-  const column = `column ${at - lineStart + 1}`;
+  const column = `column ${offset - lineStart + 1}`;
   return isSingleLine && line === 1 ? column : `line ${line}, ${column}`;
 }
 
@@ -78,14 +79,14 @@ const SEARCHED_CHARS_MAX = 32 * 1024;
  * that causes the error. Returns null if the token is beyond `SEARCHED_CHARS_MAX`.
  */
 function unexpectedTokenAt(text: string): number | null {
-  let [without, within] = [0, Math.min(text.length, SEARCHED_CHARS_MAX)];
-  if (!hasUnexpectedToken(text.slice(0, within))) return null;
-  while (within - without > 1) {
-    const middle = Math.floor((without + within) / 2);
-    if (hasUnexpectedToken(text.slice(0, middle))) within = middle;
-    else without = middle;
+  let [validLength, invalidLength] = [0, Math.min(text.length, SEARCHED_CHARS_MAX)];
+  if (!hasUnexpectedToken(text.slice(0, invalidLength))) return null;
+  while (invalidLength - validLength > 1) {
+    const middle = Math.floor((validLength + invalidLength) / 2);
+    if (hasUnexpectedToken(text.slice(0, middle))) invalidLength = middle;
+    else validLength = middle;
   }
-  return within - 1;
+  return invalidLength - 1;
 }
 
 function hasUnexpectedToken(text: string): boolean {
@@ -97,7 +98,7 @@ function hasUnexpectedToken(text: string): boolean {
   }
 }
 
-function unexpected(char: string): string {
+function describeUnexpectedToken(char: string): string {
   return "[]{},:".includes(char)
     ? `expected a value before '${char}'`
     : "expected a string in double quotes, a number, true, false or null";
@@ -115,8 +116,8 @@ const HINTS: Readonly<Record<string, string>> = {
 };
 
 /** Explains common mistakes that V8's message does not: the text looks correct, or a shell or tool has altered it. */
-function hintAt(text: string, at: number): string | null {
-  const char = text.charAt(at);
+function hintAt(text: string, offset: number): string | null {
+  const char = text.charAt(offset);
   if (TYPOGRAPHIC_QUOTE.test(char)) {
     return `a typographic quote (${char}). Write a straight one (")`;
   }

@@ -17,12 +17,12 @@ export const INITIAL_TIMEOUT_MS = 1_200;
 export const TIMEOUT_MAX_MS = 3_000;
 
 /** Round trips of a request on a new connection: the TCP handshake, the TLS handshake, and the request itself. */
-const TRIPS_OF_NEW_CONNECTION = 3;
+const NEW_CONNECTION_ROUND_TRIPS = 3;
 
 /** Alpha, beta and K of the RFC. */
 const AVERAGE_GAIN = 1 / 8;
 const VARIATION_GAIN = 1 / 4;
-const VARIATIONS = 4;
+const VARIATION_FACTOR = 4;
 
 /** An isolate's latency estimate for one store. */
 export interface RoundTripTime {
@@ -62,8 +62,8 @@ export function roundTripEstimator(): RoundTripEstimator {
     smoothedMs: () => (samples === 0 ? null : smoothedMs),
     timeoutMs() {
       if (samples === 0) return INITIAL_TIMEOUT_MS;
-      const connectMs = TRIPS_OF_NEW_CONNECTION * Math.min(smoothedMs, latestMs);
-      const timeoutMs = Math.max(smoothedMs + VARIATIONS * variationMs, connectMs);
+      const connectMs = NEW_CONNECTION_ROUND_TRIPS * Math.min(smoothedMs, latestMs);
+      const timeoutMs = Math.max(smoothedMs + VARIATION_FACTOR * variationMs, connectMs);
       return Math.min(Math.ceil(timeoutMs), TIMEOUT_MAX_MS);
     },
   };

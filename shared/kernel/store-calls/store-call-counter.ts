@@ -26,7 +26,7 @@ const DATABASE_CALLS_IN_FLIGHT_MAX = STORE_CALLS_IN_FLIGHT_MAX - 2;
 /** Maximum number of calls that wait for a connection. A longer queue indicates a bug in the caller's fan-out. */
 const STORE_CALLS_QUEUED_MAX = 1_000;
 
-export interface Spent {
+export interface StoreUsage {
   readonly trips: number;
   readonly requests: number;
   /** Milliseconds in which at least one call to the dependency was open. */
@@ -39,8 +39,8 @@ export interface StoreTraffic {
   /** Counts the round trip and duration of a shared request that is charged to another counter. */
   join(dependency: Dependency, request: Promise<unknown>): void;
   /** Adds the store calls that a Durable Object made on behalf of this request. */
-  add(usage: Pick<Spent, "trips" | "requests">): void;
-  spent(): Spent;
+  add(usage: Pick<StoreUsage, "trips" | "requests">): void;
+  spent(): StoreUsage;
   /** Sequential calls to Durable Objects, which `trips` leaves out. Calls that overlap count once. */
   objectTrips(): number;
 }
@@ -97,11 +97,11 @@ class Traffic implements StoreTraffic {
       await new Promise<void>((resolve) => this.#waiting.push(resolve));
     } else throw new RangeError("too many store calls");
     if (dependency !== "durable-object") this.#requests += 1;
-    const trip = this.#begin(dependency);
+    const trip = this.#recordCallStart(dependency);
     try {
       return await call();
     } finally {
-      this.#end(dependency, trip);
+      this.#recordCallEnd(dependency, trip);
       const next = this.#waiting.shift();
       if (next === undefined) this.#slotsTaken -= 1;
       else next();
@@ -109,18 +109,18 @@ class Traffic implements StoreTraffic {
   }
 
   join(dependency: Dependency, request: Promise<unknown>): void {
-    const trip = this.#begin(dependency);
-    const end = () => this.#end(dependency, trip);
+    const trip = this.#recordCallStart(dependency);
+    const end = () => this.#recordCallEnd(dependency, trip);
     request.then(end, end);
   }
 
-  add({ trips, requests }: Pick<Spent, "trips" | "requests">): void {
+  add({ trips, requests }: Pick<StoreUsage, "trips" | "requests">): void {
     this.#requests += requests;
     this.#tripsEnded += trips;
     this.#trips = Math.max(this.#trips, this.#tripsEnded);
   }
 
-  spent(): Spent {
+  spent(): StoreUsage {
     const durationMs = { ...this.#durationMs };
     // Includes open calls, because a quorum returns while the call to its slowest node is still pending.
     for (const dependency of Object.keys(this.#busyPeriods) as Dependency[]) {
@@ -135,7 +135,7 @@ class Traffic implements StoreTraffic {
     return this.#objectTrips;
   }
 
-  #begin(dependency: Dependency): number {
+  #recordCallStart(dependency: Dependency): number {
     const isStore = dependency !== "durable-object";
     const trip = isStore ? this.#tripsEnded + 1 : 0;
     this.#trips = Math.max(this.#trips, trip);
@@ -149,12 +149,12 @@ class Traffic implements StoreTraffic {
     return trip;
   }
 
-  #end(dependency: Dependency, trip: number): void {
+  #recordCallEnd(dependency: Dependency, trip: number): void {
     this.#tripsEnded = Math.max(this.#tripsEnded, trip);
     const period = this.#busyPeriods[dependency];
     if (period && --period.calls === 0) {
-      const beforeMs = this.#durationMs[dependency] ?? 0;
-      this.#durationMs[dependency] = beforeMs + this.#clock() - period.sinceMs;
+      const previousDurationMs = this.#durationMs[dependency] ?? 0;
+      this.#durationMs[dependency] = previousDurationMs + this.#clock() - period.sinceMs;
     }
   }
 }

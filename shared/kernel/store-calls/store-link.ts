@@ -25,9 +25,9 @@ import {
   type UpstreamFault,
 } from "../errors.ts";
 import { type After, after, type Clock, TimedOut } from "../time.ts";
-import { type Breaker, SILENCE_MS } from "./circuit-breaker.ts";
+import { type Breaker, COUNTED_TIMEOUT_MS_MIN } from "./circuit-breaker.ts";
 import { type RoundTripTime, roundTripEstimator, TIMEOUT_MAX_MS } from "./round-trip-time.ts";
-import { isFrozen, StoreTimer } from "./store-timer.ts";
+import { isClockFrozen, StoreTimer } from "./store-timer.ts";
 
 export interface StoreLinkOptions {
   readonly dependency: Dependency;
@@ -78,24 +78,24 @@ export function storeLink({ dependency, clock, breaker }: StoreLinkOptions): Sto
   const roundTrip = roundTripEstimator();
   let requests = 0;
   /** The number of the request that got the latest response, and the time of that response. */
-  let latest = { number: 0, atMs: Number.NEGATIVE_INFINITY };
-  let leftOpenUntilMs = Number.NEGATIVE_INFINITY;
+  let latestResponse = { number: 0, atMs: Number.NEGATIVE_INFINITY };
+  let lateRequestOpenUntilMs = Number.NEGATIVE_INFINITY;
   /** Whether the store has missed an adequate timeout and has not responded since. */
-  let isSilent = false;
+  let isUnresponsive = false;
   let hasFrozenClock: boolean | undefined;
 
-  const notSent = (fault: UpstreamFault) =>
+  const notSentError = (fault: UpstreamFault) =>
     new UpstreamError({ dependency, fault, outcome: "not_applied" });
 
   function resolveTimeout({ timeoutMs, timeoutMaxMs }: Timeouts): number | UpstreamError {
-    if (Math.min(timeoutMs, timeoutMaxMs) < 1) return notSent("timeout");
+    if (Math.min(timeoutMs, timeoutMaxMs) < 1) return notSentError("timeout");
     return Math.min(Math.max(timeoutMs, roundTrip.timeoutMs()), timeoutMaxMs);
   }
 
   function graceMs({ timeoutMs, timeoutMaxMs, failsOpen }: Timeouts): number {
     const ms = Math.min(timeoutMaxMs, TIMEOUT_MAX_MS) - timeoutMs;
-    if (!failsOpen || isSilent || ms <= 0) return 0;
-    hasFrozenClock ??= isFrozen(clock);
+    if (!failsOpen || isUnresponsive || ms <= 0) return 0;
+    hasFrozenClock ??= isClockFrozen(clock);
     return hasFrozenClock ? ms : 0;
   }
 
@@ -103,10 +103,10 @@ export function storeLink({ dependency, clock, breaker }: StoreLinkOptions): Sto
     const timeoutMs = resolveTimeout(call);
     if (typeof timeoutMs !== "number") return Promise.reject(timeoutMs);
     const sentAtMs = clock();
-    if (breaker?.admits(sentAtMs) === false) return Promise.reject(notSent("circuit_open"));
+    if (breaker?.admits(sentAtMs) === false) return Promise.reject(notSentError("circuit_open"));
     requests += 1;
     const number = requests;
-    const isFair = timeoutMs >= roundTrip.timeoutMs();
+    const isTimeoutAdequate = timeoutMs >= roundTrip.timeoutMs();
     // A call to a Durable Object cannot be aborted.
     const controller = dependency === "durable-object" ? null : new AbortController();
     const timer = new StoreTimer({ clock, after: call.after ?? after, deadlines: call.deadlines });
@@ -116,9 +116,9 @@ export function storeLink({ dependency, clock, breaker }: StoreLinkOptions): Sto
       let hasTimedOut = false;
 
       const onResponse = () => {
-        latest = { number, atMs: clock() };
-        isSilent = false;
-        if (timer.stalledMs === 0) roundTrip.observe(latest.atMs - sentAtMs);
+        latestResponse = { number, atMs: clock() };
+        isUnresponsive = false;
+        if (timer.stalledMs === 0) roundTrip.observe(latestResponse.atMs - sentAtMs);
         breaker?.succeeded();
       };
 
@@ -133,10 +133,11 @@ export function storeLink({ dependency, clock, breaker }: StoreLinkOptions): Sto
 
       const wait = (startMs: number, ms: number) => {
         timer.start(ms, () => {
-          const wasQueued = latest.number < number && latest.atMs > startMs;
-          const leftMs = Math.min(latest.atMs + timeoutMs, endsAtMs(call.timeoutMaxMs)) - clock();
-          if (wasQueued && leftMs > 0) return wait(latest.atMs, leftMs);
-          const timeOut = () => onTimeout(isFair && !wasQueued);
+          const wasQueued = latestResponse.number < number && latestResponse.atMs > startMs;
+          const remainingMs =
+            Math.min(latestResponse.atMs + timeoutMs, endsAtMs(call.timeoutMaxMs)) - clock();
+          if (wasQueued && remainingMs > 0) return wait(latestResponse.atMs, remainingMs);
+          const timeOut = () => onTimeout(isTimeoutAdequate && !wasQueued);
           const waitedMs = Math.max(timeoutMs, clock() - endsAtMs(0));
           const extraMs = graceMs({ ...call, timeoutMs: waitedMs });
           if (extraMs > 0) timer.start(extraMs, timeOut);
@@ -144,16 +145,16 @@ export function storeLink({ dependency, clock, breaker }: StoreLinkOptions): Sto
         });
       };
 
-      const onTimeout = (wasFair: boolean) => {
+      const onTimeout = (wasTimeoutAdequate: boolean) => {
         hasTimedOut = true;
-        isSilent ||= wasFair && timeoutMs >= SILENCE_MS;
+        isUnresponsive ||= wasTimeoutAdequate && timeoutMs >= COUNTED_TIMEOUT_MS_MIN;
         const nowMs = clock();
-        breaker?.failed("timeout", wasFair ? timeoutMs : 0, nowMs);
+        breaker?.failed("timeout", wasTimeoutAdequate ? timeoutMs : 0, nowMs);
         reject(call.toFailure(new TimedOut()));
         if (controller === null) return;
         const openMs = endsAtMs(TIMEOUT_MAX_MS) - nowMs;
-        if (nowMs < leftOpenUntilMs || openMs <= 0) return controller.abort();
-        leftOpenUntilMs = nowMs + openMs;
+        if (nowMs < lateRequestOpenUntilMs || openMs <= 0) return controller.abort();
+        lateRequestOpenUntilMs = nowMs + openMs;
         timer.start(openMs, () => controller.abort());
       };
 

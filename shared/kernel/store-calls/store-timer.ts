@@ -59,8 +59,8 @@ export class StoreTimer implements Timer {
     const dueAtMs = clock() + stepMs;
     const timer = after(stepMs, () => {
       const { lateMs, isStall } = this.#endStep();
-      const restMs = isStall ? Math.max(leftMs - stepMs, STEP_MS) : leftMs - stepMs - lateMs;
-      if (restMs > 0) this.#wait({ leftMs: restMs, waitedMs: waitedMs + stepMs }, work);
+      const remainingMs = isStall ? Math.max(leftMs - stepMs, STEP_MS) : leftMs - stepMs - lateMs;
+      if (remainingMs > 0) this.#wait({ leftMs: remainingMs, waitedMs: waitedMs + stepMs }, work);
       else work();
     });
     this.#step = { timer, dueAtMs };
@@ -84,7 +84,7 @@ export class StoreTimer implements Timer {
  * Whether the clock stands still while code runs, as it does on Cloudflare to defeat timing attacks. Timers count from that
  * clock and never appear late, so a stall cannot be measured. The test takes a few milliseconds there: use it sparingly.
  */
-export function isFrozen(clock: Clock): boolean {
+export function isClockFrozen(clock: Clock): boolean {
   const startMs = clock();
   for (let reads = 0; reads < CLOCK_READS; reads += 1) if (clock() !== startMs) return false;
   return true;

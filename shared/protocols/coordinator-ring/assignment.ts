@@ -21,16 +21,18 @@ export type Assignment = readonly (readonly string[])[];
 export function assign(nodes: readonly string[]): Assignment {
   assert(nodes.length >= REPLICAS, "a ring needs three nodes");
   const ring = hashRing(nodes);
-  const leads = new Capacity(nodes, PARTITIONS);
-  const places = new Capacity(nodes, PARTITIONS * REPLICAS);
-  const orders = Array.from({ length: PARTITIONS }, (_, at) => ring.after(at / PARTITIONS));
-  const leaders = orders.map((order) => leads.take(order));
-  for (const leader of leaders) places.take([leader]);
+  const leaderships = new Capacity(nodes, PARTITIONS);
+  const replicaSlots = new Capacity(nodes, PARTITIONS * REPLICAS);
+  const preferenceLists = Array.from({ length: PARTITIONS }, (_, at) =>
+    ring.after(at / PARTITIONS),
+  );
+  const leaders = preferenceLists.map((order) => leaderships.take(order));
+  for (const leader of leaders) replicaSlots.take([leader]);
   return leaders.map((leader, partition) => {
     const chosen = [leader];
     while (chosen.length < REPLICAS) {
-      const order = orders[partition] ?? [];
-      chosen.push(places.take(order.filter((node) => !chosen.includes(node))));
+      const order = preferenceLists[partition] ?? [];
+      chosen.push(replicaSlots.take(order.filter((node) => !chosen.includes(node))));
     }
     return chosen;
   });
@@ -38,19 +40,19 @@ export function assign(nodes: readonly string[]): Assignment {
 
 /** Counts the partitions of each node against an equal share. */
 class Capacity {
-  readonly #taken = new Map<string, number>();
-  readonly #share: number;
+  readonly #assignedCounts = new Map<string, number>();
+  readonly #fairShare: number;
 
-  constructor(nodes: readonly string[], places: number) {
-    this.#share = Math.ceil(places / nodes.length);
+  constructor(nodes: readonly string[], replicaSlots: number) {
+    this.#fairShare = Math.ceil(replicaSlots / nodes.length);
   }
 
   /** Takes the first node with spare capacity, or the least loaded node if none has any. */
   take(order: readonly string[]): string {
-    const taken = (node: string) => this.#taken.get(node) ?? 0;
-    const emptiest = order.reduce((a, b) => (taken(b) < taken(a) ? b : a));
-    const chosen = order.find((node) => taken(node) < this.#share) ?? emptiest;
-    this.#taken.set(chosen, taken(chosen) + 1);
+    const taken = (node: string) => this.#assignedCounts.get(node) ?? 0;
+    const leastLoaded = order.reduce((a, b) => (taken(b) < taken(a) ? b : a));
+    const chosen = order.find((node) => taken(node) < this.#fairShare) ?? leastLoaded;
+    this.#assignedCounts.set(chosen, taken(chosen) + 1);
     return chosen;
   }
 }
@@ -62,20 +64,20 @@ export function join(assignment: Assignment, node: string): Assignment {
   const next = assignment.map((nodes) => [...nodes]);
   const { led, held } = countLoads(next);
   const count = held.size + 1;
-  const leads = Math.floor(PARTITIONS / count);
-  const places = Math.floor((PARTITIONS * REPLICAS) / count);
+  const leaderships = Math.floor(PARTITIONS / count);
+  const replicaSlots = Math.floor((PARTITIONS * REPLICAS) / count);
   const load = (loads: ReadonlyMap<string, number>, name: string) => loads.get(name) ?? 0;
   const mostLoaded = (nodes: readonly string[]) =>
     nodes.reduce((a, b) => (load(held, b) > load(held, a) ? b : a));
-  for (let taken = 0; taken < places; taken += 1) {
-    const isLeader = taken < leads;
+  for (let taken = 0; taken < replicaSlots; taken += 1) {
+    const isLeader = taken < leaderships;
     let best = { partition: -1, fullness: -1, left: "" };
     for (const [partition, nodes] of next.entries()) {
       if (nodes.includes(node)) continue;
       const [leader = "", ...followers] = nodes;
       // The old leader stays as a follower if possible, because it already has the data.
       const left = mostLoaded(isLeader ? nodes : followers);
-      const fullness = (isLeader ? load(led, leader) * places : 0) + load(held, left);
+      const fullness = (isLeader ? load(led, leader) * replicaSlots : 0) + load(held, left);
       if (fullness > best.fullness) best = { partition, fullness, left };
     }
     const [leader = "", ...followers] = next[best.partition] ?? [];
@@ -119,20 +121,20 @@ export function withBalancedLeaders(assignment: Assignment): Assignment {
 /** Promotes followers to leaders wherever that evens out the load. This requires no copying of data. */
 function balanceLeaders(assignment: string[][], names: readonly string[]): void {
   const { led } = countLoads(assignment);
-  const leads = (node: string) => led.get(node) ?? 0;
+  const leaderships = (node: string) => led.get(node) ?? 0;
   for (let hasChanged = true; hasChanged; ) {
     hasChanged = false;
     for (const [partition, nodes] of assignment.entries()) {
       const [leader = "", ...followers] = nodes;
-      const successor = followers.reduce((a, b) => (leads(b) < leads(a) ? b : a));
-      if (leads(leader) - leads(successor) < 2) continue;
-      led.set(leader, leads(leader) - 1).set(successor, leads(successor) + 1);
+      const successor = followers.reduce((a, b) => (leaderships(b) < leaderships(a) ? b : a));
+      if (leaderships(leader) - leaderships(successor) < 2) continue;
+      led.set(leader, leaderships(leader) - 1).set(successor, leaderships(successor) + 1);
       assignment[partition] = [successor, ...nodes.filter((node) => node !== successor)];
       hasChanged = true;
     }
   }
   assert(
-    names.every((node) => leads(node) > 0),
+    names.every((node) => leaderships(node) > 0),
     "every node leads something",
   );
 }

@@ -5,7 +5,7 @@ export interface Ballot {
 }
 
 /** The ballot of a record that does not exist. Real epochs and counters begin at 1. */
-export const NEVER: Ballot = { epoch: 0, counter: 0 };
+export const ZERO_BALLOT: Ballot = { epoch: 0, counter: 0 };
 
 /** Negative when `a` is older. */
 export function compareBallots(a: Ballot, b: Ballot): number {

@@ -55,8 +55,8 @@ const nodesCache = new WeakMap<Configuration, readonly string[]>();
 
 /** All holders and members, the leader first. */
 export function nodesOf(configuration: Configuration): readonly string[] {
-  const known = nodesCache.get(configuration);
-  if (known !== undefined) return known;
+  const cached = nodesCache.get(configuration);
+  if (cached !== undefined) return cached;
   const { leader, holders, members } = configuration;
   const nodes = [...new Set([leader, ...members, ...holders])];
   nodesCache.set(configuration, nodes);

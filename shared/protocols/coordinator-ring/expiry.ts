@@ -32,12 +32,12 @@ export function expiryState({ expiresInMs = 1 }: StoredRecord): "alive" | "endin
   return expiresInMs > -CLOCK_SKEW_MS_MAX ? "ending" : "over";
 }
 
-const WAIT_SHARE = 0.1;
-const WAIT_MS_MAX = 24 * 60 * 60_000;
+const REMOVAL_DELAY_RATIO = 0.1;
+const REMOVAL_DELAY_MS_MAX = 24 * 60 * 60_000;
 
 /** Returns how long the removal of an expired value may be delayed, given the value's lifetime. */
-export function removalDelayMs(livedMs: number): number {
-  return Math.min(WAIT_MS_MAX, WAIT_SHARE * livedMs);
+export function removalDelayMs(lifetimeMs: number): number {
+  return Math.min(REMOVAL_DELAY_MS_MAX, REMOVAL_DELAY_RATIO * lifetimeMs);
 }
 
 /**
@@ -45,15 +45,15 @@ export function removalDelayMs(livedMs: number): number {
  * value has not yet expired by the leader's clock, and `changed` if the key may have a new value and must be read
  * again.
  */
-export async function withdraw(
+export async function commitExpiry(
   client: RingClient,
-  at: KeyLocation,
+  location: KeyLocation,
   { version }: StoredRecord,
   { atMs }: Pick<RingRecord, "atMs">,
 ): Promise<"withdrawn" | "exists" | "changed"> {
   // A delete on condition that the key is absent stores a tombstone, but can never delete a live value.
   const { written } = await writeRecord(client, {
-    ...at,
+    ...location,
     content: null,
     ttlMs: Math.ceil(removalDelayMs(Math.max(0, client.attempts.clock() - atMs))),
     op: { id: `expired-${client.attempts.random().toString(36).slice(2)}`, body: "", nonce: "" },

@@ -28,9 +28,9 @@ export interface KeyPage {
 }
 
 /** Sorts after every character of an index member. */
-const AFTER_ALL = "\u007f";
+const MAX_CHARACTER = "\u007f";
 /** Width of the partition number in a sort key, which consists of the padded number, a space and the index member. */
-const NUMBER_DIGITS = 3;
+const PARTITION_DIGITS = 3;
 
 /**
  * Lists one page of keys.
@@ -40,8 +40,8 @@ export async function listKeys(client: RingClient, range: KeyRange): Promise<Key
   const failures: ListFailures = { outdated: new Map(), failed: new Set() };
   const { reply } = await attemptWrite("redis", client.attempts, async () => {
     const byNode = await chooseNodes(client, range, failures);
-    const listOn = ([node, owned]: readonly [string, readonly NodePartition[]]) =>
-      listNode(client, range, failures, { node, own: owned });
+    const listOn = ([node, nodePartitions]: readonly [string, readonly NodePartition[]]) =>
+      listNode(client, range, failures, { node, own: nodePartitions });
     const lists = await Promise.all([...byNode].map(listOn));
     return { kind: "listed" as const, ...mergeLists(lists, range.limit) };
   });
@@ -70,8 +70,8 @@ async function chooseNodes(
   const byNode = new Map<string, NodePartition[]>();
   const first = after === null ? 0 : partitionOf({ tenant, key: after });
   for (let partition = first; partition < PARTITIONS; partition += 1) {
-    const beyond = outdated.get(partition) ?? 0;
-    const configuration = await client.map.configurationOf(partition, beyond);
+    const staleEpoch = outdated.get(partition) ?? 0;
+    const configuration = await client.map.configurationOf(partition, staleEpoch);
     const isDoubtful = (node: string) => Number(failed.has(node) || client.map.isDoubtful(node));
     const chosen = new Set<string>();
     const isEnough = () => hasQuorum(configuration, (node) => chosen.has(node));
@@ -83,9 +83,9 @@ async function chooseNodes(
       throw noQuorumError(client, configuration, failure);
     }
     for (const node of chosen) {
-      const owned = byNode.get(node) ?? [];
-      byNode.set(node, owned);
-      owned.push({ partition, configuration });
+      const nodePartitions = byNode.get(node) ?? [];
+      byNode.set(node, nodePartitions);
+      nodePartitions.push({ partition, configuration });
     }
   }
   return byNode;
@@ -102,7 +102,7 @@ async function listNode(
   { nodes, map }: RingClient,
   range: KeyRange,
   { outdated, failed }: ListFailures,
-  { node, own: owned }: { readonly node: string; readonly own: readonly NodePartition[] },
+  { node, own: nodePartitions }: { readonly node: string; readonly own: readonly NodePartition[] },
 ): Promise<NodeList> {
   const fail = (partition: number, failure: "silent" | "absent") => {
     failed.add(node);
@@ -110,19 +110,21 @@ async function listNode(
     return ringError("TOO_FEW_REPLICAS", "not_applied");
   };
   const replies = await nodes
-    .range(node, buildRangeRequest(range, node, owned))
+    .range(node, buildRangeRequest(range, node, nodePartitions))
     .catch((error: unknown) => {
       if (isUpstreamSubrequestLimit(error)) throw error;
-      throw error instanceof UpstreamError ? fail(owned[0]?.partition ?? 0, "silent") : error;
+      throw error instanceof UpstreamError
+        ? fail(nodePartitions[0]?.partition ?? 0, "silent")
+        : error;
     });
   const names = replies.flatMap((reply, at) => {
-    const { partition = 0, configuration } = owned[at] ?? {};
+    const { partition = 0, configuration } = nodePartitions[at] ?? {};
     if (reply.kind === "absent") throw fail(partition, "absent");
     if (reply.kind === "stale") {
       outdated.set(partition, configuration?.epoch ?? 0);
       throw ringError("STALE_EPOCH", "not_applied");
     }
-    const number = String(partition).padStart(NUMBER_DIGITS, "0");
+    const number = String(partition).padStart(PARTITION_DIGITS, "0");
     return reply.members.map((member) => `${number} ${member}`);
   });
   return { names, isCut: names.length >= range.limit };
@@ -131,19 +133,20 @@ async function listNode(
 function buildRangeRequest(
   { tenant, prefix, after, limit }: KeyRange,
   node: string,
-  owned: readonly NodePartition[],
+  nodePartitions: readonly NodePartition[],
 ): RangeRequest {
   const from = indexMember({ tenant, key: prefix });
-  const isFirst = after !== null && owned[0]?.partition === partitionOf({ tenant, key: after });
+  const isFirst =
+    after !== null && nodePartitions[0]?.partition === partitionOf({ tenant, key: after });
   return {
-    partitions: owned.map(({ partition, configuration }) => ({
+    partitions: nodePartitions.map(({ partition, configuration }) => ({
       partition,
       epoch: configuration.epoch,
       minEpoch: minEpochOf(configuration, node),
     })),
     from: `[${from}`,
     fromFirst: isFirst ? `(${indexMember({ tenant, key: after })}` : `[${from}`,
-    to: `(${from}${AFTER_ALL}`,
+    to: `(${from}${MAX_CHARACTER}`,
     limit,
   };
 }
@@ -156,8 +159,8 @@ function mergeLists(lists: readonly NodeList[], limit: number): KeyPage {
     .filter((name) => end === undefined || name <= end)
     .sort();
   const places = names.slice(0, limit).map((name) => ({
-    partition: Number(name.slice(0, NUMBER_DIGITS)),
-    key: keyOfMember(name.slice(NUMBER_DIGITS + 1)),
+    partition: Number(name.slice(0, PARTITION_DIGITS)),
+    key: keyOfMember(name.slice(PARTITION_DIGITS + 1)),
   }));
   return { places, isLast: end === undefined && names.length <= limit };
 }

@@ -42,14 +42,14 @@ export interface RingRecord {
   readonly isLeftOut?: boolean;
 }
 
-export interface InPartition {
+export interface PartitionScope {
   readonly partition: number;
   readonly epoch: number;
   /** The lowest epoch that the called node must have promised (`minEpochOf`). By default, any promise is accepted. */
   readonly minEpoch?: number;
 }
 
-interface Expiring extends InPartition {
+interface ExpiringRequest extends PartitionScope {
   readonly expiresAtMs: number;
 }
 
@@ -59,7 +59,7 @@ export type NodeRejection =
   /** The node does not have the partition: it may have lost its data, or been replaced. */
   | { readonly kind: "absent" };
 
-export interface WriteRequest extends InPartition, ConditionalWrite {
+export interface WriteRequest extends PartitionScope, ConditionalWrite {
   readonly key: RingKey;
   readonly content: Content | null;
   /**
@@ -84,20 +84,23 @@ export interface KeyedRecord {
   readonly record: RingRecord;
 }
 
-export interface RecordsRequest extends Expiring {
+export interface RecordsRequest extends ExpiringRequest {
   readonly records: readonly KeyedRecord[];
 }
 
-export interface ReadRequest extends InPartition {
+export interface ReadRequest extends PartitionScope {
   readonly keys: readonly RingKey[];
   /**
-   * Whether to return full records. If false, values, content types and `ops` are empty, and `atMs` is as in `Listed`.
+   * Whether to return full records. If false, values, content types and `ops` are empty, and `atMs` is as in `RecordSummary`.
    */
   readonly isWhole: boolean;
 }
 
 /** Converts the reply to a `ReadRequest` into records without values. A key without a record has the ballot `NEVER`. */
-export function listRecords(keys: readonly RingKey[], { records }: Read): readonly Listed[] {
+export function listRecords(
+  keys: readonly RingKey[],
+  { records }: NodeReadReply,
+): readonly RecordSummary[] {
   return keys.flatMap((key, at) => {
     const record = records[at];
     if (record === undefined) return [];
@@ -106,7 +109,7 @@ export function listRecords(keys: readonly RingKey[], { records }: Read): readon
   });
 }
 
-export interface Read {
+export interface NodeReadReply {
   readonly kind: "read";
   readonly promised: number;
   /** The node leads in this epoch, and has every write that was acknowledged in earlier epochs. */
@@ -116,7 +119,7 @@ export interface Read {
 
 /** A range of index members across consecutive partitions. The bounds use the syntax of ZRANGEBYLEX. */
 export interface RangeRequest {
-  readonly partitions: readonly InPartition[];
+  readonly partitions: readonly PartitionScope[];
   readonly fromFirst: string;
   /** The lower bound in every partition except the first. */
   readonly from: string;
@@ -124,7 +127,7 @@ export interface RangeRequest {
   readonly limit: number;
 }
 
-export interface InRange {
+export interface RangeReply {
   readonly kind: "listed";
   readonly members: readonly string[];
 }
@@ -148,15 +151,15 @@ export interface RingNodes {
     node: string,
     request: RecordsRequest,
   ): Promise<NodeRejection | Expired | { readonly kind: "settled" }>;
-  read(node: string, request: ReadRequest): Promise<NodeRejection | Read>;
+  read(node: string, request: ReadRequest): Promise<NodeRejection | NodeReadReply>;
   /** Reads records of several partitions. Once the values total `bytesMax` bytes, the rest are omitted. */
   readAll(
     node: string,
     requests: readonly ReadRequest[],
     bytesMax: number,
-  ): Promise<readonly (NodeRejection | Read)[]>;
+  ): Promise<readonly (NodeRejection | NodeReadReply)[]>;
   /** Lists up to `limit` key names. Partitions after the one that reaches the limit get no reply. */
-  range(node: string, request: RangeRequest): Promise<readonly (NodeRejection | InRange)[]>;
+  range(node: string, request: RangeRequest): Promise<readonly (NodeRejection | RangeReply)[]>;
   /**
    * Promises the epochs of these configurations, and stores the configurations. A node rejects an epoch for which it
    * has stored a different configuration, so only one configuration per epoch can get a quorum.
@@ -183,13 +186,13 @@ export interface Identity {
   readonly createdAt: number;
 }
 
-export interface ListRequest extends InPartition {
+export interface ListRequest extends PartitionScope {
   /** `indexMember` of the last key before the page. Empty for the first page. */
   readonly after: string;
   readonly limit: number;
 }
 
-export interface Listed {
+export interface RecordSummary {
   readonly key: RingKey;
   readonly ballot: Ballot;
   readonly isDeleted: boolean;
@@ -209,17 +212,17 @@ export interface Listed {
  * An entry in a node's index of deleted and expiring records. The record may since have been replaced by a value that
  * does not expire.
  */
-export type Mark = Omit<Listed, "ballot">;
+export type ExpiryMark = Omit<RecordSummary, "ballot">;
 
 export interface MarkPage {
-  readonly marks: readonly Mark[];
+  readonly marks: readonly ExpiryMark[];
   /** Null after the last page. */
   readonly cursor: string | null;
   /** Identifies the writes that an earlier release stored without marks. Null if a refresh has covered them. */
   readonly unmarked: string | null;
 }
 
-export interface RefreshRequest extends InPartition {
+export interface RefreshRequest extends PartitionScope {
   readonly keys: readonly RingKey[];
   /** The value of `MarkPage.unmarked` that was read before all keys of the partition were listed and refreshed. */
   readonly covers: string | null;
@@ -261,7 +264,9 @@ export interface RingMaintenance extends RingNodes {
   list(
     node: string,
     request: ListRequest,
-  ): Promise<NodeRejection | { readonly kind: "listed"; readonly entries: readonly Listed[] }>;
+  ): Promise<
+    NodeRejection | { readonly kind: "listed"; readonly entries: readonly RecordSummary[] }
+  >;
   /** Lists the marks of a partition in no particular order. The first page has the cursor null. */
   marks(node: string, partition: number, cursor: string | null): Promise<MarkPage>;
   /** Sets or removes the marks of these keys, according to their records. */
@@ -272,7 +277,7 @@ export interface RingMaintenance extends RingNodes {
   /** Records on the leader that it has every write that was acknowledged before these epochs. */
   complete(
     node: string,
-    requests: readonly InPartition[],
+    requests: readonly PartitionScope[],
   ): Promise<readonly (NodeRejection | { readonly kind: "completed" })[]>;
   /** Removes records of deleted and expired keys if they still have these ballots. */
   collect(
@@ -283,5 +288,5 @@ export interface RingMaintenance extends RingNodes {
    * Removes a batch of data from a partition that the node no longer serves. The promise is removed last. Removes
    * nothing if the node has promised a higher epoch.
    */
-  forget(node: string, request: InPartition): Promise<"more" | "forgotten" | "refused">;
+  forget(node: string, request: PartitionScope): Promise<"more" | "forgotten" | "refused">;
 }

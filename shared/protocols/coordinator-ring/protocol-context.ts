@@ -29,11 +29,11 @@ export type RingReportKind = NodeFailure | "returned" | "deleted";
  * Minimum interval between a Worker's reports of tombstones in one partition. The coordinator waits longer than this
  * before it sweeps, so it also finds the tombstones that were not reported.
  */
-export const DELETED_REPORT_MS: number = 5 * 60_000;
+export const DELETION_REPORT_INTERVAL_MS: number = 5 * 60_000;
 
 export interface RingMap {
-  /** Returns a configuration of the partition whose epoch is higher than `beyond`. */
-  configurationOf(partition: number, beyond: number): Promise<Configuration>;
+  /** Returns a configuration of the partition whose epoch is higher than `staleEpoch`. */
+  configurationOf(partition: number, staleEpoch: number): Promise<Configuration>;
   /** Whether the node has failed recently, in which case other nodes are queried first. */
   isDoubtful(node: string): boolean;
   reportFailure(partition: number, node: string, failure: NodeFailure): void;
@@ -96,9 +96,9 @@ export function noQuorumError(
   failure: { readonly storeCode: RingFault; readonly outcome: UpstreamError["outcome"] },
 ): UpstreamError {
   if (subrequestLimit?.isReached) return subrequestLimitError("redis", failure.outcome);
-  const isHopeless =
+  const isQuorumExhausted =
     nodesOf(configuration).some(isUsedUp) && !hasQuorum(configuration, (node) => !isUsedUp(node));
-  const fault = isHopeless ? "circuit_open" : "refused";
+  const fault = isQuorumExhausted ? "circuit_open" : "refused";
   return new UpstreamError({ dependency: "redis", fault, ...failure });
 }
 
@@ -113,7 +113,7 @@ export interface CallTargets {
  * Calls all nodes in parallel. Returns as soon as `isEnough` accepts the replies, or all calls have ended. Nodes that
  * fail or have lost their data are omitted.
  */
-export async function collect<Reply extends { readonly kind: string }>(
+export async function collectReplies<Reply extends { readonly kind: string }>(
   client: Pick<RingClient, "map" | "afterReply" | "subrequestLimit" | "sizeLimit">,
   { partition, nodes, failure }: CallTargets,
   call: (node: string) => Promise<Reply>,
@@ -122,8 +122,8 @@ export async function collect<Reply extends { readonly kind: string }>(
   const { map, afterReply } = client;
   const replies = new Map<string, Reply>();
   return await new Promise((resolve, reject) => {
-    let waiting = nodes.length;
-    let isDone = waiting === 0;
+    let pendingCount = nodes.length;
+    let isDone = pendingCount === 0;
     if (isDone) resolve(replies);
     const callNode = async (node: string) => {
       try {
@@ -141,13 +141,13 @@ export async function collect<Reply extends { readonly kind: string }>(
         if (!(error instanceof UpstreamError)) return reject(error);
         reportNoResponse(client, { partition, node, failure }, error);
       }
-      waiting -= 1;
-      if (isDone || (waiting > 0 && !isEnough(replies))) return;
+      pendingCount -= 1;
+      if (isDone || (pendingCount > 0 && !isEnough(replies))) return;
       isDone = true;
       resolve(replies);
-      if (waiting > 0) afterReply(all);
+      if (pendingCount > 0) afterReply(allCalls);
     };
-    const all = Promise.all(nodes.map(callNode));
+    const allCalls = Promise.all(nodes.map(callNode));
   });
 }
 
@@ -157,9 +157,9 @@ export function chooseFollowers(
   { map, attempts }: Pick<RingClient, "map" | "attempts">,
 ): readonly string[] {
   const { leader, holders, members } = configuration;
-  const others = nodesOf(configuration).slice(1);
-  const first = Math.floor(attempts.random() * others.length);
-  const rotated = [...others.slice(first), ...others.slice(0, first)];
+  const followers = nodesOf(configuration).slice(1);
+  const first = Math.floor(attempts.random() * followers.length);
+  const rotated = [...followers.slice(first), ...followers.slice(0, first)];
   const isInOneSet = (node: string) => !(holders.includes(node) && members.includes(node));
   const cost = (node: string) => (map.isDoubtful(node) ? 2 : 0) + (isInOneSet(node) ? 1 : 0);
   const chosen = new Set([leader]);
@@ -175,7 +175,7 @@ export function chooseFollowers(
  * Sends a call with an expiry time. If the node rejects it because the node's clock is ahead, resends it with the
  * expiry adjusted to that clock.
  */
-export async function onNodeClock<Reply extends { readonly kind: string }>(
+export async function sendWithSkewRetry<Reply extends { readonly kind: string }>(
   { clock }: Pick<Attempts, "clock">,
   expiresAtMs: number,
   send: (expiresAtMs: number) => Promise<Reply | Expired>,

@@ -6,8 +6,8 @@
  */
 import { WRITE_EXPIRY_MARGIN_MS } from "../../kernel/deadline.ts";
 import { type Configuration, minEpochOf, nodesOf } from "./configuration.ts";
-import type { KeyLocation, NodeRejection, Read, RingRecord } from "./node-interface.ts";
-import { chooseFollowers, collect, type RingClient } from "./protocol-context.ts";
+import type { KeyLocation, NodeReadReply, NodeRejection, RingRecord } from "./node-interface.ts";
+import { chooseFollowers, collectReplies, type RingClient } from "./protocol-context.ts";
 import { type Agreement, findAgreement, type ReadReplies } from "./read-quorum.ts";
 import { settleKey } from "./recover-key.ts";
 import { replicate } from "./replicate.ts";
@@ -21,21 +21,24 @@ export interface ReadOptions {
 export async function readOnce(
   client: RingClient,
   configuration: Configuration,
-  at: KeyLocation,
+  location: KeyLocation,
   options: ReadOptions,
 ): Promise<Agreement & { readonly kind: "agreed" | "stale" | "too_few" }> {
-  const first = await agree(client, configuration, at, options);
-  if (first.kind === "behind") return await spread(client, configuration, at, first.record);
+  const first = await queryForAgreement(client, configuration, location, options);
+  if (first.kind === "behind")
+    return await writeBack(client, configuration, location, first.record);
   if (first.kind !== "unsettled") return first;
-  const settled = await settleKey(client, configuration, at);
+  const settled = await settleKey(client, configuration, location);
   if (settled.kind !== "settled") return settled;
-  const second = await agree(client, configuration, at, options);
-  if (!("record" in second) || second.record.value === null) client.map.reportDeleted(at.partition);
-  if (second.kind === "behind") return await spread(client, configuration, at, second.record);
+  const second = await queryForAgreement(client, configuration, location, options);
+  if (!("record" in second) || second.record.value === null)
+    client.map.reportDeleted(location.partition);
+  if (second.kind === "behind")
+    return await writeBack(client, configuration, location, second.record);
   return second.kind === "unsettled" ? { kind: "too_few" } : second;
 }
 
-async function spread(
+async function writeBack(
   client: RingClient,
   configuration: Configuration,
   { partition, key }: KeyLocation,
@@ -57,44 +60,45 @@ async function spread(
  * Queries as few nodes as possible, and the others only if one of those does not respond. A leader that has failed
  * recently is queried only if the other nodes do not agree.
  */
-async function agree(
+async function queryForAgreement(
   client: RingClient,
   configuration: Configuration,
   { partition, key }: KeyLocation,
   { isOfLeader }: ReadOptions,
 ): Promise<Agreement> {
   const { leader, epoch } = configuration;
-  const found = new Map<string, Read | NodeRejection>();
+  const fullReplies = new Map<string, NodeReadReply | NodeRejection>();
   const request = async (nodes: readonly string[], isWhole: boolean) => {
     const agreement = (replies: ReadReplies): Agreement => {
-      const all = found.size === 0 ? replies : new Map([...found, ...replies]);
+      const all = fullReplies.size === 0 ? replies : new Map([...fullReplies, ...replies]);
       // Only the leader's reply includes the value, so there is nothing to return without that reply.
       return isWhole || all.has(leader) ? findAgreement(configuration, all) : { kind: "too_few" };
     };
-    const replies = await collect(
+    const replies = await collectReplies(
       client,
       { partition, nodes, failure: "silent" },
       (node) => {
-        const isWanted = isWhole || node === leader;
+        const needsValue = isWhole || node === leader;
         const minEpoch = minEpochOf(configuration, node);
         return client.nodes.read(node, {
           partition,
           epoch,
           minEpoch,
           keys: [key],
-          isWhole: isWanted,
+          isWhole: needsValue,
         });
       },
       (replies) => agreement(replies).kind !== "too_few",
     );
-    for (const [node, reply] of replies) if (isWhole || node === leader) found.set(node, reply);
+    for (const [node, reply] of replies)
+      if (isWhole || node === leader) fullReplies.set(node, reply);
     return agreement(replies);
   };
-  const others = nodesOf(configuration).slice(1);
+  const followers = nodesOf(configuration).slice(1);
   if (!isOfLeader && client.map.isDoubtful(leader)) {
-    const agreement = await request(others, true);
+    const agreement = await request(followers, true);
     return agreement.kind === "too_few" ? await request([leader], true) : agreement;
   }
   const agreement = await request([leader, ...chooseFollowers(configuration, client)], false);
-  return agreement.kind === "too_few" ? await request(others, true) : agreement;
+  return agreement.kind === "too_few" ? await request(followers, true) : agreement;
 }

@@ -10,8 +10,8 @@ import { type Configuration, minEpochOf, nodesOf } from "./configuration.ts";
 import { expiryState } from "./expiry.ts";
 import type {
   KeyLocation,
+  NodeReadReply,
   NodeRejection,
-  Read,
   ReadRequest,
   RingRecord,
 } from "./node-interface.ts";
@@ -20,12 +20,12 @@ import { readRecord } from "./read.ts";
 import { findAgreement } from "./read-quorum.ts";
 
 /** The record of each key, or the error that prevented reading it. */
-export type FoundMany = ReadonlyMap<KeyLocation, RingRecord | UpstreamError>;
+export type RecordsByLocation = ReadonlyMap<KeyLocation, RingRecord | UpstreamError>;
 
 /** A second round routes around a node that did not respond in the first. */
 const ROUNDS_MAX = 2;
 /** Maximum number of concurrent single-key reads. */
-const SINGLES_MAX = 6;
+const SINGLE_READ_CONCURRENCY = 6;
 
 /**
  * Reads the newest acknowledged record of each key.
@@ -37,14 +37,14 @@ export async function readRecords(
   client: RingClient,
   places: readonly KeyLocation[],
   bytesMax: number,
-): Promise<FoundMany> {
+): Promise<RecordsByLocation> {
   const found = new Map<KeyLocation, RingRecord | UpstreamError>();
-  let left = places;
-  for (let round = 0; round < ROUNDS_MAX && left.length > 0; round += 1) {
-    for (const [at, record] of await readTogether(client, left, bytesMax)) found.set(at, record);
-    left = places.filter((at) => !found.has(at));
+  let unresolved = places;
+  for (let round = 0; round < ROUNDS_MAX && unresolved.length > 0; round += 1) {
+    for (const [at, record] of await readBatch(client, unresolved, bytesMax)) found.set(at, record);
+    unresolved = places.filter((at) => !found.has(at));
   }
-  await readSingly(client, left, { found, bytesMax });
+  await readIndividually(client, unresolved, { found, bytesMax });
   return found;
 }
 
@@ -54,18 +54,18 @@ interface Group {
   readonly places: KeyLocation[];
   /** The leader has failed recently, so the values are read from the other nodes. */
   readonly isLeaderless: boolean;
-  readonly replies: Map<string, Read | NodeRejection>;
+  readonly replies: Map<string, NodeReadReply | NodeRejection>;
 }
 
-async function readTogether(
+async function readBatch(
   client: RingClient,
   places: readonly KeyLocation[],
   bytesMax: number,
 ): Promise<ReadonlyMap<KeyLocation, RingRecord>> {
   const groups = new Map<number, Group>();
   for (const at of places) {
-    const known = groups.get(at.partition);
-    if (known !== undefined) known.places.push(at);
+    const existingGroup = groups.get(at.partition);
+    if (existingGroup !== undefined) existingGroup.places.push(at);
     else {
       const configuration = await fetchConfiguration(client, at.partition);
       const isLeaderless = client.map.isDoubtful(configuration.leader);
@@ -140,29 +140,31 @@ function agreedRecords(group: Group): readonly [KeyLocation, RingRecord][] {
   // Only the leader's reply includes values, unless the leader was bypassed.
   if (!isLeaderless && !replies.has(configuration.leader)) return [];
   return places.flatMap((at, index) => {
-    const own = [...replies].map(([node, reply]): [string, Read | NodeRejection] => {
-      if (reply.kind !== "read") return [node, reply];
-      return [node, { ...reply, records: reply.records.slice(index, index + 1) }];
-    });
-    const agreement = findAgreement(configuration, new Map(own));
+    const keyReplies = [...replies].map(
+      ([node, reply]): [string, NodeReadReply | NodeRejection] => {
+        if (reply.kind !== "read") return [node, reply];
+        return [node, { ...reply, records: reply.records.slice(index, index + 1) }];
+      },
+    );
+    const agreement = findAgreement(configuration, new Map(keyReplies));
     if (agreement.kind !== "agreed") return [];
     const { record } = agreement;
-    const life = record.value === null ? "alive" : expiryState(record.value);
-    if (life === "ending") return [];
-    return [[at, life === "over" ? { ...record, value: null } : record]];
+    const expiry = record.value === null ? "alive" : expiryState(record.value);
+    if (expiry === "ending") return [];
+    return [[at, expiry === "over" ? { ...record, value: null } : record]];
   });
 }
 
-async function readSingly(
+async function readIndividually(
   client: RingClient,
   places: readonly KeyLocation[],
   { found, bytesMax }: { found: Map<KeyLocation, RingRecord | UpstreamError>; bytesMax: number },
 ): Promise<void> {
-  const waiting = [...places];
+  const queue = [...places];
   const [first] = places;
   let bytes = 0;
-  const next = async () => {
-    for (let at = waiting.shift(); at !== undefined; at = waiting.shift()) {
+  const worker = async () => {
+    for (let at = queue.shift(); at !== undefined; at = queue.shift()) {
       try {
         const { record } = await readRecord(client, at);
         // The first key always gets its value, even if the other reads finish before it.
@@ -175,7 +177,7 @@ async function readSingly(
       }
     }
   };
-  await Promise.all(Array.from({ length: SINGLES_MAX }, next));
+  await Promise.all(Array.from({ length: SINGLE_READ_CONCURRENCY }, worker));
 }
 
 function withoutValue(record: RingRecord): RingRecord {

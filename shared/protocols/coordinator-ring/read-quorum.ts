@@ -11,9 +11,9 @@
  */
 import { type Ballot, compareBallots } from "./ballot.ts";
 import { type Configuration, hasQuorum } from "./configuration.ts";
-import type { NodeRejection, Read, RingRecord } from "./node-interface.ts";
+import type { NodeReadReply, NodeRejection, RingRecord } from "./node-interface.ts";
 
-export type ReadReplies = ReadonlyMap<string, Read | NodeRejection>;
+export type ReadReplies = ReadonlyMap<string, NodeReadReply | NodeRejection>;
 
 export type Agreement =
   | { readonly kind: "agreed"; readonly record: RingRecord; readonly node: string }
@@ -28,18 +28,18 @@ export function findAgreement(configuration: Configuration, replies: ReadReplies
   const epoch = newestEpoch(replies);
   if (epoch > configuration.epoch) return { kind: "stale", epoch };
   const { leader } = configuration;
-  const lead = recordFrom(replies, leader);
-  if (lead === null) return agreementWithoutLeader(configuration, replies);
-  const { record, isComplete } = lead;
+  const leaderReply = recordFrom(replies, leader);
+  if (leaderReply === null) return agreementWithoutLeader(configuration, replies);
+  const { record, isComplete } = leaderReply;
   const isCurrentEpoch = record.ballot.epoch === configuration.epoch;
   const hasReplied = (node: string) => recordFrom(replies, node) !== null;
-  const counts = (node: string) => {
+  const confirmsRecord = (node: string) => {
     const other = recordFrom(replies, node);
     if (other === null) return false;
     const order = compareBallots(other.record.ballot, record.ballot);
     return isCurrentEpoch ? order >= 0 : isComplete || order === 0;
   };
-  if (hasQuorum(configuration, counts)) return { kind: "agreed", record, node: leader };
+  if (hasQuorum(configuration, confirmsRecord)) return { kind: "agreed", record, node: leader };
   if (!hasQuorum(configuration, hasReplied)) return { kind: "too_few" };
   return isCurrentEpoch ? { kind: "behind", record } : { kind: "unsettled" };
 }

@@ -1,10 +1,10 @@
 import { WRITE_EXPIRY_MARGIN_MS } from "../../kernel/deadline.ts";
 import { type Configuration, hasQuorum, minEpochOf, nodesOf } from "./configuration.ts";
-import type { KeyLocation, NodeRejection, Read } from "./node-interface.ts";
-import { collect, onNodeClock, type RingClient } from "./protocol-context.ts";
+import type { KeyLocation, NodeReadReply, NodeRejection } from "./node-interface.ts";
+import { collectReplies, type RingClient, sendWithSkewRetry } from "./protocol-context.ts";
 import { newestEpoch, newestRecord, type ReadReplies } from "./read-quorum.ts";
 
-export type Settled =
+export type SettleResult =
   | { readonly kind: "settled" }
   | { readonly kind: "stale"; readonly epoch: number }
   | { readonly kind: "too_few" };
@@ -19,38 +19,43 @@ export async function settleKey(
   client: RingClient,
   configuration: Configuration,
   { partition, key }: KeyLocation,
-): Promise<Settled> {
+): Promise<SettleResult> {
   const { nodes, attempts } = client;
   const { epoch } = configuration;
   const [leader = "", ...others] = nodesOf(configuration);
-  const on = (node: string) => ({ partition, epoch, minEpoch: minEpochOf(configuration, node) });
-  const read = (node: string) => nodes.read(node, { ...on(node), keys: [key], isWhole: true });
-  const readPromised = async (node: string): Promise<Read | NodeRejection> => {
+  const scopeFor = (node: string) => ({
+    partition,
+    epoch,
+    minEpoch: minEpochOf(configuration, node),
+  });
+  const read = (node: string) =>
+    nodes.read(node, { ...scopeFor(node), keys: [key], isWhole: true });
+  const readAfterPromise = async (node: string): Promise<NodeReadReply | NodeRejection> => {
     const reply = await read(node);
     if (reply.kind !== "read" || reply.promised >= epoch) return reply;
     const [promised] = await nodes.promise(node, { partitions: [{ partition, configuration }] });
     return promised === undefined || promised.kind === "promised" ? await read(node) : promised;
   };
-  const isKnown = (replies: ReadReplies) =>
+  const hasReadQuorum = (replies: ReadReplies) =>
     hasQuorum(configuration, (node) => node === leader || replies.get(node)?.kind === "read");
-  const replies = await collect(
+  const replies = await collectReplies(
     client,
     { partition, nodes: others, failure: "silent" },
-    readPromised,
-    isKnown,
+    readAfterPromise,
+    hasReadQuorum,
   );
   const newerEpoch = newestEpoch(replies);
   if (newerEpoch > 0) return { kind: "stale", epoch: newerEpoch };
   const record = newestRecord(replies);
-  if (!isKnown(replies) || record === null) return { kind: "too_few" };
+  if (!hasReadQuorum(replies) || record === null) return { kind: "too_few" };
   const expiresAtMs = attempts.deadline.expiresAtMs - WRITE_EXPIRY_MARGIN_MS;
   // If the leader fails here, nothing was applied yet, so the result is `too_few`.
-  const settled = await collect(
+  const settled = await collectReplies(
     client,
     { partition, nodes: [leader], failure: "silent" },
     () =>
-      onNodeClock(attempts, expiresAtMs, (expiresAtMs) =>
-        nodes.settle(leader, { ...on(leader), expiresAtMs, records: [{ key, record }] }),
+      sendWithSkewRetry(attempts, expiresAtMs, (expiresAtMs) =>
+        nodes.settle(leader, { ...scopeFor(leader), expiresAtMs, records: [{ key, record }] }),
       ),
     () => true,
   );

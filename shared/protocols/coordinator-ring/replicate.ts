@@ -1,6 +1,6 @@
 import { type Configuration, hasQuorum, minEpochOf, nodesOf } from "./configuration.ts";
 import type { RecordsRequest } from "./node-interface.ts";
-import { collect, onNodeClock, type RingClient } from "./protocol-context.ts";
+import { collectReplies, type RingClient, sendWithSkewRetry } from "./protocol-context.ts";
 import { newestEpoch } from "./read-quorum.ts";
 
 /**
@@ -20,11 +20,11 @@ export async function replicate(
   const [leader, ...others] = nodesOf(configuration);
   const isHeld = (replies: ReadonlyMap<string, { readonly kind: string }>) =>
     hasQuorum(configuration, (node) => node === leader || replies.get(node)?.kind === "held");
-  const replies = await collect(
+  const replies = await collectReplies(
     client,
     { partition, nodes: others, failure: "behind" },
     (node) =>
-      onNodeClock(client.attempts, expiresAtMs, (expiresAtMs) =>
+      sendWithSkewRetry(client.attempts, expiresAtMs, (expiresAtMs) =>
         client.nodes.accept(node, {
           ...request,
           minEpoch: minEpochOf(configuration, node),

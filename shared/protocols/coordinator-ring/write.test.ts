@@ -1,6 +1,6 @@
 import { beforeEach, describe, it } from "vitest";
 import { deadlineAfter } from "../../kernel/deadline.ts";
-import { SUBREQUESTS, subrequestLimitError, UpstreamError } from "../../kernel/errors.ts";
+import { SUBREQUEST_LIMIT_CODE, subrequestLimitError, UpstreamError } from "../../kernel/errors.ts";
 import { OPS_MAX } from "../records/write-conditions.ts";
 import type { Precondition } from "../records/write-types.ts";
 import type { Configuration } from "./configuration.ts";
@@ -200,7 +200,7 @@ describe("at the subrequest limit", () => {
   it("a call fails at once, and reports no node", async ({ expect }) => {
     const { limited, reports } = limitedTo(0);
     const startedMs = nowMs;
-    const error = { storeCode: SUBREQUESTS, outcome: "not_applied" };
+    const error = { storeCode: SUBREQUEST_LIMIT_CODE, outcome: "not_applied" };
     await expect(readRecord(limited, AT)).rejects.toMatchObject(error);
     await expect(writeRecord(limited, write)).rejects.toMatchObject(error);
     expect([nowMs - startedMs, reports]).toEqual([0, []]);
@@ -210,7 +210,7 @@ describe("at the subrequest limit", () => {
     expect,
   }) => {
     const { limited, reports } = limitedTo(1);
-    const error = { storeCode: SUBREQUESTS, outcome: "unknown" };
+    const error = { storeCode: SUBREQUEST_LIMIT_CODE, outcome: "unknown" };
     await expect(writeRecord(limited, write)).rejects.toMatchObject(error);
     expect(reports).toEqual(["behind b", "behind c"]);
   });

@@ -21,11 +21,11 @@ import { type Configuration, minEpochOf } from "./configuration.ts";
 import type { KeyLocation, RingRecord, WriteReply } from "./node-interface.ts";
 import {
   noQuorumError,
-  onNodeClock,
   type RingClient,
   type RingMap,
   reportNoResponse,
   ringError,
+  sendWithSkewRetry,
 } from "./protocol-context.ts";
 import { readOnce } from "./read-attempt.ts";
 import { settleKey } from "./recover-key.ts";
@@ -43,7 +43,7 @@ export interface RingWrite extends KeyLocation {
   readonly condition: Precondition;
 }
 
-export interface RingWritten {
+export interface RingWriteResult {
   readonly written: RecordWritten | { readonly kind: "ambiguous" };
   readonly configuration: Configuration;
 }
@@ -53,7 +53,7 @@ export interface RingWritten {
  * @throws UpstreamError with an accurate `outcome`, and with a RingFault as its `storeCode` if nodes responded but
  * could not write
  */
-export async function writeRecord(client: RingClient, write: RingWrite): Promise<RingWritten> {
+export async function writeRecord(client: RingClient, write: RingWrite): Promise<RingWriteResult> {
   const sizeLimit = { isReached: false };
   try {
     return await writeUntilDeadline({ ...client, sizeLimit }, write);
@@ -65,13 +65,13 @@ export async function writeRecord(client: RingClient, write: RingWrite): Promise
   }
 }
 
-async function writeUntilDeadline(client: RingClient, write: RingWrite): Promise<RingWritten> {
+async function writeUntilDeadline(client: RingClient, write: RingWrite): Promise<RingWriteResult> {
   const { map, attempts } = client;
-  let beyond = 0;
+  let staleEpoch = 0;
   const attempt = async (sent: WriteAttempt) => {
-    const configuration = await map.configurationOf(write.partition, beyond);
+    const configuration = await map.configurationOf(write.partition, staleEpoch);
     const stale = (outcome: UpstreamError["outcome"]) => {
-      beyond = configuration.epoch;
+      staleEpoch = configuration.epoch;
       return ringError("STALE_EPOCH", outcome);
     };
     const written = await writeOnce(client, configuration, { ...sent, write, stale });
@@ -99,14 +99,14 @@ async function writeOnce(
   attempt: Attempt,
 ): Promise<RecordWritten | Expired> {
   const { write, expiresAtMs, stale } = attempt;
-  const tooFew = (outcome: UpstreamError["outcome"]) =>
+  const tooFewReplicasError = (outcome: UpstreamError["outcome"]) =>
     noQuorumError(client, configuration, { storeCode: "TOO_FEW_REPLICAS", outcome });
-  let reply = await order(client, configuration, attempt);
+  let reply = await writeOnLeader(client, configuration, attempt);
   if (reply.kind === "unsettled") {
     const settled = await settleKey(client, configuration, write);
     if (settled.kind === "stale") throw stale("not_applied");
-    if (settled.kind === "too_few") throw tooFew("not_applied");
-    reply = await order(client, configuration, attempt);
+    if (settled.kind === "too_few") throw tooFewReplicasError("not_applied");
+    reply = await writeOnLeader(client, configuration, attempt);
     if (reply.kind !== "applied") client.map.reportDeleted(write.partition);
   }
   switch (reply.kind) {
@@ -125,12 +125,12 @@ async function writeOnce(
       const request = { partition, epoch: configuration.epoch, expiresAtMs, records };
       const outcome = await replicate(client, configuration, request);
       if (outcome.kind === "held") return toWritten(reply.record, reply.isCreated);
-      throw outcome.kind === "stale" ? stale("unknown") : tooFew("unknown");
+      throw outcome.kind === "stale" ? stale("unknown") : tooFewReplicasError("unknown");
     }
   }
 }
 
-async function order(
+async function writeOnLeader(
   client: RingClient,
   configuration: Configuration,
   { write, expiresAtMs, wasAmbiguous }: Attempt,
@@ -145,7 +145,7 @@ async function order(
     // attempt, and would apply the write again.
     const reply = wasAmbiguous
       ? await send(expiresAtMs)
-      : await onNodeClock(attempts, expiresAtMs, send);
+      : await sendWithSkewRetry(attempts, expiresAtMs, send);
     if (reply.kind === "absent") map.reportFailure(write.partition, leader, "absent");
     reportDeleted(map, write, reply);
     return reply;
@@ -189,9 +189,9 @@ async function confirmResult(
   if (written.kind === "mismatch" || written.kind === "too_many_ops") return written;
   const outcome = isRejection(written) ? "not_applied" : "unknown";
   // The other nodes cannot confirm a record that only the leader may have.
-  const seen = await readOnce(client, configuration, write, { isOfLeader: true });
-  if (seen.kind === "agreed" && seen.node === configuration.leader) return written;
-  if (seen.kind === "stale") throw stale(outcome);
+  const confirmation = await readOnce(client, configuration, write, { isOfLeader: true });
+  if (confirmation.kind === "agreed" && confirmation.node === configuration.leader) return written;
+  if (confirmation.kind === "stale") throw stale(outcome);
   throw noQuorumError(client, configuration, { storeCode: "TOO_FEW_REPLICAS", outcome });
 }
 

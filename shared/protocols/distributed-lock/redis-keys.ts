@@ -37,9 +37,9 @@ export function lockVoters(
 ): readonly Pick<StoreNode, "id" | "database">[] {
   const voters = nodes.filter(({ role }) => role === "voter").slice(0, LOCK_VOTERS);
   const databases = new Set(voters.map(({ database }) => database));
-  const [only] = databases;
-  if (only !== undefined && databases.size === 1 && voters.length > 1) {
-    return [{ id: "main", database: only }];
+  const [firstDatabase] = databases;
+  if (firstDatabase !== undefined && databases.size === 1 && voters.length > 1) {
+    return [{ id: "main", database: firstDatabase }];
   }
   return voters;
 }

@@ -17,7 +17,7 @@ export type Assignment = readonly string[];
 
 export function assign(members: readonly string[], slots: number): Assignment {
   assert(members.length > 0, "slots need a member");
-  return place(Array<null>(slots).fill(null), members);
+  return assignUnowned(Array<null>(slots).fill(null), members);
 }
 
 /**
@@ -32,12 +32,16 @@ export function join(assignment: Assignment, member: string): Assignment {
   const nearest = owners
     .map((_, slot) => ({ slot, rank: ring.after(slot / owners.length).indexOf(member) }))
     .sort((a, b) => a.rank - b.rank || a.slot - b.slot);
-  for (let left = Math.floor(owners.length / (loads.size + 1)); left > 0; left -= 1) {
-    const most = Math.max(...loads.values());
-    const taken = nearest.find(({ slot }) => loads.get(owners[slot] ?? "") === most);
-    assert(taken !== undefined, "the fullest member has a slot");
-    loads.set(owners[taken.slot] ?? "", most - 1);
-    owners[taken.slot] = member;
+  for (
+    let remaining = Math.floor(owners.length / (loads.size + 1));
+    remaining > 0;
+    remaining -= 1
+  ) {
+    const maxLoad = Math.max(...loads.values());
+    const stolenSlot = nearest.find(({ slot }) => loads.get(owners[slot] ?? "") === maxLoad);
+    assert(stolenSlot !== undefined, "the fullest member has a slot");
+    loads.set(owners[stolenSlot.slot] ?? "", maxLoad - 1);
+    owners[stolenSlot.slot] = member;
   }
   return owners;
 }
@@ -46,7 +50,7 @@ export function join(assignment: Assignment, member: string): Assignment {
 export function leave(assignment: Assignment, member: string): Assignment {
   const members = [...countLoads(assignment).keys()].filter((other) => other !== member);
   assert(members.length > 0, "the last member cannot leave");
-  return place(
+  return assignUnowned(
     assignment.map((owner) => (owner === member ? null : owner)),
     members,
   );
@@ -60,19 +64,19 @@ export function countLoads(owners: readonly (string | null)[]): Map<string, numb
 }
 
 /** Gives each slot without an owner to the first member after it that has capacity. */
-function place(owners: readonly (string | null)[], members: readonly string[]): Assignment {
+function assignUnowned(owners: readonly (string | null)[], members: readonly string[]): Assignment {
   const ring = hashRing(members);
   const loads = countLoads(owners);
   const share = Math.floor(owners.length / members.length);
-  let spare = owners.length % members.length;
-  for (const load of loads.values()) if (load > share) spare -= 1;
+  let extraSlots = owners.length % members.length;
+  for (const load of loads.values()) if (load > share) extraSlots -= 1;
   return owners.map((owner, slot) => {
     if (owner !== null) return owner;
     const loadOf = (member: string) => loads.get(member) ?? 0;
-    const most = spare > 0 ? share + 1 : share;
-    const next = ring.after(slot / owners.length).find((member) => loadOf(member) < most);
+    const maxLoad = extraSlots > 0 ? share + 1 : share;
+    const next = ring.after(slot / owners.length).find((member) => loadOf(member) < maxLoad);
     assert(next !== undefined, "shares add up to all slots");
-    if (loadOf(next) === share) spare -= 1;
+    if (loadOf(next) === share) extraSlots -= 1;
     loads.set(next, loadOf(next) + 1);
     return next;
   });

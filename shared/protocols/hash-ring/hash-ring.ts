@@ -7,11 +7,11 @@ import { hash32 } from "../../kernel/encoding/hash32.ts";
 
 /** Number of positions that each member has on the ring. */
 export const VIRTUAL_NODES = 128;
-const CIRCLE = 2 ** 32;
+const RING_SIZE = 2 ** 32;
 
 export interface HashRing {
-  /** Returns all members in the order in which they follow `place` on the ring. `place` is in the range [0, 1). */
-  after(place: number): readonly string[];
+  /** Returns all members in the order in which they follow `position` on the ring. `position` is in the range [0, 1). */
+  after(position: number): readonly string[];
 }
 
 interface VirtualNode {
@@ -20,10 +20,10 @@ interface VirtualNode {
 }
 
 export function hashRing(members: readonly string[]): HashRing {
-  const nodes = members.flatMap(virtualNodes).sort(byPlace);
+  const nodes = members.flatMap(virtualNodes).sort(compareByPosition);
   return {
-    after(place) {
-      const first = nodes.findIndex(({ at }) => at >= place * CIRCLE);
+    after(position) {
+      const first = nodes.findIndex(({ at }) => at >= position * RING_SIZE);
       const order = new Set<string>();
       for (let step = 0; step < nodes.length && order.size < members.length; step += 1) {
         const node = nodes[(Math.max(first, 0) + step) % nodes.length];
@@ -42,6 +42,6 @@ function virtualNodes(member: string): VirtualNode[] {
   }));
 }
 
-function byPlace(a: VirtualNode, b: VirtualNode): number {
+function compareByPosition(a: VirtualNode, b: VirtualNode): number {
   return a.at - b.at || (a.member < b.member ? -1 : 1);
 }

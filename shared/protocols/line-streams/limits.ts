@@ -27,14 +27,14 @@ export const LENGTH_MAX = 10_000_000;
 export const RETENTION_MS_MAX: number = 365 * 86_400_000;
 
 /** How long a consumer may be inactive before it counts as dead, as a multiple of its group's visibility timeout. */
-const SILENCE_MAX = 3;
+const CONSUMER_TIMEOUT_FACTOR = 3;
 /** Lower bound on that inactivity timeout. It exceeds the longest wait of a poll. */
-const SILENCE_MS_MIN = 30_000;
+const CONSUMER_TIMEOUT_MS_MIN = 30_000;
 
 /** Minimum interval between two maintenance rounds of a topic. */
 export const MAINTENANCE_MS_MIN = 30_000;
 
 /** Returns how long a consumer can be inactive (no poll, no `extend`) before it counts as dead. */
-export function deadAfterMs(visibilityMs: number): number {
-  return Math.max(SILENCE_MS_MIN, SILENCE_MAX * visibilityMs);
+export function consumerTimeoutMs(visibilityMs: number): number {
+  return Math.max(CONSUMER_TIMEOUT_MS_MIN, CONSUMER_TIMEOUT_FACTOR * visibilityMs);
 }

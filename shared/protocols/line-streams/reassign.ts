@@ -3,7 +3,7 @@
  * Takes unacknowledged messages away from a consumer: on request, when the consumer is removed, or because it has died.
  */
 import type { Expired } from "../../kernel/attempts.ts";
-import { type Stale, staleOrExpired } from "../../redis/cached-config.ts";
+import { decodeStaleOrExpired, type StaleConfig } from "../../redis/cached-config.ts";
 import { withClock } from "../../redis/clock.ts";
 import { integer, list } from "../../redis/reply.ts";
 import { defineScript } from "../../redis/script.ts";
@@ -15,9 +15,9 @@ import { withPendingLimit } from "./script-parts.ts";
  * names cannot contain parentheses. It may hold any number of messages, so Redis's pending entries list spreads them
  * over `(nobody)`, `(nobody)2` and so on.
  */
-export const NOBODY = "(nobody)";
+export const PLACEHOLDER_CONSUMER = "(nobody)";
 
-export interface Moved {
+export interface ReassignResult {
   readonly kind: "moved";
   readonly moved: number;
   /** How many messages the consumer still holds. */
@@ -32,7 +32,7 @@ export interface Moved {
  * nacking everything it received. Any message that is still assigned to it therefore never arrived, and that delivery
  * is not counted.
  */
-export type AfterReassign = "keep" | "remove" | "leave";
+export type SourceConsumerAction = "keep" | "remove" | "leave";
 
 /** Nothing was moved, because the group has its maximum number of consumers and the new holder is not one of them. */
 export interface TooManyConsumers {
@@ -51,16 +51,16 @@ export const runReassign = defineScript<
     to: string,
     minIdleMs: number,
     messagesMax: number,
-    then: AfterReassign,
+    then: SourceConsumerAction,
     onlyDue: 0 | 1,
     pendingMax: number,
     consumersMax: number,
   ],
-  Moved | TooManyConsumers | Stale | Expired
+  ReassignResult | TooManyConsumers | StaleConfig | Expired
 >(withClock(withPendingLimit(reassignSource)), (reply) => {
   const [kind, moved, left, isAwaited] = list(reply);
   if (kind === "too_many_consumers") return { kind };
-  if (kind !== "moved") return staleOrExpired(reply);
+  if (kind !== "moved") return decodeStaleOrExpired(reply);
   return {
     kind,
     moved: integer(moved),

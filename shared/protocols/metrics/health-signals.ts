@@ -35,7 +35,7 @@ export type HealthSignal = (TopicSignal | { readonly kind: "store" }) & {
 };
 
 /** The counter `failure:<cause>` counts requests that failed on the service's side. */
-export const FAILURE = "failure";
+export const FAILURE_COUNTER = "failure";
 
 /**
  * Causes that never resolve by themselves, so the first failure raises the alert. Other causes must persist for a
@@ -58,7 +58,7 @@ export const PERMANENT_CAUSES: ReadonlySet<string> = new Set([
   "store_full",
 ]);
 
-export interface Failing {
+export interface OngoingFailure {
   readonly pattern: string;
   readonly cause: string;
   /** Time since the first failure. */
@@ -102,7 +102,7 @@ export interface HealthQuery {
  * result.
  */
 export interface HealthSnapshot {
-  readonly failing: readonly Failing[];
+  readonly failing: readonly OngoingFailure[];
   readonly stopped: readonly StoppedGroup[];
   readonly isEmptied: boolean;
   readonly gauges: readonly Gauge[];

@@ -19,10 +19,10 @@ export type Totals = Readonly<Record<string, Counters>>;
 
 export const SUBJECTS_MAX = 400;
 export const COUNTERS_MAX = 150;
-export const OTHER = "other";
+export const OVERFLOW_LABEL = "other";
 
 /** What an isolate has counted since its previous batch. */
-export interface Counted {
+export interface CounterBatch {
   /** The batch's number within its isolate, starting at 1. A resent batch keeps its number. */
   readonly sequence: number;
   readonly delta: Totals;
@@ -30,11 +30,11 @@ export interface Counted {
 }
 
 /** One delivery of an isolate's counts to the hub. */
-export interface Batch extends Counted {
+export interface Batch extends CounterBatch {
   /** A random ID that identifies the isolate. */
   readonly source: string;
   /** Earlier batches that may not have been stored yet, oldest first. */
-  readonly earlier?: readonly Counted[];
+  readonly earlier?: readonly CounterBatch[];
   /** The isolate retains the batch and resends it, so the hub may respond before it has stored the batch. */
   readonly canWait?: boolean;
 }
@@ -43,8 +43,8 @@ export interface Batch extends Counted {
 export function addCounters(total: Counters, delta: Counters): Counters {
   const sum = new Map(Object.entries(total));
   for (const [name, value] of Object.entries(delta)) {
-    const counted = sum.has(name) || sum.size < COUNTERS_MAX ? name : overflowCounter(name);
-    sum.set(counted, (sum.get(counted) ?? 0) + value);
+    const counterName = sum.has(name) || sum.size < COUNTERS_MAX ? name : overflowCounter(name);
+    sum.set(counterName, (sum.get(counterName) ?? 0) + value);
   }
   return Object.fromEntries(sum);
 }
@@ -55,5 +55,5 @@ export function addCounters(total: Counters, delta: Counters): Counters {
  */
 function overflowCounter(name: string): string {
   const [kind, label] = name.split(":", 2);
-  return label === undefined ? OTHER : `${kind}:${OTHER}`;
+  return label === undefined ? OVERFLOW_LABEL : `${kind}:${OVERFLOW_LABEL}`;
 }

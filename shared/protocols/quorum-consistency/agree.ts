@@ -35,14 +35,14 @@
  *    their clocks differ.
  */
 import { WRITE_EXPIRY_MARGIN_MS } from "../../kernel/deadline.ts";
-import { backOff, pauseAfterSilence } from "./back-off.ts";
-import { later, NO_BALLOT, newBallot } from "./ballot.ts";
+import { backOff, backOffAfterNoResponse } from "./back-off.ts";
+import { maxBallot, NO_BALLOT, newBallot } from "./ballot.ts";
 import { hasExpired } from "./expiry.ts";
 import { queryRecord } from "./query-record.ts";
 import { MAJORITY, type Quorum } from "./query-voters.ts";
 import { type RecordHead, type VotedRecord, versionOf } from "./record.ts";
 import { accept, prepare } from "./round.ts";
-import { NoAgreement, type RoundFailure, reasonAfter } from "./round-failure.ts";
+import { NoAgreement, type RoundFailure, updateFailureReason } from "./round-failure.ts";
 import type { Voter } from "./voter.ts";
 
 /** The new record and the result that a call derives from the newest record. */
@@ -52,7 +52,7 @@ export interface Change<Result> {
   readonly result: Result;
 }
 
-export interface Agreed<Result> {
+export interface ConsensusResult<Result> {
   readonly kind: "agreed";
   readonly result: Result;
   /** Number of voters that are known to hold the record on which the result is based. */
@@ -116,7 +116,7 @@ export async function agree<Result>(
   name: string,
   change: MakeChange<Result>,
   { decidedBy, ...options }: AgreeOptions<Result>,
-): Promise<Agreed<Result>> {
+): Promise<ConsensusResult<Result>> {
   const { attempts } = quorum;
   const expiresAtMs = attempts.deadline.expiresAtMs - WRITE_EXPIRY_MARGIN_MS;
   const [ballot, epoch] = [NO_BALLOT, NO_BALLOT];
@@ -125,24 +125,24 @@ export async function agree<Result>(
   let reason: RoundFailure["reason"] = "deadline";
   for (let round = 0; round < ROUNDS_MAX && attempts.clock() < expiresAtMs; round += 1) {
     const startedMs = attempts.clock();
-    const outcome = await attempt(quorum, name, change, state, expiresAtMs);
+    const outcome = await runRound(quorum, name, change, state, expiresAtMs);
     if (outcome === "again") continue;
     if (outcome === "forgotten") break;
     if (outcome.kind === "agreed") return outcome;
-    reason = reasonAfter(reason, outcome, attempts.clock() >= expiresAtMs);
+    reason = updateFailureReason(reason, outcome, attempts.clock() >= expiresAtMs);
     state.needsRecord = false;
     if (reason === "subrequest_limit" || (outcome.isFinal && state.proposed.size === 0)) break;
     const roundMs = attempts.clock() - startedMs;
-    const isBehind = outcome.epoch > state.epoch;
-    const isPreempted = reason === "contended" && !isBehind;
+    const hasStaleEpoch = outcome.epoch > state.epoch;
+    const isPreempted = reason === "contended" && !hasStaleEpoch;
     if (isPreempted && decidedBy !== undefined) {
       const result = await yieldToWinner(quorum, name, state, decidedBy);
       if (result !== null) return alreadyChosen(result);
     }
-    state.ballot = later(state.ballot, outcome.ballot);
-    state.epoch = later(state.epoch, outcome.epoch);
-    if (isBehind) continue;
-    if (outcome.isSilent) await pauseAfterSilence(attempts, round);
+    state.ballot = maxBallot(state.ballot, outcome.ballot);
+    state.epoch = maxBallot(state.epoch, outcome.epoch);
+    if (hasStaleEpoch) continue;
+    if (outcome.isSilent) await backOffAfterNoResponse(attempts, round);
     else await backOff(attempts, round, roundMs);
     // A round that the deadline cuts short would turn a definite outcome into an unknown one.
     const isTooLate = attempts.clock() + ROUND_TRIPS_NEEDED * quorum.peers.usualMs > expiresAtMs;
@@ -153,19 +153,19 @@ export async function agree<Result>(
   throw new NoAgreement(reason, "unknown");
 }
 
-async function attempt<Result>(
+async function runRound<Result>(
   quorum: Quorum,
   name: string,
   change: MakeChange<Result>,
   state: CallState<Result>,
   expiresAtMs: number,
-): Promise<Agreed<Result> | RoundFailure | "again" | "forgotten"> {
+): Promise<ConsensusResult<Result> | RoundFailure | "again" | "forgotten"> {
   const { clock, random } = quorum.attempts;
   state.ballot = newBallot(clock, random, state.ballot);
   const { ballot, proposed } = state;
   const promised = await prepare(quorum, name, state);
   if (promised.kind === "round-failed") return promised;
-  if (promised.kind === "absent") return alreadyChosen(change(NOTHING, ballot, null).result);
+  if (promised.kind === "absent") return alreadyChosen(change(EMPTY_RECORD, ballot, null).result);
   const { found, isChosen, nowMs } = promised;
   const ownProposal = findOwnProposal(proposed, found);
   if (ownProposal === "forgotten") return ownProposal;
@@ -179,12 +179,12 @@ async function attempt<Result>(
     return "again";
   }
   const version = next.history.at(-1) ?? NO_BALLOT;
-  const isOwn = version.startsWith(ballot);
-  if (isOwn) proposed.set(version, result);
+  const isOwnProposal = version.startsWith(ballot);
+  if (isOwnProposal) proposed.set(version, result);
   const accepted = await accept(quorum, name, { ...promised, record: next, expiresAtMs });
   if (accepted.kind === "accepted")
     return { ...accepted, kind: "agreed", result, wasChosen: false };
-  if (isOwn && accepted.isUnsent) proposed.delete(version);
+  if (isOwnProposal && accepted.isUnsent) proposed.delete(version);
   return accepted;
 }
 
@@ -214,10 +214,10 @@ async function yieldToWinner<Result>(
   return null;
 }
 
-const NOTHING: VotedRecord = { content: null, history: [NO_BALLOT], ops: [] };
+const EMPTY_RECORD: VotedRecord = { content: null, history: [NO_BALLOT], ops: [] };
 
 /** Builds the result for a record that a majority already holds. */
-function alreadyChosen<Result>(result: Result): Agreed<Result> {
+function alreadyChosen<Result>(result: Result): ConsensusResult<Result> {
   const missed = Promise.resolve([]);
   return { kind: "agreed", result, acks: MAJORITY, wasChosen: true, failures: 0, missed };
 }

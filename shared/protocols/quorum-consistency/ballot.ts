@@ -16,10 +16,10 @@ export const NO_BALLOT = "";
 const MS_DIGITS = 13;
 const RANDOM_DIGITS = 9;
 
-/** A new ballot that is higher than `seen`. */
-export function newBallot(clock: Clock, random: Random, seen: string): string {
-  const ms = Math.max(clock(), seen === NO_BALLOT ? 0 : ballotMs(seen) + 1);
-  return digits(ms, MS_DIGITS) + randomDigits(random) + randomDigits(random);
+/** A new ballot that is higher than `highestSeen`. */
+export function newBallot(clock: Clock, random: Random, highestSeen: string): string {
+  const ms = Math.max(clock(), highestSeen === NO_BALLOT ? 0 : ballotMs(highestSeen) + 1);
+  return padDigits(ms, MS_DIGITS) + randomDigits(random) + randomDigits(random);
 }
 
 /**
@@ -35,14 +35,14 @@ export function ballotMs(ballot: string): number {
   return Number(ballot.slice(0, MS_DIGITS));
 }
 
-export function later(a: string, b: string): string {
+export function maxBallot(a: string, b: string): string {
   return a > b ? a : b;
 }
 
 function randomDigits(random: Random): string {
-  return digits(random() * 10 ** RANDOM_DIGITS, RANDOM_DIGITS);
+  return padDigits(random() * 10 ** RANDOM_DIGITS, RANDOM_DIGITS);
 }
 
-function digits(value: number, width: number): string {
+function padDigits(value: number, width: number): string {
   return String(Math.floor(value)).padStart(width, "0");
 }

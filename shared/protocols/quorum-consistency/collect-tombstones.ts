@@ -16,21 +16,21 @@ import { attemptRead } from "../../kernel/attempts.ts";
 import type { Node } from "./node-interface.ts";
 import { readMany } from "./read-many.ts";
 import type { MaintenanceQuorum } from "./recover-node.ts";
-import { renew, spread } from "./repair.ts";
+import { propagateRecord, reproposeRecord } from "./repair.ts";
 
 /**
  * Minimum age of a tombstone that is removed. Longer than any call can be delayed, or retried with the same
  * Idempotency-Key.
  */
-const DELETED_MS = 90_000;
+const TOMBSTONE_AGE_MS_MIN = 90_000;
 /**
  * Delay from the first deletion until tombstones are collected. A collection costs commands on all nodes, so tombstones
  * are removed in large batches.
  */
-export const COLLECT_AFTER_MS = 10 * 60_000;
-const AT_ONCE = 100;
+export const COLLECTION_DELAY_MS = 10 * 60_000;
+const BATCH_SIZE = 100;
 
-export interface Collected {
+export interface CollectionResult {
   /** Time until the next tombstones can be removed, or null if none are left. */
   readonly nextInMs: number | null;
 }
@@ -39,30 +39,32 @@ export interface Collected {
  * Removes one batch of tombstones and expired values.
  * @throws UpstreamError if a node does not respond, because all three must agree
  */
-export async function collect(
+export async function collectTombstones(
   quorum: MaintenanceQuorum,
-  olderThanMs = DELETED_MS,
-): Promise<Collected> {
+  olderThanMs = TOMBSTONE_AGE_MS_MIN,
+): Promise<CollectionResult> {
   const { attempts, voters } = quorum;
   const nowMs = attempts.clock();
-  const found = await Promise.all(
-    voters.map((node) => attemptRead(attempts, () => node.deleted(nowMs - olderThanMs, AT_ONCE))),
+  const listings = await Promise.all(
+    voters.map((node) =>
+      attemptRead(attempts, () => node.deleted(nowMs - olderThanMs, BATCH_SIZE)),
+    ),
   );
-  const names = [...new Set(found.flatMap((listed) => listed.names))];
-  const expired = [...new Set(found.flatMap((listed) => listed.expired))];
+  const names = [...new Set(listings.flatMap((listed) => listed.names))];
+  const expired = [...new Set(listings.flatMap((listed) => listed.expired))];
   const areGone = names.length === 0 ? [] : await collectAll(quorum, names);
-  const others = expired.filter((name) => !names.includes(name));
+  const expiredOnly = expired.filter((name) => !names.includes(name));
   // Reading an expired value replaces it with a tombstone.
-  await readMany(quorum, { names: others, valueBytes: 0 });
-  const left = [...names.filter((_, at) => areGone[at] !== true), ...expired];
-  if (left.length > 0) {
+  await readMany(quorum, { names: expiredOnly, valueBytes: 0 });
+  const remaining = [...names.filter((_, at) => areGone[at] !== true), ...expired];
+  if (remaining.length > 0) {
     // Repair the indexes on every node, because a name that stays in any node's index would be returned on every pass.
-    await Promise.all(voters.map((node) => attemptRead(attempts, () => node.relist(left))));
+    await Promise.all(voters.map((node) => attemptRead(attempts, () => node.relist(remaining))));
   }
-  const nextAtMs = found.flatMap(({ nextAtMs }) => (nextAtMs === null ? [] : [nextAtMs]));
+  const nextAtMs = listings.flatMap(({ nextAtMs }) => (nextAtMs === null ? [] : [nextAtMs]));
   // Retry after the same delay for tombstones that could not be removed, and for those that just replaced expired
   // values.
-  if (left.length > 0) nextAtMs.push(nowMs);
+  if (remaining.length > 0) nextAtMs.push(nowMs);
   if (nextAtMs.length === 0) return { nextInMs: null };
   return { nextInMs: Math.max(0, Math.min(...nextAtMs) + olderThanMs - attempts.clock()) };
 }
@@ -73,10 +75,10 @@ async function collectAll(quorum: MaintenanceQuorum, names: readonly string[]): 
   );
   return await Promise.all(
     names.map((name, at) => {
-      const held = new Map(
+      const ballotByNode = new Map(
         quorum.voters.map((node, nodeIndex) => [node, ballots[nodeIndex]?.[at] ?? ""]),
       );
-      return collectOne(quorum, name, held);
+      return collectOne(quorum, name, ballotByNode);
     }),
   );
 }
@@ -85,19 +87,19 @@ async function collectAll(quorum: MaintenanceQuorum, names: readonly string[]): 
 async function collectOne(
   quorum: MaintenanceQuorum,
   name: string,
-  held: ReadonlyMap<Node, string>,
+  ballotByNode: ReadonlyMap<Node, string>,
 ): Promise<boolean> {
   const { attempts, voters } = quorum;
-  const holders = voters.filter((node) => held.get(node) !== "");
-  const [ballot = "", other] = new Set(holders.map((node) => held.get(node)));
-  if (other !== undefined) {
-    await spread(quorum, name);
+  const holders = voters.filter((node) => ballotByNode.get(node) !== "");
+  const [ballot = "", conflictingBallot] = new Set(holders.map((node) => ballotByNode.get(node)));
+  if (conflictingBallot !== undefined) {
+    await propagateRecord(quorum, name);
     return false;
   }
-  const without = voters.filter((node) => !holders.includes(node));
-  for (const node of [...without, ...holders]) {
+  const nonHolders = voters.filter((node) => !holders.includes(node));
+  for (const node of [...nonHolders, ...holders]) {
     if (await attemptRead(attempts, () => node.collect(name, ballot))) continue;
-    await renew(quorum, name, { withContent: false });
+    await reproposeRecord(quorum, name, { withContent: false });
     return false;
   }
   return true;

@@ -25,7 +25,7 @@ export function isReplaced(
 }
 
 /** Builds the epoch that follows `latest` and admits the given nodes as voters. */
-export function epochAfter(latest: string, ballot: string, admitted: readonly string[]): string {
+export function nextEpoch(latest: string, ballot: string, admitted: readonly string[]): string {
   const others = latest
     .split(" ")
     .slice(1)

@@ -9,15 +9,15 @@
  * The clocks of the nodes differ. Invariant 5 of `agree.ts` explains why a value is nevertheless gone for all readers
  * as soon as one of them has seen it expire.
  */
-import { later, NO_BALLOT } from "./ballot.ts";
+import { maxBallot, NO_BALLOT } from "./ballot.ts";
 import { MAJORITY, type Quorum, queryVoters, type VoterReply } from "./query-voters.ts";
 import type { RecordHead } from "./record.ts";
-import type { DeleteExpiredResult, ExpiredValue, Timed } from "./voter.ts";
+import type { DeleteExpiredResult, ExpiredValue, NodeTime } from "./voter.ts";
 
 const SEPARATOR = ".";
 
 /** Builds the version of a write. The value expires at `endsAtMs`, or never if that is null. */
-export function versionWith(ballot: string, endsAtMs: number | null): string {
+export function buildVersion(ballot: string, endsAtMs: number | null): string {
   return endsAtMs === null ? ballot : `${ballot}${SEPARATOR}${endsAtMs}`;
 }
 
@@ -26,14 +26,14 @@ export function versionWith(ballot: string, endsAtMs: number | null): string {
  * if there is no value or it never expires.
  * @param nowMs the time on a node that holds the record. Nodes report their time with every expiring value.
  */
-export function leftMs(version: string | null, nowMs: number | null): number | null {
+export function remainingTtlMs(version: string | null, nowMs: number | null): number | null {
   const endsAtMs = version?.split(SEPARATOR)[1];
   return endsAtMs === undefined || nowMs === null ? null : Number(endsAtMs) - nowMs;
 }
 
 export function hasExpired(version: string | null, nowMs: number | null): boolean {
-  const left = leftMs(version, nowMs);
-  return left !== null && left <= 0;
+  const ttlMs = remainingTtlMs(version, nowMs);
+  return ttlMs !== null && ttlMs <= 0;
 }
 
 /** Returns the record as a tombstone, which is how an expired record is treated. */
@@ -42,18 +42,18 @@ export function withoutContent<Head extends RecordHead>(record: Head): Head & { 
 }
 
 /** Returns the time on the slowest clock, so that a single fast clock cannot expire a value early. */
-export function earliestMs(replies: readonly Timed[]): number | null {
-  const times = timesIn(replies);
+export function earliestMs(replies: readonly NodeTime[]): number | null {
+  const times = reportedTimes(replies);
   return times.length === 0 ? null : Math.min(...times);
 }
 
 /** Returns the time on the fastest clock, so that a value lives at least as long as its writer requested. */
-export function latestMs(replies: readonly Timed[]): number | null {
-  const times = timesIn(replies);
+export function latestMs(replies: readonly NodeTime[]): number | null {
+  const times = reportedTimes(replies);
   return times.length === 0 ? null : Math.max(...times);
 }
 
-function timesIn(replies: readonly Timed[]): readonly number[] {
+function reportedTimes(replies: readonly NodeTime[]): readonly number[] {
   return replies.flatMap(({ nowMs }) => (nowMs === null ? [] : [nowMs]));
 }
 
@@ -82,7 +82,7 @@ export async function deleteExpired(
     first: voters.length,
     send: (voter) => voter.deleteExpired(values),
     evaluate: (replies) => {
-      const decision = values.map((_, at) => promisedIn(replies, at));
+      const decision = values.map((_, at) => blockingPromise(replies, at));
       const isFinal =
         replies.length === voters.length || decision.every((promised) => promised === null);
       if (isFinal) return { kind: "final", decision };
@@ -93,13 +93,15 @@ export async function deleteExpired(
   return decision;
 }
 
-function promisedIn(
+function blockingPromise(
   replies: readonly VoterReply<DeleteExpiredResult>[],
   at: number,
 ): string | null {
   const promised = replies.flatMap(({ result }) =>
     result?.kind === "deleted" ? [result.promised[at] ?? null] : [],
   );
-  const others = promised.filter((ballot) => ballot !== null);
-  return promised.length - others.length >= MAJORITY ? null : others.reduce(later, NO_BALLOT);
+  const blockingBallots = promised.filter((ballot) => ballot !== null);
+  return promised.length - blockingBallots.length >= MAJORITY
+    ? null
+    : blockingBallots.reduce(maxBallot, NO_BALLOT);
 }

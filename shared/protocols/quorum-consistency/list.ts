@@ -15,7 +15,7 @@ import { stripeOf } from "./node-interface.ts";
 import { queryUntilQuorum } from "./query-until-quorum.ts";
 import { MAJORITY, type Quorum, type VoterReply } from "./query-voters.ts";
 import { toRoundFailure } from "./round-failure.ts";
-import type { ListNames, ListResult } from "./voter.ts";
+import type { ListNamesRequest, ListResult } from "./voter.ts";
 
 export interface NamesPage {
   readonly names: readonly string[];
@@ -26,7 +26,7 @@ export interface NamesPage {
 type Page = Extract<ListResult, { readonly kind: "lists" }>;
 
 /** @throws NoAgreement */
-export async function listNames(quorum: Quorum, request: ListNames): Promise<NamesPage> {
+export async function listNames(quorum: Quorum, request: ListNamesRequest): Promise<NamesPage> {
   const pages = await queryUntilQuorum<ListResult, readonly Page[]>(quorum, {
     first: MAJORITY,
     send: (voter) => voter.list(request),
@@ -50,11 +50,13 @@ function findCompletePair(
   const pages = replies.flatMap(({ voter: { id }, result }) =>
     result?.kind === "lists" ? [{ ...result, id }] : [],
   );
-  type Listed = (typeof pages)[number];
-  const accepts = ({ epoch }: Listed, other: Listed) =>
+  type NodePage = (typeof pages)[number];
+  const isCompatible = ({ epoch }: NodePage, other: NodePage) =>
     epoch >= other.born && !isReplaced(other, epoch);
   for (const [at, one] of pages.entries()) {
-    const other = pages.slice(at + 1).find((page) => accepts(one, page) && accepts(page, one));
+    const other = pages
+      .slice(at + 1)
+      .find((page) => isCompatible(one, page) && isCompatible(page, one));
     if (other !== undefined) return [one, other];
   }
   return null;
@@ -63,15 +65,15 @@ function findCompletePair(
 /** Merges the pages, up to the last name that all of them cover. */
 function mergePages(pages: readonly (readonly string[])[], limit: number): NamesPage {
   const ends = pages.flatMap((names) => (names.length < limit ? [] : names.slice(-1)));
-  const end = ends.toSorted(inOrder)[0] ?? null;
+  const end = ends.toSorted(compareNames)[0] ?? null;
   const names = [...new Set(pages.flat())]
-    .filter((name) => end === null || inOrder(name, end) <= 0)
-    .toSorted(inOrder);
+    .filter((name) => end === null || compareNames(name, end) <= 0)
+    .toSorted(compareNames);
   if (names.length <= limit) return { names, next: end };
   const page = names.slice(0, limit);
   return { names: page, next: page.at(-1) ?? null };
 }
 
-function inOrder(one: string, other: string): number {
+function compareNames(one: string, other: string): number {
   return stripeOf(one) - stripeOf(other) || (one < other ? -1 : Number(one > other));
 }

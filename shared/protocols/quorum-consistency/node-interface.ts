@@ -21,16 +21,16 @@ export function stripeOf(name: string): number {
 }
 
 /** Whether a node can vote. With `voting`, the node has its data, and `epoch` is the latest epoch that it has seen. */
-export type Standing = { readonly kind: "voting"; readonly epoch: string } | NoVote;
+export type VotingStatus = { readonly kind: "voting"; readonly epoch: string } | NoVote;
 
-/** Like `Standing`, but read from a single stripe. `born` is the ballot of the epoch in which the node was admitted. */
-export type Probed =
+/** Like `VotingStatus`, but read from a single stripe. `born` is the ballot of the epoch in which the node was admitted. */
+export type ProbeResult =
   | { readonly kind: "voting"; readonly epoch: string; readonly born: string }
   | NoVote;
 
 /** Every call may be sent twice and may arrive late. */
 export interface Node extends Voter {
-  standing(): Promise<Standing>;
+  standing(): Promise<VotingStatus>;
   /**
    * Makes an empty node a candidate for admission. Returns the candidate ID, which consists of the nonce and the node's
    * current time, so a duplicate that arrives after another data loss creates a different candidate. Returns null if
@@ -50,12 +50,12 @@ export interface Node extends Voter {
   ballots(names: readonly string[]): Promise<readonly string[]>;
   /** Stores a hint that another node has missed this record. */
   hint(node: string, name: string): Promise<void>;
-  hints(node: string): Promise<Hints>;
+  hints(node: string): Promise<HintSummary>;
   /** Returns the names of the records that `node` has missed, oldest first. An empty name stands for all records. */
   hinted(node: string, limit: number): Promise<readonly string[]>;
   forget(node: string, names: readonly string[]): Promise<void>;
   /** Lists the tombstones and expired values from before `beforeMs`, by the node's clock, up to `limit` of each. */
-  deleted(beforeMs: number, limit: number): Promise<Deleted>;
+  deleted(beforeMs: number, limit: number): Promise<TombstoneListing>;
   /** Removes a tombstone, unless the record has changed since this ballot. */
   collect(name: string, ballot: string): Promise<boolean>;
   /**
@@ -64,14 +64,14 @@ export interface Node extends Voter {
   relist(names: readonly string[]): Promise<void>;
 }
 
-export interface Deleted {
+export interface TombstoneListing {
   readonly names: readonly string[];
   readonly expired: readonly string[];
   /** When the next record was deleted or expires, or null if there is none. */
   readonly nextAtMs: number | null;
 }
 
-export interface Hints {
+export interface HintSummary {
   readonly pending: number;
   readonly oldestAtMs: number | null;
   readonly isOverflowed: boolean;

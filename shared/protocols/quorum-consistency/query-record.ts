@@ -3,7 +3,7 @@
  * Finds out which record the voters hold, and whether a majority holds the same one. It changes nothing, so it preempts
  * no writer.
  */
-import { ballotMs, later } from "./ballot.ts";
+import { ballotMs, maxBallot } from "./ballot.ts";
 import { earliestMs } from "./expiry.ts";
 import {
   type Evaluation,
@@ -39,60 +39,64 @@ export async function queryRecord(
   return decision;
 }
 
-export interface Newest<RecordReply> {
+export interface DivergentRead<RecordReply> {
   readonly kind: "newest";
   readonly found: RecordReply;
   readonly holders: readonly Voter[];
 }
 
-export interface Same<RecordReply> {
+export interface MajorityRead<RecordReply> {
   readonly kind: "same";
   readonly found: RecordReply;
   readonly differing: readonly Voter[];
 }
 
-export type ReadDecision<RecordReply> = Same<RecordReply> | Newest<RecordReply> | RoundFailure;
+export type ReadDecision<RecordReply> =
+  | MajorityRead<RecordReply>
+  | DivergentRead<RecordReply>
+  | RoundFailure;
 
 export function evaluateReads<RecordReply extends RecordReplyHead>(
   replies: readonly VoterReply<RecordReply | NoVote>[],
   voters: number,
   nowMs: number,
 ): Evaluation<ReadDecision<RecordReply>> | null {
-  const holding = replies.flatMap(({ result }) => (result?.kind === "holds" ? [result] : []));
+  const recordReplies = replies.flatMap(({ result }) => (result?.kind === "holds" ? [result] : []));
   // A voter in an earlier epoch may have been replaced. A full round updates it, or finds that it has no vote.
-  const epoch = holding.reduce((latest, result) => later(latest, result.epoch), "");
-  const held = holding.filter((result) => result.epoch === epoch);
-  const same = held.find((candidate, at) =>
-    held.some(({ ballot }, to) => to > at && ballot === candidate.ballot),
+  const epoch = recordReplies.reduce((latest, result) => maxBallot(latest, result.epoch), "");
+  const currentReplies = recordReplies.filter((result) => result.epoch === epoch);
+  const majorityReply = currentReplies.find((candidate, at) =>
+    currentReplies.some(({ ballot }, to) => to > at && ballot === candidate.ballot),
   );
-  if (same !== undefined) {
-    const differing = replies.length === MAJORITY ? NO_VOTERS : differingFrom(same, replies, nowMs);
+  if (majorityReply !== undefined) {
+    const differing =
+      replies.length === MAJORITY ? NO_VOTERS : findStaleVoters(majorityReply, replies, nowMs);
     const found = {
-      ...same,
-      nowMs: earliestMs(held.filter(({ ballot }) => ballot === same.ballot)),
+      ...majorityReply,
+      nowMs: earliestMs(currentReplies.filter(({ ballot }) => ballot === majorityReply.ballot)),
     };
     return { kind: "final", decision: { kind: "same", found, differing } };
   }
-  if (held.length >= MAJORITY) {
-    const found = held.reduce((newest, candidate) =>
+  if (currentReplies.length >= MAJORITY) {
+    const found = currentReplies.reduce((newest, candidate) =>
       candidate.ballot > newest.ballot ? candidate : newest,
     );
     const holders = replies.flatMap(({ voter, result }) => (result === found ? [voter] : []));
     return { kind: "leaning", decision: { kind: "newest", found, holders } };
   }
-  const open = voters - replies.length;
-  return held.length + open < MAJORITY
+  const pendingCount = voters - replies.length;
+  return currentReplies.length + pendingCount < MAJORITY
     ? { kind: "final", decision: toRoundFailure(replies) }
     : null;
 }
 
-function differingFrom(
+function findStaleVoters(
   { epoch, ballot }: RecordReplyHead,
   replies: readonly VoterReply<RecordReplyHead | NoVote>[],
   nowMs: number,
 ): readonly Voter[] {
   return replies.flatMap(({ voter, result }) => {
     if (result?.kind !== "holds" || result.epoch !== epoch || result.ballot === ballot) return [];
-    return nowMs - ballotMs(later(result.ballot, ballot)) > IN_FLIGHT_MS ? [voter] : [];
+    return nowMs - ballotMs(maxBallot(result.ballot, ballot)) > IN_FLIGHT_MS ? [voter] : [];
   });
 }

@@ -1,6 +1,6 @@
-import { pauseAfterSilence } from "./back-off.ts";
+import { backOffAfterNoResponse } from "./back-off.ts";
 import { type Quorum, queryVoters, type VoterQuery } from "./query-voters.ts";
-import { NoAgreement, type RoundFailure, reasonAfter } from "./round-failure.ts";
+import { NoAgreement, type RoundFailure, updateFailureReason } from "./round-failure.ts";
 
 const POLLS_MAX = 50;
 
@@ -20,11 +20,11 @@ export async function queryUntilQuorum<Result extends { readonly kind: string },
   for (let polls = 1; ; polls += 1) {
     const { decision: outcome } = await queryVoters(quorum, query);
     if (outcome.kind === "answered") return outcome.decision;
-    const isTimeOver = attempts.deadline.remainingMs() <= 0;
-    reason = reasonAfter(reason, outcome, isTimeOver);
-    if (outcome.isFinal || polls === POLLS_MAX || isTimeOver) {
+    const isPastDeadline = attempts.deadline.remainingMs() <= 0;
+    reason = updateFailureReason(reason, outcome, isPastDeadline);
+    if (outcome.isFinal || polls === POLLS_MAX || isPastDeadline) {
       throw new NoAgreement(reason, "not_applied");
     }
-    await pauseAfterSilence(attempts, polls);
+    await backOffAfterNoResponse(attempts, polls);
   }
 }

@@ -53,7 +53,7 @@ export interface VoterQuery<Result, Decision> {
   readonly evaluate: (replies: readonly VoterReply<Result>[]) => Evaluation<Decision> | null;
 }
 
-export interface Polled<Result, Decision> {
+export interface PollResult<Result, Decision> {
   readonly decision: Decision;
   /** Resolves once every queried voter has responded or failed. */
   readonly all: Promise<readonly VoterReply<Result>[]>;
@@ -62,26 +62,26 @@ export interface Polled<Result, Decision> {
 export function queryVoters<Result extends { readonly kind: string }, Decision>(
   quorum: Quorum,
   query: VoterQuery<Result, Decision>,
-): Promise<Polled<Result, Decision>> {
+): Promise<PollResult<Result, Decision>> {
   return new Promise((resolve, reject) => new Poll(quorum, query, resolve, reject).begin());
 }
 
 class Poll<Result extends { readonly kind: string }, Decision> {
   readonly #quorum: Quorum;
   readonly #query: VoterQuery<Result, Decision>;
-  readonly #resolve: (polled: Polled<Result, Decision>) => void;
+  readonly #resolve: (polled: PollResult<Result, Decision>) => void;
   readonly #reject: (error: unknown) => void;
   readonly #order: readonly Voter[];
   readonly #calls: Promise<void>[] = [];
   readonly #replies: VoterReply<Result>[] = [];
   #evaluation: Evaluation<Decision> | null = null;
   #timer: Timer | null = null;
-  #isOver = false;
+  #isFinished = false;
 
   constructor(
     quorum: Quorum,
     query: VoterQuery<Result, Decision>,
-    resolve: (polled: Polled<Result, Decision>) => void,
+    resolve: (polled: PollResult<Result, Decision>) => void,
     reject: (error: unknown) => void,
   ) {
     this.#quorum = quorum;
@@ -95,10 +95,10 @@ class Poll<Result extends { readonly kind: string }, Decision> {
 
   begin(): void {
     for (const voter of this.#order.slice(0, this.#query.first)) this.#send(voter);
-    if (this.#query.first === 1 && this.#next !== undefined) this.#wait();
+    if (this.#query.first === 1 && this.#nextVoter !== undefined) this.#startHedgeTimer();
   }
 
-  get #next(): Voter | undefined {
+  get #nextVoter(): Voter | undefined {
     return this.#order[this.#calls.length];
   }
 
@@ -109,7 +109,7 @@ class Poll<Result extends { readonly kind: string }, Decision> {
       this.#onReply(reply, clock() - sentAtMs),
     );
     call.catch((error: unknown) => {
-      this.#isOver = true;
+      this.#isFinished = true;
       this.#timer?.cancel();
       this.#reject(error);
     });
@@ -119,17 +119,18 @@ class Poll<Result extends { readonly kind: string }, Decision> {
   #onReply(reply: VoterReply<Result>, tookMs: number): void {
     this.#replies.push(reply);
     const hasVoted = this.#recordHealth(reply, tookMs);
-    if (this.#isOver) return;
+    if (this.#isFinished) return;
     this.#evaluation = this.#query.evaluate(this.#replies);
     const isLast = this.#replies.length === this.#calls.length;
-    const next = this.#next;
+    const next = this.#nextVoter;
     if (this.#evaluation?.kind === "final") this.#finish();
     else if (next !== undefined && (isLast || !hasVoted) && !this.#isSkipped(next)) {
       this.#send(next);
-      this.#wait();
+      this.#startHedgeTimer();
     } else if (isLast) this.#finish();
-    else if (this.#timer === null && this.#evaluation !== null) this.#wait();
-    else if (this.#timer === null && next !== undefined) this.#wait(this.#quorum.peers.graceMs);
+    else if (this.#timer === null && this.#evaluation !== null) this.#startHedgeTimer();
+    else if (this.#timer === null && next !== undefined)
+      this.#startHedgeTimer(this.#quorum.peers.graceMs);
   }
 
   /** Once there is a usable decision, a voter that is probably unavailable is not worth querying. */
@@ -151,7 +152,7 @@ class Poll<Result extends { readonly kind: string }, Decision> {
   }
 
   /** Waits for the pending calls for as long as they usually take, and then continues without them. */
-  #wait(ms = this.#quorum.peers.timeoutMs): void {
+  #startHedgeTimer(ms = this.#quorum.peers.timeoutMs): void {
     this.#timer?.cancel();
     const { peers, after, attempts } = this.#quorum;
     this.#timer = after(ms, () => {
@@ -159,17 +160,17 @@ class Poll<Result extends { readonly kind: string }, Decision> {
       for (const { id } of this.#order.slice(0, this.#calls.length)) {
         if (!this.#replies.some(({ voter }) => voter.id === id)) peers.failed(id, attempts.clock());
       }
-      const next = this.#next;
+      const next = this.#nextVoter;
       if (next !== undefined) {
         this.#send(next);
-        this.#wait();
+        this.#startHedgeTimer();
       } else if (this.#evaluation !== null) this.#finish();
     });
   }
 
   #finish(): void {
     assert(this.#evaluation !== null, "there is an opinion when all voters have replied");
-    this.#isOver = true;
+    this.#isFinished = true;
     this.#timer?.cancel();
     const replies = this.#replies;
     const isLast = replies.length === this.#calls.length;

@@ -4,21 +4,28 @@
  * is as fresh as that of a single read. Values that have expired are then deleted together, and keys whose nodes differ
  * are read one by one.
  */
-import { deleteExpired, hasExpired, leftMs } from "./expiry.ts";
+import { deleteExpired, hasExpired, remainingTtlMs } from "./expiry.ts";
 import { evaluateReads, type ReadDecision } from "./query-record.ts";
 import { queryUntilQuorum } from "./query-until-quorum.ts";
 import { type Evaluation, MAJORITY, type Quorum, type VoterReply } from "./query-voters.ts";
 import { type ReadRecord, read } from "./read.ts";
 import { versionOf } from "./record.ts";
 import { NoAgreement, type RoundFailure, toRoundFailure } from "./round-failure.ts";
-import type { ExpiredValue, Held, ReadManyResult, ReadValue, Timed, Voter } from "./voter.ts";
+import type {
+  AcceptedRecord,
+  ExpiredValue,
+  NodeTime,
+  ReadManyResult,
+  ReadValue,
+  Voter,
+} from "./voter.ts";
 
 export interface FoundValue extends ReadValue {
   /** Null if the value never expires. */
   readonly expiresInMs: number | null;
 }
 
-export interface ManyRead {
+export interface ReadManyOutcome {
   /** The value of each name, or null if it has none. Names on which the nodes did not agree in time are omitted. */
   readonly values: ReadonlyMap<string, FoundValue | null>;
   /** For each name, the voters that have missed its record (`QuorumRead.differing`). */
@@ -27,13 +34,13 @@ export interface ManyRead {
   readonly failure: NoAgreement | null;
 }
 
-export interface ManyNames {
+export interface ReadManyQuery {
   readonly names: readonly string[];
   /** Once the values total this many bytes, the rest are omitted. */
   readonly valueBytes: number;
 }
 
-type HeldValue = { readonly kind: "holds" } & Timed & Held<ReadValue | null>;
+type HeldValue = { readonly kind: "holds" } & NodeTime & AcceptedRecord<ReadValue | null>;
 type Decisions = readonly ReadDecision<HeldValue>[];
 type DecidedPoll<Decision> = { readonly kind: "answered"; readonly decision: Decision };
 
@@ -43,8 +50,8 @@ type DecidedPoll<Decision> = { readonly kind: "answered"; readonly decision: Dec
  */
 export async function readMany(
   quorum: Quorum,
-  { names, valueBytes }: ManyNames,
-): Promise<ManyRead> {
+  { names, valueBytes }: ReadManyQuery,
+): Promise<ReadManyOutcome> {
   const values = new Map<string, FoundValue | null>();
   const differing = new Map<string, readonly Voter[]>();
   if (names.length === 0) return { values, differing, failure: null };
@@ -64,7 +71,7 @@ export async function readMany(
   }
   const promised = await deleteExpired(quorum, expired);
   for (const [at, { name }] of expired.entries()) if (promised[at] === null) values.set(name, null);
-  const failure = await readRest(quorum, { names, valueBytes }, values);
+  const failure = await readRemaining(quorum, { names, valueBytes }, values);
   return { values, differing, failure };
 }
 
@@ -96,28 +103,28 @@ function resultAt(result: ReadManyResult | null, at: number) {
 }
 
 function toFoundValue(record: ReadValue | null, nowMs: number | null): FoundValue | null {
-  return record === null ? null : { ...record, expiresInMs: leftMs(record.version, nowMs) };
+  return record === null ? null : { ...record, expiresInMs: remainingTtlMs(record.version, nowMs) };
 }
 
 /** Fraction of the remaining time that is reserved for the response when names are read one by one. */
 const RESERVED_FRACTION = 1 / 4;
 
 /** Reads the names that have no result yet, one by one. Stops at the first failure, and returns it. */
-async function readRest(
+async function readRemaining(
   quorum: Quorum,
-  { names, valueBytes }: ManyNames,
+  { names, valueBytes }: ReadManyQuery,
   values: Map<string, FoundValue | null>,
 ): Promise<NoAgreement | null> {
   let bytes = [...values.values()].reduce((sum, value) => sum + sizeOf(value), 0);
   const { deadline } = quorum.attempts;
-  const lastMs = deadline.remainingMs() * RESERVED_FRACTION;
+  const reservedMs = deadline.remainingMs() * RESERVED_FRACTION;
   for (const name of names) {
     if (values.has(name)) continue;
-    if (values.size > 0 && deadline.remainingMs() < lastMs) {
+    if (values.size > 0 && deadline.remainingMs() < reservedMs) {
       return new NoAgreement("deadline", "not_applied");
     }
     try {
-      const value = valueIn(await read(quorum, name), bytes < valueBytes);
+      const value = extractValue(await read(quorum, name), bytes < valueBytes);
       bytes += sizeOf(value);
       values.set(name, value);
     } catch (error) {
@@ -130,18 +137,21 @@ async function readRest(
 
 const sizeOf = (value: FoundValue | null) => value?.valueBase64?.length ?? 0;
 
-function valueIn({ record, expiresInMs }: ReadRecord, isWanted: boolean): FoundValue | null {
+function extractValue(
+  { record, expiresInMs }: ReadRecord,
+  includesValue: boolean,
+): FoundValue | null {
   const version = versionOf(record);
   if (record.content === null || version === null) return null;
   const { contentType, valueBase64 } = record.content;
-  return { version, contentType, valueBase64: isWanted ? valueBase64 : null, expiresInMs };
+  return { version, contentType, valueBase64: includesValue ? valueBase64 : null, expiresInMs };
 }
 
 /** Like `readAny`, for several keys: returns what the first responding node holds. */
 export async function readManyAny(
   quorum: Quorum,
-  { names, valueBytes }: ManyNames,
-): Promise<ManyRead["values"]> {
+  { names, valueBytes }: ReadManyQuery,
+): Promise<ReadManyOutcome["values"]> {
   const { records, nowMs } = await queryUntilQuorum<
     ReadManyResult,
     Extract<ReadManyResult, { kind: "holds" }>
@@ -160,8 +170,8 @@ export async function readManyAny(
   return new Map(
     names.map((name, at) => {
       const record = records[at]?.record ?? null;
-      const isOver = hasExpired(record?.version ?? null, nowMs);
-      return [name, isOver ? null : toFoundValue(record, nowMs)];
+      const isExpired = hasExpired(record?.version ?? null, nowMs);
+      return [name, isExpired ? null : toFoundValue(record, nowMs)];
     }),
   );
 }

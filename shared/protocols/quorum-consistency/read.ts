@@ -15,15 +15,15 @@
  *    preempt writers either, and needs a full round only in the same case.
  */
 import { agree } from "./agree.ts";
-import { backOff, pauseAfterSilence } from "./back-off.ts";
+import { backOff, backOffAfterNoResponse } from "./back-off.ts";
 import { ballotMs } from "./ballot.ts";
-import { deleteExpired, hasExpired, leftMs, withoutContent } from "./expiry.ts";
+import { deleteExpired, hasExpired, remainingTtlMs, withoutContent } from "./expiry.ts";
 import {
-  type Newest,
+  type DivergentRead,
+  type MajorityRead,
   NO_VOTERS,
   queryRecord,
   type RecordReply,
-  type Same,
 } from "./query-record.ts";
 import { MAJORITY, type Quorum, queryVoters } from "./query-voters.ts";
 import { type RecordHead, type VotedRecord, versionOf } from "./record.ts";
@@ -49,46 +49,50 @@ export interface QuorumRead extends ReadRecord {
 }
 
 /** After this many reads that were preempted or got no response, the read falls back to a full round. */
-const READS_MAX = 3;
+const READ_ATTEMPTS_MAX = 3;
 
 /**
- * The limit that replaces `READS_MAX` while the read waits for another proposer to replace or delete an expired value.
+ * The limit that replaces `READ_ATTEMPTS_MAX` while the read waits for another proposer to replace or delete an expired value.
  */
-const WAITS_MAX = 8;
+const EXPIRY_READ_ATTEMPTS_MAX = 8;
 /**
  * Longer than most rounds take with nearby voters. After this time, the proposer that holds a promise has probably
  * given up.
  */
-const ROUND_MS = 200;
+const PROPOSER_TIMEOUT_MS = 200;
 
 /** @throws NoAgreement */
 export async function read(quorum: Quorum, name: string): Promise<QuorumRead> {
   const { attempts } = quorum;
-  let readsMax = READS_MAX;
-  let isOver = false;
+  let readsMax = READ_ATTEMPTS_MAX;
+  let isExpired = false;
   for (let attempt = 0; attempt < readsMax; attempt += 1) {
     const startedMs = attempts.clock();
     const decision = await queryRecord(quorum, name);
     if (decision.kind === "round-failed") {
       if (!decision.isSilent || decision.isFinal) break;
-      await pauseAfterSilence(attempts, attempt);
+      await backOffAfterNoResponse(attempts, attempt);
       continue;
     }
-    const reading = await ensureMajority(quorum, name, decision);
+    const majorityRead = await ensureMajority(quorum, name, decision);
     const { record, nowMs, epoch, ballot } = decision.found;
-    isOver = hasExpired(versionOf(record), nowMs);
-    if (reading !== null) {
-      const [promised = null] = isOver
+    isExpired = hasExpired(versionOf(record), nowMs);
+    if (majorityRead !== null) {
+      const [promised = null] = isExpired
         ? await deleteExpired(quorum, [{ name, epoch, ballot }])
         : [];
-      if (promised === null) return reading;
-      if (attempts.clock() - ballotMs(promised) > Math.max(ROUND_MS, quorum.peers.timeoutMs)) break;
-      readsMax = WAITS_MAX;
+      if (promised === null) return majorityRead;
+      if (
+        attempts.clock() - ballotMs(promised) >
+        Math.max(PROPOSER_TIMEOUT_MS, quorum.peers.timeoutMs)
+      )
+        break;
+      readsMax = EXPIRY_READ_ATTEMPTS_MAX;
     }
     await backOff(attempts, attempt, attempts.clock() - startedMs);
   }
   const keepUnchanged = (found: RecordHead, _ballot: string, nowMs: number | null) => {
-    const left = leftMs(versionOf(found), nowMs);
+    const left = remainingTtlMs(versionOf(found), nowMs);
     return { record: null, result: { record: found as VotedRecord, left } };
   };
   const { result, acks, wasChosen } = await agree(quorum, name, keepUnchanged, {
@@ -98,7 +102,7 @@ export async function read(quorum: Quorum, name: string): Promise<QuorumRead> {
   // Stays positive even if one node's clock is past the expiry, because the quorum has decided that the value exists.
   const expiresInMs = left === null ? null : Math.max(1, left);
   // At least one of the acknowledging voters already held the record.
-  const repaired = wasChosen || isOver ? 0 : acks - 1;
+  const repaired = wasChosen || isExpired ? 0 : acks - 1;
   return { record, expiresInMs, acks, repaired, differing: NO_VOTERS };
 }
 
@@ -106,9 +110,9 @@ export async function read(quorum: Quorum, name: string): Promise<QuorumRead> {
 async function ensureMajority(
   quorum: Quorum,
   name: string,
-  decision: Same<RecordReply> | Newest<RecordReply>,
+  decision: MajorityRead<RecordReply> | DivergentRead<RecordReply>,
 ): Promise<QuorumRead | null> {
-  const found = present(decision.found);
+  const found = toVisibleRecord(decision.found);
   if (decision.kind === "same") {
     return { ...found, acks: MAJORITY, repaired: 0, differing: decision.differing };
   }
@@ -124,7 +128,7 @@ async function ensureMajority(
 async function repairRecord(
   quorum: Quorum,
   name: string,
-  { found, holders }: Newest<RecordReply>,
+  { found, holders }: DivergentRead<RecordReply>,
 ): Promise<number | null> {
   const voters = quorum.voters.filter((voter) => !holders.includes(voter));
   const proposed = { ...found, expiresAtMs: null };
@@ -139,7 +143,7 @@ export async function readAny(quorum: Quorum, name: string): Promise<ReadRecord>
     send: (voter) => voter.read(name),
     evaluate: (replies) => {
       const result = replies.at(-1)?.result;
-      if (result?.kind === "holds") return { kind: "final", decision: present(result) };
+      if (result?.kind === "holds") return { kind: "final", decision: toVisibleRecord(result) };
       const isLast = replies.length === quorum.voters.length;
       return isLast ? { kind: "final", decision: toRoundFailure(replies) } : null;
     },
@@ -153,9 +157,12 @@ export async function readAny(quorum: Quorum, name: string): Promise<ReadRecord>
 }
 
 /** Returns a node's record, treating it as deleted if it has expired by that node's clock. */
-export function present({ record, nowMs }: Pick<RecordReply, "record" | "nowMs">): ReadRecord {
+export function toVisibleRecord({
+  record,
+  nowMs,
+}: Pick<RecordReply, "record" | "nowMs">): ReadRecord {
   const version = versionOf(record);
   return hasExpired(version, nowMs)
     ? { record: withoutContent(record), expiresInMs: null }
-    : { record, expiresInMs: leftMs(version, nowMs) };
+    : { record, expiresInMs: remainingTtlMs(version, nowMs) };
 }

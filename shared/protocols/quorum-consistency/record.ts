@@ -31,7 +31,7 @@ export type RecordHead = Omit<VotedRecord, "content"> & {
  */
 const HISTORY_MAX = 32;
 /** How long history entries are retained. Longer than any proposer keeps checking on its write. */
-const HISTORY_MS = 15_000;
+const HISTORY_RETENTION_MS = 15_000;
 
 /** Returns null if the record has no content. Repairs and rejected writes do not change the version. */
 export function versionOf({ content, history }: RecordHead): string | null {
@@ -39,8 +39,8 @@ export function versionOf({ content, history }: RecordHead): string | null {
 }
 
 /** Appends a write's version to the history, and drops old entries. */
-export function historyWith(history: readonly string[], version: string): readonly string[] {
-  const oldestMs = ballotMs(version) - HISTORY_MS;
+export function appendToHistory(history: readonly string[], version: string): readonly string[] {
+  const oldestMs = ballotMs(version) - HISTORY_RETENTION_MS;
   const isOld = (entry: string | undefined) => entry !== undefined && ballotMs(entry) < oldestMs;
   let from = Math.max(0, history.length + 1 - HISTORY_MAX);
   while (isOld(history[from + 1])) from += 1;

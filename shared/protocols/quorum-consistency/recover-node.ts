@@ -19,8 +19,8 @@
  * Both other nodes must respond, because either of them may have chosen records together with the lost node.
  */
 import { attemptRead } from "../../kernel/attempts.ts";
-import { later, newBallot } from "./ballot.ts";
-import { epochAfter } from "./epoch.ts";
+import { maxBallot, newBallot } from "./ballot.ts";
+import { nextEpoch } from "./epoch.ts";
 import type { Node } from "./node-interface.ts";
 import { STRIPES } from "./node-interface.ts";
 import type { Quorum } from "./query-voters.ts";
@@ -41,10 +41,10 @@ export interface Recovery {
   readonly settled: number;
 }
 
-export type RecoveryEnd = "admitted" | "others_missing" | "not_empty";
+export type RecoveryOutcome = "admitted" | "others_missing" | "not_empty";
 
 /** Number of stripes that one step settles, which keeps each step short. */
-const STRIPES_AT_ONCE = 4;
+const STRIPE_BATCH_SIZE = 4;
 
 /**
  * Runs the first step of a recovery. Any step may be interrupted and retried.
@@ -54,7 +54,7 @@ export async function beginRecovery(
   quorum: MaintenanceQuorum,
   lost: Node,
   nonce: string,
-): Promise<Recovery | RecoveryEnd> {
+): Promise<Recovery | RecoveryOutcome> {
   const { clock, random } = quorum.attempts;
   const others = otherNodes(quorum, lost.id);
   const candidate = await withRetries(quorum, () => lost.join(nonce));
@@ -63,13 +63,14 @@ export async function beginRecovery(
     others.map((node) => withRetries(quorum, () => node.standing())),
   );
   const latest = standings.reduce(
-    (epoch, standing) => (standing.kind === "voting" ? later(epoch, standing.epoch) : epoch),
+    (epoch, standing) => (standing.kind === "voting" ? maxBallot(epoch, standing.epoch) : epoch),
     "",
   );
-  const next = (epoch: string) => epochAfter(epoch, newBallot(clock, random, epoch), [lost.id]);
-  const first = next(latest);
-  if (!(await haveBegun(quorum, others, first))) return "others_missing";
-  return { lost: lost.id, candidate, epoch: next(first), settled: 0 };
+  const buildNextEpoch = (epoch: string) =>
+    nextEpoch(epoch, newBallot(clock, random, epoch), [lost.id]);
+  const firstEpoch = buildNextEpoch(latest);
+  if (!(await beginEpochOnAll(quorum, others, firstEpoch))) return "others_missing";
+  return { lost: lost.id, candidate, epoch: buildNextEpoch(firstEpoch), settled: 0 };
 }
 
 /**
@@ -81,15 +82,15 @@ export async function continueRecovery(
   quorum: MaintenanceQuorum,
   recovery: Recovery,
   cursors: ScanCursors = new Map(),
-): Promise<Recovery | RecoveryEnd> {
+): Promise<Recovery | RecoveryOutcome> {
   const { lost, candidate, epoch } = recovery;
   const others = otherNodes(quorum, lost);
-  const settled = Math.min(STRIPES, recovery.settled + STRIPES_AT_ONCE);
+  const settled = Math.min(STRIPES, recovery.settled + STRIPE_BATCH_SIZE);
   const stripes = Array.from({ length: settled - recovery.settled }, (_, at) => settled - 1 - at);
-  await Promise.all(stripes.map((stripe) => settle(quorum, others, stripe, cursors)));
+  await Promise.all(stripes.map((stripe) => reconcileStripe(quorum, others, stripe, cursors)));
   if (settled < STRIPES) return { ...recovery, settled };
   // This fails if either node has lost its data in the meantime, in which case it listed no records.
-  if (!(await haveBegun(quorum, others, epoch))) return "others_missing";
+  if (!(await beginEpochOnAll(quorum, others, epoch))) return "others_missing";
   for (const node of quorum.voters.filter(({ id }) => id === lost)) {
     if (await withRetries(quorum, () => node.admit(candidate, epoch))) return "admitted";
   }
@@ -105,7 +106,11 @@ function withRetries<Result>({ attempts }: Quorum, call: () => Promise<Result>):
   return attemptRead(attempts, call);
 }
 
-async function haveBegun(quorum: Quorum, nodes: readonly Node[], epoch: string): Promise<boolean> {
+async function beginEpochOnAll(
+  quorum: Quorum,
+  nodes: readonly Node[],
+  epoch: string,
+): Promise<boolean> {
   const begun = await Promise.all(
     nodes.map((node) => withRetries(quorum, () => node.begin(epoch))),
   );
@@ -113,7 +118,7 @@ async function haveBegun(quorum: Quorum, nodes: readonly Node[], epoch: string):
 }
 
 /** Makes both nodes hold the same record for each name. */
-async function settle(
+async function reconcileStripe(
   quorum: MaintenanceQuorum,
   nodes: readonly Node[],
   stripe: number,
@@ -129,7 +134,7 @@ async function settle(
   }
 }
 
-const PAGE = 200;
+const SCAN_PAGE_SIZE = 200;
 
 /** The progress of a scan: for each stripe, the last name of the last page that was processed. */
 export type ScanCursors = Map<number, string>;
@@ -144,19 +149,19 @@ export async function* scanStripe(
   let after = cursors.get(stripe) ?? "";
   for (;;) {
     const pages = await Promise.all(
-      nodes.map((node) => attemptRead(attempts, () => node.names(stripe, after, PAGE))),
+      nodes.map((node) => attemptRead(attempts, () => node.names(stripe, after, SCAN_PAGE_SIZE))),
     );
     /** Every node has listed all its names up to this name. Null if every node has reached the end. */
-    const until = pages
-      .flatMap((page) => (page.length < PAGE ? [] : page.slice(-1)))
+    const pageEnd = pages
+      .flatMap((page) => (page.length < SCAN_PAGE_SIZE ? [] : page.slice(-1)))
       .reduce<string | null>(
         (least, name) => (least === null || name < least ? name : least),
         null,
       );
-    const names = [...new Set(pages.flat())].filter((name) => until === null || name <= until);
+    const names = [...new Set(pages.flat())].filter((name) => pageEnd === null || name <= pageEnd);
     if (names.length > 0) yield names;
-    if (until === null) return;
-    after = until;
+    if (pageEnd === null) return;
+    after = pageEnd;
     cursors.set(stripe, after);
   }
 }

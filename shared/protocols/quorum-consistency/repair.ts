@@ -30,12 +30,12 @@ export async function handOff(
   const holders = nodes.filter(({ id }) => !missed.some((voter) => voter.id === id));
   for (const { id } of missed) {
     for (const holder of holders) {
-      if (await isDone(holder.hint(id, name))) break;
+      if (await succeeds(holder.hint(id, name))) break;
     }
   }
 }
 
-async function isDone(work: Promise<unknown>): Promise<boolean> {
+async function succeeds(work: Promise<unknown>): Promise<boolean> {
   try {
     await work;
     return true;
@@ -49,7 +49,7 @@ async function isDone(work: Promise<unknown>): Promise<boolean> {
  * Sends the newest record on any node to the other nodes. Returns false if one of them did not accept it.
  * @throws UpstreamError, NoAgreement
  */
-export async function spread(quorum: Quorum, name: string): Promise<boolean> {
+export async function propagateRecord(quorum: Quorum, name: string): Promise<boolean> {
   const { attempts, voters } = quorum;
   const replies = await Promise.all(
     voters.map((voter) => attemptRead(attempts, () => voter.read(name))),
@@ -57,13 +57,15 @@ export async function spread(quorum: Quorum, name: string): Promise<boolean> {
   const held = replies.flatMap((result) => (result.kind === "holds" ? [result] : []));
   const newest = held.toSorted((a, b) => (a.ballot < b.ballot ? 1 : -1))[0];
   if (newest === undefined || held.length < voters.length) return false;
-  const behind = voters.filter((_, at) => held[at]?.ballot !== newest.ballot);
+  const staleVoters = voters.filter((_, at) => held[at]?.ballot !== newest.ballot);
   const accept = { ...newest, expiresAtMs: null };
   const acceptReplies = await Promise.all(
-    behind.map((voter) => attemptRead(attempts, () => voter.accept(name, accept))),
+    staleVoters.map((voter) => attemptRead(attempts, () => voter.accept(name, accept))),
   );
   if (acceptReplies.every(({ kind }) => kind === "accepted")) return true;
-  return acceptReplies.some(({ kind }) => kind === "preempted") && (await renew(quorum, name));
+  return (
+    acceptReplies.some(({ kind }) => kind === "preempted") && (await reproposeRecord(quorum, name))
+  );
 }
 
 /**
@@ -74,7 +76,7 @@ export async function spread(quorum: Quorum, name: string): Promise<boolean> {
  * @returns whether all nodes accepted the record
  * @throws NoAgreement
  */
-export async function renew(
+export async function reproposeRecord(
   quorum: Quorum,
   name: string,
   { withContent }: AgreeOptions = { withContent: true },
@@ -87,9 +89,9 @@ export async function renew(
   return (await missed).length === 0;
 }
 
-const HINTS_AT_ONCE = 100;
+const HINT_BATCH_SIZE = 100;
 
-export interface Replayed {
+export interface HintReplayResult {
   readonly moved: number;
   /** False when there may be hints left. */
   readonly isDone: boolean;
@@ -104,13 +106,13 @@ export interface Replayed {
 
 /**
  * Replays one batch of missed records to a node that has come back. Safe to retry.
- * @param untilMs stop after this time, because each record can take seconds while a node is failing
+ * @param deadlineMs stop after this time, because each record can take seconds while a node is failing
  */
 export async function replayHints(
   quorum: MaintenanceQuorum,
   target: string,
-  untilMs = Number.POSITIVE_INFINITY,
-): Promise<Replayed> {
+  deadlineMs = Number.POSITIVE_INFINITY,
+): Promise<HintReplayResult> {
   const { attempts, voters } = quorum;
   const holders = voters.filter(({ id }) => id !== target);
   const missed = voters.filter(({ id }) => id === target);
@@ -118,20 +120,20 @@ export async function replayHints(
   let [areAllDone, isOverflowed] = [true, false];
   const listed = await Promise.all(
     holders.map(async (holder) => {
-      const names = await attemptRead(attempts, () => holder.hinted(target, HINTS_AT_ONCE));
+      const names = await attemptRead(attempts, () => holder.hinted(target, HINT_BATCH_SIZE));
       return { holder, names };
     }),
   );
   for (const { holder, names } of listed) {
     isOverflowed ||= names.includes("");
-    areAllDone &&= names.length < HINTS_AT_ONCE;
+    areAllDone &&= names.length < HINT_BATCH_SIZE;
     for (const name of names) {
       try {
         // Delete the hint before sending the record, so that a new hint for another missed write is not lost. Delete
         // hints one by one, because the replay may be interrupted at any point.
         await attemptRead(attempts, () => holder.forget(target, [name]));
         if (name === "") continue;
-        if (await trySpread(quorum, name)) moved += 1;
+        if (await tryPropagateRecord(quorum, name)) moved += 1;
         else {
           await handOff(voters, name, missed);
           areAllDone = false;
@@ -140,15 +142,15 @@ export async function replayHints(
         if (!isOutOfSubrequests(error)) throw error;
         return { moved, isDone: false, isOverflowed, interruptedAt: name };
       }
-      if (attempts.clock() >= untilMs) return { moved, isDone: false, isOverflowed };
+      if (attempts.clock() >= deadlineMs) return { moved, isDone: false, isOverflowed };
     }
   }
   return { moved, isDone: areAllDone, isOverflowed };
 }
 
-async function trySpread(quorum: Quorum, name: string): Promise<boolean> {
+async function tryPropagateRecord(quorum: Quorum, name: string): Promise<boolean> {
   try {
-    return await spread(quorum, name);
+    return await propagateRecord(quorum, name);
   } catch (error) {
     const isNodeFailure = error instanceof UpstreamError || error instanceof NoAgreement;
     if (!isNodeFailure || isOutOfSubrequests(error)) throw error;
@@ -178,7 +180,7 @@ export async function repairStripe(
     );
     for (const [at, name] of names.entries()) {
       const isSame = ballots.every((nodeBallots) => nodeBallots[at] === ballots[0]?.[at]);
-      if (!isSame && (await spread(quorum, name))) progress.moved += 1;
+      if (!isSame && (await propagateRecord(quorum, name))) progress.moved += 1;
     }
   }
 }

@@ -3,10 +3,10 @@
  * Classifies why a round failed to reach a majority, and collects the information that the next round needs.
  */
 
-import { isFinal } from "../../kernel/attempts.ts";
+import { isNonRetryable } from "../../kernel/attempts.ts";
 import { isUpstreamSubrequestLimit, type Outcome } from "../../kernel/errors.ts";
 import { isFull } from "../../redis/even-if-full.ts";
-import { later, NO_BALLOT } from "./ballot.ts";
+import { maxBallot, NO_BALLOT } from "./ballot.ts";
 import { MAJORITY, type VoterReply } from "./query-voters.ts";
 import type { NoVote, Preempted } from "./voter.ts";
 
@@ -71,23 +71,24 @@ type AnyResult =
 
 export function toRoundFailure(replies: readonly VoterReply<AnyResult>[]): RoundFailure {
   let [ballot, epoch] = [NO_BALLOT, NO_BALLOT];
-  let [silent, slow, rejected, foreign, expired] = [0, 0, 0, 0, 0];
+  let [unavailableCount, timeoutCount, rejected, foreign, expired] = [0, 0, 0, 0, 0];
   for (const { result, error } of replies) {
-    if (error !== null && isFinal(error)) rejected += 1;
-    if (error?.fault === "timeout") slow += 1;
-    if (result === null || result.kind === "empty") silent += 1;
+    if (error !== null && isNonRetryable(error)) rejected += 1;
+    if (error?.fault === "timeout") timeoutCount += 1;
+    if (result === null || result.kind === "empty") unavailableCount += 1;
     else if (result.kind === "foreign") foreign += 1;
     else if (result.kind === "expired") expired += 1;
-    else if (result.kind === "preempted") ballot = later(ballot, result.ballot);
-    else if ("epoch" in result && result.epoch !== undefined) epoch = later(epoch, result.epoch);
+    else if (result.kind === "preempted") ballot = maxBallot(ballot, result.ballot);
+    else if ("epoch" in result && result.epoch !== undefined)
+      epoch = maxBallot(epoch, result.epoch);
   }
   if (replies.some(({ error }) => isUpstreamSubrequestLimit(error))) {
     const reason = "subrequest_limit";
     return { kind: "round-failed", reason, ballot, epoch, isSilent: true, isFinal: true };
   }
   const isForeign = foreign >= MAJORITY;
-  const isSilent = silent + foreign >= MAJORITY;
-  const isTooFew = silent - slow + foreign >= MAJORITY;
+  const isSilent = unavailableCount + foreign >= MAJORITY;
+  const isTooFew = unavailableCount - timeoutCount + foreign >= MAJORITY;
   const shortage = replies.some(({ error }) => isFull(error)) ? "full" : "too_few_nodes";
   const reason = isForeign
     ? "other_members"
@@ -110,11 +111,11 @@ export function toRoundFailure(replies: readonly VoterReply<AnyResult>[]): Round
  * Chooses the reason to report after another failed round. A round that the deadline cut short is less informative than
  * the round before it.
  */
-export function reasonAfter(
-  before: NoAgreementReason,
+export function updateFailureReason(
+  previousReason: NoAgreementReason,
   { reason }: RoundFailure,
-  isTimeOver: boolean,
+  isPastDeadline: boolean,
 ): NoAgreementReason {
-  const wasTooFew = before === "too_few_nodes" || before === "full";
-  return isTimeOver && reason === "deadline" && wasTooFew ? before : reason;
+  const wasTooFew = previousReason === "too_few_nodes" || previousReason === "full";
+  return isPastDeadline && reason === "deadline" && wasTooFew ? previousReason : reason;
 }

@@ -11,7 +11,7 @@
  * earlier response. A write that arrives late therefore changes nothing.
  */
 import { isUpstreamSubrequestLimit } from "../../kernel/errors.ts";
-import { later } from "./ballot.ts";
+import { maxBallot } from "./ballot.ts";
 import { earliestMs, hasExpired, latestMs, withoutContent } from "./expiry.ts";
 import {
   type Evaluation,
@@ -52,7 +52,7 @@ export interface Accepted {
   readonly missed: Promise<readonly Voter[]>;
 }
 
-type Promises = Omit<Promised, "ballot"> | Absent | RoundFailure;
+type PrepareDecision = Omit<Promised, "ballot"> | Absent | RoundFailure;
 
 /** `withTime` is optional. The time is always requested from a voter whose clock offset is unknown. */
 type PrepareRequest = Omit<Prepare, "withTime"> & Partial<Pick<Prepare, "withTime">>;
@@ -62,7 +62,7 @@ export async function prepare(
   name: string,
   options: PrepareRequest,
 ): Promise<Promised | Absent | RoundFailure> {
-  const { decision } = await queryVoters<PrepareResult, Promises>(quorum, {
+  const { decision } = await queryVoters<PrepareResult, PrepareDecision>(quorum, {
     first: MAJORITY,
     send: (voter) => sendPrepare(quorum, voter, name, options),
     evaluate: (replies) => evaluatePromises(replies, quorum.voters.length),
@@ -97,11 +97,11 @@ function recordVoterTime(
 function evaluatePromises(
   replies: readonly VoterReply<PrepareResult>[],
   voters: number,
-): Evaluation<Promises> | null {
+): Evaluation<PrepareDecision> | null {
   const usable = replies.flatMap(({ result }) =>
     result?.kind === "promised" || result?.kind === "absent" ? [result] : [],
   );
-  const epoch = usable.reduce((latest, result) => later(latest, result.epoch), "");
+  const epoch = usable.reduce((latest, result) => maxBallot(latest, result.epoch), "");
   const current = usable.filter((result) => result.epoch === epoch);
   const valid = current.flatMap((result) => (result.kind === "promised" ? [result] : []));
   if (current.length - valid.length >= MAJORITY) {
@@ -115,7 +115,7 @@ function evaluatePromises(
   if (replies.some(({ result }) => result?.kind === "preempted")) {
     return { kind: "final", decision: toRoundFailure(replies) };
   }
-  return unfinished(replies, voters, valid.length);
+  return evaluateWithoutMajority(replies, voters, valid.length);
 }
 
 type PromisedResult = Extract<PrepareResult, { readonly kind: "promised" }>;
@@ -134,13 +134,14 @@ function pickNewest(first: PromisedResult, second: PromisedResult) {
  * Evaluates a round that has no majority yet. Decides whether a majority is still possible, and whether to wait for
  * more replies or start another round.
  */
-function unfinished(
+function evaluateWithoutMajority(
   replies: readonly VoterReply<PrepareResult | AcceptResult>[],
   voters: number,
-  inFavour: number,
+  yesVotes: number,
 ): Evaluation<RoundFailure> | null {
-  const open = voters - replies.length;
-  if (inFavour + open < MAJORITY) return { kind: "final", decision: toRoundFailure(replies) };
+  const pendingCount = voters - replies.length;
+  if (yesVotes + pendingCount < MAJORITY)
+    return { kind: "final", decision: toRoundFailure(replies) };
   const votes = replies.filter(({ result }) => result !== null && hasVote(result)).length;
   return votes === MAJORITY ? { kind: "leaning", decision: toRoundFailure(replies) } : null;
 }
@@ -150,14 +151,17 @@ function unfinished(
  * accurately which writes may have been forgotten.
  */
 function isNewer(a: { ballot: string; record: RecordHead }, b: typeof a): boolean {
-  return a.ballot > b.ballot || (a.ballot === b.ballot && boundary(a.record) > boundary(b.record));
+  return (
+    a.ballot > b.ballot ||
+    (a.ballot === b.ballot && historyBoundary(a.record) > historyBoundary(b.record))
+  );
 }
 
-function boundary({ history }: RecordHead): string {
+function historyBoundary({ history }: RecordHead): string {
   return history[0] ?? "";
 }
 
-export interface Proposed {
+export interface Proposal {
   readonly ballot: string;
   readonly epoch: string;
   readonly record: VotedRecord;
@@ -167,13 +171,13 @@ export interface Proposed {
 
 /**
  * Runs the accept phase.
- * @param held number of voters that already hold the record under this ballot, and are not called
+ * @param holderCount number of voters that already hold the record under this ballot, and are not called
  */
 export async function accept(
   quorum: Quorum,
   name: string,
-  proposed: Proposed,
-  held = 0,
+  proposed: Proposal,
+  holderCount = 0,
 ): Promise<Accepted | RoundFailure> {
   const { voters } = quorum;
   const { decision, all } = await queryVoters<
@@ -183,11 +187,11 @@ export async function accept(
     first: voters.length,
     send: (voter) => sendAccept(quorum, voter, name, proposed),
     evaluate: (replies) => {
-      const acks = held + replies.filter(({ result }) => result?.kind === "accepted").length;
-      const failures = held + replies.length - acks;
+      const acks = holderCount + replies.filter(({ result }) => result?.kind === "accepted").length;
+      const failures = holderCount + replies.length - acks;
       if (acks >= MAJORITY)
         return { kind: "final", decision: { kind: "accepted", acks, failures } };
-      return unfinished(replies, voters.length, acks);
+      return evaluateWithoutMajority(replies, voters.length, acks);
     },
   });
   if (decision.kind === "round-failed") {
@@ -207,7 +211,7 @@ async function sendAccept(
   { attempts: { clock }, peers }: Quorum,
   voter: Voter,
   name: string,
-  { ballot, epoch, record, expiresAtMs }: Proposed,
+  { ballot, epoch, record, expiresAtMs }: Proposal,
 ): Promise<AcceptResult> {
   const sentAtMs = clock();
   const aheadMs = peers.aheadMs(voter.id, sentAtMs) ?? 0;

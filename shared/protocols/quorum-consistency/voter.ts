@@ -17,7 +17,7 @@ import type { RecordHead, VotedRecord } from "./record.ts";
 export type NoVote = { readonly kind: "empty" } | { readonly kind: "foreign" };
 
 /** The record that the node accepted last. If it holds nothing, this is `NO_BALLOT` with an empty record. */
-export interface Held<Record> {
+export interface AcceptedRecord<Record> {
   readonly epoch: string;
   readonly ballot: string;
   readonly record: Record;
@@ -30,11 +30,13 @@ export interface Preempted {
 }
 
 /** The node's current time, or null if the reply omits it. It is always included with an expiring value. */
-export interface Timed {
+export interface NodeTime {
   readonly nowMs: number | null;
 }
 
-export type ReadResult = ({ readonly kind: "holds" } & Timed & Held<VotedRecord>) | NoVote;
+export type ReadResult =
+  | ({ readonly kind: "holds" } & NodeTime & AcceptedRecord<VotedRecord>)
+  | NoVote;
 
 /** A value that was read together with others. */
 export interface ReadValue {
@@ -46,10 +48,13 @@ export interface ReadValue {
 
 export type ReadManyResult =
   /** `records` are in the order of the names. An entry's `record` is null if it has no content. */
-  | ({ readonly kind: "holds"; readonly records: readonly Held<ReadValue | null>[] } & Timed)
+  | ({
+      readonly kind: "holds";
+      readonly records: readonly AcceptedRecord<ReadValue | null>[];
+    } & NodeTime)
   | NoVote;
 
-export interface ListNames {
+export interface ListNamesRequest {
   /** Only names with this prefix are listed. */
   readonly prefix: string;
   /** The last name of the previous page, or empty for the first page. */
@@ -80,19 +85,19 @@ export type DeleteExpiredResult =
   { readonly kind: "deleted"; readonly promised: readonly (string | null)[] } | NoVote;
 
 export type PrepareResult =
-  | ({ readonly kind: "promised" } & Timed & Held<RecordHead>)
+  | ({ readonly kind: "promised" } & NodeTime & AcceptedRecord<RecordHead>)
   /** The node holds no record, and has promised nothing (`Prepare.needsRecord`). */
   | { readonly kind: "absent"; readonly epoch: string }
   | Preempted
   | NoVote;
 
 export type AcceptResult =
-  | ({ readonly kind: "accepted" } & Timed)
+  | ({ readonly kind: "accepted" } & NodeTime)
   | Preempted
   /** The node is in a different epoch from the round. */
   | { readonly kind: "epoch_over"; readonly epoch: string }
   /** The accept arrived after its expiry, by the node's clock. */
-  | ({ readonly kind: "expired" } & Timed)
+  | ({ readonly kind: "expired" } & NodeTime)
   | NoVote;
 
 export interface Prepare {
@@ -124,7 +129,7 @@ export interface Voter {
   read(name: string): Promise<ReadResult>;
   /** @param valueBytes once the values total this many bytes, the rest are omitted */
   readMany(names: readonly string[], valueBytes: number): Promise<ReadManyResult>;
-  list(request: ListNames): Promise<ListResult>;
+  list(request: ListNamesRequest): Promise<ListResult>;
   /** Removes the content of these records, each under the successor of its ballot. */
   deleteExpired(values: readonly ExpiredValue[]): Promise<DeleteExpiredResult>;
   prepare(name: string, prepare: Prepare): Promise<PrepareResult>;

@@ -6,11 +6,11 @@
 import { assert } from "../../kernel/assert.ts";
 import { evaluateWrite, knownOp } from "../records/write-conditions.ts";
 import type { RecordWrite, RecordWritten } from "../records/write-types.ts";
-import { type Agreed, agree, type Change } from "./agree.ts";
+import { agree, type Change, type ConsensusResult } from "./agree.ts";
 import { NO_BALLOT } from "./ballot.ts";
-import { versionWith } from "./expiry.ts";
+import { buildVersion } from "./expiry.ts";
 import type { Quorum } from "./query-voters.ts";
-import { historyWith, type RecordHead, type VotedRecord, versionOf } from "./record.ts";
+import { appendToHistory, type RecordHead, type VotedRecord, versionOf } from "./record.ts";
 
 export interface QuorumWrite extends Omit<RecordWrite, "key"> {
   /**
@@ -25,7 +25,7 @@ export function write(
   quorum: Quorum,
   name: string,
   request: QuorumWrite,
-): Promise<Agreed<RecordWritten>> {
+): Promise<ConsensusResult<RecordWritten>> {
   const { clock, deadline } = quorum.attempts;
   const { condition, ttlMs } = request;
   const { kind } = condition;
@@ -38,7 +38,7 @@ export function write(
       // The time is missing only if no node has a record and the write requires one, in which case the write is
       // rejected.
       const endsAtMs = ttlMs === undefined || nowMs === null ? null : nowMs + ttlMs;
-      return applyWrite(found, versionWith(ballot, endsAtMs), write, clock());
+      return applyWrite(found, buildVersion(ballot, endsAtMs), write, clock());
     },
     {
       withTime: ttlMs !== undefined,
@@ -46,7 +46,8 @@ export function write(
       withContent: kind !== "none" && hasIdempotencyKey,
       // If the caller can retry the write, even a rejection must be stored.
       needsRecord: (kind === "exists" || kind === "version") && !hasIdempotencyKey,
-      decidedBy: kind === "none" ? undefined : (chosen) => decidedBy(chosen, write, clock()),
+      decidedBy:
+        kind === "none" ? undefined : (chosen) => resultWithoutRound(chosen, write, clock()),
     },
   );
 }
@@ -57,7 +58,7 @@ export function write(
  * been replaced, no duplicate can take effect, because versions only increase. With a client-generated key, the
  * response to a later retry does not matter.
  */
-function decidedBy(
+function resultWithoutRound(
   chosen: VotedRecord,
   request: ExpiringWrite,
   nowMs: number,
@@ -74,11 +75,11 @@ type ExpiringWrite = QuorumWrite & { readonly expiresAtMs: number };
 
 /**
  * Evaluates a write against the newest record, and returns the new record and the result.
- * @param next the version after the write
+ * @param nextVersion the version after the write
  */
 export function applyWrite(
   found: RecordHead,
-  next: string,
+  nextVersion: string,
   request: ExpiringWrite,
   nowMs: number,
 ): Change<RecordWritten> {
@@ -100,16 +101,19 @@ export function applyWrite(
     case "accepted": {
       const effect =
         request.content === null ? "deleted" : version === null ? "created" : "updated";
-      const known = knownOp(request, effect, request.content === null ? null : next);
+      const appliedOp = knownOp(request, effect, request.content === null ? null : nextVersion);
       const record: VotedRecord = {
         content: request.content,
-        history: historyWith(found.history, next),
-        ops: isRetryable(request) ? [...decision.ops, known] : decision.ops,
+        history: appendToHistory(found.history, nextVersion),
+        ops: isRetryable(request) ? [...decision.ops, appliedOp] : decision.ops,
       };
       if (request.content === null)
         return { record, result: { kind: "deleted", isReplayed: false } };
       const isCreated = version === null;
-      return { record, result: { kind: "written", version: next, isCreated, isReplayed: false } };
+      return {
+        record,
+        result: { kind: "written", version: nextVersion, isCreated, isReplayed: false },
+      };
     }
   }
 }

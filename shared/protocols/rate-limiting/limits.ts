@@ -10,7 +10,7 @@ const DAY_MS = 86_400_000;
 /** The maximum length of each quota period. A period in which daylight saving time ends can be longer. */
 export const PERIOD_MS = { day: DAY_MS, week: 7 * DAY_MS, month: 31 * DAY_MS };
 
-export function isConstant(rule: { readonly limit: number } | undefined): boolean {
+export function hasConstantLimit(rule: { readonly limit: number } | undefined): boolean {
   return rule?.limit === 0 || rule?.limit === Number.POSITIVE_INFINITY;
 }
 
@@ -27,6 +27,6 @@ export function constantResult({ limit, windowMs }: { limit: number; windowMs: n
  * Replaces a constant limit with a limit that the stores accept, so that the rule can be validated and its existing
  * counts can be looked up.
  */
-export function countable<Rule extends { readonly limit: number }>(rule: Rule): Rule {
-  return isConstant(rule) ? { ...rule, limit: 1, burst: undefined } : rule;
+export function withCountableLimit<Rule extends { readonly limit: number }>(rule: Rule): Rule {
+  return hasConstantLimit(rule) ? { ...rule, limit: 1, burst: undefined } : rule;
 }

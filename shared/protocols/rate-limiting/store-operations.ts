@@ -8,11 +8,11 @@ import type { Expired } from "../../kernel/attempts.ts";
 
 export interface Steps {
   judgeLevels: Step<EvaluateLevels, LevelsEvaluated | StaleLevels | ClockMismatch>;
-  fixedWindow: Step<Counter & Charge, Passed & Pick<Counted, "used">>;
-  slidingWindow: Step<Counter & Charge & { readonly previous: string }, Passed & Counted>;
-  tokenBucket: Step<Bucket & Charge, Passed & Tokens>;
+  fixedWindow: Step<Counter & Charge, AllowedFlag & Pick<WindowCounts, "used">>;
+  slidingWindow: Step<Counter & Charge & { readonly previous: string }, AllowedFlag & WindowCounts>;
+  tokenBucket: Step<Bucket & Charge, AllowedFlag & Tokens>;
   settleLevel: Step<SettleLevel, SettleReply<CheckResult> | StaleLevels | ClockMismatch | Expired>;
-  settleCounter: Step<Counter & Settle, SettleReply<Counted & SettledAt> | Expired>;
+  settleCounter: Step<Counter & Settle, SettleReply<WindowCounts & SettledAt> | Expired>;
   settleBucket: Step<Bucket & Settle, SettleReply<Tokens & SettledAt> | Expired>;
   /** Lists the names of levels, counters and buckets in one part of the store. */
   scanCounts: Step<
@@ -25,9 +25,9 @@ export interface Steps {
   readWindows: Step<ReadWindows, readonly (number | Tokens | null)[]>;
   reset: Step<Reset, { readonly kind: "reset" } | Expired>;
   putPolicy: Step<PutPolicy, PolicyPut | Expired>;
-  deletePolicy: Step<Named & Once, { readonly kind: "deleted" } | Expired>;
+  deletePolicy: Step<PolicyName & IdempotentWrite, { readonly kind: "deleted" } | Expired>;
   /** Reads one policy, or all policies if the name is empty. */
-  readPolicies: Step<Named, readonly (Named & PolicyRow)[]>;
+  readPolicies: Step<PolicyName, readonly (PolicyName & PolicyRow)[]>;
   /** Returns the policies' texts in the order of the names. With `mayBeBehind`, they may be slightly stale. */
   policyTexts: Step<PolicyNames, readonly (string | null)[]>;
 }
@@ -44,7 +44,7 @@ export type ReplyOf<Name extends StepName> = Steps[Name]["reply"];
 /**
  * A check's guess of the stored policy. If the guessed `revision` is 0, the store fills in the revision and `since`.
  */
-export interface ExpectedPolicy extends Named {
+export interface ExpectedPolicy extends PolicyName {
   readonly definition: string;
   /** The time zone of a quota. Empty for other policies. */
   readonly timeZone: string;
@@ -73,13 +73,13 @@ export interface VerifiedReply<Name extends StepName> {
  * Minimum TTL of a level (a key's stored usage). It exceeds the time until every isolate has the newest policy
  * (`POLICY_TTL_MS`).
  */
-export const KEEP_MS_MIN = 6_000;
+export const LEVEL_TTL_MS_MIN = 6_000;
 
 /**
  * A double represents integers up to this value exactly, with room to add a timestamp. The Lua scripts use the same
  * constant.
  */
-export const EXACT_MAX = 9e15;
+export const EXACT_INTEGER_MAX = 9e15;
 
 /** Maximum number of concurrent reservations on one level. gcra-decision.lua uses the same constant. */
 export const HOLDS_MAX = 1_000;
@@ -196,8 +196,8 @@ interface Charge {
   readonly charges: true;
 }
 
-type Passed = Pick<CheckResult, "allowed">;
-type Counted = Readonly<Record<"used" | "usedBefore", number>>;
+type AllowedFlag = Pick<CheckResult, "allowed">;
+type WindowCounts = Readonly<Record<"used" | "usedBefore", number>>;
 export type Tokens = Readonly<Record<"tokens" | "refilledAtMs", number>>;
 /** The limit and the time when the settlement was first applied. */
 type SettledAt = Pick<Window, "limit" | "nowMs">;
@@ -206,13 +206,13 @@ type SettledAt = Pick<Window, "limit" | "nowMs">;
  * A write that takes effect once. The store saves its result under `operation`, and rejects the write after
  * `expiresAtMs`.
  */
-export interface Once {
+export interface IdempotentWrite {
   readonly operation: string;
   readonly expiresAtMs: number;
   readonly answerUntilMs: number;
 }
 
-export interface Settle extends Once, Keyed {
+export interface Settle extends IdempotentWrite, Keyed {
   /** A negative number refunds units. */
   readonly units: number;
   readonly fingerprint: string;
@@ -252,12 +252,12 @@ interface CountsPart extends ScanPosition {
   readonly prefix: string;
 }
 
-interface Reset extends Once, Keyed {
+interface Reset extends IdempotentWrite, Keyed {
   /** The names of the levels, counters and buckets to reset. */
   readonly counts: readonly string[];
 }
 
-interface Named {
+interface PolicyName {
   readonly name: string;
 }
 
@@ -266,7 +266,7 @@ interface PolicyNames {
   readonly mayBeBehind: boolean;
 }
 
-interface PutPolicy extends Named, Once {
+interface PutPolicy extends PolicyName, IdempotentWrite {
   readonly definition: string;
   /** The part of the definition that must not change. */
   readonly continuity: string;
@@ -294,12 +294,16 @@ type PolicyPut =
  * Returns how many units of the previous window still count in `sliding-window`, `sinceStartMs` into the current
  * window.
  */
-export function weighted(usedBefore: number, sinceStartMs: number, windowMs: number): number {
+export function weightedPreviousCount(
+  usedBefore: number,
+  sinceStartMs: number,
+  windowMs: number,
+): number {
   return Math.floor((1 - sinceStartMs / windowMs) * usedBefore);
 }
 
 /** Returns a stored bucket with all refills up to now applied. A bucket that does not exist is full. */
-export function refilled(
+export function refillBucket(
   stored: Tokens | undefined,
   { limit, windowMs, burst, base = 0, nowMs }: Omit<Bucket, "key" | "bucket">,
 ): Tokens {

@@ -19,10 +19,10 @@ export function conditionalScript(source: string): string {
 /** Builds the first seven arguments of a conditional script. The script's own arguments follow. */
 export function conditionArgs({ op, condition, expiresAtMs }: ConditionalWrite) {
   const version = condition.kind === "version" ? condition.version : "";
-  const keptUntilMs = expiresAtMs + retentionMs(op);
+  const retainUntilMs = expiresAtMs + retentionMs(op);
   const { kind, fence } = condition;
   const conditionText = fence === undefined ? kind : `${kind} ${fence.lock} ${fence.number}`;
-  return [expiresAtMs, keptUntilMs, op.id, op.body, op.nonce, conditionText, version] as const;
+  return [expiresAtMs, retainUntilMs, op.id, op.body, op.nonce, conditionText, version] as const;
 }
 
 /** Decodes a reply of `write-conditions.lua`. Returns null if the reply comes from the script itself. */

@@ -5,13 +5,13 @@ import { defineScript } from "../../redis/script.ts";
 import { conditionArgs, conditionalScript, decodeConditionReply } from "./conditional-script.ts";
 import {
   type ConditionalWrite,
+  DEDUP_ENTRIES_MAX,
   evaluateWrite,
   type KnownOp,
   knownOp,
   OPS_MAX,
   opsText,
   parseOps,
-  REPEATS_MAX,
 } from "./write-conditions.ts";
 import type { Precondition } from "./write-types.ts";
 
@@ -128,8 +128,8 @@ describe("the write conditions in Redis", () => {
       return verdict.kind === "accepted" ? verdict.ops : verdict;
     };
     const [over, underWay] = [nowMs + 58_999, nowMs + 59_000];
-    expect(kept(known(REPEATS_MAX - 1, "b", over))).toHaveLength(REPEATS_MAX - 1);
-    const full = known(REPEATS_MAX + 9, "b", over);
+    expect(kept(known(DEDUP_ENTRIES_MAX - 1, "b", over))).toHaveLength(DEDUP_ENTRIES_MAX - 1);
+    const full = known(DEDUP_ENTRIES_MAX + 9, "b", over);
     expect(kept(full)).toEqual(full.slice(10));
     expect(kept(known(OPS_MAX - 1, "b", underWay))).toHaveLength(OPS_MAX - 1);
     expect(kept(known(OPS_MAX, "b", underWay))).toMatchObject({
@@ -173,7 +173,9 @@ describe("the write conditions in Redis", () => {
   }) => {
     // What earlier versions leave of the write "mine" after 64 writes without an Idempotency-Key, which have since
     // expired.
-    const ops = Array.from({ length: REPEATS_MAX }, (_, at) => `w${at},,n,1,updated,v;`).join("");
+    const ops = Array.from({ length: DEDUP_ENTRIES_MAX }, (_, at) => `w${at},,n,1,updated,v;`).join(
+      "",
+    );
     const key = `judge-${crypto.randomUUID()}`;
     await redis.command(["HSET", key, "version", "v", "ops", ops]);
     const request = {
@@ -225,7 +227,7 @@ describe("the write conditions in Redis", () => {
       return "accepted";
     };
     expect(ask(0, 10)).toBe("accepted");
-    for (let at = 1; at < 2 * REPEATS_MAX; at += 1) expect(ask(at)).toBe("accepted");
+    for (let at = 1; at < 2 * DEDUP_ENTRIES_MAX; at += 1) expect(ask(at)).toBe("accepted");
     const stale = { kind: "answered", written: { kind: "stale_fence", highest: 10 } };
     expect(ask(1_000, 9)).toEqual(stale);
     expect(ask(1_001, 10)).toBe("accepted");

@@ -34,13 +34,13 @@ export const OPS_MAX = 256;
  * Once a record remembers this many writes with an Idempotency-Key, it evicts the oldest of those that can no longer be
  * in flight.
  */
-export const REPEATS_MAX = 64;
+export const DEDUP_ENTRIES_MAX = 64;
 
 /**
  * How long a write with an Idempotency-Key is remembered after its expiry, because its caller may retry it after
  * `Retry-After`.
  */
-export const REPEATS_KEPT_MS = 60_000;
+export const DEDUP_WINDOW_MS = 60_000;
 
 /** How many locks can guard one record. */
 export const FENCES_MAX = 4;
@@ -48,7 +48,7 @@ export const FENCES_MAX = 4;
 /**
  * How long a deleted record retains its fencing tokens. A former lock holder is assumed not to return later than this.
  */
-export const FENCES_KEPT_MS: number = 24 * 60 * 60 * 1_000;
+export const FENCE_RETENTION_MS: number = 24 * 60 * 60 * 1_000;
 
 /** The result of a remembered write. `fenced` marks an entry that is not a write but a fencing token (`fenceMark`). */
 export type Effect = "created" | "updated" | "deleted" | "refused" | "fenced";
@@ -90,22 +90,23 @@ export function evaluateWrite(
   const unexpired = ops.filter(({ untilMs }) => untilMs >= nowMs);
   // Whether an earlier attempt of this write may have been evicted. All entries count, because earlier versions evicted
   // entries to make room for any kind of write.
-  const doubt = ops.length >= REPEATS_MAX - 1 ? ({ mayHaveForgotten: true } as const) : {};
-  const known = unexpired.find((op) => isReplay(op, write.op));
-  if (known !== undefined) {
-    const written = replayResult(known, write.op);
+  const evictionFlag =
+    ops.length >= DEDUP_ENTRIES_MAX - 1 ? ({ mayHaveForgotten: true } as const) : {};
+  const rememberedOp = unexpired.find((op) => isReplay(op, write.op));
+  if (rememberedOp !== undefined) {
+    const written = replayResult(rememberedOp, write.op);
     return {
       kind: "answered",
-      written: written.kind === "refused" ? { ...written, ...doubt } : written,
+      written: written.kind === "refused" ? { ...written, ...evictionFlag } : written,
     };
   }
   if (nowMs > write.expiresAtMs) return { kind: "expired", storeNowMs: nowMs };
   const evictable = evictableOps(unexpired, nowMs);
   const live = evictable.size === 0 ? unexpired : unexpired.filter((op) => !evictable.has(op));
-  const isAccepted = isMet(write.condition, version);
-  const open = live.filter((op) => !isPastFlight(op, nowMs));
-  const rejections = open.filter(({ effect }) => effect === "refused").length;
-  const used = isAccepted ? open.length - rejections : rejections;
+  const isAccepted = isConditionMet(write.condition, version);
+  const inFlightOps = live.filter((op) => !isNoLongerInFlight(op, nowMs));
+  const rejections = inFlightOps.filter(({ effect }) => effect === "refused").length;
+  const used = isAccepted ? inFlightOps.length - rejections : rejections;
   if (used >= OPS_MAX) return { kind: "answered", written: { kind: "too_many_ops" } };
   const { fence } = write.condition;
   const fenceRejection = fence === undefined ? null : checkFence(fence, live);
@@ -113,33 +114,33 @@ export function evaluateWrite(
   if (isAccepted) {
     return { kind: "accepted", ops: fence === undefined ? live : withFence(live, fence) };
   }
-  const written = { kind: "refused", version, isReplayed: false, ...doubt } as const;
+  const written = { kind: "refused", version, isReplayed: false, ...evictionFlag } as const;
   return { kind: "refused", written, ops: [...live, knownOp(write, "refused", version)] };
 }
 
 /** Whether this write is a replay of the remembered write, and therefore gets its result. */
-export function isReplay(known: KnownOp, { id, body, nonce }: Op): boolean {
-  if (known.id !== id) return false;
-  if (known.effect !== "refused" || known.body !== body) return true;
-  return conditionIn(known.nonce) === conditionIn(nonce);
+export function isReplay(rememberedOp: KnownOp, { id, body, nonce }: Op): boolean {
+  if (rememberedOp.id !== id) return false;
+  if (rememberedOp.effect !== "refused" || rememberedOp.body !== body) return true;
+  return conditionSuffix(rememberedOp.nonce) === conditionSuffix(nonce);
 }
 
 /** Returns the part of a nonce that identifies the write's condition (`Op.nonce`). */
-export function conditionIn(nonce: string): string {
+export function conditionSuffix(nonce: string): string {
   const dot = nonce.indexOf(".");
   return dot === -1 ? "" : nonce.slice(dot);
 }
 
-/** Chooses the writes to evict: the oldest that can no longer be in flight, so that fewer than `REPEATS_MAX` remain. */
+/** Chooses the writes to evict: the oldest that can no longer be in flight, so that fewer than `DEDUP_ENTRIES_MAX` remain. */
 function evictableOps(unexpired: readonly KnownOp[], nowMs: number): ReadonlySet<KnownOp> {
   const retryable = unexpired.filter(({ body }) => body !== "");
-  const excess = Math.max(0, retryable.length - REPEATS_MAX + 1);
-  return new Set(retryable.filter((op) => isPastFlight(op, nowMs)).slice(0, excess));
+  const excess = Math.max(0, retryable.length - DEDUP_ENTRIES_MAX + 1);
+  return new Set(retryable.filter((op) => isNoLongerInFlight(op, nowMs)).slice(0, excess));
 }
 
 /** Whether the write can no longer be in flight, so that only its caller could send it again. */
-export function isPastFlight({ body, untilMs }: KnownOp, nowMs: number): boolean {
-  return body !== "" && untilMs - REPEATS_KEPT_MS + RESULT_MARGIN_MS < nowMs;
+export function isNoLongerInFlight({ body, untilMs }: KnownOp, nowMs: number): boolean {
+  return body !== "" && untilMs - DEDUP_WINDOW_MS + RESULT_MARGIN_MS < nowMs;
 }
 
 export function knownOp(
@@ -152,25 +153,26 @@ export function knownOp(
 
 /** How long a write is remembered after its expiry. */
 export function retentionMs({ body }: Op): number {
-  return body === "" ? RESULT_MARGIN_MS : REPEATS_KEPT_MS;
+  return body === "" ? RESULT_MARGIN_MS : DEDUP_WINDOW_MS;
 }
 
 function checkFence(fence: Fence, live: readonly KnownOp[]): RecordWritten | null {
-  const marks = fencesIn(live);
-  const own = marks.find(({ id }) => id === fence.lock);
-  if (own === undefined) return marks.length < FENCES_MAX ? null : { kind: "too_many_fences" };
-  const highest = Number(own.version);
+  const marks = fenceEntries(live);
+  const lockEntry = marks.find(({ id }) => id === fence.lock);
+  if (lockEntry === undefined)
+    return marks.length < FENCES_MAX ? null : { kind: "too_many_fences" };
+  const highest = Number(lockEntry.version);
   return highest > fence.number ? { kind: "stale_fence", highest } : null;
 }
 
 /** The fencing tokens among the remembered writes of a record. */
-export function fencesIn(ops: readonly KnownOp[]): readonly KnownOp[] {
+export function fenceEntries(ops: readonly KnownOp[]): readonly KnownOp[] {
   return ops.filter(({ effect }) => effect === "fenced");
 }
 
 /** Returns the extra time for which a tombstone must be retained because it has fencing tokens. */
 export function extraRetentionMs(ops: readonly KnownOp[]): number {
-  return fencesIn(ops).length > 0 ? FENCES_KEPT_MS : 0;
+  return fenceEntries(ops).length > 0 ? FENCE_RETENTION_MS : 0;
 }
 
 function withFence(live: readonly KnownOp[], fence: Fence): readonly KnownOp[] {
@@ -183,7 +185,7 @@ function fenceMark({ lock, number }: Fence): KnownOp {
   return { id: lock, body: "", nonce: "", untilMs, effect: "fenced", version: String(number) };
 }
 
-function isMet(condition: Precondition, version: string | null): boolean {
+function isConditionMet(condition: Precondition, version: string | null): boolean {
   switch (condition.kind) {
     case "none":
       return true;

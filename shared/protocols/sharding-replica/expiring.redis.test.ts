@@ -2,7 +2,7 @@ import { describe, it } from "vitest";
 import { useDirectRedis } from "../../../local/testing/use-test-stores.ts";
 import { list, text } from "../../redis/reply.ts";
 import { defineScript } from "../../redis/script.ts";
-import { memberIn, withExpiring } from "./expiring.ts";
+import { parseMemberName, withExpiring } from "./expiring.ts";
 
 const redis = useDirectRedis();
 
@@ -34,7 +34,7 @@ describe("the expiry index", () => {
     expect(await endsAt()).toBe(atMs + 1_000);
     const entries = await index(redis, [key], [3, "t:c", atMs, "s/lock,,,9,fenced,7;"]);
     expect(await endsAt()).toBe(atMs + 5_000);
-    expect(entries.map(memberIn)).toEqual(["t:a", "t:b", "t:c"]);
+    expect(entries.map(parseMemberName)).toEqual(["t:a", "t:b", "t:c"]);
   });
 
   it("drops the entries of deleted records while other records are written", async ({ expect }) => {

@@ -11,6 +11,6 @@ export function withExpiring(source: string): string {
 }
 
 /** Extracts the member name from an entry of the expiry index. */
-export function memberIn(entry: string): string {
+export function parseMemberName(entry: string): string {
   return entry.slice(entry.indexOf(" ") + 1);
 }

@@ -16,21 +16,21 @@ export function timeOfSequence(sequence: number): number {
 }
 
 /** Assumed upper bound on the clock skew between two databases. Beyond it, each database uses only its own clock. */
-export const CLOCKS_DIFFER_MS_MAX = 10_000;
+export const CLOCK_SKEW_MS_MAX = 10_000;
 
 /**
  * Returns the time against which a stripe checks expiry, which is no earlier than the time of its last sequence number.
  * The sequence number moves with the slots, so an expired key cannot reappear on a shard whose clock is behind.
  * `expiring.lua` does the same.
  */
-export function timeOfStripe(last: number, nowMs: number): number {
-  const lastMs = Math.floor(timeOfSequence(last));
-  return lastMs > nowMs && lastMs <= nowMs + CLOCKS_DIFFER_MS_MAX ? lastMs : nowMs;
+export function timeOfStripe(lastSequence: number, nowMs: number): number {
+  const lastMs = Math.floor(timeOfSequence(lastSequence));
+  return lastMs > nowMs && lastMs <= nowMs + CLOCK_SKEW_MS_MAX ? lastMs : nowMs;
 }
 
 /** Extracts the sequence number from a change ID. Returns 0 for an empty string. */
-export function sequenceOf(change: string): number {
-  return Number(change.split(".")[1] ?? 0);
+export function sequenceOf(changeId: string): number {
+  return Number(changeId.split(".")[1] ?? 0);
 }
 
 /**

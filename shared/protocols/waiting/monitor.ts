@@ -19,7 +19,7 @@ export interface Waiter {
  * What a waiting poll must do next: check again (`look`), end (`over`), end without a final check (`dismissed`), or
  * register again because the object has lost its registration (`unknown`).
  */
-export type Wake = "look" | "over" | "dismissed" | "unknown";
+export type WakeAction = "look" | "over" | "dismissed" | "unknown";
 
 /**
  * `queued` means that many waiters are reading right now. The caller is registered, but must call `next` before its
@@ -46,7 +46,12 @@ export interface Monitor {
    * @param dueInMs when the next message becomes deliverable according to the poll's last check, or null for never
    * @param expiresInMs when the watched value expires, which counts as a change
    */
-  next(waiter: Waiter, waitMs: number, dueInMs: number | null, expiresInMs?: number): Promise<Wake>;
+  next(
+    waiter: Waiter,
+    waitMs: number,
+    dueInMs: number | null,
+    expiresInMs?: number,
+  ): Promise<WakeAction>;
   /** Ends the waiting polls of a consumer that was removed. */
   dismiss(topic: string, group: string, consumer: string): Promise<void>;
   /** Reports that the poll has ended. If `hasMore` is set, another poll of its group is woken. */
@@ -65,7 +70,7 @@ export interface MonitorObject {
     consumer: string,
     mayQueue?: boolean,
   ): Promise<Registration>;
-  next(group: string, waiter: string, waitMs: number, dueInMs: number | null): Promise<Wake>;
+  next(group: string, waiter: string, waitMs: number, dueInMs: number | null): Promise<WakeAction>;
   dismiss(group: string, consumer: string): Promise<void>;
   done(group: string, waiter: string, hasMore: boolean): Promise<void>;
 }
@@ -73,7 +78,7 @@ export interface MonitorObject {
 /**
  * The message that a waiter sends on its socket when the watched value has expired. Any other message ends its wait.
  */
-export const EXPIRED = "expired";
+export const EXPIRED_MESSAGE = "expired";
 
 /** Header of the socket upgrade response, with the number of calls waiting on the object. */
 export const WAITERS_HEADER = "Kv-Waiters";

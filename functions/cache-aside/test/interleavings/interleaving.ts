@@ -8,7 +8,7 @@ import { boundedCache } from "../../../../shared/kernel/bounded-cache.ts";
 import { buildOp } from "../../../http/request/idempotency-key.ts";
 import { encodeEntry } from "../../entry.ts";
 import { STALE_IF_ERROR_MS } from "../../freshness.ts";
-import { EXPECTED_HITS } from "../../lookup.ts";
+import { EXPECTED_HITS_CACHE } from "../../lookup.ts";
 import { drainOutbox } from "../../outbox.ts";
 import { createReadLimit } from "../../postgres-read-limit.ts";
 import { readItem } from "../../read.ts";
@@ -233,7 +233,7 @@ function spawnReader(world: World, actor: string): void {
     });
     const isolate = {
       readLimit: createReadLimit(1),
-      expectedHits: boundedCache<number>(EXPECTED_HITS),
+      expectedHits: boundedCache<number>(EXPECTED_HITS_CACHE),
     };
     const found = await readItem({ ...request, ...isolate, count: () => {} }, item);
     oldestAllowed.delete(actor);

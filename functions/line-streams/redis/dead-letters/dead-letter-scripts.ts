@@ -1,5 +1,5 @@
 import type { Expired } from "../../../../shared/kernel/attempts.ts";
-import { type Stale, staleOrExpired } from "../../../../shared/redis/cached-config.ts";
+import { decodeStaleOrExpired, type StaleConfig } from "../../../../shared/redis/cached-config.ts";
 import { withClock } from "../../../../shared/redis/clock.ts";
 import type { RedisReply } from "../../../../shared/redis/port.ts";
 import { integer, list, MalformedReply, text } from "../../../../shared/redis/reply.ts";
@@ -27,15 +27,15 @@ export interface DeadLetter {
 }
 
 /** Reads dead letters, the oldest message first. */
-export const runLetters = defineScript<
+export const runListDeadLetters = defineScript<
   [group: string, dead: string, letters: string],
   [group: string, limit: number, after: string, age: number | ""],
-  { readonly kind: "found"; readonly letters: readonly DeadLetter[] } | Stale
+  { readonly kind: "found"; readonly letters: readonly DeadLetter[] } | StaleConfig
 >(lettersSource, (reply) => {
   const [kind, flat] = list(reply);
   if (kind === "letters")
     return { kind: "found", letters: toRows(list(flat), 2).map(decodeDeadLetter) };
-  const correction = staleOrExpired(reply);
+  const correction = decodeStaleOrExpired(reply);
   if (correction.kind === "expired") throw new MalformedReply();
   return correction;
 });
@@ -80,11 +80,11 @@ export const runRedrive = defineScript<
       /** A partition reached its size limit, so some dead letters were not redriven. */
       readonly isFull: boolean;
     }
-  | Stale
+  | StaleConfig
   | Expired
 >(withClock(redriveSource), (reply) => {
   const [kind, redriven, isAwaited, isFull] = list(reply);
-  if (kind !== "redriven") return staleOrExpired(reply);
+  if (kind !== "redriven") return decodeStaleOrExpired(reply);
   return {
     kind,
     redriven: integer(redriven),
@@ -103,8 +103,10 @@ export const runDiscard = defineScript<
     which: "all" | "some",
     ...ids: readonly string[],
   ],
-  { readonly kind: "discarded"; readonly discarded: number } | Stale | Expired
+  { readonly kind: "discarded"; readonly discarded: number } | StaleConfig | Expired
 >(withClock(discardSource), (reply) => {
   const [kind, discarded] = list(reply);
-  return kind === "discarded" ? { kind, discarded: integer(discarded) } : staleOrExpired(reply);
+  return kind === "discarded"
+    ? { kind, discarded: integer(discarded) }
+    : decodeStaleOrExpired(reply);
 });

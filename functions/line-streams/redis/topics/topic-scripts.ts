@@ -1,5 +1,5 @@
 import type { Expired } from "../../../../shared/kernel/attempts.ts";
-import { type Stale, staleOrExpired } from "../../../../shared/redis/cached-config.ts";
+import { decodeStaleOrExpired, type StaleConfig } from "../../../../shared/redis/cached-config.ts";
 import { withClock } from "../../../../shared/redis/clock.ts";
 import { expired, integer, list, MalformedReply, text } from "../../../../shared/redis/reply.ts";
 import { defineScript } from "../../../../shared/redis/script.ts";
@@ -43,7 +43,7 @@ export const runPutTopic = defineScript<
   ],
   PutTopicResult | Expired
 >(withClock(putSource), (reply) => {
-  const [kind, defined, config] = list(reply);
+  const [kind, definitionRevision, config] = list(reply);
   switch (kind) {
     case "too_many":
       return { kind: "too_many_topics" };
@@ -52,7 +52,7 @@ export const runPutTopic = defineScript<
     case "unchanged":
     case "differs":
     case "same_revision":
-      return { kind, topic: storedTopic(parseTopic(text(config)), integer(defined)) };
+      return { kind, topic: storedTopic(parseTopic(text(config)), integer(definitionRevision)) };
     default:
       return expired(reply);
   }
@@ -62,10 +62,10 @@ export const runPutTopic = defineScript<
 export const runDeleteTopic = defineScript<
   [operation: string, topics: string, names: string, topic: string, ...rest: string[]],
   [topic: string, name: string, expiresAtMs: number, resultUntilMs: number],
-  { readonly kind: "deleted" | "has_groups" } | Stale | Expired
+  { readonly kind: "deleted" | "has_groups" } | StaleConfig | Expired
 >(withClock(deleteSource), (reply) => {
   const [kind] = list(reply);
-  return kind === "deleted" || kind === "has_groups" ? { kind } : staleOrExpired(reply);
+  return kind === "deleted" || kind === "has_groups" ? { kind } : decodeStaleOrExpired(reply);
 });
 
 /** Lists topic names in order. Returns null if the index is outdated. */

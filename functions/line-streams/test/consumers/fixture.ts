@@ -7,7 +7,7 @@ import { env, exports } from "cloudflare:workers";
 import { inject, vi } from "vitest";
 import { patterns } from "../../../direct/patterns.ts";
 import { type ConsumedMessage, consumers } from "../../consumers/index.ts";
-import type { Handling } from "../../consumers/registry.ts";
+import type { HandlerOptions } from "../../consumers/registry.ts";
 import { createHttpCalls } from "../http-calls.ts";
 
 const http = createHttpCalls(exports.default, inject("apiKey"));
@@ -17,10 +17,10 @@ const PATIENT = { timeout: 18_000, interval: 10 };
 export const until = (isSo: () => unknown) => vi.waitUntil(isSo, PATIENT);
 
 /** A new topic with the consumer `g`. */
-export function consumed({ handle = () => {}, ...settings }: Partial<Handling<object>> = {}) {
+export function consumed({ handle = () => {}, ...settings }: Partial<HandlerOptions<object>> = {}) {
   const name = http.newName();
   const seen: ConsumedMessage[] = [];
-  const g: Handling<object> = {
+  const g: HandlerOptions<object> = {
     retryMs: 1,
     ...settings,
     handle: (message, ...rest) => seen.push(message) && handle(message, ...rest),

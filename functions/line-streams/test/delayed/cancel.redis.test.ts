@@ -3,7 +3,7 @@ import { createTap } from "../../../../local/testing/redis-interceptor.ts";
 import { withStoreClock } from "../../../../local/testing/store-clock.ts";
 import { callerOperationId, MINUTE_KEY_PREFIX } from "../../../../shared/kernel/idempotency.ts";
 import type { RedisPort } from "../../../../shared/redis/port.ts";
-import { removeTopic } from "../../delete.ts";
+import { deleteTopic } from "../../delete.ts";
 import { cancel, DELAYED_MS_MAX, produce } from "../../produce.ts";
 import { type Calls, createCalls, payloadsOf } from "../calls.ts";
 import { createFixture, type Fixture } from "../fixture.ts";
@@ -106,7 +106,7 @@ describe("cancelling", () => {
     [
       "the topic was recreated",
       async () => {
-        await removeTopic(fixture.request(), topic);
+        await deleteTopic(fixture.request(), topic);
         await calls.newGroup(topic);
       },
     ],
@@ -164,7 +164,7 @@ describe("cancelling", () => {
     await store("SET", answerOf("earlier"), answer.replace(/delayed:\d+:/, ""), "KEEPTTL");
     expect(await send("earlier", { c: 1_000 })).toEqual({ ...sent, isReplay: true });
     expect(await takeBack("earlier")).toEqual(counts(0, 1));
-    await removeTopic(fixture.request(), topic);
+    await deleteTopic(fixture.request(), topic);
     await send("new", { d: 1_000 });
     expect([await takeBack("at-once"), await takeBack("deleted")]).toEqual([UNKNOWN, UNKNOWN]);
   });

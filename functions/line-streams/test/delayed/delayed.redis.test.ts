@@ -2,8 +2,8 @@ import { beforeEach, describe, inject, it } from "vitest";
 import { createTap } from "../../../../local/testing/redis-interceptor.ts";
 import { withStoreClock } from "../../../../local/testing/store-clock.ts";
 import type { RedisPort } from "../../../../shared/redis/port.ts";
-import { removeTopic } from "../../delete.ts";
-import { DELAYED_MAX, produce } from "../../produce.ts";
+import { deleteTopic } from "../../delete.ts";
+import { DELAYED_MESSAGES_MAX, produce } from "../../produce.ts";
 import { readStats } from "../../stats.ts";
 import { readTopic } from "../../topics.ts";
 import { type Calls, createCalls, payloadsOf } from "../calls.ts";
@@ -167,7 +167,7 @@ describe("a delayed message", () => {
   it("is deleted with its topic", async ({ expect }) => {
     const topic = await calls.newTopic();
     await send(topic, { a: 1_000 });
-    await removeTopic(fixture.request(), topic);
+    await deleteTopic(fixture.request(), topic);
     const left = [...(await storedKeys(fixture)).keys()];
     expect(left.filter((key) => !key.includes(":operation:"))).toEqual([]);
   });
@@ -176,7 +176,7 @@ describe("a delayed message", () => {
     const topic = await calls.newTopic();
     const fill = `for i = 1, tonumber(ARGV[1]) do redis.call('ZADD', KEYS[1], '9999999999999', i .. '-0') end`;
     const { redis } = fixture.request();
-    await redis.command(["EVAL", fill, 1, fixture.keys(topic).delayed, DELAYED_MAX - 1], {
+    await redis.command(["EVAL", fill, 1, fixture.keys(topic).delayed, DELAYED_MESSAGES_MAX - 1], {
       timeoutMs: 10_000,
     });
     expect(await send(topic, { a: 1_000, b: 1_000 })).toEqual({ kind: "delayed_full" });

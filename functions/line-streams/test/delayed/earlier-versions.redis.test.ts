@@ -1,6 +1,6 @@
 import { beforeEach, describe, inject, it } from "vitest";
 import { withStoreClock } from "../../../../local/testing/store-clock.ts";
-import { removeTopic } from "../../delete.ts";
+import { deleteTopic } from "../../delete.ts";
 import { produce } from "../../produce.ts";
 import { putTopic, readTopic } from "../../topics.ts";
 import { type Calls, createCalls, GROUP, payloadsOf } from "../calls.ts";
@@ -37,7 +37,7 @@ function delay(topic: string, delayMs = 1_000) {
 async function deleteAsBefore(topic: string): Promise<void> {
   const keys = [fixture.keys(topic).delayed, fixture.keys(topic).delayedMessages];
   for (const key of keys) await store("RENAME", key, `${key}-kept`);
-  await removeTopic(fixture.request(), topic);
+  await deleteTopic(fixture.request(), topic);
   for (const key of keys) await store("RENAME", `${key}-kept`, key);
 }
 

@@ -5,7 +5,7 @@ import { UpstreamError } from "../../../../shared/kernel/errors.ts";
 import type { RedisPort } from "../../../../shared/redis/port.ts";
 import { settle } from "../../acknowledge.ts";
 import { discardIds, readLetters, redriveAll } from "../../dead-letters.ts";
-import { removeTopic } from "../../delete.ts";
+import { deleteTopic } from "../../delete.ts";
 import { putGroup } from "../../groups.ts";
 import { reassign } from "../../reassignments.ts";
 import { readStats } from "../../stats.ts";
@@ -221,7 +221,7 @@ describe("a call that a full store rejects at any point in its script, and that 
       const sent = Array.from({ length: 20 }, (_, i) => [`k${i}`, `${i}`] as const);
       await calls.produce(topic, sent);
       expect((await calls.take(topic)).length).toBe(20);
-      await removeTopic(fullFrom(1).request(), topic);
+      await deleteTopic(fullFrom(1).request(), topic);
       expect(await readStats(fixture.request(), topic)).toBe(null);
     });
   }

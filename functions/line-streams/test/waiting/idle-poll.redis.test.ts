@@ -3,7 +3,7 @@ import { FaultyLink } from "../../../../local/testing/faulty-link.ts";
 import { countCommands } from "../../../../local/testing/store-costs.ts";
 import { useDirectRedis, useTestStores } from "../../../../local/testing/use-test-stores.ts";
 import { consume } from "../../consume.ts";
-import { removeGroup } from "../../delete.ts";
+import { deleteGroup } from "../../delete.ts";
 import { putGroup, readGroup } from "../../groups.ts";
 import { streamEvents } from "../../http/subscribe.ts";
 import { IDLE_PERIOD_MS } from "../../idle-poll.ts";
@@ -178,7 +178,7 @@ describe("the next poll of an idle consumer finds, without a wake-up,", () => {
     const settings = { from: "earliest", visibilityMs: 5_000, maxDeliveries: 3, ordered: false };
     await putGroup(elsewhere.request(), topic, GROUP, settings);
     expect(await calls.poll(topic, { waitMs: WAIT_MS_MAX })).toMatchObject({ visibilityMs: 5_000 });
-    await removeGroup(elsewhere.request(), topic, GROUP);
+    await deleteGroup(elsewhere.request(), topic, GROUP);
     expect(await calls.poll(topic, { waitMs: WAIT_MS_MAX })).toEqual({ kind: "no_such_group" });
   });
 });

@@ -1,4 +1,4 @@
-import { SUBREQUESTS, UpstreamError } from "../../../../shared/kernel/errors.ts";
+import { SUBREQUEST_LIMIT_CODE, UpstreamError } from "../../../../shared/kernel/errors.ts";
 import type { RedisPort } from "../../../../shared/redis/port.ts";
 
 /** The subrequest limit of one invocation on the Free plan. */
@@ -11,7 +11,7 @@ export function invocation() {
     sent += 1;
     if (sent <= SUBREQUESTS_MAX) return send();
     const refusal = { dependency: "redis", fault: "refused", outcome: "not_applied" } as const;
-    return Promise.reject(new UpstreamError({ ...refusal, storeCode: SUBREQUESTS }));
+    return Promise.reject(new UpstreamError({ ...refusal, storeCode: SUBREQUEST_LIMIT_CODE }));
   };
   const wrap = (port: RedisPort): RedisPort => ({
     command: (...command) => count(() => port.command(...command)),

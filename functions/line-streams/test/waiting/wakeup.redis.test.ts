@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, it } from "vitest";
 import { FaultyLink } from "../../../../local/testing/faulty-link.ts";
 import { useDirectRedis } from "../../../../local/testing/use-test-stores.ts";
-import { removeTopic } from "../../delete.ts";
+import { deleteTopic } from "../../delete.ts";
 import { ACK, type Calls, createCalls, payloadsOf } from "../calls.ts";
 import { createFixture, type Fixture } from "../fixture.ts";
 
@@ -85,7 +85,7 @@ describe("a waiting poll is woken", () => {
       await calls.newGroup(topic, GROUP);
       const waiting = calls.take(topic, { waitMs: WAIT_MS });
       await allWait();
-      await removeTopic(fixture.request(), topic);
+      await deleteTopic(fixture.request(), topic);
       await calls.produce(topic, ["old"]);
       await calls.newGroup(topic, { ...GROUP, from: "latest" });
       await calls.produce(topic, ["new"]);

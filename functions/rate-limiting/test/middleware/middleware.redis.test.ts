@@ -2,7 +2,7 @@ import { type Context, Hono } from "hono";
 import { beforeEach, describe, it } from "vitest";
 import { useTestStores } from "../../../../local/testing/use-test-stores.ts";
 import { sleep } from "../../../../shared/kernel/time.ts";
-import { checkNamed } from "../../check.ts";
+import { checkByName } from "../../check.ts";
 import type { LimiterContext } from "../../context.ts";
 import type { InlinePolicy } from "../../inline/inline-policies.ts";
 import { createLimiter } from "../../limiter.ts";
@@ -204,7 +204,7 @@ describe("the middleware", () => {
     await putPolicy(fixture.request(), "other", definitionOf());
     await putPolicy(fixture.request(), "api", definitionOf({ limit: 1_000 }));
     const named = [{ policy: "api", key: "user:ann", cost: 1 }];
-    expect(await checkNamed(fixture.request(), named)).toMatchObject({ allowed: true });
+    expect(await checkByName(fixture.request(), named)).toMatchObject({ allowed: true });
     expect((await app.get()).headers.get("RateLimit")).toBe('"api";r=0;t=3600;a=0;w=3600');
     expect((await app.get()).status).toBe(429);
   });

@@ -4,7 +4,7 @@
  */
 import { it, type TestContext } from "vitest";
 import {
-  type Run,
+  type RunStep,
   runIfExpected,
 } from "../../../../durable-objects/rate-limiting/expected-policy.ts";
 import { STEPS } from "../../../../durable-objects/rate-limiting/operations.ts";
@@ -51,7 +51,7 @@ export class TestObjects {
   /** For the `env` of a Worker. */
   bindings(way: Way = {}): object {
     const runIn =
-      (name: string): Run =>
+      (name: string): RunStep =>
       async (step, call) => {
         const rows = new Rows(this.#sqlOf(name), Date.now());
         const nowMs = (way.storeClock ?? Date.now)();

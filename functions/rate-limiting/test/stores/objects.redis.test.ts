@@ -6,7 +6,7 @@ import { beforeEach, describe, it } from "vitest";
 import { FaultyLink } from "../../../../local/testing/faulty-link.ts";
 import { useDirectRedis } from "../../../../local/testing/use-test-stores.ts";
 import { withFault } from "../../../../local/testing/write-contract.ts";
-import { checkNamed } from "../../check.ts";
+import { checkByName } from "../../check.ts";
 import { POLICIES_MAX, putPolicy } from "../../policies.ts";
 import { ALGORITHMS } from "../../policy.ts";
 import { createCalls } from "../calls.ts";
@@ -56,7 +56,7 @@ describe("a check in Durable Objects", () => {
     const closed = await calls.newPolicy(TEN);
     const ask = (policy: string) =>
       withFault(link, { kind: "drop-response" }, () =>
-        checkNamed(fixture.request(), [{ policy, key: "ann", cost: 1 }]),
+        checkByName(fixture.request(), [{ policy, key: "ann", cost: 1 }]),
       );
     expect(await ask(open)).toMatchObject({ kind: "let_pass" });
     const failure = { dependency: "durable-object", outcome: "unknown" };
@@ -79,7 +79,7 @@ describe("a check of several keys", () => {
     calls = createCalls(fixture);
     const [user, team] = [await calls.newPolicy(TEN), await calls.newPolicy(TEN)];
     const decisions = await Promise.all(
-      Array.from({ length: 30 }, () => checkNamed(fixture.request(), ofBoth(user, team))),
+      Array.from({ length: 30 }, () => checkByName(fixture.request(), ofBoth(user, team))),
     );
     expect(decisions.filter((one) => "allowed" in one && one.allowed)).toHaveLength(5);
     expect([await left(user, "ann"), await left(team, "acme")]).toEqual([5, 0]);
@@ -89,23 +89,23 @@ describe("a check of several keys", () => {
     fixture = createFixture(redis);
     const newer = createCalls(fixture.another());
     const [user, team] = [await newer.newPolicy(TEN), await newer.newPolicy(TEN)];
-    await checkNamed(fixture.request(), ofBoth(user, team));
+    await checkByName(fixture.request(), ofBoth(user, team));
     await newer.change(team, { ...TEN, limit: 20 });
     await newer.check(team, "acme");
-    expect(await checkNamed(fixture.request(), ofBoth(user, team))).toMatchObject({
+    expect(await checkByName(fixture.request(), ofBoth(user, team))).toMatchObject({
       judged: [{ verdict: { remaining: 8 } }, { verdict: { limit: 20, remaining: 15 } }],
     });
   });
 
   it("takes two round trips in Durable Objects", async ({ expect }) => {
     const both = ofBoth(await calls.newPolicy(TEN), await calls.newPolicy(TEN));
-    await link.run(() => checkNamed(fixture.request(), both));
+    await link.run(() => checkByName(fixture.request(), both));
     expect(link.spent).toEqual({ roundTrips: 2, requests: 4 });
   });
 
   it("charges no key if an object fails in the first round trip", async ({ expect }) => {
     const [user, team] = [await calls.newPolicy(TEN), await calls.newPolicy(TEN)];
-    const ask = () => checkNamed(fixture.request(), ofBoth(user, team));
+    const ask = () => checkByName(fixture.request(), ofBoth(user, team));
     await expect(withFault(link, { kind: "drop-response" }, ask)).rejects.toThrow();
     expect([await left(user, "ann"), await left(team, "acme")]).toEqual([9, 10]);
     aheadMs = 10_001;
@@ -116,7 +116,7 @@ describe("a check of several keys", () => {
     const ask = async (onError: "open" | "closed", usedOfTeam: number) => {
       const policy = await calls.newPolicy({ ...TEN, onError });
       await calls.check(policy, "acme", usedOfTeam);
-      const check = () => checkNamed(fixture.request(), ofBoth(policy, policy));
+      const check = () => checkByName(fixture.request(), ofBoth(policy, policy));
       return await withFault(link, { kind: "drop-request", skip: 2 }, check);
     };
     await expect(ask("closed", 1)).rejects.toMatchObject({ outcome: "unknown" });
@@ -135,7 +135,7 @@ describe("a check of several keys", () => {
       return await send();
     };
     const busy = createFixture(redis, { instance: fixture.instance, objects, carry });
-    const failure = await checkNamed(busy.request(), ofBoth(user, team)).catch((error) => error);
+    const failure = await checkByName(busy.request(), ofBoth(user, team)).catch((error) => error);
     aheadMs = 10_001;
     expect([await left(user, "ann"), await left(team, "acme")]).toEqual([9, 10]);
     expect(failure).toMatchObject({ fault: "refused", outcome: "unknown" });
@@ -155,7 +155,7 @@ describe("a check of several keys", () => {
       return await send();
     };
     const slow = createFixture(redis, { instance: fixture.instance, objects, carry });
-    expect(await checkNamed(slow.request(), ofBoth(user, team))).toMatchObject({ allowed: true });
+    expect(await checkByName(slow.request(), ofBoth(user, team))).toMatchObject({ allowed: true });
     expect(await others.settle(user, -9)).toMatchObject({ units: -3 });
   });
 });

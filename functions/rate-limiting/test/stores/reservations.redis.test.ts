@@ -5,7 +5,7 @@
 import { describe } from "vitest";
 import { useDirectRedis } from "../../../../local/testing/use-test-stores.ts";
 import { HOLDS_MAX } from "../../../../shared/protocols/rate-limiting/store-operations.ts";
-import { checkNamed } from "../../check.ts";
+import { checkByName } from "../../check.ts";
 import { toHoldId } from "../../gcra.ts";
 import { loadPolicy } from "../../policies.ts";
 import { type PolicyDefinition, toQuotaDefinition } from "../../policy.ts";
@@ -44,7 +44,7 @@ async function budgetOf(definition: PolicyDefinition, { isOneIsolate = false } =
     left: async () => (await readUsage(request(), [policy], "ann")).remaining,
     async reserve(reservation: string, cost: number, ttlMs = MINUTE_MS) {
       const hold = { id: toHoldId(reservation), ttlMs };
-      const decision = await checkNamed(request(), [{ policy: name, key: "ann", cost }], hold);
+      const decision = await checkByName(request(), [{ policy: name, key: "ann", cost }], hold);
       return decision.kind === "judged" ? decision.judged[0]?.verdict : decision;
     },
     settle: (reservation: string, units: number) =>

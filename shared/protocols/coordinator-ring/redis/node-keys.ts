@@ -1,7 +1,7 @@
 import { storeKey } from "../../../redis/keys.ts";
 import type { KeyedRecord, RingKey } from "../node-interface.ts";
 
-const RING = "coordinator-ring";
+const PATTERN = "coordinator-ring";
 
 /** The Redis keys of a node. They contain its id, so several nodes may share a database. */
 export interface NodeKeys {
@@ -13,23 +13,23 @@ export interface NodeKeys {
 
 /** Returns a cached lookup of each node's keys. `instance` separates deployments that share databases. */
 export function nodeKeys(instance: string): (node: string) => NodeKeys {
-  const known = new Map<string, NodeKeys>();
+  const keysByNode = new Map<string, NodeKeys>();
   return (node) => {
-    const keys = known.get(node) ?? buildKeys(instance, node);
-    known.set(node, keys);
+    const keys = keysByNode.get(node) ?? buildKeys(instance, node);
+    keysByNode.set(node, keys);
     return keys;
   };
 }
 
 function buildKeys(instance: string, node: string): NodeKeys {
-  const own = { instance, pattern: RING, node, tenant: "-" };
-  const partitions = storeKey(own, "partition", "");
-  const indexes = storeKey(own, "index", "");
+  const keySpace = { instance, pattern: PATTERN, node, tenant: "-" };
+  const partitions = storeKey(keySpace, "partition", "");
+  const indexes = storeKey(keySpace, "index", "");
   return {
-    identity: storeKey(own, "identity"),
+    identity: storeKey(keySpace, "identity"),
     partition: (partition) => partitions + partition,
     index: (partition) => indexes + partition,
-    record: ({ tenant, key }) => storeKey({ ...own, tenant }, "record", key),
+    record: ({ tenant, key }) => storeKey({ ...keySpace, tenant }, "record", key),
   };
 }
 

@@ -11,8 +11,8 @@ import { defineScript } from "../../../redis/script.ts";
 import {
   type Admission,
   type Identity,
-  type InPartition,
   listRecords,
+  type PartitionScope,
   type RingMaintenance,
 } from "../node-interface.ts";
 import { indexMember, keyOfMember } from "../partition.ts";
@@ -30,7 +30,7 @@ import {
   epochArgs,
   NODE_TIMEOUT_MS,
   partitionScript,
-  type RedisNodes,
+  type RedisNodesOptions,
   recordScript,
   redisNodes,
 } from "./redis-nodes.ts";
@@ -38,7 +38,7 @@ import refreshSource from "./refresh-marks.lua";
 import { decodeMarkPage, decodeStatus, decodeStatuses, decodeTimedStatus } from "./replies.ts";
 
 /** Maximum number of keys that one `forget` call removes. */
-const FORGET_MAX = 100;
+const FORGET_BATCH_SIZE = 100;
 
 /** About this many marks are read in one call. */
 const MARKS_PER_PAGE = 500;
@@ -87,7 +87,7 @@ const runForget = defineScript<string[], Args, MethodResult<"forget">>(
   oneOf("more", "forgotten", "refused"),
 );
 
-export function redisMaintenance(parts: RedisNodes): RingMaintenance {
+export function redisMaintenance(parts: RedisNodesOptions): RingMaintenance {
   const { keysOf, redisOf } = parts;
   const options = () => batchOptions(parts);
   const nodes = redisNodes(parts);
@@ -95,7 +95,7 @@ export function redisMaintenance(parts: RedisNodes): RingMaintenance {
     ...nodes,
     partitionStatus: (node, partitions) =>
       runStatus(redisOf(node), partitions.map(keysOf(node).partition), [], options()),
-    ...admission(parts),
+    ...admissionMethods(parts),
     async list(node, request) {
       const { partition, epoch, minEpoch = 0 } = request;
       const members = await listMembers(
@@ -146,12 +146,12 @@ export function redisMaintenance(parts: RedisNodes): RingMaintenance {
         options(),
       );
     },
-    async forget(node, { partition, epoch }: InPartition) {
+    async forget(node, { partition, epoch }: PartitionScope) {
       const keys = keysOf(node);
       const members = await listMembers(
         redisOf(node),
         keys.index(partition),
-        { after: "", limit: FORGET_MAX },
+        { after: "", limit: FORGET_BATCH_SIZE },
         options(),
       );
       const all = recordKeys(
@@ -164,11 +164,11 @@ export function redisMaintenance(parts: RedisNodes): RingMaintenance {
   };
 }
 
-function batchOptions({ timeoutMs }: RedisNodes): RedisCallOptions {
+function batchOptions({ timeoutMs }: RedisNodesOptions): RedisCallOptions {
   return { timeoutMs: BATCH_TIMEOUT_FACTOR * (timeoutMs?.() ?? NODE_TIMEOUT_MS) };
 }
 
-function admission(parts: RedisNodes) {
+function admissionMethods(parts: RedisNodesOptions) {
   const { keysOf, redisOf, timeoutMs } = parts;
   const options = () => batchOptions(parts);
   return {

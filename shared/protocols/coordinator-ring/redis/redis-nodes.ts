@@ -11,12 +11,12 @@ import type { RedisArgument, RedisCallOptions, RedisPort } from "../../../redis/
 import { list } from "../../../redis/reply.ts";
 import { defineScript, joinedSource } from "../../../redis/script.ts";
 import { conditionArgs, conditionalScript } from "../../records/conditional-script.ts";
-import { FENCES_KEPT_MS } from "../../records/write-conditions.ts";
+import { FENCE_RETENTION_MS } from "../../records/write-conditions.ts";
 import { configurationText, minEpochOf } from "../configuration.ts";
 import type {
-  InPartition,
   KeyedRecord,
   PartitionConfiguration,
+  PartitionScope,
   ReadRequest,
   RingNodes,
   RingRecord,
@@ -50,9 +50,9 @@ const ACCEPT_SOURCE = withClock(recordScript(acceptSource));
 /** Default timeout of one call to a node. */
 export const NODE_TIMEOUT_MS = 300;
 
-export interface RedisNodes {
+export interface RedisNodesOptions {
   readonly keysOf: (node: string) => NodeKeys;
-  /** Returns a node's database. Throws `nodeGone` if the node has none. */
+  /** Returns a node's database. Throws `nodeRemovedError` if the node has none. */
   readonly redisOf: (node: string) => RedisPort;
   readonly timeoutMs?: () => number;
   /** Limits how far `timeoutMs` is extended for a node that may be far away. By default, there is no limit. */
@@ -60,7 +60,7 @@ export interface RedisNodes {
 }
 
 /** The error for a node that is still in the ring but no longer in `REDIS_NODES`. The other nodes work without it. */
-export function nodeGone(): UpstreamError {
+export function nodeRemovedError(): UpstreamError {
   return new UpstreamError({
     dependency: "redis",
     fault: "unreachable",
@@ -95,7 +95,7 @@ const runPromise = defineScript<string[], Args, Awaited<ReturnType<RingNodes["pr
   (reply) => list(reply).map(decodeStatus("promised")),
 );
 
-export function redisNodes(parts: RedisNodes): RingNodes {
+export function redisNodes(parts: RedisNodesOptions): RingNodes {
   const { keysOf, redisOf } = parts;
   const options = (node: string) => callOptions(parts, node);
   return {
@@ -151,18 +151,18 @@ export function redisNodes(parts: RedisNodes): RingNodes {
   };
 }
 
-function readMethods(parts: RedisNodes): Pick<RingNodes, "read" | "readAll" | "range"> {
+function readMethods(parts: RedisNodesOptions): Pick<RingNodes, "read" | "readAll" | "range"> {
   const { keysOf, redisOf } = parts;
   const readAll = (node: string, requests: readonly ReadRequest[], bytesMax: number) => {
-    const own = keysOf(node);
+    const redisKeys = keysOf(node);
     return runRead(
       redisOf(node),
       requests.flatMap(({ partition, keys }) => [
-        own.partition(partition),
-        ...keys.map(own.record),
+        redisKeys.partition(partition),
+        ...keys.map(redisKeys.record),
       ]),
       [
-        FENCES_KEPT_MS,
+        FENCE_RETENTION_MS,
         bytesMax,
         ...requests.flatMap(({ epoch, isWhole, keys, minEpoch = 0 }) => [
           epoch,
@@ -182,10 +182,13 @@ function readMethods(parts: RedisNodes): Pick<RingNodes, "read" | "readAll" | "r
     },
     readAll,
     range(node, { partitions, fromFirst, from, to, limit }) {
-      const own = keysOf(node);
+      const redisKeys = keysOf(node);
       return runRange(
         redisOf(node),
-        partitions.flatMap(({ partition }) => [own.partition(partition), own.index(partition)]),
+        partitions.flatMap(({ partition }) => [
+          redisKeys.partition(partition),
+          redisKeys.index(partition),
+        ]),
         [limit, fromFirst, from, to, ...partitions.flatMap(epochArgs)],
         callOptions(parts, node),
       );
@@ -197,7 +200,7 @@ function isTombstone({ record }: KeyedRecord): boolean {
   return record.value === null;
 }
 
-function callOptions(parts: RedisNodes, node: string): RedisCallOptions {
+function callOptions(parts: RedisNodesOptions, node: string): RedisCallOptions {
   const timeoutMs = parts.timeoutMs?.() ?? NODE_TIMEOUT_MS;
   return {
     timeoutMs,
@@ -205,7 +208,7 @@ function callOptions(parts: RedisNodes, node: string): RedisCallOptions {
   };
 }
 
-export function epochArgs({ epoch, minEpoch = 0 }: InPartition): Args {
+export function epochArgs({ epoch, minEpoch = 0 }: PartitionScope): Args {
   return [epoch, minEpoch];
 }
 

@@ -6,31 +6,31 @@ import type { Expired } from "../../../kernel/attempts.ts";
 import type { RedisReply } from "../../../redis/port.ts";
 import { expired, integer, list, MalformedReply, nullable, text } from "../../../redis/reply.ts";
 import { decodeConditionReply } from "../../records/conditional-script.ts";
-import { FENCES_KEPT_MS } from "../../records/write-conditions.ts";
-import { NEVER } from "../ballot.ts";
+import { FENCE_RETENTION_MS } from "../../records/write-conditions.ts";
+import { ZERO_BALLOT } from "../ballot.ts";
 import type {
-  InRange,
-  Mark,
+  ExpiryMark,
   MarkPage,
   NodePartitionStatus,
+  NodeReadReply,
   NodeRejection,
-  Read,
+  RangeReply,
   RingRecord,
   WriteReply,
 } from "../node-interface.ts";
 import { keyOfMember } from "../partition.ts";
 
-/** Creates a decoder for a reply that is either the bare status `done` or a rejection. */
-export function decodeStatus<Kind extends string>(done: Kind) {
+/** Creates a decoder for a reply that is either the bare status `successKind` or a rejection. */
+export function decodeStatus<Kind extends string>(successKind: Kind) {
   return (reply: RedisReply): { readonly kind: Kind } | NodeRejection => {
     const [kind] = list(reply);
-    return kind === done ? { kind: done } : decodeRejection(reply);
+    return kind === successKind ? { kind: successKind } : decodeRejection(reply);
   };
 }
 
 /** Like `decodeStatus`, for a call that may also have expired. */
-export function decodeTimedStatus<Kind extends string>(done: Kind) {
-  const read = decodeStatus(done);
+export function decodeTimedStatus<Kind extends string>(successKind: Kind) {
+  const read = decodeStatus(successKind);
   return (reply: RedisReply): { readonly kind: Kind } | NodeRejection | Expired =>
     list(reply)[0] === "expired" ? expired(reply) : read(reply);
 }
@@ -73,43 +73,43 @@ export function decodeWrite(reply: RedisReply): LeaderWriteReply {
 }
 
 /** Decodes the key names of one partition. */
-export function decodeRange(reply: RedisReply): InRange | NodeRejection {
+export function decodeRange(reply: RedisReply): RangeReply | NodeRejection {
   const [kind, ...members] = list(reply);
   return kind === "listed" ? { kind, members: members.map(text) } : decodeRejection(reply);
 }
 
 /** Decodes a node's state of one partition, and the requested records. */
-export function decodeRead(reply: RedisReply): Read | NodeRejection {
-  const [kind, promised, isComplete, ...found] = list(reply);
+export function decodeRead(reply: RedisReply): NodeReadReply | NodeRejection {
+  const [kind, promised, isComplete, ...rawRecords] = list(reply);
   if (kind !== "read") return decodeRejection(reply);
   return {
     kind,
     promised: integer(promised),
     isComplete: integer(isComplete) === 1,
-    records: found.map(decodeRecord),
+    records: rawRecords.map(decodeRecord),
   };
 }
 
 /** Fields that were not requested are empty. */
 function decodeRecord(reply: RedisReply): RingRecord {
   const [epoch, counter, version, atMs, endsAtMs, expiresInMs, ops, type, value] = list(reply);
-  const known = nullable(version, text);
-  const leftMs = nullable(expiresInMs, integer);
+  const versionText = nullable(version, text);
+  const remainingTtlMs = nullable(expiresInMs, integer);
   const endsMs = nullable(endsAtMs, integer);
   const isLeftOut = nullable(type, text) !== null && nullable(value, text) === null;
   return {
     ballot:
       epoch === null || epoch === undefined
-        ? NEVER
+        ? ZERO_BALLOT
         : { epoch: integer(epoch), counter: integer(counter) },
     value:
-      known === null
+      versionText === null
         ? null
         : {
-            version: known,
+            version: versionText,
             valueBase64: textOrEmpty(value),
             contentType: textOrEmpty(type),
-            ...(leftMs !== null && { expiresInMs: leftMs }),
+            ...(remainingTtlMs !== null && { expiresInMs: remainingTtlMs }),
           },
     ops: textOrEmpty(ops),
     atMs: nullable(atMs, integer) ?? 0,
@@ -122,13 +122,13 @@ function decodeRecord(reply: RedisReply): RingRecord {
 export function decodeMarkPage(reply: RedisReply): MarkPage {
   const [cursor, pairs, unmarked] = list(reply);
   const fields = list(pairs);
-  const marks: Mark[] = [];
+  const marks: ExpiryMark[] = [];
   for (let at = 0; at < fields.length; at += 2) {
     const [atMs, endsAtMs, isDeleted, isFenced] = text(fields[at + 1]).split(",");
     marks.push({
       key: keyOfMember(text(fields[at]).slice("mark ".length)),
       isDeleted: isDeleted === "1",
-      atMs: integer(atMs) + (isFenced === "1" ? FENCES_KEPT_MS : 0),
+      atMs: integer(atMs) + (isFenced === "1" ? FENCE_RETENTION_MS : 0),
       endsAtMs: integer(endsAtMs) || undefined,
     });
   }

@@ -5,16 +5,16 @@
  */
 import type { Expired } from "../../../kernel/attempts.ts";
 import { evaluateWrite, knownOp, opsText, parseOps } from "../../records/write-conditions.ts";
-import { type Ballot, compareBallots, NEVER } from "../ballot.ts";
+import { type Ballot, compareBallots, ZERO_BALLOT } from "../ballot.ts";
 import { configurationText, minEpochOf } from "../configuration.ts";
 import { computeDigest } from "../digest.ts";
 import type {
   Admission,
   Identity,
-  InPartition,
   ListRequest,
   NodeRejection,
   PartitionReply,
+  PartitionScope,
   PromiseRequest,
   ReadRequest,
   RecordsRequest,
@@ -30,7 +30,7 @@ import { brief, expiring, expiryOf, whole } from "./record-model.ts";
 /** Keys that one call of `forget` removes. */
 const FORGET_MAX = 100;
 
-const NOTHING: RingRecord = { ballot: NEVER, value: null, ops: "", atMs: 0 };
+const NOTHING: RingRecord = { ballot: ZERO_BALLOT, value: null, ops: "", atMs: 0 };
 
 export interface Partition {
   promised: number;
@@ -211,12 +211,12 @@ export class NodeModel {
     return { marks, cursor: null, unmarked: null };
   }
 
-  refresh(request: InPartition): Reply<"refresh"> {
+  refresh(request: PartitionScope): Reply<"refresh"> {
     const meta = this.raised(request);
     return "kind" in meta ? meta : { kind: "refreshed" };
   }
 
-  complete(requests: readonly InPartition[]): Reply<"complete"> {
+  complete(requests: readonly PartitionScope[]): Reply<"complete"> {
     return requests.map((request) => {
       const meta = this.raised(request);
       if ("kind" in meta) return meta;
@@ -239,7 +239,7 @@ export class NodeModel {
     return { kind: "collected" };
   }
 
-  forget({ partition, epoch }: InPartition): Reply<"forget"> {
+  forget({ partition, epoch }: PartitionScope): Reply<"forget"> {
     const meta = this.partitions.get(partition);
     if (meta !== undefined && meta.promised > epoch) return "refused";
     const members = this.#index(partition);
@@ -260,12 +260,12 @@ export class NodeModel {
   }
 
   /** Undefined if the node has no data of the partition, or has been replaced. */
-  protected served({ partition, minEpoch = 0 }: InPartition): Partition | undefined {
+  protected served({ partition, minEpoch = 0 }: PartitionScope): Partition | undefined {
     const meta = this.partitions.get(partition);
     return meta !== undefined && meta.promised >= minEpoch ? meta : undefined;
   }
 
-  protected raised(request: InPartition): Partition | NodeRejection {
+  protected raised(request: PartitionScope): Partition | NodeRejection {
     const { epoch } = request;
     const meta = this.served(request);
     if (meta === undefined) return { kind: "absent" };

@@ -9,12 +9,12 @@ import { integer, list, MalformedReply, nullable, text } from "../../../redis/re
 import { defineScript } from "../../../redis/script.ts";
 import { type KnownOp, parseOps } from "../../records/write-conditions.ts";
 import { ValueTooLarge } from "../../records/write-types.ts";
-import type { Deleted, Probed, Standing } from "../node-interface.ts";
+import type { ProbeResult, TombstoneListing, VotingStatus } from "../node-interface.ts";
 import type { VotedRecord } from "../record.ts";
 import type {
+  AcceptedRecord,
   AcceptResult,
   DeleteExpiredResult,
-  Held,
   ListResult,
   NoVote,
   PrepareResult,
@@ -45,7 +45,7 @@ export const runRead = defineScript<Keys, [members: string, bytesMax: number | "
   (reply) => {
     const [kind, epoch, ballot, history, ops, type, value, now] = list(reply);
     if (kind === "too_large") throw new ValueTooLarge();
-    if (kind !== "holds") return noVote(kind);
+    if (kind !== "holds") return decodeNoVote(kind);
     const record = decodeRecord(history, ops, type, value);
     return {
       kind,
@@ -58,7 +58,7 @@ export const runRead = defineScript<Keys, [members: string, bytesMax: number | "
 );
 
 /** Number of fields that `read-many.lua` returns for each name. */
-const PARTS = 5;
+const FIELDS_PER_NAME = 5;
 
 export const runReadMany = defineScript<
   string[],
@@ -66,14 +66,14 @@ export const runReadMany = defineScript<
   ReadManyResult
 >(withClock(readManySource), (reply) => {
   const [kind, now, ...parts] = list(reply);
-  if (kind !== "holds") return noVote(kind);
-  const records = Array.from({ length: parts.length / PARTS }, (_, at) =>
-    heldValue(parts.slice(at * PARTS, (at + 1) * PARTS)),
+  if (kind !== "holds") return decodeNoVote(kind);
+  const records = Array.from({ length: parts.length / FIELDS_PER_NAME }, (_, at) =>
+    decodeHeldValue(parts.slice(at * FIELDS_PER_NAME, (at + 1) * FIELDS_PER_NAME)),
   );
   return { kind, nowMs: nullable(now, integer), records };
 });
 
-function heldValue(parts: readonly RedisReply[]): Held<ReadValue | null> {
+function decodeHeldValue(parts: readonly RedisReply[]): AcceptedRecord<ReadValue | null> {
   const [epoch, ballot, version, type, value] = parts;
   const contentType = nullable(type, text);
   const record =
@@ -89,7 +89,7 @@ export const runList = defineScript<
   ListResult
 >(listSource, (reply) => {
   const [kind, epoch, born, ...names] = list(reply);
-  if (kind !== "lists") return noVote(kind);
+  if (kind !== "lists") return decodeNoVote(kind);
   return { kind, epoch: text(epoch), born: text(born), names: names.map(text) };
 });
 
@@ -99,7 +99,7 @@ export const runPrepare = defineScript<Keys, (string | number)[], PrepareResult>
     const [kind, epoch, ballot, history, ops, type, value, now] = list(reply);
     if (kind === "outbid") return { kind: "preempted", ballot: text(epoch) };
     if (kind === "absent") return { kind, epoch: text(epoch) };
-    if (kind !== "promised") return noVote(kind);
+    if (kind !== "promised") return decodeNoVote(kind);
     const record = decodeRecord(history, ops, type, value);
     return {
       kind,
@@ -119,7 +119,7 @@ export const runAccept = defineScript<string[], (string | number)[], AcceptResul
       return { kind, nowMs: nullable(detail, integer) };
     if (kind === "outbid") return { kind: "preempted", ballot: text(detail) };
     if (kind === "epoch_over") return { kind, epoch: text(detail) };
-    return noVote(kind);
+    return decodeNoVote(kind);
   },
 );
 
@@ -127,7 +127,7 @@ export const runDeleteExpired = defineScript<string[], (string | number)[], Dele
   withClock(deleteExpiredSource),
   (reply) => {
     const [kind, ...promised] = list(reply);
-    if (kind !== "deleted") return noVote(kind);
+    if (kind !== "deleted") return decodeNoVote(kind);
     return { kind, promised: promised.map((ballot) => nullable(ballot, text)) };
   },
 );
@@ -135,16 +135,19 @@ export const runDeleteExpired = defineScript<string[], (string | number)[], Dele
 export const runBegin = defineScript<
   string[],
   [members: string, epoch: string, id: string],
-  Standing
+  VotingStatus
 >(beginSource, (reply) => {
   const [kind, epoch] = list(reply);
-  return kind === "voting" ? { kind, epoch: text(epoch) } : noVote(kind);
+  return kind === "voting" ? { kind, epoch: text(epoch) } : decodeNoVote(kind);
 });
 
-export const runProbe = defineScript<string[], [members: string], Probed>(probeSource, (reply) => {
-  const [kind, epoch, born] = list(reply);
-  return kind === "voting" ? { kind, epoch: text(epoch), born: text(born) } : noVote(kind);
-});
+export const runProbe = defineScript<string[], [members: string], ProbeResult>(
+  probeSource,
+  (reply) => {
+    const [kind, epoch, born] = list(reply);
+    return kind === "voting" ? { kind, epoch: text(epoch), born: text(born) } : decodeNoVote(kind);
+  },
+);
 
 export const runJoin = defineScript<Keys, [nonce: string], string | null>(joinSource, (reply) =>
   nullable(reply, text),
@@ -163,19 +166,20 @@ export const runBallots = defineScript<string[], [], readonly string[]>(ballotsS
   list(reply).map(text),
 );
 
-export const runDeleted = defineScript<string[], [beforeMs: number, limit: number], Deleted>(
-  deletedSource,
-  (reply) => {
-    const [nextAt, names, expired] = list(reply);
-    return {
-      names: list(names).map(text),
-      expired: list(expired).map(text),
-      nextAtMs: nextAt === "" ? null : Number(text(nextAt)),
-    };
-  },
-);
+export const runDeleted = defineScript<
+  string[],
+  [beforeMs: number, limit: number],
+  TombstoneListing
+>(deletedSource, (reply) => {
+  const [nextAt, names, expired] = list(reply);
+  return {
+    names: list(names).map(text),
+    expired: list(expired).map(text),
+    nextAtMs: nextAt === "" ? null : Number(text(nextAt)),
+  };
+});
 
-function noVote(kind: RedisReply | undefined): NoVote {
+function decodeNoVote(kind: RedisReply | undefined): NoVote {
   if (kind !== "empty" && kind !== "foreign") throw new MalformedReply();
   return { kind };
 }

@@ -12,16 +12,22 @@ import { evenIfFull } from "../../../redis/even-if-full.ts";
 import { listMembers } from "../../../redis/members.ts";
 import type { RedisPort } from "../../../redis/port.ts";
 import { integer, list, text } from "../../../redis/reply.ts";
-import { extraRetentionMs, FENCES_KEPT_MS, opsText } from "../../records/write-conditions.ts";
+import { extraRetentionMs, FENCE_RETENTION_MS, opsText } from "../../records/write-conditions.ts";
 import { successorBallot } from "../ballot.ts";
-import type { Deleted, Hints, Node, Probed, Standing } from "../node-interface.ts";
+import type {
+  HintSummary,
+  Node,
+  ProbeResult,
+  TombstoneListing,
+  VotingStatus,
+} from "../node-interface.ts";
 import { STRIPES, stripeOf } from "../node-interface.ts";
 import type {
   Accept,
   AcceptResult,
   DeleteExpiredResult,
   ExpiredValue,
-  ListNames,
+  ListNamesRequest,
   ListResult,
   Prepare,
   PrepareResult,
@@ -60,10 +66,10 @@ export const NODE_TIMEOUT_MS = 300;
  * How long a promise for a key without a record is retained. If it expired earlier, the node could accept a lower
  * ballot, either from a Worker whose clock is behind or from a late repair, which has no expiry.
  */
-const PROMISE_MS = 24 * 60 * 60 * 1_000;
+const PROMISE_TTL_MS = 24 * 60 * 60 * 1_000;
 /** Maximum number of hints per node. With the longest names, they take 85 MB, and Upstash limits a key to 100 MB. */
 const HINTS_MAX = 50_000;
-const DISCARDED_AT_ONCE = 1_000;
+const DISCARD_BATCH_SIZE = 1_000;
 
 export interface RedisMember {
   readonly id: string;
@@ -90,7 +96,7 @@ export class RedisNode implements Node {
   readonly #keys: NodeKeys;
   readonly #members: string;
   readonly #settings: RedisNodeOptions;
-  #open = 0;
+  #inFlight = 0;
 
   constructor(
     { id, keys, members }: RedisMember,
@@ -107,7 +113,7 @@ export class RedisNode implements Node {
   read(name: string): Promise<ReadResult> {
     const keys: [string, string] = [this.#keys.record(name), this.#keys.mark(stripeOf(name))];
     const bytesMax = this.#settings.readBytesMax ?? "";
-    return this.#limited(() =>
+    return this.#withConcurrencyLimit(() =>
       runRead(this.#redis, keys, [this.#members, bytesMax], this.#options),
     );
   }
@@ -117,17 +123,17 @@ export class RedisNode implements Node {
       this.#keys.record(name),
       this.#keys.mark(stripeOf(name)),
     ]);
-    return this.#limited(() =>
+    return this.#withConcurrencyLimit(() =>
       runReadMany(this.#redis, keys, [this.#members, valueBytes], this.#options),
     );
   }
 
-  list({ prefix, after, limit }: ListNames): Promise<ListResult> {
+  list({ prefix, after, limit }: ListNamesRequest): Promise<ListResult> {
     const from = after === "" ? 0 : stripeOf(after);
     const stripes = Array.from({ length: STRIPES - from }, (_, at) => this.#keys.names(from + at));
     const keys = [this.#keys.mark(0), ...stripes];
     const args: [string, string, string, number] = [this.#members, prefix, after, limit];
-    return this.#limited(() => runList(this.#redis, keys, args, this.#options));
+    return this.#withConcurrencyLimit(() => runList(this.#redis, keys, args, this.#options));
   }
 
   prepare(name: string, request: Prepare): Promise<PrepareResult> {
@@ -135,9 +141,9 @@ export class RedisNode implements Node {
     const { epoch, ballot, withContent, needsRecord, withTime } = request;
     const caller = [this.#members, epoch, ballot] as const;
     const flags = [needsRecord ? 1 : 0, withTime ? 1 : 0] as const;
-    const args = [...caller, withContent ? "value" : "", PROMISE_MS, this.id, ...flags];
+    const args = [...caller, withContent ? "value" : "", PROMISE_TTL_MS, this.id, ...flags];
     const redis = request.isDeletion ? evenIfFull(this.#redis) : this.#redis;
-    return this.#limited(async () => {
+    return this.#withConcurrencyLimit(async () => {
       const reply = await runPrepare(redis, keys, args, this.#options);
       return reply.kind === "promised" && !withContent && reply.record.content !== null
         ? { ...reply, record: { ...reply.record, content: "withheld" } }
@@ -159,7 +165,7 @@ export class RedisNode implements Node {
     ];
     const keys = [...recordKeys(this.#keys, name), expiringKey(this.#keys, name)];
     const redis = content === null ? evenIfFull(this.#redis) : this.#redis;
-    return this.#limited(() => runAccept(redis, keys, args, this.#options));
+    return this.#withConcurrencyLimit(() => runAccept(redis, keys, args, this.#options));
   }
 
   deleteExpired(values: readonly ExpiredValue[]): Promise<DeleteExpiredResult> {
@@ -170,11 +176,13 @@ export class RedisNode implements Node {
     const args = values.flatMap(({ name, epoch, ballot }) => {
       return [epoch.split(" ")[0] ?? "", ballot, successorBallot(ballot), name];
     });
-    const all = [this.#members, FENCES_KEPT_MS, ...args];
-    return this.#limited(() => runDeleteExpired(evenIfFull(this.#redis), keys, all, this.#options));
+    const all = [this.#members, FENCE_RETENTION_MS, ...args];
+    return this.#withConcurrencyLimit(() =>
+      runDeleteExpired(evenIfFull(this.#redis), keys, all, this.#options),
+    );
   }
 
-  standing(): Promise<Standing> {
+  standing(): Promise<VotingStatus> {
     return runBegin(
       evenIfFull(this.#redis),
       markKeys(this.#keys),
@@ -184,7 +192,7 @@ export class RedisNode implements Node {
   }
 
   /** Checks whether the node has its data. Costs two commands, whereas `standing` reads the epoch of every stripe. */
-  probe(): Promise<Probed> {
+  probe(): Promise<ProbeResult> {
     return runProbe(this.#redis, markKeys(this.#keys), [this.#members], this.#options);
   }
 
@@ -221,7 +229,7 @@ export class RedisNode implements Node {
     await runHint(this.#redis, [this.#keys.hints(node)], [name, HINTS_MAX], this.#options);
   }
 
-  async hints(node: string): Promise<Hints> {
+  async hints(node: string): Promise<HintSummary> {
     const key = this.#keys.hints(node);
     const [pending, oldest, overflow] = await Promise.all([
       this.#redis.command(["ZCARD", key], this.#options),
@@ -241,7 +249,7 @@ export class RedisNode implements Node {
     await this.#redis.command(["ZREM", this.#keys.hints(node), ...names], this.#options);
   }
 
-  deleted(beforeMs: number, limit: number): Promise<Deleted> {
+  deleted(beforeMs: number, limit: number): Promise<TombstoneListing> {
     const args = [Math.floor(beforeMs), limit] as const;
     return runDeleted(this.#redis, deletedKeys(this.#keys), [...args], this.#options);
   }
@@ -268,7 +276,7 @@ export class RedisNode implements Node {
   async discard(stripe: number): Promise<void> {
     const { names, deleted, expiring } = this.#keys;
     for (let after = ""; ; ) {
-      const page = await this.names(stripe, after, DISCARDED_AT_ONCE);
+      const page = await this.names(stripe, after, DISCARD_BATCH_SIZE);
       if (page.length === 0) break;
       await this.#delete(page.map(this.#keys.record));
       after = page.at(-1) ?? "";
@@ -284,15 +292,15 @@ export class RedisNode implements Node {
     return { timeoutMs: this.#settings.timeoutMs?.() ?? NODE_TIMEOUT_MS };
   }
 
-  async #limited<Result>(call: () => Promise<Result>): Promise<Result> {
-    if (this.#open >= (this.#settings.openMax ?? Number.POSITIVE_INFINITY)) {
+  async #withConcurrencyLimit<Result>(call: () => Promise<Result>): Promise<Result> {
+    if (this.#inFlight >= (this.#settings.openMax ?? Number.POSITIVE_INFINITY)) {
       throw new UpstreamError({ dependency: "redis", fault: "timeout", outcome: "not_applied" });
     }
-    this.#open += 1;
+    this.#inFlight += 1;
     try {
       return await call();
     } finally {
-      this.#open -= 1;
+      this.#inFlight -= 1;
     }
   }
 

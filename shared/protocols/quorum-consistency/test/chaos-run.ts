@@ -3,7 +3,7 @@
  * One simulated run: some clients use some keys while nodes, clocks and the network fail. The seed decides everything.
  */
 
-import { findOutlivedValue, withExpiries } from "../../../histories/expiry.ts";
+import { findReadAfterExpiry, withExpiries } from "../../../histories/expiry.ts";
 import { History } from "../../../histories/history.ts";
 import { checkLinearizable } from "../../../histories/linearizability.ts";
 import {
@@ -13,7 +13,7 @@ import {
 } from "../../../histories/register-model.ts";
 import { UpstreamError } from "../../../kernel/errors.ts";
 import { type OnIdle, Simulation } from "../../../testing/simulation/simulation.ts";
-import { collect } from "../collect-tombstones.ts";
+import { collectTombstones } from "../collect-tombstones.ts";
 import { replayHints } from "../repair.ts";
 import { NoAgreement } from "../round-failure.ts";
 import { Cluster, NODES } from "./cluster.ts";
@@ -77,7 +77,7 @@ export async function chaosRun(
   else if (world.chance(0.7)) loseWhatCounted(cluster, world.pick(clients));
   await world.run(Promise.all(work));
   const operations = history.operations();
-  const late = findOutlivedValue(operations, APART_MS);
+  const late = findReadAfterExpiry(operations, APART_MS);
   if (late !== null) return { kind: "violation", operations: late } as const;
   const all = withExpiries(operations, APART_MS);
   return checkLinearizable(registerModel, all, { stepsMax: STEPS_MAX });
@@ -91,7 +91,7 @@ async function tend(cluster: Cluster): Promise<void> {
     if (world.chance(0.2)) world.after(world.between(0, 50), () => process.die());
     const quorum = cluster.quorum(process, 5_000);
     const work = async () => {
-      await collect(quorum, 0);
+      await collectTombstones(quorum, 0);
       await replayHints(quorum, world.pick(NODES));
     };
     await Promise.race([work().catch(expected), world.sleep(world.between(20, 500))]);

@@ -1,7 +1,7 @@
 import { describe, it } from "vitest";
 import { RELIABLE_NETWORK } from "../../../testing/simulation/network.ts";
 import { Simulation } from "../../../testing/simulation/simulation.ts";
-import { collect } from "../collect-tombstones.ts";
+import { collectTombstones } from "../collect-tombstones.ts";
 import { write } from "../write.ts";
 import { Cluster } from "./cluster.ts";
 
@@ -23,7 +23,7 @@ describe("a key that was deleted with a fencing token", () => {
     };
     const collectAfter = async (ms: number) => {
       await world.sleep(ms);
-      return await collect(cluster.quorum(process, 5_000));
+      return await collectTombstones(cluster.quorum(process, 5_000));
     };
     const story = async () => {
       expect(await put("1", 9)).toBe("written");

@@ -3,7 +3,7 @@ import { RELIABLE_NETWORK } from "../../../testing/simulation/network.ts";
 import { Simulation } from "../../../testing/simulation/simulation.ts";
 import type { Precondition, RecordWrite } from "../../records/write-types.ts";
 import { newBallot } from "../ballot.ts";
-import { collect } from "../collect-tombstones.ts";
+import { collectTombstones } from "../collect-tombstones.ts";
 import { read, readAny } from "../read.ts";
 import { write } from "../write.ts";
 import { Cluster, NODES } from "./cluster.ts";
@@ -154,7 +154,7 @@ describe("a value that expires", () => {
       let visits = 0;
       for (; nextInMs !== null; visits += 1) {
         await world.sleep(nextInMs);
-        ({ nextInMs } = await collect(quorum()));
+        ({ nextInMs } = await collectTombstones(quorum()));
       }
       // Once after the value has expired, and once after its tombstone is old enough on each node.
       expect(visits).toBeLessThan(8);

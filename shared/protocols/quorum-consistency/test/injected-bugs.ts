@@ -3,17 +3,17 @@
  * Implementations that are wrong, each in one way. A simulation that does not find these faults would prove nothing.
  */
 import type { RecordWritten } from "../../records/write-types.ts";
-import { later, NO_BALLOT, newBallot } from "../ballot.ts";
+import { maxBallot, NO_BALLOT, newBallot } from "../ballot.ts";
 import { hasExpired } from "../expiry.ts";
 import { MAJORITY, type Quorum, queryVoters, type VoterReply } from "../query-voters.ts";
-import { present } from "../read.ts";
+import { toVisibleRecord } from "../read.ts";
 import { type VotedRecord, versionOf } from "../record.ts";
 import { accept } from "../round.ts";
 import { NoAgreement } from "../round-failure.ts";
 import type {
   Accept,
+  AcceptedRecord,
   AcceptResult,
-  Held,
   Prepare,
   PrepareResult,
   ReadResult,
@@ -26,7 +26,7 @@ import { ModelNode } from "./model-node.ts";
 import { type Register, register } from "./workload.ts";
 
 /** Returns the newest of the first two replies, and repairs nothing. */
-async function newest(quorum: Quorum, name: string): Promise<Held<VotedRecord>> {
+async function newest(quorum: Quorum, name: string): Promise<AcceptedRecord<VotedRecord>> {
   const { decision } = await queryVoters(quorum, {
     first: MAJORITY,
     send: (voter) => voter.read(name),
@@ -50,7 +50,7 @@ const readByClocks: Register["read"] = (quorum, name) => {
     ...voter,
     read: async (key: string) => {
       const result = await voter.read(key);
-      return result.kind === "holds" ? { ...result, ...present(result) } : result;
+      return result.kind === "holds" ? { ...result, ...toVisibleRecord(result) } : result;
     },
   }));
   return register.read({ ...quorum, voters }, name);
@@ -124,7 +124,7 @@ const hurry: Register["write"] = async (quorum, name, request) => {
     ...voter,
     prepare: (key: string, wanted: Prepare) => {
       const record = { content: null, history: [NO_BALLOT], ops: [] };
-      const held = { epoch: later(wanted.epoch, FIRST_EPOCH), ballot: NO_BALLOT, record };
+      const held = { epoch: maxBallot(wanted.epoch, FIRST_EPOCH), ballot: NO_BALLOT, record };
       const assumed = { kind: "promised", nowMs: null, ...held } as const;
       const late = attempts.sleep(peers.timeoutMs).then(() => assumed);
       return Promise.race([voter.prepare(key, wanted), late]);

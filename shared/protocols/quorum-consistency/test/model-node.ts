@@ -3,9 +3,9 @@
  * A TypeScript model of a node's Redis scripts. The simulation uses it, and a test compares it with the scripts.
  */
 import { extraRetentionMs } from "../../records/write-conditions.ts";
-import { later, NO_BALLOT, successorBallot } from "../ballot.ts";
-import { leftMs, withoutContent } from "../expiry.ts";
-import type { Deleted, Standing } from "../node-interface.ts";
+import { maxBallot, NO_BALLOT, successorBallot } from "../ballot.ts";
+import { remainingTtlMs, withoutContent } from "../expiry.ts";
+import type { TombstoneListing, VotingStatus } from "../node-interface.ts";
 import { STRIPES, stripeOf } from "../node-interface.ts";
 import { type VotedRecord, versionOf } from "../record.ts";
 import type {
@@ -13,7 +13,7 @@ import type {
   AcceptResult,
   DeleteExpiredResult,
   ExpiredValue,
-  ListNames,
+  ListNamesRequest,
   ListResult,
   NoVote,
   Prepare,
@@ -73,7 +73,7 @@ export class ModelNode {
     return replies.find(hasNoVote) ?? { kind: "holds", nowMs: reportedMs, records };
   }
 
-  list(members: string, { prefix, after, limit }: ListNames): ListResult {
+  list(members: string, { prefix, after, limit }: ListNamesRequest): ListResult {
     const mark = this.#markOf(members, after);
     if ("kind" in mark) return mark;
     const stripe = after === "" ? 0 : stripeOf(after);
@@ -118,7 +118,7 @@ export class ModelNode {
     if (ballot < promised) return { kind: "preempted", ballot: promised };
     if (expiresAtMs !== null && nowMs > expiresAtMs) return { kind: "expired", nowMs };
     this.registers.set(name, { promised: ballot, accepted: ballot, record });
-    const left = leftMs(versionOf(record), nowMs);
+    const left = remainingTtlMs(versionOf(record), nowMs);
     this.#deletedAtMs.delete(name);
     this.#endsAtMs.delete(name);
     if (record.content === null) this.#deletedAtMs.set(name, nowMs + extraRetentionMs(record.ops));
@@ -155,10 +155,13 @@ export class ModelNode {
     return this.members === members ? { kind: "deleted", promised } : { kind: "foreign" };
   }
 
-  standing(members: string): Standing {
+  standing(members: string): VotingStatus {
     if (this.marks.size === 0) return { kind: "empty" };
     if (this.members !== members) return { kind: "foreign" };
-    const epoch = [...this.marks.values()].reduce((latest, mark) => later(latest, mark.epoch), "");
+    const epoch = [...this.marks.values()].reduce(
+      (latest, mark) => maxBallot(latest, mark.epoch),
+      "",
+    );
     return { kind: "voting", epoch };
   }
 
@@ -178,7 +181,7 @@ export class ModelNode {
     if (this.standing(members).kind !== "voting") return false;
     const marks = [...this.marks.values()];
     if (marks.some((mark) => this.#isReplacedIn(epoch, mark))) return false;
-    for (const mark of marks) mark.epoch = later(mark.epoch, epoch);
+    for (const mark of marks) mark.epoch = maxBallot(mark.epoch, epoch);
     return true;
   }
 
@@ -198,7 +201,7 @@ export class ModelNode {
     this.hints.set(node, hints.add(name));
   }
 
-  deleted(beforeMs: number, limit: number): Deleted {
+  deleted(beforeMs: number, limit: number): TombstoneListing {
     const [names, expired] = [this.#deletedAtMs, this.#endsAtMs].map((atMs) => {
       const inOrder = [...atMs].sort(([, one], [, other]) => one - other);
       const due = inOrder.filter(([, ms]) => ms <= beforeMs).slice(0, limit);
@@ -219,7 +222,7 @@ export class ModelNode {
       this.registers.delete(name);
       this.#deletedAtMs.delete(name);
     }
-    mark.floor = later(mark.floor, ballot);
+    mark.floor = maxBallot(mark.floor, ballot);
     return true;
   }
 
@@ -255,7 +258,7 @@ export class ModelNode {
 
   #promised(name: string, { floor }: Mark): string {
     const { promised, accepted } = this.registers.get(name) ?? { promised: "", accepted: "" };
-    return accepted === NO_BALLOT ? later(promised, floor) : promised;
+    return accepted === NO_BALLOT ? maxBallot(promised, floor) : promised;
   }
 
   #held(name: string, mark: Mark) {
@@ -267,4 +270,4 @@ export class ModelNode {
 
 const bornIn = (epoch: string) => epoch.split(" ")[0] ?? "";
 const hasNoVote = (result: ReadResult): result is NoVote => result.kind !== "holds";
-const doesExpire = (record: VotedRecord) => leftMs(versionOf(record), 0) !== null;
+const doesExpire = (record: VotedRecord) => remainingTtlMs(versionOf(record), 0) !== null;

@@ -2,9 +2,9 @@ import { describe, type ExpectStatic, it } from "vitest";
 import { recordCommands } from "../../../../local/testing/direct-stores.ts";
 import { useDirectRedis } from "../../../../local/testing/use-test-stores.ts";
 import { seededRandom } from "../../../kernel/seeded-random.ts";
-import { FENCES_KEPT_MS, parseOps } from "../../records/write-conditions.ts";
+import { FENCE_RETENTION_MS, parseOps } from "../../records/write-conditions.ts";
 import { ValueTooLarge } from "../../records/write-types.ts";
-import { versionWith } from "../expiry.ts";
+import { buildVersion } from "../expiry.ts";
 import type { Node } from "../node-interface.ts";
 import { stripeOf } from "../node-interface.ts";
 import type { VotedRecord } from "../record.ts";
@@ -32,7 +32,7 @@ const recordOf = (
   endsAtMs: number | null = null,
 ): VotedRecord => ({
   content: value === null ? null : { valueBase64: value, contentType: "text/x" },
-  history: ["", versionWith(ballot, endsAtMs)],
+  history: ["", buildVersion(ballot, endsAtMs)],
   ops: [],
 });
 
@@ -278,10 +278,10 @@ describe("a node in Redis", () => {
     const request = { epoch: ballotOf(1), ballot: ballotOf(2), expiresAtMs: null };
     const ops = parseOps("jobs/l,,,9007199254740991,fenced,9;");
     await node.accept("k", { ...request, record: { ...recordOf(null, request.ballot), ops } });
-    expect(await node.deleted(Date.now() + FENCES_KEPT_MS - 60_000, 10)).toEqual({
+    expect(await node.deleted(Date.now() + FENCE_RETENTION_MS - 60_000, 10)).toEqual({
       names: [],
       expired: [],
-      nextAtMs: expect.closeTo(Date.now() + FENCES_KEPT_MS, -4),
+      nextAtMs: expect.closeTo(Date.now() + FENCE_RETENTION_MS, -4),
     });
   });
 });

@@ -3,7 +3,7 @@
  * Clients that read and write keys while the simulation injects faults, and the history of their responses.
  */
 
-import type { History, Pending } from "../../../histories/history.ts";
+import type { History, PendingCall } from "../../../histories/history.ts";
 import type { Condition, KeyValueCall, KeyValueResult } from "../../../histories/register-model.ts";
 import type { RecordWrite, RecordWritten } from "../../records/write-types.ts";
 import type { Quorum } from "../query-voters.ts";
@@ -100,7 +100,7 @@ async function answered(
   subject: Register,
   key: string,
   call: KeyValueCall,
-  pending: Pending<KeyValueResult>,
+  pending: PendingCall<KeyValueResult>,
   mayRepeat: boolean,
 ): Promise<string | null> {
   const repeats = mayRepeat ? cluster.world.pick([0, 0, 1]) : 0;
