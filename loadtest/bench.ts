@@ -6,7 +6,7 @@
  */
 import {
   type CommandSpec,
-  nearest,
+  closestMatch,
   type OptionSpec,
   readCommandLine,
 } from "../local/command/command-line.ts";
@@ -110,11 +110,11 @@ async function main(): Promise<number> {
   const target = await resolveTarget({ url: null, key: null, dataDir: options.data }, say, signal);
   try {
     const [journey] = journeys;
-    const isMet =
+    const hasPassed =
       options.steady || journey === undefined
         ? await runSoak({ target, journeys, runs, say, signal })
         : await runSlowNode({ target, journey, runs, say, signal });
-    return isMet ? 0 : EXIT_FAILED;
+    return hasPassed ? 0 : EXIT_FAILED;
   } finally {
     await target.close();
   }
@@ -127,8 +127,8 @@ function chooseRows(only: readonly string[] | null): readonly Row[] {
   if (unknown === undefined) {
     return ROWS.filter(({ id, pattern }) => !only || only.includes(id) || only.includes(pattern));
   }
-  const near = nearest(unknown, names);
-  const hint = near === null ? "" : ` Did you mean ${near}?`;
+  const suggestion = closestMatch(unknown, names);
+  const hint = suggestion === null ? "" : ` Did you mean ${suggestion}?`;
   throw new OptionError(`There is no row "${unknown}".${hint} Rows: ${ids.join(", ")}.`);
 }
 

@@ -18,12 +18,12 @@ export const EXIT_FAILED = 1;
 /** The arguments are invalid, the target is unreachable or rejects the key, or `--yes` is missing. */
 export const EXIT_USAGE = 2;
 /** `--slo` was given, and a pattern misses it with one caller. */
-const EXIT_LIMIT = 3;
+const EXIT_SLO_MISSED = 3;
 /** `--fail-on-worse` was given, and something is worse than in the earlier run. */
-const EXIT_WORSE = 4;
+const EXIT_REGRESSION = 4;
 
 /** Expected errors and their exit codes. Any other error is a bug, and is printed with its stack trace. */
-const EXPECTED: readonly (readonly [new (...args: never[]) => Error, number])[] = [
+const EXPECTED_ERRORS: readonly (readonly [new (...args: never[]) => Error, number])[] = [
   [OptionError, EXIT_USAGE],
   [TargetError, EXIT_USAGE],
   [RunFileError, EXIT_USAGE],
@@ -41,7 +41,7 @@ export async function runMain(main: () => Promise<number>): Promise<number> {
   try {
     return await main();
   } catch (error) {
-    const expected = EXPECTED.find(([kind]) => error instanceof kind);
+    const expected = EXPECTED_ERRORS.find(([kind]) => error instanceof kind);
     if (!expected || !(error instanceof Error)) throw error;
     process.stderr.write(`${error.message}\n`);
     return expected[1];
@@ -59,15 +59,17 @@ export function findMissedThreshold(
   { results: { patterns, limit }, comparison }: Guide,
   { isLimitGiven, failOnWorse }: Pick<LabOptions, "isLimitGiven" | "failOnWorse">,
 ): MissedThreshold | null {
-  const slow = patterns.filter(({ capacity }) => capacity !== null && capacity.perSecond === null);
-  if (isLimitGiven && slow.length > 0) {
-    const names = slow.map(({ pattern }) => pattern.id).join(", ");
+  const slowPatterns = patterns.filter(
+    ({ capacity }) => capacity !== null && capacity.perSecond === null,
+  );
+  if (isLimitGiven && slowPatterns.length > 0) {
+    const names = slowPatterns.map(({ pattern }) => pattern.id).join(", ");
     const reason = `With one caller, these patterns miss ${limitText(limit)}: ${names}.`;
-    return { exitCode: EXIT_LIMIT, reason };
+    return { exitCode: EXIT_SLO_MISSED, reason };
   }
   if (failOnWorse && comparison !== null && comparison.worse > 0) {
     const worse = `Metrics that are worse than in run ${comparison.baselineId}: ${comparison.worse}.`;
-    return { exitCode: EXIT_WORSE, reason: [worse, ...comparison.caveats].join(" ") };
+    return { exitCode: EXIT_REGRESSION, reason: [worse, ...comparison.caveats].join(" ") };
   }
   if (
     failOnWorse &&

@@ -33,39 +33,39 @@ import { buildGuideForRun } from "./recommendations/guide.ts";
 import { guideText } from "./recommendations/terminal-summary.ts";
 import { type LabResult, resumeCommand, runLab } from "./run-lab.ts";
 
-const say = (line: string) => process.stdout.write(`${line}\n`);
+const log = (line: string) => process.stdout.write(`${line}\n`);
 
 async function main(): Promise<number> {
   const options = readLabOptions();
   if (options.list) {
     for (const { meta } of await discoverJourneys())
-      say(`${meta.pattern.padEnd(20)} ${meta.workload}`);
+      log(`${meta.pattern.padEnd(20)} ${meta.workload}`);
     return 0;
   }
   // The results are written to this folder.
   if (IS_PACKAGE) makeDataDir(DATA_DIR);
-  const result = await runLab(options, say, stopSignal());
-  return result === null ? EXIT_USAGE : conclude(result);
+  const result = await runLab(options, log, stopSignal());
+  return result === null ? EXIT_USAGE : printResults(result);
 }
 
 /** Prints the advice and returns the exit code. */
-function conclude({ run, baseline, folder, options }: LabResult): number {
+function printResults({ run, baseline, folder, options }: LabResult): number {
   const guide = buildGuideForRun(run, baseline);
-  say(`\n${guideText(guide)}\n`);
-  say(`report  ${relative(".", folder)}/report.html`);
-  say(`run     ${relative(".", folder)}/run.json\n`);
+  log(`\n${guideText(guide)}\n`);
+  log(`report  ${relative(".", folder)}/report.html`);
+  log(`run     ${relative(".", folder)}/run.json\n`);
   if (!run.verdict.valid) {
-    say(
+    log(
       `The run is invalid. What to do: ${pagePath("loadtest/README.md")}, "When a run is invalid".`,
     );
     if (!isComplete(run))
-      say(`To measure the untrustworthy sessions again: ${resumeCommand(folder)}`);
+      log(`To measure the untrustworthy sessions again: ${resumeCommand(folder)}`);
     return EXIT_FAILED;
   }
-  const broken = findMissedThreshold(guide, options);
-  if (broken === null) return 0;
-  say(broken.reason);
-  return broken.exitCode;
+  const missedThreshold = findMissedThreshold(guide, options);
+  if (missedThreshold === null) return 0;
+  log(missedThreshold.reason);
+  return missedThreshold.exitCode;
 }
 
 process.exitCode = await runMain(main);

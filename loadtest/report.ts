@@ -46,9 +46,11 @@ const EXIT_USAGE = 2;
 
 function main(): number {
   const { options, operands } = readCommandLine(COMMAND);
-  const [path, second] = operands;
-  if (second !== undefined) {
-    process.stderr.write(`Unexpected argument "${second}". To compare two runs, use --compare.\n`);
+  const [path, extraOperand] = operands;
+  if (extraOperand !== undefined) {
+    process.stderr.write(
+      `Unexpected argument "${extraOperand}". To compare two runs, use --compare.\n`,
+    );
     return EXIT_USAGE;
   }
   if (path === undefined) {
@@ -57,8 +59,9 @@ function main(): number {
     );
     return EXIT_USAGE;
   }
-  const beside = join(dirname(path), BASELINE_FILE);
-  const baseline = options.compare ?? (existsSync(beside) ? beside : null);
+  const defaultBaselinePath = join(dirname(path), BASELINE_FILE);
+  const baseline =
+    options.compare ?? (existsSync(defaultBaselinePath) ? defaultBaselinePath : null);
   const folder = options.out ?? dirname(path);
   writeReport(folder, readRun(path), baseline === null ? null : readRun(baseline));
   process.stdout.write(`${relative(".", join(folder, REPORT_FILE))}\n`);

@@ -8,20 +8,20 @@ import { existsSync, mkdirSync } from "node:fs";
 import { basename, dirname, join, relative, resolve } from "node:path";
 import { commandText, RESULTS_DIR } from "../local/command/install-location.ts";
 import { RunStoppedError } from "../local/command/stop-signals.ts";
-import { quoted, withArguments } from "../local/command/suggest-command.ts";
+import { shellQuote, withArguments } from "../local/command/suggest-command.ts";
 import { k6 } from "../local/doctor/k6.ts";
 import { type FolderLock, tryLockFolder } from "../local/supervisor/processes/folder-lock.ts";
 import { PATTERNS } from "../shared/patterns.ts";
 import { estimateCost } from "./plan/cost.ts";
 import { type DiscoveredJourney, discoverJourneys, discoverSdkJourneys } from "./plan/discover.ts";
 import { choosePatterns, type LabOptions, OptionError } from "./plan/options.ts";
-import { type PlannedSession, planSessions, requestsAtMost } from "./plan/plan.ts";
+import { maxRequestCount, type PlannedSession, planSessions } from "./plan/plan.ts";
 import {
   isComplete,
   needsMeasuring,
-  originalOptions,
   requireSameSetup,
   requireSettings,
+  restoreOptions,
 } from "./plan/resume.ts";
 import { allSessions, Journal } from "./run-file/journal.ts";
 import { type Fingerprint, RUN_FORMAT, RUN_VERSION, type Run } from "./run-file/schema.ts";
@@ -31,7 +31,7 @@ import { fingerprint } from "./runner/machine-info.ts";
 import { measureSessions } from "./runner/sessions.ts";
 import { waitForOwnStackToStop } from "./runner/stack/own-stack.ts";
 import {
-  namedTarget,
+  getExplicitTarget,
   needsOwnStack,
   requireReachable,
   resolveTarget,
@@ -48,7 +48,7 @@ export interface LabResult {
   readonly options: LabOptions;
 }
 
-type Say = (line: string) => void;
+type Log = (line: string) => void;
 type Discover = () => Promise<readonly DiscoveredJourney[]>;
 
 interface Job {
@@ -65,19 +65,19 @@ interface Job {
  * stored as invalid but resumable before the error is thrown.
  */
 export async function runLab(
-  given: LabOptions,
-  say: Say,
+  cliOptions: LabOptions,
+  say: Log,
   signal: AbortSignal,
   discover: Discover = discoverJourneys,
 ): Promise<LabResult | null> {
-  if (given.resume === null) {
-    const { compare, out } = given;
+  if (cliOptions.resume === null) {
+    const { compare, out } = cliOptions;
     const baseline = compare === null ? null : readRun(findRun("--compare", compare, out));
     const id = runId(new Date());
-    const job = { options: given, baseline, id, folder: join(out, id), earlier: null };
+    const job = { options: cliOptions, baseline, id, folder: join(out, id), earlier: null };
     return await measure(job, { say, signal, discover });
   }
-  const path = findRun("--resume", given.resume, given.out);
+  const path = findRun("--resume", cliOptions.resume, cliOptions.out);
   const folder = dirname(path);
   if (basename(path) !== RUN_FILE) {
     throw new OptionError(`--resume needs a run in its own folder, as ${RUN_FILE}, not ${path}.`);
@@ -85,7 +85,7 @@ export async function runLab(
   const lock = await lockRun(folder);
   try {
     const earlier = readRun(path);
-    const options = originalOptions(earlier, given);
+    const options = restoreOptions(earlier, cliOptions);
     const baseline = requireSettings(earlier).isCompared
       ? readRun(join(folder, BASELINE_FILE))
       : null;
@@ -109,28 +109,34 @@ async function measure(
     say,
     signal,
     discover,
-  }: { readonly say: Say; readonly signal: AbortSignal; readonly discover: Discover },
+  }: { readonly say: Log; readonly signal: AbortSignal; readonly discover: Discover },
 ): Promise<LabResult | null> {
   const { options, baseline, id, folder, earlier } = job;
   // Print something now, because it takes several seconds to reach the first load.
   say(`Preparing to measure ${options.target ?? "the local stack"}.`);
   const journeys = choosePatterns(await discover(), options.patterns);
   const targetOptions = { url: options.target, key: options.key, dataDir: options.data };
-  const named = namedTarget(targetOptions);
+  const explicitTarget = getExplicitTarget(targetOptions);
   const plan = planSessions(
     journeys,
     options,
-    named?.kind === "remote",
+    explicitTarget?.kind === "remote",
     await discoverSdkJourneys(journeys),
   );
-  const stored = earlier === null ? [] : allSessions(earlier);
-  const missing = plan.filter(({ step }) =>
-    needsMeasuring(stored.find((one) => one.step === step)),
+  const storedSessions = earlier === null ? [] : allSessions(earlier);
+  const missingSessions = plan.filter(({ step }) =>
+    needsMeasuring(storedSessions.find((one) => one.step === step)),
   );
   // Confirm the cost before locating k6, which may have to be built first.
-  if (named?.kind === "remote" && !confirmCost(missing, named, options.yes, say)) return null;
-  if (named !== null) {
-    await requireReachable(named, { isAdmin: journeys.some(({ meta }) => meta.needsAdmin) });
+  if (
+    explicitTarget?.kind === "remote" &&
+    !confirmCost(missingSessions, explicitTarget, options.yes, say)
+  )
+    return null;
+  if (explicitTarget !== null) {
+    await requireReachable(explicitTarget, {
+      isAdmin: journeys.some(({ meta }) => meta.needsAdmin),
+    });
   }
   const generator = await k6(say, signal);
   const isOwnStack = needsOwnStack(targetOptions);
@@ -147,12 +153,12 @@ async function measure(
       lock = await lockRun(folder);
       if (baseline !== null) writeRun(join(folder, BASELINE_FILE), baseline);
     }
-    const start = earlier ?? emptyRun(job, { journeys, target, environment });
-    const journal = new Journal(start, plan, environment, (run) =>
+    const initialRun = earlier ?? emptyRun(job, { journeys, target, environment });
+    const journal = new Journal(initialRun, plan, environment, (run) =>
       writeRun(join(folder, RUN_FILE), run),
     );
     say(
-      `Measuring ${missing.length} of ${plan.length} sessions. To continue after an interruption: ${resumeCommand(folder)}`,
+      `Measuring ${missingSessions.length} of ${plan.length} sessions. To continue after an interruption: ${resumeCommand(folder)}`,
     );
     const context = {
       k6Path: generator.path,
@@ -179,7 +185,7 @@ async function measure(
 
 /** Builds the command that resumes a run. The run's folder identifies it regardless of `--out`. */
 export const resumeCommand = (folder: string): string =>
-  withArguments(commandText("lab"), `--resume ${quoted(relative(".", folder) || ".")}`);
+  withArguments(commandText("lab"), `--resume ${shellQuote(relative(".", folder) || ".")}`);
 
 function emptyRun(
   { id, options, baseline }: Job,
@@ -243,7 +249,7 @@ function confirmCost(
   say: (line: string) => void,
 ): boolean {
   const cost = estimateCost(
-    plan.map((one) => ({ meta: one.journey.meta, requests: requestsAtMost(one) })),
+    plan.map((one) => ({ meta: one.journey.meta, requests: maxRequestCount(one) })),
   );
   const count = (value: number) => value.toLocaleString("en-US");
   say(
@@ -273,11 +279,11 @@ function runId(at: Date): string {
 }
 
 function measuredPattern({ meta }: DiscoveredJourney): Run["patterns"][number] {
-  const known = PATTERNS.find((pattern) => pattern.id === meta.pattern);
+  const patternInfo = PATTERNS.find((pattern) => pattern.id === meta.pattern);
   return {
     id: meta.pattern,
-    title: known?.title ?? meta.pattern,
-    promise: known?.promise ?? "",
+    title: patternInfo?.title ?? meta.pattern,
+    promise: patternInfo?.promise ?? "",
     workload: meta.workload,
     workloadVersion: meta.workloadVersion ?? 1,
     verifies: meta.verifies,

@@ -25,8 +25,8 @@ import { writeOutage } from "./torture/outages.ts";
 import {
   buildReport,
   progressText,
+  REPORTED_VIOLATIONS_MAX,
   reportText,
-  VIOLATIONS_SHOWN,
   violationPage,
 } from "./torture/report.ts";
 import { runTorture, type TortureRun } from "./torture/run-torture.ts";
@@ -37,11 +37,11 @@ const TORTURE_DIR = join(DATA_DIR, "torture");
  * The data folders that are deleted before a new stack starts. Earlier runs wiped one node after another, and patterns
  * that were not running at the time could not repair their data.
  */
-const DATA_PARTS = ["redis", "worker"];
+const DATA_SUBFOLDERS = ["redis", "worker"];
 const PAGES_DIR = `${TORTURE_DIR}-violations`;
 const PROGRESS_INTERVAL_MS = 10_000;
 
-const say = (line: string) => process.stdout.write(`${line}\n`);
+const log = (line: string) => process.stdout.write(`${line}\n`);
 
 async function main(): Promise<number> {
   const { json, data, ...options } = readTortureOptions();
@@ -53,40 +53,48 @@ async function main(): Promise<number> {
     String(options.clockSkewMs),
   ];
   if (data === null && readStack(TORTURE_DIR) === null) {
-    for (const part of DATA_PARTS)
+    for (const part of DATA_SUBFOLDERS)
       rmSync(join(TORTURE_DIR, part), { recursive: true, force: true });
   }
-  const own =
+  const testStack =
     data === null
-      ? await startOwnStack(say, signal, { dataDir: TORTURE_DIR, more })
+      ? await startOwnStack(log, signal, { dataDir: TORTURE_DIR, more })
       : runningStack(data);
   try {
-    const run = await runTorture({ ...options, stack: own.stack, signal, progress: progress() });
+    const run = await runTorture({
+      ...options,
+      stack: testStack.stack,
+      signal,
+      progress: progress(),
+    });
     const report = buildReport(run);
-    say(`\n${reportText(report)}`);
-    for (const violation of [...report.violations, ...report.lost].slice(0, VIOLATIONS_SHOWN)) {
+    log(`\n${reportText(report)}`);
+    for (const violation of [...report.violations, ...report.lost].slice(
+      0,
+      REPORTED_VIOLATIONS_MAX,
+    )) {
       const page = join(PAGES_DIR, `${violation.key}.html`);
       mkdirSync(PAGES_DIR, { recursive: true });
       writeFileSync(page, violationPage(violation));
-      say(`Timeline of key ${violation.key}: open ${relative(".", page)} in a browser`);
+      log(`Timeline of key ${violation.key}: open ${relative(".", page)} in a browser`);
     }
     if (json !== null) writeFileSync(json, `${JSON.stringify(report, null, 2)}\n`);
     const outage = writeOutage(RESULTS_DIR, report, new Date());
     if (outage !== null)
-      say(`The lab's next report will show this outage: ${relative(".", outage)}`);
+      log(`The lab's next report will show this outage: ${relative(".", outage)}`);
     return report.failures.length === 0 ? 0 : EXIT_FAILED;
   } finally {
-    await own.stop();
+    await testStack.stop();
   }
 }
 
 function runningStack(data: string): OwnStack {
-  const found = readStack(resolve(data));
-  if (found === null)
+  const stackFile = readStack(resolve(data));
+  if (stackFile === null)
     throw new TargetError(
       `No local stack is running with the data folder ${data}. Omit --data to test on a new stack.`,
     );
-  return { stack: () => readStack(resolve(data)) ?? found, stop: async () => undefined };
+  return { stack: () => readStack(resolve(data)) ?? stackFile, stop: async () => undefined };
 }
 
 /** Overwrites one line on a terminal; otherwise prints a line every ten seconds. */
@@ -96,7 +104,7 @@ function progress(): (run: TortureRun) => void {
     if (process.stdout.isTTY) process.stdout.write(`\r\u001b[K${progressText(run)}`);
     else if (run.durationMs - printedAtMs >= PROGRESS_INTERVAL_MS) {
       printedAtMs = run.durationMs;
-      say(progressText(run));
+      log(progressText(run));
     }
   };
 }

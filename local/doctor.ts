@@ -7,9 +7,9 @@ import { spawnSync } from "node:child_process";
 import { relative, resolve } from "node:path";
 import { readCommandLine } from "./command/command-line.ts";
 import { commandText, DATA_DIR } from "./command/install-location.ts";
-import { examine, type Finding } from "./doctor/checks.ts";
+import { checkMachine, type Finding } from "./doctor/checks.ts";
 import { k6 } from "./doctor/k6.ts";
-import { examineProject } from "./doctor/project-checks.ts";
+import { checkProject } from "./doctor/project-checks.ts";
 import { ensureRedisServer } from "./doctor/redis-server.ts";
 import { readInvocation } from "./project/invocation.ts";
 import { environmentNames, findProject, type Project } from "./project/project.ts";
@@ -66,7 +66,7 @@ async function checkEverything(): Promise<number> {
     // The signal is never aborted, because Ctrl-C kills this process along with the k6 build.
     await k6(say, new AbortController().signal).catch((error: Error) => say(error.message));
   }
-  const machineFindings = await examine({
+  const machineFindings = await checkMachine({
     dataDir: resolve(options.data ?? DATA_DIR),
     bases: { port: options.port, redisPort: options["redis-port"] },
     argv: argv.filter((argument) => argument !== "--install"),
@@ -79,7 +79,7 @@ async function checkEverything(): Promise<number> {
     throw new Error(
       `${describeProject(project)} is not declared. The environments are: ${others.join(", ") || "none"}.`,
     );
-  const projectFindings = await examineProject(project, null);
+  const projectFindings = await checkProject(project, null);
   say(`\nFor production, ${describeProject(project)}:`);
   print(projectFindings);
   if (project.environment === undefined && others.length > 0)
@@ -93,7 +93,7 @@ async function checkAndDeploy(): Promise<number> {
   const invocation = readInvocation(passedOn, { cwd: process.cwd(), env });
   const { project } = invocation;
   if (project.file === null) throw new Error("There is no Worker configuration to check here.");
-  const findings = await examineProject(project, invocation.args);
+  const findings = await checkProject(project, invocation.args);
   print(findings.filter(({ grade }) => grade !== "fine"));
   if (isMissing(findings))
     throw new Error(

@@ -6,7 +6,7 @@
 import { enableCompileCache } from "node:module";
 import { basename, resolve } from "node:path";
 import { parseOrigins } from "../shared/config/origins.ts";
-import { nearest, type OptionSpec, readCommandLine } from "./command/command-line.ts";
+import { closestMatch, type OptionSpec, readCommandLine } from "./command/command-line.ts";
 import { CORS_OPTION } from "./command/cors-option.ts";
 import { commandText, DATA_DIR, ROOT } from "./command/install-location.ts";
 import { withArguments } from "./command/suggest-command.ts";
@@ -112,7 +112,7 @@ async function startPart(index: number): Promise<void> {
   const name = isInline ? argument.slice(argument.indexOf("=") + 1) : (argv[index + 1] ?? "");
   const run = Object.hasOwn(PARTS, name) ? PARTS[name] : undefined;
   if (run === undefined) {
-    const near = nearest(name, Object.keys(PARTS));
+    const near = closestMatch(name, Object.keys(PARTS));
     const hint = near === null ? "" : ` Did you mean ${near}?`;
     process.stderr.write(
       `--only takes ${Object.keys(PARTS).join(" or ")}, not "${name}".${hint}\nAll options: ${withArguments(USAGE, "--help")}\n`,

@@ -8,8 +8,8 @@ import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { readCommandLine } from "./command/command-line.ts";
-import { CLOUD_MACHINE, QUIET_WRANGLER } from "./command/shell-environment.ts";
-import { closingLine, countTests, type VitestReport } from "./command/test-count.ts";
+import { CLOUD_LOCALE_ENV, QUIET_WRANGLER_ENV } from "./command/shell-environment.ts";
+import { countTests, summaryLine, type VitestReport } from "./command/test-count.ts";
 import { ensureRedisServer } from "./doctor/redis-server.ts";
 
 const ROOT = join(import.meta.dirname, "..");
@@ -43,7 +43,7 @@ try {
   const exitCode = (await ensureRedisServer(say)) ? await runVitest(reportFile) : 1;
   const count = countTests(readReport(reportFile), exitCode);
   process.exitCode = count.failed === 0 ? 0 : 1;
-  say(closingLine(count));
+  say(summaryLine(count));
 } finally {
   rmSync(reportDir, { recursive: true, force: true });
 }
@@ -73,8 +73,8 @@ function runVitest(reportFile: string): Promise<number> {
       env: {
         NODE_COMPILE_CACHE: COMPILE_CACHE,
         ...process.env,
-        ...CLOUD_MACHINE,
-        ...QUIET_WRANGLER,
+        ...CLOUD_LOCALE_ENV,
+        ...QUIET_WRANGLER_ENV,
       },
     },
   );

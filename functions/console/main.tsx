@@ -24,7 +24,7 @@ import { StoreStatusBar } from "./app/store-status-bar.tsx";
 import { throttledClient } from "./demo-runtime/demo-context.ts";
 import { LabReport } from "./stack/lab-report-page.tsx";
 
-const REPORT = "lab-report";
+const LAB_REPORT_ROUTE = "lab-report";
 
 function Console() {
   return key.value === null ? <SignIn /> : <Frame key={key.value} apiKey={key.value} />;
@@ -42,7 +42,7 @@ function Frame({ apiKey }: { readonly apiKey: string }) {
         </a>
         <StoreStatusBar apiKey={apiKey} />
         <nav aria-label="Console">
-          {LOCAL_STACK && <a href={linkTo(REPORT)}>Lab report</a>}
+          {LOCAL_STACK && <a href={linkTo(LAB_REPORT_ROUTE)}>Lab report</a>}
           <a href="/docs">API</a>
           <button type="button" onClick={signOut}>
             Sign out
@@ -52,7 +52,7 @@ function Frame({ apiKey }: { readonly apiKey: string }) {
       <Main of={first ?? ""}>
         {pattern !== undefined ? (
           <PanelPage key={pattern.id} pattern={pattern} at={at} kv={kv} apiKey={apiKey} />
-        ) : LOCAL_STACK && first === REPORT ? (
+        ) : LOCAL_STACK && first === LAB_REPORT_ROUTE ? (
           <LabReport />
         ) : (
           <Home kv={kv} apiKey={apiKey} />
@@ -70,13 +70,13 @@ interface MainProps {
 /** Takes the focus after navigation, so that a screen reader starts at the new content. */
 function Main({ of, children }: MainProps) {
   const main = useRef<HTMLElement>(null);
-  const shown = useRef(of);
+  const previousRoute = useRef(of);
   useEffect(() => {
-    if (shown.current !== of) {
+    if (previousRoute.current !== of) {
       main.current?.focus({ preventScroll: true });
       scrollTo(0, 0);
     }
-    shown.current = of;
+    previousRoute.current = of;
     document.title = `${PATTERNS.find(({ id }) => id === of)?.title ?? "Patterns"} – edge-kv-patterns`;
   }, [of]);
   return (

@@ -5,7 +5,7 @@ import type { Client, Problem } from "../../shared/client/index.ts";
 import type { PatternId } from "../../shared/patterns.ts";
 import { CONSOLE_API_PATH, CONSOLE_TARGET_PATH, type ConsoleTarget } from "../../shared/tooling.ts";
 import { key } from "./app/api-key.ts";
-import { exactClient } from "./app/exact-client.ts";
+import { createExactClient } from "./app/exact-client.ts";
 import { currentRoute, linkTo } from "./app/hash-route.ts";
 import { loadData, useModule } from "./app/panels.ts";
 import { Loaded, type LoadResult, pendingLoads, refresh } from "./view/data/data-loader.tsx";
@@ -28,7 +28,7 @@ const SECTIONS: Readonly<Record<PatternId, string>> = {
 /** @param token the token from the link, which the command's server replaces with the API key */
 function Viewer({ token }: { readonly token: string }) {
   const kv = useMemo(
-    () => exactClient({ url: location.origin + CONSOLE_API_PATH, key: token || "none" }),
+    () => createExactClient({ url: location.origin + CONSOLE_API_PATH, key: token || "none" }),
     [token],
   );
   return (
@@ -75,13 +75,13 @@ async function loadTarget(token: string): Promise<LoadResult<ConsoleTarget>> {
 function Sections({ kv, target }: { readonly kv: Client; readonly target: ConsoleTarget }) {
   const { url, patterns, mount } = target;
   const order = Object.keys(SECTIONS);
-  const served = patterns.toSorted((a, b) => order.indexOf(a) - order.indexOf(b));
-  const open = served.find((id) => id === currentRoute.value[0]);
+  const servedPatterns = patterns.toSorted((a, b) => order.indexOf(a) - order.indexOf(b));
+  const activePattern = servedPatterns.find((id) => id === currentRoute.value[0]);
   const { host } = new URL(url);
   useEffect(() => {
-    if (open !== undefined) document.title = `${SECTIONS[open]} – ${host}`;
-    else if (served[0] !== undefined) location.replace(linkTo(served[0], "data"));
-  }, [open, currentRoute.value]);
+    if (activePattern !== undefined) document.title = `${SECTIONS[activePattern]} – ${host}`;
+    else if (servedPatterns[0] !== undefined) location.replace(linkTo(servedPatterns[0], "data"));
+  }, [activePattern, currentRoute.value]);
   return (
     <ViewedTarget.Provider value={target}>
       <h1>{host}</h1>
@@ -92,13 +92,17 @@ function Sections({ kv, target }: { readonly kv: Client; readonly target: Consol
         </p>
       )}
       <nav class="tabs" aria-label="Patterns">
-        {served.map((id) => (
-          <a key={id} href={linkTo(id, "data")} aria-current={id === open ? "page" : undefined}>
+        {servedPatterns.map((id) => (
+          <a
+            key={id}
+            href={linkTo(id, "data")}
+            aria-current={id === activePattern ? "page" : undefined}
+          >
             {SECTIONS[id]}
           </a>
         ))}
       </nav>
-      {open !== undefined && <Section key={open} id={open} kv={kv} />}
+      {activePattern !== undefined && <Section key={activePattern} id={activePattern} kv={kv} />}
     </ViewedTarget.Provider>
   );
 }

@@ -35,8 +35,8 @@ export function resolveVersions(
     execFileSync("git", args, { cwd: root, encoding: "utf8", stdio: "pipe" }).trim();
   const find = (name: string): Version => {
     try {
-      const found = git("rev-parse", "--verify", "--end-of-options", `${name}^{commit}`);
-      return { commit: found, title: git("log", "-1", "--format=%h %s", found) };
+      const hash = git("rev-parse", "--verify", "--end-of-options", `${name}^{commit}`);
+      return { commit: hash, title: git("log", "-1", "--format=%h %s", hash) };
     } catch {
       throw new OptionError(
         `git cannot find the commit "${name}". Pass an existing one with --against.`,

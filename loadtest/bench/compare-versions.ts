@@ -14,7 +14,7 @@ import { PATTERNS, type PatternId } from "../../shared/patterns.ts";
 import { startOwnStack } from "../runner/stack/own-stack.ts";
 import { bundleVersion, type Stores, startWorker, type Version } from "./builds.ts";
 import { type Side, type Timing, timeInterleaved } from "./interleaved-timing.ts";
-import { isSuspect } from "./regression-check.ts";
+import { needsRemeasuring } from "./regression-check.ts";
 
 /** The benchmark could not run. The message gives the reason. */
 export class BenchError extends Error {
@@ -69,8 +69,8 @@ export async function compareVersions(
   try {
     const bundles = { old: await bundle("old"), new: await bundle("new") };
     pinToOneCpu();
-    const own = await startOwnStack(comparison.say, comparison.signal, { isEmptied: true });
-    return await compareBundles(bundles, own.stack(), comparison).finally(own.stop);
+    const ownStack = await startOwnStack(comparison.say, comparison.signal, { isEmptied: true });
+    return await compareBundles(bundles, ownStack.stack(), comparison).finally(ownStack.stop);
   } finally {
     await rm(dir, { recursive: true, force: true });
   }
@@ -95,8 +95,10 @@ export async function compareBundles(
   const results = new Map(chosen.rows.map(({ id }): [string, Timing[]] => [id, []]));
   let { rows } = chosen;
   for (let pair = 1; pair <= pairs && rows.length > 0; pair += 1) {
-    const isAll = rows.length === ROWS.length;
-    say(`Pair ${pair} of at most ${pairs}: ${isAll ? "all" : rows.map(({ id }) => id).join(", ")}`);
+    const measuresAllRows = rows.length === ROWS.length;
+    say(
+      `Pair ${pair} of at most ${pairs}: ${measuresAllRows ? "all" : rows.map(({ id }) => id).join(", ")}`,
+    );
     const agent = new Agent();
     const stops = [() => agent.destroy()];
     const start = async (side: Side) => {
@@ -114,7 +116,7 @@ export async function compareBundles(
     };
     try {
       const [oldOperation, newOperation] = [await start("old"), await start("new")];
-      const limits = { ms: seconds * 1_000 * (isAll ? 1 : PARTIAL_RUN_FACTOR), signal };
+      const limits = { ms: seconds * 1_000 * (measuresAllRows ? 1 : PARTIAL_RUN_FACTOR), signal };
       for (const row of rows) {
         const timing = timeInterleaved({ old: oldOperation(row), new: newOperation(row) }, limits);
         results.get(row.id)?.push(await timing.catch(rethrowAs(row.id)));
@@ -122,7 +124,7 @@ export async function compareBundles(
     } finally {
       await Promise.all(stops.map((stop) => stop()));
     }
-    if (isQuick) rows = rows.filter(({ id }) => isSuspect(results.get(id) ?? []));
+    if (isQuick) rows = rows.filter(({ id }) => needsRemeasuring(results.get(id) ?? []));
   }
   return results;
 }

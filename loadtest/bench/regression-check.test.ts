@@ -1,7 +1,7 @@
 import { describe, it } from "vitest";
 import { RunStoppedError } from "../../local/command/stop-signals.ts";
 import { timeInterleaved } from "./interleaved-timing.ts";
-import { classifyChange, formatComparison, isSuspect } from "./regression-check.ts";
+import { classifyChange, formatComparison, needsRemeasuring } from "./regression-check.ts";
 
 const timings = (...ratios: number[]) => ratios.map((ratio) => ({ ratio, oldMs: 2 }));
 
@@ -54,7 +54,9 @@ describe("the result of a comparison", () => {
 
   it("is never a difference for an operation that was skipped in later pairs", ({ expect }) => {
     for (let ratio = 0.8; ratio < 1.2; ratio += 0.001) {
-      expect(isSuspect(timings(ratio)) || classifyChange(timings(ratio)) === "same").toBe(true);
+      expect(needsRemeasuring(timings(ratio)) || classifyChange(timings(ratio)) === "same").toBe(
+        true,
+      );
     }
   });
 

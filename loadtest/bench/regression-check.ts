@@ -17,7 +17,7 @@ const medianRatio = (timings: readonly Timing[]) => median(timings.map(({ ratio 
 const differsBy = (timings: readonly Timing[], fraction: number) =>
   Math.abs(Math.log(medianRatio(timings))) >= Math.log(1 + fraction);
 
-export const isSuspect = (timings: readonly Timing[]): boolean =>
+export const needsRemeasuring = (timings: readonly Timing[]): boolean =>
   differsBy(timings, REMEASURE_THRESHOLD);
 
 /** Reports a difference if its median reaches the threshold and every pair reaches at least half of the threshold. */

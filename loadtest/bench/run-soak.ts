@@ -8,11 +8,11 @@ import { runSession } from "../runner/run-session.ts";
 import type { Target } from "../runner/target.ts";
 import {
   GROWTH_MAX_MIB,
-  type LongLoad,
   measureSoakRun,
-  PACE_MIN,
+  type SoakLoad,
   type SoakRun,
   summarizeSoakRuns,
+  THROUGHPUT_RATIO_MIN,
 } from "./soak.ts";
 
 export interface SoakOptions {
@@ -55,7 +55,7 @@ async function soakPattern(
   const summary = summarizeSoakRuns(results);
   const { pace, growthMib, growthWorstMib, isPaceStable, isMemoryStable } = summary;
   say(
-    `${pattern}: ${isPaceStable ? "speed ok" : "GETS SLOWER"}: late throughput is ${pace.toFixed(3)} of early throughput (median; at least ${PACE_MIN})`,
+    `${pattern}: ${isPaceStable ? "speed ok" : "GETS SLOWER"}: late throughput is ${pace.toFixed(3)} of early throughput (median; at least ${THROUGHPUT_RATIO_MIN})`,
   );
   say(
     `${pattern}: ${isMemoryStable ? "memory ok" : "MEMORY GROWS"}: the Worker grew by ${growthMib.toFixed(1)} MiB (median; at most ${GROWTH_MAX_MIB}; highest ${growthWorstMib.toFixed(1)})`,
@@ -67,7 +67,7 @@ const formatRun = ({ pace, growthMib }: SoakRun): string =>
   `throughput of the last 10,000 requests is ${pace.toFixed(3)} of that of the second 10,000; Worker memory ${growthMib >= 0 ? "+" : ""}${growthMib.toFixed(1)} MiB`;
 
 interface ValidatedLoad {
-  readonly load: LongLoad;
+  readonly load: SoakLoad;
   /** The reasons why the run is invalid. Empty if it is valid. */
   readonly reasons: readonly string[];
 }

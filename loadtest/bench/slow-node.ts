@@ -13,13 +13,13 @@ import { controlStack } from "../runner/stack/control-stack.ts";
 import { type Target, TargetError } from "../runner/target.ts";
 import { ascending, median, quantile } from "../statistics/quantile.ts";
 
-const SLOWER_MS = 200;
+const NODE_DELAY_MS = 200;
 const CLIENTS = 2;
 const REQUESTS = 1_000;
 const WARMUP_REQUESTS = 500;
 
 /** Upper bounds for the ratio of the response time with a slow node to the response time with healthy nodes. */
-const BOUNDS = [
+const SLOWDOWN_LIMITS = [
   { name: "median", part: 0.5, ratioMax: 1.2 },
   { name: "P95", part: 0.95, ratioMax: 1.5 },
 ] as const;
@@ -49,15 +49,16 @@ export async function runSlowNode(options: SlowNodeOptions): Promise<boolean> {
     const healthy = await measureLatencies(options, path);
     const slow = await withSlowNode(stack, node, () => measureLatencies(options, path));
     isValid &&= healthy.isValid && slow.isValid;
-    ratios.push(BOUNDS.map(({ part }) => slow.at(part) / healthy.at(part)));
-    const parts = BOUNDS.map(
-      ({ name, part }) => `${name} ${ms(healthy.at(part))} ms, then ${ms(slow.at(part))} ms`,
+    ratios.push(SLOWDOWN_LIMITS.map(({ part }) => slow.at(part) / healthy.at(part)));
+    const parts = SLOWDOWN_LIMITS.map(
+      ({ name, part }) =>
+        `${name} ${formatMs(healthy.at(part))} ms, then ${formatMs(slow.at(part))} ms`,
     );
     say(
-      `  run ${run} of ${runs}, all nodes healthy, then ${node} slower by ${SLOWER_MS} ms: ${parts.join("; ")}`,
+      `  run ${run} of ${runs}, all nodes healthy, then ${node} slower by ${NODE_DELAY_MS} ms: ${parts.join("; ")}`,
     );
   }
-  const withinBounds = BOUNDS.map(({ name, ratioMax }, index) => {
+  const withinBounds = SLOWDOWN_LIMITS.map(({ name, ratioMax }, index) => {
     const ratio = median(ratios.map((runRatios) => runRatios[index] ?? Number.NaN));
     const verdict = ratio <= ratioMax ? "ok" : "TOO SLOW";
     say(
@@ -69,14 +70,14 @@ export async function runSlowNode(options: SlowNodeOptions): Promise<boolean> {
   return isValid && withinBounds.every(Boolean);
 }
 
-const ms = (value: number) => value.toFixed(1);
+const formatMs = (value: number) => value.toFixed(1);
 
 async function withSlowNode<Result>(
   stack: StackFile,
   node: string,
   work: () => Promise<Result>,
 ): Promise<Result> {
-  const body = { target: node, kind: "delay", delayMs: SLOWER_MS };
+  const body = { target: node, kind: "delay", delayMs: NODE_DELAY_MS };
   const { id } = await controlStack(stack, { path: "/faults", body });
   try {
     return await work();

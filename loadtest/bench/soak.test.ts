@@ -3,10 +3,10 @@ import { TIERS } from "../protocol/tiers.ts";
 import { toColumns } from "../run-file/requests.ts";
 import {
   GROWTH_MAX_MIB,
-  type LongLoad,
   measureSoakRun,
-  PACE_MIN,
+  type SoakLoad,
   summarizeSoakRuns,
+  THROUGHPUT_RATIO_MIN,
 } from "./soak.ts";
 
 const [, , HEAVY] = TIERS;
@@ -61,7 +61,11 @@ describe("the soak test", () => {
 
   it("uses the median of the runs", ({ expect }) => {
     const run = (pace: number, growthMib: number) => ({ pace, growthMib });
-    const kept = summarizeSoakRuns([run(0.5, 500), run(PACE_MIN, GROWTH_MAX_MIB), run(1, 0)]);
+    const kept = summarizeSoakRuns([
+      run(0.5, 500),
+      run(THROUGHPUT_RATIO_MIN, GROWTH_MAX_MIB),
+      run(1, 0),
+    ]);
     expect(kept).toMatchObject({ isPaceStable: true, isMemoryStable: true, growthWorstMib: 500 });
     const lost = summarizeSoakRuns([run(0.8, 49), run(0.85, 60), run(1, 0)]);
     expect(lost).toMatchObject({ isPaceStable: false, isMemoryStable: false });
@@ -69,7 +73,7 @@ describe("the soak test", () => {
 });
 
 /** Sequential requests from one caller, with a memory sample every second. */
-function longLoad(durationMs: number): LongLoad {
+function longLoad(durationMs: number): SoakLoad {
   const requests = toColumns(
     Array.from({ length: HEAVY.requests }, (_, place) => ({
       operation: 0,

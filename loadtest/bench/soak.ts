@@ -15,10 +15,10 @@ import { median } from "../statistics/quantile.ts";
 import { rssSeries } from "../statistics/resources.ts";
 
 export const SOAK_RUNS = 5;
-export const PACE_MIN = 0.9;
+export const THROUGHPUT_RATIO_MIN = 0.9;
 export const GROWTH_MAX_MIB = 48;
 const WINDOW_REQUESTS = 10_000;
-const EDGE_MS = 2_000;
+const MEMORY_AVERAGING_MS = 2_000;
 
 export interface SoakRun {
   readonly pace: number;
@@ -26,7 +26,7 @@ export interface SoakRun {
 }
 
 /** One load of 50,000 requests. */
-export interface LongLoad {
+export interface SoakLoad {
   readonly requests: Requests;
   readonly resources: Resources | null;
 }
@@ -34,30 +34,30 @@ export interface LongLoad {
 /**
  * Computes the pace and growth of one run. If the Worker was not sampled, the growth is `NaN`, which fails the check.
  */
-export function measureSoakRun(load: LongLoad): SoakRun {
-  const ends = fromColumns(load.requests).map((request) => request.endMs);
-  const second = perSecond(ends, WINDOW_REQUESTS, 2 * WINDOW_REQUESTS);
-  const last = perSecond(ends, ends.length - WINDOW_REQUESTS, ends.length);
-  return { pace: last / second, growthMib: growthMib(load, ends.at(-1) ?? 0) };
+export function measureSoakRun(load: SoakLoad): SoakRun {
+  const endTimesMs = fromColumns(load.requests).map((request) => request.endMs);
+  const earlyRate = perSecond(endTimesMs, WINDOW_REQUESTS, 2 * WINDOW_REQUESTS);
+  const lateRate = perSecond(endTimesMs, endTimesMs.length - WINDOW_REQUESTS, endTimesMs.length);
+  return { pace: lateRate / earlyRate, growthMib: growthMib(load, endTimesMs.at(-1) ?? 0) };
 }
 
 /** Requests per second between two indexes into the sorted end times. */
-function perSecond(ends: readonly number[], from: number, to: number): number {
-  const spanMs = (ends[to - 1] ?? 0) - (ends[from - 1] ?? 0);
+function perSecond(endTimesMs: readonly number[], from: number, to: number): number {
+  const spanMs = (endTimesMs[to - 1] ?? 0) - (endTimesMs[from - 1] ?? 0);
   return ((to - from) / spanMs) * 1_000;
 }
 
-function growthMib({ resources }: LongLoad, durationMs: number): number {
+function growthMib({ resources }: SoakLoad, durationMs: number): number {
   if (!resources?.processes.some((series) => series.role === "worker")) return Number.NaN;
   const rssKib = rssSeries(resources, "worker");
   const meanMib = (fromMs: number, toMs: number) => {
-    const inside = rssKib.filter((_, index) => {
+    const samples = rssKib.filter((_, index) => {
       const atMs = resources.timesMs[index] ?? -1;
       return atMs >= fromMs && atMs <= toMs;
     });
-    return inside.reduce((sum, kib) => sum + kib, 0) / inside.length / 1_024;
+    return samples.reduce((sum, kib) => sum + kib, 0) / samples.length / 1_024;
   };
-  return meanMib(durationMs - EDGE_MS, durationMs) - meanMib(0, EDGE_MS);
+  return meanMib(durationMs - MEMORY_AVERAGING_MS, durationMs) - meanMib(0, MEMORY_AVERAGING_MS);
 }
 
 export interface SoakSummary {
@@ -75,7 +75,7 @@ export function summarizeSoakRuns(runs: readonly SoakRun[]): SoakSummary {
     pace,
     growthMib,
     growthWorstMib: Math.max(...runs.map((run) => run.growthMib)),
-    isPaceStable: pace >= PACE_MIN,
+    isPaceStable: pace >= THROUGHPUT_RATIO_MIN,
     isMemoryStable: growthMib <= GROWTH_MAX_MIB,
   };
 }

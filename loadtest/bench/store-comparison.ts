@@ -18,9 +18,9 @@ import { BenchError } from "./compare-versions.ts";
 export const BATCH_KEYS = 500;
 const READ_PAUSE_MS = 50;
 /** A workerd that uses at most this much CPU in the window has finished its background work. */
-const IDLE = { cpuMs: 20, windowMs: 1_000 };
+const IDLE_THRESHOLD = { cpuMs: 20, windowMs: 1_000 };
 
-const CALLS = {
+const CALL_TITLES = {
   read: "Read a key",
   miss: "Read a missing key",
   list: "List 20 keys",
@@ -47,13 +47,13 @@ export interface Figure {
 /** @throws BenchError if a call fails or returns a wrong result */
 export async function compareStores(options: StoreComparison): Promise<readonly Figure[]> {
   const bundleDir = await mkdtemp(join(tmpdir(), "store-comparison-"));
-  const subjects: Subject[] = [];
+  const subjects: StoreUnderTest[] = [];
   try {
     await writeBundle(bundleDir);
     for (const name of ["kv.store", "plain"]) {
       const persistDir = join(bundleDir, name);
       const worker = await hostWorker({ bundleDir, persistDir, bindings: { SUBJECT: name } });
-      subjects.push(new Subject({ name, worker, persistDir, signal: options.signal }));
+      subjects.push(new StoreUnderTest({ name, worker, persistDir, signal: options.signal }));
     }
     return await measure(subjects, options);
   } finally {
@@ -71,7 +71,10 @@ export function comparisonTable(figures: readonly Figure[]): string {
   return ["| | `kv.store` | Plain object | Ratio |", "|---|--:|--:|--:|", ...rows].join("\n");
 }
 
-async function measure(subjects: readonly Subject[], options: StoreComparison): Promise<Figure[]> {
+async function measure(
+  subjects: readonly StoreUnderTest[],
+  options: StoreComparison,
+): Promise<Figure[]> {
   const { keys, rounds, callsPerRound, say } = options;
   const loads = [];
   for (const subject of subjects) {
@@ -79,7 +82,7 @@ async function measure(subjects: readonly Subject[], options: StoreComparison): 
     loads.push(await load(subject, keys));
   }
   const figures: Figure[] = [];
-  for (const [call, title] of Object.entries(CALLS)) {
+  for (const [call, title] of Object.entries(CALL_TITLES)) {
     say(`Measuring: ${title}`);
     const samples = subjects.map((subject) => ({ subject, callUs: [] as number[] }));
     for (let round = 0; round <= rounds; round += 1) {
@@ -101,7 +104,7 @@ async function measure(subjects: readonly Subject[], options: StoreComparison): 
 }
 
 /** Loads the keys. One writer awaits each batch, while one reader reads keys that have already been written. */
-async function load(subject: Subject, keys: number) {
+async function load(subject: StoreUnderTest, keys: number) {
   const beforeMs = await subject.cpuMs();
   // These two calls start the isolate and the Durable Object, so they are not timed.
   await subject.send("load", { keys: 0, count: BATCH_KEYS });
@@ -121,28 +124,28 @@ async function load(subject: Subject, keys: number) {
   return { batchMs, readMs, keyUs: (1_000 * ((await subject.cpuMsOnceIdle()) - beforeMs)) / keys };
 }
 
-interface SubjectParts {
+interface StoreUnderTestOptions {
   readonly name: string;
   readonly worker: HostedWorker;
   readonly persistDir: string;
   readonly signal: AbortSignal;
 }
 
-class Subject {
+class StoreUnderTest {
   readonly name: string;
   readonly worker: HostedWorker;
-  readonly #parts: SubjectParts;
+  readonly #options: StoreUnderTestOptions;
   readonly #processes = processReader();
 
-  constructor(parts: SubjectParts) {
+  constructor(parts: StoreUnderTestOptions) {
     this.name = parts.name;
     this.worker = parts.worker;
-    this.#parts = parts;
+    this.#options = parts;
   }
 
   /** Returns how many milliseconds the request took. */
   async send(call: string, { keys, count }: { keys: number; count: number }): Promise<number> {
-    throwIfStopped(this.#parts.signal);
+    throwIfStopped(this.#options.signal);
     const startMs = performance.now();
     // workerd closes idle connections, and a request that reuses one at that moment is lost.
     const init = { headers: { Connection: "close" } };
@@ -162,13 +165,13 @@ class Subject {
   async cpuMsOnceIdle(): Promise<number> {
     for (;;) {
       const beforeMs = await this.cpuMs();
-      await sleep(IDLE.windowMs);
-      if ((await this.cpuMs()) - beforeMs <= IDLE.cpuMs) return beforeMs;
+      await sleep(IDLE_THRESHOLD.windowMs);
+      if ((await this.cpuMs()) - beforeMs <= IDLE_THRESHOLD.cpuMs) return beforeMs;
     }
   }
 
   async diskMib(): Promise<number> {
-    const { persistDir } = this.#parts;
+    const { persistDir } = this.#options;
     const names = await readdir(persistDir, { recursive: true });
     const files = await Promise.all(names.map((name) => stat(join(persistDir, name))));
     return files.reduce((sum, { size }) => sum + size, 0) / 2 ** 20;

@@ -1,6 +1,6 @@
 /** @module Checks a session's whole history against the consistency model that the pattern guarantees. */
 import type { JourneyMeta } from "../protocol/journey-meta.ts";
-import type { Finding, Observed, RequestRecord } from "../protocol/k6-output.ts";
+import type { Finding, ObservedInterval, RequestRecord } from "../protocol/k6-output.ts";
 import { checkRegisters } from "./register-history.ts";
 import { checkHistory } from "./versioned-history.ts";
 
@@ -16,7 +16,7 @@ export interface HistoryResult {
 }
 
 export function checkConsistency(
-  { records, asides }: { records: readonly RequestRecord[]; asides: readonly Observed[] },
+  { records, asides }: { records: readonly RequestRecord[]; asides: readonly ObservedInterval[] },
   { pattern, consistency, judgedBy }: JourneyMeta,
   repeat: number,
 ): HistoryResult {

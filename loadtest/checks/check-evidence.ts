@@ -17,19 +17,23 @@ interface CheckedEvidence {
 }
 
 export function checkEvidence(
-  declared: readonly EvidenceMeta[],
+  declaredEvidence: readonly EvidenceMeta[],
   { records, loads, counts }: SessionOutput,
 ): CheckedEvidence {
   const isHeavy = loads.some(({ tier }) => tier === "heavy");
-  const counted = declared.map((meta) => ({
+  const countedEvidence = declaredEvidence.map((meta) => ({
     ...meta,
     count:
       counts[meta.id] ??
       records.filter(({ error, event }) => error === null && event === meta.id).length,
   }));
   return {
-    evidence: counted.map(({ label, count, isGrowth = false }) => ({ label, count, isGrowth })),
-    doubts: counted
+    evidence: countedEvidence.map(({ label, count, isGrowth = false }) => ({
+      label,
+      count,
+      isGrowth,
+    })),
+    doubts: countedEvidence
       .filter(
         ({ count, required }) =>
           count === 0 && (required === "always" || (required === "heavy" && isHeavy)),

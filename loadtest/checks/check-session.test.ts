@@ -2,7 +2,7 @@ import { describe, it } from "vitest";
 import type { RequestRecord } from "../protocol/k6-output.ts";
 import type { Resources, Session } from "../run-file/schema.ts";
 import { syntheticRun } from "../test/synthetic-run.ts";
-import { checkResponses, disturbance, findDoubts } from "./check-session.ts";
+import { checkResponses, findDoubts, measureInterference } from "./check-session.ts";
 
 const [session] = syntheticRun({ patterns: ["leaderboard"], repeats: 1 }).sessions;
 if (session === undefined || session.resources === null) throw new Error("there is one session");
@@ -119,7 +119,7 @@ describe("the failures of a pattern", () => {
 describe("doubts about a measurement", () => {
   it("do not arise if nothing disturbed it", ({ expect }) => {
     expect(findDoubts(good)).toEqual([]);
-    expect(disturbance(good)).toBeLessThan(0.1);
+    expect(measureInterference(good)).toBeLessThan(0.1);
   });
 
   it("arise if other programs use the CPU, however busy the stack itself is", ({ expect }) => {

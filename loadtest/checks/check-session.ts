@@ -17,7 +17,7 @@ import type { JourneyMeta } from "../protocol/journey-meta.ts";
 import type { RequestRecord } from "../protocol/k6-output.ts";
 import type { Load, Resources, Run, Session } from "../run-file/schema.ts";
 import { percent, whole } from "../statistics/format.ts";
-import { loadSpan, type Span, singleLoad, sumBy } from "../statistics/load-numbers.ts";
+import { computeLoadStats, loadSpan, type Span, sumBy } from "../statistics/load-numbers.ts";
 import {
   CALLERS_IDLE_MAX,
   cpusUsedBy,
@@ -30,14 +30,14 @@ import {
  * Pauses between requests up to this long are normal: k6 needs about half of this at best. Against a fast service they
  * are a large fraction of the time, but do not invalidate the session.
  */
-const USUAL_PAUSE_MS = 0.5;
+const NORMAL_PAUSE_MS_MAX = 0.5;
 /** Maximum fraction of the time for which a cgroup quota may throttle k6. */
 const THROTTLED_SHARE_MAX = 0.05;
 /** Maximum utilization of the CPUs that k6 is pinned to. */
 const PINNED_BUSY_MAX = 0.95;
 /** Samples are taken several times a second. A longer gap means that the machine was overloaded. */
 const SAMPLE_GAP_MAX_MS = 1_000;
-const CODES_MAX = 5;
+const LISTED_CODES_MAX = 5;
 
 /**
  * Statuses with which an overloaded service may reject requests. They are not wrong responses: the write was either not
@@ -81,7 +81,7 @@ export function checkResponses({
   history,
   operations,
 }: SessionResults): CheckOutcome {
-  const wrong = records.filter((record) => record.error !== null && !isRejection(record));
+  const wrongResponses = records.filter((record) => record.error !== null && !isRejection(record));
   const singleCaller = loads.filter(({ kind }) => kind === "response").flatMap(listOutcomes);
   const singleCallerRejected = singleCaller.filter(isRejection);
   const hasTooManyRejections =
@@ -91,12 +91,14 @@ export function checkResponses({
     (record) => isRejection(record) && operations[record.operation]?.kind !== "read",
   ).length;
   // If writes were rejected, the stored data may legitimately differ from the expected result.
-  const isInconclusive = rejectedWrites > 0 && wrong.length === 0;
+  const isInconclusive = rejectedWrites > 0 && wrongResponses.length === 0;
   return {
     failures: [
-      ...(wrong.length > 0 ? [`errors and wrong responses: ${shareText(wrong, records)}`] : []),
+      ...(wrongResponses.length > 0
+        ? [`errors and wrong responses: ${formatErrorCount(wrongResponses, records)}`]
+        : []),
       ...(hasTooManyRejections
-        ? [`rejected with a single caller: ${shareText(singleCallerRejected, singleCaller)}`]
+        ? [`rejected with a single caller: ${formatErrorCount(singleCallerRejected, singleCaller)}`]
         : []),
       ...describeViolations(isInconclusive ? history : [...findings, ...history]).map(
         (violation) => `check failed: ${violation}`,
@@ -118,9 +120,14 @@ const listOutcomes = ({ requests: { outcome, outcomes } }: Load) =>
   outcome.flatMap((index) => outcomes[index] ?? []);
 
 /** Formats a count of errors, such as `12 of 4,000 (deadline, no_reply)`. */
-function shareText(some: readonly Pick<RequestRecord, "error">[], all: readonly unknown[]): string {
-  const codes = [...new Set(some.map(({ error }) => error))].slice(0, CODES_MAX).join(", ");
-  return `${whole(some.length)} of ${whole(all.length)} (${codes})`;
+function formatErrorCount(
+  failedRecords: readonly Pick<RequestRecord, "error">[],
+  allRecords: readonly unknown[],
+): string {
+  const codes = [...new Set(failedRecords.map(({ error }) => error))]
+    .slice(0, LISTED_CODES_MAX)
+    .join(", ");
+  return `${whole(failedRecords.length)} of ${whole(allRecords.length)} (${codes})`;
 }
 
 interface SampledLoads {
@@ -142,12 +149,12 @@ export function findDoubts({
 }: MeasuredSession): string[] {
   return [
     ...gaps,
-    ...loads.map(loadDoubt),
+    ...loads.map(findLoadDoubt),
     !isComplete && "k6 did not finish",
     findings.length === 0 && "the stored data was not verified after the load",
     ...(resources === null
       ? ["CPU and memory were not sampled"]
-      : resourceDoubts(loads, resources)),
+      : findResourceDoubts(loads, resources)),
   ].filter((doubt) => doubt !== false);
 }
 
@@ -155,47 +162,47 @@ export function findDoubts({
  * Returns the fraction of the CPU that other programs used during the loads. This is the only measurement problem that
  * causes a session to be repeated automatically.
  */
-export function disturbance({ loads, resources }: SampledLoads): number {
+export function measureInterference({ loads, resources }: SampledLoads): number {
   return resources === null ? 0 : (otherProgramsShare(resources, loads.map(loadSpan)) ?? 0);
 }
 
-function loadDoubt(load: Load): string | false {
+function findLoadDoubt(load: Load): string | false {
   const { kind, callers, requests } = load;
   if (requests.endStepMs.length === 0)
     return `a load of ${callers} callers (${kind}) has no result`;
-  const { idleShare: idle, meanMs } = singleLoad(load);
+  const { idleShare: idle, meanMs } = computeLoadStats(load);
   const pauseMs = (meanMs * idle) / (1 - idle);
   return (
     kind === "response" &&
     idle > CALLERS_IDLE_MAX &&
-    pauseMs > USUAL_PAUSE_MS &&
+    pauseMs > NORMAL_PAUSE_MS_MAX &&
     `k6 was too slow: its caller spent ${percent(idle)} of the time between requests (allowed: ${percent(CALLERS_IDLE_MAX)})`
   );
 }
 
-function resourceDoubts(loads: readonly Load[], resources: Resources): (string | false)[] {
+function findResourceDoubts(loads: readonly Load[], resources: Resources): (string | false)[] {
   const { timesMs, processes, generator } = resources;
   const { limits, stoppedSamples, throttledMs, allowedCpusBusy } = generator;
   const { allowedCpus, machineCpus, limitedBy } = limits;
   const limit = limitedBy === null ? "" : ` (limited by ${limitedBy})`;
   const spans = loads.map(loadSpan);
-  const others = disturbance({ loads, resources });
+  const interference = measureInterference({ loads, resources });
   const singleCaller = loads.filter(({ kind }) => kind === "response").map(loadSpan);
   const share = (cpusUsedBy(resources, "generator", singleCaller) ?? 0) / allowedCpus;
   const pinnedBusy = allowedCpus < machineCpus ? (allowedCpusBusy ?? 0) : 0;
   const endMs = Math.max(0, ...spans.map(({ toMs }) => toMs));
   // Ignore gaps between loads, when the lab itself is busy processing the responses.
-  const gapMs = timesMs.reduce((most, atMs, index) => {
-    const within = ({ fromMs, toMs }: Span) =>
+  const gapMs = timesMs.reduce((longestMs, atMs, index) => {
+    const overlapMs = ({ fromMs, toMs }: Span) =>
       Math.min(atMs, toMs) - Math.max(timesMs[index - 1] ?? atMs, fromMs);
     return Math.max(
-      most,
-      sumBy(spans, (span) => Math.max(0, within(span))),
+      longestMs,
+      sumBy(spans, (span) => Math.max(0, overlapMs(span))),
     );
   }, 0);
   return [
-    others > OTHER_PROGRAMS_CPU_MAX &&
-      `other programs or virtual machines used ${percent(others)} of the CPU (allowed: ${percent(OTHER_PROGRAMS_CPU_MAX)})`,
+    interference > OTHER_PROGRAMS_CPU_MAX &&
+      `other programs or virtual machines used ${percent(interference)} of the CPU (allowed: ${percent(OTHER_PROGRAMS_CPU_MAX)})`,
     !processes.some(({ role }) => role === "generator") && "CPU and memory of k6 were not sampled",
     share >= GENERATOR_BUSY_MAX &&
       `k6 was the bottleneck for a single caller: it used ${percent(share)} of the ${allowedCpus} CPUs that it may use${limit}`,

@@ -1,6 +1,6 @@
 import fc from "fast-check";
 import { describe, it } from "vitest";
-import type { Observation, Observed } from "../protocol/k6-output.ts";
+import type { Observation, ObservedInterval } from "../protocol/k6-output.ts";
 import { checkRegisters } from "./register-history.ts";
 
 const seen = (
@@ -9,14 +9,14 @@ const seen = (
   startMs: number,
   endMs: number,
   request?: number,
-): Observed => ({
+): ObservedInterval => ({
   startMs,
   endMs,
   history: [{ kind, key: "k", version: 0, token }],
   ...(request === undefined ? {} : { request }),
 });
 
-const violations = (history: readonly Observed[], areWritesComplete = true) =>
+const violations = (history: readonly ObservedInterval[], areWritesComplete = true) =>
   checkRegisters(history, areWritesComplete)?.finding.violations;
 
 const setup = seen("write", 1, 0, 0);
@@ -70,7 +70,7 @@ describe("linearizability of registers", () => {
         const holds = new Map<string, number>();
         const history = requests
           .toSorted((a, b) => a.startMs + a.lastsMs * a.effect - b.startMs - b.lastsMs * b.effect)
-          .map(({ isWrite, key, startMs, lastsMs }, place): Observed => {
+          .map(({ isWrite, key, startMs, lastsMs }, place): ObservedInterval => {
             if (isWrite) holds.set(key, place + 1);
             const kind = isWrite ? "write" : "read";
             return {

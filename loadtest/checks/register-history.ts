@@ -14,7 +14,7 @@ import {
   type RegisterOperation,
 } from "../../shared/histories/register-check.ts";
 import { timelinePage } from "../../shared/histories/timeline.ts";
-import type { Finding, Observation, Observed } from "../protocol/k6-output.ts";
+import type { Finding, Observation, ObservedInterval } from "../protocol/k6-output.ts";
 
 export interface RegisterResult {
   readonly finding: Finding;
@@ -28,25 +28,27 @@ export interface RegisterResult {
  * @param areWritesComplete whether every request of the load succeeded
  */
 export function checkRegisters(
-  observed: readonly Observed[],
+  observed: readonly ObservedInterval[],
   areWritesComplete: boolean,
 ): RegisterResult | null {
-  const known = observed.flatMap(toOperations);
-  if (known.length === 0) return null;
-  const operations = areWritesComplete ? known : [...known, ...inferLostWrites(known)];
+  const knownOperations = observed.flatMap(toOperations);
+  if (knownOperations.length === 0) return null;
+  const operations = areWritesComplete
+    ? knownOperations
+    : [...knownOperations, ...inferLostWrites(knownOperations)];
   const verdict = checkRegister(operations);
   const violations = verdict.kind === "violation" ? [`key ${verdict.key}: ${verdict.reason}`] : [];
   return {
     finding: {
       name: "all requests together are linearizable",
-      checked: known.length,
+      checked: knownOperations.length,
       violations,
     },
     page: renderTimeline(verdict, operations),
   };
 }
 
-function toOperations({ startMs, endMs, history, request }: Observed): RegisterOperation[] {
+function toOperations({ startMs, endMs, history, request }: ObservedInterval): RegisterOperation[] {
   return history.map((observation) => ({
     client: request === undefined ? phaseName(observation) : `request ${request}`,
     key: observation.key,
@@ -69,16 +71,20 @@ const readValue = ({ kind, token }: Observation): string | null =>
  * Infers a write for each token that was read but matches no known write. The inferred write starts no later than any
  * other request, and never ends.
  */
-function inferLostWrites(known: readonly RegisterOperation[]): readonly RegisterOperation[] {
+function inferLostWrites(
+  knownOperations: readonly RegisterOperation[],
+): readonly RegisterOperation[] {
   const name = (key: string, value: string) => `${key} ${value}`;
   const written = new Set(
-    known.flatMap(({ key, call }) => (call.kind === "write" ? [name(key, call.value)] : [])),
+    knownOperations.flatMap(({ key, call }) =>
+      call.kind === "write" ? [name(key, call.value)] : [],
+    ),
   );
-  const startedAt = known.reduce(
+  const startedAt = knownOperations.reduce(
     (first, operation) => Math.min(first, operation.startedAt),
     Number.POSITIVE_INFINITY,
   );
-  return known.flatMap(({ key, call, ended }): RegisterOperation[] => {
+  return knownOperations.flatMap(({ key, call, ended }): RegisterOperation[] => {
     const value = ended?.answer ?? null;
     if (call.kind === "write" || value === null || written.has(name(key, value))) return [];
     written.add(name(key, value));
@@ -95,9 +101,9 @@ const renderTimeline = (
     ? null
     : timelinePage(verdict, operations, {
         call: (call) => (call.kind === "write" ? `write ${call.value}` : "read"),
-        answer: (found, call) => {
+        answer: (valueRead, call) => {
           if (call.kind === "write") return "done";
-          return found === null ? "found no value" : `found ${found}`;
+          return valueRead === null ? "found no value" : `found ${valueRead}`;
         },
         unit: "ms",
       });

@@ -1,7 +1,7 @@
 import fc from "fast-check";
 import { describe, it } from "vitest";
 import type { ConsistencyLevel } from "../protocol/journey-meta.ts";
-import type { Observation, Observed } from "../protocol/k6-output.ts";
+import type { Observation, ObservedInterval } from "../protocol/k6-output.ts";
 import { checkHistory } from "./versioned-history.ts";
 
 const seen = (
@@ -10,14 +10,14 @@ const seen = (
   startMs: number,
   endMs: number,
   token = version,
-): Observed => ({
+): ObservedInterval => ({
   startMs,
   endMs,
   history: [{ kind, key: "k", version, token }],
 });
 
 const violations = (
-  operations: readonly Observed[],
+  operations: readonly ObservedInterval[],
   complete = true,
   level: ConsistencyLevel = "fresh",
 ): readonly string[] => checkHistory(operations, level, complete)?.violations ?? [];
@@ -32,7 +32,7 @@ const operation = fc.record({
 
 type Drawn = typeof operation extends fc.Arbitrary<infer Value> ? Value : never;
 
-const observed = ({ kind, key, version, startMs, lasts }: Drawn): Observed => ({
+const observed = ({ kind, key, version, startMs, lasts }: Drawn): ObservedInterval => ({
   startMs,
   endMs: startMs + lasts,
   history: [{ kind, key, version, token: 0 }],

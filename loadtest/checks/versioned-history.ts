@@ -17,12 +17,12 @@ import type { ConsistencyLevel } from "../protocol/journey-meta.ts";
 import {
   type Finding,
   type Observation,
-  type Observed,
+  type ObservedInterval,
   VIOLATIONS_MAX,
 } from "../protocol/k6-output.ts";
 
 /** No read that starts after `endMs` may return a version below `version`. */
-interface Minimum {
+interface VersionFloor {
   readonly endMs: number;
   readonly version: number;
 }
@@ -58,7 +58,7 @@ const GUARANTEES: Readonly<Record<ConsistencyLevel, Guarantee>> = {
  * @param areWritesComplete whether every write of the load succeeded
  */
 export function checkHistory(
-  operations: readonly Observed[],
+  operations: readonly ObservedInterval[],
   level: ConsistencyLevel,
   areWritesComplete: boolean,
 ): Finding | null {
@@ -71,9 +71,9 @@ export function checkHistory(
   for (const { startMs, history } of operations) {
     for (const { kind, key, version, token } of history) {
       const value = `${key} ${version}`;
-      const known = tokens.get(value) ?? token;
-      tokens.set(value, known);
-      if (known !== token)
+      const firstToken = tokens.get(value) ?? token;
+      tokens.set(value, firstToken);
+      if (firstToken !== token)
         violations.push(`key ${key}: version ${version} has two different values`);
       const minimum = minimumAt(minimums.get(key) ?? [], startMs);
       if (kind === "write") {
@@ -100,7 +100,7 @@ export function checkHistory(
   return { name, checked, violations: violations.slice(0, VIOLATIONS_MAX) };
 }
 
-function writtenVersions(operations: readonly Observed[]): Set<string> {
+function writtenVersions(operations: readonly ObservedInterval[]): Set<string> {
   const written = new Set<string>();
   for (const { history } of operations) {
     for (const { kind, key, version } of history) {
@@ -112,10 +112,10 @@ function writtenVersions(operations: readonly Observed[]): Set<string> {
 
 /** Returns, for each key, how the lowest version that reads may return rises over time. */
 function computeMinimums(
-  operations: readonly Observed[],
+  operations: readonly ObservedInterval[],
   raisedBy: readonly Observation["kind"][],
-): Map<string, Minimum[]> {
-  const byKey = new Map<string, Minimum[]>();
+): Map<string, VersionFloor[]> {
+  const byKey = new Map<string, VersionFloor[]>();
   for (const { endMs, history } of operations) {
     for (const { kind, key, version } of history) {
       if (!raisedBy.includes(kind)) continue;
@@ -138,7 +138,7 @@ function computeMinimums(
 }
 
 /** The highest version among the requests that ended strictly before `startMs`. */
-function minimumAt(minimums: readonly Minimum[], startMs: number): number {
+function minimumAt(minimums: readonly VersionFloor[], startMs: number): number {
   let low = 0;
   let high = minimums.length;
   while (low < high) {

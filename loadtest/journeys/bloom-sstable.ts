@@ -7,9 +7,9 @@
 import { storeCalls, storeKeyCalls } from "../../local/testing/plain-requests.ts";
 import type { JourneyMeta } from "../protocol/journey-meta.ts";
 import type { Counts } from "../protocol/k6-output.ts";
-import { hash32, pick, unit } from "../protocol/random.ts";
+import { hash32, pickWeighted, uniformRandom } from "../protocol/random.ts";
 import type { Client } from "./lib/client.ts";
-import { bodyFields, finding, isObject, listIn, wrongStatus } from "./lib/expect.ts";
+import { bodyFields, finding, findStatusError, isObject, readListField } from "./lib/expect.ts";
 import { defineJourney, type FinishedRun, type Outcome, type Run } from "./lib/journey.ts";
 import { REGISTER_WORKLOAD, registerJourney } from "./lib/register-journey.ts";
 
@@ -42,9 +42,9 @@ const SHARES = meta.operations.map((operation) => operation.share);
 const [READ, WRITE, INSERT, REREAD, MISS] = [0, 1, 2, 3, 4] as const;
 /** These salts differ from those in `register-journey.ts`, so that the random choices are independent. */
 const SALT = { operation: 11, name: 12, reread: 13 } as const;
-const PREFIX = "new-";
+const NEW_KEY_PREFIX = "new-";
 /** Maximum number of keys per listed page and per batch delete. */
-const PAGE = 1_000;
+const PAGE_SIZE = 1_000;
 
 /** Each session has its own store, so that the statistics cover only its requests. */
 const storeName = (run: Run) => `lab-${run.id}`;
@@ -53,15 +53,15 @@ const hotKeys = registerJourney(meta, {
 });
 
 const drawOperation = (run: Run, index: number) =>
-  pick(SHARES, unit(run.seed, index, SALT.operation));
-const scramble = (run: Run, index: number) =>
+  pickWeighted(SHARES, uniformRandom(run.seed, index, SALT.operation));
+const hashIndex = (run: Run, index: number) =>
   hash32(run.seed, index, SALT.name).toString(16).padStart(8, "0");
 /** The key of request `index`. It exists only if that request is an insert. */
-const newKey = (run: Run, index: number) => `${PREFIX}${scramble(run, index)}-${index}`;
-const newValue = (run: Run, index: number) => scramble(run, index).repeat(125);
+const newKey = (run: Run, index: number) => `${NEW_KEY_PREFIX}${hashIndex(run, index)}-${index}`;
+const newValue = (run: Run, index: number) => hashIndex(run, index).repeat(125);
 
 /** The inserts of this virtual user that were acknowledged. */
-const inserted: number[] = [];
+const insertedIndexes: number[] = [];
 
 export const { options, setup, run, teardown } = defineJourney({
   ...hotKeys,
@@ -78,19 +78,23 @@ function request(service: Client, run: Run, index: number): Outcome {
   if (operation === INSERT) {
     const put = calls(index).put(newValue(run, index));
     const reply = service.send({ ...put, idempotencyKey: `lab-${run.id}-insert-${index}` });
-    const wrong = wrongStatus(reply, [201]);
-    if (wrong === null) inserted.push(index);
+    const wrong = findStatusError(reply, [201]);
+    if (wrong === null) insertedIndexes.push(index);
     return { operation, reply, wrong, event: "inserted" };
   }
-  const earlier = inserted[Math.floor(unit(run.seed, index, SALT.reread) * inserted.length)];
-  if (operation === MISS || earlier === undefined) {
+  const earlierIndex =
+    insertedIndexes[
+      Math.floor(uniformRandom(run.seed, index, SALT.reread) * insertedIndexes.length)
+    ];
+  if (operation === MISS || earlierIndex === undefined) {
     const reply = service.send(calls(index).get());
-    return { operation: MISS, reply, wrong: wrongStatus(reply, [404]), event: "missing" };
+    return { operation: MISS, reply, wrong: findStatusError(reply, [404]), event: "missing" };
   }
-  const reply = service.send(calls(earlier).get());
-  const isIntact = reply.json() === newValue(run, earlier);
+  const reply = service.send(calls(earlierIndex).get());
+  const isIntact = reply.json() === newValue(run, earlierIndex);
   const wrong =
-    wrongStatus(reply, [200]) ?? (isIntact ? null : `wrong_value: insert ${earlier} has changed`);
+    findStatusError(reply, [200]) ??
+    (isIntact ? null : `wrong_value: insert ${earlierIndex} has changed`);
   return { operation: REREAD, reply, wrong };
 }
 
@@ -103,19 +107,19 @@ function verify(service: Client, run: FinishedRun) {
       .filter((index) => drawOperation(run, index) === INSERT)
       .map((index) => newKey(run, index)),
   );
-  const listed = new Set(listPages(service, run, PREFIX).flat());
-  const complete = finding("the store lists every inserted key and no other", expected.size, [
+  const listed = new Set(listPages(service, run, NEW_KEY_PREFIX).flat());
+  const listingFinding = finding("the store lists every inserted key and no other", expected.size, [
     ...[...expected].filter((key) => !listed.has(key)).map((key) => `${key} is missing`),
     ...[...listed].filter((key) => !expected.has(key)).map((key) => `${key} was never inserted`),
   ]);
-  return { findings: [...findings, complete], final, counts };
+  return { findings: [...findings, listingFinding], final, counts };
 }
 
 function readStatistics(service: Client, run: Run): Counts {
   const [reply] = service.sendAll([storeCalls(storeName(run)).stats()]);
   const { compactions = 0, bloom } = bodyFields(reply);
   return {
-    tables: listIn(reply, "levels").reduce((sum, { tables }) => sum + Number(tables), 0),
+    tables: readListField(reply, "levels").reduce((sum, { tables }) => sum + Number(tables), 0),
     compactions: Number(compactions),
     filtered: isObject(bloom) ? Number(bloom["negatives"]) : 0,
   };
@@ -127,9 +131,9 @@ function listPages(service: Client, run: Run, prefix: string): string[][] {
   do {
     const after = typeof cursor === "string" ? { cursor } : {};
     const [reply] = service.sendAll([
-      storeCalls(storeName(run)).list({ prefix, limit: PAGE, values: "false", ...after }),
+      storeCalls(storeName(run)).list({ prefix, limit: PAGE_SIZE, values: "false", ...after }),
     ]);
-    pages.push(listIn(reply, "items").map(({ key }) => String(key)));
+    pages.push(readListField(reply, "items").map(({ key }) => String(key)));
     cursor = bodyFields(reply)["cursor"];
   } while (typeof cursor === "string");
   return pages;

@@ -6,7 +6,7 @@
  */
 import { batchCalls, itemCalls } from "../../local/testing/plain-requests.ts";
 import type { JourneyMeta } from "../protocol/journey-meta.ts";
-import { finding, range, wrongStatus } from "./lib/expect.ts";
+import { finding, findStatusError, range } from "./lib/expect.ts";
 import { defineJourney } from "./lib/journey.ts";
 import { keyName, registerJourney } from "./lib/register-journey.ts";
 
@@ -30,12 +30,12 @@ export const meta = {
   sideCommands: 26_000,
 } as const satisfies JourneyMeta;
 
-const ITEMS = 400;
-const BATCH = 100;
+const ITEM_COUNT = 400;
+const BATCH_SIZE = 100;
 
 const items = registerJourney(meta, {
   calls: itemCalls,
-  keys: ITEMS,
+  keys: ITEM_COUNT,
   event(kind, reply) {
     if (kind === "write") return "invalidation";
     return /; (?:fwd=)?(hit|miss)\b/.exec(reply.header("Cache-Status") ?? "")?.[1];
@@ -47,21 +47,26 @@ export const { options, setup, run, teardown } = defineJourney({
   // Reads every item twice: from the cache, and then from the database after invalidating it.
   verify(service, run) {
     const cached = items.verify(service, run);
-    const invalidations = range(ITEMS / BATCH).map((batch) =>
-      batchCalls.invalidate({ ids: range(BATCH).map((at) => keyName(run, batch * BATCH + at)) }),
+    const invalidations = range(ITEM_COUNT / BATCH_SIZE).map((batch) =>
+      batchCalls.invalidate({
+        ids: range(BATCH_SIZE).map((offset) => keyName(run, batch * BATCH_SIZE + offset)),
+      }),
     );
     const rejected = service
       .sendAll(invalidations)
-      .flatMap((reply) => wrongStatus(reply, [200]) ?? []);
+      .flatMap((reply) => findStatusError(reply, [200]) ?? []);
     const stored = items.readAll(service, run);
     const differing = cached.final
-      .filter((seen, index) => seen.version !== stored.final[index]?.version)
-      .map((seen) => `item ${seen.key} differs`);
-    const same = finding("cache and database hold the same version of every item", ITEMS, [
-      ...rejected,
-      ...stored.violations,
-      ...differing,
-    ]);
-    return { findings: [...cached.findings, same], final: [...cached.final, ...stored.final] };
+      .filter((observation, index) => observation.version !== stored.final[index]?.version)
+      .map((observation) => `item ${observation.key} differs`);
+    const consistencyFinding = finding(
+      "cache and database hold the same version of every item",
+      ITEM_COUNT,
+      [...rejected, ...stored.violations, ...differing],
+    );
+    return {
+      findings: [...cached.findings, consistencyFinding],
+      final: [...cached.final, ...stored.final],
+    };
   },
 });

@@ -10,9 +10,9 @@
 import exec from "k6/execution";
 import { lockCalls } from "../../local/testing/plain-requests.ts";
 import type { JourneyMeta } from "../protocol/journey-meta.ts";
-import { unit, zipf } from "../protocol/random.ts";
+import { uniformRandom, zipf } from "../protocol/random.ts";
 import type { Client } from "./lib/client.ts";
-import { checkResponse, finding, observed, range, wrongStatus } from "./lib/expect.ts";
+import { checkResponse, finding, findStatusError, range, toObservation } from "./lib/expect.ts";
 import { defineJourney, type Run } from "./lib/journey.ts";
 
 export const meta = {
@@ -41,13 +41,13 @@ export const meta = {
 
 const [ACQUIRE, CONTEND, CHECK, RELEASE] = [0, 1, 2, 3];
 /** Number of locks that all callers share. Locks with higher numbers are used only once. */
-const LOCKS = 400;
-const SPACES = 8;
+const SHARED_LOCK_COUNT = 400;
+const SPACE_COUNT = 8;
 /** Long enough that no lease expires while it is in use. */
 const TTL_MS = 300_000;
 const SALT = { isNew: 1, lock: 2 } as const;
 
-const lockRank = zipf(LOCKS);
+const lockRank = zipf(SHARED_LOCK_COUNT);
 
 interface HeldLock {
   readonly lock: number;
@@ -58,33 +58,35 @@ interface HeldLock {
 }
 
 /** The lease that this virtual user currently holds. */
-let held: HeldLock | null = null;
+let heldLock: HeldLock | null = null;
 
 export const { options, setup, run, teardown } = defineJourney({
   meta,
   setup: () => [],
   request(service, run, index) {
-    if (held === null) {
-      const isNew = unit(run.seed, index, SALT.isNew) < 0.5;
+    if (heldLock === null) {
+      const isNew = uniformRandom(run.seed, index, SALT.isNew) < 0.5;
       return acquire(
         service,
         run,
-        isNew ? LOCKS + index : lockRank(unit(run.seed, index, SALT.lock)),
+        isNew ? SHARED_LOCK_COUNT + index : lockRank(uniformRandom(run.seed, index, SALT.lock)),
       );
     }
-    if (held.next === CONTEND) return contend(service, run, held);
-    return held.next === CHECK ? check(service, run, held) : release(service, run, held);
+    if (heldLock.next === CONTEND) return contend(service, run, heldLock);
+    return heldLock.next === CHECK
+      ? check(service, run, heldLock)
+      : release(service, run, heldLock);
   },
   // Release the lock, or a hot lock would stay held throughout the next load.
   leave(service, run) {
-    if (held !== null) release(service, run, held);
+    if (heldLock !== null) release(service, run, heldLock);
   },
   verify,
-  cleanUp: forceAll,
+  cleanUp: forceReleaseAll,
 });
 
 const callsFor = (run: Run, lock: number) =>
-  lockCalls(`lab-${run.id}-${lock % SPACES}`, `lock-${lock}`);
+  lockCalls(`lab-${run.id}-${lock % SPACE_COUNT}`, `lock-${lock}`);
 
 function acquire(service: Client, run: Run, lock: number) {
   const owner = `vu-${exec.vu.idInTest}`;
@@ -94,9 +96,9 @@ function acquire(service: Client, run: Run, lock: number) {
     if (typeof fence !== "number" || typeof lease !== "string") {
       return { wrong: "wrong_answer: lease or fencing token is missing" };
     }
-    held = { lock, lease, fence, next: CONTEND };
-    const history = [observed("write", `lock-${lock}`, fence)];
-    return { wrong: null, history, event: lock < LOCKS ? "reused" : "created" };
+    heldLock = { lock, lease, fence, next: CONTEND };
+    const history = [toObservation("write", `lock-${lock}`, fence)];
+    return { wrong: null, history, event: lock < SHARED_LOCK_COUNT ? "reused" : "created" };
   });
   return { operation: ACQUIRE, ...outcome };
 }
@@ -107,7 +109,7 @@ function contend(service: Client, run: Run, holder: HeldLock) {
   const wrong =
     reply.status === 200
       ? "wrong_holder: a held lock was granted to a rival"
-      : wrongStatus(reply, [423]);
+      : findStatusError(reply, [423]);
   return { operation: CONTEND, reply, wrong, event: "contended" };
 }
 
@@ -115,33 +117,37 @@ function check(service: Client, run: Run, holder: HeldLock) {
   const { lock, fence } = holder;
   const reply = service.send(callsFor(run, lock).check({ fence }));
   holder.next = RELEASE;
-  const history = [observed("read", `lock-${lock}`, fence)];
+  const history = [toObservation("read", `lock-${lock}`, fence)];
   return { operation: CHECK, ...checkResponse(reply, [200], () => ({ wrong: null, history })) };
 }
 
 function release(service: Client, run: Run, { lock, lease }: HeldLock) {
   const reply = service.send(callsFor(run, lock).release({ lease }));
-  held = null;
-  return { operation: RELEASE, reply, wrong: wrongStatus(reply, [200]) };
+  heldLock = null;
+  return { operation: RELEASE, reply, wrong: findStatusError(reply, [200]) };
 }
 
-function forceAll(service: Client, run: Run): void {
-  service.sendAll(range(LOCKS).map((lock) => callsFor(run, lock).force()));
+function forceReleaseAll(service: Client, run: Run): void {
+  service.sendAll(range(SHARED_LOCK_COUNT).map((lock) => callsFor(run, lock).force()));
 }
 
 function verify(service: Client, run: Run) {
   // The load may end while virtual users still hold leases.
-  forceAll(service, run);
-  const replies = service.sendAll(range(LOCKS).map((lock) => callsFor(run, lock).state()));
+  forceReleaseAll(service, run);
+  const replies = service.sendAll(
+    range(SHARED_LOCK_COUNT).map((lock) => callsFor(run, lock).state()),
+  );
   const states = replies.map((reply, lock) =>
     checkResponse(reply, [200], ({ state, fence }) => ({
       wrong: state === "free" ? null : `it is ${state}`,
-      history: Number(fence) > 0 ? [observed("read", `lock-${lock}`, Number(fence))] : [],
+      history: Number(fence) > 0 ? [toObservation("read", `lock-${lock}`, Number(fence))] : [],
     })),
   );
   const violations = states.flatMap(({ wrong }, lock) => (wrong ? `lock ${lock}: ${wrong}` : []));
   return {
-    findings: [finding("every lock is free after its lease was ended", LOCKS, violations)],
+    findings: [
+      finding("every lock is free after its lease was ended", SHARED_LOCK_COUNT, violations),
+    ],
     final: states.flatMap(({ history }) => history ?? []),
   };
 }

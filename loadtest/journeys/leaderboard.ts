@@ -12,10 +12,10 @@ import {
   type Fields,
   finding,
   isObject,
-  observed,
   type ResponseCheck,
   range,
-  require,
+  requireStatus,
+  toObservation,
 } from "./lib/expect.ts";
 import { defineJourney, type FinishedRun, type Run } from "./lib/journey.ts";
 import {
@@ -25,11 +25,11 @@ import {
   boardViolations,
   finalScores,
   findOrderViolation,
-  MEMBERS,
+  MEMBER_COUNT,
   memberName,
+  type PlannedRequest,
   parseMemberIndex,
-  type Step,
-  step,
+  planRequest,
 } from "./models/rankings.ts";
 
 export const meta = {
@@ -59,8 +59,8 @@ const [SUBMIT, TOP, RANK, AROUND] = [0, 1, 2, 3] as const;
 
 const TOP_LIMIT = 10;
 const RADIUS = 5;
-const BATCH = 100;
-const RANGE_PAGE = 250;
+const BATCH_SIZE = 100;
+const RANGE_PAGE_SIZE = 250;
 
 const callsFor = (run: Run, board: BoardId, member = "") =>
   boardCalls(`lab-${run.id}-${board}`, member);
@@ -75,7 +75,9 @@ export const { options, setup, run, teardown } = defineJourney({
 
 /** Returns all member names, split into batches that fit in one request. */
 const batches = (): string[][] =>
-  range(MEMBERS / BATCH).map((batch) => range(BATCH).map((at) => memberName(batch * BATCH + at)));
+  range(MEMBER_COUNT / BATCH_SIZE).map((batch) =>
+    range(BATCH_SIZE).map((at) => memberName(batch * BATCH_SIZE + at)),
+  );
 
 function prepare(service: Client, run: Run): Observation[] {
   return BOARDS.flatMap((board) => {
@@ -85,25 +87,30 @@ function prepare(service: Client, run: Run): Observation[] {
         ? create({ order: "desc", mode: "best", tie: "member" })
         : create({ order: "desc", mode: "increment", tie: "earliest" }),
     ]);
-    require(created, [200, 201], `creating board ${board}`);
+    requireStatus(created, [200, 201], `creating board ${board}`);
     const fills = batches().map((members, batch) => ({
       ...submitAll({ scores: members.map((member) => ({ member, score: 0 })) }),
       idempotencyKey: `lab-${run.id}-${board}-fill-${batch}`,
     }));
-    for (const reply of service.sendAll(fills)) require(reply, [200], `filling board ${board}`);
-    return range(MEMBERS).map((member) => observation("write", board, member, 0));
+    for (const reply of service.sendAll(fills))
+      requireStatus(reply, [200], `filling board ${board}`);
+    return range(MEMBER_COUNT).map((member) => observation("write", board, member, 0));
   });
 }
 
 function request(service: Client, run: Run, index: number) {
-  const drawn = step(run.seed, index, SHARES);
-  const { operation } = drawn;
+  const plannedStep = planRequest(run.seed, index, SHARES);
+  const { operation } = plannedStep;
   const checkBody = operation === SUBMIT ? checkSubmit : operation === RANK ? checkRank : checkPage;
-  const reply = service.send(call(run, drawn, index));
-  return { operation, ...checkResponse(reply, [200], (body) => checkBody(drawn, body)) };
+  const reply = service.send(buildCall(run, plannedStep, index));
+  return { operation, ...checkResponse(reply, [200], (body) => checkBody(plannedStep, body)) };
 }
 
-function call(run: Run, { operation, board, member, score }: Step, index: number): Call {
+function buildCall(
+  run: Run,
+  { operation, board, member, score }: PlannedRequest,
+  index: number,
+): Call {
   const name = memberName(member);
   const { submit, top, rank, around } = callsFor(run, board, name);
   if (operation === TOP) return top({ limit: TOP_LIMIT });
@@ -112,61 +119,62 @@ function call(run: Run, { operation, board, member, score }: Step, index: number
   return { ...submit({ member: name, score }), idempotencyKey: `lab-${run.id}-${index}` };
 }
 
-function checkSubmit({ board, member, score }: Step, body: Fields): ResponseCheck {
-  const { applied, previous, score: now, rank, total } = body;
-  if (typeof previous !== "number" || typeof now !== "number") {
+function checkSubmit({ board, member, score }: PlannedRequest, body: Fields): ResponseCheck {
+  const { applied, previous, score: newScore, rank, total } = body;
+  if (typeof previous !== "number" || typeof newScore !== "number") {
     return { wrong: "wrong_answer: the previous or the current score is missing" };
   }
   const expected = board === "best" ? Math.max(previous, score) : previous + score;
-  if (now !== expected) return { wrong: `wrong_score: ${now} instead of ${expected}` };
-  if (applied !== now > previous) return { wrong: `wrong_answer: applied is ${applied}` };
-  const misplaced = wrongPlace(rank, total);
+  if (newScore !== expected) return { wrong: `wrong_score: ${newScore} instead of ${expected}` };
+  if (applied !== newScore > previous) return { wrong: `wrong_answer: applied is ${applied}` };
+  const rankError = findRankError(rank, total);
   // A submit that changes nothing returns the current score, so it counts as a read.
-  const kind = now > previous ? "write" : "read";
+  const kind = newScore > previous ? "write" : "read";
   return {
-    wrong: misplaced,
-    history: [observation(kind, board, member, now)],
+    wrong: rankError,
+    history: [observation(kind, board, member, newScore)],
     event: applied ? "raised" : undefined,
   };
 }
 
-function checkRank({ board, member }: Step, body: Fields): ResponseCheck {
+function checkRank({ board, member }: PlannedRequest, body: Fields): ResponseCheck {
   const { member: name, score, rank, total } = body;
   if (name !== memberName(member))
     return { wrong: "wrong_member: the response is about another member" };
   if (typeof score !== "number") return { wrong: "wrong_answer: the score is missing" };
   return {
-    wrong: wrongPlace(rank, total),
+    wrong: findRankError(rank, total),
     history: [observation("read", board, member, score)],
     event: "ranked",
   };
 }
 
-function checkPage({ operation, board, member }: Step, body: Fields): ResponseCheck {
+function checkPage({ operation, board, member }: PlannedRequest, body: Fields): ResponseCheck {
   const entries = parseEntries(body);
   const first = entries?.[0];
   if (!entries || !first) return { wrong: "wrong_answer: there are no entries" };
   const history = entries.map((entry) =>
     observation("read", board, parseMemberIndex(entry.member), entry.score),
   );
-  const [least, most] = operation === TOP ? [TOP_LIMIT, TOP_LIMIT] : [RADIUS + 1, 2 * RADIUS + 1];
-  if (entries.length < least || entries.length > most) {
+  const [lengthMin, lengthMax] =
+    operation === TOP ? [TOP_LIMIT, TOP_LIMIT] : [RADIUS + 1, 2 * RADIUS + 1];
+  if (entries.length < lengthMin || entries.length > lengthMax) {
     return { wrong: `wrong_page: ${entries.length} entries`, history };
   }
   if (operation === TOP && first.rank !== 1)
     return { wrong: "wrong_page: it does not start with rank 1", history };
-  const broken = findOrderViolation(entries, first.rank);
-  if (broken !== null) return { wrong: `wrong_order: ${broken}`, history };
+  const orderViolation = findOrderViolation(entries, first.rank);
+  if (orderViolation !== null) return { wrong: `wrong_order: ${orderViolation}`, history };
   if (operation === AROUND && !entries.some((entry) => entry.member === memberName(member))) {
     return { wrong: "wrong_page: the member is not among those around it", history };
   }
-  return { wrong: wrongPlace(1, body["total"]), history };
+  return { wrong: findRankError(1, body["total"]), history };
 }
 
-function wrongPlace(rank: unknown, total: unknown): string | null {
-  if (total !== MEMBERS) return `wrong_total: ${total} instead of ${MEMBERS}`;
-  const inside = typeof rank === "number" && rank >= 1 && rank <= MEMBERS;
-  return inside ? null : `wrong_rank: ${rank}`;
+function findRankError(rank: unknown, total: unknown): string | null {
+  if (total !== MEMBER_COUNT) return `wrong_total: ${total} instead of ${MEMBER_COUNT}`;
+  const isInRange = typeof rank === "number" && rank >= 1 && rank <= MEMBER_COUNT;
+  return isInRange ? null : `wrong_rank: ${rank}`;
 }
 
 function verify(service: Client, run: FinishedRun) {
@@ -174,7 +182,7 @@ function verify(service: Client, run: FinishedRun) {
   const findings: Finding[] = [];
   const final: Observation[] = [];
   for (const board of BOARDS) {
-    const entries = wholeBoard(service, run, board);
+    const entries = readWholeBoard(service, run, board);
     for (const entry of entries) {
       final.push(observation("read", board, parseMemberIndex(entry.member), entry.score));
     }
@@ -184,15 +192,22 @@ function verify(service: Client, run: FinishedRun) {
       ...rankViolations(service, run, board, entries),
     ];
     findings.push(
-      finding(`the ${board} board equals the sorted result of all submits`, MEMBERS, violations),
+      finding(
+        `the ${board} board equals the sorted result of all submits`,
+        MEMBER_COUNT,
+        violations,
+      ),
     );
   }
   return { findings, final };
 }
 
-function wholeBoard(service: Client, run: Run, board: BoardId): BoardEntry[] {
-  const pages = range(MEMBERS / RANGE_PAGE).map((page) =>
-    callsFor(run, board).range({ from: page * RANGE_PAGE + 1, to: (page + 1) * RANGE_PAGE }),
+function readWholeBoard(service: Client, run: Run, board: BoardId): BoardEntry[] {
+  const pages = range(MEMBER_COUNT / RANGE_PAGE_SIZE).map((page) =>
+    callsFor(run, board).range({
+      from: page * RANGE_PAGE_SIZE + 1,
+      to: (page + 1) * RANGE_PAGE_SIZE,
+    }),
   );
   return service.sendAll(pages).flatMap((reply) => parseEntries(reply.json()) ?? []);
 }
@@ -204,16 +219,16 @@ function rankViolations(
   board: BoardId,
   entries: readonly BoardEntry[],
 ): string[] {
-  const places = new Map(entries.map((entry) => [entry.member, entry.rank]));
+  const rankByMember = new Map(entries.map((entry) => [entry.member, entry.rank]));
   const calls = batches().map((members) => callsFor(run, board).ranks({ members }));
   return service.sendAll(calls).flatMap((reply) => {
     const ranked = parseEntries(reply.json());
     if (!ranked) return [`the request for ranks failed with status ${reply.status}`];
     return ranked
-      .filter((entry) => entry.rank !== places.get(entry.member))
+      .filter((entry) => entry.rank !== rankByMember.get(entry.member))
       .map(
         ({ member, rank }) =>
-          `${member} has rank ${rank} by name, but is at position ${places.get(member)} on the board`,
+          `${member} has rank ${rank} by name, but is at position ${rankByMember.get(member)} on the board`,
       );
   });
 }
@@ -233,4 +248,4 @@ function parseEntries(body: unknown): BoardEntry[] | null {
 
 /** On both boards a member's score only grows, so it serves as the version. */
 const observation = (kind: Observation["kind"], board: BoardId, member: number, score: number) =>
-  observed(kind, `${board}-${member}`, score);
+  toObservation(kind, `${board}-${member}`, score);

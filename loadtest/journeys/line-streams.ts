@@ -9,9 +9,9 @@ import { groupCalls, topicCalls } from "../../local/testing/plain-requests.ts";
 import type { JourneyMeta } from "../protocol/journey-meta.ts";
 import type { Observation } from "../protocol/k6-output.ts";
 import type { Client } from "./lib/client.ts";
-import { checkResponse, finding, isObject, listIn, require } from "./lib/expect.ts";
+import { checkResponse, finding, isObject, readListField, requireStatus } from "./lib/expect.ts";
 import { defineJourney, type FinishedRun, type Run } from "./lib/journey.ts";
-import { isAfter, type Message, messageViolations, step } from "./models/messages.ts";
+import { isAfter, type Message, messageViolations, planRequest } from "./models/messages.ts";
 
 export const meta = {
   pattern: "line-streams",
@@ -46,15 +46,20 @@ export const meta = {
 const SHARES = [0.5, 0.25, 0.25];
 const [PRODUCE, POLL, ACK, NACK] = [0, 1, 2, 3] as const;
 /** One message in this many fails on its first delivery. */
-const FAILS_EVERY = 20;
+const FAILURE_INTERVAL = 20;
 
 const PARTITIONS = 4;
-const POLL_MAX = 20;
-const PAGE = 100;
+const POLL_BATCH_SIZE = 20;
+const DRAIN_BATCH_SIZE = 100;
 const RECEIPTS_MAX = 100;
 /** The visibility timeout is longer than a load, so only failed messages are redelivered. */
-const WORK = { from: "earliest", visibilityMs: 3_600_000, maxDeliveries: 10 };
-const AUDIT = { from: "earliest", visibilityMs: 60_000, maxDeliveries: 10, ordered: true };
+const WORK_GROUP_OPTIONS = { from: "earliest", visibilityMs: 3_600_000, maxDeliveries: 10 };
+const AUDIT_GROUP_OPTIONS = {
+  from: "earliest",
+  visibilityMs: 60_000,
+  maxDeliveries: 10,
+  ordered: true,
+};
 
 const topic = (run: Run) => topicCalls(`lab-${run.id}`);
 const group = (run: Run, name: "work" | "audit", consumer = "") =>
@@ -65,7 +70,7 @@ export const { options, setup, run, teardown } = defineJourney({
   setup: prepare,
   request,
   leave(service, run) {
-    pendingReceipts.push(...failed.splice(0));
+    pendingReceipts.push(...failedReceipts.splice(0));
     while (pendingReceipts.length > 0) settle(service, run, "ack");
   },
   verify,
@@ -75,27 +80,28 @@ export const { options, setup, run, teardown } = defineJourney({
 function prepare(service: Client, run: Run): Observation[] {
   for (const create of [
     topic(run).create({ partitions: PARTITIONS }),
-    group(run, "work").create(WORK),
-    group(run, "audit").create(AUDIT),
+    group(run, "work").create(WORK_GROUP_OPTIONS),
+    group(run, "audit").create(AUDIT_GROUP_OPTIONS),
   ]) {
-    require(service.sendAll([create])[0], [200, 201], `creating ${create.path}`);
+    requireStatus(service.sendAll([create])[0], [200, 201], `creating ${create.path}`);
   }
   return [];
 }
 
 /** The receipts that this virtual user has yet to acknowledge, and those that it has yet to nack. */
 const pendingReceipts: string[] = [];
-const failed: string[] = [];
+const failedReceipts: string[] = [];
 /** The last message that this virtual user received from each partition. */
-const lastIdOn = new Map<number, string>();
+const lastIdByPartition = new Map<number, string>();
 const partitionByKey = new Map<string, number>();
 
 function request(service: Client, run: Run, index: number) {
-  const { operation: drawn, key } = step(run.seed, index, SHARES);
-  if (drawn === PRODUCE) return { operation: PRODUCE, ...produce(service, run, index, key) };
-  if (drawn === ACK && failed.length > 0)
+  const { operation: plannedOperation, key } = planRequest(run.seed, index, SHARES);
+  if (plannedOperation === PRODUCE)
+    return { operation: PRODUCE, ...produce(service, run, index, key) };
+  if (plannedOperation === ACK && failedReceipts.length > 0)
     return { operation: NACK, ...settle(service, run, "nack") };
-  if (drawn === ACK && pendingReceipts.length > 0)
+  if (plannedOperation === ACK && pendingReceipts.length > 0)
     return { operation: ACK, ...settle(service, run, "ack") };
   return { operation: POLL, ...poll(service, run) };
 }
@@ -105,49 +111,53 @@ function produce(service: Client, run: Run, index: number, key: string) {
   const reply = service.send({ ...call, idempotencyKey: `lab-${run.id}-${index}` });
   return checkResponse(reply, [201], ({ partition }) => {
     if (typeof partition !== "number") return { wrong: "wrong_answer: the partition is missing" };
-    const known = partitionByKey.get(key) ?? partition;
+    const knownPartition = partitionByKey.get(key) ?? partition;
     partitionByKey.set(key, partition);
-    if (known === partition) return { wrong: null, event: "produced" };
-    return { wrong: `wrong_partition: ${key} is on ${known} and ${partition}` };
+    if (knownPartition === partition) return { wrong: null, event: "produced" };
+    return { wrong: `wrong_partition: ${key} is on ${knownPartition} and ${partition}` };
   });
 }
 
 function poll(service: Client, run: Run) {
   const consumer = `vu-${exec.vu.idInTest}`;
-  const reply = service.send(group(run, "work").poll({ consumer, max: POLL_MAX, waitMs: 0 }));
+  const reply = service.send(
+    group(run, "work").poll({ consumer, max: POLL_BATCH_SIZE, waitMs: 0 }),
+  );
   return checkResponse(reply, [200], (body) => {
     const messages = parseMessages(body);
     if (messages === null) return { wrong: "wrong_answer: the list of messages is missing" };
     for (const { receipt, index, deliveries } of messages) {
-      (deliveries === 1 && index % FAILS_EVERY === 0 ? failed : pendingReceipts).push(receipt);
+      (deliveries === 1 && index % FAILURE_INTERVAL === 0 ? failedReceipts : pendingReceipts).push(
+        receipt,
+      );
     }
     const hasRedelivery = messages.some(({ deliveries }) => deliveries > 1);
     return { wrong: checkPoll(run, messages), event: hasRedelivery ? "redelivery" : undefined };
   });
 }
 
-interface Delivered extends Message {
+interface DeliveredMessage extends Message {
   readonly deliveries: number;
   readonly receipt: string;
 }
 
-function checkPoll(run: Run, messages: readonly Delivered[]): string | null {
-  if (messages.length > POLL_MAX) return `wrong_page: ${messages.length} messages`;
+function checkPoll(run: Run, messages: readonly DeliveredMessage[]): string | null {
+  if (messages.length > POLL_BATCH_SIZE) return `wrong_page: ${messages.length} messages`;
   for (const { id, partition, key, index, deliveries } of messages) {
-    const planned = step(run.seed, index, SHARES);
+    const planned = planRequest(run.seed, index, SHARES);
     if (planned.operation !== PRODUCE || planned.key !== key)
       return `wrong_message: ${id} is not one that this load produced`;
-    if (deliveries === 2 && index % FAILS_EVERY === 0) continue;
+    if (deliveries === 2 && index % FAILURE_INTERVAL === 0) continue;
     if (deliveries !== 1) return `handed_out_twice: ${id} was delivered ${deliveries} times`;
-    const last = lastIdOn.get(partition);
+    const last = lastIdByPartition.get(partition);
     if (last !== undefined && !isAfter(id, last)) return `wrong_order: ${id} came after ${last}`;
-    lastIdOn.set(partition, id);
+    lastIdByPartition.set(partition, id);
   }
   return null;
 }
 
 function settle(service: Client, run: Run, action: "ack" | "nack") {
-  const receipts = (action === "ack" ? pendingReceipts : failed).splice(0, RECEIPTS_MAX);
+  const receipts = (action === "ack" ? pendingReceipts : failedReceipts).splice(0, RECEIPTS_MAX);
   const { ack, nack } = group(run, "work");
   const reply = service.send(action === "ack" ? ack({ receipts }) : nack({ receipts, delayMs: 0 }));
   return checkResponse(reply, [200], ({ results }) => {
@@ -175,18 +185,20 @@ function verify(service: Client, run: FinishedRun) {
     finding(
       "no message is undelivered, unacknowledged or a dead letter",
       2,
-      leftovers(service, run),
+      findLeftovers(service, run),
     ),
   ];
   return { findings, final: [] };
 }
 
 /** Polls and acknowledges all messages that a group still has. */
-function drain(service: Client, run: Run, name: "work" | "audit"): Delivered[] {
+function drain(service: Client, run: Run, name: "work" | "audit"): DeliveredMessage[] {
   const { poll, ack } = group(run, name);
-  const drained: Delivered[] = [];
+  const drained: DeliveredMessage[] = [];
   for (;;) {
-    const [polled] = service.sendAll([poll({ consumer: "teardown", max: PAGE, waitMs: 0 })]);
+    const [polled] = service.sendAll([
+      poll({ consumer: "teardown", max: DRAIN_BATCH_SIZE, waitMs: 0 }),
+    ]);
     const messages = parseMessages(polled?.json());
     if (messages === null || messages.length === 0) return drained;
     drained.push(...messages);
@@ -195,19 +207,19 @@ function drain(service: Client, run: Run, name: "work" | "audit"): Delivered[] {
 }
 
 const groupStats = (service: Client, run: Run) =>
-  listIn(service.sendAll([topic(run).stats()])[0], "groups");
+  readListField(service.sendAll([topic(run).stats()])[0], "groups");
 
-function leftovers(service: Client, run: Run): string[] {
+function findLeftovers(service: Client, run: Run): string[] {
   const groups = groupStats(service, run);
   if (groups.length !== 2) return [`there are ${groups.length} groups instead of 2`];
   return groups.flatMap((stats) =>
     ["lag", "pending", "dead"]
-      .filter((what) => stats[what] !== 0)
-      .map((what) => `group ${stats["group"]} has ${what} ${stats[what]}`),
+      .filter((counter) => stats[counter] !== 0)
+      .map((counter) => `group ${stats["group"]} has ${counter} ${stats[counter]}`),
   );
 }
 
-function parseMessages(body: unknown): Delivered[] | null {
+function parseMessages(body: unknown): DeliveredMessage[] | null {
   const messages = isObject(body) ? body["messages"] : null;
   if (!Array.isArray(messages)) return null;
   const isValid = messages.every(

@@ -14,13 +14,20 @@ import {
   type Fields,
   finding,
   isObject,
-  observed,
   type ResponseCheck,
   range,
-  require,
+  requireStatus,
+  toObservation,
 } from "./lib/expect.ts";
 import { defineJourney, type FinishedRun, type Run } from "./lib/journey.ts";
-import { type CheckKind, finalUsage, KEYS, LIMIT, type Step, step } from "./models/limits.ts";
+import {
+  CALLER_COUNTS,
+  type CheckKind,
+  finalUsage,
+  LIMIT,
+  type PlannedRequest,
+  planRequest,
+} from "./models/limits.ts";
 
 export const meta = {
   pattern: "rate-limiting",
@@ -54,7 +61,7 @@ const SHARES = meta.operations.map((operation) => operation.share);
 const DAY_MS = 86_400_000;
 
 /**
- * Nothing is replenished during a load: refilling one unit takes 36 minutes for `check` and `joint`, and 20 minutes for
+ * Nothing is replenished during a load: refilling one unit takes 36 minutes for `buildCheckCall` and `joint`, and 20 minutes for
  * `pair`.
  */
 const DEFINITIONS = {
@@ -67,7 +74,7 @@ const DEFINITIONS = {
 type PolicyId = keyof typeof DEFINITIONS;
 
 const POLICIES = Object.keys(DEFINITIONS) as PolicyId[];
-const KINDS = Object.keys(KEYS) as CheckKind[];
+const KINDS = Object.keys(CALLER_COUNTS) as CheckKind[];
 
 const policyName = (run: Run, policy: PolicyId) => `lab-${run.id}-${policy}`;
 const keyName = (key: number) => `caller ${key}`;
@@ -81,24 +88,27 @@ export const { options, setup, run, teardown } = defineJourney({
   verify,
   cleanUp(service, run) {
     // The counters of the other policies expire after twelve hours at most.
-    service.sendAll(range(KEYS.fixed).map((key) => callsFor(run, "fixed", key).reset()));
+    service.sendAll(range(CALLER_COUNTS.fixed).map((key) => callsFor(run, "fixed", key).reset()));
     service.sendAll(POLICIES.map((policy) => callsFor(run, policy).delete()));
   },
 });
 
 function prepare(service: Client, run: Run): Observation[] {
   const creations = POLICIES.map((policy) => callsFor(run, policy).create(DEFINITIONS[policy]));
-  for (const reply of service.sendAll(creations)) require(reply, [200, 201], "creating a policy");
+  for (const reply of service.sendAll(creations))
+    requireStatus(reply, [200, 201], "creating a policy");
   return KINDS.flatMap((kind) =>
-    range(KEYS[kind]).map((key) => observation("write", kind, key, 0)),
+    range(CALLER_COUNTS[kind]).map((key) => observation("write", kind, key, 0)),
   );
 }
 
 function request(service: Client, run: Run, index: number) {
-  const drawn = step(run.seed, index, SHARES);
-  const { operation, kind, key } = drawn;
+  const plannedRequest = planRequest(run.seed, index, SHARES);
+  const { operation, kind, key } = plannedRequest;
   const isUsageRead = operation >= KINDS.length;
-  const reply = service.send(isUsageRead ? callsFor(run, kind, key).usage() : check(run, drawn));
+  const reply = service.send(
+    isUsageRead ? callsFor(run, kind, key).usage() : buildCheckCall(run, plannedRequest),
+  );
   const outcome = checkResponse(reply, isUsageRead ? [200] : [200, 429], (body) => {
     if (isUsageRead) return checkDecision(body, null, kind, key);
     const passed = reply.status === 200;
@@ -117,7 +127,7 @@ function request(service: Client, run: Run, index: number) {
   return { operation, ...outcome, event: isUsageRead ? undefined : decision };
 }
 
-function check(run: Run, { kind, key: number }: Step): Call {
+function buildCheckCall(run: Run, { kind, key: number }: PlannedRequest): Call {
   const key = keyName(number);
   if (kind !== "joint") return callsFor(run, kind).check({ key });
   const policies = [policyName(run, "joint"), policyName(run, "pair")];
@@ -151,14 +161,14 @@ function verify(service: Client, run: FinishedRun) {
   const expected = finalUsage(run.seed, run.indexes, SHARES);
   const final: Observation[] = [];
   const findings = KINDS.map((kind) => {
-    const used = readUsage(service, run, kind, KEYS[kind]);
+    const used = readUsage(service, run, kind, CALLER_COUNTS[kind]);
     for (const [key, units] of used.entries()) final.push(observation("read", kind, key, units));
     const name = `every caller's usage of the ${kind} policy equals its requests, up to the limit`;
     return compareUsage(name, used, expected[kind]);
   });
-  const charged = readUsage(service, run, "pair", KEYS.joint);
+  const pairUsage = readUsage(service, run, "pair", CALLER_COUNTS.joint);
   findings.push(
-    compareUsage("a check of two policies counted on both or neither", charged, expected.joint),
+    compareUsage("a check of two policies counted on both or neither", pairUsage, expected.joint),
   );
   return { findings, final };
 }
@@ -180,4 +190,4 @@ function compareUsage(name: string, used: readonly number[], expected: readonly 
 
 /** Usage only increases during a run, so it serves as the version. */
 const observation = (kind: Observation["kind"], policy: CheckKind, key: number, used: number) =>
-  observed(kind, `${policy}-${key}`, used);
+  toObservation(kind, `${policy}-${key}`, used);

@@ -12,18 +12,18 @@ import {
   type Fields,
   finding,
   isObject,
-  observed,
   type ResponseCheck,
   range,
-  require,
+  requireStatus,
+  toObservation,
 } from "./lib/expect.ts";
 import { defineJourney, type FinishedRun, type Run } from "./lib/journey.ts";
 import {
   type ExpectedSessions,
   expectedSessions,
-  SESSIONS,
-  type Step,
-  step,
+  type PlannedRequest,
+  planRequest,
+  SESSION_COUNT,
 } from "./models/sessions.ts";
 
 export const meta = {
@@ -65,7 +65,8 @@ const userName = (run: Run, session: number) => `lab-${run.id}-${session}`;
 
 export const { options, setup, run, teardown } = defineJourney({
   meta,
-  setup: () => range(SESSIONS).map((session) => observed("write", `session-${session}`, 1)),
+  setup: () =>
+    range(SESSION_COUNT).map((session) => toObservation("write", `session-${session}`, 1)),
   obtain: createSessions,
   request,
   verify,
@@ -77,9 +78,9 @@ export const { options, setup, run, teardown } = defineJourney({
 
 /** Creates the sessions and returns their cookies. */
 function createSessions(service: Client, run: Run): string[] {
-  const calls = range(SESSIONS).map((session) => signIn(userName(run, session)));
+  const calls = range(SESSION_COUNT).map((session) => signIn(userName(run, session)));
   return service.sendAll(calls).map((reply) => {
-    require(reply, [201], "creating a session");
+    requireStatus(reply, [201], "creating a session");
     return parseCookie(reply) ?? "";
   });
 }
@@ -94,12 +95,14 @@ function parseCookie(reply: HttpResponse): string | null {
 }
 
 function request(service: Client, run: Run, index: number, cookies: readonly string[]) {
-  const drawn = step(run.seed, index, SHARES);
-  const { operation } = drawn;
-  const reply = service.send(call(run, drawn, index, cookies[drawn.session] ?? ""));
+  const plannedRequest = planRequest(run.seed, index, SHARES);
+  const { operation } = plannedRequest;
+  const reply = service.send(
+    buildCall(run, plannedRequest, index, cookies[plannedRequest.session] ?? ""),
+  );
   const outcome = checkResponse(reply, [expectedStatus(operation)], (body) => {
-    if (operation === READ) return checkSession(run, drawn, body);
-    if (operation === EDIT || operation === ADD) return checkChange(drawn, reply, body);
+    if (operation === READ) return checkSession(run, plannedRequest, body);
+    if (operation === EDIT || operation === ADD) return checkChange(plannedRequest, reply, body);
     if (operation !== SIGN_IN) return { wrong: checkForged(reply, body) };
     return { wrong: parseCookie(reply) === null ? "no_cookie: the reply sets no cookie" : null };
   });
@@ -111,24 +114,29 @@ function expectedStatus(operation: number): number {
   return operation <= ADD ? 200 : 401;
 }
 
-function call(run: Run, { operation, field, article }: Step, index: number, cookie: string): Call {
+function buildCall(
+  run: Run,
+  { operation, field, article }: PlannedRequest,
+  index: number,
+  cookie: string,
+): Call {
   if (operation === READ) return { ...sessionCalls.read(), cookie };
   if (operation === EDIT)
     return { ...sessionCalls.edit({ set: { [`f${field}`]: index } }), cookie };
-  if (operation === SIGN_IN) return signIn(`${userName(run, SESSIONS)}-${index}`);
-  if (operation !== ADD) return { ...sessionCalls.read(), cookie: forged(cookie, index) };
+  if (operation === SIGN_IN) return signIn(`${userName(run, SESSION_COUNT)}-${index}`);
+  if (operation !== ADD) return { ...sessionCalls.read(), cookie: forgeCookie(cookie, index) };
   const add = cartCalls(`article-${article}`).add({ quantity: 1 });
   return { ...add, idempotencyKey: `lab-${run.id}-${index}`, cookie };
 }
 
 /** Returns the cookie with a different token but the original signature. */
-function forged(cookie: string, index: number): string {
+function forgeCookie(cookie: string, index: number): string {
   const parts = cookie.split("+");
   parts[5] = String(index).padStart(43, "0");
   return parts.join("+");
 }
 
-function checkSession(run: Run, { session }: Step, body: Fields): ResponseCheck {
+function checkSession(run: Run, { session }: PlannedRequest, body: Fields): ResponseCheck {
   if (body["userId"] !== userName(run, session)) {
     return { wrong: "wrong_session: the response is about another session" };
   }
@@ -139,7 +147,7 @@ function checkSession(run: Run, { session }: Step, body: Fields): ResponseCheck 
 }
 
 function checkChange(
-  { operation, session, article }: Step,
+  { operation, session, article }: PlannedRequest,
   reply: HttpResponse,
   body: object,
 ): ResponseCheck {
@@ -159,7 +167,7 @@ function observeVersion(
 ): ResponseCheck {
   const number = typeof version === "string" ? Number(version) : Number.NaN;
   if (!Number.isSafeInteger(number)) return { wrong: `wrong_version: ${version}` };
-  return { wrong: null, history: [observed(kind, `session-${session}`, number)] };
+  return { wrong: null, history: [toObservation(kind, `session-${session}`, number)] };
 }
 
 function checkForged(reply: HttpResponse, body: Fields): string | null {
@@ -179,7 +187,7 @@ function verify(service: Client, run: FinishedRun, cookies: readonly string[]) {
       violations.push(`session ${session} could not be read: status ${reply.status}`);
       continue;
     }
-    final.push(observed("read", `session-${session}`, Number(body["version"])));
+    final.push(toObservation("read", `session-${session}`, Number(body["version"])));
     violations.push(...sessionViolations(session, body, expected));
   }
   const name =
@@ -194,23 +202,23 @@ function sessionViolations(
 ): string[] {
   const fields = isObject(data) ? data : {};
   const items = isObject(cart) ? cart : {};
-  const found: string[] = [];
+  const problems: string[] = [];
   for (const [field, requests] of (writers[session] ?? []).entries()) {
     const value = fields[`f${field}`];
     const isExpected = requests.size === 0 ? value === undefined : requests.has(Number(value));
     if (!isExpected)
-      found.push(`session ${session} has ${value} in f${field}, which no request wrote`);
+      problems.push(`session ${session} has ${value} in f${field}, which no request wrote`);
   }
   for (const [article, quantity] of (carts[session] ?? []).entries()) {
-    const held = items[`article-${article}`] ?? 0;
-    if (held !== quantity) {
-      found.push(
-        `session ${session} has ${held} of article-${article} in its cart instead of ${quantity}`,
+    const quantityInCart = items[`article-${article}`] ?? 0;
+    if (quantityInCart !== quantity) {
+      problems.push(
+        `session ${session} has ${quantityInCart} of article-${article} in its cart instead of ${quantity}`,
       );
     }
   }
   const expectedVersion = String(1 + (changes[session] ?? 0));
   if (version !== expectedVersion)
-    found.push(`session ${session} has version ${version} instead of ${expectedVersion}`);
-  return found;
+    problems.push(`session ${session} has version ${version} instead of ${expectedVersion}`);
+  return problems;
 }

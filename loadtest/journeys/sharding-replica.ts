@@ -8,9 +8,16 @@ import { b64decode, b64encode } from "k6/encoding";
 import { batchCalls, type Call, keyCalls } from "../../local/testing/plain-requests.ts";
 import type { JourneyMeta } from "../protocol/journey-meta.ts";
 import { SETUP_FAILED } from "../protocol/k6-output.ts";
-import { pick, unit, zipf } from "../protocol/random.ts";
+import { pickWeighted, uniformRandom, zipf } from "../protocol/random.ts";
 import type { Client, HttpResponse } from "./lib/client.ts";
-import { finding, isObject, listIn, range, require, wrongStatus } from "./lib/expect.ts";
+import {
+  finding,
+  findStatusError,
+  isObject,
+  range,
+  readListField,
+  requireStatus,
+} from "./lib/expect.ts";
 import { defineJourney, type Run } from "./lib/journey.ts";
 import { keyName } from "./lib/register-journey.ts";
 import { SessionGuarantees } from "./models/session-guarantees.ts";
@@ -40,32 +47,35 @@ export const meta = {
 const SHARES = meta.operations.map((operation) => operation.share);
 const [GET, PUT, MGET] = [0, 1, 2] as const;
 
-const KEYS = 1_000;
-const KEYS_AT_ONCE = 10;
-const BATCH = 100;
+const KEY_COUNT = 1_000;
+const MGET_BATCH_SIZE = 10;
+const BATCH_SIZE = 100;
 /** Maximum number of polls while waiting for the replicas to catch up. */
 const POLLS_MAX = 20;
 const POLL_INTERVAL_S = 0.5;
 const SALT = { operation: 1, key: 2 } as const;
 
-const keyRank = zipf(KEYS);
+const keyRank = zipf(KEY_COUNT);
 
 /** The writes that this virtual user has seen, and its session token. */
 const guarantees = new SessionGuarantees();
-let session = "";
+let sessionToken = "";
 
 export const { options, setup, run, teardown } = defineJourney({
   meta,
   setup: fill,
   request,
   verify,
-  cleanUp: (service, run) => service.sendAll(range(KEYS).map((key) => callsFor(run, key).delete())),
+  cleanUp: (service, run) =>
+    service.sendAll(range(KEY_COUNT).map((key) => callsFor(run, key).delete())),
 });
 
 const callsFor = (run: Run, key: number) => keyCalls(meta.pattern, keyName(run, key));
 /** Returns all keys, split into batches that fit in one request. */
 const batches = () =>
-  range(KEYS / BATCH).map((batch) => range(BATCH).map((at) => batch * BATCH + at));
+  range(KEY_COUNT / BATCH_SIZE).map((batch) =>
+    range(BATCH_SIZE).map((offset) => batch * BATCH_SIZE + offset),
+  );
 
 function fill(service: Client, run: Run) {
   const toItem = (key: number) => ({
@@ -74,7 +84,7 @@ function fill(service: Client, run: Run) {
     contentType: "application/json",
   });
   const fills = batches().map((keys) => batchCalls.mset({ items: keys.map(toItem) }));
-  for (const reply of service.sendAll(fills)) require(reply, [200], "filling the keys");
+  for (const reply of service.sendAll(fills)) requireStatus(reply, [200], "filling the keys");
   if (waitForReplicas(service, run).length > 0)
     throw new Error(`${SETUP_FAILED}: the replicas did not receive the keys within 10 seconds.`);
   return [];
@@ -100,16 +110,16 @@ function readAll(service: Client, run: Run, read: "primary" | "replica"): readon
   const reads = batches().map((keys) =>
     batchCalls.mget({ keys: keys.map((key) => keyName(run, key)) }, { read }),
   );
-  return service.sendAll(reads).flatMap(valuesIn);
+  return service.sendAll(reads).flatMap(parseValues);
 }
 
 function request(service: Client, run: Run, index: number) {
-  const key = keyRank(unit(run.seed, index, SALT.key));
-  const operation = pick(SHARES, unit(run.seed, index, SALT.operation));
-  const headers: Record<string, string> = session === "" ? {} : { "Kv-Session": session };
+  const key = keyRank(uniformRandom(run.seed, index, SALT.key));
+  const operation = pickWeighted(SHARES, uniformRandom(run.seed, index, SALT.operation));
+  const headers: Record<string, string> = sessionToken === "" ? {} : { "Kv-Session": sessionToken };
   const reply = service.send({ ...buildCall(run, operation, key, index), headers });
-  session = reply.header("Kv-Session") ?? session;
-  const wrong = wrongStatus(reply, [200]);
+  sessionToken = reply.header("Kv-Session") ?? sessionToken;
+  const wrong = findStatusError(reply, [200]);
   if (wrong !== null) return { operation, reply, wrong };
   if (reply.header("Kv-Session-Reset") !== null) {
     return {
@@ -122,13 +132,13 @@ function request(service: Client, run: Run, index: number) {
     guarantees.wrote(key, index + 1);
     return { operation, reply, wrong: null, event: "write" };
   }
-  const found = operation === GET ? [reply.json()] : valuesIn(reply);
+  const values = operation === GET ? [reply.json()] : parseValues(reply);
   const event = /(?:primary|replica)$/.exec(reply.header("Kv-Served-By") ?? "")?.[0];
   return {
     operation,
     reply,
     event,
-    wrong: checkValues(run, found, operation === GET ? 1 : KEYS_AT_ONCE),
+    wrong: checkValues(run, values, operation === GET ? 1 : MGET_BATCH_SIZE),
   };
 }
 
@@ -136,7 +146,7 @@ function buildCall(run: Run, operation: number, key: number, index: number): Cal
   if (operation === GET) return callsFor(run, key).get();
   if (operation === MGET) {
     return batchCalls.mget({
-      keys: range(KEYS_AT_ONCE).map((at) => keyName(run, (key + at) % KEYS)),
+      keys: range(MGET_BATCH_SIZE).map((offset) => keyName(run, (key + offset) % KEY_COUNT)),
     });
   }
   const put = callsFor(run, key).put(valueFor(run.seed, key, index + 1));
@@ -144,15 +154,15 @@ function buildCall(run: Run, operation: number, key: number, index: number): Cal
 }
 
 /** The values of all keys that were found. */
-const valuesIn = (reply: HttpResponse): unknown[] =>
-  listIn(reply, "items").flatMap(({ valueBase64: value }) =>
+const parseValues = (reply: HttpResponse): unknown[] =>
+  readListField(reply, "items").flatMap(({ valueBase64: value }) =>
     typeof value === "string" ? [JSON.parse(b64decode(value, "std", "s"))] : [],
   );
 
-function checkValues(run: Run, found: readonly unknown[], expected: number): string | null {
-  if (found.length !== expected)
-    return `missing: only ${found.length} of ${expected} keys were found`;
-  for (const one of found) {
+function checkValues(run: Run, values: readonly unknown[], expected: number): string | null {
+  if (values.length !== expected)
+    return `missing: only ${values.length} of ${expected} keys were found`;
+  for (const one of values) {
     if (!isValue(run.seed, one)) return "wrong_value: this load did not write it";
     const wrong = guarantees.saw(one.key, one.write);
     if (wrong !== null) return wrong;
@@ -162,10 +172,10 @@ function checkValues(run: Run, found: readonly unknown[], expected: number): str
 
 function verify(service: Client, run: Run) {
   const missing = waitForReplicas(service, run);
-  const wrong = checkValues(run, readAll(service, run, "primary"), KEYS);
+  const wrong = checkValues(run, readAll(service, run, "primary"), KEY_COUNT);
   const findings = [
-    finding("every key holds a value of this load", KEYS, wrong === null ? [] : [wrong]),
-    finding("the replicas caught up with their primaries", KEYS, missing),
+    finding("every key holds a value of this load", KEY_COUNT, wrong === null ? [] : [wrong]),
+    finding("the replicas caught up with their primaries", KEY_COUNT, missing),
   ];
   return { findings, final: [] };
 }

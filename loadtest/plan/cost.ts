@@ -27,19 +27,19 @@ export function estimateCost(loads: readonly PlannedLoad[]): RunCost {
   let requests = 0;
   let storeCommands = 0;
   let usd = 0;
-  for (const { meta, requests: measured } of loads) {
+  for (const { meta, requests: measuredRequests } of loads) {
     const operations = [...meta.operations];
     const perRequest = operations.reduce(
       (sum, { share, storeCommands: commands }) => sum + share * commands,
       0,
     );
-    requests += measured + meta.sideRequests;
-    storeCommands += measured * perRequest + meta.sideCommands;
-    const counted = usdPerMillion({ id: meta.pattern, operations }, [], OBJECT_TIME_MAX_MS) ?? 0;
-    const declared =
+    requests += measuredRequests + meta.sideRequests;
+    storeCommands += measuredRequests * perRequest + meta.sideCommands;
+    const countedUsd = usdPerMillion({ id: meta.pattern, operations }, [], OBJECT_TIME_MAX_MS) ?? 0;
+    const declaredUsd =
       perRequest * pricePerMillion("redisCommands") + pricePerMillion("workerRequests");
     usd +=
-      (measured * Math.max(counted, declared) +
+      (measuredRequests * Math.max(countedUsd, declaredUsd) +
         meta.sideCommands * pricePerMillion("redisCommands") +
         meta.sideRequests * pricePerMillion("workerRequests")) /
       1_000_000;

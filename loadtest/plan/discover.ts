@@ -16,7 +16,7 @@ import { PATTERNS } from "../../shared/patterns.ts";
 import { CONSISTENCY_LEVELS, type JourneyMeta } from "../protocol/journey-meta.ts";
 
 const JOURNEYS_DIR: string = join(dirname(fileURLToPath(import.meta.url)), "..", "journeys");
-const READER = programPath("loadtest/plan/read-meta");
+const META_READER_PATH = programPath("loadtest/plan/read-meta");
 const READ_TIMEOUT_MS = 30_000;
 
 const metaSchema: z.ZodType<JourneyMeta> = z.strictObject({
@@ -64,7 +64,7 @@ export async function discoverJourneys(dir: string = JOURNEYS_DIR): Promise<Disc
   const files = readdirSync(dir)
     .filter((name) => name.endsWith(CODE_EXTENSION) && !/\.(d|test)\.ts$/.test(name))
     .map((name) => join(dir, name));
-  const { stdout } = await promisify(execFile)(process.execPath, [READER, ...files], {
+  const { stdout } = await promisify(execFile)(process.execPath, [META_READER_PATH, ...files], {
     timeout: READ_TIMEOUT_MS,
   });
   const metas: unknown = JSON.parse(stdout);

@@ -5,7 +5,7 @@
 import { relative } from "node:path";
 import {
   type CommandSpec,
-  nearest,
+  closestMatch,
   type OptionSpec,
   readCommandLine,
 } from "../../local/command/command-line.ts";
@@ -14,14 +14,14 @@ import { withArguments } from "../../local/command/suggest-command.ts";
 import { TIER_IDS, type TierId, VUS_MAX } from "../protocol/tiers.ts";
 import type { Run } from "../run-file/schema.ts";
 
-const REPEATS = 3;
-const FEW_PATTERNS = 3;
+const REPEATS_DEFAULT = 3;
+const FEW_PATTERNS_MAX = 3;
 /** With few patterns, more repeats give narrower intervals, and the run still takes about ten minutes. */
 const REPEATS_FOR_FEW_PATTERNS = 12;
 
 /** Default number of repeats per pattern. It stays low for a deployment, where requests cost money. */
 export const defaultRepeats = (patterns: number, isRemote: boolean): number =>
-  patterns <= FEW_PATTERNS && !isRemote ? REPEATS_FOR_FEW_PATTERNS : REPEATS;
+  patterns <= FEW_PATTERNS_MAX && !isRemote ? REPEATS_FOR_FEW_PATTERNS : REPEATS_DEFAULT;
 
 /** Default maximum number of concurrent callers in the capacity load. */
 const VUS_DEFAULT = 64;
@@ -36,9 +36,9 @@ export const DEFAULT_LIMIT: Limit = { quantile: 0.99, ms: 50 };
 
 /** Returns `null` if the text is not a valid limit. */
 function parseLimit(text: string): Limit | null {
-  const found = /^p(50|90|95|99)\s*<\s*(\d{1,6}(?:\.\d{1,3})?)\s*(ms|s)$/i.exec(text.trim());
-  if (found === null) return null;
-  const [, percent, time, unit] = found;
+  const match = /^p(50|90|95|99)\s*<\s*(\d{1,6}(?:\.\d{1,3})?)\s*(ms|s)$/i.exec(text.trim());
+  if (match === null) return null;
+  const [, percent, time, unit] = match;
   const ms = Number(time) * (unit?.toLowerCase() === "s" ? 1_000 : 1);
   return ms > 0 ? { quantile: Number(percent) / 100, ms } : null;
 }
@@ -80,7 +80,7 @@ const COMMAND = {
       kind: "number",
       value: "N",
       range: [1, REPEATS_MAX],
-      help: `measurements per pattern; more give narrower intervals (default ${REPEATS}, locally ${REPEATS_FOR_FEW_PATTERNS} for at most ${FEW_PATTERNS} patterns)`,
+      help: `measurements per pattern; more give narrower intervals (default ${REPEATS_DEFAULT}, locally ${REPEATS_FOR_FEW_PATTERNS} for at most ${FEW_PATTERNS_MAX} patterns)`,
     },
     vus: {
       kind: "number",
@@ -172,10 +172,10 @@ const ALLOWED_WITH_RESUME = ["resume", "key", "yes", "out", "data"];
 
 export function readLabOptions(argv?: readonly string[]): LabOptions {
   const { options, given } = readCommandLine(COMMAND, argv);
-  const fixed = [...given].find((name) => !ALLOWED_WITH_RESUME.includes(name));
-  if (options.resume !== null && fixed !== undefined) {
+  const conflictingOption = [...given].find((name) => !ALLOWED_WITH_RESUME.includes(name));
+  if (options.resume !== null && conflictingOption !== undefined) {
     throw new OptionError(
-      `--${fixed} cannot be used with --resume, which keeps the run's original options.`,
+      `--${conflictingOption} cannot be used with --resume, which keeps the run's original options.`,
     );
   }
   const { tier, pattern, vus, slo, "fail-on-worse": failOnWorse, ...rest } = options;
@@ -232,8 +232,8 @@ export function choosePatterns<Journey extends { readonly meta: { readonly patte
   const names = available.map((journey) => journey.meta.pattern);
   for (const name of requested) {
     if (names.includes(name)) continue;
-    const near = nearest(name, names);
-    const hint = near === null ? "" : ` Did you mean ${near}?`;
+    const suggestion = closestMatch(name, names);
+    const hint = suggestion === null ? "" : ` Did you mean ${suggestion}?`;
     throw new OptionError(`There is no pattern "${name}".${hint} Patterns: ${names.join(", ")}.`);
   }
   return available.filter((journey) => requested.includes(journey.meta.pattern));

@@ -1,7 +1,7 @@
 import { describe, it } from "vitest";
 import type { DiscoveredJourney } from "./discover.ts";
 import { DEFAULT_LIMIT } from "./options.ts";
-import { type LoadSpec, planSessions, requestsAtMost, sendLoads } from "./plan.ts";
+import { type LoadSpec, maxRequestCount, planSessions, sendLoads } from "./plan.ts";
 
 const journeys = (count: number) =>
   Array.from({ length: count }, () => ({ meta: {} }) as DiscoveredJourney);
@@ -35,6 +35,6 @@ describe("the plan of a run", () => {
       { callers: 1, requests: 50_000, tiers: ["medium", "heavy"] },
     ]);
     expect(wanted.at(-1)?.kind).toBe("response");
-    expect(plan.map(requestsAtMost)).toEqual([9_008, 9_008, 50_000]);
+    expect(plan.map(maxRequestCount)).toEqual([9_008, 9_008, 50_000]);
   });
 });

@@ -9,7 +9,7 @@ import type { Schedule } from "../protocol/tasks.ts";
 import { STEADY_FRACTIONS, TARGET_UTILIZATION, TIERS, type TierId } from "../protocol/tiers.ts";
 import type { Load, Run } from "../run-file/schema.ts";
 import { highest, meetsLimit } from "../statistics/capacity.ts";
-import { singleLoad, sumBy } from "../statistics/load-numbers.ts";
+import { computeLoadStats, sumBy } from "../statistics/load-numbers.ts";
 import { SDK_NAME } from "../statistics/sdk-comparison.ts";
 import type { DiscoveredJourney } from "./discover.ts";
 import { defaultRepeats, type LabOptions } from "./options.ts";
@@ -51,19 +51,19 @@ export interface PlannedSession extends Pick<LabOptions, "tiers" | "vus" | "limi
 /** The warm-up load, which gets the code JIT-compiled and opens the connections to the stores. */
 const WARMUP: LoadSpec = { kind: "warm-up", callers: 8, requests: 2_000, forMs: 800 };
 const SDK_TIERS: TierId[] = ["light"];
-const LEVEL_MS = 600;
+const LEVEL_DURATION_MS = 600;
 /**
  * Stop adding callers once the limit is missed and a response takes this long, because the service would soon start
  * rejecting requests.
  */
-const OVERLOADED_MS = 1_000;
+const OVERLOAD_LATENCY_MS = 1_000;
 /** The maximum number of requests per load level, which bounds the cost of a run against a deployment. */
 const LEVEL_REQUESTS_MAX = 2_000;
 /**
  * The number of requests for measuring the P99. A P99 needs ten samples above it, and three repeats of this size
  * provide them.
  */
-const TAIL_REQUESTS = 340;
+const TAIL_SAMPLE_SIZE = 340;
 const STEADY_MS_MIN = 1_000;
 const STEADY_MS_MAX = 4_000;
 
@@ -81,14 +81,14 @@ export function planSessions(
 ): PlannedSession[] {
   const { vus, limit } = options;
   const repeats = options.repeats ?? defaultRepeats(journeys.length, isRemote);
-  const all = TIERS.map(({ id }) => id).filter((id) => options.tiers.includes(id));
-  const [lightest, heavier] = [all.slice(0, 1), all.slice(1)];
+  const chosenTiers = TIERS.map(({ id }) => id).filter((id) => options.tiers.includes(id));
+  const [lightest, heavier] = [chosenTiers.slice(0, 1), chosenTiers.slice(1)];
   const rounds = [
     ...Array.from({ length: repeats }, (_, repeat) => ({ repeat, tiers: lightest, isLong: false })),
     ...(heavier.length === 0 ? [] : [{ repeat: 0, tiers: heavier, isLong: true }]),
   ];
   // A deployment needs no warm-up: its Worker is already running, and requests cost money.
-  const same = { repeats, vus, limit, hasWarmup: !isRemote };
+  const commonFields = { repeats, vus, limit, hasWarmup: !isRemote };
   const sessions = rounds.flatMap((round) => [
     ...journeys.map((journey) => ({ journey, ...round, isSdk: false })),
     ...(round.isLong ? [] : sdkJourneys).map((journey) => ({
@@ -100,7 +100,7 @@ export function planSessions(
   ]);
   return sessions.map((session, step) => ({
     ...session,
-    ...same,
+    ...commonFields,
     step,
     name: sessionName(session),
   }));
@@ -124,18 +124,18 @@ export async function sendLoads(send: SendLoad, plan: PlannedSession): Promise<v
   ];
   if (plan.isLong || plan.isSdk) return;
   for (const callers of levelsUpTo(vus)) {
-    const bounds = { forMs: LEVEL_MS, requests: LEVEL_REQUESTS_MAX };
+    const bounds = { forMs: LEVEL_DURATION_MS, requests: LEVEL_REQUESTS_MAX };
     const level = await send({ kind: "capacity", callers, ...bounds });
     levels.push(level);
-    const isOverloaded = level.requests.durationUs.some((us) => us > OVERLOADED_MS * 1_000);
-    if (isOverloaded && !meetsLimit([singleLoad(level)], limit)) break;
+    const isOverloaded = level.requests.durationUs.some((us) => us > OVERLOAD_LATENCY_MS * 1_000);
+    if (isOverloaded && !meetsLimit([computeLoadStats(level)], limit)) break;
   }
   const capacity = estimateCapacity(levels, limit);
   for (const part of STEADY_FRACTIONS) {
     const perSecond = Math.min(capacity * part, (LEVEL_REQUESTS_MAX * 1_000) / STEADY_MS_MIN);
     if (perSecond < 1) return;
     const neededMs =
-      part === TARGET_UTILIZATION ? Math.ceil((TAIL_REQUESTS / perSecond) * 1_000) : 0;
+      part === TARGET_UTILIZATION ? Math.ceil((TAIL_SAMPLE_SIZE / perSecond) * 1_000) : 0;
     const forMs = Math.min(STEADY_MS_MAX, Math.max(STEADY_MS_MIN, neededMs));
     const requests = Math.floor((perSecond * forMs) / 1_000);
     await send({ kind: "steady", callers: vus, part, perSecond, forMs, requests });
@@ -143,21 +143,21 @@ export async function sendLoads(send: SendLoad, plan: PlannedSession): Promise<v
 }
 
 /** Upper bound on the requests that a session sends, including one per caller to open its connection. */
-export function requestsAtMost({ hasWarmup, isLong, isSdk, tiers, vus }: PlannedSession): number {
+export function maxRequestCount({ hasWarmup, isLong, isSdk, tiers, vus }: PlannedSession): number {
   const callers = isLong || isSdk ? [] : [...levelsUpTo(vus), ...STEADY_FRACTIONS.map(() => vus)];
-  const timed = sumBy(callers, (count) => count + LEVEL_REQUESTS_MAX);
-  return (hasWarmup ? WARMUP.requests + WARMUP.callers : 0) + requestCount(tiers) + timed;
+  const timedRequests = sumBy(callers, (count) => count + LEVEL_REQUESTS_MAX);
+  return (hasWarmup ? WARMUP.requests + WARMUP.callers : 0) + requestCount(tiers) + timedRequests;
 }
 
 /**
  * Grace period after the last scheduled request of a constant-rate load. Requests that have not started by then are
  * dropped.
  */
-const LATE_MAX_MS = 5_000;
+const GRACE_PERIOD_MS = 5_000;
 /** Time limit for a load without `forMs`, so that a service that always times out cannot block the run. */
 const TIME_LIMIT = { withinMs: 150_000, moreMsEach: 150 };
 /** The time that the callers get to open their connections: a base for the kind of target, plus `each` per caller. */
-const LEAD_MS = { local: 20, remote: 1_000, each: 2 } as const;
+const CONNECT_TIME_MS = { local: 20, remote: 1_000, each: 2 } as const;
 
 /** Converts a load into the schedule that k6 follows. `first` is the index of its first request. */
 export function toSchedule(
@@ -165,14 +165,14 @@ export function toSchedule(
   first: number,
   target: Run["target"]["kind"],
 ): Schedule {
-  const lateMs = perSecond === undefined ? 0 : LATE_MAX_MS;
+  const lateMs = perSecond === undefined ? 0 : GRACE_PERIOD_MS;
   return {
     first,
     requests,
     callers,
     perSecond: perSecond ?? null,
     ...(forMs === undefined ? TIME_LIMIT : { withinMs: forMs + lateMs, moreMsEach: 0 }),
-    leadMs: callers === 1 ? 0 : LEAD_MS[target] + callers * LEAD_MS.each,
+    leadMs: callers === 1 ? 0 : CONNECT_TIME_MS[target] + callers * CONNECT_TIME_MS.each,
   };
 }
 
@@ -191,8 +191,11 @@ function levelsUpTo(callersMax: number): number[] {
  * limit, returns the throughput of one caller.
  */
 function estimateCapacity(loads: readonly Load[], limit: Run["limit"]): number {
-  const levels = loads.filter(({ requests }) => requests.durationUs.length > 0).map(singleLoad);
-  const broken = levels.findIndex((level) => !meetsLimit([level], limit));
-  const holding = broken === -1 ? levels : levels.slice(0, Math.max(1, broken));
-  return highest(holding, ({ perSecond }) => perSecond)?.perSecond ?? 0;
+  const levels = loads
+    .filter(({ requests }) => requests.durationUs.length > 0)
+    .map(computeLoadStats);
+  const firstMissIndex = levels.findIndex((level) => !meetsLimit([level], limit));
+  const levelsWithinLimit =
+    firstMissIndex === -1 ? levels : levels.slice(0, Math.max(1, firstMissIndex));
+  return highest(levelsWithinLimit, ({ perSecond }) => perSecond)?.perSecond ?? 0;
 }

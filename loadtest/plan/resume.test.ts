@@ -1,10 +1,10 @@
 import { describe, it } from "vitest";
-import { report } from "../report/page.ts";
+import { buildReport } from "../report/page.ts";
 import { Journal } from "../run-file/journal.ts";
 import type { Run } from "../run-file/schema.ts";
 import { syntheticRun } from "../test/synthetic-run.ts";
 import { readLabOptions } from "./options.ts";
-import { isComplete, needsMeasuring, originalOptions, requireSameSetup } from "./resume.ts";
+import { isComplete, needsMeasuring, requireSameSetup, restoreOptions } from "./resume.ts";
 
 const old = syntheticRun({
   patterns: ["leaderboard"],
@@ -29,7 +29,7 @@ const STEP = { step: 0, name: "leaderboard, repeat 1", isSdk: false };
 
 describe("resuming a run", () => {
   it("restores its original options, and rejects new ones", ({ expect }) => {
-    expect(originalOptions(empty, readLabOptions(["--resume", "a", "--key", "k"]))).toMatchObject({
+    expect(restoreOptions(empty, readLabOptions(["--resume", "a", "--key", "k"]))).toMatchObject({
       tiers: ["light", "heavy"],
       vus: 4,
       seed: 9,
@@ -40,7 +40,7 @@ describe("resuming a run", () => {
     expect(() => readLabOptions(["--resume", "a", "--tier", "light"])).toThrow(
       "--tier cannot be used with --resume",
     );
-    expect(() => originalOptions(old, readLabOptions([]))).toThrow("earlier version of the lab");
+    expect(() => restoreOptions(old, readLabOptions([]))).toThrow("earlier version of the lab");
   });
 
   const same = { ...empty.fingerprint, codeSha256: "clean", isOwnStack: true };
@@ -81,7 +81,7 @@ describe("resuming a run", () => {
       });
     // Killed during its first attempt.
     nextPart().begin(STEP);
-    expect(report(saved, null).html).toContain("the run is unfinished after 0 of 1 sessions");
+    expect(buildReport(saved, null).html).toContain("the run is unfinished after 0 of 1 sessions");
     const second = nextPart();
     expect(second.begin(STEP)).toBe(1);
     second.keep(STEP, disturbed);
@@ -95,7 +95,7 @@ describe("resuming a run", () => {
       [0, "the lab was killed"],
       [1, "other programs used 30 % of the CPU"],
     ]);
-    const { html, summaries } = report(saved, null);
+    const { html, summaries } = buildReport(saved, null);
     for (const text of [html, summaries.get("summary.md")]) {
       expect(text).toMatch(/Trustworthy.* · resumed 2 times · 2 attempts discarded/);
     }

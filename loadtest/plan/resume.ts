@@ -15,17 +15,17 @@ import { type LabOptions, OptionError, readKeyFromEnv } from "./options.ts";
  * Returns the options that the run was started with. The caller restores `compare`, because that needs the run's
  * folder.
  */
-export function originalOptions(run: Run, given: LabOptions): LabOptions {
+export function restoreOptions(run: Run, cliOptions: LabOptions): LabOptions {
   const { tiers, repeats, vus, isLimitGiven, failOnWorse, target } = requireSettings(run);
   return {
-    ...given,
+    ...cliOptions,
     tiers,
     repeats,
     vus,
     isLimitGiven,
     failOnWorse,
     target,
-    key: given.key ?? readKeyFromEnv(target),
+    key: cliOptions.key ?? readKeyFromEnv(target),
     seed: run.seed,
     limit: run.limit,
     patterns: run.patterns.map(({ id }) => id),
@@ -56,27 +56,27 @@ interface Setup extends Fingerprint {
 }
 
 /** @throws OptionError if the code, the machine, the software versions or the kind of stack differ from the run's */
-export function requireSameSetup(run: Run, now: Setup): void {
-  const then = run.fingerprint;
+export function requireSameSetup(run: Run, current: Setup): void {
+  const original = run.fingerprint;
   const describeMachine = ({ cpuModel, cpus }: Fingerprint) => `${cpuModel} with ${cpus} CPUs`;
-  const names = Object.keys({ ...then.versions, ...now.versions });
-  const changed = names.find((name) => then.versions[name] !== now.versions[name]);
+  const names = Object.keys({ ...original.versions, ...current.versions });
+  const changedSoftware = names.find((name) => original.versions[name] !== current.versions[name]);
   const isOtherStack = allSessions(run).some(
-    ({ loads, isFreshProcess }) => loads.length > 0 && isFreshProcess !== now.isOwnStack,
+    ({ loads, isFreshProcess }) => loads.length > 0 && isFreshProcess !== current.isOwnStack,
   );
   const difference = [
-    then.commit !== now.commit &&
-      `at commit ${then.commit ?? "unknown"}, and this is ${now.commit ?? "unknown"}. Check out that commit`,
-    requireSettings(run).codeSha256 !== now.codeSha256 &&
+    original.commit !== current.commit &&
+      `at commit ${original.commit ?? "unknown"}, and this is ${current.commit ?? "unknown"}. Check out that commit`,
+    requireSettings(run).codeSha256 !== current.codeSha256 &&
       (IS_PACKAGE
         ? "with another build of the package. Install that version"
         : "with different source files. Undo your changes"),
-    describeMachine(then) !== describeMachine(now) &&
-      `on ${describeMachine(then)}, and this is ${describeMachine(now)}. Resume it there`,
-    changed !== undefined &&
-      `with ${changed} ${then.versions[changed] ?? "missing"}, and this is ${now.versions[changed] ?? "missing"}. Install that version`,
+    describeMachine(original) !== describeMachine(current) &&
+      `on ${describeMachine(original)}, and this is ${describeMachine(current)}. Resume it there`,
+    changedSoftware !== undefined &&
+      `with ${changedSoftware} ${original.versions[changedSoftware] ?? "missing"}, and this is ${current.versions[changedSoftware] ?? "missing"}. Install that version`,
     isOtherStack &&
-      (now.isOwnStack
+      (current.isOwnStack
         ? "on a running local stack, and none was found. Start it and pass its --data"
         : "on the lab's own stack, and now a local stack is running. Stop that stack"),
   ].find((text) => text !== false);

@@ -1,7 +1,6 @@
 import fc from "fast-check";
 import { describe, it } from "vitest";
 import {
-  asideLine,
   countsLine,
   type Finding,
   findingLine,
@@ -10,6 +9,7 @@ import {
   parseOutput,
   type RequestRecord,
   requestLine,
+  unmeasuredHistoryLine,
 } from "./k6-output.ts";
 
 const observation: fc.Arbitrary<Observation> = fc.record({
@@ -48,7 +48,11 @@ describe("k6 output lines", () => {
     const finding: Finding = { name: "a, b; c", checked: 3, violations: ["x|y\nz"] };
     const history: Observation[] = [{ kind: "write", key: "k", version: 3, token: 4 }];
     const obtained = ["a=b,c", ""];
-    const lines = [findingLine(finding), asideLine(12, history), asideLine(13, [])];
+    const lines = [
+      findingLine(finding),
+      unmeasuredHistoryLine(12, history),
+      unmeasuredHistoryLine(13, []),
+    ];
     expect(
       parseOutput([...lines, countsLine({ tables: 3 }), obtainedLine(obtained)].join("\n")),
     ).toEqual({

@@ -71,7 +71,7 @@ export interface Finding {
 export const VIOLATIONS_MAX = 10;
 
 /** The values that were read or written during one time interval. */
-export interface Observed {
+export interface ObservedInterval {
   readonly startMs: number;
   readonly endMs: number;
   readonly history: readonly Observation[];
@@ -85,7 +85,7 @@ export interface Output {
   readonly findings: Finding[];
   readonly counts: Record<string, number>;
   /** The unmeasured requests: writes before the load, and reads after it. */
-  readonly asides: Observed[];
+  readonly asides: ObservedInterval[];
   readonly obtained: string[];
   /** The first few remaining lines, which are k6 warnings and descriptions of wrong responses. */
   readonly notes: string[];
@@ -103,7 +103,7 @@ export const findingLine = (finding: Finding): string => `f,${JSON.stringify(fin
 
 export const countsLine = (counts: Counts): string => `c,${JSON.stringify(counts)}`;
 
-export const asideLine = (atMs: number, history: readonly Observation[]): string =>
+export const unmeasuredHistoryLine = (atMs: number, history: readonly Observation[]): string =>
   `o,${atMs},${historyText(history)}`;
 
 export const obtainedLine = (values: readonly string[]): string => `s,${JSON.stringify(values)}`;
@@ -134,18 +134,18 @@ export function parseOutput(text: string): Output {
 }
 
 function parseRequest(fields: readonly string[]): RequestRecord {
-  const at = (position: number) => Number(fields[position]);
+  const numberAt = (position: number) => Number(fields[position]);
   return {
-    index: at(1),
-    startMs: at(2),
-    elapsedMs: at(3),
-    durationUs: at(4),
-    operation: at(5),
-    status: at(6),
+    index: numberAt(1),
+    startMs: numberAt(2),
+    elapsedMs: numberAt(3),
+    durationUs: numberAt(4),
+    operation: numberAt(5),
+    status: numberAt(6),
     error: fields[7] === "" ? null : (fields[7] ?? null),
-    trips: at(8),
-    storeRequests: at(9),
-    objectTrips: at(10),
+    trips: numberAt(8),
+    storeRequests: numberAt(9),
+    objectTrips: numberAt(10),
     history: parseHistory(fields[11] ?? ""),
     event: fields[12] || undefined,
   };

@@ -1,5 +1,5 @@
 import { describe, it } from "vitest";
-import { hash32, pick, randomStream, unit, zipf } from "./random.ts";
+import { hash32, pickWeighted, randomStream, uniformRandom, zipf } from "./random.ts";
 
 const DRAWS = 20_000;
 
@@ -19,7 +19,7 @@ describe("draws", () => {
     for (const salt of [0, 1, 2, 3, 4]) {
       const buckets = new Array<number>(20).fill(0);
       for (let index = 0; index < DRAWS; index += 1) {
-        const bucket = Math.floor(unit(1, index, salt) * 20);
+        const bucket = Math.floor(uniformRandom(1, index, salt) * 20);
         buckets[bucket] = (buckets[bucket] ?? 0) + 1;
       }
       for (const count of buckets) expect(Math.abs(count - DRAWS / 20)).toBeLessThan(150);
@@ -29,7 +29,7 @@ describe("draws", () => {
   it("are independent for different salts of the same index", ({ expect }) => {
     let both = 0;
     for (let index = 0; index < DRAWS; index += 1) {
-      if (unit(1, index, 1) < 0.5 && unit(1, index, 2) < 0.5) both += 1;
+      if (uniformRandom(1, index, 1) < 0.5 && uniformRandom(1, index, 2) < 0.5) both += 1;
     }
     expect(both / DRAWS).toBeGreaterThan(0.23);
     expect(both / DRAWS).toBeLessThan(0.27);
@@ -50,7 +50,7 @@ describe("zipf", () => {
     let hottest = 0;
     let tenth = 0;
     for (let index = 0; index < DRAWS; index += 1) {
-      const drawn = rank(unit(3, index));
+      const drawn = rank(uniformRandom(3, index));
       if (drawn === 0) hottest += 1;
       if (drawn < 100) tenth += 1;
     }
@@ -66,7 +66,7 @@ describe("zipf", () => {
 
   it("picks by share, and gives any rounding remainder to the last index", ({ expect }) => {
     const shares = [0.5, 0.3, 0.2];
-    expect([0, 0.49, 0.5, 0.79, 0.81, 0.9999999].map((u) => pick(shares, u))).toEqual([
+    expect([0, 0.49, 0.5, 0.79, 0.81, 0.9999999].map((u) => pickWeighted(shares, u))).toEqual([
       0, 0, 1, 1, 2, 2,
     ]);
   });

@@ -18,15 +18,15 @@ export function hash32(seed: number, index: number, salt = 0): number {
 }
 
 /** Returns a uniform number in [0, 1), always the same for the same seed, index and salt. */
-export const unit = (seed: number, index: number, salt = 0): number =>
+export const uniformRandom = (seed: number, index: number, salt = 0): number =>
   hash32(seed, index, salt) / 4_294_967_296;
 
-/** Returns a stream of numbers in [0, 1): the n-th call gives `unit(seed, n)`. */
+/** Returns a stream of numbers in [0, 1): the n-th call gives `uniformRandom(seed, n)`. */
 export function randomStream(seed: number): () => number {
   let draws = 0;
   return () => {
     draws += 1;
-    return unit(seed, draws);
+    return uniformRandom(seed, draws);
   };
 }
 
@@ -58,8 +58,8 @@ export function zipf(size: number, exponent: number = ZIPF_EXPONENT): (uniform: 
   };
 }
 
-/** Picks an index by weight: `pick([0.5, 0.3, 0.2], u)` is 0 for half of all `u`. */
-export function pick(shares: readonly number[], uniform: number): number {
+/** Picks an index by weight: `pickWeighted([0.5, 0.3, 0.2], u)` is 0 for half of all `u`. */
+export function pickWeighted(shares: readonly number[], uniform: number): number {
   let rest = uniform;
   for (let index = 0; index < shares.length - 1; index += 1) {
     rest -= shares[index] ?? 0;

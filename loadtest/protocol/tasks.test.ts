@@ -1,5 +1,5 @@
 import { describe, it } from "vitest";
-import { type Schedule, sendShare } from "./tasks.ts";
+import { type Schedule, sendCallerRequests } from "./tasks.ts";
 
 const LOAD: Schedule = {
   first: 100,
@@ -25,7 +25,10 @@ function sent(load: Partial<Schedule>, place: number, responseMs = 10) {
     requests.push([index, nowMs, plannedMs]);
     wait(responseMs);
   };
-  sendShare({ ...LOAD, ...load }, { place, startMs: 1_000, nowMs: () => nowMs, wait, send });
+  sendCallerRequests(
+    { ...LOAD, ...load },
+    { place, startMs: 1_000, nowMs: () => nowMs, wait, send },
+  );
   return requests;
 }
 

@@ -42,7 +42,10 @@ export interface Caller {
 }
 
 /** Sends one caller's requests. At a constant rate, a late request is still sent, and does not shift the schedule. */
-export function sendShare(load: Schedule, { place, startMs, nowMs, wait, send }: Caller): void {
+export function sendCallerRequests(
+  load: Schedule,
+  { place, startMs, nowMs, wait, send }: Caller,
+): void {
   const { first, requests, callers, perSecond, moreMsEach } = load;
   let untilMs = startMs + load.withinMs;
   for (let number = place; number < requests; number += callers) {

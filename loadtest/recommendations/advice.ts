@@ -29,18 +29,21 @@ export const buildAdvice = (results: readonly PatternResult[]): Advice[] =>
     );
     if (measured.length === 0) return [];
     const passed = measured.filter(({ failures }) => failures.length === 0);
-    const [take, ...others] = passed.toSorted((a, b) => differences(a, b)[0]?.sign ?? 0);
+    const [take, ...others] = passed.toSorted((a, b) => findDifferences(a, b)[0]?.sign ?? 0);
     if (take === undefined) {
       const reason = `${measured.map(({ id }) => id).join(" and ")} failed in this run.`;
       return [{ ...job, take: null, reason, figures: ["–", "–", "–"], instead: [] }];
     }
     const instead = others.map((other) => {
-      const words = differences(other, take).map(({ word }) => word);
+      const words = findDifferences(other, take).map(({ word }) => word);
       // Omit sentences that also appear in the reason for the recommended pattern.
-      const own = other.reason.split(/(?<=\.) /).filter((one) => !take.reason.includes(one));
-      const difference = [`${words.join(", ") || "no clear difference"} in this run.`, ...own].join(
-        " ",
-      );
+      const uniqueSentences = other.reason
+        .split(/(?<=\.) /)
+        .filter((one) => !take.reason.includes(one));
+      const difference = [
+        `${words.join(", ") || "no clear difference"} in this run.`,
+        ...uniqueSentences,
+      ].join(" ");
       return { pattern: other.id, difference };
     });
     return [{ ...job, take: take.id, reason: take.reason, figures: formatFigures(take), instead }];
@@ -69,12 +72,12 @@ const outageMs = (outage: PatternResult["outage"]): number | undefined =>
   outage === null ? undefined : Math.max(OUTAGE_MS_MIN, outage.longestMs);
 
 /** Lists the criteria on which `a` is significantly better (-1) or worse (1) than `b`. */
-const differences = (a: PatternResult, b: PatternResult) =>
+const findDifferences = (a: PatternResult, b: PatternResult) =>
   CRITERIA.flatMap(([better, worse, getEstimate]) => {
-    const [ofA, ofB] = [getEstimate(a), getEstimate(b)];
-    if (ofA === undefined || ofB === undefined) return [];
-    if (isSignificantlyBetter(ofA, ofB, "lower")) return [{ sign: -1, word: better }];
-    return isSignificantlyBetter(ofB, ofA, "lower") ? [{ sign: 1, word: worse }] : [];
+    const [estimateA, estimateB] = [getEstimate(a), getEstimate(b)];
+    if (estimateA === undefined || estimateB === undefined) return [];
+    if (isSignificantlyBetter(estimateA, estimateB, "lower")) return [{ sign: -1, word: better }];
+    return isSignificantlyBetter(estimateB, estimateA, "lower") ? [{ sign: 1, word: worse }] : [];
   });
 
 /** Gives a value an interval, such that two intervals overlap unless their values differ by more than `factor`. */

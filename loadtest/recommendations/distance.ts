@@ -4,9 +4,13 @@
  */
 import { ms } from "../statistics/format.ts";
 import type { PatternResult, Results } from "../statistics/results.ts";
-import { DISTANCES_MS, distantMs, type RoundTrips } from "../statistics/round-trips.ts";
+import {
+  estimateRemoteLatenciesMs,
+  type RoundTrips,
+  STORE_RTTS_MS,
+} from "../statistics/round-trips.ts";
 
-const DISTANCES = `${DISTANCES_MS.join(" / ")} ms`;
+const DISTANCES = `${STORE_RTTS_MS.join(" / ")} ms`;
 
 /** Column headings. A deployment's measured times already include the network, so it gets no calculated column. */
 export const distanceNames = ({ isDeployment }: Results): string[] =>
@@ -16,7 +20,7 @@ export const distanceNames = ({ isDeployment }: Results): string[] =>
 export function distanceFigures(results: Results, id: string | null): string[] {
   const result = results.patterns.find(({ pattern }) => pattern.id === id);
   const trips = result?.roundTrips
-    ? bounded(result.roundTrips, result.roundTrips.mean.toFixed(2))
+    ? markLowerBound(result.roundTrips, result.roundTrips.mean.toFixed(2))
     : "–";
   return results.isDeployment ? [trips] : [trips, (result && timesText(result)) ?? "–"];
 }
@@ -30,21 +34,21 @@ export function distanceText(results: Results, id: string | null): string {
 }
 
 export function distanceNote({ patterns, isDeployment }: Results): string {
-  const counted = patterns.some(({ roundTrips }) => roundTrips?.isLowerBound)
+  const roundTripsNote = patterns.some(({ roundTrips }) => roundTrips?.isLowerBound)
     ? "Round trips: sequential calls to stores per request. This run did not count Durable Objects, hence ≥."
     : "Round trips: sequential calls to stores and Durable Objects per request, measured in a warm Worker, excluding 429s.";
   return isDeployment
-    ? counted
-    : `${counted} Calculated, not measured: the mean time plus ${DISTANCES_MS.join(" or ")} ms for each round trip.`;
+    ? roundTripsNote
+    : `${roundTripsNote} Calculated, not measured: the mean time plus ${STORE_RTTS_MS.join(" or ")} ms for each round trip.`;
 }
 
 function timesText({ response: [lightest], roundTrips }: PatternResult): string | null {
   if (lightest === undefined || roundTrips === null) return null;
-  return bounded(
+  return markLowerBound(
     roundTrips,
-    `${distantMs(lightest.meanMs.value, roundTrips).map(ms).join(" / ")} ms`,
+    `${estimateRemoteLatenciesMs(lightest.meanMs.value, roundTrips).map(ms).join(" / ")} ms`,
   );
 }
 
-const bounded = ({ isLowerBound }: RoundTrips, text: string): string =>
+const markLowerBound = ({ isLowerBound }: RoundTrips, text: string): string =>
   isLowerBound ? `≥ ${text}` : text;

@@ -70,10 +70,11 @@ function alertThresholds(result: PatternResult): { metric: string; alarm: string
     alarm: `above ${rateText(steady.perSecond)} for 5 minutes: 70 % of capacity`,
   };
   if (steady.p99Ms === null) return [rate];
-  const waiting = BLOCKING_OPERATIONS[id];
-  const without = waiting === undefined ? "" : `,operation!~"${waiting.join("|")}"`;
+  const blockingOperations = BLOCKING_OPERATIONS[id];
+  const exclusion =
+    blockingOperations === undefined ? "" : `,operation!~"${blockingOperations.join("|")}"`;
   const p99 = {
-    metric: `P99 of edge_kv_request_duration_seconds{pattern="${id}"${without}}`,
+    metric: `P99 of edge_kv_request_duration_seconds{pattern="${id}"${exclusion}}`,
     alarm: `above ${timeText(ALERT_FACTOR * steady.p99Ms.value)} for 5 minutes: twice this run's value`,
   };
   return [rate, p99];

@@ -50,17 +50,23 @@ export const avoidText = ({ pattern, when, reason }: PatternToAvoid): string =>
   `${pattern}${when === "" ? "" : ` ${when}`}: ${reason}`;
 
 /** `since 20261122-101500-1f2e: 1 worse, 2 better, 27 not distinguishable` */
-export const changedText = ({ baselineId, ...counts }: Comparison): string =>
+export const formatChangeCounts = ({ baselineId, ...counts }: Comparison): string =>
   `since ${baselineId}: ${counts.worse} worse, ${counts.better} better, ${counts.notDistinguishable} not distinguishable`;
 
-export const METRICS: Readonly<Record<ComparedMetric, string>> = {
+export const METRIC_LABELS: Readonly<Record<ComparedMetric, string>> = {
   response: "response time",
   capacity: "capacity",
   tail: "P99 at 70 % of capacity",
 };
 
 /** `leaderboard: response time 3.1 ms, was 2.6 ms (worse)` */
-export function changeText({ pattern, metric, now, before, difference }: MetricComparison): string {
+export function formatMetricChange({
+  pattern,
+  metric,
+  now,
+  before,
+  difference,
+}: MetricComparison): string {
   const text = metric === "capacity" ? rateText : timeText;
-  return `${pattern}: ${METRICS[metric]} ${text(now)}, was ${text(before)} (${difference})`;
+  return `${pattern}: ${METRIC_LABELS[metric]} ${text(now)}, was ${text(before)} (${difference})`;
 }

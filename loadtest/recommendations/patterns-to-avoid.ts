@@ -24,7 +24,7 @@ const SLOWDOWN_MAX = 2;
 const GROWTH_MAX_MIB = 128;
 
 /** Number of error codes to list, most frequent first. */
-const CODES_MAX = 3;
+const LISTED_CODES_MAX = 3;
 
 export interface PatternToAvoid {
   readonly pattern: PatternId;
@@ -50,15 +50,17 @@ export function patternsToAvoid({ patterns, limit }: Results): PatternToAvoid[] 
     ...failed.map((result) => ({
       pattern: result.pattern.id,
       isFailed: true,
-      when: failsFrom(result),
+      when: describeFailingLoad(result),
       reason: failureText(result),
     })),
     ...passed.flatMap((result) =>
-      [...beyondCapacity(result.capacity, limit), ...afterManyRequests(result)].map((reason) => ({
-        pattern: result.pattern.id,
-        isFailed: false,
-        ...reason,
-      })),
+      [...findOverloadReasons(result.capacity, limit), ...findDegradationReasons(result)].map(
+        (reason) => ({
+          pattern: result.pattern.id,
+          isFailed: false,
+          ...reason,
+        }),
+      ),
     ),
   ];
 }
@@ -66,7 +68,7 @@ export function patternsToAvoid({ patterns, limit }: Results): PatternToAvoid[] 
 /** Summarizes the failures of all repeats. Each repeat's own messages contain only that repeat's counts. */
 function failureText(result: PatternResult): string {
   const { answers, wrongAnswers, checked, violations, errors, failures } = result;
-  const codes = [...new Set(errors.map(({ code }) => code))].slice(0, CODES_MAX).join(", ");
+  const codes = [...new Set(errors.map(({ code }) => code))].slice(0, LISTED_CODES_MAX).join(", ");
   const parts = [
     ...(wrongAnswers === 0
       ? []
@@ -77,7 +79,7 @@ function failureText(result: PatternResult): string {
 }
 
 /** Describes the load at which the pattern starts to fail. Returns an empty string if it fails at any load. */
-function failsFrom({ capacity, violations }: PatternResult): string {
+function describeFailingLoad({ capacity, violations }: PatternResult): string {
   const levels = capacity?.levels ?? [];
   const first = levels.findIndex(({ errorRate }) => errorRate > 0);
   const callers = levels[first]?.callers;
@@ -86,7 +88,7 @@ function failsFrom({ capacity, violations }: PatternResult): string {
     : `with ${callers} or more callers`;
 }
 
-function beyondCapacity(capacity: CapacityResult | null, limit: Limit): Reason[] {
+function findOverloadReasons(capacity: CapacityResult | null, limit: Limit): Reason[] {
   if (capacity === null) return [];
   const { perSecond, levels, retainedThroughput } = capacity;
   const [first] = levels;
@@ -116,7 +118,7 @@ function beyondCapacity(capacity: CapacityResult | null, limit: Limit): Reason[]
   ];
 }
 
-function afterManyRequests({ response }: PatternResult): Reason[] {
+function findDegradationReasons({ response }: PatternResult): Reason[] {
   const [light, heavy] = [response[0], response.at(-1)];
   if (light === undefined || heavy === undefined || light === heavy) return [];
   const when = `for loads of ${whole(heavy.requests)} requests`;

@@ -1,7 +1,7 @@
 import fc from "fast-check";
 import { describe, it } from "vitest";
 import { PATTERNS } from "../../shared/patterns.ts";
-import type { Better, Estimate } from "../statistics/interval.ts";
+import type { BetterDirection, Estimate } from "../statistics/interval.ts";
 import { type Candidate, rank } from "./ranking.ts";
 
 const estimate: fc.Arbitrary<Estimate> = fc
@@ -17,9 +17,9 @@ const candidates: fc.Arbitrary<readonly Candidate[]> = fc
     }),
   );
 
-const better = fc.constantFrom<Better>("higher", "lower");
+const better = fc.constantFrom<BetterDirection>("higher", "lower");
 
-const computeRanks = (list: readonly Candidate[], by: Better) =>
+const computeRanks = (list: readonly Candidate[], by: BetterDirection) =>
   new Map(rank(list, by).map((one) => [one.pattern, one.rank]));
 
 describe("ranking", () => {

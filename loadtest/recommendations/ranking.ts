@@ -5,7 +5,7 @@
 import type { PatternId } from "../../shared/patterns.ts";
 import { rateText, timeText } from "../statistics/format.ts";
 import {
-  type Better,
+  type BetterDirection,
   type Estimate,
   isSignificantlyBetter,
   proportion,
@@ -58,7 +58,7 @@ const NEEDS: readonly [title: string, advice: string, Measure, among?: readonly 
  * Maximum number of patterns listed for a need. If there are more candidates and the best is not significantly better
  * than any of them, none is listed.
  */
-const LISTED_MAX = 3;
+const LISTED_PATTERNS_MAX = 3;
 
 export interface Need {
   readonly title: string;
@@ -79,14 +79,14 @@ export const rankNeeds = (results: readonly PatternResult[]): Need[] =>
     });
     const sign = better === "higher" ? -1 : 1;
     const sorted = candidates.toSorted((a, b) => sign * (a.estimate.value - b.estimate.value));
-    const isClear =
-      sorted.length <= LISTED_MAX ||
+    const hasClearWinner =
+      sorted.length <= LISTED_PATTERNS_MAX ||
       sorted.some(({ estimate }) =>
         isSignificantlyBetter(sorted[0]?.estimate ?? estimate, estimate, better),
       );
     const text = better === "higher" ? rateText : timeText;
     const best = sorted
-      .slice(0, isClear ? LISTED_MAX : 0)
+      .slice(0, hasClearWinner ? LISTED_PATTERNS_MAX : 0)
       .map(({ pattern, estimate }) => ({ pattern, number: text(estimate.value) }));
     return { title, advice, measure: name, best };
   });
@@ -119,7 +119,7 @@ export interface Candidate {
  */
 export function rank<Item extends Candidate>(
   candidates: readonly Item[],
-  better: Better,
+  better: BetterDirection,
 ): (Item & { readonly rank: number })[] {
   const sign = better === "higher" ? -1 : 1;
   const ranked = candidates.map((candidate) => ({

@@ -4,7 +4,13 @@ import type { Comparison } from "../statistics/compare.ts";
 import { type Advice, figureNames } from "./advice.ts";
 import { distanceFigures, distanceNames } from "./distance.ts";
 import type { Guide } from "./guide.ts";
-import { avoidText, changedText, changeText, figuresNote, trustText } from "./headlines.ts";
+import {
+  avoidText,
+  figuresNote,
+  formatChangeCounts,
+  formatMetricChange,
+  trustText,
+} from "./headlines.ts";
 import { buildSummary, type PatternSummary, type Summary } from "./summary-json.ts";
 
 /** Returns the content of each summary file, keyed by file name. */
@@ -22,25 +28,25 @@ function summaryMarkdown({ results, jobs, avoid, comparison }: Guide): string {
   const { run } = results;
   const figures = [...figureNames(results.patterns), ...distanceNames(results)];
   const paragraphs = [
-    `**Load lab: ${escaped(trustText(results.trust))}**`,
+    `**Load lab: ${escapeMarkdown(trustText(results.trust))}**`,
     list(results.trust.doubts),
-    comparison === null ? "" : changes(comparison),
+    comparison === null ? "" : formatChanges(comparison),
     [
       row(["I need …", "Use", "Why", "Alternative", ...figures]),
       `|---|---|---|---|${"--:|".repeat(figures.length)}`,
       ...jobs.map((job) => row([...cells(job), ...distanceFigures(results, job.take)])),
     ].join("\n"),
     avoid.length === 0 ? "" : `**Avoid**\n\n${list(avoid.map(avoidText))}`,
-    escaped(figuresNote(results)),
-    `Run \`${run.id}\`, ${escaped(run.target.name)}.`,
+    escapeMarkdown(figuresNote(results)),
+    `Run \`${run.id}\`, ${escapeMarkdown(run.target.name)}.`,
   ];
   return `${paragraphs.filter((text) => text !== "").join("\n\n")}\n`;
 }
 
-function changes(comparison: Comparison): string {
+function formatChanges(comparison: Comparison): string {
   const different = comparison.rows.filter(({ difference }) => difference !== "none");
-  const details = list([...different.map(changeText), ...comparison.caveats]);
-  const headline = `**Changed ${escaped(changedText(comparison))}**`;
+  const details = list([...different.map(formatMetricChange), ...comparison.caveats]);
+  const headline = `**Changed ${escapeMarkdown(formatChangeCounts(comparison))}**`;
   return details === "" ? headline : `${headline}\n\n${details}`;
 }
 
@@ -49,13 +55,13 @@ function cells({ need, take, reason, instead, otherwise, figures }: Advice): str
   return [need, take ?? "nothing", [reason, ...others].join(" "), otherwise, ...figures];
 }
 
-const row = (cells: readonly string[]): string => `| ${cells.map(escaped).join(" | ")} |`;
+const row = (cells: readonly string[]): string => `| ${cells.map(escapeMarkdown).join(" | ")} |`;
 
 const list = (items: readonly string[]): string =>
-  items.map((item) => `- ${escaped(item)}`).join("\n");
+  items.map((item) => `- ${escapeMarkdown(item)}`).join("\n");
 
 /** Escapes text from the run, so that it cannot create markup, split a table cell or @-mention a user. */
-const escaped = (text: string): string =>
+const escapeMarkdown = (text: string): string =>
   text
     .replace(/[\\`*_{}[\]<>|#]/g, "\\$&")
     .replace(/\s+/g, " ")

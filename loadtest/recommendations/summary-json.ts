@@ -129,15 +129,15 @@ function patternSummary(result: PatternResult): PatternSummary {
     ok: result.failures.length === 0,
     callers: response?.callers ?? null,
     meanMs: interval(response?.meanMs),
-    p50Ms: orNull(response?.p50Ms?.value),
-    p95Ms: orNull(response?.p95Ms?.value),
-    p99Ms: orNull(response?.p99Ms?.value),
-    roundTrips: result.roundTrips?.isLowerBound ? null : orNull(result.roundTrips?.mean),
+    p50Ms: roundOrNull(response?.p50Ms?.value),
+    p95Ms: roundOrNull(response?.p95Ms?.value),
+    p99Ms: roundOrNull(response?.p99Ms?.value),
+    roundTrips: result.roundTrips?.isLowerBound ? null : roundOrNull(result.roundTrips?.mean),
     capacityPerSecond: interval(result.capacity?.perSecond),
-    p99AtWorkMs: orNull(atTargetUtilization(result)?.p99Ms?.value),
+    p99AtWorkMs: roundOrNull(atTargetUtilization(result)?.p99Ms?.value),
     answers: result.answers,
     wrongAnswers: result.wrongAnswers,
-    usdPerMillion: orNull(result.usdPerMillion),
+    usdPerMillion: roundOrNull(result.usdPerMillion),
     longestOutageMs: result.outage?.longestMs ?? null,
   };
 }
@@ -151,8 +151,8 @@ function changeSummary({ baselineId, rows, caveats, ...counts }: Comparison): Ch
       .map(({ pattern, metric, now, before, difference }) => ({
         pattern,
         metric,
-        now: rounded(now),
-        before: rounded(before),
+        now: roundToFourDigits(now),
+        before: roundToFourDigits(before),
         difference,
       })),
     caveats,
@@ -161,11 +161,15 @@ function changeSummary({ baselineId, rows, caveats, ...counts }: Comparison): Ch
 
 const interval = (estimate: Estimate | null | undefined): Interval | null =>
   estimate
-    ? { value: rounded(estimate.value), low: rounded(estimate.low), high: rounded(estimate.high) }
+    ? {
+        value: roundToFourDigits(estimate.value),
+        low: roundToFourDigits(estimate.low),
+        high: roundToFourDigits(estimate.high),
+      }
     : null;
 
-const orNull = (value: number | null | undefined): number | null =>
-  value === null || value === undefined ? null : rounded(value);
+const roundOrNull = (value: number | null | undefined): number | null =>
+  value === null || value === undefined ? null : roundToFourDigits(value);
 
 /** Rounds to four significant digits, because further digits would only be noise. */
-const rounded = (value: number): number => Number(value.toPrecision(4));
+const roundToFourDigits = (value: number): number => Number(value.toPrecision(4));

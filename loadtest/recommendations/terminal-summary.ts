@@ -5,7 +5,13 @@ import type { Results } from "../statistics/results.ts";
 import { type Advice, figureNames } from "./advice.ts";
 import { distanceText } from "./distance.ts";
 import type { Guide } from "./guide.ts";
-import { avoidText, changedText, changeText, figuresNote, trustText } from "./headlines.ts";
+import {
+  avoidText,
+  figuresNote,
+  formatChangeCounts,
+  formatMetricChange,
+  trustText,
+} from "./headlines.ts";
 
 export const COLUMNS_MAX = 100;
 const INDENT = 9;
@@ -26,12 +32,12 @@ export function guideText(guide: Guide): string {
     "",
     ...wrap(figuresNote(results), ""),
     "",
-    ...labelled(
+    ...wrapWithLabel(
       "LIMITERS",
       results.limiters.map(({ name, meanMs }) => `${name}: ${timeText(meanMs.value)} per check`),
     ),
-    ...labelled("AVOID", avoid),
-    ...(comparison === null ? [] : labelled("CHANGED", changeLines(comparison))),
+    ...wrapWithLabel("AVOID", avoid),
+    ...(comparison === null ? [] : wrapWithLabel("CHANGED", changeLines(comparison))),
   ].join("\n");
 }
 
@@ -54,13 +60,13 @@ const row = (need: string, take: string, [time = "", rate = "", price = ""]: rea
   need.padEnd(42) + take.padEnd(19) + time.padStart(10) + rate.padStart(10) + price.padStart(18);
 
 const changeLines = (comparison: Comparison): string[] => [
-  changedText(comparison),
-  ...comparison.rows.filter(({ difference }) => difference !== "none").map(changeText),
+  formatChangeCounts(comparison),
+  ...comparison.rows.filter(({ difference }) => difference !== "none").map(formatMetricChange),
   ...comparison.caveats,
 ];
 
 /** Wraps the texts with a hanging indent, and puts the label in front of the first line. */
-function labelled(label: string, texts: readonly string[]): string[] {
+function wrapWithLabel(label: string, texts: readonly string[]): string[] {
   const lines = texts.flatMap((text) => wrap(text, " ".repeat(INDENT)));
   return lines.map((line, index) => (index === 0 ? label.padEnd(INDENT) + line.trimStart() : line));
 }

@@ -17,18 +17,18 @@ export interface Job {
   readonly otherwise: string;
 }
 
-function product(pattern: PatternId, when: string): string {
+function describeAlternative(pattern: PatternId, condition: string): string {
   const { name, lacks } = ALTERNATIVES[pattern];
-  return `${name}, if ${when}. ${lacks}`;
+  return `${name}, if ${condition}. ${lacks}`;
 }
 
 /**
  * The duration of a leader election, worded as in the ring's README. An election follows two failed probes, and a
  * probe's timeout grows with the nodes' latency.
  */
-export const LEADER_WAIT = "a few seconds";
+export const LEADER_WAIT_TEXT = "a few seconds";
 /** What the ring and the quorum need to survive the loss of a database. A new deployment has only one database. */
-export const DATABASES = "three independent databases in REDIS_NODES";
+export const DATABASE_REQUIREMENT = "three independent databases in REDIS_NODES";
 const REDIS_GB_MAX = Math.max(...FIXED_PLANS.map(({ gb }) => gb));
 
 export const JOBS: readonly Job[] = [
@@ -36,7 +36,7 @@ export const JOBS: readonly Job[] = [
     id: "rankings",
     need: "rankings",
     patterns: [["leaderboard", "Ranks are exact, and a retried submit counts once."]],
-    otherwise: product("leaderboard", "you only show the top scores"),
+    otherwise: describeAlternative("leaderboard", "you only show the top scores"),
   },
   {
     id: "limits",
@@ -47,7 +47,7 @@ export const JOBS: readonly Job[] = [
         "One limit across all Workers. With the default burst, one window can allow twice the limit.",
       ],
     ],
-    otherwise: product("rate-limiting", "a few extra requests are acceptable"),
+    otherwise: describeAlternative("rate-limiting", "a few extra requests are acceptable"),
   },
   {
     id: "sessions",
@@ -66,16 +66,22 @@ export const JOBS: readonly Job[] = [
         "Writes through the cache are visible immediately, others after kv.forget or expiry.",
       ],
     ],
-    otherwise: product("cache-aside", "the data rarely changes"),
+    otherwise: describeAlternative("cache-aside", "the data rarely changes"),
   },
   {
     id: "survival",
     need: "keys that survive the loss of a database",
     patterns: [
-      ["quorum-consistency", `No failover pause when a database fails. Needs ${DATABASES}.`],
-      ["coordinator-ring", `Writes wait ${LEADER_WAIT} when a leader fails. Needs ${DATABASES}.`],
+      [
+        "quorum-consistency",
+        `No failover pause when a database fails. Needs ${DATABASE_REQUIREMENT}.`,
+      ],
+      [
+        "coordinator-ring",
+        `Writes wait ${LEADER_WAIT_TEXT} when a leader fails. Needs ${DATABASE_REQUIREMENT}.`,
+      ],
     ],
-    otherwise: product("coordinator-ring", "one provider is enough, as for most apps"),
+    otherwise: describeAlternative("coordinator-ring", "one provider is enough, as for most apps"),
   },
   {
     id: "one-at-a-time",
@@ -86,7 +92,7 @@ export const JOBS: readonly Job[] = [
         "Waiters are served in order. Safe against a paused holder only if the resource checks the fencing token.",
       ],
     ],
-    otherwise: product("distributed-lock", "no other program is involved"),
+    otherwise: describeAlternative("distributed-lock", "no other program is involved"),
   },
   {
     id: "messages",
@@ -97,7 +103,7 @@ export const JOBS: readonly Job[] = [
         "At-least-once delivery per group, optionally ordered per key. Cheap in batches.",
       ],
     ],
-    otherwise: product("line-streams", "each message is an independent job"),
+    otherwise: describeAlternative("line-streams", "each message is an independent job"),
   },
   {
     id: "large-state",
@@ -105,7 +111,7 @@ export const JOBS: readonly Job[] = [
     patterns: [
       ["bloom-sstable", "Needs no database. A store holds 8 GiB, or 64 GiB with an R2 bucket."],
     ],
-    otherwise: product("bloom-sstable", "you want queries and indexes"),
+    otherwise: describeAlternative("bloom-sstable", "you want queries and indexes"),
   },
   {
     id: "beyond-one-redis",

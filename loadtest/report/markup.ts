@@ -12,7 +12,7 @@ export interface Markup {
 export type Attributes = Readonly<Record<string, string | number | undefined>>;
 export type Child = Markup | string | number | null;
 
-export const escaped = (raw: string | number): string =>
+export const escapeHtml = (raw: string | number): string =>
   String(raw)
     .replaceAll("&", "&amp;")
     .replaceAll("<", "&lt;")
@@ -25,7 +25,7 @@ export function element(name: string, attributes: Attributes = {}, ...children: 
     .filter(([, value]) => value !== undefined)
     .map(
       ([key, value]) =>
-        ` ${key}="${escaped(typeof value === "number" ? short(value) : (value ?? ""))}"`,
+        ` ${key}="${escapeHtml(typeof value === "number" ? roundCoordinate(value) : (value ?? ""))}"`,
     )
     .join("");
   const content = join(children).markup;
@@ -36,7 +36,7 @@ export function element(name: string, attributes: Attributes = {}, ...children: 
 export function join(children: readonly Child[], separator = ""): Markup {
   const parts = children.flatMap((child) => {
     if (child === null) return [];
-    return typeof child === "object" ? child.markup : escaped(child);
+    return typeof child === "object" ? child.markup : escapeHtml(child);
   });
   return { markup: parts.join(separator) };
 }
@@ -45,7 +45,7 @@ export function join(children: readonly Child[], separator = ""): Markup {
 export const trusted = (markup: string): Markup => ({ markup });
 
 /** Rounds coordinates to two decimals, which halves the output and makes it identical on every machine. */
-const short = (value: number): string => String(Math.round(value * 100) / 100);
+const roundCoordinate = (value: number): string => String(Math.round(value * 100) / 100);
 
 const VOID_ELEMENTS = new Set(["meta", "br", "hr", "img"]);
 const SVG_SHAPES = new Set(["rect", "circle", "line", "path", "polyline", "polygon", "use"]);

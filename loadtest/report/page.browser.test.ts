@@ -3,14 +3,14 @@ import type { Browser } from "playwright-core";
 import { afterAll, beforeAll, describe, it } from "vitest";
 import { launchBrowser, RUNS_BROWSER_TESTS } from "../../local/testing/browser.ts";
 import { syntheticRun } from "../test/synthetic-run.ts";
-import { report } from "./page.ts";
+import { buildReport } from "./page.ts";
 
 /** Skip the details of passing checks, which would take most of the time. */
 const VIOLATIONS =
   'axe.run({ resultTypes: ["violations"] }).then(({ violations }) => violations.map(({ help }) => help))';
 
 describe.runIf(RUNS_BROWSER_TESTS)("the report in a browser", () => {
-  const { html } = report(syntheticRun(), null);
+  const { html } = buildReport(syntheticRun(), null);
   let browser: Browser;
   beforeAll(async () => {
     browser = await launchBrowser();

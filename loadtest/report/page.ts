@@ -37,7 +37,7 @@ export interface Report {
 }
 
 /** Builds the page, the charts and the summaries. The same run and baseline always give the same bytes. */
-export function report(run: Run, baseline: Run | null): Report {
+export function buildReport(run: Run, baseline: Run | null): Report {
   const guide = buildGuideForRun(run, baseline);
   const charts = buildCharts(guide.results);
   const page = element(

@@ -18,8 +18,8 @@ import { JOBS } from "../recommendations/use-cases.ts";
 import { readRun, writeRun } from "../run-file/store.ts";
 import { limitText } from "../statistics/format.ts";
 import { syntheticRun } from "../test/synthetic-run.ts";
-import { element, escaped } from "./markup.ts";
-import { report } from "./page.ts";
+import { element, escapeHtml } from "./markup.ts";
+import { buildReport } from "./page.ts";
 import { writeReport } from "./write-report.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "kv-report-"));
@@ -51,7 +51,7 @@ describe("the report", () => {
     expect,
   }) => {
     const run = JSON.parse(JSON.stringify(small).replaceAll('"cache-aside"', '"counter"'));
-    const { html, svgs } = report(run, null);
+    const { html, svgs } = buildReport(run, null);
     expect(svgs.get("1-throughput.svg")).toContain("counter");
     expect(html).not.toMatch(NO_NUMBER);
     const beside = html.slice(html.indexOf("This run compared with the reference figures"));
@@ -62,7 +62,7 @@ describe("the report", () => {
     expect,
   }) => {
     const example = join(RESULTS_DIR, "example");
-    const { html, summaries } = report(readRun(join(example, "run.json")), null);
+    const { html, summaries } = buildReport(readRun(join(example, "run.json")), null);
     const outdated = [["report.html", html], ...summaries]
       .filter(([name = "", text]) => readFileSync(join(example, name), "utf8") !== text)
       .map(([name]) => name);
@@ -99,7 +99,7 @@ describe("the report", () => {
   it("loads no external resources: no scripts, no imports, and no URLs except in links", ({
     expect,
   }) => {
-    const { html, svgs } = report(small, earlier);
+    const { html, svgs } = buildReport(small, earlier);
     for (const text of [html.replaceAll(/<a [^>]*>/g, ""), ...svgs.values()]) {
       const addresses = text.match(/(?:https?:)?\/\/[^\s"'<)]+/g) ?? [];
       expect(addresses.filter((address) => address !== "http://www.w3.org/2000/svg")).toEqual([]);
@@ -108,7 +108,7 @@ describe("the report", () => {
   });
 
   it("contains no local paths, user names or keys", ({ expect }) => {
-    const { html, svgs } = report(small, null);
+    const { html, svgs } = buildReport(small, null);
     for (const text of [html, ...svgs.values()]) {
       expect(text).not.toMatch(/\/(?:home|root|tmp|Users|work|var|private)\//);
       expect(text).not.toMatch(/Bearer |local_[0-9a-f]{8}/);
@@ -116,7 +116,7 @@ describe("the report", () => {
   });
 
   it("draws each chart for wide screens and for phones, with alt text", ({ expect }) => {
-    const { html, svgs } = report(small, null);
+    const { html, svgs } = buildReport(small, null);
     expect([...svgs.keys()]).toEqual([
       "1-throughput.svg",
       "2-response-time.svg",
@@ -144,14 +144,16 @@ describe("the report", () => {
   it("stays below 600 KB with ten patterns at all three loads, and names them all", ({
     expect,
   }) => {
-    const { html } = report(full, null);
+    const { html } = buildReport(full, null);
     expect(Buffer.byteLength(html)).toBeLessThan(600_000);
     for (const pattern of PATTERNS) expect(html).toContain(pattern.id);
     expect(html).not.toMatch(NO_NUMBER);
   });
 
   it("begins with a pattern that failed, and still recommends the others", ({ expect }) => {
-    const first = extractFirstScreen(report(syntheticRun({ failing: "leaderboard" }), null).html);
+    const first = extractFirstScreen(
+      buildReport(syntheticRun({ failing: "leaderboard" }), null).html,
+    );
     expect(first).toMatch(/Avoid<\/b><ul><li><b>leaderboard<\/b>: 99 % of the requests failed/);
     expect(first).toMatch(/API limits<\/th><td[^>]*><a [^>]*><b>rate-limiting<\/b>/);
   });
@@ -159,7 +161,7 @@ describe("the report", () => {
   it("links each pattern to its page and its panel, and shows the same prices as the costs page", ({
     expect,
   }) => {
-    const first = extractFirstScreen(report(full, null).html);
+    const first = extractFirstScreen(buildReport(full, null).html);
     const costs = readFileSync(join(ROOT, "docs", "costs.md"), "utf8");
     for (const { id } of PATTERNS) {
       const page = first.match(new RegExp(`href="([^"]*/${id}/[^"]*)"`))?.[1] ?? "none";
@@ -182,11 +184,11 @@ describe("the report", () => {
         requests: { ...load.requests, durationUs: load.requests.durationUs.map(() => 2_000) },
       })),
     }));
-    expect(extractFirstScreen(report({ ...small, sessions }, null).html)).toMatch(
+    expect(extractFirstScreen(buildReport({ ...small, sessions }, null).html)).toMatch(
       /"Round trips">1.50<.*?"Calculated: stores 5 \/ 100 ms away">9.5 \/ 152 ms</,
     );
     // Earlier runs did not count calls to Durable Objects.
-    expect(extractFirstScreen(report(small, null).html)).toContain('"Round trips">≥ 1.00<');
+    expect(extractFirstScreen(buildReport(small, null).html)).toContain('"Round trips">≥ 1.00<');
   });
 
   it("compares the SDK with our limiter, without affecting the patterns' numbers", ({ expect }) => {
@@ -196,28 +198,30 @@ describe("the report", () => {
       ...session,
       loads: session.loads.slice(0, 1).map((load) => ({ ...load, requests })),
     }));
-    const { html, summaries } = report({ ...small, sdkSessions }, null);
+    const { html, summaries } = buildReport({ ...small, sdkSessions }, null);
     expect(html).toMatch(
       />rate-limiting<\/th>.*?"Mean, ms">1<.*?>@upstash\/ratelimit<\/th>.*?"Mean, ms">3</,
     );
-    expect(summaries).toEqual(report(small, null).summaries);
+    expect(summaries).toEqual(buildReport(small, null).summaries);
   });
 
   it("explains at the top why its numbers cannot be trusted", ({ expect }) => {
-    const first = extractFirstScreen(report(syntheticRun({ disturbed: "cache-aside" }), null).html);
+    const first = extractFirstScreen(
+      buildReport(syntheticRun({ disturbed: "cache-aside" }), null).html,
+    );
     expect(first).toContain("NOT TRUSTWORTHY");
     expect(first).toContain("other programs used 30 % of the CPU");
   });
 
   it("lists at the top what is worse than in another run", ({ expect }) => {
-    const first = extractFirstScreen(report(small, earlier).html);
+    const first = extractFirstScreen(buildReport(small, earlier).html);
     expect(first).toMatch(/Changed<\/b> since [\w-]+: \d worse/);
     expect(first).toMatch(/<li>leaderboard: response time [\d.]+ ms, was [\d.]+ ms \(worse\)/);
     expect(first).not.toMatch(/<li>cache-aside/);
   });
 
   it("of a deployment shows no number for anything that was not sampled", ({ expect }) => {
-    const { html, svgs } = report(syntheticRun({ isRemote: true }), null);
+    const { html, svgs } = buildReport(syntheticRun({ isRemote: true }), null);
     expect(svgs.get("4-cpu.svg")).toContain("not sampled");
     expect(svgs.get("4-cpu.svg")).not.toMatch(/\d ms/);
     expect(svgs.get("6-memory.svg")).not.toMatch(/\d MiB/);
@@ -227,8 +231,8 @@ describe("the report", () => {
   it("escapes all names from the run file", ({ expect }) => {
     const evil = '"><script>alert(1)</script>';
     const patterns = small.patterns.map((pattern) => ({ ...pattern, promise: evil }));
-    const { html, svgs } = report({ ...small, patterns }, null);
-    expect(html).toContain(escaped(evil));
+    const { html, svgs } = buildReport({ ...small, patterns }, null);
+    expect(html).toContain(escapeHtml(evil));
     for (const text of [html, ...svgs.values()]) expect(text).not.toContain("<script");
   });
 });
@@ -241,7 +245,7 @@ describe("the guide below the first screen", () => {
     "leaderboard",
   ] as const;
   const partsOf = (failing: (typeof patterns)[number]) =>
-    report(syntheticRun({ patterns, failing }), null).html.split("<section").slice(2);
+    buildReport(syntheticRun({ patterns, failing }), null).html.split("<section").slice(2);
   const [stores, , uses, cautions, , details] = partsOf("quorum-consistency");
 
   it("lists the use cases and the cautions", ({ expect }) => {

@@ -115,11 +115,11 @@ const CHARTS = [
 ];
 
 /** Uses the narrow drawings when two columns must fit on a small page. */
-const NARROW_HALVES =
+const NARROW_CHARTS_CSS =
   "figure:not(.whole) svg.wide{display:none}figure:not(.whole) svg.narrow{display:block}";
 
 const PRINT = [
-  NARROW_HALVES,
+  NARROW_CHARTS_CSS,
   "@page{size:A4;margin:12mm}",
   "body{font-size:12.5px}",
   "h1{font-size:22px}",
@@ -135,7 +135,7 @@ const PRINT = [
   "details::details-content{content-visibility:visible;display:block;height:auto}",
 ];
 
-const at = (condition: string, rules: readonly string[]): string =>
+const mediaQuery = (condition: string, rules: readonly string[]): string =>
   `@media ${condition}{${rules.join("")}}`;
 
 export const pageCss = [
@@ -143,8 +143,8 @@ export const pageCss = [
   ...FIRST_SCREEN,
   ...TABLES,
   ...CHARTS,
-  at("screen and (max-width:900px)", [NARROW_HALVES]),
-  at("screen and (max-width:640px)", [
+  mediaQuery("screen and (max-width:900px)", [NARROW_CHARTS_CSS]),
+  mediaQuery("screen and (max-width:640px)", [
     ...CARDS,
     "main{padding:14px 20px 40px}",
     "h1{font-size:22px}",
@@ -152,5 +152,5 @@ export const pageCss = [
     "figure svg.wide{display:none}",
     "figure svg.narrow{display:block}",
   ]),
-  at("print", PRINT),
+  mediaQuery("print", PRINT),
 ].join("");

@@ -17,7 +17,7 @@ export const allSessions = ({ sessions, sdkSessions = [] }: Run): Session[] => [
 ];
 
 export class Journal {
-  readonly #before: Run;
+  readonly #initialRun: Run;
   readonly #plan: readonly Step[];
   readonly #save: (run: Run) => void;
   readonly #sessions: Map<number | undefined, Session>;
@@ -33,14 +33,14 @@ export class Journal {
     save: (run: Run) => void,
   ) {
     const { parts = [], discarded = [] } = run;
-    this.#before = run;
+    this.#initialRun = run;
     this.#plan = plan;
     this.#save = save;
     this.#sessions = new Map(allSessions(run).map((session) => [session.step, session]));
-    const lost = parts.flatMap(({ measuring }, part) =>
+    const interruptedAttempts = parts.flatMap(({ measuring }, part) =>
       measuring === null ? [] : [{ ...measuring, part, reason: "the lab was killed" }],
     );
-    this.#discarded = [...discarded, ...lost];
+    this.#discarded = [...discarded, ...interruptedAttempts];
     this.#earlierParts = parts.map((part) =>
       part.state === "running" ? { ...part, state: "killed", measuring: null } : part,
     );
@@ -108,7 +108,7 @@ export class Journal {
     const unfinished =
       ending && `the run ${ending} after ${this.#sessions.size} of ${this.#plan.length} sessions`;
     const run: Run = {
-      ...this.#before,
+      ...this.#initialRun,
       sessions,
       sdkSessions,
       parts: [...this.#earlierParts, { ...this.#part, savedAt: new Date().toISOString() }],

@@ -234,7 +234,7 @@ const settings = z.strictObject({
 });
 
 /** A session of the plan. */
-const planned = z.strictObject({
+const plannedSession = z.strictObject({
   step: count,
   /** Display name, such as `leaderboard, repeat 2`. */
   name: z.string(),
@@ -250,13 +250,13 @@ const part = z.strictObject({
    */
   state: z.enum(["running", "finished", "stopped", "failed", "killed"]),
   /** The attempt in progress. */
-  measuring: planned.nullable(),
+  measuring: plannedSession.nullable(),
   calibrationMs: fingerprint.shape.calibrationMs,
   busyBefore: fingerprint.shape.busyBefore,
 });
 
 /** An attempt at a session whose results were discarded. `part` is the index of the part that made the attempt. */
-const discardedAttempt = planned.extend({ part: count, reason: z.string() });
+const discardedAttempt = plannedSession.extend({ part: count, reason: z.string() });
 
 export const runSchema = z.strictObject({
   format: z.literal(RUN_FORMAT),

@@ -44,11 +44,11 @@ const runSchema1 = z.strictObject({
 /** The default limit of later versions. */
 const LIMIT: Run["limit"] = { quantile: 0.99, ms: 50 };
 /** Matches the reasons that are failures of the pattern. All other reasons are doubts about the measurement. */
-const FAILURE = /^(?:errors and wrong answers|this does not hold|failed checks)/;
+const FAILURE_PATTERN = /^(?:errors and wrong answers|this does not hold|failed checks)/;
 
 export const version1Schema = runSchema1.transform(
-  ({ version: _, measurements, ...same }): Run => ({
-    ...same,
+  ({ version: _, measurements, ...unchangedFields }): Run => ({
+    ...unchangedFields,
     version: 2,
     limit: LIMIT,
     sessions: measurements.map(toSession),
@@ -80,8 +80,8 @@ function toSession(measured: z.infer<typeof measurement>): Session {
     stores,
     findings,
     resources: resources && { ...resources, machineCpuMs: null },
-    failures: verdict.reasons.filter((reason) => FAILURE.test(reason)),
-    doubts: verdict.reasons.filter((reason) => !FAILURE.test(reason)),
+    failures: verdict.reasons.filter((reason) => FAILURE_PATTERN.test(reason)),
+    doubts: verdict.reasons.filter((reason) => !FAILURE_PATTERN.test(reason)),
     discarded: [],
   };
 }

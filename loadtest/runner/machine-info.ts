@@ -9,7 +9,7 @@ import { cpus, release, totalmem, type } from "node:os";
 import { join } from "node:path";
 import { performance } from "node:perf_hooks";
 import { IS_PACKAGE, MODULES_DIR, ROOT } from "../../local/command/install-location.ts";
-import { usedMiniflare } from "../../local/package/on-demand-dependencies.ts";
+import { userMiniflare } from "../../local/package/on-demand-dependencies.ts";
 import { hash32 } from "../protocol/random.ts";
 import type { Fingerprint } from "../run-file/schema.ts";
 import { cpuTicks, cpuUtilization } from "./sampler/limits.ts";
@@ -31,9 +31,9 @@ const CALIBRATION_HASHES = 5_000_000;
 const BUSY_WINDOW_MS = 1_000;
 
 export async function fingerprint(k6Version: string): Promise<Fingerprint> {
-  const busyBefore = await busyMachine();
-  const status = IS_PACKAGE ? null : output("git", ["status", "--porcelain"]);
-  const redis = output("redis-server", ["--version"]);
+  const busyBefore = await measureCpuUtilization();
+  const status = IS_PACKAGE ? null : runCommand("git", ["status", "--porcelain"]);
+  const redis = runCommand("redis-server", ["--version"]);
   const processors = cpus();
   return {
     commit: currentCommit(),
@@ -57,23 +57,23 @@ export async function fingerprint(k6Version: string): Promise<Fingerprint> {
 
 /** Returns `null` in an installed package, or if git fails. */
 export function currentCommit(): string | null {
-  return IS_PACKAGE ? null : output("git", ["rev-parse", "HEAD"]);
+  return IS_PACKAGE ? null : runCommand("git", ["rev-parse", "HEAD"]);
 }
 
 /** Returns the fastest time of a fixed loop of integer arithmetic, in milliseconds. */
 function calibrate(): number {
   let bestMs = Number.POSITIVE_INFINITY;
-  let mixed = 1;
+  let hash = 1;
   for (let round = 0; round < CALIBRATION_ROUNDS; round += 1) {
     const startMs = performance.now();
-    for (let step = 0; step < CALIBRATION_HASHES; step += 1) mixed = hash32(mixed, step);
+    for (let step = 0; step < CALIBRATION_HASHES; step += 1) hash = hash32(hash, step);
     bestMs = Math.min(bestMs, performance.now() - startMs);
   }
   // The result is used, so that the loop cannot be optimized away.
-  return Math.round((bestMs + (mixed === -1 ? 1 : 0)) * 10) / 10;
+  return Math.round((bestMs + (hash === -1 ? 1 : 0)) * 10) / 10;
 }
 
-async function busyMachine(): Promise<number | null> {
+async function measureCpuUtilization(): Promise<number | null> {
   const before = cpuTicks(null);
   await new Promise((resolve) => setTimeout(resolve, BUSY_WINDOW_MS));
   const busy = cpuUtilization(before, cpuTicks(null));
@@ -84,8 +84,8 @@ const versionEntry = (name: string, version: string | null | undefined): Record<
   version ? { [name]: version } : {};
 
 function packageVersion(name: string): string | null {
-  const own = name === "miniflare" ? usedMiniflare() : null;
-  if (own !== null) return own.version;
+  const miniflareInUse = name === "miniflare" ? userMiniflare() : null;
+  if (miniflareInUse !== null) return miniflareInUse.version;
   try {
     const manifest: { readonly version?: unknown } = JSON.parse(
       readFileSync(join(MODULES_DIR, name, "package.json"), "utf8"),
@@ -106,7 +106,7 @@ function lockfileHash(): string | null {
   }
 }
 
-function output(command: string, args: readonly string[]): string | null {
+function runCommand(command: string, args: readonly string[]): string | null {
   try {
     return execFileSync(command, args, { cwd: ROOT, encoding: "utf8", stdio: "pipe" }).trim();
   } catch {

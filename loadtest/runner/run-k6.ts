@@ -15,8 +15,13 @@ import type { Task } from "../protocol/tasks.ts";
 import type { Target } from "./target.ts";
 
 const ERROR_TEXT_MAX = 4_000;
-const PROGRESS_MS = 1_000;
-const QUIET = ["--quiet", "--no-usage-report", "--summary-mode=disabled", "--address=localhost:0"];
+const PROGRESS_INTERVAL_MS = 1_000;
+const QUIET_FLAGS = [
+  "--quiet",
+  "--no-usage-report",
+  "--summary-mode=disabled",
+  "--address=localhost:0",
+];
 
 export interface GeneratorOptions {
   readonly k6Path: string;
@@ -57,7 +62,14 @@ export async function runK6(
   writeFileSync(linesPath, "");
   const child = spawn(
     options.k6Path,
-    ["run", ...QUIET, "--log-format=raw", "--console-output", linesPath, options.journey.path],
+    [
+      "run",
+      ...QUIET_FLAGS,
+      "--log-format=raw",
+      "--console-output",
+      linesPath,
+      options.journey.path,
+    ],
     {
       env: environment(options, taskPath),
       stdio: ["ignore", "ignore", "pipe"],
@@ -69,12 +81,15 @@ export async function runK6(
   );
   exitWithThisProcess(child);
   let errors = "";
-  const note = (text: unknown) => {
+  const appendError = (text: unknown) => {
     errors = `${errors}${text}`.slice(-ERROR_TEXT_MAX);
   };
-  child.on("error", note).stderr.on("data", note);
+  child.on("error", appendError).stderr.on("data", appendError);
   if (child.pid !== undefined) onStart?.(child.pid);
-  const progress = setInterval(() => onLines?.(countLines(readFileSync(linesPath))), PROGRESS_MS);
+  const progress = setInterval(
+    () => onLines?.(countLines(readFileSync(linesPath))),
+    PROGRESS_INTERVAL_MS,
+  );
   const code = await new Promise((resolve) => child.once("close", resolve));
   clearInterval(progress);
   const output = parseOutput(readFileSync(linesPath, "utf8"));
@@ -86,12 +101,14 @@ export async function runK6(
 
 function environment({ target, runId, seed }: GeneratorOptions, taskPath: string) {
   // Variables such as K6_VUS would override the journey's options.
-  const shell = Object.entries(process.env).filter(([name]) => !name.startsWith("K6_"));
+  const inheritedVariables = Object.entries(process.env).filter(
+    ([name]) => !name.startsWith("K6_"),
+  );
   return {
     // With one caller, k6 has a small heap. By default it would pause for garbage collection every 60 requests, which
     // inflates the P99.
     GOGC: "800",
-    ...Object.fromEntries(shell),
+    ...Object.fromEntries(inheritedVariables),
     KV_LAB_URL: target.url,
     KV_LAB_KEY: target.key,
     KV_LAB_RUN: runId,

@@ -15,14 +15,14 @@ import type { Load, Session } from "../run-file/schema.ts";
 import { callersText } from "../statistics/format.ts";
 import { mean } from "../statistics/quantile.ts";
 import { type GeneratorOptions, LoadFailedError, runK6 } from "./run-k6.ts";
-import { knownStack } from "./sampler/roles.ts";
+import { getStackPids } from "./sampler/roles.ts";
 import { startSampler } from "./sampler/sampler.ts";
-import { countedBetween, readStoreCounters } from "./stack/store-counters.ts";
+import { diffStoreCounters, readStoreCounters } from "./stack/store-counters.ts";
 
 /** The time to wait after the last response, so that the store counters include the service's background work. */
 const SETTLE_MS = 250;
 /** Time allowed for deleting the data. A deployment may be far away. */
-const CLEAN_UP_MS = { local: 60_000, remote: 300_000 } as const;
+const CLEAN_UP_TIMEOUT_MS = { local: 60_000, remote: 300_000 } as const;
 
 export interface SessionOptions extends GeneratorOptions {
   readonly repeat: number;
@@ -50,18 +50,22 @@ export async function runSession(options: SessionOptions): Promise<FinishedSessi
   throwIfStopped(signal);
   // The lab's own stack needs no clean-up, because it is emptied before each run.
   let needsCleanUp = target.restartWorker === null;
-  let setUp: Output | null = null;
+  let setupOutput: Output | null = null;
   const cleanUp = async () => {
-    if (!needsCleanUp || setUp === null) return;
-    const task = { kind: "clean-up", obtained: setUp.obtained } as const;
-    const timeout = AbortSignal.timeout(CLEAN_UP_MS[target.kind]);
+    if (!needsCleanUp || setupOutput === null) return;
+    const task = { kind: "clean-up", obtained: setupOutput.obtained } as const;
+    const timeout = AbortSignal.timeout(CLEAN_UP_TIMEOUT_MS[target.kind]);
     needsCleanUp =
       (await runK6(options, task, { signal: timeout }).catch(nullIfLoadFailed)) === null;
   };
   try {
     // Do not interrupt the setup if its data must be cleaned up, or it would leave untracked data behind.
-    setUp = await runK6(options, { kind: "setup", obtained: [] }, needsCleanUp ? {} : { signal });
-    return await measure(options, setUp).finally(cleanUp);
+    setupOutput = await runK6(
+      options,
+      { kind: "setup", obtained: [] },
+      needsCleanUp ? {} : { signal },
+    );
+    return await measure(options, setupOutput).finally(cleanUp);
   } catch (error) {
     if (!signal.aborted) throw error;
     throw needsCleanUp
@@ -75,30 +79,36 @@ function nullIfLoadFailed(error: unknown): null {
   throw error;
 }
 
-async function measure(options: SessionOptions, setUp: Output): Promise<FinishedSession> {
+async function measure(options: SessionOptions, setupOutput: Output): Promise<FinishedSession> {
   const { journey, repeat, isFreshProcess, signal } = options;
-  const { obtained } = setUp;
+  const { obtained } = setupOutput;
   const { loads, outputs, gaps, resources, stores } = await sendLoads(options, obtained);
   const records = outputs.flatMap((output) => output.records);
   const task = { kind: "verify", obtained, indexes: records.map(({ index }) => index) } as const;
-  const verified = await runK6(options, task, { signal }).catch(nullIfLoadFailed);
+  const verifyOutput = await runK6(options, task, { signal }).catch(nullIfLoadFailed);
   throwIfStopped(signal);
-  const asides = [...setUp.asides, ...(verified?.asides ?? [])];
+  const asides = [...setupOutput.asides, ...(verifyOutput?.asides ?? [])];
   const history = checkConsistency({ records, asides }, journey.meta, repeat);
-  const stored = verified?.findings ?? [];
+  const storedDataFindings = verifyOutput?.findings ?? [];
   const { failures, inconclusive } = checkResponses({
     records,
     loads,
-    findings: stored,
+    findings: storedDataFindings,
     history: history.findings,
     operations: journey.meta.operations,
   });
-  const findings = [...stored, ...history.findings];
-  const doubts = findDoubts({ loads, findings, resources, gaps, isComplete: verified !== null });
+  const findings = [...storedDataFindings, ...history.findings];
+  const doubts = findDoubts({
+    loads,
+    findings,
+    resources,
+    gaps,
+    isComplete: verifyOutput !== null,
+  });
   const coverage = checkEvidence(journey.meta.evidence, {
     records,
     loads,
-    counts: verified?.counts ?? {},
+    counts: verifyOutput?.counts ?? {},
   });
   const measured = loads.reduce((sum, { requests }) => sum + requests.endStepMs.length, 0);
   const session: Session = {
@@ -144,8 +154,8 @@ async function sendLoads(options: SessionOptions, obtained: readonly string[]) {
   };
   const countStores = async () => stack && readStoreCounters(stack);
   const before = await countStores();
-  const known = { labPid: process.pid, stack: stack && knownStack(stack) };
-  const sampler = await startSampler(() => ({ ...known, generatorPid }));
+  const knownProcesses = { labPid: process.pid, stack: stack && getStackPids(stack) };
+  const sampler = await startSampler(() => ({ ...knownProcesses, generatorPid }));
   await drive(send).finally(sampler.stop);
   await sleep(SETTLE_MS);
   const zeroMs = loads[0]?.startMs ?? Date.now();
@@ -157,7 +167,7 @@ async function sendLoads(options: SessionOptions, obtained: readonly string[]) {
     gaps,
     resources,
     loads: loads.map((load) => ({ ...load, startMs: load.startMs - zeroMs })),
-    stores: countedBetween(before, await countStores()),
+    stores: diffStoreCounters(before, await countStores()),
   };
 }
 

@@ -8,14 +8,14 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { type Progress, progressLine } from "../../local/command/progress-line.ts";
 import { throwIfStopped } from "../../local/command/stop-signals.ts";
-import { disturbance } from "../checks/check-session.ts";
+import { measureInterference } from "../checks/check-session.ts";
 import { type LoadSpec, type PlannedSession, sendLoads } from "../plan/plan.ts";
 import { needsMeasuring } from "../plan/resume.ts";
 import { TIERS } from "../protocol/tiers.ts";
 import type { Journal } from "../run-file/journal.ts";
 import type { Session } from "../run-file/schema.ts";
 import { whole } from "../statistics/format.ts";
-import { singleLoad } from "../statistics/load-numbers.ts";
+import { computeLoadStats } from "../statistics/load-numbers.ts";
 import { OTHER_PROGRAMS_CPU_MAX } from "../statistics/resources.ts";
 import { SDK_NAME } from "../statistics/sdk-comparison.ts";
 import { LoadFailedError } from "./run-k6.ts";
@@ -48,25 +48,25 @@ export interface SessionsContext {
 export async function measureSessions(
   plan: readonly PlannedSession[],
   context: SessionsContext,
-  say: (line: string) => void,
+  log: (line: string) => void,
   signal: AbortSignal,
 ): Promise<void> {
   const { journal, target } = context;
   const measured: Session[] = [];
-  const isKept = (planned: PlannedSession) => !needsMeasuring(journal.getSession(planned));
+  const hasFinalResult = (planned: PlannedSession) => !needsMeasuring(journal.getSession(planned));
   const isMissing = (planned: PlannedSession) => journal.getSession(planned) === undefined;
   const endsJourney = (planned: PlannedSession) => shouldAbandon(journal.getSession(planned));
   const abandoned = new Set(
     plan
-      .filter(isKept)
+      .filter(hasFinalResult)
       .filter(endsJourney)
       .map(({ journey }) => journey),
   );
-  const untrustworthy = plan.filter((planned) => !isKept(planned) && !isMissing(planned));
+  const untrustworthy = plan.filter((planned) => !hasFinalResult(planned) && !isMissing(planned));
   for (const planned of [...plan.filter(isMissing), ...untrustworthy]) {
     if (abandoned.has(planned.journey)) continue;
-    const attempt = () => attemptSession(planned, { ...context, steps: plan.length }, say, signal);
-    const session = await retryWhileDisturbed(attempt, maxRetries(planned, target, measured), say);
+    const attempt = () => attemptSession(planned, { ...context, steps: plan.length }, log, signal);
+    const session = await retryWhileDisturbed(attempt, maxRetries(planned, target, measured), log);
     if (session !== null) measured.push(session);
     if (endsJourney(planned)) abandoned.add(planned.journey);
   }
@@ -76,14 +76,14 @@ export async function measureSessions(
 async function attemptSession(
   planned: PlannedSession,
   { steps, ...context }: SessionsContext & { readonly steps: number },
-  say: (line: string) => void,
+  log: (line: string) => void,
   signal: AbortSignal,
 ): Promise<Session | null> {
   const { journal, target } = context;
   throwIfStopped(signal);
-  const earlier = journal.begin(planned);
+  const earlierAttempts = journal.begin(planned);
   // Each attempt uses its own names, because the data of a killed attempt may still exist.
-  const runId = `${context.runId}-${planned.step}${earlier === 0 ? "" : `-${earlier}`}`;
+  const runId = `${context.runId}-${planned.step}${earlierAttempts === 0 ? "" : `-${earlierAttempts}`}`;
   const progress = progressLine(`${planned.step + 1}/${steps} ${planned.name}`);
   progress.show("preparing");
   try {
@@ -91,18 +91,18 @@ async function attemptSession(
       progress.end,
     );
     journal.keep(planned, session);
-    say(describeSession(session, planned));
+    log(describeSession(session, planned));
     return session;
   } catch (error) {
     if (!(error instanceof LoadFailedError)) throw error;
     // A deployment without Redis, or of an earlier version, does not serve the route that uses the SDK.
-    const isAbsent = planned.isSdk && error.isRejected && target.stack() === null;
-    const empty = withoutLoads(planned, error);
+    const isRouteMissing = planned.isSdk && error.isRejected && target.stack() === null;
+    const empty = createEmptySession(planned, error);
     if (journal.getSession(planned) !== undefined && !error.isRejected)
       journal.discard(K6_ENDED_EARLY);
-    else journal.keep(planned, isAbsent ? { ...empty, failures: [] } : empty);
-    say(
-      `  ${planned.name}: ${isAbsent ? "skipped, because the target does not serve its route" : error.message}`,
+    else journal.keep(planned, isRouteMissing ? { ...empty, failures: [] } : empty);
+    log(
+      `  ${planned.name}: ${isRouteMissing ? "skipped, because the target does not serve its route" : error.message}`,
     );
     // Abort if the target is down, because every further session would fail too. The lab's own stack restarts
     // automatically.
@@ -118,9 +118,9 @@ async function attemptSession(
 export function maxRetries(
   { isLong }: Pick<PlannedSession, "isLong">,
   { kind }: Pick<Target, "kind">,
-  before: readonly Session[],
+  earlierSessions: readonly Session[],
 ): number {
-  if (kind === "remote" || before.some(({ doubts }) => doubts.length > 0)) return 0;
+  if (kind === "remote" || earlierSessions.some(({ doubts }) => doubts.length > 0)) return 0;
   return RETRIES_MAX[isLong ? "long" : "short"];
 }
 
@@ -131,23 +131,23 @@ export function maxRetries(
 export async function retryWhileDisturbed(
   attempt: () => Promise<Session | null>,
   retriesMax: number,
-  say: (line: string) => void,
+  log: (line: string) => void,
 ): Promise<Session | null> {
   for (let retries = 0; ; retries += 1) {
     const session = await attempt();
     if (session === null || session.failures.length > 0 || retries >= retriesMax) return session;
-    if (disturbance(session) <= OTHER_PROGRAMS_CPU_MAX) return session;
-    say("    Measuring it again.");
+    if (measureInterference(session) <= OTHER_PROGRAMS_CPU_MAX) return session;
+    log("    Measuring it again.");
   }
 }
 
 /** Whether further sessions of the same journey would only give the same result. */
 const shouldAbandon = (session: Session | undefined): boolean =>
   session !== undefined &&
-  (isCutShort(session) || (session.loads.length === 0 && session.doubts.length === 0));
+  (hasTimedOut(session) || (session.loads.length === 0 && session.doubts.length === 0));
 
 /** Whether the single-caller load ran out of time. Further repeats would take just as long and add no information. */
-const isCutShort = ({ loads }: Session): boolean =>
+const hasTimedOut = ({ loads }: Session): boolean =>
   loads.some(({ kind, tier, requests }) => {
     const wanted = TIERS.find(({ id }) => id === tier)?.requests ?? 0;
     return kind === "response" && requests.endStepMs.length < wanted;
@@ -194,7 +194,7 @@ function progressText(done: number, { kind, callers, requests, perSecond }: Load
  * Builds the session for a failed attempt. The error message is not stored, because it may contain a path or an
  * address.
  */
-function withoutLoads(
+function createEmptySession(
   { journey, repeat }: PlannedSession,
   { isRejected }: LoadFailedError,
 ): Session {
@@ -219,7 +219,9 @@ function describeSession(
   { repeat, repeats, isLong, isSdk }: PlannedSession,
 ): string {
   const { pattern, loads, failures, doubts } = session;
-  const numbers = loads.filter(({ requests }) => requests.durationUs.length > 0).map(singleLoad);
+  const numbers = loads
+    .filter(({ requests }) => requests.durationUs.length > 0)
+    .map(computeLoadStats);
   const singleCaller = numbers.find(({ load }) => load.kind === "response");
   const rates = numbers.flatMap((one) => (one.load.kind === "capacity" ? [one.perSecond] : []));
   const parts = [

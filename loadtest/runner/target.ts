@@ -8,7 +8,7 @@ import { startOwnStack } from "./stack/own-stack.ts";
 
 export interface Target {
   readonly kind: "local" | "remote";
-  /** Display name: `local stack`, or the host and port of any other target. */
+  /** Display name: `createLocalTarget stack`, or the host and port of any other target. */
   readonly name: string;
   readonly url: string;
   readonly key: string;
@@ -30,7 +30,7 @@ export class TargetError extends Error {
   override readonly name = "TargetError";
 }
 
-const LOCAL_STACK = "local stack";
+const LOCAL_STACK_NAME = "local stack";
 
 /** Probe requests that each require a scope but change nothing. */
 const READ_PROBE = { method: "GET", path: "/rate-limiting/policies", statuses: [200] };
@@ -53,8 +53,8 @@ function isSameServer(url: string, other: string): boolean {
 }
 
 /** Returns the target given in the options, or `null` for the local stack. Does not start or send anything. */
-export function namedTarget(options: TargetOptions): Target | null {
-  if (options.url !== null) return named(options.url, options);
+export function getExplicitTarget(options: TargetOptions): Target | null {
+  if (options.url !== null) return createUrlTarget(options.url, options);
   if (options.key === null) return null;
   throw new TargetError("--key needs --target: it is the API key of that deployment.");
 }
@@ -65,30 +65,30 @@ export const needsOwnStack = ({ url, dataDir }: TargetOptions): boolean =>
 
 export async function resolveTarget(
   options: TargetOptions,
-  say: (line: string) => void,
+  log: (line: string) => void,
   signal: AbortSignal,
 ): Promise<Target> {
-  const target = namedTarget(options);
+  const target = getExplicitTarget(options);
   if (target !== null) return target;
   const running = readStack(options.dataDir);
   if (running !== null) {
-    say(`Using the running local stack at ${running.url}.`);
-    return local(
+    log(`Using the running local stack at ${running.url}.`);
+    return createLocalTarget(
       () => readStack(options.dataDir) ?? running,
       async () => {},
       null,
     );
   }
-  say("No local stack is running. Starting one for this run.");
-  const own = await startOwnStack(say, signal, { isEmptied: true });
-  return local(own.stack, own.stop, async () => {
+  log("No local stack is running. Starting one for this run.");
+  const ownStack = await startOwnStack(log, signal, { isEmptied: true });
+  return createLocalTarget(ownStack.stack, ownStack.stop, async () => {
     // Killing is quicker than a graceful restart, and no requests are in flight.
-    await controlStack(own.stack(), { path: "/processes/worker/kill", body: { hold: true } });
-    await controlStack(own.stack(), { path: "/processes/worker/start" });
+    await controlStack(ownStack.stack(), { path: "/processes/worker/kill", body: { hold: true } });
+    await controlStack(ownStack.stack(), { path: "/processes/worker/start" });
   });
 }
 
-function named(url: string, options: TargetOptions): Target {
+function createUrlTarget(url: string, options: TargetOptions): Target {
   const parsed = URL.parse(url);
   if (parsed === null || !/^https?:$/.test(parsed.protocol)) {
     throw new TargetError(
@@ -100,8 +100,8 @@ function named(url: string, options: TargetOptions): Target {
     const running = readStack(options.dataDir);
     return running !== null && isSameServer(running.url, origin) ? running : null;
   };
-  const found = stack();
-  const key = options.key ?? found?.key;
+  const matchingStack = stack();
+  const key = options.key ?? matchingStack?.key;
   if (key === undefined) {
     throw new TargetError(
       "--target needs --key: an API key of that deployment with the read and write scopes (some patterns also need admin).",
@@ -109,7 +109,7 @@ function named(url: string, options: TargetOptions): Target {
   }
   return {
     kind: isLoopback(url) ? "local" : "remote",
-    name: found === null ? parsed.host : LOCAL_STACK,
+    name: matchingStack === null ? parsed.host : LOCAL_STACK_NAME,
     url: origin,
     key,
     stack,
@@ -163,11 +163,11 @@ async function probeStatus(
   }
 }
 
-function local(
+function createLocalTarget(
   stack: () => StackFile,
   close: () => Promise<void>,
   restartWorker: Target["restartWorker"],
 ): Target {
   const { url, key } = stack();
-  return { kind: "local", name: LOCAL_STACK, url, key, stack, restartWorker, close };
+  return { kind: "local", name: LOCAL_STACK_NAME, url, key, stack, restartWorker, close };
 }

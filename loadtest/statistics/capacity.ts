@@ -3,15 +3,15 @@
  * A pattern's capacity: the highest rate of correct responses that stays within the run's response time limit.
  */
 import type { Run } from "../run-file/schema.ts";
-import { type Estimate, overRepeats } from "./interval.ts";
+import { type Estimate, estimateFromRepeats } from "./interval.ts";
 import {
-  mergedUs,
+  type LoadStats,
+  mergeDurationsUs,
   overallErrorRate,
   quantileMs,
   type RepeatedLoad,
-  type SingleLoad,
 } from "./load-numbers.ts";
-import { isShowable } from "./quantile.ts";
+import { hasEnoughSamples } from "./quantile.ts";
 import { findBottleneck } from "./resources.ts";
 
 /** Maximum error rate at which the limit still counts as met. */
@@ -52,35 +52,40 @@ export function computeCapacity(
   groups: readonly RepeatedLoad[],
   limit: Run["limit"],
 ): CapacityResult | null {
-  const single = groups.filter(({ load }) => load.kind === "response" && load.callers === 1);
+  const singleCallerLoads = groups.filter(
+    ({ load }) => load.kind === "response" && load.callers === 1,
+  );
   const measured = [
-    ...single.slice(0, 1),
+    ...singleCallerLoads.slice(0, 1),
     ...groups.filter(({ load }) => load.kind === "capacity"),
   ];
   const levels = measured.map(({ load, repeats }): CapacityLevel => {
-    const all = mergedUs(repeats);
+    const all = mergeDurationsUs(repeats);
     return {
       callers: load.callers,
-      perSecond: overRepeats(repeats.map(({ perSecond }) => perSecond)),
-      limitMs: isShowable(all.length, limit.quantile) ? quantileMs(all, limit.quantile) : null,
+      perSecond: estimateFromRepeats(repeats.map(({ perSecond }) => perSecond)),
+      limitMs: hasEnoughSamples(all.length, limit.quantile)
+        ? quantileMs(all, limit.quantile)
+        : null,
       errorRate: overallErrorRate(repeats),
       holds: meetsLimit(repeats, limit),
     };
   });
-  const broken = levels.findIndex(({ holds }) => !holds);
-  const breaking = measured.at(broken);
-  if (breaking === undefined) return null;
+  const firstMissIndex = levels.findIndex(({ holds }) => !holds);
+  const limitingLoad = measured.at(firstMissIndex);
+  if (limitingLoad === undefined) return null;
   const knee = highest(
-    broken === -1 ? levels : levels.slice(0, broken),
+    firstMissIndex === -1 ? levels : levels.slice(0, firstMissIndex),
     ({ perSecond }) => perSecond.value,
   );
-  const best = Math.max(...levels.map(({ perSecond }) => perSecond.value));
+  const peakPerSecond = Math.max(...levels.map(({ perSecond }) => perSecond.value));
   return {
     perSecond: knee?.perSecond ?? null,
     callers: knee?.callers ?? null,
     levels,
-    retainedThroughput: best === 0 ? 0 : (levels.at(-1)?.perSecond.value ?? 0) / best,
-    bottleneck: findBottleneck(breaking.repeats),
+    retainedThroughput:
+      peakPerSecond === 0 ? 0 : (levels.at(-1)?.perSecond.value ?? 0) / peakPerSecond,
+    bottleneck: findBottleneck(limitingLoad.repeats),
   };
 }
 
@@ -88,11 +93,11 @@ export function computeCapacity(
  * Whether the loads meet the limits on error rate and response time. If there are too few requests for a reliable
  * quantile, the slowest requests are used.
  */
-export const meetsLimit = (repeats: readonly SingleLoad[], limit: Run["limit"]): boolean =>
+export const meetsLimit = (repeats: readonly LoadStats[], limit: Run["limit"]): boolean =>
   overallErrorRate(repeats) <= ERROR_RATE_MAX &&
-  quantileMs(mergedUs(repeats), limit.quantile) < limit.ms;
+  quantileMs(mergeDurationsUs(repeats), limit.quantile) < limit.ms;
 
 export const highest = <Item>(
   items: readonly Item[],
-  number: (item: Item) => number,
-): Item | undefined => items.toSorted((a, b) => number(b) - number(a))[0];
+  getValue: (item: Item) => number,
+): Item | undefined => items.toSorted((a, b) => getValue(b) - getValue(a))[0];

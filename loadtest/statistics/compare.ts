@@ -12,12 +12,12 @@ import { type Estimate, isSignificantlyBetter } from "./interval.ts";
 import { atTargetUtilization, callerCount, type PatternResult, type Results } from "./results.ts";
 
 /** The smallest ratio between two values that is reported as a difference. */
-const FACTORS_MIN = { response: 1.25, capacity: 1.25, tail: 2 } as const;
+const REPORTED_RATIOS_MIN = { response: 1.25, capacity: 1.25, tail: 2 } as const;
 /** The report warns if the calibration times of the two machines differ by more than this fraction. */
-const CALIBRATION_MAX = 0.2;
+const CALIBRATION_DIFFERENCE_MAX = 0.2;
 
 /** `response`: mean response time with one caller. `tail`: P99 at 70 % of the capacity. */
-export type ComparedMetric = keyof typeof FACTORS_MIN;
+export type ComparedMetric = keyof typeof REPORTED_RATIOS_MIN;
 
 export interface MetricComparison {
   readonly pattern: PatternId;
@@ -84,11 +84,11 @@ function comparePattern(
   isTrusted: boolean,
 ): MetricComparison[] {
   const loadKey = ({ tier, callers }: PatternResult["response"][number]) => `${tier} ${callers}`;
-  const shared = now.response
+  const commonLoadKey = now.response
     .map(loadKey)
     .find((one) => before.response.map(loadKey).includes(one));
-  const numbers: [ComparedMetric, (result: PatternResult) => Estimate | null | undefined][] = [
-    ["response", ({ response }) => response.find((one) => loadKey(one) === shared)?.meanMs],
+  const metrics: [ComparedMetric, (result: PatternResult) => Estimate | null | undefined][] = [
+    ["response", ({ response }) => response.find((one) => loadKey(one) === commonLoadKey)?.meanMs],
     // If even one caller misses the limit, use the throughput of one caller.
     ["capacity", ({ capacity }) => capacity?.perSecond ?? capacity?.levels[0]?.perSecond],
     ["tail", (result) => atTargetUtilization(result)?.p99Ms],
@@ -97,11 +97,11 @@ function comparePattern(
     ({ wrongAnswers, answers }) => wrongAnswers > answers * ERROR_RATE_MAX,
   );
   // A change in correctness overrides speed: fast errors are not an improvement.
-  const fault = isWrong === wasWrong ? null : isWrong ? "worse" : "better";
-  return numbers.flatMap(([metric, of]) => {
-    const [a, b] = [of(now), of(before)];
+  const correctnessChange = isWrong === wasWrong ? null : isWrong ? "worse" : "better";
+  return metrics.flatMap(([metric, getEstimate]) => {
+    const [a, b] = [getEstimate(now), getEstimate(before)];
     if (!a || !b) return [];
-    const difference = fault ?? (isTrusted ? classifyDifference(metric, a, b) : "none");
+    const difference = correctnessChange ?? (isTrusted ? classifyDifference(metric, a, b) : "none");
     return [{ pattern: now.pattern.id, metric, now: a.value, before: b.value, difference }];
   });
 }
@@ -109,7 +109,7 @@ function comparePattern(
 function classifyDifference(metric: ComparedMetric, now: Estimate, before: Estimate) {
   const better = metric === "capacity" ? "higher" : "lower";
   const factor = Math.max(now.value / before.value, before.value / now.value);
-  if (factor < FACTORS_MIN[metric]) return "none";
+  if (factor < REPORTED_RATIOS_MIN[metric]) return "none";
   if (isSignificantlyBetter(now, before, better)) return "better";
   return isSignificantlyBetter(before, now, better) ? "worse" : "none";
 }
@@ -128,7 +128,7 @@ function findCaveats({ run, patterns }: Results, before: Results): string[] {
       `Speed is not compared, because the numbers of ${doubtful.join(" and ")} cannot be trusted. Measure again.`,
     [run, baseline].some((one) => !one.verdict.valid && !isDoubtful(one)) &&
       "At least one of the two runs is invalid.",
-    Math.abs(now.calibrationMs / then.calibrationMs - 1) > CALIBRATION_MAX &&
+    Math.abs(now.calibrationMs / then.calibrationMs - 1) > CALIBRATION_DIFFERENCE_MAX &&
       `The machines differ in speed: the speed test took ${now.calibrationMs} ms for this run and ${then.calibrationMs} ms for the other.`,
     (now.cpuModel !== then.cpuModel || now.cpus !== then.cpus) &&
       "The runs were made on different processors.",

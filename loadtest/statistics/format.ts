@@ -4,29 +4,30 @@
  */
 import type { Run } from "../run-file/schema.ts";
 
-const grouped = new Intl.NumberFormat("en-US", { maximumFractionDigits: 0 });
-const exact = new Intl.NumberFormat("en-US", { maximumFractionDigits: 3 });
+const integerFormat = new Intl.NumberFormat("en-US", { maximumFractionDigits: 0 });
+const decimalFormat = new Intl.NumberFormat("en-US", { maximumFractionDigits: 3 });
 
-export const whole = (value: number): string => grouped.format(value);
+export const whole = (value: number): string => integerFormat.format(value);
 
 /** Three significant digits at most. */
 export function compact(value: number): string {
   const size = Math.abs(value);
   if (size === 0) return "0";
   if (size >= 100) return whole(value);
-  if (size >= 10) return trimmed(value, 1);
-  if (size >= 0.1) return trimmed(value, 2);
-  return trimmed(value, 3);
+  if (size >= 10) return toTrimmedFixed(value, 1);
+  if (size >= 0.1) return toTrimmedFixed(value, 2);
+  return toTrimmedFixed(value, 3);
 }
 
 /** Formats milliseconds with at least two digits: `0.42`, `4.1`, `41`. */
 export const ms = (value: number): string =>
   value < 1 ? value.toFixed(2) : value < 10 ? value.toFixed(1) : whole(value);
 
-const trimmed = (value: number, digits: number): string =>
+const toTrimmedFixed = (value: number, digits: number): string =>
   value.toFixed(digits).replace(/\.?0+$/, "");
 
-export const percent = (part: number, digits = 0): string => `${(part * 100).toFixed(digits)} %`;
+export const percent = (fraction: number, digits = 0): string =>
+  `${(fraction * 100).toFixed(digits)} %`;
 
 /** `1 caller`, `16 callers` */
 export const callersText = (count: number): string =>
@@ -34,7 +35,7 @@ export const callersText = (count: number): string =>
 
 /** Formats the limit as precisely as the user gave it: `P99 under 50 ms`, `P50 under 2.5 ms`. */
 export const limitText = ({ quantile, ms }: Run["limit"]): string =>
-  `P${compact(quantile * 100)} under ${exact.format(ms)} ms`;
+  `P${compact(quantile * 100)} under ${decimalFormat.format(ms)} ms`;
 
 export const rateText = (perSecond: number): string => `${whole(perSecond)}/s`;
 
@@ -43,8 +44,8 @@ export const timeText = (value: number): string =>
   value < 999.5 ? `${ms(value)} ms` : `${ms(value / 1_000)} s`;
 
 /** Shows one decimal below 1 %, and never rounds a nonzero value to 0. */
-export const percentText = (part: number): string =>
-  part > 0 && part < 0.01 ? percent(Math.max(0.001, part), 1) : percent(part);
+export const percentText = (fraction: number): string =>
+  fraction > 0 && fraction < 0.01 ? percent(Math.max(0.001, fraction), 1) : percent(fraction);
 
 /** `P99` for 0.99. */
 export const quantileText = (quantile: number): string => `P${Math.round(quantile * 100)}`;

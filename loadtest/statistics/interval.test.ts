@@ -1,7 +1,7 @@
 import { describe, it } from "vitest";
 import { randomStream } from "../protocol/random.ts";
 import { normal } from "../test/synthetic-run.ts";
-import { overRepeats, percentileMs } from "./interval.ts";
+import { estimateFromRepeats, percentileMs } from "./interval.ts";
 
 describe("estimates across repeats", () => {
   it.for([2, 3, 12, 20])(
@@ -10,7 +10,7 @@ describe("estimates across repeats", () => {
       const random = randomStream(7);
       const hits = Array.from({ length: 4_000 }).filter(() => {
         const values = Array.from({ length: repeats }, () => Math.exp(0.2 * normal(random)));
-        const { low, high } = overRepeats(values);
+        const { low, high } = estimateFromRepeats(values);
         return low <= 1 && high >= 1;
       });
       expect(Math.abs(hits.length / 4_000 - 0.95)).toBeLessThan(0.01);
@@ -18,7 +18,7 @@ describe("estimates across repeats", () => {
   );
 
   it("assume a typical deviation for a single repeat", ({ expect }) => {
-    const { low, value, high } = overRepeats([10]);
+    const { low, value, high } = estimateFromRepeats([10]);
     expect([low, value, high].map(Math.round)).toEqual([8, 10, 12]);
   });
 

@@ -3,8 +3,8 @@
  * Computes 95 % confidence intervals. Requests within one repeat are correlated, because they share a process and its
  * pauses. Intervals are therefore derived from the variation between repeats.
  */
-import { mergedUs, quantileMs, type SingleLoad, sumBy } from "./load-numbers.ts";
-import { isShowable, mean } from "./quantile.ts";
+import { type LoadStats, mergeDurationsUs, quantileMs, sumBy } from "./load-numbers.ts";
+import { hasEnoughSamples, mean } from "./quantile.ts";
 
 /** A measured number with its 95 % interval. `low <= value <= high`. */
 export interface Estimate {
@@ -14,9 +14,9 @@ export interface Estimate {
 }
 
 /** Student's t for 95 % and 1, 2, 3 … degrees of freedom. */
-const STUDENT = [12.71, 4.3, 3.18, 2.78, 2.57, 2.45, 2.36, 2.31, 2.26, 2.23, 2.2, 2.18, 2.16];
-const STUDENT_FALLBACK = 2.12;
-const NORMAL = 1.959964;
+const STUDENT_T_95 = [12.71, 4.3, 3.18, 2.78, 2.57, 2.45, 2.36, 2.31, 2.26, 2.23, 2.2, 2.18, 2.16];
+const STUDENT_T_95_FALLBACK = 2.12;
+const Z_95 = 1.959964;
 /** Typical variation between repeats on two shared cores, assumed when there is only one repeat. */
 const TYPICAL_DEVIATION = { middle: 0.1, tail: 0.5 } as const;
 
@@ -24,7 +24,7 @@ const TYPICAL_DEVIATION = { middle: 0.1, tail: 0.5 } as const;
  * Returns the geometric mean and its interval, because the noise between repeats is multiplicative. Requires at least
  * one value.
  */
-export function overRepeats(
+export function estimateFromRepeats(
   values: readonly number[],
   typicalDeviation: number = TYPICAL_DEVIATION.middle,
 ): Estimate {
@@ -33,9 +33,15 @@ export function overRepeats(
   const middle = mean(logs);
   const degrees = logs.length - 1;
   const error = Math.sqrt(sumBy(logs, (log) => (log - middle) ** 2) / degrees / logs.length);
-  const half =
-    degrees === 0 ? NORMAL * typicalDeviation : (STUDENT[degrees - 1] ?? STUDENT_FALLBACK) * error;
-  return { value: Math.exp(middle), low: Math.exp(middle - half), high: Math.exp(middle + half) };
+  const halfWidth =
+    degrees === 0
+      ? Z_95 * typicalDeviation
+      : (STUDENT_T_95[degrees - 1] ?? STUDENT_T_95_FALLBACK) * error;
+  return {
+    value: Math.exp(middle),
+    low: Math.exp(middle - halfWidth),
+    high: Math.exp(middle + halfWidth),
+  };
 }
 
 /**
@@ -43,25 +49,29 @@ export function overRepeats(
  * repeats are pooled. Returns `null` if there are still too few.
  */
 export function percentileMs(
-  repeats: readonly Pick<SingleLoad, "durationsUs">[],
-  part: number,
+  repeats: readonly Pick<LoadStats, "durationsUs">[],
+  fraction: number,
 ): Estimate | null {
-  const values = repeats.map(({ durationsUs }) => quantileMs(durationsUs, part));
-  const perRepeat = overRepeats(
+  const values = repeats.map(({ durationsUs }) => quantileMs(durationsUs, fraction));
+  const perRepeat = estimateFromRepeats(
     values,
-    part > 0.9 ? TYPICAL_DEVIATION.tail : TYPICAL_DEVIATION.middle,
+    fraction > 0.9 ? TYPICAL_DEVIATION.tail : TYPICAL_DEVIATION.middle,
   );
-  if (repeats.every(({ durationsUs }) => isShowable(durationsUs.length, part))) return perRepeat;
-  const all = mergedUs(repeats);
-  if (!isShowable(all.length, part)) return null;
-  const value = quantileMs(all, part);
+  if (repeats.every(({ durationsUs }) => hasEnoughSamples(durationsUs.length, fraction)))
+    return perRepeat;
+  const all = mergeDurationsUs(repeats);
+  if (!hasEnoughSamples(all.length, fraction)) return null;
+  const value = quantileMs(all, fraction);
   return { value, low: Math.min(value, perRepeat.low), high: Math.max(value, perRepeat.high) };
 }
 
-export type Better = "higher" | "lower";
+export type BetterDirection = "higher" | "lower";
 
-export const isSignificantlyBetter = (a: Estimate, b: Estimate, better: Better): boolean =>
-  better === "higher" ? a.low > b.high : a.high < b.low;
+export const isSignificantlyBetter = (
+  a: Estimate,
+  b: Estimate,
+  better: BetterDirection,
+): boolean => (better === "higher" ? a.low > b.high : a.high < b.low);
 
 /**
  * The Wilson score interval (1927) of a proportion, at 95 %. Unlike the normal approximation, it is also valid for 0
@@ -69,14 +79,14 @@ export const isSignificantlyBetter = (a: Estimate, b: Estimate, better: Better):
  */
 export function proportion(hits: number, count: number): Estimate {
   if (count === 0) return { value: 0, low: 0, high: 1 };
-  const z = NORMAL;
+  const z = Z_95;
   const p = hits / count;
   const scale = 1 + z ** 2 / count;
   const centre = (p + z ** 2 / (2 * count)) / scale;
-  const half = (z / scale) * Math.sqrt((p * (1 - p)) / count + z ** 2 / (4 * count ** 2));
+  const halfWidth = (z / scale) * Math.sqrt((p * (1 - p)) / count + z ** 2 / (4 * count ** 2));
   return {
     value: p,
-    low: Math.max(0, Math.min(p, centre - half)),
-    high: Math.min(1, centre + half),
+    low: Math.max(0, Math.min(p, centre - halfWidth)),
+    high: Math.min(1, centre + halfWidth),
   };
 }

@@ -12,7 +12,7 @@ export interface Span {
   readonly toMs: number;
 }
 
-export interface SingleLoad {
+export interface LoadStats {
   readonly load: Load;
   readonly span: Span;
   readonly requests: number;
@@ -26,14 +26,14 @@ export interface SingleLoad {
   readonly durationsUs: Float64Array;
 }
 
-export interface LoadNumbers extends SingleLoad {
+export interface SessionLoadStats extends LoadStats {
   readonly session: Session;
 }
 
 /** One load and its repeats. `repeats` is never empty. */
 export interface RepeatedLoad {
   readonly load: Load;
-  readonly repeats: readonly LoadNumbers[];
+  readonly repeats: readonly SessionLoadStats[];
 }
 
 /** Groups one pattern's loads with their repeats, in order of first occurrence. Loads without requests are skipped. */
@@ -42,7 +42,7 @@ export function groupRepeats(sessions: readonly Session[]): RepeatedLoad[] {
     session.loads
       .flatMap(withFirstTiers)
       .filter(({ requests }) => requests.durationUs.length > 0)
-      .map((load) => ({ session, ...singleLoad(load) })),
+      .map((load) => ({ session, ...computeLoadStats(load) })),
   );
   const loadKey = ({ kind, tier, part, callers }: Load) => `${kind} ${tier} ${part ?? callers}`;
   const kinds = new Map(all.map(({ load }) => [loadKey(load), load]));
@@ -68,18 +68,18 @@ function withFirstTiers(load: Load): Load[] {
 }
 
 /** Computes the statistics of one load, which must have at least one request. */
-export function singleLoad(load: Load): SingleLoad {
+export function computeLoadStats(load: Load): LoadStats {
   const { endStepMs, durationUs, outcome, outcomes } = load.requests;
   const durationsUs = Float64Array.from(durationUs).sort();
   const lastEndMs = sumBy(endStepMs, (stepMs) => stepMs);
-  const counted = countedSpan(load, lastEndMs, quantileMs(durationsUs, 0.5));
+  const throughputWindow = getThroughputWindow(load, lastEndMs, quantileMs(durationsUs, 0.5));
   let endMs = 0;
   let wrong = 0;
   let correct = 0;
   for (const [index, stepMs] of endStepMs.entries()) {
     endMs += stepMs;
     if (outcomes[outcome[index] ?? -1]?.error !== null) wrong += 1;
-    else if (endMs > counted.fromMs && endMs <= counted.toMs) correct += 1;
+    else if (endMs > throughputWindow.fromMs && endMs <= throughputWindow.toMs) correct += 1;
   }
   const busyMs = sumBy(durationUs, (us) => us) / 1_000;
   return {
@@ -87,7 +87,7 @@ export function singleLoad(load: Load): SingleLoad {
     span: loadSpan(load),
     requests: durationUs.length,
     wrong,
-    perSecond: (correct / Math.max(1, counted.toMs - counted.fromMs)) * 1_000,
+    perSecond: (correct / Math.max(1, throughputWindow.toMs - throughputWindow.fromMs)) * 1_000,
     meanMs: busyMs / durationUs.length,
     idleShare: 1 - busyMs / (load.callers * Math.max(1, lastEndMs)),
     durationsUs,
@@ -104,7 +104,7 @@ export const loadSpan = ({ startMs, requests }: Load): Span => ({
  * Returns the window in which responses count towards throughput. It skips the ramp-up before the first responses
  * arrive, and the end after the planned time, when requests face less contention.
  */
-function countedSpan({ kind, plannedMs }: Load, lastEndMs: number, medianMs: number): Span {
+function getThroughputWindow({ kind, plannedMs }: Load, lastEndMs: number, medianMs: number): Span {
   if (plannedMs === null) return { fromMs: 0, toMs: lastEndMs };
   if (kind === "steady") return { fromMs: medianMs, toMs: plannedMs + medianMs };
   const toMs = Math.min(plannedMs, lastEndMs);
@@ -112,7 +112,7 @@ function countedSpan({ kind, plannedMs }: Load, lastEndMs: number, medianMs: num
 }
 
 /** Merges the durations of several loads, in microseconds and ascending order. */
-export function mergedUs(loads: readonly Pick<SingleLoad, "durationsUs">[]): Float64Array {
+export function mergeDurationsUs(loads: readonly Pick<LoadStats, "durationsUs">[]): Float64Array {
   const merged = new Float64Array(sumBy(loads, ({ durationsUs }) => durationsUs.length));
   let at = 0;
   for (const { durationsUs } of loads) {
@@ -122,11 +122,11 @@ export function mergedUs(loads: readonly Pick<SingleLoad, "durationsUs">[]): Flo
   return merged.sort();
 }
 
-export const overallErrorRate = (loads: readonly SingleLoad[]): number =>
+export const overallErrorRate = (loads: readonly LoadStats[]): number =>
   sumBy(loads, ({ wrong }) => wrong) / sumBy(loads, ({ requests }) => requests);
 
-export const sumBy = <Item>(items: readonly Item[], number: (item: Item) => number): number =>
-  items.reduce((sum, item) => sum + number(item), 0);
+export const sumBy = <Item>(items: readonly Item[], getValue: (item: Item) => number): number =>
+  items.reduce((sum, item) => sum + getValue(item), 0);
 
 /** Returns the nearest-rank quantile, even if few requests were slower. */
 export const quantileMs = (durationsUs: Float64Array, part: number): number =>

@@ -18,7 +18,7 @@ import { sumBy } from "./load-numbers.ts";
  */
 type EquivalentOperation = readonly [pinned: string, part: number];
 
-const KEYS: Readonly<Record<string, EquivalentOperation>> = {
+const KEY_VALUE_OPERATIONS: Readonly<Record<string, EquivalentOperation>> = {
   read: ["read", 1],
   write: ["write", 1],
 };
@@ -26,9 +26,14 @@ const KEYS: Readonly<Record<string, EquivalentOperation>> = {
 const EQUIVALENT_OPERATIONS: Partial<
   Record<PatternId, Readonly<Record<string, EquivalentOperation>>>
 > = {
-  "coordinator-ring": KEYS,
-  "quorum-consistency": KEYS,
-  "bloom-sstable": { ...KEYS, insert: ["write", 1], reread: ["read", 1], miss: ["read", 1] },
+  "coordinator-ring": KEY_VALUE_OPERATIONS,
+  "quorum-consistency": KEY_VALUE_OPERATIONS,
+  "bloom-sstable": {
+    ...KEY_VALUE_OPERATIONS,
+    insert: ["write", 1],
+    reread: ["read", 1],
+    miss: ["read", 1],
+  },
   "sharding-replica": { get: ["read", 1], put: ["write", 1], mget: ["read", 1] },
   "distributed-lock": {
     acquire: ["acquire and release", 0.5],
@@ -72,7 +77,7 @@ const POSTGRES_ID = "postgres";
  * run cannot tell how many databases a deployment has, so it cannot derive their commands from the number of store
  * requests.
  */
-const REPLICATED: readonly PatternId[] = ["coordinator-ring", "quorum-consistency"];
+const REPLICATED_PATTERNS: readonly PatternId[] = ["coordinator-ring", "quorum-consistency"];
 
 /** Price of a million Durable Object calls that each take `ms`. */
 const objectTimeUsd = (ms: number): number =>
@@ -88,22 +93,22 @@ export function usdPerMillion(
   sessions: readonly Session[],
   responseMs: number,
 ): number | null {
-  const pinned = readRecordedCounts()[id] ?? {};
-  const counted = countedCommands(sessions);
+  const recordedCounts = readRecordedCounts()[id] ?? {};
+  const measuredCommands = countedCommands(sessions);
   let usd = 0;
   for (const [index, operation] of operations.entries()) {
-    const [name, part] = EQUIVALENT_OPERATIONS[id]?.[operation.id] ?? ["", 0];
-    const counts = pinned[name];
+    const [name, fraction] = EQUIVALENT_OPERATIONS[id]?.[operation.id] ?? ["", 0];
+    const counts = recordedCounts[name];
     if (counts === undefined) return null;
-    const fromResponses = REPLICATED.includes(id)
+    const fromResponses = REPLICATED_PATTERNS.includes(id)
       ? null
       : commandsFromResponses(counts, sessions, index);
-    const redisCommands = counted ?? fromResponses ?? counts.redisCommands * part;
+    const redisCommands = measuredCommands ?? fromResponses ?? counts.redisCommands * fraction;
     for (const { count, perMillion } of PRICES) {
-      const used = count === "redisCommands" ? redisCommands : counts[count] * part;
+      const used = count === "redisCommands" ? redisCommands : counts[count] * fraction;
       usd += operation.share * used * perMillion;
     }
-    usd += operation.share * counts.objectRequests * part * objectTimeUsd(responseMs);
+    usd += operation.share * counts.objectRequests * fraction * objectTimeUsd(responseMs);
   }
   return usd;
 }

@@ -1,6 +1,6 @@
 import fc from "fast-check";
 import { describe, it } from "vitest";
-import { ascending, isShowable, mean, median, quantile } from "./quantile.ts";
+import { ascending, hasEnoughSamples, mean, median, quantile } from "./quantile.ts";
 
 const values = fc.array(fc.integer({ min: 0, max: 1_000 }), { minLength: 1, maxLength: 200 });
 
@@ -32,12 +32,12 @@ describe("quantile", () => {
   });
 
   it("is shown only with at least ten values above it", ({ expect }) => {
-    expect(isShowable(1_000, 0.99)).toBe(true);
-    expect(isShowable(999, 0.99)).toBe(false);
-    expect(isShowable(10_000, 0.999)).toBe(true);
-    expect(isShowable(9_999, 0.999)).toBe(false);
-    expect(isShowable(20, 0.5)).toBe(true);
-    expect(isShowable(19, 0.5)).toBe(false);
+    expect(hasEnoughSamples(1_000, 0.99)).toBe(true);
+    expect(hasEnoughSamples(999, 0.99)).toBe(false);
+    expect(hasEnoughSamples(10_000, 0.999)).toBe(true);
+    expect(hasEnoughSamples(9_999, 0.999)).toBe(false);
+    expect(hasEnoughSamples(20, 0.5)).toBe(true);
+    expect(hasEnoughSamples(19, 0.5)).toBe(false);
   });
 
   it("uses the middle value, or the mean of the two middle values, as the median", ({ expect }) => {

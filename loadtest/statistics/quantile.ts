@@ -7,7 +7,7 @@
 /** A quantile is shown only if at least this many values are higher. */
 const TAIL_SAMPLES_MIN = 10;
 
-export function isShowable(count: number, p: number): boolean {
+export function hasEnoughSamples(count: number, p: number): boolean {
   // Round away floating-point error: 1 - 0.9, for example, is slightly less than 0.1.
   return Math.round(count * (1 - p) * 1e6) / 1e6 >= TAIL_SAMPLES_MIN;
 }

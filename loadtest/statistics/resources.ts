@@ -4,7 +4,7 @@
  * entirely within a load, because k6 restarts between loads.
  */
 import type { Resources, Role } from "../run-file/schema.ts";
-import { type LoadNumbers, type Span, sumBy } from "./load-numbers.ts";
+import { type SessionLoadStats, type Span, sumBy } from "./load-numbers.ts";
 import { mean } from "./quantile.ts";
 
 /** Maximum fraction of the machine's CPU time that other programs may use. */
@@ -63,10 +63,11 @@ function machineUtilization(resources: Resources, spans: readonly Span[]): numbe
 
 /** Returns the fraction of the machine's CPU used by programs outside the measurement, or `null` if unknown. */
 export function otherProgramsShare(resources: Resources, spans: readonly Span[]): number | null {
-  const all = machineUtilization(resources, spans);
+  const totalShare = machineUtilization(resources, spans);
   const series = resources.processes.map(({ cpuMs }) => cpuMs);
-  const own = (cpusWithin(resources, series, spans) ?? 0) / resources.generator.limits.machineCpus;
-  return all && Math.min(1, Math.max(0, all - own));
+  const measuredShare =
+    (cpusWithin(resources, series, spans) ?? 0) / resources.generator.limits.machineCpus;
+  return totalShare && Math.min(1, Math.max(0, totalShare - measuredShare));
 }
 
 /** Returns the total resident KiB of the given roles at each sample. */
@@ -88,14 +89,14 @@ function mibDuring(resources: Resources, span: Span, ...roles: Role[]): number[]
     .map((kib) => kib / 1_024);
 }
 
-type Measure = (resources: Resources, one: LoadNumbers) => number | null;
+type Measure = (resources: Resources, one: SessionLoadStats) => number | null;
 
 /** Averages a measure over the repeats in which it is known. */
-function meanOver(repeats: readonly LoadNumbers[], measure: Measure): number | null {
-  const known = repeats.flatMap(
+function meanOver(repeats: readonly SessionLoadStats[], measure: Measure): number | null {
+  const values = repeats.flatMap(
     (one) => (one.session.resources && measure(one.session.resources, one)) ?? [],
   );
-  return known.length === 0 ? null : mean(known);
+  return values.length === 0 ? null : mean(values);
 }
 
 /** Resource usage, averaged over the repeats of a load. `null` means not sampled. */
@@ -107,7 +108,7 @@ export interface Usage {
   readonly storesGrowthMib: number | null;
 }
 
-export function computeUsage(repeats: readonly LoadNumbers[]): Usage {
+export function computeUsage(repeats: readonly SessionLoadStats[]): Usage {
   const cpuUs = (role: Role) =>
     meanOver(repeats, (resources, { span, requests }) => {
       const cpus = cpusUsedBy(resources, role, [span]);
@@ -131,8 +132,8 @@ export function computeUsage(repeats: readonly LoadNumbers[]): Usage {
  * Names the saturated resource. Returns `null` if no sampled resource was saturated, which means that the callers
  * waited for the network or for each other.
  */
-export function findBottleneck(repeats: readonly LoadNumbers[]): string | null {
-  const reaches = (threshold: number, measure: Measure) =>
+export function findBottleneck(repeats: readonly SessionLoadStats[]): string | null {
+  const reachesThreshold = (threshold: number, measure: Measure) =>
     (meanOver(repeats, measure) ?? 0) >= threshold;
   const busiest =
     (...roles: Role[]): Measure =>
@@ -145,15 +146,17 @@ export function findBottleneck(repeats: readonly LoadNumbers[]): string | null {
   const generator: Measure = (resources, { span }) =>
     (cpusUsedBy(resources, "generator", [span]) ?? 0) / resources.generator.limits.allowedCpus;
   const idle = mean(repeats.map(({ idleShare }) => idleShare));
-  if (reaches(GENERATOR_BUSY_MAX, generator) || idle > CALLERS_IDLE_MAX) return "k6";
-  if (reaches(PROCESS_BUSY_MAX, busiest("worker"))) return "the Worker's CPU";
-  if (reaches(PROCESS_BUSY_MAX, busiest(...STORES))) return "a store's CPU";
+  if (reachesThreshold(GENERATOR_BUSY_MAX, generator) || idle > CALLERS_IDLE_MAX) return "k6";
+  if (reachesThreshold(PROCESS_BUSY_MAX, busiest("worker"))) return "the Worker's CPU";
+  if (reachesThreshold(PROCESS_BUSY_MAX, busiest(...STORES))) return "a store's CPU";
   if (
-    reaches(OTHER_PROGRAMS_CPU_MAX, (resources, { span }) => otherProgramsShare(resources, [span]))
+    reachesThreshold(OTHER_PROGRAMS_CPU_MAX, (resources, { span }) =>
+      otherProgramsShare(resources, [span]),
+    )
   )
     return "other programs on the machine";
-  const isFull = reaches(MACHINE_BUSY_MAX, (resources, { span }) =>
+  const isMachineSaturated = reachesThreshold(MACHINE_BUSY_MAX, (resources, { span }) =>
     machineUtilization(resources, [span]),
   );
-  return isFull ? "the whole machine" : null;
+  return isMachineSaturated ? "the whole machine" : null;
 }

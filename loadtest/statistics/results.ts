@@ -7,12 +7,12 @@ import { TARGET_UTILIZATION, TIERS, type TierId } from "../protocol/tiers.ts";
 import type { Load, MeasuredPattern, Outage, Run, Session } from "../run-file/schema.ts";
 import { type CapacityResult, computeCapacity } from "./capacity.ts";
 import { callersText, percent, whole } from "./format.ts";
-import { type Estimate, overRepeats, percentileMs } from "./interval.ts";
+import { type Estimate, estimateFromRepeats, percentileMs } from "./interval.ts";
 import {
   groupRepeats,
-  type LoadNumbers,
   overallErrorRate,
   type RepeatedLoad,
+  type SessionLoadStats,
   sumBy,
 } from "./load-numbers.ts";
 import { usdPerMillion } from "./price.ts";
@@ -155,7 +155,7 @@ function computePatternResult(run: Run, pattern: MeasuredPattern): PatternResult
   };
 }
 
-const computePercentiles = (repeats: readonly LoadNumbers[]): Percentiles => ({
+const computePercentiles = (repeats: readonly SessionLoadStats[]): Percentiles => ({
   p50Ms: percentileMs(repeats, 0.5),
   p95Ms: percentileMs(repeats, 0.95),
   p99Ms: percentileMs(repeats, 0.99),
@@ -168,8 +168,8 @@ function toResponseResult({ load: { tier, callers }, repeats }: RepeatedLoad): R
     callers,
     repeats: repeats.length,
     requests: Math.max(...repeats.map(({ requests }) => requests)),
-    perSecond: overRepeats(repeats.map(({ perSecond }) => perSecond)),
-    meanMs: overRepeats(repeats.map(({ meanMs }) => meanMs)),
+    perSecond: estimateFromRepeats(repeats.map(({ perSecond }) => perSecond)),
+    meanMs: estimateFromRepeats(repeats.map(({ meanMs }) => meanMs)),
     errorRate: overallErrorRate(repeats),
     ...computePercentiles(repeats),
     ...computeUsage(repeats),
@@ -181,7 +181,7 @@ function toSteadyResult({ load: { part }, repeats }: RepeatedLoad): SteadyResult
   return {
     part,
     perSecond: mean(repeats.map(({ load }) => load.perSecond ?? 0)),
-    achievedPerSecond: overRepeats(repeats.map(({ perSecond }) => perSecond)),
+    achievedPerSecond: estimateFromRepeats(repeats.map(({ perSecond }) => perSecond)),
     ...computePercentiles(repeats),
   };
 }

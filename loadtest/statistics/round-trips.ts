@@ -4,7 +4,7 @@ import { sumBy } from "./load-numbers.ts";
 import { mean } from "./quantile.ts";
 
 /** Round-trip times to a store in the Worker's region, and to one on another continent. */
-export const DISTANCES_MS = [5, 100] as const;
+export const STORE_RTTS_MS = [5, 100] as const;
 
 export interface RoundTrips {
   /** Sequential calls to stores and Durable Objects per request. */
@@ -32,8 +32,8 @@ export function computeRoundTrips(sessions: readonly Session[]): RoundTrips | nu
 }
 
 /**
- * Estimates the response time for each of `DISTANCES_MS`: the time measured on loopback, plus the distance for each
+ * Estimates the response time for each of `STORE_RTTS_MS`: the time measured on loopback, plus the distance for each
  * round trip.
  */
-export const distantMs = (loopbackMs: number, roundTrips: RoundTrips): number[] =>
-  DISTANCES_MS.map((distanceMs) => loopbackMs + roundTrips.mean * distanceMs);
+export const estimateRemoteLatenciesMs = (loopbackMs: number, roundTrips: RoundTrips): number[] =>
+  STORE_RTTS_MS.map((distanceMs) => loopbackMs + roundTrips.mean * distanceMs);

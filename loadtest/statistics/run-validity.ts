@@ -28,16 +28,16 @@ type Counts = Pick<Trust, "answers" | "wrongAnswers" | "violations">;
 
 export function assessTrust(run: Run, patterns: readonly Counts[]): Trust {
   const { sessions, sdkSessions = [], parts = [], discarded = [], verdict } = run;
-  const others = sessions.flatMap(
+  const otherProgramsShares = sessions.flatMap(
     ({ resources, loads }) =>
       (resources && otherProgramsShare(resources, loads.map(loadSpan))) ?? [],
   );
-  const named = (
-    of: readonly Session[],
+  const labelBySession = (
+    group: readonly Session[],
     sentences: (session: Session) => readonly string[],
     name?: string,
   ) =>
-    of.flatMap((session) =>
+    group.flatMap((session) =>
       sentences(session).map(
         (sentence) => `${name ?? session.pattern}, repeat ${session.repeat + 1}: ${sentence}`,
       ),
@@ -46,21 +46,21 @@ export function assessTrust(run: Run, patterns: readonly Counts[]): Trust {
   const sessionProblems = [...sessions, ...sdkSessions].flatMap(listProblems);
   const doubts = [
     ...verdict.reasons.filter((reason) => !sessionProblems.some((one) => reason.endsWith(one))),
-    ...named(sessions, (session) => session.doubts),
+    ...labelBySession(sessions, (session) => session.doubts),
     // Include the failures of SDK sessions here, because no pattern's row shows them.
-    ...named(sdkSessions, listProblems, SDK_NAME),
+    ...labelBySession(sdkSessions, listProblems, SDK_NAME),
   ];
   return {
     isTrustworthy: doubts.length === 0,
     repeats: fewestRepeats(sessions),
-    otherProgramsShare: others.length === 0 ? null : mean(others),
+    otherProgramsShare: otherProgramsShares.length === 0 ? null : mean(otherProgramsShares),
     answers: sumBy(patterns, ({ answers }) => answers),
     wrongAnswers: sumBy(patterns, ({ wrongAnswers }) => wrongAnswers),
     violations: sumBy(patterns, ({ violations }) => violations),
     doubts,
     resumed: Math.max(0, parts.length - 1),
     discarded: [
-      ...named(sessions, (session) => session.discarded ?? []),
+      ...labelBySession(sessions, (session) => session.discarded ?? []),
       ...discarded.map(
         ({ name, part, reason }) =>
           `${name}${parts.length > 1 ? `, in part ${part + 1}` : ""}: ${reason}`,
@@ -73,8 +73,8 @@ export function assessTrust(run: Run, patterns: readonly Counts[]): Trust {
 function fewestRepeats(sessions: readonly Session[]): number {
   const measured = sessions.filter(({ loads }) => loads.length > 0);
   const counts = measured.map(({ pattern }) => {
-    const own = measured.filter((one) => one.pattern === pattern);
-    return new Set(own.map(({ repeat }) => repeat)).size;
+    const patternSessions = measured.filter((one) => one.pattern === pattern);
+    return new Set(patternSessions.map(({ repeat }) => repeat)).size;
   });
   return counts.length === 0 ? 0 : Math.min(...counts);
 }

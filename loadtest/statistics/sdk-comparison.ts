@@ -3,7 +3,7 @@
  * Compares our limiter with `@upstash/ratelimit`, using the sessions that alternated between them.
  */
 import type { Load, Run, Session } from "../run-file/schema.ts";
-import { type Estimate, overRepeats, percentileMs } from "./interval.ts";
+import { type Estimate, estimateFromRepeats, percentileMs } from "./interval.ts";
 import { sumBy } from "./load-numbers.ts";
 
 export const SDK_NAME = "@upstash/ratelimit";
@@ -35,7 +35,7 @@ export function compareWithSdk({ sdkSessions = [] }: Run): LimiterResult[] {
     return {
       name,
       requests: sumBy(repeats, ({ durationsUs }) => durationsUs.length),
-      meanMs: overRepeats(meansMs),
+      meanMs: estimateFromRepeats(meansMs),
       p50Ms: percentileMs(repeats, 0.5),
       p99Ms: percentileMs(repeats, 0.99),
       roundTrips: meanRoundTrips(sdkSessions, operation),
@@ -47,10 +47,10 @@ function operationDurations(
   { requests: { durationUs, outcome, outcomes } }: Load,
   operation: number,
 ) {
-  const own = durationUs.filter(
+  const matchingUs = durationUs.filter(
     (_, index) => outcomes[outcome[index] ?? -1]?.operation === operation,
   );
-  return { durationsUs: Float64Array.from(own).sort() };
+  return { durationsUs: Float64Array.from(matchingUs).sort() };
 }
 
 function meanRoundTrips(sessions: readonly Session[], operation: number): number | null {

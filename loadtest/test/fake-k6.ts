@@ -13,7 +13,12 @@
  */
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
-import { asideLine, findingLine, type Observation, requestLine } from "../protocol/k6-output.ts";
+import {
+  findingLine,
+  type Observation,
+  requestLine,
+  unmeasuredHistoryLine,
+} from "../protocol/k6-output.ts";
 import type { Schedule, Task } from "../protocol/tasks.ts";
 
 const VERSION = "k6 v1.8.1 (stand-in)";
@@ -37,7 +42,9 @@ async function carryOut(task: Task): Promise<string[]> {
   const hangs = FAKE_K6 === "hangs" && !KV_LAB_RUN.endsWith("-0");
   switch (task.kind) {
     case "setup":
-      return [asideLine(Date.now(), FAKE_K6 === "goes-back" ? [observation("write", 1)] : [])];
+      return [
+        unmeasuredHistoryLine(Date.now(), FAKE_K6 === "goes-back" ? [observation("write", 1)] : []),
+      ];
     case "verify":
       return [findingLine({ name: "everything is there", checked: 1, violations: [] })];
     case "clean-up":

@@ -3,7 +3,7 @@ import { existsSync } from "node:fs";
 import { join } from "node:path";
 import {
   type CommandSpec,
-  nearest,
+  closestMatch,
   type OptionSpec,
   readCommandLine,
 } from "../../local/command/command-line.ts";
@@ -103,8 +103,8 @@ export function readTortureOptions(argv?: readonly string[]): TortureOptions {
   if (pattern === null)
     throw new OptionError(`--pattern is missing. Choose one: ${KNOWN_PATTERNS.join(", ")}.`);
   if (!mayBeCustomPattern(pattern, data))
-    choose("Torture has no test for the pattern", pattern, KNOWN_PATTERNS);
-  const subject = getProfile(pattern);
+    requireChoice("Torture has no test for the pattern", pattern, KNOWN_PATTERNS);
+  const profile = getProfile(pattern);
   if (clients < 1 || clients > CLIENTS_MAX) {
     throw new OptionError(`--clients must be between 1 and ${CLIENTS_MAX}, not ${clients}.`);
   }
@@ -117,12 +117,14 @@ export function readTortureOptions(argv?: readonly string[]): TortureOptions {
     durationMs: (seconds ?? minutes * 60) * 1_000,
     kinds:
       options.faults === null
-        ? subject.kinds
-        : splitList(options.faults).map((name) => choose("There is no fault", name, FAULT_KINDS)),
+        ? profile.kinds
+        : splitList(options.faults).map((name) =>
+            requireChoice("There is no fault", name, FAULT_KINDS),
+          ),
     targets:
       options.nodes === null
-        ? subject.targets
-        : splitList(options.nodes).map((name) => choose("There is no node", name, NODES)),
+        ? profile.targets
+        : splitList(options.nodes).map((name) => requireChoice("There is no node", name, NODES)),
     atOnce: options["at-once"],
     lastsMs: options.lasts,
     quietMs: options.quiet,
@@ -135,7 +137,7 @@ export function readTortureOptions(argv?: readonly string[]): TortureOptions {
 const splitList = (list: string) => list.split(",").filter((name) => name !== "");
 
 const NODES = allRedis(topology(0, false)).map(({ id }) => id);
-const FUNCTIONS = join(import.meta.dirname, "..", "..", "functions");
+const FUNCTIONS_DIR = join(import.meta.dirname, "..", "..", "functions");
 
 /**
  * Whether the name may be a custom pattern, added to this checkout or served by the running stack. Such a pattern is
@@ -143,20 +145,20 @@ const FUNCTIONS = join(import.meta.dirname, "..", "..", "functions");
  */
 function mayBeCustomPattern(pattern: string, data: string | null): boolean {
   if (PATTERNS.some(({ id }) => id === pattern)) return false;
-  return data !== null || existsSync(join(FUNCTIONS, pattern));
+  return data !== null || existsSync(join(FUNCTIONS_DIR, pattern));
 }
 
 /**
  * Returns `name` if it is one of `names`. Otherwise throws an `OptionError` whose message starts with `errorPrefix`.
  */
-function choose<Name extends string>(
+function requireChoice<Name extends string>(
   errorPrefix: string,
   name: string,
   names: readonly Name[],
 ): Name {
-  const found = names.find((one) => one === name);
-  if (found !== undefined) return found;
-  const near = nearest(name, names);
-  const hint = near === null ? "" : ` Did you mean ${near}?`;
+  const match = names.find((one) => one === name);
+  if (match !== undefined) return match;
+  const suggestion = closestMatch(name, names);
+  const hint = suggestion === null ? "" : ` Did you mean ${suggestion}?`;
   throw new OptionError(`${errorPrefix} "${name}".${hint} Choose from: ${names.join(", ")}.`);
 }

@@ -27,14 +27,14 @@ const FILE_NAME = /^torture-[\w-]+\.json$/;
  */
 export function writeOutage(dir: string, report: TortureReport, measuredAt: Date): string | null {
   const pattern = PATTERNS.find(({ id }) => id === report.pattern)?.id;
-  const lost = report.faults.filter(({ kind }) => losesNode(kind));
-  if (pattern === undefined || report.failures.length > 0 || lost.length === 0) return null;
+  const nodeLosses = report.faults.filter(({ kind }) => losesNode(kind));
+  if (pattern === undefined || report.failures.length > 0 || nodeLosses.length === 0) return null;
   const outage: z.infer<typeof fileSchema> = {
     pattern,
     // Locks have no per-key wait, because a caller may be waiting for another holder. The longest gap between grants is
     // used instead.
-    longestMs: Math.round(Math.max(...lost.map(({ gapMs, waitMs }) => waitMs ?? gapMs))),
-    faults: lost.length,
+    longestMs: Math.round(Math.max(...nodeLosses.map(({ gapMs, waitMs }) => waitMs ?? gapMs))),
+    faults: nodeLosses.length,
     measuredAt: measuredAt.toISOString(),
     commit: currentCommit(),
     verdict: summaryLine(report),
@@ -47,12 +47,14 @@ export function writeOutage(dir: string, report: TortureReport, measuredAt: Date
 
 /** Reads the newest outage of each pattern from these folders, in pattern order. Malformed files are ignored. */
 export function readOutages(...dirs: readonly string[]): Outage[] {
-  const found = dirs.filter(existsSync).flatMap((dir) =>
+  const outages = dirs.filter(existsSync).flatMap((dir) =>
     readdirSync(dir)
       .filter((name) => FILE_NAME.test(name))
       .flatMap((name) => readOutage(join(dir, name))),
   );
-  const newestFirst = found.toSorted((a, b) => Date.parse(b.measuredAt) - Date.parse(a.measuredAt));
+  const newestFirst = outages.toSorted(
+    (a, b) => Date.parse(b.measuredAt) - Date.parse(a.measuredAt),
+  );
   return PATTERNS.flatMap(({ id }) => newestFirst.find(({ pattern }) => pattern === id) ?? []);
 }
 

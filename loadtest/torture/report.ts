@@ -68,14 +68,16 @@ export function buildReport(run: TortureRun): TortureReport {
 }
 
 function listFailures({ settings, tally, faults }: TortureRun): readonly string[] {
-  const counted: readonly (readonly [string, number])[] = [
+  const failureCounts: readonly (readonly [string, number])[] = [
     ["keys with contradictory responses", tally.violations.length],
     ["keys that lost an acknowledged write", tally.lost.length],
     ["responses that violate the contract", tally.breachCount],
     ["requests to a hanging node that never ended", faults.requestsLeftOpen],
     ["keys that could not be checked", tally.keysUndecided],
   ];
-  const failures = counted.flatMap(([what, count]) => (count === 0 ? [] : [`${what}: ${count}`]));
+  const failures = failureCounts.flatMap(([description, count]) =>
+    count === 0 ? [] : [`${description}: ${count}`],
+  );
   if (settings.signal.aborted) return [...failures, "the run was stopped"];
   if (faults.isStuck) failures.push("the pattern did not recover from the last fault in time");
   if (!tally.availability.hasAcknowledged) failures.push("no write or lock request succeeded");
@@ -125,14 +127,14 @@ export function reportText(report: TortureReport): string {
 
 export function summaryLine({ pattern, failures, ...report }: TortureReport): string {
   if (failures.length === 0) {
-    return `${pattern}: kept its promise through ${report.faults.length} faults in ${duration(report.durationMs)}`;
+    return `${pattern}: kept its promise through ${report.faults.length} faults in ${formatDuration(report.durationMs)}`;
   }
   const isBroken = report.violations.length + report.lost.length + report.breaches.length > 0;
   return `${pattern}: ${isBroken ? "PROMISE BROKEN" : "NOT PROVED"}: ${failures.join("; ")}`;
 }
 
 function evidenceLines({ violations, lost, breaches }: TortureReport): readonly string[] {
-  const keys = [...violations, ...lost].slice(0, VIOLATIONS_SHOWN);
+  const keys = [...violations, ...lost].slice(0, REPORTED_VIOLATIONS_MAX);
   return [
     ...(keys.length === 0 ? [] : ["", "At least one response for each of these keys is wrong:"]),
     ...keys.flatMap((one) => ["", violationText(one)]),
@@ -148,27 +150,27 @@ function coverageLines({ pattern, keys, longestWithoutWriteMs }: TortureReport):
   if (getProfile(pattern).hasLocks) {
     return [
       `  checked                        ${calls} calls on ${judged} locks; ${readBack} locks acquired once more at the end`,
-      `  longest time without a lease   ${ms(anyKey)}`,
+      `  longest time without a lease   ${formatMs(anyKey)}`,
     ];
   }
   return [
     `  checked                        ${calls} calls on ${judged} keys; ${readBack} keys read once more at the end`,
-    `  longest time without a write   ${ms(anyKey)}; longest wait for a write on one key: ${ms(oneKey)}`,
+    `  longest time without a write   ${formatMs(anyKey)}; longest wait for a write on one key: ${formatMs(oneKey)}`,
   ];
 }
 
 /** The number of violations that a report shows. The first few usually reveal the cause. */
-export const VIOLATIONS_SHOWN = 5;
+export const REPORTED_VIOLATIONS_MAX = 5;
 
 function faultLines(faults: readonly LoggedFault[]): readonly string[] {
   if (faults.length === 0) return ["  no faults"];
   const rows = faults.map((fault) => {
     const { kind, target, beganAt, endedAt, mendedAt, gapMs, waitMs, lastsMs } = fault;
     const node = affectsOneNode(kind) ? `${target}: ` : "";
-    const durationText = lastsMs === 0 ? "" : ` (${ms(lastsMs)})`;
-    const recovery = mendedAt === null || endedAt === null ? "-" : ms(mendedAt - endedAt);
-    const what = `${node}${FAULTS[kind].meaning}${durationText}`;
-    return [clockTime(beganAt), ms(gapMs), ms(waitMs), recovery, what];
+    const durationText = lastsMs === 0 ? "" : ` (${formatMs(lastsMs)})`;
+    const recovery = mendedAt === null || endedAt === null ? "-" : formatMs(mendedAt - endedAt);
+    const description = `${node}${FAULTS[kind].meaning}${durationText}`;
+    return [clockTime(beganAt), formatMs(gapMs), formatMs(waitMs), recovery, description];
   });
   const table = [["at", "no write", "one key", "recovery", "fault"], ...rows].map((row) =>
     row.map((cell, column) => (column === 4 ? ` ${cell}` : cell.padStart(9))).join(" "),
@@ -185,9 +187,9 @@ const FAULT_LEGEND = [
 /** Formats the conflicting calls, one per line. */
 function violationText({ key, reason, operations }: Violation): string {
   const lines = operations.map(({ client, call, startedAt, ended }) => {
-    const until = ended === null ? "?" : at(ended.at);
+    const endText = ended === null ? "?" : formatTimestamp(ended.at);
     const answer = ended === null ? "outcome unknown" : formatResponse(ended.answer);
-    return `    ${at(startedAt).padStart(12)} to ${until.padStart(12)}  ${client.padEnd(10)} ${formatCall(call)}: ${answer}`;
+    return `    ${formatTimestamp(startedAt).padStart(12)} to ${endText.padStart(12)}  ${client.padEnd(10)} ${formatCall(call)}: ${answer}`;
   });
   return [`  key ${key}: ${reason}`, ...lines].join("\n");
 }
@@ -200,10 +202,10 @@ export const violationPage = (violation: KeyViolation): string =>
     unit: "ms",
   });
 
-const at = (time: number): string => `${time.toFixed(2)} ms`;
+const formatTimestamp = (time: number): string => `${time.toFixed(2)} ms`;
 const count = (value: number): string => value.toLocaleString("en-US");
 
-function ms(value: number | null): string {
+function formatMs(value: number | null): string {
   if (value === null) return "-";
   return value < 1_000 ? `${Math.round(value)} ms` : `${(value / 1_000).toFixed(1)} s`;
 }
@@ -213,13 +215,13 @@ function clockTime(time: number): string {
   return `${Math.floor(seconds / 60)}:${String(seconds % 60).padStart(2, "0")}`;
 }
 
-const duration = (time: number): string =>
+const formatDuration = (time: number): string =>
   time < 120_000 ? `${Math.round(time / 1_000)} s` : `${Math.round(time / 60_000)} min`;
 
 /** One line that shows the progress of a run. */
 export function progressText({ tally, faults, durationMs }: TortureRun): string {
-  const lasting = faults.current.map(({ target, kind }) => `${target}: ${kind}`);
-  const what = lasting.length === 0 ? "no fault" : lasting.join(", ");
-  const pace = Math.round((tally.callCount / durationMs) * 1_000);
-  return `${clockTime(durationMs)}  ${pace} calls a second, ${count(tally.callsJudged)} checked  ${what}`;
+  const activeFaults = faults.current.map(({ target, kind }) => `${target}: ${kind}`);
+  const description = activeFaults.length === 0 ? "no fault" : activeFaults.join(", ");
+  const callsPerSecond = Math.round((tally.callCount / durationMs) * 1_000);
+  return `${clockTime(durationMs)}  ${callsPerSecond} calls a second, ${count(tally.callsJudged)} checked  ${description}`;
 }

@@ -47,11 +47,11 @@ export class PatternError extends Error {
   override readonly name = "PatternError";
 }
 
-const PROGRESS_EVERY_MS = 1_000;
-const READY_WITHIN_MS = 60_000;
+const PROGRESS_INTERVAL_MS = 1_000;
+const READY_TIMEOUT_MS = 60_000;
 const READY_POLL_MS = 200;
 /** The time allowed for the final reads after the last fault, which is longer than any pattern may need to recover. */
-const READ_WITHIN_MS = 60_000;
+const FINAL_READS_TIMEOUT_MS = 60_000;
 
 export async function runTorture(settings: TortureSettings): Promise<TortureRun> {
   const { pattern, seed, clients, stack, signal, progress } = settings;
@@ -68,13 +68,13 @@ export async function runTorture(settings: TortureSettings): Promise<TortureRun>
   const tally = new Tally(clock());
   const faults = new FaultLog(tally.availability, clock);
   const run = () => ({ settings, durationMs: clock(), tally, faults });
-  const over = new AbortController();
+  const endController = new AbortController();
   const giveUp = new AbortController();
-  const stop = AbortSignal.any([signal, over.signal]);
+  const stop = AbortSignal.any([signal, endController.signal]);
   const timer = setInterval(() => {
     progress?.(run());
-    if (tally.isWrong) over.abort();
-  }, PROGRESS_EVERY_MS);
+    if (tally.isWrong) endController.abort();
+  }, PROGRESS_INTERVAL_MS);
   const nemesis = runNemesis({
     ...settings,
     clock,
@@ -82,23 +82,23 @@ export async function runTorture(settings: TortureSettings): Promise<TortureRun>
     log: faults,
     rounds: faultRounds(settings),
     isWhole: () => hasRecovered(stack(), pattern),
-  }).finally(() => over.abort());
-  const calling = { clients, seed, clock, tally, stop };
-  const leaving = { giveUp: AbortSignal.any([signal, giveUp.signal]) };
-  const keys = { keyPrefix, canExpire, lateMs: settings.clockSkewMs };
+  }).finally(() => endController.abort());
+  const clientSettings = { clients, seed, clock, tally, stop };
+  const shutdownSettings = { giveUp: AbortSignal.any([signal, giveUp.signal]) };
+  const keySettings = { keyPrefix, canExpire, lateMs: settings.clockSkewMs };
   const spaces = services.map(({ url }) => ({ url, apiKey, space: keyPrefix }));
   const traffic = (
     hasLocks
-      ? runLockTraffic({ ...calling, ...leaving, services: spaces })
-      : runTraffic({ ...calling, ...leaving, ...keys, services })
-  ).finally(() => over.abort());
+      ? runLockTraffic({ ...clientSettings, ...shutdownSettings, services: spaces })
+      : runTraffic({ ...clientSettings, ...shutdownSettings, ...keySettings, services })
+  ).finally(() => endController.abort());
   if (!stop.aborted) await once(stop, "abort");
   faults.close();
-  const lastReads = setTimeout(() => giveUp.abort(), READ_WITHIN_MS);
-  const done = await Promise.allSettled([nemesis, traffic]);
+  const finalReadsTimer = setTimeout(() => giveUp.abort(), FINAL_READS_TIMEOUT_MS);
+  const results = await Promise.allSettled([nemesis, traffic]);
   clearInterval(timer);
-  clearTimeout(lastReads);
-  for (const one of done) if (one.status === "rejected") throw one.reason;
+  clearTimeout(finalReadsTimer);
+  for (const one of results) if (one.status === "rejected") throw one.reason;
   return run();
 }
 
@@ -111,7 +111,7 @@ async function waitUntilServing(
   const client = new KeyClient(service);
   const call = { kind: "read" } as const;
   const deadlineMs = 2_000;
-  const untilMs = performance.now() + READY_WITHIN_MS;
+  const untilMs = performance.now() + READY_TIMEOUT_MS;
   try {
     for (;;) {
       const response = await client.send(

@@ -14,7 +14,7 @@ export interface SettledCall {
 }
 
 /** Maximum number of contract violations that the report shows. All of them are counted. */
-const BREACHES_SHOWN = 10;
+const REPORTED_BREACHES_MAX = 10;
 
 export class Tally {
   readonly availability: Availability;
@@ -56,7 +56,7 @@ export class Tally {
 
   breach(detail: string): void {
     this.breachCount += 1;
-    if (this.breaches.length < BREACHES_SHOWN) this.breaches.push(detail);
+    if (this.breaches.length < REPORTED_BREACHES_MAX) this.breaches.push(detail);
   }
 
   judged(result: KeyCheckResult, calls: number): void {

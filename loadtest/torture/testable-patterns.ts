@@ -25,7 +25,7 @@ type Nodes = readonly StatusBody[];
 
 const getNodes = (body: StatusBody): Nodes => (body["nodes"] ?? []) as Nodes;
 
-const RESHARDING: readonly FaultKind[] = ["join", "leave", "undo"];
+const RESHARDING_FAULTS: readonly FaultKind[] = ["join", "leave", "undo"];
 
 /** The default: one node at a time may fail in any way and lose its data. */
 const DEFAULT_PROFILE: PatternProfile = {
@@ -34,7 +34,7 @@ const DEFAULT_PROFILE: PatternProfile = {
   hasLocks: false,
   canExpire: false,
   targets: ["node-1", "node-2", "node-3"],
-  kinds: FAULT_KINDS.filter((kind) => !RESHARDING.includes(kind)),
+  kinds: FAULT_KINDS.filter((kind) => !RESHARDING_FAULTS.includes(kind)),
   progressPath: null,
   isWhole: () => true,
 };

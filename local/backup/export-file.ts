@@ -45,7 +45,7 @@ export interface ExportResult {
 /** @throws ServiceFailed, or an Error with a user-facing message */
 export async function exportFile<Entry>(
   options: TransferOptions,
-  reader: () => PatternAdapter<Entry>,
+  createAdapter: () => PatternAdapter<Entry>,
 ): Promise<ExportResult> {
   const { file, onProgress, signal } = options;
   const copy = options.copy ?? "";
@@ -53,16 +53,20 @@ export async function exportFile<Entry>(
   if (existsSync(file)) {
     throw new Error(`${file} already exists. Delete it, or choose another file name.`);
   }
-  const before = readProgress(file, copy);
-  const progress = isUsable(partial, before) ? before : null;
+  const savedProgress = readProgress(file, copy);
+  const progress = isResumable(partial, savedProgress) ? savedProgress : null;
   if (progress !== null) truncateSync(partial, progress.bytes);
-  const isSame = () => matchesExportedLines(readLines(partial), reader(), signal);
+  const matchesService = () => matchesExportedLines(readLines(partial), createAdapter(), signal);
   const shouldResume =
-    progress !== null && (await canResume(options, progress.records + 1, isSame));
+    progress !== null && (await canResume(options, progress.records + 1, matchesService));
   if (signal.aborted) return { records: progress?.records ?? 0, isComplete: false };
   if (!shouldResume) deleteProgress(file);
-  const adapter = reader();
-  let { next, start, ...written } = await begin(partial, shouldResume ? progress : null, adapter);
+  const adapter = createAdapter();
+  let { next, start, ...written } = await openPartialFile(
+    partial,
+    shouldResume ? progress : null,
+    adapter,
+  );
   for (;;) {
     if (signal.aborted) return { records: written.records, isComplete: false };
     const page = await adapter.read(next).catch((error: unknown) => {
@@ -78,10 +82,10 @@ export async function exportFile<Entry>(
     if (page.isStart) start = written;
     for (const [at, line] of page.lines.entries()) {
       // Other programs can write rows into Postgres that the API would not accept.
-      const fault = adapter.parse(JSON.parse(line), line);
-      if (typeof fault !== "string") continue;
+      const validationError = adapter.parse(JSON.parse(line), line);
+      if (typeof validationError !== "string") continue;
       options.say?.(
-        `${file}, line ${written.records + at + 1}: ${fault}. The export could not be imported again. Fix that record in the service, then export again.`,
+        `${file}, line ${written.records + at + 1}: ${validationError}. The export could not be imported again. Fix that record in the service, then export again.`,
       );
     }
     const text = page.lines.map((line) => `${line}\n`).join("");
@@ -104,20 +108,20 @@ export async function exportFile<Entry>(
  * Whether an export can resume from this progress. After a power failure, the file may be shorter than recorded.
  * Progress with a hash belongs to an import.
  */
-function isUsable(partial: string, progress: Progress | null): boolean {
+function isResumable(partial: string, progress: Progress | null): boolean {
   const sizeBytes = statSync(partial, { throwIfNoEntry: false })?.size ?? -1;
   return progress !== null && progress.hash === undefined && sizeBytes >= progress.bytes;
 }
 
-async function begin<Entry>(
+async function openPartialFile<Entry>(
   partial: string,
   progress: Progress | null,
   adapter: PatternAdapter<Entry>,
 ) {
   if (progress === null) {
     writeFileSync(partial, "", { mode: 0o600 });
-    const nothing = { records: 0, bytes: 0 };
-    return { ...nothing, start: nothing, next: "" };
+    const emptyPosition = { records: 0, bytes: 0 };
+    return { ...emptyPosition, start: emptyPosition, next: "" };
   }
   const { records, bytes, next, start = { records, bytes } } = progress;
   if (adapter.resume) for await (const line of readLines(partial)) adapter.resume(line);

@@ -3,7 +3,7 @@ import { readCommandLine } from "../command/command-line.ts";
 import { commandText } from "../command/install-location.ts";
 import { exportAll } from "./full-backup.ts";
 import { describeExclusions } from "./restore-notices.ts";
-import { COPY_FILE, COPY_OPTIONS, runCopy } from "./shared-options.ts";
+import { COPY_OPTIONS, FILE_OPERAND, runCopy } from "./shared-options.ts";
 
 const { options, operands } = readCommandLine({
   usage: commandText("export"),
@@ -17,7 +17,7 @@ const { options, operands } = readCommandLine({
       help: "only keys, ids, boards, policies or topics with this prefix",
     },
   },
-  operands: COPY_FILE,
+  operands: FILE_OPERAND,
   more: `${describeExclusions({ patterns: null, tenants: null })}
 
 Content types and the digits of numbers are copied exactly. Items lose their white space, escapes,
@@ -37,11 +37,11 @@ await runCopy(
     async one(adapter, copy) {
       const { records, isComplete } = await adapter.exportTo(copy);
       const count = records.toLocaleString("en-US");
-      const doubt =
+      const emptyResultHint =
         records > 0 || !isComplete
           ? ""
           : " Check for a typo, and that the API key belongs to the tenant that owns the data.";
-      return { isComplete, text: `${copy.file} has ${count} records.${doubt}` };
+      return { isComplete, text: `${copy.file} has ${count} records.${emptyResultHint}` };
     },
   },
 );

@@ -48,9 +48,9 @@ export interface TransferResult {
   readonly text: string;
 }
 
-const INDEX = "backup.json";
+const INDEX_FILE = "backup.json";
 
-const Index = z.object({
+const BackupIndex = z.object({
   format: z.literal(1),
   createdAt: z.string(),
   /** Whether the backup records `resetAt` for boards that had been reset. Earlier versions did not. */
@@ -66,7 +66,7 @@ const Index = z.object({
   ),
 });
 
-type IndexedFile = z.infer<typeof Index>["files"][number];
+type IndexedFile = z.infer<typeof BackupIndex>["files"][number];
 type Source = Pick<IndexedFile, "tenant" | "pattern" | "store">;
 
 /**
@@ -86,7 +86,7 @@ export async function exportAll(backup: BackupOptions): Promise<TransferResult> 
     rmSync(partial, { recursive: true });
   }
   mkdirSync(partial, { recursive: true, mode: 0o700 });
-  const patterns = backup.patterns ?? servedBy(backup);
+  const patterns = backup.patterns ?? servedPatterns(backup);
   const files: IndexedFile[] = [];
   for (const tenant of tenants) {
     for (const pattern of patterns) {
@@ -105,16 +105,16 @@ export async function exportAll(backup: BackupOptions): Promise<TransferResult> 
           files.push({ ...source, ...(await scanFile(file)) });
         }
       } catch (error) {
-        const missing = missingDatabase(error);
+        const missing = missingDatabaseSetting(error);
         if (missing === undefined || (await isPartlyConfigured(backup, missing)))
           throw new Error(`${formatFailure(source, error)} No backup was written.`);
         say(`Skipping ${pattern}: ${missing} is not set.`);
       }
     }
   }
-  await expectTenants(backup, files);
+  await assertTenantsExist(backup, files);
   const index = { format: 1, createdAt: new Date().toISOString(), recordsResets: true, files };
-  writeFileSync(join(partial, INDEX), `${JSON.stringify(index, null, 2)}\n`);
+  writeFileSync(join(partial, INDEX_FILE), `${JSON.stringify(index, null, 2)}\n`);
   renameSync(partial, folder);
   const notices = [...unservedNotice(backup), describeExclusions({ ...backup, patterns })];
   return {
@@ -123,20 +123,20 @@ export async function exportAll(backup: BackupOptions): Promise<TransferResult> 
   };
 }
 
-function servedBy({ mount }: BackupOptions): ExportablePattern[] {
+function servedPatterns({ mount }: BackupOptions): ExportablePattern[] {
   return EXPORTABLE_PATTERNS.filter((name) => mount?.patterns.includes(name) ?? true);
 }
 
 /** Warns about patterns that the mount does not list, because the Worker may still use them. */
 function unservedNotice(backup: BackupOptions): string[] {
-  const unserved = EXPORTABLE_PATTERNS.filter((name) => !servedBy(backup).includes(name));
+  const unserved = EXPORTABLE_PATTERNS.filter((name) => !servedPatterns(backup).includes(name));
   if (backup.patterns !== null || unserved.length === 0) return [];
   return [
     `Not exported, because the Worker's tooling mount does not list them: ${unserved.join(", ")}.`,
   ];
 }
 
-export function notServed(pattern: string): string {
+export function notServedMessage(pattern: string): string {
   return `The Worker's tooling mount does not list ${pattern}. Add it to the mount's patterns.`;
 }
 
@@ -157,12 +157,15 @@ async function isPartlyConfigured(
 }
 
 /** Throws if a tenant that the user named has no records and does not exist. */
-async function expectTenants({ tenants, clientOf }: BackupOptions, files: readonly IndexedFile[]) {
-  const empty = (tenants ?? []).filter(
+async function assertTenantsExist(
+  { tenants, clientOf }: BackupOptions,
+  files: readonly IndexedFile[],
+) {
+  const emptyTenants = (tenants ?? []).filter(
     (name) => !files.some(({ tenant, records }) => tenant === name && records > 0),
   );
-  const known = empty.length > 0 ? await listTenants(clientOf()) : [];
-  const unknown = empty.find((name) => !known.includes(name));
+  const existingTenants = emptyTenants.length > 0 ? await listTenants(clientOf()) : [];
+  const unknown = emptyTenants.find((name) => !existingTenants.includes(name));
   if (unknown === undefined) return;
   throw new Error(
     `No data was found for the tenant ${unknown}. Check the spelling. No backup was written.`,
@@ -189,8 +192,8 @@ export async function importAll(backup: BackupOptions): Promise<TransferResult> 
   )) {
     const { pattern } = source;
     if (failures.some((one) => one.isDown && one.pattern === pattern)) continue;
-    if (!servedBy(backup).includes(pattern)) {
-      failures.push({ pattern, text: notServed(pattern), isDown: true });
+    if (!servedPatterns(backup).includes(pattern)) {
+      failures.push({ pattern, text: notServedMessage(pattern), isDown: true });
       continue;
     }
     try {
@@ -206,26 +209,29 @@ export async function importAll(backup: BackupOptions): Promise<TransferResult> 
       // If the pattern is down, its other files would fail in the same way, each after a long wait.
       const isDown =
         (error instanceof ServiceFailed && error.isTransient) ||
-        missingDatabase(error) !== undefined;
+        missingDatabaseSetting(error) !== undefined;
       failures.push({ pattern, text: formatFailure(source, error), isDown });
     }
   }
   const tenants = files.map(({ tenant }) => tenant);
-  const leftOut = describeExclusions({ ...backup, patterns: backup.patterns ?? servedBy(backup) });
-  const notices = [leftOut, ...otherTenantsNotice(tenants, backup.keyTenant)];
+  const exclusions = describeExclusions({
+    ...backup,
+    patterns: backup.patterns ?? servedPatterns(backup),
+  });
+  const notices = [exclusions, ...otherTenantsNotice(tenants, backup.keyTenant)];
   if (failures.length > 0) {
     for (const notice of notices) say(notice);
     const patterns = new Set(failures.map(({ pattern }) => pattern));
     const rest = `All other patterns were restored. Fix the cause, then run the command again with --pattern ${[...patterns]}.`;
     throw new Error([...failures.map(({ text }) => text), rest].join("\n"));
   }
-  const left =
+  const expiredNotice =
     expired === 0
       ? ""
       : `\n${expired} of them were skipped: they have expired, or their window no longer exists.`;
   return {
     isComplete: true,
-    text: [`Restored: ${formatSummary(files)}${left}`, ...notices].join("\n"),
+    text: [`Restored: ${formatSummary(files)}${expiredNotice}`, ...notices].join("\n"),
   };
 }
 
@@ -257,10 +263,10 @@ async function selectFiles({ file: folder, tenants, patterns }: BackupOptions) {
 
 function readIndex(folder: string) {
   try {
-    return Index.parse(JSON.parse(readFileSync(join(folder, INDEX), "utf8")));
+    return BackupIndex.parse(JSON.parse(readFileSync(join(folder, INDEX_FILE), "utf8")));
   } catch {
     throw new Error(
-      `${folder} is not a complete backup: it lacks ${INDEX}, which export --all writes last. Check the path, or export again.`,
+      `${folder} is not a complete backup: it lacks ${INDEX_FILE}, which export --all writes last. Check the path, or export again.`,
     );
   }
 }
@@ -292,7 +298,7 @@ const DATABASE_SETTINGS = ["DATABASE_URL", "UPSTASH_REDIS_REST_URL", "REDIS_NODE
  * Returns the name of the unset variable if the error means that the deployment has no database for a pattern. A
  * malformed secret or a missing token is a real failure.
  */
-function missingDatabase(error: unknown): string | undefined {
+function missingDatabaseSetting(error: unknown): string | undefined {
   if (!(error instanceof ServiceFailed) || error.code !== "not_configured") return undefined;
   const name = error.missingSetting ?? parseMissingSetting(error.message);
   return DATABASE_SETTINGS.find((setting) => setting === name);
@@ -302,11 +308,11 @@ const formatFailure = ({ tenant, pattern, store }: Source, error: unknown): stri
   `${pattern}${store && `, store ${store},`} of tenant ${tenant}: ${asRecord(error)["message"]}`;
 
 function getFilePath({ tenant, pattern, store }: Source): string {
-  return `${join(fileName(tenant), pattern, store && fileName(store))}.jsonl`;
+  return `${join(toSafeFileName(tenant), pattern, store && toSafeFileName(store))}.jsonl`;
 }
 
 /** Makes a name safe for file systems that ignore case, or that reject colons or device names. */
-function fileName(name: string): string {
+function toSafeFileName(name: string): string {
   const plain = name.toLowerCase().replace(/[^a-z0-9_-]|^(?=(con|prn|aux|nul|com\d|lpt\d)$)/g, "_");
   return plain === name ? name : `${plain}~${hash32(name).toString(16)}`;
 }

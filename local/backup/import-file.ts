@@ -8,7 +8,7 @@ import { detectOtherFormat, readLines } from "./read-lines.ts";
 import { canResume, hasImportedLines } from "./resume-check.ts";
 
 /** Records per step. Steps are written sequentially, and an interrupted import resumes at a step boundary. */
-const STEP_RECORDS = 256;
+const RECORDS_PER_STEP = 256;
 
 export interface ImportResult {
   /** The number of records written, including those written before an interruption. */
@@ -29,16 +29,22 @@ export async function importFile<Entry>(
   adapter: PatternAdapter<Entry>,
 ): Promise<ImportResult> {
   const { file, copy, onProgress, signal } = options;
-  const before = await checkFile(file, adapter, copy === null ? null : readProgress(file, copy));
-  const lastLine = Number(before?.next);
-  const isSame = () =>
+  const savedProgress = await checkFile(
+    file,
+    adapter,
+    copy === null ? null : readProgress(file, copy),
+  );
+  const lastLine = Number(savedProgress?.next);
+  const matchesService = () =>
     hasImportedLines(readEntries(file, adapter), { copied: adapter, lastLine, signal });
   const progress =
-    before !== null && (await canResume(options, lastLine + 1, isSame)) ? before : null;
+    savedProgress !== null && (await canResume(options, lastLine + 1, matchesService))
+      ? savedProgress
+      : null;
   const doneLines = Number(progress?.next ?? 0);
   let records = progress?.records ?? 0;
   let expired = 0;
-  for await (const step of steps(readEntries(file, adapter), adapter, doneLines)) {
+  for await (const step of splitIntoSteps(readEntries(file, adapter), adapter, doneLines)) {
     if (signal.aborted) return { records, expired, isComplete: false };
     const skipped = await writeStep(file, step, adapter);
     expired += skipped;
@@ -61,16 +67,16 @@ export async function checkFile<Entry>(
   adapter: PatternAdapter<Entry>,
   progress: Progress | null,
 ): Promise<Progress | null> {
-  let isOwn = false;
+  let matchesProgress = false;
   try {
     for await (const line of readEntries(file, adapter)) {
       await adapter.check?.(line);
-      isOwn ||= String(line.number) === progress?.next && line.hash === progress.hash;
+      matchesProgress ||= String(line.number) === progress?.next && line.hash === progress.hash;
     }
   } catch (error) {
     throw explainRejection(file, error, "Nothing was imported.");
   }
-  return isOwn ? progress : null;
+  return matchesProgress ? progress : null;
 }
 
 const explainRejection = (file: string, error: unknown, state: string): unknown =>
@@ -101,7 +107,7 @@ async function* readEntries<Entry>(
   }
 }
 
-async function* steps<Entry>(
+async function* splitIntoSteps<Entry>(
   lines: AsyncIterable<HashedLine<Entry>>,
   { canSplit = () => true }: Pick<PatternAdapter<Entry>, "canSplit">,
   doneLines: number,
@@ -110,7 +116,7 @@ async function* steps<Entry>(
   for await (const line of lines) {
     if (line.number <= doneLines) continue;
     const last = step.at(-1);
-    if (last !== undefined && step.length >= STEP_RECORDS && canSplit(last.entry, line.entry)) {
+    if (last !== undefined && step.length >= RECORDS_PER_STEP && canSplit(last.entry, line.entry)) {
       yield step;
       step = [];
     }

@@ -6,7 +6,7 @@ import { readCommandLine } from "../command/command-line.ts";
 import { commandText } from "../command/install-location.ts";
 import { importAll } from "./full-backup.ts";
 import { otherTenantsNotice } from "./restore-notices.ts";
-import { COPY_FILE, COPY_OPTIONS, runCopy } from "./shared-options.ts";
+import { COPY_OPTIONS, FILE_OPERAND, runCopy } from "./shared-options.ts";
 
 const { options, operands } = readCommandLine({
   usage: commandText("import"),
@@ -20,7 +20,7 @@ const { options, operands } = readCommandLine({
       help: "import a CSV file with the columns member,score into this board",
     },
   },
-  operands: COPY_FILE,
+  operands: FILE_OPERAND,
   more: `A key-value line: {"key":"greeting","value":"Hello"}
 Optional: "contentType", "valueBase64" instead of "value", and "expiresAt":"2027-01-31T12:00:00Z".
 To see the format of another pattern, export it. Of two lines for one key or member, the last wins.
@@ -48,8 +48,9 @@ await runCopy(
     all: importAll,
     async one(adapter, copy, { tenants, keyTenant }) {
       const { records, expired, isComplete } = await adapter.importFrom(copy);
-      const left = expired === 0 ? "" : ` ${expired} were skipped because they have expired.`;
-      const written = `${records.toLocaleString("en-US")} records were written.${left}`;
+      const expiredNotice =
+        expired === 0 ? "" : ` ${expired} were skipped because they have expired.`;
+      const written = `${records.toLocaleString("en-US")} records were written.${expiredNotice}`;
       const notices = otherTenantsNotice(tenants ?? [], keyTenant);
       return { isComplete, text: [written, ...notices].join("\n") };
     },

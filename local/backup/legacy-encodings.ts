@@ -5,7 +5,7 @@
  */
 
 /** Matches one or two accented letters next to an ASCII letter. */
-function accented(letters: string): RegExp {
+function accentedLetterPattern(letters: string): RegExp {
   const run = `[${letters}\\xc0-\\xff]{1,2}`;
   return new RegExp(
     `(?<=[A-Za-z])${run}(?![\\x80-\\xff])|(?<![\\x80-\\xff])${run}(?=[A-Za-z])`,
@@ -15,9 +15,9 @@ function accented(letters: string): RegExp {
 
 /** Each encoding with the bytes of its common characters. */
 const ENCODINGS: Readonly<Record<string, RegExp>> = {
-  "Windows-1252": accented("\x8a\x8c\x92\x9a\x9c\x9e"),
-  "Windows-1250": accented("\x8a\x8c\x9a\x9c\x9e\x9f\xa3\xaf\xb3\xb9\xbf"),
-  "Windows-1254": accented(""),
+  "Windows-1252": accentedLetterPattern("\x8a\x8c\x92\x9a\x9c\x9e"),
+  "Windows-1250": accentedLetterPattern("\x8a\x8c\x9a\x9c\x9e\x9f\xa3\xaf\xb3\xb9\xbf"),
+  "Windows-1254": accentedLetterPattern(""),
   "EUC-JP": /[\xa1\xa3-\xa5\xb0-\xcf][\xa1-\xfe]/g,
   GBK: /[\xa1\xa3\xb0-\xd7][\xa1-\xfe]/g,
   "EUC-KR": /[\xa1\xa3\xb0-\xc8][\xa1-\xfe]/g,

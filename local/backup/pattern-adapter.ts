@@ -87,8 +87,8 @@ export class EntryRejectedError extends Error {
   override readonly name = "EntryRejectedError";
   readonly line: number;
 
-  constructor({ number }: Pick<Line<unknown>, "number">, why: string) {
-    super(why);
+  constructor({ number }: Pick<Line<unknown>, "number">, reason: string) {
+    super(reason);
     this.line = number;
   }
 }
@@ -104,7 +104,7 @@ export interface ServiceResult {
 const ENTRY_ERROR_STATUSES: readonly number[] = [400, 404, 409, 413, 422];
 
 /** Whether the service is an older version that lacks the endpoint. */
-export const isTooOld = (error: { readonly code: string } | undefined): boolean =>
+export const isEndpointMissing = (error: { readonly code: string } | undefined): boolean =>
   error?.code === "no_such_endpoint";
 
 /**
@@ -114,7 +114,7 @@ export const isTooOld = (error: { readonly code: string } | undefined): boolean 
  */
 export function getRejection(error: ServiceResult["error"]): string | null {
   if (error === undefined) return null;
-  if (ENTRY_ERROR_STATUSES.includes(error.status) && !isTooOld(error)) return error.detail;
+  if (ENTRY_ERROR_STATUSES.includes(error.status) && !isEndpointMissing(error)) return error.detail;
   throw new ServiceFailed(error);
 }
 
@@ -144,29 +144,29 @@ export async function validate(
 ): Promise<void> {
   const query = { operation, body: JSON.stringify(body) };
   const { error } = await client.request("GET /validate", { query });
-  const rejection = isTooOld(error) ? null : getRejection(error);
+  const rejection = isEndpointMissing(error) ? null : getRejection(error);
   if (rejection === null) return;
   // Report all errors, because an unknown field is often a misspelling of the missing field.
-  const faults = error?.errors?.map(
+  const fieldErrors = error?.errors?.map(
     ({ at, message }) => `${at.replace(/^body$/, "It").replace("body.", "")} ${message}.`,
   );
-  throw new EntryRejectedError(line, faults?.join(" ") ?? rejection);
+  throw new EntryRejectedError(line, fieldErrors?.join(" ") ?? rejection);
 }
 
 /** Describes the first of `fields` that differs between the two objects, or returns null if they all match. */
 export function describeConflict(
-  thing: string,
+  label: string,
   fields: readonly string[],
   { stored, wanted }: Readonly<Record<"stored" | "wanted", object>>,
 ): string | null {
   const text = (of: object, field: string) => JSON.stringify(Reflect.get(of, field));
   const field = fields.find((one) => text(stored, one) !== text(wanted, one));
   if (field === undefined) return null;
-  return `${thing} already exists with ${field} ${text(stored, field)} instead of ${text(wanted, field)}, which cannot be changed.`;
+  return `${label} already exists with ${field} ${text(stored, field)} instead of ${text(wanted, field)}, which cannot be changed.`;
 }
 
 /** Appended to notices about records that a restore did not overwrite. */
-export const HOW_TO_REPLACE = "To replace them, import their file without --all.";
+export const REPLACE_HINT = "To replace them, import their file without --all.";
 
 /**
  * Like `getRejection`, for a write with `If-None-Match`. An existing record is not an error, but the user is notified.
@@ -177,16 +177,16 @@ export function getRejectionUnlessPresent(
   { say }: AdapterOptions,
 ): string | null {
   if (error?.code !== "precondition_failed") return getRejection(error);
-  say?.(`Some ${records} already exist, and keep their current values. ${HOW_TO_REPLACE}`);
+  say?.(`Some ${records} already exist, and keep their current values. ${REPLACE_HINT}`);
   return null;
 }
 
-interface Revised {
+interface HasRevision {
   readonly definitionRevision?: number | undefined;
 }
 
 /** Whether an application has increased the revision of a policy or group since the backup. Revisions start at 1. */
-export const hasNewerRevision = (stored: Revised | null, line: Revised): boolean =>
+export const hasNewerRevision = (stored: HasRevision | null, line: HasRevision): boolean =>
   (stored?.definitionRevision ?? 0) > (line.definitionRevision ?? 1);
 
 /**
@@ -202,7 +202,7 @@ export async function putDefinition(
   return getRejection((await put({ revision })).error);
 }
 
-const CALLS_MAX = 16;
+const WRITE_CONCURRENCY = 16;
 
 /** Writes independent entries concurrently. If several entries have the same name, the last one wins. */
 export async function writeEach<Entry>(
@@ -210,14 +210,14 @@ export async function writeEach<Entry>(
   getName: (entry: Entry) => string,
   write: (entry: Entry) => Promise<string | null>,
 ): Promise<void> {
-  const waiting = [...new Map(lines.map((line) => [getName(line.entry), line])).values()];
+  const queue = [...new Map(lines.map((line) => [getName(line.entry), line])).values()];
   const work = async () => {
-    for (let line = waiting.shift(); line !== undefined; line = waiting.shift()) {
+    for (let line = queue.shift(); line !== undefined; line = queue.shift()) {
       const rejection = await write(line.entry);
       if (rejection === null) continue;
-      waiting.length = 0;
+      queue.length = 0;
       throw new EntryRejectedError(line, rejection);
     }
   };
-  await Promise.all(Array.from({ length: CALLS_MAX }, work));
+  await Promise.all(Array.from({ length: WRITE_CONCURRENCY }, work));
 }

@@ -47,9 +47,9 @@ export function readProgress(file: string, copy: string): Progress | null {
 
 /** Replaces the progress file atomically. */
 export function writeProgress(file: string, value: Progress): void {
-  const draft = `${getProgressPath(file)}.${process.pid}`;
-  writeFileSync(draft, `${JSON.stringify(value)}\n`);
-  renameSync(draft, getProgressPath(file));
+  const tempPath = `${getProgressPath(file)}.${process.pid}`;
+  writeFileSync(tempPath, `${JSON.stringify(value)}\n`);
+  renameSync(tempPath, getProgressPath(file));
 }
 
 export const deleteProgress = (file: string): void =>

@@ -12,37 +12,37 @@ import { describeEncoding } from "./legacy-encodings.ts";
 /** Throws an error with a user-facing message if the file does not exist or is not text. */
 export async function* readLines(path: string): AsyncGenerator<string> {
   const decoder = new TextDecoder(detectEncoding(path), { fatal: true });
-  const decoded = (bytes?: Uint8Array) => {
+  const tryDecode = (bytes?: Uint8Array) => {
     try {
       return bytes === undefined ? decoder.decode() : decoder.decode(bytes, { stream: true });
     } catch {
       return null;
     }
   };
-  let hasReturnsOnly: boolean | undefined;
-  const isMac = (text: string) => {
-    hasReturnsOnly ??= !text.includes("\n") && /\r./.test(text);
-    return hasReturnsOnly;
+  let usesBareCr: boolean | undefined;
+  const hasCrLineEndings = (text: string) => {
+    usesBareCr ??= !text.includes("\n") && /\r./.test(text);
+    return usesBareCr;
   };
   // A line can span several chunks, which are joined only once.
   let parts: string[] = [];
   for await (const bytes of createReadStream(path)) {
-    const text = decoded(bytes as Uint8Array);
+    const text = tryDecode(bytes as Uint8Array);
     if (text === null) throw await createEncodingError(path);
     // Classic Mac OS ends lines with a bare carriage return, which has no other use in JSON Lines or CSV.
-    const [first = "", ...more] = text.split(isMac(text) ? "\r" : "\n");
+    const [first = "", ...more] = text.split(hasCrLineEndings(text) ? "\r" : "\n");
     parts.push(first);
     for (const next of more) {
-      yield withoutReturn(parts.join(""));
+      yield stripTrailingCr(parts.join(""));
       parts = [next];
     }
   }
-  if (decoded() === null) throw await createEncodingError(path);
+  if (tryDecode() === null) throw await createEncodingError(path);
   const last = parts.join("");
-  if (last !== "") yield withoutReturn(last);
+  if (last !== "") yield stripTrailingCr(last);
 }
 
-const withoutReturn = (line: string): string => (line.endsWith("\r") ? line.slice(0, -1) : line);
+const stripTrailingCr = (line: string): string => (line.endsWith("\r") ? line.slice(0, -1) : line);
 
 function detectEncoding(path: string) {
   const start = new Uint8Array(4);
@@ -56,13 +56,15 @@ function detectEncoding(path: string) {
   } catch (error) {
     throw toReadError(path, error);
   }
-  const kind = BINARY.find(([mark]) => mark.test(Buffer.from(start).toString("hex")))?.[1];
+  const kind = UNSUPPORTED_FILE_TYPES.find(([mark]) =>
+    mark.test(Buffer.from(start).toString("hex")),
+  )?.[1];
   if (kind !== undefined) throw new Error(`${path} is ${kind}`);
   return detectBomEncoding(start);
 }
 
 /** Unsupported file types, recognized by their first bytes. */
-const BINARY: readonly (readonly [mark: RegExp, kind: string])[] = [
+const UNSUPPORTED_FILE_TYPES: readonly (readonly [mark: RegExp, kind: string])[] = [
   [/^(504b0304|d0cf11e0)/, "a workbook or an archive. Save the sheet as CSV UTF-8, or unpack it."],
   [/^(fffe0000|0000feff)/, "UTF-32. Save it as UTF-8."],
   [/^1f8b/, "compressed with gzip. Decompress it first."],
@@ -94,7 +96,7 @@ async function createEncodingError(path: string): Promise<Error> {
   );
 }
 
-const ONE_PER_LINE = "An import needs one JSON object per line";
+const JSON_LINES_HINT = "An import needs one JSON object per line";
 
 /**
  * Detects an unsupported format from a file's first line. Returns an explanation to print after the file name, or null
@@ -103,9 +105,9 @@ const ONE_PER_LINE = "An import needs one JSON object per line";
 export function detectOtherFormat(line: string, isJson: boolean): string | null {
   const start = line.trim();
   if (start.startsWith("["))
-    return `is a JSON array. ${ONE_PER_LINE}: convert it with jq -c '.[]' FILE.`;
+    return `is a JSON array. ${JSON_LINES_HINT}: convert it with jq -c '.[]' FILE.`;
   if (isJson) return null;
-  if (start === "{") return `is pretty-printed JSON. ${ONE_PER_LINE}: jq -c . FILE writes that.`;
+  if (start === "{") return `is pretty-printed JSON. ${JSON_LINES_HINT}: jq -c . FILE writes that.`;
   if (start.startsWith("{") || !/[,;\t]/.test(start)) return null;
-  return `is CSV. ${ONE_PER_LINE}. Only a board can be CSV, with the columns member,score: use --pattern leaderboard --board NAME.`;
+  return `is CSV. ${JSON_LINES_HINT}. Only a board can be CSV, with the columns member,score: use --pattern leaderboard --board NAME.`;
 }

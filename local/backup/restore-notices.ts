@@ -7,7 +7,7 @@ interface Selection {
   readonly tenants: readonly string[] | null;
 }
 
-const ON_NODES = ["coordinator-ring", "quorum-consistency", "sharding-replica"] as const;
+const NODE_BASED_PATTERNS = ["coordinator-ring", "quorum-consistency", "sharding-replica"] as const;
 
 /** Lists the kinds of data that a backup of the selected patterns does not include. */
 export function describeExclusions({ patterns, tenants }: Selection): string {
@@ -18,14 +18,14 @@ export function describeExclusions({ patterns, tenants }: Selection): string {
     [true, "sessions with their carts, locks, and stored idempotency keys"],
     [has("rate-limiting"), "rate limit usage and reservations"],
     [has("cache-aside"), "values of kv.cached, and rows whose id is not a valid item id"],
-    [has(...ON_NODES, "bloom-sstable", "cache-aside"), "versions and fencing tokens"],
+    [has(...NODE_BASED_PATTERNS, "bloom-sstable", "cache-aside"), "versions and fencing tokens"],
     [
       has("bloom-sstable"),
       "stores that GET /bloom-sstable/stores does not list: those written by an old version and unused since. Read one key from such a store to have it listed",
     ],
     [
-      tenants === null && has(...ON_NODES, "rate-limiting"),
-      `tenants without an API key whose only data is keys in ${ON_NODES.join(", ")}, or policies without Redis. Export them with --tenant`,
+      tenants === null && has(...NODE_BASED_PATTERNS, "rate-limiting"),
+      `tenants without an API key whose only data is keys in ${NODE_BASED_PATTERNS.join(", ")}, or policies without Redis. Export them with --tenant`,
     ],
   ];
   const lines = kinds.filter(([applies]) => applies).map(([, text]) => `  - ${text}`);
@@ -38,13 +38,13 @@ export function describeExclusions({ patterns, tenants }: Selection): string {
  * @param keyTenant undefined if the service does not report it
  */
 export function otherTenantsNotice(tenants: readonly string[], keyTenant?: string): string[] {
-  const others = [...new Set(tenants)].filter((tenant) => tenant !== keyTenant);
-  if (others.length === 0) return [];
+  const otherTenants = [...new Set(tenants)].filter((tenant) => tenant !== keyTenant);
+  if (otherTenants.length === 0) return [];
   const cause =
     keyTenant === undefined
       ? "An API key sees only its own tenant, and gets 404 for the records of any other."
-      : `This API key belongs to the tenant ${keyTenant}, so it gets 404 for the records of ${others.join(", ")}.`;
+      : `This API key belongs to the tenant ${keyTenant}, so it gets 404 for the records of ${otherTenants.join(", ")}.`;
   return [
-    `${cause} To read them, use a key of their tenant or send the header "Kv-Tenant: ${others[0]}". To copy them into the key's tenant, import their files without --all and --tenant.`,
+    `${cause} To read them, use a key of their tenant or send the header "Kv-Tenant: ${otherTenants[0]}". To copy them into the key's tenant, import their files without --all and --tenant.`,
   ];
 }

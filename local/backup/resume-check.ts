@@ -14,23 +14,23 @@ import { type Line, type PatternAdapter, ServiceFailed } from "./pattern-adapter
 export async function canResume(
   { repeat, say }: { readonly repeat?: string | undefined; readonly say?: (text: string) => void },
   line: number,
-  isSame: () => Promise<boolean>,
+  matchesService: () => Promise<boolean>,
 ): Promise<boolean> {
   if (repeat === "anew") return false;
   const at = `line ${line.toLocaleString("en-US")}`;
-  if (repeat === undefined && !(await isSame().catch(unlessUnreadable))) {
+  if (repeat === undefined && !(await matchesService().catch(falseIfMissingScope))) {
     say?.(
       `The previous run was interrupted at ${at}. The service may no longer match the earlier lines, so this run starts over.`,
     );
     return false;
   }
-  const before = repeat === undefined ? "match the service" : "were not checked";
-  say?.(`Resuming at ${at}. The earlier lines ${before}. To start over, add --anew.`);
+  const checkStatus = repeat === undefined ? "match the service" : "were not checked";
+  say?.(`Resuming at ${at}. The earlier lines ${checkStatus}. To start over, add --anew.`);
   return true;
 }
 
 /** The API key used for an import may lack the `read` scope. */
-function unlessUnreadable(error: unknown): false {
+function falseIfMissingScope(error: unknown): false {
   if (error instanceof ServiceFailed && error.code === "missing_scope") return false;
   throw error;
 }
@@ -58,7 +58,7 @@ const READS_PER_LINE_MAX = 100;
 /** The maximum size of a `Map`. */
 const LINES_MAX = 2 ** 24;
 
-interface Written<Entry> {
+interface ImportCheckOptions<Entry> {
   readonly copied: PatternAdapter<Entry>;
   readonly lastLine: number;
   readonly signal: AbortSignal;
@@ -67,7 +67,7 @@ interface Written<Entry> {
 /** Checks, for an import, that the service still has every record up to `lastLine`, with the imported content. */
 export async function hasImportedLines<Entry>(
   lines: AsyncIterable<Line<Entry>>,
-  { copied: adapter, lastLine, signal }: Written<Entry>,
+  { copied: adapter, lastLine, signal }: ImportCheckOptions<Entry>,
 ): Promise<boolean> {
   if (lastLine >= LINES_MAX) return false;
   const expected = new Map<number, number>();

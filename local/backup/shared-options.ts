@@ -17,22 +17,22 @@ import { progressLine } from "../command/progress-line.ts";
 import { onStopSignal } from "../command/stop-signals.ts";
 import { targetFetch } from "../command/target-fetch.ts";
 import type { TransferOptions } from "./export-file.ts";
-import { type BackupOptions, notServed, type TransferResult } from "./full-backup.ts";
-import { isTooOld, ServiceFailed } from "./pattern-adapter.ts";
+import { type BackupOptions, notServedMessage, type TransferResult } from "./full-backup.ts";
+import { isEndpointMissing, ServiceFailed } from "./pattern-adapter.ts";
 import {
   createTransfer,
   EXPORTABLE_PATTERNS,
   type ExportablePattern,
   type FileTransfer,
-  WHY_NOT_EXPORTABLE,
+  NOT_EXPORTABLE_REASONS,
 } from "./patterns/patterns.ts";
 import { buildTransferId } from "./progress-file.ts";
 
-const NAMES: readonly string[] = EXPORTABLE_PATTERNS;
-const WITH_STORES = "bloom-sstable";
+const PATTERN_NAMES: readonly string[] = EXPORTABLE_PATTERNS;
+const PATTERN_WITH_STORES = "bloom-sstable";
 const EXIT_USAGE = 2;
 
-const isPattern = (name: string): name is ExportablePattern => NAMES.includes(name);
+const isPattern = (name: string): name is ExportablePattern => PATTERN_NAMES.includes(name);
 
 export const COPY_OPTIONS = {
   all: {
@@ -42,9 +42,9 @@ export const COPY_OPTIONS = {
   pattern: {
     kind: "text",
     value: "NAME",
-    help: `${NAMES.join(", ")}. With --all: a comma-separated list`,
+    help: `${PATTERN_NAMES.join(", ")}. With --all: a comma-separated list`,
   },
-  store: { kind: "text", value: "NAME", help: `the store, for ${WITH_STORES}` },
+  store: { kind: "text", value: "NAME", help: `the store, for ${PATTERN_WITH_STORES}` },
   tenant: {
     kind: "text",
     value: "NAME",
@@ -59,7 +59,7 @@ export const COPY_OPTIONS = {
   data: { kind: "text", value: "DIR", help: `as for ${commandText("start")}` },
 } as const;
 
-export const COPY_FILE = {
+export const FILE_OPERAND = {
   name: "FILE",
   help: "JSON Lines file (default: <pattern>.jsonl). With --all: a folder (default: backup)",
 } as const;
@@ -75,7 +75,7 @@ export interface CopyArguments {
 }
 
 /** A command's handlers for a single file and for a full backup. */
-export interface CopyWork {
+export interface CopyHandlers {
   one(
     adapter: FileTransfer,
     copy: TransferOptions,
@@ -89,8 +89,8 @@ class CopyArgumentError extends Error {
   override readonly name = "CopyArgumentError";
 }
 
-/** Runs `work`, shows its progress, and prints the result. Ctrl-C stops it after the current step. */
-export async function runCopy(params: CopyArguments, work: CopyWork): Promise<void> {
+/** Runs `handlers`, shows its progress, and prints the result. Ctrl-C stops it after the current step. */
+export async function runCopy(params: CopyArguments, handlers: CopyHandlers): Promise<void> {
   const stopping = new AbortController();
   onStopSignal(() => stopping.abort());
   const progress = progressLine(params.options.pattern ?? "backup");
@@ -104,7 +104,7 @@ export async function runCopy(params: CopyArguments, work: CopyWork): Promise<vo
   try {
     const onProgress = (records: number) =>
       progress.show(`${records.toLocaleString("en-US")} records`);
-    const { isComplete, text } = await start(params, work, {
+    const { isComplete, text } = await runTransfer(params, handlers, {
       say,
       onProgress,
       signal: stopping.signal,
@@ -120,10 +120,10 @@ export async function runCopy(params: CopyArguments, work: CopyWork): Promise<vo
   }
 }
 
-async function start(
+async function runTransfer(
   { options, operands }: CopyArguments,
-  work: CopyWork,
-  shown: Pick<BackupOptions, "say" | "onProgress" | "signal">,
+  handlers: CopyHandlers,
+  hooks: Pick<BackupOptions, "say" | "onProgress" | "signal">,
 ): Promise<TransferResult> {
   const patterns = options.pattern?.split(",").map(parsePattern) ?? null;
   const tenants = options.tenant?.split(",") ?? null;
@@ -134,17 +134,17 @@ async function start(
   const needsOperator = options.all || tenants !== null;
   const { url, key, mount } = await resolveTarget(options, needsOperator);
   const unserved = patterns?.find((name) => mount?.patterns.includes(name) === false);
-  if (unserved !== undefined) throw new Error(notServed(unserved));
+  if (unserved !== undefined) throw new Error(notServedMessage(unserved));
   const keyTenant = needsOperator
-    ? await expectOperator(createTargetClient({ url, key }))
+    ? await verifyOperatorAccess(createTargetClient({ url, key }))
     : undefined;
   const repeat = options.anew ? "anew" : options.unchecked ? "unchecked" : undefined;
   const [pattern] = patterns ?? [];
   if (options.all || pattern === undefined) {
     const folder = { file: resolve(operands[0] ?? "backup"), copy: buildTransferId(key, url) };
     const inTenant = (tenant?: string) => createTargetClient({ url, key }, tenant);
-    return await work.all({
-      ...shown,
+    return await handlers.all({
+      ...hooks,
       ...folder,
       repeat,
       patterns,
@@ -155,23 +155,25 @@ async function start(
     });
   }
   const { store, prefix, board } = options;
-  const place = { pattern, store: store ?? "", prefix: prefix ?? "" };
+  const selection = { pattern, store: store ?? "", prefix: prefix ?? "" };
   const adapter = createTransfer(createTargetClient({ url, key }, tenants?.[0]), {
-    ...place,
+    ...selection,
     board: board ?? "",
-    say: shown.say,
+    say: hooks.say,
   });
   const file = resolve(operands[0] ?? (board ? `${board}.csv` : `${store ?? pattern}.jsonl`));
-  const copy = buildTransferId(key, url, ...Object.values(place), ...(tenants ?? []));
-  return await work.one(adapter, { ...shown, file, copy, repeat }, { tenants, keyTenant });
+  const copy = buildTransferId(key, url, ...Object.values(selection), ...(tenants ?? []));
+  return await handlers.one(adapter, { ...hooks, file, copy, repeat }, { tenants, keyTenant });
 }
 
 function parsePattern(name: string): ExportablePattern {
   if (isPattern(name)) return name;
-  throw new CopyArgumentError(`--pattern cannot be ${name}. ${WHY_NOT_EXPORTABLE[name] ?? CHOOSE}`);
+  throw new CopyArgumentError(
+    `--pattern cannot be ${name}. ${NOT_EXPORTABLE_REASONS[name] ?? PATTERN_CHOICES_HINT}`,
+  );
 }
 
-const CHOOSE = `Choose one of ${NAMES.join(", ")}.`;
+const PATTERN_CHOICES_HINT = `Choose one of ${PATTERN_NAMES.join(", ")}.`;
 
 function findOptionConflict({
   all,
@@ -186,13 +188,22 @@ function findOptionConflict({
   const rules: readonly (readonly [isBroken: unknown, sentence: string])[] = [
     [anew && unchecked, "--anew and --unchecked cannot be used together."],
     [all && (store ?? prefix ?? board), "--store, --prefix and --board cannot be used with --all."],
-    [!all && pattern === null, `--pattern is missing. ${CHOOSE} Or use --all for everything.`],
+    [
+      !all && pattern === null,
+      `--pattern is missing. ${PATTERN_CHOICES_HINT} Or use --all for everything.`,
+    ],
     [
       !all && `${pattern}${tenant}`.includes(","),
       "More than one pattern or tenant requires --all.",
     ],
-    [!all && pattern === WITH_STORES && store === null, `${WITH_STORES} needs --store NAME.`],
-    [store !== null && pattern !== WITH_STORES, `--store is only for ${WITH_STORES}.`],
+    [
+      !all && pattern === PATTERN_WITH_STORES && store === null,
+      `${PATTERN_WITH_STORES} needs --store NAME.`,
+    ],
+    [
+      store !== null && pattern !== PATTERN_WITH_STORES,
+      `--store is only for ${PATTERN_WITH_STORES}.`,
+    ],
     [board && pattern !== "leaderboard", "--board is only for leaderboard."],
     [tenant?.split(",").some((one) => !PLAIN_NAME.test(one)), `--tenant ${PLAIN_NAME_RULE}`],
   ];
@@ -203,9 +214,9 @@ function findOptionConflict({
  * Checks that the service supports operator calls, and returns the API key's tenant. Older versions ignore `Kv-Tenant`,
  * and would mix up the tenants.
  */
-async function expectOperator(client: Client): Promise<string | undefined> {
+async function verifyOperatorAccess(client: Client): Promise<string | undefined> {
   const { data, error } = await client.request("GET /tenants");
-  if (isTooOld(error)) {
+  if (isEndpointMissing(error)) {
     throw new Error(
       "--all and --tenant need GET /tenants, which this service does not have. Deploy the current version of the full service, or use --pattern without them.",
     );
@@ -257,7 +268,7 @@ function createTargetClient(
   return createClient({
     url,
     key,
-    deadlineMs: CALL_MS,
+    deadlineMs: CALL_DEADLINE_MS,
     fetch: async (url, init) =>
       withCachedBody(
         await targetFetch(url, { ...init, headers: { ...init.headers, ...inTenant } }),
@@ -266,4 +277,4 @@ function createTargetClient(
 }
 
 /** Deadline of a call, long enough for a restarted or overloaded service to recover. */
-const CALL_MS = 50_000;
+const CALL_DEADLINE_MS = 50_000;

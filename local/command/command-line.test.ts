@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, it } from "vitest";
-import { nearest, parseCommandLine } from "./command-line.ts";
+import { closestMatch, parseCommandLine } from "./command-line.ts";
 import { ROOT } from "./install-location.ts";
 
 const COMMAND = {
@@ -91,8 +91,8 @@ describe("parseCommandLine", () => {
 
 describe("nearest", () => {
   it("suggests a similar name, or none if no name is close", ({ expect }) => {
-    expect(nearest("redis-prt", ["port", "redis-port", "data"])).toBe("redis-port");
-    expect(nearest("xyz", ["redis-port"])).toBeNull();
-    expect(nearest("port", [])).toBeNull();
+    expect(closestMatch("redis-prt", ["port", "redis-port", "data"])).toBe("redis-port");
+    expect(closestMatch("xyz", ["redis-port"])).toBeNull();
+    expect(closestMatch("port", [])).toBeNull();
   });
 });

@@ -108,13 +108,13 @@ export function parseCommandLine<const Options extends Readonly<Record<string, O
   argv: readonly string[],
 ): ParseOutcome<Options> {
   const split = command.passedOn === undefined ? -1 : argv.indexOf("--");
-  const own = split === -1 ? argv : argv.slice(0, split);
+  const ownArgs = split === -1 ? argv : argv.slice(0, split);
   const passedOn = split === -1 ? [] : argv.slice(split + 1);
-  if (own.includes("--help") || own.includes("-h"))
+  if (ownArgs.includes("--help") || ownArgs.includes("-h"))
     return { kind: "help", text: helpText(command) };
-  if (own.includes("--version")) return { kind: "help", text: `${VERSION}\n` };
+  if (ownArgs.includes("--version")) return { kind: "help", text: `${VERSION}\n` };
   const { tokens } = parseArgs({
-    args: [...own],
+    args: [...ownArgs],
     options: Object.fromEntries(
       Object.entries(command.options).map(([name, spec]) => [
         name,
@@ -143,13 +143,13 @@ export function parseCommandLine<const Options extends Readonly<Record<string, O
       token.inlineValue,
     );
     if (read.kind === "wrong") return read;
-    const [spec, before] = [command.options[token.name], values[token.name]];
+    const [spec, previousValue] = [command.options[token.name], values[token.name]];
     const isAppended = spec?.kind === "text" && spec.isList && given.has(token.name);
     // Repeating an option is allowed, so that users can override one that a script in package.json sets.
-    if (given.has(token.name) && !isAppended && before !== read.value)
+    if (given.has(token.name) && !isAppended && previousValue !== read.value)
       notes.push(`--${token.name} is given more than once. Only the last value is used.`);
     given.add(token.name);
-    values[token.name] = isAppended ? `${before},${read.value}` : read.value;
+    values[token.name] = isAppended ? `${previousValue},${read.value}` : read.value;
   }
   const [operand] = operands;
   if (operand !== undefined && command.operands === undefined) {
@@ -181,8 +181,8 @@ function readOption(
 ): ReadOption {
   const spec = Object.hasOwn(options, name) ? options[name] : undefined;
   if (spec === undefined) {
-    const near = nearest(name, Object.keys(options));
-    const hint = near === null ? "" : ` Did you mean --${near}?`;
+    const suggestion = closestMatch(name, Object.keys(options));
+    const hint = suggestion === null ? "" : ` Did you mean --${suggestion}?`;
     return { kind: "wrong", message: `Unknown option ${rawName}.${hint}` };
   }
   if (spec.kind === "flag") {
@@ -213,7 +213,7 @@ function readOption(
 }
 
 /** The most similar name, or `null` if none is similar enough. */
-export function nearest(name: string, names: readonly string[]): string | null {
+export function closestMatch(name: string, names: readonly string[]): string | null {
   const ranked = names
     .map((candidate) => ({ candidate, distance: editDistance(name, candidate) }))
     .sort((a, b) => a.distance - b.distance);

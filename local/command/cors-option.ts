@@ -17,11 +17,11 @@ export const CORS_OPTION = {
 export function corsProblem(value: string): string | null {
   const origins = parseOrigins(value);
   if (origins.length === 0) return `must be an origin, such as ${EXAMPLE}.`;
-  const wrong = origins.find((origin) => !isOrigin(origin));
-  if (wrong === undefined) return null;
-  if (wrong === "*")
+  const invalidOrigin = origins.find((origin) => !isOrigin(origin));
+  if (invalidOrigin === undefined) return null;
+  if (invalidOrigin === "*")
     return `must list each origin, such as ${EXAMPLE}: * is not allowed with session cookies.`;
-  return `must be a list of origins. Write ${suggestOrigin(wrong)} instead of ${wrong}.`;
+  return `must be a list of origins. Write ${suggestOrigin(invalidOrigin)} instead of ${invalidOrigin}.`;
 }
 
 function suggestOrigin(text: string): string {

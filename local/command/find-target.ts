@@ -44,7 +44,7 @@ export class TargetError extends Error {
 
 const TIMEOUT_MS = 15_000;
 /** The statuses that authentication and rate-limiting middleware respond with. */
-const REJECTED = [401, 403, 429];
+const MIDDLEWARE_REJECTION_STATUSES = [401, 403, 429];
 
 /**
  * Probes `url` for a tooling mount or the full service. Redirects are not followed, so the key is sent only to the
@@ -79,7 +79,7 @@ export async function findTarget(
       return { url: candidate, key, patterns: PATTERNS.map(({ id }) => id), mount: null };
     }
   }
-  throw noMount(base, responses, pathAdvice);
+  throw noMountError(base, responses, pathAdvice);
 }
 
 /** @throws TargetError */
@@ -124,11 +124,11 @@ async function get(url: string, key: string | null): Promise<ProbeResponse> {
       body: asRecord(body),
     };
   } catch (error) {
-    throw unreachable(url, error);
+    throw unreachableError(url, error);
   }
 }
 
-export function unreachable(url: string, error: unknown): TargetError {
+export function unreachableError(url: string, error: unknown): TargetError {
   const { cause = error } = asRecord(error);
   const { code, message } = asRecord(cause);
   if (typeof code === "string" && /CERT|UNABLE_TO_VERIFY/.test(code)) {
@@ -171,7 +171,7 @@ function assertAccepted({ status, body }: ProbeResponse, url: string): void {
   }
 }
 
-function noMount(
+function noMountError(
   url: string,
   responses: readonly ProbeResponse[],
   pathAdvice: string,
@@ -196,7 +196,7 @@ function noMount(
       `${url} responded with status ${first?.status}. Check that the Worker is running, and read its logs.`,
     );
   }
-  if (responses.every(({ status }) => REJECTED.includes(status))) {
+  if (responses.every(({ status }) => MIDDLEWARE_REJECTION_STATUSES.includes(status))) {
     return new TargetError(
       "no_mount",
       `${url} responded with status ${first?.status} before the request reached a tooling mount. Register the mount before any middleware that checks sign-in or limits requests, and exempt its path in any firewall or proxy. For Cloudflare Access, set ${ACCESS_VARIABLES}. If the Worker has no mount yet, add one from edge-kv-patterns/tooling.`,

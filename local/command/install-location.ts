@@ -7,7 +7,7 @@
 import { mkdirSync, readdirSync, writeFileSync } from "node:fs";
 import { basename, delimiter, extname, join, resolve, sep } from "node:path";
 import { findInstallSource } from "../package/init/package-source.ts";
-import { quoted } from "./suggest-command.ts";
+import { shellQuote } from "./suggest-command.ts";
 
 export const CODE_EXTENSION = extname(import.meta.filename);
 export const IS_PACKAGE = CODE_EXTENSION === ".js";
@@ -50,7 +50,7 @@ export function programPath(program: Program): string {
 }
 
 /** How each of the package's commands is run in a checkout. */
-const IN_CHECKOUT = {
+const CHECKOUT_COMMANDS = {
   start: "npm start",
   // `npm run dev` runs the service itself.
   dev: "npx node local/dev/main.ts",
@@ -72,8 +72,8 @@ const IN_CHECKOUT = {
 } as const;
 
 /** Returns a command as the user would type it, such as `npm run lab` or `npx edge-kv-patterns lab`. */
-export function commandText(name: keyof typeof IN_CHECKOUT): string {
-  return IS_PACKAGE ? `${npxText()} ${name}` : IN_CHECKOUT[name];
+export function commandText(name: keyof typeof CHECKOUT_COMMANDS): string {
+  return IS_PACKAGE ? `${npxText()} ${name}` : CHECKOUT_COMMANDS[name];
 }
 
 /**
@@ -87,7 +87,7 @@ export function npxText(path: string = process.env["PATH"] ?? ""): string {
   const folder = path.split(delimiter).find((one) => one.includes(`${sep}_npx${sep}`));
   const source = folder === undefined ? null : findInstallSource(folder);
   if (source === null) return "npx edge-kv-patterns";
-  return `npx ${quoted(source.kind === "path" ? `file:${source.path}` : source.address)}`;
+  return `npx ${shellQuote(source.kind === "path" ? `file:${source.path}` : source.address)}`;
 }
 
 /** Returns the path of a documentation page, relative to the user's project. */

@@ -4,7 +4,7 @@
  */
 import { spawn } from "node:child_process";
 import { join } from "node:path";
-import { QUIET_WRANGLER } from "./shell-environment.ts";
+import { QUIET_WRANGLER_ENV } from "./shell-environment.ts";
 
 const ROOT = join(import.meta.dirname, "..", "..");
 
@@ -30,7 +30,7 @@ function succeeds({ command: [program, ...args], env = {} }: Step): Promise<bool
     const child = spawn(program, args, {
       cwd: ROOT,
       stdio: "inherit",
-      env: { ...process.env, ...QUIET_WRANGLER, ...env },
+      env: { ...process.env, ...QUIET_WRANGLER_ENV, ...env },
     });
     child.once("error", () => resolve(false));
     child.once("exit", (code) => resolve(code === 0));

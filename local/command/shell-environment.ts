@@ -8,10 +8,10 @@ import http from "node:http";
  * The time zone and locale of processes in the cloud. The `C` locale compares strings bytewise, which affects Redis's
  * Lua and `SORT … ALPHA`.
  */
-export const CLOUD_MACHINE = { TZ: "UTC", LC_ALL: "C" } as const;
+export const CLOUD_LOCALE_ENV = { TZ: "UTC", LC_ALL: "C" } as const;
 
 /** Disables Wrangler's prompts, telemetry and network lookups. */
-export const QUIET_WRANGLER = {
+export const QUIET_WRANGLER_ENV = {
   WRANGLER_SEND_METRICS: "false",
   WRANGLER_SEND_ERROR_REPORTS: "false",
   WRANGLER_HIDE_BANNER: "true",
@@ -35,8 +35,8 @@ const LOOPBACK = "127.0.0.1,localhost,[::1]";
 export function bypassProxyForLoopback(environment: NodeJS.ProcessEnv = process.env): void {
   const { HTTP_PROXY, http_proxy = HTTP_PROXY, NO_PROXY, no_proxy = NO_PROXY } = environment;
   if (!http_proxy || no_proxy === "*" || no_proxy?.startsWith(LOOPBACK)) return;
-  const direct = no_proxy ? `${LOOPBACK},${no_proxy}` : LOOPBACK;
-  Object.assign(environment, { NO_PROXY: direct, no_proxy: direct });
+  const bypassList = no_proxy ? `${LOOPBACK},${no_proxy}` : LOOPBACK;
+  Object.assign(environment, { NO_PROXY: bypassList, no_proxy: bypassList });
   // `fetch` reads the variables on every call, but the default agent of `http.request` read them at start-up and must
   // be replaced.
   if (environment === process.env)

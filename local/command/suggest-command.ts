@@ -1,6 +1,6 @@
 /** @module Rebuilds the user's command line with different option values, to print as a suggestion. */
 
-export interface TypedCommand {
+export interface Invocation {
   /** The command without arguments, such as `npm start`. */
   readonly usage: string;
   readonly argv: readonly string[];
@@ -17,7 +17,7 @@ export function withArguments(usage: string, args: string): string {
 
 /** Sets the options in `changes`, keyed by name without dashes, and preserves all other arguments. */
 export function suggestCommand(
-  { usage, argv }: TypedCommand,
+  { usage, argv }: Invocation,
   changes: Readonly<Record<string, string | number>>,
 ): string {
   const end = argv.includes("--") ? argv.indexOf("--") : argv.length;
@@ -29,11 +29,14 @@ export function suggestCommand(
     else if (!argument.includes("=")) index += 1;
   }
   const changed = Object.entries(changes).flatMap(([name, value]) => [`--${name}`, String(value)]);
-  return withArguments(usage, [...unchanged, ...changed, ...argv.slice(end)].map(quoted).join(" "));
+  return withArguments(
+    usage,
+    [...unchanged, ...changed, ...argv.slice(end)].map(shellQuote).join(" "),
+  );
 }
 
 /** Quotes an argument for the shell, if necessary. */
-export function quoted(argument: string): string {
+export function shellQuote(argument: string): string {
   if (/^[\w@%+=:,./-]+$/.test(argument)) return argument;
   return `'${argument.replaceAll("'", "'\\''")}'`;
 }

@@ -1,5 +1,5 @@
 import { describe, it } from "vitest";
-import { closingLine, countTests } from "./test-count.ts";
+import { countTests, summaryLine } from "./test-count.ts";
 
 const passed = { status: "passed", assertionResults: [{ status: "passed" }] };
 
@@ -38,6 +38,6 @@ describe("countTests", () => {
 
 describe("closingLine", () => {
   it("is the summary line that CI parses", ({ expect }) => {
-    expect(closingLine({ passed: 12, failed: 3 })).toBe("12 passed, 3 failed");
+    expect(summaryLine({ passed: 12, failed: 3 })).toBe("12 passed, 3 failed");
   });
 });

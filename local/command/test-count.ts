@@ -28,10 +28,10 @@ export function countTests(report: VitestReport | null, exitCode: number): TestC
   );
   const failed = report.numFailedTests + brokenFiles.length;
   // An error outside any test (an unhandled rejection, no test at all) shows in the exit code only.
-  const isElsewhere = failed === 0 && (exitCode !== 0 || report.numPassedTests === 0);
-  return { passed: report.numPassedTests, failed: isElsewhere ? 1 : failed };
+  const failedOutsideTests = failed === 0 && (exitCode !== 0 || report.numPassedTests === 0);
+  return { passed: report.numPassedTests, failed: failedOutsideTests ? 1 : failed };
 }
 
-export function closingLine({ passed, failed }: TestCount): string {
+export function summaryLine({ passed, failed }: TestCount): string {
   return `${passed} passed, ${failed} failed`;
 }

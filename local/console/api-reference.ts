@@ -11,7 +11,7 @@ import { build } from "esbuild";
 /** The module to replace, relative to the project root. */
 export const REFERENCE_SOURCE = "functions/http/openapi/reference.ts";
 
-const RENDER = `
+const RENDERER_SOURCE = `
 import { createApp } from "./functions/app.ts";
 import { depsFor } from "./functions/runtime/deps.ts";
 import { renderDocs, renderOpenApi } from "./${REFERENCE_SOURCE}";
@@ -59,16 +59,16 @@ function escapeNonAscii(json: string): string {
  */
 export async function writePrebuiltReference(root: string): Promise<void> {
   const path = join(root, ".local", "api-reference.js");
-  const draft = `${path}.${process.pid}`;
+  const tempPath = `${path}.${process.pid}`;
   await mkdir(dirname(path), { recursive: true });
-  await writeFile(draft, await prebuiltReference(root));
-  await rename(draft, path);
+  await writeFile(tempPath, await prebuiltReference(root));
+  await rename(tempPath, path);
 }
 
 /** The app is bundled first, because Node cannot import its Lua and SQL files. */
 async function render(root: string): Promise<Rendered> {
   const { outputFiles } = await build({
-    stdin: { contents: RENDER, resolveDir: root },
+    stdin: { contents: RENDERER_SOURCE, resolveDir: root },
     bundle: true,
     format: "esm",
     loader: { ".lua": "text", ".sql": "text" },

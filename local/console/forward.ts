@@ -1,7 +1,7 @@
 /** @module Forwards one API call of the console's page to the Worker, with the API key in place of the page's token. */
 import type { IncomingMessage } from "node:http";
 import { buffer } from "node:stream/consumers";
-import { type Target, unreachable } from "../command/find-target.ts";
+import { type Target, unreachableError } from "../command/find-target.ts";
 import { targetFetch } from "../command/target-fetch.ts";
 
 export interface ConsoleResponse {
@@ -50,7 +50,7 @@ export async function forward(
     });
     return await toConsoleResponse(response, target);
   } catch (error) {
-    throw unreachable(url, error);
+    throw unreachableError(url, error);
   }
 }
 

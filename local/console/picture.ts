@@ -20,8 +20,8 @@ const FRAME_MS = 125;
 const LAST_FRAME_MS = 1_500;
 /** Time for the timeline to fill before the recording starts. */
 const WARM_UP_MS = 14_000;
-const BEFORE_MS = 2_000;
-const AFTER_MS = 2_500;
+const BEFORE_KILL_MS = 2_000;
+const AFTER_KILL_MS = 2_500;
 
 const stack = readStack(process.argv[2] ?? DATA_DIR);
 if (stack === null) throw new Error("No stack is running. Start one with npm start.");
@@ -36,18 +36,18 @@ if (clip === null)
     "The console's first page has no .first-act element to record. Update the selectors in picture.ts.",
   );
 
-let isOver = false;
+let isFinished = false;
 const kill = async () => {
-  await sleep(BEFORE_MS);
+  await sleep(BEFORE_KILL_MS);
   // Use the keyboard, so that the focus ring shows which button is pressed.
   await page.getByRole("button", { name: "Kill a database" }).press("Enter", { delay: FRAME_MS });
   await page.getByText(/is dead\. \d+ confirmed writes, 0\slost/).waitFor();
-  await sleep(AFTER_MS);
+  await sleep(AFTER_KILL_MS);
 };
-const killed = kill().finally(() => (isOver = true));
+const killed = kill().finally(() => (isFinished = true));
 
 let frames: { readonly png: Buffer; readonly atMs: number }[] = [];
-while (!isOver) {
+while (!isFinished) {
   const atMs = performance.now();
   const [png] = await Promise.all([page.screenshot({ clip }), sleep(FRAME_MS)]);
   frames.push({ png, atMs });
@@ -65,10 +65,10 @@ while (gif.length >= BYTES_MAX) {
 await writeFile(PATH, gif);
 process.stdout.write(`${PATH}: ${frames.length} frames, ${gif.length} bytes\n`);
 
-function encodeGif(shown: typeof frames): Promise<Buffer> {
-  const pngs = shown.map(({ png }) => png);
-  const delay = shown.map(({ atMs }, index) =>
-    Math.round((shown[index + 1]?.atMs ?? atMs + LAST_FRAME_MS) - atMs),
+function encodeGif(selectedFrames: typeof frames): Promise<Buffer> {
+  const pngs = selectedFrames.map(({ png }) => png);
+  const delay = selectedFrames.map(({ atMs }, index) =>
+    Math.round((selectedFrames[index + 1]?.atMs ?? atMs + LAST_FRAME_MS) - atMs),
   );
   return sharp(pngs, { join: { animated: true } })
     .gif({ delay, colours: 128, dither: 0, interFrameMaxError: 8 })

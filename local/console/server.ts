@@ -97,12 +97,12 @@ export async function startConsole({
 
   async function handle(request: IncomingMessage, signal: AbortSignal): Promise<ConsoleResponse> {
     const { url: path = "", method, headers } = request;
-    if (!isOwnRequest(request)) {
+    if (!isSameOriginRequest(request)) {
       return problem(403, "forbidden", "The console accepts requests only from its own page.");
     }
     const page = method === "GET" ? pages.get(path) : undefined;
     if (page !== undefined) return page;
-    if (!isSame(headers.authorization ?? "", `Bearer ${token}`)) {
+    if (!constantTimeEquals(headers.authorization ?? "", `Bearer ${token}`)) {
       const detail = "You are not signed in. Open the link that the command printed.";
       return problem(401, "unauthorized", detail);
     }
@@ -125,12 +125,13 @@ export async function startConsole({
   }
 
   const server = createServer(async (request, response) => {
-    const gone = new AbortController();
-    response.once("close", () => gone.abort());
-    const { status, headers, body } = await handle(request, gone.signal).catch((error: unknown) =>
-      error instanceof TargetError
-        ? problem(502, error.reason, error.message)
-        : problem(500, "internal", `The console failed: ${String(error)}`),
+    const disconnect = new AbortController();
+    response.once("close", () => disconnect.abort());
+    const { status, headers, body } = await handle(request, disconnect.signal).catch(
+      (error: unknown) =>
+        error instanceof TargetError
+          ? problem(502, error.reason, error.message)
+          : problem(500, "internal", `The console failed: ${String(error)}`),
     );
     response.writeHead(status, { ...headers, ...SECURITY_HEADERS }).end(body);
   });
@@ -145,11 +146,11 @@ export async function startConsole({
   };
 }
 
-function isOwnRequest({ headers: { host = "", origin } }: IncomingMessage): boolean {
+function isSameOriginRequest({ headers: { host = "", origin } }: IncomingMessage): boolean {
   return LOOPBACK_HOST.test(host) && (origin === undefined || origin === `http://${host}`);
 }
 
-function isSame(given: string, expected: string): boolean {
-  const [a, b] = [Buffer.from(given), Buffer.from(expected)];
+function constantTimeEquals(actual: string, expected: string): boolean {
+  const [a, b] = [Buffer.from(actual), Buffer.from(expected)];
   return a.length === b.length && timingSafeEqual(a, b);
 }

@@ -11,23 +11,25 @@ export interface Alternative {
   readonly lacks: string;
 }
 
-const rowsInD1 = (lacks: string): Alternative => ({
+const d1Alternative = (lacks: string): Alternative => ({
   name: "D1",
   takes: [{ d1RowsRead: 1 }, { d1RowsWritten: 1 }],
   stored: { d1Gb: 1 },
   lacks: `${lacks} A database runs one query at a time.`,
 });
 
-const ONE_DATABASE = rowsInD1("The keys are unavailable while its one provider is down.");
+const SINGLE_D1_DATABASE = d1Alternative(
+  "The keys are unavailable while its one provider is down.",
+);
 
 export const ALTERNATIVES: Readonly<Record<PatternId, Alternative>> = {
-  "coordinator-ring": ONE_DATABASE,
-  "quorum-consistency": ONE_DATABASE,
-  "sharding-replica": rowsInD1("You shard the keys across databases yourself."),
-  "bloom-sstable": rowsInD1("Rows do not expire, and a retried write is applied twice."),
-  "session-store": rowsInD1("You handle cookies, expiry and concurrent edits yourself."),
+  "coordinator-ring": SINGLE_D1_DATABASE,
+  "quorum-consistency": SINGLE_D1_DATABASE,
+  "sharding-replica": d1Alternative("You shard the keys across databases yourself."),
+  "bloom-sstable": d1Alternative("Rows do not expire, and a retried write is applied twice."),
+  "session-store": d1Alternative("You handle cookies, expiry and concurrent edits yourself."),
   leaderboard: {
-    ...rowsInD1("A rank reads every row above it, and each row is billed."),
+    ...d1Alternative("A rank reads every row above it, and each row is billed."),
     // A write also updates one index row.
     takes: [{ d1RowsRead: 10 }, { d1RowsWritten: 2 }],
   },

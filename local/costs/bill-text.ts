@@ -11,9 +11,9 @@ import {
   findFreeCapacity,
   type Line,
 } from "./bill.ts";
-import type { Measured } from "./measure.ts";
+import type { CountsByPattern } from "./measure.ts";
 import {
-  DAYS_A_MONTH,
+  DAYS_PER_MONTH,
   LOG_ENTRIES_USD,
   LOGS,
   METERS,
@@ -21,17 +21,21 @@ import {
   OBJECT_TIME,
   PRICES_AS_OF,
 } from "./prices.ts";
-import { type App, ASSUMED, type OperationUsage } from "./usage.ts";
+import { type App, ASSUMPTIONS, type OperationUsage } from "./usage.ts";
 
 /** @param replaced the patterns to price as their alternatives */
-export function billText(app: App, measured: Measured, replaced: readonly PatternId[]): string {
+export function billText(
+  app: App,
+  measured: CountsByPattern,
+  replaced: readonly PatternId[],
+): string {
   const bill = computeBill(app, measured, replaced);
   const parts = [
     ["Assumptions", ...assumptions(app, bill).map((text) => `  - ${text}`)],
     operationLines(bill),
     accountLines(bill),
     [sumText(bill)],
-    ["What the free plans allow with this mix of patterns", ...freeLines(app, bill, measured)],
+    ["What the free plans allow with this mix of patterns", ...freePlanLines(app, bill, measured)],
     alternativeLines(app, bill, measured),
     [
       `Prices as of ${PRICES_AS_OF}, before tax. Sources and idle costs: ${pagePath("docs/costs.md")}`,
@@ -41,11 +45,11 @@ export function billText(app: App, measured: Measured, replaced: readonly Patter
   return `${texts.join("\n\n")}\n`;
 }
 
-function alternativeLines(app: App, bill: Bill, measured: Measured): string[] {
+function alternativeLines(app: App, bill: Bill, measured: CountsByPattern): string[] {
   const { replaced } = bill.setup;
   const remaining = app.uses.map(({ pattern }) => pattern).filter((one) => !replaced.includes(one));
   if (remaining.length === 0) return [];
-  const month = (patterns: readonly PatternId[]) => {
+  const monthlyCostText = (patterns: readonly PatternId[]) => {
     const other = computeBill(app, measured, [...replaced, ...patterns]);
     return `${totalText(other)}${differenceText(bill, other)}`;
   };
@@ -53,9 +57,9 @@ function alternativeLines(app: App, bill: Bill, measured: Measured): string[] {
     "Monthly cost with a common alternative (--instead NAME prints its bill)",
     ...remaining.flatMap((pattern) => {
       const { name, lacks } = ALTERNATIVES[pattern];
-      return [`  ${name} for ${pattern}: ${month([pattern])}`, `    ${lacks}`];
+      return [`  ${name} for ${pattern}: ${monthlyCostText([pattern])}`, `    ${lacks}`];
     }),
-    ...(remaining.length > 1 ? [`  All of them: ${month(remaining)}`] : []),
+    ...(remaining.length > 1 ? [`  All of them: ${monthlyCostText(remaining)}`] : []),
   ];
 }
 
@@ -82,8 +86,10 @@ function sumText(bill: Bill): string {
 
 function differenceText(own: Bill, other: Bill): string {
   if (!own.fits || !other.fits) return "";
-  const more = other.cents - own.cents;
-  return more === 0 ? ", the same" : `, ${dollars(Math.abs(more))} ${more > 0 ? "more" : "less"}`;
+  const extraCents = other.cents - own.cents;
+  return extraCents === 0
+    ? ", the same"
+    : `, ${dollars(Math.abs(extraCents))} ${extraCents > 0 ? "more" : "less"}`;
 }
 
 function operationLines({ operations, setup }: Bill): string[] {
@@ -98,7 +104,7 @@ function operationLines({ operations, setup }: Bill): string[] {
   return columns([["Operations", "a day", "calls", "each takes"], ...rows], [1, 2]);
 }
 
-const COUNTED = {
+const USAGE_LABELS = {
   ...METERS,
   redisRequests: { name: "requests to Redis" },
   sqlStatements: { name: "SQL statements" },
@@ -108,7 +114,7 @@ function operationUsageText(takes: OperationUsage): string {
   const counts = (Object.entries(takes) as [keyof OperationUsage, number][]).filter(
     ([, count]) => count,
   );
-  const texts = counts.map(([what, count]) => `${COUNTED[what].name}: ${count}`);
+  const texts = counts.map(([what, count]) => `${USAGE_LABELS[what].name}: ${count}`);
   return texts.join(", ") || "nothing billable";
 }
 
@@ -120,7 +126,7 @@ function accountLines({ accounts }: Bill): string[] {
       [`${account.name}, ${plan.name}`, "amount", "included", "beyond that", "cost"],
       ...(plan.baseUsd > 0 ? [["  base price", "", "", "", dollars(plan.baseUsd * 100)]] : []),
       ...lines.map(formatLineCells),
-      ...choiceText(account).map((text) => [`  ${text}`]),
+      ...planChoiceText(account).map((text) => [`  ${text}`]),
     ];
   });
   return columns(rows.slice(1), [1, 2, 4]);
@@ -135,7 +141,7 @@ function formatLineCells({ meter, term, amount, cents, fits }: Line): string[] {
 }
 
 /** Explains why this plan was chosen. */
-function choiceText({ chosen, offers }: Account): string[] {
+function planChoiceText({ chosen, offers }: Account): string[] {
   if (!chosen.fits) {
     return [
       "No listed plan is large enough. Spread the load over several databases, or ask for an Enterprise plan.",
@@ -154,17 +160,19 @@ function choiceText({ chosen, offers }: Account): string[] {
   return [texts.join(" ")];
 }
 
-function freeLines(app: App, { accounts, setup }: Bill, measured: Measured): string[] {
+function freePlanLines(app: App, { accounts, setup }: Bill, measured: CountsByPattern): string[] {
   return [...new Set(accounts.map(({ provider }) => provider))].map((provider) => {
-    const room = findFreeCapacity(provider, app, setup, measured);
-    if (room === null) return `  ${provider}: any number of requests`;
-    const atRest =
-      room.meter === "redisCommands"
+    const capacity = findFreeCapacity(provider, app, setup, measured);
+    if (capacity === null) return `  ${provider}: any number of requests`;
+    const idleLimitText =
+      capacity.meter === "redisCommands"
         ? "not a consumer that waits all month"
         : `not the data of ${number(app.customers)} customers`;
-    const carried =
-      room.requestsPerDay === null ? atRest : `${number(room.requestsPerDay)} requests a day`;
-    return `  ${provider}: ${carried} (the limit: ${METERS[room.meter].name})`;
+    const capacityText =
+      capacity.requestsPerDay === null
+        ? idleLimitText
+        : `${number(capacity.requestsPerDay)} requests a day`;
+    return `  ${provider}: ${capacityText} (the limit: ${METERS[capacity.meter].name})`;
   });
 }
 
@@ -173,19 +181,19 @@ function assumptions(app: App, { amounts, operations, setup, lockNodes }: Bill):
     app.uses.some(({ pattern }) => patterns.includes(pattern) && !setup.replaced.includes(pattern));
   const hasRedis = operations.some(({ takes }) => takes.redisCommands);
   const texts = [
-    `${DAYS_A_MONTH} identical days, and accounts that are used for nothing else.`,
+    `${DAYS_PER_MONTH} identical days, and accounts that are used for nothing else.`,
     `${app.writesPercent} % of data operations are writes (--writes).`,
     `${number(app.customers)} customers have ${number(app.storedKb)} KB each in every pattern that stores data (--kb).`,
     app.isService
-      ? `Each call is a request to the service. It sends metrics ${number(ASSUMED.hubCallsPerDayMax)} times a day at most: one Durable Object request and one row each.`
+      ? `Each call is a request to the service. It sends metrics ${number(ASSUMPTIONS.hubCallsPerDayMax)} times a day at most: one Durable Object request and one row each.`
       : `The patterns run in your Worker, which gets ${number(app.requestsPerDay)} requests a day. With --service each call is a request.`,
-    `A call, or a message of a batch, takes ${ASSUMED.cpuMs} ms of CPU: the most that the load lab measured. Your own code is extra.`,
+    `A call, or a message of a batch, takes ${ASSUMPTIONS.cpuMs} ms of CPU: the most that the load lab measured. Your own code is extra.`,
     "An alternative needs as many Worker requests and as much CPU as its pattern.",
     `One request in ${number(LOG_SAMPLE_INTERVAL)} is logged, with ${LOGS.entryKb} KB, for ${LOGS.keptDays} days. Invocation logs are off: a million cost $${LOG_ENTRIES_USD.toFixed(2)}.`,
     Boolean(amounts.objectRequests) &&
-      `A Durable Object runs for ${ASSUMED.objectMs} ms per request, and is billed for ${OBJECT_TIME.gb} GB.`,
+      `A Durable Object runs for ${ASSUMPTIONS.objectMs} ms per request, and is billed for ${OBJECT_TIME.gb} GB.`,
     hasRedis && `Peak traffic is ${app.peak} times the average (--peak).`,
-    hasRedis && `A request to Redis, or a message of a batch, transfers ${ASSUMED.redisKb} KB.`,
+    hasRedis && `A request to Redis, or a message of a batch, transfers ${ASSUMPTIONS.redisKb} KB.`,
     hasRedis &&
       uses("rate-limiting") &&
       app.stores?.["rate-limiting"] === undefined &&
@@ -214,7 +222,7 @@ function assumptions(app: App, { amounts, operations, setup, lockNodes }: Bill):
         "There is one Redis database. To survive its loss you need more, each with its own plan (for locks: --lock-nodes).",
     uses("coordinator-ring", "quorum-consistency") &&
       "coordinator-ring and quorum-consistency keep 3 copies.",
-    uses("cache-aside") && `${ASSUMED.cachedPercent} % of cache-aside reads are cache hits.`,
+    uses("cache-aside") && `${ASSUMPTIONS.cachedPercent} % of cache-aside reads are cache hits.`,
     uses("cache-aside") &&
       !app.hasItems &&
       "kv.cached needs no Postgres, and your own database is extra. With --items, cache-aside stores the data in Postgres.",
@@ -223,7 +231,7 @@ function assumptions(app: App, { amounts, operations, setup, lockNodes }: Bill):
     uses("line-streams") &&
       (app.isPolling
         ? `One consumer polls all day for messages, ${app.hasBatches ? "100 at once" : "one at a time (--batches: 100 at once)"}.`
-        : `Messages arrive at random times, and consumers() delivers them to one group. It goes idle after ${ASSUMED.consumerIdleMinutes} minutes without one. With --polling, a program polls instead.`),
+        : `Messages arrive at random times, and consumers() delivers them to one group. It goes idle after ${ASSUMPTIONS.consumerIdleMinutes} minutes without one. With --polling, a program polls instead.`),
   ];
   return texts.filter((text) => text !== false);
 }

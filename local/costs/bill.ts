@@ -3,8 +3,15 @@
  * Computes the monthly bill by choosing each provider's cheapest plan for the app's usage.
  */
 import type { PatternId } from "../../shared/patterns.ts";
-import type { Measured } from "./measure.ts";
-import { METERS, type Meter, PLANS, type Plan, type Provider, type Term } from "./prices.ts";
+import type { CountsByPattern } from "./measure.ts";
+import {
+  METERS,
+  type Meter,
+  type MeterPricing,
+  PLANS,
+  type Plan,
+  type Provider,
+} from "./prices.ts";
 import { type Amounts, type App, estimateUsage, type Setup, type Usage } from "./usage.ts";
 
 export interface Bill extends Usage {
@@ -35,7 +42,7 @@ export interface Offer {
 
 export interface Line {
   readonly meter: Meter;
-  readonly term: Term;
+  readonly term: MeterPricing;
   readonly amount: number;
   readonly cents: number;
   readonly fits: boolean;
@@ -47,25 +54,27 @@ export interface Line {
  */
 export function computeBill(
   app: App,
-  measured: Measured,
+  measured: CountsByPattern,
   replaced: readonly PatternId[] = [],
 ): Bill {
   const bill = (...withoutRedis: PatternId[]) =>
-    billWith(app, { withoutRedis, replaced }, measured);
-  const without = bill("rate-limiting", "distributed-lock");
-  const mixed = [bill("rate-limiting"), bill("distributed-lock")];
+    computeBillForSetup(app, { withoutRedis, replaced }, measured);
+  const redisFreeBill = bill("rate-limiting", "distributed-lock");
+  const mixedBills = [bill("rate-limiting"), bill("distributed-lock")];
   // On a tie, prefer Redis if the Worker uses it anyway, because that needs no setting.
-  const needsRedis = without.amounts.redisCommands || without.amounts.redisGb;
-  const bills = needsRedis ? [bill(), ...mixed, without] : [without, bill(), ...mixed];
+  const needsRedis = redisFreeBill.amounts.redisCommands || redisFreeBill.amounts.redisGb;
+  const bills = needsRedis
+    ? [bill(), ...mixedBills, redisFreeBill]
+    : [redisFreeBill, bill(), ...mixedBills];
   const allowed = bills.filter(({ setup }) =>
     Object.entries(app.stores ?? {}).every(
       ([id, store]) => setup.withoutRedis.some((one) => one === id) === (store !== "redis"),
     ),
   );
-  return cheapest(allowed) ?? allowed.find((one) => one !== without) ?? without;
+  return cheapest(allowed) ?? allowed.find((one) => one !== redisFreeBill) ?? redisFreeBill;
 }
 
-function billWith(app: App, setup: Setup, measured: Measured): Bill {
+function computeBillForSetup(app: App, setup: Setup, measured: CountsByPattern): Bill {
   const usage = estimateUsage(app, setup, measured);
   const providers = (Object.keys(PLANS) as Provider[]).map((provider) => ({
     provider,
@@ -100,7 +109,7 @@ const sumPrices = (parts: readonly Priced[]): Priced => ({
 });
 
 function pricePlan(plan: Plan, amounts: Amounts): Offer {
-  const lines = (Object.entries(plan.terms) as [Meter, Term][]).flatMap(([meter, term]) => {
+  const lines = (Object.entries(plan.terms) as [Meter, MeterPricing][]).flatMap(([meter, term]) => {
     const amount = amounts[meter] ?? 0;
     return amount > 0 ? [priceMeter(meter, term, amount)] : [];
   });
@@ -108,7 +117,7 @@ function pricePlan(plan: Plan, amounts: Amounts): Offer {
 }
 
 /** Prices one meter. Uses the amount as printed and whole cents, so that a reader can reproduce the sums. */
-function priceMeter(meter: Meter, term: Term, exact: number): Line {
+function priceMeter(meter: Meter, term: MeterPricing, exact: number): Line {
   const { per } = METERS[meter];
   const amount = Number(exact.toFixed(per === 1 ? 3 : 0));
   const { included, usd, max = usd === undefined ? included : Number.POSITIVE_INFINITY } = term;
@@ -131,9 +140,9 @@ export function findFreeCapacity(
   provider: Provider,
   app: App,
   setup: Setup,
-  measured: Measured,
+  measured: CountsByPattern,
 ): FreeCapacity | null {
-  const exceededAt = (requestsPerDay: number) => {
+  const findExceededMeter = (requestsPerDay: number) => {
     const uses = app.uses.map(({ pattern, perDay }) => ({
       pattern,
       perDay: (perDay * requestsPerDay) / app.requestsPerDay,
@@ -143,9 +152,9 @@ export function findFreeCapacity(
   };
   let maxRequests = -1;
   for (let step = REQUESTS_SEARCHED_MAX; step >= 1; step /= 2) {
-    if (exceededAt(maxRequests + step) === undefined) maxRequests += step;
+    if (findExceededMeter(maxRequests + step) === undefined) maxRequests += step;
   }
-  const meter = exceededAt(maxRequests + 1);
+  const meter = findExceededMeter(maxRequests + 1);
   return meter === undefined
     ? null
     : { requestsPerDay: maxRequests < 0 ? null : maxRequests, meter };

@@ -12,9 +12,9 @@ import { replaceBlocks } from "../../shared/testing/program-edits.ts";
 import { readCommandLine } from "../command/command-line.ts";
 import { ROOT } from "../command/install-location.ts";
 import { adviceText, costsText, logsText } from "./docs-table.ts";
-import { type Measured, measureOperations } from "./measure.ts";
+import { type CountsByPattern, measureOperations } from "./measure.ts";
 import { measureConsumer } from "./measure-consumer.ts";
-import { CONSUMER_COUNTS, COUNTS, readRecordedCounts } from "./recorded-counts.ts";
+import { CONSUMER_COUNTS_FILE, COUNTS_FILE, readRecordedCounts } from "./recorded-counts.ts";
 
 export interface Page {
   readonly path: string;
@@ -22,7 +22,7 @@ export interface Page {
 }
 
 /** Returns `docs/costs.md` with its generated sections updated from these counts. */
-export function costsPageWith(measured: Measured): Page {
+export function costsPageWith(measured: CountsByPattern): Page {
   const path = join(ROOT, "docs", "costs.md");
   const blocks = { advice: adviceText(measured), costs: costsText(measured), logs: logsText() };
   return { path, text: replaceBlocks(readFileSync(path, "utf8"), blocks) };
@@ -39,9 +39,9 @@ if (import.meta.main) {
   });
   const record = (path: string, counts: object) =>
     writeFileSync(path, `${JSON.stringify(counts, null, 2)}\n`);
-  if (options.update) record(COUNTS, await measureOperations());
+  if (options.update) record(COUNTS_FILE, await measureOperations());
   if (options.consumer) {
-    record(CONSUMER_COUNTS, await measureConsumer(readRecordedCounts()["line-streams"] ?? {}));
+    record(CONSUMER_COUNTS_FILE, await measureConsumer(readRecordedCounts()["line-streams"] ?? {}));
   }
   if (options.update || options.consumer) {
     const { path, text } = costsPageWith(readRecordedCounts());

@@ -25,14 +25,14 @@ export interface Counts extends ObjectCounts {
   readonly sqlStatements: number;
 }
 
-export interface CountedWorker {
+export interface MeteredWorker {
   readonly url: string;
   /** Returns the totals since the Worker started. */
   counts(): Promise<Counts>;
   stop(): Promise<void>;
 }
 
-interface CountedWorkerOptions {
+interface MeteredWorkerOptions {
   /** The Worker's port. Default: any free port. */
   readonly port?: number | null;
   /** The folder in which to create the Worker's temporary folder. */
@@ -47,10 +47,10 @@ interface CountedWorkerOptions {
  * @param databases the number of Redis databases. The first is the main database. If there are several, they also form
  * `REDIS_NODES`
  */
-export async function startCountedWorker(
+export async function startMeteredWorker(
   databases: number,
-  { port = null, parentDir = null, isTimed = false, bindings = {} }: CountedWorkerOptions = {},
-): Promise<CountedWorker> {
+  { port = null, parentDir = null, isTimed = false, bindings = {} }: MeteredWorkerOptions = {},
+): Promise<MeteredWorker> {
   if (parentDir !== null) await mkdir(parentDir, { recursive: true });
   const dir = await mkdtemp(resolve(parentDir ?? tmpdir(), "costs-"));
   const [postgres, ...nodes] = await Promise.all([

@@ -1,8 +1,8 @@
 /** @module Generates the cost tables in `docs/costs.md`. */
 import { LOG_SAMPLE_INTERVAL } from "../../shared/config/log-sample.ts";
-import type { Measured, OperationCounts } from "./measure.ts";
+import type { CountsByPattern, OperationCounts } from "./measure.ts";
 import {
-  DAYS_A_MONTH,
+  DAYS_PER_MONTH,
   FIXED_PLANS,
   LOG_ENTRIES_USD,
   LOGS,
@@ -12,11 +12,11 @@ import {
   SOURCES,
 } from "./prices.ts";
 
-const HOURS_A_MONTH = DAYS_A_MONTH * 24;
+const HOURS_A_MONTH = DAYS_PER_MONTH * 24;
 
 const number = (value: number) => value.toLocaleString("en-US");
 
-export function adviceText(measured: Measured): string {
+export function adviceText(measured: CountsByPattern): string {
   const [{ usd, gb, trafficGb, perSecond }] = FIXED_PLANS;
   const perMillion = PRICES.find(({ count }) => count === "redisCommands")?.perMillion ?? 0;
   const messages = (isBatch: boolean) =>
@@ -34,7 +34,7 @@ export function logsText(): string {
   return `Cloudflare bills logs by size. The average entry is ${LOGS.entryKb} KB, so a million entries retained for ${LOGS.keptDays} days cost $${LOG_ENTRIES_USD.toFixed(2)} beyond the plan's allowance. The HTTP service logs every failure (status 500 and above) and one in ${number(LOG_SAMPLE_INTERVAL)} other requests.`;
 }
 
-export function costsText(measured: Measured): string {
+export function costsText(measured: CountsByPattern): string {
   const rows = Object.entries(measured).flatMap(([pattern, operations]) =>
     Object.entries(operations).map(([operation, counts]) => formatRow(pattern, operation, counts)),
   );
@@ -51,7 +51,7 @@ export function costsText(measured: Measured): string {
 }
 
 /** The price per million of the pattern's cheapest and most expensive operations. */
-export function costRange(operations: Measured[string]): string {
+export function costRange(operations: CountsByPattern[string]): string {
   const costs = Object.values(operations)
     .map(dollarsPerMillion)
     .toSorted((a, b) => a - b);

@@ -6,13 +6,13 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { createClient } from "../../shared/client/index.ts";
 import { readCommandLine } from "../command/command-line.ts";
-import { API_KEY, type CountedWorker, startCountedWorker } from "./counted-worker.ts";
+import { API_KEY, type MeteredWorker, startMeteredWorker } from "./counted-worker.ts";
 import { type ObjectTimes, TIMES_PATH } from "./object-time.ts";
 import { NEON, OBJECT_TIME, PRICES } from "./prices.ts";
 
 const MINUTE_MS = 60_000;
 const MINUTES_A_MONTH = 30 * 24 * 60;
-const WAITERS = ["subscription", "poll", "health"];
+const IDLE_CLIENTS = ["subscription", "poll", "health"];
 
 const { options } = readCommandLine({
   usage: "npx node local/costs/idle.ts",
@@ -23,8 +23,9 @@ const { options } = readCommandLine({
     only: {
       kind: "text",
       value: "WHAT",
-      help: `only one of ${WAITERS.join(", ")}`,
-      problem: (value) => (WAITERS.includes(value) ? null : `takes ${WAITERS.join(", ")}`),
+      help: `only one of ${IDLE_CLIENTS.join(", ")}`,
+      problem: (value) =>
+        IDLE_CLIENTS.includes(value) ? null : `takes ${IDLE_CLIENTS.join(", ")}`,
     },
     port: { kind: "number", value: "N", help: "port of the Worker (default: a free one)" },
     data: { kind: "text", value: "DIR", help: "parent of the temporary folder" },
@@ -35,7 +36,7 @@ const { options } = readCommandLine({
 const stop = new AbortController();
 const { signal } = stop;
 for (const name of ["SIGINT", "SIGTERM"]) process.on(name, () => stop.abort());
-const worker = await startCountedWorker(1, {
+const worker = await startMeteredWorker(1, {
   port: options.port,
   parentDir: options.data,
   isTimed: true,
@@ -66,7 +67,7 @@ async function measure(): Promise<void> {
   }
   const before = await readCounts(worker);
   const startedAtMs = performance.now();
-  const waiters = Object.entries({ subscription: subscribe, poll, health: checkHealth })
+  const idleClients = Object.entries({ subscription: subscribe, poll, health: checkHealth })
     .filter(([name]) => options.only === null || options.only === name)
     .map(([, wait]) => wait());
   process.stderr.write(`Waiting for ${options.minutes} minutes. Press Ctrl-C to stop early.\n`);
@@ -83,19 +84,21 @@ async function measure(): Promise<void> {
     }
   };
   // Stop measuring if a consumer fails, because the result would be misleadingly cheap.
-  await Promise.race([watch(), Promise.all(waiters)]);
+  await Promise.race([watch(), Promise.all(idleClients)]);
   const after = await readCounts(worker);
   const minutes = (performance.now() - startedAtMs) / MINUTE_MS;
   stop.abort();
-  await Promise.allSettled(waiters);
+  await Promise.allSettled(idleClients);
 
-  const spent = (name: keyof typeof after) => after[name] - before[name];
+  const usageDelta = (name: keyof typeof after) => after[name] - before[name];
   const { perMillionGbSeconds, gb } = OBJECT_TIME;
   const rows: Row[] = [
-    ...PRICES.map(({ name, count, perMillion }): Row => [name, spent(count), perMillion / 1e6]),
-    ["Durable Object seconds", spent("objectMs") / 1_000, (gb * perMillionGbSeconds) / 1e6],
-    ["Durable Object starts", spent("objectStarts"), 0],
-    ["Postgres statements", spent("sqlStatements"), 0],
+    ...PRICES.map(
+      ({ name, count, perMillion }): Row => [name, usageDelta(count), perMillion / 1e6],
+    ),
+    ["Durable Object seconds", usageDelta("objectMs") / 1_000, (gb * perMillionGbSeconds) / 1e6],
+    ["Durable Object starts", usageDelta("objectStarts"), 0],
+    ["Postgres statements", usageDelta("sqlStatements"), 0],
     ["minutes in which Postgres is awake", awakeMinutes, NEON.perHour / 60],
   ];
   process.stdout.write(formatTable(rows, minutes));
@@ -120,7 +123,7 @@ function formatTable(rows: readonly Row[], minutes: number): string {
   return lines.map((cells) => `| ${cells.join(" | ")} |\n`).join("");
 }
 
-async function readCounts({ url, counts }: CountedWorker) {
+async function readCounts({ url, counts }: MeteredWorker) {
   const times = (await (await fetch(`${url}${TIMES_PATH}`)).json()) as ObjectTimes;
   return { ...(await counts()), ...times, workerRequests };
 }

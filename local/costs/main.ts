@@ -4,10 +4,10 @@
  */
 import { createInterface } from "node:readline";
 import { PATTERNS, type PatternId } from "../../shared/patterns.ts";
-import { nearest, parseCommandLine, readCommandLine } from "../command/command-line.ts";
+import { closestMatch, parseCommandLine, readCommandLine } from "../command/command-line.ts";
 import { commandText } from "../command/install-location.ts";
 import { withArguments } from "../command/suggest-command.ts";
-import { movablePatterns, STORE_SETTINGS } from "../project/app-needs.ts";
+import { STORE_SETTINGS, storeSelectablePatterns } from "../project/app-needs.ts";
 import { findProject, variable } from "../project/project.ts";
 import { billText } from "./bill-text.ts";
 import { readRecordedCounts } from "./recorded-counts.ts";
@@ -15,7 +15,7 @@ import type { App } from "./usage.ts";
 
 const EXIT_USAGE = 2;
 const COUNT_MAX = 10_000_000_000;
-const IDS: readonly string[] = PATTERNS.map(({ id }) => id);
+const PATTERN_IDS: readonly string[] = PATTERNS.map(({ id }) => id);
 const USAGE = commandText("costs");
 const EXAMPLE = withArguments(
   USAGE,
@@ -86,7 +86,7 @@ const COMMAND = {
 In your project, it prices limits and locks in the stores that RATE_LIMIT_STORE and LOCK_STORE select.
 
 Patterns:
-${IDS.map((id) => `  ${id}`).join("\n")}
+${PATTERN_IDS.map((id) => `  ${id}`).join("\n")}
 
 Example: ${EXAMPLE}`,
 } as const;
@@ -95,14 +95,16 @@ const QUESTIONS = {
   customers: "How many customers have data in your app?",
   requests: "How many requests does it get per day?",
   patterns: `Which patterns does it use? Choose from:
-${IDS.map((id) => `  ${id}`).join("\n")}
+${PATTERN_IDS.map((id) => `  ${id}`).join("\n")}
 Each is used once per request, unless you give a daily count: session-store,line-streams=100`,
 } as const;
 
 type PromptedOption = keyof typeof QUESTIONS;
 
-const given = readCommandLine(COMMAND).options;
-const missing = (Object.keys(QUESTIONS) as PromptedOption[]).filter((name) => given[name] === null);
+const initialOptions = readCommandLine(COMMAND).options;
+const missing = (Object.keys(QUESTIONS) as PromptedOption[]).filter(
+  (name) => initialOptions[name] === null,
+);
 const argv = [...process.argv.slice(2), ...(await promptForOptions(missing))];
 const { customers, requests, patterns, ...options } = readCommandLine(COMMAND, argv).options;
 // Validate the combined list, because `--patterns` may be given several times.
@@ -127,11 +129,13 @@ const app = {
   hasItems: options.items,
   hasLockNodes: options["lock-nodes"],
 };
-const used = app.uses.map(({ pattern }) => pattern);
+const usedPatterns = app.uses.map(({ pattern }) => pattern);
 const replaced = (options.instead?.split(",") ?? []).map(
   (name) =>
-    used.find((pattern) => pattern === name) ??
-    fail(`--instead names "${name}", which is not one of your patterns: ${used.join(", ")}.`),
+    usedPatterns.find((pattern) => pattern === name) ??
+    fail(
+      `--instead names "${name}", which is not one of your patterns: ${usedPatterns.join(", ")}.`,
+    ),
 );
 process.stdout.write(billText({ ...app, stores: projectStores() }, readRecordedCounts(), replaced));
 
@@ -142,10 +146,12 @@ process.stdout.write(billText({ ...app, stores: projectStores() }, readRecordedC
 function projectStores(): NonNullable<App["stores"]> {
   try {
     const project = options.service ? null : findProject();
-    const chosen = movablePatterns(used).flatMap((id) => {
+    const chosen = storeSelectablePatterns(usedPatterns).flatMap((id) => {
       const store = project && variable(project, STORE_SETTINGS[id]);
-      const isMoved = id === "distributed-lock" && options["lock-nodes"];
-      return !isMoved && (store === "redis" || store === "durable-objects") ? [[id, store]] : [];
+      const isOverridden = id === "distributed-lock" && options["lock-nodes"];
+      return !isOverridden && (store === "redis" || store === "durable-objects")
+        ? [[id, store]]
+        : [];
     });
     return Object.fromEntries(chosen);
   } catch (error) {
@@ -197,9 +203,11 @@ function checkPatternList(list: string): string | null {
   for (const { name, times } of parsePatternList(list)) {
     if (/^\d+$/.test(name))
       return `has "${name}" as a name. Write numbers without commas: line-streams=1000`;
-    if (!IDS.includes(name)) {
-      const near = IDS.find((id) => name !== "" && id.includes(name)) ?? nearest(name, IDS);
-      return `has no pattern "${name}". ${near === null ? `Choose from: ${IDS.join(", ")}.` : `Did you mean ${near}?`}`;
+    if (!PATTERN_IDS.includes(name)) {
+      const near =
+        PATTERN_IDS.find((id) => name !== "" && id.includes(name)) ??
+        closestMatch(name, PATTERN_IDS);
+      return `has no pattern "${name}". ${near === null ? `Choose from: ${PATTERN_IDS.join(", ")}.` : `Did you mean ${near}?`}`;
     }
     if (times !== null && (!/^0*[1-9]\d*$/.test(times) || Number(times) > COUNT_MAX)) {
       return `needs a whole number between 1 and ${COUNT_MAX} after ${name}=, got "${times}".`;

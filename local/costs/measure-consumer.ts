@@ -10,29 +10,31 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
 import { createClient } from "../../shared/client/index.ts";
-import { API_KEY, startCountedWorker, TENANT } from "./counted-worker.ts";
-import { buildCounts, type Measured, type OperationCounts } from "./measure.ts";
+import { API_KEY, startMeteredWorker, TENANT } from "./counted-worker.ts";
+import { buildCounts, type CountsByPattern, type OperationCounts } from "./measure.ts";
 
 /** Time for an idle consumer to clear its last alarm. */
 const WIND_DOWN_MS = 150_000;
 /** Long enough for each message to be delivered and acknowledged on its own. */
-const GAP_MS = 1_000;
+const SEND_INTERVAL_MS = 1_000;
 const SPACED_MESSAGES = 120;
 const BACKLOG_BATCHES = 10;
-const BATCH = 100;
+const BATCH_SIZE = 100;
 
 /**
  * Measures delivery, which takes about seven minutes.
  *
  * @param sends the counts of line-streams without a consumer, which are subtracted
  */
-export async function measureConsumer(sends: Measured[string]): Promise<Measured[string]> {
-  const [one, many] = [sends["send a message"], sends[`send a message, ${BATCH} at once`]];
+export async function measureConsumer(
+  sends: CountsByPattern[string],
+): Promise<CountsByPattern[string]> {
+  const [one, many] = [sends["send a message"], sends[`send a message, ${BATCH_SIZE} at once`]];
   if (!one || !many) throw new Error("Measure the sends of line-streams first.");
   const [lone, spaced, backlog] = await Promise.all([
     measureDelivery({ sends: 1, size: 1, each: one }),
     measureDelivery({ sends: SPACED_MESSAGES, size: 1, each: one }),
-    measureDelivery({ sends: BACKLOG_BATCHES, size: BATCH, each: many }),
+    measureDelivery({ sends: BACKLOG_BATCHES, size: BATCH_SIZE, each: many }),
   ]);
   return {
     "deliver to consumers(), after a pause": lone,
@@ -65,7 +67,7 @@ async function measureDelivery({ sends, size, each }: Traffic): Promise<Operatio
     url: `http://127.0.0.1:${(receiver.address() as AddressInfo).port}/`,
     secret: `whsec_${Buffer.alloc(32, 1).toString("base64")}`,
   };
-  const worker = await startCountedWorker(1, { bindings: { WEBHOOKS: JSON.stringify([webhook]) } });
+  const worker = await startMeteredWorker(1, { bindings: { WEBHOOKS: JSON.stringify([webhook]) } });
   try {
     const topic = createClient({ url: worker.url, key: API_KEY }).topic(webhook.topic);
     // Creates the topic and the group, and loads the scripts.
@@ -74,7 +76,7 @@ async function measureDelivery({ sends, size, each }: Traffic): Promise<Operatio
     const before = { ...(await worker.counts()), workerRequests: 0 };
     for (let sent = 0; sent < sends; sent += 1) {
       await topic.sendAll(Array.from({ length: size }, (_, payload) => ({ payload })));
-      await sleep(GAP_MS);
+      await sleep(SEND_INTERVAL_MS);
     }
     await sleep(WIND_DOWN_MS);
     const messages = sends * size;

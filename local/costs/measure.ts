@@ -7,7 +7,7 @@ import { isDeepStrictEqual } from "node:util";
 import { getGlobalDispatcher } from "undici";
 import { createClient, type Kv } from "../../shared/client/index.ts";
 import { PATTERNS, type PatternId } from "../../shared/patterns.ts";
-import { API_KEY, type CountedWorker, type Counts, startCountedWorker } from "./counted-worker.ts";
+import { API_KEY, type Counts, type MeteredWorker, startMeteredWorker } from "./counted-worker.ts";
 import { OPERATIONS, type Operation, type Send } from "./operations.ts";
 import { createSender } from "./send-operations.ts";
 
@@ -16,13 +16,13 @@ export interface OperationCounts extends Counts {
 }
 
 /** Counts keyed by pattern, then by operation name. */
-export type Measured = Readonly<Record<string, Readonly<Record<string, OperationCounts>>>>;
+export type CountsByPattern = Readonly<Record<string, Readonly<Record<string, OperationCounts>>>>;
 
 /** The first calls fill caches, and send the scripts to Redis. */
 const WARM_UPS = 3;
 const SAMPLES = 7;
 /** Background work after a response is considered finished once the counts have been unchanged for this long. */
-const QUIET_MS = 50;
+const SETTLE_MS = 50;
 
 /** The deployments that are measured, each with the patterns whose cost it changes. */
 const DEPLOYMENTS: readonly { databases: number; suffix: string; patterns: PatternId[] }[] = [
@@ -31,10 +31,10 @@ const DEPLOYMENTS: readonly { databases: number; suffix: string; patterns: Patte
   { databases: 0, suffix: ", without Redis", patterns: ["distributed-lock", "rate-limiting"] },
 ];
 
-export async function measureOperations(): Promise<Measured> {
+export async function measureOperations(): Promise<CountsByPattern> {
   const measured: Record<string, Record<string, OperationCounts>> = {};
   for (const { databases, suffix, patterns } of DEPLOYMENTS) {
-    const worker = await startCountedWorker(databases);
+    const worker = await startMeteredWorker(databases);
     try {
       for (const id of patterns) {
         for (const [name, counts] of Object.entries(await measurePattern(worker, id))) {
@@ -64,12 +64,12 @@ function libraryOperations(pattern: PatternId, kv: Kv): Operation[] {
 }
 
 async function measurePattern(
-  worker: CountedWorker,
+  worker: MeteredWorker,
   pattern: PatternId,
 ): Promise<Record<string, OperationCounts>> {
   let workerRequests = 0;
   const send = createSender(getGlobalDispatcher(), { url: worker.url, key: API_KEY });
-  const counted: Send = (call) => {
+  const countingSend: Send = (call) => {
     workerRequests += 1;
     return send(call);
   };
@@ -81,7 +81,10 @@ async function measurePattern(
       return fetch(...request);
     },
   });
-  const operations = [...libraryOperations(pattern, kv), ...OPERATIONS[pattern](counted, "garden")];
+  const operations = [
+    ...libraryOperations(pattern, kv),
+    ...OPERATIONS[pattern](countingSend, "garden"),
+  ];
   const counts = async () => ({ ...(await waitForStableCounts(worker)), workerRequests });
   const measured: Record<string, OperationCounts> = {};
   for (const operation of operations) {
@@ -123,10 +126,10 @@ async function collectSamples(
   return samples;
 }
 
-async function waitForStableCounts(worker: CountedWorker): Promise<Counts> {
+async function waitForStableCounts(worker: MeteredWorker): Promise<Counts> {
   let last = await worker.counts();
   for (;;) {
-    await sleep(QUIET_MS);
+    await sleep(SETTLE_MS);
     const next = await worker.counts();
     if (isDeepStrictEqual(next, last)) return next;
     last = next;

@@ -29,9 +29,9 @@ interface Meter {
 }
 
 const meters = new WeakMap<object, Meter>();
-const running = new Set<Meter>();
-const current = new AsyncLocalStorage<Meter>();
-let endedMs = 0;
+const runningMeters = new Set<Meter>();
+const currentMeter = new AsyncLocalStorage<Meter>();
+let completedMs = 0;
 let objectStarts = 0;
 
 /**
@@ -39,14 +39,17 @@ let objectStarts = 0;
  */
 export function timing(worker: Worker, exports: Readonly<Record<string, unknown>>): Worker {
   for (const objectClass of Object.values(exports)) {
-    if (typeof objectClass === "function") timeCalls(objectClass.prototype);
+    if (typeof objectClass === "function") instrumentMethods(objectClass.prototype);
   }
-  timeTimers();
+  instrumentTimers();
   return {
     ...worker,
     fetch(request, ...rest) {
       if (new URL(request.url).pathname !== TIMES_PATH) return worker.fetch(request, ...rest);
-      const objectMs = [...running].reduce((sum, one) => sum + Date.now() - one.sinceMs, endedMs);
+      const objectMs = [...runningMeters].reduce(
+        (sum, one) => sum + Date.now() - one.sinceMs,
+        completedMs,
+      );
       return Response.json({ objectMs, objectStarts } satisfies ObjectTimes);
     },
   };
@@ -56,16 +59,16 @@ export function timing(worker: Worker, exports: Readonly<Record<string, unknown>
 function hold(meter: Meter): () => void {
   if (meter.reasons === 0) meter.sinceMs = Date.now();
   meter.reasons += 1;
-  running.add(meter);
+  runningMeters.add(meter);
   return () => {
     meter.reasons -= 1;
     if (meter.reasons > 0) return;
-    running.delete(meter);
-    endedMs += Date.now() - meter.sinceMs;
+    runningMeters.delete(meter);
+    completedMs += Date.now() - meter.sinceMs;
   };
 }
 
-function timeCalls(prototype: object): void {
+function instrumentMethods(prototype: object): void {
   for (const name of listMethods(prototype)) {
     if (name === "constructor") continue;
     const method = Reflect.get(prototype, name);
@@ -76,7 +79,7 @@ function timeCalls(prototype: object): void {
       const release = hold(meter);
       let result: unknown;
       try {
-        result = current.run(meter, () => method.apply(this, args));
+        result = currentMeter.run(meter, () => method.apply(this, args));
         return result;
       } finally {
         Promise.resolve(result).then(release, release);
@@ -85,7 +88,7 @@ function timeCalls(prototype: object): void {
   }
 }
 
-function timeTimers(): void {
+function instrumentTimers(): void {
   const { setTimeout: set, clearTimeout: clear } = globalThis;
   const releases = new Map<unknown, () => void>();
   const end = (id: unknown) => {
@@ -101,7 +104,7 @@ function timeTimers(): void {
           end(id);
         }
       }, ms);
-      const meter = current.getStore();
+      const meter = currentMeter.getStore();
       if (meter !== undefined) releases.set(id, hold(meter));
       return id;
     },

@@ -40,7 +40,7 @@ export interface Operation {
   readonly atOnce?: number;
 }
 
-const BATCH = 100;
+const BATCH_SIZE = 100;
 /**
  * The number of writes to one key before moving to the next, because continuous writes to a single key are rejected.
  */
@@ -48,10 +48,12 @@ const WRITES_PER_KEY = 50;
 const VALUE = { text: "x".repeat(240) };
 
 /**
- * Builds each pattern's operations, in table order. Nothing is sent until they are run. `own` is an unused name for the
+ * Builds each pattern's operations, in table order. Nothing is sent until they are run. `uniqueName` is an unused name for the
  * keys, boards and topics that they create.
  */
-export const OPERATIONS: Readonly<Record<PatternId, (send: Send, own: string) => Operation[]>> = {
+export const OPERATIONS: Readonly<
+  Record<PatternId, (send: Send, uniqueName: string) => Operation[]>
+> = {
   "coordinator-ring": (send) =>
     readAndWrite(send, (key) => keyCalls("coordinator-ring", key), ["ring-read", "ring-write"]),
 
@@ -61,8 +63,8 @@ export const OPERATIONS: Readonly<Record<PatternId, (send: Send, own: string) =>
       "quorum-write",
     ]),
 
-  "sharding-replica"(send, own) {
-    const keys = times(20, (index) => `${own}-${index}`);
+  "sharding-replica"(send, uniqueName) {
+    const keys = times(20, (index) => `${uniqueName}-${index}`);
     const items = keys.map((key) => ({ key, valueBase64: btoa(VALUE.text) }));
     const mget = async () => {
       const { data } = await send(batchCalls.mget({ keys }, { read: "primary" }));
@@ -74,17 +76,17 @@ export const OPERATIONS: Readonly<Record<PatternId, (send: Send, own: string) =>
     ];
   },
 
-  "bloom-sstable"(send, own) {
-    const write = (index: number) => send(storeKeyCalls(own, `key-${index}`).put(VALUE));
+  "bloom-sstable"(send, uniqueName) {
+    const write = (index: number) => send(storeKeyCalls(uniqueName, `key-${index}`).put(VALUE));
     return [
-      ...readAndWrite(send, (key) => storeKeyCalls(own, key), ["lsm-read", "lsm-write"]),
+      ...readAndWrite(send, (key) => storeKeyCalls(uniqueName, key), ["lsm-read", "lsm-write"]),
       // Concurrent writes share one disk flush.
       { id: "lsm-group", run: () => Promise.all(times(32, write)) },
     ];
   },
 
-  "distributed-lock"(send, own) {
-    const [cycledLock, heldLock] = [lockCalls(own, "hose"), lockCalls(own, "spade")];
+  "distributed-lock"(send, uniqueName) {
+    const [cycledLock, heldLock] = [lockCalls(uniqueName, "hose"), lockCalls(uniqueName, "spade")];
     const acquire = async (lock: typeof cycledLock) => {
       const { data } = await send(lock.acquire({ owner: "ann", ttlMs: 60_000 }));
       return { lease: data.lease };
@@ -107,9 +109,9 @@ export const OPERATIONS: Readonly<Record<PatternId, (send: Send, own: string) =>
     ];
   },
 
-  "cache-aside"(send, own) {
-    const write = () => send(itemCalls(own).put(VALUE));
-    const read = async () => expectResult((await send(itemCalls(own).get())).data, VALUE);
+  "cache-aside"(send, uniqueName) {
+    const write = () => send(itemCalls(uniqueName).put(VALUE));
+    const read = async () => expectResult((await send(itemCalls(uniqueName).get())).data, VALUE);
     return [
       { id: "cache-hit", name: "read, cached", prepare: write, run: read },
       { id: "cache-miss", name: "read, not cached", before: write, run: read },
@@ -149,14 +151,14 @@ export const OPERATIONS: Readonly<Record<PatternId, (send: Send, own: string) =>
     ];
   },
 
-  leaderboard(send, own) {
-    const board = boardCalls(own);
-    const scores = times(BATCH, (score) => ({ member: `member-${score}`, score }));
+  leaderboard(send, uniqueName) {
+    const board = boardCalls(uniqueName);
+    const scores = times(BATCH_SIZE, (score) => ({ member: `member-${score}`, score }));
     const prepare = async () => {
       await send(board.create({ order: "desc", mode: "best", tie: "earliest" }));
       await send(board.submitAll({ scores }));
     };
-    let score = BATCH;
+    let score = BATCH_SIZE;
     const top = async () => expectResult((await send(board.top())).data.entries.length, 10);
     const submit = async () =>
       expectResult((await send(board.submit({ member: "ann", score: score++ }))).data.rank, 1);
@@ -166,9 +168,9 @@ export const OPERATIONS: Readonly<Record<PatternId, (send: Send, own: string) =>
     ];
   },
 
-  "line-streams": (send, own) => [
-    ...sendAndReceive(send, `${own}-one`, 1),
-    ...sendAndReceive(send, `${own}-many`, BATCH),
+  "line-streams": (send, uniqueName) => [
+    ...sendAndReceive(send, `${uniqueName}-one`, 1),
+    ...sendAndReceive(send, `${uniqueName}-many`, BATCH_SIZE),
   ],
 };
 
@@ -224,9 +226,9 @@ function sendAndReceive(send: Send, name: string, atOnce: number): Operation[] {
 const times = <Item>(count: number, each: (index: number) => Item): Item[] =>
   Array.from({ length: count }, (_, index) => each(index));
 
-function expectResult(found: unknown, expected: unknown): void {
-  if (isDeepStrictEqual(found, expected)) return;
+function expectResult(actual: unknown, expected: unknown): void {
+  if (isDeepStrictEqual(actual, expected)) return;
   throw new Error(
-    `A measured operation returned ${JSON.stringify(found)} instead of ${JSON.stringify(expected)}. Fix the operation or its expected result in local/costs/operations.ts.`,
+    `A measured operation returned ${JSON.stringify(actual)} instead of ${JSON.stringify(expected)}. Fix the operation or its expected result in local/costs/operations.ts.`,
   );
 }

@@ -18,7 +18,7 @@ export const SOURCES = {
   Neon: "https://neon.com/docs/introduction/plans",
 } as const;
 
-export const DAYS_A_MONTH = 30;
+export const DAYS_PER_MONTH = 30;
 export const MILLION = 1_000_000;
 
 /** The billed quantities: monthly totals, or levels that are held all month. Prices are quoted for `per` units. */
@@ -50,7 +50,7 @@ export const METERS = {
 export type Meter = keyof typeof METERS;
 
 /** A plan's allowance and price for one meter. */
-export interface Term {
+export interface MeterPricing {
   readonly included: number;
   /** The price of usage beyond `included`. Without a price, `included` is a hard limit. */
   readonly usd?: number;
@@ -63,11 +63,11 @@ export interface Term {
 export interface Plan {
   readonly name: string;
   readonly baseUsd: number;
-  readonly terms: Readonly<Partial<Record<Meter, Term>>>;
+  readonly terms: Readonly<Partial<Record<Meter, MeterPricing>>>;
 }
 
 const UNLIMITED = { included: Number.POSITIVE_INFINITY };
-const daily = (amount: number): Term => ({ included: amount * DAYS_A_MONTH });
+const daily = (amount: number): MeterPricing => ({ included: amount * DAYS_PER_MONTH });
 
 const WORKERS_FREE = {
   workerRequests: daily(100_000),
@@ -106,7 +106,7 @@ const WORKERS_PAID = {
   d1RowsRead: { included: 25_000 * MILLION, usd: 0.001 },
   d1RowsWritten: { included: 50 * MILLION, usd: 1 },
   d1Gb: { included: 5, usd: 0.75 },
-} as const satisfies Record<keyof typeof WORKERS_FREE, Term>;
+} as const satisfies Record<keyof typeof WORKERS_FREE, MeterPricing>;
 
 const UPSTASH_FREE = {
   redisCommands: { included: 500_000 },
@@ -176,7 +176,7 @@ export const LOGS = { entryKb: 4.84, keptDays: 7 } as const;
 /** The cost of writing and retaining a million log entries. */
 export const LOG_ENTRIES_USD: number =
   LOGS.entryKb *
-  (WORKERS_PAID.logGb.usd + (WORKERS_PAID.logKeptGb.usd * LOGS.keptDays) / DAYS_A_MONTH);
+  (WORKERS_PAID.logGb.usd + (WORKERS_PAID.logKeptGb.usd * LOGS.keptDays) / DAYS_PER_MONTH);
 
 /** The pay-as-you-go price of one of an operation's counts, beyond the plan's allowance. */
 export interface Price {
@@ -193,20 +193,20 @@ export const PRICES: readonly Price[] = [
     count,
     name: METERS[count].name,
     perMillion: WORKERS_PAID[count].usd,
-    freePerDay: WORKERS_FREE[count].included / DAYS_A_MONTH,
+    freePerDay: WORKERS_FREE[count].included / DAYS_PER_MONTH,
   })),
   {
     count: "redisCommands",
     name: METERS.redisCommands.name,
     perMillion: PAY_AS_YOU_GO.redisCommands.usd,
-    freePerDay: UPSTASH_FREE.redisCommands.included / DAYS_A_MONTH,
+    freePerDay: UPSTASH_FREE.redisCommands.included / DAYS_PER_MONTH,
   },
   {
     count: "workerRequests",
     name: "logs",
     perMillion: LOG_ENTRIES_USD / LOG_SAMPLE_INTERVAL,
     freePerDay:
-      (WORKERS_FREE.logGb.included / DAYS_A_MONTH / LOGS.entryKb) * MILLION * LOG_SAMPLE_INTERVAL,
+      (WORKERS_FREE.logGb.included / DAYS_PER_MONTH / LOGS.entryKb) * MILLION * LOG_SAMPLE_INTERVAL,
   },
 ];
 
@@ -221,6 +221,6 @@ const SMALLEST_CU = 0.25;
 export const NEON = {
   cu: SMALLEST_CU,
   perHour: NEON_LAUNCH.computeHours.usd * SMALLEST_CU,
-  freeHoursPerDay: NEON_FREE.computeHours.included / SMALLEST_CU / DAYS_A_MONTH,
+  freeHoursPerDay: NEON_FREE.computeHours.included / SMALLEST_CU / DAYS_PER_MONTH,
   sleepsAfterMinutes: 5,
 } as const;

@@ -4,8 +4,8 @@ import type { Dispatcher } from "undici";
 import type { Send } from "./operations.ts";
 
 /** The ring takes a few seconds to start, and responds with 503 until then. */
-const BUSY_MAX_MS = 30_000;
-const BUSY_PAUSE_MS = 50;
+const RETRY_TIMEOUT_MS = 30_000;
+const RETRY_DELAY_MS = 50;
 
 /** Uses undici directly, because `fetch` needs far more CPU time. */
 export function createSender(
@@ -13,7 +13,7 @@ export function createSender(
   { url, key }: { url: string; key: string },
 ): Send {
   return async ({ method, path, body, headers, cookie }) => {
-    const endsAtMs = performance.now() + BUSY_MAX_MS;
+    const endsAtMs = performance.now() + RETRY_TIMEOUT_MS;
     const request = {
       origin: url,
       method,
@@ -37,7 +37,7 @@ export function createSender(
       if (response.statusCode !== 503 || performance.now() > endsAtMs) {
         throw new Error(`${method} ${path} answered ${response.statusCode}: ${text}`);
       }
-      await sleep(BUSY_PAUSE_MS);
+      await sleep(RETRY_DELAY_MS);
     }
   };
 }

@@ -5,8 +5,8 @@
 import { LOG_SAMPLE_INTERVAL } from "../../shared/config/log-sample.ts";
 import type { PatternId } from "../../shared/patterns.ts";
 import { ALTERNATIVES, type Alternative } from "./alternatives.ts";
-import type { Measured } from "./measure.ts";
-import { DAYS_A_MONTH, LOGS, METERS, type Meter, MILLION, NEON, OBJECT_TIME } from "./prices.ts";
+import type { CountsByPattern } from "./measure.ts";
+import { DAYS_PER_MONTH, LOGS, METERS, type Meter, MILLION, NEON, OBJECT_TIME } from "./prices.ts";
 
 export interface App {
   readonly customers: number;
@@ -40,7 +40,7 @@ export interface Setup {
   readonly replaced: readonly PatternId[];
 }
 
-export const ASSUMED = {
+export const ASSUMPTIONS = {
   /** The highest CPU time per request of any pattern in `loadtest/results/example`. */
   cpuMs: 2.8,
   objectMs: 10,
@@ -57,7 +57,7 @@ export const ASSUMED = {
 } as const;
 
 /** The per-minute usage of one consumer that polls all day: the highest that `idle.ts --only poll` has measured. */
-const WAITING: UsedOperation = {
+const IDLE_POLLING: UsedOperation = {
   pattern: "line-streams",
   name: "wait for a minute",
   perDay: 1_440,
@@ -69,7 +69,9 @@ const WAITING: UsedOperation = {
  * The number of copies of a customer's data, by storage meter. Locks, rate-limit counters and messages are transient,
  * so they are not listed.
  */
-const STORED: Readonly<Partial<Record<PatternId, Readonly<Partial<Record<Meter, number>>>>>> = {
+const STORED_COPIES: Readonly<
+  Partial<Record<PatternId, Readonly<Partial<Record<Meter, number>>>>>
+> = {
   "coordinator-ring": { redisGb: 3 },
   "quorum-consistency": { redisGb: 3 },
   "sharding-replica": { redisGb: 1 },
@@ -102,7 +104,7 @@ export interface Usage {
   readonly lockNodes: readonly Amounts[];
 }
 
-export function estimateUsage(app: App, setup: Setup, measured: Measured): Usage {
+export function estimateUsage(app: App, setup: Setup, measured: CountsByPattern): Usage {
   const operations = app.uses.flatMap(({ pattern, perDay }) =>
     listOperationShares({ pattern, perDay }, app, setup).map(
       ([name, share], index): UsedOperation => {
@@ -123,21 +125,27 @@ export function estimateUsage(app: App, setup: Setup, measured: Measured): Usage
       },
     ),
   );
-  const isWaiting = app.isPolling && app.uses.some(({ pattern }) => pattern === WAITING.pattern);
-  if (isWaiting && findAlternative(WAITING.pattern, setup) === null) operations.push(WAITING);
+  const hasPollingConsumer =
+    app.isPolling && app.uses.some(({ pattern }) => pattern === IDLE_POLLING.pattern);
+  if (hasPollingConsumer && findAlternative(IDLE_POLLING.pattern, setup) === null)
+    operations.push(IDLE_POLLING);
 
   // The main database is one of the lock nodes, and all three run the same commands.
-  const onNodes = operations.filter(({ name }) => name.endsWith(THREE_NODES)).map(perLockNode);
-  const onMain = operations.map((one) => (one.name.endsWith(THREE_NODES) ? perLockNode(one) : one));
-  const onEachNode = estimateWork(app, onNodes);
+  const lockNodeOperations = operations
+    .filter(({ name }) => name.endsWith(THREE_NODES_SUFFIX))
+    .map(perLockNode);
+  const mainOperations = operations.map((one) =>
+    one.name.endsWith(THREE_NODES_SUFFIX) ? perLockNode(one) : one,
+  );
+  const lockNodeAmounts = estimateWork(app, lockNodeOperations);
   return {
     operations,
-    amounts: { ...estimateWork(app, onMain), ...estimateStorage(app, setup) },
-    lockNodes: onNodes.length === 0 ? [] : [onEachNode, onEachNode],
+    amounts: { ...estimateWork(app, mainOperations), ...estimateStorage(app, setup) },
+    lockNodes: lockNodeOperations.length === 0 ? [] : [lockNodeAmounts, lockNodeAmounts],
   };
 }
 
-const THREE_NODES = ", three nodes";
+const THREE_NODES_SUFFIX = ", three nodes";
 
 function perLockNode(operation: UsedOperation): UsedOperation {
   const { redisCommands = 0, redisRequests = 0 } = operation.takes;
@@ -168,7 +176,7 @@ function listOperationShares(
   const store = withoutRedis.includes(pattern) ? ", without Redis" : "";
   const isReplaced = replaced.includes(pattern);
   const batch = hasBatches ? ", 100 at once" : "";
-  const cached = ASSUMED.cachedPercent / 100;
+  const cached = ASSUMPTIONS.cachedPercent / 100;
   switch (pattern) {
     case "coordinator-ring":
     case "quorum-consistency":
@@ -180,7 +188,7 @@ function listOperationShares(
     case "leaderboard":
       return mix("read the top 10", "submit a score");
     case "distributed-lock":
-      return [[`kv.lock${hasLockNodes && !isReplaced ? THREE_NODES : store}`, 1]];
+      return [[`kv.lock${hasLockNodes && !isReplaced ? THREE_NODES_SUFFIX : store}`, 1]];
     case "rate-limiting":
       return [[`check${store}`, 1]];
     case "cache-aside":
@@ -193,52 +201,54 @@ function listOperationShares(
       const send = [`send a message${batch}`, 1] as const;
       if (isPolling || isReplaced) return [send, [`receive and acknowledge one${batch}`, 1]];
       // The share of randomly arriving messages that find the consumer idle.
-      const afterPause = Math.exp((-perDay * ASSUMED.consumerIdleMinutes) / 1_440);
+      const idleShare = Math.exp((-perDay * ASSUMPTIONS.consumerIdleMinutes) / 1_440);
       return [
         send,
-        ["deliver to consumers(), after a pause", afterPause],
-        ["deliver to consumers(), one at a time", 1 - afterPause],
+        ["deliver to consumers(), after a pause", idleShare],
+        ["deliver to consumers(), one at a time", 1 - idleShare],
       ];
     }
   }
 }
 
-const SECONDS_A_MONTH = DAYS_A_MONTH * 86_400;
+const SECONDS_PER_MONTH = DAYS_PER_MONTH * 86_400;
 
 function estimateWork(app: App, operations: readonly UsedOperation[]): Amounts {
   const monthly = (perOperation: (operation: UsedOperation) => number) =>
-    DAYS_A_MONTH * operations.reduce((sum, one) => sum + one.perDay * perOperation(one), 0);
-  const taken = (meter: Meter) => monthly(({ takes }) => takes[meter] ?? 0);
+    DAYS_PER_MONTH * operations.reduce((sum, one) => sum + one.perDay * perOperation(one), 0);
+  const monthlyUsage = (meter: Meter) => monthly(({ takes }) => takes[meter] ?? 0);
   const workerRequests = app.isService
     ? monthly(({ calls }) => calls)
-    : app.requestsPerDay * DAYS_A_MONTH;
+    : app.requestsPerDay * DAYS_PER_MONTH;
   const hubCalls = app.isService
-    ? Math.min(workerRequests, ASSUMED.hubCallsPerDayMax * DAYS_A_MONTH)
+    ? Math.min(workerRequests, ASSUMPTIONS.hubCallsPerDayMax * DAYS_PER_MONTH)
     : 0;
-  const objectRequests = taken("objectRequests") + hubCalls;
+  const objectRequests = monthlyUsage("objectRequests") + hubCalls;
   const logGb = (workerRequests / LOG_SAMPLE_INTERVAL) * (LOGS.entryKb / MILLION);
   const redisRequests = monthly(({ takes }) => Math.ceil(takes.redisRequests ?? 0));
   const awakeHours =
     (monthly(({ takes }) => Math.sign(takes.sqlStatements ?? 0)) * NEON.sleepsAfterMinutes) / 60;
   return {
-    ...Object.fromEntries((Object.keys(METERS) as Meter[]).map((meter) => [meter, taken(meter)])),
+    ...Object.fromEntries(
+      (Object.keys(METERS) as Meter[]).map((meter) => [meter, monthlyUsage(meter)]),
+    ),
     workerRequests,
-    cpuMs: monthly(({ calls }) => Math.ceil(calls)) * ASSUMED.cpuMs,
+    cpuMs: monthly(({ calls }) => Math.ceil(calls)) * ASSUMPTIONS.cpuMs,
     logGb,
-    logKeptGb: (logGb * LOGS.keptDays) / DAYS_A_MONTH,
+    logKeptGb: (logGb * LOGS.keptDays) / DAYS_PER_MONTH,
     objectRequests,
-    objectGbSeconds: objectRequests * (ASSUMED.objectMs / 1_000) * OBJECT_TIME.gb,
-    rowsWritten: taken("rowsWritten") + hubCalls,
-    redisPerSecond: Math.ceil((taken("redisCommands") / SECONDS_A_MONTH) * app.peak),
-    redisTrafficGb: (redisRequests * ASSUMED.redisKb) / MILLION,
-    computeHours: Math.min(awakeHours, DAYS_A_MONTH * 24) * NEON.cu,
+    objectGbSeconds: objectRequests * (ASSUMPTIONS.objectMs / 1_000) * OBJECT_TIME.gb,
+    rowsWritten: monthlyUsage("rowsWritten") + hubCalls,
+    redisPerSecond: Math.ceil((monthlyUsage("redisCommands") / SECONDS_PER_MONTH) * app.peak),
+    redisTrafficGb: (redisRequests * ASSUMPTIONS.redisKb) / MILLION,
+    computeHours: Math.min(awakeHours, DAYS_PER_MONTH * 24) * NEON.cu,
   };
 }
 
 function estimateStorage({ uses, customers, storedKb, hasItems }: App, setup: Setup): Amounts {
   const stored: Partial<Record<Meter, number>> = {};
   for (const { pattern } of uses) {
-    const copies = findAlternative(pattern, setup)?.stored ?? STORED[pattern] ?? {};
+    const copies = findAlternative(pattern, setup)?.stored ?? STORED_COPIES[pattern] ?? {};
     for (const [meter, times] of Object.entries(copies) as [Meter, number][]) {
       stored[meter] = (stored[meter] ?? 0) + (times * customers * storedKb) / MILLION;
     }

@@ -9,25 +9,28 @@ import { type Project, usesCf, workerNames } from "../project/project.ts";
 /**
  * In `npm run deploy --dry-run`, npm consumes the option and runs the script without it, which would be a real deploy.
  *
- * @param absent the command's options that it did not receive
+ * @param absentOptions the command's options that it did not receive
  */
-export function rejectOptionsTakenByNpm(absent: readonly string[], env: NodeJS.ProcessEnv): void {
-  const taken = absent.find((name) => {
+export function rejectOptionsTakenByNpm(
+  absentOptions: readonly string[],
+  env: NodeJS.ProcessEnv,
+): void {
+  const consumedOption = absentOptions.find((name) => {
     const value = env[`npm_config_${name.replaceAll("-", "_")}`] ?? "";
     return value !== "" && value !== "false";
   });
-  if (taken === undefined) return;
+  if (consumedOption === undefined) return;
   throw new Error(
-    `npm took --${taken} as its own option, and did not pass it on. Put -- before the options: npm run deploy -- --${taken}`,
+    `npm took --${consumedOption} as its own option, and did not pass it on. Put -- before the options: npm run deploy -- --${consumedOption}`,
   );
 }
 
 /** These options select what is deployed, so the checks depend on them. */
-const CHECKED = ["--env", "-e", "--name", "--secrets-file"];
+const TARGETING_OPTIONS = ["--env", "-e", "--name", "--secrets-file"];
 
 /** @param passedOn the arguments for wrangler */
 export function uncheckedOptionNotes(passedOn: readonly string[]): readonly string[] {
-  return CHECKED.filter((name) => passedOn.some((one) => one.split("=")[0] === name)).map(
+  return TARGETING_OPTIONS.filter((name) => passedOn.some((one) => one.split("=")[0] === name)).map(
     (name) =>
       `${name} after -- goes to wrangler only, so the checks ignore it. Put it before the --.`,
   );
@@ -43,9 +46,9 @@ export function rejectOwnWorker(project: Project | null, names: readonly string[
   const { file } = project;
   // If the configuration is a script, the Worker's name may be in a constant, so search all of its string literals.
   const isInCode = (name: string) => usesCf(project) && file.text.split(/["'`]/).includes(name);
-  const own = names.find((name) => workerNames(project).includes(name) || isInCode(name));
-  if (own === undefined) return;
+  const ownWorkerName = names.find((name) => workerNames(project).includes(name) || isInCode(name));
+  if (ownWorkerName === undefined) return;
   throw new Error(
-    `${own} is your own Worker (${basename(file.path)}), and this command would replace it with the edge-kv-patterns HTTP service. To deploy your Worker, run your deploy script or npx ${usesCf(project) ? "cf" : "wrangler"} deploy. To deploy the service beside it, pass another --name.`,
+    `${ownWorkerName} is your own Worker (${basename(file.path)}), and this command would replace it with the edge-kv-patterns HTTP service. To deploy your Worker, run your deploy script or npx ${usesCf(project) ? "cf" : "wrangler"} deploy. To deploy the service beside it, pass another --name.`,
   );
 }

@@ -38,7 +38,7 @@ export interface Problem {
   readonly fix: string;
 }
 
-const VOTERS = 3;
+const VOTER_COUNT = 3;
 
 /** Host names and addresses that work only on this machine or in its network. */
 const LOCAL_HOSTS: readonly RegExp[] = [
@@ -51,16 +51,16 @@ const LOCAL_HOSTS: readonly RegExp[] = [
   /^\[(::1?|f[cd][0-9a-f]{2}:.*|fe80:.*)\]$/,
 ];
 
-/** @param findFaults the Worker's own validation of its bindings, so that the messages match what callers would see */
+/** @param findConfigErrors the Worker's own validation of its bindings, so that the messages match what callers would see */
 export function deploymentProblems(
   deployment: Deployment,
-  findFaults: (values: Readonly<Record<string, string>>) => readonly SettingError[],
+  findConfigErrors: (values: Readonly<Record<string, string>>) => readonly SettingError[],
 ): readonly Problem[] {
   return [
     ...missingSecrets(deployment),
     ...missingBindings(deployment),
-    ...malformedValues(deployment, findFaults),
-    ...localValues(deployment),
+    ...malformedValues(deployment, findConfigErrors),
+    ...localAddressProblems(deployment),
     ...voterProblems(deployment),
   ];
 }
@@ -157,7 +157,7 @@ export function correctionHint(deployment: Deployment, name: string): string {
 }
 
 /** Explains how to set a missing secret, including the command that generates its value if there is one. */
-function firstValueFix(deployment: Deployment, name: string): string {
+function missingSecretFix(deployment: Deployment, name: string): string {
   const canGenerate = name === "API_KEYS" || name === "SESSION_SECRETS";
   const make = `${commandText("make-secret")} ${name}`;
   if (deployment.isTemporary)
@@ -191,7 +191,7 @@ function missingSecrets(deployment: Deployment): readonly Problem[] {
     const empty = { what: `${name} is empty`, fix: correctionHint(deployment, name) };
     if (isRequired(deployment, name)) {
       if (isEmpty) return [empty];
-      const unset = { what: `${name} is not set`, fix: firstValueFix(deployment, name) };
+      const unset = { what: `${name} is not set`, fix: missingSecretFix(deployment, name) };
       return secrets === null ? [] : [unset];
     }
     if (!isEmpty || !secrets?.includes(name)) return [];
@@ -213,10 +213,10 @@ function missingBindings({ env, bindings }: Deployment): readonly Problem[] {
 
 function malformedValues(
   deployment: Deployment,
-  findFaults: (values: Readonly<Record<string, string>>) => readonly SettingError[],
+  findConfigErrors: (values: Readonly<Record<string, string>>) => readonly SettingError[],
 ): readonly Problem[] {
   const { known } = deployment;
-  return findFaults(toPlainValues(known)).flatMap((fault) => {
+  return findConfigErrors(toPlainValues(known)).flatMap((fault) => {
     // An error that concerns a whole list is reported under the name of the list's first part.
     const name = partNames(fault.name).find((one) => (known[one]?.value ?? "") !== "");
     if (name === undefined) return [];
@@ -224,7 +224,7 @@ function malformedValues(
   });
 }
 
-function localValues(deployment: Deployment): readonly Problem[] {
+function localAddressProblems(deployment: Deployment): readonly Problem[] {
   const addresses = ["UPSTASH_REDIS_REST_URL", "DATABASE_URL", "REDIS_NODES", "REDIS_SHARDS"];
   return addresses.flatMap(partNames).flatMap((name) => {
     const host = urlsIn(deployment.known[name]?.value ?? "").find(isLocal);
@@ -245,16 +245,16 @@ function voterProblems(deployment: Deployment): readonly Problem[] {
   const fix = correctionHint(deployment, "REDIS_NODES");
   const problems: Problem[] = [];
   const voters = nodes.filter(({ role }) => role === "voter");
-  if (voters.length !== VOTERS) {
+  if (voters.length !== VOTER_COUNT) {
     problems.push({
-      what: `REDIS_NODES must have ${VOTERS} nodes with the role "voter", not ${voters.length}`,
+      what: `REDIS_NODES must have ${VOTER_COUNT} nodes with the role "voter", not ${voters.length}`,
       fix,
     });
   }
   const hosts = nodes.map(({ url }) => (URL.canParse(url) ? new URL(url).host : url));
-  const twice = hosts.find((host, index) => hosts.indexOf(host) !== index);
-  if (twice !== undefined) {
-    problems.push({ what: `REDIS_NODES lists the same database twice (${twice})`, fix });
+  const duplicateHost = hosts.find((host, index) => hosts.indexOf(host) !== index);
+  if (duplicateHost !== undefined) {
+    problems.push({ what: `REDIS_NODES lists the same database twice (${duplicateHost})`, fix });
   }
   return problems;
 }

@@ -32,11 +32,11 @@ export async function findUnreachableDatabases(
   databases: readonly RedisDatabase[],
 ): Promise<readonly Problem[]> {
   const failures = await Promise.all(databases.map(ping));
-  return failures.flatMap((fault, index) => {
+  return failures.flatMap((failure, index) => {
     const name = databases[index]?.name ?? "";
-    return fault === null
+    return failure === null
       ? []
-      : [{ what: `${name} does not respond: ${fault}`, fix: "correct its URL and token" }];
+      : [{ what: `${name} does not respond: ${failure}`, fix: "correct its URL and token" }];
   });
 }
 
@@ -64,12 +64,12 @@ export async function databasesWithReadRegions(
       },
     ];
   }
-  const owned = (await response.json()) as readonly OwnedDatabase[];
+  const accountDatabases = (await response.json()) as readonly AccountDatabase[];
   return databases
     .filter(({ name }) => !name.startsWith("REDIS_SHARDS"))
     .flatMap(({ name, url }) => {
       const endpoint = new URL(url).hostname.split(".")[0];
-      const database = owned.find((one) => one.endpoint.split(".")[0] === endpoint);
+      const database = accountDatabases.find((one) => one.endpoint.split(".")[0] === endpoint);
       const regions = database?.read_regions ?? [];
       if (regions.length === 0) return [];
       return [
@@ -82,7 +82,7 @@ export async function databasesWithReadRegions(
 }
 
 /** The fields of Upstash's developer API that are used (GET /v2/redis/databases). */
-interface OwnedDatabase {
+interface AccountDatabase {
   /** Host name, with or without its domain. */
   readonly endpoint: string;
   readonly read_regions?: readonly string[];

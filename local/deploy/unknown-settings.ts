@@ -7,7 +7,7 @@ import * as z from "zod";
 import { jsonSetting, valueOrNull } from "../../shared/config/read-binding.ts";
 import { partNames, SPLITTABLE_LISTS } from "../../shared/config/split-variables.ts";
 import { WEBHOOK_FIELDS } from "../../shared/config/webhooks.ts";
-import { editDistance, nearest } from "../command/command-line.ts";
+import { closestMatch, editDistance } from "../command/command-line.ts";
 import { toPlainValues } from "./binding-values.ts";
 import { correctionHint, type Deployment, MAIN_SECRETS, type Problem } from "./preflight.ts";
 
@@ -60,14 +60,14 @@ function unknownWebhookFields(deployment: Deployment): readonly UnknownName[] {
 
 /** Finds the names that are not valid, each with a hint at the nearest valid name that is not already in use. */
 function findUnknown(names: readonly string[], valid: readonly string[]) {
-  const absent = valid.filter((name) => !names.includes(name));
-  const lower = absent.map((name) => name.toLowerCase());
+  const unusedNames = valid.filter((name) => !names.includes(name));
+  const lower = unusedNames.map((name) => name.toLowerCase());
   return names
     .filter((name) => !valid.includes(name))
     .map((name) => {
-      const near = nearest(name.toLowerCase(), lower);
-      if (near === null) return { name, hint: "", isTypo: false };
-      const isTypo = editDistance(name.toLowerCase(), near) <= TYPO_EDITS_MAX;
-      return { name, hint: ` Did you mean ${absent[lower.indexOf(near)]}?`, isTypo };
+      const suggestion = closestMatch(name.toLowerCase(), lower);
+      if (suggestion === null) return { name, hint: "", isTypo: false };
+      const isTypo = editDistance(name.toLowerCase(), suggestion) <= TYPO_EDITS_MAX;
+      return { name, hint: ` Did you mean ${unusedNames[lower.indexOf(suggestion)]}?`, isTypo };
     });
 }

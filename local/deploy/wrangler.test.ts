@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, it, onTestFinished, vi } from "vitest";
 import { unstable_readConfig } from "wrangler";
-import { QUIET_WRANGLER } from "../command/shell-environment.ts";
+import { QUIET_WRANGLER_ENV } from "../command/shell-environment.ts";
 import { upload } from "./wrangler.ts";
 
 const ROOT = join(import.meta.dirname, "..", "..");
@@ -32,7 +32,7 @@ describe("wrangler", () => {
       rmSync(folder, { recursive: true, force: true });
     });
     const shell = { HOME: folder, WRANGLER_LOG: "error", DATABASE_URL: "of the shell", NAME: "x" };
-    for (const [name, value] of Object.entries({ ...QUIET_WRANGLER, ...shell })) {
+    for (const [name, value] of Object.entries({ ...QUIET_WRANGLER_ENV, ...shell })) {
       vi.stubEnv(name, value);
     }
     const secrets = {

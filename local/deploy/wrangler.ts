@@ -41,7 +41,7 @@ export interface Target {
 }
 
 /** Without `node@24`, npm on Node 20 installs an old wrangler, or one that does not start. */
-const INSTALL = "npm install -D node@24 wrangler@latest";
+const INSTALL_COMMAND = "npm install -D node@24 wrangler@latest";
 
 /** The installed package uses the wrangler of the project in which the command was run. */
 async function loadWrangler(): Promise<typeof import("wrangler")> {
@@ -50,7 +50,7 @@ async function loadWrangler(): Promise<typeof import("wrangler")> {
   try {
     path = createRequire(resolve("package.json")).resolve("wrangler");
   } catch {
-    throw new Error(`Wrangler is not installed in this folder. Install it: ${INSTALL}`);
+    throw new Error(`Wrangler is not installed in this folder. Install it: ${INSTALL_COMMAND}`);
   }
   return import(pathToFileURL(path).href);
 }
@@ -64,9 +64,9 @@ export async function readWorkerConfig(root: string, env: string | null): Promis
   );
   if (!("exports" in config))
     throw new Error(
-      `This version of wrangler is too old for the package's Durable Objects. Update it: ${INSTALL}`,
+      `This version of wrangler is too old for the package's Durable Objects. Update it: ${INSTALL_COMMAND}`,
     );
-  const named: readonly (readonly { readonly binding: string }[])[] = [
+  const bindingLists: readonly (readonly { readonly binding: string }[])[] = [
     config.r2_buckets,
     config.kv_namespaces,
     config.d1_databases,
@@ -85,7 +85,7 @@ export async function readWorkerConfig(root: string, env: string | null): Promis
     ),
     bindings: [
       ...config.durable_objects.bindings.map(({ name }: { readonly name: string }) => name),
-      ...named.flat().map(({ binding }) => binding),
+      ...bindingLists.flat().map(({ binding }) => binding),
     ],
   };
 }
@@ -138,8 +138,9 @@ export interface Upload extends Target {
 export async function upload(root: string, options: Upload): Promise<number> {
   const { secrets, args, region = null } = options;
   if (region !== null) return uploadWithPlacement(root, region, options);
-  const deploy = async (given: readonly string[]) =>
-    (await wrangler(root, ["deploy", ...targetArgs(options), ...given, ...args], "shown")).code;
+  const deploy = async (secretsArgs: readonly string[]) =>
+    (await wrangler(root, ["deploy", ...targetArgs(options), ...secretsArgs, ...args], "shown"))
+      .code;
   if (secrets === null) return deploy([]);
   return inPrivateFolder((folder) => {
     const path = join(folder, "secrets.json");

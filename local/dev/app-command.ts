@@ -14,14 +14,15 @@ export interface AppCommand {
 /**
  * Returns the whole command line, including the program.
  *
- * @param typed the arguments after `--`: a command, options for the default command, or nothing
+ * @param userArgs the arguments after `--`: a command, options for the default command, or nothing
  */
-export function commandWords(typed: readonly string[]): readonly string[] {
-  if (typed[0]?.startsWith("-") === false) return typed;
-  const project = getOption(typed, "--config", "-c", "--cwd") === undefined ? findProject() : null;
-  if (project !== null && usesCf(project) && typed.length > 0) return ["cf", "dev", ...typed];
-  const own = project !== null && typed.length === 0 ? ownDevCommand(project) : null;
-  return own ?? ["wrangler", "dev", ...typed];
+export function commandWords(userArgs: readonly string[]): readonly string[] {
+  if (userArgs[0]?.startsWith("-") === false) return userArgs;
+  const project =
+    getOption(userArgs, "--config", "-c", "--cwd") === undefined ? findProject() : null;
+  if (project !== null && usesCf(project) && userArgs.length > 0) return ["cf", "dev", ...userArgs];
+  const projectCommand = project !== null && userArgs.length === 0 ? ownDevCommand(project) : null;
+  return projectCommand ?? ["wrangler", "dev", ...userArgs];
 }
 
 /**
@@ -58,7 +59,7 @@ function wranglerScript(): string {
  * Patterns for a server's start-up line: Wrangler's "Ready on", the "Local:" of Vite, Next.js and Astro, and the usual
  * wording of other servers.
  */
-const ANNOUNCEMENTS = [
+const READY_LINE_PATTERNS = [
   /\b(?:Ready on|Local:?)\s+(https?:\/\/[^\s/]+)/,
   /\b(?:ready|listening|running|serving|started)\b.*?(https?:\/\/(?:localhost|127\.0\.0\.1|0\.0\.0\.0|\[::1?\]):\d+)/i,
 ];
@@ -66,15 +67,15 @@ const LINE_MAX_CHARS = 4096;
 
 /** Returns a function that takes the command's output, and calls `onUrl` with the first origin that it announces. */
 export function urlWatcher(onUrl: (origin: string) => void): (output: string) => void {
-  let unfinished = "";
+  let partialLine = "";
   let isFound = false;
   return (output) => {
     if (isFound) return;
-    const lines = (unfinished + output).split("\n");
-    unfinished = (lines.pop() ?? "").slice(-LINE_MAX_CHARS);
+    const lines = (partialLine + output).split("\n");
+    partialLine = (lines.pop() ?? "").slice(-LINE_MAX_CHARS);
     const url = lines
       .map(stripVTControlCharacters)
-      .flatMap((line) => ANNOUNCEMENTS.flatMap((form) => form.exec(line)?.[1] ?? []))
+      .flatMap((line) => READY_LINE_PATTERNS.flatMap((form) => form.exec(line)?.[1] ?? []))
       .find((one) => URL.canParse(one));
     if (url === undefined) return;
     isFound = true;

@@ -46,9 +46,11 @@ export async function openEnvironment(options: EnvironmentOptions): Promise<AppE
   const instance = await appInstance({ dataDir, projectDir: project.dir });
   const isLegacy = (file.own["INSTANCE"] ?? instance) === LEGACY_INSTANCE;
   const stores = localStores(options, isLegacy);
-  const running = readStack(dataDir);
+  const runningStack = readStack(dataDir);
   const source =
-    running === null ? await ownStores({ ...options, stores }) : sharedStores(running, options);
+    runningStack === null
+      ? await startOwnStores({ ...options, stores })
+      : reuseStackStores(runningStack, options);
   const hasRedis = stores.includes("redis") || REDIS_URL in file.own;
   const variables = {
     ...appVariables(
@@ -124,26 +126,29 @@ interface StoreSource {
   stop(): Promise<void>;
 }
 
-async function ownStores(options: StoresOptions): Promise<StoreSource> {
+async function startOwnStores(options: StoresOptions): Promise<StoreSource> {
   const { stackConfig, stop } = await startStores(options);
   return { key: stackConfig.secrets.key, variables: workerBindings(stackConfig, null), stop };
 }
 
-function sharedStores(running: StackFile, { dataDir, file, say }: EnvironmentOptions): StoreSource {
-  say(`Using the running stack's stores (pid ${running.pid}).`);
+function reuseStackStores(
+  runningStack: StackFile,
+  { dataDir, file, say }: EnvironmentOptions,
+): StoreSource {
+  say(`Using the running stack's stores (pid ${runningStack.pid}).`);
   const parsed = Object.entries(parseEnv(readFileSync(devVarsFile(dataDir), "utf8")));
   const stackVariables = Object.fromEntries(parsed.map(([name, value = ""]) => [name, value]));
   const { INSTANCE: _, ...variables } = stackVariables;
   // A stack started with `--dev-vars` has its own lines in the same file. `dev` replaces those lines, and restores them
   // when it stops.
-  const { token } = running.redis.main;
+  const { token } = runningStack.redis.main;
   const hasStackLines =
     existsSync(file.path) &&
     readFileSync(file.path, "utf8").includes(token) &&
     file.own["UPSTASH_REDIS_REST_TOKEN"] !== token;
   const stop = async () => {
-    if (hasStackLines && readStack(dataDir)?.pid === running.pid)
+    if (hasStackLines && readStack(dataDir)?.pid === runningStack.pid)
       addDevVars(file.path, stackVariables);
   };
-  return { key: running.key, variables, stop };
+  return { key: runningStack.key, variables, stop };
 }

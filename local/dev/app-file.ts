@@ -20,12 +20,12 @@ export interface RunningApp {
 
 type Content = (RunningApp & ProcessIdentity) | { readonly pid: null };
 
-const pathIn = (dataDir: string) => join(dataDir, "app.json");
+const appFilePath = (dataDir: string) => join(dataDir, "app.json");
 
 /** Returns null if `dev` is not running on this folder, even if a killed process left the file behind. */
 export function readApp(dataDir: string): RunningApp | null {
   try {
-    const app = JSON.parse(readFileSync(pathIn(dataDir), "utf8")) as Content;
+    const app = JSON.parse(readFileSync(appFilePath(dataDir), "utf8")) as Content;
     return app.pid !== null && isRunning(app) ? { url: app.url, key: app.key } : null;
   } catch {
     return null;
@@ -34,7 +34,7 @@ export function readApp(dataDir: string): RunningApp | null {
 
 /** Whether `dev` has ever run an app on this folder. */
 export function hasApp(dataDir: string): boolean {
-  return existsSync(pathIn(dataDir));
+  return existsSync(appFilePath(dataDir));
 }
 
 export function writeApp(dataDir: string, app: RunningApp): void {
@@ -47,7 +47,7 @@ export function clearApp(dataDir: string): void {
 }
 
 function write(dataDir: string, content: object): void {
-  const draft = `${pathIn(dataDir)}.${process.pid}`;
-  writeFileSync(draft, `${JSON.stringify(content, null, 2)}\n`, { mode: 0o600 });
-  renameSync(draft, pathIn(dataDir));
+  const tempPath = `${appFilePath(dataDir)}.${process.pid}`;
+  writeFileSync(tempPath, `${JSON.stringify(content, null, 2)}\n`, { mode: 0o600 });
+  renameSync(tempPath, appFilePath(dataDir));
 }

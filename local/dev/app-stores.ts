@@ -7,16 +7,16 @@ import { once } from "node:events";
 import { LOCALHOST } from "../../shared/config/origins.ts";
 import { IS_PACKAGE, ROOT } from "../command/install-location.ts";
 import { throwIfStopped } from "../command/stop-signals.ts";
-import type { TypedCommand } from "../command/suggest-command.ts";
+import type { Invocation } from "../command/suggest-command.ts";
 import { ensureRedisServer } from "../doctor/redis-server.ts";
 import { installParts } from "../package/install-dependencies.ts";
 import type { Store } from "../project/app-needs.ts";
 import {
-  basesProblem,
   type PortBases,
   sqlPort,
   takenPorts,
   takenPortsMessage,
+  validatePortBases,
 } from "../supervisor/ports.ts";
 import { lockDataFolder } from "../supervisor/processes/folder-lock.ts";
 import { stopLeftovers } from "../supervisor/processes/orphans.ts";
@@ -35,7 +35,7 @@ export interface StoresOptions {
   readonly stores: readonly Store[];
   /** The first store port. Null selects the default ports, or any free ports if those are in use. */
   readonly redisPort: number | null;
-  readonly typed: TypedCommand;
+  readonly typed: Invocation;
   readonly stopped: AbortSignal;
   readonly say: (line: string) => void;
 }
@@ -84,7 +84,7 @@ async function chooseBases({ stores, redisPort, typed }: StoresOptions): Promise
   const first = redisPort ?? DEFAULT_BASES.redisPort;
   // `dev` does not run the service, so the service's port only has to pass validation.
   const bases = { redisPort: first, port: first < 30_000 ? 60_000 : DEFAULT_BASES.port };
-  const problem = basesProblem(bases);
+  const problem = validatePortBases(bases);
   if (problem !== null) throw new Error(problem);
   const uses = portUses(bases, !stores.includes("redis-nodes")).filter(
     ({ port, option }) =>

@@ -34,26 +34,33 @@ export function variablesFile({ project, host, args, env }: Invocation): Variabl
   const inProject = (names: readonly string[]) => names.map((name) => resolve(project.dir, name));
   const shell = shellVariables(project, env);
   const optionVariables = optionValues(args, "--var").map((pair) => pair.split(/:(.*)/s));
-  const using = (path: string, read: readonly string[], fromShell: NodeJS.ProcessEnv | null) => {
+  const chooseFile = (
+    path: string,
+    loadedFiles: readonly string[],
+    fromShell: NodeJS.ProcessEnv | null,
+  ) => {
     const all = Object.assign(
       Object.fromEntries(optionVariables),
-      ...read.map(userVariables),
+      ...loadedFiles.map(userVariables),
       withoutBlanks((host === null ? env : fromShell) ?? {}),
     );
     // A blank value in a later file would override the value that `dev` adds.
     const hasBlank = (one: string) =>
       Object.values(userVariables(one)).some((value) => !asText(value));
-    const later = read.slice(read.indexOf(path)).findLast(hasBlank);
-    const hasLocal = later !== undefined && read.includes(`${later}.local`);
-    return { path: hasLocal ? `${later}.local` : (later ?? path), own: withoutBlanks(all) };
+    const blankingFile = loadedFiles.slice(loadedFiles.indexOf(path)).findLast(hasBlank);
+    const hasLocal = blankingFile !== undefined && loadedFiles.includes(`${blankingFile}.local`);
+    return {
+      path: hasLocal ? `${blankingFile}.local` : (blankingFile ?? path),
+      own: withoutBlanks(all),
+    };
   };
-  const named = inProject(envFilesIn(args));
-  if (named[0] !== undefined) return using(named[0], named, shell);
+  const explicitFiles = inProject(envFilesIn(args));
+  if (explicitFiles[0] !== undefined) return chooseFile(explicitFiles[0], explicitFiles, shell);
   const suffixes = project.environment ? [`.${project.environment}`, ""] : [""];
   const devVars = inProject(suffixes.map((end) => `.dev.vars${end}`)).find((path) =>
     existsSync(path),
   );
-  if (devVars !== undefined) return using(devVars, [devVars], null);
+  if (devVars !== undefined) return chooseFile(devVars, [devVars], null);
   const dotEnv = inProject(
     suffixes.toReversed().flatMap((end) => [`.env${end}`, `.env${end}.local`]),
   );
@@ -61,8 +68,8 @@ export function variablesFile({ project, host, args, env }: Invocation): Variabl
     env["CLOUDFLARE_LOAD_DEV_VARS_FROM_DOT_ENV"] !== "false" &&
     (shell !== null || dotEnv.some((path) => existsSync(path)));
   return usesDotEnv
-    ? using(join(project.dir, ".env.local"), dotEnv, shell)
-    : using(join(project.dir, ".dev.vars"), [], null);
+    ? chooseFile(join(project.dir, ".env.local"), dotEnv, shell)
+    : chooseFile(join(project.dir, ".dev.vars"), [], null);
 }
 
 /**
@@ -110,8 +117,8 @@ export function commandEnvironment(
   );
   // Programs other than Wrangler do not read `.dev.vars`. Frameworks do load `.env` files themselves, and expand their
   // values.
-  const isRead = host === "wrangler" || !basename(path).startsWith(".dev.vars");
-  const devVars = isRead ? {} : parseEnv(readFileSync(path, "utf8"));
+  const isLoadedByHost = host === "wrangler" || !basename(path).startsWith(".dev.vars");
+  const devVars = isLoadedByHost ? {} : parseEnv(readFileSync(path, "utf8"));
   return { ...process.env, ...added, ...devVars, ...shell, ...Object.fromEntries(refreshed) };
 }
 
@@ -155,12 +162,12 @@ export function appVariables(stackVariables: Variables, { project, own, stores }
     // reachable, and that data was stored under it whatever the configuration said.
     if (name === "INSTANCE") return name in own ? [] : [[name, value]];
     if (!isSet(name)) return [[name, value]];
-    const next = SPLITTABLE_LISTS.includes(name)
+    const freePart = SPLITTABLE_LISTS.includes(name)
       ? partNames(name).find((part) => !isSet(part))
       : undefined;
-    if (next === undefined) return [];
-    const rest = name === "API_KEYS" ? keysNotIn(own, value) : value;
-    return rest === null ? [] : [[next, rest]];
+    if (freePart === undefined) return [];
+    const newEntries = name === "API_KEYS" ? keysNotIn(own, value) : value;
+    return newEntries === null ? [] : [[freePart, newEntries]];
   });
   return Object.fromEntries(entries);
 }

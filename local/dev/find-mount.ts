@@ -5,10 +5,10 @@ import { findTarget, TargetError } from "../command/find-target.ts";
 import type { RunningApp } from "./app-file.ts";
 
 /** Some servers announce their URL before they listen, or compile on the first request. */
-const RETRY_FOR_MS = 15_000;
+const RETRY_TIMEOUT_MS = 15_000;
 /** The pause doubles after each attempt, because a failing app logs an error for every request. */
-const FIRST_PAUSE_MS = 250;
-const PAUSE_MAX_MS = 2000;
+const BACKOFF_INITIAL_MS = 250;
+const BACKOFF_MAX_MS = 2000;
 
 export interface MountSearch {
   readonly origin: string;
@@ -32,8 +32,8 @@ export interface FoundMount {
 
 export async function findMount(search: MountSearch): Promise<FoundMount> {
   const { origin, paths, key, stopped } = search;
-  const giveUpAtMs = performance.now() + RETRY_FOR_MS;
-  for (let pauseMs = FIRST_PAUSE_MS; ; pauseMs = Math.min(pauseMs * 2, PAUSE_MAX_MS)) {
+  const giveUpAtMs = performance.now() + RETRY_TIMEOUT_MS;
+  for (let pauseMs = BACKOFF_INITIAL_MS; ; pauseMs = Math.min(pauseMs * 2, BACKOFF_MAX_MS)) {
     const errors: TargetError[] = [];
     for (const path of paths) {
       try {
@@ -47,13 +47,19 @@ export async function findMount(search: MountSearch): Promise<FoundMount> {
     const [error] = errors;
     if (error?.reason !== "unreachable" || stopped.aborted || performance.now() > giveUpAtMs) {
       const url = origin + (paths[0] ?? TOOLING_PATH);
-      return { app: { url, key }, problem: error === undefined ? null : explain(error, search) };
+      return {
+        app: { url, key },
+        problem: error === undefined ? null : explainMountError(error, search),
+      };
     }
     await sleep(pauseMs);
   }
 }
 
-function explain({ reason, message }: TargetError, { variablesFile }: MountSearch): string {
+function explainMountError(
+  { reason, message }: TargetError,
+  { variablesFile }: MountSearch,
+): string {
   const hint = `If its configuration declares secrets, declare API_KEYS too. If your command selects an environment in a way that dev cannot see, also set CLOUDFLARE_ENV in this shell. If it selects another configuration file, run dev in that file's folder.`;
   const cause = `The Worker may not have read ${variablesFile}, where dev has put its key. ${hint}`;
   if (reason === "bad_key") return cause;

@@ -16,8 +16,8 @@ import { appDataDir, packageDir } from "../project/locate.ts";
 import { type Project, projectSources, setting } from "../project/project.ts";
 import { readStack } from "../stack-file.ts";
 import { checkDataFolder } from "../supervisor/data-folder.ts";
-import { isTaken } from "../supervisor/ports.ts";
-import { whenLauncherGone } from "../supervisor/processes/exit-with-parent.ts";
+import { isPortInUse } from "../supervisor/ports.ts";
+import { onLauncherExit } from "../supervisor/processes/exit-with-parent.ts";
 import { tryLockFolder } from "../supervisor/processes/folder-lock.ts";
 import { removeDevVars } from "../supervisor/worker/dev-vars.ts";
 import { type AppCommand, appCommand, commandWords, urlWatcher } from "./app-command.ts";
@@ -27,7 +27,7 @@ import { commandEnvironment, type Variables, variablesFile } from "./app-variabl
 import { findMount } from "./find-mount.ts";
 
 const USAGE = commandText("dev");
-const URL_HINT_AFTER_MS = 30_000;
+const URL_HINT_DELAY_MS = 30_000;
 const FREE_PORT_TRIES = 100;
 
 const argv = process.argv.slice(2);
@@ -95,7 +95,7 @@ process.stderr.on("error", () => undefined);
 const stop = new AbortController();
 const stopped = stop.signal;
 for (const signal of STOP_SIGNALS) process.on(signal, () => stop.abort(signal));
-whenLauncherGone(() => stop.abort("SIGTERM"));
+onLauncherExit(() => stop.abort("SIGTERM"));
 
 try {
   process.exitCode = await dev();
@@ -128,7 +128,7 @@ async function dev(): Promise<number> {
     throw new Error(`dev is already running in this project${where}. Stop it with Ctrl-C first.`);
   }
   try {
-    if (command.isWrangler) await expectFreePort(command, project);
+    if (command.isWrangler) await assertPortFree(command, project);
     const sources = projectSources(project);
     const requested = STORES.filter((store) => options.with?.split(",").includes(store));
     // Remove variables left behind by a killed run. Their `.dev.vars` would hide the user's .env files and shell
@@ -161,14 +161,14 @@ async function dev(): Promise<number> {
 }
 
 /** Throws if the configured port is in use. Without a fixed port, Wrangler picks a free one itself. */
-async function expectFreePort({ args }: AppCommand, project: Project): Promise<void> {
+async function assertPortFree({ args }: AppCommand, project: Project): Promise<void> {
   const port = Number(getOption(args, "--port") ?? setting(project, "dev", "port") ?? 0);
-  if (!port || !(await isTaken(port))) return;
-  let free = port + 1;
-  while (free < port + FREE_PORT_TRIES && (await isTaken(free))) free += 1;
+  if (!port || !(await isPortInUse(port))) return;
+  let freePort = port + 1;
+  while (freePort < port + FREE_PORT_TRIES && (await isPortInUse(freePort))) freePort += 1;
   const example = passedOn.some((one) => one.startsWith("--port"))
-    ? `--port ${free}`
-    : suggestCommand(typed, { port: free });
+    ? `--port ${freePort}`
+    : suggestCommand(typed, { port: freePort });
   throw new Error(
     `Port ${port} (the app) is in use. Stop the program that uses it, or choose another: ${example}`,
   );
@@ -220,7 +220,7 @@ async function runApp(
       say(
         "The command has not printed a URL yet, so there is no console. If it never does, pass its port with --port.",
       ),
-    URL_HINT_AFTER_MS,
+    URL_HINT_DELAY_MS,
   );
   const port = command.isWrangler ? null : options.port;
   if (port !== null) watch(`Ready on http://localhost:${port}\n`);

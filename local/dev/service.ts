@@ -34,8 +34,8 @@ const { options, given, passedOn } = readCommandLine({
   passedOn: "passed to wrangler dev",
 });
 const dataDir = resolve(options.data ?? DATA_DIR);
-const running = readStack(dataDir);
-if (running === null) {
+const runningStack = readStack(dataDir);
+if (runningStack === null) {
   const port = options.port ?? PORT_DEFAULT;
   await runStack({
     root: ROOT,
@@ -48,12 +48,12 @@ if (running === null) {
       wranglerDevPlan({ root: ROOT, dataDir, port, stackConfig, passedOn }),
   });
 } else {
-  const port = options.port ?? devPort(Number(new URL(running.url).port));
-  process.stdout.write(`Using the running stack's Redis and Postgres (pid ${running.pid}).\n`);
+  const port = options.port ?? devPort(Number(new URL(runningStack.url).port));
+  process.stdout.write(`Using the running stack's Redis and Postgres (pid ${runningStack.pid}).\n`);
   for (const name of ["redis-port", "single-database", "cors"].filter((one) => given.has(one)))
     process.stderr.write(
       `note: --${name} is ignored, because the running stack's setting applies.\n`,
     );
-  const { url: faultsUrl } = running.faults;
+  const { url: faultsUrl } = runningStack.faults;
   process.exitCode = await runWranglerDev({ root: ROOT, dataDir, port, faultsUrl, passedOn });
 }

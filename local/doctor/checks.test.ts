@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, it, onTestFinished } from "vitest";
 import { freeBases } from "../testing/started-stack.ts";
-import { examine, nodeFinding } from "./checks.ts";
+import { checkMachine, nodeFinding } from "./checks.ts";
 
 describe("the doctor", () => {
   it("finds nothing to fix on the test machine, and accepts a data folder that does not exist yet", async ({
@@ -13,7 +13,7 @@ describe("the doctor", () => {
     const dir = mkdtempSync(join(tmpdir(), "checks-"));
     onTestFinished(() => rmSync(dir, { recursive: true, force: true }));
     const dataDir = join(dir, "not", "there");
-    const findings = await examine({ dataDir, bases: await freeBases() });
+    const findings = await checkMachine({ dataDir, bases: await freeBases() });
     expect(findings.map(({ subject }) => subject)).toEqual([
       "Node.js",
       "redis-server",
@@ -30,7 +30,7 @@ describe("the doctor", () => {
     const server = createServer();
     await new Promise<void>((resolve) => server.listen(bases.port, "127.0.0.1", resolve));
     onTestFinished(() => void server.close());
-    const findings = await examine({ dataDir: tmpdir(), bases });
+    const findings = await checkMachine({ dataDir: tmpdir(), bases });
     expect(findings.find(({ subject }) => subject === "ports")).toEqual({
       subject: "ports",
       grade: "missing",

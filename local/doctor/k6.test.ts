@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, it, onTestFinished, vi } from "vitest";
-import { installAdvice, parseK6Version, whyNotBuildable } from "./k6.ts";
+import { findBuildBlocker, installAdvice, parseK6Version } from "./k6.ts";
 
 describe("k6", () => {
   it("is accepted in major versions 1 and 2", ({ expect }) => {
@@ -25,9 +25,9 @@ describe("k6", () => {
     vi.stubEnv("PATH", dir);
     const withGo = (version: string) => {
       writeFileSync(join(dir, "go"), `#!/bin/sh\necho go version go${version}`, { mode: 0o755 });
-      return whyNotBuildable();
+      return findBuildBlocker();
     };
-    expect(await whyNotBuildable()).toMatch(/Go is not installed/);
+    expect(await findBuildBlocker()).toMatch(/Go is not installed/);
     for (const version of ["1.25", "1.26.8", "2.0"]) expect(await withGo(version)).toBeNull();
     for (const version of ["1.24.9", "1.9"])
       expect(await withGo(version)).toMatch(/older than 1.25/);

@@ -14,9 +14,9 @@ import { findProgram, isAtLeast, programVersion } from "./programs.ts";
 const run = promisify(execFile);
 
 const K6_MODULE = "go.k6.io/k6@v1.8.1";
-const K6_MAJORS: readonly number[] = [1, 2];
+const SUPPORTED_MAJORS: readonly number[] = [1, 2];
 /** The oldest supported k6. From 1.3 on, the summary is disabled the same way as in 2.x. */
-const [FIRST_MAJOR, FIRST_MINOR] = [1, 3];
+const [MAJOR_MIN, MINOR_MIN] = [1, 3];
 const GO_MINIMUM: readonly [major: number, minor: number] = [1, 25];
 const PROGRESS_INTERVAL_MS = 10_000;
 
@@ -31,12 +31,12 @@ export class K6MissingError extends Error {
 }
 
 /** Finds k6, or builds it once, which takes about two minutes. Aborting `signal` cancels the build. */
-export async function k6(say: (line: string) => void, signal: AbortSignal): Promise<K6> {
+export async function k6(log: (line: string) => void, signal: AbortSignal): Promise<K6> {
   const found = await findK6();
   if (found !== null) return found;
-  const obstacle = await whyNotBuildable();
-  if (obstacle !== null) throw new K6MissingError(obstacle);
-  await build(say, signal);
+  const blocker = await findBuildBlocker();
+  if (blocker !== null) throw new K6MissingError(blocker);
+  await build(log, signal);
   const built = await findK6();
   if (built !== null) return built;
   throw new K6MissingError(installAdvice("k6 was built from source but does not run"));
@@ -52,7 +52,7 @@ export async function findK6(): Promise<K6 | null> {
 }
 
 /** Returns null if k6 can be built here. Otherwise returns the reason, with installation instructions. */
-export async function whyNotBuildable(): Promise<string | null> {
+export async function findBuildBlocker(): Promise<string | null> {
   const go = await programVersion("go", ["version"]);
   if (go === null) return installAdvice("Go is not installed");
   if (isAtLeast(go, ...GO_MINIMUM)) return null;
@@ -72,19 +72,21 @@ async function readK6Version(path: string): Promise<string | null> {
 /** `k6 v1.8.1 (go1.26.8, linux/amd64)` -> `1.8.1`; `null` for versions that are not supported. */
 export function parseK6Version(text: string): string | null {
   const [, version, major, minor] = /\bk6(?:\.exe)? v((\d+)\.(\d+)\.\d+\S*)/.exec(text) ?? [];
-  const isRecent = Number(major) !== FIRST_MAJOR || Number(minor) >= FIRST_MINOR;
-  return version !== undefined && K6_MAJORS.includes(Number(major)) && isRecent ? version : null;
+  const isRecent = Number(major) !== MAJOR_MIN || Number(minor) >= MINOR_MIN;
+  return version !== undefined && SUPPORTED_MAJORS.includes(Number(major)) && isRecent
+    ? version
+    : null;
 }
 
-async function build(say: (line: string) => void, signal: AbortSignal): Promise<void> {
+async function build(log: (line: string) => void, signal: AbortSignal): Promise<void> {
   throwIfStopped(signal);
-  say(
+  log(
     `k6 is not installed. Building ${K6_MODULE} in ${relative(".", TOOLS_DIR)}; this takes about two minutes the first time.`,
   );
   mkdirSync(TOOLS_DIR, { recursive: true });
   const startMs = Date.now();
   const progress = setInterval(() => {
-    say(`  still building k6, ${Math.round((Date.now() - startMs) / 1_000)} s`);
+    log(`  still building k6, ${Math.round((Date.now() - startMs) / 1_000)} s`);
   }, PROGRESS_INTERVAL_MS);
   try {
     await new Promise<void>((resolve, reject) => {
@@ -102,15 +104,15 @@ async function build(say: (line: string) => void, signal: AbortSignal): Promise<
   } finally {
     clearInterval(progress);
   }
-  say(`k6 is built (${Math.round((Date.now() - startMs) / 1_000)} s)`);
+  log(`k6 is built (${Math.round((Date.now() - startMs) / 1_000)} s)`);
 }
 
-export function installAdvice(why: string, platform: string = process.platform): string {
+export function installAdvice(reason: string, platform: string = process.platform): string {
   const command =
     {
       darwin: "brew install k6",
       win32: "winget install k6 --source winget",
     }[platform] ??
     "see https://grafana.com/docs/k6/latest/set-up/install-k6/ (Debian and Fedora packages), or install Go 1.25 and run this again";
-  return `The lab needs k6 1.3 or later and cannot build it here: ${why}.\nInstall k6: ${command}`;
+  return `The lab needs k6 1.3 or later and cannot build it here: ${reason}.\nInstall k6: ${command}`;
 }

@@ -7,7 +7,7 @@ import { listing } from "../deploy/test/fixture.ts";
 import { writeProject } from "../package/init/write-project.ts";
 import { readProject } from "../project/project.ts";
 import { type Files, projectFolder } from "../project/test/project-folder.ts";
-import { examineProject } from "./project-checks.ts";
+import { checkProject } from "./project-checks.ts";
 
 const REDIS = ["UPSTASH_REDIS_REST_URL", "UPSTASH_REDIS_REST_TOKEN"];
 const APP = `import { patterns } from "edge-kv-patterns";
@@ -17,7 +17,7 @@ kv.lock("a"); kv.topic("b"); kv.store("c");`;
 
 async function findings(files: Files, environment?: string) {
   const { dir } = projectFolder(files);
-  const all = await examineProject(readProject(join(dir, "wrangler.toml"), environment), [
+  const all = await checkProject(readProject(join(dir, "wrangler.toml"), environment), [
     "--dry-run",
   ]);
   const open = all.filter(({ grade, subject }) => grade !== "fine" && subject !== "secrets");

@@ -7,13 +7,13 @@ import { listSecrets } from "../deploy/wrangler.ts";
 import {
   detectUsage,
   mountPaths,
-  movablePatterns,
-  OBJECTS,
+  OBJECT_CLASSES,
   requiredSecrets,
+  storeSelectablePatterns,
   type Usage,
 } from "../project/app-needs.ts";
 import { cfLines } from "../project/cf-config.ts";
-import { CONFIG_CHECKS, type Gap, type Needs } from "../project/config-checks.ts";
+import { CONFIG_CHECKS, type ConfigIssue, type Requirements } from "../project/config-checks.ts";
 import { describeEdit, diffLines, editConfig } from "../project/config-edit.ts";
 import { getOption } from "../project/invocation.ts";
 import { hasObject, type Project, projectSources, usesCf, variable } from "../project/project.ts";
@@ -27,7 +27,7 @@ const GENERATED_SECRETS: Readonly<Record<string, string>> = {
 };
 
 /** @param deployArgs the arguments of the deploy that is about to run, or null */
-export async function examineProject(
+export async function checkProject(
   project: Project,
   deployArgs: readonly string[] | null,
 ): Promise<Finding[]> {
@@ -35,9 +35,9 @@ export async function examineProject(
   const usage = detectUsage(sources);
   const secrets = requiredSecrets(usage, project);
   const hasRedis = secrets.includes("UPSTASH_REDIS_REST_URL");
-  const needs: Needs = {
+  const needs: Requirements = {
     objects: usage.exportedObjects,
-    movable: movablePatterns(usage.patterns).map((id) => ({
+    movable: storeSelectablePatterns(usage.patterns).map((id) => ({
       id,
       isInRedis: hasRedis || usage.callsRedis,
     })),
@@ -45,12 +45,12 @@ export async function examineProject(
     paths: usage.hasMount ? [`${mountPaths(sources)[0]}/*`] : [],
     secrets: [...secrets, ...(usage.hasMount ? ["API_KEYS"] : [])],
   };
-  const gaps: (readonly [subject: string, gap: Gap | null])[] = [
+  const gaps: (readonly [subject: string, gap: ConfigIssue | null])[] = [
     ...Object.entries(CONFIG_CHECKS).map(([name, check]) => [name, check(project, needs)] as const),
-    ["exported classes", exportsGap(project, usage)],
-    ["tooling mount", mountGap(usage)],
-    ["example routes", examplesGap(sources)],
-    ["secrets", await secretsGap(project, { needed: needs.secrets, deployArgs })],
+    ["exported classes", checkExports(project, usage)],
+    ["tooling mount", checkMount(usage)],
+    ["example routes", checkExampleRoutes(sources)],
+    ["secrets", await checkSecrets(project, { needed: needs.secrets, deployArgs })],
   ];
   return gaps.map(([subject, gap]) =>
     gap === null
@@ -64,12 +64,12 @@ export async function examineProject(
   );
 }
 
-function fixText(project: Project, { fix }: Gap): string {
+function fixText(project: Project, { fix }: ConfigIssue): string {
   const { file } = project;
   if (typeof fix === "string" || file === null) return String(fix);
   const after = usesCf(project) ? null : editConfig(file, fix);
-  const byHand = usesCf(project) ? cfLines(fix, project.config) : fix.map(describeEdit);
-  const lines = after === null ? byHand : diffLines({ before: file.text, after });
+  const manualSteps = usesCf(project) ? cfLines(fix, project.config) : fix.map(describeEdit);
+  const lines = after === null ? manualSteps : diffLines({ before: file.text, after });
   return [`change ${basename(file.path)}:`, ...lines].join("\n");
 }
 
@@ -77,13 +77,13 @@ function fixText(project: Project, { fix }: Gap): string {
  * Reports missing Durable Object exports. Two are optional: without its class, the rate limiter uses Redis, and a queue
  * works without long polling.
  */
-function exportsGap(project: Project, { patterns, exportedObjects }: Usage): Gap | null {
+function checkExports(project: Project, { patterns, exportedObjects }: Usage): ConfigIssue | null {
   const missing = patterns
     .filter((id) => id !== "line-streams")
     .filter(
       (id) => id !== "rate-limiting" || variable(project, "RATE_LIMIT_STORE") === "durable-objects",
     )
-    .flatMap((id) => OBJECTS[id] ?? [])
+    .flatMap((id) => OBJECT_CLASSES[id] ?? [])
     .filter((name) => !exportedObjects.includes(name) && !hasObject(project, name));
   if (missing.length === 0) return null;
   return {
@@ -93,7 +93,7 @@ function exportsGap(project: Project, { patterns, exportedObjects }: Usage): Gap
   };
 }
 
-function mountGap({ patterns, hasMount }: Usage): Gap | null {
+function checkMount({ patterns, hasMount }: Usage): ConfigIssue | null {
   if (hasMount || patterns.length === 0) return null;
   return {
     isError: false,
@@ -102,7 +102,7 @@ function mountGap({ patterns, hasMount }: Usage): Gap | null {
   };
 }
 
-function examplesGap(sources: readonly string[]): Gap | null {
+function checkExampleRoutes(sources: readonly string[]): ConfigIssue | null {
   const isRouted = sources.some((text) => /^app\.route\(.*, sessionStore\)/m.test(text));
   if (!isRouted || !sources.some((text) => text.includes(EXAMPLE_SIGN_IN))) return null;
   return {
@@ -117,16 +117,18 @@ interface SecretsCheck {
   readonly deployArgs: readonly string[] | null;
 }
 
-async function secretsGap(
+async function checkSecrets(
   project: Project,
   { needed, deployArgs }: SecretsCheck,
-): Promise<Gap | null> {
+): Promise<ConfigIssue | null> {
   const args = deployArgs ?? [];
   const file = getOption(args, "--secrets-file");
   const uploaded = file === undefined ? {} : (await readSecretsFile(file)).values;
   const unresolved = needed.filter((name) => !variable(project, name) && !uploaded[name]);
-  const isRequired = (names: readonly string[]) => names.some((name) => name !== "API_KEYS");
-  if (unresolved.length === 0 || (deployArgs !== null && !isRequired(unresolved))) return null;
+  const includesRequiredSecret = (names: readonly string[]) =>
+    names.some((name) => name !== "API_KEYS");
+  if (unresolved.length === 0 || (deployArgs !== null && !includesRequiredSecret(unresolved)))
+    return null;
   const unchecked = `Not checked: ${unresolved.join(", ")}.`;
   if (usesCf(project) || args.includes("--dry-run")) {
     const reason = usesCf(project)
@@ -171,7 +173,7 @@ async function secretsGap(
     return generated === undefined ? put : `${commandText("make-secret")} ${generated} | ${put}`;
   });
   return {
-    isError: isRequired(missing),
+    isError: includesRequiredSecret(missing),
     problem: `The deployed Worker lacks ${missing.join(", ")}.`,
     fix: ["run these commands, or deploy with --secrets-file:", ...commands].join("\n"),
   };

@@ -15,14 +15,14 @@ export interface Installation {
   readonly commands: readonly (readonly [string, ...string[]])[];
 }
 
-interface Manager {
+interface PackageManager {
   readonly program: string;
   readonly commands: readonly (readonly [string, ...string[]])[];
   /** The account under which the commands may run automatically: `root` only, or only a regular `user`. */
   readonly runs: "root" | "user" | "by hand";
 }
 
-const MANAGERS: readonly Manager[] = [
+const PACKAGE_MANAGERS: readonly PackageManager[] = [
   {
     program: "apt-get",
     commands: [
@@ -39,7 +39,7 @@ const MANAGERS: readonly Manager[] = [
 
 /** Returns `null` if this system has none of the package managers above. */
 function redisInstallation(isRoot: boolean): Installation | null {
-  const manager = MANAGERS.find(({ program }) => findProgram(program) !== null);
+  const manager = PACKAGE_MANAGERS.find(({ program }) => findProgram(program) !== null);
   if (manager === undefined) return null;
   const needsSudo = manager.runs !== "user" && !isRoot;
   const text = manager.commands
@@ -72,11 +72,11 @@ export type RedisState =
   | { readonly kind: "missing"; readonly detail: string; readonly fix: string };
 
 const MAJOR_MIN = 7;
-const DOWNLOADS =
+const MANUAL_INSTALL_HINT =
   "install Redis 7.0 or newer: https://redis.io/docs/latest/operate/oss_and_stack/install/";
 
 export async function redisState(): Promise<RedisState> {
-  const fix = redisInstallation(isRoot())?.text ?? DOWNLOADS;
+  const fix = redisInstallation(isRoot())?.text ?? MANUAL_INSTALL_HINT;
   const path = findProgram("redis-server");
   if (path === null) return { kind: "missing", detail: "redis-server is not installed", fix };
   const version = await programVersion(path, ["--version"]);
@@ -85,7 +85,7 @@ export async function redisState(): Promise<RedisState> {
   return {
     kind: "missing",
     detail: `${path} is version ${version.text}, but ${MAJOR_MIN}.0 or newer is needed`,
-    fix: DOWNLOADS,
+    fix: MANUAL_INSTALL_HINT,
   };
 }
 
@@ -93,19 +93,19 @@ export async function redisState(): Promise<RedisState> {
  * Installs redis-server if it is missing and the package manager works without sudo. Otherwise prints the install
  * command. Returns whether redis-server is available afterwards.
  */
-export async function ensureRedisServer(say: (line: string) => void): Promise<boolean> {
+export async function ensureRedisServer(log: (line: string) => void): Promise<boolean> {
   const state = await redisState();
   if (state.kind === "fine") return true;
   const installation = findProgram("redis-server") === null ? redisInstallation(isRoot()) : null;
   if (installation !== null && installation.commands.length > 0) {
-    say(`redis-server is not installed. Installing it: ${installation.text}`);
+    log(`redis-server is not installed. Installing it: ${installation.text}`);
     const isInstalled = await install(installation);
     const after = await redisState();
     if (isInstalled && after.kind === "fine") {
-      say(`redis-server is installed: ${after.detail}`);
+      log(`redis-server is installed: ${after.detail}`);
       return true;
     }
-    say("redis-server could not be installed; see the output above.");
+    log("redis-server could not be installed; see the output above.");
   }
   process.stderr.write(`${state.detail}. To fix it:\n  ${state.fix}\n`);
   return false;

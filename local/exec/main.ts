@@ -12,13 +12,17 @@ import { STOP_SIGNALS } from "../command/stop-signals.ts";
 import { withArguments } from "../command/suggest-command.ts";
 import { startStores } from "../dev/app-stores.ts";
 import { installParts } from "../package/install-dependencies.ts";
-import { usedMiniflare } from "../package/on-demand-dependencies.ts";
+import { userMiniflare } from "../package/on-demand-dependencies.ts";
 import { neededStores } from "../project/app-needs.ts";
 import { findProject, projectSources, unconfiguredProject } from "../project/project.ts";
-import { pickStoreVariables, RUN_STORES, STORE_VARIABLES } from "../project/store-variables.ts";
+import {
+  pickStoreVariables,
+  RUN_STORES_VARIABLE,
+  STORE_VARIABLES,
+} from "../project/store-variables.ts";
 import { readStack } from "../stack-file.ts";
 import { HOST_OPTION } from "../supervisor/host-forwarding.ts";
-import { whenLauncherGone } from "../supervisor/processes/exit-with-parent.ts";
+import { onLauncherExit } from "../supervisor/processes/exit-with-parent.ts";
 import { reserveStackPorts } from "../supervisor/reserved-ports.ts";
 import { workerBindings } from "../supervisor/worker/worker-bindings.ts";
 import { exitCodeForSignal, runCommand } from "./run-command.ts";
@@ -83,7 +87,7 @@ const stop = new AbortController();
 const stopped = stop.signal;
 // Only the first signal counts, because under npm a single Ctrl-C arrives several times.
 for (const signal of STOP_SIGNALS) process.on(signal, () => stop.abort(signal));
-whenLauncherGone(() => stop.abort("SIGTERM"));
+onLauncherExit(() => stop.abort("SIGTERM"));
 
 try {
   process.exitCode = await exec(program);
@@ -107,7 +111,7 @@ async function exec(program: string): Promise<number> {
         CLOUDFLARE_INCLUDE_PROCESS_ENV: "true",
         ...usersEnvironment,
         ...stack.variables,
-        [RUN_STORES]: JSON.stringify(pickStoreVariables(stack.variables)),
+        [RUN_STORES_VARIABLE]: JSON.stringify(pickStoreVariables(stack.variables)),
       };
       return await runCommand({ program, args, env, stopped, say });
     } finally {
@@ -121,16 +125,16 @@ async function exec(program: string): Promise<number> {
 async function startFullStack(run: Run): Promise<RunStack> {
   const { host, "single-database": isSingleDatabase } = options;
   if (IS_PACKAGE) {
-    const runtime = usedMiniflare() === null ? (["miniflare"] as const) : [];
+    const runtime = userMiniflare() === null ? (["miniflare"] as const) : [];
     await installParts(ROOT, ["redis", "postgres", ...runtime], stopped);
   }
   // Imported lazily, because it depends on the packages that were just installed.
   const { startOwnStack, useRunningStack } = await import("./run-stack.ts");
-  const needsOwn = options["own-stack"] || isSingleDatabase || host !== null;
-  const running = needsOwn ? null : readStack(run.projectDir);
-  return running === null
+  const needsOwnStack = options["own-stack"] || isSingleDatabase || host !== null;
+  const runningStack = needsOwnStack ? null : readStack(run.projectDir);
+  return runningStack === null
     ? startOwnStack(run, { host, isSingleDatabase })
-    : useRunningStack(run, running);
+    : useRunningStack(run, runningStack);
 }
 
 function devVarsNotice(): string {
@@ -155,9 +159,9 @@ async function startAppStores({ name, dir, stopped, say }: Run): Promise<RunStac
     say,
   });
   // An empty value counts as unset, and overrides any production value in the user's shell.
-  const absent = Object.entries(STORE_VARIABLES)
+  const blankVariables = Object.entries(STORE_VARIABLES)
     .filter(([store]) => !stores.some((one) => one === store))
     .flatMap(([, names]) => names.map((one) => [one, ""]));
-  const variables = { ...workerBindings(stackConfig, name), ...Object.fromEntries(absent) };
+  const variables = { ...workerBindings(stackConfig, name), ...Object.fromEntries(blankVariables) };
   return { variables: { ...variables, KEY: stackConfig.secrets.key }, stop };
 }

@@ -13,7 +13,7 @@ import { once } from "node:events";
 import { constants } from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
 import { exitWithThisProcess } from "../supervisor/processes/exit-with-parent.ts";
-import { processGroup, signal, startedWith } from "../supervisor/processes/process-identity.ts";
+import { findPidsByEnv, processGroup, signal } from "../supervisor/processes/process-identity.ts";
 
 const RUN_VARIABLE = "EDGE_KV_PATTERNS_RUN";
 const GRACE_MS = 5000;
@@ -80,12 +80,12 @@ async function terminateChildren(
 ): Promise<void> {
   // On Linux, find processes by the environment marker rather than by group. A group lookup would include zombies,
   // which many containers never reap.
-  const remaining = () =>
-    process.platform === "linux" ? startedWith(mark) : signal(-group, "SIGCONT") ? [-group] : [];
+  const listRemainingPids = () =>
+    process.platform === "linux" ? findPidsByEnv(mark) : signal(-group, "SIGCONT") ? [-group] : [];
   // A second signal would interrupt the group members that are already cleaning up.
   const isSignaled = (pid: number) => wereSignaled && (processGroup(pid) ?? group) === group;
-  for (const pid of remaining()) if (!isSignaled(pid)) signal(pid, "SIGTERM");
-  const untilMs = performance.now() + GRACE_MS;
-  while (remaining().length > 0 && performance.now() < untilMs) await sleep(POLL_MS);
-  for (const pid of [-group, ...remaining()]) signal(pid, "SIGKILL");
+  for (const pid of listRemainingPids()) if (!isSignaled(pid)) signal(pid, "SIGTERM");
+  const deadlineMs = performance.now() + GRACE_MS;
+  while (listRemainingPids().length > 0 && performance.now() < deadlineMs) await sleep(POLL_MS);
+  for (const pid of [-group, ...listRemainingPids()]) signal(pid, "SIGKILL");
 }

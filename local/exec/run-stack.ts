@@ -68,7 +68,7 @@ export async function startOwnStack(
         const plan = workerPlan(settings, await prepareBundle({ ...run, stopped: ended }));
         return {
           ...plan,
-          launch: async (gone) => ({ ...(await plan.launch(gone)), isQuiet: true }),
+          launch: async (abortSignal) => ({ ...(await plan.launch(abortSignal)), isQuiet: true }),
         };
       },
       stopped: end.signal,
@@ -97,13 +97,13 @@ export async function startOwnStack(
  * Starts a Worker on the stores of a running stack. The command gets no `CONTROL` URL (the fault-injection endpoint),
  * because a fault would also affect the stack's other users. Rejects like `startOwnStack`.
  */
-export async function useRunningStack(run: Run, running: StackFile): Promise<RunStack> {
-  run.say(`Using the running stack's Redis and Postgres (pid ${running.pid}).`);
+export async function useRunningStack(run: Run, runningStack: StackFile): Promise<RunStack> {
+  run.say(`Using the running stack's Redis and Postgres (pid ${runningStack.pid}).`);
   const stackBindings = readBindings(run.projectDir);
-  const database = await createDatabase(running, run.name);
+  const database = await createDatabase(runningStack, run.name);
   try {
     const bindings = { ...stackBindings, DATABASE_URL: database.url };
-    await applyLocalSchema(ROOT, { ...running.postgres, url: database.url });
+    await applyLocalSchema(ROOT, { ...runningStack.postgres, url: database.url });
     const worker = await hostWorker({
       bundleDir: await prepareBundle(run),
       persistDir: run.dir,
@@ -114,7 +114,7 @@ export async function useRunningStack(run: Run, running: StackFile): Promise<Run
         ...bindings,
         INSTANCE: run.name,
         URL: worker.url,
-        KEY: running.key,
+        KEY: runningStack.key,
         CONTROL: "",
       },
       stop: () => worker.stop().then(database.drop),

@@ -37,7 +37,7 @@ export interface FaultyExchange {
   readonly storeError: (status: number, message: string) => HttpReply;
 }
 
-const GARBAGE: HttpReply = {
+const GARBAGE_REPLY: HttpReply = {
   status: 200,
   headers: { "content-type": "application/json" },
   body: "<html><body>upstream said something else</body></html>",
@@ -110,13 +110,13 @@ async function executePlan(plan: FaultPlan, exchange: FaultyExchange): Promise<v
     return;
   }
   const reply = await apply();
-  const again =
+  const duplicate =
     plan.duplicateAfterMs === null ? undefined : applyAgain(plan.duplicateAfterMs, exchange);
   if (await waitUnlessClosing(plan.delayResponseMs, closing)) {
     if (plan.reply === "drop") destroy(request);
-    else send(response, plan.reply === "garbage" ? GARBAGE : reply);
+    else send(response, plan.reply === "garbage" ? GARBAGE_REPLY : reply);
   }
-  await again;
+  await duplicate;
 }
 
 function destroy({ socket }: IncomingMessage): void {

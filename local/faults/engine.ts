@@ -124,25 +124,27 @@ export class FaultEngine {
     if (this.#active.length === 0) return null;
     const traits = { label, client };
     const delays = this.#hit("delay", target, traits);
-    const before = { ...PASS_THROUGH, delayMs: sumMs(delays) };
+    const basePlan = { ...PASS_THROUGH, delayMs: sumMs(delays) };
     if (this.#hit("drop-request", target, traits).length > 0) {
-      return { ...before, fate: { kind: "drop" } };
+      return { ...basePlan, fate: { kind: "drop" } };
     }
-    if (this.#hit("hang", target, traits).length > 0) return { ...before, fate: { kind: "hang" } };
+    if (this.#hit("hang", target, traits).length > 0)
+      return { ...basePlan, fate: { kind: "hang" } };
     const error = this.#hit("error", target, traits)[0];
     if (error !== undefined) {
       const { status = 500, message = "ERR injected fault" } = error;
-      return { ...before, fate: { kind: "error", status, message } };
+      return { ...basePlan, fate: { kind: "error", status, message } };
     }
     const duplicates = this.#hit("duplicate", target, traits);
-    const late = this.#hit("delay-response", target, traits);
+    const responseDelays = this.#hit("delay-response", target, traits);
     const dropped = this.#hit("drop-response", target, traits).length > 0;
     const garbled = !dropped && this.#hit("garbage", target, traits).length > 0;
-    if (delays.length + duplicates.length + late.length === 0 && !dropped && !garbled) return null;
+    if (delays.length + duplicates.length + responseDelays.length === 0 && !dropped && !garbled)
+      return null;
     return {
-      ...before,
+      ...basePlan,
       duplicateAfterMs: duplicates.length === 0 ? null : sumMs(duplicates),
-      delayResponseMs: sumMs(late),
+      delayResponseMs: sumMs(responseDelays),
       reply: dropped ? "drop" : garbled ? "garbage" : "send",
     };
   }

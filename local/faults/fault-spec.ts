@@ -11,9 +11,9 @@ import { FAULT_KINDS, type FaultKind, type FaultSpec } from "./fault.ts";
 export const DELAY_DEFAULT_MS = 1_000;
 const DELAY_MAX_MS = 60_000;
 
-const DELAYED: readonly FaultKind[] = ["delay", "delay-response", "duplicate", "lag"];
+const KINDS_WITH_DELAY: readonly FaultKind[] = ["delay", "delay-response", "duplicate", "lag"];
 
-const Shape = z.strictObject({
+const FaultSchema = z.strictObject({
   target: z.string().min(1).max(128),
   kind: z.enum(FAULT_KINDS),
   probability: z.number().gt(0).max(1).default(1),
@@ -46,7 +46,7 @@ export class FaultSpecError extends Error {
  * `FaultSpecError`.
  */
 export function parseFaultSpec(input: unknown): FaultSpec {
-  const parsed = Shape.safeParse(input, { error: describeIssue });
+  const parsed = FaultSchema.safeParse(input, { error: describeIssue });
   if (!parsed.success) {
     throw new FaultSpecError(
       parsed.error.issues.map(({ path, message }) => ({ at: path.join(".") || "fault", message })),
@@ -63,7 +63,7 @@ export function parseFaultSpec(input: unknown): FaultSpec {
     ...(count === undefined ? {} : { count }),
     ...(command === undefined ? {} : { command }),
     ...(client === undefined ? {} : { client }),
-    ...(DELAYED.includes(kind) ? { delayMs: delayMs ?? DELAY_DEFAULT_MS } : {}),
+    ...(KINDS_WITH_DELAY.includes(kind) ? { delayMs: delayMs ?? DELAY_DEFAULT_MS } : {}),
     ...(kind === "error"
       ? { status: status ?? 500, message: message ?? "ERR injected fault" }
       : {}),
@@ -92,16 +92,16 @@ function describeIssue(issue: z.core.$ZodRawIssue): string | undefined {
 
 const unitSuffix = (origin: string) => (origin === "string" ? " characters long" : "");
 
-function findInapplicableFields(kind: FaultKind, given: readonly string[]) {
+function findInapplicableFields(kind: FaultKind, givenFields: readonly string[]) {
   const issues: { at: string; message: string }[] = [];
-  const reject = (fields: readonly string[], why: string) => {
-    for (const at of fields) if (given.includes(at)) issues.push({ at, message: why });
+  const reject = (fields: readonly string[], reason: string) => {
+    for (const at of fields) if (givenFields.includes(at)) issues.push({ at, message: reason });
   };
   if (kind !== "error") reject(["status", "message"], 'is only allowed with the kind "error"');
-  if (!DELAYED.includes(kind)) {
+  if (!KINDS_WITH_DELAY.includes(kind)) {
     reject(
       ["delayMs"],
-      `is only allowed with the kinds ${DELAYED.map((name) => `"${name}"`).join(", ")}`,
+      `is only allowed with the kinds ${KINDS_WITH_DELAY.map((name) => `"${name}"`).join(", ")}`,
     );
   }
   if (kind === "refuse") {

@@ -9,9 +9,13 @@ import { commandText, DATA_DIR } from "../command/install-location.ts";
 import { savedPassword } from "../command/saved-password.ts";
 import { onStopSignal } from "../command/stop-signals.ts";
 import { withArguments } from "../command/suggest-command.ts";
-import { HOST_OPTION, type OpenHost, openHost } from "../supervisor/host-forwarding.ts";
-import { whenLauncherGone } from "../supervisor/processes/exit-with-parent.ts";
-import { plainHttpMark } from "../supervisor/worker/worker-bindings.ts";
+import {
+  HOST_OPTION,
+  type HostForwarder,
+  startHostForwarder,
+} from "../supervisor/host-forwarding.ts";
+import { onLauncherExit } from "../supervisor/processes/exit-with-parent.ts";
+import { plainHttpSuffix } from "../supervisor/worker/worker-bindings.ts";
 import { openBuiltIn } from "./built-in/open.ts";
 import { openPostgres } from "./postgres/database.ts";
 import { type NeonHttp, startNeonHttp } from "./server.ts";
@@ -24,7 +28,7 @@ interface Settings {
   readonly password: string | null;
 }
 
-const DETAILS = `Your own server (--postgres) is served over HTTP only, as one database, and every session gets Neon's time zone and locale.
+const HELP_DETAILS = `Your own server (--postgres) is served over HTTP only, as one database, and every session gets Neon's time zone and locale.
 Neon's roles and its database neondb exist in the built-in Postgres, with the same password. Its log is postgres.log in the
 data folder. On Node 20, Pool and Client need the ws package as neonConfig.webSocketConstructor.
 
@@ -76,7 +80,7 @@ export async function runNeonHttpOnly(
           help: "password in the connection string (default: generated once and stored in the data folder)",
         },
       },
-      more: DETAILS,
+      more: HELP_DETAILS,
     },
     argv,
   );
@@ -92,11 +96,11 @@ async function serve(settings: Settings): Promise<void> {
   const password = settings.password ?? savedPassword(resolve(settings.data));
   const postgres = await open(settings);
   let http: NeonHttp | undefined;
-  let host: OpenHost | undefined;
+  let host: HostForwarder | undefined;
   try {
     http = await startNeonHttp({ ...postgres, port: settings["sql-port"], password });
-    host = await openHost(settings.host, [http.port], "--sql-port");
-    const stopped = new Promise<void>((resolve) => whenLauncherGone(onStopSignal(resolve)));
+    host = await startHostForwarder(settings.host, [http.port], "--sql-port");
+    const stopped = new Promise<void>((resolve) => onLauncherExit(onStopSignal(resolve)));
     process.stdout.write(instructions({ host, port: http.port, password, settings }));
     const lost = "lost" in postgres ? [postgres.lost.then(() => "lost")] : [];
     if ((await Promise.race([stopped, ...lost])) === "lost")
@@ -120,23 +124,24 @@ async function open({ postgres, data }: Settings) {
   return { database, close: () => database.close() };
 }
 
-interface Started {
-  readonly host: OpenHost;
+interface ServerInfo {
+  readonly host: HostForwarder;
   readonly port: number;
   readonly password: string;
   readonly settings: Settings;
 }
 
-function instructions({ host, port, password, settings }: Started): string {
+function instructions({ host, port, password, settings }: ServerInfo): string {
   const address = `${host.name}:${port}`;
   const databaseName =
     settings.postgres === null ? "" : new URL(settings.postgres).pathname.slice(1);
-  const where = settings.postgres === null ? `data in ${resolve(settings.data)}` : "your server";
-  const databaseUrl = new URL(`postgres://postgres@${address}${plainHttpMark(host.name)}`);
+  const dataLocation =
+    settings.postgres === null ? `data in ${resolve(settings.data)}` : "your server";
+  const databaseUrl = new URL(`postgres://postgres@${address}${plainHttpSuffix(host.name)}`);
   databaseUrl.password = password;
   databaseUrl.pathname = databaseName || "postgres";
   return [
-    `neon-http is serving Postgres (${where}). Press Ctrl-C to stop.`,
+    `neon-http is serving Postgres (${dataLocation}). Press Ctrl-C to stop.`,
     ...(host.notice === null ? [] : [host.notice]),
     "",
     `DATABASE_URL=${databaseUrl.href}`,

@@ -121,9 +121,9 @@ export const RESPONSE_MAX_BYTES = 10 * 1024 * 1024;
 /** Neon has no statement timeout. This one keeps a runaway query from blocking everything forever. */
 export const STATEMENT_TIMEOUT_MS = 60_000;
 /** How long a request waits for a connection. Matches Neon's connect timeout. */
-export const WAIT_MAX_MS = 15_000;
+export const QUEUE_TIMEOUT_MS = 15_000;
 /** How many requests may wait for a connection. */
-export const WAITING_MAX = 1_000;
+export const QUEUE_LENGTH_MAX = 1_000;
 
 export const DATABASE_CLOSED: SqlOutcome = {
   kind: "unavailable",
@@ -131,7 +131,11 @@ export const DATABASE_CLOSED: SqlOutcome = {
   error: null,
 };
 
-export function startTransaction({ isolation, isReadOnly, isDeferrable }: TransactionMode): string {
+export function startTransactionSql({
+  isolation,
+  isReadOnly,
+  isDeferrable,
+}: TransactionMode): string {
   const modes = [
     ...(isolation === null ? [] : [`ISOLATION LEVEL ${isolation}`]),
     ...(isReadOnly ? ["READ ONLY"] : []),

@@ -43,7 +43,7 @@ export interface EndpointCounters {
   readonly statements: number;
 }
 
-const PREFLIGHT: HttpReply = {
+const PREFLIGHT_REPLY: HttpReply = {
   status: 200,
   headers: {
     allow: "OPTIONS, POST",
@@ -55,7 +55,7 @@ const PREFLIGHT: HttpReply = {
   body: "",
 };
 
-const NOT_SUPPORTED: HttpReply = {
+const NOT_SUPPORTED_REPLY: HttpReply = {
   status: 400,
   headers: { "content-type": "application/json" },
   body: JSON.stringify("query is not supported"),
@@ -96,7 +96,7 @@ export class SqlEndpoint {
       return;
     }
     request.resume();
-    send(response, isSql && request.method === "OPTIONS" ? PREFLIGHT : NOT_SUPPORTED);
+    send(response, isSql && request.method === "OPTIONS" ? PREFLIGHT_REPLY : NOT_SUPPORTED_REPLY);
   }
 
   async #handleSql(request: IncomingMessage, response: ServerResponse): Promise<void> {
@@ -149,12 +149,12 @@ export class SqlEndpoint {
   ): Promise<HttpReply> {
     const statements = this.counters.statements + shapes.length;
     this.counters = { ...this.counters, statements };
-    const client = new AbortController();
-    const onClose = () => client.abort();
+    const disconnect = new AbortController();
+    const onClose = () => disconnect.abort();
     if (!response.destroyed) response.once("close", onClose);
     try {
       const database = this.#selectDatabase(request);
-      const outcome = await database.run(sql, client.signal);
+      const outcome = await database.run(sql, disconnect.signal);
       if (outcome.kind !== "done") return failureReply(outcome);
       const isRaw = shapes.every(({ isRawText }) => isRawText);
       const getElementType = isRaw
@@ -180,9 +180,9 @@ export class SqlEndpoint {
   }
 
   #getArrayTypes(database: SqlDatabase): ArrayTypes {
-    const known = this.#elementTypes.get(database) ?? new ArrayTypes(database);
-    this.#elementTypes.set(database, known);
-    return known;
+    const arrayTypes = this.#elementTypes.get(database) ?? new ArrayTypes(database);
+    this.#elementTypes.set(database, arrayTypes);
+    return arrayTypes;
   }
 }
 

@@ -36,10 +36,10 @@ const [PACKAGE = ROOT] = process.argv.slice(2);
 const OUT = resolve(PACKAGE, "dist", "stack");
 const JOURNEYS = ["loadtest/journeys/*.ts", "loadtest/journeys/sdk/*.ts", "!**/*.{d,test}.ts"];
 /** The PGlite program is excluded, because it installs its own dependencies. */
-const PROGRAMS_OF_STACK = PROGRAMS.filter((path) => !path.includes("pglite"));
+const STACK_PROGRAMS = PROGRAMS.filter((path) => !path.includes("pglite"));
 /** These packages are loaded lazily, from the user's project if it has them. */
 const LAZY_PACKAGES = ["wrangler", "miniflare"];
-const COUNTS = ["local/costs/counts.json", "local/costs/consumer-counts.json"];
+const COUNT_FILES = ["local/costs/counts.json", "local/costs/consumer-counts.json"];
 const TEMPLATES = "local/package/init/templates";
 
 rmSync(OUT, { recursive: true, force: true });
@@ -47,7 +47,7 @@ const programs = ["local/package/command", ...COMMANDS.map(({ module }) => modul
 const imports = await compile([...new Set(programs.map((path) => `${path}.ts`)), ...JOURNEYS], OUT);
 for (const command of COMMANDS) checkParts(command);
 for (const { path } of readSchema(ROOT)) copy(path);
-for (const path of [...COUNTS, ...REPORT_FILES]) copy(path);
+for (const path of [...COUNT_FILES, ...REPORT_FILES]) copy(path);
 copy(TEMPLATES);
 await buildWorker();
 await buildConsole(ROOT, { dir: join(OUT, "console"), isLocal: false });
@@ -72,8 +72,8 @@ writeFileSync(join(OUT, "build.json"), JSON.stringify(build));
  * every import resolves there.
  */
 function checkParts({ name, module, parts, optionalParts = [] }: PackageCommand): void {
-  const started = [...parts, ...optionalParts].includes("miniflare") ? PROGRAMS_OF_STACK : [];
-  const files = [module, ...started].map((path) => `${path}.js`);
+  const childPrograms = [...parts, ...optionalParts].includes("miniflare") ? STACK_PROGRAMS : [];
+  const files = [module, ...childPrograms].map((path) => `${path}.js`);
   const installed = [
     ...LAZY_PACKAGES,
     // A command without parts runs directly from the installed package, so it can use the package's regular

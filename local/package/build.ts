@@ -10,7 +10,7 @@ import { prebuiltReference, REFERENCE_SOURCE } from "../console/api-reference.ts
 import { entryPoints } from "./entry-points.ts";
 import { chunkNames } from "./library/chunks.ts";
 import { luaScripts } from "./library/lua-scripts.ts";
-import { lightStart } from "./library/plugin.ts";
+import { fastStartupPlugin } from "./library/plugin.ts";
 
 /** The package's folder. Defaults to this project. */
 const [PACKAGE = ROOT] = process.argv.slice(2);
@@ -56,7 +56,7 @@ await build({
   dts: false,
 });
 
-const withEffects = new Set<string>();
+const sideEffectModules = new Set<string>();
 const roots = {
   library: ["direct", "session-store"].map((folder) => join(ROOT, "functions", folder, "index.ts")),
   client: join(ROOT, "shared", "client", "index.ts"),
@@ -77,7 +77,7 @@ await build({
     minify: false,
     codeSplitting: {
       includeDependenciesRecursively: false,
-      groups: [{ name: chunkNames(roots, withEffects) }],
+      groups: [{ name: chunkNames(roots, sideEffectModules) }],
     },
   },
   plugins: [
@@ -86,7 +86,7 @@ await build({
       name: "prebuilt-api-reference",
       load: (id) => (resolve(id) === join(ROOT, REFERENCE_SOURCE) ? prebuiltReference(ROOT) : null),
     },
-    lightStart(withEffects),
+    fastStartupPlugin(sideEffectModules),
   ],
 });
 

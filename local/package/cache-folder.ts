@@ -19,7 +19,7 @@ import { isAbsolute, join, resolve } from "node:path";
  */
 const VERSIONS_KEPT = 2;
 /** Recently used versions are retained, because a running command may start a process from its version at any time. */
-const IN_USE_MS = 7 * 24 * 3_600_000;
+const RETENTION_MS = 7 * 24 * 3_600_000;
 /** Version folders are named after a hash prefix. */
 const VERSION_NAME = /^[0-9a-f]{16}$/;
 
@@ -27,8 +27,8 @@ export function cacheDir(
   environment: NodeJS.ProcessEnv = process.env,
   platform: NodeJS.Platform = process.platform,
 ): string {
-  const { EDGE_KV_PATTERNS_CACHE: chosen, XDG_CACHE_HOME: xdg, LOCALAPPDATA } = environment;
-  if (chosen) return resolve(chosen);
+  const { EDGE_KV_PATTERNS_CACHE: customDir, XDG_CACHE_HOME: xdg, LOCALAPPDATA } = environment;
+  if (customDir) return resolve(customDir);
   // The XDG specification requires relative paths to be ignored.
   if (xdg && isAbsolute(xdg)) return join(xdg, "edge-kv-patterns");
   if (platform === "darwin") return join(homedir(), "Library", "Caches", "edge-kv-patterns");
@@ -63,7 +63,7 @@ export function deleteOldVersions(folder: string, keepCount: number = VERSIONS_K
       .map((path) => ({ path, usedMs: statSync(path).mtimeMs }))
       .sort((a, b) => b.usedMs - a.usedMs);
     for (const { path, usedMs } of versions.slice(keepCount)) {
-      if (Date.now() - usedMs < IN_USE_MS) continue;
+      if (Date.now() - usedMs < RETENTION_MS) continue;
       // Rename first, because a partly deleted version would look complete.
       renameSync(path, `${path}.old`);
       rmSync(`${path}.old`, { recursive: true, force: true });

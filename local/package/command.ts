@@ -8,15 +8,20 @@ import { spawn } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { delimiter, dirname, join } from "node:path";
 import { pathToFileURL } from "node:url";
-import { nearest } from "../command/command-line.ts";
+import { closestMatch } from "../command/command-line.ts";
 import { commandText, npxText, ROOT } from "../command/install-location.ts";
 import { STOP_SIGNALS, stopSignal } from "../command/stop-signals.ts";
-import { whenLauncherGone } from "../supervisor/processes/exit-with-parent.ts";
+import { onLauncherExit } from "../supervisor/processes/exit-with-parent.ts";
 import { cacheDir } from "./cache-folder.ts";
 import { COMMANDS, type PackageCommand } from "./commands.ts";
 import { copyToCache } from "./copy-to-cache.ts";
 import { installedNode, installParts } from "./install-dependencies.ts";
-import { isNewNode, type PartName, readBuild, usedMiniflare } from "./on-demand-dependencies.ts";
+import {
+  isSupportedNode,
+  type PartName,
+  readBuild,
+  userMiniflare,
+} from "./on-demand-dependencies.ts";
 
 const EXIT_USAGE = 2;
 
@@ -41,11 +46,11 @@ else if (command === undefined) {
 
 function describeUnknownCommand(): string {
   if (name === "") return "No command was given.";
-  const near = nearest(
+  const suggestion = closestMatch(
     name,
     COMMANDS.map((one) => one.name),
   );
-  return `There is no command "${name}".${near === null ? "" : ` Did you mean ${near}?`}`;
+  return `There is no command "${name}".${suggestion === null ? "" : ` Did you mean ${suggestion}?`}`;
 }
 
 function helpText(): string {
@@ -69,8 +74,8 @@ Set EDGE_KV_PATTERNS_CACHE to choose another folder.
 function getRequiredParts({ parts }: PackageCommand): readonly PartName[] {
   const isBun = process.versions["bun"] !== undefined;
   return [...new Set<PartName>([...parts, ...(isBun ? ["node" as const] : [])])].filter((part) => {
-    if (part === "miniflare") return usedMiniflare() === null;
-    return part !== "node" || !isNewNode();
+    if (part === "miniflare") return userMiniflare() === null;
+    return part !== "node" || !isSupportedNode();
   });
 }
 
@@ -86,7 +91,7 @@ async function run(command: PackageCommand): Promise<number> {
   }
   const node = parts.includes("node") ? installedNode(ROOT) : process.execPath;
   const { PATH = "", NODE_COMPILE_CACHE, npm_lifecycle_event: event } = process.env;
-  const forNode = {
+  const nodeEnv = {
     // For programs that look up `node` on the PATH, as Wrangler does.
     PATH: parts.includes("node") ? [dirname(node), PATH].join(delimiter) : PATH,
     NODE_COMPILE_CACHE: NODE_COMPILE_CACHE ?? join(code, "compile-cache"),
@@ -95,7 +100,7 @@ async function run(command: PackageCommand): Promise<number> {
     stdio: "inherit",
     env: {
       ...process.env,
-      ...(command.keepsEnvironment ? {} : forNode),
+      ...(command.keepsEnvironment ? {} : nodeEnv),
       // This variable makes a stack watch its parent process, and stop if the parent is killed.
       npm_lifecycle_event: event ?? name,
     },
@@ -103,7 +108,7 @@ async function run(command: PackageCommand): Promise<number> {
   // Forward signals. Ctrl-C reaches the child directly, but a signal sent only to this process does not. The child
   // decides when to exit.
   for (const signal of STOP_SIGNALS) process.on(signal, () => child.kill(signal));
-  whenLauncherGone(() => child.kill("SIGTERM"));
+  onLauncherExit(() => child.kill("SIGTERM"));
   return new Promise((resolve) => {
     child.once("error", ({ message }) => {
       process.stderr.write(`Node.js at ${node} failed to start: ${message}\n`);

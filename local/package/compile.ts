@@ -9,7 +9,7 @@ const TARGET = "node20";
  * These modules may mention `.ts` paths. `console-files.js` uses them only in a checkout, and the others refer to the
  * user's files.
  */
-const MAY_MENTION_SOURCES = /^local\/(?:console\/console-files\.js|package\/init\/|project\/)/;
+const TS_PATH_ALLOWLIST = /^local\/(?:console\/console-files\.js|package\/init\/|project\/)/;
 
 export type Imports = ReadonlyMap<string, readonly string[]>;
 
@@ -18,7 +18,7 @@ export type Imports = ReadonlyMap<string, readonly string[]>;
  * because the package ships none.
  */
 export async function compile(entry: readonly string[], outDir: string): Promise<Imports> {
-  const found = new Map<string, readonly string[]>();
+  const importsByFile = new Map<string, readonly string[]>();
   await build({
     config: false,
     cwd: ROOT,
@@ -39,18 +39,18 @@ export async function compile(entry: readonly string[], outDir: string): Promise
       {
         name: "look-at-modules",
         renderChunk(code, { fileName, imports, dynamicImports }) {
-          found.set(fileName, [...imports, ...dynamicImports]);
-          const [named] = /"[\w./-]*\.ts"/.exec(code) ?? [];
-          if (named !== undefined && !MAY_MENTION_SOURCES.test(fileName)) {
+          importsByFile.set(fileName, [...imports, ...dynamicImports]);
+          const [sourcePath] = /"[\w./-]*\.ts"/.exec(code) ?? [];
+          if (sourcePath !== undefined && !TS_PATH_ALLOWLIST.test(fileName)) {
             throw new Error(
-              `${fileName} refers to the source file ${named}, but the package ships only JavaScript. Resolve the path with programPath() from local/command/install-location.ts.`,
+              `${fileName} refers to the source file ${sourcePath}, but the package ships only JavaScript. Resolve the path with programPath() from local/command/install-location.ts.`,
             );
           }
         },
       },
     ],
   });
-  return found;
+  return importsByFile;
 }
 
 /** Returns the npm packages that these files import, directly or transitively. */

@@ -25,13 +25,13 @@ export function copyToCache(root: string): string {
   deleteOldVersions(dirname(folder));
   deleteOldVersions(cacheDir(), 0);
   if (existsSync(folder)) return folder;
-  const draft = `${folder}.${process.pid}`;
+  const tempDir = `${folder}.${process.pid}`;
   try {
-    copyFolder(root, draft);
-    for (const name of Object.keys(PARTS) as PartName[]) linkPart(root, name, draft);
-    renameSync(draft, folder);
+    copyFolder(root, tempDir);
+    for (const name of Object.keys(PARTS) as PartName[]) linkPart(root, name, tempDir);
+    renameSync(tempDir, folder);
   } catch (error) {
-    rmSync(draft, { recursive: true, force: true });
+    rmSync(tempDir, { recursive: true, force: true });
     // Another command may have created the folder first.
     if (!existsSync(folder)) throw error;
   }

@@ -49,10 +49,10 @@ interface Field {
   readonly description?: string | undefined;
 }
 
-const PROBLEM = "application/problem+json";
+const PROBLEM_TYPE = "application/problem+json";
 const JSON_TYPE = "application/json";
 /** The client has dedicated options for these headers. */
-const OWN_HEADERS = new Set(["Idempotency-Key", "Kv-Deadline-Ms"]);
+const CLIENT_MANAGED_HEADERS = new Set(["Idempotency-Key", "Kv-Deadline-Ms"]);
 const NO_CONTENT = new Set(["204", "304"]);
 
 /** @param regenerateCommand the command that regenerates the file */
@@ -99,7 +99,7 @@ function getErrorCodes(operation: Operation): string[] {
 /** Lists each error code that an operation can return, once for each of its statuses. */
 export function problemsByStatus({ responses }: Operation): { code: string; status: string }[] {
   return Object.entries(responses).flatMap(([status, { content }]) => {
-    const parts = content?.[PROBLEM]?.schema?.allOf ?? [];
+    const parts = content?.[PROBLEM_TYPE]?.schema?.allOf ?? [];
     const codes = parts.flatMap(({ properties }) => properties?.["code"]?.enum ?? []);
     return codes.map((code) => ({ code: String(code), status }));
   });
@@ -108,7 +108,9 @@ export function problemsByStatus({ responses }: Operation): { code: string; stat
 function inputType({ parameters = [], requestBody }: Operation): string {
   const fields: Field[] = [];
   for (const location of ["path", "query", "header"]) {
-    const own = parameters.filter((one) => one.in === location && !OWN_HEADERS.has(one.name));
+    const own = parameters.filter(
+      (one) => one.in === location && !CLIENT_MANAGED_HEADERS.has(one.name),
+    );
     const parts = own.map(({ name, required = false, description, schema }) => ({
       name,
       type: toTypeScript(schema, INPUT),
@@ -149,7 +151,7 @@ const IDEMPOTENCY_KEY: Field = {
 function dataType({ responses }: Operation): string {
   const types = Object.entries(responses).flatMap(([status, { content = {} }]) => {
     const [[type, { schema = {} }] = ["", {}]] = Object.entries(content).filter(
-      ([name]) => name !== PROBLEM,
+      ([name]) => name !== PROBLEM_TYPE,
     );
     if (type === JSON_TYPE) return toTypeScript(schema, OUTPUT);
     const hasBody = type !== "" || (Number(status) < 300 && !NO_CONTENT.has(status));
@@ -210,9 +212,9 @@ function recordType(schema: Schema, direction: Direction): string {
 
 function objectType(fields: readonly Field[], { isInput }: Direction): string {
   const texts = fields.map(({ name, type, isRequired, description }) => {
-    const shown = /^[A-Za-z]\w*$/.test(name) ? name : quoted(name);
+    const propertyName = /^[A-Za-z]\w*$/.test(name) ? name : quoted(name);
     const optional = isInput ? `?: ${type} | undefined` : `?: ${type}`;
-    return `${comment(description)}${shown}${isRequired ? `: ${type}` : optional}`;
+    return `${comment(description)}${propertyName}${isRequired ? `: ${type}` : optional}`;
   });
   return texts.length === 0 ? "{}" : `{ ${texts.join("; ")} }`;
 }

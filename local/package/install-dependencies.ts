@@ -17,9 +17,9 @@ import { cacheDir, deleteOldVersions, markUsed } from "./cache-folder.ts";
 import { nodePackage, PARTS, type PartName, readBuild } from "./on-demand-dependencies.ts";
 
 const LOCK_POLL_MS = 200;
-const PROGRESS_EVERY_MS = process.stderr.isTTY ? 1_000 : 10_000;
+const PROGRESS_INTERVAL_MS = process.stderr.isTTY ? 1_000 : 10_000;
 const STDERR_MAX_CHARS = 4_000;
-const OFFLINE =
+const NETWORK_ERROR =
   /\b(ENOTFOUND|EAI_AGAIN|ECONNREFUSED|ECONNRESET|ETIMEDOUT|ENETUNREACH|ENOTCACHED)\b/;
 /** Options for every npm run. The last ones override settings that the project's `.npmrc` may have. */
 const NPM_OPTIONS = [
@@ -54,23 +54,23 @@ export async function installParts(
   }
   if (missing.length === 0) return;
   const listed = missing.map((name) => `${PARTS[name].title} (${PARTS[name].sizeMb} MB)`);
-  say(
+  log(
     `Installing into ${cacheDir()} (first use only): ${new Intl.ListFormat("en-GB").format(listed)}.`,
   );
   if (missing.includes("miniflare"))
-    say(
+    log(
       "Miniflare is not needed if the project has the latest wrangler, nor is Node if it has Node 24.",
     );
   const startedAtMs = performance.now();
   const seconds = () => Math.round((performance.now() - startedAtMs) / 1000);
   const progress = progressLine("installing");
-  const timer = setInterval(() => progress.show(`${seconds()} s`), PROGRESS_EVERY_MS);
+  const timer = setInterval(() => progress.show(`${seconds()} s`), PROGRESS_INTERVAL_MS);
   const results = await Promise.allSettled(missing.map((name) => install(root, name, stop)));
   clearInterval(timer);
   progress.end();
   if (stop.aborted) throw new Error("Stopped. The next start installs the rest.");
   for (const result of results) if (result.status === "rejected") throw result.reason;
-  say(`Installed in ${seconds()} s.`);
+  log(`Installed in ${seconds()} s.`);
 }
 
 export function partFolder(root: string, name: PartName): string {
@@ -123,7 +123,7 @@ function makeFolder(folder: string): void {
 const isInstalled = (folder: string) => existsSync(join(folder, "installed"));
 
 /** Prints to stderr, so that the command's own output is unaffected. */
-function say(line: string): void {
+function log(line: string): void {
   process.stderr.write(`${line}\n`);
 }
 
@@ -131,7 +131,7 @@ async function waitForLock(folder: string, signal: AbortSignal): Promise<FolderL
   for (let hasNotified = false; ; hasNotified = true) {
     const lock = await tryLockFolder(folder);
     if (lock !== null) return lock;
-    if (!hasNotified) say(`Another command is installing into ${folder}. Waiting for it …`);
+    if (!hasNotified) log(`Another command is installing into ${folder}. Waiting for it …`);
     await sleep(LOCK_POLL_MS, undefined, { signal });
   }
 }
@@ -172,7 +172,7 @@ function failureText(code: number | string, stderr: string): string {
     return `The first start needs npm, which failed to run (${code}). Install npm, or add it to the PATH.`;
   const settings =
     "npm reads the registry and token from .npmrc in the project or your home folder, not from Yarn's or Bun's configuration.";
-  if (OFFLINE.test(stderr))
+  if (NETWORK_ERROR.test(stderr))
     return `The npm registry cannot be reached. Only the first start needs the network. ${settings} npm reported:\n${stderr}`;
   if (/\bE40[13]\b/.test(stderr))
     return `The npm registry denied access. ${settings} npm reported:\n${stderr}`;

@@ -65,7 +65,7 @@ In a Worker, \`kv\` is \`patterns(env)\`, imported from \`edge-kv-patterns\`. In
 
 ${types(COMMON_FILES)}
 
-${linkedFromRoot(concepts.join("\n\n"), CONCEPTS)}
+${rebaseLinks(concepts.join("\n\n"), CONCEPTS)}
 
 ${patterns.join("\n\n")}
 
@@ -90,7 +90,7 @@ function extractSection(page: string, title: string): string {
     .trim();
 }
 
-function linkedFromRoot(text: string, path: string): string {
+function rebaseLinks(text: string, path: string): string {
   return text.replace(/\]\(([\w./-]+\.md)/g, (_, target) => `](${join(dirname(path), target)}`);
 }
 

@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from "nod
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
-import { isNewNode, projectMiniflare } from "./on-demand-dependencies.ts";
+import { isSupportedNode, projectMiniflare } from "./on-demand-dependencies.ts";
 
 it.for([
   [{ node: "20.20.2" }, false],
@@ -11,7 +11,7 @@ it.for([
   [{ node: "24.0.0" }, true],
   [{ node: "24.0.0", bun: "1.5.0" }, false],
 ] as const)("with %j no other Node is installed: %s", ([versions, isNew]) => {
-  expect(isNewNode(versions)).toBe(isNew);
+  expect(isSupportedNode(versions)).toBe(isNew);
 });
 
 it.for([

@@ -68,7 +68,7 @@ export function readBuild(root: string): Build {
  * Whether the current runtime is a Node version that can run every command. Bun is excluded, although it also reports a
  * Node version.
  */
-export function isNewNode(versions: NodeJS.Dict<string> = process.versions): boolean {
+export function isSupportedNode(versions: NodeJS.Dict<string> = process.versions): boolean {
   const version = parseVersion(versions["node"] ?? "");
   if (version === null || versions["bun"] !== undefined) return false;
   return isAtLeast(version, NODE_MIN.major, NODE_MIN.minor);
@@ -84,12 +84,12 @@ export function nodePackage({ platform, arch } = process): string {
 
 /** Loads the Miniflare of the user's project if it is compatible, and otherwise that of the `miniflare` part. */
 export function loadMiniflare(): Promise<typeof import("miniflare")> {
-  const own = usedMiniflare();
+  const own = userMiniflare();
   return own === null ? import("miniflare") : import(pathToFileURL(own.entry).href);
 }
 
 /** Returns the user's compatible Miniflare, or `null` if the commands use their own pinned version. */
-export function usedMiniflare(): ProjectMiniflare | null {
+export function userMiniflare(): ProjectMiniflare | null {
   return IS_PACKAGE ? projectMiniflare(readBuild(ROOT).tested.miniflare, process.cwd()) : null;
 }
 
@@ -108,13 +108,13 @@ export function projectMiniflare(tested: string, project: string): ProjectMinifl
     const fromWrangler = createRequire(wrangler);
     const entry = fromWrangler.resolve("miniflare");
     const { version } = fromWrangler("miniflare/package.json") as { readonly version: string };
-    const fits = canReplace(parseVersion(version), parseVersion(tested));
-    return fits && !entry.includes(".zip/") ? { entry, version } : null;
+    const isCompatible = isCompatibleVersion(parseVersion(version), parseVersion(tested));
+    return isCompatible && !entry.includes(".zip/") ? { entry, version } : null;
   } catch {
     return null;
   }
 }
 
-function canReplace(found: Version | null, tested: Version | null): boolean {
+function isCompatibleVersion(found: Version | null, tested: Version | null): boolean {
   return found !== null && found.major === tested?.major && found.minor >= tested.minor;
 }

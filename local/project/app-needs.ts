@@ -28,15 +28,15 @@ const property = (name: string) =>
   );
 
 /** Matches a call only on the library object, because other libraries have methods with these names too. */
-const ownCall = (name: string) =>
+const libraryCall = (name: string) =>
   new RegExp(String.raw`\b(?:kv|patterns\([^\n]*?\))\s*\.${name}\s*[(<]`);
 
 /** Detects the use of each pattern in code that imports all ten through `patterns`. */
-const USES: Readonly<Record<PatternId, RegExp>> = {
-  "bloom-sstable": ownCall("store"),
+const USAGE_REGEXES: Readonly<Record<PatternId, RegExp>> = {
+  "bloom-sstable": libraryCall("store"),
   "cache-aside": new RegExp(`${call("cached|forget").source}|${property("items").source}`),
   "coordinator-ring": property("ring"),
-  "distributed-lock": ownCall("lock"),
+  "distributed-lock": libraryCall("lock"),
   leaderboard: call("leaderboard"),
   "line-streams": call("topic"),
   "quorum-consistency": property("quorum"),
@@ -45,14 +45,14 @@ const USES: Readonly<Record<PatternId, RegExp>> = {
   "sharding-replica": property("shards"),
 };
 
-const ON_NODES: readonly PatternId[] = [
+const NODE_BASED_PATTERNS: readonly PatternId[] = [
   "coordinator-ring",
   "quorum-consistency",
   "sharding-replica",
 ];
 
 /** The Durable Object class of each pattern that has one. */
-export const OBJECTS: Readonly<Partial<Record<PatternId, string>>> = {
+export const OBJECT_CLASSES: Readonly<Partial<Record<PatternId, string>>> = {
   "rate-limiting": "LimitCounter",
   "distributed-lock": "LockServer",
   "bloom-sstable": "SstableStore",
@@ -71,7 +71,7 @@ export const STORE_SETTINGS = {
 const IMPORT =
   /\b(?:import|export)\s+([^;"']*?)\s*from\s*["']edge-kv-patterns(?:\/([\w-]+))?["']|\b(?:import|require)\(\s*["']edge-kv-patterns(?:\/([\w-]+))?["']/g;
 /** Imports that need no store: types, and the better-auth adapter, which uses whichever store it is given. */
-const NEEDS_NOTHING =
+const STORELESS_IMPORT =
   /^type\s[\s\S]*|\btype\s+\w+(?:\s+as\s+\w+)?|\bsecondaryStorage\b(?:\s+as\s+\w+)?/g;
 
 /** The parts of the package that an app uses. */
@@ -95,7 +95,7 @@ export function detectUsage(sources: readonly string[]): Usage {
   const imports = sources.flatMap(findImports);
   const isImported = (entry: string) => imports.some((one) => one.entry === entry);
   const isService = isImported("worker");
-  const hasAllTen = imports.some(
+  const importsAllPatterns = imports.some(
     ({ entry, names }) => entry === "" && /\bpatterns\b|\*/.test(names),
   );
   const patterns = PATTERNS.map(({ id }) => id).filter(
@@ -103,7 +103,8 @@ export function detectUsage(sources: readonly string[]): Usage {
       isService ||
       isImported(id) ||
       (id === "line-streams" && isImported("consumers")) ||
-      (hasAllTen && (mentions(USES[id]) || mentions(new RegExp(`[A-Z] /${id}/`)))),
+      (importsAllPatterns &&
+        (mentions(USAGE_REGEXES[id]) || mentions(new RegExp(`[A-Z] /${id}/`)))),
   );
   const classes = imports
     .filter(({ entry }) => entry === "durable-objects")
@@ -154,7 +155,7 @@ export function neededStores(sources: readonly string[], project: Project): Stor
   const usage = detectUsage(sources);
   const isNeeded: Readonly<Record<Store, boolean>> = {
     redis: requiresRedis(usage, project) || usage.callsRedis,
-    "redis-nodes": usage.patterns.some((id) => ON_NODES.includes(id)),
+    "redis-nodes": usage.patterns.some((id) => NODE_BASED_PATTERNS.includes(id)),
     postgres: usage.hasItems || mentions(/\bDATABASE_URL\b/),
   };
   return STORES.filter((store) => isNeeded[store]);
@@ -164,7 +165,7 @@ function findImports(source: string): { readonly entry: string; readonly names: 
   return [...source.matchAll(IMPORT)]
     .map(([, names = "*", entry, dynamicEntry]) => ({
       entry: entry ?? dynamicEntry ?? "",
-      names: names.replace(NEEDS_NOTHING, ""),
+      names: names.replace(STORELESS_IMPORT, ""),
     }))
     .filter(({ names }) => /[\w*]/.test(names));
 }
@@ -174,7 +175,7 @@ const MOUNT = new RegExp(
   String.raw`\.route\(\s*${PATH},\s*tooling\(|\b(?:tooling|withTooling)\([\s\S]*?\bpath:\s*${PATH}`,
 );
 /** The name of the Hono app that has the mount. */
-const OWNER = /\b(\w+)\s*\.route\([^,]+,\s*tooling\(/;
+const MOUNT_OWNER = /\b(\w+)\s*\.route\([^,]+,\s*tooling\(/;
 
 /**
  * Returns the candidate paths of the tooling mount, most likely first. A `basePath` may belong to another app, so each
@@ -183,21 +184,23 @@ const OWNER = /\b(\w+)\s*\.route\([^,]+,\s*tooling\(/;
 export function mountPaths(sources: readonly string[]): string[] {
   const findPaths = (call: string) =>
     sources.flatMap((text) => [...text.matchAll(new RegExp(call, "g"))].map(([, path]) => path));
-  const named = sources
+  const detectedPaths = sources
     .filter((text) => text.includes("edge-kv-patterns/tooling"))
     .flatMap((text) => {
       const path = MOUNT.exec(text)?.slice(1).find(Boolean);
       if (path === undefined) return [];
-      const owner = OWNER.exec(text)?.[1];
+      const owner = MOUNT_OWNER.exec(text)?.[1];
       const parents = owner ? findPaths(String.raw`\.route\(\s*${PATH},\s*${owner}\s*\)`) : [];
       return [...findPaths(String.raw`\.basePath\(\s*${PATH}`), ""].flatMap((base) =>
         [...parents, ""].map((parent) => `${base}${parent}${path}`.replace(/\/+/g, "/")),
       );
     });
-  return [...new Set([...named, TOOLING_PATH])];
+  return [...new Set([...detectedPaths, TOOLING_PATH])];
 }
 
 /** Filters `ids` to the patterns that can run in either Redis or Durable Objects. */
-export function movablePatterns(ids: readonly PatternId[]): (keyof typeof STORE_SETTINGS)[] {
+export function storeSelectablePatterns(
+  ids: readonly PatternId[],
+): (keyof typeof STORE_SETTINGS)[] {
   return (["rate-limiting", "distributed-lock"] as const).filter((id) => ids.includes(id));
 }

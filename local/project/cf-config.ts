@@ -37,14 +37,15 @@ export function searchCfConfig(text: string): unknown {
 
 /** Formats edits as lines for the user to paste, grouped by the section that they belong in. */
 export function cfLines(edits: readonly ConfigEdit[], config: unknown): string[] {
-  const places = new Map<string, string[]>();
+  const linesBySection = new Map<string, string[]>();
   for (const edit of edits) {
-    const [place, line] = cfLine(edit, config) ?? [];
-    if (place && line) places.set(place, [...(places.get(place) ?? []), line]);
+    const [location, line] = cfLine(edit, config) ?? [];
+    if (location && line)
+      linesBySection.set(location, [...(linesBySection.get(location) ?? []), line]);
   }
   return [
     '// Import bindings and exports from "cf/config".',
-    ...[...places].flatMap(([place, lines]) => [`// In ${place}:`, ...lines]),
+    ...[...linesBySection].flatMap(([location, lines]) => [`// In ${location}:`, ...lines]),
   ];
 }
 

@@ -18,7 +18,7 @@ import {
   variable,
 } from "./project.ts";
 
-export interface Needs {
+export interface Requirements {
   /** The Durable Object classes to declare. */
   readonly objects: readonly string[];
   /**
@@ -36,7 +36,7 @@ export interface Needs {
   readonly secrets: readonly string[];
 }
 
-export interface Gap {
+export interface ConfigIssue {
   /** True if calls fail or data is lost without the fix. */
   readonly isError: boolean;
   readonly problem: string;
@@ -44,7 +44,7 @@ export interface Gap {
   readonly fix: readonly ConfigEdit[] | string;
 }
 
-type Check = (project: Project, needs: Needs) => Gap | null;
+type Check = (project: Project, needs: Requirements) => ConfigIssue | null;
 
 /** The first compatibility date with Durable Object RPC. */
 const DATE_MIN = "2024-04-03";
@@ -67,11 +67,11 @@ const compatibilityDate: Check = (project) => {
 };
 
 const declarations: Check = (project, { objects }) => {
-  const own = objects.filter(
+  const localClasses = objects.filter(
     (name) => findBinding(project, name) === undefined || isOwnBinding(project, name),
   );
-  const missing = own.filter((name) => getStorageType(project, name) === undefined);
-  const misdeclared = own.filter((name) => getStorageType(project, name) === "other");
+  const missing = localClasses.filter((name) => getStorageType(project, name) === undefined);
+  const misdeclared = localClasses.filter((name) => getStorageType(project, name) === "other");
   if (missing.length === 0 && misdeclared.length > 0)
     return {
       isError: true,
@@ -106,8 +106,8 @@ function isOwnBinding(project: Project, className: string): boolean {
 }
 
 /** Edits that add the missing bindings to the `durable_objects` at `path`. */
-function missingBindings(project: Project, { objects }: Needs, path: readonly string[]) {
-  const isFoundWithout =
+function missingBindings(project: Project, { objects }: Requirements, path: readonly string[]) {
+  const worksWithoutBindings =
     (getCompatibilityDate(project) ?? DATE_WITHOUT_BINDINGS) >= DATE_WITHOUT_BINDINGS ||
     asList(setting(project, "compatibility_flags")).includes("enable_ctx_exports");
   const bound = asList(valueAt(project.config, ...path, "bindings")).map((one) =>
@@ -115,7 +115,8 @@ function missingBindings(project: Project, { objects }: Needs, path: readonly st
   );
   return objects
     .filter(
-      (name) => (name === "MetricsHub" || !isFoundWithout) && !bound.includes(bindingName(name)),
+      (name) =>
+        (name === "MetricsHub" || !worksWithoutBindings) && !bound.includes(bindingName(name)),
     )
     .map(
       (name): ConfigEdit => ({
@@ -135,8 +136,8 @@ const bindings: Check = (project, needs) => {
 };
 
 const updateStrategy: Check = (project, { objects }) => {
-  const isChosen = setting(project, "durable_objects", "code_update_strategy") !== undefined;
-  if (isChosen || objects.length === 0 || usesCf(project)) return null;
+  const isConfigured = setting(project, "durable_objects", "code_update_strategy") !== undefined;
+  if (isConfigured || objects.length === 0 || usesCf(project)) return null;
   const problem =
     "After a deploy, busy Durable Objects can keep their old code and secrets for up to five minutes.";
   if (hasWranglerBefore(project, WRANGLER_SINCE.updateStrategy)) {
@@ -212,20 +213,20 @@ const routing: Check = (project, { paths }) => {
       const pattern = rule.replace(/[^\w*]/g, "\\$&").replaceAll("*", ".*");
       return new RegExp(`^${pattern}$`).test(prefix + path.replace("*", "tooling"));
     });
-  const excluding = paths.map((path) => ruleFor(path, "!")).find(Boolean);
+  const excludingRule = paths.map((path) => ruleFor(path, "!")).find(Boolean);
   const missing = paths.filter((path) => ruleFor(path, "") === undefined);
-  if (excluding === undefined && missing.length === 0) return null;
+  if (excludingRule === undefined && missing.length === 0) return null;
   return {
     isError: false,
     problem: `The list in assets.run_worker_first does not send ${paths.join(" and ")} to the Worker, so the console, backups and smoke test may not reach it.`,
     fix:
-      excluding === undefined
+      excludingRule === undefined
         ? missing.map((path) => ({
             path: [...settingPath(project, "assets"), "run_worker_first"],
             value: path,
             isItem: true,
           }))
-        : `Narrow the rule "${excluding}".`,
+        : `Narrow the rule "${excludingRule}".`,
   };
 };
 

@@ -164,7 +164,7 @@ type Keys = readonly (string | number)[];
 
 const startsWith = (path: Keys, prefix: Keys) => prefix.every((key, at) => path[at] === key);
 
-const dotted = (path: readonly string[]) =>
+const toDottedKey = (path: readonly string[]) =>
   path.map((key) => (/^[\w-]+$/.test(key) ? key : JSON.stringify(key))).join(".");
 
 const getKeys = ({ key }: AST.TOMLKeyValue) =>
@@ -195,7 +195,7 @@ function editToml(text: string, edit: ConfigEdit): string {
   const root = { resolvedKey: [], body: rootPairs, range: rootPairs.at(-1)?.range };
   const tables = [root, ...body.filter((node) => node.type === "TOMLTable")];
   const entry = (depth: number) =>
-    tomlEntry(dotted(path.slice(depth)), inline(isItem ? [value] : value, tomlEntry));
+    tomlEntry(toDottedKey(path.slice(depth)), inline(isItem ? [value] : value, tomlEntry));
 
   const pair = tables
     .flatMap((table) => listPairs(table.body, table.resolvedKey))
@@ -228,19 +228,19 @@ function editToml(text: string, edit: ConfigEdit): string {
     if (sibling !== undefined) return addLines(sibling.range, `\n${lines.join("\n")}`);
     return `${text}${text.endsWith("\n") ? "" : "\n"}\n${lines.join("\n")}\n`;
   };
-  const [home = root] = tables
+  const [parentTable = root] = tables
     .filter(({ resolvedKey }) => startsWith(path.slice(0, -1), resolvedKey))
     .sort((a, b) => b.resolvedKey.length - a.resolvedKey.length);
-  const depth = home.resolvedKey.length;
+  const depth = parentTable.resolvedKey.length;
   // TOML does not allow a header for a table that was defined with dotted keys.
-  const dottedSibling = home.body.findLast((one) => getKeys(one)[0] === path[depth]);
+  const dottedSibling = parentTable.body.findLast((one) => getKeys(one)[0] === path[depth]);
   if (dottedSibling !== undefined) return addLines(dottedSibling.range, entry(depth));
   if (isTable(value)) {
     const lines = Object.entries(value).map(([key, one]) => tomlEntry(key, inline(one, tomlEntry)));
-    return addTable([`[[${dotted(path)}]]`, ...lines]);
+    return addTable([`[[${toDottedKey(path)}]]`, ...lines]);
   }
   if (depth < path.length - 1)
-    return addTable([`[${dotted(path.slice(0, -1))}]`, entry(path.length - 1)]);
-  const after = home.body.at(-1)?.range ?? home.range;
+    return addTable([`[${toDottedKey(path.slice(0, -1))}]`, entry(path.length - 1)]);
+  const after = parentTable.body.at(-1)?.range ?? parentTable.range;
   return addLines(after, indentAt(text, after?.[0] ?? 0) + entry(depth));
 }

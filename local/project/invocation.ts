@@ -42,15 +42,17 @@ export function readInvocation(
   words: readonly string[],
   { cwd, env }: Omit<Step, "words"> = { cwd: process.cwd(), env: process.env },
 ): Invocation {
-  const steps = expand({ words, cwd, env }, 0);
-  const hosts = steps.flatMap((step) => hostedBy(step) ?? []);
+  const steps = expandScripts({ words, cwd, env }, 0);
+  const hosts = steps.flatMap((step) => detectHost(step) ?? []);
   // A script may run `wrangler types` or `vite build` before its server.
-  const serving = hosts.findLast(({ args }) => args.includes("dev")) ?? hosts.at(-1);
+  const serverInvocation = hosts.findLast(({ args }) => args.includes("dev")) ?? hosts.at(-1);
   const last = steps.at(-1) ?? { words, cwd, env };
-  return serving ?? { project: projectAt(last), host: null, args: last.words, env: last.env };
+  return (
+    serverInvocation ?? { project: projectAt(last), host: null, args: last.words, env: last.env }
+  );
 }
 
-function hostedBy(step: Step): Invocation | null {
+function detectHost(step: Step): Invocation | null {
   const { words, cwd, env } = step;
   const programs = words.map((word) => basename(word).replace(/@.*/, ""));
   const at = programs.findIndex((name) => ["wrangler", "cf", ...VITE_PROGRAMS].includes(name));
@@ -90,8 +92,8 @@ export function viteConfig(folder: string, name?: string): string {
 }
 
 function projectAt({ cwd, env }: Omit<Step, "words">, config?: string): Project {
-  const named = config === undefined ? null : resolve(cwd, config);
-  const path = named !== null && existsSync(named) ? named : findConfig(cwd);
+  const explicitPath = config === undefined ? null : resolve(cwd, config);
+  const path = explicitPath !== null && existsSync(explicitPath) ? explicitPath : findConfig(cwd);
   const environment = env["CLOUDFLARE_ENV"] || undefined;
   return path === null
     ? { ...unconfiguredProject(cwd), environment }
@@ -99,30 +101,31 @@ function projectAt({ cwd, env }: Omit<Step, "words">, config?: string): Project 
 }
 
 /** Replaces a call of a package script with the commands in it. */
-function expand({ words, cwd, env }: Step, depth: number): Step[] {
-  const assigned = words.flatMap((word) => {
+function expandScripts({ words, cwd, env }: Step, depth: number): Step[] {
+  const assignments = words.flatMap((word) => {
     const [, name, value] = /^([A-Z_][A-Z\d_]*)=(.*)$/s.exec(word) ?? [];
     return name === undefined ? [] : [[name, value]];
   });
-  const step = { words, cwd, env: { ...env, ...Object.fromEntries(assigned) } };
+  const step = { words, cwd, env: { ...env, ...Object.fromEntries(assignments) } };
   const at = words.findIndex((word) => PACKAGE_MANAGERS.includes(word));
   if (at === -1 || depth === SCRIPT_DEPTH_MAX) return [step];
   const args = words.slice(at + 1);
-  const own = args.includes("--") ? args.slice(0, args.indexOf("--")) : args;
-  const folder = packageDir(resolve(cwd, getOption(own, ...FOLDER_OPTIONS) ?? "."));
+  const managerArgs = args.includes("--") ? args.slice(0, args.indexOf("--")) : args;
+  const folder = packageDir(resolve(cwd, getOption(managerArgs, ...FOLDER_OPTIONS) ?? "."));
   const nameAt = args.findIndex(
     (word, index) =>
       !/^-|^run(?:-script)?$/.test(word) && !FOLDER_OPTIONS.includes(args[index - 1] ?? ""),
   );
   const script = readManifest(folder)?.scripts?.[args[nameAt] ?? ""];
   if (typeof script !== "string") return [step];
-  const passedOn = words[at] === "npm" ? args.slice(own.length + 1) : args.slice(nameAt + 1);
+  const passedOn =
+    words[at] === "npm" ? args.slice(managerArgs.length + 1) : args.slice(nameAt + 1);
   const commands = shellCommands(script);
   commands.at(-1)?.push(...passedOn);
   let state = { cwd: folder, env: step.env };
   return commands.flatMap((command) => {
     if (command[0] === "cd") state = { ...state, cwd: resolve(state.cwd, command[1] ?? ".") };
-    const steps = expand({ ...state, words: command }, depth + 1);
+    const steps = expandScripts({ ...state, words: command }, depth + 1);
     if (command[0] === "export") state = { ...state, env: steps[0]?.env ?? state.env };
     return steps;
   });

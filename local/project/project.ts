@@ -58,8 +58,10 @@ export function environmentNames({ config }: Project): string[] {
 export function settingPath(project: Project, name: string): string[] {
   const { config, environment } = project;
   if (environment === undefined || !environmentNames(project).includes(environment)) return [name];
-  const own = ["env", environment, name];
-  return NOT_INHERITED.includes(name) || valueAt(config, ...own) !== undefined ? own : [name];
+  const environmentPath = ["env", environment, name];
+  return NOT_INHERITED.includes(name) || valueAt(config, ...environmentPath) !== undefined
+    ? environmentPath
+    : [name];
 }
 
 /** The value that applies in the selected environment. */
@@ -75,17 +77,17 @@ export function variable(project: Project, name: string): string | undefined {
 
 /** Reads the project's source files. The configuration may be in a separate folder next to the code. */
 export function projectSources(project: Project): string[] {
-  const isBeside = asText(setting(project, "main"))?.startsWith("../") === true;
-  return readSources(isBeside ? packageDir(project.dir) : project.dir);
+  const isConfigInSubfolder = asText(setting(project, "main"))?.startsWith("../") === true;
+  return readSources(isConfigInSubfolder ? packageDir(project.dir) : project.dir);
 }
 
 /** The names under which Cloudflare knows the project's Workers, in all environments. */
 export function workerNames(project: Project): string[] {
   const name = asText(valueAt(project.config, "name"));
-  const named = environmentNames(project).map(
+  const environmentWorkers = environmentNames(project).map(
     (one) => asText(valueAt(project.config, "env", one, "name")) ?? (name && `${name}-${one}`),
   );
-  return [name, ...named].filter((one) => one !== undefined);
+  return [name, ...environmentWorkers].filter((one) => one !== undefined);
 }
 
 /**
@@ -100,11 +102,11 @@ export function getStorageType(
   if (exported !== undefined) return valueAt(exported, "storage") === "sqlite" ? "sqlite" : "other";
   let storage: "sqlite" | "other" | undefined;
   for (const migration of asList(setting(project, "migrations"))) {
-    const lists = (key: string) =>
+    const listsClass = (key: string) =>
       asList(valueAt(migration, key)).some((one) => (valueAt(one, "to") ?? one) === className);
-    if (lists("deleted_classes")) storage = undefined;
-    if (lists("new_classes")) storage = "other";
-    if (["new_sqlite_classes", "renamed_classes", "transferred_classes"].some(lists))
+    if (listsClass("deleted_classes")) storage = undefined;
+    if (listsClass("new_classes")) storage = "other";
+    if (["new_sqlite_classes", "renamed_classes", "transferred_classes"].some(listsClass))
       storage = "sqlite";
   }
   return storage;
@@ -135,8 +137,11 @@ export function hasObject(project: Project, className: string): boolean {
  */
 export function hasWranglerBefore({ dir, manifest }: Project, version: string): boolean {
   const pinned = /^[\d~].*|^\^3\..*/.exec(manifest?.devDependencies?.["wrangler"] ?? "")?.[0];
-  const found = installedWrangler(dir) ?? pinned?.replace(/^\D|\.x$/g, "");
-  return found?.includes(".") === true && found.localeCompare(version, "en", { numeric: true }) < 0;
+  const wranglerVersion = installedWrangler(dir) ?? pinned?.replace(/^\D|\.x$/g, "");
+  return (
+    wranglerVersion?.includes(".") === true &&
+    wranglerVersion.localeCompare(version, "en", { numeric: true }) < 0
+  );
 }
 
 function installedWrangler(from: string): string | undefined {

@@ -5,8 +5,8 @@
 import { readdirSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 
-const SOURCE = /\.(?:[cm]?[jt]sx?|svelte|vue|astro)$/;
-const NOT_APP = /\.(?:d|test|spec)\.\w+$/;
+const SOURCE_FILE = /\.(?:[cm]?[jt]sx?|svelte|vue|astro)$/;
+const NON_APP_FILE = /\.(?:d|test|spec)\.\w+$/;
 /** Dependencies, build output and tests. */
 const SKIPPED_FOLDERS = ["node_modules", "dist", "build", "out", "coverage", "test", "tests"];
 const FILES_MAX = 20_000;
@@ -37,7 +37,7 @@ export function readSources(projectDir: string, skippedDir?: string): string[] {
       const path = join(folder, name);
       if (path === skippedDir) continue;
       if (entry.isDirectory() && !isSkipped(name, folder === projectDir)) folders.push(path);
-      if (!entry.isFile() || !SOURCE.test(name) || NOT_APP.test(name)) continue;
+      if (!entry.isFile() || !SOURCE_FILE.test(name) || NON_APP_FILE.test(name)) continue;
       if (statSync(path).size > FILE_MAX_BYTES) continue;
       sources.push(withoutComments(readFileSync(path, "utf8")));
       if (sources.length === FILES_MAX) return sources;

@@ -11,7 +11,7 @@ export const STORE_VARIABLES: Readonly<Record<Store, readonly string[]>> = {
  * Holds the store variables of an `exec` run as JSON. The individual variables cannot be trusted: a shell may have set
  * them for a deployment, and a test setup that loads `.env` may replace them.
  */
-export const RUN_STORES = "EDGE_KV_PATTERNS_STORES";
+export const RUN_STORES_VARIABLE = "EDGE_KV_PATTERNS_STORES";
 
 /** Returns every store variable. The variables of a missing store are empty, which the library treats as unset. */
 export function pickStoreVariables(from: Readonly<Record<string, string>>): Record<string, string> {

@@ -14,17 +14,17 @@ import { savedPassword } from "../command/saved-password.ts";
 import { onStopSignal } from "../command/stop-signals.ts";
 import { withArguments } from "../command/suggest-command.ts";
 import { ensureRedisServer } from "../doctor/redis-server.ts";
-import { HOST_OPTION, openHost } from "../supervisor/host-forwarding.ts";
-import { whenLauncherGone } from "../supervisor/processes/exit-with-parent.ts";
+import { HOST_OPTION, startHostForwarder } from "../supervisor/host-forwarding.ts";
+import { onLauncherExit } from "../supervisor/processes/exit-with-parent.ts";
 import { lockFolder } from "../supervisor/processes/folder-lock.ts";
 import { ManagedProcess } from "../supervisor/processes/managed-process.ts";
 import { redisPlan } from "../supervisor/redis-process.ts";
 import { reservePort } from "../supervisor/reserved-ports.ts";
 import { type RedisHttp, startRedisHttp } from "./server.ts";
 
-const NODE = "redis";
+const NODE_ID = "redis";
 
-const DETAILS = `It serves commands in a JSON body or in the path, /pipeline, /multi-exec, /subscribe, /psubscribe and /monitor, with base64
+const HELP_DETAILS = `It serves commands in a JSON body or in the path, /pipeline, /multi-exec, /subscribe, /psubscribe and /monitor, with base64
 or RESP2 replies. The token may also be sent as _token.
 
 If Redis fails, a command is never sent twice, and the connection is restored automatically:
@@ -91,44 +91,44 @@ export async function runRedisHttpOnly(
           help: "read-only token (default: none)",
         },
       },
-      more: DETAILS,
+      more: HELP_DETAILS,
     },
     argv,
   );
   const { token: givenToken, "read-only-token": readOnlyToken } = options;
-  const given = options.redis ?? variant.redis;
-  const own = given === null ? await ownRedis(resolve(options.data)) : null;
-  const redis = own?.url ?? given ?? "";
-  const token = givenToken ?? own?.password ?? randomBytes(24).toString("base64url");
+  const externalUrl = options.redis ?? variant.redis;
+  const managedRedis = externalUrl === null ? await startManagedRedis(resolve(options.data)) : null;
+  const redis = managedRedis?.url ?? externalUrl ?? "";
+  const token = givenToken ?? managedRedis?.password ?? randomBytes(24).toString("base64url");
   if (!URL.canParse(redis) || !/^rediss?:$/.test(new URL(redis).protocol)) {
     fail("--redis needs a URL like redis://127.0.0.1:6379.");
   }
   const http = await start({ options: { ...options, redis }, token, readOnlyToken });
-  const port = http.nodes.get(NODE)?.port ?? 0;
-  const host = await openHost(options.host, [port], "--http-port").catch((error: Error) =>
+  const port = http.nodes.get(NODE_ID)?.port ?? 0;
+  const host = await startHostForwarder(options.host, [port], "--http-port").catch((error: Error) =>
     fail(error.message),
   );
-  const stopped = new Promise<void>((resolve) => whenLauncherGone(onStopSignal(resolve)));
+  const stopped = new Promise<void>((resolve) => onLauncherExit(onStopSignal(resolve)));
   process.stdout.write(
     [
-      `redis-http serves ${own === null ? withoutPassword(redis) : `Redis (data in ${resolve(options.data)})`}. Ctrl-C stops it.`,
+      `redis-http serves ${managedRedis === null ? withoutPassword(redis) : `Redis (data in ${resolve(options.data)})`}. Ctrl-C stops it.`,
       ...(host.notice === null ? [] : [host.notice]),
       "",
       `UPSTASH_REDIS_REST_URL=http://${host.name}:${port}`,
       `UPSTASH_REDIS_REST_TOKEN=${token}`,
       ...(readOnlyToken === null ? [] : [`# Read-only token: ${readOnlyToken}`]),
-      ...(own === null ? [] : [`# While this is running: redis-cli -u ${redis}`]),
+      ...(managedRedis === null ? [] : [`# While this is running: redis-cli -u ${redis}`]),
       "",
     ].join("\n"),
   );
   await stopped;
   await http.close();
-  await own?.stop();
+  await managedRedis?.stop();
   // Exit explicitly. On a natural exit Node removes its signal handlers first, and a repeated signal would kill it.
   process.exit(0);
 }
 
-async function ownRedis(folder: string): Promise<OwnRedis> {
+async function startManagedRedis(folder: string): Promise<ManagedRedis> {
   if (!(await ensureRedisServer((line) => process.stderr.write(`${line}\n`)))) process.exit(1);
   return startStandaloneRedis(folder).catch((error: Error) => fail(error.message));
 }
@@ -142,15 +142,17 @@ interface StartOptions {
 async function start({ options, token, readOnlyToken }: StartOptions): Promise<RedisHttp> {
   const port = options["http-port"];
   const readOnly = readOnlyToken === null ? {} : { readOnlyToken };
-  const node = { id: NODE, redis: { url: options.redis }, port, token, ...readOnly };
+  const node = { id: NODE_ID, redis: { url: options.redis }, port, token, ...readOnly };
   let http: RedisHttp;
   try {
     http = await startRedisHttp({ nodes: [node] });
   } catch (error) {
-    const taken = error instanceof Error && "code" in error && error.code === "EADDRINUSE";
-    return fail(taken ? `Port ${port} is in use: choose another with --http-port.` : String(error));
+    const isPortTaken = error instanceof Error && "code" in error && error.code === "EADDRINUSE";
+    return fail(
+      isPortTaken ? `Port ${port} is in use: choose another with --http-port.` : String(error),
+    );
   }
-  if (http.isReady(NODE)) return http;
+  if (http.isReady(NODE_ID)) return http;
   await http.close();
   return fail(
     `No Redis responds at ${withoutPassword(options.redis)}: check the address and the password.`,
@@ -170,14 +172,14 @@ function fail(message: string): never {
 
 // Runs a redis-server without a stack. This process supervises it.
 
-export interface OwnRedis {
+export interface ManagedRedis {
   readonly url: string;
   readonly password: string;
   stop(): Promise<void>;
 }
 
 /** Rejects with a user-facing error if the folder is in use or Redis does not start. */
-async function startStandaloneRedis(folder: string): Promise<OwnRedis> {
+async function startStandaloneRedis(folder: string): Promise<ManagedRedis> {
   makeDataDir(folder);
   const lock = await lockFolder(folder);
   const password = savedPassword(folder);

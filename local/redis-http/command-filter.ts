@@ -20,7 +20,7 @@ export interface Permissions {
 
 const words = (text: string): readonly string[] => text.split(" ");
 
-const UNAVAILABLE = new Set([
+const UNAVAILABLE_COMMANDS = new Set([
   ...words("AUTH HELLO QUIT RESET SELECT"),
   ...words("MULTI EXEC DISCARD WATCH UNWATCH"),
   ...words(
@@ -38,7 +38,7 @@ const UNAVAILABLE = new Set([
 ]);
 
 /** Commands for which only the listed subcommands are available. */
-const SUBCOMMANDS: ReadonlyMap<string, readonly string[]> = new Map([
+const ALLOWED_SUBCOMMANDS: ReadonlyMap<string, readonly string[]> = new Map([
   ["CLIENT", ["SETINFO"]],
   ["CONFIG", ["GET"]],
   ["MEMORY", ["USAGE"]],
@@ -54,8 +54,8 @@ const NEWER_COMMANDS: readonly (readonly [RegExp, string | null])[] = [
   [/^((SEARCH|VECTOR)\..+|AR[A-Z]+)$/, null],
 ];
 
-const READ_ONLY_DENIES = new Set(["KEYS", "SCAN"]);
-const READ_ONLY_ALLOWS = new Set(["PING", "ECHO", "TIME", "EVAL_RO", "EVALSHA_RO", "FCALL_RO"]);
+const READ_ONLY_DENYLIST = new Set(["KEYS", "SCAN"]);
+const READ_ONLY_ALLOWLIST = new Set(["PING", "ECHO", "TIME", "EVAL_RO", "EVALSHA_RO", "FCALL_RO"]);
 
 /** Returns the error with which to reject the command, or `null` if it may be sent. */
 export function checkCommand(
@@ -65,12 +65,12 @@ export function checkCommand(
 ): string | null {
   const { name } = command;
   if (permissions.isReplica && !permissions.readOnly && isPromotion(command)) return null;
-  if (UNAVAILABLE.has(name)) return unavailable(name);
-  const subcommands = SUBCOMMANDS.get(name);
+  if (UNAVAILABLE_COMMANDS.has(name)) return unavailableError(name);
+  const subcommands = ALLOWED_SUBCOMMANDS.get(name);
   if (subcommands !== undefined && !subcommands.includes(keyword(command, 0))) {
-    return unavailable(`${name} ${keyword(command, 0)}`.trim());
+    return unavailableError(`${name} ${keyword(command, 0)}`.trim());
   }
-  if (name.startsWith("XREAD") && isBlocking(command)) return unavailable(`${name} BLOCK`);
+  if (name.startsWith("XREAD") && isBlocking(command)) return unavailableError(`${name} BLOCK`);
   const missing = table.has(name.toLowerCase()) ? null : missingLocallyError(name);
   if (missing !== null) return missing;
   if (permissions.readOnly && !isAllowedReadOnly(name, table.get(name.toLowerCase()))) {
@@ -86,7 +86,7 @@ export function isPromotion(command: Command): boolean {
   );
 }
 
-function unavailable(what: string): string {
+function unavailableError(what: string): string {
   return `ERR Command is not available: '${what}'. See https://upstash.com/docs/redis/overall/rediscompatibility for details`;
 }
 
@@ -113,7 +113,7 @@ function isBlocking(command: Command): boolean {
 
 /** Whether a read-only token may run the command. Unknown commands pass, so that Redis itself reports them. */
 function isAllowedReadOnly(name: string, info: CommandInfo | undefined): boolean {
-  if (READ_ONLY_ALLOWS.has(name)) return true;
-  if (READ_ONLY_DENIES.has(name)) return false;
+  if (READ_ONLY_ALLOWLIST.has(name)) return true;
+  if (READ_ONLY_DENYLIST.has(name)) return false;
   return info === undefined || (info.categories.has("read") && !info.flags.has("write"));
 }

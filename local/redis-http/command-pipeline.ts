@@ -10,7 +10,7 @@ import type { Command } from "./command.ts";
 import { encodeCommands, ReplySplitter } from "./wire/resp.ts";
 
 /** Limits on the backlog of a slow store. Beyond them, commands are rejected without being sent. */
-const COMMANDS_WAITING_MAX = 500_000;
+const PENDING_COMMANDS_MAX = 500_000;
 const UNSENT_MAX_BYTES = 64 * 1024 * 1024;
 /**
  * How often timeouts are checked, as a fraction of the timeout. This is also the most by which a timeout can fire late.
@@ -19,8 +19,8 @@ const TIMEOUT_CHECK_FRACTION = 1 / 30;
 
 /**
  * - `down`: nothing was sent.
- * - `lost`: the connection closed before the reply, so the command may have been applied.
- * - `slow`: no reply arrived in time, so the command may have been applied, or may still be.
+ * - `lostError`: the connection closed before the reply, so the command may have been applied.
+ * - `timeoutError`: no reply arrived in time, so the command may have been applied, or may still be.
  */
 export type StoreFailure = "down" | "lost" | "slow";
 
@@ -49,24 +49,24 @@ export class CommandPipeline {
    * to another call.
    */
   readonly #calls: Call[] = [];
-  #commandsWaiting = 0;
+  #pendingCommands = 0;
 
   /** Takes over the socket of a ready connection until it closes. */
-  constructor(socket: Socket, replyWithinMs: number) {
+  constructor(socket: Socket, replyTimeoutMs: number) {
     this.#socket = socket;
     const splitter = new ReplySplitter();
-    const watch = setInterval(
-      () => this.#rejectTimedOut(replyWithinMs),
-      replyWithinMs * TIMEOUT_CHECK_FRACTION,
+    const timeoutTimer = setInterval(
+      () => this.#rejectTimedOut(replyTimeoutMs),
+      replyTimeoutMs * TIMEOUT_CHECK_FRACTION,
     ).unref();
     socket.removeAllListeners("data");
     socket.on("data", (chunk: Buffer) => {
       for (const reply of splitter.take(chunk)) this.#onReply(reply);
     });
     socket.once("close", () => {
-      clearInterval(watch);
-      const lost = new StoreError("lost", "the connection to Redis was lost before its reply");
-      for (const { reject } of this.#calls.splice(0)) reject(lost);
+      clearInterval(timeoutTimer);
+      const lostError = new StoreError("lost", "the connection to Redis was lost before its reply");
+      for (const { reject } of this.#calls.splice(0)) reject(lostError);
     });
   }
 
@@ -81,12 +81,12 @@ export class CommandPipeline {
       if (!this.isOpen) {
         throw new StoreError("down", "the connection to this node's Redis is closed");
       }
-      const waiting = this.#commandsWaiting + commands.length;
-      if (waiting > COMMANDS_WAITING_MAX || socket.writableLength > UNSENT_MAX_BYTES) {
+      const waiting = this.#pendingCommands + commands.length;
+      if (waiting > PENDING_COMMANDS_MAX || socket.writableLength > UNSENT_MAX_BYTES) {
         throw new StoreError("down", "too many commands are queued for this node's Redis");
       }
       if (commands.length === 0) return resolve([]);
-      this.#commandsWaiting = waiting;
+      this.#pendingCommands = waiting;
       const sentAtMs = performance.now();
       this.#calls.push({ commands: commands.length, replies: [], sentAtMs, resolve, reject });
       // Coalesce all writes in this turn of the event loop.
@@ -101,19 +101,19 @@ export class CommandPipeline {
   #onReply(reply: Buffer): void {
     const [call] = this.#calls;
     if (call === undefined) return;
-    this.#commandsWaiting -= 1;
+    this.#pendingCommands -= 1;
     if (call.replies.push(reply) < call.commands) return;
     this.#calls.shift();
     call.resolve(call.replies);
   }
 
-  #rejectTimedOut(afterMs: number): void {
-    const lastMs = performance.now() - afterMs;
-    let slow: StoreError | undefined;
+  #rejectTimedOut(timeoutMs: number): void {
+    const cutoffMs = performance.now() - timeoutMs;
+    let timeoutError: StoreError | undefined;
     for (const { sentAtMs, reject } of this.#calls) {
-      if (sentAtMs > lastMs) return;
-      slow ??= new StoreError("slow", "Redis did not respond in time");
-      reject(slow);
+      if (sentAtMs > cutoffMs) return;
+      timeoutError ??= new StoreError("slow", "Redis did not respond in time");
+      reject(timeoutError);
     }
   }
 }

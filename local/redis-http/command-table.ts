@@ -25,11 +25,13 @@ export function readCommandTable(reply: Reply): CommandTable {
   for (const item of list(reply)) {
     const [name, , flags, first, last, step, categories] = list(item);
     const flagSet = new Set(list(flags ?? null).map(text));
-    const moves = flagSet.has("movablekeys") || hasSubcommands(item);
+    const hasMovableKeys = flagSet.has("movablekeys") || hasSubcommands(item);
     table.set(text(name ?? null).toLowerCase(), {
       flags: flagSet,
       categories: new Set(list(categories ?? null).map((category) => text(category).slice(1))),
-      keys: moves ? null : { first: Number(first), last: Number(last), step: Number(step) },
+      keys: hasMovableKeys
+        ? null
+        : { first: Number(first), last: Number(last), step: Number(step) },
     });
   }
   if (table.size === 0)

@@ -25,7 +25,7 @@ export function keyword({ args }: Command, index: number): string {
 }
 
 /** A command in the form in which it is sent to Redis. */
-export interface Translated {
+export interface TranslatedCommand {
   readonly command: Command;
   /** Converts Redis's reply to the one that the client expects. Absent if no conversion is needed. */
   readonly restore?: (reply: Reply) => Reply;

@@ -7,7 +7,7 @@
  * 2. A transaction with a rejected command is discarded entirely, before anything is sent.
  */
 
-import { type Command, runsScript, type Translated } from "./command.ts";
+import { type Command, runsScript, type TranslatedCommand } from "./command.ts";
 import { checkCommand, isPromotion, type Permissions } from "./command-filter.ts";
 import type { RedisConnection } from "./redis-connection.ts";
 import { ScriptTranslator } from "./scripts/script-translator.ts";
@@ -39,8 +39,8 @@ export interface Counters {
   scripts: number;
 }
 
-type Prepared =
-  | { readonly kind: "send"; readonly translated: Translated }
+type PreparedCommand =
+  | { readonly kind: "send"; readonly translated: TranslatedCommand }
   | { readonly kind: "refused"; readonly error: ErrorReply };
 
 export class Executor {
@@ -59,13 +59,13 @@ export class Executor {
     if (prepared.kind === "refused") return prepared.error;
     const [bytes = NULL] = await this.#send([prepared.translated.command]);
     if (isPromotion(command)) await this.#store.send([PERSIST_CONFIG]);
-    return restored(prepared.translated, decodeReply(bytes));
+    return toClientReply(prepared.translated, decodeReply(bytes));
   }
 
   /** Runs the commands as a non-atomic pipeline, and resolves to their replies in order. Rejects with `StoreError`. */
   pipeline(commands: readonly Command[], permissions: Permissions): Promise<readonly Reply[]> {
     return this.#pipeline(commands, permissions, (item, bytes) =>
-      restored(item, decodeReply(bytes)),
+      toClientReply(item, decodeReply(bytes)),
     );
   }
 
@@ -74,7 +74,7 @@ export class Executor {
     commands: readonly Command[],
     permissions: Permissions,
   ): Promise<readonly Buffer[]> {
-    return this.#pipeline(commands, permissions, restoredBytes);
+    return this.#pipeline(commands, permissions, toClientBytes);
   }
 
   /** Resolves to one reply per command, or to a single error if the transaction was discarded. */
@@ -82,7 +82,7 @@ export class Executor {
     commands: readonly Command[],
     permissions: Permissions,
   ): Promise<readonly Reply[] | ErrorReply> {
-    const prepared: Translated[] = [];
+    const prepared: TranslatedCommand[] = [];
     for (const command of commands) {
       const item = this.#prepare(command, permissions);
       if (item.kind === "refused") return item.error;
@@ -97,13 +97,13 @@ export class Executor {
         "Redis's EXEC reply is not a list. Check that the server is Redis 7.0 or newer.",
       );
     const replies: readonly Reply[] = reply;
-    return prepared.map((item, index) => restored(item, replies[index] ?? null));
+    return prepared.map((item, index) => toClientReply(item, replies[index] ?? null));
   }
 
   async #pipeline<Result>(
     commands: readonly Command[],
     permissions: Permissions,
-    read: (item: Pick<Translated, "restore">, bytes: Buffer) => Result,
+    read: (item: Pick<TranslatedCommand, "restore">, bytes: Buffer) => Result,
   ): Promise<readonly Result[]> {
     const prepared = commands.map((command) => this.#prepare(command, permissions));
     const toSend = prepared.flatMap((item) =>
@@ -119,12 +119,12 @@ export class Executor {
 
   #send(commands: readonly Command[]): Promise<readonly Buffer[]> {
     this.#count(commands);
-    const waits = commands.some(({ name }) => name === "WAIT");
-    return waits ? this.#store.sendAlone(commands) : this.#store.send(commands);
+    const hasWait = commands.some(({ name }) => name === "WAIT");
+    return hasWait ? this.#store.sendAlone(commands) : this.#store.send(commands);
   }
 
   /** Checks and translates a command without sending or counting it. */
-  #prepare(command: Command, permissions: Permissions): Prepared {
+  #prepare(command: Command, permissions: Permissions): PreparedCommand {
     const { table } = this.#store;
     const error = checkCommand(command, permissions, table);
     if (error !== null) return { kind: "refused", error: { message: error } };
@@ -141,16 +141,20 @@ export class Executor {
   }
 }
 
-function restored({ restore }: Pick<Translated, "restore">, reply: Reply): Reply {
+function toClientReply({ restore }: Pick<TranslatedCommand, "restore">, reply: Reply): Reply {
   return restore === undefined ? reply : restore(reply);
 }
 
-function restoredBytes({ restore }: Pick<Translated, "restore">, bytes: Buffer): Buffer {
+function toClientBytes({ restore }: Pick<TranslatedCommand, "restore">, bytes: Buffer): Buffer {
   if (restore === undefined) return bytes;
-  const client = restore(isEncodedError(bytes) ? decodeReply(bytes) : bytes);
-  if (isErrorReply(client)) return errorBytes(client);
-  if (client === bytes || !Buffer.isBuffer(client)) return bytes;
-  return Buffer.concat([Buffer.from(`$${client.length}\r\n`), client, Buffer.from("\r\n")]);
+  const clientReply = restore(isEncodedError(bytes) ? decodeReply(bytes) : bytes);
+  if (isErrorReply(clientReply)) return errorBytes(clientReply);
+  if (clientReply === bytes || !Buffer.isBuffer(clientReply)) return bytes;
+  return Buffer.concat([
+    Buffer.from(`$${clientReply.length}\r\n`),
+    clientReply,
+    Buffer.from("\r\n"),
+  ]);
 }
 
 function errorBytes({ message }: ErrorReply): Buffer {

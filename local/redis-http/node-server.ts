@@ -22,11 +22,11 @@ import {
   BODY_MAX_BYTES,
   faultLabel,
   METHODS,
+  type ParsedRequest,
+  parseRequest,
   readBody,
   readFormat,
   readToken,
-  readWork,
-  type Work,
 } from "./wire/request.ts";
 
 /** Longer than any client's idle timeout, so that no request is sent on a closing connection. */
@@ -37,7 +37,7 @@ const EVENT_STREAMS_MAX = 1_000;
 const UNAUTHORIZED =
   "WRONGPASS invalid or missing auth token. See https://docs.upstash.com/redis/troubleshooting/http_unauthorized for details.";
 
-const NOT_HTTP = [
+const NOT_HTTP_RESPONSE = [
   "HTTP/1.1 400 Bad Request",
   "content-type: application/json; charset=utf-8",
   "connection: close",
@@ -66,8 +66,8 @@ export class NodeServer {
   readonly #closing = new AbortController();
   readonly #server: Server;
   readonly #syncTokenEpoch = Date.now().toString(36);
-  #syncTokens = 0;
-  #eventStreams = 0;
+  #syncTokenCount = 0;
+  #eventStreamCount = 0;
 
   constructor(options: NodeServerOptions) {
     this.#options = options;
@@ -88,7 +88,7 @@ export class NodeServer {
     });
     this.#server.maxConnections = CONNECTIONS_MAX;
     this.#server.on("clientError", (_error, socket) => {
-      if (socket.writable) socket.end(NOT_HTTP);
+      if (socket.writable) socket.end(NOT_HTTP_RESPONSE);
     });
   }
 
@@ -136,7 +136,7 @@ export class NodeServer {
     if (target === null) return reject(400, "ERR the URL is not valid percent-encoding");
     const permissions = this.#authorize(readToken(target, request.headers));
     if (permissions === null) return reject(401, UNAUTHORIZED);
-    const work = readWork(target, request.headers, body.bytes);
+    const work = parseRequest(target, request.headers, body.bytes);
     if (work.kind === "bad") return reject(400, work.error);
     const format = readFormat(request.headers, work.value);
     if (format.kind === "bad") return reject(400, format.error);
@@ -157,18 +157,18 @@ export class NodeServer {
   }
 
   async #stream(
-    { stream, names }: Extract<Work, { kind: "stream" }>,
+    { stream, names }: Extract<ParsedRequest, { kind: "stream" }>,
     permissions: Permissions,
     { request, response }: Exchange,
   ): Promise<void> {
     const { store } = this.#options;
     const reject = (reply: HttpReply) => send(response, this.#withCommonHeaders(reply, request));
     if (permissions.readOnly && stream === "MONITOR") {
-      const who = "NOPERM this user has no permissions to run the 'monitor' command";
-      return reject(errorResponse(400, `${who} or its subcommand`));
+      const denialMessage = "NOPERM this user has no permissions to run the 'monitor' command";
+      return reject(errorResponse(400, `${denialMessage} or its subcommand`));
     }
     if (!store.isReady) return reject(storeFailure("down", "this node's Redis is unreachable"));
-    if (this.#eventStreams >= EVENT_STREAMS_MAX) {
+    if (this.#eventStreamCount >= EVENT_STREAMS_MAX) {
       return reject(
         errorResponse(
           503,
@@ -176,10 +176,10 @@ export class NodeServer {
         ),
       );
     }
-    this.#eventStreams += 1;
+    this.#eventStreamCount += 1;
     const headers = corsHeaders(request);
     await serveEventStream({ kind: stream, names, store, response, headers });
-    this.#eventStreams -= 1;
+    this.#eventStreamCount -= 1;
   }
 
   #authorize(token: string | null): Permissions | null {
@@ -190,8 +190,8 @@ export class NodeServer {
   }
 
   #withCommonHeaders(reply: HttpReply, request: IncomingMessage): HttpReply {
-    this.#syncTokens += 1;
-    const token = `${this.#syncTokenEpoch}.${this.#syncTokens.toString(36)}`;
+    this.#syncTokenCount += 1;
+    const token = `${this.#syncTokenEpoch}.${this.#syncTokenCount.toString(36)}`;
     const headers = { ...reply.headers, ...corsHeaders(request), "upstash-sync-token": token };
     return { ...reply, headers };
   }

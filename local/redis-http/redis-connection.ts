@@ -6,7 +6,7 @@
  * 2. A command is sent at most once. If the connection breaks before the reply, the call fails with a `lost` error.
  *    Nothing is queued while the server is unavailable.
  * 3. Replies are returned as raw bytes, without decoding.
- * 4. Once the server is back, the connection is restored within `RECONNECT_EVERY_MS`.
+ * 4. Once the server is back, the connection is restored within `RECONNECT_INTERVAL_MS`.
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { Redis, type RedisOptions } from "ioredis";
@@ -15,11 +15,11 @@ import { CommandPipeline, StoreError } from "./command-pipeline.ts";
 import { type CommandTable, readCommandTable } from "./command-table.ts";
 import { decodeReply } from "./wire/resp.ts";
 
-const RECONNECT_EVERY_MS = 100;
+const RECONNECT_INTERVAL_MS = 100;
 const READY_POLL_MS = 10;
 /** The timeout for a request to a paused or stuck store. */
-const REPLY_WITHIN_MS = 30_000;
-const CONNECT_WITHIN_MS = 2_000;
+const REPLY_TIMEOUT_MS = 30_000;
+const CONNECT_TIMEOUT_MS = 2_000;
 
 export type RedisAddress =
   | { readonly host: string; readonly port: number; readonly password?: string }
@@ -28,31 +28,31 @@ export type RedisAddress =
 
 export class RedisConnection {
   readonly #address: RedisAddress;
-  readonly #replyWithinMs: number;
+  readonly #replyTimeoutMs: number;
   readonly #redis: Redis;
-  #channel: CommandPipeline | null = null;
+  #pipeline: CommandPipeline | null = null;
   #table: CommandTable | null = null;
   #lastError = "not connected yet";
 
   /** Starts connecting. Use `ready` to wait for the connection. */
   constructor(address: RedisAddress, options: { readonly replyWithinMs?: number } = {}) {
     this.#address = address;
-    this.#replyWithinMs = options.replyWithinMs ?? REPLY_WITHIN_MS;
-    this.#redis = this.#connection({ retryStrategy: () => RECONNECT_EVERY_MS });
+    this.#replyTimeoutMs = options.replyWithinMs ?? REPLY_TIMEOUT_MS;
+    this.#redis = this.#createConnection({ retryStrategy: () => RECONNECT_INTERVAL_MS });
     this.#redis.on("ready", () => {
-      this.#channel = new CommandPipeline(this.#redis.stream, this.#replyWithinMs);
-      void this.#readTable(this.#channel);
+      this.#pipeline = new CommandPipeline(this.#redis.stream, this.#replyTimeoutMs);
+      void this.#readTable(this.#pipeline);
     });
   }
 
   /** Whether a command would be sent now. */
   get isReady(): boolean {
-    return this.#channel?.isOpen === true && this.#table !== null;
+    return this.#pipeline?.isOpen === true && this.#table !== null;
   }
 
   /** The server's command table. Throws `StoreError` if the server has never been reached. */
   get table(): CommandTable {
-    if (this.#table === null) throw this.#down();
+    if (this.#table === null) throw this.#unreachableError();
     return this.#table;
   }
 
@@ -68,15 +68,15 @@ export class RedisConnection {
    * rejects with `StoreError`.
    */
   send(commands: readonly Command[]): Promise<readonly Buffer[]> {
-    if (this.#channel === null || !this.isReady) throw this.#down();
-    return this.#channel.send(commands);
+    if (this.#pipeline === null || !this.isReady) throw this.#unreachableError();
+    return this.#pipeline.send(commands);
   }
 
   /** Like `send`, but on a dedicated connection, for commands that would block the others. */
   async sendAlone(commands: readonly Command[]): Promise<readonly Buffer[]> {
     const redis = await this.dedicated();
     try {
-      return await new CommandPipeline(redis.stream, this.#replyWithinMs).send(commands);
+      return await new CommandPipeline(redis.stream, this.#replyTimeoutMs).send(commands);
     } finally {
       redis.disconnect();
     }
@@ -84,13 +84,13 @@ export class RedisConnection {
 
   /** Opens a new connection that does not reconnect. The caller must disconnect it. Rejects with `StoreError`. */
   async dedicated(): Promise<Redis> {
-    if (!this.isReady) throw this.#down();
-    const redis = this.#connection({ lazyConnect: true, retryStrategy: () => null });
+    if (!this.isReady) throw this.#unreachableError();
+    const redis = this.#createConnection({ lazyConnect: true, retryStrategy: () => null });
     try {
       await redis.connect();
     } catch {
       redis.disconnect();
-      throw this.#down();
+      throw this.#unreachableError();
     }
     return redis;
   }
@@ -99,15 +99,15 @@ export class RedisConnection {
     this.#redis.disconnect();
   }
 
-  #down(): StoreError {
+  #unreachableError(): StoreError {
     return new StoreError("down", `this node's Redis is unreachable (${this.#lastError})`);
   }
 
-  #connection(overrides: RedisOptions): Redis {
+  #createConnection(overrides: RedisOptions): Redis {
     const options: RedisOptions = {
-      connectTimeout: CONNECT_WITHIN_MS,
-      maxLoadingRetryTime: RECONNECT_EVERY_MS,
-      commandTimeout: this.#replyWithinMs,
+      connectTimeout: CONNECT_TIMEOUT_MS,
+      maxLoadingRetryTime: RECONNECT_INTERVAL_MS,
+      commandTimeout: this.#replyTimeoutMs,
       disableClientInfo: true,
       enableOfflineQueue: false,
       autoResendUnfulfilledCommands: false,

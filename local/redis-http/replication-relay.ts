@@ -15,9 +15,9 @@
 import { createServer, type Socket, connect as tcpConnect } from "node:net";
 
 /** How often the configured delay is read again while bytes are buffered. */
-const NOTICE_WITHIN_MS = 20;
+const DELAY_POLL_MS = 20;
 /** Beyond this limit the relay stops reading from the primary, which has its own replica buffer. */
-const HELD_MAX_BYTES = 64 * 1024 * 1024;
+const BUFFER_MAX_BYTES = 64 * 1024 * 1024;
 
 export interface ReplicationRelayOptions {
   /** The port to listen on; 0 picks a free one. */
@@ -64,14 +64,14 @@ interface Link {
 }
 
 function link({ replica, primary, delayMs }: Link): void {
-  const held = new DelayBuffer(replica, primary);
+  const delayBuffer = new DelayBuffer(replica, primary);
   let isStreaming = false;
   let handshake = "";
   let timer: NodeJS.Timeout | null = null;
   const release = () => {
     timer = null;
-    const waitMs = held.release(performance.now(), isStreaming ? delayMs() : 0);
-    if (waitMs !== null) timer = setTimeout(release, Math.min(waitMs, NOTICE_WITHIN_MS));
+    const waitMs = delayBuffer.release(performance.now(), isStreaming ? delayMs() : 0);
+    if (waitMs !== null) timer = setTimeout(release, Math.min(waitMs, DELAY_POLL_MS));
   };
   replica.on("data", (chunk: Buffer) => {
     primary.write(chunk);
@@ -80,7 +80,7 @@ function link({ replica, primary, delayMs }: Link): void {
     isStreaming = /\bP?SYNC\b/i.test(handshake);
   });
   primary.on("data", (chunk: Buffer) => {
-    held.add(chunk, performance.now());
+    delayBuffer.add(chunk, performance.now());
     if (timer === null) release();
   });
   const end = () => {
@@ -113,20 +113,20 @@ class DelayBuffer {
   add(bytes: Buffer, arrivedMs: number): void {
     this.#chunks.push({ bytes, arrivedMs });
     this.#sizeBytes += bytes.length;
-    if (this.#sizeBytes > HELD_MAX_BYTES) this.#primary.pause();
+    if (this.#sizeBytes > BUFFER_MAX_BYTES) this.#primary.pause();
   }
 
   /** Forwards the chunks that are due. Returns the time until the next one is due, or `null` if none is left. */
   release(nowMs: number, delayMs: number): number | null {
-    let due = 0;
+    let dueCount = 0;
     for (const { bytes, arrivedMs } of this.#chunks) {
       if (arrivedMs + delayMs > nowMs) break;
       this.#replica.write(bytes);
       this.#sizeBytes -= bytes.length;
-      due += 1;
+      dueCount += 1;
     }
-    if (due > 0) this.#chunks = this.#chunks.slice(due);
-    if (this.#primary.isPaused() && this.#sizeBytes <= HELD_MAX_BYTES) this.#primary.resume();
+    if (dueCount > 0) this.#chunks = this.#chunks.slice(dueCount);
+    if (this.#primary.isPaused() && this.#sizeBytes <= BUFFER_MAX_BYTES) this.#primary.resume();
     const [next] = this.#chunks;
     return next === undefined ? null : next.arrivedMs + delayMs - nowMs;
   }

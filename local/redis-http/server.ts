@@ -12,7 +12,7 @@ const HOST = "127.0.0.1";
  * How long startup waits for each node's Redis. After that, the node starts anyway, and responds with 503 until its
  * Redis is up.
  */
-const STORES_UP_WITHIN_MS = 2_000;
+const STORE_STARTUP_TIMEOUT_MS = 2_000;
 
 export interface RedisHttpNode {
   readonly id: string;
@@ -55,9 +55,9 @@ export async function startRedisHttp(options: RedisHttpOptions): Promise<RedisHt
   const endpoints = new Map<string, { url: string; port: number }>();
   const started = await Promise.allSettled(
     running.map(async ({ id, server, port, store }) => {
-      const actual = await server.listen(port, HOST);
-      endpoints.set(id, { url: `http://${HOST}:${actual}`, port: actual });
-      await store.ready(STORES_UP_WITHIN_MS);
+      const boundPort = await server.listen(port, HOST);
+      endpoints.set(id, { url: `http://${HOST}:${boundPort}`, port: boundPort });
+      await store.ready(STORE_STARTUP_TIMEOUT_MS);
     }),
   );
   const failed = started.find((outcome) => outcome.status === "rejected");

@@ -34,11 +34,11 @@ export async function inspectDeployment(address: Address): Promise<Deployment> {
   } catch (error) {
     if (!(error instanceof TargetError) || ["bad_url", "blocked"].includes(error.reason))
       throw error;
-    const found = await inspectService({ ...address, url: error.url ?? address.url });
-    if (error.reason !== "no_mount") return found;
+    const deployment = await inspectService({ ...address, url: error.url ?? address.url });
+    if (error.reason !== "no_mount") return deployment;
     const advice =
       "not found. A Worker of your own needs one, from edge-kv-patterns/tooling, before its middleware, and in any list in assets.run_worker_first";
-    return { ...found, facts: { ...found.facts, "tooling mount": advice } };
+    return { ...deployment, facts: { ...deployment.facts, "tooling mount": advice } };
   }
 }
 
@@ -62,7 +62,7 @@ async function inspectService(service: Address): Promise<Deployment> {
   const { dependencies = [], alarms = [] } = ready.data ?? {};
   // A malformed secret also makes a database `not_configured`, but that must count as a failure rather than a skip.
   const isWellFormed = !alarms.some(({ cause }) => cause === "wrong_secret");
-  const lacks = (database: Database) =>
+  const isUnconfigured = (database: Database) =>
     dependencies.some(
       ({ name, state }) => name === database.toLowerCase() && state === "not_configured",
     );
@@ -76,7 +76,7 @@ async function inspectService(service: Address): Promise<Deployment> {
   return {
     url: service.url,
     patterns: null,
-    missing: isWellFormed ? DATABASES.filter(lacks) : [],
+    missing: isWellFormed ? DATABASES.filter(isUnconfigured) : [],
     facts: {
       version: openApi.data
         ? String(asRecord(openApi.data["info"])["version"])

@@ -10,7 +10,7 @@ import { stopSignal } from "../command/stop-signals.ts";
 import { targetFetch } from "../command/target-fetch.ts";
 import type { StackFile } from "../stack-file.ts";
 import { inspectDeployment } from "./deployment.ts";
-import { NAME, PROBES } from "./probes.ts";
+import { PROBES, RESOURCE_NAME } from "./probes.ts";
 import { probeRedis, type RedisAddress } from "./redis-probes.ts";
 import { formatReport } from "./report.ts";
 import { ROUNDS, runProbes } from "./run-probes.ts";
@@ -53,7 +53,7 @@ The first write is shown separately: it includes creating Durable Objects and wa
 A pattern is skipped if its database is not configured, unless --pattern names it. A malformed secret is a failure.
 The scripts for background cleanup, failed nodes and shard migrations are not checked.
 
-All names start with ${NAME}. Test data is deleted at the end, except for an empty store and lock space.
+All names start with ${RESOURCE_NAME}. Test data is deleted at the end, except for an empty store and lock space.
 The key needs the read and write scopes, and boards and topics remain unless it also has the admin scope.
 The output contains no keys or addresses.
 
@@ -68,13 +68,13 @@ try {
   const { stack, ...service } = findService(options);
   if (!service.key) throw new Error("The API key is missing. Pass it with --key, or set KV_KEY.");
   const redis = chooseRedis(stack);
-  const name = options.suffix === null ? NAME : `${NAME}-${options.suffix}`;
+  const name = options.suffix === null ? RESOURCE_NAME : `${RESOURCE_NAME}-${options.suffix}`;
   const signal = stopSignal();
   const { url, patterns, facts, missing } = await inspectDeployment(service);
-  const chosen = options.pattern?.split(",") ?? patterns ?? PATTERNS;
+  const selectedPatterns = options.pattern?.split(",") ?? patterns ?? PATTERNS;
   const outcomes = await runProbes({
     service: { ...service, url, fetch: targetFetch },
-    probes: PROBES.filter(({ pattern }) => chosen.includes(pattern)),
+    probes: PROBES.filter(({ pattern }) => selectedPatterns.includes(pattern)),
     name,
     // A pattern that was requested by name is never skipped.
     missing: options.pattern === null ? missing : [],

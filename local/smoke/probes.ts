@@ -5,7 +5,7 @@ import type { PatternId } from "../../shared/patterns.ts";
 import { CACHE_CHECKS } from "./checks/cache-aside.ts";
 import { type Check, type Database, type Names, TTL_MS, unwrap } from "./checks/check.ts";
 import { LOCK_CHECKS } from "./checks/distributed-lock.ts";
-import { keyValueChecks, SHARD_STATES } from "./checks/key-value.ts";
+import { keyValueChecks, SHARD_STATES_CHECK } from "./checks/key-value.ts";
 import { BOARD_CHECKS } from "./checks/leaderboard.ts";
 import { STREAM_CHECKS } from "./checks/line-streams.ts";
 import { LIMIT_CHECKS } from "./checks/rate-limiting.ts";
@@ -15,7 +15,7 @@ import { SESSION_CHECKS } from "./checks/session-store.ts";
  * The name for boards, topics and similar resources. It is the same in every run, because some of them cannot be
  * deleted.
  */
-export const NAME = "edge-kv-patterns-smoke";
+export const RESOURCE_NAME = "edge-kv-patterns-smoke";
 
 export interface Steps {
   /** `round` counts from 1. */
@@ -46,54 +46,58 @@ export interface Probe {
 }
 
 export const PROBES: readonly Probe[] = [
-  { pattern: "distributed-lock", needs: [], steps: lock, checks: LOCK_CHECKS },
-  { pattern: "rate-limiting", needs: [], steps: limit, checks: LIMIT_CHECKS },
-  { pattern: "session-store", needs: ["Redis"], steps: sessions, checks: SESSION_CHECKS },
+  { pattern: "distributed-lock", needs: [], steps: lockSteps, checks: LOCK_CHECKS },
+  { pattern: "rate-limiting", needs: [], steps: rateLimitSteps, checks: LIMIT_CHECKS },
+  { pattern: "session-store", needs: ["Redis"], steps: sessionSteps, checks: SESSION_CHECKS },
   {
     pattern: "leaderboard",
     needs: ["Redis"],
-    steps: board,
+    steps: leaderboardSteps,
     checks: BOARD_CHECKS,
     distance: { to: "the main Redis", step: "read", timing: "redis" },
   },
-  { pattern: "line-streams", needs: ["Redis"], steps: topic, checks: STREAM_CHECKS },
+  { pattern: "line-streams", needs: ["Redis"], steps: streamSteps, checks: STREAM_CHECKS },
   {
     pattern: "cache-aside",
     needs: ["Redis", "Postgres"],
-    steps: (kv, { key }) => values(kv.items, key, {}),
+    steps: (kv, { key }) => keyValueSteps(kv.items, key, {}),
     checks: CACHE_CHECKS,
     distance: { to: "Postgres", step: "write", timing: "db" },
   },
   {
     pattern: "coordinator-ring",
     needs: ["Redis"],
-    steps: (kv, { key }) => values(kv.ring, key),
+    steps: (kv, { key }) => keyValueSteps(kv.ring, key),
     checks: keyValueChecks("/coordinator-ring", (kv) => kv.ring),
   },
   {
     pattern: "quorum-consistency",
     needs: ["Redis"],
-    steps: (kv, { key }) => values(kv.quorum, key),
+    steps: (kv, { key }) => keyValueSteps(kv.quorum, key),
     checks: keyValueChecks("/quorum-consistency", (kv) => kv.quorum),
     distance: { to: "the Redis nodes", step: "read", timing: "redis" },
   },
   {
     pattern: "sharding-replica",
     needs: ["Redis"],
-    steps: (kv, { key }) => values(kv.shards, key),
-    checks: [...keyValueChecks("/sharding-replica", (kv) => kv.shards), SHARD_STATES],
+    steps: (kv, { key }) => keyValueSteps(kv.shards, key),
+    checks: [...keyValueChecks("/sharding-replica", (kv) => kv.shards), SHARD_STATES_CHECK],
     distance: { to: "a Redis shard", step: "read", timing: "redis" },
   },
   {
     pattern: "bloom-sstable",
     needs: [],
-    steps: (kv, { name, key }) => values(kv.store(name), key),
+    steps: (kv, { name, key }) => keyValueSteps(kv.store(name), key),
     checks: keyValueChecks("/bloom-sstable/stores/{store}", (kv, store) => kv.store(store)),
     distance: { to: "a Durable Object", step: "read", timing: "do" },
   },
 ];
 
-function values(store: Values<object>, key: string, options: object = { ttlMs: TTL_MS }): Steps {
+function keyValueSteps(
+  store: Values<object>,
+  key: string,
+  options: object = { ttlMs: TTL_MS },
+): Steps {
   return {
     write: (round) => store.set(key, { round }, options),
     read: async () => (await store.get<{ round: number }>(key))?.round,
@@ -101,7 +105,7 @@ function values(store: Values<object>, key: string, options: object = { ttlMs: T
   };
 }
 
-function lock({ request }: Client, { name: space, key }: Names): Steps {
+function lockSteps({ request }: Client, { name: space, key }: Names): Steps {
   const path = { space, name: key };
   let lease = "";
   return {
@@ -122,7 +126,7 @@ function lock({ request }: Client, { name: space, key }: Names): Steps {
   };
 }
 
-function limit(kv: Client, { name, key }: Names): Steps {
+function rateLimitSteps(kv: Client, { name, key }: Names): Steps {
   // The limit refills too slowly to matter during a run.
   const rule = { algorithm: "gcra", limit: 10, windowMs: 86_400_000, onError: "closed" } as const;
   const policy = kv.rateLimit(name, rule);
@@ -138,7 +142,7 @@ function limit(kv: Client, { name, key }: Names): Steps {
   };
 }
 
-function sessions(kv: Client, { key: userId }: Names): Steps {
+function sessionSteps(kv: Client, { key: userId }: Names): Steps {
   const body = { userId, idleMs: TTL_MS, absoluteMs: TTL_MS };
   return {
     write: () => unwrap(kv.request("POST /session-store/sessions", { body })),
@@ -147,7 +151,7 @@ function sessions(kv: Client, { key: userId }: Names): Steps {
   };
 }
 
-function board(kv: Client, { name, key }: Names): Steps {
+function leaderboardSteps(kv: Client, { name, key }: Names): Steps {
   const scores = kv.leaderboard(name, { order: "desc", mode: "best", tie: "earliest" });
   return {
     write: (round) => scores.submit(key, round),
@@ -159,7 +163,7 @@ function board(kv: Client, { name, key }: Names): Steps {
   };
 }
 
-function topic(kv: Client, { name, key }: Names): Steps {
+function streamSteps(kv: Client, { name, key }: Names): Steps {
   const { request } = kv;
   const path = { topic: name, group: "smoke" };
   const groups = "/line-streams/topics/{topic}/groups/{group}";

@@ -19,9 +19,9 @@ export interface Finding {
 }
 
 const TIMEOUT_MS = 10_000;
-const FOUND_CHARS_MAX = 200;
-const WRITES = "#!lua flags=allow-key-locking\n";
-const READS = "#!lua flags=no-writes,allow-key-locking\n";
+const RESULT_CHARS_MAX = 200;
+const WRITE_SHEBANG = "#!lua flags=allow-key-locking\n";
+const READ_SHEBANG = "#!lua flags=no-writes,allow-key-locking\n";
 const READ_ROUNDS = 5;
 
 /** Each script may use KEYS[1], which is deleted afterwards. */
@@ -94,12 +94,12 @@ export async function probeRedis(
 ): Promise<readonly Finding[]> {
   const key = `${name}-${randomUUID()}`;
   const send = (...command: readonly (string | number)[]) => runCommand(address, command);
-  const reached = await send("PING");
-  if (reached !== "PONG") return [{ name: "PING", found: reached, expected: "PONG" }];
+  const pingReply = await send("PING");
+  if (pingReply !== "PONG") return [{ name: "PING", found: pingReply, expected: "PONG" }];
   const findings: Finding[] = [];
   for (const [name, expected, lua] of SCRIPTS) {
     if (signal.aborted) return findings;
-    findings.push({ name, expected, found: await send("EVAL", WRITES + lua, 1, key) });
+    findings.push({ name, expected, found: await send("EVAL", WRITE_SHEBANG + lua, 1, key) });
     if (lua.includes("KEYS")) await send("DEL", key);
   }
 
@@ -116,7 +116,7 @@ export async function probeRedis(
   let staleReads = 0;
   for (let round = 1; round <= READ_ROUNDS; round += 1) {
     await send("SET", key, round, "PX", TIMEOUT_MS * 6);
-    const script = send("EVAL", `${READS}return redis.call('GET', KEYS[1])`, 1, key);
+    const script = send("EVAL", `${READ_SHEBANG}return redis.call('GET', KEYS[1])`, 1, key);
     const reads = await Promise.all([script, send("GETEX", key)]);
     staleReads += reads.filter((read) => read !== String(round)).length;
   }
@@ -140,7 +140,7 @@ async function runCommand(
     const { result, error } = asRecord(await response.json());
     return String(error ?? result)
       .replaceAll(/\s+/g, " ")
-      .slice(0, FOUND_CHARS_MAX);
+      .slice(0, RESULT_CHARS_MAX);
   } catch {
     return "no valid response";
   }

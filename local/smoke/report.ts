@@ -8,7 +8,7 @@ import type { Finding } from "./redis-probes.ts";
 import type { Outcome } from "./run-probes.ts";
 
 /** The longest round trip that counts as being in the same region, where a few milliseconds are typical. */
-const NEAR_MAX_MS = 25;
+const SAME_REGION_RTT_MS_MAX = 25;
 
 /** The subrequest limit per invocation on the Workers Free plan. */
 const SUBREQUESTS_MAX = 50;
@@ -34,9 +34,9 @@ export function formatReport({ facts, outcomes, findings, secrets }: Results): s
   const parts = [
     summary(facts, outcomes),
     table(outcomes),
-    ...distances(outcomes),
+    ...latencySections(outcomes),
     redisFindings(findings, redact),
-    ...leftovers(outcomes, redact),
+    ...leftoverNotes(outcomes, redact),
     ...failures(outcomes, redact),
     `${passed} passed, ${failed} failed${skipped > 0 ? `, ${skipped} skipped` : ""}`,
   ];
@@ -93,22 +93,22 @@ function table(outcomes: readonly Outcome[]): string {
   return [row("pattern", "write", "read", "first", "checks"), ...rows].join("\n");
 }
 
-function distances(outcomes: readonly Outcome[]): readonly string[] {
-  const known = outcomes.flatMap(({ probe: { distance }, distanceMs: ms, failures }) =>
+function latencySections(outcomes: readonly Outcome[]): readonly string[] {
+  const latencies = outcomes.flatMap(({ probe: { distance }, distanceMs: ms, failures }) =>
     distance === undefined || ms === null || failures.length > 0
       ? []
-      : [{ ...distance, ms, isFar: ms > NEAR_MAX_MS }],
+      : [{ ...distance, ms, isFar: ms > SAME_REGION_RTT_MS_MAX }],
   );
-  if (known.length === 0) return [];
-  const rows = known.map(({ to, ms, isFar }) => row(to, msText(ms), ...(isFar ? ["far"] : [])));
-  const far = known.filter(({ isFar }) => isFar);
+  if (latencies.length === 0) return [];
+  const rows = latencies.map(({ to, ms, isFar }) => row(to, msText(ms), ...(isFar ? ["far"] : [])));
+  const distantStores = latencies.filter(({ isFar }) => isFar);
   const advice = [
-    ...(far.some(({ timing }) => timing !== "do")
+    ...(distantStores.some(({ timing }) => timing !== "do")
       ? [
           "The Worker is far from a database. Keep all databases in one region, and deploy with it: --region aws:eu-central-1, for example.",
         ]
       : []),
-    ...(far.some(({ timing }) => timing === "do")
+    ...(distantStores.some(({ timing }) => timing === "do")
       ? [
           "The Worker is far from its Durable Objects. Set LOCATION_HINT. It affects only new objects: to test it, run this command with --suffix 2.",
         ]
@@ -121,14 +121,14 @@ function distances(outcomes: readonly Outcome[]): readonly string[] {
   ];
 }
 
-function leftovers(outcomes: readonly Outcome[], redact: Redact): readonly string[] {
+function leftoverNotes(outcomes: readonly Outcome[], redact: Redact): readonly string[] {
   const lines = outcomes.flatMap(({ probe, leftover }) => {
     if (leftover === null) return [];
-    const why =
+    const reason =
       leftover.code === "missing_scope"
         ? "That needs a key with the admin scope. The next run reuses it."
         : redact(leftover.detail);
-    return [`note: some test data of ${probe.pattern} was not deleted. ${why}`];
+    return [`note: some test data of ${probe.pattern} was not deleted. ${reason}`];
   });
   return lines.length === 0 ? [] : [lines.join("\n")];
 }

@@ -47,7 +47,11 @@ export interface Outcome {
 
 type CleanUp = () => Promise<unknown> | undefined;
 
-const STOPPED: Failure = { step: "run", code: "stopped", detail: "The command was stopped." };
+const STOPPED_FAILURE: Failure = {
+  step: "run",
+  code: "stopped",
+  detail: "The command was stopped.",
+};
 
 /** @throws Error if the URL or the API key is malformed */
 export async function runProbes(options: SmokeOptions): Promise<Outcome[]> {
@@ -80,7 +84,7 @@ function createRun(probe: Probe, names: Names, { service: target, missing, signa
     requestsMax: 0,
   };
   let serverTiming = "";
-  const service = observed(target, (headers) => {
+  const service = withHeaderObserver(target, (headers) => {
     serverTiming = headers.get("Server-Timing") ?? "";
     const [, requests = 0] = /requests=(\d+)/.exec(headers.get("Kv-Cost") ?? "") ?? [];
     outcome.requestsMax = Math.max(outcome.requestsMax, Number(requests));
@@ -103,15 +107,16 @@ function createRun(probe: Probe, names: Names, { service: target, missing, signa
     outcome,
     async round(round: number): Promise<void> {
       if (outcome.lacks !== null || failures.length > 0) return;
-      if (signal.aborted) return void failures.push(STOPPED);
+      if (signal.aborted) return void failures.push(STOPPED_FAILURE);
       if (round === 1) cleanUps.push(() => steps.cleanUp?.());
       let step = "write";
       try {
         await timed("write", () => steps.write(round));
         outcome.firstWriteMs ??= times.write;
         step = "read";
-        const found = await timed("read", () => steps.read());
-        if (found !== round) throw new Error("The read did not return what was just written.");
+        const observedRound = await timed("read", () => steps.read());
+        if (observedRound !== round)
+          throw new Error("The read did not return what was just written.");
         await steps.settle?.();
       } catch (error) {
         failures.push(toFailure(step, error));
@@ -121,7 +126,7 @@ function createRun(probe: Probe, names: Names, { service: target, missing, signa
       if (failures.length > 0) return;
       for (const { name, needs = probe.needs, run } of probe.checks) {
         if (findMissing(needs) !== null) continue;
-        if (signal.aborted) return void failures.push(STOPPED);
+        if (signal.aborted) return void failures.push(STOPPED_FAILURE);
         try {
           await run({ ...names, kv, service, defer: (cleanUp) => cleanUps.push(cleanUp) });
           outcome.checksPassed += 1;
@@ -139,7 +144,10 @@ function createRun(probe: Probe, names: Names, { service: target, missing, signa
 }
 
 /** Wraps the client options so that `onHeaders` receives the headers of each response. */
-function observed(service: ClientOptions, onHeaders: (headers: Headers) => void): ClientOptions {
+function withHeaderObserver(
+  service: ClientOptions,
+  onHeaders: (headers: Headers) => void,
+): ClientOptions {
   return {
     ...service,
     async fetch(url, init) {

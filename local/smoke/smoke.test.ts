@@ -17,7 +17,7 @@ import { freeBases, type StartedStack, startStack } from "../testing/started-sta
 import { commandsSoFar } from "../testing/store-costs.ts";
 import { expectEqual, type Fixture } from "./checks/check.ts";
 import { inspectDeployment } from "./deployment.ts";
-import { NAME, PROBES, type Probe } from "./probes.ts";
+import { PROBES, type Probe, RESOURCE_NAME } from "./probes.ts";
 import { formatReport } from "./report.ts";
 import { type Outcome, runProbes } from "./run-probes.ts";
 import { NOT_REACHED, scriptsMissingFrom } from "./test/scripts.ts";
@@ -47,7 +47,7 @@ function smoke(...args: string[]): Promise<{ readonly code: unknown; readonly sa
 async function reportFor(probes: readonly Probe[]): Promise<string> {
   const { signal } = new AbortController();
   const service = running.stack;
-  const outcomes = await runProbes({ service, probes, name: NAME, missing: [], signal });
+  const outcomes = await runProbes({ service, probes, name: RESOURCE_NAME, missing: [], signal });
   return formatReport({ facts: {}, outcomes, findings: null, secrets: [] });
 }
 
@@ -133,8 +133,8 @@ describe("npm run smoke", () => {
     const { url, key } = running.stack;
     const lists = [
       ...["coordinator-ring", "quorum-consistency", "sharding-replica"].map((id) => `${id}/keys`),
-      `bloom-sstable/stores/${NAME}/keys`,
-      `distributed-lock/${NAME}/locks`,
+      `bloom-sstable/stores/${RESOURCE_NAME}/keys`,
+      `distributed-lock/${RESOURCE_NAME}/locks`,
       "cache-aside/items",
       "leaderboard/boards",
       "line-streams/topics",
@@ -145,7 +145,9 @@ describe("npm run smoke", () => {
         headers: { Authorization: `Bearer ${key}` },
       });
       expect(response.status, list).toBe(200);
-      expect(await response.text(), list).not.toContain(`${NAME}${list.includes(NAME) ? "-" : ""}`);
+      expect(await response.text(), list).not.toContain(
+        `${RESOURCE_NAME}${list.includes(RESOURCE_NAME) ? "-" : ""}`,
+      );
     }
   });
 

@@ -21,19 +21,19 @@ const SIGNATURES: Readonly<Record<string, RegExp>> = {
  * The files and folders that identify a stack's data folder. A stack always creates one of them before its `worker`
  * folder, which a wipe deletes. If none exists, a `worker` folder belongs to the user.
  */
-const BEFORE_WORKER = ["secrets.json", "tenant", "redis"];
+const STACK_MARKER_FILES = ["secrets.json", "tenant", "redis"];
 
 /** Throws a user-facing error if the folder has a file with one of the stack's names that the stack did not create. */
 export function checkDataFolder(dataDir: string): void {
-  const foreign = Object.entries(SIGNATURES)
+  const foreignFiles = Object.entries(SIGNATURES)
     .filter(([name, signature]) => isForeign(join(dataDir, name), signature))
     .map(([name]) => name);
   const names = readdirSync(dataDir);
-  if (names.includes("worker") && !BEFORE_WORKER.some((name) => names.includes(name)))
-    foreign.push("worker");
-  if (foreign.length === 0) return;
+  if (names.includes("worker") && !STACK_MARKER_FILES.some((name) => names.includes(name)))
+    foreignFiles.push("worker");
+  if (foreignFiles.length === 0) return;
   throw new Error(
-    `The stack would overwrite ${foreign.join(", ")} in ${dataDir}, which it did not create. Give it a separate folder: --data DIR`,
+    `The stack would overwrite ${foreignFiles.join(", ")} in ${dataDir}, which it did not create. Give it a separate folder: --data DIR`,
   );
 }
 
@@ -46,9 +46,9 @@ function isForeign(path: string, signature: RegExp): boolean {
 }
 
 /** The tenant of data folders from early versions (up to commit 60eb3bcd), which did not record their tenant. */
-const FORMER_TENANT = "local";
+const LEGACY_TENANT = "local";
 
-const DATA = ["redis", "postgres", "worker"];
+const DATA_FOLDERS = ["redis", "postgres", "worker"];
 
 /**
  * Returns the folder's tenant. It is recorded before the first data is written, so that the data stays reachable for as
@@ -56,8 +56,8 @@ const DATA = ["redis", "postgres", "worker"];
  */
 export function resolveTenant(dataDir: string): string {
   const path = join(dataDir, "tenant");
-  const isEmpty = !DATA.some((folder) => existsSync(join(dataDir, folder)));
-  if (!isEmpty) return existsSync(path) ? readFileSync(path, "utf8").trim() : FORMER_TENANT;
+  const isEmpty = !DATA_FOLDERS.some((folder) => existsSync(join(dataDir, folder)));
+  if (!isEmpty) return existsSync(path) ? readFileSync(path, "utf8").trim() : LEGACY_TENANT;
   writeFileSync(path, `${MAIN_TENANT}\n`);
   return MAIN_TENANT;
 }

@@ -3,7 +3,7 @@ import { connect, createServer, type Socket } from "node:net";
 import type { NetworkInterfaceInfo } from "node:os";
 import { text } from "node:stream/consumers";
 import { describe, it, onTestFinished } from "vitest";
-import { openHost, resolveHost } from "./host-forwarding.ts";
+import { resolveHost, startHostForwarder } from "./host-forwarding.ts";
 import { reservePort } from "./reserved-ports.ts";
 
 const HOST = "127.0.0.2";
@@ -12,7 +12,7 @@ async function served(onClient: (socket: Socket) => void) {
   const port = await reservePort();
   const server = createServer({ allowHalfOpen: true }, onClient).listen(port, "127.0.0.1");
   await once(server, "listening");
-  const host = await openHost(HOST, [port]);
+  const host = await startHostForwarder(HOST, [port]);
   onTestFinished(() => {
     host.close();
     server.close();
@@ -38,13 +38,18 @@ describe.runIf(process.platform === "linux")("another address of the machine", (
 
   it("names a port that is in use there", async ({ expect }) => {
     const { port } = await served(() => {});
-    await expect(openHost(HOST, [port])).rejects.toThrow(`Port ${port} on ${HOST} is in use.`);
+    await expect(startHostForwarder(HOST, [port])).rejects.toThrow(
+      `Port ${port} on ${HOST} is in use.`,
+    );
   });
 });
 
 describe("--host", () => {
   it("opens nothing for 127.0.0.1", async ({ expect }) => {
-    expect(await openHost("127.0.0.1", [1])).toMatchObject({ name: "127.0.0.1", notice: null });
+    expect(await startHostForwarder("127.0.0.1", [1])).toMatchObject({
+      name: "127.0.0.1",
+      notice: null,
+    });
   });
 
   it("expands 0.0.0.0 to every IPv4 address, and advertises 127.0.0.1", async ({ expect }) => {

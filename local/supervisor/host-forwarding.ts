@@ -21,7 +21,7 @@ export const HOST_OPTION = {
     /^[\w.-]+$/.test(value) ? null : `takes only a host name or an IPv4 address, not "${value}".`,
 } as const satisfies OptionSpec;
 
-export interface OpenHost {
+export interface HostForwarder {
   /** The host name to show in URLs. */
   readonly name: string;
   /** A warning for the user, or `null` if only 127.0.0.1 is served. */
@@ -35,12 +35,12 @@ export interface OpenHost {
  *
  * @param portOptions the command-line options that select the ports, for error messages
  */
-export async function openHost(
-  given: string | null,
+export async function startHostForwarder(
+  requestedHost: string | null,
   ports: readonly number[],
   portOptions = "--port and --redis-port",
-): Promise<OpenHost> {
-  const host = given ?? LOOPBACK;
+): Promise<HostForwarder> {
+  const host = requestedHost ?? LOOPBACK;
   const servers: Server[] = [];
   const sockets = new Set<Socket>();
   const close = () => {
@@ -51,7 +51,9 @@ export async function openHost(
     const { name, addresses } = await resolveHost(host);
     for (const address of addresses) {
       for (const port of ports) {
-        const server = createServer(TCP, (client) => forwardConnection(client, port, sockets));
+        const server = createServer(TCP_OPTIONS, (client) =>
+          forwardConnection(client, port, sockets),
+        );
         servers.push(server);
         await once(server.listen(port, address), "listening");
       }
@@ -82,18 +84,18 @@ export async function resolveHost(
   if (address !== ALL_INTERFACES) return { name: host, addresses: [address] };
   // Listen on each interface separately, because 0.0.0.0 cannot bind a port that is already bound on 127.0.0.1.
   const all = Object.values(interfaces()).flatMap((entries = []) => entries);
-  const others = all.filter((one) => one.family === "IPv4" && one.address !== LOOPBACK);
-  return { name: LOOPBACK, addresses: [...new Set(others.map((one) => one.address))] };
+  const externalAddresses = all.filter((one) => one.family === "IPv4" && one.address !== LOOPBACK);
+  return { name: LOOPBACK, addresses: [...new Set(externalAddresses.map((one) => one.address))] };
 }
 
-const TCP = { allowHalfOpen: true, noDelay: true } as const;
+const TCP_OPTIONS = { allowHalfOpen: true, noDelay: true } as const;
 
 /**
  * Forwards a connection to the same port on loopback. Resets are forwarded too, so that injected faults look the same
  * from outside.
  */
 function forwardConnection(client: Socket, port: number, sockets: Set<Socket>): void {
-  const server = connect({ ...TCP, port, host: LOOPBACK });
+  const server = connect({ ...TCP_OPTIONS, port, host: LOOPBACK });
   for (const [from, to] of [
     [client, server],
     [server, client],

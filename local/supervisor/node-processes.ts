@@ -10,7 +10,7 @@ import type { ProcessPlan } from "./processes/managed-process.ts";
 import type { Launch } from "./processes/running-process.ts";
 import type { GatewayConfig } from "./redis-gateway.ts";
 import { allRedis } from "./topology.ts";
-import { databaseAfter, type NodeMove } from "./worker/node-move.ts";
+import { type NodeMove, resolveMovedNode } from "./worker/node-move.ts";
 import { type StackConfig, workerBindings } from "./worker/worker-bindings.ts";
 import type { WorkerHostConfig } from "./worker/worker-host.ts";
 
@@ -22,7 +22,7 @@ const NODE_FLAGS = ["--max-semi-space-size=2", "--disable-warning=ExperimentalWa
  * This saves 70 MiB, and has no effect without glibc. The gateway does not use it, because it constantly allocates
  * large values.
  */
-export const LEAN_MALLOC = {
+export const LOW_MEMORY_MALLOC_ENV = {
   MALLOC_ARENA_MAX: "1",
   MALLOC_MMAP_THRESHOLD_: "65536",
   MALLOC_TRIM_THRESHOLD_: "65536",
@@ -33,7 +33,7 @@ export const LEAN_MALLOC = {
  * collection takes 0.1 s. With these flags it takes 0.04 to 0.06 s and occurs every 2,000 to 6,000 requests. Collecting
  * much more often would delay more than 1% of requests. Deployed Workers use the platform's settings.
  */
-const SHORT_PAUSES =
+const SHORT_GC_PAUSE_FLAGS =
   "--sqrt-allocation-limits-factor=30 --initial-old-space-size=1 --min-semi-space-size=4 --max-semi-space-size=4";
 
 export interface NodePlanSettings {
@@ -79,7 +79,7 @@ export function workerPlan(
   let move: NodeMove | null = null;
   const bindings = (isolate: number) =>
     workerBindings(stackConfig, instance, isolate === 1 ? null : `isolate-${isolate}`, (node) =>
-      databaseAfter(move, node, isolate),
+      resolveMovedNode(move, node, isolate),
     );
   return {
     id: "worker",
@@ -96,9 +96,9 @@ export function workerPlan(
           bindings: bindings(index + 2),
         })),
       };
-      const { MINIFLARE_WORKERD_V8_FLAGS = SHORT_PAUSES } = process.env;
+      const { MINIFLARE_WORKERD_V8_FLAGS = SHORT_GC_PAUSE_FLAGS } = process.env;
       return nodeChild(settings, "local/supervisor/worker/worker-host", {
-        ...LEAN_MALLOC,
+        ...LOW_MEMORY_MALLOC_ENV,
         MINIFLARE_WORKERD_V8_FLAGS,
         WORKER_HOST: JSON.stringify(config),
       });

@@ -4,11 +4,11 @@ import fc from "fast-check";
 import { describe, it, onTestFinished } from "vitest";
 import { freeBases } from "../testing/started-stack.ts";
 import {
-  basesProblem,
-  freePorts,
+  findFreePortRange,
   REDIS_PORTS,
   takenPorts,
   takenPortsMessage,
+  validatePortBases,
   WORKER_PORTS,
 } from "./ports.ts";
 import { reservePort, reserveStackPorts } from "./reserved-ports.ts";
@@ -19,7 +19,7 @@ describe("the ports of a stack", () => {
     const base = fc.integer({ min: 1024, max: 65_000 });
     fc.assert(
       fc.property(base, base, fc.boolean(), (port, redisPort, isSingleDatabase) => {
-        fc.pre(basesProblem({ port, redisPort }) === null);
+        fc.pre(validatePortBases({ port, redisPort }) === null);
         const uses = portUses({ port, redisPort }, isSingleDatabase);
         expect(new Set(uses.map((use) => use.port)).size).toBe(uses.length);
         for (const use of uses) {
@@ -50,13 +50,13 @@ describe("basesProblem", () => {
     [8787, 8790, "overlap"],
     [8787, 8756, "overlap"],
   ] as const)("rejects %i and %i", ([port, redisPort, said], { expect }) => {
-    expect(basesProblem({ port, redisPort })).toContain(said);
+    expect(validatePortBases({ port, redisPort })).toContain(said);
   });
 
   it("accepts adjacent ranges, and the highest possible ones", ({ expect }) => {
-    expect(basesProblem({ port: 8787, redisPort: 8791 })).toBeNull();
-    expect(basesProblem({ port: 8787, redisPort: 8755 })).toBeNull();
-    expect(basesProblem({ port: 65_532, redisPort: 65_500 })).toBeNull();
+    expect(validatePortBases({ port: 8787, redisPort: 8791 })).toBeNull();
+    expect(validatePortBases({ port: 8787, redisPort: 8755 })).toBeNull();
+    expect(validatePortBases({ port: 65_532, redisPort: 65_500 })).toBeNull();
   });
 });
 
@@ -76,7 +76,7 @@ describe("takenPorts", () => {
 describe("freePorts", () => {
   it("returns null when there are none above", async ({ expect }) => {
     const basesOf = (port: number) => ({ port, redisPort: 7400 });
-    expect(await freePorts(WORKER_PORTS, 65_534, basesOf)).toBeNull();
+    expect(await findFreePortRange(WORKER_PORTS, 65_534, basesOf)).toBeNull();
   });
 });
 

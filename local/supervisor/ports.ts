@@ -14,7 +14,7 @@
  * | + 28 … 31 | replication relays, one per replica |
  */
 import { createServer } from "node:net";
-import { suggestCommand, type TypedCommand } from "../command/suggest-command.ts";
+import { type Invocation, suggestCommand } from "../command/suggest-command.ts";
 
 export const REDIS_PORTS = 32;
 export const WORKER_PORTS = 4;
@@ -46,7 +46,7 @@ export const isolatePort = (base: number, index: number): number => base + 2 + i
 export const devPort = (base: number): number => base + 1;
 
 /** Checks that `--port` and `--redis-port` are in range and do not overlap. Returns the problem, or `null`. */
-export function basesProblem({ port, redisPort }: PortBases): string | null {
+export function validatePortBases({ port, redisPort }: PortBases): string | null {
   for (const [option, base, count] of [
     ["--port", port, WORKER_PORTS],
     ["--redis-port", redisPort, REDIS_PORTS],
@@ -63,44 +63,52 @@ export function basesProblem({ port, redisPort }: PortBases): string | null {
 
 /** Returns the entries whose port is already in use, in their original order. */
 export async function takenPorts(uses: readonly PortUse[]): Promise<readonly PortUse[]> {
-  const taken = await Promise.all(uses.map(({ port }) => isTaken(port)));
+  const taken = await Promise.all(uses.map(({ port }) => isPortInUse(port)));
   return uses.filter((_, index) => taken[index]);
 }
 
 /** The most ports in use that an error message lists. If there are more, another stack is most likely running. */
-const NAMED_MAX = 4;
+const LISTED_PORTS_MAX = 4;
 
 /**
- * Describes the ports that are in use, and suggests a working command: `typed` with all its options, but on free ports.
+ * Describes the ports that are in use, and suggests a working command: `invocation` with all its options, but on free ports.
  */
 export async function takenPortsAdvice(
   taken: readonly PortUse[],
   bases: PortBases,
-  typed: TypedCommand,
+  invocation: Invocation,
 ): Promise<{ readonly lines: readonly string[]; readonly example: string | null }> {
   const lines = taken
-    .slice(0, NAMED_MAX)
+    .slice(0, LISTED_PORTS_MAX)
     .map(
       ({ port, use, option }) => `Port ${port} (${use}) is in use. Choose another with ${option}.`,
     );
-  if (taken.length > NAMED_MAX) lines.push(`${taken.length - NAMED_MAX} more ports are in use.`);
+  if (taken.length > LISTED_PORTS_MAX)
+    lines.push(`${taken.length - LISTED_PORTS_MAX} more ports are in use.`);
   const changes: Record<string, number> = {};
-  let moved = bases;
+  let suggestedBases = bases;
   if (taken.some(({ option }) => option === "--port")) {
-    const port = await freePorts(WORKER_PORTS, bases.port + STEP, (port) => ({ ...moved, port }));
+    const port = await findFreePortRange(WORKER_PORTS, bases.port + SEARCH_STEP, (port) => ({
+      ...suggestedBases,
+      port,
+    }));
     if (port === null) return { lines, example: null };
-    moved = { ...moved, port };
+    suggestedBases = { ...suggestedBases, port };
     changes["port"] = port;
   }
   if (taken.some(({ option }) => option === "--redis-port")) {
-    const free = await freePorts(REDIS_PORTS, bases.redisPort + STEP, (redisPort) => ({
-      ...moved,
-      redisPort,
-    }));
+    const free = await findFreePortRange(
+      REDIS_PORTS,
+      bases.redisPort + SEARCH_STEP,
+      (redisPort) => ({
+        ...suggestedBases,
+        redisPort,
+      }),
+    );
     if (free === null) return { lines, example: null };
     changes["redis-port"] = free;
   }
-  return { lines, example: suggestCommand(typed, changes) };
+  return { lines, example: suggestCommand(invocation, changes) };
 }
 
 /** Formats `takenPortsAdvice` as a single message. */
@@ -111,32 +119,32 @@ export async function takenPortsMessage(
   return [...lines, ...(example === null ? [] : [`For example: ${example}`])].join("\n");
 }
 
-const STEP = 100;
-const STEPS_MAX = 100;
+const SEARCH_STEP = 100;
+const SEARCH_STEPS_MAX = 100;
 
 /**
  * Finds `count` consecutive free ports, searching upwards from `from` in steps of 100. Returns the first of them, or
  * `null`. `toBases` builds the stack's port options for a candidate, so that they can be validated.
  */
-export async function freePorts(
+export async function findFreePortRange(
   count: number,
   from: number,
   toBases: (first: number) => PortBases,
 ): Promise<number | null> {
-  for (let first = from; first < from + STEPS_MAX * STEP; first += STEP) {
-    if (basesProblem(toBases(first)) !== null) continue;
-    if (await areFree(first, count)) return first;
+  for (let first = from; first < from + SEARCH_STEPS_MAX * SEARCH_STEP; first += SEARCH_STEP) {
+    if (validatePortBases(toBases(first)) !== null) continue;
+    if (await arePortsFree(first, count)) return first;
   }
   return null;
 }
 
-export async function areFree(first: number, count: number): Promise<boolean> {
+export async function arePortsFree(first: number, count: number): Promise<boolean> {
   const ports = Array.from({ length: count }, (_, index) => first + index);
-  return !(await Promise.all(ports.map(isTaken))).includes(true);
+  return !(await Promise.all(ports.map(isPortInUse))).includes(true);
 }
 
 /** Whether the port is unusable, because something is listening on it or the system denies access. */
-export function isTaken(port: number): Promise<boolean> {
+export function isPortInUse(port: number): Promise<boolean> {
   return new Promise((resolve) => {
     const server = createServer();
     server.once("error", () => resolve(true));

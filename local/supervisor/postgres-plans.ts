@@ -5,7 +5,7 @@
 import { join } from "node:path";
 import { builtInServer } from "../neon-http/built-in/server.ts";
 import type { NeonHttpConfig } from "../neon-http/main.ts";
-import { LEAN_MALLOC, type NodePlanSettings, nodeChild } from "./node-processes.ts";
+import { LOW_MEMORY_MALLOC_ENV, type NodePlanSettings, nodeChild } from "./node-processes.ts";
 import { sqlPort } from "./ports.ts";
 import type { ProcessPlan } from "./processes/managed-process.ts";
 
@@ -26,7 +26,7 @@ export function postgresPlans(settings: NodePlanSettings): PostgresPlans {
     password: secrets.postgresPassword,
     server: server === null ? LOCAL_POSTGRES_URL : { socketFolder: server.socketFolder, main },
   };
-  const env = { ...LEAN_MALLOC, NEON_HTTP: JSON.stringify(config) };
+  const env = { ...LOW_MEMORY_MALLOC_ENV, NEON_HTTP: JSON.stringify(config) };
   return {
     server: server && { ...server.plan, partOf: "postgres" },
     neonHttp: {

@@ -24,7 +24,7 @@ const config = JSON.parse(GATEWAY ?? "null") as GatewayConfig;
 process.env = environment;
 
 const faults = new FaultEngine();
-const closing: (() => Promise<void>)[] = [];
+const closers: (() => Promise<void>)[] = [];
 let redisHttp: RedisHttp | null = null;
 // Attach before listening, because the supervisor sends the active faults immediately.
 attachToSupervisor({
@@ -38,7 +38,7 @@ attachToSupervisor({
     ),
   resetCounters: () => redisHttp?.resetCounters(),
   close: async () => {
-    await Promise.all(closing.map((close) => close()));
+    await Promise.all(closers.map((close) => close()));
   },
 });
 try {
@@ -46,10 +46,10 @@ try {
   for (const { id, port, primaryPort } of config.relays) {
     const primary = { host: "127.0.0.1", port: primaryPort };
     const relay = await startReplicationRelay({ port, primary, delayMs: () => faults.lagMs(id) });
-    closing.push(() => relay.close());
+    closers.push(() => relay.close());
   }
   redisHttp = await startRedisHttp({ nodes: config.nodes, faults });
-  closing.push(redisHttp.close);
+  closers.push(redisHttp.close);
   notifySupervisor({ type: "ready" });
 } catch (error) {
   failStart(error);

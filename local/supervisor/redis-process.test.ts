@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { Redis } from "ioredis";
 import { describe, it, onTestFinished } from "vitest";
 import { ManagedProcess } from "./processes/managed-process.ts";
-import { isLinked, redisConfig, redisPlan } from "./redis-process.ts";
+import { isReplicaInSync, redisConfig, redisPlan } from "./redis-process.ts";
 import { reservePort } from "./reserved-ports.ts";
 import type { RedisNode } from "./topology.ts";
 
@@ -119,10 +119,10 @@ describe("a redis-server of the stack", () => {
     const dir = folder();
     const { primary, replica } = await pair();
     await started(primary, dir);
-    expect(await isLinked(primary.respPort, "secret", TIME_LIMIT)).toBe(false);
+    expect(await isReplicaInSync(primary.respPort, "secret", TIME_LIMIT)).toBe(false);
     const process = await started(replica, dir);
     await expect
-      .poll(() => isLinked(replica.respPort, "secret", TIME_LIMIT), { timeout: 5000 })
+      .poll(() => isReplicaInSync(replica.respPort, "secret", TIME_LIMIT), { timeout: 5000 })
       .toBe(true);
     await client(primary).set("k", "v");
     const copy = client(replica);
@@ -137,7 +137,7 @@ describe("a redis-server of the stack", () => {
     await process.kill({ isHeld: true });
     await process.start();
     expect(await copy.get("k")).toBe("own");
-    expect(await isLinked(replica.respPort, "secret", TIME_LIMIT)).toBe(false);
+    expect(await isReplicaInSync(replica.respPort, "secret", TIME_LIMIT)).toBe(false);
     await process.wipe();
     await expect.poll(() => copy.get("k"), { timeout: 5000 }).toBe("v");
   });
@@ -147,7 +147,7 @@ describe("a redis-server of the stack", () => {
     await new Promise<void>((resolve) => silent.listen(0, "127.0.0.1", resolve));
     onTestFinished(() => void silent.close());
     const hurry = new AbortController();
-    const linked = isLinked((silent.address() as AddressInfo).port, "secret", hurry.signal);
+    const linked = isReplicaInSync((silent.address() as AddressInfo).port, "secret", hurry.signal);
     await once(silent, "connection");
     hurry.abort();
     expect(await linked).toBe(false);

@@ -18,7 +18,7 @@ import type { ProcessPlan } from "./processes/managed-process.ts";
 import type { RedisNode, Replication } from "./topology.ts";
 
 const STOP_GRACE_MS = 2500;
-const PROBE_EVERY_MS = 20;
+const PROBE_INTERVAL_MS = 20;
 const COMMAND_TIMEOUT_MS = 1_000;
 const REPLICA_USER = "replica";
 
@@ -43,7 +43,8 @@ export function redisPlan(settings: RedisSettings): ProcessPlan {
     launch: () => {
       mkdirSync(dataDir, { recursive: true, mode: 0o700 });
       const replication = wasPromoted(configFile) ? null : node.replication;
-      if (node.role === "primary" && !hasLine(configFile, "include")) writeLogin(dataDir, password);
+      if (node.role === "primary" && !hasLine(configFile, "include"))
+        writeReplicaLogin(dataDir, password);
       rmSync(configFile, { force: true });
       const config = redisConfig({ ...settings, node: { ...node, replication } }, dir);
       writeFileSync(configFile, config, { mode: 0o600 });
@@ -74,7 +75,7 @@ function hasLine(configFile: string, name: string): boolean {
 const replicaAclRule = (password: string) =>
   `${REPLICA_USER} on >${password} +psync +replconf +ping`;
 
-function writeLogin(dataDir: string, password: string): void {
+function writeReplicaLogin(dataDir: string, password: string): void {
   mkdirSync(dataDir, { recursive: true, mode: 0o700 });
   writeFileSync(join(dataDir, "replicas.conf"), `user ${replicaAclRule(password)}\n`, {
     mode: 0o600,
@@ -87,7 +88,7 @@ async function restoreReplicaLogin(
   { redisDir, primaryPassword }: RedisSettings,
 ): Promise<void> {
   const password = primaryPassword ?? "";
-  writeLogin(join(redisDir, primaryId, "data"), password);
+  writeReplicaLogin(join(redisDir, primaryId, "data"), password);
   const gone = AbortSignal.timeout(COMMAND_TIMEOUT_MS);
   await sendCommand({ port, password, gone }, `ACL SETUSER ${replicaAclRule(password)}`);
 }
@@ -125,7 +126,7 @@ export function redisConfig(
 async function untilRedisReady(port: number, password: string, gone: AbortSignal): Promise<void> {
   while (!gone.aborted) {
     if ((await sendCommand({ port, password, gone }, "PING")).startsWith("+PONG")) return;
-    await sleep(PROBE_EVERY_MS);
+    await sleep(PROBE_INTERVAL_MS);
   }
 }
 
@@ -133,7 +134,7 @@ async function untilRedisReady(port: number, password: string, gone: AbortSignal
  * Whether the replica has synced with its primary and is following it. False if there is no reply before `gone` is
  * aborted.
  */
-export async function isLinked(
+export async function isReplicaInSync(
   port: number,
   password: string,
   gone: AbortSignal,

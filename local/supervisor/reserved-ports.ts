@@ -7,15 +7,15 @@
  * exits. The blocks lie below the ephemeral port range.
  */
 import { createServer, type Server } from "node:net";
-import { areFree, type PortBases, REDIS_PORTS, WORKER_PORTS } from "./ports.ts";
+import { arePortsFree, type PortBases, REDIS_PORTS, WORKER_PORTS } from "./ports.ts";
 
 const FIRST_PORT = 12_000;
-const BLOCKS = 83;
+const BLOCK_COUNT = 83;
 /**
  * When a port is in use, a stack probes the ports 100 and 200 higher to suggest them. The block is large enough to
  * include those.
  */
-const BLOCK_PORTS = 250;
+const PORTS_PER_BLOCK = 250;
 
 export interface ReservedPorts {
   readonly bases: PortBases;
@@ -25,16 +25,16 @@ export interface ReservedPorts {
 
 /** Reserves the ports for one stack. Rejects with a user-facing error if no block is free. */
 export async function reserveStackPorts(): Promise<ReservedPorts> {
-  for (let block = 0; block < BLOCKS; block += 1) {
-    const first = FIRST_PORT + block * BLOCK_PORTS;
-    const holder = await listenOn(first + BLOCK_PORTS - 1);
+  for (let block = 0; block < BLOCK_COUNT; block += 1) {
+    const first = FIRST_PORT + block * PORTS_PER_BLOCK;
+    const holder = await listenOn(first + PORTS_PER_BLOCK - 1);
     if (holder === null) continue;
     const release = () => void holder.close();
-    if (await areFree(first, REDIS_PORTS + WORKER_PORTS))
+    if (await arePortsFree(first, REDIS_PORTS + WORKER_PORTS))
       return { bases: { redisPort: first, port: first + REDIS_PORTS }, release };
     release();
   }
-  const last = FIRST_PORT + BLOCKS * BLOCK_PORTS - 1;
+  const last = FIRST_PORT + BLOCK_COUNT * PORTS_PER_BLOCK - 1;
   throw new Error(
     `There are not enough free ports between ${FIRST_PORT} and ${last}. Stop other stacks or test runs, then try again.`,
   );
@@ -53,8 +53,8 @@ export async function reservePort(): Promise<number> {
 async function* generateReservedPorts(): AsyncGenerator<number, void> {
   for (;;) {
     const first = (await reserveStackPorts()).bases.redisPort;
-    for (let port = first; port < first + BLOCK_PORTS - 1; port += 1) {
-      if (await areFree(port, 1)) yield port;
+    for (let port = first; port < first + PORTS_PER_BLOCK - 1; port += 1) {
+      if (await arePortsFree(port, 1)) yield port;
     }
   }
 }

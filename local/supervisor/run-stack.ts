@@ -11,7 +11,7 @@ import { addFaults, buildConsole, SWAGGER_UI } from "../console/console-files.ts
 import { appInstance } from "../dev/app-instance.ts";
 import { ensureRedisServer } from "../doctor/redis-server.ts";
 import { workerPlan } from "./node-processes.ts";
-import { whenLauncherGone } from "./processes/exit-with-parent.ts";
+import { onLauncherExit } from "./processes/exit-with-parent.ts";
 import type { ProcessPlan } from "./processes/managed-process.ts";
 import { type StackOptions, serveStack } from "./stack.ts";
 import type { StackPlan } from "./stack-plan.ts";
@@ -108,7 +108,7 @@ function stopOnSignals(say: (line: string) => void): AbortSignal {
     say("\nStopping …");
     stopped.abort();
   });
-  whenLauncherGone(stop);
+  onLauncherExit(stop);
   process.on("uncaughtException", (error) => {
     process.stderr.write(`Unexpected error, stopping the stack: ${error.stack ?? error.message}\n`);
     process.exitCode = 1;

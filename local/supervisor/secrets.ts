@@ -31,15 +31,15 @@ export function loadSecrets(dataDir: string, redisIds: readonly string[]): Secre
   const path = join(dataDir, "secrets.json");
   const saved = readSavedSecrets(path);
   const secrets: Secrets = {
-    key: saved.key ?? `local_${random()}`,
-    postgresPassword: saved.postgresPassword ?? random(),
-    sessionSecret: saved.sessionSecret ?? random(),
+    key: saved.key ?? `local_${randomSecret()}`,
+    postgresPassword: saved.postgresPassword ?? randomSecret(),
+    sessionSecret: saved.sessionSecret ?? randomSecret(),
     tokens: withMissingTokens(saved.tokens, redisIds),
     readOnlyTokens: withMissingTokens(saved.readOnlyTokens, redisIds),
   };
-  const draft = `${path}.${process.pid}`;
-  writeFileSync(draft, `${JSON.stringify(secrets, null, 2)}\n`, { mode: 0o600 });
-  renameSync(draft, path);
+  const tempPath = `${path}.${process.pid}`;
+  writeFileSync(tempPath, `${JSON.stringify(secrets, null, 2)}\n`, { mode: 0o600 });
+  renameSync(tempPath, path);
   return secrets;
 }
 
@@ -62,11 +62,11 @@ function withMissingTokens(
   saved: Readonly<Record<string, string>> | undefined,
   ids: readonly string[],
 ): Readonly<Record<string, string>> {
-  return { ...saved, ...Object.fromEntries(ids.map((id) => [id, saved?.[id] ?? random()])) };
+  return { ...saved, ...Object.fromEntries(ids.map((id) => [id, saved?.[id] ?? randomSecret()])) };
 }
 
 /** Hex, so that the secret needs no escaping in URLs, headers or redis.conf. */
-function random(): string {
+function randomSecret(): string {
   return randomBytes(SECRET_BYTES).toString("hex");
 }
 

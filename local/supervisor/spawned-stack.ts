@@ -45,8 +45,8 @@ export class StackStartError extends Error {
 }
 
 /** Returns immediately. Use `ready` to wait for the stack. */
-export function spawnStack(given: StartArguments): SpawnedStack {
-  const { bases, dataDir, more = [], program = programPath("local/start"), env = {} } = given;
+export function spawnStack(options: StartArguments): SpawnedStack {
+  const { bases, dataDir, more = [], program = programPath("local/start"), env = {} } = options;
   const ports = ["--port", String(bases.port), "--redis-port", String(bases.redisPort)];
   const child = spawn(process.execPath, [program, ...ports, "--data", dataDir, ...more], {
     stdio: ["ignore", "pipe", "pipe"],
@@ -56,10 +56,10 @@ export function spawnStack(given: StartArguments): SpawnedStack {
     env: { ...process.env, ...env },
   });
   exitWithThisProcess(child);
-  let printed = "";
+  let outputTail = "";
   for (const stream of [child.stdout, child.stderr]) {
     stream.setEncoding("utf8").on("data", (text: string) => {
-      printed = (printed + text).slice(-OUTPUT_MAX_CHARS);
+      outputTail = (outputTail + text).slice(-OUTPUT_MAX_CHARS);
     });
   }
   const exited = new Promise((resolve) => child.once("exit", resolve));
@@ -79,7 +79,7 @@ export function spawnStack(given: StartArguments): SpawnedStack {
     }
     await stop();
     throwIfStopped(stopped);
-    throw new StackStartError(`The local stack did not start:\n${printed.trim()}`);
+    throw new StackStartError(`The local stack did not start:\n${outputTail.trim()}`);
   };
-  return { process: child, output: () => printed, ready, stop };
+  return { process: child, output: () => outputTail, ready, stop };
 }

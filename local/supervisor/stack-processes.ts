@@ -18,7 +18,7 @@ import type { StackPlan } from "./stack-plan.ts";
 import { allRedis } from "./topology.ts";
 
 /** How long neon-http waits for a restarting Postgres server. Control calls for neon-http block in the meantime. */
-const FIRST_WAIT_MS = 10_000;
+const DEPENDENCY_WAIT_MS = 10_000;
 const POLL_MS = 10;
 
 interface Watcher {
@@ -76,15 +76,15 @@ export class StackProcesses {
   }
 
   async startRedis(): Promise<void> {
-    await this.#each("start", "gateway", "redis");
+    await this.#runOnKinds("start", "gateway", "redis");
   }
 
   /**
    * Starts the server before neon-http, so that no client reaches it while it migrates data from an earlier version.
    */
   async startPostgres(): Promise<void> {
-    await this.#each("start", "postgres-server");
-    await this.#each("start", "postgres");
+    await this.#runOnKinds("start", "postgres-server");
+    await this.#runOnKinds("start", "postgres");
   }
 
   async startWorker(plan: ProcessPlan): Promise<void> {
@@ -101,18 +101,18 @@ export class StackProcesses {
     this.#ended.abort();
     this.#watcher = null;
     // Stop the Worker first, because its in-flight requests need the stores.
-    await this.#each("stop", "worker");
+    await this.#runOnKinds("stop", "worker");
     await Promise.all([
-      this.#each("stop", "gateway", "redis"),
+      this.#runOnKinds("stop", "gateway", "redis"),
       // Stop the server first, so that it can notify its clients of the shutdown.
-      this.#each("stop", "postgres-server").then(() => this.#each("stop", "postgres")),
+      this.#runOnKinds("stop", "postgres-server").then(() => this.#runOnKinds("stop", "postgres")),
     ]);
     removeRecord(this.#dataDir);
   }
 
-  #each(action: "start" | "stop", ...kinds: readonly ProcessKind[]): Promise<unknown> {
-    const chosen = [...this.#byId.values()].filter(({ plan }) => kinds.includes(plan.kind));
-    return Promise.all(chosen.map((child) => child[action]()));
+  #runOnKinds(action: "start" | "stop", ...kinds: readonly ProcessKind[]): Promise<unknown> {
+    const matching = [...this.#byId.values()].filter(({ plan }) => kinds.includes(plan.kind));
+    return Promise.all(matching.map((child) => child[action]()));
   }
 
   #add(plan: ProcessPlan): ManagedProcess {
@@ -124,14 +124,14 @@ export class StackProcesses {
   #onEvent(process: ManagedProcess, event: ProcessEvent): void {
     const { id, kind, pid, workerPid } = process.snapshot();
     const name = kind === "redis" || kind === "gateway" ? `Redis ${id}` : id;
-    const say = (line: string) => this.#watcher?.say(line);
+    const log = (line: string) => this.#watcher?.say(line);
     switch (event.kind) {
       case "died":
         // Rewrite only the first line. The cause may continue with the tail of the process's log.
-        say(
+        log(
           event.cause.replace(
             /.*/,
-            (how) => `${name} stopped unexpectedly (${how}). Restarting it …`,
+            (firstLine) => `${name} stopped unexpectedly (${firstLine}). Restarting it …`,
           ),
         );
         return;
@@ -145,13 +145,13 @@ export class StackProcesses {
         if (workerPid !== pid) this.#record(`${id} (workerd)`, workerPid);
         this.faults
           .push(process)
-          .catch((error) => say(`${id}: the injected faults could not be restored: ${error}`));
+          .catch((error) => log(`${id}: the injected faults could not be restored: ${error}`));
         if (event.isRestart)
-          say(`${name} is running again after ${Math.round(event.afterMs)} ms (pid ${pid})`);
+          log(`${name} is running again after ${Math.round(event.afterMs)} ms (pid ${pid})`);
         break;
       case "worker-replaced":
         this.#record(`${id} (workerd)`, workerPid);
-        say(`${id}: workerd stopped unexpectedly and was restarted (pid ${workerPid})`);
+        log(`${id}: workerd stopped unexpectedly and was restarted (pid ${workerPid})`);
         break;
     }
     this.#watcher?.onNewPid();
@@ -165,14 +165,14 @@ export class StackProcesses {
   }
 }
 
-/** Delays the launch of `plan` while `first` is starting, because queries must work as soon as neon-http is up. */
-function launchAfter(first: ManagedProcess | null, plan: ProcessPlan): ProcessPlan {
-  const isStarting = () => ["starting", "restarting"].includes(first?.snapshot().state ?? "");
+/** Delays the launch of `plan` while `dependency` is starting, because queries must work as soon as neon-http is up. */
+function launchAfter(dependency: ManagedProcess | null, plan: ProcessPlan): ProcessPlan {
+  const isStarting = () => ["starting", "restarting"].includes(dependency?.snapshot().state ?? "");
   return {
     ...plan,
     launch: async (stopped) => {
-      const untilMs = performance.now() + FIRST_WAIT_MS;
-      while (isStarting() && performance.now() < untilMs)
+      const deadlineMs = performance.now() + DEPENDENCY_WAIT_MS;
+      while (isStarting() && performance.now() < deadlineMs)
         await sleep(POLL_MS, undefined, { signal: stopped });
       return plan.launch(stopped);
     },

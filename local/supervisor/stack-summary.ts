@@ -12,20 +12,20 @@ export function stackSummary(options: {
 }): string {
   const { file, dataDir, tookMs } = options;
   const { main, nodes, shards } = file.redis;
-  const pairs = shards.flatMap(({ primary, replicas }) => [primary, ...replicas]);
+  const shardServers = shards.flatMap(({ primary, replicas }) => [primary, ...replicas]);
   const folder = relative(".", dataDir);
   // Use loopback even with `--host`, because browsers treat other hosts as secure contexts only over HTTPS.
   const page = `http://${LOOPBACK}:${new URL(file.url).port}`;
   const rows: readonly (readonly [string, string])[] = [
     ["Service", `${file.url}  (all ten patterns, in the stack's own Worker)`],
     ["Redis", `${main.id}  ${main.url}  (RESP ${main.port})`],
-    ...range("", nodes),
-    ...range("", pairs),
+    ...portRangeRows("", nodes),
+    ...portRangeRows("", shardServers),
     ["Postgres", file.postgres.url],
     ["", `for Neon's driver: neonConfig.fetchEndpoint = "${file.postgres.sqlUrl}";`],
     ["Faults", file.faults.url],
     ["Data", folder.startsWith("..") || folder === "" ? dataDir : folder],
-    ["API key", file.key + formerTenant(file)],
+    ["API key", file.key + legacyTenantNote(file)],
     ["Console", `${page}/#key=${file.key}`],
     ["Try", `curl -H "Authorization: Bearer ${file.key}" ${file.url}/cache-aside/stats`],
     ["Stop", "Ctrl-C"],
@@ -41,7 +41,7 @@ export URL=${file.url} KEY=${file.key} CONTROL=${file.faults.url} PAGE_KEY=${der
 }
 
 /** Points out a legacy tenant, because a program that uses the default tenant would not find this folder's data. */
-function formerTenant({ tenant }: StackFile): string {
+function legacyTenantNote({ tenant }: StackFile): string {
   if (tenant === MAIN_TENANT) return "";
   return `  (tenant "${tenant}", because this folder has data from an earlier version; a new folder uses "${MAIN_TENANT}")`;
 }
@@ -77,7 +77,7 @@ DATABASE_URL='${postgres.url}'
 }
 
 /** One line for servers with consecutive ports. */
-function range(
+function portRangeRows(
   name: string,
   servers: readonly StackRedis[],
 ): readonly (readonly [string, string])[] {

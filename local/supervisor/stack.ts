@@ -11,25 +11,25 @@
 import { once } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";
 import { commandText, DATA_DIR, RESULTS_DIR } from "../command/install-location.ts";
-import type { TypedCommand } from "../command/suggest-command.ts";
+import type { Invocation } from "../command/suggest-command.ts";
 import { removeStackFile, type StackFile, writeStackFile } from "../stack-file.ts";
 import { controlRoutes } from "./control/control-routes.ts";
 import { startControlServer } from "./control/control-server.ts";
 import { controlOrigins } from "./control/cors.ts";
 import { checkDataFolder } from "./data-folder.ts";
-import { type OpenHost, openHost } from "./host-forwarding.ts";
+import { type HostForwarder, startHostForwarder } from "./host-forwarding.ts";
 import {
-  basesProblem,
   controlPort,
   type PortBases,
   takenPorts,
   takenPortsMessage,
+  validatePortBases,
 } from "./ports.ts";
 import { postgresPlans } from "./postgres-plans.ts";
 import { lockDataFolder } from "./processes/folder-lock.ts";
 import type { ProcessPlan } from "./processes/managed-process.ts";
 import { stopLeftovers } from "./processes/orphans.ts";
-import { isLinked } from "./redis-process.ts";
+import { isReplicaInSync } from "./redis-process.ts";
 import { applyLocalSchema } from "./schema.ts";
 import { describeStack, planStack, type StackPlan } from "./stack-plan.ts";
 import { StackProcesses } from "./stack-processes.ts";
@@ -44,8 +44,8 @@ import {
   workerUrl,
 } from "./worker/worker-bindings.ts";
 
-const LINK_WAIT_MS = 3000;
-const LINK_POLL_MS = 50;
+const REPLICA_SYNC_TIMEOUT_MS = 3000;
+const REPLICA_SYNC_POLL_MS = 50;
 const STOPPED_EARLY = "The stack was stopped while starting.";
 
 export interface StackOptions {
@@ -71,7 +71,7 @@ export interface StackOptions {
    */
   readonly worker: (plan: StackPlan, ended: AbortSignal) => Promise<ProcessPlan>;
   /** The command that the user typed, for suggestions in error messages. */
-  readonly typed?: TypedCommand;
+  readonly typed?: Invocation;
   readonly stopped: AbortSignal;
   /** Receives messages for the user. */
   readonly say: (line: string) => void;
@@ -86,11 +86,11 @@ export interface StackOptions {
 export async function serveStack(options: StackOptions): Promise<void> {
   const { dataDir, bases, isSingleDatabase, isolatesAheadMs = [], origins = [], say } = options;
   const { typed = { usage: commandText("start"), argv: [] } } = options;
-  const badBases = basesProblem(bases);
-  if (badBases !== null) throw new Error(badBases);
+  const portError = validatePortBases(bases);
+  if (portError !== null) throw new Error(portError);
   if (dataDir !== DATA_DIR) checkDataFolder(dataDir);
   const lock = await lockDataFolder(dataDir, workerUrl(bases));
-  let host: OpenHost | null = null;
+  let host: HostForwarder | null = null;
   try {
     removeStackFile(dataDir);
     const leftovers = await stopLeftovers(dataDir);
@@ -101,7 +101,7 @@ export async function serveStack(options: StackOptions): Promise<void> {
     if (taken.length > 0) throw new Error(await takenPortsMessage(taken, bases, typed));
     if (options.stopped.aborted) throw new Error(STOPPED_EARLY);
     const ports = uses.map(({ port }) => port);
-    host = await openHost(options.host ?? null, ports);
+    host = await startHostForwarder(options.host ?? null, ports);
     if (host.notice !== null) say(host.notice);
     const plan = planStack(dataDir, bases, { isSingleDatabase, isolatesAheadMs, origins });
     await serve(plan, { ...plan.stackConfig, host: host.name }, options);
@@ -129,7 +129,7 @@ async function serve(
       processes.startRedis(),
       processes.startPostgres().then(applySchema),
       options.worker(plan, processes.ended).then((worker) => processes.startWorker(worker)),
-    ]).then(() => untilAllLinked(stackConfig, processes.ended));
+    ]).then(() => waitForReplicas(stackConfig, processes.ended));
     await Promise.race([starting, untilStopped]);
     if (stopped.aborted) throw new Error(STOPPED_EARLY);
     control = await startControlServer({
@@ -166,15 +166,18 @@ async function serve(
 }
 
 /** Resolves when every replica is following its primary, or after 3 s, because the stack is usable without replicas. */
-async function untilAllLinked(
+async function waitForReplicas(
   { topology, secrets }: StackConfig,
   ended: AbortSignal,
 ): Promise<void> {
-  const deadline = AbortSignal.any([ended, AbortSignal.timeout(LINK_WAIT_MS)]);
+  const deadline = AbortSignal.any([ended, AbortSignal.timeout(REPLICA_SYNC_TIMEOUT_MS)]);
   const replicas = topology.shards.flatMap((shard) => shard.replicas);
   for (const { id, respPort } of replicas) {
-    while (!deadline.aborted && !(await isLinked(respPort, secrets.tokens[id] ?? "", deadline))) {
-      await sleep(LINK_POLL_MS);
+    while (
+      !deadline.aborted &&
+      !(await isReplicaInSync(respPort, secrets.tokens[id] ?? "", deadline))
+    ) {
+      await sleep(REPLICA_SYNC_POLL_MS);
     }
   }
 }

@@ -7,7 +7,7 @@ import { once } from "node:events";
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { CLOUD_MACHINE } from "../command/shell-environment.ts";
+import { CLOUD_LOCALE_ENV } from "../command/shell-environment.ts";
 import { exitWithThisProcess } from "../supervisor/processes/exit-with-parent.ts";
 import { reservePort } from "../supervisor/reserved-ports.ts";
 
@@ -34,7 +34,7 @@ export async function startRedisServer(options: RedisServerOptions = {}): Promis
   const quiet = ["--save", "", "--appendonly", "no", "--dir", dir, "--bind", "127.0.0.1"];
   const child = spawn("redis-server", ["--port", String(port), ...quiet, ...args], {
     stdio: ["ignore", "pipe", "inherit"],
-    env: { ...process.env, ...CLOUD_MACHINE },
+    env: { ...process.env, ...CLOUD_LOCALE_ENV },
   });
   exitWithThisProcess(child);
   const end = async (signal: NodeJS.Signals) => {

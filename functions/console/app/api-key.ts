@@ -12,7 +12,7 @@ const STORAGE_KEY = "edge-kv-patterns.key";
 export const key = signal(takeKeyFromUrl() ?? sessionStorage.getItem(STORAGE_KEY));
 
 /** Why the last key was rejected. */
-export const problem = signal<string | null>(null);
+export const signInError = signal<string | null>(null);
 
 effect(() => {
   if (key.value === null) sessionStorage.removeItem(STORAGE_KEY);
@@ -47,22 +47,23 @@ export function signOut(): void {
  * earlier.
  */
 export async function checkKey(): Promise<void> {
-  const given = key.value;
-  if (given !== null && !(await isKeyAccepted(given)) && key.value === given) key.value = null;
+  const candidateKey = key.value;
+  if (candidateKey !== null && !(await isKeyAccepted(candidateKey)) && key.value === candidateKey)
+    key.value = null;
 }
 
 /** Whether the service accepts the key. Also true if the service is unreachable, which the status bar reports. */
-export async function isKeyAccepted(given: string): Promise<boolean> {
+export async function isKeyAccepted(candidateKey: string): Promise<boolean> {
   try {
-    const { error } = await createClient({ url: location.origin, key: given }).request(
+    const { error } = await createClient({ url: location.origin, key: candidateKey }).request(
       "GET /metrics",
     );
-    problem.value =
+    signInError.value =
       error?.code === "unauthorized" ? "This API key is not valid. Check it and try again." : null;
   } catch (error) {
-    problem.value = error instanceof Error ? error.message : String(error);
+    signInError.value = error instanceof Error ? error.message : String(error);
   }
-  return problem.value === null;
+  return signInError.value === null;
 }
 
 /**
@@ -70,7 +71,7 @@ export async function isKeyAccepted(given: string): Promise<boolean> {
  * store them in the history.
  */
 function takeKeyFromUrl(): string | null {
-  const given = new URLSearchParams(location.hash.slice(1)).get("key");
-  if (given !== null) history.replaceState(null, "", location.pathname);
-  return given;
+  const candidateKey = new URLSearchParams(location.hash.slice(1)).get("key");
+  if (candidateKey !== null) history.replaceState(null, "", location.pathname);
+  return candidateKey;
 }

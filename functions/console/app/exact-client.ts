@@ -13,7 +13,7 @@ interface ExactClientOptions {
   readonly credentials?: RequestCredentials | undefined;
 }
 
-export function exactClient({
+export function createExactClient({
   url,
   key,
   closed,

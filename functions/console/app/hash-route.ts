@@ -6,10 +6,10 @@
 import { signal } from "@preact/signals";
 
 /** `#/leaderboard/data/arena` is `["leaderboard", "data", "arena"]`. */
-export const currentRoute = signal(read());
+export const currentRoute = signal(parseRoute());
 
 addEventListener("hashchange", () => {
-  currentRoute.value = read();
+  currentRoute.value = parseRoute();
 });
 
 /** Builds the link to a route. */
@@ -18,17 +18,17 @@ export function linkTo(...parts: readonly string[]): string {
 }
 
 /** Parses the URL fragment. Other fragments, such as `#key=…`, are not routes. */
-function read(): readonly string[] {
+function parseRoute(): readonly string[] {
   if (!location.hash.startsWith("#/")) return [];
   return location.hash
     .slice(2)
     .split("/")
     .filter((part) => part !== "")
-    .map(decoded);
+    .map(decodeSegment);
 }
 
 /** A malformed percent sequence, as in a truncated link, is left unchanged. */
-function decoded(part: string): string {
+function decodeSegment(part: string): string {
   try {
     return decodeURIComponent(part);
   } catch {

@@ -14,7 +14,7 @@ import { type Reading, readMetrics, type Traffic, trafficBetween } from "./reque
 import { downStores, usePolling } from "./store-status-bar.tsx";
 import { OpeningDemo } from "./tour.tsx";
 
-const METRICS_EVERY_MS = 5_000;
+const METRICS_POLL_INTERVAL_MS = 5_000;
 
 export function Home({ kv, apiKey }: { readonly kv: Client; readonly apiKey: string }) {
   const { traffic, refusal: rejection } = useTraffic(kv);
@@ -96,7 +96,7 @@ function useTraffic(kv: Client) {
   const traffic = useSignal<ReadonlyMap<string, Traffic> | null>(null);
   const rejection = useSignal<string | null>(null);
   const last = useRef<{ readonly reading: Reading; readonly atMs: number } | null>(null);
-  usePolling(METRICS_EVERY_MS, async () => {
+  usePolling(METRICS_POLL_INTERVAL_MS, async () => {
     const { data, error } = await kv.request("GET /metrics");
     rejection.value = error?.code === "missing_scope" ? error.detail : null;
     if (data === undefined) return;

@@ -77,27 +77,27 @@ function Demonstration({ id, apiKey }: { readonly id: PatternId; readonly apiKey
 
 interface DemoHostProps {
   readonly apiKey: string;
-  readonly children: (open: DemoHandle) => ComponentChildren;
+  readonly children: (demo: DemoHandle) => ComponentChildren;
 }
 
 /** Creates a demo context, and closes it when the component unmounts or the user leaves the page. */
 export function DemoHost({ apiKey, children }: DemoHostProps) {
-  const open = useMemo(() => openDemo(apiKey), [apiKey]);
+  const demo = useMemo(() => openDemo(apiKey), [apiKey]);
   useLayoutEffect(() => {
-    addEventListener("pagehide", open.close);
+    addEventListener("pagehide", demo.close);
     return () => {
-      removeEventListener("pagehide", open.close);
-      open.close();
+      removeEventListener("pagehide", demo.close);
+      demo.close();
     };
-  }, [open]);
+  }, [demo]);
   return (
     <>
-      {open.trouble.value !== null && (
+      {demo.trouble.value !== null && (
         <p class="problem" role="alert">
-          {open.trouble.value}
+          {demo.trouble.value}
         </p>
       )}
-      {children(open)}
+      {children(demo)}
     </>
   );
 }

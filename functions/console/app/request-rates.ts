@@ -17,7 +17,7 @@ export interface Traffic {
 /** The value of each series, keyed by its name and labels. */
 export type Reading = ReadonlyMap<string, number>;
 
-const DURATION = "edge_kv_request_duration_seconds";
+const DURATION_METRIC = "edge_kv_request_duration_seconds";
 const P95 = 0.95;
 
 export function readMetrics(text: string): Reading {
@@ -27,26 +27,30 @@ export function readMetrics(text: string): Reading {
 
 /** @param seconds the time between the two readings */
 export function trafficBetween(before: Reading, after: Reading, seconds: number) {
-  const grown = [...after].map(([series, value]) => ({
+  const increases = [...after].map(([series, value]) => ({
     series,
     by: value - (before.get(series) ?? 0),
   }));
-  const trafficOf = (pattern: string): Traffic => {
-    const own = grown.filter(({ series }) => series.includes(`pattern="${pattern}"`));
+  const computeTraffic = (pattern: string): Traffic => {
+    const patternIncreases = increases.filter(({ series }) =>
+      series.includes(`pattern="${pattern}"`),
+    );
     const sum = (name: string, label = "") =>
-      own
+      patternIncreases
         .filter(({ series }) => series.startsWith(`${name}{`) && series.includes(label))
         .reduce((all, { by }) => all + by, 0);
-    const requests = sum(`${DURATION}_count`);
-    const bounds = new Set(own.flatMap(({ series }) => /le="([\d.]+)"/.exec(series)?.[1] ?? []));
-    const enough = [...bounds].filter(
-      (le) => sum(`${DURATION}_bucket`, `le="${le}"`) >= requests * P95,
+    const requests = sum(`${DURATION_METRIC}_count`);
+    const bounds = new Set(
+      patternIncreases.flatMap(({ series }) => /le="([\d.]+)"/.exec(series)?.[1] ?? []),
+    );
+    const boundsAboveP95 = [...bounds].filter(
+      (le) => sum(`${DURATION_METRIC}_bucket`, `le="${le}"`) >= requests * P95,
     );
     return {
       perSecond: requests / seconds,
       errorsPerSecond: sum("edge_kv_requests_total", 'status="5') / seconds,
-      p95Ms: requests > 0 ? Math.min(...enough.map(Number)) * 1000 : null,
+      p95Ms: requests > 0 ? Math.min(...boundsAboveP95.map(Number)) * 1000 : null,
     };
   };
-  return new Map<string, Traffic>(PATTERNS.map(({ id }) => [id, trafficOf(id)]));
+  return new Map<string, Traffic>(PATTERNS.map(({ id }) => [id, computeTraffic(id)]));
 }

@@ -3,14 +3,16 @@
  * The page for visitors without an API key. It introduces the project and prompts for a key.
  */
 
-import { isKeyAccepted, key, problem } from "./api-key.ts";
+import { isKeyAccepted, key, signInError } from "./api-key.ts";
 import { Cards } from "./home.tsx";
 
 export function SignIn() {
   const submit = async (event: SubmitEvent) => {
     event.preventDefault();
-    const given = String(new FormData(event.currentTarget as HTMLFormElement).get("key")).trim();
-    if (await isKeyAccepted(given)) key.value = given;
+    const enteredKey = String(
+      new FormData(event.currentTarget as HTMLFormElement).get("key"),
+    ).trim();
+    if (await isKeyAccepted(enteredKey)) key.value = enteredKey;
   };
   return (
     <main class="sign-in">
@@ -28,9 +30,9 @@ export function SignIn() {
           Sign in
         </button>
       </form>
-      {problem.value !== null && (
+      {signInError.value !== null && (
         <p class="problem" role="alert">
-          {problem.value}
+          {signInError.value}
         </p>
       )}
       <p class="soft">

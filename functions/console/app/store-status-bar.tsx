@@ -10,8 +10,8 @@ import { broken, type Faults, openFaults } from "../stack/faults.ts";
 import { Action } from "../view/action-button.tsx";
 import { checkKey } from "./api-key.ts";
 
-const LOCAL_EVERY_MS = 1_000;
-const READY_EVERY_MS = 60_000;
+const FAULT_POLL_INTERVAL_MS = 1_000;
+const READINESS_POLL_INTERVAL_MS = 60_000;
 
 const readiness = signal<AnswerOf<"GET /health/ready">["data"]>(undefined);
 
@@ -23,27 +23,32 @@ export const downStores: ReadonlySignal<ReadonlySet<string>> = computed(() => {
 
 export function StoreStatusBar({ apiKey }: { readonly apiKey: string }) {
   const faults = LOCAL_STACK ? openFaults(apiKey) : null;
-  const isReachable = usePolling(faults === null ? READY_EVERY_MS : LOCAL_EVERY_MS, async () => {
-    if (faults !== null) return await faults.look();
-    // The endpoint responds with 503 when a store is down, but the body still names the store.
-    readiness.value = await (await fetch("/health/ready")).json();
-  });
+  const isReachable = usePolling(
+    faults === null ? READINESS_POLL_INTERVAL_MS : FAULT_POLL_INTERVAL_MS,
+    async () => {
+      if (faults !== null) return await faults.look();
+      // The endpoint responds with 503 when a store is down, but the body still names the store.
+      readiness.value = await (await fetch("/health/ready")).json();
+    },
+  );
   // A stack that was restarted may have another key.
   useEffect(() => void checkKey(), [apiKey, isReachable]);
   const unreachableText = LOCAL_STACK
     ? "The stack is not responding. Is npm start still running?"
     : "No response";
-  const trouble = !isReachable
+  const problemText = !isReachable
     ? unreachableText
     : faults === null
-      ? whatIsNotReady()
-      : whatIsBroken(faults);
+      ? describeReadinessProblems()
+      : describeFaults(faults);
   return (
-    <div class={trouble === "" ? "stores good" : "stores bad"}>
+    <div class={problemText === "" ? "stores good" : "stores bad"}>
       <span role="status">
-        {trouble === "" ? `All stores are ${faults === null ? "reachable" : "up"}` : trouble}
+        {problemText === ""
+          ? `All stores are ${faults === null ? "reachable" : "up"}`
+          : problemText}
       </span>
-      {LOCAL_STACK && faults !== null && isReachable && !!trouble && (
+      {LOCAL_STACK && faults !== null && isReachable && !!problemText && (
         <Action run={() => faults.repairAll().then(keepFocus)}>Repair everything</Action>
       )}
     </div>
@@ -54,11 +59,11 @@ export function StoreStatusBar({ apiKey }: { readonly apiKey: string }) {
 const keepFocus = () => document.querySelector("main")?.focus({ preventScroll: true });
 
 /** Describes the injected faults. Returns an empty string if there are none, and null before the first poll. */
-function whatIsBroken({ broken }: Faults): string | null {
+function describeFaults({ broken }: Faults): string | null {
   return broken.value && [...broken.value].map(([store, what]) => `${store} is ${what}`).join(", ");
 }
 
-function whatIsNotReady(): string | null {
+function describeReadinessProblems(): string | null {
   if (readiness.value === undefined) return null;
   const { status, alarms, configuration } = readiness.value;
   if (status === "ready") return "";
@@ -74,7 +79,7 @@ function whatIsNotReady(): string | null {
 }
 
 /** Runs `work` at an interval while the page is visible. Returns false if the latest run failed. */
-export function usePolling(everyMs: number, work: () => Promise<unknown>): boolean {
+export function usePolling(intervalMs: number, work: () => Promise<unknown>): boolean {
   const isReachable = useSignal(true);
   useEffect(() => {
     const run = async () => {
@@ -85,8 +90,8 @@ export function usePolling(everyMs: number, work: () => Promise<unknown>): boole
       );
     };
     void run();
-    const timer = setInterval(run, everyMs);
+    const timer = setInterval(run, intervalMs);
     return () => clearInterval(timer);
-  }, [everyMs]);
+  }, [intervalMs]);
   return isReachable.value;
 }

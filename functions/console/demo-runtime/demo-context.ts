@@ -6,7 +6,7 @@ import { type ReadonlySignal, signal } from "@preact/signals";
 import type { Client, Route } from "../../../shared/client/index.ts";
 import { newId } from "../../../shared/client/new-id.ts";
 import type { Input } from "../../../shared/client/request.ts";
-import { type AnyCall, exactClient } from "../app/exact-client.ts";
+import { type AnyCall, createExactClient } from "../app/exact-client.ts";
 import { type Faults, openFaults } from "../stack/faults.ts";
 import { type Deletion, deleteLeftovers, persistDeletions } from "./cleanup.ts";
 import { createRequestLog, type RequestLog } from "./request-log.ts";
@@ -34,7 +34,7 @@ export interface DemoContext {
   /** Runs `round` in a loop, with a pause after each run. `count` starts at 1. */
   every(pauseMs: number, round: (count: number) => Promise<unknown>): void;
   /** Retries a request until it succeeds or fails with an error that is not retryable. */
-  withRetries<Given extends RequestResult>(send: () => Promise<Given>): Promise<Given>;
+  withRetries<Result extends RequestResult>(send: () => Promise<Result>): Promise<Result>;
   /**
    * Calls `send` for each index below `count`, with limited concurrency, so that the panel's other requests are not
    * starved.
@@ -62,7 +62,7 @@ export interface DemoHandle {
 const RETRY_DELAY_MS = 300;
 /** The concurrency of `runConcurrently`: one less than the page's limit on requests in flight. */
 const CONCURRENCY = 5;
-const DELETING_MAX_MS = 1_000;
+const CLEANUP_WAIT_MS_MAX = 1_000;
 
 const sleep = (ms: number) => new Promise<void>((resolve) => setTimeout(resolve, ms));
 const now = () => performance.now();
@@ -71,11 +71,11 @@ const now = () => performance.now();
 const throttle = createThrottle({ inFlightMax: 6, perSecondMax: 50 }, { now, sleep });
 
 /** Resolves when the data of closed panels has been deleted, or after a timeout. */
-let deleted: Promise<unknown> = Promise.resolve();
+let cleanupFinished: Promise<unknown> = Promise.resolve();
 
-function deleting(work: Promise<void>): void {
+function trackCleanup(work: Promise<void>): void {
   // Errors are ignored, because the panel that would show them is closed.
-  deleted = Promise.race([work.catch(() => undefined), sleep(DELETING_MAX_MS)]);
+  cleanupFinished = Promise.race([work.catch(() => undefined), sleep(CLEANUP_WAIT_MS_MAX)]);
 }
 
 /**
@@ -91,11 +91,11 @@ export function throttledClient(
   closed?: AbortSignal,
   credentials?: RequestCredentials,
 ): Client {
-  const client = exactClient({ url: location.origin, key, closed, credentials });
+  const client = createExactClient({ url: location.origin, key, closed, credentials });
   const send = client.request as AnyCall;
-  if (closed === undefined) deleting(deleteLeftovers(send));
+  if (closed === undefined) trackCleanup(deleteLeftovers(send));
   const request = async (route: Route, input?: Input) => {
-    if (closed === undefined) await deleted;
+    if (closed === undefined) await cleanupFinished;
     if (closed?.aborted) return send(route, input);
     return throttle(() => send(route, { signal: closed, ...input }));
   };
@@ -103,28 +103,28 @@ export function throttledClient(
 }
 
 export function openDemo(key: string): DemoHandle {
-  const closing = new AbortController();
-  const client = throttledClient(key, closing.signal);
+  const closeController = new AbortController();
+  const client = throttledClient(key, closeController.signal);
   const { request, sent } = createRequestLog(client.request, now);
   const trouble = signal<string | null>(null);
   const prefix = `console-${newId().slice(0, 6)}`;
-  const deletions = persistDeletions(prefix, closing.signal);
+  const deletions = persistDeletions(prefix, closeController.signal);
   const context: DemoContext = {
     kv: { ...client, request },
-    withoutCookies: throttledClient(key, closing.signal, "omit"),
+    withoutCookies: throttledClient(key, closeController.signal, "omit"),
     faults: LOCAL_STACK ? openFaults(key) : null,
     prefix,
     trace: new Trace(),
     addCleanup: deletions.add,
-    signal: closing.signal,
+    signal: closeController.signal,
     async pause(ms) {
       await sleep(ms);
       await untilVisible();
-      closing.signal.throwIfAborted();
+      closeController.signal.throwIfAborted();
     },
     run(work) {
       work().catch((error: unknown) => {
-        if (!closing.signal.aborted) trouble.value = String(error);
+        if (!closeController.signal.aborted) trouble.value = String(error);
       });
     },
     every: (pauseMs, round) =>
@@ -146,8 +146,8 @@ export function openDemo(key: string): DemoHandle {
     },
   };
   const close = () => {
-    closing.abort();
-    deleting(deletions.sendAll(client.request as AnyCall));
+    closeController.abort();
+    trackCleanup(deletions.sendAll(client.request as AnyCall));
   };
   return { context, sent, trouble, close };
 }

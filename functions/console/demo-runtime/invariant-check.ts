@@ -13,8 +13,8 @@ export class InvariantCheck {
   }
 
   /** Returns the given message if a check has failed, and false otherwise. */
-  broken(how: string): string | false {
-    return this.wrong.value > 0 && how;
+  broken(message: string): string | false {
+    return this.wrong.value > 0 && message;
   }
 
   /** Builds a figure such as "late writes rejected: 2 of 2". */

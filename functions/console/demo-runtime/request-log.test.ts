@@ -1,6 +1,6 @@
 import { describe, it } from "vitest";
 import type { TypedCall } from "../../../shared/client/index.ts";
-import { createRequestLog, shortened } from "./request-log.ts";
+import { createRequestLog, truncateInput } from "./request-log.ts";
 
 const STATS = "GET /bloom-sstable/stores/{store}/stats";
 const LIST = "GET /bloom-sstable/stores/{store}/keys";
@@ -20,13 +20,13 @@ describe("the request log", () => {
       key,
       value: "AAAA".repeat(500),
     }));
-    const { input, entries } = shortened({ path, body: { operations } });
+    const { input, entries } = truncateInput({ path, body: { operations } });
     expect(input).toEqual({ path, body: { operations: [{ key: 0, value: "AAAA".repeat(10) }] } });
     expect(entries).toBe(100);
   });
 
   it("shows a short batch unchanged", ({ expect }) => {
     const input = { path, body: { operations: ["A".repeat(500)] } };
-    expect(shortened(input)).toEqual({ input, entries: null });
+    expect(truncateInput(input)).toEqual({ input, entries: null });
   });
 });

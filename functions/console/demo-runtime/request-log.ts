@@ -28,12 +28,12 @@ const REQUESTS_PER_ROUTE_MAX = 4;
 const ENTRIES_MAX = 10;
 const TEXT_MAX = 100;
 /** The length to which long strings are truncated. It is a multiple of 4, so that truncated base64 stays valid. */
-const TEXT_SHOWN = 40;
+const TRUNCATED_TEXT_LENGTH = 40;
 
 /** Wraps `request` to record everything that is sent through it. */
 export function createRequestLog(request: TypedCall, now: () => number): RequestLog {
   const sent = signal<readonly LoggedRequest[]>([]);
-  const recorded = async (route: Route, input: Input = {}) => {
+  const sendAndRecord = async (route: Route, input: Input = {}) => {
     const startMs = now();
     const result = await (request as (route: Route, input: Input) => ReturnType<TypedCall>)(
       route,
@@ -46,7 +46,7 @@ export function createRequestLog(request: TypedCall, now: () => number): Request
     sent.value = [{ route, input, status, tookMs }, ...retained];
     return result;
   };
-  return { request: recorded as TypedCall, sent };
+  return { request: sendAndRecord as TypedCall, sent };
 }
 
 export interface ShortenedInput {
@@ -56,14 +56,16 @@ export interface ShortenedInput {
 }
 
 /** Shortens a long batch to its first entry, with long values truncated. The result is still a valid request. */
-export function shortened(input: Input): ShortenedInput {
+export function truncateInput(input: Input): ShortenedInput {
   const [name, list] =
     Object.entries(asRecord(input.body)).find(
       ([, value]) => Array.isArray(value) && isLong(value),
     ) ?? [];
   if (name === undefined || !Array.isArray(list)) return { input, entries: null };
   const first = JSON.parse(
-    JSON.stringify(list[0], (_, value) => (isLong(value) ? value.slice(0, TEXT_SHOWN) : value)),
+    JSON.stringify(list[0], (_, value) =>
+      isLong(value) ? value.slice(0, TRUNCATED_TEXT_LENGTH) : value,
+    ),
   );
   return {
     input: { ...input, body: { ...asRecord(input.body), [name]: [first] } },
@@ -86,18 +88,21 @@ export function asCurl({ route, input }: Pick<LoggedRequest, "route" | "input">)
   for (const [name, value] of Object.entries(headers)) {
     if (name !== "Idempotency-Key") parts.push(`-H "${name}: ${value}"`);
   }
-  if (body !== undefined) parts.push(`-d ${quoted(String(body))}`);
+  if (body !== undefined) parts.push(`-d ${quoteForShell(String(body))}`);
   return parts.join(" ");
 }
 
 /** Formats a request as a call on a client named `kv`. */
 export function asClientCode({ route, input }: Pick<LoggedRequest, "route" | "input">): string {
-  const shown = Object.entries(input).filter(([, value]) => !(value instanceof AbortSignal));
-  const text = shown.length === 0 ? "" : `, ${JSON.stringify(Object.fromEntries(shown))}`;
+  const printableFields = Object.entries(input).filter(
+    ([, value]) => !(value instanceof AbortSignal),
+  );
+  const text =
+    printableFields.length === 0 ? "" : `, ${JSON.stringify(Object.fromEntries(printableFields))}`;
   return `await kv.request("${route}"${text});`;
 }
 
 /** Quotes text for a shell, which expands nothing inside single quotes. */
-function quoted(text: string): string {
+function quoteForShell(text: string): string {
   return `'${text.replaceAll("'", "'\\''")}'`;
 }

@@ -3,7 +3,7 @@
  * Throttles the console's requests, however many its panels make.
  */
 
-export interface Bounds {
+export interface ThrottleLimits {
   /**
    * The maximum number of concurrent requests. It should match the number of connections that a browser opens to one
    * host.
@@ -12,7 +12,7 @@ export interface Bounds {
   readonly perSecondMax: number;
 }
 
-export interface Time {
+export interface Clock {
   /** A monotonic clock, in milliseconds. */
   readonly now: () => number;
   readonly sleep: (ms: number) => Promise<void>;
@@ -22,14 +22,14 @@ export type Throttle = <Result>(work: () => Promise<Result>) => Promise<Result>;
 
 /** Starts each `work` in the order of the calls, as soon as the bounds allow it. */
 export function createThrottle(
-  { inFlightMax, perSecondMax }: Bounds,
-  { now, sleep }: Time,
+  { inFlightMax, perSecondMax }: ThrottleLimits,
+  { now, sleep }: Clock,
 ): Throttle {
   const waiting: (() => void)[] = [];
   let inFlight = 0;
   let nextStartMs = Number.NEGATIVE_INFINITY;
 
-  const takeTurn = async () => {
+  const acquireSlot = async () => {
     if (inFlight < inFlightMax) inFlight += 1;
     else await new Promise<void>((resolve) => waiting.push(resolve));
     const startMs = Math.max(now(), nextStartMs);
@@ -38,18 +38,18 @@ export function createThrottle(
     if (pauseMs > 0) await sleep(pauseMs);
   };
   /** Hands the free slot to the call that has waited longest. */
-  const endTurn = () => {
+  const releaseSlot = () => {
     const next = waiting.shift();
     if (next === undefined) inFlight -= 1;
     else next();
   };
 
   return async (work) => {
-    await takeTurn();
+    await acquireSlot();
     try {
       return await work();
     } finally {
-      endTurn();
+      releaseSlot();
     }
   };
 }

@@ -12,10 +12,10 @@ interface ApiResponse {
 }
 
 interface Content {
-  readonly schema?: { readonly allOf?: readonly Part[] };
+  readonly schema?: { readonly allOf?: readonly SchemaPart[] };
 }
 
-interface Part {
+interface SchemaPart {
   readonly properties?: Readonly<Record<string, { readonly enum?: readonly string[] }>>;
 }
 
@@ -27,28 +27,28 @@ export interface ApiDocument {
   readonly paths: Readonly<Record<string, Readonly<Record<string, Operation>>>>;
 }
 
-const PROBLEM = "application/problem+json";
+const PROBLEM_MEDIA_TYPE = "application/problem+json";
 
-export function withCompactResponses<Given extends ApiDocument>(document: Given): Given {
+export function withCompactResponses<Spec extends ApiDocument>(document: Spec): Spec {
   const paths = mapValues(document.paths, (methods) =>
     mapValues(methods, (operation) => ({
       ...operation,
-      responses: mapValues(operation.responses, shortened),
+      responses: mapValues(operation.responses, compactResponse),
     })),
   );
   return { ...document, paths };
 }
 
-function shortened({ description, headers = {}, content = {} }: ApiResponse): ApiResponse {
-  const { [PROBLEM]: problem, ...others } = content;
+function compactResponse({ description, headers = {}, content = {} }: ApiResponse): ApiResponse {
+  const { [PROBLEM_MEDIA_TYPE]: problem, ...otherContent } = content;
   const codes = problem?.schema?.allOf?.flatMap(
     ({ properties }) => properties?.["code"]?.enum ?? [],
   );
-  const own = Object.entries(headers).filter(([, header]) => !("$ref" in header));
+  const inlineHeaders = Object.entries(headers).filter(([, header]) => !("$ref" in header));
   return {
     description: [description, ...(codes ?? []).map((code) => `\`${code}\``)].join(" "),
-    ...(own.length === 0 ? {} : { headers: Object.fromEntries(own) }),
-    ...(Object.keys(others).length === 0 ? {} : { content: others }),
+    ...(inlineHeaders.length === 0 ? {} : { headers: Object.fromEntries(inlineHeaders) }),
+    ...(Object.keys(otherContent).length === 0 ? {} : { content: otherContent }),
   };
 }
 

@@ -7,14 +7,14 @@ import { key } from "../app/api-key.ts";
 import { withCompactResponses } from "./compact-responses.ts";
 import { createResponseHistory } from "./response-placeholders.ts";
 
-const READ_MS = 3_000;
+const STREAM_PREVIEW_MS = 3_000;
 
 /** Fetches an endless event stream, and returns the events of the first few seconds as a complete response. */
 async function fetchStreamPreview(...request: Parameters<typeof fetch>): Promise<Response> {
   const [url, init] = request;
   const stop = new AbortController();
   const response = await fetch(url, { ...init, signal: stop.signal });
-  const timer = setTimeout(() => stop.abort(), READ_MS);
+  const timer = setTimeout(() => stop.abort(), STREAM_PREVIEW_MS);
   const reader = response.body?.pipeThrough(new TextDecoderStream()).getReader();
   let text = "";
   try {
@@ -48,7 +48,7 @@ interface SwaggerUi {
 /** A global that `swagger-ui-bundle.js` defines. */
 declare const SwaggerUIBundle: (options: object) => SwaggerUi;
 
-const ORDER = ["operation", "x-order"];
+const SORT_ORDER_PATH = ["operation", "x-order"];
 
 const dark = matchMedia("(prefers-color-scheme: dark)");
 const applyColorScheme = () => document.documentElement.classList.toggle("dark-mode", dark.matches);
@@ -56,7 +56,7 @@ applyColorScheme();
 dark.addEventListener("change", applyColorScheme);
 
 const signIn = document.querySelector<HTMLElement>("#sign-in");
-key.subscribe((given) => signIn?.toggleAttribute("hidden", given !== null));
+key.subscribe((currentKey) => signIn?.toggleAttribute("hidden", currentKey !== null));
 
 const responses = createResponseHistory();
 const spec = withCompactResponses(await (await fetch("/openapi.json")).json());
@@ -76,7 +76,8 @@ const page = SwaggerUIBundle({
   tryItOutEnabled: true,
   displayRequestDuration: true,
   defaultModelsExpandDepth: -1,
-  operationsSorter: (a: ListedOperation, b: ListedOperation) => a.getIn(ORDER) - b.getIn(ORDER),
+  operationsSorter: (a: ListedOperation, b: ListedOperation) =>
+    a.getIn(SORT_ORDER_PATH) - b.getIn(SORT_ORDER_PATH),
   requestInterceptor(request: SentRequest) {
     request.url = responses.inUrl(request.url);
     if (typeof request.body === "string") request.body = responses.inBody(request.body);
@@ -88,6 +89,8 @@ const page = SwaggerUIBundle({
     return response;
   },
   onComplete() {
-    key.subscribe((given) => given !== null && page.preauthorizeApiKey("apiKey", given));
+    key.subscribe(
+      (currentKey) => currentKey !== null && page.preauthorizeApiKey("apiKey", currentKey),
+    );
   },
 });

@@ -3,10 +3,15 @@ import { useSignal } from "@preact/signals";
 import { Action } from "../view/action-button.tsx";
 import { type FaultKind, type Faults, isSingleDatabase } from "./faults.ts";
 
-const DONE = { kill: "killed", freeze: "frozen", "cut off": "cut off", empty: "emptied" } as const;
-const OTHERS = { Freeze: "freeze", "Cut off": "cut off", Empty: "empty" } as const;
+const PAST_TENSE_BY_FAULT = {
+  kill: "killed",
+  freeze: "frozen",
+  "cut off": "cut off",
+  empty: "emptied",
+} as const;
+const EXTRA_FAULTS_BY_LABEL = { Freeze: "freeze", "Cut off": "cut off", Empty: "empty" } as const;
 
-type NodeHarm = Exclude<FaultKind, "crash">;
+type NodeFault = Exclude<FaultKind, "crash">;
 
 export interface BreakNodeProps {
   readonly faults: Faults;
@@ -14,7 +19,7 @@ export interface BreakNodeProps {
   /** The node that the main button breaks, or null if no node is suitable yet. */
   readonly victim: string | null;
   /** The main button's fault and label. By default, it kills the victim. */
-  readonly main?: { readonly how: NodeHarm; readonly label: string };
+  readonly main?: { readonly how: NodeFault; readonly label: string };
   /** False hides everything but the main button. */
   readonly hasMore?: boolean;
   /**
@@ -28,30 +33,35 @@ export interface BreakNodeProps {
 export function BreakNode(props: BreakNodeProps) {
   const { faults, nodes, victim, isFilling, onHarm, hasMore = true } = props;
   const { main = { how: "kill", label: `Kill ${victim ?? "a node"}` } } = props;
-  const chosen = useSignal<string | null>(null);
+  const selectedNode = useSignal<string | null>(null);
   if (isSingleDatabase.value) {
     return <p>All nodes share one Redis here. To kill one, start without --single-database.</p>;
   }
-  const node = chosen.value ?? victim ?? nodes[0] ?? "";
-  const hurt = nodes.find((one) => faults.broken.value?.has(one));
-  const harming = (one: string | null, how: NodeHarm) => ({
-    disabled: one === null || hurt !== undefined || (how === "empty" && isFilling),
+  const node = selectedNode.value ?? victim ?? nodes[0] ?? "";
+  const brokenNode = nodes.find((nodeId) => faults.broken.value?.has(nodeId));
+  const faultButtonProps = (nodeId: string | null, how: NodeFault) => ({
+    disabled: nodeId === null || brokenNode !== undefined || (how === "empty" && isFilling),
     run() {
-      onHarm(one ?? "", DONE[how]);
-      return faults.harm(one ?? "", how);
+      onHarm(nodeId ?? "", PAST_TENSE_BY_FAULT[how]);
+      return faults.harm(nodeId ?? "", how);
     },
   });
-  const repairing = (one: string) => ({
+  const repairButtonProps = (nodeId: string) => ({
     run() {
-      onHarm(one, "repaired");
-      return faults.repair(one);
+      onHarm(nodeId, "repaired");
+      return faults.repair(nodeId);
     },
   });
   return (
     <>
       {/* A single button both breaks and repairs, so that it keeps the focus. */}
-      <Action kind="main" {...(hurt === undefined ? harming(victim, main.how) : repairing(hurt))}>
-        {hurt === undefined ? main.label : `Repair ${hurt}`}
+      <Action
+        kind="main"
+        {...(brokenNode === undefined
+          ? faultButtonProps(victim, main.how)
+          : repairButtonProps(brokenNode))}
+      >
+        {brokenNode === undefined ? main.label : `Repair ${brokenNode}`}
       </Action>
       {hasMore && (
         <details class="more">
@@ -60,14 +70,14 @@ export function BreakNode(props: BreakNodeProps) {
             <select
               aria-label="Node"
               value={node}
-              onChange={(event) => (chosen.value = event.currentTarget.value)}
+              onChange={(event) => (selectedNode.value = event.currentTarget.value)}
             >
-              {nodes.map((one) => (
-                <option key={one}>{one}</option>
+              {nodes.map((nodeId) => (
+                <option key={nodeId}>{nodeId}</option>
               ))}
             </select>
-            {Object.entries(OTHERS).map(([label, how]) => (
-              <Action key={how} {...harming(node, how)}>
+            {Object.entries(EXTRA_FAULTS_BY_LABEL).map(([label, how]) => (
+              <Action key={how} {...faultButtonProps(node, how)}>
                 {label}
               </Action>
             ))}

@@ -18,12 +18,12 @@ import { type ReadonlySignal, signal } from "@preact/signals";
 export type FaultKind = "kill" | "crash" | "freeze" | "cut off" | "empty";
 
 /** The state of each broken store by id, such as "dead" for `node-1`. Healthy stores are omitted. */
-export type Broken = ReadonlyMap<string, string>;
+export type BrokenStores = ReadonlyMap<string, string>;
 
 export interface Faults {
   /** The broken stores, or null until the endpoint has responded. */
-  readonly broken: ReadonlySignal<Broken | null>;
-  harm(store: string, how: FaultKind): Promise<void>;
+  readonly broken: ReadonlySignal<BrokenStores | null>;
+  harm(store: string, faultKind: FaultKind): Promise<void>;
   /** Removes all faults from a store. */
   repair(store: string): Promise<void>;
   /** Starts and resumes all stores, and removes all faults. */
@@ -45,18 +45,18 @@ interface Fault {
   readonly delayMs?: number;
 }
 
-const STATES: Readonly<Record<string, string>> = {
+const PROCESS_STATE_LABELS: Readonly<Record<string, string>> = {
   held: "dead",
   paused: "frozen",
 };
-const KINDS: Readonly<Record<string, string>> = {
+const FAULT_KIND_LABELS: Readonly<Record<string, string>> = {
   refuse: "cut off",
   lag: "lagging",
   "drop-response": "dropping responses",
 };
 
 /** The broken stores. All panels of a page share this signal. */
-export const broken = signal<Broken | null>(null);
+export const broken = signal<BrokenStores | null>(null);
 
 /** Whether all nodes share one Redis process, so that they cannot be killed individually. */
 export const isSingleDatabase = signal(false);
@@ -80,10 +80,10 @@ export function openFaults(key: string): Faults | null {
   };
   const look = async () => {
     const state = await read();
-    broken.value = whatIsBroken(state);
+    broken.value = findBrokenStores(state);
     isSingleDatabase.value = !state.processes.some(({ id }) => id.startsWith("node-"));
   };
-  const act = async (
+  const sendAndRefresh = async (
     ...calls: readonly (readonly [method: string, path: string, body?: object])[]
   ) => {
     try {
@@ -109,14 +109,15 @@ export function openFaults(key: string): Faults | null {
   return {
     broken,
     look,
-    add: (fault) => act(["POST", "/faults", fault]),
-    repair: async (store) => act(...(await planRepairs((one) => one === store))),
-    repairAll: async () => act(...(await planRepairs(() => true))),
-    harm(store, how) {
+    add: (fault) => sendAndRefresh(["POST", "/faults", fault]),
+    repair: async (store) => sendAndRefresh(...(await planRepairs((one) => one === store))),
+    repairAll: async () => sendAndRefresh(...(await planRepairs(() => true))),
+    harm(store, faultKind) {
       const action = { kill: "kill", crash: "kill", freeze: "pause", empty: "wipe" } as const;
-      if (how === "cut off") return act(["POST", "/faults", { target: store, kind: "refuse" }]);
-      const path = `/processes/${store}/${action[how]}`;
-      return act(how === "kill" ? ["POST", path, { hold: true }] : ["POST", path]);
+      if (faultKind === "cut off")
+        return sendAndRefresh(["POST", "/faults", { target: store, kind: "refuse" }]);
+      const path = `/processes/${store}/${action[faultKind]}`;
+      return sendAndRefresh(faultKind === "kill" ? ["POST", path, { hold: true }] : ["POST", path]);
     },
   };
 }
@@ -144,11 +145,15 @@ interface State {
   readonly faults: readonly Fault[];
 }
 
-function whatIsBroken({ processes, faults }: State): Broken {
-  const all = new Map<string, string>();
+function findBrokenStores({ processes, faults }: State): BrokenStores {
+  const brokenStores = new Map<string, string>();
   for (const { target, kind, delayMs = 0 } of faults) {
-    all.set(target, KINDS[kind] ?? (delayMs > 0 ? `${kind} ${delayMs} ms` : kind));
+    brokenStores.set(
+      target,
+      FAULT_KIND_LABELS[kind] ?? (delayMs > 0 ? `${kind} ${delayMs} ms` : kind),
+    );
   }
-  for (const { id, state } of processes) if (state !== "up") all.set(id, STATES[state] ?? state);
-  return all;
+  for (const { id, state } of processes)
+    if (state !== "up") brokenStores.set(id, PROCESS_STATE_LABELS[state] ?? state);
+  return brokenStores;
 }

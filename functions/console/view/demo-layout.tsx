@@ -71,8 +71,8 @@ function Scene(props: SceneProps) {
         {buttons.map((one) => one && one !== main && renderButton(one))}
       </div>
       <dl class="figures">
-        {figures.map(({ label, value, tone }, place) => (
-          <div key={place}>
+        {figures.map(({ label, value, tone }, index) => (
+          <div key={index}>
             <dt>{label}</dt>
             <dd class={tone}>{value}</dd>
           </div>
@@ -112,5 +112,5 @@ function withBold(description: ComponentChildren): ComponentChildren {
   if (typeof description !== "string") return description;
   return description
     .split("**")
-    .map((part, place) => (place % 2 === 0 ? part : <b key={place}>{part}</b>));
+    .map((part, index) => (index % 2 === 0 ? part : <b key={index}>{part}</b>));
 }

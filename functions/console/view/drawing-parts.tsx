@@ -103,9 +103,9 @@ interface DotsProps {
  * Draws a grid of dots as one path per colour, because rendering hundreds of elements would delay the page's requests.
  */
 export function Dots({ at: [x, y], columns, step, runs }: DotsProps) {
-  let place = 0;
+  let dotIndex = 0;
   const dot = () =>
-    `M${x + (place % columns) * step} ${y + Math.floor(place++ / columns) * step}h0`;
+    `M${x + (dotIndex % columns) * step} ${y + Math.floor(dotIndex++ / columns) * step}h0`;
   const paths = runs.map(([length, stroke], run) => (
     <path key={run} d={Array.from({ length }, dot).join("")} style={{ stroke }} />
   ));

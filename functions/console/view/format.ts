@@ -3,7 +3,7 @@
 const KIB = 1_024;
 const MIB = 1_024 * KIB;
 
-export function sizeText(bytes: number): string {
+export function formatSize(bytes: number): string {
   if (bytes < MIB / 10) return `${Math.ceil(bytes / KIB)} KB`;
   const mb = bytes / MIB;
   return `${mb < 10 ? mb.toFixed(1) : Math.round(mb)} MB`;
@@ -17,7 +17,7 @@ const UNITS = [
 ] as const;
 
 /** Formats a duration in words: "15 minutes", "1 hour", "2.5 seconds", "40 ms". */
-export function duration(ms: number): string {
+export function formatDuration(ms: number): string {
   const unit = UNITS.find((one) => ms >= one.ms);
   if (unit === undefined) return `${ms} ms`;
   const exact = ms / unit.ms;
@@ -26,7 +26,7 @@ export function duration(ms: number): string {
 }
 
 /** Formats a duration in seconds: "2.5 s". */
-export function seconds(ms: number): string {
+export function formatSeconds(ms: number): string {
   return `${(ms / 1000).toFixed(1)} s`;
 }
 
@@ -38,5 +38,5 @@ interface Span {
 
 /** Formats a policy's window or period: "in 15 minutes", "a month (Europe/Berlin)". */
 export function formatWindow({ windowMs, period, timeZone }: Span): string {
-  return period === undefined ? `in ${duration(windowMs)}` : `a ${period} (${timeZone})`;
+  return period === undefined ? `in ${formatDuration(windowMs)}` : `a ${period} (${timeZone})`;
 }

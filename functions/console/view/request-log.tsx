@@ -7,7 +7,7 @@ import {
   asClientCode,
   asCurl,
   type LoggedRequest,
-  shortened,
+  truncateInput,
 } from "../demo-runtime/request-log.ts";
 
 export function Requests({ sent }: { readonly sent: ReadonlySignal<readonly LoggedRequest[]> }) {
@@ -25,15 +25,15 @@ function RequestList({ sent }: { readonly sent: ReadonlySignal<readonly LoggedRe
     <ol>
       {sent.value.map((one) => (
         <li key={one}>
-          <OneRequest {...one} />
+          <RequestItem {...one} />
         </li>
       ))}
     </ol>
   );
 }
 
-function OneRequest({ route, input: whole, status, tookMs }: LoggedRequest) {
-  const { input, entries } = shortened(whole);
+function RequestItem({ route, input: fullInput, status, tookMs }: LoggedRequest) {
+  const { input, entries } = truncateInput(fullInput);
   return (
     <>
       <span>

@@ -36,7 +36,7 @@ export function Timeline({ title, trace, lanes }: TimelineProps) {
   const x = (atMs: number) =>
     NAMES_WIDTH + Math.min(1, Math.max(0, atMs - fromMs) / SPAN_MS) * (right - NAMES_WIDTH);
   const marks = trace.marks.value.filter(({ atMs }) => atMs > fromMs);
-  const labels = inRows(
+  const labels = assignLabelRows(
     marks.map((mark) => ({ ...mark, x: x(mark.atMs) })),
     right,
   );
@@ -76,14 +76,14 @@ export function Timeline({ title, trace, lanes }: TimelineProps) {
  * Places each label in the first row where it overlaps no other. A label that would overflow the right edge goes to the
  * left of its line.
  */
-function inRows(labels: readonly (Mark & { readonly x: number })[], edge: number) {
+function assignLabelRows(labels: readonly (Mark & { readonly x: number })[], edge: number) {
   const ends: number[] = [];
   return labels.map((label) => {
     const width = label.label.length * CHARACTER_WIDTH;
     const isLeft = label.x + width > edge;
     const [start, end] = isLeft ? [label.x - width, label.x] : [label.x, label.x + width];
-    const free = ends.findIndex((taken) => taken <= start);
-    const row = free === -1 ? ends.length : free;
+    const freeRow = ends.findIndex((rowEnd) => rowEnd <= start);
+    const row = freeRow === -1 ? ends.length : freeRow;
     ends[row] = end;
     return { ...label, end, row };
   });

@@ -6,13 +6,13 @@ interface RequestResult {
   readonly error?: Problem | undefined;
 }
 
-type DataOf<Given extends RequestResult> = Extract<Given, { readonly error?: undefined }>["data"];
+type DataOf<Result extends RequestResult> = Extract<Result, { readonly error?: undefined }>["data"];
 
 /** Returns the result's data, or throws an error with the problem's detail. */
-export async function unwrap<Given extends RequestResult>(
-  result: Promise<Given>,
-): Promise<DataOf<Given>> {
+export async function unwrap<Result extends RequestResult>(
+  result: Promise<Result>,
+): Promise<DataOf<Result>> {
   const { data, error } = await result;
   if (error !== undefined) throw new Error(error.detail);
-  return data as DataOf<Given>;
+  return data as DataOf<Result>;
 }

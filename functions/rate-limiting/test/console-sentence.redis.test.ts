@@ -1,6 +1,6 @@
 import { it } from "vitest";
 import { useTestStores } from "../../../local/testing/use-test-stores.ts";
-import { POLICY, RULE } from "../../console/panels/rate-limiting/burst.ts";
+import { POLICY, POLICY_DESCRIPTION } from "../../console/panels/rate-limiting/burst.ts";
 import { evaluateLevels } from "../gcra.ts";
 import { createFixture } from "./fixture.ts";
 
@@ -8,7 +8,7 @@ const { redis } = useTestStores("redis");
 
 it("the policy of the console's demo matches its description", async ({ expect }) => {
   const reported = /may send (\d+) requests at once, and then one more every (\d+) seconds/.exec(
-    RULE,
+    POLICY_DESCRIPTION,
   );
   const [atOnce, everyMs] = [Number(reported?.[1]), Number(reported?.[2]) * 1000];
   let sinceMs = 0;

@@ -48,13 +48,14 @@ export interface Client {
   sendAll(calls: readonly Call[]): HttpResponse[];
 }
 
-export function client(baseUrl: string, apiKey: string): Client {
+export function createClient(baseUrl: string, apiKey: string): Client {
   return {
     send(call) {
-      const { method, url, body, params } = request(baseUrl, apiKey, call);
+      const { method, url, body, params } = buildRequest(baseUrl, apiKey, call);
       return reply(http.request(method, url, body, params));
     },
-    sendAll: (calls) => sendWithRetries(calls, (part) => batch(baseUrl, apiKey, part)),
+    sendAll: (calls) =>
+      sendWithRetries(calls, (pendingCalls) => sendInBatches(baseUrl, apiKey, pendingCalls)),
   };
 }
 
@@ -79,11 +80,11 @@ function sendWithRetries(
 const isBusy = (reply: HttpResponse | undefined): boolean =>
   reply !== undefined && BUSY_STATUSES.includes(reply.status);
 
-function batch(baseUrl: string, apiKey: string, calls: readonly Call[]): HttpResponse[] {
+function sendInBatches(baseUrl: string, apiKey: string, calls: readonly Call[]): HttpResponse[] {
   const replies: HttpResponse[] = [];
   for (let from = 0; from < calls.length; from += BATCH_SIZE) {
     const requests = calls.slice(from, from + BATCH_SIZE).map((call) => {
-      const prepared = request(baseUrl, apiKey, call);
+      const prepared = buildRequest(baseUrl, apiKey, call);
       const headers = { ...prepared.params.headers, "Kv-Deadline-Ms": MAX_DEADLINE_MS };
       return { ...prepared, params: { ...prepared.params, headers } };
     });
@@ -92,7 +93,7 @@ function batch(baseUrl: string, apiKey: string, calls: readonly Call[]): HttpRes
   return replies;
 }
 
-function request(baseUrl: string, apiKey: string, call: Call) {
+function buildRequest(baseUrl: string, apiKey: string, call: Call) {
   const headers: Record<string, string> =
     call.cookie === undefined
       ? { Authorization: `Bearer ${apiKey}` }

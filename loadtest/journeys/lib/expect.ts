@@ -25,7 +25,7 @@ export function checkResponse(
   expected: readonly number[],
   checkBody: (body: Fields) => ResponseCheck,
 ): ResponseCheck & { readonly reply: HttpResponse } {
-  const wrong = wrongStatus(reply, expected);
+  const wrong = findStatusError(reply, expected);
   if (wrong !== null) return { reply, wrong };
   const body = reply.json();
   if (!isObject(body)) return { reply, wrong: "not_json: the body is not a JSON object" };
@@ -39,7 +39,7 @@ export function bodyFields(reply: HttpResponse | undefined): Fields {
 }
 
 /** Returns the objects in the array `field` of the response body, or an empty array if there is no such field. */
-export function listIn(reply: HttpResponse | undefined, field: string): Fields[] {
+export function readListField(reply: HttpResponse | undefined, field: string): Fields[] {
   const list = bodyFields(reply)[field];
   return Array.isArray(list) ? list.filter(isObject) : [];
 }
@@ -51,7 +51,11 @@ export const finding = (name: string, checked: number, violations: readonly stri
 });
 
 /** Builds an observation for a key whose version only increases. */
-export const observed = (kind: Observation["kind"], key: string, version: number): Observation => ({
+export const toObservation = (
+  kind: Observation["kind"],
+  key: string,
+  version: number,
+): Observation => ({
   kind,
   key,
   version,
@@ -64,7 +68,7 @@ export const range = (count: number): number[] => Array.from({ length: count }, 
  * Returns a failure message if the status is unexpected. The message starts with the service's error code
  * (`problem+json`), if there is one.
  */
-export function wrongStatus(reply: HttpResponse, expected: readonly number[]): string | null {
+export function findStatusError(reply: HttpResponse, expected: readonly number[]): string | null {
   if (expected.includes(reply.status)) return null;
   if (reply.status === 0) return `no_reply: ${reply.errorCode}`;
   const problem = reply.json();
@@ -76,13 +80,13 @@ export const isObject = (value: unknown): value is Fields =>
   typeof value === "object" && value !== null && !Array.isArray(value);
 
 /** Throws unless the response has one of the expected statuses. Intended for `setup`. */
-export function require(
+export function requireStatus(
   reply: HttpResponse | undefined,
   expected: readonly number[],
-  what: string,
+  stepName: string,
 ): void {
-  if (reply === undefined) throw new Error(`${SETUP_FAILED} at ${what}: no request was sent.`);
-  const wrong = wrongStatus(reply, expected);
+  if (reply === undefined) throw new Error(`${SETUP_FAILED} at ${stepName}: no request was sent.`);
+  const wrong = findStatusError(reply, expected);
   if (wrong !== null)
-    throw new Error(`${SETUP_FAILED} at ${what}: ${wrong}. ${reply.text.slice(0, 300)}`);
+    throw new Error(`${SETUP_FAILED} at ${stepName}: ${wrong}. ${reply.text.slice(0, 300)}`);
 }

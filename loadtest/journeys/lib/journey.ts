@@ -18,7 +18,6 @@ import exec from "k6/execution";
 import type { Options } from "k6/options";
 import type { JourneyMeta } from "../../protocol/journey-meta.ts";
 import {
-  asideLine,
   type Counts,
   countsLine,
   type Finding,
@@ -26,9 +25,10 @@ import {
   type Observation,
   obtainedLine,
   requestLine,
+  unmeasuredHistoryLine,
 } from "../../protocol/k6-output.ts";
-import { firstIndexes, type Schedule, sendShare } from "../../protocol/tasks.ts";
-import { type Client, client, type HttpResponse } from "./client.ts";
+import { firstIndexes, type Schedule, sendCallerRequests } from "../../protocol/tasks.ts";
+import { type Client, createClient, type HttpResponse } from "./client.ts";
 import { readSettings, type Settings } from "./settings.ts";
 
 export interface Run {
@@ -86,7 +86,7 @@ export interface Journey {
 }
 
 /** Number of wrong responses that each virtual user prints in detail. All of them are counted. */
-const DESCRIBED_MAX = 3;
+const LOGGED_ERRORS_MAX = 3;
 
 const SETUP_TIMEOUT = "120s";
 const TEARDOWN_TIMEOUT = "300s";
@@ -102,47 +102,47 @@ export interface SetupResult {
 export function defineJourney(journey: Journey) {
   const settings = readSettings();
   const { task } = settings;
-  const service = client(settings.url, settings.key);
+  const service = createClient(settings.url, settings.key);
   const print = task === null ? () => {} : (line: string) => console.log(line);
-  let described = 0;
+  let loggedErrors = 0;
 
   const send = (index: number, plannedMs: number | null, { run, obtained }: SetupResult) => {
     const startMs = Date.now();
-    const outcome = attempt(() => journey.request(service, run, index, obtained));
-    if (task !== null) print(requestLine(record(outcome, { index, startMs, plannedMs })));
+    const outcome = catchJourneyError(() => journey.request(service, run, index, obtained));
+    if (task !== null) print(requestLine(toRequestRecord(outcome, { index, startMs, plannedMs })));
     else check(null, { "every response is correct": () => outcome.wrong === null });
-    if (outcome.wrong === null || described >= DESCRIBED_MAX) return;
-    described += 1;
+    if (outcome.wrong === null || loggedErrors >= LOGGED_ERRORS_MAX) return;
+    loggedErrors += 1;
     console.warn(`request ${index}: ${outcome.wrong}`);
   };
 
-  const sendLoad = (load: Schedule, started: SetupResult) => {
+  const sendLoad = (load: Schedule, setupResult: SetupResult) => {
     // Opens the connection before the load begins.
     if (load.leadMs > 0) service.send({ method: "GET", path: "/health/live" });
-    sendShare(load, {
+    sendCallerRequests(load, {
       place: exec.vu.idInTest - 1,
       startMs: exec.scenario.startTime + load.leadMs,
       nowMs: Date.now,
       wait: (ms) => sleep(ms / 1_000),
-      send: (index, plannedMs) => send(index, plannedMs, started),
+      send: (index, plannedMs) => send(index, plannedMs, setupResult),
     });
-    journey.leave?.(service, started.run);
+    journey.leave?.(service, setupResult.run);
   };
 
   return {
-    options: options(settings),
+    options: buildK6Options(settings),
     setup(): SetupResult {
       const run = { id: settings.runId, seed: settings.seed };
       if (task !== null && task.kind !== "setup") return { run, obtained: task.obtained };
       const written = journey.setup(service, run);
-      print(asideLine(Date.now(), written));
+      print(unmeasuredHistoryLine(Date.now(), written));
       const obtained = journey.obtain?.(service, run) ?? [];
       print(obtainedLine(obtained));
       return { run, obtained };
     },
-    run(started: SetupResult) {
-      if (task === null) send(exec.scenario.iterationInTest, null, started);
-      else if (task.kind === "load") sendLoad(task.load, started);
+    run(setupResult: SetupResult) {
+      if (task === null) send(exec.scenario.iterationInTest, null, setupResult);
+      else if (task.kind === "load") sendLoad(task.load, setupResult);
     },
     teardown({ run, obtained }: SetupResult) {
       if (task === null || task.kind === "verify") {
@@ -153,8 +153,8 @@ export function defineJourney(journey: Journey) {
           final,
           counts = {},
         } = journey.verify(service, { ...run, indexes }, obtained);
-        for (const finding of findings) report(finding, task === null);
-        print(asideLine(startMs, final));
+        for (const finding of findings) printFinding(finding, task === null);
+        print(unmeasuredHistoryLine(startMs, final));
         print(countsLine(counts));
       }
       if (task === null || task.kind === "clean-up") journey.cleanUp(service, run, obtained);
@@ -163,7 +163,7 @@ export function defineJourney(journey: Journey) {
 }
 
 /** Prints a finding as a readable sentence, or as a line for the lab to parse. */
-function report(finding: Finding, isStandalone: boolean): void {
+function printFinding(finding: Finding, isStandalone: boolean): void {
   const { name, checked, violations } = finding;
   if (!isStandalone) console.log(findingLine(finding));
   else if (violations.length === 0) console.log(`holds: ${name} (checked: ${checked})`);
@@ -175,14 +175,14 @@ function report(finding: Finding, isStandalone: boolean): void {
  * executors expose neither which request is a user's last nor a request's scheduled start time, and at a constant rate
  * they drop requests when no user is free.
  */
-function options({ task, callers, requests }: Settings): Options {
+function buildK6Options({ task, callers, requests }: Settings): Options {
   const standalone = { executor: "shared-iterations", vus: callers, iterations: requests } as const;
   const vus = task?.kind === "load" ? task.load.callers : 1;
-  const shares = { executor: "per-vu-iterations", vus, iterations: 1 } as const;
+  const perCaller = { executor: "per-vu-iterations", vus, iterations: 1 } as const;
   return {
     scenarios: {
       load: {
-        ...(task === null ? standalone : shares),
+        ...(task === null ? standalone : perCaller),
         maxDuration: LOADS_DURATION_MAX,
         exec: "run",
       },
@@ -199,7 +199,7 @@ function options({ task, callers, requests }: Settings): Options {
 /**
  * A journey throws when a response has an unexpected shape. Count that as a wrong response, not as a missing request.
  */
-function attempt(request: () => Outcome): Outcome {
+function catchJourneyError(request: () => Outcome): Outcome {
   try {
     return request();
   } catch (error) {
@@ -221,7 +221,7 @@ interface RequestTiming {
   readonly plannedMs: number | null;
 }
 
-function record(outcome: Outcome, { index, startMs, plannedMs }: RequestTiming) {
+function toRequestRecord(outcome: Outcome, { index, startMs, plannedMs }: RequestTiming) {
   const { reply, wrong } = outcome;
   const lateMs = plannedMs === null ? 0 : Math.max(0, startMs - plannedMs);
   const cost = /^trips=(\d+), requests=(\d+)/.exec(reply.header("Kv-Cost") ?? "");

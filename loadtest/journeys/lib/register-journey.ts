@@ -7,10 +7,10 @@
 import type { Call, ValueCalls } from "../../../local/testing/plain-requests.ts";
 import type { JourneyMeta } from "../../protocol/journey-meta.ts";
 import type { Finding, Observation } from "../../protocol/k6-output.ts";
-import { pick, unit, zipf } from "../../protocol/random.ts";
+import { pickWeighted, uniformRandom, zipf } from "../../protocol/random.ts";
 import { isValue, valueFor } from "../models/values.ts";
 import type { Client, HttpResponse } from "./client.ts";
-import { finding, type ResponseCheck, range, require, wrongStatus } from "./expect.ts";
+import { finding, findStatusError, type ResponseCheck, range, requireStatus } from "./expect.ts";
 import type { Outcome, Run } from "./journey.ts";
 
 /** The `meta` fields shared by the patterns with linearizable keys. */
@@ -25,7 +25,7 @@ export const REGISTER_WORKLOAD = {
 
 const [READ, WRITE] = [0, 1];
 /** Number of extra keys that the verification creates and deletes. */
-const ABSENT = 20;
+const EXTRA_KEY_COUNT = 20;
 const SALT = { operation: 1, key: 2 } as const;
 
 export const keyName = (run: Run, key: number): string => `lab-${run.id}-${key}`;
@@ -70,32 +70,36 @@ export function registerJourney(
   };
   /** Sends request `index` as a read or a write of a key that the setup created. */
   const send = (service: Client, run: Run, index: number, kind: "read" | "write"): Outcome => {
-    const key = keyRank(unit(run.seed, index, SALT.key));
+    const key = keyRank(uniformRandom(run.seed, index, SALT.key));
     const write = index + 1;
     const reply = service.send(kind === "read" ? calls(run, key).get() : put(run, key, write));
     const sent = { operation: kind === "read" ? READ : WRITE, reply, event: event?.(kind, reply) };
     if (kind === "read") return { ...sent, ...checker.read(run, key, reply) };
-    const wrong = wrongStatus(reply, [200]);
+    const wrong = findStatusError(reply, [200]);
     return { ...sent, ...(wrong ? { wrong } : checker.seen("write", reply, { key, write })) };
   };
   return {
     meta,
     setup: (service: Client, run: Run) =>
       service.sendAll(range(keys).map((key) => put(run, key, 0))).flatMap((reply, key) => {
-        require(reply, [200, 201], `writing key ${key}`);
+        requireStatus(reply, [200, 201], `writing key ${key}`);
         return checker.seen("write", reply, { key, write: 0 }).history ?? [];
       }),
     send,
     request(service: Client, run: Run, index: number) {
-      const operation = pick(shares, unit(run.seed, index, SALT.operation));
+      const operation = pickWeighted(shares, uniformRandom(run.seed, index, SALT.operation));
       return send(service, run, index, operation === READ ? "read" : "write");
     },
     readAll,
     verify(service: Client, run: Run) {
       const { violations, final } = readAll(service, run);
-      const whole = finding("every key exists and holds a value of this load", keys, violations);
-      const unused = range(ABSENT).map((place) => calls(run, keys + place));
-      return { findings: [whole, checkCreateAndDelete(service, unused)], final };
+      const allKeysFinding = finding(
+        "every key exists and holds a value of this load",
+        keys,
+        violations,
+      );
+      const extraKeyCalls = range(EXTRA_KEY_COUNT).map((offset) => calls(run, keys + offset));
+      return { findings: [allKeysFinding, checkCreateAndDelete(service, extraKeyCalls)], final };
     },
     cleanUp: (service: Client, run: Run) =>
       service.sendAll(range(keys).map((key) => calls(run, key).delete())),
@@ -118,7 +122,7 @@ function createChecker({ judgedBy }: JourneyMeta) {
     return { wrong: null, history: [{ kind, key: String(key), version, token: write + 1 }] };
   };
   const read = (run: Run, key: number, reply: HttpResponse): ResponseCheck => {
-    const wrong = wrongStatus(reply, [200]);
+    const wrong = findStatusError(reply, [200]);
     if (wrong !== null) return { wrong };
     const value = reply.json();
     if (isValue(run.seed, value) && value.key === key) return seen("read", reply, value);
@@ -132,21 +136,21 @@ function createChecker({ judgedBy }: JourneyMeta) {
  * reads them again.
  */
 function checkCreateAndDelete(service: Client, keys: readonly ValueCalls[]): Finding {
-  const all = (calls: readonly Call[], status: number, what: string) =>
+  const expectStatus = (calls: readonly Call[], status: number, stage: string) =>
     service.sendAll(calls).flatMap((reply) => {
-      const wrong = wrongStatus(reply, [status]);
-      return wrong === null ? [] : [`a new key ${what}: ${wrong}`];
+      const wrong = findStatusError(reply, [status]);
+      return wrong === null ? [] : [`a new key ${stage}: ${wrong}`];
     });
   const reads = keys.map((key) => key.get());
   const writes = keys.map((key) => key.put(0)).map(withIdempotencyKey);
   const deletes = keys.map((key) => key.delete());
   return finding("a key exists after its first write and not after its deletion", keys.length, [
-    ...all(reads, 404, "before it was written"),
-    ...all(reads, 404, "before it was written, second read"),
-    ...all(writes, 201, "written"),
-    ...all(reads, 200, "after it was written"),
-    ...all(deletes, 204, "deleted"),
-    ...all(reads, 404, "after it was deleted"),
+    ...expectStatus(reads, 404, "before it was written"),
+    ...expectStatus(reads, 404, "before it was written, second read"),
+    ...expectStatus(writes, 201, "written"),
+    ...expectStatus(reads, 200, "after it was written"),
+    ...expectStatus(deletes, 204, "deleted"),
+    ...expectStatus(reads, 404, "after it was deleted"),
   ]);
 }
 

@@ -1,6 +1,6 @@
 import { describe, it } from "vitest";
 import { firstIndexes } from "../../protocol/tasks.ts";
-import { finalUsage, KEYS, LIMIT, step } from "./limits.ts";
+import { CALLER_COUNTS, finalUsage, LIMIT, planRequest } from "./limits.ts";
 
 const SHARES = [0.5, 0.2, 0.1, 0.2];
 const LOOK = 3;
@@ -12,12 +12,12 @@ describe("the expected result of the rate-limiting journey", () => {
   it("counts every check up to the limit, and ignores reads", ({ expect }) => {
     const asked = new Map<string, number>();
     for (let index = 0; index < REQUESTS; index += 1) {
-      const { operation, kind, key } = step(1, index, SHARES);
+      const { operation, kind, key } = planRequest(1, index, SHARES);
       if (operation === LOOK) continue;
       asked.set(`${kind} ${key}`, (asked.get(`${kind} ${key}`) ?? 0) + 1);
     }
     for (const kind of ["check", "joint", "fixed"] as const) {
-      expect(use[kind]).toHaveLength(KEYS[kind]);
+      expect(use[kind]).toHaveLength(CALLER_COUNTS[kind]);
       const expected = use[kind].map((_, key) => Math.min(LIMIT, asked.get(`${kind} ${key}`) ?? 0));
       expect(use[kind]).toEqual(expected);
     }

@@ -4,24 +4,28 @@
  * refill so slowly that nothing is replenished during a run. Each caller's requests must therefore be allowed up to its
  * limit, and rejected from then on.
  */
-import { pick, unit, zipf } from "../../protocol/random.ts";
+import { pickWeighted, uniformRandom, zipf } from "../../protocol/random.ts";
 
 /** The limit of every policy that callers can exhaust. */
 export const LIMIT = 20;
 
 /** Number of callers for each kind of check. A few callers send far more requests than their limit. */
-export const KEYS = { check: 400, joint: 200, fixed: 200 } as const;
+export const CALLER_COUNTS = { check: 400, joint: 200, fixed: 200 } as const;
 
-export type CheckKind = keyof typeof KEYS;
+export type CheckKind = keyof typeof CALLER_COUNTS;
 
 /** Salts that make the random choices of one request independent of each other. */
 const SALT = { operation: 1, key: 2, looked: 3 } as const;
 
-const drawKey = { check: zipf(KEYS.check), joint: zipf(KEYS.joint), fixed: zipf(KEYS.fixed) };
+const drawKey = {
+  check: zipf(CALLER_COUNTS.check),
+  joint: zipf(CALLER_COUNTS.joint),
+  fixed: zipf(CALLER_COUNTS.fixed),
+};
 
 const KINDS: readonly CheckKind[] = ["check", "joint", "fixed"];
 
-export interface Step {
+export interface PlannedRequest {
   /** Index into `shares`: the three kinds of check, followed by a read of the current usage. */
   readonly operation: number;
   /** The kind of check to make, or whose usage to read. */
@@ -30,11 +34,16 @@ export interface Step {
 }
 
 /** Returns request number `index` of a run with this seed. */
-export function step(seed: number, index: number, shares: readonly number[]): Step {
-  const operation = pick(shares, unit(seed, index, SALT.operation));
-  const readKind = KINDS[Math.floor(unit(seed, index, SALT.looked) * KINDS.length)] ?? "check";
+export function planRequest(
+  seed: number,
+  index: number,
+  shares: readonly number[],
+): PlannedRequest {
+  const operation = pickWeighted(shares, uniformRandom(seed, index, SALT.operation));
+  const readKind =
+    KINDS[Math.floor(uniformRandom(seed, index, SALT.looked) * KINDS.length)] ?? "check";
   const kind = KINDS[operation] ?? readKind;
-  return { operation, kind, key: drawKey[kind](unit(seed, index, SALT.key)) };
+  return { operation, kind, key: drawKey[kind](uniformRandom(seed, index, SALT.key)) };
 }
 
 /** Returns each caller's expected usage after these requests. */
@@ -43,15 +52,15 @@ export function finalUsage(
   indexes: readonly number[],
   shares: readonly number[],
 ): Record<CheckKind, readonly number[]> {
-  const use = {
-    check: new Array<number>(KEYS.check).fill(0),
-    joint: new Array<number>(KEYS.joint).fill(0),
-    fixed: new Array<number>(KEYS.fixed).fill(0),
+  const usage = {
+    check: new Array<number>(CALLER_COUNTS.check).fill(0),
+    joint: new Array<number>(CALLER_COUNTS.joint).fill(0),
+    fixed: new Array<number>(CALLER_COUNTS.fixed).fill(0),
   };
   for (const index of indexes) {
-    const { operation, kind, key } = step(seed, index, shares);
+    const { operation, kind, key } = planRequest(seed, index, shares);
     if (operation >= KINDS.length) continue;
-    use[kind][key] = Math.min(LIMIT, (use[kind][key] ?? 0) + 1);
+    usage[kind][key] = Math.min(LIMIT, (usage[kind][key] ?? 0) + 1);
   }
-  return use;
+  return usage;
 }

@@ -1,13 +1,13 @@
 import { describe, it } from "vitest";
 import { firstIndexes } from "../../protocol/tasks.ts";
-import { type Message, messageViolations, step } from "./messages.ts";
+import { type Message, messageViolations, planRequest } from "./messages.ts";
 
 const RUN = { seed: 3, indexes: firstIndexes(200), shares: [0.5, 0.5], produced: 0 };
 
 function soundMessages(): Message[] {
   const indices = RUN.indexes;
   return indices
-    .map((index) => ({ index, ...step(RUN.seed, index, RUN.shares) }))
+    .map((index) => ({ index, ...planRequest(RUN.seed, index, RUN.shares) }))
     .filter(({ operation }) => operation === RUN.produced)
     .map(({ index, key }) => ({ id: `${1_000 + index}-0-1`, partition: 1, key, index }));
 }

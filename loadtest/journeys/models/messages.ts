@@ -3,26 +3,30 @@
  * The messages that the line-streams journey produces, computed from the seed alone, and their verification after the
  * load.
  */
-import { pick, unit, zipf } from "../../protocol/random.ts";
+import { pickWeighted, uniformRandom, zipf } from "../../protocol/random.ts";
 
 /** Number of distinct message keys. A few of them are hot. */
-const KEYS = 200;
+const KEY_COUNT = 200;
 
 /** Salts that make the random choices of one request independent of each other. */
 const SALT = { operation: 1, key: 2 } as const;
 
-const drawKey = zipf(KEYS);
+const drawKey = zipf(KEY_COUNT);
 
-export interface Step {
+export interface PlannedRequest {
   /** Index of the operation in `shares`. */
   readonly operation: number;
   readonly key: string;
 }
 
 /** Returns request number `index` of a run with this seed. */
-export function step(seed: number, index: number, shares: readonly number[]): Step {
-  const operation = pick(shares, unit(seed, index, SALT.operation));
-  return { operation, key: `key-${drawKey(unit(seed, index, SALT.key))}` };
+export function planRequest(
+  seed: number,
+  index: number,
+  shares: readonly number[],
+): PlannedRequest {
+  const operation = pickWeighted(shares, uniformRandom(seed, index, SALT.operation));
+  return { operation, key: `key-${drawKey(uniformRandom(seed, index, SALT.key))}` };
 }
 
 export interface Message {
@@ -52,29 +56,31 @@ export function messageViolations(
   },
   messages: readonly Message[],
 ): string[] {
-  const found: string[] = [];
-  const times = new Map<number, number>();
+  const violations: string[] = [];
+  const countsByRequest = new Map<number, number>();
   const lastByKey = new Map<string, Message>();
   for (const message of messages) {
     const { index, key } = message;
-    times.set(index, (times.get(index) ?? 0) + 1);
-    const planned = step(seed, index, shares);
+    countsByRequest.set(index, (countsByRequest.get(index) ?? 0) + 1);
+    const planned = planRequest(seed, index, shares);
     if (planned.operation !== produced)
-      found.push(`there is a message of request ${index}, which produced none`);
+      violations.push(`there is a message of request ${index}, which produced none`);
     else if (planned.key !== key)
-      found.push(`${message.id} has the key ${key} instead of ${planned.key}`);
+      violations.push(`${message.id} has the key ${key} instead of ${planned.key}`);
     const last = lastByKey.get(key ?? "");
-    if (last && last.partition !== message.partition) found.push(`${key} is on two partitions`);
-    if (last && isAfter(last.id, message.id)) found.push(`${message.id} came after ${last.id}`);
+    if (last && last.partition !== message.partition)
+      violations.push(`${key} is on two partitions`);
+    if (last && isAfter(last.id, message.id))
+      violations.push(`${message.id} came after ${last.id}`);
     lastByKey.set(key ?? "", message);
   }
   for (const index of indexes) {
-    if (step(seed, index, shares).operation !== produced) continue;
-    const count = times.get(index) ?? 0;
+    if (planRequest(seed, index, shares).operation !== produced) continue;
+    const count = countsByRequest.get(index) ?? 0;
     if (count !== 1)
-      found.push(`the message of request ${index} exists ${count} times instead of once`);
+      violations.push(`the message of request ${index} exists ${count} times instead of once`);
   }
-  return found;
+  return violations;
 }
 
 /** Whether `id` comes after `other`. IDs have the form `<ms>-<sequence>-<partition>`. */

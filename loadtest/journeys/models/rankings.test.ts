@@ -6,10 +6,10 @@ import {
   boardViolations,
   finalScores,
   findOrderViolation,
-  MEMBERS,
+  MEMBER_COUNT,
   memberName,
   parseMemberIndex,
-  step,
+  planRequest,
 } from "./rankings.ts";
 
 const SHARES = [0.5, 0.25, 0.15, 0.1];
@@ -31,7 +31,7 @@ describe("the expected result of the leaderboard journey", () => {
   it("adds up exactly the submits of the run", ({ expect }) => {
     let added = 0;
     for (let index = 0; index < 5_000; index += 1) {
-      const drawn = step(1, index, SHARES);
+      const drawn = planRequest(1, index, SHARES);
       if (drawn.operation === 0 && drawn.board === "sum") added += drawn.score;
     }
     expect(sum.reduce((total, score) => total + score, 0)).toBe(added);
@@ -41,18 +41,18 @@ describe("the expected result of the leaderboard journey", () => {
   it("follows the shares of the operations and contains many ties", ({ expect }) => {
     const counts = [0, 0, 0, 0];
     for (let index = 0; index < 20_000; index += 1) {
-      const { operation } = step(2, index, SHARES);
+      const { operation } = planRequest(2, index, SHARES);
       counts[operation] = (counts[operation] ?? 0) + 1;
     }
     for (const [place, share] of SHARES.entries()) {
       expect((counts[place] ?? 0) / 20_000).toBeCloseTo(share, 1);
     }
-    expect(new Set(best).size).toBeLessThan(MEMBERS * 0.8);
+    expect(new Set(best).size).toBeLessThan(MEMBER_COUNT * 0.8);
   });
 
   it("gives members unique names that can be parsed back", ({ expect }) => {
-    const names = Array.from({ length: MEMBERS }, (_, member) => memberName(member));
-    expect(new Set(names).size).toBe(MEMBERS);
+    const names = Array.from({ length: MEMBER_COUNT }, (_, member) => memberName(member));
+    expect(new Set(names).size).toBe(MEMBER_COUNT);
     expect(names.map(parseMemberIndex)).toEqual(names.map((_, member) => member));
   });
 
@@ -76,7 +76,7 @@ describe("the expected result of the leaderboard journey", () => {
     expect(violations(right.with(0, { ...top, score: top.score + 1 }))).toEqual([
       `${top.member} has ${top.score + 1} instead of ${top.score}`,
     ]);
-    expect(violations(right.slice(0, -1))).toContain(`1 of ${MEMBERS} members are missing`);
+    expect(violations(right.slice(0, -1))).toContain(`1 of ${MEMBER_COUNT} members are missing`);
     expect(
       violations(changed((entry) => ({ ...entry, member: right[0]?.member ?? "" }))).join(),
     ).toMatch(/listed twice/);

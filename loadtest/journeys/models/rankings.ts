@@ -6,12 +6,12 @@
  * ties are ordered by name, so the final order is known exactly. On `sum` every submit adds to the score, so a lost submit
  * and one that was applied twice both change the result.
  */
-import { hash32, pick, unit, zipf } from "../../protocol/random.ts";
+import { hash32, pickWeighted, uniformRandom, zipf } from "../../protocol/random.ts";
 
-export const MEMBERS = 1_000;
+export const MEMBER_COUNT = 1_000;
 
 /** Number of distinct scores on `best`, small enough that many members tie. */
-const BEST_SCORES = 1_000;
+const BEST_SCORE_MAX = 1_000;
 const INCREMENT_MAX = 100;
 
 export type BoardId = "best" | "sum";
@@ -20,27 +20,31 @@ export const BOARDS: readonly BoardId[] = ["best", "sum"];
 /** Salts that make the random choices of one request independent of each other. */
 const SALT = { operation: 1, board: 2, member: 3, score: 4 } as const;
 
-const memberRank = zipf(MEMBERS);
+const memberRank = zipf(MEMBER_COUNT);
 
-export interface Step {
+export interface PlannedRequest {
   /** Index of the operation in `shares`. */
   readonly operation: number;
   readonly board: BoardId;
-  /** 0 to `MEMBERS` - 1. */
+  /** 0 to `MEMBER_COUNT` - 1. */
   readonly member: number;
   /** Points to submit; at least 1. */
   readonly score: number;
 }
 
 /** Returns request number `index` of a run with this seed. */
-export function step(seed: number, index: number, shares: readonly number[]): Step {
-  const board: BoardId = unit(seed, index, SALT.board) < 0.5 ? "best" : "sum";
-  const most = board === "best" ? BEST_SCORES : INCREMENT_MAX;
+export function planRequest(
+  seed: number,
+  index: number,
+  shares: readonly number[],
+): PlannedRequest {
+  const board: BoardId = uniformRandom(seed, index, SALT.board) < 0.5 ? "best" : "sum";
+  const scoreMax = board === "best" ? BEST_SCORE_MAX : INCREMENT_MAX;
   return {
-    operation: pick(shares, unit(seed, index, SALT.operation)),
+    operation: pickWeighted(shares, uniformRandom(seed, index, SALT.operation)),
     board,
-    member: memberRank(unit(seed, index, SALT.member)),
-    score: 1 + Math.floor(unit(seed, index, SALT.score) * most),
+    member: memberRank(uniformRandom(seed, index, SALT.member)),
+    score: 1 + Math.floor(uniformRandom(seed, index, SALT.score) * scoreMax),
   };
 }
 
@@ -58,10 +62,10 @@ export function finalScores(
   shares: readonly number[],
   submitOperation: number,
 ): Record<BoardId, number[]> {
-  const best = new Array<number>(MEMBERS).fill(0);
-  const sum = new Array<number>(MEMBERS).fill(0);
+  const best = new Array<number>(MEMBER_COUNT).fill(0);
+  const sum = new Array<number>(MEMBER_COUNT).fill(0);
   for (const index of indexes) {
-    const { operation, board, member, score } = step(seed, index, shares);
+    const { operation, board, member, score } = planRequest(seed, index, shares);
     if (operation !== submitOperation) continue;
     if (board === "best") best[member] = Math.max(best[member] ?? 0, score);
     else sum[member] = (sum[member] ?? 0) + score;
@@ -104,8 +108,8 @@ export interface BoardCheck {
 /** Returns one sentence for each difference between a whole board and the expected scores. */
 export function boardViolations({ scores, entries, tiesByName }: BoardCheck): string[] {
   const violations: string[] = [];
-  const broken = findOrderViolation(entries, 1);
-  if (broken !== null) violations.push(broken);
+  const orderViolation = findOrderViolation(entries, 1);
+  if (orderViolation !== null) violations.push(orderViolation);
   const seen = new Set<string>();
   for (const { member, score } of entries) {
     if (seen.has(member)) violations.push(`${member} is listed twice`);
@@ -121,11 +125,11 @@ export function boardViolations({ scores, entries, tiesByName }: BoardCheck): st
 
 function tieViolations(entries: readonly BoardEntry[]): string[] {
   const violations: string[] = [];
-  for (const [place, entry] of entries.entries()) {
-    const before = entries[place - 1];
-    if (before && before.score === entry.score && before.member > entry.member) {
+  for (const [position, entry] of entries.entries()) {
+    const previous = entries[position - 1];
+    if (previous && previous.score === entry.score && previous.member > entry.member) {
       violations.push(
-        `${before.member} and ${entry.member} have equal scores and are in the wrong order`,
+        `${previous.member} and ${entry.member} have equal scores and are in the wrong order`,
       );
     }
   }

@@ -1,6 +1,12 @@
 import { describe, it } from "vitest";
 import { firstIndexes } from "../../protocol/tasks.ts";
-import { CART_ITEMS, expectedSessions, FIELDS, SESSIONS, step } from "./sessions.ts";
+import {
+  CART_ITEM_COUNT,
+  expectedSessions,
+  FIELD_COUNT,
+  planRequest,
+  SESSION_COUNT,
+} from "./sessions.ts";
 
 const SHARES = [0.5, 0.3, 0.1, 0.05, 0.05];
 const [PATCH, ADD] = [1, 2];
@@ -13,7 +19,7 @@ describe("the expected result of the session journey", () => {
   it("counts exactly the edits and additions of the run", ({ expect }) => {
     let [patches, adds] = [0, 0];
     for (let index = 0; index < REQUESTS; index += 1) {
-      const { operation, session, field } = step(RUN.seed, index, SHARES);
+      const { operation, session, field } = planRequest(RUN.seed, index, SHARES);
       if (operation === ADD) adds += 1;
       if (operation !== PATCH) continue;
       patches += 1;
@@ -28,10 +34,10 @@ describe("the expected result of the session journey", () => {
   it("writes to nearly every session, to most fields at most once, and to some fields repeatedly", ({
     expect,
   }) => {
-    expect(changes).toHaveLength(SESSIONS);
-    expect(changes.filter((times) => times > 0).length).toBeGreaterThan(0.9 * SESSIONS);
-    expect(writers[0]).toHaveLength(FIELDS);
-    expect(carts[0]).toHaveLength(CART_ITEMS);
+    expect(changes).toHaveLength(SESSION_COUNT);
+    expect(changes.filter((times) => times > 0).length).toBeGreaterThan(0.9 * SESSION_COUNT);
+    expect(writers[0]).toHaveLength(FIELD_COUNT);
+    expect(carts[0]).toHaveLength(CART_ITEM_COUNT);
     const sizes = writers.flat().map((requests) => requests.size);
     expect(sizes.filter((size) => size > 1).length).toBeGreaterThan(0);
     expect(sizes.filter((size) => size === 1).length).toBeGreaterThan(REQUESTS / 5);

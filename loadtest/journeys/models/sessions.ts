@@ -5,17 +5,17 @@
  * Each write stores the index of its request. A session has many fields and few requests write the same field, so a
  * lost update is detected. The cart counts additions, so a lost or duplicated addition is detected too.
  */
-import { pick, unit, zipf } from "../../protocol/random.ts";
+import { pickWeighted, uniformRandom, zipf } from "../../protocol/random.ts";
 
-export const SESSIONS = 300;
-export const FIELDS = 100;
-export const CART_ITEMS = 5;
+export const SESSION_COUNT = 300;
+export const FIELD_COUNT = 100;
+export const CART_ITEM_COUNT = 5;
 
 const SALT = { operation: 1, session: 2, field: 3, article: 4 } as const;
 
-const sessionRank = zipf(SESSIONS, 0.6);
+const sessionRank = zipf(SESSION_COUNT, 0.6);
 
-export interface Step {
+export interface PlannedRequest {
   /** Index of the operation in `shares`. */
   readonly operation: number;
   readonly session: number;
@@ -24,12 +24,16 @@ export interface Step {
 }
 
 /** Returns request number `index` of a run with this seed. */
-export function step(seed: number, index: number, shares: readonly number[]): Step {
+export function planRequest(
+  seed: number,
+  index: number,
+  shares: readonly number[],
+): PlannedRequest {
   return {
-    operation: pick(shares, unit(seed, index, SALT.operation)),
-    session: sessionRank(unit(seed, index, SALT.session)),
-    field: Math.floor(unit(seed, index, SALT.field) * FIELDS),
-    article: Math.floor(unit(seed, index, SALT.article) * CART_ITEMS),
+    operation: pickWeighted(shares, uniformRandom(seed, index, SALT.operation)),
+    session: sessionRank(uniformRandom(seed, index, SALT.session)),
+    field: Math.floor(uniformRandom(seed, index, SALT.field) * FIELD_COUNT),
+    article: Math.floor(uniformRandom(seed, index, SALT.article) * CART_ITEM_COUNT),
   };
 }
 
@@ -51,11 +55,11 @@ export function expectedSessions(
   shares: readonly number[],
   { patch, add }: { readonly patch: number; readonly add: number },
 ): ExpectedSessions {
-  const writers = grid(FIELDS, () => new Set<number>());
-  const carts = grid(CART_ITEMS, () => 0);
-  const changes = Array.from({ length: SESSIONS }, () => 0);
+  const writers = grid(FIELD_COUNT, () => new Set<number>());
+  const carts = grid(CART_ITEM_COUNT, () => 0);
+  const changes = Array.from({ length: SESSION_COUNT }, () => 0);
   for (const index of run.indexes) {
-    const { operation, session, field, article } = step(run.seed, index, shares);
+    const { operation, session, field, article } = planRequest(run.seed, index, shares);
     if (operation === patch) writers[session]?.[field]?.add(index);
     const cart = carts[session];
     if (operation === add && cart) cart[article] = (cart[article] ?? 0) + 1;
@@ -65,5 +69,5 @@ export function expectedSessions(
 }
 
 function grid<Cell>(width: number, cell: () => Cell): Cell[][] {
-  return Array.from({ length: SESSIONS }, () => Array.from({ length: width }, cell));
+  return Array.from({ length: SESSION_COUNT }, () => Array.from({ length: width }, cell));
 }

@@ -17,10 +17,10 @@ export function valueFor(seed: number, key: number, write: number): Value {
   return { key, write, payload: word.padStart(7, "0").repeat(PAYLOAD_WORDS) };
 }
 
-/** Whether a load with this seed could have written `found`. */
-export function isValue(seed: number, found: unknown): found is Value {
-  if (typeof found !== "object" || found === null) return false;
-  const { key, write, payload }: Partial<Record<keyof Value, unknown>> = found;
+/** Whether a load with this seed could have written `candidate`. */
+export function isValue(seed: number, candidate: unknown): candidate is Value {
+  if (typeof candidate !== "object" || candidate === null) return false;
+  const { key, write, payload }: Partial<Record<keyof Value, unknown>> = candidate;
   if (typeof key !== "number" || typeof write !== "number") return false;
   return Number.isInteger(write) && payload === valueFor(seed, key, write).payload;
 }

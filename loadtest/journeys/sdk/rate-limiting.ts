@@ -6,7 +6,7 @@
 import { type Call, policyCalls, upstashCheck } from "../../../local/testing/plain-requests.ts";
 import type { JourneyMeta } from "../../protocol/journey-meta.ts";
 import type { Client } from "../lib/client.ts";
-import { checkResponse, finding, require } from "../lib/expect.ts";
+import { checkResponse, finding, requireStatus } from "../lib/expect.ts";
 import { defineJourney, type Run } from "../lib/journey.ts";
 
 export const meta = {
@@ -34,11 +34,11 @@ const POLICY = {
  * The most requests that the verification sends while it waits for a rejection. This is more than the limit, because
  * the window keeps sliding while a distant deployment is verified.
  */
-const UNTIL_REJECTED_MAX = 250;
+const VERIFY_REQUESTS_MAX = 250;
 
 const callsFor = (run: Run) => policyCalls(`lab-${run.id}-sliding`);
 
-function check(run: Run, operation: number, caller: string | number): Call {
+function buildCheckCall(run: Run, operation: number, caller: string | number): Call {
   const key = `lab-${run.id}-${caller}`;
   return operation === 0 ? callsFor(run).check({ key }) : upstashCheck(key);
 }
@@ -46,14 +46,22 @@ function check(run: Run, operation: number, caller: string | number): Call {
 export const { options, setup, run, teardown } = defineJourney({
   meta,
   setup(service, run) {
-    require(service.sendAll([check(run, 1, "setup")])[0], [200], "calling the SDK's route");
-    require(service.sendAll([callsFor(run).create(POLICY)])[0], [200, 201], "creating a policy");
+    requireStatus(
+      service.sendAll([buildCheckCall(run, 1, "setup")])[0],
+      [200],
+      "calling the SDK's route",
+    );
+    requireStatus(
+      service.sendAll([callsFor(run).create(POLICY)])[0],
+      [200, 201],
+      "creating a policy",
+    );
     return [];
   },
   request(service, run, index) {
     const operation = index % 2;
     // Each caller uses half of its limit with each limiter.
-    const reply = service.send(check(run, operation, Math.floor(index / LIMIT)));
+    const reply = service.send(buildCheckCall(run, operation, Math.floor(index / LIMIT)));
     const outcome = checkResponse(reply, [200], () => ({
       wrong:
         reply.header("Ratelimit") === null ? "wrong_answer: the header RateLimit is missing" : null,
@@ -62,7 +70,10 @@ export const { options, setup, run, teardown } = defineJourney({
   },
   verify(service, run) {
     const violations = meta.operations.flatMap(({ label }, operation) => {
-      const { allowed, status } = sendUntilRejected(service, check(run, operation, "verify"));
+      const { allowed, status } = sendUntilRejected(
+        service,
+        buildCheckCall(run, operation, "verify"),
+      );
       return allowed >= LIMIT && status === 429
         ? []
         : [`${label} allowed ${allowed} requests, then returned ${status}`];
@@ -76,6 +87,6 @@ export const { options, setup, run, teardown } = defineJourney({
 function sendUntilRejected(service: Client, call: Call) {
   for (let allowed = 0; ; allowed += 1) {
     const { status } = service.send(call);
-    if (status !== 200 || allowed === UNTIL_REJECTED_MAX) return { allowed, status };
+    if (status !== 200 || allowed === VERIFY_REQUESTS_MAX) return { allowed, status };
   }
 }

@@ -2,7 +2,7 @@
  * @module
  * The charts of the report. Seven show what one caller gets, with the reference figures as marks.
  *
- * To add a chart, add an entry to `buildCharts`: `barChart` draws a bar per pattern, and `byLoad` a line over the three tiers.
+ * To add a chart, add an entry to `buildCharts`: `barChart` draws a bar per pattern, and `tierChart` a line over the three tiers.
  * Both take their numbers from `ResponseResult`. Preview it with
  * `npx node loadtest/report.ts loadtest/results/example/run.json --out .local/report`.
  */
@@ -25,7 +25,7 @@ import type { Chart } from "./draw.ts";
 import { type Line, type Panel, panelsChart } from "./panels.ts";
 import { type Row, rowsChart } from "./rows.ts";
 
-const STEPS: Readonly<Record<TierId, string>> = { light: "1k", medium: "10k", heavy: "50k" };
+const TIER_LABELS: Readonly<Record<TierId, string>> = { light: "1k", medium: "10k", heavy: "50k" };
 const NOT_SAMPLED = { ends: [], label: "not sampled" };
 
 /** Builds the charts in page order, omitting those for which the run has no data. */
@@ -47,7 +47,7 @@ export function buildCharts({ patterns, limit }: Results): Chart[] {
       row: ({ meanMs }) => estimateRow(meanMs, (value) => `${ms(value)} ms`),
       reference: ({ meanMs }) => [meanMs],
     }),
-    byLoad(patterns, {
+    tierChart(patterns, {
       id: "3-throughput-by-load",
       title: "Responses per second by number of requests",
       note: trendNote(patterns),
@@ -71,7 +71,7 @@ export function buildCharts({ patterns, limit }: Results): Chart[] {
       row: tailRow,
       reference: ({ p95Ms, p99Ms }) => [p95Ms, p99Ms],
     }),
-    byLoad(patterns, {
+    tierChart(patterns, {
       id: "6-memory",
       title: "Worker memory by number of requests",
       note: "Peak resident memory of the Worker's process, and of the reference's largest container. The scale is logarithmic.",
@@ -82,7 +82,7 @@ export function buildCharts({ patterns, limit }: Results): Chart[] {
       isLogarithmic: true,
     }),
     priceChart(patterns),
-    byLoad(patterns, {
+    tierChart(patterns, {
       id: "7-response-time-by-load",
       title: "Mean response time by number of requests",
       note: trendNote(patterns),
@@ -111,11 +111,11 @@ function barChart(patterns: readonly PatternResult[], chart: BarChart): Chart {
     return { name: pattern.id, ...chart.row(response), reference };
   });
   const { id, title, note } = chart;
-  return { id, title, note, ...rowsChart(bestFirst(rows, chart.better)) };
+  return { id, title, note, ...rowsChart(sortBestFirst(rows, chart.better)) };
 }
 
 /** Sorts the rows best first, with unmeasured patterns last. */
-function bestFirst(rows: readonly Row[], better: "higher" | "lower"): Row[] {
+function sortBestFirst(rows: readonly Row[], better: "higher" | "lower"): Row[] {
   const sign = better === "higher" ? -1 : 1;
   const length = ({ ends }: Row) => ends.at(-1) ?? sign * Number.POSITIVE_INFINITY;
   return rows.toSorted((a, b) => sign * Math.sign(length(a) - length(b) || 0));
@@ -139,7 +139,7 @@ function priceChart(patterns: readonly PatternResult[]): Chart {
     id: "10-price",
     title: "Price per million operations",
     note: "From the cheapest operation to the most expensive, at list prices beyond the free allowances.",
-    ...rowsChart(bestFirst(rows, "lower")),
+    ...rowsChart(sortBestFirst(rows, "lower")),
   };
 }
 
@@ -170,7 +170,7 @@ function trendNote(patterns: readonly PatternResult[]): string {
     : `${flat} The stored data grows for ${new Intl.ListFormat("en").format(growing)}, so there it also means that the pattern does not slow down as its data grows.`;
 }
 
-interface ByLoad extends Pick<Chart, "id" | "title" | "note"> {
+interface TierChart extends Pick<Chart, "id" | "title" | "note"> {
   readonly isLogarithmic?: boolean;
   readonly unit: string;
   text(value: number): string;
@@ -180,17 +180,17 @@ interface ByLoad extends Pick<Chart, "id" | "title" | "note"> {
 }
 
 /** Charts how a metric changes with the number of requests sent. */
-function byLoad(patterns: readonly PatternResult[], chart: ByLoad): Chart {
+function tierChart(patterns: readonly PatternResult[], chart: TierChart): Chart {
   const measured = patterns.filter(({ response }) => response.length > 0);
   const hasOneLoad = measured.every(({ response }) => response.length === 1);
   const panels = measured.map(({ pattern, response }): Panel => {
     const points = response.flatMap((one) => {
       const value = chart.value(one);
-      return value === null ? [] : [{ step: STEPS[one.tier], value }];
+      return value === null ? [] : [{ step: TIER_LABELS[one.tier], value }];
     });
     const reference = TIERS.flatMap(({ id }) =>
       findReference(pattern.id, id, response[0]?.callers).map((figures) => ({
-        step: STEPS[id],
+        step: TIER_LABELS[id],
         value: chart.reference(figures),
       })),
     );
@@ -213,7 +213,7 @@ function byLoad(patterns: readonly PatternResult[], chart: ByLoad): Chart {
       ? `${chart.note} This run measured one tier. Use --tier all to measure all three.`
       : chart.note,
     ...panelsChart(panels, {
-      steps: Object.values(STEPS),
+      steps: Object.values(TIER_LABELS),
       stepLabel: "requests",
       isLogarithmic: chart.isLogarithmic ?? false,
     }),
@@ -266,7 +266,7 @@ function tailChart(patterns: readonly PatternResult[], limit: Results["limit"]):
       });
       return { style, points };
     });
-    return { name: pattern.id, note: slowest(steady.at(-1)), lines };
+    return { name: pattern.id, note: formatHighestPercentile(steady.at(-1)), lines };
   });
   return {
     id: "9-tail-at-work",
@@ -282,10 +282,10 @@ function tailChart(patterns: readonly PatternResult[], limit: Results["limit"]):
 }
 
 /** Formats the highest percentile that has enough samples. */
-function slowest(load: SteadyResult | undefined): string {
-  const found = PERCENTILES.findLast(({ of }) => load && of(load) !== null);
-  const value = load && found?.of(load)?.value;
+function formatHighestPercentile(load: SteadyResult | undefined): string {
+  const highestPercentile = PERCENTILES.findLast(({ of }) => load && of(load) !== null);
+  const value = load && highestPercentile?.of(load)?.value;
   return value === undefined
     ? "too few requests"
-    : `${found?.name} ${ms(value)} ms at ${percent(load?.part ?? 0)}`;
+    : `${highestPercentile?.name} ${ms(value)} ms at ${percent(load?.part ?? 0)}`;
 }

@@ -30,7 +30,7 @@ export interface Drawing {
 }
 
 /** Width of a drawing for phones: 400 pixels minus the page margins. */
-export const NARROW = 358;
+export const NARROW_WIDTH = 358;
 
 const { document } = parseHTML("<!doctype html><html><body></body></html>");
 
@@ -44,7 +44,7 @@ export function draw(options: PlotOptions & { width: number; height: number }): 
     for (const { name, value } of [...part.attributes]) {
       // The chart's alt text already covers this content.
       if (name.startsWith("aria-")) part.removeAttribute(name);
-      else part.setAttribute(name, value.replace(/\d+\.\d+/g, rounded));
+      else part.setAttribute(name, value.replace(/\d+\.\d+/g, roundToOneDecimal));
     }
   }
   // linkedom escapes all text and all attributes.
@@ -52,7 +52,7 @@ export function draw(options: PlotOptions & { width: number; height: number }): 
 }
 
 /** Rounds to one decimal, because further digits differ between machines. */
-const rounded = (number: string): string => String(Math.round(Number(number) * 10) / 10);
+const roundToOneDecimal = (number: string): string => String(Math.round(Number(number) * 10) / 10);
 
 export function chartSvg(drawing: Drawing, alternative: string, className: string): Markup {
   const { width, height, content } = drawing;

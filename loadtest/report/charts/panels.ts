@@ -10,7 +10,7 @@ import {
   text,
 } from "@observablehq/plot";
 import { compact } from "../../statistics/format.ts";
-import { type Chart, type Drawing, draw, NARROW } from "./draw.ts";
+import { type Chart, type Drawing, draw, NARROW_WIDTH } from "./draw.ts";
 
 /** One pattern's panel in a grid of small charts that share the same axes. */
 export interface Panel {
@@ -42,10 +42,10 @@ export interface Axes {
   readonly limit?: number;
 }
 
-const WIDE = 840;
+const WIDE_WIDTH = 840;
 const PANEL_PX = 132;
 /** Ticks of a logarithmic axis. */
-const POWERS = [0.1, 1, 10, 100, 1_000, 10_000, 100_000];
+const LOG_AXIS_TICKS = [0.1, 1, 10, 100, 1_000, 10_000, 100_000];
 const [TOP_PX, BOTTOM_PX] = [34, 34];
 
 export function panelsChart(
@@ -59,8 +59,8 @@ export function panelsChart(
   return {
     alternative: panels.map(({ name, note }) => `${name}: ${note}`).join("; "),
     referenceMark: hasReference ? "– –" : null,
-    wide: drawPanels(panels, axes, WIDE, 5),
-    narrow: drawPanels(panels, axes, NARROW, 2),
+    wide: drawPanels(panels, axes, WIDE_WIDTH, 5),
+    narrow: drawPanels(panels, axes, NARROW_WIDTH, 2),
   };
 }
 
@@ -78,19 +78,19 @@ function drawPanels(
       points.map((point) => ({ ...point, ...cell(index), style, stroke: `var(--${style})` })),
     ),
   );
-  const at = { fx: "fx", fy: "fy", x: "step", y: "value" };
-  const heads = panels.map(({ name, note }, index) => ({ name, note, ...cell(index) }));
+  const channels = { fx: "fx", fy: "fy", x: "step", y: "value" };
+  const headings = panels.map(({ name, note }, index) => ({ name, note, ...cell(index) }));
   const head = { fx: "fx", fy: "fy", frameAnchor: "top-left", textAnchor: "start" } as const;
   const measured = lines.filter(({ style }) => style !== "reference");
   const reference = lines.filter(({ style }) => style === "reference");
   const { limit } = axes;
   const values = [...lines.map(({ value }) => value), limit ?? 0].filter((value) => value > 0);
   const [low, high] = [
-    POWERS.findLast((one) => one <= Math.min(...values, 1_000)) ?? 0.01,
+    LOG_AXIS_TICKS.findLast((one) => one <= Math.min(...values, 1_000)) ?? 0.01,
     Math.max(...values, 1),
   ];
-  const ticks = axes.isLogarithmic ? POWERS.filter((one) => one >= low && one <= high) : 3;
-  const everywhere = { facetAnchor: null } as const;
+  const ticks = axes.isLogarithmic ? LOG_AXIS_TICKS.filter((one) => one >= low && one <= high) : 3;
+  const onAllFacets = { facetAnchor: null } as const;
   return draw({
     width,
     height: rows * PANEL_PX + TOP_PX,
@@ -98,37 +98,37 @@ function drawPanels(
     marginRight: 6,
     marginTop: TOP_PX,
     marginBottom: BOTTOM_PX,
-    fx: cells(columns, 0.08),
-    fy: cells(rows, 0.4),
+    fx: facetScale(columns, 0.08),
+    fy: facetScale(rows, 0.4),
     x: { type: "point", domain: [...axes.steps], padding: 0.4 },
     y: axes.isLogarithmic ? { type: "log", domain: [low, high] } : { zero: true, nice: 4 },
     marks: [
-      gridY({ ticks, stroke: "var(--grid)", strokeOpacity: 1, ...everywhere }),
-      axisY({ ticks, tickSize: 0, label: null, tickFormat: thousands, fill: "var(--soft)" }),
-      axisX({ tickSize: 0, label: axes.stepLabel, fill: "var(--soft)", ...everywhere }),
+      gridY({ ticks, stroke: "var(--grid)", strokeOpacity: 1, ...onAllFacets }),
+      axisY({ ticks, tickSize: 0, label: null, tickFormat: formatTick, fill: "var(--soft)" }),
+      axisX({ tickSize: 0, label: axes.stepLabel, fill: "var(--soft)", ...onAllFacets }),
       frame({ anchor: "bottom", stroke: "var(--soft)" }),
       limit === undefined ? null : ruleY([limit], { stroke: "var(--bad)", strokeDasharray: "2,3" }),
-      line(reference, { ...at, z: "style", stroke: "stroke", strokeDasharray: "5,3" }),
-      line(measured, { ...at, z: "style", stroke: "stroke", strokeWidth: 2 }),
+      line(reference, { ...channels, z: "style", stroke: "stroke", strokeDasharray: "5,3" }),
+      line(measured, { ...channels, z: "style", stroke: "stroke", strokeWidth: 2 }),
       dot(measured, {
-        ...at,
+        ...channels,
         r: 3,
         stroke: "stroke",
         fill: ({ isBroken, stroke }) => (isBroken ? "var(--paper)" : stroke),
       }),
-      text(heads, { ...head, text: "name", dy: -26 }),
-      text(heads, { ...head, text: "note", dy: -12, fill: "var(--soft)" }),
+      text(headings, { ...head, text: "name", dy: -26 }),
+      text(headings, { ...head, text: "note", dy: -12, fill: "var(--soft)" }),
     ],
   });
 }
 
 /** Builds the scale of one facet axis. `gap` is the space between two cells, as a fraction of a cell. */
-const cells = (count: number, gap: number): ScaleOptions => ({
+const facetScale = (count: number, gap: number): ScaleOptions => ({
   axis: null,
   domain: Array.from({ length: count }, (_, index) => index),
   paddingInner: count === 1 ? 0 : gap,
   paddingOuter: 0,
 });
 
-const thousands = (value: number): string =>
+const formatTick = (value: number): string =>
   value < 1_000 ? compact(value) : `${compact(value / 1_000)}k`;

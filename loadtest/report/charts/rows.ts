@@ -1,7 +1,7 @@
 import { axisX, barX, dot, gridX, link, ruleX, text } from "@observablehq/plot";
 import { compact } from "../../statistics/format.ts";
 import type { Estimate } from "../../statistics/interval.ts";
-import { type Chart, type Drawing, draw, NARROW } from "./draw.ts";
+import { type Chart, type Drawing, draw, NARROW_WIDTH } from "./draw.ts";
 
 /** One pattern's row in a bar chart. */
 export interface Row {
@@ -15,7 +15,7 @@ export interface Row {
   readonly label: string;
 }
 
-const WIDE = 480;
+const WIDE_WIDTH = 480;
 const CHARACTER_PX = 6.9;
 const NAME_PX = 160;
 const FILLS = ["var(--main)", "var(--second)"];
@@ -28,24 +28,24 @@ export function rowsChart(
   return {
     alternative: rows.map(({ name, label }) => `${name}: ${label}`).join("; "),
     referenceMark: rows.some(({ reference = [] }) => reference.length > 0) ? "◆" : null,
-    wide: drawRows(rows, WIDE, 30),
-    narrow: drawRows(rows, NARROW, 40),
+    wide: drawRows(rows, WIDE_WIDTH, 30),
+    narrow: drawRows(rows, NARROW_WIDTH, 40),
   };
 }
 
 function drawRows(rows: readonly Row[], width: number, rowPx: number): Drawing {
   const labelPx = 14 + CHARACTER_PX * Math.max(...rows.map(({ label }) => label.length));
-  const isNarrow = width === NARROW;
-  const [above, nameX] = isNarrow ? [17, -3] : [4, -8];
+  const isNarrow = width === NARROW_WIDTH;
+  const [topInsetPx, nameX] = isNarrow ? [17, -3] : [4, -8];
   const order = rows.map((_, index) => index);
   const name = { x: 0, y: (index: number) => index, text: (index: number) => rows[index]?.name };
-  const parts = rows.flatMap(({ ends }, y) =>
+  const segments = rows.flatMap(({ ends }, y) =>
     ends.map((x2, index) => ({ y, x1: ends[index - 1] ?? 0, x2, fill: FILLS[index] ?? "" })),
   );
   const intervals = rows.flatMap(({ interval }, y) => (interval ? [{ y, ...interval }] : []));
   const reference = rows.flatMap(({ reference = [] }, y) => reference.map((x) => ({ x, y })));
   const highest = Math.max(1e-9, ...rows.map(rowExtent));
-  const shift = (above - 4) / 2;
+  const shift = (topInsetPx - 4) / 2;
   return draw({
     width,
     height: rows.length * rowPx + AXIS_PX,
@@ -58,12 +58,12 @@ function drawRows(rows: readonly Row[], width: number, rowPx: number): Drawing {
     marks: [
       gridX({ ticks: 4, stroke: "var(--grid)", strokeOpacity: 1 }),
       axisX({ ticks: 4, tickSize: 0, label: null, tickFormat: compact, fill: "var(--soft)" }),
-      barX(parts, {
+      barX(segments, {
         x1: "x1",
         x2: "x2",
         y: "y",
         fill: "fill",
-        insetTop: above + 4,
+        insetTop: topInsetPx + 4,
         insetBottom: 5,
       }),
       link(intervals, { x1: "low", x2: "high", y: "y", dy: shift, stroke: "var(--ink)" }),

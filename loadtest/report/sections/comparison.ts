@@ -1,6 +1,10 @@
 /** @module The sections that compare this run with the reference figures, an earlier run, and `@upstash/ratelimit`. */
 
-import { changedText, changeText, METRICS } from "../../recommendations/headlines.ts";
+import {
+  formatChangeCounts,
+  formatMetricChange,
+  METRIC_LABELS,
+} from "../../recommendations/headlines.ts";
 import type { ComparedMetric, Comparison } from "../../statistics/compare.ts";
 import { callersText, compact, ms, percent, whole } from "../../statistics/format.ts";
 import { callerCount, type PatternResult, type Results } from "../../statistics/results.ts";
@@ -8,9 +12,9 @@ import { SDK_NAME } from "../../statistics/sdk-comparison.ts";
 import { element, join, type Markup } from "../markup.ts";
 import { findReference, REFERENCE_ERRORS, REFERENCE_SOURCE } from "../reference-figures.ts";
 import { percentile, withInterval } from "./numbers.ts";
-import { details, list, number, paragraph, section, table } from "./table.ts";
+import { details, list, numericColumn, paragraph, section, table } from "./table.ts";
 
-const ONE_LOAD =
+const SINGLE_LOAD_NOTE =
   "The series of 50,000 requests ran once, and the figures for 10,000 come from its first 10,000.";
 
 /** Explains the reference marks in the charts. */
@@ -21,7 +25,7 @@ export function chartsNote({ run, patterns }: Results): Markup {
     callers === 1
       ? `One caller sends each request after the previous response. ◆ and dashed lines are reference figures: published measurements of the same ten patterns, implemented in ${REFERENCE_SOURCE.stack} and run with one caller on another machine. They show the order of magnitude, and are not a like-for-like comparison.`
       : `${callersText(callers)} share the requests.`;
-  return paragraph(text, isOneLoad ? ` ${ONE_LOAD}` : null);
+  return paragraph(text, isOneLoad ? ` ${SINGLE_LOAD_NOTE}` : null);
 }
 
 /** Tabulates the reference figures next to this run's. Returns `null` if the two are not comparable. */
@@ -37,17 +41,17 @@ export function referenceSection(patterns: readonly PatternResult[]): Markup | n
     ),
     table(
       null,
-      ["Pattern", number("Requests"), ...columns.map(number)],
+      ["Pattern", numericColumn("Requests"), ...columns.map(numericColumn)],
       patterns.flatMap(({ pattern: { id }, response }) =>
         response.flatMap((result) => {
-          const [theirs] = findReference(id, result.tier);
-          if (theirs === undefined) return [];
+          const [referenceFigures] = findReference(id, result.tier);
+          if (referenceFigures === undefined) return [];
           const pairs: [number, number | undefined][] = [
-            [theirs.perSecond, result.perSecond.value],
-            [theirs.meanMs, result.meanMs.value],
-            [theirs.p95Ms, result.p95Ms?.value],
-            [theirs.p99Ms, result.p99Ms?.value],
-            [theirs.memoryMib, result.workerMib ?? undefined],
+            [referenceFigures.perSecond, result.perSecond.value],
+            [referenceFigures.meanMs, result.meanMs.value],
+            [referenceFigures.p95Ms, result.p95Ms?.value],
+            [referenceFigures.p99Ms, result.p99Ms?.value],
+            [referenceFigures.memoryMib, result.workerMib ?? undefined],
           ];
           const cells = pairs.map(
             ([reference, run]) =>
@@ -61,13 +65,13 @@ export function referenceSection(patterns: readonly PatternResult[]): Markup | n
 }
 
 /** Summarizes for the first screen how many metrics changed, and which got worse. */
-export function changes(comparison: Comparison): Markup {
+export function changeSummary(comparison: Comparison): Markup {
   const worse = comparison.rows.filter(({ difference }) => difference === "worse");
   return join([
     element("b", { class: worse.length > 0 ? "bad" : undefined }, "Changed"),
-    ` ${changedText(comparison)}.`,
+    ` ${formatChangeCounts(comparison)}.`,
     comparison.caveats.length === 0 ? null : " The runs are hard to compare: see below.",
-    worse.length === 0 ? null : list(worse.map(changeText)),
+    worse.length === 0 ? null : list(worse.map(formatMetricChange)),
   ]);
 }
 
@@ -87,14 +91,14 @@ export function comparisonSection(comparison: Comparison): Markup {
       [
         "Pattern",
         "Measurement",
-        number("Before"),
-        number("This run"),
-        number("Ratio"),
+        numericColumn("Before"),
+        numericColumn("This run"),
+        numericColumn("Ratio"),
         "Difference",
       ],
       rows.map(({ pattern, metric, now, before, difference }) => [
         pattern,
-        METRICS[metric],
+        METRIC_LABELS[metric],
         valueText(metric, before),
         valueText(metric, now),
         (now / before).toFixed(2),
@@ -117,7 +121,10 @@ export function sdkSection({ limiters }: Results): Markup | null {
     ),
     table(
       null,
-      ["Limiter", ...["Requests", "Mean, ms", "P50, ms", "P99, ms", "Round trips"].map(number)],
+      [
+        "Limiter",
+        ...["Requests", "Mean, ms", "P50, ms", "P99, ms", "Round trips"].map(numericColumn),
+      ],
       limiters.map(({ name, requests, meanMs, p50Ms, p99Ms, roundTrips }) => [
         name,
         whole(requests),

@@ -2,28 +2,36 @@
 import type { PatternId } from "../../../shared/patterns.ts";
 import { figureNames, formatFigures } from "../../recommendations/advice.ts";
 import type { Guide } from "../../recommendations/guide.ts";
-import { DATABASES, LEADER_WAIT } from "../../recommendations/use-cases.ts";
+import { DATABASE_REQUIREMENT, LEADER_WAIT_TEXT } from "../../recommendations/use-cases.ts";
 import { type Child, element, join, type Markup } from "../markup.ts";
-import { details, list, number, paragraph, patternLinks, section, table } from "./table.ts";
+import { details, list, numericColumn, paragraph, patternLinks, section, table } from "./table.ts";
 
-const LAST_WRITE = "every read returns the last write";
+const LINEARIZABLE_TEXT = "every read returns the last write";
 
 /** The general-purpose key-value patterns. */
 const STORES: readonly [PatternId, promise: string, whenANodeFails: string][] = [
-  ["quorum-consistency", LAST_WRITE, "nothing is lost, and there is no failover pause"],
-  ["coordinator-ring", LAST_WRITE, `nothing is lost; writes wait ${LEADER_WAIT} for a new leader`],
+  ["quorum-consistency", LINEARIZABLE_TEXT, "nothing is lost, and there is no failover pause"],
+  [
+    "coordinator-ring",
+    LINEARIZABLE_TEXT,
+    `nothing is lost; writes wait ${LEADER_WAIT_TEXT} for a new leader`,
+  ],
   [
     "sharding-replica",
     "each client reads its own writes",
     "the last writes can be lost; writes fail until you promote a replica",
   ],
-  ["bloom-sstable", LAST_WRITE, "nothing is lost; calls wait until the object has restarted"],
+  [
+    "bloom-sstable",
+    LINEARIZABLE_TEXT,
+    "nothing is lost; calls wait until the object has restarted",
+  ],
 ];
 
 /** `survivor` stands for the pattern that the run recommends for keys that must survive the loss of a database. */
-type Parts = Readonly<Partial<Record<PatternId | "survivor", string>>>;
+type PatternRoles = Readonly<Partial<Record<PatternId | "survivor", string>>>;
 
-const USES: readonly [title: string, Parts, note: string][] = [
+const APPLICATION_TYPES: readonly [title: string, PatternRoles, note: string][] = [
   [
     "Web application",
     { "session-store": "logins", "cache-aside": "most reads", "rate-limiting": "sign-in" },
@@ -64,28 +72,37 @@ const CAUTIONS = [
 export function guideSections(guide: Guide): (Markup | null)[] {
   const { patterns } = guide.results;
   const survivor = guide.jobs.find(({ id }) => id === "survival")?.take ?? "quorum-consistency";
-  const failed = (id: string): Child =>
+  const failureBadge = (id: string): Child =>
     guide.avoid.some(({ pattern, isFailed }) => pattern === id && isFailed)
       ? element("small", { class: "bad" }, "failed in this run")
       : null;
   const stores = STORES.flatMap(([id, ...facts]) =>
     patterns
       .filter(({ pattern }) => pattern.id === id)
-      .map((result) => [join([patternLinks(id), failed(id)]), ...facts, ...formatFigures(result)]),
+      .map((result) => [
+        join([patternLinks(id), failureBadge(id)]),
+        ...facts,
+        ...formatFigures(result),
+      ]),
   );
   const needs = guide.needs.map(({ title, advice, measure, best }) => [
     title,
     advice,
     best.length === 0
       ? "no clear winner"
-      : lines(best.map(({ pattern, number }) => [pattern, `: ${measure} ${number}`])),
+      : lines(
+          best.map(({ pattern, number: numericColumn }) => [
+            pattern,
+            `: ${measure} ${numericColumn}`,
+          ]),
+        ),
   ]);
-  const uses = USES.map(([title, parts, note]) => [
+  const uses = APPLICATION_TYPES.map(([title, parts, note]) => [
     title,
     lines(
-      Object.entries(parts).map(([part, what]) => {
+      Object.entries(parts).map(([part, role]) => {
         const id = part === "survivor" ? survivor : part;
-        return [id, `: ${what}`, failed(id)];
+        return [id, `: ${role}`, failureBadge(id)];
       }),
     ),
     note,
@@ -98,11 +115,16 @@ export function guideSections(guide: Guide): (Markup | null)[] {
           "alternatives",
           "General-purpose key-value patterns",
           paragraph(
-            `coordinator-ring and quorum-consistency survive the loss of a database only with ${DATABASES}.`,
+            `coordinator-ring and quorum-consistency survive the loss of a database only with ${DATABASE_REQUIREMENT}.`,
           ),
           table(
             null,
-            ["Pattern", "Guarantee", "When a node fails", ...figureNames(patterns).map(number)],
+            [
+              "Pattern",
+              "Guarantee",
+              "When a node fails",
+              ...figureNames(patterns).map(numericColumn),
+            ],
             stores,
           ),
         ),

@@ -4,9 +4,9 @@ import { compact, percent, whole } from "../../statistics/format.ts";
 import type { Estimate } from "../../statistics/interval.ts";
 import type { PatternResult, ResponseResult } from "../../statistics/results.ts";
 import { type Child, element, join, type Markup } from "../markup.ts";
-import { details, number, paragraph, table } from "./table.ts";
+import { details, numericColumn, paragraph, table } from "./table.ts";
 
-const TOO_FEW = "too few requests";
+const TOO_FEW_REQUESTS = "too few requests";
 const NOT_SAMPLED = "not sampled";
 
 /** Renders a value with its confidence interval below it. */
@@ -14,9 +14,9 @@ export const withInterval = ({ value, low, high }: Estimate): Markup =>
   join([compact(value), element("small", {}, `${compact(low)} to ${compact(high)}`)]);
 
 export const percentile = (estimate: Estimate | null): Child =>
-  estimate === null ? TOO_FEW : withInterval(estimate);
+  estimate === null ? TOO_FEW_REQUESTS : withInterval(estimate);
 
-const sampled = (value: number | null | undefined): string =>
+const formatSampled = (value: number | null | undefined): string =>
   value === null || value === undefined ? NOT_SAMPLED : whole(value);
 
 export function numbersSections(patterns: readonly PatternResult[]): Markup[] {
@@ -26,14 +26,18 @@ export function numbersSections(patterns: readonly PatternResult[]): Markup[] {
       paragraph(
         "The ranges are 95 % confidence intervals, from the variation between repeats. With one repeat, a typical variation is assumed. A percentile is shown only if at least ten requests were slower.",
       ),
-      table("Response times in milliseconds", RESPONSE, eachResponse(patterns, responseCells)),
+      table(
+        "Response times in milliseconds",
+        RESPONSE_COLUMNS,
+        responseRows(patterns, responseCells),
+      ),
     ),
     details(
       "All numbers: capacity",
-      table("By number of callers", CAPACITY, patterns.flatMap(capacityRows)),
+      table("By number of callers", CAPACITY_COLUMNS, patterns.flatMap(capacityRows)),
       table(
         "At 50, 70 and 90 % of capacity, in milliseconds",
-        STEADY,
+        STEADY_COLUMNS,
         patterns.flatMap(steadyRows),
       ),
     ),
@@ -41,21 +45,21 @@ export function numbersSections(patterns: readonly PatternResult[]): Markup[] {
       "All numbers: CPU, memory and store requests",
       table(
         "CPU time per request in microseconds, memory in MiB",
-        USE,
-        eachResponse(patterns, useCells),
+        RESOURCE_COLUMNS,
+        responseRows(patterns, resourceCells),
       ),
       paragraph(
         "Store requests that are sent concurrently count as one round trip. The next table excludes calls to Durable Objects.",
       ),
-      table("Averages per operation", OPERATIONS, patterns.flatMap(operationRows)),
+      table("Averages per operation", OPERATION_COLUMNS, patterns.flatMap(operationRows)),
     ),
   ];
 }
 
-const RESPONSE = [
+const RESPONSE_COLUMNS = [
   "Pattern",
   ...["Requests", "Callers", "Repeats", "Responses/s", "Mean", "P50", "P95", "P99", "Errors"].map(
-    number,
+    numericColumn,
   ),
 ];
 
@@ -70,7 +74,7 @@ const responseCells = (result: ResponseResult): Child[] => [
   percent(result.errorRate, 2),
 ];
 
-const USE = [
+const RESOURCE_COLUMNS = [
   "Pattern",
   ...[
     "Requests",
@@ -81,18 +85,18 @@ const USE = [
     "k6",
     "Worker memory",
     "Store growth",
-  ].map(number),
+  ].map(numericColumn),
 ];
 
-const useCells = ({ cpuUs, workerMib, storesGrowthMib }: ResponseResult): string[] => [
+const resourceCells = ({ cpuUs, workerMib, storesGrowthMib }: ResponseResult): string[] => [
   ...(["worker", "gateway", "redis", "postgres", "generator"] as const).map((role) =>
-    sampled(cpuUs[role]),
+    formatSampled(cpuUs[role]),
   ),
-  sampled(workerMib),
-  sampled(storesGrowthMib),
+  formatSampled(workerMib),
+  formatSampled(storesGrowthMib),
 ];
 
-function eachResponse(
+function responseRows(
   patterns: readonly PatternResult[],
   cells: (response: ResponseResult) => Child[],
 ): Child[][] {
@@ -101,12 +105,12 @@ function eachResponse(
   );
 }
 
-const CAPACITY = [
+const CAPACITY_COLUMNS = [
   "Pattern",
-  number("Callers"),
-  number("Responses/s"),
-  number("Tail latency, ms"),
-  number("Errors"),
+  numericColumn("Callers"),
+  numericColumn("Responses/s"),
+  numericColumn("Tail latency, ms"),
+  numericColumn("Errors"),
   "Limit",
   "Bottleneck",
 ];
@@ -117,16 +121,16 @@ function capacityRows({ pattern, capacity }: PatternResult): Child[][] {
     pattern.id,
     whole(callers),
     withInterval(perSecond),
-    limitMs === null ? TOO_FEW : compact(limitMs),
+    limitMs === null ? TOO_FEW_REQUESTS : compact(limitMs),
     percent(errorRate, 2),
     holds ? "met" : "missed",
     callers === capacity.callers ? (capacity.bottleneck ?? "unclear") : "",
   ]);
 }
 
-const STEADY = [
+const STEADY_COLUMNS = [
   "Pattern",
-  ...["Of capacity", "Requests/s", "Responses/s", "P50", "P95", "P99"].map(number),
+  ...["Of capacity", "Requests/s", "Responses/s", "P50", "P95", "P99"].map(numericColumn),
 ];
 
 const steadyRows = ({ pattern, steady }: PatternResult): Child[][] =>
@@ -140,10 +144,10 @@ const steadyRows = ({ pattern, steady }: PatternResult): Child[][] =>
     percentile(p99Ms),
   ]);
 
-const OPERATIONS = [
+const OPERATION_COLUMNS = [
   "Pattern",
   "Operation",
-  ...["Share", "Store round trips", "Store requests"].map(number),
+  ...["Share", "Store round trips", "Store requests"].map(numericColumn),
 ];
 
 const operationRows = ({ pattern, operations }: PatternResult): string[][] =>

@@ -6,7 +6,7 @@ import type { Run } from "../../run-file/schema.ts";
 import { percent, whole } from "../../statistics/format.ts";
 import type { Results } from "../../statistics/results.ts";
 import { element, type Markup } from "../markup.ts";
-import { details, list, number, paragraph, table } from "./table.ts";
+import { details, list, numericColumn, paragraph, table } from "./table.ts";
 
 const formatTime = (iso: string): string => iso.slice(0, 19).replace("T", " ");
 
@@ -32,8 +32,8 @@ export function partsSection({ run, trust }: Results): Markup | null {
         "Started (UTC)",
         "Last saved (UTC)",
         "Outcome",
-        number("Sessions kept"),
-        number("Single-core benchmark"),
+        numericColumn("Sessions kept"),
+        numericColumn("Single-core benchmark"),
       ],
       rows,
     ),

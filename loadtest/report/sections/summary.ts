@@ -12,8 +12,8 @@ import type { Run } from "../../run-file/schema.ts";
 import type { Results } from "../../statistics/results.ts";
 import type { Trust } from "../../statistics/run-validity.ts";
 import { element, join, type Markup } from "../markup.ts";
-import { changes } from "./comparison.ts";
-import { details, list, number, paragraph, patternLinks, table } from "./table.ts";
+import { changeSummary } from "./comparison.ts";
+import { details, list, numericColumn, paragraph, patternLinks, table } from "./table.ts";
 
 export function firstScreen(guide: Guide): Markup {
   const { results, comparison } = guide;
@@ -21,16 +21,16 @@ export function firstScreen(guide: Guide): Markup {
     "section",
     { id: "first" },
     element("h1", {}, "Key-value patterns: which one, and what it costs"),
-    element("p", { class: "soft" }, lead(results.run)),
+    element("p", { class: "soft" }, describeSetup(results.run)),
     verdict(results.trust),
     element("div", { id: "jobs" }, jobsTable(guide.jobs, results)),
     element("p", { class: "soft" }, figuresNote(results)),
     avoidList(guide.avoid),
-    comparison && element("div", { class: "callout" }, changes(comparison)),
+    comparison && element("div", { class: "callout" }, changeSummary(comparison)),
   );
 }
 
-function lead({ startedAt, target, fingerprint: { cpuModel, cpus } }: Run): string {
+function describeSetup({ startedAt, target, fingerprint: { cpuModel, cpus } }: Run): string {
   const machine = `one machine that ran the stores, the Worker and the load generator (${cpuModel}, ${cpus} CPUs)`;
   return `Measured on ${target.kind === "remote" ? target.name : machine}, ${startedAt.slice(0, 10)}`;
 }
@@ -52,7 +52,7 @@ function verdict(trust: Trust): Markup {
 }
 
 /** Number of patterns to avoid that the first screen shows. The rest are collapsed. */
-const AVOID_MAX = 4;
+const VISIBLE_WARNINGS_MAX = 4;
 
 function avoidList(avoid: readonly PatternToAvoid[]): Markup {
   if (avoid.length === 0) {
@@ -62,25 +62,27 @@ function avoidList(avoid: readonly PatternToAvoid[]): Markup {
   const items = avoid.map(({ pattern, when, reason }) =>
     join([element("b", {}, pattern), `${when === "" ? "" : ` ${when}`}: ${reason}`]),
   );
-  const more = items.slice(AVOID_MAX);
+  const collapsedItems = items.slice(VISIBLE_WARNINGS_MAX);
   return element(
     "div",
     { class: "callout" },
     element("b", { class: "bad" }, "Avoid"),
-    list(items.slice(0, AVOID_MAX)),
-    more.length === 0 ? null : details(`${more.length} more`, list(more)),
+    list(items.slice(0, VISIBLE_WARNINGS_MAX)),
+    collapsedItems.length === 0
+      ? null
+      : details(`${collapsedItems.length} more`, list(collapsedItems)),
   );
 }
 
 /** Inserts the round-trip columns after the response time, which is the first figure. */
-const afterTime = (
+const insertRoundTripColumns = (
   [time = "", ...others]: readonly string[],
   distance: readonly string[],
 ): string[] => [time, ...distance, ...others];
 
 function jobsTable(jobs: readonly Advice[], results: Results): Markup {
-  const names = afterTime(figureNames(results.patterns), distanceNames(results));
-  const columns = ["I need …", "Use", ...names.map(number), "Alternative"];
+  const names = insertRoundTripColumns(figureNames(results.patterns), distanceNames(results));
+  const columns = ["I need …", "Use", ...names.map(numericColumn), "Alternative"];
   const rows = jobs.map(({ need, take, reason, figures, instead, otherwise }) => [
     need,
     join([
@@ -96,7 +98,7 @@ function jobsTable(jobs: readonly Advice[], results: Results): Markup {
         ),
       ),
     ]),
-    ...afterTime(figures, distanceFigures(results, take)),
+    ...insertRoundTripColumns(figures, distanceFigures(results, take)),
     element("small", {}, otherwise),
   ]);
   return table(null, columns, rows);

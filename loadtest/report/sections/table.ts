@@ -1,13 +1,13 @@
 /** @module Building blocks for the report's sections: tables, paragraphs and collapsible details. */
 import { pagePath } from "../../../local/command/install-location.ts";
-import { REPORT_CONSOLE } from "../../../local/supervisor/control/lab-report.ts";
+import { DEFAULT_CONSOLE_URL } from "../../../local/supervisor/control/lab-report.ts";
 import type { PatternId } from "../../../shared/patterns.ts";
 import { type Child, element, join, type Markup } from "../markup.ts";
 
 /** A column heading. `{ number }` marks a numeric column, which is right-aligned. */
 type Column = string | { readonly number: string };
 
-export const number = (name: string): Column => ({ number: name });
+export const numericColumn = (name: string): Column => ({ number: name });
 
 /** Renders a table. The first cell of a row is its heading, and on a phone each row becomes a card. */
 export function table(
@@ -37,7 +37,7 @@ export function table(
 /** Links to the pattern's README and its console panel. The README link is relative to a run's default folder. */
 export function patternLinks(id: PatternId): Markup {
   const page = `../../../${pagePath(`functions/${id}/README.md`)}`;
-  const panel = { href: `${REPORT_CONSOLE}/#/${id}`, "aria-label": `try it: ${id}` };
+  const panel = { href: `${DEFAULT_CONSOLE_URL}/#/${id}`, "aria-label": `try it: ${id}` };
   return join([
     element("a", { href: page, target: "_blank" }, element("b", {}, id)),
     " ",

@@ -3,7 +3,7 @@ import type { Guide } from "../../recommendations/guide.ts";
 import { percent, timeText, whole } from "../../statistics/format.ts";
 import { evidenceText, type PatternResult } from "../../statistics/results.ts";
 import type { Markup } from "../markup.ts";
-import { details, list, number, paragraph, section, table } from "./table.ts";
+import { details, list, numericColumn, paragraph, section, table } from "./table.ts";
 
 const CONSISTENCY_TEXT: Readonly<Record<ConsistencyLevel, string>> = {
   linearizable:
@@ -29,7 +29,7 @@ export function evidenceSection(patterns: readonly PatternResult[]): Markup | nu
     paragraph(
       "Counted in each pattern's heaviest session, including its warm-up and any loads with several callers. A run is invalid if it misses what defines a pattern.",
     ),
-    table(null, ["Pattern", number("Tier"), "Evidence"], rows),
+    table(null, ["Pattern", numericColumn("Tier"), "Evidence"], rows),
   );
 }
 
@@ -68,7 +68,7 @@ export const reliabilitySection = ({ reliability }: Guide): Markup =>
           "Failed checks",
           "Error rate, upper bound (95 %)",
           "Outage after a kill",
-        ].map(number),
+        ].map(numericColumn),
       ],
       reliability.map(({ pattern, rank, estimate, result }) => [
         pattern,
@@ -101,6 +101,10 @@ export function errorsSection(patterns: readonly PatternResult[]): Markup {
   return details(
     "Errors and wrong responses",
     failures.length === 0 ? null : list(failures),
-    table(null, ["Pattern", "Load", "Operation", "Code", number("Status"), number("Count")], rows),
+    table(
+      null,
+      ["Pattern", "Load", "Operation", "Code", numericColumn("Status"), numericColumn("Count")],
+      rows,
+    ),
   );
 }

@@ -9,12 +9,12 @@ import { readText } from "./processes.ts";
 
 /** Returns a function that reports the process's CPU limits, and how much they have throttled it since this call. */
 export function watchLimits(pid: number): () => Omit<Resources["generator"], "stoppedSamples"> {
-  const allowed = allowedCpuList(pid);
-  const [throttle, ticks] = [throttleReading(pid), cpuTicks(allowed)];
+  const allowedCpuIds = allowedCpuList(pid);
+  const [throttle, ticks] = [throttleReading(pid), cpuTicks(allowedCpuIds)];
   return () => ({
     limits: generatorLimits(pid),
     throttledMs: throttledMs(throttle, throttleReading(pid)),
-    allowedCpusBusy: cpuUtilization(ticks, cpuTicks(allowed)),
+    allowedCpusBusy: cpuUtilization(ticks, cpuTicks(allowedCpuIds)),
   });
 }
 
@@ -27,12 +27,12 @@ export function generatorLimits(pid: number): GeneratorLimits {
     { cpus: quotaCpus(pid) ?? machineCpus, by: "a cgroup quota" },
     { cpus: goMaxProcs > 0 ? goMaxProcs : machineCpus, by: "GOMAXPROCS" },
   ];
-  const least = candidates.reduce((a, b) => (b.cpus < a.cpus ? b : a));
-  const isLimited = least.cpus < machineCpus;
+  const tightestLimit = candidates.reduce((a, b) => (b.cpus < a.cpus ? b : a));
+  const isLimited = tightestLimit.cpus < machineCpus;
   return {
     machineCpus,
-    allowedCpus: Math.min(least.cpus, machineCpus),
-    limitedBy: isLimited ? least.by : null,
+    allowedCpus: Math.min(tightestLimit.cpus, machineCpus),
+    limitedBy: isLimited ? tightestLimit.by : null,
   };
 }
 

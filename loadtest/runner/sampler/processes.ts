@@ -62,13 +62,13 @@ export function parseStat(
   const close = stat.lastIndexOf(")");
   if (open === -1 || close === -1) return null;
   const fields = stat.slice(close + 2).split(" ");
-  const at = (index: number) => Number(fields[index]);
+  const numberAt = (index: number) => Number(fields[index]);
   return {
     pid: Number(stat.slice(0, open)),
-    parentPid: at(1),
+    parentPid: numberAt(1),
     command: stat.slice(open + 1, close),
-    cpuMs: ((at(11) + at(12)) / ticksPerSecond) * 1_000,
-    rssKib: Math.round(at(21) * pageKib),
+    cpuMs: ((numberAt(11) + numberAt(12)) / ticksPerSecond) * 1_000,
+    rssKib: Math.round(numberAt(21) * pageKib),
     isStopped: fields[0] === "T",
   };
 }
@@ -84,8 +84,8 @@ function psReader(): ProcessReader {
   return {
     all,
     async some(pids) {
-      const wanted = new Set(pids);
-      return (await all()).filter((info) => wanted.has(info.pid));
+      const pidSet = new Set(pids);
+      return (await all()).filter((info) => pidSet.has(info.pid));
     },
   };
 }
@@ -98,14 +98,14 @@ export function parsePsLine(line: string): ProcessInfo | null {
     pid: Number(pid),
     parentPid: Number(parentPid),
     command,
-    cpuMs: clockMs(time),
+    cpuMs: parseCpuTimeMs(time),
     rssKib: Number(rssKib),
     isStopped: state.startsWith("T"),
   };
 }
 
 /** Parses a time of the form `[[days-]hours:]minutes:seconds[.hundredths]`. */
-function clockMs(text: string): number {
+function parseCpuTimeMs(text: string): number {
   const [clock = "", days] = text.split("-").reverse();
   const seconds = clock.split(":").reduce((sum, part) => sum * 60 + Number(part), 0);
   return Math.round((seconds + Number(days ?? 0) * 86_400) * 1_000);

@@ -18,7 +18,7 @@ export interface KnownProcesses {
   } | null;
 }
 
-export function knownStack({ pid, worker, redis }: StackFile): KnownProcesses["stack"] {
+export function getStackPids({ pid, worker, redis }: StackFile): KnownProcesses["stack"] {
   const pairs = redis.shards.flatMap(({ primary, replicas }) => [primary, ...replicas]);
   const servers = [redis.main, ...redis.nodes, ...pairs];
   return { supervisorPid: pid, workerPid: worker.pid, redis: servers };
@@ -30,7 +30,7 @@ export interface NamedProcess {
   readonly name: string;
 }
 
-const BY_COMMAND: readonly (readonly [pattern: RegExp, role: Role, name: string])[] = [
+const ROLES_BY_COMMAND: readonly (readonly [pattern: RegExp, role: Role, name: string])[] = [
   [/redis-server/, "redis", "redis-server"],
   [/neon-http/, "postgres", "neon-http"],
   [/postgres/, "postgres", "postgres"],
@@ -42,15 +42,16 @@ const BY_COMMAND: readonly (readonly [pattern: RegExp, role: Role, name: string]
 
 export function nameProcesses(
   processes: readonly ProcessInfo[],
-  known: KnownProcesses,
+  knownProcesses: KnownProcesses,
 ): NamedProcess[] {
-  const named = new Map<number, NamedProcess>();
+  const processesByPid = new Map<number, NamedProcess>();
   const name = (pid: number, role: Role, label: string) =>
-    named.set(pid, { pid, role, name: label });
-  if (known.stack !== null) {
-    const { supervisorPid, workerPid, redis } = known.stack;
+    processesByPid.set(pid, { pid, role, name: label });
+  if (knownProcesses.stack !== null) {
+    const { supervisorPid, workerPid, redis } = knownProcesses.stack;
     for (const info of descendants(supervisorPid, processes)) {
-      const [, role, label] = BY_COMMAND.find(([pattern]) => pattern.test(info.command)) ?? [];
+      const [, role, label] =
+        ROLES_BY_COMMAND.find(([pattern]) => pattern.test(info.command)) ?? [];
       name(info.pid, role ?? "supervisor", label ?? "other");
     }
     name(supervisorPid, "supervisor", "supervisor");
@@ -58,13 +59,14 @@ export function nameProcesses(
     for (const { pid } of descendants(workerPid, processes)) name(pid, "worker", "workerd");
     for (const { id, pid } of redis) name(pid, "redis", `redis ${id}`);
   }
-  if (known.generatorPid !== null) {
-    name(known.generatorPid, "generator", "k6");
-    for (const { pid } of descendants(known.generatorPid, processes)) name(pid, "generator", "k6");
+  if (knownProcesses.generatorPid !== null) {
+    name(knownProcesses.generatorPid, "generator", "k6");
+    for (const { pid } of descendants(knownProcesses.generatorPid, processes))
+      name(pid, "generator", "k6");
   }
-  name(known.labPid, "lab", "lab");
-  const alive = new Set(processes.map((info) => info.pid));
-  return [...named.values()].filter((process) => alive.has(process.pid));
+  name(knownProcesses.labPid, "lab", "lab");
+  const livePids = new Set(processes.map((info) => info.pid));
+  return [...processesByPid.values()].filter((process) => livePids.has(process.pid));
 }
 
 /** All descendants of `pid`, each once. The list may contain a cycle if processes changed while it was read. */

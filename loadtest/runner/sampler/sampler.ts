@@ -33,33 +33,33 @@ export interface Sampler {
 }
 
 export async function startSampler(
-  known: () => KnownProcesses,
+  getKnownProcesses: () => KnownProcesses,
   intervalMs: number = SAMPLE_INTERVAL_MS,
   reader: ProcessReader = processReader(),
 ): Promise<Sampler> {
   // k6 inherits the limits of the lab.
   const limits = watchLimits(process.pid);
-  const named = new Map<number, NamedProcess>();
+  const processesByPid = new Map<number, NamedProcess>();
   const lastCpuMs = new Map<number, number>();
   const series = new Map<number | "k6", Resources["processes"][number]>();
   const timesMs: number[] = [];
   const busyTicks: (number | undefined)[] = [];
   let stoppedSamples = 0;
-  let discovered = { atMs: 0, generatorPid: known().generatorPid };
+  let lastDiscovery = { atMs: 0, generatorPid: getKnownProcesses().generatorPid };
 
   async function sample(): Promise<void> {
-    const now = { ...known(), atMs: Date.now() };
-    const isDue = now.atMs - discovered.atMs >= DISCOVERY_INTERVAL_MS;
-    if (isDue || now.generatorPid !== discovered.generatorPid) {
-      named.clear();
-      for (const one of nameProcesses(await reader.all(), now)) named.set(one.pid, one);
-      discovered = now;
+    const now = { ...getKnownProcesses(), atMs: Date.now() };
+    const isDue = now.atMs - lastDiscovery.atMs >= DISCOVERY_INTERVAL_MS;
+    if (isDue || now.generatorPid !== lastDiscovery.generatorPid) {
+      processesByPid.clear();
+      for (const one of nameProcesses(await reader.all(), now)) processesByPid.set(one.pid, one);
+      lastDiscovery = now;
     }
-    const read = await reader.some(named.keys());
+    const readings = await reader.some(processesByPid.keys());
     const index = timesMs.push(Date.now()) - 1;
     busyTicks.push(cpuTicks(null)?.busy);
-    for (const { pid, cpuMs, rssKib, isStopped } of read) {
-      const { role = "lab", name = "" } = named.get(pid) ?? {};
+    for (const { pid, cpuMs, rssKib, isStopped } of readings) {
+      const { role = "lab", name = "" } = processesByPid.get(pid) ?? {};
       // Each load starts a new k6 process, so merge them into one series.
       const key = role === "generator" ? "k6" : pid;
       const one = series.get(key) ?? { role, name, cpuMs: [], rssKib: [] };
@@ -80,7 +80,7 @@ export async function startSampler(
       await sample();
     }
   })();
-  const filled = (values: readonly number[]) => timesMs.map((_, index) => values[index] ?? 0);
+  const fillGaps = (values: readonly number[]) => timesMs.map((_, index) => values[index] ?? 0);
   const usedMs = (ticks = 0, index = 0) =>
     Math.max(0, ticks - (busyTicks[index - 1] ?? ticks)) * TICK_MS;
   return {
@@ -93,8 +93,8 @@ export async function startSampler(
       timesMs: timesMs.map((atMs) => atMs - startMs),
       processes: [...series.values()].map((one) => ({
         ...one,
-        cpuMs: filled(one.cpuMs),
-        rssKib: filled(one.rssKib),
+        cpuMs: fillGaps(one.cpuMs),
+        rssKib: fillGaps(one.rssKib),
       })),
       machineCpuMs: busyTicks.includes(undefined) ? null : busyTicks.map(usedMs),
       generator: { ...limits(), stoppedSamples },

@@ -18,7 +18,7 @@ import { StackStartError, spawnStack } from "../../../local/supervisor/spawned-s
 const LAB_DIR = join(DATA_DIR, "lab");
 
 /** The subfolders that hold stored data. The other subfolders hold build output and secrets. */
-const STORES = ["redis", "postgres", "worker"];
+const DATA_SUBFOLDERS = ["redis", "postgres", "worker"];
 
 const STOP_TIMEOUT_MS = 10_000;
 
@@ -37,15 +37,15 @@ export interface OwnStackOptions {
 
 /** Starts the stack. Aborting during startup stops it and throws `RunStoppedError`. */
 export async function startOwnStack(
-  say: (line: string) => void,
+  log: (line: string) => void,
   signal: AbortSignal,
   { dataDir = LAB_DIR, isEmptied = false, more = [] }: OwnStackOptions = {},
 ): Promise<OwnStack> {
   throwIfStopped(signal);
-  const other = readStack(dataDir);
-  if (other !== null) {
+  const runningStack = readStack(dataDir);
+  if (runningStack !== null) {
     throw new StackStartError(
-      `Another run is using the stack at ${other.url}. Wait until it ends. If that run was killed, stop its stack: kill -INT ${other.pid}`,
+      `Another run is using the stack at ${runningStack.url}. Wait until it ends. If that run was killed, stop its stack: kill -INT ${runningStack.pid}`,
     );
   }
   if (isEmptied) await deleteData(dataDir);
@@ -56,9 +56,9 @@ export async function startOwnStack(
   });
   const spawned = spawnStack({ bases: ports.bases, dataDir, more });
   spawned.process.once("exit", ports.release);
-  const first = await spawned.ready(signal);
-  say(`The local stack is ready at ${first.url}.`);
-  return { stack: () => readStack(dataDir) ?? first, stop: spawned.stop };
+  const initialStack = await spawned.ready(signal);
+  log(`The local stack is ready at ${initialStack.url}.`);
+  return { stack: () => readStack(dataDir) ?? initialStack, stop: spawned.stop };
 }
 
 /**
@@ -78,6 +78,7 @@ async function deleteData(dataDir: string): Promise<void> {
   if (!existsSync(dataDir)) return;
   const lock = await lockDataFolder(dataDir, "").catch(() => null);
   if (lock === null) return;
-  for (const store of STORES) rmSync(join(dataDir, store), { recursive: true, force: true });
+  for (const store of DATA_SUBFOLDERS)
+    rmSync(join(dataDir, store), { recursive: true, force: true });
   await lock.release();
 }

@@ -5,7 +5,7 @@ import { describe, it, onTestFinished } from "vitest";
 import type { StackFile } from "../../../local/stack-file.ts";
 import { startRedisServer } from "../../../local/testing/redis-server.ts";
 import {
-  countedBetween,
+  diffStoreCounters,
   readStoreCounters,
   type StoreReading,
   sumCommandStats,
@@ -79,10 +79,10 @@ describe("the stores' counters", () => {
     expect,
   }) => {
     const before = [main(10, 50), postgres(4, 7)];
-    expect(countedBetween(before, [main(25, 110), postgres(4, 7)])).toEqual([
+    expect(diffStoreCounters(before, [main(25, 110), postgres(4, 7)])).toEqual([
       { id: "main", requests: 15, commands: 60 },
     ]);
-    expect(countedBetween(before, [main(25, 110), postgres(6, 10)])).toContainEqual({
+    expect(diffStoreCounters(before, [main(25, 110), postgres(6, 10)])).toContainEqual({
       id: "postgres",
       requests: 2,
       commands: 3,
@@ -91,26 +91,26 @@ describe("the stores' counters", () => {
 
   it("count no commands if one of the readings lacks them", ({ expect }) => {
     const counts = [{ id: "main", requests: 15, commands: null }];
-    expect(countedBetween([main(10, null)], [main(25, 110)])).toEqual(counts);
-    expect(countedBetween([main(10, 50)], [main(25, null)])).toEqual(counts);
+    expect(diffStoreCounters([main(10, null)], [main(25, 110)])).toEqual(counts);
+    expect(diffStoreCounters([main(10, 50)], [main(25, null)])).toEqual(counts);
   });
 
   it("count no commands across a restart of the server, even if the new count is higher", ({
     expect,
   }) => {
-    expect(countedBetween([main(10, 50)], [main(25, 70, "run-2")])).toEqual([
+    expect(diffStoreCounters([main(10, 50)], [main(25, 70, "run-2")])).toEqual([
       { id: "main", requests: 15, commands: null },
     ]);
   });
 
   it("are unknown if an endpoint restarted, is missing, or did not respond", ({ expect }) => {
     const both = [main(10, 50), postgres(4, 7)];
-    expect(countedBetween(both, [main(5, 60), postgres(9, 12)])).toBeNull();
-    expect(countedBetween(both, [main(25, 110)])).toBeNull();
-    expect(countedBetween([main(10, 50)], both)).toBeNull();
-    expect(countedBetween([main(10, 50)], [postgres(4, 7)])).toBeNull();
-    expect(countedBetween(null, both)).toBeNull();
-    expect(countedBetween(both, null)).toBeNull();
+    expect(diffStoreCounters(both, [main(5, 60), postgres(9, 12)])).toBeNull();
+    expect(diffStoreCounters(both, [main(25, 110)])).toBeNull();
+    expect(diffStoreCounters([main(10, 50)], both)).toBeNull();
+    expect(diffStoreCounters([main(10, 50)], [postgres(4, 7)])).toBeNull();
+    expect(diffStoreCounters(null, both)).toBeNull();
+    expect(diffStoreCounters(both, null)).toBeNull();
   });
 
   it("include commands inside scripts, but not those for connections and replication", ({

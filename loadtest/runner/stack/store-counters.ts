@@ -103,14 +103,14 @@ async function queryServer({ port, token }: StackRedis): Promise<ServerCount | n
 }
 
 /** Commands for connections and replication, which are not billed. */
-const NOT_BILLED =
+const UNBILLED_COMMANDS =
   /^(?:auth|hello|client|select|info|ping|replconf|psync|script|command|config|xinfo\|consumers)(?:\||$)/;
 
 /** Sums the billed calls in an `INFO commandstats` reply, whose lines look like `cmdstat_get:calls=21,usec=175,…`. */
 export function sumCommandStats(info: string): number {
   let calls = 0;
   for (const [, command = "", count = "0"] of info.matchAll(/^cmdstat_([^:]+):calls=(\d+)/gm)) {
-    if (!NOT_BILLED.test(command)) calls += Number(count);
+    if (!UNBILLED_COMMANDS.test(command)) calls += Number(count);
   }
   return calls;
 }
@@ -119,7 +119,7 @@ export function sumCommandStats(info: string): number {
  * Returns the difference between two readings, omitting stores that received no requests. Returns `null` if a count is
  * unknown, because an endpoint is missing from one reading or restarted in between.
  */
-export function countedBetween(
+export function diffStoreCounters(
   before: readonly StoreReading[] | null,
   after: readonly StoreReading[] | null,
 ): StoreCount[] | null {

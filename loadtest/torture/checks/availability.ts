@@ -22,30 +22,30 @@ export interface LongestWaits {
 export class Availability {
   /** The time of the first failure, for each key whose writes are currently failing. */
   readonly #failingSince = new Map<string, number>();
-  #last: number;
+  #lastAcknowledgedAt: number;
   #longestGapMs = 0;
   #longestWaitMs: number | null = null;
   /** Whether any write was acknowledged. */
   hasAcknowledged = false;
 
   constructor(beganAt: number) {
-    this.#last = beganAt;
+    this.#lastAcknowledgedAt = beganAt;
   }
 
   settled({ key, startedAt, endedAt, isAcknowledged }: SettledWrite): void {
     if (key !== null) {
-      const since = this.#failingSince.get(key) ?? startedAt;
+      const failingSince = this.#failingSince.get(key) ?? startedAt;
       this.#longestWaitMs = Math.max(
         this.#longestWaitMs ?? 0,
-        isAcknowledged ? endedAt - startedAt : endedAt - since,
+        isAcknowledged ? endedAt - startedAt : endedAt - failingSince,
       );
       if (isAcknowledged) this.#failingSince.delete(key);
-      else this.#failingSince.set(key, since);
+      else this.#failingSince.set(key, failingSince);
     }
     if (!isAcknowledged) return;
     this.hasAcknowledged = true;
-    this.#longestGapMs = Math.max(this.#longestGapMs, endedAt - this.#last);
-    this.#last = endedAt;
+    this.#longestGapMs = Math.max(this.#longestGapMs, endedAt - this.#lastAcknowledgedAt);
+    this.#lastAcknowledgedAt = endedAt;
   }
 
   /** Drops a key that is no longer used. */
@@ -56,7 +56,7 @@ export class Availability {
   /** Returns the longest waits until `now`, and starts a new measurement. */
   take(now: number): LongestWaits {
     const longest = {
-      gapMs: Math.max(this.#longestGapMs, now - this.#last),
+      gapMs: Math.max(this.#longestGapMs, now - this.#lastAcknowledgedAt),
       waitMs: this.#longestWaitMs,
     };
     this.#longestGapMs = 0;

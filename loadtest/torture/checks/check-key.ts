@@ -139,13 +139,16 @@ function findNonMonotonicRead(
   const writes = new Map<string, KeyOperation>();
   for (const one of operations) if (one.call.kind === "write") writes.set(one.call.value, one);
   const findWrite = (value: string | null) => (value === null ? undefined : writes.get(value));
-  const seen = new Map<string, { readonly operation: KeyOperation; readonly value: string }>();
+  const seenValues = new Map<
+    string,
+    { readonly operation: KeyOperation; readonly value: string }
+  >();
   const inOrder = [...operations, ...sessionReads].toSorted((a, b) => a.startedAt - b.startedAt);
   for (const operation of inOrder) {
     const { client, key, call, ended } = operation;
     if (ended === null) continue;
     const value = call.kind === "write" ? call.value : (getReadRecord(ended.answer)?.value ?? null);
-    const before = seen.get(client);
+    const before = seenValues.get(client);
     const [older, newer] = [findWrite(value), findWrite(before?.value ?? null)];
     if (value !== null && older === undefined) {
       return {
@@ -161,13 +164,16 @@ function findNonMonotonicRead(
       const reason = `${client} had seen "${before.value}" and then read ${value === null ? "nothing" : `the older value "${value}"`}`;
       return { key, operations: [...new Set(shown)], reason };
     }
-    if (value !== null) seen.set(client, { operation, value });
+    if (value !== null) seenValues.set(client, { operation, value });
   }
   return null;
 }
 
 function findVersionConflict(operations: readonly KeyOperation[]): Violation | null {
-  const first = new Map<string, { readonly operation: KeyOperation; readonly other: string }>();
+  const firstReports = new Map<
+    string,
+    { readonly operation: KeyOperation; readonly other: string }
+  >();
   for (const operation of operations) {
     const { value, version } = getVersionedValue(operation) ?? {};
     if (value === undefined || version === undefined) continue;
@@ -179,10 +185,10 @@ function findVersionConflict(operations: readonly KeyOperation[]): Violation | n
         `the write of "${value}" was reported with two different versions`,
       ],
     ] as const) {
-      const known = first.get(name);
-      if (known === undefined) first.set(name, { operation, other });
-      else if (known.other !== other) {
-        return { key: operation.key, operations: [known.operation, operation], reason };
+      const firstReport = firstReports.get(name);
+      if (firstReport === undefined) firstReports.set(name, { operation, other });
+      else if (firstReport.other !== other) {
+        return { key: operation.key, operations: [firstReport.operation, operation], reason };
       }
     }
   }
@@ -205,7 +211,7 @@ function findLateWrite(
     const value = read.ended === null ? undefined : getReadRecord(read.ended.answer)?.value;
     const settled = value === undefined ? undefined : settledAt.get(value);
     if (settled === undefined) continue;
-    const later = operations.find(
+    const laterWrite = operations.find(
       ({ call, startedAt, ended }) =>
         call.kind !== "read" &&
         startedAt > settled &&
@@ -213,10 +219,10 @@ function findLateWrite(
         ended.at < read.startedAt,
     );
     const write = operations.find(({ call }) => call.kind === "write" && call.value === value);
-    if (later === undefined || write === undefined) continue;
+    if (laterWrite === undefined || write === undefined) continue;
     return {
       key: read.key,
-      operations: [write, later, read],
+      operations: [write, laterWrite, read],
       reason: `"${value}" was read after a later write had been acknowledged. Its own write had returned outcome unknown, so it must not take effect that late`,
     };
   }
@@ -224,16 +230,16 @@ function findLateWrite(
 }
 
 /**
- * Reduces a checked history to the operations needed to check one final read of the key at the end of the run. `last`
+ * Reduces a checked history to the operations needed to check one final read of the key at the end of the run. `finalRead`
  * is the read that ended the full history.
  */
-export function reduceHistory(history: KeyHistory, last: KeyOperation): KeyHistory {
+export function reduceHistory(history: KeyHistory, finalRead: KeyOperation): KeyHistory {
   const { operations, denied, settledAt, isPlain } = history;
-  const shown = last.ended?.answer.kind === "found" ? last.ended.answer.record : null;
+  const shown = finalRead.ended?.answer.kind === "found" ? finalRead.ended.answer.record : null;
   const write = operations.find(
     ({ call }) => call.kind === "write" && shown !== null && call.value === shown.value,
   );
-  const seen = new Set(
+  const seenValues = new Set(
     operations.flatMap(({ ended }) =>
       ended?.answer.kind === "found" ? [ended.answer.record?.value] : [],
     ),
@@ -243,10 +249,12 @@ export function reduceHistory(history: KeyHistory, last: KeyOperation): KeyHisto
       call.kind !== "read" && ended?.answer.kind === "done" ? Math.max(latest, startedAt) : latest,
     Number.NEGATIVE_INFINITY,
   );
-  const mayStillAppear = ({ call, ended }: KeyOperation) => {
+  const mayStillTakeEffect = ({ call, ended }: KeyOperation) => {
     if (ended !== null || call.kind === "read") return false;
     if (call.kind === "delete") return true;
-    return !seen.has(call.value) && (settledAt.get(call.value) ?? Infinity) >= latestAcknowledged;
+    return (
+      !seenValues.has(call.value) && (settledAt.get(call.value) ?? Infinity) >= latestAcknowledged
+    );
   };
   return {
     isPlain,
@@ -254,18 +262,18 @@ export function reduceHistory(history: KeyHistory, last: KeyOperation): KeyHisto
     sessionReads: [],
     settledAt: new Map(),
     operations: [
-      ...(write === undefined ? [] : [asAcknowledged(write, last)]),
-      last,
-      ...operations.filter(mayStillAppear),
+      ...(write === undefined ? [] : [asAcknowledged(write, finalRead)]),
+      finalRead,
+      ...operations.filter(mayStillTakeEffect),
     ],
   };
 }
 
 /** Turns the write whose value was read last into an acknowledged, unconditional write. */
-function asAcknowledged(write: KeyOperation, last: KeyOperation): KeyOperation {
+function asAcknowledged(write: KeyOperation, finalRead: KeyOperation): KeyOperation {
   const { call } = write;
   if (call.kind !== "write") return write;
-  const at = write.ended?.at ?? last.ended?.at ?? last.startedAt;
+  const at = write.ended?.at ?? finalRead.ended?.at ?? finalRead.startedAt;
   return {
     ...write,
     call: { kind: "write", value: call.value, ttlMs: call.ttlMs },

@@ -22,7 +22,7 @@ export interface Grant {
   readonly limitAt: number;
 }
 
-interface Held {
+interface HeldLease {
   readonly lease: string;
   readonly limitAt: number;
   untilAt: number;
@@ -32,115 +32,129 @@ interface Held {
 const ROUNDING_MS = 2;
 
 export class LockChecker {
-  readonly #breach: (detail: string) => void;
+  readonly #reportViolation: (detail: string) => void;
   readonly #clock: () => number;
-  readonly #held = new Map<string, Held>();
-  readonly #highest = new Map<string, number>();
+  readonly #leasesByLock = new Map<string, HeldLease>();
+  readonly #highestGrantedFences = new Map<string, number>();
   /** Lease IDs, keyed by lock and fencing token. */
-  readonly #leases = new Map<string, string>();
+  readonly #leaseIdsByFence = new Map<string, string>();
   /**
    * For each lock, the highest fencing token that its resource has accepted, and the highest that was presented to it.
    */
-  readonly #accepted = new Map<string, number>();
-  readonly #shown = new Map<string, number>();
+  readonly #highestAcceptedFences = new Map<string, number>();
+  readonly #highestPresentedFences = new Map<string, number>();
 
-  constructor(clock: () => number, breach: (detail: string) => void) {
+  constructor(clock: () => number, reportViolation: (detail: string) => void) {
     this.#clock = clock;
-    this.#breach = breach;
+    this.#reportViolation = reportViolation;
   }
 
   /** The highest fencing token of the lock that any client has received. */
   highestFence(lock: string): number {
-    return this.#highest.get(lock) ?? 0;
+    return this.#highestGrantedFences.get(lock) ?? 0;
   }
 
   granted({ lock, lease, fence, highestBefore, untilAt, limitAt }: Grant): void {
-    if (!this.#isComplete(lock, fence, untilAt)) return;
+    if (!this.#checkNumbersPresent(lock, fence, untilAt)) return;
     const name = `${lock} ${fence}`;
-    const previousLease = this.#leases.get(name);
+    const previousLease = this.#leaseIdsByFence.get(name);
     if (previousLease !== undefined && previousLease !== lease)
-      this.#breach(`${lock}: two leases have the same fencing token ${fence}`);
-    this.#leases.set(name, lease);
+      this.#reportViolation(`${lock}: two leases have the same fencing token ${fence}`);
+    this.#leaseIdsByFence.set(name, lease);
     if (fence <= highestBefore && previousLease === undefined) {
-      this.#breach(
+      this.#reportViolation(
         `${lock}: fencing token ${fence} was granted after ${highestBefore}, but tokens must rise`,
       );
     }
-    this.#highest.set(lock, Math.max(fence, this.highestFence(lock)));
+    this.#highestGrantedFences.set(lock, Math.max(fence, this.highestFence(lock)));
     // The response arrived after the lease had expired, so the client never held the lock.
     if (untilAt - ROUNDING_MS <= this.#clock()) return;
-    const other = this.#held.get(lock);
+    const other = this.#leasesByLock.get(lock);
     const leftMs = (other?.untilAt ?? 0) - this.#clock();
     if (other !== undefined && other.lease !== lease && leftMs > 0) {
-      this.#breach(
+      this.#reportViolation(
         `${lock}: granted to a second client while the first still held it for ${Math.ceil(leftMs)} ms`,
       );
     }
-    this.#held.set(lock, { lease, limitAt, untilAt: untilAt - ROUNDING_MS });
+    this.#leasesByLock.set(lock, { lease, limitAt, untilAt: untilAt - ROUNDING_MS });
     this.#checkHoldLimit(lock);
   }
 
   kept(lock: string, lease: string, untilAt: number): void {
-    if (!this.#isComplete(lock, untilAt)) return;
-    const held = this.#held.get(lock);
+    if (!this.#checkNumbersPresent(lock, untilAt)) return;
+    const held = this.#leasesByLock.get(lock);
     if (held?.lease !== lease) return;
     held.untilAt = Math.max(held.untilAt, untilAt - ROUNDING_MS);
     this.#checkHoldLimit(lock);
   }
 
   #checkHoldLimit(lock: string): void {
-    const { untilAt = 0, limitAt = 0 } = this.#held.get(lock) ?? {};
-    const beyondMs = Math.ceil(untilAt - limitAt);
-    if (beyondMs > 0) this.#breach(`${lock}: leased for ${beyondMs} ms beyond its hold limit`);
+    const { untilAt = 0, limitAt = 0 } = this.#leasesByLock.get(lock) ?? {};
+    const excessMs = Math.ceil(untilAt - limitAt);
+    if (excessMs > 0)
+      this.#reportViolation(`${lock}: leased for ${excessMs} ms beyond its hold limit`);
   }
 
   /**
    * Reports a missing number as a violation. Otherwise every comparison with it would be false and could hide a
    * violation.
    */
-  #isComplete(lock: string, ...numbers: readonly number[]): boolean {
+  #checkNumbersPresent(lock: string, ...numbers: readonly number[]): boolean {
     const isComplete = numbers.every(Number.isFinite);
     if (!isComplete)
-      this.#breach(`${lock}: the response lacks the fencing token or the end of the lease`);
+      this.#reportViolation(
+        `${lock}: the response lacks the fencing token or the end of the lease`,
+      );
     return isComplete;
   }
 
   /** Returns the time until which the holder may rely on the lease, or 0 if the lease is not held. */
   heldUntil(lock: string, lease: string): number {
-    const held = this.#held.get(lock);
+    const held = this.#leasesByLock.get(lock);
     return held?.lease === lease ? held.untilAt : 0;
   }
 
   /** Records that the service reported a lease as expired. */
-  denied(lock: string, untilAt: number, what: string): void {
+  denied(lock: string, untilAt: number, operation: string): void {
     const leftMs = Math.ceil(untilAt - this.#clock());
     if (leftMs > 0)
-      this.#breach(`${lock}: ${what} returned "lease over" ${leftMs} ms before its end`);
+      this.#reportViolation(
+        `${lock}: ${operation} returned "lease over" ${leftMs} ms before its end`,
+      );
   }
 
   /** Records that the holder no longer relies on the lease. */
   dropped(lock: string, lease: string): void {
-    if (this.#held.get(lock)?.lease === lease) this.#held.delete(lock);
+    if (this.#leasesByLock.get(lock)?.lease === lease) this.#leasesByLock.delete(lock);
   }
 
   /**
    * Records that a client is about to present a fencing token to the lock's resource. Returns the highest token
-   * accepted so far, which must be passed to `shown` together with the response.
+   * accepted so far, which must be passed to `highestPresentedFences` together with the response.
    */
   shows(lock: string, fence: number): number {
-    this.#shown.set(lock, Math.max(fence, this.#shown.get(lock) ?? 0));
-    return this.#accepted.get(lock) ?? 0;
+    this.#highestPresentedFences.set(
+      lock,
+      Math.max(fence, this.#highestPresentedFences.get(lock) ?? 0),
+    );
+    return this.#highestAcceptedFences.get(lock) ?? 0;
   }
 
   shown(lock: string, fence: number, acceptedBefore: number, isAccepted: boolean): void {
     if (isAccepted && fence < acceptedBefore) {
-      this.#breach(`${lock}: its resource accepted fencing token ${fence} after ${acceptedBefore}`);
+      this.#reportViolation(
+        `${lock}: its resource accepted fencing token ${fence} after ${acceptedBefore}`,
+      );
     }
-    if (!isAccepted && fence >= (this.#shown.get(lock) ?? 0)) {
-      this.#breach(
+    if (!isAccepted && fence >= (this.#highestPresentedFences.get(lock) ?? 0)) {
+      this.#reportViolation(
         `${lock}: its resource rejected fencing token ${fence}, although it had seen no higher one`,
       );
     }
-    if (isAccepted) this.#accepted.set(lock, Math.max(fence, this.#accepted.get(lock) ?? 0));
+    if (isAccepted)
+      this.#highestAcceptedFences.set(
+        lock,
+        Math.max(fence, this.#highestAcceptedFences.get(lock) ?? 0),
+      );
   }
 }

@@ -73,42 +73,42 @@ export function interpretResponse(call: KeyValueCall, response: KeyResponse): Ca
   const version = response.etag?.replace(/^W\//, "").slice(1, -1);
   const { status, text } = response;
   if (call.kind === "read" && status === 200 && version !== undefined) {
-    return answered({ kind: "found", record: { value: text, version } });
+    return toResultOutcome({ kind: "found", record: { value: text, version } });
   }
-  if (call.kind === "delete" && status === 204) return answered({ kind: "done" });
+  if (call.kind === "delete" && status === 204) return toResultOutcome({ kind: "done" });
   if (call.kind === "write" && (status === 200 || status === 201) && version !== undefined) {
-    if (text !== JSON.stringify({ version })) return breach(response);
-    return answered({ kind: "done", version, created: status === 201 });
+    if (text !== JSON.stringify({ version })) return toContractViolation(response);
+    return toResultOutcome({ kind: "done", version, created: status === 201 });
   }
   const problem = parseProblem(text);
-  if (problem === null || status === 500) return breach(response);
+  if (problem === null || status === 500) return toContractViolation(response);
   const { code, outcome } = problem;
-  const isFailure = status >= 500 || FAILURES.has(status);
+  const isFailure = status >= 500 || ALLOWED_FAILURE_STATUSES.has(status);
   if (call.kind === "read") {
-    if (code === "not_found") return answered({ kind: "found", record: null });
-    return isFailure ? { kind: "not applied", code } : breach(response);
+    if (code === "not_found") return toResultOutcome({ kind: "found", record: null });
+    return isFailure ? { kind: "not applied", code } : toContractViolation(response);
   }
   if (code === "precondition_failed" && outcome === "not_applied" && call.only !== undefined) {
-    return answered({ kind: "refused", record: version === undefined ? null : { version } });
+    return toResultOutcome({ kind: "refused", record: version === undefined ? null : { version } });
   }
-  if (!isFailure) return breach(response);
-  if (outcome === "applied") return answered({ kind: "done" });
+  if (!isFailure) return toContractViolation(response);
+  if (outcome === "applied") return toResultOutcome({ kind: "done" });
   if (outcome === "not_applied" || status === 429) return { kind: "not applied", code };
-  if (outcome !== "unknown") return breach(response);
+  if (outcome !== "unknown") return toContractViolation(response);
   return { kind: "unknown", code, isSettled: status === 503 || status === 504 };
 }
 
 /** The statuses other than 5xx with which the contract allows a call to fail. */
-const FAILURES: ReadonlySet<number> = new Set([409, 421, 429]);
+const ALLOWED_FAILURE_STATUSES: ReadonlySet<number> = new Set([409, 421, 429]);
 
-const answered = (answer: KeyValueResult): CallOutcome => ({ kind: "answered", answer });
+const toResultOutcome = (answer: KeyValueResult): CallOutcome => ({ kind: "answered", answer });
 
-const breach = ({ status, text }: KeyResponse): CallOutcome => ({
+const toContractViolation = ({ status, text }: KeyResponse): CallOutcome => ({
   kind: "breach",
-  detail: `${status} ${text.slice(0, SHOWN_CHARACTERS)}`,
+  detail: `${status} ${text.slice(0, DETAIL_LENGTH_MAX)}`,
 });
 
-const SHOWN_CHARACTERS = 300;
+const DETAIL_LENGTH_MAX = 300;
 
 function parseProblem(text: string): { readonly code: string; readonly outcome?: string } | null {
   try {

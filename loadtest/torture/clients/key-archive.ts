@@ -7,11 +7,11 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { checkKey, type KeyHistory, reduceHistory } from "../checks/check-key.ts";
 import type { Tally } from "../run-totals.ts";
 import { LiveKey } from "./live-key.ts";
-import type { Caller } from "./retrying-client.ts";
+import type { RetryingClient } from "./retrying-client.ts";
 
 export interface ArchiveSettings {
   /** The client that sends the reads. */
-  readonly reader: Caller;
+  readonly reader: RetryingClient;
   readonly clock: () => number;
   readonly tally: Tally;
   /** When this signal aborts, failed reads are no longer retried. */
@@ -20,12 +20,12 @@ export interface ArchiveSettings {
 
 const REREAD_PAUSE_MS = 200;
 /** Maximum number of keys that are read back at the end. A longer run drops its oldest keys. */
-const ARCHIVED_MAX = 100_000;
+const ARCHIVED_KEYS_MAX = 100_000;
 
 export class KeyArchive {
   readonly #settings: ArchiveSettings;
   readonly #archived = new Map<string, KeyHistory>();
-  readonly #closing = new Set<Promise<void>>();
+  readonly #pendingChecks = new Set<Promise<void>>();
 
   constructor(settings: ArchiveSettings) {
     this.#settings = settings;
@@ -33,13 +33,15 @@ export class KeyArchive {
 
   /** Archives a key that clients no longer use. */
   take(key: LiveKey): void {
-    const closing = this.#close(key).finally(() => this.#closing.delete(closing));
-    this.#closing.add(closing);
+    const pendingCheck = this.#checkAndArchive(key).finally(() =>
+      this.#pendingChecks.delete(pendingCheck),
+    );
+    this.#pendingChecks.add(pendingCheck);
   }
 
   /** Resolves when every key archived so far has been checked. */
   async settled(): Promise<void> {
-    await Promise.all(this.#closing);
+    await Promise.all(this.#pendingChecks);
   }
 
   /** Reads every archived key once more and checks the result. */
@@ -57,7 +59,7 @@ export class KeyArchive {
     await Promise.all(Array.from({ length: readersMax }, reader));
   }
 
-  async #close(key: LiveKey): Promise<void> {
+  async #checkAndArchive(key: LiveKey): Promise<void> {
     const { tally } = this.#settings;
     const isRead = await this.#read(key);
     const history = key.history();
@@ -68,7 +70,8 @@ export class KeyArchive {
     if (!isRead || last === undefined || result.kind === "violation") return;
     this.#archived.set(key.name, reduceHistory(history, last));
     const [first] = this.#archived.keys();
-    if (this.#archived.size > ARCHIVED_MAX && first !== undefined) this.#archived.delete(first);
+    if (this.#archived.size > ARCHIVED_KEYS_MAX && first !== undefined)
+      this.#archived.delete(first);
   }
 
   /** Retries a read until it succeeds. Returns false if `giveUp` aborts first. */

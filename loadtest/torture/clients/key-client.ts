@@ -16,9 +16,12 @@ export interface KeyService {
 export type Delivery = KeyResponse | "lost" | "not sent";
 
 /** How long to wait beyond a request's deadline. A service that honors the deadline has responded by then. */
-const REQUEST_TIMEOUT_MS = 3_000;
+const DEADLINE_GRACE_MS = 3_000;
 
-const NEVER_CONNECTED: ReadonlySet<unknown> = new Set(["ECONNREFUSED", "UND_ERR_CONNECT_TIMEOUT"]);
+const CONNECT_ERROR_CODES: ReadonlySet<unknown> = new Set([
+  "ECONNREFUSED",
+  "UND_ERR_CONNECT_TIMEOUT",
+]);
 
 export class KeyClient {
   readonly #service: KeyService;
@@ -54,10 +57,10 @@ export class KeyClient {
         body,
         path: keyCalls(pattern as KeyPattern, key).get().path + query,
         headers: { ...request.headers, ...session, authorization: `Bearer ${apiKey}` },
-        signal: AbortSignal.timeout(deadlineMs + REQUEST_TIMEOUT_MS),
+        signal: AbortSignal.timeout(deadlineMs + DEADLINE_GRACE_MS),
       });
-      const { etag, "idempotency-replayed": replayed, "kv-session": seen } = reply.headers;
-      if (typeof seen === "string") this.#session = seen;
+      const { etag, "idempotency-replayed": replayed, "kv-session": sessionToken } = reply.headers;
+      if (typeof sessionToken === "string") this.#session = sessionToken;
       return {
         status: reply.statusCode,
         etag: typeof etag === "string" ? etag : null,
@@ -65,7 +68,7 @@ export class KeyClient {
         text: await reply.body.text(),
       };
     } catch (error) {
-      return NEVER_CONNECTED.has((error as { code?: unknown }).code) ? "not sent" : "lost";
+      return CONNECT_ERROR_CODES.has((error as { code?: unknown }).code) ? "not sent" : "lost";
     }
   }
 

@@ -1,6 +1,6 @@
 /** @module Holds the keys that clients use at the moment, and picks the key of the next call. */
 import type { Random } from "../../../shared/kernel/time.ts";
-import { KEY_USES, type KeyClock, type KeyUse, LiveKey } from "./live-key.ts";
+import { KEY_WORKLOADS, type KeyClock, type KeyWorkload, LiveKey } from "./live-key.ts";
 
 export interface KeyPoolSettings extends KeyClock {
   /** Prefix of every key name. It is unique to the run, because other runs may use the same stores. */
@@ -18,20 +18,20 @@ export class KeyPool {
 
   constructor(settings: KeyPoolSettings) {
     this.#settings = settings;
-    const uses = (Object.keys(KEY_USES) as KeyUse[]).filter(
+    const uses = (Object.keys(KEY_WORKLOADS) as KeyWorkload[]).filter(
       (use) => use !== "expiring" || settings.canExpire,
     );
     this.#keys = uses.flatMap((use) =>
-      Array.from({ length: KEY_USES[use].keys }, () => this.#createKey(use)),
+      Array.from({ length: KEY_WORKLOADS[use].keys }, () => this.#createKey(use)),
     );
   }
 
   pick(random: Random): LiveKey {
-    const weights = this.#keys.map(({ use }) => KEY_USES[use].weight);
-    let left = random() * weights.reduce((sum, weight) => sum + weight, 0);
+    const weights = this.#keys.map(({ use }) => KEY_WORKLOADS[use].weight);
+    let remainingWeight = random() * weights.reduce((sum, weight) => sum + weight, 0);
     const index = weights.findIndex((weight) => {
-      left -= weight;
-      return left < 0;
+      remainingWeight -= weight;
+      return remainingWeight < 0;
     });
     return this.#keys[Math.max(0, index)] as LiveKey;
   }
@@ -55,7 +55,7 @@ export class KeyPool {
     return this.#keys.splice(0);
   }
 
-  #createKey(use: KeyUse): LiveKey {
+  #createKey(use: KeyWorkload): LiveKey {
     this.#keyCount += 1;
     const { keyPrefix, clock, lateMs } = this.#settings;
     return new LiveKey(`${keyPrefix}-${this.#keyCount}-${use}`, use, { clock, lateMs });

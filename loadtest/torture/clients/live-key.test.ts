@@ -2,7 +2,7 @@ import { describe, it } from "vitest";
 import { seededRandom } from "../../../shared/kernel/seeded-random.ts";
 import type { CallOutcome } from "./http-mapping.ts";
 import { KeyPool } from "./key-pool.ts";
-import { KEY_USES, LiveKey } from "./live-key.ts";
+import { KEY_WORKLOADS, LiveKey } from "./live-key.ts";
 
 const done: CallOutcome = { kind: "answered", answer: { kind: "done", version: "v" } };
 const unknown: CallOutcome = { kind: "unknown", code: "x", isSettled: true };
@@ -35,7 +35,7 @@ describe("a key in use", () => {
   });
 
   it("is exhausted after a number of calls, or after a few unknown outcomes", ({ expect }) => {
-    const { callsMax, unknownMax } = KEY_USES.busy;
+    const { callsMax, unknownMax } = KEY_WORKLOADS.busy;
     for (const [meaning, calls] of [
       [done, callsMax],
       [unknown, unknownMax],
@@ -76,7 +76,7 @@ describe("the key pool", () => {
     while (key.use !== "busy") key = pool.pick(random);
     const first = key.begin("a", { kind: "read" });
     const second = key.begin("b", { kind: "read" });
-    for (let call = 2; call < KEY_USES.busy.callsMax; call += 1) {
+    for (let call = 2; call < KEY_WORKLOADS.busy.callsMax; call += 1) {
       expect(pool.hasDone(key)).toBe(false);
       key.begin("c", { kind: "delete" })(done);
     }

@@ -22,9 +22,9 @@ import type { CallOutcome } from "./http-mapping.ts";
  * - `slow`: like `busy`, but spread over a longer time, so that faults occur in between.
  * - `expiring`: like `busy`, but with TTLs, if the pattern supports them.
  */
-export type KeyUse = "plain" | "busy" | "slow" | "expiring";
+export type KeyWorkload = "plain" | "busy" | "slow" | "expiring";
 
-interface UseDefinition {
+interface WorkloadDefinition {
   /** Number of such keys at any time. */
   readonly keys: number;
   /** How many calls one such key gets, relative to the others. */
@@ -38,7 +38,7 @@ interface UseDefinition {
  * The limits of each workload. A record retains an `Idempotency-Key` for a minute or 64 newer writes. Plain keys send
  * no idempotency keys, and other keys are replaced before they reach that limit.
  */
-export const KEY_USES: Readonly<Record<KeyUse, UseDefinition>> = {
+export const KEY_WORKLOADS: Readonly<Record<KeyWorkload, WorkloadDefinition>> = {
   plain: { keys: 16, weight: 4, callsMax: 400, unknownMax: 400 },
   busy: { keys: 2, weight: 16, callsMax: 40, unknownMax: 6 },
   slow: { keys: 10, weight: 1, callsMax: 40, unknownMax: 6 },
@@ -58,19 +58,19 @@ export interface KeyClock {
 
 export class LiveKey {
   readonly name: string;
-  readonly use: KeyUse;
+  readonly use: KeyWorkload;
   readonly #history: History<KeyValueCall, KeyValueResult>;
   readonly #sessionReads: KeyOperation[] = [];
-  readonly #denied = new Map<string, KeyOperation>();
+  readonly #unappliedWrites = new Map<string, KeyOperation>();
   readonly #settledAt = new Map<string, number>();
   readonly #clock: () => number;
   readonly #lateMs: number;
   #calls = 0;
-  #pending = 0;
-  #unknown = 0;
+  #callsInFlight = 0;
+  #unknownOutcomes = 0;
   #version: string | null = null;
 
-  constructor(name: string, use: KeyUse, { clock, lateMs }: KeyClock) {
+  constructor(name: string, use: KeyWorkload, { clock, lateMs }: KeyClock) {
     this.name = name;
     this.use = use;
     this.#clock = clock;
@@ -80,12 +80,12 @@ export class LiveKey {
 
   /** Whether no more calls should begin on this key. */
   get isUsedUp(): boolean {
-    const { callsMax, unknownMax } = KEY_USES[this.use];
-    return this.#calls >= callsMax || this.#unknown >= unknownMax;
+    const { callsMax, unknownMax } = KEY_WORKLOADS[this.use];
+    return this.#calls >= callsMax || this.#unknownOutcomes >= unknownMax;
   }
 
   get isIdle(): boolean {
-    return this.#pending === 0;
+    return this.#callsInFlight === 0;
   }
 
   /**
@@ -95,9 +95,9 @@ export class LiveKey {
   beginSessionRead(client: string): (outcome: CallOutcome) => void {
     const operation = { client, key: this.name, startedAt: this.#clock() };
     this.#calls += 1;
-    this.#pending += 1;
+    this.#callsInFlight += 1;
     return (outcome) => {
-      this.#pending -= 1;
+      this.#callsInFlight -= 1;
       if (outcome.kind !== "answered") return;
       const ended = { at: this.#clock(), answer: outcome.answer };
       this.#sessionReads.push({ ...operation, call: { kind: "read" }, ended });
@@ -109,9 +109,9 @@ export class LiveKey {
     const startedAt = this.#clock();
     const pending = this.#history.begin(client, this.name, call);
     this.#calls += 1;
-    this.#pending += 1;
+    this.#callsInFlight += 1;
     return (outcome) => {
-      this.#pending -= 1;
+      this.#callsInFlight -= 1;
       if (outcome.kind === "answered") {
         this.#rememberVersion(outcome.answer);
         pending.ended(outcome.answer);
@@ -119,9 +119,9 @@ export class LiveKey {
         pending.notApplied();
         if (call.kind !== "write") return;
         const ended = { at: this.#clock(), answer: { kind: "refused" } } as const;
-        this.#denied.set(call.value, { client, key: this.name, call, startedAt, ended });
+        this.#unappliedWrites.set(call.value, { client, key: this.name, call, startedAt, ended });
       } else {
-        this.#unknown += 1;
+        this.#unknownOutcomes += 1;
         pending.unknown();
         if (outcome.kind === "unknown" && outcome.isSettled && call.kind === "write") {
           this.#settledAt.set(call.value, this.#clock() + this.#lateMs);
@@ -131,8 +131,8 @@ export class LiveKey {
   }
 
   #rememberVersion(answer: KeyValueResult): void {
-    const shown = answer.kind === "done" ? answer : answer.record;
-    if (shown !== undefined) this.#version = shown?.version ?? null;
+    const versioned = answer.kind === "done" ? answer : answer.record;
+    if (versioned !== undefined) this.#version = versioned?.version ?? null;
   }
 
   /** Picks the next call at random. `value` must never have been written before. */
@@ -154,7 +154,7 @@ export class LiveKey {
     return {
       operations: this.#history.operations(),
       sessionReads: this.#sessionReads,
-      denied: this.#denied,
+      denied: this.#unappliedWrites,
       settledAt: this.#settledAt,
       isPlain: this.use === "plain",
     };

@@ -91,17 +91,17 @@ export interface LockTrafficSettings {
 }
 
 const LOCKS = Array.from({ length: 5 }, (_, at) => `lock-${at}`);
-const THINK_MS = 24;
-const WORK_MS = 60;
+const THINK_TIME_MS_MAX = 24;
+const WORK_TIME_MS_MAX = 60;
 const ERROR_PAUSE_MS = 100;
 const TTLS_MS = [400, 2_000, 5_000];
 const WAITS_MS = [0, 1_000, 8_000];
-const HOLDS_MS = [1_000, 3_600_000];
+const HOLD_LIMITS_MS = [1_000, 3_600_000];
 /** How long a paused holder sleeps, as a multiple of its lease. */
-const PAUSED_LEASES = 1.3;
+const PAUSE_TTL_FACTOR = 1.3;
 /** The fraction of turns in which a client acquires two locks. */
 const TWO_LOCKS_SHARE = 0.3;
-const LAST_WAIT_MS = 10_000;
+const FINAL_ACQUIRE_WAIT_MS = 10_000;
 
 /** Resolves after every lock has been acquired once more at the end. */
 export async function runLockTraffic(settings: LockTrafficSettings): Promise<void> {
@@ -127,7 +127,7 @@ async function runClient(
       ...(random() < TWO_LOCKS_SHARE ? [pick(random, LOCKS)] : []),
     ];
     const hasFailed = !(await holder.turn(locks, turn));
-    await sleep(hasFailed ? ERROR_PAUSE_MS : random() * THINK_MS);
+    await sleep(hasFailed ? ERROR_PAUSE_MS : random() * THINK_TIME_MS_MAX);
   }
   await client.close();
 }
@@ -158,13 +158,19 @@ class Holder {
     const [ttlMs, waitMs] = [pick(random, TTLS_MS), pick(random, WAITS_MS)];
     // Each turn is a new owner: a client must not wait for a lease that it failed to release.
     const id = `${owner}.${turn}`;
-    const options = { owner: id, ttlMs, waitMs, maxHoldMs: pick(random, HOLDS_MS), requestId: id };
+    const options = {
+      owner: id,
+      ttlMs,
+      waitMs,
+      maxHoldMs: pick(random, HOLD_LIMITS_MS),
+      requestId: id,
+    };
     const lease = await this.take(locks, options);
     if (lease === null) return false;
     if (lease === "held") return true;
-    await sleep(random() * WORK_MS);
+    await sleep(random() * WORK_TIME_MS_MAX);
     if (random() < 0.3) await this.#heartbeat(locks, lease.id);
-    if (random() < 0.1) await sleep(ttlMs * PAUSED_LEASES);
+    if (random() < 0.1) await sleep(ttlMs * PAUSE_TTL_FACTOR);
     for (const lock of locks) await this.#presentToken(lock, lease.fence);
     return await this.#release(locks, lease.id);
   }
@@ -272,14 +278,19 @@ async function acquireOnceMore(
     random: seededRandom(seed),
     owner: "last",
   });
-  const options = { owner: `last-${lock}`, ttlMs: 1_000, waitMs: LAST_WAIT_MS, maxHoldMs: 1_000 };
-  let taken = await holder.take([lock], options);
-  while ((taken === null || taken === "held") && !giveUp.aborted) {
+  const options = {
+    owner: `last-${lock}`,
+    ttlMs: 1_000,
+    waitMs: FINAL_ACQUIRE_WAIT_MS,
+    maxHoldMs: 1_000,
+  };
+  let acquisition = await holder.take([lock], options);
+  while ((acquisition === null || acquisition === "held") && !giveUp.aborted) {
     await sleep(ERROR_PAUSE_MS);
-    taken = await holder.take([lock], options);
+    acquisition = await holder.take([lock], options);
   }
   tally.keysChecked += 1;
-  if (taken === null || taken === "held") tally.keysUnread += 1;
+  if (acquisition === null || acquisition === "held") tally.keysUnread += 1;
   else tally.keysReadBack += 1;
   await client.close();
 }

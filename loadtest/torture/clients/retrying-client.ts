@@ -19,7 +19,7 @@ import {
 import type { KeyClient } from "./key-client.ts";
 import type { LiveKey } from "./live-key.ts";
 
-export interface CallerSettings {
+export interface RetryingClientSettings {
   readonly name: string;
   readonly client: KeyClient;
   readonly random: Random;
@@ -31,23 +31,23 @@ const DEADLINES_MS = [700, 1_000, 1_000, 2_000] as const;
 const DEADLINE_MS_DEFAULT = 1_000;
 const IDEMPOTENT_SHARE = 0.4;
 /** The fraction of reads that are session reads, if the pattern supports them. */
-const SESSION_SHARE = 0.6;
+const SESSION_READ_SHARE = 0.6;
 const REPLAY_SHARE = 0.3;
 /** Attempts of one write under one `Idempotency-Key`. */
 const ATTEMPTS_MAX = 4;
 const RETRY_PAUSE_MS = 100;
 
-export class Caller {
-  readonly #settings: CallerSettings;
-  #turns = 0;
+export class RetryingClient {
+  readonly #settings: RetryingClientSettings;
+  #callCount = 0;
 
-  constructor(settings: CallerSettings) {
+  constructor(settings: RetryingClientSettings) {
     this.#settings = settings;
   }
 
   async call(key: LiveKey, call: KeyValueCall): Promise<CallOutcome> {
     const { name, clock, tally } = this.#settings;
-    const options = this.#options(key, call);
+    const options = this.#pickOptions(key, call);
     const startedAt = clock();
     const settle = options.isSessionRead ? key.beginSessionRead(name) : key.begin(name, call);
     const attempts: CallOutcome[] = [];
@@ -64,16 +64,16 @@ export class Caller {
     return outcome;
   }
 
-  #options(key: LiveKey, call: KeyValueCall): CallOptions {
+  #pickOptions(key: LiveKey, call: KeyValueCall): CallOptions {
     const { name, client, random } = this.#settings;
-    this.#turns += 1;
+    this.#callCount += 1;
     const isIdempotent = call.kind !== "read" && key.use !== "plain" && random() < IDEMPOTENT_SHARE;
     const { hasSessions } = client;
     return {
       isSessionRead:
-        hasSessions && call.kind === "read" && key.use === "plain" && random() < SESSION_SHARE,
+        hasSessions && call.kind === "read" && key.use === "plain" && random() < SESSION_READ_SHARE,
       deadlineMs: DEADLINES_MS[Math.floor(random() * DEADLINES_MS.length)] ?? DEADLINE_MS_DEFAULT,
-      idempotencyKey: isIdempotent ? `${name}.${this.#turns}`.replaceAll(" ", "-") : null,
+      idempotencyKey: isIdempotent ? `${name}.${this.#callCount}`.replaceAll(" ", "-") : null,
     };
   }
 

@@ -10,7 +10,7 @@ import { KeyArchive } from "./key-archive.ts";
 import { KeyClient, type KeyService } from "./key-client.ts";
 import { KeyPool } from "./key-pool.ts";
 import type { LiveKey } from "./live-key.ts";
-import { Caller } from "./retrying-client.ts";
+import { RetryingClient } from "./retrying-client.ts";
 
 export interface TrafficSettings {
   /** The same pattern in several isolates of the Worker. Clients are spread over them. */
@@ -31,8 +31,8 @@ export interface TrafficSettings {
 }
 
 /** The longest pause of a client between two calls. */
-const THINK_MS = 24;
-const READERS = 4;
+const THINK_TIME_MS_MAX = 24;
+const READ_CONCURRENCY = 4;
 
 /** Resolves after every key has been checked and read back. */
 export async function runTraffic(settings: TrafficSettings): Promise<void> {
@@ -40,18 +40,24 @@ export async function runTraffic(settings: TrafficSettings): Promise<void> {
   const pool = new KeyPool(settings);
   // These reads must be linearizable, not only consistent for one client.
   const service = { ...(services[0] as KeyService), hasSessions: false };
-  const client = new KeyClient(service, READERS);
-  const reader = new Caller({ name: "reader", client, random: seededRandom(seed), clock, tally });
+  const client = new KeyClient(service, READ_CONCURRENCY);
+  const reader = new RetryingClient({
+    name: "reader",
+    client,
+    random: seededRandom(seed),
+    clock,
+    tally,
+  });
   const archive = new KeyArchive({ reader, clock, tally, giveUp });
   const numbers = Array.from({ length: clients }, (_, index) => index + 1);
   await Promise.all(numbers.map((number) => runClient(settings, { number, pool, archive })));
   for (const key of pool.close()) archive.take(key);
   await archive.settled();
-  await archive.readBack(READERS);
+  await archive.readBack(READ_CONCURRENCY);
   await client.close();
 }
 
-interface Shared {
+interface ClientContext {
   readonly number: number;
   readonly pool: KeyPool;
   readonly archive: KeyArchive;
@@ -59,16 +65,16 @@ interface Shared {
 
 async function runClient(
   { services, seed, clock, tally, stop }: TrafficSettings,
-  { number, pool, archive }: Shared,
+  { number, pool, archive }: ClientContext,
 ): Promise<void> {
   const random = seededRandom(seed * 1_000 + number);
   const client = new KeyClient(services[number % services.length] as KeyService);
-  const caller = new Caller({ name: `client ${number}`, client, random, clock, tally });
+  const caller = new RetryingClient({ name: `client ${number}`, client, random, clock, tally });
   for (let turn = 1; !stop.aborted; turn += 1) {
     const key: LiveKey = pool.pick(random);
     await caller.call(key, key.draw(random, `${number}.${turn}`));
     if (pool.hasDone(key)) archive.take(key);
-    await sleep(THINK_MS * random());
+    await sleep(THINK_TIME_MS_MAX * random());
   }
   await client.close();
 }

@@ -18,7 +18,7 @@ export class FaultLog {
   readonly #availability: Availability;
   readonly #clock: () => number;
   readonly #faults: LoggedFault[] = [];
-  #before: LongestWaits = { gapMs: 0, waitMs: null };
+  #waitsBeforeFirstFault: LongestWaits = { gapMs: 0, waitMs: null };
   #isStuck = false;
   #requestsLeftOpen = 0;
 
@@ -33,7 +33,7 @@ export class FaultLog {
 
   /** The longest waits of the whole run. */
   get longest(): LongestWaits {
-    const all = [this.#before, ...this.#faults];
+    const all = [this.#waitsBeforeFirstFault, ...this.#faults];
     const waits = all.flatMap(({ waitMs }) => (waitMs === null ? [] : [waitMs]));
     return {
       gapMs: Math.max(...all.map(({ gapMs }) => gapMs)),
@@ -54,12 +54,12 @@ export class FaultLog {
 
   ended({ target }: PlannedFault): void {
     const endedAt = this.#clock();
-    this.#change((fault) => (fault.target === target ? { endedAt } : {}));
+    this.#updateLastRound((fault) => (fault.target === target ? { endedAt } : {}));
   }
 
   mended(): void {
     const mendedAt = this.#clock();
-    this.#change((fault) => ({ mendedAt: fault.mendedAt ?? mendedAt }));
+    this.#updateLastRound((fault) => ({ mendedAt: fault.mendedAt ?? mendedAt }));
   }
 
   /** Records that the pattern did not recover in time. */
@@ -83,15 +83,15 @@ export class FaultLog {
   /** Ends the current measurement of waits. Call it once more after the last call of the run. */
   close(): void {
     const longest = this.#availability.take(this.#clock());
-    if (this.#faults.length === 0) this.#before = longest;
-    else this.#change(() => longest);
+    if (this.#faults.length === 0) this.#waitsBeforeFirstFault = longest;
+    else this.#updateLastRound(() => longest);
   }
 
   /** Changes the faults of the last round. */
-  #change(changed: (fault: LoggedFault) => Partial<LoggedFault>): void {
+  #updateLastRound(getUpdate: (fault: LoggedFault) => Partial<LoggedFault>): void {
     const round = this.#faults.at(-1)?.round;
     for (const [index, fault] of this.#faults.entries()) {
-      if (fault.round === round) this.#faults[index] = { ...fault, ...changed(fault) };
+      if (fault.round === round) this.#faults[index] = { ...fault, ...getUpdate(fault) };
     }
   }
 }

@@ -29,14 +29,14 @@ export interface NemesisSettings {
 }
 
 const RECOVERY_TIMEOUT_MS = 90_000;
-const POLL_MS = 250;
+const POLL_INTERVAL_MS = 250;
 /**
  * How long the Worker gets to abort its requests to a hanging node. This is much longer than any timeout of a store
  * request.
  */
 const OPEN_REQUESTS_TIMEOUT_MS = 30_000;
 
-const Counters = z.object({
+const countersSchema = z.object({
   counters: z.record(z.string(), z.object({ hanging: z.int().optional() })),
 });
 
@@ -48,8 +48,8 @@ export async function runNemesis(settings: NemesisSettings): Promise<void> {
   const { rounds, durationMs, quietMs, isRelentless, clock, stop } = settings;
   for (const round of rounds) {
     await sleepUntil(Math.min(clock() + quietMs, durationMs), settings);
-    const isLoss = round.some(({ kind }) => losesData(kind));
-    if (isRelentless && isLoss && !(await waitForRecovery(settings))) return;
+    const hasDataLoss = round.some(({ kind }) => losesData(kind));
+    if (isRelentless && hasDataLoss && !(await waitForRecovery(settings))) return;
     if (stop.aborted || clock() >= durationMs) break;
     const faults = round.map((fault) => injectFault(fault, settings));
     for (const one of await Promise.allSettled(faults)) {
@@ -78,21 +78,21 @@ async function injectFault(fault: PlannedFault, settings: NemesisSettings): Prom
     await controlStack(stack(), { method: "DELETE", path: `/faults/${reply["id"]}` });
   }
   log.ended(fault);
-  if (fault.kind === "hang") log.leftOpen(await requestsLeftOpen(fault.target, settings));
+  if (fault.kind === "hang") log.leftOpen(await countOpenRequests(fault.target, settings));
 }
 
 /**
  * Waits for the Worker to abort its requests to a hanging node, and returns how many remain open. On Cloudflare, six
  * open requests block all further requests of a Durable Object. The local runtime has no such limit.
  */
-async function requestsLeftOpen(target: string, settings: NemesisSettings): Promise<number> {
+async function countOpenRequests(target: string, settings: NemesisSettings): Promise<number> {
   const { stack, clock, stop } = settings;
   const untilMs = clock() + OPEN_REQUESTS_TIMEOUT_MS;
   while (!stop.aborted) {
     const reply = await controlStack(stack(), { method: "GET", path: "/counters" });
-    const hanging = Counters.parse(reply).counters[target]?.hanging ?? 0;
+    const hanging = countersSchema.parse(reply).counters[target]?.hanging ?? 0;
     if (hanging === 0 || clock() > untilMs) return hanging;
-    await sleep(POLL_MS);
+    await sleep(POLL_INTERVAL_MS);
   }
   return 0;
 }
@@ -104,7 +104,7 @@ async function waitForRecovery({ isWhole, clock, stop, log }: NemesisSettings): 
       log.mended();
       return true;
     }
-    await sleep(POLL_MS);
+    await sleep(POLL_INTERVAL_MS);
   }
   if (!stop.aborted) log.gaveUp();
   return false;

@@ -55,13 +55,16 @@ interface FaultDefinition {
   readonly isMomentary?: true;
 }
 
-const act = (target: string, action: string): ControlCall => ({
+const processAction = (target: string, action: string): ControlCall => ({
   path: `/processes/${target}/${action}`,
 });
 
-const hold = (target: string): ControlCall => ({ ...act(target, "kill"), body: { hold: true } });
+const killAndHold = (target: string): ControlCall => ({
+  ...processAction(target, "kill"),
+  body: { hold: true },
+});
 
-const interfere =
+const networkFault =
   (fault: Readonly<Record<string, unknown>>) =>
   (target: string, seed: number): ControlCall => ({
     path: "/faults",
@@ -69,7 +72,7 @@ const interfere =
   });
 
 /** Points the node at a database that no pattern under test uses, either in all isolates or in one of the first two. */
-const move = (node: string, isolate?: number): ControlCall => ({
+const moveNode = (node: string, isolate?: number): ControlCall => ({
   path: "/move",
   body: { node, to: "main", ...(isolate === undefined ? {} : { isolates: [1 + (isolate % 2)] }) },
 });
@@ -77,61 +80,61 @@ const move = (node: string, isolate?: number): ControlCall => ({
 export const FAULTS: Readonly<Record<FaultKind, FaultDefinition>> = {
   kill: {
     meaning: "killed, restarts immediately with its data",
-    begin: (target) => act(target, "kill"),
+    begin: (target) => processAction(target, "kill"),
     isMomentary: true,
   },
   down: {
     meaning: "killed, restarts later with its data",
-    begin: hold,
-    end: (target) => act(target, "start"),
+    begin: killAndHold,
+    end: (target) => processAction(target, "start"),
   },
   empty: {
     meaning: "killed, restarts later without its data",
-    begin: hold,
-    end: (target) => act(target, "wipe"),
+    begin: killAndHold,
+    end: (target) => processAction(target, "wipe"),
   },
   pause: {
     meaning: "paused, resumes later",
-    begin: (target) => act(target, "pause"),
-    end: (target) => act(target, "resume"),
+    begin: (target) => processAction(target, "pause"),
+    end: (target) => processAction(target, "resume"),
   },
   cut: {
     meaning: "unreachable: connections to it are reset",
-    begin: interfere({ kind: "refuse" }),
+    begin: networkFault({ kind: "refuse" }),
   },
   "half-cut": {
     meaning: "unreachable from just one of the Worker's isolates",
-    begin: interfere({ kind: "refuse", client: "isolate-2" }),
+    begin: networkFault({ kind: "refuse", client: "isolate-2" }),
   },
   silent: {
     meaning: "does not respond; requests arrive 20 s late",
-    begin: interfere({ kind: "delay", delayMs: 20_000 }),
+    begin: networkFault({ kind: "delay", delayMs: 20_000 }),
   },
   hang: {
     meaning: "accepts requests, and neither responds nor closes their connections",
-    begin: interfere({ kind: "hang" }),
+    begin: networkFault({ kind: "hang" }),
   },
   "lose-requests": {
     meaning: "half of the requests to it are lost",
-    begin: interfere({ kind: "drop-request", probability: 0.5 }),
+    begin: networkFault({ kind: "drop-request", probability: 0.5 }),
   },
   "lose-replies": {
     meaning: "executes every request, but half of its responses are lost",
-    begin: interfere({ kind: "drop-response", probability: 0.5 }),
+    begin: networkFault({ kind: "drop-response", probability: 0.5 }),
   },
   slow: {
     meaning: "a third of the requests to it arrive 700 ms late",
-    begin: interfere({ kind: "delay", delayMs: 700, probability: 0.3 }),
+    begin: networkFault({ kind: "delay", delayMs: 700, probability: 0.3 }),
   },
   twice: {
     meaning: "half of the requests to it arrive a second time 1 s later",
-    begin: interfere({ kind: "duplicate", delayMs: 1_000, probability: 0.5 }),
+    begin: networkFault({ kind: "duplicate", delayMs: 1_000, probability: 0.5 }),
   },
   move: {
     meaning: "moves to another database and back, while isolates with both addresses serve",
-    begin: (target, seed) => move(target, seed),
+    begin: (target, seed) => moveNode(target, seed),
     // Two out of three deploys complete before they are rolled back.
-    stages: (target, seed) => (seed % 3 === 0 ? [] : [move(target), move(target, seed)]),
+    stages: (target, seed) => (seed % 3 === 0 ? [] : [moveNode(target), moveNode(target, seed)]),
     end: () => ({ method: "DELETE", path: "/move" }),
   },
   join: {
@@ -151,7 +154,7 @@ export const FAULTS: Readonly<Record<FaultKind, FaultDefinition>> = {
   },
   worker: {
     meaning: "the Worker process is killed and restarts immediately",
-    begin: () => act(WORKER, "kill"),
+    begin: () => processAction(WORKER, "kill"),
     isMomentary: true,
   },
 };
@@ -174,7 +177,7 @@ export interface ScheduleSettings {
 
 /** Yields an endless sequence of fault rounds, or nothing if there are no kinds or targets. */
 export function* faultRounds(settings: ScheduleSettings): Generator<readonly PlannedFault[]> {
-  const draw = createPicker(seededRandom(settings.seed));
+  const picker = createPicker(seededRandom(settings.seed));
   const kindsLeft: FaultKind[] = [];
   for (let round = 1; ; round += 1) {
     const targets = [...settings.targets];
@@ -182,11 +185,11 @@ export function* faultRounds(settings: ScheduleSettings): Generator<readonly Pla
     while (faults.length < settings.atOnce && targets.length > 0) {
       // Every kind is used once before any is reused, so that a short run covers as many kinds as possible.
       if (kindsLeft.length === 0) kindsLeft.push(...settings.kinds);
-      const kind = draw.from(kindsLeft);
+      const kind = picker.from(kindsLeft);
       if (kind === null) return;
-      const node = draw.from(targets);
+      const node = picker.from(targets);
       const target = affectsOneNode(kind) && node !== null ? node : WORKER;
-      const lastsMs = FAULTS[kind].isMomentary ? 0 : draw.durationMs(settings.lastsMs);
+      const lastsMs = FAULTS[kind].isMomentary ? 0 : picker.durationMs(settings.lastsMs);
       // No pattern is guaranteed to survive data loss on two nodes.
       if (losesData(kind) && faults.some((other) => losesData(other.kind))) continue;
       if (!affectsOneNode(kind) && faults.some((other) => other.kind === kind)) continue;

@@ -60,11 +60,11 @@ export async function* csvLines(
   { board, say }: AdapterOptions & { readonly board: string },
 ): AsyncGenerator<string> {
   const { line: header, separator, names } = await detectColumns(file);
-  const others = names.filter((name) => !["member", "score", ""].includes(name));
-  if (others.length > 0) say?.(`Ignoring these columns: ${others.join(", ")}.`);
+  const ignoredColumns = names.filter((name) => !["member", "score", ""].includes(name));
+  if (ignoredColumns.length > 0) say?.(`Ignoring these columns: ${ignoredColumns.join(", ")}.`);
   let number = 0;
   let sum = 0;
-  const totals = createTotals();
+  const totals = createTotalRowDetector();
   let warning: string | null = null;
   let row: string[] = [];
   const location = () => `${file}, line ${number - row.length + 1}`;
@@ -118,8 +118,8 @@ async function detectColumns(file: string): Promise<Columns> {
       const names = (splitCells(text, separator) ?? []).map((name) =>
         name.normalize("NFKC").toLowerCase(),
       );
-      const isOnce = (name: string) => names.filter((one) => one === name).length === 1;
-      if (isOnce("member") && isOnce("score")) return { line, separator, names };
+      const appearsOnce = (name: string) => names.filter((one) => one === name).length === 1;
+      if (appearsOnce("member") && appearsOnce("score")) return { line, separator, names };
     }
     if (line === HEADER_LINES_MAX) break;
   }
@@ -152,12 +152,12 @@ function splitCells(row: string, separator: string): string[] | null {
 }
 
 /** Detects a row of totals by its number alone, because its label can be in any language. */
-interface Totals {
+interface TotalRowDetector {
   /** Adds the next row. True if its score is the sum of two or more rows above it. */
   add(score: number): boolean;
 }
 
-function createTotals(): Totals {
+function createTotalRowDetector(): TotalRowDetector {
   /** The running sum before each earlier row that could start a subtotal of two or more rows. */
   const starts = new Set<bigint>();
   let rows = 0;

@@ -20,7 +20,7 @@ import { hash52 } from "../resume-check.ts";
 
 export const WINDOWS = ["daily", "weekly", "monthly"] as const;
 
-const PAGE_ENTRIES = 1_000;
+const PAGE_SIZE = 1_000;
 
 type Ranking =
   | Record<string, never>
@@ -43,7 +43,7 @@ interface BoardCursor {
   readonly isAgain?: boolean;
 }
 
-const START: BoardCursor = { list: "", boards: [], rankings: null, cursor: null };
+const INITIAL_CURSOR: BoardCursor = { list: "", boards: [], rankings: null, cursor: null };
 
 export function createBoardReader(
   client: Client,
@@ -52,14 +52,14 @@ export function createBoardReader(
   const written = createWrittenBoards();
   return {
     async read(text) {
-      const position = text === "" ? START : (JSON.parse(text) as BoardCursor);
+      const position = text === "" ? INITIAL_CURSOR : (JSON.parse(text) as BoardCursor);
       const { next, lines, ...page } = await readPage(
         { ...adapterOptions, client, written },
         position,
       );
       const isLast = next.list === null && next.boards.length === 0;
-      const needed = lines.filter((line) => written.add(line));
-      return { ...page, lines: needed, next: isLast ? null : JSON.stringify(next) };
+      const newLines = lines.filter((line) => written.add(line));
+      return { ...page, lines: newLines, next: isLast ? null : JSON.stringify(next) };
     },
     resume: written.add,
   };
@@ -67,12 +67,12 @@ export function createBoardReader(
 
 type BoardPage = Omit<Page, "next"> & { readonly next: BoardCursor };
 
-interface Source extends AdapterOptions {
+interface ReaderContext extends AdapterOptions {
   readonly client: Client;
   readonly written: WrittenBoards;
 }
 
-async function readPage(source: Source, position: BoardCursor): Promise<BoardPage> {
+async function readPage(source: ReaderContext, position: BoardCursor): Promise<BoardPage> {
   const { client } = source;
   const [board] = position.boards;
   if (board === undefined) return await readNames(source, position);
@@ -86,24 +86,24 @@ async function readPage(source: Source, position: BoardCursor): Promise<BoardPag
  * skipped.
  */
 async function readNames(
-  { client, prefix, written }: Source,
+  { client, prefix, written }: ReaderContext,
   { list }: BoardCursor,
 ): Promise<BoardPage> {
-  const query = { prefix, cursor: list ?? "", limit: PAGE_ENTRIES };
+  const query = { prefix, cursor: list ?? "", limit: PAGE_SIZE };
   const { data, error } = await client.request("GET /leaderboard/boards", { query });
   if (data === undefined) throw new ServiceFailed(error);
   const boards = data.boards.map(({ board }) => board).filter((board) => !written.has(board));
-  return { lines: [], next: { ...START, list: data.cursor, boards } };
+  return { lines: [], next: { ...INITIAL_CURSOR, list: data.cursor, boards } };
 }
 
-const afterBoard = (position: BoardCursor): BoardCursor => ({
-  ...START,
+const advanceToNextBoard = (position: BoardCursor): BoardCursor => ({
+  ...INITIAL_CURSOR,
   list: position.list,
   boards: position.boards.slice(1),
 });
 
 async function readDefinition(
-  { client, isBackup }: Source,
+  { client, isBackup }: ReaderContext,
   board: string,
   position: BoardCursor,
 ): Promise<BoardPage> {
@@ -111,7 +111,7 @@ async function readDefinition(
     path: { board },
   });
   // The board was deleted after it was listed.
-  if (error?.code === "no_such_board") return { lines: [], next: afterBoard(position) };
+  if (error?.code === "no_such_board") return { lines: [], next: advanceToNextBoard(position) };
   if (data === undefined) throw new ServiceFailed(error);
   const { revision: _, createdAt, ...definition } = data;
   const history = { createdAt, resetAt: getResetTime(data) };
@@ -138,27 +138,27 @@ export function getResetTime(board: {
   return beganAt > board.createdAt ? beganAt : undefined;
 }
 
-interface Reading {
+interface RankingPageRequest {
   readonly board: string;
   readonly ranking: Ranking;
   readonly place: BoardCursor;
 }
 
 /** Error codes which mean that the board was deleted, recreated or reset, or that a period ended between two pages. */
-const CHANGED: readonly string[] = ["no_such_board", "no_such_window", "stale_cursor"];
+const BOARD_CHANGED_CODES: readonly string[] = ["no_such_board", "no_such_window", "stale_cursor"];
 
 async function readEntries(
   client: Client,
-  { board, ranking, place: position }: Reading,
+  { board, ranking, place: position }: RankingPageRequest,
 ): Promise<BoardPage> {
   const { cursor, rankings, isAgain = false } = position;
   const response = await client.request("GET /leaderboard/boards/{board}/top", {
     path: { board },
-    query: { ...ranking, limit: PAGE_ENTRIES, ...(cursor === null ? {} : { cursor }) },
+    query: { ...ranking, limit: PAGE_SIZE, ...(cursor === null ? {} : { cursor }) },
   });
-  if (CHANGED.includes(response.error?.code ?? "")) {
+  if (BOARD_CHANGED_CODES.includes(response.error?.code ?? "")) {
     const { list, boards } = position;
-    return { isVoid: true, lines: [], next: { ...START, list, boards } };
+    return { isVoid: true, lines: [], next: { ...INITIAL_CURSOR, list, boards } };
   }
   if (response.data === undefined) throw new ServiceFailed(response.error);
   const { entries, endsAt, cursor: next } = await exactData(response);
@@ -170,11 +170,12 @@ async function readEntries(
     JSON.stringify({ board, ...period, member, score, ...(endsAt === undefined && { metadata }) }),
   );
   if (next !== null) return { lines, next: { ...position, cursor: next } };
-  const hadPages = cursor !== null;
-  if (hadPages && !isAgain) return { lines, next: { ...position, cursor: null, isAgain: true } };
+  const hasMultiplePages = cursor !== null;
+  if (hasMultiplePages && !isAgain)
+    return { lines, next: { ...position, cursor: null, isAgain: true } };
   const rest = rankings?.slice(1) ?? [];
-  const following = { ...position, rankings: rest, cursor: null, isAgain: false };
-  return { lines, next: rest.length > 0 ? following : afterBoard(position) };
+  const nextRankingCursor = { ...position, rankings: rest, cursor: null, isAgain: false };
+  return { lines, next: rest.length > 0 ? nextRankingCursor : advanceToNextBoard(position) };
 }
 
 /**

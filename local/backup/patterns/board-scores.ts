@@ -15,15 +15,15 @@ import {
   EntryRejectedError,
   getRejection,
   getStored,
-  HOW_TO_REPLACE,
   type Line,
+  REPLACE_HINT,
   type ServiceResult,
 } from "../pattern-adapter.ts";
 import { getResetTime, type WINDOWS } from "./board-pages.ts";
 
 /** Maximum number of entries per restore call. */
-const BATCH_ENTRIES = 100;
-const ADD_WINDOW_MS = 23 * 3_600_000;
+const BATCH_SIZE = 100;
+const ADD_MODE_AGE_MS_MAX = 23 * 3_600_000;
 
 export interface Score {
   readonly board: string;
@@ -35,13 +35,13 @@ export interface Score {
 }
 
 /** When the backed-up board was created and last reset. */
-export interface Original {
+export interface BoardHistory {
   readonly createdAt?: number | undefined;
   /** Absent if the board had never been reset. */
   readonly resetAt?: number | undefined;
 }
 
-interface Ranking {
+interface RankingImport {
   mode: "set" | "keep" | "best" | "add";
   /** The number of entries sent so far. */
   sent: number;
@@ -53,21 +53,21 @@ interface Ranking {
  * because their ranking no longer exists.
  */
 export function createScoreWriter(client: Client, adapterOptions: AdapterOptions) {
-  const rankings = new Map<string, Ranking>();
-  return async (lines: readonly Line<Score>[], original: Original = {}): Promise<number> => {
+  const rankings = new Map<string, RankingImport>();
+  return async (lines: readonly Line<Score>[], original: BoardHistory = {}): Promise<number> => {
     const [first] = lines;
     if (first === undefined) return 0;
     const { board, window = "all", endsAt } = first.entry;
     const name = `${window}-${endsAt ? Date.parse(endsAt) : 0}`;
     const ranking =
       rankings.get(`${board} ${name}`) ??
-      (await begin(client, board, { ...adapterOptions, original }));
+      (await startRankingImport(client, board, { ...adapterOptions, original }));
     rankings.set(`${board} ${name}`, ranking);
-    for (let at = 0; at < lines.length; at += BATCH_ENTRIES) {
-      const batch = lines.slice(at, at + BATCH_ENTRIES);
+    for (let at = 0; at < lines.length; at += BATCH_SIZE) {
+      const batch = lines.slice(at, at + BATCH_SIZE);
       const { mode, sent, isSum } = ranking;
       const requestId = `${name}-${sent}`;
-      let { error, isReplay } = await send(
+      let { error, isReplay } = await sendBatch(
         client,
         batch,
         mode === "set" ? {} : { mode, ...(mode === "add" && { requestId }) },
@@ -77,14 +77,14 @@ export function createScoreWriter(client: Client, adapterOptions: AdapterOptions
           `The board ${board} has already received a different import. For each member, the better score is kept.`,
         );
         ranking.mode = "best";
-        ({ error } = await send(client, batch, { mode: "best" }));
+        ({ error } = await sendBatch(client, batch, { mode: "best" }));
       }
       if (isReplay) {
         // An earlier import has added this batch, but members may have been removed since.
         adapterOptions.say?.(
           `The board ${board} already has this backup's scores. Only missing members are restored.`,
         );
-        ({ error } = await send(client, batch, { mode: "keep" }));
+        ({ error } = await sendBatch(client, batch, { mode: "keep" }));
       }
       if (error?.code === "no_such_period") return lines.length;
       if (error?.code === "no_such_window" && adapterOptions.isBackup) return lines.length;
@@ -93,18 +93,18 @@ export function createScoreWriter(client: Client, adapterOptions: AdapterOptions
         throw new EntryRejectedError(batch[getRejectedIndex(error)] ?? first, reason);
       // Use up the first batch's idempotency key, so that a later restore cannot add a backup on top of these scores.
       if (mode === "set" && isSum && sent === 0)
-        await send(client, [first, first], { mode: "keep", requestId });
+        await sendBatch(client, [first, first], { mode: "keep", requestId });
       ranking.sent += batch.length;
     }
     return 0;
   };
 }
 
-async function begin(
+async function startRankingImport(
   client: Client,
   board: string,
-  adapterOptions: AdapterOptions & { readonly original: Original },
-): Promise<Ranking> {
+  adapterOptions: AdapterOptions & { readonly original: BoardHistory },
+): Promise<RankingImport> {
   const { isBackup, original, legacyBackupAtMs, say } = adapterOptions;
   const stored = getStored(
     await client.request("GET /leaderboard/boards/{board}", { path: { board } }),
@@ -119,11 +119,11 @@ async function begin(
   const wasEmptied =
     stored.createdAt !== createdAt || (resetAt ?? 0) > (original.resetAt ?? legacyBackupAtMs ?? 0);
   if (stored.mode === "set" || !wasEmptied) {
-    say?.(`Members that are already on a board keep their current scores. ${HOW_TO_REPLACE}`);
+    say?.(`Members that are already on a board keep their current scores. ${REPLACE_HINT}`);
     return { ...ranking, mode: "keep" };
   }
   const how = resetAt === undefined ? "created again" : "reset";
-  if (Date.now() >= emptiedAt + ADD_WINDOW_MS) {
+  if (Date.now() >= emptiedAt + ADD_MODE_AGE_MS_MAX) {
     say?.(
       `The board ${board} was ${how} more than 23 hours ago. For each member, the better score is kept instead of the sum.`,
     );
@@ -136,10 +136,10 @@ async function begin(
   return { ...ranking, mode: "add" };
 }
 
-async function send(
+async function sendBatch(
   client: Client,
   batch: readonly Line<Score>[],
-  how: { readonly mode?: Ranking["mode"]; readonly requestId?: string },
+  how: { readonly mode?: RankingImport["mode"]; readonly requestId?: string },
 ): Promise<ServiceResult & { readonly isReplay: boolean }> {
   const { board = "", window, endsAt } = batch[0]?.entry ?? {};
   const period = window && endsAt ? { window, endsAt: Date.parse(endsAt) } : {};

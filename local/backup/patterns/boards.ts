@@ -23,7 +23,7 @@ import {
   validate,
 } from "../pattern-adapter.ts";
 import { createBoardReader, WINDOWS } from "./board-pages.ts";
-import { createScoreWriter, type Original } from "./board-scores.ts";
+import { type BoardHistory, createScoreWriter } from "./board-scores.ts";
 import {
   anyText,
   checkSize,
@@ -35,7 +35,7 @@ import {
 } from "./line-schema.ts";
 
 /** The `tie` setting under which the last member to reach a score ranks first. */
-const LATEST = "latest";
+const TIE_LATEST = "latest";
 
 type Definition = Operations["PUT /leaderboard/boards/{board}"]["input"]["body"];
 
@@ -73,26 +73,26 @@ export function createBoardsAdapter(
   client: Client,
   adapterOptions: AdapterOptions,
 ): PatternAdapter<LeaderboardLine> {
-  const checked = createChecks(client, adapterOptions);
+  const validator = createValidator(client, adapterOptions);
   const writeScores = createScoreWriter(client, adapterOptions);
   return {
     ...createBoardReader(client, adapterOptions),
     parse: parseEntry,
     identify(entry) {
       if (entry.member === undefined) return [entry.board, ""];
-      const isOver = Date.parse(entry.endsAt ?? "") < Date.now();
-      return isOver ? null : [`${getRankingId(entry)} ${entry.member}`, `${entry.score}`];
+      const hasPeriodEnded = Date.parse(entry.endsAt ?? "") < Date.now();
+      return hasPeriodEnded ? null : [`${getRankingId(entry)} ${entry.member}`, `${entry.score}`];
     },
-    check: checked.check,
+    check: validator.check,
     // On a board with `tie: "latest"`, equal scores are written in reverse order, so they must stay in one step.
     canSplit: (entry, next) =>
-      checked.boards.get(entry.board)?.tie !== LATEST ||
+      validator.boards.get(entry.board)?.tie !== TIE_LATEST ||
       !isSameRanking(entry, next) ||
       entry["score"] !== next["score"],
     async write(lines) {
       let skipped = 0;
       for (const group of groupByRanking(
-        lines.filter(({ number }) => !checked.replaced.has(number)),
+        lines.filter(({ number }) => !validator.replaced.has(number)),
       )) {
         const [first] = group;
         if (first === undefined) continue;
@@ -100,9 +100,9 @@ export function createBoardsAdapter(
           await createBoard(client, first, adapterOptions);
           continue;
         }
-        const board = checked.boards.get(first.entry.board);
+        const board = validator.boards.get(first.entry.board);
         const entries = group as Line<EntryLine>[];
-        const ordered = board?.tie === LATEST ? toSubmissionOrder(entries) : entries;
+        const ordered = board?.tie === TIE_LATEST ? toSubmissionOrder(entries) : entries;
         skipped += await writeScores(ordered, board?.original);
       }
       return skipped;
@@ -111,19 +111,19 @@ export function createBoardsAdapter(
 }
 
 /** A board's definition as it will be by the time its entries are written. */
-interface KnownBoard extends Definition {
-  readonly original?: Original;
+interface ExpectedBoard extends Definition {
+  readonly original?: BoardHistory;
 }
 
-const FIELDS = ["order", "mode", "tie", "windows", "rankMode", "dense", "timeZone"];
+const IMMUTABLE_FIELDS = ["order", "mode", "tie", "windows", "rankMode", "dense", "timeZone"];
 
 /**
  * Validates each line against the boards in the service and in earlier lines, and collects the state that the writes
  * need.
  */
-function createChecks(client: Client, adapterOptions: AdapterOptions) {
+function createValidator(client: Client, adapterOptions: AdapterOptions) {
   const { isBackup, say } = adapterOptions;
-  const boards = new Map<string, KnownBoard | null>();
+  const boards = new Map<string, ExpectedBoard | null>();
   /** Numbers of the backup's lines that a later line for the same member supersedes. Their scores must not be added. */
   const replaced = new Set<number>();
   let members = { of: "", lines: new Map<string, number>() };
@@ -144,9 +144,12 @@ function createChecks(client: Client, adapterOptions: AdapterOptions) {
       await validate(client, line, { operation: "leaderboard.put-board", body });
       const windows = WINDOWS.filter((window) => body.windows?.includes(window));
       const wanted = { rankMode: "ordinal" as const, ...body, windows };
-      const inUtc = (one: object) => ({ timeZone: "UTC", ...one });
-      const both = stored && { stored: inUtc(stored), wanted: inUtc(wanted) };
-      const conflict = both && describeConflict(`The board ${board}`, FIELDS, both);
+      const withDefaultTimeZone = (one: object) => ({ timeZone: "UTC", ...one });
+      const both = stored && {
+        stored: withDefaultTimeZone(stored),
+        wanted: withDefaultTimeZone(wanted),
+      };
+      const conflict = both && describeConflict(`The board ${board}`, IMMUTABLE_FIELDS, both);
       if (conflict && !isBackup) throw new EntryRejectedError(line, `${conflict} Delete it first.`);
       if (conflict) say?.(`${conflict} Its entries are imported anyway.`);
       const { createdAt, resetAt } = line.entry as BoardLine;
@@ -204,14 +207,14 @@ const isSameRanking = (one: LeaderboardLine, other: LeaderboardLine): boolean =>
 
 /** Groups consecutive lines of the same ranking. A board definition forms its own group. */
 function groupByRanking(lines: readonly Line<LeaderboardLine>[]): Line<LeaderboardLine>[][] {
-  const stretches: Line<LeaderboardLine>[][] = [];
+  const groups: Line<LeaderboardLine>[][] = [];
   for (const line of lines) {
-    const last = stretches.at(-1);
+    const last = groups.at(-1);
     const before = last?.at(-1);
     if (last && before && isSameRanking(before.entry, line.entry)) last.push(line);
-    else stretches.push([line]);
+    else groups.push([line]);
   }
-  return stretches;
+  return groups;
 }
 
 async function createBoard(

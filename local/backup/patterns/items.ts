@@ -15,14 +15,14 @@ import {
 } from "../pattern-adapter.ts";
 import { checkSize, formatSchemaError, name, strictLineSchema } from "./line-schema.ts";
 
-const PAGE_ITEMS = 500;
+const PAGE_SIZE = 500;
 
 interface Item {
   readonly id: string;
   readonly value: unknown;
 }
 
-const shape = strictLineSchema({
+const lineSchema = strictLineSchema({
   id: name("id"),
   value: z.unknown().refine((value) => value !== undefined, "value is missing"),
 });
@@ -32,14 +32,14 @@ export const createItemsAdapter = (
   adapterOptions: AdapterOptions,
 ): PatternAdapter<Item> => ({
   async read(cursor) {
-    const query = { prefix: adapterOptions.prefix, cursor, limit: PAGE_ITEMS };
+    const query = { prefix: adapterOptions.prefix, cursor, limit: PAGE_SIZE };
     const response = await client.request("GET /cache-aside/items", { query });
     if (response.data === undefined) throw new ServiceFailed(response.error);
     const { items, cursor: next } = await exactData(response);
     return { lines: items.map(({ id, value }) => JSON.stringify({ id, value })), next };
   },
   parse(json, line) {
-    const parsed = shape.safeParse(json);
+    const parsed = lineSchema.safeParse(json);
     if (!parsed.success) return formatSchemaError(parsed.error);
     const { value } = parseExactly(line) as Item;
     return (

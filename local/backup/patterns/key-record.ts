@@ -17,11 +17,11 @@ export interface KeyRecord {
   readonly expiresAtMs: number | null;
 }
 
-const TYPE_DEFAULT = "application/octet-stream";
+const BINARY_TYPE = "application/octet-stream";
 const CLOCK_SKEW_MS = 3_600_000;
 const TEXT_TYPE = "text/plain; charset=utf-8";
 
-const shape = strictLineSchema({
+const lineSchema = strictLineSchema({
   key: anyText("key", LIMITS.keyBytes),
   contentType: text("contentType")
     .refine(
@@ -39,21 +39,21 @@ const shape = strictLineSchema({
 
 /** Returns the record, or an error message without a final period. */
 export function parseRecord(json: unknown): KeyRecord | string {
-  const parsed = shape.safeParse(json);
+  const parsed = lineSchema.safeParse(json);
   if (!parsed.success) return formatSchemaError(parsed.error);
   const { key, contentType, value, valueBase64, expiresAt } = parsed.data;
   const isText = value !== undefined;
   const record = {
     key,
-    contentType: contentType ?? (isText ? TEXT_TYPE : TYPE_DEFAULT),
+    contentType: contentType ?? (isText ? TEXT_TYPE : BINARY_TYPE),
     value: new Uint8Array(isText ? Buffer.from(value) : Buffer.from(valueBase64 ?? "", "base64")),
     expiresAtMs: expiresAt === undefined ? null : Date.parse(expiresAt),
   };
   if (record.value.length > LIMITS.valueBytes)
     return `value must be at most ${LIMITS.valueBytes} bytes`;
   // The exporting machine's clock may have been slightly ahead.
-  const isTooLate = (record.expiresAtMs ?? 0) > Date.now() + LIMITS.ttlMs + CLOCK_SKEW_MS;
-  return isTooLate ? "expiresAt must be within 366 days" : record;
+  const exceedsMaxTtl = (record.expiresAtMs ?? 0) > Date.now() + LIMITS.ttlMs + CLOCK_SKEW_MS;
+  return exceedsMaxTtl ? "expiresAt must be within 366 days" : record;
 }
 
 /** Serializes a record as one line, without the line break. */

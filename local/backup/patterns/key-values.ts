@@ -9,7 +9,7 @@ import {
   type AdapterOptions,
   getRejection,
   getRejectionUnlessPresent,
-  isTooOld,
+  isEndpointMissing,
   type PatternAdapter,
   ServiceFailed,
   type ServiceResult,
@@ -18,7 +18,7 @@ import {
 import { type KeyRecord, parseRecord, serializeRecord } from "./key-record.ts";
 
 /** Each page is one call, which must finish within the deadline. */
-const PAGE_RECORDS = 500;
+const PAGE_SIZE = 500;
 
 /** Maximum size of the keys and values in one batch, chosen to fit the service's request limit. */
 const BATCH_BYTES_MAX = 500_000;
@@ -54,7 +54,7 @@ const KEY_VALUE_PATTERNS = {
         body: { operations },
       }),
   }),
-} as const satisfies Readonly<Record<string, (client: Client, store: string) => Calls>>;
+} as const satisfies Readonly<Record<string, (client: Client, store: string) => KeyValueApi>>;
 
 export type KeyValuePattern = keyof typeof KEY_VALUE_PATTERNS;
 
@@ -90,7 +90,7 @@ interface ListResult extends ServiceResult {
     | undefined;
 }
 
-interface Calls {
+interface KeyValueApi {
   list(query: ListQuery): Promise<ListResult>;
   put(key: string, write: Put): Promise<ServiceResult>;
   /** Writes the records atomically. */
@@ -115,10 +115,10 @@ export function createKeyValueAdapter(
   target: KeyValueTarget,
 ): PatternAdapter<KeyRecord> {
   const { pattern, store, prefix, isBackup } = target;
-  const calls: Calls = KEY_VALUE_PATTERNS[pattern](client, store);
+  const calls: KeyValueApi = KEY_VALUE_PATTERNS[pattern](client, store);
   return {
     async read(cursor) {
-      const { data, error } = await calls.list({ prefix, cursor, limit: PAGE_RECORDS });
+      const { data, error } = await calls.list({ prefix, cursor, limit: PAGE_SIZE });
       if (data === undefined) throw new ServiceFailed(error);
       const records = data.items.map(({ key, contentType, valueBase64 = "", expiresInMs }) => ({
         key,
@@ -135,13 +135,13 @@ export function createKeyValueAdapter(
         : null,
     async write(lines) {
       const nowMs = Date.now();
-      const alive = lines.filter(({ entry }) => (entry.expiresAtMs ?? Infinity) > nowMs);
-      const records = new Map(alive.map(({ entry }) => [entry.key, entry]));
+      const unexpiredLines = lines.filter(({ entry }) => (entry.expiresAtMs ?? Infinity) > nowMs);
+      const records = new Map(unexpiredLines.map(({ entry }) => [entry.key, entry]));
       // If the batch is rejected, individual writes identify the bad record. A restore always writes individually,
       // because batches do not support conditions.
       if (isBackup || !(await tryWriteBatch(calls, [...records.values()]))) {
         await writeEach(
-          alive,
+          unexpiredLines,
           ({ key }) => key,
           async ({ key, contentType, value, expiresAtMs }) => {
             const query = toTtl(expiresAtMs);
@@ -154,7 +154,7 @@ export function createKeyValueAdapter(
           },
         );
       }
-      return lines.length - alive.length;
+      return lines.length - unexpiredLines.length;
     },
   };
 }
@@ -169,7 +169,10 @@ function typeHeaders(type: string): Put["headers"] {
   };
 }
 
-async function tryWriteBatch({ batch }: Calls, records: readonly KeyRecord[]): Promise<boolean> {
+async function tryWriteBatch(
+  { batch }: KeyValueApi,
+  records: readonly KeyRecord[],
+): Promise<boolean> {
   const bytes = records.reduce((sum, { key, value }) => sum + key.length + value.length, 0);
   if (batch === undefined || bytes > BATCH_BYTES_MAX) return false;
   const { error } = await batch(records.map(toBatchPut));
@@ -190,7 +193,7 @@ const toTtl = (expiresAtMs: number | null): { readonly ttlMs?: number } =>
 export async function listStores(client: Client): Promise<string[]> {
   const stores: string[] = [];
   for (let cursor: string | null = ""; cursor !== null; ) {
-    const query: { cursor: string; limit: number } = { cursor, limit: PAGE_RECORDS };
+    const query: { cursor: string; limit: number } = { cursor, limit: PAGE_SIZE };
     const { data, error } = await client.request("GET /bloom-sstable/stores", { query });
     if (data === undefined) throw new ServiceFailed(error);
     stores.push(...data.stores.map(({ store }) => store));
@@ -199,10 +202,10 @@ export async function listStores(client: Client): Promise<string[]> {
   return stores;
 }
 
-const STORES_SHOWN = 20;
+const LISTED_STORES_MAX = 20;
 
 /** Throws an error with a user-facing message if the store has never been written to. */
-export async function expectStore(client: Client, store: string): Promise<void> {
+export async function assertStoreExists(client: Client, store: string): Promise<void> {
   // A store created by an earlier version appears in the store list only after a call such as this one.
   const first = await KEY_VALUE_PATTERNS["bloom-sstable"](client, store).list({
     prefix: "",
@@ -212,14 +215,17 @@ export async function expectStore(client: Client, store: string): Promise<void> 
   if (first.data === undefined) throw new ServiceFailed(first.error);
   if (first.data.items.length > 0 || first.data.cursor !== null) return;
   const stores = await listStores(client).catch((error: unknown) => {
-    if (error instanceof ServiceFailed && isTooOld(error)) return [] as string[];
+    if (error instanceof ServiceFailed && isEndpointMissing(error)) return [] as string[];
     throw error;
   });
   if (stores.includes(store)) return;
-  const shown = [...stores.slice(0, STORES_SHOWN), ...(stores.length > STORES_SHOWN ? ["…"] : [])];
-  const others =
+  const listedStores = [
+    ...stores.slice(0, LISTED_STORES_MAX),
+    ...(stores.length > LISTED_STORES_MAX ? ["…"] : []),
+  ];
+  const hint =
     stores.length > 0
-      ? `Its stores: ${shown.join(", ")}.`
+      ? `Its stores: ${listedStores.join(", ")}.`
       : "Check that this is the right API key.";
-  throw new Error(`This tenant has no store ${store}. ${others}`);
+  throw new Error(`This tenant has no store ${store}. ${hint}`);
 }

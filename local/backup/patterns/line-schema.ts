@@ -31,11 +31,12 @@ export function checkSize(
   { bytesMax, depth = 0 }: { readonly bytesMax: number; readonly depth?: number },
 ): string | null {
   let level = [value];
-  for (let deep = depth; level.length > 0; deep += 1) {
+  for (let currentDepth = depth; level.length > 0; currentDepth += 1) {
     const nested = level.filter(
       (one) => typeof one === "object" && one !== null && !isPreservedNumber(one),
     );
-    if (nested.length > 0 && deep >= LIMITS.jsonDepth) return `${field} is nested too deeply`;
+    if (nested.length > 0 && currentDepth >= LIMITS.jsonDepth)
+      return `${field} is nested too deeply`;
     level = nested.flatMap((one) => Object.values(asRecord(one)));
   }
   const isSmall = Buffer.byteLength(JSON.stringify(value)) <= bytesMax;
@@ -64,9 +65,9 @@ export const formatSchemaError = ({ issues }: z.ZodError): string =>
   (issues.find(({ code }) => code === "unrecognized_keys") ?? issues[0])?.message ??
   "the line is not a valid record for this pattern";
 
-const REVISION = "definitionRevision must be a positive integer";
+const REVISION_ERROR = "definitionRevision must be a positive integer";
 
-export const definitionRevision = z.int(REVISION).min(1, REVISION).optional();
+export const definitionRevision = z.int(REVISION_ERROR).min(1, REVISION_ERROR).optional();
 
 export const timestamp = (field: string) =>
   z.int(`${field} must be a Unix time in milliseconds`).min(1).optional();

@@ -7,8 +7,8 @@ import { csvLines } from "./board-csv.ts";
 import { createBoardsAdapter } from "./boards.ts";
 import { createItemsAdapter } from "./items.ts";
 import {
+  assertStoreExists,
   createKeyValueAdapter,
-  expectStore,
   KEY_VALUE_NAMES,
   type KeyValuePattern,
 } from "./key-values.ts";
@@ -20,33 +20,33 @@ export interface FileTransfer {
   importFrom(copy: TransferOptions): Promise<ImportResult>;
 }
 
-const OTHERS: Readonly<Record<OtherPattern, (client: Client, target: CopyTarget) => FileTransfer>> =
-  {
-    "cache-aside": (client, target) => toFileTransfer(() => createItemsAdapter(client, target)),
-    leaderboard: (client, target) =>
-      toFileTransfer(() => {
-        const { board } = target;
-        return {
-          ...createBoardsAdapter(client, target),
-          ...(board && { convertLines: (file: string) => csvLines(file, { ...target, board }) }),
-        };
-      }),
-    "line-streams": (client, target) => toFileTransfer(() => createTopicsAdapter(client, target)),
-    "rate-limiting": (client, target) =>
-      toFileTransfer(() => createPoliciesAdapter(client, target)),
-  };
+const NON_KEY_VALUE_TRANSFERS: Readonly<
+  Record<NonKeyValuePattern, (client: Client, target: CopyTarget) => FileTransfer>
+> = {
+  "cache-aside": (client, target) => toFileTransfer(() => createItemsAdapter(client, target)),
+  leaderboard: (client, target) =>
+    toFileTransfer(() => {
+      const { board } = target;
+      return {
+        ...createBoardsAdapter(client, target),
+        ...(board && { convertLines: (file: string) => csvLines(file, { ...target, board }) }),
+      };
+    }),
+  "line-streams": (client, target) => toFileTransfer(() => createTopicsAdapter(client, target)),
+  "rate-limiting": (client, target) => toFileTransfer(() => createPoliciesAdapter(client, target)),
+};
 
-type OtherPattern = "cache-aside" | "leaderboard" | "line-streams" | "rate-limiting";
+type NonKeyValuePattern = "cache-aside" | "leaderboard" | "line-streams" | "rate-limiting";
 
-export type ExportablePattern = KeyValuePattern | OtherPattern;
+export type ExportablePattern = KeyValuePattern | NonKeyValuePattern;
 
 export const EXPORTABLE_PATTERNS = [
   ...KEY_VALUE_NAMES,
-  ...Object.keys(OTHERS),
+  ...Object.keys(NON_KEY_VALUE_TRANSFERS),
 ] as readonly ExportablePattern[];
 
 /** User-facing reasons why the remaining patterns cannot be exported. */
-export const WHY_NOT_EXPORTABLE: Readonly<Record<string, string>> = {
+export const NOT_EXPORTABLE_REASONS: Readonly<Record<string, string>> = {
   "distributed-lock": "Locks expire within a day, and their holders would not know about the copy.",
   "session-store":
     "Sessions expire, and the service does not store their ids, so users sign in again.",
@@ -62,14 +62,15 @@ export interface CopyTarget extends AdapterOptions {
 
 export function createTransfer(client: Client, target: CopyTarget): FileTransfer {
   const { pattern, store } = target;
-  if (pattern in OTHERS) return OTHERS[pattern as OtherPattern](client, target);
+  if (pattern in NON_KEY_VALUE_TRANSFERS)
+    return NON_KEY_VALUE_TRANSFERS[pattern as NonKeyValuePattern](client, target);
   const keys = toFileTransfer(() =>
     createKeyValueAdapter(client, { ...target, pattern: pattern as KeyValuePattern }),
   );
   if (store === "" || target.isBackup) return keys;
   return {
     ...keys,
-    exportTo: (copy) => expectStore(client, store).then(() => keys.exportTo(copy)),
+    exportTo: (copy) => assertStoreExists(client, store).then(() => keys.exportTo(copy)),
   };
 }
 

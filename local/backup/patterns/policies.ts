@@ -21,30 +21,30 @@ import {
 import { definitionRevision, formatSchemaError, name } from "./line-schema.ts";
 
 type Body = Operations["PUT /rate-limiting/policies/{policy}"]["input"]["body"];
-type Stored = Operations["GET /rate-limiting/policies"]["data"]["policies"][number];
+type StoredPolicy = Operations["GET /rate-limiting/policies"]["data"]["policies"][number];
 
-const shape = z.looseObject(
+const lineSchema = z.looseObject(
   { policy: name("policy"), definitionRevision },
   "the line must be a JSON object",
 );
 
-type Policy = z.infer<typeof shape>;
+type Policy = z.infer<typeof lineSchema>;
 
 /** Removes the fields that the service computes, which are not allowed in a request. */
-function toDefinition({ revision: _, windowMs, burst, ...rest }: Stored) {
+function toDefinition({ revision: _, windowMs, burst, ...rest }: StoredPolicy) {
   if (rest.algorithm === "quota") return rest;
   const hasBurst = rest.algorithm === "gcra" || rest.algorithm === "token-bucket";
   return { ...rest, windowMs, ...(hasBurst ? { burst } : {}) };
 }
 
 /** Returns the reason why the stored policy cannot be updated to match the line, or null if it can. */
-function findConflict(stored: Stored, line: Policy): string | null {
-  const FIXED: Readonly<Record<string, readonly string[]>> = {
+function findConflict(stored: StoredPolicy, line: Policy): string | null {
+  const IMMUTABLE_FIELDS: Readonly<Record<string, readonly string[]>> = {
     gcra: [],
     quota: ["period", "timeZone"],
     "token-bucket": ["windowMs", "burst"],
   };
-  const fields = ["algorithm", ...(FIXED[stored.algorithm] ?? ["windowMs"])];
+  const fields = ["algorithm", ...(IMMUTABLE_FIELDS[stored.algorithm] ?? ["windowMs"])];
   const wanted = { burst: line["limit"], timeZone: "UTC", ...line };
   return describeConflict(`The policy ${line.policy}`, fields, { stored, wanted });
 }
@@ -80,7 +80,7 @@ export function createPoliciesAdapter(
       return { lines: policies.map((policy) => JSON.stringify(toDefinition(policy))), next: null };
     },
     parse(json) {
-      const parsed = shape.safeParse(json);
+      const parsed = lineSchema.safeParse(json);
       return parsed.success ? parsed.data : formatSchemaError(parsed.error);
     },
     async check(line) {

@@ -24,14 +24,14 @@ import {
 } from "../pattern-adapter.ts";
 import { definitionRevision, formatSchemaError, name, timestamp } from "./line-schema.ts";
 
-const PAGE_TOPICS = 20;
+const PAGE_SIZE = 20;
 
 type TopicBody = Operations["PUT /line-streams/topics/{topic}"]["input"]["body"];
 type GroupBody = Operations["PUT /line-streams/topics/{topic}/groups/{group}"]["input"]["body"];
 type Stats = Operations["GET /line-streams/topics/{topic}/stats"]["data"];
 
 /** The remaining fields are validated by the service. */
-const shape = z.looseObject(
+const lineSchema = z.looseObject(
   {
     topic: name("topic"),
     group: name("group").optional(),
@@ -41,14 +41,14 @@ const shape = z.looseObject(
   "the line must be a JSON object",
 );
 
-type DefinitionLine = z.infer<typeof shape>;
+type DefinitionLine = z.infer<typeof lineSchema>;
 
 export const createTopicsAdapter = (
   client: Client,
   adapterOptions: AdapterOptions,
 ): PatternAdapter<DefinitionLine> => ({
   async read(cursor) {
-    const query = { prefix: adapterOptions.prefix, cursor, limit: PAGE_TOPICS };
+    const query = { prefix: adapterOptions.prefix, cursor, limit: PAGE_SIZE };
     const { data, error } = await client.request("GET /line-streams/topics", { query });
     if (data === undefined) throw new ServiceFailed(error);
     const lines: string[] = [];
@@ -57,7 +57,7 @@ export const createTopicsAdapter = (
     return { lines, next: data.cursor };
   },
   parse(json) {
-    const parsed = shape.safeParse(json);
+    const parsed = lineSchema.safeParse(json);
     return parsed.success ? parsed.data : formatSchemaError(parsed.error);
   },
   async check(line) {
@@ -66,10 +66,7 @@ export const createTopicsAdapter = (
     const operation = group === undefined ? "line-streams.put-topic" : "line-streams.put-group";
     await validate(client, line, { operation, body });
     if (group === undefined || adapterOptions.isBackup) return;
-    const conflict = findConflict(
-      await storedGroup(client, line.entry, adapterOptions),
-      line.entry,
-    );
+    const conflict = findConflict(await loadGroup(client, line.entry, adapterOptions), line.entry);
     if (conflict) throw new EntryRejectedError(line, `${conflict} Delete it first.`);
   },
   async write(lines) {
@@ -96,8 +93,8 @@ async function exportTopic(
   const stored = await client.request("GET /line-streams/topics/{topic}", { path });
   const stats = await client.request("GET /line-streams/topics/{topic}/stats", { path });
   if (getRejection(stored.error ?? stats.error) !== null) return [];
-  const unfinished = stats.data && describeBacklog(stats.data);
-  if (unfinished) say?.(`The messages of the topic ${topic} are not exported: ${unfinished}.`);
+  const backlog = stats.data && describeBacklog(stats.data);
+  if (backlog) say?.(`The messages of the topic ${topic} are not exported: ${backlog}.`);
   const { partitions, maxLength, retentionMs, definitionRevision } = stored.data ?? {};
   const limits = { maxLength: maxLength ?? undefined, retentionMs: retentionMs ?? undefined };
   const lines = [JSON.stringify({ topic, partitions, ...limits, definitionRevision })];
@@ -150,7 +147,7 @@ async function putTopic(client: Client, line: DefinitionLine, adapterOptions: Ad
   );
 }
 
-const storedGroup = async (
+const loadGroup = async (
   client: Client,
   { topic, group = "" }: DefinitionLine,
   adapterOptions: AdapterOptions,
@@ -168,7 +165,7 @@ const findConflict = (stored: object | null, wanted: DefinitionLine): string | n
 
 async function putGroup(client: Client, line: DefinitionLine, adapterOptions: AdapterOptions) {
   const { isBackup, say } = adapterOptions;
-  const stored = await storedGroup(client, line, adapterOptions);
+  const stored = await loadGroup(client, line, adapterOptions);
   const conflict = findConflict(stored, line);
   if (conflict !== null) say?.(conflict);
   const isNewer = isBackup && hasNewerRevision(stored, line);
@@ -187,8 +184,9 @@ async function putGroup(client: Client, line: DefinitionLine, adapterOptions: Ad
   // A line lacks `createdAt` if an earlier version wrote it, or if the exported group did not start from `latest`.
   // Unless the stored group may be the one that was exported, the group is then rewound to receive all of the topic's
   // messages.
-  const mayBeOriginal = stored !== null && conflict === null;
-  const createdAt = body.from === "latest" ? (line.createdAt ?? (mayBeOriginal ? null : 1)) : null;
+  const mayBeExportedGroup = stored !== null && conflict === null;
+  const createdAt =
+    body.from === "latest" ? (line.createdAt ?? (mayBeExportedGroup ? null : 1)) : null;
   const put = (query: object) =>
     client.request("PUT /line-streams/topics/{topic}/groups/{group}", {
       path: { topic, group },

@@ -20,7 +20,7 @@ import type { ServerUser } from "./server-user.ts";
 
 /** `local`, plus Neon's own roles. */
 const SUPERUSERS = ["local", "neondb_owner", "neon_service", "cloud_admin"];
-const ROLES = `DO $roles$
+const CREATE_ROLES_SQL = `DO $roles$
 DECLARE name text;
 BEGIN
   FOREACH name IN ARRAY '{${SUPERUSERS}}'::text[] LOOP
@@ -36,7 +36,7 @@ BEGIN
 END $roles$`;
 
 /** The owner of each database. */
-const DATABASES = { local: "local", neondb: "neondb_owner" };
+const DATABASE_OWNERS = { local: "local", neondb: "neondb_owner" };
 
 /** Overrides any settings that the user has made for the server or the database. */
 const SESSION_OPTIONS =
@@ -50,9 +50,9 @@ export async function createRolesAndDatabases(connectionString: string): Promise
   client.on("error", () => undefined);
   await client.connect();
   try {
-    await client.query(ROLES);
+    await client.query(CREATE_ROLES_SQL);
     const { rows } = await client.query<{ datname: string }>("SELECT datname FROM pg_database");
-    for (const [name, owner] of Object.entries(DATABASES)) {
+    for (const [name, owner] of Object.entries(DATABASE_OWNERS)) {
       if (rows.some(({ datname }) => datname === name)) continue;
       await client.query(`CREATE DATABASE ${name} OWNER ${owner}`);
     }

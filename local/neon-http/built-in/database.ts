@@ -13,7 +13,7 @@ import { PostgresDatabase, type PostgresOptions } from "../postgres/database.ts"
 const POOLS_MAX = 20;
 
 /** The SQLSTATEs for connecting to an unknown database, or as an unknown user. */
-const UNKNOWN_NAMES = new Set(["3D000", "28000"]);
+const UNKNOWN_NAME_CODES = new Set(["3D000", "28000"]);
 
 /** The port number is only used in the name of the Unix socket. */
 export const PORT = 5432;
@@ -66,36 +66,36 @@ interface BuiltInOptions extends PoolOptions {
 
 class BuiltInDatabase implements SqlDatabase {
   readonly #options: BuiltInOptions;
-  readonly #main: SqlDatabase;
-  readonly #others = new Map<string, SqlDatabase>();
+  readonly #mainPool: SqlDatabase;
+  readonly #poolsByName = new Map<string, SqlDatabase>();
 
   constructor(options: BuiltInOptions) {
     this.#options = options;
-    this.#main = this.#open(options.main);
+    this.#mainPool = this.#open(options.main);
   }
 
   run(request: SqlRequest, signal?: AbortSignal): Promise<SqlOutcome> {
-    return this.#main.run(request, signal);
+    return this.#mainPool.run(request, signal);
   }
 
   named(names: DatabaseNames): SqlDatabase {
     const { main } = this.#options;
-    if (names.user === main.user && names.database === main.database) return this.#main;
+    if (names.user === main.user && names.database === main.database) return this.#mainPool;
     const key = JSON.stringify([names.user, names.database]);
-    const known = this.#others.get(key);
-    if (known !== undefined) return known;
-    const [oldest] = this.#others;
-    if (oldest !== undefined && this.#others.size >= POOLS_MAX) {
-      this.#others.delete(oldest[0]);
+    const existingPool = this.#poolsByName.get(key);
+    if (existingPool !== undefined) return existingPool;
+    const [oldest] = this.#poolsByName;
+    if (oldest !== undefined && this.#poolsByName.size >= POOLS_MAX) {
+      this.#poolsByName.delete(oldest[0]);
       void oldest[1].close();
     }
-    const pool = withFallback(this.#open(names), this.#main);
-    this.#others.set(key, pool);
+    const pool = withFallback(this.#open(names), this.#mainPool);
+    this.#poolsByName.set(key, pool);
     return pool;
   }
 
   async close(): Promise<void> {
-    await Promise.all([this.#main, ...this.#others.values()].map((one) => one.close()));
+    await Promise.all([this.#mainPool, ...this.#poolsByName.values()].map((one) => one.close()));
   }
 
   /** The built-in server has no machine-specific settings to override, hence the empty list. */
@@ -110,7 +110,7 @@ function withFallback(database: SqlDatabase, main: SqlDatabase): SqlDatabase {
     async run(request, signal) {
       const outcome = await database.run(request, signal);
       const isUnknown =
-        outcome.kind === "unavailable" && UNKNOWN_NAMES.has(outcome.error?.code ?? "");
+        outcome.kind === "unavailable" && UNKNOWN_NAME_CODES.has(outcome.error?.code ?? "");
       return isUnknown ? main.run(request, signal) : outcome;
     },
     close: () => database.close(),

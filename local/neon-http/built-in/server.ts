@@ -22,7 +22,7 @@ import type { ProcessPlan } from "../../supervisor/processes/managed-process.ts"
 import { clusterName, killPostgres, stopLeftovers } from "../../supervisor/processes/orphans.ts";
 import type { Launch } from "../../supervisor/processes/running-process.ts";
 import type { DatabaseNames } from "../database.ts";
-import { MIGRATION_MAX_MS, migrateFromPglite, setAside } from "../pglite/migrate.ts";
+import { MIGRATION_MAX_MS, migrateFromPglite, stagePgliteData } from "../pglite/migrate.ts";
 import { findBinaries } from "./binaries.ts";
 import { createCluster, createRolesAndDatabases } from "./cluster.ts";
 import { PORT, socketUrl } from "./database.ts";
@@ -75,13 +75,13 @@ export interface BuiltInServer {
  * Creates the folder and the process plan, but starts nothing. Throws a user-facing error if the folder is unusable.
  */
 export function builtInServer(options: ServerOptions): BuiltInServer {
-  const folder = usableFolder(options.folder);
+  const folder = ensureFolder(options.folder);
   // Use the temporary folder, because a socket path is limited to about 100 bytes.
   const socketFolder = join(tmpdir(), clusterName(folder));
   const plan: ProcessPlan = {
     id: "postgres-server",
     kind: "postgres-server",
-    launch: (stopped) => prepare({ ...options, folder }, socketFolder, stopped),
+    launch: (stopped) => prepareLaunch({ ...options, folder }, socketFolder, stopped),
     wipe: async () => {
       await stopLeftovers(folder);
       for (const data of ["cluster", "pglite"])
@@ -91,7 +91,7 @@ export function builtInServer(options: ServerOptions): BuiltInServer {
   return { folder, socketFolder, plan };
 }
 
-function usableFolder(folder: string): string {
+function ensureFolder(folder: string): string {
   try {
     mkdirSync(folder, { recursive: true, mode: 0o700 });
     return realpathSync(folder);
@@ -103,14 +103,14 @@ function usableFolder(folder: string): string {
   }
 }
 
-async function prepare(
+async function prepareLaunch(
   options: ServerOptions,
   socketFolder: string,
   stopped: AbortSignal,
 ): Promise<Launch> {
   const { folder, main, say = (line) => process.stdout.write(`${line}\n`) } = options;
   await stopLeftovers(folder);
-  const pgliteFolder = await setAside(folder);
+  const pgliteFolder = await stagePgliteData(folder);
   const cluster = join(folder, "cluster");
   const binaries = findBinaries(join(folder, "libraries"));
   const user = serverUser(cluster);

@@ -59,16 +59,16 @@ async function exportAll(dataDir: string): Promise<void> {
     (await pgDump({ pg: db, args: [`--section=${section}`] })).text();
   await db.exec("SET datestyle = ISO; SET intervalstyle = postgres");
   // The folder's path inside PGlite's virtual file system.
-  const [seen] = await rows<{ data_directory: string }>("SHOW data_directory");
+  const [virtualDir] = await rows<{ data_directory: string }>("SHOW data_directory");
   const tables = [];
   for (const [index, table] of (await rows<{ name: string; columns: string }>(TABLES)).entries()) {
     await db.exec(
-      `COPY ${table.name} ${table.columns} TO '${seen?.data_directory}/export/${index}'`,
+      `COPY ${table.name} ${table.columns} TO '${virtualDir?.data_directory}/export/${index}'`,
     );
-    const [counted] = await rows<{ count: string }>(
+    const [countRow] = await rows<{ count: string }>(
       `SELECT count(*)::text AS count FROM ONLY ${table.name}`,
     );
-    tables.push({ ...table, file: `${index}`, count: counted?.count ?? "" });
+    tables.push({ ...table, file: `${index}`, count: countRow?.count ?? "" });
   }
   const sequences = [];
   for (const { name } of await rows<{ name: string }>(SEQUENCES)) {
@@ -78,10 +78,10 @@ async function exportAll(dataDir: string): Promise<void> {
     if (state !== undefined) sequences.push({ name, ...state });
   }
   const roles = await rows<{ text: string }>(ROLES);
-  const [set] = await rows<{ settings: string[] }>(SETTINGS);
+  const [settingsRow] = await rows<{ settings: string[] }>(SETTINGS);
   const contents: PgliteExport = {
     roles: roles.map(({ text }) => text),
-    settings: set?.settings ?? [],
+    settings: settingsRow?.settings ?? [],
     tables,
     sequences,
     before: await schema("pre-data"),

@@ -60,54 +60,54 @@ interface PgliteTable {
  * Moves any PGlite data in `folder` to `<folder>/pglite`, and removes the leftovers of an interrupted migration.
  * Returns the folder with the data to migrate, or `null` if there is none.
  */
-export async function setAside(folder: string): Promise<string | null> {
+export async function stagePgliteData(folder: string): Promise<string | null> {
   await rm(join(folder, "carried-over"), { recursive: true, force: true });
-  const aside = join(folder, "pglite");
-  if (![folder, aside].some((one) => existsSync(join(one, "PG_VERSION")))) return null;
-  await mkdir(aside, { recursive: true, mode: 0o700 });
+  const stagingDir = join(folder, "pglite");
+  if (![folder, stagingDir].some((one) => existsSync(join(one, "PG_VERSION")))) return null;
+  await mkdir(stagingDir, { recursive: true, mode: 0o700 });
   const names = (await readdir(folder)).filter((name) => PGLITE_FILE.test(name));
   // Move PG_VERSION last. It marks the folder as PGlite's, so an interrupted move resumes on the next start.
-  const inOrder = [...names.filter((name) => name !== "PG_VERSION"), "PG_VERSION"];
+  const orderedNames = [...names.filter((name) => name !== "PG_VERSION"), "PG_VERSION"];
   if (names.includes("PG_VERSION")) {
-    for (const name of inOrder) await rename(join(folder, name), join(aside, name));
+    for (const name of orderedNames) await rename(join(folder, name), join(stagingDir, name));
   }
   await rm(join(folder, "cluster"), { recursive: true, force: true });
-  return aside;
+  return stagingDir;
 }
 
 /**
- * Migrates the data in `aside`, the folder that `setAside` returned. On failure, rejects with a user-facing error and
+ * Migrates the data in `stagingDir`, the folder that `stagePgliteData` returned. On failure, rejects with a user-facing error and
  * leaves the old data in place.
  */
 export async function migrateFromPglite(
-  aside: string,
+  stagingDir: string,
   connectionString: string,
   { say, gone }: { readonly say: (line: string) => void; readonly gone: AbortSignal },
 ): Promise<void> {
   say("Postgres: migrating data from an earlier version …");
   try {
-    const contents = await exportFrom(aside, gone);
-    await load(contents, join(aside, "export"), connectionString);
+    const contents = await exportFrom(stagingDir, gone);
+    await load(contents, join(stagingDir, "export"), connectionString);
     say(`Postgres: migrated ${contents.tables.length} tables.`);
   } catch (error) {
     const reason = error instanceof Error ? error.message : "unknown";
     throw new Error(
-      `The Postgres data from an earlier version could not be migrated: ${reason}\nIt is still in ${aside}. To start without it, move that folder elsewhere.`,
+      `The Postgres data from an earlier version could not be migrated: ${reason}\nIt is still in ${stagingDir}. To start without it, move that folder elsewhere.`,
       { cause: error },
     );
   }
   // The built-in Postgres runs without fsync, so flush the new data before deleting the old.
-  await promisify(execFile)("sync", ["-f", aside]).catch(() => undefined);
-  const done = join(aside, "..", "carried-over");
-  await rename(aside, done);
-  await rm(done, { recursive: true, force: true });
+  await promisify(execFile)("sync", ["-f", stagingDir]).catch(() => undefined);
+  const migratedDir = join(stagingDir, "..", "carried-over");
+  await rename(stagingDir, migratedDir);
+  await rm(migratedDir, { recursive: true, force: true });
 }
 
-async function exportFrom(aside: string, gone: AbortSignal): Promise<PgliteExport> {
+async function exportFrom(stagingDir: string, gone: AbortSignal): Promise<PgliteExport> {
   if (IS_PACKAGE) await installParts(ROOT, ["pglite"], gone);
   const script = programPath("local/neon-http/pglite/export");
   // The export runs only once, so the optimizing WebAssembly compiler would cost more time than it saves.
-  const run = promisify(execFile)(process.execPath, ["--liftoff-only", script, aside], {
+  const run = promisify(execFile)(process.execPath, ["--liftoff-only", script, stagingDir], {
     signal: gone,
     killSignal: "SIGKILL",
   });
@@ -118,7 +118,9 @@ async function exportFrom(aside: string, gone: AbortSignal): Promise<PgliteExpor
     const { stderr = "", message } = error as Error & { readonly stderr?: string };
     throw new Error(stderr.trim() || message, { cause: error });
   }
-  return JSON.parse(await readFile(join(aside, "export", "contents.json"), "utf8")) as PgliteExport;
+  return JSON.parse(
+    await readFile(join(stagingDir, "export", "contents.json"), "utf8"),
+  ) as PgliteExport;
 }
 
 async function load(
@@ -133,7 +135,7 @@ async function load(
   client.on("error", () => undefined);
   await client.connect();
   try {
-    for (const role of roles) await client.query(unlessItExists(role));
+    for (const role of roles) await client.query(ignoreDuplicateObject(role));
     await client.query(before);
     for (const { name, columns, file } of tables) {
       await client.query(`COPY ${name} ${columns} FROM ${client.escapeLiteral(join(files, file))}`);
@@ -143,17 +145,17 @@ async function load(
     }
     await client.query(after);
     for (const table of tables) await checkRowCount(client, table);
-    if (settings.length > 0) await client.query(SET_ALL, [settings]);
+    if (settings.length > 0) await client.query(INSERT_SETTINGS_SQL, [settings]);
   } finally {
     await client.end();
   }
 }
 
-const unlessItExists = (statement: string) =>
+const ignoreDuplicateObject = (statement: string) =>
   `DO $do$ BEGIN ${statement}; EXCEPTION WHEN duplicate_object THEN NULL; END $do$`;
 
 /** Writes to the catalog directly, because ALTER DATABASE would need type-specific syntax for each value. */
-const SET_ALL = `INSERT INTO pg_catalog.pg_db_role_setting (setdatabase, setrole, setconfig)
+const INSERT_SETTINGS_SQL = `INSERT INTO pg_catalog.pg_db_role_setting (setdatabase, setrole, setconfig)
   SELECT oid, 0, $1::text[] FROM pg_catalog.pg_database WHERE datname = current_database()`;
 
 async function checkRowCount(client: Client, { name, count }: PgliteTable): Promise<void> {

@@ -10,13 +10,13 @@
 import { Pool, type PoolClient } from "pg";
 import {
   DATABASE_CLOSED,
+  QUEUE_LENGTH_MAX,
+  QUEUE_TIMEOUT_MS,
   type SqlDatabase,
   type SqlOutcome,
   type SqlRequest,
   type SqlResult,
   STATEMENT_TIMEOUT_MS,
-  WAIT_MAX_MS,
-  WAITING_MAX,
 } from "../database.ts";
 import { ConnectionQueue } from "./connection-queue.ts";
 import { isErrorResponse, postgresError } from "./error.ts";
@@ -30,7 +30,7 @@ import { PostgresRequest } from "./request.ts";
  * Selects the name and default value of each setting that the machine overrides. Error messages and text search are
  * reset to English, as in a database that `initdb` created without a locale.
  */
-const MACHINE_SETTINGS = `
+const HOST_OVERRIDES_SQL = `
   SELECT name, CASE name
     WHEN 'lc_messages' THEN 'C'
     WHEN 'default_text_search_config' THEN 'pg_catalog.english'
@@ -47,7 +47,7 @@ const MACHINE_SETTINGS = `
 const BASE_OPTIONS = "-c application_name=neon-http";
 
 /**
- * Builds the connection options that apply `rows` of `MACHINE_SETTINGS`, followed by the user's own `?options=`. If
+ * Builds the connection options that apply `rows` of `HOST_OVERRIDES_SQL`, followed by the user's own `?options=`. If
  * `rows` is `null`, the session keeps the machine's settings.
  */
 function sessionOptions(
@@ -74,7 +74,7 @@ function sessionOptions(
 const CONNECTIONS_MAX = 20;
 const CONNECT_TIMEOUT_MS = 15_000;
 const IDLE_TIMEOUT_MS = 30_000;
-const FINISH_TIMEOUT_MS = 300;
+const CLOSE_GRACE_MS = 300;
 
 export interface PostgresOptions {
   /** `postgres://user:password@host:port/database`. */
@@ -97,7 +97,7 @@ export async function openPostgres(options: PostgresOptions): Promise<SqlDatabas
   const probe = new PostgresDatabase(options, null);
   const outcome = await probe.run({
     kind: "single",
-    statement: { text: MACHINE_SETTINGS, params: [] },
+    statement: { text: HOST_OVERRIDES_SQL, params: [] },
   });
   await probe.close();
   if (outcome.kind === "done") {
@@ -117,13 +117,13 @@ export class PostgresDatabase implements SqlDatabase {
   readonly #running = new Set<PostgresRequest>();
   #closing: Promise<void> | null = null;
 
-  /** @param settings the rows of `MACHINE_SETTINGS`, or `null` for the connection that queries them */
+  /** @param settings the rows of `HOST_OVERRIDES_SQL`, or `null` for the connection that queries them */
   constructor(options: PostgresOptions, settings: SqlResult["rows"] | null) {
     this.#options = options;
     this.#queue = new ConnectionQueue({
       slots: CONNECTIONS_MAX,
-      waitingMax: options.waitingMax ?? WAITING_MAX,
-      waitMaxMs: options.waitMaxMs ?? WAIT_MAX_MS,
+      waitingMax: options.waitingMax ?? QUEUE_LENGTH_MAX,
+      waitMaxMs: options.waitMaxMs ?? QUEUE_TIMEOUT_MS,
     });
     this.#pool = new Pool({
       ...sessionOptions(options.connectionString, settings),
@@ -146,7 +146,7 @@ export class PostgresDatabase implements SqlDatabase {
       client = await this.#pool.connect();
     } catch (error) {
       this.#queue.leave();
-      return notConnected(error);
+      return unavailableOutcome(error);
     }
     const running = new PostgresRequest(client, this.#options.connectionString);
     this.#running.add(running);
@@ -166,14 +166,14 @@ export class PostgresDatabase implements SqlDatabase {
   async #close(): Promise<void> {
     const timer = setTimeout(() => {
       for (const running of this.#running) running.end();
-    }, FINISH_TIMEOUT_MS);
+    }, CLOSE_GRACE_MS);
     await this.#queue.close();
     clearTimeout(timer);
     await this.#pool.end();
   }
 }
 
-function notConnected(error: unknown): SqlOutcome {
+function unavailableOutcome(error: unknown): SqlOutcome {
   const message = error instanceof Error ? error.message : "no connection";
   return {
     kind: "unavailable",

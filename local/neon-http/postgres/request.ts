@@ -4,7 +4,12 @@
  * the session before the connection is reused.
  */
 import { Client, type PoolClient } from "pg";
-import { type SqlOutcome, type SqlRequest, type SqlResult, startTransaction } from "../database.ts";
+import {
+  type SqlOutcome,
+  type SqlRequest,
+  type SqlResult,
+  startTransactionSql,
+} from "../database.ts";
 import { ResultBudget, runStatement, type StatementOutcome } from "./statement.ts";
 
 /** How long a cancelled query may take to end before its connection is closed. */
@@ -17,12 +22,12 @@ export class PostgresRequest {
   #cancelling: Promise<void> = Promise.resolve();
   #cancelTimer: NodeJS.Timeout | undefined;
   #isRunning = true;
-  readonly #ignore = () => {};
+  readonly #ignoreError = () => {};
 
   constructor(client: PoolClient, connectionString: string) {
     this.#client = client;
     this.#connectionString = connectionString;
-    client.on("error", this.#ignore);
+    client.on("error", this.#ignoreError);
   }
 
   async run(request: SqlRequest, signal: AbortSignal | undefined): Promise<SqlOutcome> {
@@ -31,7 +36,7 @@ export class PostgresRequest {
     };
     signal?.addEventListener("abort", onAbort);
     if (signal?.aborted) onAbort();
-    const outcome = await runOn(this.#client, request);
+    const outcome = await executeRequest(this.#client, request);
     this.#isRunning = false;
     clearTimeout(this.#cancelTimer);
     signal?.removeEventListener("abort", onAbort);
@@ -46,7 +51,7 @@ export class PostgresRequest {
     await this.#cancelling;
     const hasServerReplied = outcome.kind === "done" || outcome.kind === "failed";
     const isClean = hasServerReplied && (await isSessionClean(this.#client));
-    this.#client.off("error", this.#ignore);
+    this.#client.off("error", this.#ignoreError);
     this.#client.release(!isClean);
   }
 
@@ -62,7 +67,7 @@ export class PostgresRequest {
       // Override the server's statement timeout, which may be too short for the cancellation to run.
       statement_timeout: CANCEL_TIMEOUT_MS,
     });
-    canceller.on("error", this.#ignore);
+    canceller.on("error", this.#ignoreError);
     try {
       await canceller.connect();
       if (this.#isRunning) {
@@ -71,19 +76,19 @@ export class PostgresRequest {
     } catch {
       if (this.#isRunning) this.end();
     } finally {
-      await canceller.end().catch(this.#ignore);
+      await canceller.end().catch(this.#ignoreError);
     }
   }
 }
 
-async function runOn(client: PoolClient, request: SqlRequest): Promise<SqlOutcome> {
+async function executeRequest(client: PoolClient, request: SqlRequest): Promise<SqlOutcome> {
   const budget = new ResultBudget();
   if (request.kind === "single") {
     const end = await runStatement(client, request.statement, budget);
     return end.kind === "done" ? { kind: "done", results: [end.result] } : end;
   }
-  const begun = await command(client, startTransaction(request.mode));
-  if (begun.kind !== "done") return begun;
+  const beginOutcome = await command(client, startTransactionSql(request.mode));
+  if (beginOutcome.kind !== "done") return beginOutcome;
   const results: SqlResult[] = [];
   for (const statement of request.statements) {
     const end = await runStatement(client, statement, budget);

@@ -22,16 +22,16 @@ import { isErrorResponse, postgresError } from "./error.ts";
  * comma.
  */
 export class ResultBudget {
-  #leftBytes: number;
+  #remainingBytes: number;
 
   constructor(maxBytes: number = RESPONSE_MAX_BYTES) {
-    this.#leftBytes = maxBytes;
+    this.#remainingBytes = maxBytes;
   }
 
   /** Counts a row. Returns false once the rows exceed the budget. */
   take(row: readonly SqlText[]): boolean {
-    this.#leftBytes -= Buffer.byteLength(JSON.stringify(row)) + 1;
-    return this.#leftBytes >= 0;
+    this.#remainingBytes -= Buffer.byteLength(JSON.stringify(row)) + 1;
+    return this.#remainingBytes >= 0;
   }
 }
 
@@ -55,7 +55,7 @@ export function runStatement(
 }
 
 /** The methods of pg's connection that are missing from its published types, which still describe version 7. */
-interface Wire {
+interface ProtocolConnection {
   parse(message: { text: string }): void;
   describe(message: { type: "P" }): void;
   bind(message: { values: readonly SqlText[] }): void;
@@ -85,7 +85,7 @@ class TextStatement implements Submittable {
   }
 
   submit(connection: Connection): void {
-    const wire = connection as unknown as Wire;
+    const wire = connection as unknown as ProtocolConnection;
     wire.stream.cork();
     wire.parse({ text: this.#statement.text });
     wire.bind({ values: this.#statement.params });
@@ -133,7 +133,9 @@ class TextStatement implements Submittable {
 
   handleCopyInResponse(connection: Connection): void {
     this.#isCopy = true;
-    (connection as unknown as Wire).sendCopyFail("COPY FROM STDIN is not supported over HTTP");
+    (connection as unknown as ProtocolConnection).sendCopyFail(
+      "COPY FROM STDIN is not supported over HTTP",
+    );
   }
 
   handleCopyData(): void {

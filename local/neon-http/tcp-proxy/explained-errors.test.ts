@@ -2,7 +2,7 @@ import { Readable } from "node:stream";
 import { buffer } from "node:stream/consumers";
 import { expect, it } from "vitest";
 import { withAdvice } from "../postgres/error.ts";
-import { explainedErrors } from "./explained-errors.ts";
+import { errorAdviceStream } from "./explained-errors.ts";
 import { fatalError } from "./session.ts";
 
 it("changes only the error, however the bytes are chunked", async () => {
@@ -21,7 +21,7 @@ it("changes only the error, however the bytes are chunked", async () => {
     const chunks = Array.from({ length: Math.ceil(sent.length / size) }, (_, at) =>
       sent.subarray(at * size, (at + 1) * size),
     );
-    const got = await buffer(Readable.from(chunks).pipe(explainedErrors()));
+    const got = await buffer(Readable.from(chunks).pipe(errorAdviceStream()));
     expect(got.toString("latin1"), `${size}`).toBe(wanted.toString("latin1"));
   }
 });

@@ -11,14 +11,14 @@ const ERROR_RESPONSE = "E".charCodeAt(0);
 /** Longer errors pass through unchanged. */
 const ERROR_MAX_BYTES = 4_096;
 
-export function explainedErrors(): Transform {
+export function errorAdviceStream(): Transform {
   /** An incomplete header or error message, held until the next chunk. */
-  let held: Buffer = Buffer.alloc(0);
+  let pendingBytes: Buffer = Buffer.alloc(0);
   /** How many bytes at the start of the next chunk still belong to the previous message. */
   let restBytes = 0;
   return new Transform({
     transform(chunk: Buffer, _, done) {
-      const bytes = held.length === 0 ? chunk : Buffer.concat([held, chunk]);
+      const bytes = pendingBytes.length === 0 ? chunk : Buffer.concat([pendingBytes, chunk]);
       let [sent, next] = [0, restBytes];
       while (next + HEADER_BYTES <= bytes.length) {
         const end = next + 1 + bytes.readUInt32BE(next + 1);
@@ -31,7 +31,7 @@ export function explainedErrors(): Transform {
         }
         next = end;
       }
-      held = bytes.subarray(next);
+      pendingBytes = bytes.subarray(next);
       restBytes = Math.max(0, next - bytes.length);
       done(null, bytes.subarray(sent, next));
     },
@@ -47,7 +47,7 @@ function addAdvice(error: Buffer): Buffer {
   const texts = fields.map((field) =>
     field[0] === "M" ? `M${withAdvice(field.slice(1))}` : field,
   );
-  const written = Buffer.from(`E\0\0\0\0${texts.join("\0")}`, "latin1");
-  written.writeUInt32BE(written.length - 1, 1);
-  return written;
+  const rewritten = Buffer.from(`E\0\0\0\0${texts.join("\0")}`, "latin1");
+  rewritten.writeUInt32BE(rewritten.length - 1, 1);
+  return rewritten;
 }

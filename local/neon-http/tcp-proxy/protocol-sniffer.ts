@@ -26,10 +26,10 @@ export interface SharedPort {
 
 /** Rejects with a user-facing error if the port is unavailable. */
 export async function openPort({ port, http, onPostgres }: PortOptions): Promise<SharedPort> {
-  const open = new Set<Socket>();
+  const openSockets = new Set<Socket>();
   const server = createServer({ noDelay: true }, (socket) => {
-    open.add(socket);
-    socket.once("close", () => open.delete(socket));
+    openSockets.add(socket);
+    socket.once("close", () => openSockets.delete(socket));
     const ignore = () => {};
     socket.on("error", ignore);
     socket.once("data", (bytes: Buffer) => {
@@ -49,7 +49,7 @@ export async function openPort({ port, http, onPostgres }: PortOptions): Promise
     port: await listen(server, port),
     close: () => {
       const closed = new Promise<void>((resolve) => server.close(() => resolve()));
-      for (const socket of open) socket.destroy();
+      for (const socket of openSockets) socket.destroy();
       return closed;
     },
   };

@@ -3,8 +3,8 @@
  * Handles one Postgres client connection: checks the password, then proxies the connection to the server.
  */
 import type { Duplex } from "node:stream";
-import { isSame } from "../wire/connection-string.ts";
-import { explainedErrors } from "./explained-errors.ts";
+import { constantTimeEquals } from "../wire/connection-string.ts";
+import { errorAdviceStream } from "./explained-errors.ts";
 
 // The startup messages of a Postgres connection, and the replies to them ("Frontend/Backend Protocol" in the PostgreSQL
 // documentation).
@@ -60,8 +60,9 @@ export function fatalError(code: string, message: string): Buffer {
 /** Matches Postgres' `authentication_timeout`. */
 const PASSWORD_TIMEOUT_MS = 60_000;
 /** A client may request TLS, then GSSAPI, before it starts the session. */
-const PACKETS_MAX = 3;
-const OWN_SERVER = "this stack uses your own Postgres server: connect to that server directly";
+const STARTUP_PACKETS_MAX = 3;
+const EXTERNAL_SERVER_MESSAGE =
+  "this stack uses your own Postgres server: connect to that server directly";
 
 export interface SessionOptions {
   readonly password: string;
@@ -95,7 +96,7 @@ async function handshake(
     client.resume();
     return "refused" as const;
   };
-  for (let packets = 0; packets < PACKETS_MAX; packets += 1) {
+  for (let packets = 0; packets < STARTUP_PACKETS_MAX; packets += 1) {
     const packet = await reader.takeSized();
     const startup = readStartup(packet);
     if (startup.kind === "unreadable") return reject("08P01", "unsupported frontend protocol");
@@ -103,10 +104,10 @@ async function handshake(
       client.write(NO_ENCRYPTION);
       continue;
     }
-    if (startup.kind === "session" && !(await hasPassword(client, reader, password))) {
+    if (startup.kind === "session" && !(await verifyPassword(client, reader, password))) {
       return reject("28P01", `password authentication failed for user "${startup.user}"`);
     }
-    if (connect === null) return reject("0A000", OWN_SERVER);
+    if (connect === null) return reject("0A000", EXTERNAL_SERVER_MESSAGE);
     reader.release();
     if (startup.kind === "cancel") forwardCancel(client, connect(), packet);
     else proxy(client, connect(), packet);
@@ -115,12 +116,15 @@ async function handshake(
   return reject("08P01", "too many requests for encryption");
 }
 
-async function hasPassword(client: Duplex, reader: Reader, password: string): Promise<boolean> {
+async function verifyPassword(client: Duplex, reader: Reader, password: string): Promise<boolean> {
   client.write(PASSWORD_REQUEST);
   const [kind] = await reader.take(1);
-  const given = await reader.takeSized();
+  const passwordBytes = await reader.takeSized();
   // Strip the password's terminating NUL.
-  return kind === PASSWORD_MESSAGE && isSame(given.toString("utf8", 0, given.length - 1), password);
+  return (
+    kind === PASSWORD_MESSAGE &&
+    constantTimeEquals(passwordBytes.toString("utf8", 0, passwordBytes.length - 1), password)
+  );
 }
 
 /**
@@ -143,7 +147,7 @@ function proxy(client: Duplex, server: Duplex, startup: Buffer): void {
   server.on("error", () => {
     if (!hasReplied) client.end(fatalError("57P03", "the local Postgres is not running"));
   });
-  const toClient = explainedErrors();
+  const toClient = errorAdviceStream();
   server.on("close", () => toClient.end());
   client.on("close", () => server.destroy());
   server.write(withLengthPrefix(startup));
@@ -161,15 +165,15 @@ function withLengthPrefix(packet: Buffer): Buffer {
 class Reader {
   readonly #client: Duplex;
   #wake: () => void = () => {};
-  readonly #onMore = () => this.#wake();
+  readonly #onStreamEvent = () => this.#wake();
 
   constructor(client: Duplex) {
     this.#client = client;
-    for (const event of READER_EVENTS) client.on(event, this.#onMore);
+    for (const event of READER_EVENTS) client.on(event, this.#onStreamEvent);
   }
 
   release(): void {
-    for (const event of READER_EVENTS) this.#client.off(event, this.#onMore);
+    for (const event of READER_EVENTS) this.#client.off(event, this.#onStreamEvent);
   }
 
   /** Reads a packet with a four-byte length prefix, and returns its body. The length includes the prefix. */

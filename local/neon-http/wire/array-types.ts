@@ -14,7 +14,7 @@ const FIRST_USER_TYPE = 16_384;
 export class ArrayTypes {
   readonly #database: SqlDatabase;
   #elementTypes: ReadonlyMap<number, number> | null = null;
-  readonly #known = new Set<number>();
+  readonly #seenTypeIds = new Set<number>();
 
   constructor(database: SqlDatabase) {
     this.#database = database;
@@ -25,19 +25,19 @@ export class ArrayTypes {
    * as scalars.
    */
   async of(results: readonly SqlResult[]): Promise<ElementTypeLookup> {
-    const used = results.flatMap(({ fields }) => fields.map(({ dataTypeID }) => dataTypeID));
-    const isNew = used.some((id) => id >= FIRST_USER_TYPE && !this.#known.has(id));
-    if (this.#elementTypes === null || isNew) await this.#read(used);
+    const typeIds = results.flatMap(({ fields }) => fields.map(({ dataTypeID }) => dataTypeID));
+    const hasNewType = typeIds.some((id) => id >= FIRST_USER_TYPE && !this.#seenTypeIds.has(id));
+    if (this.#elementTypes === null || hasNewType) await this.#loadCatalog(typeIds);
     return (id) => this.#elementTypes?.get(id) ?? null;
   }
 
-  async #read(used: readonly number[]): Promise<void> {
+  async #loadCatalog(typeIds: readonly number[]): Promise<void> {
     const statement = { text: ARRAY_TYPES, params: [] };
     const outcome = await this.#database.run({ kind: "single", statement });
     if (outcome.kind !== "done") return;
     const rows = outcome.results[0]?.rows ?? [];
     this.#elementTypes = new Map(rows.map(([oid, element]) => [Number(oid), Number(element)]));
-    this.#known.clear();
-    for (const id of used) this.#known.add(id);
+    this.#seenTypeIds.clear();
+    for (const id of typeIds) this.#seenTypeIds.add(id);
   }
 }

@@ -30,7 +30,7 @@ export function checkCredentials(
   const credentials = readConnectionString(connectionString);
   if (typeof credentials === "string") return credentials;
   if (authorization !== undefined) return NO_PASSWORD;
-  if (isSame(credentials.password, expectedPassword)) return null;
+  if (constantTimeEquals(credentials.password, expectedPassword)) return null;
   return `password authentication failed for user '${credentials.user}'`;
 }
 
@@ -66,7 +66,7 @@ function tryDecode(component: string): string | null {
 }
 
 /** Compares two strings in constant time. */
-export function isSame(given: string, expected: string): boolean {
+export function constantTimeEquals(actual: string, expected: string): boolean {
   const digest = (text: string) => createHash("sha256").update(text).digest();
-  return timingSafeEqual(digest(given), digest(expected));
+  return timingSafeEqual(digest(actual), digest(expected));
 }

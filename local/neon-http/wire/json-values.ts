@@ -54,10 +54,10 @@ function elementText(value: unknown): string {
 /** Looks up the element type of an array type. Returns `null` for other types. */
 export type ElementTypeLookup = (dataTypeID: number) => number | null;
 
-const BOOL = 16;
-const INTEGERS: readonly number[] = [21, 23];
-const FLOATS: readonly number[] = [700, 701];
-const JSONS: readonly number[] = [114, 3802];
+const BOOL_OID = 16;
+const INTEGER_OIDS: readonly number[] = [21, 23];
+const FLOAT_OIDS: readonly number[] = [700, 701];
+const JSON_OIDS: readonly number[] = [114, 3802];
 
 /** Thrown for text that is not a valid Postgres array literal. */
 export class ArrayTextError extends Error {
@@ -75,10 +75,10 @@ export function toJson(
   if (elementType !== null) {
     return new ArrayReader(text, (item) => toJson(item, elementType, getElementType)).read();
   }
-  if (dataTypeID === BOOL) return text === "t" ? "true" : "false";
-  if (JSONS.includes(dataTypeID)) return text;
-  if (INTEGERS.includes(dataTypeID)) return text;
-  if (FLOATS.includes(dataTypeID) && Number.isFinite(Number(text))) return String(Number(text));
+  if (dataTypeID === BOOL_OID) return text === "t" ? "true" : "false";
+  if (JSON_OIDS.includes(dataTypeID)) return text;
+  if (INTEGER_OIDS.includes(dataTypeID)) return text;
+  if (FLOAT_OIDS.includes(dataTypeID) && Number.isFinite(Number(text))) return String(Number(text));
   return JSON.stringify(text);
 }
 
@@ -86,7 +86,7 @@ export function toJson(
 class ArrayReader {
   readonly #text: string;
   readonly #itemToJson: (item: SqlText) => string;
-  #at = 0;
+  #position = 0;
 
   constructor(text: string, itemToJson: (item: SqlText) => string) {
     // Drop explicit bounds such as `[0:1]={...}`, which JSON cannot represent.
@@ -95,47 +95,48 @@ class ArrayReader {
   }
 
   read(): string {
-    const json = this.#array();
-    if (this.#at !== this.#text.length) throw new ArrayTextError("unexpected text after an array");
+    const json = this.#readArray();
+    if (this.#position !== this.#text.length)
+      throw new ArrayTextError("unexpected text after an array");
     return json;
   }
 
-  #array(): string {
+  #readArray(): string {
     this.#expect("{");
     const items: string[] = [];
     while (!this.#consume("}")) {
       if (items.length > 0) this.#expect(",");
-      items.push(this.#item());
+      items.push(this.#readItem());
     }
     return `[${items.join(",")}]`;
   }
 
-  #item(): string {
-    if (this.#text[this.#at] === "{") return this.#array();
-    if (this.#consume('"')) return this.#itemToJson(this.#quoted());
+  #readItem(): string {
+    if (this.#text[this.#position] === "{") return this.#readArray();
+    if (this.#consume('"')) return this.#itemToJson(this.#readQuoted());
     const end = /[,}]/g;
-    end.lastIndex = this.#at;
+    end.lastIndex = this.#position;
     const found = end.exec(this.#text);
     if (found === null) throw new ArrayTextError("unterminated array");
-    const item = this.#text.slice(this.#at, found.index);
-    this.#at = found.index;
+    const item = this.#text.slice(this.#position, found.index);
+    this.#position = found.index;
     return this.#itemToJson(item === "NULL" ? null : item);
   }
 
-  #quoted(): string {
+  #readQuoted(): string {
     let item = "";
     for (;;) {
-      const next = this.#text[this.#at];
+      const next = this.#text[this.#position];
       if (next === undefined) throw new ArrayTextError("unterminated quoted array element");
-      this.#at += 1;
+      this.#position += 1;
       if (next === '"') return item;
-      item += next === "\\" ? (this.#text[this.#at++] ?? "") : next;
+      item += next === "\\" ? (this.#text[this.#position++] ?? "") : next;
     }
   }
 
   #consume(character: string): boolean {
-    if (this.#text[this.#at] !== character) return false;
-    this.#at += 1;
+    if (this.#text[this.#position] !== character) return false;
+    this.#position += 1;
     return true;
   }
 

@@ -80,7 +80,7 @@ export function readPayload(body: string, headers: IncomingHttpHeaders): Payload
   const mode = readMode(headers);
   const parsed = Payload.safeParse(parseJson(body));
   if (!parsed.success) {
-    throw unreadable("data did not match any variant of untagged enum Payload");
+    throw parseError("data did not match any variant of untagged enum Payload");
   }
   const isRawText = headers["neon-raw-text-output"] === "true";
   const isArrayDefault = headers["neon-array-mode"] === "true";
@@ -107,7 +107,7 @@ function parseJson(body: string): unknown {
   try {
     return NEEDS_REVIVER.test(body) ? JSON.parse(body, strictReviver) : JSON.parse(body);
   } catch (error) {
-    throw unreadable(error instanceof Error ? error.message : "not JSON");
+    throw parseError(error instanceof Error ? error.message : "not JSON");
   }
 }
 
@@ -132,8 +132,8 @@ function strictReviver(
 }
 
 function toStatement({ query, params }: z.output<typeof Query>): SqlStatement {
-  if (query.includes("\0")) throw unsendable("string contains embedded null");
-  if (params.length > PARAMS_MAX) throw unsendable("value too large to transmit");
+  if (query.includes("\0")) throw encodingError("string contains embedded null");
+  if (params.length > PARAMS_MAX) throw encodingError("value too large to transmit");
   return { text: query, params: params.map(paramText) };
 }
 
@@ -148,10 +148,10 @@ function readMode(headers: IncomingHttpHeaders): TransactionMode {
   };
 }
 
-function unreadable(reason: string): PayloadError {
+function parseError(reason: string): PayloadError {
   return new PayloadError(`could not parse the HTTP request body: ${reason}`);
 }
 
-function unsendable(reason: string): PayloadError {
+function encodingError(reason: string): PayloadError {
   return new PayloadError(`error encoding message to server: ${reason}`);
 }

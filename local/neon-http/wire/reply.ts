@@ -18,7 +18,7 @@ import type { RowShape } from "./payload.ts";
 
 const HEADERS = { "content-type": "application/json", "access-control-allow-origin": "*" } as const;
 
-const BUSY =
+const BUSY_MESSAGE =
   "Failed to acquire permit to connect to the database. Too many database connection attempts are currently ongoing.";
 
 export function errorReply(status: number, error: PostgresError): HttpReply {
@@ -42,7 +42,7 @@ export function failureReply(outcome: Exclude<SqlOutcome, { kind: "done" }>): Ht
         ? proxyError(500, `error connecting to server: ${outcome.message}`)
         : errorReply(500, outcome.error);
     case "busy":
-      return proxyError(500, BUSY);
+      return proxyError(500, BUSY_MESSAGE);
     case "cancelled":
       return errorReply(400, {
         ...emulatorError("08P01", "Query cancelled, connection was terminated"),

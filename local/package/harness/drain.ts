@@ -20,15 +20,15 @@ export type GroupDeadLetter<Payload = unknown> = DeadLetter<Payload> & { group: 
 export async function drain<Payload>(
   kv: Kv,
   name: string,
-  { group: only, skipDelayed = false, timeoutMs = TIMEOUT_MS }: DrainOptions = {},
+  { group: onlyGroup, skipDelayed = false, timeoutMs = TIMEOUT_MS }: DrainOptions = {},
 ): Promise<GroupDeadLetter<Payload>[]> {
   const topic = kv.topic<Payload>(name);
   const timeout = AbortSignal.timeout(Math.ceil(timeoutMs));
   for (;;) {
     const stats = await topic.stats();
-    const groups = stats.groups.filter(({ group }) => group === (only ?? group));
-    const left = remainingWork({ groups, delayed: skipDelayed ? 0 : stats.delayed }, only);
-    if (left === null) {
+    const groups = stats.groups.filter(({ group }) => group === (onlyGroup ?? group));
+    const backlog = remainingWork({ groups, delayed: skipDelayed ? 0 : stats.delayed }, onlyGroup);
+    if (backlog === null) {
       const letters: GroupDeadLetter<Payload>[] = [];
       for (const { group } of groups) {
         for await (const letter of topic.group(group).deadLetters())
@@ -37,7 +37,7 @@ export async function drain<Payload>(
       return letters;
     }
     if (timeout.aborted)
-      throw new Error(`The topic "${name}" was not drained within ${timeoutMs} ms. ${left}`);
+      throw new Error(`The topic "${name}" was not drained within ${timeoutMs} ms. ${backlog}`);
     await sleep(POLL_MS);
   }
 }
@@ -45,9 +45,9 @@ export async function drain<Payload>(
 /** Describes the remaining work, or returns null if there is none. */
 function remainingWork(
   { groups, delayed }: Pick<TopicStats, "groups" | "delayed">,
-  only: string | undefined,
+  onlyGroup: string | undefined,
 ): string | null {
-  if (groups.length === 0) return `It has no consumer group${only ? ` "${only}"` : ""}.`;
+  if (groups.length === 0) return `It has no consumer group${onlyGroup ? ` "${onlyGroup}"` : ""}.`;
   const busy = groups.find(({ lag, pending }) => lag + pending > 0);
   if (busy !== undefined)
     return `The group "${busy.group}" has ${busy.lag} undelivered and ${busy.pending} unacknowledged messages. If its handler fails, lower its retryMs or maxDeliveries. debug() prints the Worker's log.`;

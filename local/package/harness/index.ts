@@ -13,7 +13,7 @@ import { warnOnce } from "../../../shared/kernel/warnings.ts";
 import { TOOLING_PATH } from "../../../shared/tooling.ts";
 import { findConfig } from "../../project/locate.ts";
 import { type DrainOptions, drain, type GroupDeadLetter } from "./drain.ts";
-import { assertNoOtherStores, isUnderExec, randomId, testVariables } from "./isolation.ts";
+import { assertNoForeignStores, isUnderExec, randomId, testVariables } from "./isolation.ts";
 import { signIn, type TestSignIn, type TestUser } from "./test-user.ts";
 
 export type { DrainOptions, GroupDeadLetter, TestSignIn, TestUser };
@@ -114,7 +114,7 @@ export function createTestApp(options: TestAppOptions = {}): TestApp {
       const server = await harness.listen();
       // The check is in time, because a Worker cannot do I/O before its first event.
       const env = await harness.getWorker().getEnv();
-      assertNoOtherStores(env, projectConfig === null ? root : dirname(projectConfig));
+      assertNoForeignStores(env, projectConfig === null ? root : dirname(projectConfig));
       return server;
     } catch (cause) {
       await harness.close();
@@ -138,13 +138,13 @@ export function createTestApp(options: TestAppOptions = {}): TestApp {
     await harness.close();
   };
 
-  const running = () =>
+  const whenRunning = () =>
     starting ?? Promise.reject(new Error("The test app is not running. Call listen() first."));
 
   const fetch: TestHarness["fetch"] = async (input, init) => {
-    await running();
+    await whenRunning();
     const response = await harness.fetch(input, init);
-    if (response.status >= 500 && !isUnderExec()) warnOnce(WITHOUT_STORES);
+    if (response.status >= 500 && !isUnderExec()) warnOnce(NO_STORES_WARNING);
     return response;
   };
 
@@ -153,7 +153,7 @@ export function createTestApp(options: TestAppOptions = {}): TestApp {
     buildClient({
       url: `http://${instance}${mount}`,
       key,
-      fetch: mountFetch(mount, fetch, running),
+      fetch: mountFetch(mount, fetch, whenRunning),
     });
 
   return {
@@ -168,19 +168,19 @@ export function createTestApp(options: TestAppOptions = {}): TestApp {
     get kv() {
       return kv();
     },
-    signIn: async (user) => signIn({ kv: kv(), fetch, url: (await running()).url }, user),
+    signIn: async (user) => signIn({ kv: kv(), fetch, url: (await whenRunning()).url }, user),
     drain: (topic, drainOptions) => drain(kv(), topic, drainOptions),
   };
 }
 
-const WITHOUT_STORES =
+const NO_STORES_WARNING =
   "The Worker under test has no Redis or Postgres. If it needs them, run: edge-kv-patterns exec --stores-only -- vitest run";
 
 /** Sends the client's requests to the Worker. Failures that a retry cannot fix become errors that say what to do. */
 function mountFetch(
   mount: string,
   fetch: TestHarness["fetch"],
-  running: () => Promise<unknown>,
+  whenRunning: () => Promise<unknown>,
 ): Fetch {
   const notConfigured = (detail: string) =>
     Response.json(
@@ -189,7 +189,7 @@ function mountFetch(
     );
   return async (url, init) => {
     const { pathname, search } = new URL(url);
-    const failure = await running().then(
+    const failure = await whenRunning().then(
       () => null,
       (error: Error) => error.message,
     );

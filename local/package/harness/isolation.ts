@@ -9,14 +9,14 @@ import { randomBytes } from "node:crypto";
 import { join } from "node:path";
 import { partNames, SPLITTABLE_LISTS } from "../../../shared/config/split-variables.ts";
 import { DATA_DIR_NAME } from "../../command/install-location.ts";
-import { pickStoreVariables, RUN_STORES } from "../../project/store-variables.ts";
+import { pickStoreVariables, RUN_STORES_VARIABLE } from "../../project/store-variables.ts";
 import { keyHash, readSavedSecrets } from "../../supervisor/secrets.ts";
 
 /** Matches Upstash and Neon hosts, except QStash, which stores none of the app's data. */
 const HOSTED_STORE = /(?<!qstash[\w-]*)\.upstash\.io\b|\.neon\.tech\b/i;
 
 export function isUnderExec(): boolean {
-  return Boolean(process.env[RUN_STORES]);
+  return Boolean(process.env[RUN_STORES_VARIABLE]);
 }
 
 export function randomId(): string {
@@ -26,13 +26,13 @@ export function randomId(): string {
 /** The variables that replace the app's own, except for `INSTANCE`. */
 export function testVariables({ key, tenant }: Record<"key" | "tenant", string>) {
   const stores = runStores();
-  const continuations = SPLITTABLE_LISTS.filter((list) => list in stores).flatMap(partNames);
+  const listPartNames = SPLITTABLE_LISTS.filter((list) => list in stores).flatMap(partNames);
   const scopes = ["read", "write", "admin", "operator"];
   return {
-    ...Object.fromEntries(continuations.map((name) => [name, ""])),
+    ...Object.fromEntries(listPartNames.map((name) => [name, ""])),
     ...stores,
     // Wrangler may forward the whole environment to the Worker.
-    [RUN_STORES]: "",
+    [RUN_STORES_VARIABLE]: "",
     SESSION_SECRETS: JSON.stringify({ test: randomId() }),
     // Use the last part of the list, so that the app's own keys keep working.
     API_KEYS_16: JSON.stringify([{ id: "edge-kv-testing", sha256: keyHash(key), tenant, scopes }]),
@@ -44,18 +44,18 @@ export function testVariables({ key, tenant }: Record<"key" | "tenant", string>)
  *
  * @throws Error if a variable points at a hosted store, or at one that `dev` or `start` runs for this project
  */
-export function assertNoOtherStores(env: object, projectDir: string): void {
+export function assertNoForeignStores(env: object, projectDir: string): void {
   const { tokens = {}, postgresPassword = [] } = readSavedSecrets(
     join(projectDir, DATA_DIR_NAME, "secrets.json"),
   );
   const devSecrets = Object.values(tokens).concat(postgresPassword);
   // `exec` may reuse the servers of a running stack.
   const runValues = Object.values(runStores());
-  const isOther = (value: string) =>
+  const isForeignStore = (value: string) =>
     HOSTED_STORE.test(value) ||
     (!runValues.includes(value) && devSecrets.some((secret) => value.includes(secret)));
   const names = Object.entries(env)
-    .filter(([, value]) => typeof value === "string" && isOther(value))
+    .filter(([, value]) => typeof value === "string" && isForeignStore(value))
     .map(([name]) => name);
   if (names.length === 0) return;
   throw new Error(
@@ -64,5 +64,5 @@ export function assertNoOtherStores(env: object, projectDir: string): void {
 }
 
 function runStores(): Record<string, string> {
-  return pickStoreVariables(JSON.parse(process.env[RUN_STORES] || "{}"));
+  return pickStoreVariables(JSON.parse(process.env[RUN_STORES_VARIABLE] || "{}"));
 }

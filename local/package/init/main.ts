@@ -4,13 +4,13 @@
  */
 import { resolve } from "node:path";
 import type { PatternId } from "../../../shared/patterns.ts";
-import { nearest, readCommandLine } from "../../command/command-line.ts";
+import { closestMatch, readCommandLine } from "../../command/command-line.ts";
 import { IS_PACKAGE, ROOT } from "../../command/install-location.ts";
-import { REQUESTS } from "./project-files.ts";
+import { SAMPLE_REQUESTS } from "./project-files.ts";
 import { writeProject } from "./write-project.ts";
 
 const EXIT = { failed: 1, usage: 2, byHand: 3 } as const;
-const IDS = Object.keys(REQUESTS);
+const PATTERN_IDS = Object.keys(SAMPLE_REQUESTS);
 
 const { options, operands } = readCommandLine({
   // Omit npx, which outside a project with the package would download this name from a registry.
@@ -24,7 +24,7 @@ const { options, operands } = readCommandLine({
       value: "PATTERNS",
       isList: true,
       help: "more patterns, each with a route: --with line-streams,leaderboard",
-      problem: (value) => value.split(",").map(wrongPattern).find(Boolean) ?? null,
+      problem: (value) => value.split(",").map(validatePatternName).find(Boolean) ?? null,
     },
     apply: {
       kind: "flag",
@@ -32,7 +32,7 @@ const { options, operands } = readCommandLine({
     },
   },
   more: `Patterns:
-${IDS.map((id) => `  ${id}`).join("\n")}
+${PATTERN_IDS.map((id) => `  ${id}`).join("\n")}
 
 Without --apply, existing files stay untouched and the changes are only printed. With it, comments and formatting are kept,
 and whatever cannot be edited safely is printed. Run the command again to add a pattern.
@@ -40,10 +40,12 @@ Exit code: 0 done, ${EXIT.failed} failed, ${EXIT.usage} invalid arguments, ${EXI
 });
 
 const [folder = ".", second] = operands;
-const stray = operands.find((operand) => options.with !== null && IDS.includes(operand));
-if (stray !== undefined) {
-  const advice = `Write --with ${options.with},${stray} for the pattern, or ./${stray} for a folder.`;
-  fail(`"${stray}" could be a pattern or a folder. ${advice}`, EXIT.usage);
+const ambiguousOperand = operands.find(
+  (operand) => options.with !== null && PATTERN_IDS.includes(operand),
+);
+if (ambiguousOperand !== undefined) {
+  const advice = `Write --with ${options.with},${ambiguousOperand} for the pattern, or ./${ambiguousOperand} for a folder.`;
+  fail(`"${ambiguousOperand}" could be a pattern or a folder. ${advice}`, EXIT.usage);
 } else if (second !== undefined)
   fail(`Unexpected argument "${second}". Pass only one folder.`, EXIT.usage);
 else {
@@ -66,10 +68,11 @@ else {
   }
 }
 
-function wrongPattern(name: string): string | null {
-  if (IDS.includes(name)) return null;
-  const near = IDS.find((id) => name !== "" && id.includes(name)) ?? nearest(name, IDS);
-  return `has no pattern "${name}". ${near === null ? `Choose from: ${IDS.join(", ")}.` : `Did you mean ${near}?`}`;
+function validatePatternName(name: string): string | null {
+  if (PATTERN_IDS.includes(name)) return null;
+  const suggestion =
+    PATTERN_IDS.find((id) => name !== "" && id.includes(name)) ?? closestMatch(name, PATTERN_IDS);
+  return `has no pattern "${name}". ${suggestion === null ? `Choose from: ${PATTERN_IDS.join(", ")}.` : `Did you mean ${suggestion}?`}`;
 }
 
 function fail(message: string, code: number): void {

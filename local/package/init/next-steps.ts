@@ -5,7 +5,7 @@
  */
 import { existsSync } from "node:fs";
 import { join, resolve } from "node:path";
-import { quoted, withArguments } from "../../command/suggest-command.ts";
+import { shellQuote, withArguments } from "../../command/suggest-command.ts";
 import { getOption, readInvocation, viteConfig } from "../../project/invocation.ts";
 import { getDependency } from "../../project/manifest.ts";
 import { setting } from "../../project/project.ts";
@@ -16,7 +16,7 @@ import {
   type Setup,
   testScript,
 } from "./package-json.ts";
-import { step } from "./plan.ts";
+import { formatSection } from "./plan.ts";
 import * as files from "./project-files.ts";
 
 interface Run {
@@ -33,13 +33,13 @@ export function nextSteps({ folder, appliesEdits, nodeVersion }: Run, setup: Set
   const hasScripts = appliesEdits || project.manifest === null;
   const { command, port } = devCommand(setup, hasScripts);
   const start = [
-    ...(resolve(folder) === resolve() ? [] : [`cd ${quoted(folder)}`]),
+    ...(resolve(folder) === resolve() ? [] : [`cd ${shellQuote(folder)}`]),
     ...installCommands(setup, hasScripts),
     ...(worker.buildOutput === null ? [] : [buildCommand(setup)]),
     command,
   ];
   const requests = ids.map((id) => {
-    const [method, path = ""] = files.REQUESTS[id].split(" ");
+    const [method, path = ""] = files.SAMPLE_REQUESTS[id].split(" ");
     const url = `http://localhost:${port}${(worker.examplesPath + path).replace(/(?<=.)\/$/, "")}`;
     return `curl ${method === "GET" ? "" : `-X ${method} `}${url}`;
   });
@@ -48,15 +48,17 @@ export function nextSteps({ folder, appliesEdits, nodeVersion }: Run, setup: Set
   return [
     needsNode &&
       `Wrangler needs Node ${files.WRANGLER.node} or later, but this is ${nodeVersion}. So the project gets its own Node, from the npm package node@24.`,
-    step("Next:", start),
-    requests.length > 0 && step("Then try:", requests),
+    formatSection("Next:", start),
+    requests.length > 0 && formatSection("Then try:", requests),
     hasNewTest &&
-      step("To run the test:", [runsScript ? "npm test" : `npx ${files.testScript(ids)}`]),
+      formatSection("To run the test:", [runsScript ? "npm test" : `npx ${files.testScript(ids)}`]),
     !hasNewTest &&
       !hasScripts &&
       test !== undefined &&
-      step("To give your tests a Redis, change the test script in package.json to:", [test]),
-    step(
+      formatSection("To give your tests a Redis, change the test script in package.json to:", [
+        test,
+      ]),
+    formatSection(
       "The example routes are public, so remove or protect them before you deploy. To check the project for production:",
       ["npx edge-kv-patterns doctor"],
     ),
@@ -70,7 +72,7 @@ function devCommand(setup: Setup, hasScripts: boolean): { command: string; port:
   const script = (hasScripts ? devScript(setup) : undefined) ?? project.manifest?.scripts?.["dev"];
   const command = script?.includes(dev)
     ? "npm run dev"
-    : [`npx ${dev}`, ...(words === null ? [] : ["--", ...words.map(quoted)])].join(" ");
+    : [`npx ${dev}`, ...(words === null ? [] : ["--", ...words.map(shellQuote)])].join(" ");
   const { host, args } = readInvocation(words ?? [], { cwd: project.dir, env: {} });
   const vitePort = /\bport:\s*(\d+)/.exec(viteConfig(project.dir))?.[1];
   const isAstro = getDependency(project.manifest, "astro") !== undefined;
@@ -99,7 +101,7 @@ function installCommands(setup: Setup, isListed: boolean): string[] {
   const { dependencies, devDependencies } = missingDependencies(setup);
   const commands = [[add, dependencies] as const, [`${add} -D`, devDependencies] as const].flatMap(
     ([command, packages]) => {
-      const specs = Object.entries(packages).map(([name, range]) => quoted(`${name}@${range}`));
+      const specs = Object.entries(packages).map(([name, range]) => shellQuote(`${name}@${range}`));
       return specs.length === 0 ? [] : [`${command} ${specs.join(" ")}`];
     },
   );

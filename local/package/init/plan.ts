@@ -12,7 +12,7 @@ interface Edit {
   readonly isRequired: boolean;
 }
 
-interface Step {
+interface ManualStep {
   readonly text: string;
   readonly isRequired: boolean;
 }
@@ -22,7 +22,7 @@ export class Plan {
   readonly folder: string;
   readonly #newFiles = new Map<string, string | Buffer>();
   readonly #edits = new Map<string, Edit>();
-  readonly #steps: Step[] = [];
+  readonly #steps: ManualStep[] = [];
 
   constructor(folder: string) {
     this.folder = folder;
@@ -44,14 +44,14 @@ export class Plan {
     const current = this.read(path) ?? "";
     if (text === current) return;
     if (this.#newFiles.has(path)) return void this.#newFiles.set(path, text);
-    const earlier = this.#edits.get(path);
+    const previousEdit = this.#edits.get(path);
     const { heading = `Change ${path}:`, reasons = [], isRequired = true } = options;
     this.#edits.set(path, {
-      before: earlier?.before ?? current,
+      before: previousEdit?.before ?? current,
       after: matchLineEndings(current, text),
-      heading: earlier?.heading ?? heading,
-      reasons: [...new Set([...(earlier?.reasons ?? []), ...reasons])],
-      isRequired: isRequired || earlier?.isRequired === true,
+      heading: previousEdit?.heading ?? heading,
+      reasons: [...new Set([...(previousEdit?.reasons ?? []), ...reasons])],
+      isRequired: isRequired || previousEdit?.isRequired === true,
     });
   }
 
@@ -72,11 +72,11 @@ export class Plan {
     const diffs = [...this.#edits].flatMap(([path, edit]) => {
       const heading = appliesEdits ? `Changed ${path}:` : edit.heading;
       const reasons = edit.reasons.map((reason) => `Why: ${reason}`);
-      return heading === null ? [] : [step(heading, [...diffLines(edit), ...reasons])];
+      return heading === null ? [] : [formatSection(heading, [...diffLines(edit), ...reasons])];
     });
-    const left = [...this.#steps, ...(appliesEdits ? [] : this.#edits.values())];
+    const pendingChanges = [...this.#steps, ...(appliesEdits ? [] : this.#edits.values())];
     const changes = [
-      ...(written.length > 0 ? [step(`Written to ${this.folder}:`, written)] : []),
+      ...(written.length > 0 ? [formatSection(`Written to ${this.folder}:`, written)] : []),
       ...diffs,
     ];
     return {
@@ -84,11 +84,11 @@ export class Plan {
         ...(changes.length > 0 ? changes : ["No file was changed."]),
         ...this.#steps.map(({ text }) => text),
       ],
-      isComplete: !left.some(({ isRequired }) => isRequired),
+      isComplete: !pendingChanges.some(({ isRequired }) => isRequired),
     };
   }
 }
 
-export function step(what: string, lines: readonly string[]): string {
+export function formatSection(what: string, lines: readonly string[]): string {
   return `${what}\n${lines.join("\n").replace(/^/gm, "  ")}`;
 }

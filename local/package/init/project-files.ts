@@ -6,10 +6,10 @@
  */
 import type { PatternId } from "../../../shared/patterns.ts";
 import { TOOLING_PATH } from "../../../shared/tooling.ts";
-import { needsRedis, OBJECTS } from "../../project/app-needs.ts";
+import { needsRedis, OBJECT_CLASSES } from "../../project/app-needs.ts";
 
 /** A request to try for each template: method and path. */
-export const REQUESTS: Readonly<Record<PatternId, `${"GET" | "POST"} /${string}`>> = {
+export const SAMPLE_REQUESTS: Readonly<Record<PatternId, `${"GET" | "POST"} /${string}`>> = {
   "rate-limiting": "GET /",
   "distributed-lock": "POST /invoices",
   "bloom-sstable": "POST /store/visits/home",
@@ -23,7 +23,7 @@ export const REQUESTS: Readonly<Record<PatternId, `${"GET" | "POST"} /${string}`
 };
 
 /** The patterns that every project gets. */
-export const ALWAYS: readonly PatternId[] = ["rate-limiting", "distributed-lock"];
+export const DEFAULT_PATTERNS: readonly PatternId[] = ["rate-limiting", "distributed-lock"];
 
 /** Wrangler's default port, 8787, is taken by the local stack. */
 export const PORT = 8800;
@@ -48,13 +48,13 @@ export const EXAMPLES_PATH = `${TOOLING_PATH}-examples`;
 
 export const TEST_MODULE = "test/worker.test.ts";
 
-export const IGNORED = ["node_modules", ".wrangler", ".dev.vars"] as const;
+export const GITIGNORE_ENTRIES = ["node_modules", ".wrangler", ".dev.vars"] as const;
 
 /** Without this flag, fetching another Worker in the same zone fails with Cloudflare error 1042. */
 export const PUBLIC_FETCH_FLAG = "global_fetch_strictly_public";
 
 export function getObjectClasses(ids: readonly PatternId[]): string[] {
-  return ids.flatMap((id) => OBJECTS[id] ?? []);
+  return ids.flatMap((id) => OBJECT_CLASSES[id] ?? []);
 }
 
 interface NewPackage {
@@ -138,7 +138,7 @@ function declaration(object: string): string {
 }
 
 export function indexModule(ids: readonly PatternId[]): string {
-  const { imports, routes } = joiningLines(ids, { from: ".", path: "/" });
+  const { imports, routes } = wiringLines(ids, { from: ".", path: "/" });
   return `import { Hono } from "hono";
 ${imports.join("\n")}
 import tooling from "./tooling";
@@ -157,7 +157,7 @@ export default app;
 
 /** @param hasMount false if the Worker has a tooling mount of its own */
 export function routesModule(ids: readonly PatternId[], hasMount: boolean): string {
-  const { imports, routes } = joiningLines(ids, { from: ".", path: EXAMPLES_PATH });
+  const { imports, routes } = wiringLines(ids, { from: ".", path: EXAMPLES_PATH });
   const ifMount = (line: string) => (hasMount ? [line] : []);
   return `import type { WorkerHandlers } from "edge-kv-patterns/tooling";
 import { type ExecutionContext, Hono } from "hono";
@@ -234,7 +234,7 @@ const PATTERN_TESTS: Readonly<Partial<Record<PatternId, string>>> = {
 
 export function testModule(ids: readonly PatternId[]): string {
   const requests = ids.map((id) => {
-    const [method, path] = REQUESTS[id].split(" ");
+    const [method, path] = SAMPLE_REQUESTS[id].split(" ");
     const init = method === "GET" ? "" : `, { method: "${method}" }`;
     return `  expect((await app.fetch("${path}"${init})).status).toBe(200);`;
   });
@@ -268,7 +268,7 @@ export function patternImport(id: PatternId): string {
 }
 
 /** `from` is the import path of the templates' folder, and `path` is where their routes are served. */
-export function joiningLines(
+export function wiringLines(
   ids: readonly PatternId[],
   { from, path }: Readonly<Record<"from" | "path", string>>,
 ): Readonly<Record<"imports" | "routes", readonly string[]>> {

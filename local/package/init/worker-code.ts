@@ -3,13 +3,13 @@ import { readFileSync } from "node:fs";
 import { join, posix } from "node:path";
 import { PATTERNS, type PatternId } from "../../../shared/patterns.ts";
 import { TOOLING_PATH } from "../../../shared/tooling.ts";
-import { detectUsage, mountPaths, OBJECTS, type Usage } from "../../project/app-needs.ts";
+import { detectUsage, mountPaths, OBJECT_CLASSES, type Usage } from "../../project/app-needs.ts";
 import { asText } from "../../project/config-file.ts";
 import { getDependency } from "../../project/manifest.ts";
 import { type Project, setting, usesCf } from "../../project/project.ts";
 import { readSources } from "../../project/sources.ts";
 import * as code from "./code-edits.ts";
-import { type Plan, step } from "./plan.ts";
+import { formatSection, type Plan } from "./plan.ts";
 import * as files from "./project-files.ts";
 
 const TEMPLATES_DIR = join(import.meta.dirname, "templates");
@@ -46,9 +46,9 @@ export function planCode(
   project: Project,
   requested: readonly PatternId[],
 ): WorkerCode {
-  const ids = [...new Set([...files.ALWAYS, ...requested])];
-  const found = findEntry(plan, project);
-  const { entry } = found;
+  const ids = [...new Set([...files.DEFAULT_PATTERNS, ...requested])];
+  const entryInfo = findEntry(plan, project);
+  const { entry } = entryInfo;
   const isNew = entry === NEW_ENTRY && plan.read(entry) === undefined;
   if (isNew) plan.create(entry, files.indexModule(ids));
   const text = plan.read(entry) ?? "";
@@ -89,12 +89,14 @@ export function planCode(
   const heading = `Add to ${entry}, where the diff shows:`;
   if (!isScaffolded) plan.create(routes, files.routesModule(added, hasMount));
   // The user may have removed the example routes that every project gets.
-  const routed = added.filter((id) => !(files.ALWAYS.includes(id) && usage.patterns.includes(id)));
+  const routed = added.filter(
+    (id) => !(files.DEFAULT_PATTERNS.includes(id) && usage.patterns.includes(id)),
+  );
   addRoutes(plan, { path: routes, dir, ids: routed, examplesPath, hasMount });
   const isExported = (name = "") =>
     code.mentions(text, name) || usage.exportedObjects.includes(name);
   const exports = files.objectExports(
-    added.filter((id) => !isExported(OBJECTS[id])),
+    added.filter((id) => !isExported(OBJECT_CLASSES[id])),
     from,
   );
   const isModule = /^export\b/m.test(text);
@@ -107,9 +109,9 @@ export function planCode(
     plan.edit(entry, code.addExports(plan.read(entry) ?? "", exports), { heading });
   }
   return {
-    ...found,
+    ...entryInfo,
     isNew,
-    isConnected: found.isConnected && isModule,
+    isConnected: entryInfo.isConnected && isModule,
     usage,
     ids: added,
     examplesPath,
@@ -162,17 +164,17 @@ function findEntry(
       `init needs the name ${WRAPPER_ENTRY} for the Worker's entry. Rename that file. Nothing was written.`,
     );
   plan.create(WRAPPER_ENTRY, files.wrapperModule(generated));
-  const obstacle = obstacleToWrapping(project, main);
-  if (obstacle !== null) plan.leave(obstacle);
+  const blocker = findWrappingBlocker(project, main);
+  if (blocker !== null) plan.leave(blocker);
   const buildOutput = isPackage ? null : generated;
-  return { entry: WRAPPER_ENTRY, buildOutput, isConnected: obstacle === null };
+  return { entry: WRAPPER_ENTRY, buildOutput, isConnected: blocker === null };
 }
 
 /**
  * Returns instructions if the project's build would overwrite, ignore or fail to bundle the wrapper entry, and null
  * otherwise.
  */
-function obstacleToWrapping(project: Project, main: string): string | null {
+function findWrappingBlocker(project: Project, main: string): string | null {
   const finish = `Then set main to "${WRAPPER_ENTRY}", and run init again.`;
   if (setting(project, "no_bundle") === true)
     return `${WRAPPER_ENTRY} wraps the output of your build, and Wrangler must bundle it. Remove no_bundle. ${finish}`;
@@ -208,17 +210,20 @@ interface Mount {
 
 function extendMount(plan: Plan, { path, ids, sources }: Mount): void {
   const text = plan.read(path) ?? "";
-  const isHere = detectUsage([text]).hasMount;
-  const mounts = isHere ? [text] : sources.filter((one) => detectUsage([one]).hasMount);
+  const hasMountInFile = detectUsage([text]).hasMount;
+  const mounts = hasMountInFile ? [text] : sources.filter((one) => detectUsage([one]).hasMount);
   const missing = ids.filter(
     (id) => !mounts.some((one) => code.importsFrom(one, `edge-kv-patterns/${id}`)),
   );
   if (missing.length === 0) return;
   const [names, imports] = [missing.map(files.toCamelCase), missing.map(files.patternImport)];
-  const isSafe = isHere && !names.some((name) => code.mentions(text, name));
+  const isSafe = hasMountInFile && !names.some((name) => code.mentions(text, name));
   const edited = isSafe ? code.addToPatterns(text, names) : null;
   if (edited !== null) plan.edit(path, code.addImports(edited, imports));
-  else plan.leave(step(`Add ${names.join(", ")} to the patterns of your tooling mount:`, imports));
+  else
+    plan.leave(
+      formatSection(`Add ${names.join(", ")} to the patterns of your tooling mount:`, imports),
+    );
 }
 
 interface Routes {
@@ -234,7 +239,7 @@ function addRoutes(plan: Plan, { path, dir, ids, examplesPath, hasMount }: Route
   const text = plan.read(path) ?? "";
   const from = importPath(path, dir);
   const missing = ids.filter((id) => !code.importsFrom(text, `${from}/${id}`));
-  const { imports, routes } = files.joiningLines(missing, { from, path: examplesPath || "/" });
+  const { imports, routes } = files.wiringLines(missing, { from, path: examplesPath || "/" });
   const lacksMount = hasMount && !code.importsFrom(text, `${from}/tooling`);
   const allImports = [
     ...imports,
@@ -248,7 +253,7 @@ function addRoutes(plan: Plan, { path, dir, ids, examplesPath, hasMount }: Route
   const edited = routed && code.addFirstRoutes(routed, first);
   const heading = `Add to ${path}, where \`app\` is your Hono app:`;
   if (edited !== null) plan.edit(path, code.addImports(edited, allImports), { heading });
-  else plan.leave(step(heading, [...allImports, ...first, ...routes]));
+  else plan.leave(formatSection(heading, [...allImports, ...first, ...routes]));
 }
 
 function wrapEntry(
@@ -262,9 +267,12 @@ function wrapEntry(
     return;
   }
   plan.leave(
-    step(`In ${entry}, add this import, and start the fetch handler with the second line:`, [
-      `import { app as kvRoutes } from "${from}/routes";`,
-      `if (new URL(request.url).pathname.startsWith("${TOOLING_PATH}")) return kvRoutes.fetch(request, env, ctx);`,
-    ]),
+    formatSection(
+      `In ${entry}, add this import, and start the fetch handler with the second line:`,
+      [
+        `import { app as kvRoutes } from "${from}/routes";`,
+        `if (new URL(request.url).pathname.startsWith("${TOOLING_PATH}")) return kvRoutes.fetch(request, env, ctx);`,
+      ],
+    ),
   );
 }

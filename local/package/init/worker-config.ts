@@ -1,12 +1,12 @@
 /** @module Plans the edits to an existing configuration, at the top level and in every environment. */
 import { basename, posix } from "node:path";
-import { movablePatterns, needsRedis, requiredSecrets } from "../../project/app-needs.ts";
+import { needsRedis, requiredSecrets, storeSelectablePatterns } from "../../project/app-needs.ts";
 import { cfLines } from "../../project/cf-config.ts";
-import { CONFIG_CHECKS, type Gap, type Needs } from "../../project/config-checks.ts";
+import { CONFIG_CHECKS, type ConfigIssue, type Requirements } from "../../project/config-checks.ts";
 import { type ConfigEdit, describeEdit, editConfig, withEdit } from "../../project/config-edit.ts";
 import { asText } from "../../project/config-file.ts";
 import { environmentNames, type Project, setting, usesCf } from "../../project/project.ts";
-import { type Plan, step } from "./plan.ts";
+import { formatSection, type Plan } from "./plan.ts";
 import { getObjectClasses, PUBLIC_FETCH_FLAG } from "./project-files.ts";
 import type { WorkerCode } from "./worker-code.ts";
 
@@ -15,7 +15,7 @@ export function planConfig(plan: Plan, project: Project, worker: WorkerCode): vo
   const unapplied: ConfigEdit[] = [];
   let isRequired = false;
   let { config } = project;
-  const applyFix = ({ isError, problem, fix }: Gap) => {
+  const applyFix = ({ isError, problem, fix }: ConfigIssue) => {
     if (typeof fix === "string") return plan.leave(`${problem} ${fix}`, { isRequired: isError });
     config = fix.reduce(withEdit, config);
     const edited = usesCf(project) ? null : editConfig({ path, text: plan.read(path) ?? "" }, fix);
@@ -46,7 +46,7 @@ export function planConfig(plan: Plan, project: Project, worker: WorkerCode): vo
     const lines = usesCf(project)
       ? cfLines(unapplied, project.config)
       : unapplied.map(describeEdit);
-    plan.leave(step(`Edit ${path} by hand:`, lines), { isRequired });
+    plan.leave(formatSection(`Edit ${path} by hand:`, lines), { isRequired });
   }
 
   // This flag is only suggested, never applied, because it also affects the routing of the user's own requests.
@@ -61,7 +61,7 @@ export function planConfig(plan: Plan, project: Project, worker: WorkerCode): vo
 function computeNeeds(
   { before, project }: Record<"before" | "project", Project>,
   worker: WorkerCode,
-): Needs {
+): Requirements {
   const { ids, usage } = worker;
   const after = {
     ...usage,
@@ -74,7 +74,7 @@ function computeNeeds(
     objects: worker.isConnected
       ? [...new Set([...getObjectClasses(ids), ...usage.exportedObjects])]
       : [],
-    movable: movablePatterns(after.patterns).map((id) => ({
+    movable: storeSelectablePatterns(after.patterns).map((id) => ({
       id,
       isInRedis: usage.patterns.includes(id) && hadRedis,
     })),

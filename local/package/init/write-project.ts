@@ -62,7 +62,7 @@ export function writeProject(options: InitOptions): InitOutcome {
   const hasNewTest = worker.isNew && !usesCf(project);
   if (worker.isNew) plan.create("tsconfig.json", files.TSCONFIG);
   if (hasNewTest) plan.create(files.TEST_MODULE, files.testModule(ids));
-  planIgnored(plan);
+  planGitignore(plan);
   const setup = { project, ids, worker, source, needsNode, hasNewTest };
   if (manifest !== null) planManifest(plan, setup);
 
@@ -70,11 +70,13 @@ export function writeProject(options: InitOptions): InitOutcome {
   return { output: `${[...paragraphs, ...nextSteps(options, setup)].join("\n\n")}\n`, isComplete };
 }
 
-function planIgnored(plan: Plan): void {
+function planGitignore(plan: Plan): void {
   plan.create(".gitignore", "");
   const text = plan.read(".gitignore") ?? "";
   const active = text.replace(/^#.*/gm, "");
-  const lines = files.IGNORED.filter((name) => !active.includes(name)).map((name) => `${name}\n`);
+  const lines = files.GITIGNORE_ENTRIES.filter((name) => !active.includes(name)).map(
+    (name) => `${name}\n`,
+  );
   if (lines.length > 0) plan.edit(".gitignore", text.replace(/[^\n]$/, "$&\n") + lines.join(""));
 }
 
@@ -84,15 +86,15 @@ function planIgnored(plan: Plan): void {
  */
 function addSource(plan: Plan, { packageDir }: InitOptions): string {
   const source = findInstallSource(packageDir);
-  const instead = "Run `npx ./FILE.tgz init` or `npx git+https://… init`. Nothing was written.";
+  const advice = "Run `npx ./FILE.tgz init` or `npx git+https://… init`. Nothing was written.";
   if (source === null)
     throw new Error(
-      `init cannot tell where this package was installed from, so it cannot add it to package.json. ${instead}`,
+      `init cannot tell where this package was installed from, so it cannot add it to package.json. ${advice}`,
     );
   if (source.kind === "address") return source.address;
   if (!existsSync(source.path))
     throw new Error(
-      `This package was installed from ${source.path}, which no longer exists, so init cannot add it to package.json. ${instead}`,
+      `This package was installed from ${source.path}, which no longer exists, so init cannot add it to package.json. ${advice}`,
     );
   if (statSync(source.path).isDirectory())
     return `file:${relative(plan.folder, source.path) || "."}`;

@@ -19,28 +19,29 @@ export interface Roots {
 /**
  * Returns a function that names the chunk of a module. For null, the bundler groups it by the entry points that import it.
  *
- * @param withEffects modules that do something when they are loaded. Each gets its own file, which a bundler drops if the app
+ * @param sideEffectModules modules that do something when they are loaded. Each gets its own file, which a bundler drops if the app
  *   uses none of its exports.
  */
 export function chunkNames(
   roots: Roots,
-  withEffects: ReadonlySet<string>,
+  sideEffectModules: ReadonlySet<string>,
 ): (id: string, graph: Graph) => string | null {
-  const reached = new Map<string, ReadonlySet<string>>();
-  const reachedFrom = (id: string, graph: Graph): ReadonlySet<string> => {
-    const found = reached.get(id) ?? collectImports(id, graph);
-    reached.set(id, found);
-    return found;
+  const importCache = new Map<string, ReadonlySet<string>>();
+  const transitiveImports = (id: string, graph: Graph): ReadonlySet<string> => {
+    const moduleIds = importCache.get(id) ?? collectImports(id, graph);
+    importCache.set(id, moduleIds);
+    return moduleIds;
   };
   return (id, graph) => {
     const path = relative(ROOT, id).replaceAll("\\", "/");
-    if (withEffects.has(id)) return /([^/]+)\.ts$/.exec(path)?.[1] ?? null;
+    if (sideEffectModules.has(id)) return /([^/]+)\.ts$/.exec(path)?.[1] ?? null;
     // A module that imports an entry point or a module with side effects stays out of the shared chunks, where it would
     // create an import cycle.
-    const isApart = (one: string) => withEffects.has(one) || graph.getModuleInfo(one)?.isEntry;
-    if ([...reachedFrom(id, graph)].some(isApart)) return null;
-    if (reachedFrom(roots.client, graph).has(id)) return "client";
-    const isInLibrary = roots.library.some((root) => reachedFrom(root, graph).has(id));
+    const hasOwnChunk = (one: string) =>
+      sideEffectModules.has(one) || graph.getModuleInfo(one)?.isEntry;
+    if ([...transitiveImports(id, graph)].some(hasOwnChunk)) return null;
+    if (transitiveImports(roots.client, graph).has(id)) return "client";
+    const isInLibrary = roots.library.some((root) => transitiveImports(root, graph).has(id));
     if (path.startsWith("functions/")) return isInLibrary ? "patterns" : null;
     // Durable Objects import the `shared` chunk, which must therefore not import Hono.
     return isInLibrary ? "shared" : "objects";
@@ -49,9 +50,9 @@ export function chunkNames(
 
 /** The module, and all that it imports directly or indirectly. */
 function collectImports(id: string, graph: Graph): ReadonlySet<string> {
-  const found = new Set([id]);
-  for (const one of found) {
-    for (const next of graph.getModuleInfo(one)?.importedIds ?? []) found.add(next);
+  const moduleIds = new Set([id]);
+  for (const one of moduleIds) {
+    for (const next of graph.getModuleInfo(one)?.importedIds ?? []) moduleIds.add(next);
   }
-  return found;
+  return moduleIds;
 }

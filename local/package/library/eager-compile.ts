@@ -35,7 +35,7 @@ export function eagerCompile(chunk: string, { body }: Program): string {
   for (const [index, statement] of body.entries()) {
     const module = modules.findLast(({ start }) => start <= statement.start);
     if (module === undefined) continue;
-    const hints = module.isCommon ? hintsIn(statement) : [];
+    const hints = module.isCommon ? eagerCompileHints(statement) : [];
     if (statement.type !== "FunctionDeclaration" || statement.id === null) {
       edits.push(...hints);
       continue;
@@ -57,7 +57,7 @@ export function eagerCompile(chunk: string, { body }: Program): string {
 }
 
 /** Parentheses for every function expression in `root`. Methods and accessors cannot have them. */
-function hintsIn(root: Node): Edit[] {
+function eagerCompileHints(root: Node): Edit[] {
   const hints: Edit[] = [];
   walk(root, (node, parent) => {
     if (isFunction(node) && !isMethod(parent)) hints.push(...wrap(node, "(", ")"));

@@ -51,7 +51,7 @@ export function lazySchemas(code: string, program: Program, options: LazyOptions
   const { lazy, builders } = options.isEager
     ? options.imported
     : findSchemaNames(program, options.imported);
-  const own = findConstants(program).filter(({ name }) => lazy.includes(name));
+  const lazyConstants = findConstants(program).filter(({ name }) => lazy.includes(name));
   const edits: Edit[] = [];
   const visit = (node: Node, parent: Node | null): boolean => {
     if (node.type === "ImportDeclaration") return false;
@@ -71,8 +71,8 @@ export function lazySchemas(code: string, program: Program, options: LazyOptions
       }
       return false;
     }
-    if (own.some(({ id }) => id === node)) return false;
-    if (own.some(({ init }) => init === node)) {
+    if (lazyConstants.some(({ id }) => id === node)) return false;
+    if (lazyConstants.some(({ init }) => init === node)) {
       edits.push(...wrap(node, "/* @__PURE__ */ $once(() => (", "))"));
     }
     if (isSpecArgument(node, parent)) edits.push(...wrap(node, "() => (", ")"));
@@ -89,7 +89,9 @@ export function lazySchemas(code: string, program: Program, options: LazyOptions
   };
   walk(program, visit);
   const header =
-    own.length > 0 ? `import { once as $once } from ${JSON.stringify(options.oncePath)};\n` : "";
+    lazyConstants.length > 0
+      ? `import { once as $once } from ${JSON.stringify(options.oncePath)};\n`
+      : "";
   return { code: header + applyEdits(code, edits), lazy, builders };
 }
 
@@ -107,7 +109,7 @@ export function findSchemaNames(program: Program, imported: SchemaNames): Schema
     size = pending.size;
     for (const declaration of pending) {
       const { name, init } = declaration;
-      if (!evaluates(init, { lazy, builders })) continue;
+      if (!usesSchemaEagerly(init, { lazy, builders })) continue;
       (isFunction(init) || init.type === "FunctionDeclaration" ? builders : lazy).push(name);
       pending.delete(declaration);
     }
@@ -116,7 +118,7 @@ export function findSchemaNames(program: Program, imported: SchemaNames): Schema
 }
 
 /** Whether `root` uses one of the names outside of nested functions. A builder counts only where it is called. */
-function evaluates(root: Node, { lazy, builders }: SchemaNames): boolean {
+function usesSchemaEagerly(root: Node, { lazy, builders }: SchemaNames): boolean {
   let isFound = false;
   walk(root, (node, parent) => {
     if (node.type === "Identifier" && isReference(node, parent)) {

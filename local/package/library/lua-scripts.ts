@@ -55,7 +55,7 @@ export function luaScripts(entries: readonly string[]): Rolldown.Plugin {
           const source = sources.get(site) ?? this.error(`No entry point defines ${site} on load.`);
           return { start: node.start, end: node.end, text: JSON.stringify(compileScript(source)) };
         });
-        return applyEdits(code, [...edits, ...dropIfUnused(scripts, program)]);
+        return applyEdits(code, [...edits, ...markFragmentsPure(scripts, program)]);
       },
     },
   };
@@ -81,7 +81,7 @@ function sourceArguments(program: Program): Node[] {
 }
 
 /** Marks the constants that the scripts were joined from as pure. Otherwise their calls, and so the fragments, would remain. */
-function dropIfUnused(scripts: readonly Node[], program: Program): Edit[] {
+function markFragmentsPure(scripts: readonly Node[], program: Program): Edit[] {
   const constants = new Map(findConstants(program).map(({ name, init }) => [name, init]));
   const parts = new Set(scripts);
   for (const part of parts) {

@@ -2,7 +2,7 @@ import { basename, join } from "node:path";
 import { Rolldown } from "tsdown";
 import { describe, it } from "vitest";
 import { ROOT } from "../../command/install-location.ts";
-import { lightStart } from "./plugin.ts";
+import { fastStartupPlugin } from "./plugin.ts";
 
 const FOLDER = join(ROOT, "functions", "example", "http");
 
@@ -13,7 +13,7 @@ async function built(files: Readonly<Record<string, string>>): Promise<string> {
     resolveId: (id) => (id.startsWith("./") ? join(FOLDER, id) : null),
     load: (id) => (id.startsWith(FOLDER) ? files[basename(id)] : null),
   };
-  const plugins = [inMemory, lightStart(new Set())];
+  const plugins = [inMemory, fastStartupPlugin(new Set())];
   await using bundle = await Rolldown.rolldown({ input: "./index.ts", external: "zod", plugins });
   return (await bundle.generate()).output[0].code;
 }

@@ -19,12 +19,12 @@ import { findSchemaNames, lazySchemas, type SchemaNames } from "./lazy-schemas.t
 import { assertNoDocsRead, omitEndpointDocs, omitSchemaDocs } from "./omit-api-docs.ts";
 import { applyEdits, findConstants, isFunction, type Node, type Program, wrap } from "./syntax.ts";
 
-const FUNCTIONS = join(ROOT, "functions") + sep;
-const DECLARES_ENDPOINTS = /[\\/]http[\\/](?!openapi)/;
-const ONCE = join(ROOT, "shared", "kernel", "once.ts");
+const FUNCTIONS_DIR = join(ROOT, "functions") + sep;
+const ENDPOINT_MODULE_PATH = /[\\/]http[\\/](?!openapi)/;
+const ONCE_PATH = join(ROOT, "shared", "kernel", "once.ts");
 
-/** @param withEffects receives the modules that have a top-level statement, such as a call */
-export function lightStart(withEffects: Set<string>): Rolldown.Plugin {
+/** @param sideEffectModules receives the modules that have a top-level statement, such as a call */
+export function fastStartupPlugin(sideEffectModules: Set<string>): Rolldown.Plugin {
   const exported = new Map<string, SchemaNames>();
   return {
     name: "light-start",
@@ -32,11 +32,11 @@ export function lightStart(withEffects: Set<string>): Rolldown.Plugin {
       if (!id.endsWith(".ts")) return null;
       let code = await toJavaScript(omitEndpointDocs(source, this.parse(source, { lang: "ts" })));
       if (this.parse(code).body.some(({ type }) => type === "ExpressionStatement"))
-        withEffects.add(id);
+        sideEffectModules.add(id);
       // Leave the schemas in `shared/` eager. They validate the configuration, so every first request needs them.
-      if (!resolve(id).startsWith(FUNCTIONS)) return { code, moduleType: "js" };
+      if (!resolve(id).startsWith(FUNCTIONS_DIR)) return { code, moduleType: "js" };
       const program = this.parse(code);
-      if (DECLARES_ENDPOINTS.test(id.slice(ROOT.length))) assertNoDocsRead(code, program);
+      if (ENDPOINT_MODULE_PATH.test(id.slice(ROOT.length))) assertNoDocsRead(code, program);
       const imported = await importedNames(program, async (specifier) => {
         const target = await this.resolve(specifier, id);
         if (target === null || target.external) return undefined;
@@ -46,7 +46,11 @@ export function lightStart(withEffects: Set<string>): Rolldown.Plugin {
       const { lazy, builders } = findSchemaNames(program, imported);
       code = omitSchemaDocs(code, program, [...lazy, ...builders]);
       const isEager = this.getModuleInfo(id)?.isEntry ?? false;
-      const result = lazySchemas(code, this.parse(code), { imported, oncePath: ONCE, isEager });
+      const result = lazySchemas(code, this.parse(code), {
+        imported,
+        oncePath: ONCE_PATH,
+        isEager,
+      });
       exported.set(id, result);
       return { code: result.code, moduleType: "js" };
     },
@@ -84,10 +88,10 @@ async function importedNames(
     const from = statement.source.value;
     const names = from.startsWith(".") ? await loadNames(from) : undefined;
     const specifiers = statement.type === "ImportDeclaration" ? statement.specifiers : [];
-    const isWhole =
+    const isStarImport =
       statement.type === "ExportAllDeclaration" ||
       specifiers.some(({ type }) => type === "ImportNamespaceSpecifier");
-    if (isWhole && names?.lazy.length) {
+    if (isStarImport && names?.lazy.length) {
       throw new Error(`${from} has schemas. Import each one by its own name instead of with *.`);
     }
     for (const specifier of specifiers) {
@@ -108,13 +112,13 @@ async function importedNames(
  */
 function markConstantsPure(code: string, program: Program): string {
   const edits = findConstants(program)
-    .filter(({ init }) => !isPlain(init) && !isMarked(code, init))
+    .filter(({ init }) => !isTriviallyPure(init) && !hasPureAnnotation(code, init))
     .flatMap(({ init }) => wrap(init, "/* @__PURE__ */ (() => (", "))()"));
   return applyEdits(code, edits);
 }
 
 /** Whether any bundler can see, without an annotation, that evaluating the node has no side effects. */
-function isPlain(node: Node | null): boolean {
+function isTriviallyPure(node: Node | null): boolean {
   switch (node?.type) {
     case undefined:
     case "Literal":
@@ -125,18 +129,18 @@ function isPlain(node: Node | null): boolean {
     case "TemplateLiteral":
       return node.expressions.length === 0;
     case "ArrayExpression":
-      return node.elements.every(isPlain);
+      return node.elements.every(isTriviallyPure);
     case "ObjectExpression":
-      return node.properties.every(isPlain);
+      return node.properties.every(isTriviallyPure);
     case "Property":
-      return !node.computed && isPlain(node.value as Node);
+      return !node.computed && isTriviallyPure(node.value as Node);
     default:
       return node !== null && isFunction(node);
   }
 }
 
-function isMarked(code: string, node: Node): boolean {
+function hasPureAnnotation(code: string, node: Node): boolean {
   if (node.type !== "CallExpression" && node.type !== "NewExpression") return false;
   const hasMark = code.endsWith("__PURE__ */ ", node.start);
-  return hasMark && node.callee.type === "Identifier" && node.arguments.every(isPlain);
+  return hasMark && node.callee.type === "Identifier" && node.arguments.every(isTriviallyPure);
 }

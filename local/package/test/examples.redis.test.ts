@@ -10,8 +10,8 @@ import { convertV4MiniflareOptions, Miniflare } from "miniflare";
 import { afterAll, assert, beforeAll, describe, it, onTestFinished } from "vitest";
 import { createClient } from "../../../shared/client/index.ts";
 import { replaceOrThrow } from "../../../shared/testing/program-edits.ts";
-import { QUIET_WRANGLER } from "../../command/shell-environment.ts";
-import { quoted } from "../../command/suggest-command.ts";
+import { QUIET_WRANGLER_ENV } from "../../command/shell-environment.ts";
+import { shellQuote } from "../../command/suggest-command.ts";
 import { copyPostgresTemplate } from "../../neon-http/test/temporary-postgres.ts";
 import { derivePageKey } from "../../supervisor/secrets.ts";
 import { launchBrowser, RUNS_BROWSER_TESTS } from "../../testing/browser.ts";
@@ -62,7 +62,7 @@ function start(example: string, command: string, env: NodeJS.ProcessEnv = {}, mo
   const script = JSON.parse(read("package.json")).scripts[command.replace(/^npm (run )?/, "")];
   const child = spawn("sh", ["-c", `exec ${script} ${more}`], {
     cwd,
-    env: { ...process.env, ...QUIET_WRANGLER, NO_COLOR: "1", PATH, ...env },
+    env: { ...process.env, ...QUIET_WRANGLER_ENV, NO_COLOR: "1", PATH, ...env },
   });
   let said = "";
   for (const stream of [child.stdout, child.stderr])
@@ -79,7 +79,7 @@ function start(example: string, command: string, env: NodeJS.ProcessEnv = {}, mo
 /** This installation has no commands, so `edge-kv-patterns <command>` runs the same module of the checkout. */
 async function withCommand(module: string, dataDir: string) {
   const command = [process.execPath, join(ROOT, module), "--data", dataDir];
-  const script = `#!/bin/sh\nshift\nexec ${command.map(quoted).join(" ")} "$@"\n`;
+  const script = `#!/bin/sh\nshift\nexec ${command.map(shellQuote).join(" ")} "$@"\n`;
   const bin = await mkdtemp(join(installed.folder, "bin-"));
   await writeFile(join(bin, "edge-kv-patterns"), script, { mode: 0o755 });
   return { PATH: [bin, PATH].join(delimiter) };

@@ -3,7 +3,7 @@ import { mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, inject, it, onTestFinished, vi } from "vitest";
 import { DATA_DIR_NAME } from "../../command/install-location.ts";
-import { pickStoreVariables, RUN_STORES } from "../../project/store-variables.ts";
+import { pickStoreVariables, RUN_STORES_VARIABLE } from "../../project/store-variables.ts";
 import { loadSecrets } from "../../supervisor/secrets.ts";
 import { createTestApp, type TestApp, type TestAppOptions } from "../harness/index.ts";
 import { type InstalledPackage, installPackage } from "./installed-package.ts";
@@ -18,7 +18,7 @@ let devToken: string;
 
 /** Provides `stores` to the harness, as `exec` does. */
 function newApp(options: TestAppOptions = {}, stores = inject("workerBindings")): TestApp {
-  vi.stubEnv(RUN_STORES, JSON.stringify(pickStoreVariables(stores)));
+  vi.stubEnv(RUN_STORES_VARIABLE, JSON.stringify(pickStoreVariables(stores)));
   return createTestApp({ root: installed.folder, mount: "/admin/kv", ...options });
 }
 

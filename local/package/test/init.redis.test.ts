@@ -10,7 +10,7 @@ import { afterAll, beforeAll, describe, expect, inject, it, onTestFinished } fro
 import { createClient } from "../../../shared/client/index.ts";
 import { PATTERNS } from "../../../shared/patterns.ts";
 import { ROOT } from "../../command/install-location.ts";
-import { QUIET_WRANGLER } from "../../command/shell-environment.ts";
+import { QUIET_WRANGLER_ENV } from "../../command/shell-environment.ts";
 import { readApp } from "../../dev/app-file.ts";
 import { appInstance } from "../../dev/app-instance.ts";
 import { readProject, setting } from "../../project/project.ts";
@@ -51,7 +51,7 @@ async function dev(project: string, passedOn = ["--inspector-port", "0"]) {
   const args = ["--port", `${port}`, "--redis-port", `${redisPort}`, "--", ...passedOn];
   const child = spawn(process.execPath, [join(ROOT, "local/dev/main.ts"), ...args], {
     cwd: join(installed.folder, project),
-    env: { ...process.env, ...QUIET_WRANGLER },
+    env: { ...process.env, ...QUIET_WRANGLER_ENV },
   });
   const ended = once(child, "close");
   const stop = (signal: NodeJS.Signals) => {
@@ -103,7 +103,7 @@ describe("the project that init writes", () => {
     // Only the Durable Objects show which instance the project has used.
     expect(await appInstance({ dataDir: projectDir, projectDir })).toBe("dev");
     await rm(join(projectDir, ".dev.vars"));
-    const env = { PATH: process.env["PATH"], ...QUIET_WRANGLER, NO_COLOR: "1" };
+    const env = { PATH: process.env["PATH"], ...QUIET_WRANGLER_ENV, NO_COLOR: "1" };
     const { stdout } = await run(tool("vitest"), ["run"], { cwd: projectDir, env });
     expect(stdout).toMatch(/Tests +1 passed/);
   });

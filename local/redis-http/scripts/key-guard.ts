@@ -73,13 +73,13 @@ end
 local function declare(keys) D={} for i=1,#keys do D[keys[i]]=true end end
 `.replaceAll(/\s*\n\s*/g, " ");
 
-const SCRIPT_END = "declare(KEYS) return setmetatable({call=call,pcall=try},{__index=redis})";
+const SCRIPT_EPILOGUE = "declare(KEYS) return setmetatable({call=call,pcall=try},{__index=redis})";
 
 /**
  * Functions receive their keys as an argument, and those registered without the flag are not checked. While a library
  * loads, most of Lua is unavailable: there is no `type` or `pairs`, and `redis` has only the members listed here.
  */
-const LIBRARY_END = `
+const LIBRARY_EPILOGUE = `
 local shadow={call=call,pcall=try,log=redis.log,
  LOG_DEBUG=redis.LOG_DEBUG,LOG_VERBOSE=redis.LOG_VERBOSE,LOG_NOTICE=redis.LOG_NOTICE,LOG_WARNING=redis.LOG_WARNING,
  REDIS_VERSION=redis.REDIS_VERSION,REDIS_VERSION_NUM=redis.REDIS_VERSION_NUM}
@@ -106,30 +106,34 @@ return shadow
 
 /** Returns `body`, the script without its first line, with the guard prepended. */
 export function guardScript(body: string, table: CommandTable): string {
-  return guard(body, table, SCRIPT_END);
+  return guard(body, table, SCRIPT_EPILOGUE);
 }
 
 /** Like `guardScript`, for a function library. */
 export function guardLibrary(body: string, table: CommandTable): string {
-  return guard(body, table, LIBRARY_END);
+  return guard(body, table, LIBRARY_EPILOGUE);
 }
 
-function guard(body: string, table: CommandTable, end: string): string {
-  const named = new Set<string>();
+function guard(body: string, table: CommandTable, epilogue: string): string {
+  const commandNames = new Set<string>();
   const text = body.replaceAll(TOKENS, (token) => {
     if (token === "return") return "return nil or";
-    if (/^["']\w+["']$/.test(token)) named.add(token.slice(1, -1));
+    if (/^["']\w+["']$/.test(token)) commandNames.add(token.slice(1, -1));
     return token;
   });
-  return `${guardLine(named, table, end)} ${text}`;
+  return `${guardLine(commandNames, table, epilogue)} ${text}`;
 }
 
-function guardLine(named: ReadonlySet<string>, table: CommandTable, end: string): string {
-  const positions = [...named].flatMap((name) => position(name, table)).join(",");
-  return `local redis=(function(P) ${GUARD} ${end} end)({${positions}})`;
+function guardLine(
+  commandNames: ReadonlySet<string>,
+  table: CommandTable,
+  epilogue: string,
+): string {
+  const positions = [...commandNames].flatMap((name) => keyPositionEntry(name, table)).join(",");
+  return `local redis=(function(P) ${GUARD} ${epilogue} end)({${positions}})`;
 }
 
-function position(name: string, table: CommandTable): readonly string[] {
+function keyPositionEntry(name: string, table: CommandTable): readonly string[] {
   const keys = table.get(name.toLowerCase())?.keys;
   if (!keys || /^flush(all|db)$/i.test(name)) return [];
   const { first, last, step } = keys;

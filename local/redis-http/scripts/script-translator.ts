@@ -8,7 +8,7 @@
  * 3. An evicted translation costs the client one NOSCRIPT and one EVAL.
  */
 import { createHash } from "node:crypto";
-import { type Arg, type Command, keyword, type Translated } from "../command.ts";
+import { type Arg, type Command, keyword, type TranslatedCommand } from "../command.ts";
 import type { CommandTable } from "../command-table.ts";
 import { isErrorReply, type Reply } from "../wire/reply-json.ts";
 import { guardLibrary, guardScript } from "./key-guard.ts";
@@ -27,11 +27,11 @@ class LibraryTranslator {
   readonly #originals = new Map<string, string>();
 
   /** Accepts any FUNCTION command. */
-  translate(command: Command, table: CommandTable): Translated {
+  translate(command: Command, table: CommandTable): TranslatedCommand {
     const verb = keyword(command, 0);
-    if (verb === "LIST") return { command, restore: (reply) => this.#withSentCode(reply) };
+    if (verb === "LIST") return { command, restore: (reply) => this.#withOriginalCode(reply) };
     const code = command.args.at(-1);
-    if (verb !== "LOAD" || !isFlagged(code)) return { command };
+    if (verb !== "LOAD" || !usesKeyLocking(code)) return { command };
     const end = code.indexOf("\n");
     const guarded = `${code.slice(0, end + 1)}${guardLibrary(code.slice(end + 1), table)}`;
     this.#remember(guarded, code);
@@ -45,15 +45,15 @@ class LibraryTranslator {
     if (this.#originals.size > LIBRARIES_MAX) this.#originals.delete(oldest);
   }
 
-  #withSentCode(reply: Reply): Reply {
-    if (Array.isArray(reply)) return reply.map((item: Reply) => this.#withSentCode(item));
+  #withOriginalCode(reply: Reply): Reply {
+    if (Array.isArray(reply)) return reply.map((item: Reply) => this.#withOriginalCode(item));
     if (!Buffer.isBuffer(reply)) return reply;
     const code = this.#originals.get(reply.toString());
     return code === undefined ? reply : Buffer.from(code);
   }
 }
 
-function isFlagged(code: Arg | undefined): code is string {
+function usesKeyLocking(code: Arg | undefined): code is string {
   return typeof code === "string" && code.includes("\n") && code.includes("allow-key-locking");
 }
 
@@ -71,9 +71,9 @@ export type Shebang =
 
 function readShebang(script: string): Shebang {
   if (!script.startsWith("#!")) {
-    const late = /^\s+#!lua\b/.exec(script)?.[0];
-    if (late === undefined) return { kind: "as-it-is" };
-    const at = late.length - "#!lua".length;
+    const indentedShebang = /^\s+#!lua\b/.exec(script)?.[0];
+    if (indentedShebang === undefined) return { kind: "as-it-is" };
+    const at = indentedShebang.length - "#!lua".length;
     return { kind: "ignored", script: `${script.slice(0, at)}--${script.slice(at + 2)}` };
   }
   const end = script.indexOf("\n");
@@ -89,10 +89,11 @@ function withoutFlag(part: string): { readonly found: boolean; readonly part: st
   const list = /^flags=(\S*)(\s*)$/.exec(part);
   const flags = list?.[1]?.split(",") ?? [];
   if (!flags.includes(KEY_LOCKING)) return { found: false, part };
-  const left = flags.filter((flag) => flag !== KEY_LOCKING);
+  const remainingFlags = flags.filter((flag) => flag !== KEY_LOCKING);
   return {
     found: true,
-    part: left.length === 0 ? null : `flags=${left.join(",")}${list?.[2] ?? ""}`,
+    part:
+      remainingFlags.length === 0 ? null : `flags=${remainingFlags.join(",")}${list?.[2] ?? ""}`,
   };
 }
 
@@ -108,13 +109,13 @@ interface Translation {
 export class ScriptTranslator {
   /** Keyed by the original script text, oldest first. */
   readonly #byText = new Map<string, Translation>();
-  readonly #bySentSha = new Map<string, Translation>();
+  readonly #byClientSha = new Map<string, Translation>();
   readonly #byRedisSha = new Map<string, Translation>();
   readonly #libraries = new LibraryTranslator();
   #textChars = 0;
 
   /** Accepts any command. Those without a script are returned unchanged, except XREADGROUP. */
-  translate(command: Command, table: CommandTable): Translated {
+  translate(command: Command, table: CommandTable): TranslatedCommand {
     switch (command.name) {
       case "EVAL":
       case "EVAL_RO":
@@ -133,27 +134,27 @@ export class ScriptTranslator {
     }
   }
 
-  #eval({ name, args }: Command, table: CommandTable): Translated {
+  #eval({ name, args }: Command, table: CommandTable): TranslatedCommand {
     const [script, ...rest] = args;
     const translation = typeof script === "string" ? this.#translation(script, table) : null;
     if (translation === null) return { command: { name, args } };
     return {
       command: { name, args: [translation.script, ...rest] },
-      restore: (reply) => this.#withSentSha(reply),
+      restore: (reply) => this.#withClientSha(reply),
     };
   }
 
-  #evalSha({ name, args }: Command): Translated {
+  #evalSha({ name, args }: Command): TranslatedCommand {
     const [sha = ""] = args;
-    const translation = this.#bySentSha.get(sha.toString().toLowerCase());
+    const translation = this.#byClientSha.get(sha.toString().toLowerCase());
     if (translation === undefined) return { command: { name, args } };
     return {
       command: { name, args: args.with(0, translation.redisSha) },
-      restore: (reply) => this.#withSentSha(reply),
+      restore: (reply) => this.#withClientSha(reply),
     };
   }
 
-  #script(command: Command, table: CommandTable): Translated {
+  #script(command: Command, table: CommandTable): TranslatedCommand {
     const [subcommand = "", first, ...rest] = command.args;
     const verb = keyword(command, 0);
     if (verb === "LOAD" && typeof first === "string") {
@@ -166,7 +167,7 @@ export class ScriptTranslator {
     }
     if (verb === "EXISTS") {
       const shas = command.args.slice(1).map((sha) => sha.toString().toLowerCase());
-      const known = shas.map((sha) => this.#bySentSha.get(sha)?.redisSha ?? sha);
+      const known = shas.map((sha) => this.#byClientSha.get(sha)?.redisSha ?? sha);
       return { command: { name: "SCRIPT", args: [subcommand, ...known] } };
     }
     return { command };
@@ -189,21 +190,21 @@ export class ScriptTranslator {
 
   #remember(script: string, translation: Translation): void {
     this.#byText.set(script, translation);
-    this.#bySentSha.set(translation.sentSha, translation);
+    this.#byClientSha.set(translation.sentSha, translation);
     this.#byRedisSha.set(translation.redisSha, translation);
     this.#textChars += script.length + translation.script.length;
     for (const [oldest, { sentSha, redisSha, script: text }] of this.#byText) {
       if (this.#byText.size <= SCRIPTS_MAX && this.#textChars <= TEXT_MAX_CHARS) return;
       if (oldest === script) return;
       this.#byText.delete(oldest);
-      this.#bySentSha.delete(sentSha);
+      this.#byClientSha.delete(sentSha);
       this.#byRedisSha.delete(redisSha);
       this.#textChars -= oldest.length + text.length;
     }
   }
 
   /** Restores the client's hash in a script error, which Redis ends with ` script: <hash>, on @user_script:<line>.` */
-  #withSentSha(reply: Reply): Reply {
+  #withClientSha(reply: Reply): Reply {
     if (!isErrorReply(reply)) return reply;
     const message = reply.message.replace(/(?<= script: )[0-9a-f]{40}(?=, on )/, (sha) => {
       return this.#byRedisSha.get(sha)?.sentSha ?? sha;

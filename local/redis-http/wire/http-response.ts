@@ -12,7 +12,7 @@ import type { Permissions } from "../command-filter.ts";
 import { StoreError, type StoreFailure } from "../command-pipeline.ts";
 import type { Executor } from "../executor.ts";
 import { errorJson, isErrorReply, repliesJson, replyJson } from "./reply-json.ts";
-import type { Format, Work } from "./request.ts";
+import type { Format, ParsedRequest } from "./request.ts";
 import { isEncodedError } from "./resp.ts";
 
 const JSON_TYPE = { "content-type": "application/json; charset=utf-8" };
@@ -26,7 +26,7 @@ const FAILURES: Readonly<Record<StoreFailure, { readonly status: number; readonl
   };
 
 export interface CommandRequest {
-  readonly work: Exclude<Work, { kind: "stream" }>;
+  readonly work: Exclude<ParsedRequest, { kind: "stream" }>;
   readonly format: Format;
   readonly permissions: Permissions;
 }

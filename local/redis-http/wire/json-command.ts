@@ -58,7 +58,10 @@ function parseJson(body: Buffer, error: string): Parsed<unknown> {
   const text = body.toString();
   try {
     const value: unknown = JSON.parse(text);
-    return { kind: "ok", value: hasInexactNumber(value) ? JSON.parse(text, asWritten) : value };
+    return {
+      kind: "ok",
+      value: hasInexactNumber(value) ? JSON.parse(text, keepNumberSource) : value,
+    };
   } catch {
     return bad(error);
   }
@@ -70,7 +73,11 @@ function hasInexactNumber(value: unknown): boolean {
 }
 
 /** A reviver that keeps a number's source text, so that 1.10 stays 1.10 and integers beyond 2^53 keep their digits. */
-function asWritten(_key: string, value: unknown, context?: { readonly source?: string }): unknown {
+function keepNumberSource(
+  _key: string,
+  value: unknown,
+  context?: { readonly source?: string },
+): unknown {
   return typeof value === "number" ? (context?.source ?? value) : value;
 }
 

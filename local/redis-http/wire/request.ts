@@ -26,9 +26,9 @@ const EMPTY = Buffer.alloc(0);
  * or the bytes received so far.
  */
 export function readBody(request: IncomingMessage): Promise<Body> {
-  const announced = Number(request.headers["content-length"] ?? Number.NaN);
-  if (announced > BODY_MAX_BYTES) {
-    return Promise.resolve({ kind: "too-large", sizeBytes: announced });
+  const contentLength = Number(request.headers["content-length"] ?? Number.NaN);
+  if (contentLength > BODY_MAX_BYTES) {
+    return Promise.resolve({ kind: "too-large", sizeBytes: contentLength });
   }
   return new Promise((resolve) => {
     const chunks: Buffer[] = [];
@@ -52,7 +52,7 @@ export const METHODS = ["HEAD", "GET", "POST", "PUT"];
 const STREAMS = ["SUBSCRIBE", "PSUBSCRIBE", "MONITOR"] as const;
 export type StreamKind = (typeof STREAMS)[number];
 
-export type Work =
+export type ParsedRequest =
   | { readonly kind: "command"; readonly command: Command }
   | { readonly kind: "pipeline"; readonly commands: readonly Command[] }
   | { readonly kind: "transaction"; readonly commands: readonly Command[] }
@@ -69,7 +69,7 @@ export function readToken(target: Target, headers: IncomingHttpHeaders): string 
   return target.token ?? header?.replace(/^bearer\s+/i, "") ?? null;
 }
 
-export function readFormat(headers: IncomingHttpHeaders, work: Work): Parsed<Format> {
+export function readFormat(headers: IncomingHttpHeaders, work: ParsedRequest): Parsed<Format> {
   const format = headers["upstash-response-format"] || "json";
   const encoding = headers["upstash-encoding"] || "plain";
   if (encoding !== "plain" && encoding !== "base64") {
@@ -90,7 +90,11 @@ export function readFormat(headers: IncomingHttpHeaders, work: Work): Parsed<For
     : { kind: "ok", value: "resp2" };
 }
 
-export function readWork(target: Target, headers: IncomingHttpHeaders, body: Buffer): Parsed<Work> {
+export function parseRequest(
+  target: Target,
+  headers: IncomingHttpHeaders,
+  body: Buffer,
+): Parsed<ParsedRequest> {
   const [first = "", ...names] = target.segments;
   const path = target.segments.length < 2 ? first.toString() : "";
   if (path === "" && target.segments.length < 2) {
@@ -108,7 +112,7 @@ export function readWork(target: Target, headers: IncomingHttpHeaders, body: Buf
 }
 
 /** Returns the label by which faults match this request: the name of its first command. */
-export function faultLabel(work: Work): string {
+export function faultLabel(work: ParsedRequest): string {
   switch (work.kind) {
     case "command":
       return work.command.name;
@@ -124,7 +128,7 @@ function readStream(
   stream: StreamKind,
   names: readonly Arg[],
   headers: IncomingHttpHeaders,
-): Parsed<Work> {
+): Parsed<ParsedRequest> {
   if (!headers.accept?.includes("text/event-stream")) {
     return { kind: "bad", error: `ERR ${stream} needs the header Accept: text/event-stream` };
   }
@@ -135,6 +139,6 @@ function readStream(
   return ok({ kind: "stream", stream, names });
 }
 
-function ok(value: Work): Parsed<Work> {
+function ok(value: ParsedRequest): Parsed<ParsedRequest> {
   return { kind: "ok", value };
 }

@@ -1,7 +1,7 @@
 /** @module The smoke checks for cache-aside. */
 import { type Check, expectEqual, TRICKY_JSON, TTL_MS, unwrap } from "./check.ts";
 
-const LOADED = "/cache-aside/loaded/{id}";
+const LOADED_PATH = "/cache-aside/loaded/{id}";
 
 export const CACHE_CHECKS: readonly Check[] = [
   {
@@ -11,25 +11,29 @@ export const CACHE_CHECKS: readonly Check[] = [
     async run({ kv, key, defer }) {
       const path = { id: `${key}-loaded` };
       defer(() => kv.forget(path.id));
-      const read = () => unwrap(kv.request(`GET ${LOADED}`, { path }));
+      const read = () => unwrap(kv.request(`GET ${LOADED_PATH}`, { path }));
       const miss = async () => (await read()).grant ?? "no grant";
       const fill = async (grant: string, ttlMs: number) => {
         const input = { path, query: { grant, ttlMs }, body: { value: TRICKY_JSON } };
-        return (await unwrap(kv.request(`PUT ${LOADED}`, input))).stored;
+        return (await unwrap(kv.request(`PUT ${LOADED_PATH}`, input))).stored;
       };
       // A failed load releases its grant, so the next miss gets a new one.
       await fill(await miss(), 0);
-      const outdated = await miss();
+      const outdatedGrant = await miss();
       const renew = async () => {
-        const query = { grant: outdated, leaseMs: 30_000 };
-        return (await unwrap(kv.request(`POST ${LOADED}/heartbeat`, { path, query }))).renewed;
+        const query = { grant: outdatedGrant, leaseMs: 30_000 };
+        return (await unwrap(kv.request(`POST ${LOADED_PATH}/heartbeat`, { path, query }))).renewed;
       };
       expectEqual("result of a heartbeat", await renew(), true);
-      const poll = kv.request(`GET ${LOADED}`, { path, query: { token: "waiter" } });
+      const poll = kv.request(`GET ${LOADED_PATH}`, { path, query: { token: "waiter" } });
       expectEqual("result of a poll during a load", await unwrap(poll), { cursor: 0 });
       await kv.forget(path.id);
       expectEqual("result of a heartbeat after an invalidation", await renew(), false);
-      expectEqual("result of a fill after an invalidation", await fill(outdated, TTL_MS), false);
+      expectEqual(
+        "result of a fill after an invalidation",
+        await fill(outdatedGrant, TTL_MS),
+        false,
+      );
       expectEqual("result of a fill", await fill(await miss(), TTL_MS), true);
       expectEqual("cached value", await read(), { value: TRICKY_JSON });
     },

@@ -6,16 +6,16 @@ import { type Check, expectEqual, expectListed, TTL_MS, unwrap } from "./check.t
 
 const SHORT_TTL_MS = 1_000;
 /** Allows for clock skew between the nodes. */
-const MARGIN_MS = 1_000;
+const CLOCK_SKEW_MARGIN_MS = 1_000;
 
-type Base =
+type BasePath =
   | "/coordinator-ring"
   | "/quorum-consistency"
   | "/sharding-replica"
   | "/bloom-sstable/stores/{store}";
 
 export function keyValueChecks(
-  base: Base,
+  base: BasePath,
   getValues: (kv: Client, store: string) => Values,
 ): readonly Check[] {
   // Read from the primary, because a replica may not have the write yet.
@@ -58,14 +58,14 @@ export function keyValueChecks(
         const values = getValues(kv, name);
         const key = `${run}-expiring`;
         await values.set(key, 1, { ttlMs: SHORT_TTL_MS });
-        await sleep(SHORT_TTL_MS + MARGIN_MS);
+        await sleep(SHORT_TTL_MS + CLOCK_SKEW_MARGIN_MS);
         expectEqual("value of an expired key", await values.get(key), null);
       },
     },
   ];
 }
 
-export const SHARD_STATES: Check = {
+export const SHARD_STATES_CHECK: Check = {
   name: "shard states",
   async run({ kv }) {
     const { shards } = await unwrap(kv.request("GET /sharding-replica/shards"));

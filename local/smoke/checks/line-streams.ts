@@ -8,7 +8,7 @@ const GROUP = `${TOPIC}/groups/{group}`;
 /** After waiting this long without a message, a consumer polls with a cheaper script. */
 const IDLE_MS = 5_000;
 /** How long to wait for a message that is expected to arrive. */
-const WAIT_MS = 5_000;
+const RECEIVE_TIMEOUT_MS = 5_000;
 /** The most polls to spend on draining messages left by a killed run. */
 const LEFTOVER_POLLS_MAX = 3;
 
@@ -26,7 +26,7 @@ export const STREAM_CHECKS: readonly Check[] = [
 async function deadLetters(fixture: Fixture): Promise<void> {
   const { request } = fixture.kv;
   const { path, topic, group, tagged, receive } = await setUpQueue(fixture, "dead");
-  const exhaust = async () => {
+  const exhaustDeliveries = async () => {
     for (const deliveries of [1, 2]) {
       const receipts = await receive({ deliveries });
       await unwrap(request(`POST ${GROUP}/nack`, { path, body: { receipts, delayMs: 0 } }));
@@ -34,14 +34,21 @@ async function deadLetters(fixture: Fixture): Promise<void> {
     // The next poll moves the message to the dead letters.
     await receive({ count: 0, waitMs: 0 });
     const { deadLetters } = await group.deadLetters({ limit: 100 });
-    const own = deadLetters.filter(({ payload }) => asRecord(payload)["tag"] === tagged.tag);
-    const payloads = own.map(({ payload }) => payload);
+    const ownMessages = deadLetters.filter(
+      ({ payload }) => asRecord(payload)["tag"] === tagged.tag,
+    );
+    const payloads = ownMessages.map(({ payload }) => payload);
     expectEqual("dead letters", payloads, [tagged]);
-    return { ids: own.map(({ id }) => id) };
+    return { ids: ownMessages.map(({ id }) => id) };
   };
   await topic.send(tagged);
-  expectEqual("result of a redrive", await group.redrive(await exhaust()), { redriven: 1 });
-  const discard = request(`POST ${GROUP}/dead-letters/discard`, { path, body: await exhaust() });
+  expectEqual("result of a redrive", await group.redrive(await exhaustDeliveries()), {
+    redriven: 1,
+  });
+  const discard = request(`POST ${GROUP}/dead-letters/discard`, {
+    path,
+    body: await exhaustDeliveries(),
+  });
   expectEqual("result of a discard", await unwrap(discard), { discarded: 1 });
 }
 
@@ -105,7 +112,7 @@ async function subscription(fixture: Fixture): Promise<void> {
   const { path, topic, tagged, ack } = await setUpQueue(fixture, "subscribed");
   const query = { consumer: "subscriber" };
   const subscribe = async (count: number, headers = {}) => {
-    const signal = AbortSignal.timeout(WAIT_MS);
+    const signal = AbortSignal.timeout(RECEIVE_TIMEOUT_MS);
     const response = await unwrap(
       request(`GET ${GROUP}/subscribe`, { path, query, headers, signal }),
     );
@@ -159,21 +166,22 @@ async function setUpQueue({ kv, name, key, defer }: Fixture, check: string) {
     consumer = "smoke",
     count = 1,
     deliveries = 1,
-    waitMs = WAIT_MS,
+    waitMs = RECEIVE_TIMEOUT_MS,
   } = {}) => {
     for (let polls = 1; ; polls += 1) {
       const body = { consumer, max: 100, waitMs };
       const { messages } = await unwrap(kv.request(`POST ${GROUP}/poll`, { path, body }));
-      const own = messages.filter(({ payload }) => asRecord(payload)["tag"] === tagged.tag);
-      const others = messages.filter((message) => !own.includes(message));
-      if (others.length > 0) await settle(others.map(({ receipt }) => receipt));
-      if (own.length === 0 && others.length > 0 && polls < LEFTOVER_POLLS_MAX) continue;
+      const ownMessages = messages.filter(({ payload }) => asRecord(payload)["tag"] === tagged.tag);
+      const leftoverMessages = messages.filter((message) => !ownMessages.includes(message));
+      if (leftoverMessages.length > 0) await settle(leftoverMessages.map(({ receipt }) => receipt));
+      if (ownMessages.length === 0 && leftoverMessages.length > 0 && polls < LEFTOVER_POLLS_MAX)
+        continue;
       expectEqual(
         "messages",
-        own.map(({ payload, deliveries }) => ({ payload, deliveries })),
+        ownMessages.map(({ payload, deliveries }) => ({ payload, deliveries })),
         Array.from({ length: count }, () => ({ payload: tagged, deliveries })),
       );
-      return own.map(({ receipt }) => receipt);
+      return ownMessages.map(({ receipt }) => receipt);
     }
   };
   const topic = kv.topic(path.topic);

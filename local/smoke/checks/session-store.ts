@@ -28,8 +28,8 @@ export const SESSION_CHECKS: readonly Check[] = [
       const expected = { adopted: true, data: TRICKY_JSON, cart: { "sku-1": 4 } };
       expectEqual("session after signing in", { adopted, data, cart }, expected);
       await unwrap(request(`DELETE ${SESSION}`));
-      const left = await fixture.kv.sessions(`${fixture.key}-buyer`).list();
-      expectEqual("number of sessions after signing out", left.length, 0);
+      const sessionsAfterSignOut = await fixture.kv.sessions(`${fixture.key}-buyer`).list();
+      expectEqual("number of sessions after signing out", sessionsAfterSignOut.length, 0);
     },
   },
   {

@@ -2,7 +2,7 @@ import { describe, it } from "vitest";
 import { FaultEngine } from "../../faults/engine.ts";
 import { FAULTS_MAX } from "../../faults/fault.ts";
 import type { SupervisorRequest } from "../processes/ipc-channel.ts";
-import { ActiveFaults, type FaultCarrier } from "./active-faults.ts";
+import { ActiveFaults, type FaultHost } from "./active-faults.ts";
 import { FaultSync } from "./fault-sync.ts";
 
 /** An in-memory stand-in for a process that applies faults. `restart` makes it forget them all. */
@@ -18,7 +18,7 @@ function carrier() {
     return { type: request.type, id: 0, faults: mirror.list(), exhausted: mirror.exhausted() };
   };
   return {
-    process: { sendRequest } as FaultCarrier,
+    process: { sendRequest } as FaultHost,
     hits: (target: string) => engine.decide(target, "GET") !== null,
     down: () => {
       isUp = false;

@@ -14,21 +14,21 @@ import { FAULTS_MAX, type Fault } from "../../faults/fault.ts";
 import type { ManagedProcess } from "../processes/managed-process.ts";
 
 /** A process that applies faults. */
-export type FaultCarrier = Pick<ManagedProcess, "sendRequest">;
+export type FaultHost = Pick<ManagedProcess, "sendRequest">;
 
 const EVERY_TARGET = "*";
 const POSTGRES = "postgres";
 
 export class ActiveFaults {
   readonly #targets: readonly FaultTarget[];
-  readonly #gateway: FaultCarrier;
-  readonly #postgres: FaultCarrier | null;
-  #rules: FaultEngine | null = null;
+  readonly #gateway: FaultHost;
+  readonly #postgres: FaultHost | null;
+  #validator: FaultEngine | null = null;
   #faults: readonly Fault[] = [];
 
   constructor(
     redisTargets: readonly FaultTarget[],
-    processes: { readonly gateway: FaultCarrier; readonly postgres: FaultCarrier | null },
+    processes: { readonly gateway: FaultHost; readonly postgres: FaultHost | null },
   ) {
     this.#targets = [...redisTargets, { id: POSTGRES, canLag: false }];
     this.#gateway = processes.gateway;
@@ -38,7 +38,7 @@ export class ActiveFaults {
   /** Throws `FaultSpecError` if the fault is not valid for this stack. */
   async add(spec: unknown): Promise<Fault> {
     if (this.#faults.length >= FAULTS_MAX) await this.forgetExhausted();
-    const fault = (await this.#engine()).add(spec);
+    const fault = (await this.#loadValidator()).add(spec);
     this.#faults = [...this.#faults, fault];
     await this.#pushAll();
     return fault;
@@ -52,9 +52,9 @@ export class ActiveFaults {
       ),
     );
     const listed = this.#faults.map((fault) => {
-      const carriers = replies.filter((_, index) => this.#isCarriedBy(fault, index === 1));
-      const isExhausted = carriers.every((reply) => reply?.exhausted.includes(fault.id));
-      const hits = carriers
+      const hostReplies = replies.filter((_, index) => this.#isAppliedBy(fault, index === 1));
+      const isExhausted = hostReplies.every((reply) => reply?.exhausted.includes(fault.id));
+      const hits = hostReplies
         .flatMap((reply) => reply?.faults ?? [])
         .filter(({ id }) => id === fault.id)
         .reduce((sum, live) => sum + live.hits, 0);
@@ -82,17 +82,17 @@ export class ActiveFaults {
 
   /** Removes all faults, and returns how many there were. */
   async clear(): Promise<number> {
-    const ended = this.#faults.length;
+    const removedCount = this.#faults.length;
     for (const { id } of this.#faults) this.#forget(id);
     await this.#pushAll();
-    return ended;
+    return removedCount;
   }
 
   /** Sends the faults to a process that has just started. Does nothing for a process that does not apply faults. */
-  async push(process: FaultCarrier): Promise<void> {
+  async push(process: FaultHost): Promise<void> {
     if (process !== this.#gateway && process !== this.#postgres) return;
     const faults = this.#faults.filter((fault) =>
-      this.#isCarriedBy(fault, process === this.#postgres),
+      this.#isAppliedBy(fault, process === this.#postgres),
     );
     await process.sendRequest({ type: "faults", faults });
   }
@@ -105,19 +105,19 @@ export class ActiveFaults {
     ]);
   }
 
-  #isCarriedBy({ target }: Fault, isPostgres: boolean): boolean {
+  #isAppliedBy({ target }: Fault, isPostgres: boolean): boolean {
     return target === EVERY_TARGET || (target === POSTGRES) === isPostgres;
   }
 
   #forget(id: string): void {
-    this.#rules?.remove(id);
+    this.#validator?.remove(id);
     this.#faults = this.#faults.filter((fault) => fault.id !== id);
   }
 
   /** Loads the engine on the first fault, so that a stack without faults does not hold the schema in memory. */
-  async #engine(): Promise<FaultEngine> {
+  async #loadValidator(): Promise<FaultEngine> {
     const { FaultEngine } = await import("../../faults/engine.ts");
-    this.#rules ??= new FaultEngine({ targets: this.#targets });
-    return this.#rules;
+    this.#validator ??= new FaultEngine({ targets: this.#targets });
+    return this.#validator;
   }
 }

@@ -34,7 +34,7 @@ import {
 const ACTIONS = ["kill", "pause", "resume", "restart", "start", "wipe"] as const;
 type Action = (typeof ACTIONS)[number];
 /** These actions make a process lose track of which faults have reached their `count`. */
-const RESETS_HIT_COUNTS: readonly Action[] = ["kill", "restart", "wipe"];
+const ACTIONS_RESETTING_HITS: readonly Action[] = ["kill", "restart", "wipe"];
 
 export interface ControlContext {
   readonly processes: ReadonlyMap<string, ManagedProcess>;
@@ -132,12 +132,12 @@ async function processRoutes(
       );
     return { status: 200, body: process.snapshot() };
   }
-  const known = ACTIONS.find((managed) => managed === action);
-  if (known === undefined || more.length > 0) {
+  const validAction = ACTIONS.find((managed) => managed === action);
+  if (validAction === undefined || more.length > 0) {
     return problem(404, `There is no action ${action}. The actions are ${ACTIONS.join(", ")}.`);
   }
   if (method !== "POST") return problem(405, "Use POST for an action.", ["POST"]);
-  const rejection = await performAction(context, process, known, body);
+  const rejection = await performAction(context, process, validAction, body);
   return rejection ?? { status: 200, body: process.snapshot() };
 }
 
@@ -158,33 +158,33 @@ async function performAction(
         : `${action} takes no body.`,
     );
   }
-  if (process.isUp && RESETS_HIT_COUNTS.includes(action)) await faults.forgetExhausted();
+  if (process.isUp && ACTIONS_RESETTING_HITS.includes(action)) await faults.forgetExhausted();
   const parts = [...processes.values()].filter(({ plan }) => plan.partOf === id);
-  const all = [...parts, process];
+  const affectedProcesses = [...parts, process];
   switch (action) {
     case "kill":
-      for (const managed of all) await managed.kill({ isHeld: hold });
+      for (const managed of affectedProcesses) await managed.kill({ isHeld: hold });
       return null;
     case "pause":
       if (state !== "up")
         return problem(409, `${id} is ${state}. Only a process that is up can be paused.`);
-      for (const managed of all) managed.pause();
+      for (const managed of affectedProcesses) managed.pause();
       return null;
     case "resume":
       if (state !== "paused")
         return problem(409, `${id} is ${state}. Only a paused process can be resumed.`);
-      for (const managed of all) managed.resume();
+      for (const managed of affectedProcesses) managed.resume();
       return null;
     case "start":
-      for (const managed of all) await managed.start();
+      for (const managed of affectedProcesses) await managed.start();
       return null;
     case "restart":
-      for (const managed of all) await managed.restart();
+      for (const managed of affectedProcesses) await managed.restart();
       return null;
     case "wipe":
-      if (all.every(({ plan }) => plan.wipe === undefined))
+      if (affectedProcesses.every(({ plan }) => plan.wipe === undefined))
         return problem(409, `${id} has no data to wipe.`);
-      for (const managed of all) await managed.wipe();
+      for (const managed of affectedProcesses) await managed.wipe();
       await afterWipe(process);
       return null;
   }
@@ -194,8 +194,8 @@ async function performAction(
 function readHold(action: Action, body: unknown): boolean | null {
   if (body === undefined) return false;
   if (typeof body !== "object" || body === null || Array.isArray(body)) return null;
-  const { hold = false, ...others } = body as { hold?: unknown };
-  if (Object.keys(others).length > 0 || typeof hold !== "boolean") return null;
+  const { hold = false, ...unknownFields } = body as { hold?: unknown };
+  if (Object.keys(unknownFields).length > 0 || typeof hold !== "boolean") return null;
   return action === "kill" || !("hold" in body) ? hold : null;
 }
 
@@ -220,7 +220,7 @@ async function counterRoutes(
   { method }: ControlRequest,
   [reset, ...more]: readonly string[],
 ): Promise<ControlReply> {
-  const counting = [...processes.values()].filter(
+  const countingProcesses = [...processes.values()].filter(
     ({ plan }) => plan.kind === "gateway" || plan.kind === "postgres",
   );
   if (reset === undefined) {
@@ -231,7 +231,7 @@ async function counterRoutes(
         ["GET"],
       );
     const counters: Record<string, TargetCounters> = {};
-    for (const process of counting) {
+    for (const process of countingProcesses) {
       const reply = await process.sendRequest({ type: "counters" }).catch(() => null);
       Object.assign(counters, reply?.counters);
     }
@@ -241,7 +241,7 @@ async function counterRoutes(
     return problem(404, "Unknown path. Use /counters or /counters/reset.");
   if (method !== "POST") return problem(405, "Use POST to reset the counters.", ["POST"]);
   await Promise.allSettled(
-    counting.map((process) => process.sendRequest({ type: "reset-counters" })),
+    countingProcesses.map((process) => process.sendRequest({ type: "reset-counters" })),
   );
   return { status: 200, body: {} };
 }

@@ -12,7 +12,7 @@ import { createServer, type IncomingMessage, type Server, type ServerResponse } 
 import { parseJson } from "../../../shared/kernel/json/parse-json.ts";
 import { keyHash } from "../secrets.ts";
 import { corsHeaders, isPreflight } from "./cors.ts";
-import { isForReport, sendReport } from "./lab-report.ts";
+import { isReportRequest, sendReport } from "./lab-report.ts";
 
 const HOST = "127.0.0.1";
 const BODY_MAX_BYTES = 64 * 1024;
@@ -50,7 +50,7 @@ export async function startControlServer(options: {
 }): Promise<{ readonly close: () => Promise<void> }> {
   const expected = keyHash(options.key);
   const server = createServer((request, response) => {
-    if (isForReport(request)) {
+    if (isReportRequest(request)) {
       sendReport(request, response, options).catch(({ message }: Error) =>
         send(response, problem(500, message)),
       );

@@ -11,7 +11,7 @@ import { PATTERNS } from "../../../shared/patterns.ts";
 import { commandText, ROOT } from "../../command/install-location.ts";
 
 /** The console URL that the links in a report point to. */
-export const REPORT_CONSOLE = "http://127.0.0.1:8787";
+export const DEFAULT_CONSOLE_URL = "http://127.0.0.1:8787";
 
 const EXAMPLE = "loadtest/results/example/report.html";
 const PAGES = PATTERNS.map(({ id }) => `functions/${id}/README.md`);
@@ -19,7 +19,7 @@ const PAGES = PATTERNS.map(({ id }) => `functions/${id}/README.md`);
 export const REPORT_FILES = [EXAMPLE, ...PAGES];
 
 /** `LOCALHOST` in Content Security Policy syntax. */
-const ALL_PORTS = "http://localhost:* http://127.0.0.1:*";
+const LOCALHOST_CSP_SOURCES = "http://localhost:* http://127.0.0.1:*";
 
 export interface ReportPage {
   /** The folder with one subfolder per lab run. */
@@ -30,7 +30,7 @@ export interface ReportPage {
 
 const findPage = (url: string) => PAGES.find((page) => url.endsWith(`/${page}`));
 
-export const isForReport = ({ method, url = "" }: IncomingMessage): boolean =>
+export const isReportRequest = ({ method, url = "" }: IncomingMessage): boolean =>
   method === "GET" && (url === "/report" || findPage(url) !== undefined);
 
 export async function sendReport(
@@ -42,14 +42,15 @@ export async function sendReport(
   const text = await (page ? readFile(join(ROOT, page), "utf8") : latestReport(resultsDir));
   // The console that frames the report may be on any port, so the links are rewritten to match.
   const origin = referer.replace(/\/$/, "");
-  const isConsole = isOrigin(origin) && isOriginAllowed(origins, { origin, url: REPORT_CONSOLE });
-  const ancestors = origins.map((one) => (one === LOCALHOST ? ALL_PORTS : one));
+  const isConsole =
+    isOrigin(origin) && isOriginAllowed(origins, { origin, url: DEFAULT_CONSOLE_URL });
+  const ancestors = origins.map((one) => (one === LOCALHOST ? LOCALHOST_CSP_SOURCES : one));
   response.writeHead(200, {
     "content-type": `text/${page ? "plain" : "html"}; charset=utf-8`,
     "content-security-policy": `default-src 'none'; style-src 'unsafe-inline'; img-src data:; frame-ancestors ${ancestors.join(" ")}`,
     "cache-control": "no-store",
   });
-  response.end(isConsole ? text.replaceAll(`${REPORT_CONSOLE}/#`, `${origin}/#`) : text);
+  response.end(isConsole ? text.replaceAll(`${DEFAULT_CONSOLE_URL}/#`, `${origin}/#`) : text);
 }
 
 /** Returns the latest report, or the example, labelled as such, if the user has not run the lab yet. */
@@ -58,10 +59,10 @@ export async function latestReport(resultsDir: string): Promise<string> {
   const paths = runs
     .filter((run) => run !== "example")
     .map((run) => join(resultsDir, run, "report.html"));
-  const found = await Promise.all(
+  const reports = await Promise.all(
     paths.map(async (path) => ({ path, atMs: (await stat(path).catch(() => null))?.mtimeMs ?? 0 })),
   );
-  const [latest] = found.filter(({ atMs }) => atMs > 0).sort((a, b) => b.atMs - a.atMs);
+  const [latest] = reports.filter(({ atMs }) => atMs > 0).sort((a, b) => b.atMs - a.atMs);
   if (latest !== undefined) return readFile(latest.path, "utf8");
   const label = `<p class="example"><b>This is an example,</b> measured on another machine. <code>${commandText("lab")}</code> measures on yours; its report then replaces this one.</p>`;
   const example = await readFile(join(ROOT, EXAMPLE), "utf8");

@@ -20,7 +20,7 @@ export const STOP_SIGNAL = "SIGINT";
  * The guard's script. It resumes each process in case it is paused, signals it to stop, and waits up to 5 s. Then it
  * kills the rest of its process group.
  */
-const GUARD = `
+const GUARD_SCRIPT = `
 while read -r line; do pids=$line; done
 for pid in $pids; do (
   kill -CONT -$pid; kill -INT $pid
@@ -31,29 +31,29 @@ for pid in $pids; do (
 
 const POLL_MS = 300;
 
-const guarded = new Set<number>();
+const guardedPids = new Set<number>();
 let guardInput: Writable | null = null;
 
 /** Makes the child exit when this process ends. Call this right after `spawn`. */
 export function exitWithThisProcess(child: ChildProcess): void {
   const { pid } = child;
   if (pid === undefined) return;
-  guarded.add(pid);
+  guardedPids.add(pid);
   updateGuard();
   child.once("exit", () => {
-    guarded.delete(pid);
+    guardedPids.delete(pid);
     updateGuard();
   });
 }
 
 function updateGuard(): void {
   guardInput ??= startGuard();
-  guardInput.write(`${[...guarded].join(" ")}\n`);
+  guardInput.write(`${[...guardedPids].join(" ")}\n`);
 }
 
 function startGuard(): Writable {
   // Detach the guard, so that neither Ctrl-C nor a kill of this process group reaches it.
-  const guard = spawn("/bin/sh", ["-c", GUARD], {
+  const guard = spawn("/bin/sh", ["-c", GUARD_SCRIPT], {
     detached: true,
     stdio: ["pipe", "ignore", "ignore"],
   });
@@ -67,11 +67,11 @@ function startGuard(): Writable {
 }
 
 /**
- * Calls `gone` once when the npm process that launched this script, or its shell, has exited. This has to poll, because
+ * Calls `onExit` once when the npm process that launched this script, or its shell, has exited. This has to poll, because
  * npm has no guard and a signal sent only to npm does not reach its script. It does nothing unless npm started the
  * process, which may then outlive its shell.
  */
-export function whenLauncherGone(gone: () => void): void {
+export function onLauncherExit(onExit: () => void): void {
   const { npm_lifecycle_event: script } = process.env;
   if (script === undefined) return;
   const launcher = process.ppid;
@@ -82,7 +82,7 @@ export function whenLauncherGone(gone: () => void): void {
     if (process.ppid === launcher && (grandparent === null || parentPid(launcher) === grandparent))
       return;
     clearInterval(timer);
-    gone();
+    onExit();
   }, POLL_MS);
   timer.unref();
 }

@@ -21,11 +21,11 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { identify, isRunning, type ProcessIdentity } from "./process-identity.ts";
 
 /** How long to wait for the lock by default. A process that is shutting down takes a moment to release it. */
-const WAIT_MAX_MS = 3_000;
+const LOCK_TIMEOUT_MS = 3_000;
 const RETRY_MS = 50;
 /** If two processes see each other and both back off, they retry after random pauses. */
 const ATTEMPTS = 4;
-const PAUSE_MAX_MS = 25;
+const JITTER_MAX_MS = 25;
 
 export interface FolderLock {
   release(): Promise<void>;
@@ -47,10 +47,10 @@ export async function lockDataFolder(dataDir: string, url: string): Promise<Fold
   const lock = runningStackIn(path) === null ? await tryLockFolder(dataDir) : null;
   if (lock === null) {
     const other = runningStackIn(path);
-    const who = other === null ? "" : ` (${other.url}, pid ${other.pid})`;
+    const holderText = other === null ? "" : ` (${other.url}, pid ${other.pid})`;
     const kill = other === null ? "" : ` or "kill ${other.pid}"`;
     throw new Error(
-      `Another local stack already uses ${dataDir}${who}. Stop it with Ctrl-C${kill}, or start this one with its own folder and ports: --data DIR --port N --redis-port N`,
+      `Another local stack already uses ${dataDir}${holderText}. Stop it with Ctrl-C${kill}, or start this one with its own folder and ports: --data DIR --port N --redis-port N`,
     );
   }
   writeFileSync(path, JSON.stringify({ ...identify(process.pid), url }), { mode: 0o600 });
@@ -81,7 +81,7 @@ function runningStackIn(path: string): Stack | null {
  */
 export async function lockFolder(
   folder: string,
-  waitMs: number = WAIT_MAX_MS,
+  waitMs: number = LOCK_TIMEOUT_MS,
 ): Promise<FolderLock> {
   const giveUpAtMs = performance.now() + waitMs;
   for (;;) {
@@ -104,22 +104,22 @@ export async function tryLockFolder(folder: string): Promise<FolderLock | null> 
   const name = `neon-http-${createHash("sha256").update(path).digest("hex").slice(0, 24)}`;
   if (process.platform === "win32") return listenOnPipe(name);
   for (let attempt = 1; ; attempt += 1) {
-    const own = `${name}.${randomBytes(4).toString("hex")}.lock`;
-    const lock = await listenAs(own);
-    if (!(await hasOthers(name, own))) return lock;
+    const ownSocket = `${name}.${randomBytes(4).toString("hex")}.lock`;
+    const lock = await listenAs(ownSocket);
+    if (!(await hasOtherHolder(name, ownSocket))) return lock;
     await lock.release();
     if (attempt === ATTEMPTS) return null;
-    await sleep(Math.random() * PAUSE_MAX_MS);
+    await sleep(Math.random() * JITTER_MAX_MS);
   }
 }
 
 async function listenAs(name: string): Promise<FolderLock> {
   const path = join(tmpdir(), name);
-  const draft = join(tmpdir(), `draft-${name.slice(-13)}`);
-  const server = await listen(draft);
+  const tempPath = join(tmpdir(), `draft-${name.slice(-13)}`);
+  const server = await listen(tempPath);
   // Rename the socket to its final name only once it accepts connections. Before that, other processes would take it
   // for a dead process's socket and remove it.
-  await rename(draft, path);
+  await rename(tempPath, path);
   return {
     release: async () => {
       await rm(path, { force: true });
@@ -132,9 +132,11 @@ async function listenAs(name: string): Promise<FolderLock> {
  * Whether another process holds a socket for this folder. Also removes the sockets of dead processes, which is safe
  * because names are never reused.
  */
-async function hasOthers(name: string, own: string): Promise<boolean> {
-  const others = (await readdir(tmpdir())).filter((one) => one.startsWith(name) && one !== own);
-  for (const other of others) {
+async function hasOtherHolder(name: string, ownSocket: string): Promise<boolean> {
+  const otherSockets = (await readdir(tmpdir())).filter(
+    (one) => one.startsWith(name) && one !== ownSocket,
+  );
+  for (const other of otherSockets) {
     const path = join(tmpdir(), other);
     if (await isHeld(path)) return true;
     await rm(path, { force: true });

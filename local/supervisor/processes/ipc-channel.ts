@@ -46,33 +46,33 @@ export type ChildMessage =
 
 const REPLY_TIMEOUT_MS = 2000;
 /** The limit on pending requests, far more than the control endpoint should ever have. */
-const WAITING_MAX = 1000;
+const PENDING_REQUESTS_MAX = 1000;
 
 export class Channel {
   readonly #child: ChildProcess;
-  readonly #waiting = new Map<number, (outcome: ChildReply | Error) => void>();
+  readonly #pendingRequests = new Map<number, (outcome: ChildReply | Error) => void>();
   #lastId = 0;
 
   constructor(child: ChildProcess) {
     this.#child = child;
     child.on("message", (message: ChildMessage) => {
-      if ("id" in message) this.#waiting.get(message.id)?.(message);
+      if ("id" in message) this.#pendingRequests.get(message.id)?.(message);
     });
     child.once("exit", () => {
-      for (const settle of this.#waiting.values()) settle(new Error("the process died"));
+      for (const settle of this.#pendingRequests.values()) settle(new Error("the process died"));
     });
   }
 
   /** Sends a request and waits for the reply. Rejects on a timeout, or if the child dies. */
   sendRequest<Request extends SupervisorRequest>(request: Request): Promise<ReplyTo<Request>> {
-    if (this.#waiting.size >= WAITING_MAX)
+    if (this.#pendingRequests.size >= PENDING_REQUESTS_MAX)
       return Promise.reject(
-        new Error(`more than ${WAITING_MAX} requests are waiting for a response`),
+        new Error(`more than ${PENDING_REQUESTS_MAX} requests are waiting for a response`),
       );
     const id = ++this.#lastId;
     return new Promise((resolve, reject) => {
       const settle = (outcome: ChildReply | Error) => {
-        this.#waiting.delete(id);
+        this.#pendingRequests.delete(id);
         clearTimeout(timer);
         if (outcome instanceof Error) reject(outcome);
         else resolve(outcome as ReplyTo<Request>);
@@ -81,7 +81,7 @@ export class Channel {
         () => settle(new Error(`no response within ${REPLY_TIMEOUT_MS} ms`)),
         REPLY_TIMEOUT_MS,
       );
-      this.#waiting.set(id, settle);
+      this.#pendingRequests.set(id, settle);
       this.#child.send({ ...request, id }, (error) => error !== null && settle(error));
     });
   }

@@ -71,14 +71,14 @@ export class ManagedProcess {
   readonly #stopped = new AbortController();
   #state: ProcessState = "stopped";
   #shouldRun = false;
-  #run: RunningProcess | null = null;
+  #currentRun: RunningProcess | null = null;
   #pid = 0;
   #workerPid = 0;
-  #starts = 0;
-  #earlyDeaths = 0;
+  #startCount = 0;
+  #consecutiveCrashes = 0;
   #diedAtMs: number | null = null;
   #ready: Promise<void> = Promise.resolve();
-  #last: Promise<unknown> = Promise.resolve();
+  #queueTail: Promise<unknown> = Promise.resolve();
 
   constructor(plan: ProcessPlan, onEvent: (process: ManagedProcess, event: ProcessEvent) => void) {
     this.plan = plan;
@@ -92,7 +92,7 @@ export class ManagedProcess {
       state: this.#state,
       pid: this.#pid,
       workerPid: this.#workerPid === 0 ? this.#pid : this.#workerPid,
-      restarts: Math.max(0, this.#starts - 1),
+      restarts: Math.max(0, this.#startCount - 1),
     };
   }
 
@@ -104,7 +104,7 @@ export class ManagedProcess {
    * Starts the process unless it is running. Resolves when it is ready, and rejects with the cause if it dies first.
    */
   async start(): Promise<void> {
-    await this.#enqueue(() => this.#begin());
+    await this.#enqueue(() => this.#ensureRunning());
     await this.#ready;
   }
 
@@ -112,7 +112,7 @@ export class ManagedProcess {
   stop(): Promise<void> {
     this.#stopped.abort(new Error(`${this.plan.id} was stopped`));
     return this.#enqueue(async () => {
-      await this.#end();
+      await this.#stopGracefully();
       this.#state = "stopped";
     });
   }
@@ -121,26 +121,26 @@ export class ManagedProcess {
   kill({ isHeld }: { readonly isHeld: boolean }): Promise<void> {
     return this.#enqueue(async () => {
       if (isHeld) this.#shouldRun = false;
-      await this.#run?.kill();
+      await this.#currentRun?.kill();
       if (isHeld) this.#state = "held";
     });
   }
 
   /** Returns false if the process is not up. */
   pause(): boolean {
-    return this.#switchTo("paused", "SIGSTOP", "up");
+    return this.#transition("paused", "SIGSTOP", "up");
   }
 
   /** Returns false if the process is not paused. */
   resume(): boolean {
-    return this.#switchTo("up", "SIGCONT", "paused");
+    return this.#transition("up", "SIGCONT", "paused");
   }
 
   /** Stops the process gracefully and starts it again. Resolves when it is ready. */
   async restart(): Promise<void> {
     await this.#enqueue(async () => {
-      await this.#end();
-      await this.#begin();
+      await this.#stopGracefully();
+      await this.#ensureRunning();
     });
     await this.#ready;
   }
@@ -149,42 +149,42 @@ export class ManagedProcess {
   async wipe(): Promise<void> {
     await this.#enqueue(async () => {
       this.#shouldRun = false;
-      await this.#run?.kill();
+      await this.#currentRun?.kill();
       await this.plan.wipe?.();
-      await this.#begin();
+      await this.#ensureRunning();
     });
     await this.#ready;
   }
 
   /** Sends a request over the IPC channel. Rejects if the process is not running or does not reply in time. */
   sendRequest<Request extends SupervisorRequest>(request: Request): Promise<ReplyTo<Request>> {
-    const reply = this.#run?.channel?.sendRequest(request);
+    const reply = this.#currentRun?.channel?.sendRequest(request);
     return reply ?? Promise.reject(new Error(`${this.plan.id} is not running. Start it first.`));
   }
 
-  async #begin(): Promise<void> {
+  async #ensureRunning(): Promise<void> {
     this.#stopped.signal.throwIfAborted();
     this.#shouldRun = true;
-    if (this.#run !== null) return;
+    if (this.#currentRun !== null) return;
     this.#diedAtMs = null;
     await this.#spawn();
   }
 
-  async #end(): Promise<void> {
+  async #stopGracefully(): Promise<void> {
     this.#shouldRun = false;
-    await this.#run?.stop(this.plan.stopGraceMs ?? STOP_GRACE_MS);
+    await this.#currentRun?.stop(this.plan.stopGraceMs ?? STOP_GRACE_MS);
   }
 
-  #switchTo(state: ProcessState, name: NodeJS.Signals, from: ProcessState): boolean {
-    if (this.#run === null || this.#state !== from) return false;
-    this.#run.signalGroup(name);
+  #transition(state: ProcessState, name: NodeJS.Signals, from: ProcessState): boolean {
+    if (this.#currentRun === null || this.#state !== from) return false;
+    this.#currentRun.signalGroup(name);
     this.#state = state;
     return true;
   }
 
   async #spawn(): Promise<void> {
     this.#state = "starting";
-    this.#starts += 1;
+    this.#startCount += 1;
     try {
       this.#watch(await this.plan.launch(this.#stopped.signal));
     } catch (error) {
@@ -199,7 +199,7 @@ export class ManagedProcess {
       this.#workerPid = pid;
       if (isReplaced) this.#onEvent(this, { kind: "worker-replaced" });
     });
-    this.#run = run;
+    this.#currentRun = run;
     if (run.pid !== 0) this.#pid = run.pid;
     this.#workerPid = 0;
     this.#ready = run.ready.then(
@@ -215,49 +215,49 @@ export class ManagedProcess {
 
   #onReady(run: RunningProcess): void {
     this.#state = "up";
-    const isRestart = this.#starts > 1;
+    const isRestart = this.#startCount > 1;
     const afterMs = performance.now() - (this.#diedAtMs ?? run.startedAtMs);
     this.#onEvent(this, { kind: "ready", afterMs, isRestart });
   }
 
-  #onExit(cause: string, livedMs: number): void {
+  #onExit(cause: string, uptimeMs: number): void {
     const hasServed = this.#state === "up" || this.#state === "paused";
-    this.#run = null;
+    this.#currentRun = null;
     this.#diedAtMs = performance.now();
     if (!this.#shouldRun || this.#stopped.signal.aborted) return;
     this.#onEvent(this, { kind: "died", cause });
-    if (this.#starts === 1 && !hasServed) {
+    if (this.#startCount === 1 && !hasServed) {
       this.#shouldRun = false;
       this.#state = "stopped";
       return;
     }
     this.#state = "restarting";
-    this.#earlyDeaths = livedMs < STABLE_AFTER_MS ? this.#earlyDeaths + 1 : 0;
+    this.#consecutiveCrashes = uptimeMs < STABLE_AFTER_MS ? this.#consecutiveCrashes + 1 : 0;
     const restart = async () => {
-      if (this.#shouldRun && this.#run === null) await this.#spawn();
+      if (this.#shouldRun && this.#currentRun === null) await this.#spawn();
     };
     // A failed restart is handled like any other crash.
     setTimeout(
       () => this.#enqueue(restart).catch(() => undefined),
-      restartDelayMs(this.#earlyDeaths),
+      restartDelayMs(this.#consecutiveCrashes),
     );
   }
 
   #enqueue<Result>(operation: () => Promise<Result>): Promise<Result> {
-    const turn = this.#last.then(operation, operation);
-    this.#last = turn.catch(() => undefined);
-    return turn;
+    const queued = this.#queueTail.then(operation, operation);
+    this.#queueTail = queued.catch(() => undefined);
+    return queued;
   }
 }
 
 /**
  * Returns the delay before the next start.
  *
- * @param earlyDeaths how many times in a row the process died within 10 s of starting
+ * @param consecutiveCrashes how many times in a row the process died within 10 s of starting
  */
-export function restartDelayMs(earlyDeaths: number): number {
-  if (earlyDeaths <= 1) return 0;
-  return exponentialDelayMs(earlyDeaths - 2, {
+export function restartDelayMs(consecutiveCrashes: number): number {
+  if (consecutiveCrashes <= 1) return 0;
+  return exponentialDelayMs(consecutiveCrashes - 2, {
     firstMs: RESTART_DELAY_MIN_MS,
     maxMs: RESTART_DELAY_MAX_MS,
   });

@@ -30,10 +30,10 @@ export const TITLE_PREFIX = "local-postgres-";
 
 /** How long a leftover process may take to save its data before it is killed. */
 const GRACE_MS = 1500;
-const GIVE_UP_MS = GRACE_MS + 5000;
+const STOP_TIMEOUT_MS = GRACE_MS + 5000;
 const POLL_MS = 20;
 /** Matches the server, whose path may contain spaces, and its backends, which have no path. */
-const POSTGRES = /^(.*\/bin\/)?postgres\b/;
+const POSTGRES_COMMAND = /^(.*\/bin\/)?postgres\b/;
 
 /**
  * Stops the folder's leftover processes and returns their IDs. The caller must hold the folder's lock. Rejects with a
@@ -41,14 +41,14 @@ const POSTGRES = /^(.*\/bin\/)?postgres\b/;
  */
 export async function stopLeftovers(folder: string): Promise<readonly string[]> {
   const startMs = performance.now();
-  const found = findLeftovers(folder);
+  const leftovers = findLeftovers(folder);
   // Signal only process group leaders. workerd is stopped by its host, which would otherwise replace it.
   for (const { pid } of findRecorded(folder)) if (signal(-pid, "SIGCONT")) signal(pid, STOP_SIGNAL);
-  for (let left = found; left.length > 0; left = findLeftovers(folder)) {
+  for (let remaining = leftovers; remaining.length > 0; remaining = findLeftovers(folder)) {
     if (findRecorded(folder).length === 0) killPostgres(folder);
-    const pids = left.map(({ pid }) => pid);
+    const pids = remaining.map(({ pid }) => pid);
     const waitedMs = performance.now() - startMs;
-    if (waitedMs > GIVE_UP_MS) {
+    if (waitedMs > STOP_TIMEOUT_MS) {
       throw new Error(
         `Processes from an earlier run still use ${folder} and could not be stopped. Run: kill -9 ${pids.join(" ")}`,
       );
@@ -58,7 +58,7 @@ export async function stopLeftovers(folder: string): Promise<readonly string[]> 
     await sleep(POLL_MS);
   }
   removeRecord(folder);
-  return found.map(({ id }) => id);
+  return leftovers.map(({ id }) => id);
 }
 
 /**
@@ -70,9 +70,9 @@ export function clusterName(folder: string): string {
 }
 
 export function writeRecord(folder: string, processes: readonly RecordedProcess[]): void {
-  const draft = `${recordPath(folder)}.draft`;
-  writeFileSync(draft, `${JSON.stringify(processes, null, 2)}\n`, { mode: 0o600 });
-  renameSync(draft, recordPath(folder));
+  const tempPath = `${recordPath(folder)}.draft`;
+  writeFileSync(tempPath, `${JSON.stringify(processes, null, 2)}\n`, { mode: 0o600 });
+  renameSync(tempPath, recordPath(folder));
 }
 
 export function removeRecord(folder: string): void {
@@ -98,7 +98,7 @@ function findRecorded(folder: string): readonly RecordedProcess[] {
 function findPostgresProcesses(folder: string): readonly RecordedProcess[] {
   const title = clusterName(folder);
   return commandLines()
-    .filter(({ line }) => POSTGRES.test(line) && line.includes(title))
+    .filter(({ line }) => POSTGRES_COMMAND.test(line) && line.includes(title))
     .flatMap(({ pid }) => identify(pid) ?? [])
     .map((identity) => ({ id: "postgres", ...identity }));
 }

@@ -10,7 +10,7 @@ export interface ProcessIdentity {
 
 /** Returns `null` if no such process is running. A zombie counts as not running. */
 export function identify(pid: number): ProcessIdentity | null {
-  const startedAt = process.platform === "linux" ? linuxStart(pid) : psStart(pid);
+  const startedAt = process.platform === "linux" ? startTimeFromProc(pid) : startTimeFromPs(pid);
   return startedAt === null ? null : { pid, startedAt };
 }
 
@@ -54,7 +54,7 @@ export function commandLines(): readonly { readonly pid: number; readonly line: 
 }
 
 /** Linux only: the running processes that were started with this `NAME=value`. */
-export function startedWith(variable: string): readonly number[] {
+export function findPidsByEnv(variable: string): readonly number[] {
   return linuxPids().filter((pid) => procFile(`${pid}/environ`).split("\0").includes(variable));
 }
 
@@ -85,7 +85,7 @@ const GROUP_FIELD = 2;
 const THREADS_FIELD = 17;
 const START_TIME_FIELD = 19;
 
-function linuxStart(pid: number): string | null {
+function startTimeFromProc(pid: number): string | null {
   const fields = statFields(pid);
   if (fields === null) return null;
   // The state is that of the main thread. The process's ports and files stay open until its last thread has exited.
@@ -108,7 +108,7 @@ export function procFile(path: string): string {
   }
 }
 
-function psStart(pid: number): string | null {
+function startTimeFromPs(pid: number): string | null {
   try {
     const line = execFileSync("ps", ["-o", "stat=,lstart=", "-p", String(pid)], {
       encoding: "utf8",

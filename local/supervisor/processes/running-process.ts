@@ -7,7 +7,7 @@
  */
 import { type ChildProcess, spawn } from "node:child_process";
 import { closeSync, existsSync, openSync, readFileSync, statSync } from "node:fs";
-import { CLOUD_MACHINE } from "../../command/shell-environment.ts";
+import { CLOUD_LOCALE_ENV } from "../../command/shell-environment.ts";
 import { exitWithThisProcess, STOP_SIGNAL } from "./exit-with-parent.ts";
 import { Channel, type ChildMessage } from "./ipc-channel.ts";
 import { signal } from "./process-identity.ts";
@@ -28,10 +28,10 @@ export interface Launch {
   /** Discards the process's stdout. */
   readonly isQuiet?: boolean;
   /**
-   * Resolves once the process is ready, and gives up when `gone` is aborted. A rejection fails the start. If absent,
+   * Resolves once the process is ready, and gives up when `exitController` is aborted. A rejection fails the start. If absent,
    * the process must be a Node child that reports readiness itself (see `ipc-channel.ts`).
    */
-  readonly untilReady?: (gone: AbortSignal) => Promise<void>;
+  readonly untilReady?: (exitSignal: AbortSignal) => Promise<void>;
   /** The time limit for becoming ready. Default: one minute. */
   readonly readyTimeoutMs?: number;
   /** Called after the process has exited. */
@@ -48,7 +48,7 @@ export class RunningProcess {
   readonly ready: Promise<void>;
   readonly channel: Channel | null;
   readonly #child: ChildProcess;
-  readonly #gone = new AbortController();
+  readonly #exitController = new AbortController();
   #failure: string | null = null;
 
   /** `onWorker` is called with the pid of each worker process that the child reports. */
@@ -62,9 +62,9 @@ export class RunningProcess {
         // The process's children may still be running. They share its group, so one signal kills them all.
         this.signalGroup("SIGKILL");
         launch.cleanUp?.();
-        this.#gone.abort();
-        const isExplained = isKilled && this.#failure === null;
-        resolve(`${this.#failure ?? cause}${isExplained ? "" : logTail(launch)}`);
+        this.#exitController.abort();
+        const omitsLogTail = isKilled && this.#failure === null;
+        resolve(`${this.#failure ?? cause}${omitsLogTail ? "" : logTail(launch)}`);
       };
       this.#child.once("error", (error) => end(error.message));
       this.#child.once("exit", (code, name) =>
@@ -77,7 +77,7 @@ export class RunningProcess {
 
   /** Signals the process and everything that it started. */
   signalGroup(name: NodeJS.Signals): void {
-    if (this.pid !== 0 && !this.#gone.signal.aborted) signal(-this.pid, name);
+    if (this.pid !== 0 && !this.#exitController.signal.aborted) signal(-this.pid, name);
   }
 
   /** Signals the process to stop, and kills it after `graceMs`. Resolves when it has exited. */
@@ -97,7 +97,7 @@ export class RunningProcess {
 
   async #untilReady(launch: Launch, onWorker: (pid: number) => void): Promise<void> {
     const { untilReady, readyTimeoutMs = READY_TIMEOUT_MS } = launch;
-    const { signal: gone } = this.#gone;
+    const { signal: exitSignal } = this.#exitController;
     const fail = (reason: string) => {
       this.#failure ??= reason;
       this.signalGroup("SIGKILL");
@@ -107,12 +107,12 @@ export class RunningProcess {
       readyTimeoutMs,
     );
     try {
-      await (untilReady?.(gone) ?? this.#untilReadyMessage(onWorker));
+      await (untilReady?.(exitSignal) ?? this.#untilReadyMessage(onWorker));
     } catch (error) {
       fail(error instanceof Error ? error.message : String(error));
     }
     clearTimeout(timeout);
-    if (!gone.aborted && this.#failure === null) return;
+    if (!exitSignal.aborted && this.#failure === null) return;
     throw new Error(await this.exited);
   }
 
@@ -138,7 +138,7 @@ function spawnDetached(launch: Launch): ChildProcess {
     return spawn(command, args, {
       detached: true,
       stdio: ["ignore", isQuiet ? "ignore" : log, log, ...channel],
-      env: { ...env, ...CLOUD_MACHINE },
+      env: { ...env, ...CLOUD_LOCALE_ENV },
       cwd,
     });
   } finally {

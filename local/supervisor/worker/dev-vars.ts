@@ -55,9 +55,9 @@ export function addDevVars(path: string, bindings: Bindings): AddedDevVars {
 export function removeDevVars(path: string, bindings: Bindings | null): readonly string[] {
   try {
     const content = fs.statSync(path, { throwIfNoEntry: false })?.isFile() ? read(path) : null;
-    const own = bindings && formatLines(bindings).map(checksum);
-    const user = userContent(content, (listed) =>
-      listed.every((sum) => own?.includes(sum) ?? true),
+    const ownChecksums = bindings && formatLines(bindings).map(checksum);
+    const user = userContent(content, (listedChecksums) =>
+      listedChecksums.every((sum) => ownChecksums?.includes(sum) ?? true),
     );
     if (content === null || user.bom + user.text === content) return [];
     if (user.isAbsent) fs.rmSync(fs.realpathSync(path));
@@ -96,18 +96,18 @@ function add(path: string, bindings: Bindings): readonly string[] {
   const added = lines.length === 0 ? [] : [header, ...lines];
   // If a name appears twice, the later line wins. The stack's lines therefore go first, unless they must override a
   // blank value.
-  const isLast = Object.keys(bindings).some((name) => userValues.get(name) === "");
+  const shouldAppend = Object.keys(bindings).some((name) => userValues.get(name) === "");
   const newline = text.includes("\r\n") ? "\r\n" : "\n";
   const block = added.map((line) => line + newline).join("");
   const ending = text.endsWith("\n") ? block : newline + added.join(newline);
-  write(path, { from: content, to: user.bom + (isLast ? text + ending : block + text) });
+  write(path, { from: content, to: user.bom + (shouldAppend ? text + ending : block + text) });
 
   const overridden = Object.entries(bindings)
     .filter(([name, value]) => (userValues.get(name) || value) !== value)
     .map(([name]) => name);
   const notes = skipped.map(
     ({ line }) =>
-      `${path}, line ${line + (isLast ? 0 : added.length)}, is not NAME=value: wrangler ignores it.`,
+      `${path}, line ${line + (shouldAppend ? 0 : added.length)}, is not NAME=value: wrangler ignores it.`,
   );
   if (overridden.length > 0)
     notes.push(
@@ -123,7 +123,7 @@ function add(path: string, bindings: Bindings): readonly string[] {
 /** Strips the stack's lines from a file. `shouldRemove` decides for each header, given the checksums that it lists. */
 function userContent(
   content: string | null,
-  shouldRemove: (listed: readonly string[]) => boolean,
+  shouldRemove: (listedChecksums: readonly string[]) => boolean,
 ): UserContent {
   if (content === null) return { bom: "", text: "", isAbsent: true };
   const bom = content.startsWith(BOM) ? BOM : "";
@@ -132,9 +132,9 @@ function userContent(
   let text = "";
   for (const line of content.slice(bom.length).split(/(?<=\n)/)) {
     const [, action, sums] = HEADER.exec(line.trimEnd()) ?? [];
-    const listed = sums?.split(" ");
-    if (listed !== undefined && shouldRemove(listed)) {
-      for (const sum of listed) pending.add(sum);
+    const listedChecksums = sums?.split(" ");
+    if (listedChecksums !== undefined && shouldRemove(listedChecksums)) {
+      for (const sum of listedChecksums) pending.add(sum);
       isCreated ||= action === "created this file";
     } else if (!pending.delete(checksum(line))) text += line;
     // The user's last line had no newline before the stack's lines were appended.

@@ -4,7 +4,7 @@
  * one Worker.
  */
 import { programPath } from "../../command/install-location.ts";
-import { QUIET_WRANGLER } from "../../command/shell-environment.ts";
+import { QUIET_WRANGLER_ENV } from "../../command/shell-environment.ts";
 import { childPids, signal } from "../processes/process-identity.ts";
 import { RunningProcess } from "../processes/running-process.ts";
 import { reservePort } from "../reserved-ports.ts";
@@ -31,7 +31,7 @@ export async function hostWorker(
   const host = new RunningProcess({
     command: process.execPath,
     args: [programPath("local/supervisor/worker/worker-host")],
-    env: { ...process.env, ...QUIET_WRANGLER, WORKER_HOST },
+    env: { ...process.env, ...QUIET_WRANGLER_ENV, WORKER_HOST },
     isQuiet: true,
     ...log,
   });

@@ -7,7 +7,7 @@
 const HEADER = "# Made by the local stack that runs; removed when it stops.";
 
 const SECRET = "[0-9a-f]{48}";
-const GENERATED = [
+const GENERATED_LINES = [
   "INSTANCE='dev'",
   String.raw`UPSTASH_REDIS_REST_URL='http://127\.0\.0\.1:\d+'`,
   `UPSTASH_REDIS_REST_TOKEN='${SECRET}'`,
@@ -30,8 +30,8 @@ export function withoutLegacyLines(text: string, current: readonly string[]): st
     const [name = ""] = line.split("=");
     if (seen.has(name)) return false;
     seen.add(name);
-    return current.includes(line) || GENERATED.some((form) => form.test(line));
+    return current.includes(line) || GENERATED_LINES.some((form) => form.test(line));
   };
-  const below = lines.slice(headerAt + 1).filter((line) => !isGenerated(line.trimEnd()));
-  return [...lines.slice(0, headerAt), ...below].join("");
+  const linesAfterHeader = lines.slice(headerAt + 1).filter((line) => !isGenerated(line.trimEnd()));
+  return [...lines.slice(0, headerAt), ...linesAfterHeader].join("");
 }

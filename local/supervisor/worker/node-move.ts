@@ -36,7 +36,11 @@ export function parseNodeMove(input: unknown, topology: Topology): NodeMove | st
 }
 
 /** Returns the database that this isolate reaches under the ID of `node`. */
-export function databaseAfter(move: NodeMove | null, node: RedisNode, isolate: number): RedisNode {
+export function resolveMovedNode(
+  move: NodeMove | null,
+  node: RedisNode,
+  isolate: number,
+): RedisNode {
   if (move === null || move.node.id !== node.id) return node;
   return (move.isolates?.includes(isolate) ?? true) ? move.to : node;
 }

@@ -35,14 +35,14 @@ export const controlUrl = ({ redisPort }: PortBases, host = LOOPBACK): string =>
 
 /** The connection string for a Neon client. Its port is that of neon-http. */
 export function databaseUrl({ bases, secrets, host = LOOPBACK }: StackConfig): string {
-  return `postgres://local:${secrets.postgresPassword}@${host}:${sqlPort(bases.redisPort)}/local${plainHttpMark(host)}`;
+  return `postgres://local:${secrets.postgresPassword}@${host}:${sqlPort(bases.redisPort)}/local${plainHttpSuffix(host)}`;
 }
 
 /**
  * Returns the connection string suffix that marks a host as plain HTTP rather than Neon, for `shared/postgres/neon.ts`.
  * It is a standard parameter, so every Postgres tool accepts it.
  */
-export const plainHttpMark = (host: string): string =>
+export const plainHttpSuffix = (host: string): string =>
   host === LOOPBACK ? "" : "?application_name=plain-http";
 
 /**

@@ -13,7 +13,7 @@ import { mkdir, readdir, rename, rm } from "node:fs/promises";
 import { dirname, join, relative } from "node:path";
 import { promisify } from "node:util";
 import { programPath } from "../../command/install-location.ts";
-import { QUIET_WRANGLER } from "../../command/shell-environment.ts";
+import { QUIET_WRANGLER_ENV } from "../../command/shell-environment.ts";
 import { WORKER_ONLY_VARIABLE } from "../../console/console-files.ts";
 
 export interface WorkerBundle {
@@ -28,7 +28,7 @@ const SOURCE_FILES = ["wrangler.toml", "package-lock.json"];
 /** The bundling timeout. It is generous because an install from git builds on the user's machine, which may be busy. */
 const BUILD_TIMEOUT_MS = 300_000;
 /** Increment this when the module produces a different bundle from the same sources. */
-const FORMAT = "2";
+const BUNDLE_FORMAT_VERSION = "2";
 /** Matches a bundle or a draft of one. Anything else in the folder belongs to the user. */
 const BUNDLE_NAME = /^[0-9a-f]{32}(\.draft-\d+)?$/;
 
@@ -47,18 +47,18 @@ export async function bundleWorker(
   const bundlesDir = join(dataDir, "bundle");
   const dir = join(bundlesDir, sourcesHash(root, entry));
   if (existsSync(join(dir, "options.json"))) return { dir, isCached: true };
-  const draft = `${dir}.draft-${process.pid}`;
-  await rm(draft, { recursive: true, force: true });
-  await mkdir(draft, { recursive: true });
+  const draftDir = `${dir}.draft-${process.pid}`;
+  await rm(draftDir, { recursive: true, force: true });
+  await mkdir(draftDir, { recursive: true });
   const wrangler = join(root, "node_modules", "wrangler", "bin", "wrangler.js");
   const options = programPath("local/supervisor/worker/worker-options");
-  const given = entry === undefined ? [] : [entry];
+  const entryArgs = entry === undefined ? [] : [entry];
   await Promise.all([
-    run(root, stopped, [wrangler, "deploy", ...given, "--dry-run", "--outdir", draft]),
-    run(root, stopped, [options, join(root, "wrangler.toml"), join(draft, "options.json")]),
+    run(root, stopped, [wrangler, "deploy", ...entryArgs, "--dry-run", "--outdir", draftDir]),
+    run(root, stopped, [options, join(root, "wrangler.toml"), join(draftDir, "options.json")]),
   ]);
-  await removeOtherBundles(draft);
-  await rename(draft, dir);
+  await removeOtherBundles(draftDir);
+  await rename(draftDir, dir);
   return { dir, isCached: false };
 }
 
@@ -72,7 +72,7 @@ export async function removeOtherBundles(keep: string): Promise<void> {
 
 /** Hashes the paths and contents of all files that go into a bundle. */
 export function sourcesHash(root: string, entry = ""): string {
-  const hash = createHash("sha256").update(FORMAT).update(entry);
+  const hash = createHash("sha256").update(BUNDLE_FORMAT_VERSION).update(entry);
   const files = [
     ...SOURCE_DIRS.flatMap((dir) => filesUnder(join(root, dir))),
     ...SOURCE_FILES.map((file) => join(root, file)),
@@ -101,7 +101,7 @@ async function run(
   try {
     await promisify(execFile)(process.execPath, args, {
       cwd: root,
-      env: { ...process.env, ...QUIET_WRANGLER, [WORKER_ONLY_VARIABLE]: "1" },
+      env: { ...process.env, ...QUIET_WRANGLER_ENV, [WORKER_ONLY_VARIABLE]: "1" },
       timeout: BUILD_TIMEOUT_MS,
       ...(stopped === undefined ? {} : { signal: stopped }),
     });

@@ -40,12 +40,12 @@ const HOST = "127.0.0.1";
  * Miniflare routes a Worker's outgoing requests through a proxy Worker, which doubles their CPU cost. With this binding
  * they go straight to the network, as in a deployment.
  */
-const NETWORK = {
+const NETWORK_BINDING = {
   LOCAL_NETWORK: { network: { allow: ["public", "private", "local", "240.0.0.0/4"] } },
 };
 /** The name of the Worker that serves the console's files, and of its binding. */
 const CONSOLE_NAME = "console";
-const FETCH_BY_NETWORK = `import { env as localEnv } from "cloudflare:workers";
+const DIRECT_FETCH_SHIM = `import { env as localEnv } from "cloudflare:workers";
 const localNetwork = localEnv.LOCAL_NETWORK;
 globalThis.fetch = (request, init) => localNetwork.fetch(request, init);
 `;
@@ -55,7 +55,8 @@ globalThis.fetch = (request, init) => localNetwork.fetch(request, init);
  * garbage collection flags in `node-processes.ts` differ, so workerd recompiles the scripts at startup and logs this.
  * Code 5 is V8's "flags mismatch".
  */
-const OTHER_V8_FLAGS = /^NOSENTRY per-isolate bootstrap compile cache failed .*\(check\) = 5$/;
+const V8_FLAGS_MISMATCH_WARNING =
+  /^NOSENTRY per-isolate bootstrap compile cache failed .*\(check\) = 5$/;
 
 const { WORKER_HOST } = process.env;
 const config = JSON.parse(WORKER_HOST ?? "null") as WorkerHostConfig;
@@ -96,13 +97,16 @@ function miniflareOptions(host: WorkerHostConfig) {
     name: WORKER_NAME,
     modules: bundleModules(bundleDir),
     bindings: { ...defaults, ...options.bindings, ...host.bindings },
-    serviceBindings: { ...NETWORK, ...(consoleDir === undefined ? {} : { ASSETS: CONSOLE_NAME }) },
+    serviceBindings: {
+      ...NETWORK_BINDING,
+      ...(consoleDir === undefined ? {} : { ASSETS: CONSOLE_NAME }),
+    },
     unsafeDirectSockets: [{ host: HOST, port }],
   };
   const objects = Object.entries(options.durableObjects ?? {}).map(
     ([binding, object]) => [binding, { ...object, scriptName: WORKER_NAME }] as const,
   );
-  const others = isolates.map((isolate, index) => ({
+  const extraIsolates = isolates.map((isolate, index) => ({
     ...worker,
     name: `${WORKER_NAME}-${index + 2}`,
     modules: bundleModules(bundleDir, isolate.aheadMs),
@@ -111,7 +115,11 @@ function miniflareOptions(host: WorkerHostConfig) {
     durableObjects: Object.fromEntries(objects),
   }));
   return convertV4MiniflareOptions({
-    workers: [worker, ...others, ...(consoleDir === undefined ? [] : [consoleWorker(consoleDir)])],
+    workers: [
+      worker,
+      ...extraIsolates,
+      ...(consoleDir === undefined ? [] : [consoleWorker(consoleDir)]),
+    ],
     host: HOST,
     port: 0,
     cf: false,
@@ -124,7 +132,7 @@ function miniflareOptions(host: WorkerHostConfig) {
 }
 
 function print({ level, message }: { readonly level: string; readonly message: string }): void {
-  if (OTHER_V8_FLAGS.test(message)) return;
+  if (V8_FLAGS_MISMATCH_WARNING.test(message)) return;
   // Drop the Worker's sampled request logs, which would flood the terminal under load.
   if (message.startsWith('{"level":"info","requestId":')) return;
   const isProblem = level === "error" || level === "warn";
@@ -153,7 +161,7 @@ function consoleWorker(directory: string) {
 /** Lists the entry module first, as Miniflare requires, followed by the text modules that it imports. */
 function bundleModules(bundleDir: string, aheadMs = 0) {
   const clock = `Date.now = ((now) => () => now() + ${aheadMs})(Date.now);\n`;
-  const code = `${FETCH_BY_NETWORK}${aheadMs === 0 ? "" : clock}${read(bundleDir, "index.js")}`;
+  const code = `${DIRECT_FETCH_SHIM}${aheadMs === 0 ? "" : clock}${read(bundleDir, "index.js")}`;
   const texts = readdirSync(bundleDir).filter((name) => /\.(lua|sql|txt|html)$/.test(name));
   return [
     { type: "ESModule" as const, path: "index.js", contents: code },

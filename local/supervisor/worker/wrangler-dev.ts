@@ -7,7 +7,7 @@ import { mkdirSync } from "node:fs";
 import { connect } from "node:net";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { CLOUD_MACHINE, QUIET_WRANGLER } from "../../command/shell-environment.ts";
+import { CLOUD_LOCALE_ENV, QUIET_WRANGLER_ENV } from "../../command/shell-environment.ts";
 import { onStopSignal } from "../../command/stop-signals.ts";
 import { FAULTS_VARIABLE } from "../../console/console-files.ts";
 import { exitWithThisProcess } from "../processes/exit-with-parent.ts";
@@ -21,7 +21,7 @@ import {
   workerBindings,
 } from "./worker-bindings.ts";
 
-const PROBE_EVERY_MS = 100;
+const PROBE_INTERVAL_MS = 100;
 
 export interface WranglerDev {
   readonly root: string;
@@ -49,10 +49,10 @@ export function wranglerDevPlan(
         cwd: dev.root,
         env: {
           ...process.env,
-          ...QUIET_WRANGLER,
+          ...QUIET_WRANGLER_ENV,
           [FAULTS_VARIABLE]: controlUrl(dev.stackConfig.bases),
         },
-        untilReady: (gone) => untilListens(dev.port, gone),
+        untilReady: (exitSignal) => waitForPort(dev.port, exitSignal),
       };
     },
   };
@@ -66,8 +66,8 @@ export async function runWranglerDev(dev: WranglerDev): Promise<number> {
     stdio: "inherit",
     env: {
       ...process.env,
-      ...CLOUD_MACHINE,
-      ...QUIET_WRANGLER,
+      ...CLOUD_LOCALE_ENV,
+      ...QUIET_WRANGLER_ENV,
       [FAULTS_VARIABLE]: dev.faultsUrl,
     },
   });
@@ -107,11 +107,11 @@ function commandLine({
   ];
 }
 
-async function untilListens(port: number, gone: AbortSignal): Promise<void> {
-  while (!gone.aborted && !(await listens(port))) await sleep(PROBE_EVERY_MS);
+async function waitForPort(port: number, exitSignal: AbortSignal): Promise<void> {
+  while (!exitSignal.aborted && !(await isListening(port))) await sleep(PROBE_INTERVAL_MS);
 }
 
-function listens(port: number): Promise<boolean> {
+function isListening(port: number): Promise<boolean> {
   return new Promise((resolve) => {
     const socket = connect(port, LOOPBACK);
     socket.once("connect", () => {

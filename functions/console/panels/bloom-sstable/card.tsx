@@ -14,9 +14,9 @@ export function Card() {
       <rect class="outline" x={50} y={8} width={60} height={18} rx={4} />
       <rect x={50} y={8} width={38} height={18} rx={4} style={{ fill: "var(--c1)" }} />
       {ROWS.flatMap(({ y, widths, colour }) => {
-        const whole = widths.reduce((sum, width) => sum + width + GAP, -GAP);
-        return widths.map((width, place) => {
-          const x = 80 - whole / 2 + place * (width + GAP);
+        const rowWidth = widths.reduce((sum, width) => sum + width + GAP, -GAP);
+        return widths.map((width, index) => {
+          const x = 80 - rowWidth / 2 + index * (width + GAP);
           return (
             <rect key={x} x={x} y={y} width={width} height={18} rx={3} style={{ fill: colour }} />
           );

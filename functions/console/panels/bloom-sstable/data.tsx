@@ -12,20 +12,20 @@ import { Command } from "../../view/data/command-button.tsx";
 import { Loaded } from "../../view/data/data-loader.tsx";
 import { Keys } from "../../view/data/keys.tsx";
 import { Facts, Fold, formatCount, Table } from "../../view/data/layout-parts.tsx";
-import { sizeText } from "../../view/format.ts";
+import { formatSize } from "../../view/format.ts";
 import { unwrap } from "../../view/unwrap.ts";
 
 const STORE = "/bloom-sstable/stores/{store}";
 
-type OfStore = Pick<DataProps, "kv"> & { readonly store: string };
+type StoreProps = Pick<DataProps, "kv"> & { readonly store: string };
 type Stats = NonNullable<AnswerOf<`GET ${typeof STORE}/stats`>["data"]>;
-type Verified = NonNullable<AnswerOf<`POST ${typeof STORE}/verify`>["data"]>;
-type Checked = Pick<Verified, "blocks" | "corrupt" | "cursor">;
+type VerifyResponse = NonNullable<AnswerOf<`POST ${typeof STORE}/verify`>["data"]>;
+type VerifyProgress = Pick<VerifyResponse, "blocks" | "corrupt" | "cursor">;
 
 /** The fraction of the memory limit above which writes are throttled. */
-const SCARCE = 0.8;
+const LOW_MEMORY_FRACTION = 0.8;
 /** The maximum number of corrupt blocks to list. A store with more is beyond repair. */
-const DAMAGE_MAX = 500;
+const CORRUPT_BLOCKS_MAX = 500;
 
 export function Data({ kv }: DataProps) {
   return (
@@ -54,13 +54,13 @@ export function Data({ kv }: DataProps) {
 }
 
 /** The buttons are shown even if the statistics cannot be loaded. */
-function Health({ kv, store }: OfStore) {
+function Health({ kv, store }: StoreProps) {
   const path = { store };
   const compact = (dropDamage: boolean) =>
     kv.request(`POST ${STORE}/compact`, { path, body: { dropDamage } });
   return (
     <>
-      <Loaded load={() => kv.request(`GET ${STORE}/stats`, { path })}>{numbers}</Loaded>
+      <Loaded load={() => kv.request(`GET ${STORE}/stats`, { path })}>{renderStats}</Loaded>
       <div class="actions">
         <Command
           label="Flush the memtable"
@@ -89,7 +89,7 @@ function Health({ kv, store }: OfStore) {
 /**
  * Renders the statistics. Ratios without data are omitted, since a store that has just started has read nothing yet.
  */
-function numbers(stats: Stats) {
+function renderStats(stats: Stats) {
   const { damage, stalls, ledgerBytes, ledgerLimitBytes, levels, bloom, cache } = stats;
   const sum = (name: "tables" | "bytes") => levels.reduce((all, level) => all + level[name], 0);
   const ratio = (value: number | null, what: string) =>
@@ -104,14 +104,14 @@ function numbers(stats: Stats) {
           Writes will be rejected once too many tables are waiting for compaction.
         </p>
       )}
-      {ledgerBytes > ledgerLimitBytes * SCARCE && (
+      {ledgerBytes > ledgerLimitBytes * LOW_MEMORY_FRACTION && (
         <p class="problem">Memory is low. Writes are throttled or briefly rejected.</p>
       )}
       <Facts
         of={{
-          "In memory": `${sizeText(stats.memtableBytes + stats.immutableBytes)}: the latest writes, which are also in the write-ahead log.`,
-          "In tables": `${sizeText(sum("bytes"))} in ${formatCount(sum("tables"), "sorted table")} on disk.`,
-          "Memory of all stores": `${sizeText(ledgerBytes)} of ${sizeText(ledgerLimitBytes)}, shared by the stores in one isolate.`,
+          "In memory": `${formatSize(stats.memtableBytes + stats.immutableBytes)}: the latest writes, which are also in the write-ahead log.`,
+          "In tables": `${formatSize(sum("bytes"))} in ${formatCount(sum("tables"), "sorted table")} on disk.`,
+          "Memory of all stores": `${formatSize(ledgerBytes)} of ${formatSize(ledgerLimitBytes)}, shared by the stores in one isolate.`,
           "Write stalls": `${formatCount(stalls, "write")} since the store was last started.`,
           "Write amplification": ratio(
             stats.writeAmplification,
@@ -137,16 +137,16 @@ function numbers(stats: Stats) {
   );
 }
 
-function Verify({ kv, store }: OfStore) {
-  const checked = useSignal<Checked | null>(null);
+function Verify({ kv, store }: StoreProps) {
+  const checked = useSignal<VerifyProgress | null>(null);
   const run = async () => {
-    let all: Checked = { blocks: 0, corrupt: [], cursor: "" };
+    let all: VerifyProgress = { blocks: 0, corrupt: [], cursor: "" };
     while (all.cursor !== null) {
       const query = { cursor: all.cursor };
-      const page: Checked = await unwrap(
+      const page: VerifyProgress = await unwrap(
         kv.request(`POST ${STORE}/verify`, { path: { store }, query }),
       );
-      const corrupt = [...all.corrupt, ...page.corrupt].slice(0, DAMAGE_MAX);
+      const corrupt = [...all.corrupt, ...page.corrupt].slice(0, CORRUPT_BLOCKS_MAX);
       all = { blocks: all.blocks + page.blocks, corrupt, cursor: page.cursor };
       checked.value = all;
     }

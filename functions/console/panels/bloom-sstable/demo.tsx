@@ -5,18 +5,18 @@
 
 import { defineDemo, type Figure } from "../../view/demo-layout.tsx";
 import { Frame, Label, Picture, WIDTH } from "../../view/drawing-parts.tsx";
-import { seconds, sizeText } from "../../view/format.ts";
+import { formatSeconds, formatSize } from "../../view/format.ts";
 import { Timeline } from "../../view/timeline.tsx";
-import { BATCH, Orders, type StoreStats } from "./scenario.ts";
+import { BATCH_SIZE, Orders, type StoreStats } from "./scenario.ts";
 
 export const effort =
   "It writes 10,000 keys of 1 KB in 100 requests, and reads them back. They expire after ten minutes.";
 
-const TITLE = `Each tick is ${BATCH} confirmed orders, a new table, or a compaction`;
+const TITLE = `Each tick is ${BATCH_SIZE} confirmed orders, a new table, or a compaction`;
 /** The size at which a memtable is flushed to a table. */
-const FULL_BYTES = 2 * 1_024 * 1_024;
+const MEMTABLE_FLUSH_BYTES = 2 * 1_024 * 1_024;
 /** Captions of the first two levels. 10,000 orders never reach a deeper one. */
-const LEVELS = [
+const LEVEL_CAPTIONS = [
   "A full memtable becomes a sorted table",
   "Four tables are merged into one sorted run",
 ];
@@ -24,9 +24,9 @@ const LEVELS = [
 export const Demo = defineDemo(
   (context) => new Orders(context),
   (scenario, { faults, trace }) => {
-    const isSilent =
+    const isUnresponsive =
       scenario.wasKilled.value && scenario.silenceMs.value === null && scenario.isBusy;
-    const isDown = isSilent || (faults?.broken.value?.has("worker") ?? false);
+    const isDown = isUnresponsive || (faults?.broken.value?.has("worker") ?? false);
     const kill = { run: () => scenario.killWhileWriting(), disabled: isDown };
     return {
       drawing: <Tables stats={scenario.stats.value} isDown={isDown} />,
@@ -58,8 +58,8 @@ function describeState({ phase, wasKilled }: Orders, isDown: boolean): string {
 }
 
 function buildFigures(scenario: Orders): readonly Figure[] {
-  const [lost, silenceMs] = [scenario.lost.value, scenario.silenceMs.value];
-  const [mostBytes, limitBytes] = [
+  const [lost, downtimeMs] = [scenario.lost.value, scenario.silenceMs.value];
+  const [peakBytes, limitBytes] = [
     scenario.memoryBytesMax.value,
     scenario.stats.value?.ledgerLimitBytes,
   ];
@@ -68,11 +68,14 @@ function buildFigures(scenario: Orders): readonly Figure[] {
     lost === null
       ? { label: "lost", value: "–" }
       : { label: "lost (10,000 read back)", value: lost, tone: lost === 0 ? "good" : "bad" },
-    { label: "until the Worker was back", value: silenceMs === null ? "–" : seconds(silenceMs) },
     {
-      label: limitBytes ? `peak memory (limit ${sizeText(limitBytes)})` : "peak memory",
-      value: sizeText(mostBytes),
-      tone: limitBytes && mostBytes > limitBytes ? "bad" : undefined,
+      label: "until the Worker was back",
+      value: downtimeMs === null ? "–" : formatSeconds(downtimeMs),
+    },
+    {
+      label: limitBytes ? `peak memory (limit ${formatSize(limitBytes)})` : "peak memory",
+      value: formatSize(peakBytes),
+      tone: limitBytes && peakBytes > limitBytes ? "bad" : undefined,
     },
   ];
 }
@@ -80,16 +83,16 @@ function buildFigures(scenario: Orders): readonly Figure[] {
 /** Draws where the orders are: in memory and in the log, then in sorted tables on disk. */
 function Tables({ stats, isDown }: { readonly stats: StoreStats | null; isDown: boolean }) {
   const bytes = (stats?.memtableBytes ?? 0) + (stats?.immutableBytes ?? 0);
-  const tank = (x: number, name: string, fill: string | null) => (
+  const renderGauge = (x: number, name: string, fill: string | null) => (
     <g transform={`translate(${x} 24)`}>
-      <Label at={[0, -8]} text={`${name}: ${fill ? sizeText(bytes) : "gone"}`} />
+      <Label at={[0, -8]} text={`${name}: ${fill ? formatSize(bytes) : "gone"}`} />
       <Frame box={[0, 0, 180, 60]} colour={fill && "var(--line)"} />
       {fill && (
         <rect
           class="moves"
           x={5}
           y={5}
-          width={170 * Math.min(1, bytes / FULL_BYTES)}
+          width={170 * Math.min(1, bytes / MEMTABLE_FLUSH_BYTES)}
           height={50}
           rx={5}
           style={{ fill }}
@@ -103,20 +106,23 @@ function Tables({ stats, isDown }: { readonly stats: StoreStats | null; isDown: 
     const table = { y: 5, width: 0.9 * step, height: 28, style: { fill: `var(--c${depth + 2})` } };
     return (
       <g key={title} transform={`translate(2 ${122 + 76 * depth})`}>
-        <Label at={[0, -8]} text={tables > 0 ? `${title}: ${sizeText(bytes)}` : title} />
+        <Label at={[0, -8]} text={tables > 0 ? `${title}: ${formatSize(bytes)}` : title} />
         <Frame box={[0, 0, WIDTH - 4, 38]} />
-        {Array.from({ length: tables }, (_, place) => (
-          <rect key={place} x={5 + place * step} rx={5} {...table} />
+        {Array.from({ length: tables }, (_, index) => (
+          <rect key={index} x={5 + index * step} rx={5} {...table} />
         ))}
       </g>
     );
   };
-  const tables = LEVELS.map((_, depth) => `${stats?.levels[depth]?.tables ?? 0} tables`);
+  const tables = LEVEL_CAPTIONS.map((_, depth) => `${stats?.levels[depth]?.tables ?? 0} tables`);
   return (
-    <Picture height={240} description={[`memory: ${isDown ? "gone" : sizeText(bytes)}`, ...tables]}>
-      {tank(2, "Memory", isDown ? null : "var(--c1)")}
-      {tank(WIDTH - 182, "Log on disk", "var(--c4)")}
-      {LEVELS.map(level)}
+    <Picture
+      height={240}
+      description={[`memory: ${isDown ? "gone" : formatSize(bytes)}`, ...tables]}
+    >
+      {renderGauge(2, "Memory", isDown ? null : "var(--c1)")}
+      {renderGauge(WIDTH - 182, "Log on disk", "var(--c4)")}
+      {LEVEL_CAPTIONS.map(level)}
     </Picture>
   );
 }

@@ -3,8 +3,8 @@
  * The orders that the demo writes. Each run changes all of them, so that a stale read is detected.
  */
 
-export const ORDERS = 10_000;
-const BYTES = 1_000;
+export const ORDER_COUNT = 10_000;
+const ORDER_BYTES = 1_000;
 
 export interface StoredOrder {
   readonly key: string;
@@ -16,7 +16,7 @@ export function buildOrder(index: number, run: number): StoredOrder {
   const text = `order ${index}, changed by run ${run} `;
   return {
     key: `order-${String(index).padStart(5, "0")}`,
-    valueBase64: btoa(text.padEnd(BYTES, ".")),
+    valueBase64: btoa(text.padEnd(ORDER_BYTES, ".")),
   };
 }
 
@@ -24,7 +24,7 @@ export function buildOrder(index: number, run: number): StoredOrder {
 export function countIntact(stored: Iterable<StoredOrder>, run: number): number {
   const values = new Map(Array.from(stored, ({ key, valueBase64 }) => [key, valueBase64]));
   let intact = 0;
-  for (let index = 0; index < ORDERS; index += 1) {
+  for (let index = 0; index < ORDER_COUNT; index += 1) {
     const { key, valueBase64 } = buildOrder(index, run);
     if (values.get(key) === valueBase64) intact += 1;
   }

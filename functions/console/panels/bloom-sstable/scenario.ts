@@ -4,20 +4,20 @@ import type { Operations } from "../../../../shared/client/index.ts";
 import { newId } from "../../../../shared/client/new-id.ts";
 import type { DemoContext } from "../../demo-runtime/demo-context.ts";
 import { unwrap } from "../../view/unwrap.ts";
-import { buildOrder, countIntact, ORDERS, type StoredOrder } from "./orders.ts";
+import { buildOrder, countIntact, ORDER_COUNT, type StoredOrder } from "./orders.ts";
 
 export type StoreStats = Operations["GET /bloom-sstable/stores/{store}/stats"]["data"];
 
-export const BATCH = 100;
+export const BATCH_SIZE = 100;
 /** All pages share one store, because a store cannot be deleted. */
 const path = { store: "console-orders" };
 /** The orders expire, because a closing page has no time to delete this many keys. */
 const ORDER_TTL_MS = 10 * 60_000;
 /** The Worker is killed while the number of acknowledged orders is in this range, so that it dies mid-run. */
-const [KILL_FROM, KILL_UNTIL] = [2_000, 8_000];
+const [KILL_RANGE_START, KILL_RANGE_END] = [2_000, 8_000];
 /** The number of new tables that triggers a compaction. */
 const COMPACTION_TABLES = 4;
-const STEP_MS = 25;
+const POLL_INTERVAL_MS = 25;
 
 export class Orders {
   readonly phase = signal<"writing" | "checking" | "checked" | "stopped">("stopped");
@@ -51,14 +51,14 @@ export class Orders {
     [this.lost.value, this.silenceMs.value] = [null, null];
     this.#context.run(async () => {
       try {
-        await this.#context.runConcurrently(ORDERS / BATCH, (batch) =>
+        await this.#context.runConcurrently(ORDER_COUNT / BATCH_SIZE, (batch) =>
           this.#writeBatch(batch, run),
         );
         this.phase.value = "checking";
         const intact = countIntact(await this.#readAll(), run);
         // The first orders may have expired while the page was hidden, so the count is meaningless.
         if (performance.now() - startMs > ORDER_TTL_MS) return;
-        [this.lost.value, this.phase.value] = [ORDERS - intact, "checked"];
+        [this.lost.value, this.phase.value] = [ORDER_COUNT - intact, "checked"];
       } finally {
         if (this.isBusy) this.phase.value = "stopped";
       }
@@ -67,9 +67,9 @@ export class Orders {
 
   async killWhileWriting(): Promise<void> {
     const { faults, pause, trace } = this.#context;
-    while (this.isBusy && this.acknowledged.value >= KILL_UNTIL) await pause(STEP_MS);
+    while (this.isBusy && this.acknowledged.value >= KILL_RANGE_END) await pause(POLL_INTERVAL_MS);
     this.write();
-    while (this.isBusy && this.acknowledged.value < KILL_FROM) await pause(STEP_MS);
+    while (this.isBusy && this.acknowledged.value < KILL_RANGE_START) await pause(POLL_INTERVAL_MS);
     trace.mark("Worker killed", "bad");
     await faults?.harm("worker", "crash");
     [this.wasKilled.value, this.silenceMs.value] = [true, null];
@@ -77,16 +77,18 @@ export class Orders {
 
   async #writeBatch(batch: number, run: number): Promise<void> {
     const { kv, withRetries, prefix, trace } = this.#context;
-    const operations = Array.from({ length: BATCH }, (_, place) => {
-      const { key, valueBase64 } = buildOrder(batch * BATCH + place, run);
+    const operations = Array.from({ length: BATCH_SIZE }, (_, index) => {
+      const { key, valueBase64 } = buildOrder(batch * BATCH_SIZE + index, run);
       return { put: { key: `${prefix}/${key}`, valueBase64, ttlMs: ORDER_TTL_MS } };
     });
-    const same = { path, body: { operations }, idempotencyKey: newId() };
-    await unwrap(withRetries(() => kv.request("POST /bloom-sstable/stores/{store}/batch", same)));
+    const batchRequest = { path, body: { operations }, idempotencyKey: newId() };
+    await unwrap(
+      withRetries(() => kv.request("POST /bloom-sstable/stores/{store}/batch", batchRequest)),
+    );
     const sinceMs = performance.now() - (trace.ticksOf("orders").at(-1)?.atMs ?? 0);
     if (this.wasKilled.value) this.silenceMs.value ??= sinceMs;
     trace.tick("orders", "var(--c1)");
-    this.acknowledged.value += BATCH;
+    this.acknowledged.value += BATCH_SIZE;
   }
 
   async #readAll(cursor = ""): Promise<readonly StoredOrder[]> {

@@ -19,11 +19,11 @@ export function Data({ kv, at: [view] }: DataProps) {
   const target = useContext(ViewedTarget);
   if (target === null) return <Items kv={kv} />;
   if (target.mount?.databases.postgres === false) return <CachedValues kv={kv} />;
-  const shown = view === "items" ? view : "cached";
+  const activeTab = view === "items" ? view : "cached";
   const tab = (name: string, label: string) => (
     <a
       href={linkTo("cache-aside", "data", name)}
-      aria-current={name === shown ? "page" : undefined}
+      aria-current={name === activeTab ? "page" : undefined}
     >
       {label}
     </a>
@@ -34,12 +34,12 @@ export function Data({ kv, at: [view] }: DataProps) {
         {tab("cached", "Cached values")}
         {tab("items", "Items in Postgres")}
       </nav>
-      {shown === "items" ? <Items kv={kv} under="items" /> : <CachedValues kv={kv} />}
+      {activeTab === "items" ? <Items kv={kv} under="items" /> : <CachedValues kv={kv} />}
     </>
   );
 }
 
-function Items({ kv, ...place }: Pick<DataProps, "kv"> & { readonly under?: string }) {
+function Items({ kv, ...routeProps }: Pick<DataProps, "kv"> & { readonly under?: string }) {
   const create = (id: string, json: string) => {
     const input = { path: { id }, headers: { "If-None-Match": "*" }, body: parseJsonInput(json) };
     return throwOnConflict(
@@ -51,7 +51,7 @@ function Items({ kv, ...place }: Pick<DataProps, "kv"> & { readonly under?: stri
     <>
       <Browser
         title="Items"
-        {...place}
+        {...routeProps}
         about="The list comes from Postgres. Choose an item to read it through the cache."
         load={(query) => kv.request("GET /cache-aside/items", { query: { ...query, limit: 20 } })}
         entries={({ items }) =>
@@ -126,10 +126,10 @@ function Item({ kv, id }: Pick<DataProps, "kv"> & { readonly id: string }) {
   );
 }
 
-type Kv = Pick<DataProps, "kv">;
+type KvProps = Pick<DataProps, "kv">;
 
 /** Lists the values that `kv.cached` has stored. */
-function CachedValues({ kv }: Kv) {
+function CachedValues({ kv }: KvProps) {
   return (
     <Browser
       title="Cached values"
@@ -145,7 +145,7 @@ function CachedValues({ kv }: Kv) {
   );
 }
 
-function CachedValue({ kv, id }: Kv & { readonly id: string }) {
+function CachedValue({ kv, id }: KvProps & { readonly id: string }) {
   const input = { path: { id }, query: { peek: "true" } } as const;
   return (
     <Loaded load={() => kv.request("GET /cache-aside/loaded/{id}", input)}>

@@ -6,7 +6,7 @@
 import { defineDemo, outageButton } from "../../view/demo-layout.tsx";
 import { Dots, Label, Picture } from "../../view/drawing-parts.tsx";
 import { Timeline } from "../../view/timeline.tsx";
-import { shopWithAPrice } from "./scenario.ts";
+import { startPriceScenario } from "./scenario.ts";
 import { countReaders, evaluateStampede, READERS, type Stampede } from "./stampede.ts";
 
 export const effort =
@@ -15,7 +15,7 @@ export const effort =
 const TITLE = "Each tick is a read of the changing price, by the store that served it";
 const LANES = ["cache", "database", "nobody", "changes"];
 
-export const Demo = defineDemo(shopWithAPrice, (scenario, context) => {
+export const Demo = defineDemo(startPriceScenario, (scenario, context) => {
   const stampede = scenario.stampede.value;
   const outcome = stampede && evaluateStampede(stampede);
   const queried = stampede === null ? 0 : countReaders(stampede, "loaded", "direct");
@@ -28,7 +28,7 @@ export const Demo = defineDemo(shopWithAPrice, (scenario, context) => {
         cached={stampede === null ? 0 : countReaders(stampede, "cached")}
       />
     ),
-    description: outage(down, scenario.isServed.value) ?? describeState(stampede, queried),
+    description: describeOutage(down, scenario.isServed.value) ?? describeState(stampede, queried),
     broken:
       scenario.fresh.broken("A reader saw a stale price.") ||
       (outcome === "broken" && `${queried} readers queried the database, but only one should.`),
@@ -50,7 +50,10 @@ export const Demo = defineDemo(shopWithAPrice, (scenario, context) => {
   };
 });
 
-function outage(down: Record<"cache" | "database", boolean>, isServed: boolean): string | null {
+function describeOutage(
+  down: Record<"cache" | "database", boolean>,
+  isServed: boolean,
+): string | null {
   if (down.cache && down.database) return "**Cache and database are down.** Nobody gets a price.";
   if (!down.cache && !down.database) return null;
   const lead = `**The ${down.cache ? "cache" : "database"} is down.**`;

@@ -29,7 +29,7 @@ export interface Stampede {
 export const READERS = 200;
 
 /** How long one reader may take to load the price before the next one tries. */
-const LOADING_MS = 1_500;
+const LOAD_TIMEOUT_MS = 1_500;
 
 export function countReaders({ results }: Stampede, ...sources: readonly Source[]): number {
   return results.filter(({ source }) => sources.includes(source)).length;
@@ -52,6 +52,6 @@ export function evaluateStampede(stampede: Stampede): StampedeOutcome | null {
   if (countReaders(stampede, "failed") > 0) return "no_price";
   if (countReaders(stampede, "direct") > 0) return "no_cache";
   if (countReaders(stampede, "loaded") === 1) return "one";
-  const isSlow = stampede.results.some(({ tookMs }) => tookMs >= LOADING_MS);
+  const isSlow = stampede.results.some(({ tookMs }) => tookMs >= LOAD_TIMEOUT_MS);
   return isSlow && countReaders(stampede, "loaded") > 1 ? "slow" : "broken";
 }

@@ -6,7 +6,7 @@ import type { ComponentChildren } from "preact";
 import type { DemoContext } from "../../demo-runtime/demo-context.ts";
 import { BreakNode } from "../../stack/break-node.tsx";
 import { defineDemo, type SceneProps } from "../../view/demo-layout.tsx";
-import { seconds } from "../../view/format.ts";
+import { formatSeconds } from "../../view/format.ts";
 import { Timeline } from "../../view/timeline.tsx";
 import { RingDrawing } from "./drawing.tsx";
 import { type RingScenario, writeAndReadBack } from "./scenario.ts";
@@ -30,12 +30,12 @@ export function buildScene(
     scenario.empty.value,
     scenario.sums.value,
   ];
-  const { nodes = [], copying = 0, lost: closed = 0 } = scenario.ring.value ?? {};
+  const { nodes = [], copying = 0, lost: lostPartitions = 0 } = scenario.ring.value ?? {};
   const ids = nodes.map(({ id }) => id);
   const broken = new Map([...(faults?.broken.value ?? [])].filter(([id]) => ids.includes(id)));
   const waitedMs = Math.max(...keys.map((key) => key.waitedMs));
-  const ledBy = (id: string) => keys.filter(({ leader }) => leader === id).length;
-  const [busiest = null] = ids.toSorted((a, b) => ledBy(b) - ledBy(a));
+  const countKeysLedBy = (id: string) => keys.filter(({ leader }) => leader === id).length;
+  const [busiest = null] = ids.toSorted((a, b) => countKeysLedBy(b) - countKeysLedBy(a));
   const [headline, detail] = describeState(scenario, broken);
   const tone = lost === 0 ? "good" : "bad";
   return {
@@ -55,14 +55,14 @@ export function buildScene(
         victim={keys.every(({ readFrom }) => readFrom !== null) ? busiest : null}
         main={scenario.act.value?.what === "repaired" || empty !== null ? EMPTY : KILL}
         hasMore={hasMore}
-        isFilling={copying + closed > 0 || empty !== null}
+        isFilling={copying + lostPartitions > 0 || empty !== null}
         onHarm={scenario.harmed}
       />
     ),
     figures: [
       { label: "confirmed writes, read back", value: checked },
       checked === 0 ? { label: "lost", value: "–" } : { label: "lost", value: lost, tone },
-      { label: "wait for a new leader", value: waitedMs === 0 ? "–" : seconds(waitedMs) },
+      { label: "wait for a new leader", value: waitedMs === 0 ? "–" : formatSeconds(waitedMs) },
       { label: "databases that work", value: `${ids.length - broken.size} of ${ids.length}` },
     ],
     timeline: (
@@ -81,7 +81,7 @@ function describeState(
 ): readonly [headline: ComponentChildren, detail: string] {
   const [keys, ring, act] = [scenario.keys.value, scenario.ring.value, scenario.act.value];
   const { checked, lost } = scenario.sums.value;
-  const counted = (before: string) => (
+  const headlineWithCounts = (before: string) => (
     <>
       {/* A screen reader must not read out each new number. */}
       {before} <span aria-live="off">{checked.toLocaleString("en")}</span> confirmed writes
@@ -107,7 +107,10 @@ function describeState(
   for (const [node, what] of broken) {
     return keys.some(({ leader, readFrom }) => leader === node || readFrom !== leader)
       ? [`${node} is ${what}.`, "Its keys get new leaders. Is every confirmed write still there?"]
-      : [counted(`${node} is ${what}.`), "Its keys have new leaders, and each was read back."];
+      : [
+          headlineWithCounts(`${node} is ${what}.`),
+          "Its keys have new leaders, and each was read back.",
+        ];
   }
   if (act?.what === "emptied") {
     if (act.filledAfterMs === undefined) {
@@ -116,15 +119,18 @@ function describeState(
         "Its keys get new leaders and are copied back …",
       ];
     }
-    const detail = `After ${seconds(act.filledAfterMs)} it had all its data back from the others.`;
-    return [counted(`${act.node} was emptied.`), detail];
+    const detail = `After ${formatSeconds(act.filledAfterMs)} it had all its data back from the others.`;
+    return [headlineWithCounts(`${act.node} was emptied.`), detail];
   }
   if (act?.what === "repaired") {
     const next = "Now something worse: a database loses all its data.";
-    return [counted(`${act.node} is back.`), ring.copying > 0 ? "It is catching up …" : next];
+    return [
+      headlineWithCounts(`${act.node} is back.`),
+      ring.copying > 0 ? "It is catching up …" : next,
+    ];
   }
   return [
-    counted(`${ring.nodes.length} databases,`),
+    headlineWithCounts(`${ring.nodes.length} databases,`),
     "Each key has three copies, and one of them leads.",
   ];
 }

@@ -18,7 +18,7 @@ export interface RingDrawingProps {
 
 const RADIUS = 168;
 const INNER_RADIUS = 86;
-const DATABASE = "M-38-22v48a38 11 0 0 0 76 0v-48a38 11 0 0 0-76 0a38 11 0 0 0 76 0";
+const DATABASE_ICON_PATH = "M-38-22v48a38 11 0 0 0 76 0v-48a38 11 0 0 0-76 0a38 11 0 0 0 76 0";
 
 export function RingDrawing({ keys, nodes, broken, empty, isWriting }: RingDrawingProps) {
   const ids = nodes.map(({ id }) => id);
@@ -28,7 +28,7 @@ export function RingDrawing({ keys, nodes, broken, empty, isWriting }: RingDrawi
     const does = state ?? `leads ${led.length}`;
     return { ...part, led, state, does, colour: colourOf(ids, part.id) };
   });
-  const placed = parts
+  const positionedKeys = parts
     .flatMap((part) =>
       part.led.map(({ name }, index) => {
         const place = onCircle(RADIUS, part.from + (part.share * (index + 0.5)) / part.led.length);
@@ -60,26 +60,26 @@ export function RingDrawing({ keys, nodes, broken, empty, isWriting }: RingDrawi
           ))}
         </g>
       ))}
-      {placed.map(({ name, place, at, colour, state }) => (
+      {positionedKeys.map(({ name, place, at, colour, state }) => (
         <g key={name} class="node" style={{ color: state === null ? colour : "var(--soft)" }}>
           <path
             class={`writes moves ${isWriting && state === null ? "flowing" : ""}`}
             d={`M${place}L${at}`}
           />
-          <g class="moves" style={moved(place)}>
+          <g class="moves" style={toTranslateStyle(place)}>
             <circle r={16} />
             <text y={5}>{name}</text>
           </g>
         </g>
       ))}
       {parts.map(({ id, at, colour, state, does }) => (
-        <g key={id} style={{ ...moved(at), color: colour }}>
+        <g key={id} style={{ ...toTranslateStyle(at), color: colour }}>
           {["hollow", "full"].map((layer) => (
             <g
               key={layer}
               class={`database ${layer} ${state === null ? "" : broken.has(id) ? "broken" : "empty"}`}
             >
-              <path d={DATABASE} />
+              <path d={DATABASE_ICON_PATH} />
               <text y={8}>{id}</text>
               <text class="small" y={24}>
                 {does}
@@ -97,19 +97,23 @@ export function RingDrawing({ keys, nodes, broken, empty, isWriting }: RingDrawi
  * turns.
  */
 function withArcs(nodes: Ring["nodes"]) {
-  const all = nodes.reduce((sum, { partitions }) => sum + partitions.leader, 0) || 1;
-  let [end, turned] = [0, 0];
+  const totalPartitions = nodes.reduce((sum, { partitions }) => sum + partitions.leader, 0) || 1;
+  let [end, rotation] = [0, 0];
   const arcs = nodes.map(({ id, partitions }, index) => {
-    const [from, share, own] = [end, partitions.leader / all, index / nodes.length];
+    const [from, share, nodeAngle] = [
+      end,
+      partitions.leader / totalPartitions,
+      index / nodes.length,
+    ];
     end += share;
-    turned += share * (own - from - share / 2);
-    return { id, from, share, at: onCircle(INNER_RADIUS, own) };
+    rotation += share * (nodeAngle - from - share / 2);
+    return { id, from, share, at: onCircle(INNER_RADIUS, nodeAngle) };
   });
-  return arcs.map((arc) => ({ ...arc, from: arc.from + turned }));
+  return arcs.map((arc) => ({ ...arc, from: arc.from + rotation }));
 }
 
 function onCircle(radius: number, turns: number): readonly [x: number, y: number] {
   return [radius * Math.sin(2 * Math.PI * turns), -radius * Math.cos(2 * Math.PI * turns)];
 }
 
-const moved = ([x, y]: readonly [number, number]) => ({ translate: `${x}px ${y}px` });
+const toTranslateStyle = ([x, y]: readonly [number, number]) => ({ translate: `${x}px ${y}px` });

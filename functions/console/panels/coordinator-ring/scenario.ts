@@ -33,10 +33,10 @@ interface NodeAction {
   readonly filledAfterMs?: number;
 }
 
-const KEYS = 6;
-const WRITE_EVERY_MS = 250;
+const KEY_COUNT = 6;
+const WRITE_INTERVAL_MS = 250;
 const WRITES_PER_READ = 4;
-const POLL_EVERY_MS = 250;
+const POLL_INTERVAL_MS = 250;
 const IDLE_AFTER_MS = 120_000;
 /**
  * A short deadline. The page has few request slots, and writes to leaderless keys must not block the poll that finds
@@ -53,22 +53,23 @@ export function writeAndReadBack(context: DemoContext) {
   const empty = computed(() =>
     act.value?.what === "emptied" && act.value.filledAfterMs === undefined ? act.value.node : null,
   );
-  const keys = Array.from({ length: KEYS }, (_, index) =>
+  const keys = Array.from({ length: KEY_COUNT }, (_, index) =>
     signal<WrittenKey>({ name: index + 1, leader: null, readFrom: null, waitedMs: 0 }),
   );
 
   // The time of the user's last input. The demo stops writing when the page is left unattended.
-  const touchedAtMs = signal(performance.now());
+  const lastInputAtMs = signal(performance.now());
   for (const event of ["pointermove", "click", "keydown"]) {
-    addEventListener(event, () => (touchedAtMs.value = nowMs.peek()), { signal: context.signal });
+    addEventListener(event, () => (lastInputAtMs.value = nowMs.peek()), { signal: context.signal });
   }
-  const isResting = computed(() => nowMs.value - touchedAtMs.value > IDLE_AFTER_MS);
+  const isResting = computed(() => nowMs.value - lastInputAtMs.value > IDLE_AFTER_MS);
 
-  context.every(POLL_EVERY_MS, async (round) => {
+  context.every(POLL_INTERVAL_MS, async (round) => {
     if (isResting.peek()) return;
     const { data, error } = await kv.request("GET /coordinator-ring/ring");
     if (error?.code === "missing_scope") throw new Error(error.detail);
-    if (round === 1) for (const key of keys) countUp(context, key, { ring, sums, isResting });
+    if (round === 1)
+      for (const key of keys) startIncrementLoop(context, key, { ring, sums, isResting });
     if (data === undefined) return;
     ring.value = data;
     const last = empty.value === null ? null : act.value;
@@ -87,17 +88,17 @@ export function writeAndReadBack(context: DemoContext) {
   return { keys: all, ring, sums, act, empty, isResting, harmed };
 }
 
-interface Shared {
+interface SharedSignals {
   readonly ring: ReadonlySignal<Ring | null>;
   readonly sums: Signal<{ readonly checked: number; readonly lost: number }>;
   readonly isResting: ReadonlySignal<boolean>;
 }
 
 /** Increments one key in a loop. Each write is conditional on the previous version, so it cannot mask a lost write. */
-function countUp(
+function startIncrementLoop(
   context: DemoContext,
   key: Signal<WrittenKey>,
-  { ring, sums, isResting }: Shared,
+  { ring, sums, isResting }: SharedSignals,
 ): void {
   const { kv, trace } = context;
   const request = {
@@ -128,14 +129,14 @@ function countUp(
     const { data, error } = await kv.request("GET /coordinator-ring/keys/{key}", request);
     if (error !== undefined && error.code !== "not_found") return;
     // A failed write may still have taken effect. A read then finds a higher count, never a lower one.
-    const found = Number((await data?.text()) ?? 0);
+    const storedCount = Number((await data?.text()) ?? 0);
     const { checked, lost } = sums.value;
-    sums.value = { checked: checked + unchecked, lost: lost + Math.max(0, count - found) };
+    sums.value = { checked: checked + unchecked, lost: lost + Math.max(0, count - storedCount) };
     key.value = { ...key.value, readFrom: key.value.leader };
-    [count, unchecked, version] = [found, 0, data?.headers.get("ETag")?.split('"')[1]];
+    [count, unchecked, version] = [storedCount, 0, data?.headers.get("ETag")?.split('"')[1]];
   };
   context.addCleanup("DELETE /coordinator-ring/keys/{key}", { path: request.path });
-  context.every(WRITE_EVERY_MS, async (round) => {
+  context.every(WRITE_INTERVAL_MS, async (round) => {
     if (isResting.peek()) return;
     const isDue = (round + key.value.name) % WRITES_PER_READ === 0;
     if (!(await write()) || isDue || key.value.readFrom !== key.value.leader) await readBack();

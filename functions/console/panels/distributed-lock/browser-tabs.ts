@@ -12,7 +12,7 @@ import { createLock } from "./locks.ts";
 
 export const WINDOW_TTL_MS = 3_000;
 /** The timeline's lanes: one for this window, and one for all other windows. */
-export const SIDES = ["this one", "another"] as const;
+export const WINDOW_LANES = ["this one", "another"] as const;
 /** How long a hidden tab keeps running. It cannot pause at once, because only one of two tabs is visible. */
 const HIDDEN_MAX_MS = 120_000;
 /**
@@ -39,7 +39,7 @@ export class Windows {
   readonly #context: DemoContext;
   readonly #lock: ReturnType<typeof createLock>;
   /** The last lease of another window. Its expiry is tracked only while this window is waiting. */
-  #other = { fence: 0, untilMs: Number.POSITIVE_INFINITY };
+  #otherLease = { fence: 0, untilMs: Number.POSITIVE_INFINITY };
   #shouldYield = false;
   #visibleAtMs = performance.now();
 
@@ -57,10 +57,10 @@ export class Windows {
       if (error?.retryable === false) throw new Error(error.detail);
       if (data === undefined) return error.code === "held" ? undefined : context.pause(1_000);
       if (!isShown()) return void (await this.#lock.release(data.lease));
-      const isInherited = this.#other.untilMs < performance.now();
-      if (this.#other.fence > 0) this.rising.check(data.fence > this.#other.fence);
+      const isInherited = this.#otherLease.untilMs < performance.now();
+      if (this.#otherLease.fence > 0) this.rising.check(data.fence > this.#otherLease.fence);
       if (isInherited) this.trace.mark("lease expired", "good");
-      this.#other.untilMs = Number.POSITIVE_INFINITY;
+      this.#otherLease.untilMs = Number.POSITIVE_INFINITY;
       this.mine.value = { lease: data.lease, fence: data.fence, isInherited };
     });
     this.#every(700, isShown, async () => {
@@ -96,10 +96,10 @@ export class Windows {
     const untilMs = sentAtMs + (state.expiresInMs ?? 0);
     const holder = state.holder ? { isMe: state.holder === me, fence: state.fence ?? 0 } : null;
     this.seen.value = { holder, untilMs, line: state.waiters.map(({ owner }) => owner === me) };
-    this.trace.bar(SIDES[0], holder?.isMe ? "var(--c1)" : null);
-    this.trace.bar(SIDES[1], holder?.isMe === false ? "var(--c2)" : null);
+    this.trace.bar(WINDOW_LANES[0], holder?.isMe ? "var(--c1)" : null);
+    this.trace.bar(WINDOW_LANES[1], holder?.isMe === false ? "var(--c2)" : null);
     if (holder?.isMe === false) {
-      this.#other = { fence: holder.fence, untilMs };
+      this.#otherLease = { fence: holder.fence, untilMs };
       this.#shouldYield = false;
     } else if (this.#shouldYield && state.waiting > 0) await this.passOn();
   }
@@ -109,7 +109,7 @@ export class Windows {
     run(async () => {
       while (!closed.aborted) {
         if (isShown()) await round();
-        else this.#other.untilMs = Number.POSITIVE_INFINITY;
+        else this.#otherLease.untilMs = Number.POSITIVE_INFINITY;
         if (!document.hidden) this.#visibleAtMs = performance.now();
         const keepsRunning = isShown() && performance.now() - this.#visibleAtMs < HIDDEN_MAX_MS;
         await (keepsRunning ? new Promise((resolve) => setTimeout(resolve, pauseMs)) : pause(250));

@@ -8,14 +8,14 @@ import { Command } from "../../view/data/command-button.tsx";
 import { Loaded } from "../../view/data/data-loader.tsx";
 import { Fold, formatCount, formatTime, Table } from "../../view/data/layout-parts.tsx";
 import { loadLatest } from "../../view/data/log-tail.ts";
-import { duration } from "../../view/format.ts";
+import { formatDuration } from "../../view/format.ts";
 import { unwrap } from "../../view/unwrap.ts";
 
 const SPACE = "/distributed-lock/{space}";
-const FOREIGN = "another Redlock client";
+const EXTERNAL_HOLDER_LABEL = "another Redlock client";
 
 export function Data({ kv }: DataProps) {
-  const forced = (space: string) =>
+  const loadForcedReleases = (space: string) =>
     loadLatest(
       (query) => kv.request(`GET ${SPACE}/forced`, { path: { space }, query }),
       (page) => page.forced,
@@ -46,7 +46,7 @@ export function Data({ kv }: DataProps) {
             {(name) => <Lock kv={kv} space={space} name={name} />}
           </Browser>
           <Fold title="Forced releases">
-            <Loaded load={() => forced(space)}>
+            <Loaded load={() => loadForcedReleases(space)}>
               {(rows) => (
                 <Table
                   title="Forced releases"
@@ -54,7 +54,7 @@ export function Data({ kv }: DataProps) {
                   columns={{
                     When: ({ at }) => formatTime(at),
                     Lock: ({ lock }) => lock,
-                    Holder: ({ holder }) => holder ?? FOREIGN,
+                    Holder: ({ holder }) => holder ?? EXTERNAL_HOLDER_LABEL,
                     "API key": ({ byKey }) => byKey,
                   }}
                 />
@@ -70,7 +70,7 @@ export function Data({ kv }: DataProps) {
 function Lock({ kv, ...path }: Pick<DataProps, "kv"> & Readonly<Record<"space" | "name", string>>) {
   const { name } = path;
   const read = () => kv.request(`GET ${SPACE}/locks/{name}`, { path });
-  const end = async (shownFence: number) => {
+  const forceRelease = async (shownFence: number) => {
     const { state, fence } = await unwrap(read());
     if (state === "free" || fence === shownFence)
       return kv.request(`DELETE ${SPACE}/locks/{name}`, { path });
@@ -85,7 +85,9 @@ function Lock({ kv, ...path }: Pick<DataProps, "kv"> & Readonly<Record<"space" |
         <>
           {state === "free" && <p>Nobody holds it.</p>}
           {state === "delayed" && (
-            <p>Its last lease has expired. It becomes available in {duration(expiresInMs)}.</p>
+            <p>
+              Its last lease has expired. It becomes available in {formatDuration(expiresInMs)}.
+            </p>
           )}
           {state === "held" && (
             <Loaded load={holders}>
@@ -93,11 +95,11 @@ function Lock({ kv, ...path }: Pick<DataProps, "kv"> & Readonly<Record<"space" |
                 <Table
                   title={`Holders of ${name}`}
                   rows={locks.filter(({ lock }) => lock === name)}
-                  empty={`It is held by ${holder ?? FOREIGN} for another ${duration(expiresInMs)}.`}
+                  empty={`It is held by ${holder ?? EXTERNAL_HOLDER_LABEL} for another ${formatDuration(expiresInMs)}.`}
                   columns={{
                     Holder: (one) => one.holder,
                     "Fencing token": (one) => one.fence,
-                    "Expires in": (one) => duration(one.expiresInMs),
+                    "Expires in": (one) => formatDuration(one.expiresInMs),
                   }}
                 />
               )}
@@ -109,7 +111,7 @@ function Lock({ kv, ...path }: Pick<DataProps, "kv"> & Readonly<Record<"space" |
             empty="Nobody is waiting."
             columns={{
               "Next in line": ({ owner }) => owner,
-              "Waiting for": ({ waitedMs }) => duration(waitedMs),
+              "Waiting for": ({ waitedMs }) => formatDuration(waitedMs),
             }}
           />
           {waiting > waiters.length && <p>And {formatCount(waiting - waiters.length, "other")}.</p>}
@@ -118,7 +120,7 @@ function Lock({ kv, ...path }: Pick<DataProps, "kv"> & Readonly<Record<"space" |
               label="Force release"
               isHarmful
               description={`The holder of ${name} loses it immediately, but finds out only at its next heartbeat. Until then, only the fencing token stops it from writing. ${waiters[0]?.owner ?? "The next caller"} gets the lock. This cannot be undone.`}
-              run={() => end(fence)}
+              run={() => forceRelease(fence)}
             />
           )}
         </>

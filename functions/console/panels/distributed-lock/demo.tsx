@@ -6,9 +6,9 @@ import { currentRoute, linkTo } from "../../app/hash-route.ts";
 import type { DemoContext } from "../../demo-runtime/demo-context.ts";
 import { defineDemo, type SceneProps } from "../../view/demo-layout.tsx";
 import { Timeline } from "../../view/timeline.tsx";
-import { SIDES, WINDOW_TTL_MS, Windows } from "./browser-tabs.ts";
-import { penAndPaper } from "./deadlock.ts";
-import { TiesDrawing, WindowsDrawing, WorkersDrawing } from "./drawing.tsx";
+import { WINDOW_LANES, WINDOW_TTL_MS, Windows } from "./browser-tabs.ts";
+import { createDeadlockScenario } from "./deadlock.ts";
+import { DeadlockDrawing, WindowsDrawing, WorkersDrawing } from "./drawing.tsx";
 import { WORKERS, Workers } from "./scenario.ts";
 
 export const effort =
@@ -24,27 +24,35 @@ const showsWindows = () => currentRoute.value[2] === "windows";
 
 const start = (context: DemoContext) => ({
   workers: new Workers(context, () => !showsWindows()),
-  pair: penAndPaper(context),
+  pair: createDeadlockScenario(context),
   windows: new Windows(context, showsWindows),
 });
 
 export const Demo = defineDemo(start, ({ workers, pair, windows }, context) => {
   if (showsWindows()) return windowsScene(windows);
-  const [frozen, shown] = [workers.frozen.value, pair.shown.value];
-  const disabled = shown !== null || (frozen !== null && frozen.does !== "refused");
+  const [frozen, deadlockStep] = [workers.frozen.value, pair.shown.value];
+  const disabled = deadlockStep !== null || (frozen !== null && frozen.does !== "refused");
   const openWindow = () => {
     location.hash = linkTo("distributed-lock", "demo", "windows");
     windows.openAnother();
   };
   return {
-    drawing: shown ? <TiesDrawing ties={shown.ties} /> : <WorkersDrawing scenario={workers} />,
-    description: shown?.description ?? workers.description.value,
+    drawing: deadlockStep ? (
+      <DeadlockDrawing ties={deadlockStep.ties} />
+    ) : (
+      <WorkersDrawing scenario={workers} />
+    ),
+    description: deadlockStep?.description ?? workers.description.value,
     broken:
       workers.alone.broken("Two workers had the lock at once.") ||
       workers.fenced.broken("A late write overwrote a newer one.") ||
       pair.refused.broken("Two workers waited for each other."),
     buttons: [
-      { label: "Freeze the holder", run: () => workers.freeze(), disabled: !!(shown ?? frozen) },
+      {
+        label: "Freeze the holder",
+        run: () => workers.freeze(),
+        disabled: !!(deadlockStep ?? frozen),
+      },
       { label: "Open a second window", run: openWindow },
       { label: "Cause a deadlock", run: pair.cause, disabled },
       { label: "Take two locks at once", run: pair.avoid, disabled },
@@ -84,7 +92,7 @@ function windowsScene(windows: Windows): SceneProps {
       },
       windows.rising.share("handovers with a higher token"),
     ],
-    timeline: <Timeline title={TITLE} trace={windows.trace} lanes={SIDES} />,
+    timeline: <Timeline title={TITLE} trace={windows.trace} lanes={WINDOW_LANES} />,
   };
 }
 

@@ -6,27 +6,29 @@ import { nowMs } from "../../view/clock.ts";
 import { colourOf } from "../../view/colours.ts";
 import { Label, Line, Picture, type Point, Shape } from "../../view/drawing-parts.tsx";
 import { WINDOW_TTL_MS, type Windows } from "./browser-tabs.ts";
-import type { Tie } from "./deadlock.ts";
-import { token } from "./locks.ts";
+import type { LockRelation } from "./deadlock.ts";
+import { formatToken } from "./locks.ts";
 import { TTL_MS, WORKERS, type Workers } from "./scenario.ts";
 
-const HOLDER: Point = [190, 62];
-const FROZEN: Point = [45, 150];
-const AWAY: Point = [340, 62];
-const FILE: Point = [190, 322];
+const HOLDER_POSITION: Point = [190, 62];
+const FROZEN_POSITION: Point = [45, 150];
+const IDLE_POSITION: Point = [340, 62];
+const FILE_POSITION: Point = [190, 322];
 
 export function WorkersDrawing({ scenario }: { readonly scenario: Workers }) {
   const [lease, frozen, file] = [scenario.lease.value, scenario.frozen.value, scenario.file.value];
   const holder = lease !== null && lease.untilMs > nowMs.value ? lease : null;
   const line = scenario.line.value.filter((worker) => worker !== holder?.owner);
-  const written = file === null ? "empty" : `written by ${file.owner}, ${token(file.fence)}`;
+  const written = file === null ? "empty" : `written by ${file.owner}, ${formatToken(file.fence)}`;
   const left = holder === null ? 0 : (holder.untilMs - nowMs.value) / TTL_MS;
   const worker = (name: string) => {
-    const does = frozen?.lease.owner === name ? frozen.does : undefined;
-    const inLine = line.includes(name) ? ([130 + 72 * line.indexOf(name), 200] as const) : AWAY;
-    const at = holder?.owner === name ? HOLDER : does ? FROZEN : inLine;
-    const colour = does ? null : colourOf(WORKERS, name);
-    return <Shape key={name} at={at} size={28} colour={colour} text={name} small={does} />;
+    const frozenState = frozen?.lease.owner === name ? frozen.does : undefined;
+    const inLine = line.includes(name)
+      ? ([130 + 72 * line.indexOf(name), 200] as const)
+      : IDLE_POSITION;
+    const at = holder?.owner === name ? HOLDER_POSITION : frozenState ? FROZEN_POSITION : inLine;
+    const colour = frozenState ? null : colourOf(WORKERS, name);
+    return <Shape key={name} at={at} size={28} colour={colour} text={name} small={frozenState} />;
   };
   const description = [`${holder?.owner ?? "nobody"} has the lock`, `${line.length} wait in line`];
   return (
@@ -34,17 +36,17 @@ export function WorkersDrawing({ scenario }: { readonly scenario: Workers }) {
       <Lock left={left} colour={colourOf(WORKERS, holder?.owner ?? null)} fence={holder?.fence} />
       {frozen?.does === "refused" && (
         <>
-          <Line from={FROZEN} to={[130, 290]} colour="var(--bad)" isDashed />
+          <Line from={FROZEN_POSITION} to={[130, 290]} colour="var(--bad)" isDashed />
           <Label at={[6, 250]} is="bad" text="✕ too late" />
         </>
       )}
       {frozen && holder?.owner !== frozen.lease.owner && (
-        <Label at={[45, 112]} is="middle" text={token(frozen.lease.fence)} />
+        <Label at={[45, 112]} is="middle" text={formatToken(frozen.lease.fence)} />
       )}
       {WORKERS.map(worker)}
       <Label at={[130, 246]} is="middle soft" text="next" />
       <Shape
-        at={FILE}
+        at={FILE_POSITION}
         size={[200, 64]}
         colour={colourOf(WORKERS, file?.owner ?? null)}
         text="the file"
@@ -57,24 +59,24 @@ export function WorkersDrawing({ scenario }: { readonly scenario: Workers }) {
 export function WindowsDrawing({ scenario }: { readonly scenario: Windows }) {
   const { holder, untilMs, line } = scenario.seen.value;
   const left = holder === null ? 0 : (untilMs - nowMs.value) / WINDOW_TTL_MS;
-  const look = (isMe = false) => ({
+  const windowStyle = (isMe = false) => ({
     colour: `var(--c${isMe ? 1 : 2})`,
     text: isMe ? "this" : "other",
   });
-  const places = [...(holder ? [{ isMe: holder.isMe, at: HOLDER }] : [])];
-  places.push(...line.map((isMe, place) => ({ isMe, at: [190 + 72 * place, 196] as const })));
-  const description = `${holder ? `${look(holder.isMe).text} window` : "nobody"} has the lock`;
+  const windowShapes = [...(holder ? [{ isMe: holder.isMe, at: HOLDER_POSITION }] : [])];
+  windowShapes.push(...line.map((isMe, index) => ({ isMe, at: [190 + 72 * index, 196] as const })));
+  const description = `${holder ? `${windowStyle(holder.isMe).text} window` : "nobody"} has the lock`;
   return (
     <Picture height={250} description={[description, `${line.length} wait in line`]}>
-      <Lock left={left} colour={look(holder?.isMe).colour} fence={holder?.fence} />
+      <Lock left={left} colour={windowStyle(holder?.isMe).colour} fence={holder?.fence} />
       <Label at={[190, 240]} is="middle soft" text={line.length > 0 ? "in line" : "no waiters"} />
-      {places.map(({ isMe, at }, place) => (
+      {windowShapes.map(({ isMe, at }, index) => (
         <Shape
-          key={`${isMe}${places.slice(0, place).filter((one) => one.isMe === isMe).length}`}
+          key={`${isMe}${windowShapes.slice(0, index).filter((one) => one.isMe === isMe).length}`}
           at={at}
           size={[64, 48]}
           small="window"
-          {...look(isMe)}
+          {...windowStyle(isMe)}
         />
       ))}
     </Picture>
@@ -92,20 +94,26 @@ interface LockProps {
 function Lock({ left, colour, fence }: LockProps) {
   const style = { stroke: colour, strokeDasharray: `${Math.max(0, left)} 1`, rotate: "-90deg" };
   return (
-    <g transform={`translate(${HOLDER})`}>
+    <g transform={`translate(${HOLDER_POSITION})`}>
       <circle class="ring thin" r={50} />
       <circle class="ring thin" r={50} pathLength={1} style={style} />
-      <Label at={[0, 72]} is="middle" text={fence ? `the lock, ${token(fence)}` : "the lock"} />
+      <Label
+        at={[0, 72]}
+        is="middle"
+        text={fence ? `the lock, ${formatToken(fence)}` : "the lock"}
+      />
     </g>
   );
 }
 
 /** A solid line shows a lock that a worker holds, and a dashed line one that it has requested. */
-export function TiesDrawing({ ties }: { readonly ties: readonly Tie[] }) {
+export function DeadlockDrawing({ ties }: { readonly ties: readonly LockRelation[] }) {
   const at = { eva: [60, 180], fin: [320, 180], pen: [190, 70], paper: [190, 290] } as const;
-  const line = (tie: Tie) => {
-    const [from, own] = tie.startsWith("eva") ? [at.eva, "var(--c5)"] : [at.fin, "var(--c6)"];
-    const colour = tie.includes("cannot") ? "var(--bad)" : own;
+  const line = (tie: LockRelation) => {
+    const [from, workerColour] = tie.startsWith("eva")
+      ? [at.eva, "var(--c5)"]
+      : [at.fin, "var(--c6)"];
+    const colour = tie.includes("cannot") ? "var(--bad)" : workerColour;
     const to = tie.endsWith("pen") ? at.pen : at.paper;
     return <Line key={tie} {...{ from, to, colour }} width={4} isDashed={!tie.includes("has")} />;
   };

@@ -16,23 +16,23 @@ interface AcquireParams {
 export const nameOf = (owner: string) => owner.split(" ")[0] ?? "";
 
 /** Formats a fencing token. Tokens have 13 digits, but the last three are enough to distinguish them here. */
-export const token = (fence: number) => `token …${String(fence).slice(-3)}`;
+export const formatToken = (fence: number) => `token …${String(fence).slice(-3)}`;
 
 /** @param name the lock's name. The default is private to this panel */
 export function createLock(
   { kv, prefix }: DemoContext,
-  thing: string,
-  name = `${prefix}-${thing}`,
+  resource: string,
+  name = `${prefix}-${resource}`,
 ) {
   const path = { space: SPACE, name };
-  const ownerOf = (who: string) => `${who} ${prefix}`;
+  const ownerOf = (worker: string) => `${worker} ${prefix}`;
   return {
     name,
     ownerOf,
-    acquire: (who: string, options: AcquireParams) =>
+    acquire: (worker: string, options: AcquireParams) =>
       kv.request("POST /distributed-lock/{space}/locks/{name}/acquire", {
         path,
-        body: { owner: ownerOf(who), ...options },
+        body: { owner: ownerOf(worker), ...options },
       }),
     heartbeat: (lease: string) =>
       kv.request("POST /distributed-lock/{space}/locks/{name}/heartbeat", {
@@ -59,6 +59,6 @@ export interface Lease {
 /**
  * Whether a new lease violates the guarantee: an earlier lease is still held, or has an equal or higher fencing token.
  */
-export function isBroken(earlier: readonly Lease[], next: Lease): boolean {
+export function violatesExclusion(earlier: readonly Lease[], next: Lease): boolean {
   return earlier.some(({ fence, untilMs }) => untilMs > next.fromMs || fence >= next.fence);
 }

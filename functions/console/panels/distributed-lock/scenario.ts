@@ -7,7 +7,7 @@ import { signal } from "@preact/signals";
 import type { DemoContext } from "../../demo-runtime/demo-context.ts";
 import { InvariantCheck } from "../../demo-runtime/invariant-check.ts";
 import { colourOf } from "../../view/colours.ts";
-import { createLock, isBroken, type Lease, nameOf, SPACE, token } from "./locks.ts";
+import { createLock, formatToken, type Lease, nameOf, SPACE, violatesExclusion } from "./locks.ts";
 
 export const WORKERS = ["ann", "bob", "cid", "dan"] as const;
 /** The time that a lease lasts if its owner does not release it. */
@@ -15,7 +15,7 @@ export const TTL_MS = 2_000;
 const WORK_MS = 1_000;
 const STEP_MS = 100;
 /** A pause that gives the user time to read. */
-const READING_MS = 1_500;
+const READING_PAUSE_MS = 1_500;
 
 export class Workers {
   readonly description = signal(
@@ -36,7 +36,7 @@ export class Workers {
   readonly #lock: ReturnType<typeof createLock>;
   readonly #path: { readonly key: string };
   /** Set while a freeze is pending for the next holder. The callback runs when that holder's freeze is over. */
-  #thawed: (() => void) | null = null;
+  #onThawed: (() => void) | null = null;
 
   /** @param isShown the workers pause while it returns false */
   constructor(context: DemoContext, isShown: () => boolean) {
@@ -55,7 +55,7 @@ export class Workers {
   /** Freezes the lock's holder. Resolves once its late write has received a response. */
   freeze(): Promise<void> {
     return new Promise((resolve) => {
-      this.#thawed = resolve;
+      this.#onThawed = resolve;
     });
   }
 
@@ -66,13 +66,13 @@ export class Workers {
     if (data === undefined) return;
     const untilMs = sentAtMs + data.waitedMs + data.expiresInMs;
     const lease = { owner, fence: data.fence, fromMs: performance.now(), untilMs };
-    if (this.lease.value !== null) this.alone.check(!isBroken([this.lease.value], lease));
+    if (this.lease.value !== null) this.alone.check(!violatesExclusion([this.lease.value], lease));
     this.lease.value = lease;
     trace.tick(owner, colourOf(WORKERS, owner), untilMs);
-    for (let ms = 0; ms < WORK_MS && this.#thawed === null; ms += STEP_MS) await pause(STEP_MS);
-    const thawed = this.#thawed;
-    this.#thawed = null;
-    await (thawed === null ? this.#write(lease) : this.#writeLate(lease).finally(thawed));
+    for (let ms = 0; ms < WORK_MS && this.#onThawed === null; ms += STEP_MS) await pause(STEP_MS);
+    const onThawed = this.#onThawed;
+    this.#onThawed = null;
+    await (onThawed === null ? this.#write(lease) : this.#writeLate(lease).finally(onThawed));
     trace.bar(owner, null);
     if (this.lease.value === lease) this.lease.value = { ...lease, untilMs: performance.now() };
     await this.#lock.release(data.lease);
@@ -96,21 +96,21 @@ export class Workers {
     this.frozen.value = { lease, does: "frozen" };
     this.description.value = `**${owner} is frozen.** Its lease expires after two seconds. Then the next in line gets the lock, with a higher token.`;
     while (this.file.value === null || this.file.value.fence <= fence) await pause(STEP_MS);
-    const later = this.file.value;
+    const newerLease = this.file.value;
     this.frozen.value = { lease, does: "awake" };
-    this.description.value = `**${later.owner} has written to the file** with ${token(later.fence)}. ${owner} wakes up, unaware, and writes with ${token(fence)} …`;
-    await pause(READING_MS);
+    this.description.value = `**${newerLease.owner} has written to the file** with ${formatToken(newerLease.fence)}. ${owner} wakes up, unaware, and writes with ${formatToken(fence)} …`;
+    await pause(READING_PAUSE_MS);
     if ((await withRetries(() => this.#write(lease))).isRefused) {
       const path = this.#path;
       const read = await withRetries(() =>
         kv.request("GET /quorum-consistency/keys/{key}", { path }),
       );
-      const [by, storedFence] = (await read.data?.text())?.split(" ") ?? [];
-      if (!(Number(storedFence) >= later.fence)) this.fenced.check(false);
+      const [writer, storedFence] = (await read.data?.text())?.split(" ") ?? [];
+      if (!(Number(storedFence) >= newerLease.fence)) this.fenced.check(false);
       trace.mark("late write rejected", "good");
       this.frozen.value = { lease, does: "refused" };
-      this.description.value = `**The late write of ${owner} was rejected**: its ${token(fence)} is stale. The file still has what ${by} wrote with ${token(Number(storedFence))}.`;
-      await pause(2 * READING_MS);
+      this.description.value = `**The late write of ${owner} was rejected**: its ${formatToken(fence)} is stale. The file still has what ${writer} wrote with ${formatToken(Number(storedFence))}.`;
+      await pause(2 * READING_PAUSE_MS);
     }
     this.frozen.value = null;
   }

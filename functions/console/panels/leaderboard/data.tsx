@@ -12,7 +12,7 @@ import { Command } from "../../view/data/command-button.tsx";
 import { Loaded } from "../../view/data/data-loader.tsx";
 import { parseJsonInput } from "../../view/data/format-value.ts";
 import { Fold, formatCount, formatTime, Table } from "../../view/data/layout-parts.tsx";
-import { duration } from "../../view/format.ts";
+import { formatDuration } from "../../view/format.ts";
 
 const BOARD = "/leaderboard/boards/{board}";
 const RANKINGS = {
@@ -60,7 +60,7 @@ function StoredBoard({
 }: Pick<DataProps, "kv"> & { readonly found: Board; readonly ranking: string | undefined }) {
   const { board, windows, order, mode } = found;
   const window = windows.find((one) => one === ranking);
-  const shown = window ?? "all-time";
+  const activeRanking = window ?? "all-time";
   const [path, query] = [{ board }, window === undefined ? {} : { window }];
   return (
     <>
@@ -70,7 +70,7 @@ function StoredBoard({
             <a
               key={name}
               href={linkTo("leaderboard", "data", board, name)}
-              aria-current={name === shown ? "page" : undefined}
+              aria-current={name === activeRanking ? "page" : undefined}
             >
               {RANKINGS[name]}
             </a>
@@ -78,7 +78,7 @@ function StoredBoard({
         </nav>
       )}
       <Loaded
-        key={shown}
+        key={activeRanking}
         load={() => kv.request(`GET ${BOARD}/top`, { path, query: { ...query, limit: 1 } })}
       >
         {({ total, endsAt }) => (
@@ -86,7 +86,7 @@ function StoredBoard({
             {formatCount(total, "member")}. The {order === "desc" ? "highest" : "lowest"} score is
             the best. {MODES[mode]}
             {endsAt !== undefined &&
-              ` This ranking ends in ${duration(Math.max(0, endsAt - Date.now()))}: ${formatTime(endsAt)}.`}
+              ` This ranking ends in ${formatDuration(Math.max(0, endsAt - Date.now()))}: ${formatTime(endsAt)}.`}
           </p>
         )}
       </Loaded>
@@ -94,8 +94,8 @@ function StoredBoard({
         title="Members"
         about="Best first. Choose a member to see its neighbours."
         opensAnyName
-        under={shown}
-        order={shown}
+        under={activeRanking}
+        order={activeRanking}
         load={({ prefix: _, ...from }) =>
           kv.request(`GET ${BOARD}/top`, { path, query: { ...query, ...from, limit: 100 } })
         }
@@ -106,7 +106,7 @@ function StoredBoard({
         {(member) => <Member {...{ kv, path, query, member }} />}
       </Browser>
       <Fold title="Rank friends against each other">
-        <Friends key={shown} {...{ kv, path, query }} />
+        <Friends key={activeRanking} {...{ kv, path, query }} />
       </Fold>
       <Fold title="Empty or delete the board">
         <div class="actions">
@@ -139,7 +139,7 @@ function Member({ kv, path: { board }, query, member }: Ranking & { readonly mem
     >
       {({ entries }) => (
         <>
-          {ranks(`${member} and its neighbours`, entries, member)}
+          {renderRankTable(`${member} and its neighbours`, entries, member)}
           <div class="actions">
             <Command
               label="Change the metadata"
@@ -188,7 +188,7 @@ function Friends({ kv, path, query }: Ranking) {
         >
           {({ entries, unknown }) => (
             <>
-              {ranks("Friends only", entries)}
+              {renderRankTable("Friends only", entries)}
               {unknown.length > 0 && <p>No score on this board: {unknown.join(", ")}.</p>}
             </>
           )}
@@ -198,14 +198,14 @@ function Friends({ kv, path, query }: Ranking) {
   );
 }
 
-function ranks(title: string, entries: Entries, marked?: string) {
+function renderRankTable(title: string, entries: Entries, highlightedMember?: string) {
   return (
     <Table
       title={title}
       rows={entries}
       columns={{
         Rank: ({ rank }) => rank,
-        Member: ({ member }) => (member === marked ? <b>{member}</b> : member),
+        Member: ({ member }) => (member === highlightedMember ? <b>{member}</b> : member),
         Score: ({ score }) => score,
         Metadata: ({ metadata }) => <code>{JSON.stringify(metadata)}</code>,
       }}

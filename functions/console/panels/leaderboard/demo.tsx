@@ -45,7 +45,7 @@ function Board({
   myPlace: number;
 }) {
   const from = Math.max(5, Math.min(myPlace - 3, entries.length - 5));
-  const shown = [...entries.slice(0, 5), ...entries.slice(from, from + 5)];
+  const visibleEntries = [...entries.slice(0, 5), ...entries.slice(from, from + 5)];
   const row = ({ rank, member, score }: RankedEntry, index: number) => {
     const y = index * 26 + (index >= 5 && from > 5 ? 16 : 0);
     const [is, fill] = member === ME ? ["strong", "var(--accent)"] : ["", "var(--line)"];
@@ -59,10 +59,12 @@ function Board({
       </g>
     );
   };
-  const description = shown.map(({ rank, member, score }) => `${rank} ${member} with ${score}`);
+  const description = visibleEntries.map(
+    ({ rank, member, score }) => `${rank} ${member} with ${score}`,
+  );
   return (
     <Picture height={276} description={["The board", ...description]}>
-      {shown.map(row)}
+      {visibleEntries.map(row)}
     </Picture>
   );
 }

@@ -1,5 +1,5 @@
 import { describe, it } from "vitest";
-import { countWrongRanks, ranked, withResult } from "./expected-ranking.ts";
+import { countWrongRanks, rankByPoints, withResult } from "./expected-ranking.ts";
 
 const points = new Map([
   ["ann", 30],
@@ -14,7 +14,7 @@ describe("the expected ranking", () => {
   });
 
   it("ranks by points, and breaks ties by name", ({ expect }) => {
-    expect(ranked(points).map(({ rank, member }) => `${rank} ${member}`)).toEqual([
+    expect(rankByPoints(points).map(({ rank, member }) => `${rank} ${member}`)).toEqual([
       "1 ben",
       "2 ann",
       "3 cleo",
@@ -22,10 +22,10 @@ describe("the expected ranking", () => {
   });
 
   it("detects a wrong score, a wrong rank and a missing player", ({ expect }) => {
-    const board = ranked(points);
+    const board = rankByPoints(points);
     expect(countWrongRanks(board, points)).toBe(0);
-    expect(countWrongRanks(ranked(withResult(points, "ben", 1)), points)).toBe(1);
-    expect(countWrongRanks(ranked(withResult(points, "cleo", 1)), points)).toBe(2);
+    expect(countWrongRanks(rankByPoints(withResult(points, "ben", 1)), points)).toBe(1);
+    expect(countWrongRanks(rankByPoints(withResult(points, "cleo", 1)), points)).toBe(2);
     expect(countWrongRanks(board.slice(0, 2), points)).toBe(1);
   });
 });

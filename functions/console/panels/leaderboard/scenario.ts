@@ -18,9 +18,13 @@ export const PLAYERS = (
 
 type Result = Pick<RankedEntry, "member" | "score">;
 
-const upTo = (max: number) => 1 + Math.floor(Math.random() * max);
-const allWin = (max: number) => PLAYERS.map((member) => ({ member, score: upTo(max) }));
-const someResult = () => ({ member: PLAYERS[upTo(PLAYERS.length) - 1] ?? ME, score: upTo(100) });
+const randomUpTo = (max: number) => 1 + Math.floor(Math.random() * max);
+const randomResultsForAll = (max: number) =>
+  PLAYERS.map((member) => ({ member, score: randomUpTo(max) }));
+const randomResult = () => ({
+  member: PLAYERS[randomUpTo(PLAYERS.length) - 1] ?? ME,
+  score: randomUpTo(100),
+});
 
 export class Players {
   readonly description = signal("The players are joining the board …");
@@ -35,15 +39,17 @@ export class Players {
   readonly #context: DemoContext;
   readonly #path: { readonly board: string };
   #points: Points = new Map();
-  #lastTurn: Promise<unknown> = Promise.resolve();
+  #lastRound: Promise<unknown> = Promise.resolve();
 
   constructor(context: DemoContext) {
     this.#context = context;
     this.#path = { board: context.prefix };
     context.addCleanup("DELETE /leaderboard/boards/{board}", { path: this.#path });
     const round = () =>
-      this.entries.value.length === 0 ? this.#begin() : this.#play([someResult(), someResult()], 1);
-    context.every(700, () => this.#inTurn(round));
+      this.entries.value.length === 0
+        ? this.#createBoard()
+        : this.#play([randomResult(), randomResult()], 1);
+    context.every(700, () => this.#runSerially(round));
   }
 
   get myPlace(): number | undefined {
@@ -52,17 +58,21 @@ export class Players {
 
   playAll(): Promise<void> {
     this.description.value = "50 players play, and each sends its result twice …";
-    return this.#show(allWin(100), 2, "50 results arrived twice, and each counted once.");
+    return this.#playAndDescribe(
+      randomResultsForAll(100),
+      2,
+      "50 results arrived twice, and each counted once.",
+    );
   }
 
   playMine(): Promise<void> {
     this.description.value = "You have won, and your phone sends the result 5 times …";
     const results = [{ member: ME, score: 200 }];
-    return this.#show(results, 5, "Your result arrived 5 times and counted once.");
+    return this.#playAndDescribe(results, 5, "Your result arrived 5 times and counted once.");
   }
 
-  #show(results: readonly Result[], times: number, claim: string): Promise<void> {
-    return this.#inTurn(async () => {
+  #playAndDescribe(results: readonly Result[], times: number, claim: string): Promise<void> {
+    return this.#runSerially(async () => {
       const from = this.myPlace;
       await this.#play(results, times);
       const to = this.myPlace;
@@ -72,14 +82,14 @@ export class Players {
   }
 
   /** Creates the board. The players start with enough points that a single result does not reshuffle the ranking. */
-  async #begin(): Promise<void> {
+  async #createBoard(): Promise<void> {
     const { kv, withRetries } = this.#context;
     this.isLost.value = this.results.value > 0;
     this.#points = new Map();
     const body = { order: "desc", mode: "increment", tie: "member" } as const;
     const board = { path: this.#path, body };
     await unwrap(withRetries(() => kv.request("PUT /leaderboard/boards/{board}", board)));
-    await this.#play(allWin(1_000), 1);
+    await this.#play(randomResultsForAll(1_000), 1);
     this.description.value =
       "50 players collect points, and you are one of them. Phones resend a result when they get no response. It must count only once.";
   }
@@ -89,9 +99,9 @@ export class Players {
     const { kv, withRetries } = this.#context;
     const path = this.#path;
     const sent = results.flatMap((body) => {
-      const same = { path, body, idempotencyKey: newId() };
+      const submission = { path, body, idempotencyKey: newId() };
       const send = () =>
-        withRetries(() => kv.request("POST /leaderboard/boards/{board}/scores", same));
+        withRetries(() => kv.request("POST /leaderboard/boards/{board}/scores", submission));
       this.#points = withResult(this.#points, body.member, body.score);
       return Array.from({ length: times }, send);
     });
@@ -107,9 +117,9 @@ export class Players {
   }
 
   /** Serializes the rounds, so that no result is in flight while the board is compared. */
-  #inTurn(work: () => Promise<void>): Promise<void> {
-    const done = this.#lastTurn.then(work);
-    this.#lastTurn = done.catch(() => undefined);
+  #runSerially(work: () => Promise<void>): Promise<void> {
+    const done = this.#lastRound.then(work);
+    this.#lastRound = done.catch(() => undefined);
     return done;
   }
 }

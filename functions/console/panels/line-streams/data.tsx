@@ -7,20 +7,20 @@ import { Command } from "../../view/data/command-button.tsx";
 import { Loaded, Paged } from "../../view/data/data-loader.tsx";
 import { parseJsonInput } from "../../view/data/format-value.ts";
 import { Facts, formatCount, formatTime, Table } from "../../view/data/layout-parts.tsx";
-import { duration } from "../../view/format.ts";
+import { formatDuration } from "../../view/format.ts";
 
 const TOPIC = "/line-streams/topics/{topic}";
 const GROUP = `${TOPIC}/groups/{group}`;
 const MINUTE_MS = 60_000;
-const CHARACTERS_SHOWN = 400;
+const PREVIEW_LENGTH_MAX = 400;
 
-const MESSAGE = {
+const MESSAGE_FIELDS = {
   payload: { label: "Message (JSON)", kind: "lines" },
   key: { label: "Key (optional)", isOptional: true },
   minutes: { label: "Delay in minutes", value: "0", kind: "number" },
 } as const;
 
-type OfTopic = Pick<DataProps, "kv"> & { readonly topic: string };
+type TopicProps = Pick<DataProps, "kv"> & { readonly topic: string };
 type Group = NonNullable<AnswerOf<`GET ${typeof TOPIC}/stats`>["data"]>["groups"][number];
 
 export function Data({ kv }: DataProps) {
@@ -55,10 +55,10 @@ export function Data({ kv }: DataProps) {
   );
 }
 
-function Topic({ kv, topic }: OfTopic) {
+function Topic({ kv, topic }: TopicProps) {
   const path = { topic };
   const stats = () => kv.request(`GET ${TOPIC}/stats`, { path });
-  const send = (text: (name: keyof typeof MESSAGE) => string) => {
+  const send = (text: (name: keyof typeof MESSAGE_FIELDS) => string) => {
     const [key, delayMs] = [text("key").trim(), Math.round(Number(text("minutes")) * MINUTE_MS)];
     const body = {
       payload: parseJsonInput(text("payload")),
@@ -78,7 +78,7 @@ function Topic({ kv, topic }: OfTopic) {
           <div class="actions">
             <Command
               label="Send a message"
-              fields={MESSAGE}
+              fields={MESSAGE_FIELDS}
               button="Send"
               run={send}
               done={(sent) =>
@@ -123,7 +123,7 @@ function Topic({ kv, topic }: OfTopic) {
   );
 }
 
-function StoredGroup({ kv, topic, group, consumers, ...stats }: OfTopic & Group) {
+function StoredGroup({ kv, topic, group, consumers, ...stats }: TopicProps & Group) {
   const { lag, lagIsExact, pending, oldestPendingMs } = stats;
   return (
     <>
@@ -133,7 +133,7 @@ function StoredGroup({ kv, topic, group, consumers, ...stats }: OfTopic & Group)
           "In flight":
             oldestPendingMs === null
               ? pending
-              : `${pending}, the oldest for ${duration(oldestPendingMs)}`,
+              : `${pending}, the oldest for ${formatDuration(oldestPendingMs)}`,
         }}
       />
       <h4>Dead letters</h4>
@@ -148,7 +148,7 @@ function StoredGroup({ kv, topic, group, consumers, ...stats }: OfTopic & Group)
           Consumer: ({ consumer }) => consumer,
           "In flight": (one) => one.pending,
           "Last seen": ({ idleMs, alive }) =>
-            `${duration(idleMs)} ago${alive ? "" : " (presumed dead)"}`,
+            `${formatDuration(idleMs)} ago${alive ? "" : " (presumed dead)"}`,
         }}
         actions={({ consumer, pending }) => (
           <Command
@@ -167,7 +167,7 @@ function StoredGroup({ kv, topic, group, consumers, ...stats }: OfTopic & Group)
   );
 }
 
-function DeadLetters({ kv, ...path }: OfTopic & Pick<Group, "group">) {
+function DeadLetters({ kv, ...path }: TopicProps & Pick<Group, "group">) {
   const redrive = (body: { readonly ids?: readonly string[] }) =>
     kv.request(`POST ${GROUP}/dead-letters/redrive`, { path, body });
   const discard = (body: { readonly ids: readonly string[] } | { readonly all: true }) =>
@@ -190,7 +190,7 @@ function DeadLetters({ kv, ...path }: OfTopic & Pick<Group, "group">) {
               ID: ({ id }) => <code class="id">{id}</code>,
               Message: ({ payload, key }) => (
                 <>
-                  <code>{shortened(payload)}</code>
+                  <code>{formatPayloadPreview(payload)}</code>
                   {key && <small>Key: {key}</small>}
                 </>
               ),
@@ -213,7 +213,7 @@ function DeadLetters({ kv, ...path }: OfTopic & Pick<Group, "group">) {
                 <Command
                   label="Discard"
                   isHarmful
-                  description={`This message will be permanently deleted: ${shortened(payload)}`}
+                  description={`This message will be permanently deleted: ${formatPayloadPreview(payload)}`}
                   run={() => discard({ ids: [id] })}
                 />
               </>
@@ -237,7 +237,7 @@ function DeadLetters({ kv, ...path }: OfTopic & Pick<Group, "group">) {
   );
 }
 
-function shortened(payload: unknown): string {
+function formatPayloadPreview(payload: unknown): string {
   const text = JSON.stringify(payload);
-  return text.length > CHARACTERS_SHOWN ? `${text.slice(0, CHARACTERS_SHOWN)} …` : text;
+  return text.length > PREVIEW_LENGTH_MAX ? `${text.slice(0, PREVIEW_LENGTH_MAX)} …` : text;
 }

@@ -10,14 +10,14 @@ import {
   Shape,
   WIDTH,
 } from "../../view/drawing-parts.tsx";
-import { seconds } from "../../view/format.ts";
+import { formatSeconds } from "../../view/format.ts";
 import { Timeline } from "../../view/timeline.tsx";
 import { countLost, countWaiting, heldBy, type Order, type Orders, PARTITIONS } from "./orders.ts";
 import { Shop, WORKERS } from "./scenario.ts";
 
-const STEP = 29;
+const ORDER_SPACING = 29;
 /** The number of orders that fit in a row. */
-const SHOWN_MAX = 5;
+const ORDERS_PER_ROW_MAX = 5;
 
 const laneY = (partition: number) => 48 + 54 * partition;
 const workerY = (index: number) => 24 + 77 * index;
@@ -27,16 +27,16 @@ const workerY = (index: number) => 24 + 77 * index;
  * letters below.
  */
 function TopicDrawing({ orders, dead }: { orders: Orders; dead: readonly string[] }) {
-  const inRows = new Map<number, number>();
+  const countsByRow = new Map<number, number>();
   const dot = (order: Order) => {
     const { number, partition, isBad } = order;
     const [[x, y], step] = rowOf(order);
-    const place = inRows.get(y) ?? 0;
-    if (partition === null || place === SHOWN_MAX) return null;
-    inRows.set(y, place + 1);
+    const column = countsByRow.get(y) ?? 0;
+    if (partition === null || column === ORDERS_PER_ROW_MAX) return null;
+    countsByRow.set(y, column + 1);
     const colour = isBad ? null : `var(--c${partition + 1})`;
     return (
-      <Shape key={number} at={[x + place * step, y]} size={13} colour={colour} text={number} />
+      <Shape key={number} at={[x + column * step, y]} size={13} colour={colour} text={number} />
     );
   };
   const lane = (_: unknown, partition: number) => {
@@ -68,8 +68,10 @@ function TopicDrawing({ orders, dead }: { orders: Orders; dead: readonly string[
 
 /** Returns the start of the row in which an order is drawn, and the spacing within that row. */
 function rowOf({ at, partition }: Order): readonly [Point, step: number] {
-  if (at.kind === "held") return [[240, workerY(WORKERS.indexOf(at.by)) + 42], STEP];
-  return at.kind === "dead" ? [[110, 280], STEP] : [[166, laneY(partition ?? 0)], -STEP];
+  if (at.kind === "held") return [[240, workerY(WORKERS.indexOf(at.by)) + 42], ORDER_SPACING];
+  return at.kind === "dead"
+    ? [[110, 280], ORDER_SPACING]
+    : [[166, laneY(partition ?? 0)], -ORDER_SPACING];
 }
 
 export const effort =
@@ -82,7 +84,7 @@ export const Demo = defineDemo(
   (shop, context) => {
     const [orders, dead, accepted] = [shop.orders.value, shop.dead.value, shop.accepted.value];
     const [lost, handOverMs] = [countLost(orders) + shop.vanished.value, shop.handOverMs.value];
-    const letter = [...orders.values()].find(({ at }) => at.kind === "dead");
+    const deadLetter = [...orders.values()].find(({ at }) => at.kind === "dead");
     const disabled = accepted === 0 || context.faults?.broken.value?.has("main") === true;
     const kill = { run: () => shop.kill(), disabled: disabled || dead.length === WORKERS.length };
     const [first] = dead;
@@ -97,20 +99,24 @@ export const Demo = defineDemo(
           ? { label: "Kill a worker", ...kill }
           : { label: `Restart ${first}`, run: () => shop.startAgain(first) },
         first !== undefined && { label: "Kill another one", ...kill },
-        letter === undefined
+        deadLetter === undefined
           ? { label: "Send an order that always fails", run: () => shop.send(true), disabled }
           : {
-              label: `Fix the workers and redrive order ${letter.number}`,
-              run: () => shop.sendAgain(letter),
+              label: `Fix the workers and redrive order ${deadLetter.number}`,
+              run: () => shop.sendAgain(deadLetter),
             },
-        { label: "Discard it", run: () => letter && shop.discard(letter), disabled: !letter },
+        {
+          label: "Discard it",
+          run: () => deadLetter && shop.discard(deadLetter),
+          disabled: !deadLetter,
+        },
         outageButton(context, "main", "Redis"),
       ],
       figures: [
         { label: `done, of ${accepted} accepted`, value: shop.done.value },
         { label: "lost", value: lost, tone: lost > 0 ? "bad" : accepted > 0 ? "good" : undefined },
         shop.inOrder.figure("out of order", "orders"),
-        { label: "failover took", value: handOverMs === null ? "–" : seconds(handOverMs) },
+        { label: "failover took", value: handOverMs === null ? "–" : formatSeconds(handOverMs) },
       ],
       timeline: <Timeline title={TITLE} trace={context.trace} lanes={WORKERS} />,
     };

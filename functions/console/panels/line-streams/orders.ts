@@ -46,7 +46,7 @@ const CUSTOMERS = 11;
 /** No new orders are sent while this many are waiting. */
 export const WAITING_MAX = 14;
 /** An order counts as lost after this many polls, which is enough to drain the backlog several times. */
-export const MISSED_MAX = 5 * WAITING_MAX;
+export const MISSED_POLLS_MAX = 5 * WAITING_MAX;
 
 export const WAITING = { kind: "waiting" } as const;
 
@@ -69,22 +69,22 @@ export function customerOf(order: number): string {
   return `customer-${order % CUSTOMERS}`;
 }
 
-export function changed(orders: Orders, number: number, change: Partial<Order>): Orders {
+export function withOrderChange(orders: Orders, number: number, change: Partial<Order>): Orders {
   const order = orders.get(number);
   return order === undefined ? orders : new Map(orders).set(number, { ...order, ...change });
 }
 
-export function without(orders: Orders, number: number): Orders {
-  const left = new Map(orders);
-  left.delete(number);
-  return left;
+export function withoutOrder(orders: Orders, number: number): Orders {
+  const remaining = new Map(orders);
+  remaining.delete(number);
+  return remaining;
 }
 
 /**
  * Applies a poll's result. The orders that it returned become held, and every other deliverable order counts one more
  * miss.
  */
-export function afterPoll(orders: Orders, { by, beganMs, endedMs, got }: Poll): Orders {
+export function applyPoll(orders: Orders, { by, beganMs, endedMs, got }: Poll): Orders {
   const next = new Map(orders);
   for (const order of orders.values()) {
     if (order.at.kind !== "dead" && order.dueMs < beganMs) {
@@ -115,5 +115,5 @@ export function countWaiting(orders: Orders): number {
 }
 
 export function countLost(orders: Orders): number {
-  return [...orders.values()].filter(({ missed }) => missed >= MISSED_MAX).length;
+  return [...orders.values()].filter(({ missed }) => missed >= MISSED_POLLS_MAX).length;
 }

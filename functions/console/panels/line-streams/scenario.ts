@@ -9,8 +9,7 @@ import type { DemoContext } from "../../demo-runtime/demo-context.ts";
 import { InvariantCheck } from "../../demo-runtime/invariant-check.ts";
 import { unwrap } from "../../view/unwrap.ts";
 import {
-  afterPoll,
-  changed,
+  applyPoll,
   countWaiting,
   customerOf,
   DELIVERIES_MAX,
@@ -23,14 +22,15 @@ import {
   VISIBILITY_MS,
   WAITING,
   WAITING_MAX,
-  without,
+  withOrderChange,
+  withoutOrder,
 } from "./orders.ts";
 
 export const WORKERS = ["Ann", "Ben", "Cleo"];
 const GROUP = "/line-streams/topics/{topic}/groups/{group}";
 const WORK_MS = 500;
 
-const numberOf = (payload: unknown) => Number(asRecord(payload)["order"]);
+const parseOrderNumber = (payload: unknown) => Number(asRecord(payload)["order"]);
 
 export class Shop {
   readonly description = signal("The shop opens …");
@@ -48,14 +48,14 @@ export class Shop {
   readonly #context: DemoContext;
   readonly #path: { readonly topic: string; readonly group: string };
   /** The workers that are currently processing an order. */
-  readonly #atWork = new Set<string>();
+  readonly #busyWorkers = new Set<string>();
   /** The last processed order of each customer. */
   readonly #lastDone = new Map<string, number>();
-  #killed = { worker: "", atMs: 0, left: new Set<number>(), takers: new Set<string>() };
+  #lastKill = { worker: "", atMs: 0, left: new Set<number>(), takers: new Set<string>() };
   /** The orders that were accepted but unfinished when Redis went down. */
-  #beforeOutage: readonly number[] | null = null;
+  #ordersBeforeOutage: readonly number[] | null = null;
   /** When the topic was created, or null while it does not exist. */
-  #openedMs: number | null = null;
+  #topicCreatedAtMs: number | null = null;
   #lastNumber = 0;
 
   constructor(context: DemoContext) {
@@ -63,12 +63,12 @@ export class Shop {
     this.#path = { topic: context.prefix, group: "workers" };
     context.addCleanup("DELETE /line-streams/topics/{topic}", { path: this.#path });
     context.every(250, async () => {
-      if (this.#openedMs === null) await this.#open();
+      if (this.#topicCreatedAtMs === null) await this.#createTopic();
       if (countWaiting(this.orders.value) < WAITING_MAX) await this.send(false);
     });
     for (const worker of WORKERS) context.every(0, () => this.#work(worker));
-    context.every(500, () => this.#findLetters());
-    context.every(250, async () => this.#followOutage());
+    context.every(500, () => this.#findDeadLetters());
+    context.every(250, async () => this.#trackOutage());
   }
 
   /** @param isBad whether to send a poison message */
@@ -94,11 +94,11 @@ export class Shop {
   async kill(): Promise<void> {
     const { pause, trace } = this.#context;
     const held = (name: string) => heldBy(this.orders.value, name).map(({ number }) => number);
-    while (this.#atWork.size === 0) await pause(20);
-    const [worker = ""] = [...this.#atWork].sort((a, b) => held(b).length - held(a).length);
+    while (this.#busyWorkers.size === 0) await pause(20);
+    const [worker = ""] = [...this.#busyWorkers].sort((a, b) => held(b).length - held(a).length);
     const left = new Set(held(worker));
-    this.#killed = { worker, atMs: performance.now(), left, takers: new Set() };
-    this.#atWork.delete(worker);
+    this.#lastKill = { worker, atMs: performance.now(), left, takers: new Set() };
+    this.#busyWorkers.delete(worker);
     this.dead.value = [...this.dead.value, worker];
     trace.bar(worker, null);
     trace.mark(`${worker} killed`, "bad");
@@ -113,7 +113,9 @@ export class Shop {
   /** Redrives a dead letter, which the workers can now process. */
   async sendAgain({ number, at }: Order): Promise<void> {
     this.#change(number, { isBad: false, isLate: true, deliveries: 0 });
-    await unwrap(this.#context.kv.request(`POST ${GROUP}/dead-letters/redrive`, this.#letter(at)));
+    await unwrap(
+      this.#context.kv.request(`POST ${GROUP}/dead-letters/redrive`, this.#deadLetterRequest(at)),
+    );
     // A worker may already have received the order.
     if (this.orders.value.get(number)?.at.kind !== "dead") return;
     this.#change(number, { at: WAITING, dueMs: performance.now() });
@@ -121,12 +123,14 @@ export class Shop {
   }
 
   async discard({ number, at }: Order): Promise<void> {
-    await unwrap(this.#context.kv.request(`POST ${GROUP}/dead-letters/discard`, this.#letter(at)));
+    await unwrap(
+      this.#context.kv.request(`POST ${GROUP}/dead-letters/discard`, this.#deadLetterRequest(at)),
+    );
     this.#forget(number);
     this.description.value = `Order ${number} was discarded.`;
   }
 
-  async #open(): Promise<void> {
+  async #createTopic(): Promise<void> {
     const { kv, withRetries } = this.#context;
     const path = this.#path;
     const topic = { path, body: { partitions: PARTITIONS } };
@@ -135,7 +139,7 @@ export class Shop {
     const group = { path, body: { from: "earliest", ...rules } };
     await unwrap(withRetries(() => kv.request(`PUT ${GROUP}`, group)));
     this.vanished.value += this.#acceptedNumbers().length;
-    [this.orders.value, this.#openedMs] = [new Map(), performance.now()];
+    [this.orders.value, this.#topicCreatedAtMs] = [new Map(), performance.now()];
     this.description.value =
       "Customers send orders, and three workers process them. Kill a worker while it holds some: the others must take them over.";
   }
@@ -144,37 +148,41 @@ export class Shop {
   async #work(by: string): Promise<void> {
     const { kv, pause, trace } = this.#context;
     const [path, beganMs] = [this.#path, performance.now()];
-    if (this.#openedMs === null || this.dead.value.includes(by)) return pause(100);
+    if (this.#topicCreatedAtMs === null || this.dead.value.includes(by)) return pause(100);
     const poll = { path, body: { consumer: by, max: 2, waitMs: 1_000 } };
     const { data, error } = await kv.request(`POST ${GROUP}/poll`, poll);
     // The store was wiped, so the topic must be created again.
-    if (error?.code === "no_such_group" && beganMs > this.#openedMs) this.#openedMs = null;
+    if (error?.code === "no_such_group" && beganMs > this.#topicCreatedAtMs)
+      this.#topicCreatedAtMs = null;
     if (data === undefined) return pause(500);
-    const got = data.messages.map((message) => ({ ...message, number: numberOf(message.payload) }));
-    this.orders.value = afterPoll(this.orders.value, {
+    const got = data.messages.map((message) => ({
+      ...message,
+      number: parseOrderNumber(message.payload),
+    }));
+    this.orders.value = applyPoll(this.orders.value, {
       by,
       beganMs,
       endedMs: performance.now(),
       got,
     });
-    for (const { number } of got) this.#noteTaken(number, by);
+    for (const { number } of got) this.#recordTakeover(number, by);
     for (const { number, partition, receipt } of got) {
-      this.#atWork.add(by);
+      this.#busyWorkers.add(by);
       trace.bar(by, `var(--c${partition + 1})`);
       await pause(WORK_MS);
-      if (!this.#atWork.delete(by)) return;
+      if (!this.#busyWorkers.delete(by)) return;
       trace.bar(by, null);
       const [isBad, receipts] = [this.orders.value.get(number)?.isBad, [receipt]];
       const settled = await (isBad
         ? kv.request(`POST ${GROUP}/nack`, { path, body: { receipts, delayMs: 100 } })
         : kv.request(`POST ${GROUP}/ack`, { path, body: { receipts } }));
       const order = this.orders.value.get(number);
-      if (order !== undefined && settled.error === undefined) this.#noteSettled(order);
+      if (order !== undefined && settled.error === undefined) this.#recordSettled(order);
     }
   }
 
-  #noteTaken(number: number, by: string): void {
-    const { worker, atMs, left, takers } = this.#killed;
+  #recordTakeover(number: number, by: string): void {
+    const { worker, atMs, left, takers } = this.#lastKill;
     if (!left.delete(number)) return;
     takers.add(by);
     if (left.size > 0) return;
@@ -183,7 +191,7 @@ export class Shop {
     this.description.value = `**${[...takers].join(" and ")} took over from ${worker}.** Nothing is lost.`;
   }
 
-  #noteSettled({ number, isBad, isLate, deliveries }: Order): void {
+  #recordSettled({ number, isBad, isLate, deliveries }: Order): void {
     if (isBad) {
       this.#change(number, { at: WAITING, dueMs: performance.now() });
       this.description.value = `**Order ${number} always fails.** ${deliveries} of ${DELIVERIES_MAX} attempts have failed. The other orders continue …`;
@@ -200,32 +208,32 @@ export class Shop {
   }
 
   /** Looks up the dead letters of orders that have used up their deliveries. */
-  async #findLetters(): Promise<void> {
+  async #findDeadLetters(): Promise<void> {
     const all = [...this.orders.value.values()];
-    const sought = all.filter((order) => isOutOfDeliveries(order, performance.now()));
-    if (sought.length === 0) return;
+    const exhaustedOrders = all.filter((order) => isOutOfDeliveries(order, performance.now()));
+    if (exhaustedOrders.length === 0) return;
     const { data } = await this.#context.kv.request(`GET ${GROUP}/dead-letters`, {
       path: this.#path,
     });
     for (const { id, payload } of data?.deadLetters ?? []) {
-      const number = numberOf(payload);
-      if (!sought.some((order) => order.number === number)) continue;
+      const number = parseOrderNumber(payload);
+      if (!exhaustedOrders.some((order) => order.number === number)) continue;
       this.#change(number, { at: { kind: "dead", id } });
       this.description.value = `**Order ${number} has failed ${DELIVERIES_MAX} times and is a dead letter.** It stays there until you redrive or discard it.`;
     }
   }
 
-  #followOutage(): void {
+  #trackOutage(): void {
     if (this.#context.faults?.broken.value?.has("main")) {
-      this.#beforeOutage = this.#acceptedNumbers();
+      this.#ordersBeforeOutage = this.#acceptedNumbers();
       this.description.value =
         "**Redis is down.** New orders are rejected with an error. Those already accepted are safe on disk …";
-    } else if (this.#beforeOutage !== null) {
+    } else if (this.#ordersBeforeOutage !== null) {
       const left = this.#acceptedNumbers().filter((one) =>
-        this.#beforeOutage?.includes(one),
+        this.#ordersBeforeOutage?.includes(one),
       ).length;
       this.description.value = `**Redis is back.** ${left > 0 ? `Orders left from before the outage: ${left} …` : "All orders accepted before the outage are done."}`;
-      if (left === 0) this.#beforeOutage = null;
+      if (left === 0) this.#ordersBeforeOutage = null;
     }
   }
 
@@ -235,15 +243,15 @@ export class Shop {
     return all.filter((one) => one.partition !== null && !one.isBad).map(({ number }) => number);
   }
 
-  #letter(at: Order["at"]) {
+  #deadLetterRequest(at: Order["at"]) {
     return { path: this.#path, body: { ids: at.kind === "dead" ? [at.id] : [] } };
   }
 
   #change(number: number, change: Partial<Order>): void {
-    this.orders.value = changed(this.orders.value, number, change);
+    this.orders.value = withOrderChange(this.orders.value, number, change);
   }
 
   #forget(number: number): void {
-    this.orders.value = without(this.orders.value, number);
+    this.orders.value = withoutOrder(this.orders.value, number);
   }
 }

@@ -40,9 +40,11 @@ export function Data({ kv }: DataProps) {
 function Nodes({ kv }: Pick<DataProps, "kv">) {
   const latest = useSignal<string | null>(null);
   const operation = latest.value;
-  const follow = async (begun: Promise<LoadResult<{ readonly operation: string }>>) => {
-    latest.value = (await begun).data?.operation ?? operation;
-    return begun;
+  const trackOperation = async (
+    startRequest: Promise<LoadResult<{ readonly operation: string }>>,
+  ) => {
+    latest.value = (await startRequest).data?.operation ?? operation;
+    return startRequest;
   };
   return (
     <>
@@ -66,7 +68,9 @@ function Nodes({ kv }: Pick<DataProps, "kv">) {
                   label={`Catch up ${node} now`}
                   description={`${node} gets the newest version of ${pending} keys now, instead of in the background. Reads and writes continue.`}
                   run={() =>
-                    follow(kv.request("POST /quorum-consistency/hints/replay", { body: { node } }))
+                    trackOperation(
+                      kv.request("POST /quorum-consistency/hints/replay", { body: { node } }),
+                    )
                   }
                   done="Started."
                 />
@@ -95,7 +99,7 @@ function Nodes({ kv }: Pick<DataProps, "kv">) {
         <Command
           label="Compare all records"
           description="Every record is read on all three nodes and repaired where it is missing or stale. Reads and writes continue. This costs a few Redis commands per record."
-          run={() => follow(kv.request("POST /quorum-consistency/repair", { body: {} }))}
+          run={() => trackOperation(kv.request("POST /quorum-consistency/repair", { body: {} }))}
           done="Started."
         />
       </div>
@@ -109,7 +113,9 @@ function Nodes({ kv }: Pick<DataProps, "kv">) {
           isHarmful
           description="All keys of quorum-consistency are deleted on all nodes, for all users of this service. They cannot be restored."
           run={() =>
-            follow(kv.request("POST /quorum-consistency/bootstrap", { body: { discard: true } }))
+            trackOperation(
+              kv.request("POST /quorum-consistency/bootstrap", { body: { discard: true } }),
+            )
           }
           done="Started."
         />

@@ -14,7 +14,7 @@ export const effort = "It writes and reads four keys, about 30 requests a second
 const TITLE =
   "Each tick is an acknowledged write. A bar means that the node has the newest value of every key";
 /** The number of writes that must succeed after a fault before the demo claims that writes continue. */
-const ENOUGH = 12;
+const WRITES_AFTER_FAULT_MIN = 12;
 
 export const Demo = defineDemo(
   (context) => new Quorum(context),
@@ -60,10 +60,11 @@ function describeState(scenario: Quorum): string {
     return "Two of three Redis nodes must agree on each write, and none of them leads. Kill one: does anybody have to wait?";
   }
   if (node !== undefined) {
-    const goOn = `Writes continue: the other two form a majority and record what ${node} misses.`;
-    return `**${node} is ${scenario.harmOf(node)}.** ${writes < ENOUGH ? "Do writes continue?" : goOn}`;
+    const continuesText = `Writes continue: the other two form a majority and record what ${node} misses.`;
+    return `**${node} is ${scenario.harmOf(node)}.** ${writes < WRITES_AFTER_FAULT_MIN ? "Do writes continue?" : continuesText}`;
   }
-  return writes >= ENOUGH && scenario.nodes.value.every((one) => scenario.hasAll(one))
+  return writes >= WRITES_AFTER_FAULT_MIN &&
+    scenario.nodes.value.every((one) => scenario.hasAll(one))
     ? "**All three nodes have every key again.** Nothing was lost."
     : "The node is back and catching up …";
 }
@@ -71,19 +72,23 @@ function describeState(scenario: Quorum): string {
 /** Draws the three nodes, each with its value of every key. */
 function Nodes({ scenario }: { readonly scenario: Quorum }) {
   const nodes = scenario.nodes.value;
-  const column = (node: string, place: number) => {
-    const harm = scenario.harmOf(node);
-    const own = harm === undefined ? colourOf(nodes, node) : null;
+  const column = (node: string, index: number) => {
+    const fault = scenario.harmOf(node);
+    const nodeColour = fault === undefined ? colourOf(nodes, node) : null;
     const cell = (key: string, row: number) => {
       const copy = scenario.copies.value.find((one) => one.node === node && one.key === key);
-      const look = { colour: copy?.isCurrent ? own : null, text: copy?.value ?? "–", small: key };
-      return <Shape key={key} at={[58, 86 + 62 * row]} size={[94, 52]} {...look} />;
+      const cellProps = {
+        colour: copy?.isCurrent ? nodeColour : null,
+        text: copy?.value ?? "–",
+        small: key,
+      };
+      return <Shape key={key} at={[58, 86 + 62 * row]} size={[94, 52]} {...cellProps} />;
     };
     return (
-      <g key={node} transform={`translate(${2 + 130 * place} 2)`}>
-        <Frame box={[0, 0, 116, 310]} colour={own} />
+      <g key={node} transform={`translate(${2 + 130 * index} 2)`}>
+        <Frame box={[0, 0, 116, 310]} colour={nodeColour} />
         <Label at={[58, 25]} is="middle strong" text={node} />
-        <Label at={[58, 44]} is={harm ? "middle bad" : "middle soft"} text={harm ?? "up"} />
+        <Label at={[58, 44]} is={fault ? "middle bad" : "middle soft"} text={fault ?? "up"} />
         {KEYS.map(cell)}
       </g>
     );

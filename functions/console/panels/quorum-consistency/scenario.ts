@@ -8,7 +8,7 @@ import type { DemoContext } from "../../demo-runtime/demo-context.ts";
 import { InvariantCheck } from "../../demo-runtime/invariant-check.ts";
 import { colourOf } from "../../view/colours.ts";
 
-export interface Copy {
+export interface ReplicaState {
   readonly key: string;
   readonly node: string;
   /** The value that the node has, if known. */
@@ -23,7 +23,7 @@ const VERSIONS_MAX = 2_000;
 
 export class Quorum {
   readonly nodes = signal<readonly string[]>([]);
-  readonly copies = signal<readonly Copy[]>([]);
+  readonly copies = signal<readonly ReplicaState[]>([]);
   /** The number of keys that the nodes have yet to catch up on. */
   readonly missed = signal(0);
   readonly writes = signal(0);
@@ -38,9 +38,9 @@ export class Quorum {
   readonly recent = signal({ writes: 0, slowestMs: 0, beforeMs: null as number | null });
   readonly #context: DemoContext;
   /** The last acknowledged value of each key. */
-  readonly #latest = new Map<string, number>();
+  readonly #acknowledgedValues = new Map<string, number>();
   /** The value that was written with each version. */
-  readonly #values = new Map<string | null, number>();
+  readonly #valuesByVersion = new Map<string | null, number>();
 
   constructor(context: DemoContext) {
     this.#context = context;
@@ -93,10 +93,10 @@ export class Quorum {
     const { data, error } = await kv.request("PUT /quorum-consistency/keys/{key}", write);
     if (error?.status !== 0 && hadMajority && this.#hasMajority()) this.served.check(!error);
     if (data === undefined) return;
-    this.#latest.set(key, value);
-    this.#values.set(data.version, value);
-    const [oldest = null] = this.#values.keys();
-    if (this.#values.size > VERSIONS_MAX) this.#values.delete(oldest);
+    this.#acknowledgedValues.set(key, value);
+    this.#valuesByVersion.set(data.version, value);
+    const [oldest = null] = this.#valuesByVersion.keys();
+    if (this.#valuesByVersion.size > VERSIONS_MAX) this.#valuesByVersion.delete(oldest);
     trace.tick(key, "var(--ink)");
     this.writes.value += 1;
     const recent = this.recent.value;
@@ -106,31 +106,32 @@ export class Quorum {
 
   async #read(key: string): Promise<void> {
     const { kv } = this.#context;
-    const atLeast = this.#latest.get(key);
-    if (atLeast === undefined) return;
+    const acknowledgedValue = this.#acknowledgedValues.get(key);
+    if (acknowledgedValue === undefined) return;
     const { data, error } = await kv.request(
       "GET /quorum-consistency/keys/{key}",
       this.#requestFor(key),
     );
     if (!error || error.code === "not_found")
-      this.kept.check(Number(await data?.text()) >= atLeast);
+      this.kept.check(Number(await data?.text()) >= acknowledgedValue);
   }
 
   async #pollReplicas(key: string): Promise<void> {
     const { kv } = this.#context;
-    const atLeast = this.#latest.get(key);
+    const acknowledgedValue = this.#acknowledgedValues.get(key);
     const { data } = await kv.request(
       "GET /quorum-consistency/keys/{key}/replicas",
       this.#requestFor(key),
     );
-    if (data === undefined || atLeast === undefined) return;
+    if (data === undefined || acknowledgedValue === undefined) return;
     const before = this.copies.value;
-    const copies = data.replicas.map(({ node, version, state }): Copy => {
-      const value = this.#values.get(version);
+    const copies = data.replicas.map(({ node, version, state }): ReplicaState => {
+      const value = this.#valuesByVersion.get(version);
       const last = before.find((copy) => copy.key === key && copy.node === node)?.value;
       // A write is acknowledged when two nodes have it. The third one gets it a moment later.
-      const isClose = state === "behind" && value !== undefined && value >= atLeast - 1;
-      const isCurrent = version !== null && (state === "ok" || isClose);
+      const isNearlyCurrent =
+        state === "behind" && value !== undefined && value >= acknowledgedValue - 1;
+      const isCurrent = version !== null && (state === "ok" || isNearlyCurrent);
       return { key, node, value: value ?? last, isCurrent, isFilling: state === "recovering" };
     });
     this.nodes.value = copies.map(({ node }) => node);

@@ -1,11 +1,11 @@
 import { describe, it } from "vitest";
-import { evaluateBurst, type Flood } from "./burst.ts";
+import { type Burst, evaluateBurst } from "./burst.ts";
 
 /** Half of the responses arrive immediately, and the rest after `tookMs`. */
 function flood(
   { passed, refused = 0, unanswered = 0 }: Record<string, number>,
   tookMs = 4_000,
-): Flood {
+): Burst {
   const results = [
     ...Array(passed).fill(true),
     ...Array(unanswered).fill(null),

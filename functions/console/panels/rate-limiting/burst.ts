@@ -8,11 +8,15 @@ export const REQUESTS = 200;
 /** How many requests of a burst are allowed. */
 export const LIMIT = 100;
 /** The time in which the limiter refills one request. It is longer than a whole burst takes. */
-const UNIT_MS = 18_000;
+const REFILL_INTERVAL_MS = 18_000;
 
-export const POLICY = { algorithm: "gcra", limit: LIMIT, windowMs: LIMIT * UNIT_MS } as const;
+export const POLICY = {
+  algorithm: "gcra",
+  limit: LIMIT,
+  windowMs: LIMIT * REFILL_INTERVAL_MS,
+} as const;
 /** What the policy does, in words. */
-export const RULE = `Each customer may send ${LIMIT} requests at once, and then one more every ${UNIT_MS / 1000} seconds.`;
+export const POLICY_DESCRIPTION = `Each customer may send ${LIMIT} requests at once, and then one more every ${REFILL_INTERVAL_MS / 1000} seconds.`;
 
 export interface RequestResult {
   readonly atMs: number;
@@ -20,7 +24,7 @@ export interface RequestResult {
   readonly passed: boolean | null;
 }
 
-export interface Flood {
+export interface Burst {
   readonly customer: string;
   readonly startedAtMs: number;
   readonly results: readonly RequestResult[];
@@ -42,10 +46,10 @@ export function countResults(results: readonly RequestResult[]) {
  * - `too_many`: more requests were allowed than the limit permits.
  * - `too_few`: requests were rejected although the limit was not reached.
  */
-export function evaluateBurst(flood: Flood): "exact" | "too_many" | "too_few" {
+export function evaluateBurst(flood: Burst): "exact" | "too_many" | "too_few" {
   const { passed, refused, unanswered } = countResults(flood.results);
   const lastAtMs = flood.results.at(-1)?.atMs ?? flood.startedAtMs;
-  const refilled = Math.floor((lastAtMs - flood.startedAtMs) / UNIT_MS);
+  const refilled = Math.floor((lastAtMs - flood.startedAtMs) / REFILL_INTERVAL_MS);
   if (passed > LIMIT + refilled) return "too_many";
   return refused > 0 && passed + unanswered < LIMIT ? "too_few" : "exact";
 }

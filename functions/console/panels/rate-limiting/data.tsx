@@ -12,40 +12,41 @@ import { Command } from "../../view/data/command-button.tsx";
 import { Loaded } from "../../view/data/data-loader.tsx";
 import { Facts } from "../../view/data/layout-parts.tsx";
 import { ViewedTarget } from "../../view/data/viewed-target.ts";
-import { duration, formatWindow } from "../../view/format.ts";
+import { formatDuration, formatWindow } from "../../view/format.ts";
 import { unwrap } from "../../view/unwrap.ts";
-import { InlinePolicy, type Listed, toListEntry } from "./inline-policies.tsx";
+import { InlinePolicy, type ListedPolicy, toListEntry } from "./inline-policies.tsx";
 
 const POLICY = "/rate-limiting/policies/{policy}";
 
-type Kv = Pick<DataProps, "kv">;
+type KvProps = Pick<DataProps, "kv">;
 type Policy = NonNullable<AnswerOf<`GET ${typeof POLICY}`>["data"]>;
 
 export function Data({ kv }: DataProps) {
   const isViewer = useContext(ViewedTarget) !== null;
   // Entries are never removed here, because the service stops listing a `kv.limiter` policy when its last caller is
   // reset.
-  const inline = useSignal<ReadonlyMap<string, Listed>>(new Map());
+  const inline = useSignal<ReadonlyMap<string, ListedPolicy>>(new Map());
   const load = async ({ prefix: _, ...query }: Query) => {
-    const [stored, inCode] = await Promise.all([
+    const [stored, inlineResult] = await Promise.all([
       query.cursor === undefined ? kv.request("GET /rate-limiting/policies") : undefined,
       isViewer ? kv.request("GET /rate-limiting/limiter/policies", { query }) : undefined,
     ]);
     // An older service cannot list the policies in code.
-    const error = stored?.error ?? (inCode?.error?.status === 404 ? undefined : inCode?.error);
+    const error =
+      stored?.error ?? (inlineResult?.error?.status === 404 ? undefined : inlineResult?.error);
     if (error !== undefined) return { error };
-    const { policies: found = [], cursor } = inCode?.data ?? {};
+    const { policies: inlinePolicies = [], cursor } = inlineResult?.data ?? {};
     inline.value = new Map([
       ...inline.value,
-      ...found.map((one) => [toListEntry(one).name, one] as const),
+      ...inlinePolicies.map((one) => [toListEntry(one).name, one] as const),
     ]);
     const entries = (stored?.data?.policies ?? []).map((one) => ({
       name: one.policy,
       preview: `${one.limit} ${formatWindow(one)}`,
     }));
-    return { data: { entries: [...found.map(toListEntry), ...entries], cursor } };
+    return { data: { entries: [...inlinePolicies.map(toListEntry), ...entries], cursor } };
   };
-  const opened = (policy: string) => {
+  const renderPolicy = (policy: string) => {
     const listed = inline.value.get(policy);
     if (listed !== undefined) return <InlinePolicy kv={kv} listed={listed} />;
     // The name of a stored policy has no space.
@@ -64,12 +65,12 @@ export function Data({ kv }: DataProps) {
       headingOf={(name) => name.split(" ", 1).join("")}
       entries={({ entries }) => entries}
     >
-      {opened}
+      {renderPolicy}
     </Browser>
   );
 }
 
-function StoredPolicy({ kv, stored }: Kv & { readonly stored: Policy }) {
+function StoredPolicy({ kv, stored }: KvProps & { readonly stored: Policy }) {
   const { policy, revision, period, burst, windowMs, ...rest } = stored;
   const path = { policy };
   const changeLimit = async (limit: number) => {
@@ -118,23 +119,23 @@ function StoredPolicy({ kv, stored }: Kv & { readonly stored: Policy }) {
         entries={({ keys }) =>
           keys.map(({ key, retryAfterMs }) => ({
             name: key,
-            note: `for ${duration(retryAfterMs)}`,
+            note: `for ${formatDuration(retryAfterMs)}`,
           }))
         }
         isExpensive
         opensAnyName
       >
-        {(name) => <KeyUse kv={kv} stored={stored} name={name} />}
+        {(name) => <KeyUsage kv={kv} stored={stored} name={name} />}
       </Browser>
     </>
   );
 }
 
-function KeyUse({
+function KeyUsage({
   kv,
   stored: { policy, period },
   name: key,
-}: Kv & { readonly stored: Policy; readonly name: string }) {
+}: KvProps & { readonly stored: Policy; readonly name: string }) {
   const path = { policy, key };
   return (
     <Loaded load={() => kv.request(`GET ${POLICY}/keys/{key}`, { path })}>
@@ -143,11 +144,11 @@ function KeyUse({
           <p>
             {allowed
               ? `It may send ${remaining} more now.`
-              : `It is limited. Its next request is allowed in ${duration(retryAfterMs)}.`}{" "}
+              : `It is limited. Its next request is allowed in ${formatDuration(retryAfterMs)}.`}{" "}
             {period === undefined
               ? resetMs > 0 &&
-                `Its full limit is restored in ${duration(resetMs)} if it sends nothing until then.`
-              : `The next ${period} begins in ${duration(resetMs)}.`}
+                `Its full limit is restored in ${formatDuration(resetMs)} if it sends nothing until then.`
+              : `The next ${period} begins in ${formatDuration(resetMs)}.`}
           </p>
           <div class="actions">
             <Command

@@ -5,24 +5,34 @@
 import { nowMs } from "../../view/clock.ts";
 import { defineDemo, type Figure } from "../../view/demo-layout.tsx";
 import { Dots, Label, Line, Picture } from "../../view/drawing-parts.tsx";
-import { seconds } from "../../view/format.ts";
+import { formatSeconds } from "../../view/format.ts";
 import { Timeline } from "../../view/timeline.tsx";
-import { countResults, evaluateBurst, type Flood, LIMIT, REQUESTS, RULE } from "./burst.ts";
-import { CUSTOMERS, customersWithALimit } from "./scenario.ts";
+import {
+  type Burst,
+  countResults,
+  evaluateBurst,
+  LIMIT,
+  POLICY_DESCRIPTION,
+  REQUESTS,
+} from "./burst.ts";
+import { CUSTOMERS, startLimiterScenario } from "./scenario.ts";
 
 export const effort =
   "It creates a policy, sends a request every second while it is open, and 200 when you press the button.";
 
 const TITLE = "Each tick is a request: blue was allowed, orange was rejected";
 
-export const Demo = defineDemo(customersWithALimit, (scenario, { trace }) => {
+export const Demo = defineDemo(startLimiterScenario, (scenario, { trace }) => {
   const flood = scenario.flood.value;
   const { passed, refused } = countResults(flood?.results ?? []);
-  const isOver = flood?.results.length === REQUESTS;
-  const isWrong = isOver && evaluateBurst(flood) !== "exact";
+  const isFinished = flood?.results.length === REQUESTS;
+  const isWrong = isFinished && evaluateBurst(flood) !== "exact";
   // Requests without a response prove nothing, so the figure turns green only once the limit is reached.
-  const tone = isWrong ? "bad" : isOver && passed >= LIMIT ? "good" : undefined;
-  const lanes = ["others", ...CUSTOMERS.slice(0, scenario.floods.value + Number(flood && !isOver))];
+  const tone = isWrong ? "bad" : isFinished && passed >= LIMIT ? "good" : undefined;
+  const lanes = [
+    "others",
+    ...CUSTOMERS.slice(0, scenario.floods.value + Number(flood && !isFinished)),
+  ];
   return {
     drawing: <Gate passed={passed} refused={refused} flood={flood} />,
     description: describeState(flood),
@@ -43,10 +53,11 @@ export const Demo = defineDemo(customersWithALimit, (scenario, { trace }) => {
   };
 });
 
-function describeState(flood: Flood | null): string {
-  if (flood === null) return `${RULE} What if somebody sends ${REQUESTS}?`;
+function describeState(flood: Burst | null): string {
+  if (flood === null) return `${POLICY_DESCRIPTION} What if somebody sends ${REQUESTS}?`;
   const { customer, results, next } = flood;
-  if (results.length < REQUESTS) return `${customer} sends ${REQUESTS} requests. ${RULE}`;
+  if (results.length < REQUESTS)
+    return `${customer} sends ${REQUESTS} requests. ${POLICY_DESCRIPTION}`;
   const { passed, unanswered } = countResults(results);
   return [
     passed === LIMIT && unanswered === 0 ? `**Exactly ${LIMIT} passed.**` : `**${passed} passed.**`,
@@ -57,29 +68,29 @@ function describeState(flood: Flood | null): string {
   ].join(" ");
 }
 
-function nextRequestFigure(flood: Flood | null): Figure {
+function nextRequestFigure(flood: Burst | null): Figure {
   const label = "the next one may pass";
   if (flood?.next?.passed) return { label: "the next one passed", value: "on time", tone: "good" };
   if (flood?.nextAtMs === undefined || flood.next !== undefined) return { label, value: "–" };
-  return { label, value: `in ${seconds(Math.max(0, flood.nextAtMs - nowMs.value))}` };
+  return { label, value: `in ${formatSeconds(Math.max(0, flood.nextAtMs - nowMs.value))}` };
 }
 
 interface GateProps {
   readonly passed: number;
   readonly refused: number;
-  readonly flood: Flood | null;
+  readonly flood: Burst | null;
 }
 
 /** Draws each request as a dot. Grey dots are the unused part of the limit. */
 function Gate({ passed, refused, flood }: GateProps) {
   const grid = { columns: 10, step: 17 };
-  const through = [passed, "var(--c1)"] as const;
+  const passedDots = [passed, "var(--c1)"] as const;
   const next = [1, flood?.next?.passed ? "var(--c1)" : "var(--line)"] as const;
   return (
     <Picture height={250} description={[`${passed} requests passed`, `${refused} were rejected`]}>
       <Label at={[2, 24]} is="large" text={`${passed} passed`} />
       <Label at={[202, 24]} is="large" text={`${refused} refused`} />
-      <Dots at={[9, 48]} {...grid} runs={[through, [LIMIT - passed, "var(--line)"]]} />
+      <Dots at={[9, 48]} {...grid} runs={[passedDots, [LIMIT - passed, "var(--line)"]]} />
       <Dots at={[209, 48]} {...grid} runs={[[refused, "var(--c2)"]]} />
       <Line from={[186, 4]} to={[186, 246]} colour="var(--soft)" width={3} />
       <Dots at={[9, 238]} {...grid} runs={[next]} />

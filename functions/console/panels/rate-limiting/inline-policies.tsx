@@ -9,46 +9,46 @@ import { Browser, type ListEntry } from "../../view/data/browser.tsx";
 import { Command } from "../../view/data/command-button.tsx";
 import { Loaded } from "../../view/data/data-loader.tsx";
 import { Facts } from "../../view/data/layout-parts.tsx";
-import { duration, formatWindow } from "../../view/format.ts";
+import { formatDuration, formatWindow } from "../../view/format.ts";
 
 const LIMITER = "/rate-limiting/limiter";
 
-type Kv = Pick<DataProps, "kv">;
-export type Listed = NonNullable<
+type KvProps = Pick<DataProps, "kv">;
+export type ListedPolicy = NonNullable<
   AnswerOf<`GET ${typeof LIMITER}/policies`>["data"]
 >["policies"][number];
-type Policy = Listed["policy"];
+type Policy = ListedPolicy["policy"];
 type Caller = NonNullable<
   AnswerOf<`POST ${typeof LIMITER}/limited`>["data"]
 >["keys"][number]["key"];
 
 /** Several policies can have one name, such as one per plan, so the entry's name has all settings. */
-export function toListEntry({ policy, unknown }: Listed): ListEntry {
+export function toListEntry({ policy, unknown }: ListedPolicy): ListEntry {
   const hasBurst = "burst" in policy && policy.burst !== policy.limit;
   const preview = `${formatLimit(policy, unknown)}${hasBurst ? `, burst ${policy.burst}` : ""}`;
   return { name: `${policy.name} (${policy.algorithm}, ${preview})`, label: policy.name, preview };
 }
 
-function formatLimit(policy: Policy, unknown: Listed["unknown"]): string {
+function formatLimit(policy: Policy, unknown: ListedPolicy["unknown"]): string {
   if (policy.algorithm !== "quota") {
     return unknown
-      ? `window of ${duration(policy.windowMs)}`
+      ? `window of ${formatDuration(policy.windowMs)}`
       : `${policy.limit} ${formatWindow(policy)}`;
   }
   return `${policy.limit} a ${policy.period}${unknown ? "" : ` (${policy.timeZone})`}`;
 }
 
-export function InlinePolicy({ kv, listed }: Kv & { readonly listed: Listed }) {
-  const entered = useSignal<Policy | null>(null);
-  const policy = entered.value ?? listed.policy;
-  const unknown = entered.value === null ? listed.unknown : undefined;
+export function InlinePolicy({ kv, listed }: KvProps & { readonly listed: ListedPolicy }) {
+  const enteredPolicy = useSignal<Policy | null>(null);
+  const policy = enteredPolicy.value ?? listed.policy;
+  const unknown = enteredPolicy.value === null ? listed.unknown : undefined;
   const isLimitKnown = unknown !== "limit";
   /** A usage query lets the service validate the policy that the user has entered. */
-  const enter = async (changed: Policy) => {
+  const applyPolicy = async (changed: Policy) => {
     const result = await kv.request(`POST ${LIMITER}/usage`, {
       body: { policy: changed, key: "-" },
     });
-    if (result.error === undefined) entered.value = changed;
+    if (result.error === undefined) enteredPolicy.value = changed;
     return result;
   };
   return (
@@ -75,7 +75,7 @@ export function InlinePolicy({ kv, listed }: Kv & { readonly listed: Listed }) {
               fields={{ limit: { label: "The limit in your code", kind: "number" } }}
               run={(text) => {
                 const { name, algorithm, windowMs } = policy;
-                return enter({ name, algorithm, windowMs, limit: Number(text("limit")) });
+                return applyPolicy({ name, algorithm, windowMs, limit: Number(text("limit")) });
               }}
               done="Applied to this view only."
             />
@@ -90,7 +90,7 @@ export function InlinePolicy({ kv, listed }: Kv & { readonly listed: Listed }) {
               label="Enter the time zone"
               button="Apply"
               fields={{ zone: { label: "The time zone in your code", value: policy.timeZone } }}
-              run={(text) => enter({ ...policy, timeZone: text("zone") })}
+              run={(text) => applyPolicy({ ...policy, timeZone: text("zone") })}
               done="Applied to this view only."
             />
           </div>
@@ -105,7 +105,7 @@ export function InlinePolicy({ kv, listed }: Kv & { readonly listed: Listed }) {
         entries={({ keys }) =>
           keys.map(({ key, retryAfterMs }) => ({
             name: formatCaller(key),
-            note: isLimitKnown ? `for ${duration(retryAfterMs)}` : undefined,
+            note: isLimitKnown ? `for ${formatDuration(retryAfterMs)}` : undefined,
             isBad: isLimitKnown,
           }))
         }
@@ -119,7 +119,7 @@ export function InlinePolicy({ kv, listed }: Kv & { readonly listed: Listed }) {
   );
 }
 
-interface UsageProps extends Kv {
+interface UsageProps extends KvProps {
   readonly policy: Policy;
   readonly name: string;
   readonly isLimitKnown: boolean;
@@ -136,7 +136,9 @@ function Usage({ kv, policy, name, isLimitKnown }: UsageProps) {
           ) : allowed ? (
             <p>Not limited. It may send {remaining} more now.</p>
           ) : (
-            <p class="bad">Limited. Its next request is allowed in {duration(retryAfterMs)}.</p>
+            <p class="bad">
+              Limited. Its next request is allowed in {formatDuration(retryAfterMs)}.
+            </p>
           )}
           <div class="actions">
             <Command

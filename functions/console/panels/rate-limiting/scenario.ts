@@ -7,17 +7,17 @@ import { signal } from "@preact/signals";
 import type { DemoContext } from "../../demo-runtime/demo-context.ts";
 import { InvariantCheck } from "../../demo-runtime/invariant-check.ts";
 import { unwrap } from "../../view/unwrap.ts";
-import { type Flood, POLICY, REQUESTS, type RequestResult } from "./burst.ts";
+import { type Burst, POLICY, REQUESTS, type RequestResult } from "./burst.ts";
 
 export const CUSTOMERS = ["Ben", "Cleo", "Dan"] as const;
 /** The number of other customers. They take turns, so that each stays within the limit. */
-const OTHERS = 20;
+const OTHER_CUSTOMER_COUNT = 20;
 
-export function customersWithALimit(context: DemoContext) {
+export function startLimiterScenario(context: DemoContext) {
   const { kv, trace } = context;
   const path = { policy: context.prefix };
   /** The latest burst. */
-  const flood = signal<Flood | null>(null);
+  const flood = signal<Burst | null>(null);
   const floods = signal(0);
   /** Checks that customers within the limit are never rejected. */
   const others = new InvariantCheck();
@@ -34,7 +34,7 @@ export function customersWithALimit(context: DemoContext) {
   context.every(1_000, async (count) => {
     // Create the policy before the first request, and again if the store was wiped.
     if (lastPassed === null) await create();
-    lastPassed = (await sendCheck("others", `other-${count % OTHERS}`)).passed;
+    lastPassed = (await sendCheck("others", `other-${count % OTHER_CUSTOMER_COUNT}`)).passed;
     if (lastPassed !== null) others.check(lastPassed);
   });
 
@@ -47,24 +47,26 @@ export function customersWithALimit(context: DemoContext) {
     await unwrap(create());
     // Customer names are reused, so each burst gets a new key with a full limit.
     const [customer, key] = [nextCustomer(), `customer-${floods.value}`];
-    let mine: Flood = { customer, startedAtMs: performance.now(), results: [] };
-    flood.value = mine;
-    const note = (change: Partial<Flood>) => {
-      const isLatest = flood.value === mine;
-      mine = { ...mine, ...change };
-      if (isLatest) flood.value = mine;
+    let burst: Burst = { customer, startedAtMs: performance.now(), results: [] };
+    flood.value = burst;
+    const updateBurst = (change: Partial<Burst>) => {
+      const isLatest = flood.value === burst;
+      burst = { ...burst, ...change };
+      if (isLatest) flood.value = burst;
     };
     await context.runConcurrently(REQUESTS, () =>
-      sendCheck(customer, key).then((result) => note({ results: [...mine.results, result] })),
+      sendCheck(customer, key).then((result) =>
+        updateBurst({ results: [...burst.results, result] }),
+      ),
     );
     floods.value += 1;
     context.run(async () => {
       const request = { path: { ...path, key } };
       const { data } = await kv.request("GET /rate-limiting/policies/{policy}/keys/{key}", request);
       if (data === undefined) return;
-      note({ nextAtMs: performance.now() + data.retryAfterMs });
+      updateBurst({ nextAtMs: performance.now() + data.retryAfterMs });
       await context.pause(data.retryAfterMs);
-      note({ next: await sendCheck(customer, key) });
+      updateBurst({ next: await sendCheck(customer, key) });
     });
   };
   return { flood, floods, others, nextCustomer, send };

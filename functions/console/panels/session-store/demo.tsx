@@ -5,7 +5,7 @@
 
 import { defineDemo, outageButton } from "../../view/demo-layout.tsx";
 import { Frame, Label, Line, Picture, type Point, Shape } from "../../view/drawing-parts.tsx";
-import { duration } from "../../view/format.ts";
+import { formatDuration } from "../../view/format.ts";
 import { Timeline } from "../../view/timeline.tsx";
 import type { Device } from "./device.ts";
 import { Shopper } from "./scenario.ts";
@@ -15,23 +15,24 @@ export const effort =
 
 const TITLE = "Each tick is a pen added to the cart. Grey ticks are rejected requests";
 const LANES = ["phone 1", "phone 2", "laptop 1", "laptop 2"];
-const LOSS = { target: "main", kind: "drop-response", probability: 0.3 };
+const RESPONSE_LOSS_FAULT = { target: "main", kind: "drop-response", probability: 0.3 };
 
 export const Demo = defineDemo(
   (context) => new Shopper(context),
   (scenario, context) => {
-    const [phone, laptop, life] = [
+    const [phone, laptop, timeouts] = [
       scenario.phone.value,
       scenario.laptop.value,
       scenario.life.value,
     ];
-    const redis = context.faults?.broken.value?.get("main");
+    const redisFault = context.faults?.broken.value?.get("main");
     const disabled = phone.state !== "signed in" || laptop.state !== "signed in";
-    const atMost = life === null ? "" : ` (any session after ${duration(life.absoluteMs)})`;
-    const lose = () => context.faults?.add(LOSS);
+    const absoluteTimeoutText =
+      timeouts === null ? "" : ` (any session after ${formatDuration(timeouts.absoluteMs)})`;
+    const dropResponses = () => context.faults?.add(RESPONSE_LOSS_FAULT);
     return {
       drawing: <Devices phone={phone} laptop={laptop} />,
-      description: describeState(scenario, redis),
+      description: describeState(scenario, redisFault),
       broken:
         scenario.counted.broken("A cart did not have the pens that were put into it.") ||
         scenario.out.broken("A device was let in after Ann had signed out."),
@@ -40,7 +41,11 @@ export const Demo = defineDemo(
           ? { label: "Sign in again", run: () => scenario.signInAgain() }
           : { label: "Sign out everywhere", run: () => scenario.signOutEverywhere(), disabled },
         { label: "Fill a cart, and then sign in", run: () => scenario.signInWithCart(), disabled },
-        LOCAL_STACK && { label: "Drop every third Redis response", run: lose, disabled: !!redis },
+        LOCAL_STACK && {
+          label: "Drop every third Redis response",
+          run: dropResponses,
+          disabled: !!redisFault,
+        },
         outageButton(context, "main", "Redis"),
       ],
       figures: [
@@ -48,8 +53,8 @@ export const Demo = defineDemo(
         scenario.counted.figure("wrong carts", "reads"),
         scenario.out.figure("let in after signing out", "requests"),
         {
-          label: `an idle session expires after${atMost}`,
-          value: life ? duration(life.idleMs) : "–",
+          label: `an idle session expires after${absoluteTimeoutText}`,
+          value: timeouts ? formatDuration(timeouts.idleMs) : "–",
         },
       ],
       timeline: <Timeline title={TITLE} trace={context.trace} lanes={LANES} />,
@@ -57,16 +62,16 @@ export const Demo = defineDemo(
   },
 );
 
-/** @param redis the fault that is injected into Redis, if any */
-function describeState({ phone, laptop, visit }: Shopper, redis: string | undefined): string {
+/** @param redisFault the fault that is injected into Redis, if any */
+function describeState({ phone, laptop, visit }: Shopper, redisFault: string | undefined): string {
   if (phone.value.state === "signed out") {
     return "**Ann has signed out everywhere.** Both devices were signed out at once, and their requests are rejected.";
   }
-  if (redis === "dropping responses") {
+  if (redisFault === "dropping responses") {
     return "**Every third Redis response is dropped.** The service retries those edits, and each pen still counts once.";
   }
-  if (redis !== undefined) {
-    return `**Redis is ${redis}.** Nobody can shop meanwhile, but nobody is signed out: repair it, and the carts are as they were.`;
+  if (redisFault !== undefined) {
+    return `**Redis is ${redisFault}.** Nobody can shop meanwhile, but nobody is signed out: repair it, and the carts are as they were.`;
   }
   if (visit.value !== null) return visit.value;
   return phone.value.state === "signed in" && laptop.value.state === "signed in"
@@ -76,7 +81,7 @@ function describeState({ phone, laptop, visit }: Shopper, redis: string | undefi
 
 /** The devices with their carts, and Redis, which has the session of each. */
 function Devices({ phone, laptop }: Readonly<Record<"phone" | "laptop", Device>>) {
-  const open = [phone, laptop].filter(({ state }) => state === "signed in").length;
+  const sessionCount = [phone, laptop].filter(({ state }) => state === "signed in").length;
   const cartOf = ({ state, pens }: Device) => (state === "signed in" ? `${pens} pens` : state);
   const shape = (device: Device, at: Point, size: Point) => {
     const colour = device.state === "signed out" ? null : device.colour;
@@ -99,7 +104,7 @@ function Devices({ phone, laptop }: Readonly<Record<"phone" | "laptop", Device>>
       />
       <Frame box={[90, 226, 200, 50]} />
       <Label at={[190, 247]} is="middle strong" text="Redis" />
-      <Label at={[190, 265]} is="middle" text={`open sessions of Ann: ${open}`} />
+      <Label at={[190, 265]} is="middle" text={`open sessions of Ann: ${sessionCount}`} />
     </Picture>
   );
 }

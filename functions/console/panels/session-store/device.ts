@@ -19,7 +19,10 @@ export function newDevice(name: string, colour: string, signIn: string): Device 
   return { name, colour, signIn, state: "signing in", pens: 0, unsure: 0 };
 }
 
-export function isRight({ pens, unsure }: Device, cart: Readonly<Record<string, number>>): boolean {
-  const found = Object.values(cart).reduce((sum, quantity) => sum + quantity, 0);
-  return found >= pens && found <= pens + unsure;
+export function isCartCorrect(
+  { pens, unsure }: Device,
+  cart: Readonly<Record<string, number>>,
+): boolean {
+  const pensInCart = Object.values(cart).reduce((sum, quantity) => sum + quantity, 0);
+  return pensInCart >= pens && pensInCart <= pens + unsure;
 }

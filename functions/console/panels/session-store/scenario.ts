@@ -12,11 +12,11 @@ import { newId } from "../../../../shared/client/new-id.ts";
 import type { DemoContext } from "../../demo-runtime/demo-context.ts";
 import { InvariantCheck } from "../../demo-runtime/invariant-check.ts";
 import { unwrap } from "../../view/unwrap.ts";
-import { type Device, isRight, newDevice } from "./device.ts";
+import { type Device, isCartCorrect, newDevice } from "./device.ts";
 
 /** The number of pens per SKU, which stays below the cart's limit of 999 per item. */
-const PENS_OF_A_KIND = 900;
-const ADD = "POST /session-store/session/cart/{sku}/add";
+const PENS_PER_SKU = 900;
+const ADD_TO_CART_ROUTE = "POST /session-store/session/cart/{sku}/add";
 
 export class Shopper {
   readonly phone = signal(newDevice("phone", "var(--c1)", newId()));
@@ -33,7 +33,7 @@ export class Shopper {
   readonly #context: DemoContext;
   readonly #path: { readonly userId: string };
   /** The idempotency keys of the sign-ins that have created their session. */
-  readonly #created = new Set<string>();
+  readonly #completedSignIns = new Set<string>();
   /** Whether Ann has signed out. Until then, no session may end. */
   #isSigningOut = false;
 
@@ -41,12 +41,13 @@ export class Shopper {
     this.#context = context;
     this.#path = { userId: `${context.prefix}-ann` };
     context.addCleanup("DELETE /session-store/users/{userId}/sessions", { path: this.#path });
-    for (const device of [this.phone, this.laptop]) context.every(300, () => this.#use(device));
+    for (const device of [this.phone, this.laptop])
+      context.every(300, () => this.#takeTurn(device));
   }
 
   signOutEverywhere(): Promise<void> {
     const { kv, trace } = this.#context;
-    return this.#as(this.laptop, async () => {
+    return this.#runAsDevice(this.laptop, async () => {
       this.#isSigningOut = true;
       await unwrap(
         kv.request("DELETE /session-store/users/{userId}/sessions", { path: this.#path }),
@@ -79,7 +80,7 @@ export class Shopper {
       // If the sign-in fails, the visitor's session expires by itself.
       const visitor = { userId: `${prefix}-visitor`, guest: true, idleMs: 60_000 };
       await unwrap(this.#signIn({ body: visitor, idempotencyKey: newId() }));
-      await unwrap(kv.request(ADD, { path: { sku: "pen" }, body: { quantity: 3 } }));
+      await unwrap(kv.request(ADD_TO_CART_ROUTE, { path: { sku: "pen" }, body: { quantity: 3 } }));
       await unwrap(kv.request("POST /session-store/sessions", { body: { userId, adopt: true } }));
       const session = await unwrap(kv.request("GET /session-store/session"));
       await unwrap(kv.request("DELETE /session-store/session"));
@@ -88,8 +89,8 @@ export class Shopper {
         "**The cart carried over:** the 3 pens that Ann chose before she signed in are still there.";
     };
     // The pause gives the user time to read.
-    const shown = this.#withCookie(runVisit).then(() => pause(6_000));
-    await shown.finally(() => (this.visit.value = null));
+    const visitFinished = this.#withCookie(runVisit).then(() => pause(6_000));
+    await visitFinished.finally(() => (this.visit.value = null));
   }
 
   /** Runs `work` with exclusive use of this browser's session cookie, even across tabs. */
@@ -98,7 +99,7 @@ export class Shopper {
   }
 
   /** @param work runs with the device's cookie. It receives the error code if the sign-in was rejected */
-  #as(device: Signal<Device>, work: (errorCode?: string) => Promise<void>): Promise<void> {
+  #runAsDevice(device: Signal<Device>, work: (errorCode?: string) => Promise<void>): Promise<void> {
     return this.#withCookie(async () => {
       const { name, signIn: idempotencyKey } = device.value;
       const signIn = { body: { ...this.#path, device: name }, idempotencyKey };
@@ -108,16 +109,16 @@ export class Shopper {
 
   async #signIn(input: { body: { userId: string }; idempotencyKey: string }) {
     const { kv, withoutCookies } = this.#context;
-    if (!this.#created.has(input.idempotencyKey)) {
+    if (!this.#completedSignIns.has(input.idempotencyKey)) {
       const created = await withoutCookies.request("POST /session-store/sessions", input);
       if (created.error) return created;
-      this.#created.add(input.idempotencyKey);
+      this.#completedSignIns.add(input.idempotencyKey);
     }
     return await kv.request("POST /session-store/sessions", input);
   }
 
-  #use(device: Signal<Device>): Promise<void> {
-    return this.#as(device, async (errorCode) => {
+  #takeTurn(device: Signal<Device>): Promise<void> {
+    return this.#runAsDevice(device, async (errorCode) => {
       if (errorCode !== undefined && errorCode !== "session_ended") return;
       if (device.value.state === "signed out") {
         this.out.check(errorCode !== undefined);
@@ -132,9 +133,9 @@ export class Shopper {
   async #shop(device: Signal<Device>): Promise<void> {
     const { kv, trace } = this.#context;
     const { name, colour, pens, unsure } = device.value;
-    const path = { sku: `pen-${Math.floor((pens + unsure) / PENS_OF_A_KIND) + 1}` };
+    const path = { sku: `pen-${Math.floor((pens + unsure) / PENS_PER_SKU) + 1}` };
     const add = async (tab: number) => {
-      const { error } = await kv.request(ADD, { path, body: { quantity: 1 } });
+      const { error } = await kv.request(ADD_TO_CART_ROUTE, { path, body: { quantity: 1 } });
       const now = device.value;
       if (error === undefined) {
         this.edits.value += 1;
@@ -150,6 +151,6 @@ export class Shopper {
       idleMs: idleExpiresAt - lastSeenAt,
       absoluteMs: absoluteExpiresAt - createdAt,
     };
-    this.counted.check(isRight(device.value, cart));
+    this.counted.check(isCartCorrect(device.value, cart));
   }
 }

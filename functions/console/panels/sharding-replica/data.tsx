@@ -7,9 +7,9 @@ import { Command } from "../../view/data/command-button.tsx";
 import { Loaded } from "../../view/data/data-loader.tsx";
 import { Keys } from "../../view/data/keys.tsx";
 import { Fold, Table } from "../../view/data/layout-parts.tsx";
-import { isMoving, lagInWords, lossInWords, type Migration, type Shard } from "./shards.ts";
+import { describeLoss, formatLag, isMoving, type Migration, type Shard } from "./shards.ts";
 
-type Kv = Pick<DataProps, "kv">;
+type KvProps = Pick<DataProps, "kv">;
 
 const PHASES: Readonly<Record<Migration["phase"], string>> = {
   dual: "The new owners are getting ready.",
@@ -22,10 +22,16 @@ const PHASES: Readonly<Record<Migration["phase"], string>> = {
   rolling_back: "The slots are moving back.",
   rolled_back: "The last migration was undone.",
 };
-const CAN_BE_UNDONE: ReadonlySet<string> = new Set(["dual", "copying", "verifying", "switching"]);
-const MEANWHILE = "Reads and writes continue. You can undo it until the old copies are deleted.";
+const REVERSIBLE_PHASES: ReadonlySet<string> = new Set([
+  "dual",
+  "copying",
+  "verifying",
+  "switching",
+]);
+const MIGRATION_NOTE =
+  "Reads and writes continue. You can undo it until the old copies are deleted.";
 /** The deadline of a failover. The service waits until no Worker uses the old primary any more. */
-const FAIL_OVER_MS = 20_000;
+const FAILOVER_DEADLINE_MS = 20_000;
 
 export function Data({ kv }: DataProps) {
   const placement = (key: string) => (
@@ -40,7 +46,7 @@ export function Data({ kv }: DataProps) {
       <Keys kv={kv} of="/sharding-replica" placement={placement} />
       <Fold title="Shards">
         <Shards kv={kv} />
-        <Moving kv={kv} />
+        <MigrationStatus kv={kv} />
         <Fold title="If reads or writes return 503 data_lost">
           <p>
             A Redis came back without its data. Restore its backup, or fail over to a replica. If
@@ -58,7 +64,7 @@ export function Data({ kv }: DataProps) {
   );
 }
 
-function Shards({ kv }: Kv) {
+function Shards({ kv }: KvProps) {
   const down = <b class="bad">down</b>;
   return (
     <Loaded
@@ -79,7 +85,7 @@ function Shards({ kv }: Kv) {
               Replicas: ({ replicas }) =>
                 replicas.map(({ id, state, lagMs }) => (
                   <div key={id}>
-                    {id}: {state === "up" ? lagInWords(lagMs) : down}
+                    {id}: {state === "up" ? formatLag(lagMs) : down}
                   </div>
                 )),
             }}
@@ -90,7 +96,7 @@ function Shards({ kv }: Kv) {
                   <Command
                     label={`Remove ${id}`}
                     isHarmful
-                    description={`All slots of ${id} move to the other shards, with all their keys. ${MEANWHILE}`}
+                    description={`All slots of ${id} move to the other shards, with all their keys. ${MIGRATION_NOTE}`}
                     run={() => kv.request("DELETE /sharding-replica/shards/{id}", { path: { id } })}
                     done="The migration has started."
                   />
@@ -101,7 +107,7 @@ function Shards({ kv }: Kv) {
           <div class="actions">
             <Command
               label="Add a shard"
-              description={`It takes an equal share of the slots from the other shards, with all their keys. ${MEANWHILE}`}
+              description={`It takes an equal share of the slots from the other shards, with all their keys. ${MIGRATION_NOTE}`}
               fields={{
                 id: {
                   label: "Its id in REDIS_SHARDS",
@@ -120,7 +126,7 @@ function Shards({ kv }: Kv) {
   );
 }
 
-function FailOver({ kv, id, primary }: Kv & Pick<Shard, "id" | "primary">) {
+function FailOver({ kv, id, primary }: KvProps & Pick<Shard, "id" | "primary">) {
   const risk =
     primary.state === "up"
       ? `is reachable, so nothing is lost. Writes to ${id} wait for up to 2 seconds.`
@@ -133,13 +139,13 @@ function FailOver({ kv, id, primary }: Kv & Pick<Shard, "id" | "primary">) {
       run={() =>
         kv.request("POST /sharding-replica/shards/{id}/failover", {
           path: { id },
-          deadlineMs: FAIL_OVER_MS,
+          deadlineMs: FAILOVER_DEADLINE_MS,
         })
       }
       done={({ promoted, lostAtMost: { writes, sinceMs, slots } }) =>
         [
           `${promoted} is the primary of ${id}.`,
-          writes === 0 && slots === 0 ? "No write is lost." : lossInWords(sinceMs),
+          writes === 0 && slots === 0 ? "No write is lost." : describeLoss(sinceMs),
           slots > 0 ? `${slots} slots that had just moved here are lost.` : "",
           "Put the new primary in REDIS_SHARDS and deploy. Flush the old one before it rejoins.",
         ].join(" ")
@@ -148,7 +154,7 @@ function FailOver({ kv, id, primary }: Kv & Pick<Shard, "id" | "primary">) {
   );
 }
 
-function Moving({ kv }: Kv) {
+function MigrationStatus({ kv }: KvProps) {
   const path = { migration: "latest" };
   const load = async () => {
     const { data = null, error } = await kv.request(
@@ -175,7 +181,7 @@ function Moving({ kv }: Kv) {
               The longest write pause of a slot was {longestPauseMs} ms.
             </p>
             {trouble !== null && <p class="problem">{trouble}</p>}
-            {CAN_BE_UNDONE.has(phase) && (
+            {REVERSIBLE_PHASES.has(phase) && (
               <Command
                 label="Undo the migration"
                 description="All slots go back to where they were. What was written in the meantime is kept."

@@ -9,34 +9,38 @@ import { Dots, Frame, Label, Line, Picture, Shape, WIDTH } from "../../view/draw
 import { Timeline } from "../../view/timeline.tsx";
 import { unwrap } from "../../view/unwrap.ts";
 import { type Cart, Shop } from "./scenario.ts";
-import { isBehind, isMoving, lagInWords, lagOf, type Shard, SPARE } from "./shards.ts";
+import { formatLag, isBehind, isMoving, lagOf, type Shard, SPARE_SHARD_ID } from "./shards.ts";
 
 interface ShardsDrawingProps {
   readonly shards: readonly Shard[];
   readonly carts: readonly Cart[];
 }
 
-const DOT = 9;
-const SLOTS_A_DOT = 8;
+const DOT_SPACING = 9;
+const SLOTS_PER_DOT = 8;
 
 /** Draws the shards side by side, each with its slots as dots, its carts, and its replica below. */
 function ShardsDrawing({ shards, carts }: ShardsDrawingProps) {
   const names = shards.map(({ id }) => id);
   const step = WIDTH / Math.max(1, shards.length);
   const [width, middle] = [step - 8, step / 2];
-  const columns = Math.max(1, Math.floor((width - 8) / DOT));
-  const column = (shard: Shard, place: number) => {
+  const columns = Math.max(1, Math.floor((width - 8) / DOT_SPACING));
+  const column = (shard: Shard, index: number) => {
     const { id, slots, replicas, state } = shard;
     const isUsed = slots > 0 || state === "joining";
     const colour = isUsed ? colourOf(names, id) : "var(--line)";
-    const runs = [[Math.round(slots / SLOTS_A_DOT), colour]] as const;
-    const lag = isBehind(shard) ? lagInWords(lagOf(shard)) : null;
+    const runs = [[Math.round(slots / SLOTS_PER_DOT), colour]] as const;
+    const lag = isBehind(shard) ? formatLag(lagOf(shard)) : null;
     const copy = { colour: lag ? null : colour, text: "replica", small: lag ?? "in sync" };
     return (
-      <g key={id} transform={`translate(${place * step} 2)`}>
+      <g key={id} transform={`translate(${index * step} 2)`}>
         <Frame box={[4, 0, width, 190]} colour={colour} />
         <Label at={[middle, 20]} is="middle strong" text={id} />
-        <Dots at={[middle - ((columns - 1) * DOT) / 2, 36]} {...{ columns, runs }} step={DOT} />
+        <Dots
+          at={[middle - ((columns - 1) * DOT_SPACING) / 2, 36]}
+          {...{ columns, runs }}
+          step={DOT_SPACING}
+        />
         {!isUsed && <Label at={[middle, 100]} is="middle soft" text="not in use" />}
         {isUsed && replicas.length > 0 && (
           <>
@@ -47,25 +51,30 @@ function ShardsDrawing({ shards, carts }: ShardsDrawingProps) {
       </g>
     );
   };
-  const placed = carts.filter(({ shard }) => names.includes(shard ?? ""));
+  const visibleCarts = carts.filter(({ shard }) => names.includes(shard ?? ""));
   const perRow = Math.max(1, Math.floor(width / 27));
   const disc = (cart: Cart) => {
-    const place = placed.filter(({ shard }) => shard === cart.shard).indexOf(cart);
+    const index = visibleCarts.filter(({ shard }) => shard === cart.shard).indexOf(cart);
     const x =
-      names.indexOf(cart.shard ?? "") * step + 4 + (width / perRow) * ((place % perRow) + 0.5);
-    const look = { colour: colourOf(names, cart.shard), text: cart.customer.charAt(0) };
+      names.indexOf(cart.shard ?? "") * step + 4 + (width / perRow) * ((index % perRow) + 0.5);
+    const discProps = { colour: colourOf(names, cart.shard), text: cart.customer.charAt(0) };
     return (
-      <Shape key={cart.key} at={[x, 104 + 24 * Math.floor(place / perRow)]} size={11} {...look} />
+      <Shape
+        key={cart.key}
+        at={[x, 104 + 24 * Math.floor(index / perRow)]}
+        size={11}
+        {...discProps}
+      />
     );
   };
   const description = shards.map(
-    (one) => `${one.id}: ${one.slots} slots, replica ${lagInWords(lagOf(one))}`,
+    (one) => `${one.id}: ${one.slots} slots, replica ${formatLag(lagOf(one))}`,
   );
   return (
     <>
       <Picture height={262} description={["The shards", ...description]}>
         {shards.map(column)}
-        {placed.map(disc)}
+        {visibleCarts.map(disc)}
       </Picture>
       <small>A letter is a cart. A dot is 8 of the 1,024 hash slots.</small>
     </>
@@ -111,8 +120,8 @@ function describeState(shards: readonly Shard[]): string {
   if (shards.length === 0) return "The customers are on their way …";
   const moving = shards.find(isMoving);
   if (moving !== undefined) {
-    const does = moving.state === "joining" ? "takes its share" : "gives its share back";
-    return `**${moving.id} ${does}.** Slots move with their carts, and the customers keep shopping.`;
+    const activity = moving.state === "joining" ? "takes its share" : "gives its share back";
+    return `**${moving.id} ${activity}.** Slots move with their carts, and the customers keep shopping.`;
   }
   if (shards.some(isBehind)) {
     return "**The replicas are lagging.** Customers still see their own changes, because the primary serves them. Others see stale carts.";
@@ -144,15 +153,17 @@ function replicaLagButton(
 }
 
 function spareShardButton({ kv, trace }: DemoContext, shards: readonly Shard[]): Button {
-  const isIn = shards.some(({ id, slots }) => id === SPARE && slots > 0);
+  const isSpareInUse = shards.some(({ id, slots }) => id === SPARE_SHARD_ID && slots > 0);
   return {
-    label: `${isIn ? "Remove" : "Add"} ${SPARE}`,
+    label: `${isSpareInUse ? "Remove" : "Add"} ${SPARE_SHARD_ID}`,
     disabled: shards.length === 0 || shards.some(isMoving),
     run() {
-      trace.mark(`${SPARE} ${isIn ? "removed" : "added"}`, "good");
-      return isIn
-        ? unwrap(kv.request("DELETE /sharding-replica/shards/{id}", { path: { id: SPARE } }))
-        : unwrap(kv.request("POST /sharding-replica/shards", { body: { id: SPARE } }));
+      trace.mark(`${SPARE_SHARD_ID} ${isSpareInUse ? "removed" : "added"}`, "good");
+      return isSpareInUse
+        ? unwrap(
+            kv.request("DELETE /sharding-replica/shards/{id}", { path: { id: SPARE_SHARD_ID } }),
+          )
+        : unwrap(kv.request("POST /sharding-replica/shards", { body: { id: SPARE_SHARD_ID } }));
     },
   };
 }

@@ -19,7 +19,7 @@ export interface Cart {
 }
 
 const CUSTOMERS = ["Ada", "Ben", "Cleo", "Dan", "Eva", "Finn", "Gus", "Hana", "Ida", "Jon"];
-const RECENT_MAX = 30;
+const RECENT_READS_MAX = 30;
 
 const readColour = (isOld: boolean) => (isOld ? "var(--c5)" : "var(--soft)");
 
@@ -49,7 +49,7 @@ export class Shop {
       return cart;
     });
     context.every(500, () => this.#readAll());
-    context.every(400, () => this.#followShards());
+    context.every(400, () => this.#pollShards());
   }
 
   async #change(cart: Cart, change: number): Promise<void> {
@@ -70,29 +70,30 @@ export class Shop {
     const { data, error, response } = await kv.request("GET /sharding-replica/keys/{key}", get);
     if (response === undefined || (error !== undefined && error.code !== "not_found")) return;
     keepSession(cart, response);
-    const seen = Number((await data?.text()) ?? 0);
+    const changesRead = Number((await data?.text()) ?? 0);
     const [shard = null, role] = response.headers.get("Kv-Served-By")?.split("/") ?? [];
-    trace.tick("customers", readColour(seen < cart.changes));
-    this.own.check(seen >= cart.changes);
-    this.fromCopies.value = [...this.fromCopies.value, role === "replica"].slice(-RECENT_MAX);
-    [cart.shard, cart.changes] = [shard, Math.max(seen, cart.changes)];
+    trace.tick("customers", readColour(changesRead < cart.changes));
+    this.own.check(changesRead >= cart.changes);
+    this.fromCopies.value = [...this.fromCopies.value, role === "replica"].slice(-RECENT_READS_MAX);
+    [cart.shard, cart.changes] = [shard, Math.max(changesRead, cart.changes)];
   }
 
   async #readAll(): Promise<void> {
     const { kv, trace } = this.#context;
-    const atLeast = this.carts.map(({ changes }) => changes);
+    const expectedChanges = this.carts.map(({ changes }) => changes);
     const keys = this.carts.map(({ key }) => key);
     const { data } = await kv.request("POST /sharding-replica/mget", { body: { keys } });
     if (data === undefined) return;
-    const old = data.items.filter(
+    const staleItems = data.items.filter(
       ({ status, valueBase64 = "" }, index) =>
-        (status === 200 || status === 404) && Number(atob(valueBase64)) < (atLeast[index] ?? 0),
+        (status === 200 || status === 404) &&
+        Number(atob(valueBase64)) < (expectedChanges[index] ?? 0),
     );
-    this.older.value += old.length;
-    trace.tick("others", readColour(old.length > 0));
+    this.older.value += staleItems.length;
+    trace.tick("others", readColour(staleItems.length > 0));
   }
 
-  async #followShards(): Promise<void> {
+  async #pollShards(): Promise<void> {
     const { kv } = this.#context;
     const before = this.shards.value;
     const { data } = await kv.request("GET /sharding-replica/shards");

@@ -9,21 +9,21 @@ export type Migration = NonNullable<
 >;
 
 /** The shard of the local stack that has no slots at first. */
-export const SPARE = "shard-4";
+export const SPARE_SHARD_ID = "shard-4";
 
 /** The lag from which a replica is shown as lagging. */
-const BEHIND_MS = 1_000;
+const LAG_THRESHOLD_MS = 1_000;
 /**
  * A lag above this value means that the replica is empty, because an empty replica reports a lag that dates back to
  * 1970.
  */
-const EMPTY_MS = 1_000 * 86_400 * 365;
+const EMPTY_REPLICA_LAG_MS = 1_000 * 86_400 * 365;
 
 /** Adds the spare shard, because the service lists only shards that have or had slots. */
 export function withSpare(shards: readonly Shard[]): readonly Shard[] {
-  if (shards.length === 0 || shards.some(({ id }) => id === SPARE)) return shards;
+  if (shards.length === 0 || shards.some(({ id }) => id === SPARE_SHARD_ID)) return shards;
   const primary = { state: "up", lagMs: 0 } as const;
-  return [...shards, { id: SPARE, state: "out", slots: 0, primary, replicas: [] }];
+  return [...shards, { id: SPARE_SHARD_ID, state: "out", slots: 0, primary, replicas: [] }];
 }
 
 export function isMoving({ state }: Shard): boolean {
@@ -36,19 +36,19 @@ export function lagOf({ replicas }: Shard): number {
 }
 
 export function isBehind(shard: Shard): boolean {
-  return lagOf(shard) >= BEHIND_MS;
+  return lagOf(shard) >= LAG_THRESHOLD_MS;
 }
 
 /** Formats a replica's lag. The service reports null while the primary is unreachable. */
-export function lagInWords(lagMs: number | null): string {
+export function formatLag(lagMs: number | null): string {
   if (lagMs === null) return "lag unknown";
   if (lagMs === 0) return "up to date";
-  if (lagMs < BEHIND_MS) return `${lagMs} ms behind`;
-  return lagMs > EMPTY_MS ? "still empty" : `${Math.round(lagMs / 1_000)} s behind`;
+  if (lagMs < LAG_THRESHOLD_MS) return `${lagMs} ms behind`;
+  return lagMs > EMPTY_REPLICA_LAG_MS ? "still empty" : `${Math.round(lagMs / 1_000)} s behind`;
 }
 
 /** Describes the writes that a failover may have lost if the old primary was unreachable. */
-export function lossInWords(sinceMs: number): string {
-  if (sinceMs > EMPTY_MS) return "All writes may be lost: the replica was empty.";
+export function describeLoss(sinceMs: number): string {
+  if (sinceMs > EMPTY_REPLICA_LAG_MS) return "All writes may be lost: the replica was empty.";
   return `Writes from the last ${(sinceMs / 1_000).toFixed(1)} s may be lost.`;
 }

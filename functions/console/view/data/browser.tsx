@@ -58,21 +58,22 @@ export interface BrowserProps<Page> {
 
 export function Browser<Page extends object>(props: BrowserProps<Page>) {
   const { title, about, load, entries, order, under, opensAnyName, isExpensive, tools } = props;
-  const outer = useContext(RouteContext);
+  const parentRoute = useContext(RouteContext);
   const top = [currentRoute.value[0] ?? "", "data"];
-  const at = [...(outer ?? top), ...(under === undefined ? [] : [under])];
-  const open = currentRoute.value[at.length];
+  const listRoute = [...(parentRoute ?? top), ...(under === undefined ? [] : [under])];
+  const selectedName = currentRoute.value[listRoute.length];
   const isViewer = useContext(ViewedTarget) !== null;
   const search = useSignal(isExpensive && !LOCAL_STACK && !isViewer ? null : "");
   const prefix = search.value;
   const isFound = ({ name }: ListEntry) => name.startsWith(prefix ?? "");
-  const [list, opened] = [useRef<HTMLElement>(null), useRef<HTMLElement>(null)];
-  const before = useRef(open);
+  const [list, detailSection] = [useRef<HTMLElement>(null), useRef<HTMLElement>(null)];
+  const previousName = useRef(selectedName);
   // Move the focus, because a narrow screen shows either the list or the selected entry.
   useEffect(() => {
-    if (before.current !== open) (open === undefined ? list : opened).current?.focus();
-    before.current = open;
-  }, [open]);
+    if (previousName.current !== selectedName)
+      (selectedName === undefined ? list : detailSection).current?.focus();
+    previousName.current = selectedName;
+  }, [selectedName]);
   const submit = (event: SubmitEvent & { readonly currentTarget: HTMLFormElement }) => {
     event.preventDefault();
     const text = String(new FormData(event.currentTarget).get("prefix"));
@@ -81,32 +82,39 @@ export function Browser<Page extends object>(props: BrowserProps<Page>) {
   };
   const link = ({ name, label = name, note, preview, isBad }: ListEntry) => (
     <li key={name} class={name === prefix ? "exact" : undefined}>
-      <a href={linkTo(...at, name)} aria-current={name === open ? "true" : undefined}>
+      <a
+        href={linkTo(...listRoute, name)}
+        aria-current={name === selectedName ? "true" : undefined}
+      >
         <b>{label}</b> <small class={isBad ? "bad" : undefined}>{note}</small>{" "}
         {preview !== undefined && <span>{preview}</span>}
       </a>
     </li>
   );
   const found = (pages: Pages<ListEntry>, more: ComponentChildren) => {
-    const shown = [...new Map(pages.rows.filter(isFound).map((row) => [row.name, row])).values()];
+    const matches = [...new Map(pages.rows.filter(isFound).map((row) => [row.name, row])).values()];
     return (
       <>
-        <ul>{shown.map(link)}</ul>
+        <ul>{matches.map(link)}</ul>
         <footer>
-          <p role="status">{describeResults(pages, shown.length, prefix ?? "")}</p>
+          <p role="status">{describeResults(pages, matches.length, prefix ?? "")}</p>
           {more}
         </footer>
       </>
     );
   };
-  const [Title, Name] = outer === null ? (["h2", "h2"] as const) : (["h3", "h3"] as const);
-  const classes = ["browser", open !== undefined && "has-open", props.isStacked && "stacked"];
+  const [Title, Name] = parentRoute === null ? (["h2", "h2"] as const) : (["h3", "h3"] as const);
+  const classes = [
+    "browser",
+    selectedName !== undefined && "has-open",
+    props.isStacked && "stacked",
+  ];
   return (
     <div class={classes.filter(Boolean).join(" ")}>
       <section class="names" aria-label={title} ref={list} tabIndex={-1}>
         <div class="top">
           <Title>{title}</Title>
-          <RouteContext.Provider value={at}>{tools}</RouteContext.Provider>
+          <RouteContext.Provider value={listRoute}>{tools}</RouteContext.Provider>
         </div>
         <form onSubmit={submit}>
           <input
@@ -134,38 +142,38 @@ export function Browser<Page extends object>(props: BrowserProps<Page>) {
           </Paged>
         )}
         {opensAnyName && prefix && (
-          <a class="any-name" href={linkTo(...at, prefix)}>
+          <a class="any-name" href={linkTo(...listRoute, prefix)}>
             Open exactly “{prefix}”
           </a>
         )}
       </section>
-      {open === undefined ? (
+      {selectedName === undefined ? (
         <p class="about">{about}</p>
       ) : (
         <section
           class="opened"
-          key={open}
-          aria-label={`${title}: ${open}`}
-          ref={opened}
+          key={selectedName}
+          aria-label={`${title}: ${selectedName}`}
+          ref={detailSection}
           tabIndex={-1}
         >
-          <a class="back" href={linkTo(...at)}>
+          <a class="back" href={linkTo(...listRoute)}>
             ← {title}
           </a>
           <div class="top">
-            <Name>{props.headingOf?.(open) ?? open}</Name>
-            {outer === null && !isViewer && (
+            <Name>{props.headingOf?.(selectedName) ?? selectedName}</Name>
+            {parentRoute === null && !isViewer && (
               <button type="button" class="action" onClick={refresh}>
                 Refresh
               </button>
             )}
           </div>
-          <RouteContext.Provider value={[...at, open]}>
-            {props.children(open)}
+          <RouteContext.Provider value={[...listRoute, selectedName]}>
+            {props.children(selectedName)}
           </RouteContext.Provider>
         </section>
       )}
-      {outer === null && <Notice />}
+      {parentRoute === null && <Notice />}
     </div>
   );
 }
@@ -176,11 +184,12 @@ function describeResults(
   found: number,
   prefix: string,
 ): string {
-  const begin = prefix === "" ? "" : ` ${found > 1 ? "begin" : "begins"} with “${prefix}”`;
-  if (cursor === null) return `${found || "None"}${begin || (found > 0 ? " in total" : "")}.`;
+  const prefixClause = prefix === "" ? "" : ` ${found > 1 ? "begin" : "begins"} with “${prefix}”`;
+  if (cursor === null)
+    return `${found || "None"}${prefixClause || (found > 0 ? " in total" : "")}.`;
   const pages = requests === 1 ? "page" : `${requests} pages`;
-  const looked = rows.some(({ name }) => !name.startsWith(prefix))
+  const searchedText = rows.some(({ name }) => !name.startsWith(prefix))
     ? rows.length.toLocaleString("en")
     : pages;
-  return `${found || "None"} in the first ${looked}${begin}. There may be more.`;
+  return `${found || "None"} in the first ${searchedText}${prefixClause}. There may be more.`;
 }

@@ -16,7 +16,7 @@ export interface Field {
   readonly isOptional?: boolean;
 }
 
-type Texts<Name extends string> = (name: Name) => string;
+type FieldReader<Name extends string> = (name: Name) => string;
 
 export interface CommandProps<Name extends string, Data> {
   readonly label: string;
@@ -27,7 +27,7 @@ export interface CommandProps<Name extends string, Data> {
   readonly button?: string;
   readonly isHarmful?: boolean;
   /** Performs the change. A returned problem or a thrown error is shown to the user. */
-  readonly run: (text: Texts<Name>) => Promise<LoadResult<Data>>;
+  readonly run: (text: FieldReader<Name>) => Promise<LoadResult<Data>>;
   /** The success message. */
   readonly done?: string | ((data: Data) => string);
   /** Whether the command deletes the selected entry. If so, the page returns to the list. */
@@ -41,12 +41,12 @@ const notice = signal("");
 /** Shows the last command's success message, until the user clicks another button or link. */
 export function Notice() {
   useEffect(() => {
-    const forget = ({ target }: Event) => {
+    const clearNotice = ({ target }: Event) => {
       if (target instanceof Element && target.closest("a, button")) notice.value = "";
     };
-    addEventListener("click", forget, { capture: true });
+    addEventListener("click", clearNotice, { capture: true });
     return () => {
-      removeEventListener("click", forget, { capture: true });
+      removeEventListener("click", clearNotice, { capture: true });
       notice.value = "";
     };
   }, []);
@@ -58,7 +58,7 @@ export function Notice() {
 }
 
 export function Command<Name extends string, Data>(props: CommandProps<Name, Data>) {
-  const here = useContext(RouteContext) ?? [];
+  const enclosingRoute = useContext(RouteContext) ?? [];
   // A snapshot of the props at the time of the click, so that a reload cannot change what the user is confirming.
   const pending = useSignal<typeof props | null>(null);
   const isBusy = useSignal(false);
@@ -67,9 +67,10 @@ export function Command<Name extends string, Data>(props: CommandProps<Name, Dat
   useLayoutEffect(() => dialog.current?.showModal(), [pending.value]);
   // If the button disappears with its row, move the focus to the enclosing section.
   useLayoutEffect(() => {
-    const own = button.current;
+    const element = button.current;
     return () => {
-      if (document.activeElement === own) own?.closest<HTMLElement>("[tabindex='-1']")?.focus();
+      if (document.activeElement === element)
+        element?.closest<HTMLElement>("[tabindex='-1']")?.focus();
     };
   }, []);
 
@@ -83,8 +84,8 @@ export function Command<Name extends string, Data>(props: CommandProps<Name, Dat
       if (error !== undefined) throw new Error(error.detail);
       dialog.current?.close();
       notice.value = typeof done === "function" && data ? done(data) : String(done ?? "Done.");
-      if (closes) goTo(here.slice(0, -1));
-      if (opens !== undefined) goTo([...here, text(opens)]);
+      if (closes) goTo(enclosingRoute.slice(0, -1));
+      if (opens !== undefined) goTo([...enclosingRoute, text(opens)]);
       refresh();
     } catch (error) {
       failure.value = error instanceof Error ? error.message : String(error);
@@ -105,7 +106,7 @@ export function Command<Name extends string, Data>(props: CommandProps<Name, Dat
     if (props.description === undefined && props.fields === undefined) void perform(props);
     else pending.value = props;
   };
-  const shown = pending.value;
+  const dialogProps = pending.value;
   return (
     <>
       <button
@@ -117,11 +118,11 @@ export function Command<Name extends string, Data>(props: CommandProps<Name, Dat
       >
         {props.label}
       </button>
-      {shown === null ? (
+      {dialogProps === null ? (
         problem
       ) : (
-        <dialog ref={dialog} aria-label={shown.label} onClose={close}>
-          {renderDialogForm(shown, problem, (form) => perform(shown, form))}
+        <dialog ref={dialog} aria-label={dialogProps.label} onClose={close}>
+          {renderDialogForm(dialogProps, problem, (form) => perform(dialogProps, form))}
         </dialog>
       )}
     </>
@@ -142,7 +143,7 @@ function renderDialogForm<Name extends string, Data>(
     >
       <h2>{label}</h2>
       {description !== undefined && <p>{description}</p>}
-      {Object.entries<Field>(fields ?? {}).map(input)}
+      {Object.entries<Field>(fields ?? {}).map(renderField)}
       {problem}
       <div class="actions">
         <button type="submit" class={isHarmful ? "action harm" : "action main"}>
@@ -162,7 +163,7 @@ function renderDialogForm<Name extends string, Data>(
   );
 }
 
-function input([name, { label, value, kind, isOptional }]: readonly [string, Field]) {
+function renderField([name, { label, value, kind, isOptional }]: readonly [string, Field]) {
   const common = { name, defaultValue: value, required: !isOptional, spellcheck: false };
   return (
     // biome-ignore lint/a11y/noLabelWithoutControl: the label wraps either a textarea or an input.

@@ -17,7 +17,7 @@ export interface LoadResult<Data> {
 /** Statuses which only mean that the entry or list does not exist. They are not styled as errors. */
 const NOT_FOUND_STATUSES: ReadonlySet<number> = new Set([404, 422]);
 
-const changes = signal(0);
+const refreshCount = signal(0);
 
 /** The number of components that are waiting for data. Polls do not count. */
 export const pendingLoads = signal(0);
@@ -30,7 +30,7 @@ const OuterError = createContext<string | undefined>(undefined);
 
 /** Reloads all data on the page. */
 export function refresh(): void {
-  changes.value += 1;
+  refreshCount.value += 1;
 }
 
 export interface LoadedProps<Data> {
@@ -41,16 +41,16 @@ export interface LoadedProps<Data> {
 }
 
 export function Loaded<Data>({ load, pollDelayMs, children }: LoadedProps<Data>) {
-  const shown = useSignal<LoadResult<Data>>({});
+  const lastResult = useSignal<LoadResult<Data>>({});
   useEffect(() => {
     let timer: ReturnType<typeof setTimeout> | undefined;
     let isActive = true;
     const read = async () => {
-      const result = timer !== undefined && document.hidden ? shown.value : await load();
+      const result = timer !== undefined && document.hidden ? lastResult.value : await load();
       if (!isActive) return;
       // After a retryable error, keep showing the last data.
-      const { data } = result.error?.retryable ? shown.value : result;
-      shown.value = { data, error: result.error };
+      const { data } = result.error?.retryable ? lastResult.value : result;
+      lastResult.value = { data, error: result.error };
       const pauseMs = data === undefined ? undefined : pollDelayMs?.(data);
       if (pauseMs !== undefined) timer = setTimeout(read, pauseMs);
     };
@@ -62,9 +62,9 @@ export function Loaded<Data>({ load, pollDelayMs, children }: LoadedProps<Data>)
       isActive = false;
       clearTimeout(timer);
     };
-  }, [changes.value]);
+  }, [refreshCount.value]);
   const outerError = useContext(OuterError);
-  const { data, error } = shown.value;
+  const { data, error } = lastResult.value;
   const isRepeated = data !== undefined && error?.code === outerError;
   if (data === undefined && error === undefined) return <p class="soft">Loading …</p>;
   return (
@@ -102,35 +102,39 @@ export interface PagedProps<Page, Row> {
  * The limits of one "Load more". A page may contain few matches or none, so pages are loaded until there are `found`
  * new matches, or `requestsMax` requests were made.
  */
-const STEP = { found: 20, requestsMax: 20 };
+const LOAD_MORE_LIMITS = { found: 20, requestsMax: 20 };
 
 /** Loads a paginated list. */
 export function Paged<Page extends object, Row>(props: PagedProps<Page, Row>) {
   const { load, rows: rowsOf, isFound = () => true, children } = props;
-  const later = useSignal<{ readonly first: Pages<Row>; readonly all: Pages<Row> } | null>(null);
-  const step = async (before: Pages<Row>): Promise<LoadResult<Pages<Row>>> => {
+  const extraPages = useSignal<{ readonly first: Pages<Row>; readonly all: Pages<Row> } | null>(
+    null,
+  );
+  const loadPages = async (before: Pages<Row>): Promise<LoadResult<Pages<Row>>> => {
     let { rows, requests, cursor } = before;
-    const enough = rows.filter(isFound).length + STEP.found;
-    while (cursor !== null && rows.filter(isFound).length < enough) {
+    const targetCount = rows.filter(isFound).length + LOAD_MORE_LIMITS.found;
+    while (cursor !== null && rows.filter(isFound).length < targetCount) {
       const { data, error } = await load(cursor === "" ? {} : { cursor });
       if (data === undefined) return { error };
       // Some lists can return the same row on two pages.
-      const known = new Map([...rows, ...rowsOf(data)].map((row) => [JSON.stringify(row), row]));
-      rows = [...known.values()];
+      const uniqueRows = new Map(
+        [...rows, ...rowsOf(data)].map((row) => [JSON.stringify(row), row]),
+      );
+      rows = [...uniqueRows.values()];
       cursor = "cursor" in data && typeof data.cursor === "string" ? data.cursor : null;
       requests += 1;
-      if (requests - before.requests === STEP.requestsMax) break;
+      if (requests - before.requests === LOAD_MORE_LIMITS.requestsMax) break;
     }
     return { data: { rows, requests, cursor } };
   };
   return (
-    <Loaded load={() => step({ rows: [], requests: 0, cursor: "" })}>
+    <Loaded load={() => loadPages({ rows: [], requests: 0, cursor: "" })}>
       {(first) => {
-        const pages = later.value?.first === first ? later.value.all : first;
+        const pages = extraPages.value?.first === first ? extraPages.value.all : first;
         const loadMore = async () => {
-          const { data, error } = await step(pages);
+          const { data, error } = await loadPages(pages);
           if (data === undefined) throw new Error(error?.detail);
-          later.value = { first, all: data };
+          extraPages.value = { first, all: data };
         };
         return children(pages, pages.cursor !== null && <Action run={loadMore}>Load more</Action>);
       }}

@@ -1,5 +1,5 @@
 import { describe, it } from "vitest";
-import { edited, formatPreview, readable } from "./format-value.ts";
+import { formatPreview, formatValue, restoreOriginalFormat } from "./format-value.ts";
 
 const bytes = (text: string) => new TextEncoder().encode(text);
 const base64 = (value: string | Uint8Array) => Buffer.from(value).toString("base64");
@@ -9,23 +9,25 @@ describe("a value", () => {
   it("is indented if it is JSON, preserving all digits and the order of fields", ({ expect }) => {
     const json = '{"b":[1.0,{}],"2":"a, \\"{b}\\": c","id":12345678901234567890}';
     const text = `{\n  "b": [\n    1.0,\n    {}\n  ],\n  "2": "a, \\"{b}\\": c",\n  "id": 12345678901234567890\n}`;
-    expect(readable(bytes(json), JSON_TYPE)).toEqual({ kind: "JSON", text });
-    expect(edited(text, bytes(json), JSON_TYPE)).toBe(json);
+    expect(formatValue(bytes(json), JSON_TYPE)).toEqual({ kind: "JSON", text });
+    expect(restoreOriginalFormat(text, bytes(json), JSON_TYPE)).toBe(json);
   });
 
   it("is shown as text or bytes otherwise, regardless of its content type", ({ expect }) => {
-    expect(readable(bytes("{ é"), JSON_TYPE)).toEqual({ kind: "text", text: "{ é" });
-    expect(readable(Uint8Array.of(0xff, 10), "text/plain")).toEqual({
+    expect(formatValue(bytes("{ é"), JSON_TYPE)).toEqual({ kind: "text", text: "{ é" });
+    expect(formatValue(Uint8Array.of(0xff, 10), "text/plain")).toEqual({
       kind: "bytes",
       text: "ff 0a",
     });
-    expect(readable(Uint8Array.of(0, 65), "text/plain").kind).toBe("bytes");
+    expect(formatValue(Uint8Array.of(0, 65), "text/plain").kind).toBe("bytes");
   });
 
   it("must stay JSON if its content type is JSON, and keeps its line endings", ({ expect }) => {
-    expect(() => edited("red", bytes("{}"), JSON_TYPE)).toThrow("This is not valid JSON.");
-    expect(edited("red", bytes("{}"), "text/plain")).toBe("red");
-    expect(edited("a\nc", bytes("a\r\nb"), "text/csv")).toBe("a\r\nc");
+    expect(() => restoreOriginalFormat("red", bytes("{}"), JSON_TYPE)).toThrow(
+      "This is not valid JSON.",
+    );
+    expect(restoreOriginalFormat("red", bytes("{}"), "text/plain")).toBe("red");
+    expect(restoreOriginalFormat("a\nc", bytes("a\r\nb"), "text/csv")).toBe("a\r\nc");
   });
 
   it("has a preview, even if that ends in the middle of a character", ({ expect }) => {

@@ -1,7 +1,7 @@
 /** @module Formats a stored value as JSON, text or bytes, preserving every digit and the order of fields. */
 import { parseExactly } from "../../../../shared/kernel/json/lossless-numbers.ts";
 
-export interface Readable {
+export interface FormattedValue {
   readonly kind: "JSON" | "text" | "bytes";
   /** Indented JSON, the text, or the first bytes in hexadecimal. */
   readonly text: string;
@@ -9,22 +9,22 @@ export interface Readable {
 
 /** Matches one JSON token: a string, a punctuation mark, or another literal. */
 export const JSON_TOKEN = /"[^"\\]*(?:\\.[^"\\]*)*"|[{}[\]:,]|[^\s{}[\]:,"]+/g;
-const BYTES_SHOWN = 1_024;
+const HEX_DUMP_BYTES_MAX = 1_024;
 const PREVIEW_BYTES = 90;
 /** The deepest indentation. Without a limit, the text would grow with the square of the depth. */
 const DEPTH_MAX = 20;
 
-export function readable(bytes: Uint8Array, type: string): Readable {
+export function formatValue(bytes: Uint8Array, type: string): FormattedValue {
   const text = decodeText(bytes);
   if (text === null) {
-    const hex = Array.from(bytes.slice(0, BYTES_SHOWN), (byte) =>
+    const hex = Array.from(bytes.slice(0, HEX_DUMP_BYTES_MAX), (byte) =>
       byte.toString(16).padStart(2, "0"),
     );
-    return { kind: "bytes", text: hex.join(" ") + (bytes.length > BYTES_SHOWN ? " …" : "") };
+    return { kind: "bytes", text: hex.join(" ") + (bytes.length > HEX_DUMP_BYTES_MAX ? " …" : "") };
   }
   const mayBeJson = /json/i.test(type) || /^\s*[{[]/.test(text);
   return mayBeJson && isJson(text)
-    ? { kind: "JSON", text: indented(text) }
+    ? { kind: "JSON", text: indentJson(text) }
     : { kind: "text", text };
 }
 
@@ -33,9 +33,9 @@ export function readable(bytes: Uint8Array, type: string): Readable {
  *
  * @throws Error if the content type is JSON and the text is not
  */
-export function edited(text: string, before: Uint8Array, type: string): string {
+export function restoreOriginalFormat(text: string, before: Uint8Array, type: string): string {
   const old = decodeText(before) ?? "";
-  const wasJson = readable(before, type).kind === "JSON";
+  const wasJson = formatValue(before, type).kind === "JSON";
   if (wasJson && /json/i.test(type)) parseJsonInput(text);
   if (wasJson && isJson(text) && old === compact(old)) return compact(text);
   // A textarea normalizes line endings to \n.
@@ -87,10 +87,10 @@ function compact(json: string): string {
   return json.match(JSON_TOKEN)?.join("") ?? "";
 }
 
-function indented(json: string): string {
+function indentJson(json: string): string {
   let depth = 0;
-  const line = (deeper: number) => {
-    depth += deeper;
+  const line = (depthChange: number) => {
+    depth += depthChange;
     return `\n${"  ".repeat(Math.min(depth, DEPTH_MAX))}`;
   };
   return compact(json).replace(new RegExp(`{}|\\[]|${JSON_TOKEN.source}`, "g"), (token) => {

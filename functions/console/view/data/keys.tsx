@@ -6,7 +6,7 @@
 import { useSignal } from "@preact/signals";
 import type { ComponentChildren } from "preact";
 import type { Client } from "../../../../shared/client/index.ts";
-import { duration } from "../format.ts";
+import { formatDuration } from "../format.ts";
 import { Browser } from "./browser.tsx";
 import { Command } from "./command-button.tsx";
 import { Loaded } from "./data-loader.tsx";
@@ -26,10 +26,10 @@ export interface KeysProps {
   readonly placement: (key: string) => ComponentChildren;
 }
 
-const PAGE = 20;
+const PAGE_SIZE = 20;
 const SECOND_MS = 1_000;
 
-const NEW_KEY = {
+const NEW_KEY_FIELDS = {
   key: { label: "Key" },
   value: { label: "Value, as JSON or text", kind: "lines", isOptional: true },
   seconds: { label: "Seconds until it expires (optional)", kind: "number", isOptional: true },
@@ -39,7 +39,7 @@ export function Keys(props: KeysProps) {
   const { kv, of, store = "" } = props;
   const isReversed = useSignal(false);
   const order = isReversed.value ? ({ reverse: "true" } as const) : {};
-  const create = (text: (name: keyof typeof NEW_KEY) => string) => {
+  const create = (text: (name: keyof typeof NEW_KEY_FIELDS) => string) => {
     const [key, body, seconds] = [text("key"), text("value"), text("seconds")];
     const query = seconds === "" ? {} : { ttlMs: Math.round(Number(seconds) * SECOND_MS) };
     const type = isJson(body) ? "application/json" : "text/plain; charset=utf-8";
@@ -59,14 +59,14 @@ export function Keys(props: KeysProps) {
       load={(from) =>
         kv.request(`GET ${of}/keys`, {
           path: { store },
-          query: { ...from, ...readOptions(of), ...order, limit: PAGE },
+          query: { ...from, ...readOptions(of), ...order, limit: PAGE_SIZE },
         })
       }
       entries={({ items }) =>
         (store === "" ? items.toSorted((a, b) => (a.key < b.key ? -1 : 1)) : items).map(
           ({ key, valueBase64 = "", expiresInMs }) => ({
             name: key,
-            note: expiresInMs === undefined ? undefined : `${duration(expiresInMs)} left`,
+            note: expiresInMs === undefined ? undefined : `${formatDuration(expiresInMs)} left`,
             preview: formatPreview(valueBase64),
           }),
         )
@@ -88,7 +88,7 @@ export function Keys(props: KeysProps) {
           )}
           <Command
             label="New key"
-            fields={NEW_KEY}
+            fields={NEW_KEY_FIELDS}
             button="Store"
             run={create}
             done="Stored."

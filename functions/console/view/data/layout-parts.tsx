@@ -4,10 +4,12 @@ import type { ComponentChildren } from "preact";
 
 /** A definition list. Entries whose value is undefined or false are omitted. */
 export function Facts({ of }: { readonly of: Readonly<Record<string, ComponentChildren>> }) {
-  const known = Object.entries(of).filter(([, value]) => value !== undefined && value !== false);
+  const presentEntries = Object.entries(of).filter(
+    ([, value]) => value !== undefined && value !== false,
+  );
   return (
     <dl class="facts">
-      {known.map(([name, value]) => (
+      {presentEntries.map(([name, value]) => (
         <div key={name}>
           <dt>{name}</dt>
           <dd>{value}</dd>
@@ -93,6 +95,6 @@ export function formatTime(atMs: number): string {
 }
 
 /** Formats a count with its noun: "1 message", "1,200 messages". */
-export function formatCount(count: number, what: string): string {
-  return `${count.toLocaleString("en")} ${what}${count === 1 ? "" : "s"}`;
+export function formatCount(count: number, noun: string): string {
+  return `${count.toLocaleString("en")} ${noun}${count === 1 ? "" : "s"}`;
 }

@@ -1,8 +1,8 @@
 /** @module Finds the latest entries of a log that the service pages from its start. */
 import type { LoadResult } from "./data-loader.tsx";
 
-const PAGE = 1_000;
-const SHOWN = 50;
+const PAGE_SIZE = 1_000;
+const TAIL_LENGTH = 50;
 
 /**
  * Returns the latest entries, newest first.
@@ -15,11 +15,11 @@ export async function loadLatest<Page extends { readonly next: number }, LogEntr
 ): Promise<LoadResult<readonly LogEntry[]>> {
   let latest: readonly LogEntry[] = [];
   for (let after = 0; ; ) {
-    const { data, error } = await read({ after, limit: PAGE });
+    const { data, error } = await read({ after, limit: PAGE_SIZE });
     if (data === undefined) return { error };
     const entries = getEntries(data);
-    latest = [...latest, ...entries].slice(-SHOWN);
-    if (entries.length < PAGE) return { data: latest.toReversed() };
+    latest = [...latest, ...entries].slice(-TAIL_LENGTH);
+    if (entries.length < PAGE_SIZE) return { data: latest.toReversed() };
     after = data.next;
   }
 }

@@ -1,10 +1,10 @@
 /** @module One value and its actions. A change applies only if the stored value is still the one shown. */
 import { useSignal } from "@preact/signals";
 import type { ComponentChildren } from "preact";
-import { duration } from "../format.ts";
+import { formatDuration } from "../format.ts";
 import { Command } from "./command-button.tsx";
 import type { LoadResult } from "./data-loader.tsx";
-import { edited, JSON_TOKEN, readable } from "./format-value.ts";
+import { formatValue, JSON_TOKEN, restoreOriginalFormat } from "./format-value.ts";
 import { Facts, formatCount, formatTime } from "./layout-parts.tsx";
 
 export interface Value {
@@ -29,7 +29,7 @@ export function toValue(bytes: Uint8Array, { headers }: Response): Value {
 
 type Condition = { readonly "If-Match": string };
 
-export interface ShownValueProps {
+export interface ValueEditorProps {
   readonly name: string;
   readonly value: Value;
   readonly placement: ComponentChildren;
@@ -43,20 +43,20 @@ export interface ShownValueProps {
   readonly children?: ComponentChildren;
 }
 
-const CHARACTERS_SHOWN = 20_000;
-const CHANGED =
+const DISPLAY_LENGTH_MAX = 20_000;
+const CONFLICT_MESSAGE =
   "Someone else has changed or deleted this value, so your change was not applied. Cancel to see the current value.";
 
-export function ValueEditor({ name, value, placement, put, remove, children }: ShownValueProps) {
+export function ValueEditor({ name, value, placement, put, remove, children }: ValueEditorProps) {
   const { bytes, type, version, expiresAtMs } = value;
-  const { kind, text } = readable(bytes, type);
+  const { kind, text } = formatValue(bytes, type);
   const condition = { "If-Match": `"${version}"` };
-  const life = () =>
+  const remainingTtl = () =>
     expiresAtMs === undefined
       ? {}
       : { ttlMs: Math.max(1, Math.round(expiresAtMs - performance.now())) };
-  const { ttlMs } = life();
-  const start = text.slice(0, CHARACTERS_SHOWN);
+  const { ttlMs } = remainingTtl();
+  const visibleText = text.slice(0, DISPLAY_LENGTH_MAX);
   return (
     <>
       <figure class="value">
@@ -68,8 +68,8 @@ export function ValueEditor({ name, value, placement, put, remove, children }: S
         </figcaption>
         {/* biome-ignore lint/a11y/noNoninteractiveTabindex: keyboard users need it to scroll the value. */}
         <pre tabIndex={0}>
-          {kind === "JSON" ? coloured(start) : start}
-          {start !== text && <small> … Copy it to see the rest.</small>}
+          {kind === "JSON" ? highlightJson(visibleText) : visibleText}
+          {visibleText !== text && <small> … Copy it to see the rest.</small>}
         </pre>
       </figure>
       <div class="actions">
@@ -80,7 +80,10 @@ export function ValueEditor({ name, value, placement, put, remove, children }: S
             fields={{ text: { label: "Value", value: text, kind: "lines", isOptional: true } }}
             button="Save"
             run={(texts) =>
-              throwOnConflict(CHANGED, put(edited(texts("text"), bytes, type), condition, life()))
+              throwOnConflict(
+                CONFLICT_MESSAGE,
+                put(restoreOriginalFormat(texts("text"), bytes, type), condition, remainingTtl()),
+              )
             }
             done={`${name} is saved.`}
           />
@@ -90,7 +93,7 @@ export function ValueEditor({ name, value, placement, put, remove, children }: S
           label="Delete"
           isHarmful
           description={`${name} is deleted. This cannot be undone.`}
-          run={() => throwOnConflict(CHANGED, remove(condition))}
+          run={() => throwOnConflict(CONFLICT_MESSAGE, remove(condition))}
           done={`${name} is deleted.`}
           closes
         />
@@ -100,7 +103,7 @@ export function ValueEditor({ name, value, placement, put, remove, children }: S
           Expires:
             ttlMs === undefined
               ? "never"
-              : `in ${duration(ttlMs)}: ${formatTime(Date.now() + ttlMs)}`,
+              : `in ${formatDuration(ttlMs)}: ${formatTime(Date.now() + ttlMs)}`,
           Type: type,
           Version: version,
           Lives: placement,
@@ -140,7 +143,7 @@ function Copy({ bytes, isText }: { readonly bytes: Uint8Array; readonly isText: 
   );
 }
 
-function coloured(json: string): ComponentChildren {
+function highlightJson(json: string): ComponentChildren {
   const parts = json.split(new RegExp(`(${JSON_TOKEN.source})`));
   return parts.map((part, index) => {
     if (!/^["\w-]/.test(part)) return part;
