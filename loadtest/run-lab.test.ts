@@ -19,8 +19,8 @@ const META: JourneyMeta = {
   judgedBy: "tokens",
   operations: [{ id: "a", label: "A", kind: "read", share: 1, storeCommands: 1 }],
   evidence: [],
-  sideRequests: 0,
-  sideCommands: 0,
+  overheadRequests: 0,
+  overheadCommands: 0,
 };
 
 const folder = mkdtempSync(join(tmpdir(), "kv-run-lab-"));

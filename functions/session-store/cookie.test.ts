@@ -56,9 +56,9 @@ describe("a cookie", () => {
   it("is signed with HMAC-SHA-256 over the instance and all its content", ({ expect }) => {
     const sealed = encodeSignedCookie(COOKIE, INSTANCE, K1);
     const { tenant, userHash, publicId, token } = COOKIE;
-    const said = `1+k1+${tenant}+${userHash}+${publicId}+${token}`;
-    const seal = createHmac("sha256", K1.secret).update(`session-cookie\n${INSTANCE}\n${said}`);
-    expect(sealed).toBe(`${said}+${seal.digest("base64url")}`);
+    const output = `1+k1+${tenant}+${userHash}+${publicId}+${token}`;
+    const seal = createHmac("sha256", K1.secret).update(`session-cookie\n${INSTANCE}\n${output}`);
+    expect(sealed).toBe(`${output}+${seal.digest("base64url")}`);
   });
 
   it("is rejected if a single character is changed", ({ expect }) => {

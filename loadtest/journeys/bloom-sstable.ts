@@ -34,8 +34,8 @@ export const meta = {
     { id: "compactions", label: "compactions", required: "heavy" },
     { id: "filtered", label: "block reads saved by bloom filters", required: "heavy" },
   ],
-  sideRequests: 4_100,
-  sideCommands: 0,
+  overheadRequests: 4_100,
+  overheadCommands: 0,
 } as const satisfies JourneyMeta;
 
 const SHARES = meta.operations.map((operation) => operation.share);

@@ -26,8 +26,8 @@ export const meta = {
     { id: "miss", label: "misses loaded from Postgres", required: "always" },
     { id: "invalidation", label: "writes that invalidated an item", required: "always" },
   ],
-  sideRequests: 4_200,
-  sideCommands: 26_000,
+  overheadRequests: 4_200,
+  overheadCommands: 26_000,
 } as const satisfies JourneyMeta;
 
 const ITEM_COUNT = 400;

@@ -14,8 +14,8 @@ export const meta = {
   evidence: [
     { id: "replicated-write", label: "writes sent to a leader and a follower", required: "always" },
   ],
-  sideRequests: 4_100,
-  sideCommands: 60_000,
+  overheadRequests: 4_100,
+  overheadCommands: 60_000,
 } as const satisfies JourneyMeta;
 
 export const { options, setup, run, teardown } = defineJourney(

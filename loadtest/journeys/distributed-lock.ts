@@ -35,8 +35,8 @@ export const meta = {
     { id: "created", label: "grants of a new lock", required: "always", isGrowth: true },
   ],
   needsAdmin: true,
-  sideRequests: 1_200,
-  sideCommands: 18_000,
+  overheadRequests: 1_200,
+  overheadCommands: 18_000,
 } as const satisfies JourneyMeta;
 
 const [ACQUIRE, CONTEND, CHECK, RELEASE] = [0, 1, 2, 3];

@@ -50,8 +50,8 @@ export const meta = {
     { id: "ranked", label: "reads of a member's rank", required: "always" },
   ],
   needsAdmin: true,
-  sideRequests: 60,
-  sideCommands: 12_000,
+  overheadRequests: 60,
+  overheadCommands: 12_000,
 } as const satisfies JourneyMeta;
 
 const SHARES = meta.operations.map((operation) => operation.share);

@@ -38,8 +38,8 @@ export const meta = {
     { id: "redelivery", label: "polls that redelivered a failed message", required: "always" },
   ],
   needsAdmin: true,
-  sideRequests: 1_300,
-  sideCommands: 120_000,
+  overheadRequests: 1_300,
+  overheadCommands: 120_000,
 } as const satisfies JourneyMeta;
 
 /** If a message has failed, a nack is sent in place of the next acknowledgement. */

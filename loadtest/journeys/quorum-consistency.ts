@@ -15,8 +15,8 @@ export const meta = {
     { id: "replicated-read", label: "reads from several nodes", required: "never" },
     { id: "replicated-write", label: "writes to several nodes", required: "always" },
   ],
-  sideRequests: 4_100,
-  sideCommands: 90_000,
+  overheadRequests: 4_100,
+  overheadCommands: 90_000,
 } as const satisfies JourneyMeta;
 
 export const { options, setup, run, teardown } = defineJourney(

@@ -52,8 +52,8 @@ export const meta = {
     { id: "allowed", label: "allowed checks", required: "always" },
     { id: "rejected", label: "rejected checks", required: "always" },
   ],
-  sideRequests: 2_100,
-  sideCommands: 7_000,
+  overheadRequests: 2_100,
+  overheadCommands: 7_000,
 } as const satisfies JourneyMeta;
 
 const SHARES = meta.operations.map((operation) => operation.share);

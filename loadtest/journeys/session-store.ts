@@ -51,8 +51,8 @@ export const meta = {
     { id: "changed", label: "edits of a session or its cart", required: "always" },
     { id: "forged", label: "forged cookies rejected", required: "always" },
   ],
-  sideRequests: 2_000,
-  sideCommands: 12_000,
+  overheadRequests: 2_000,
+  overheadCommands: 12_000,
 } as const satisfies JourneyMeta;
 
 const SHARES = meta.operations.map((operation) => operation.share);
@@ -116,7 +116,7 @@ function expectedStatus(operation: number): number {
 
 function buildCall(
   run: Run,
-  { operation, field, article }: PlannedRequest,
+  { operation, field, item }: PlannedRequest,
   index: number,
   cookie: string,
 ): Call {
@@ -125,7 +125,7 @@ function buildCall(
     return { ...sessionCalls.edit({ set: { [`f${field}`]: index } }), cookie };
   if (operation === SIGN_IN) return signIn(`${userName(run, SESSION_COUNT)}-${index}`);
   if (operation !== ADD) return { ...sessionCalls.read(), cookie: forgeCookie(cookie, index) };
-  const add = cartCalls(`article-${article}`).add({ quantity: 1 });
+  const add = cartCalls(`article-${item}`).add({ quantity: 1 });
   return { ...add, idempotencyKey: `lab-${run.id}-${index}`, cookie };
 }
 
@@ -147,13 +147,13 @@ function checkSession(run: Run, { session }: PlannedRequest, body: Fields): Resp
 }
 
 function checkChange(
-  { operation, session, article }: PlannedRequest,
+  { operation, session, item }: PlannedRequest,
   reply: HttpResponse,
   body: object,
 ): ResponseCheck {
   const { version, cart }: { readonly version?: unknown; readonly cart?: unknown } = body;
   if (operation === EDIT) return observeVersion("write", session, version);
-  const quantity = isObject(cart) ? cart[`article-${article}`] : null;
+  const quantity = isObject(cart) ? cart[`article-${item}`] : null;
   if (typeof quantity !== "number" || quantity < 1) {
     return { wrong: "wrong_cart: the added item is missing" };
   }
@@ -209,11 +209,11 @@ function sessionViolations(
     if (!isExpected)
       problems.push(`session ${session} has ${value} in f${field}, which no request wrote`);
   }
-  for (const [article, quantity] of (carts[session] ?? []).entries()) {
-    const quantityInCart = items[`article-${article}`] ?? 0;
+  for (const [item, quantity] of (carts[session] ?? []).entries()) {
+    const quantityInCart = items[`article-${item}`] ?? 0;
     if (quantityInCart !== quantity) {
       problems.push(
-        `session ${session} has ${quantityInCart} of article-${article} in its cart instead of ${quantity}`,
+        `session ${session} has ${quantityInCart} of article-${item} in its cart instead of ${quantity}`,
       );
     }
   }

@@ -40,8 +40,8 @@ export const meta = {
     { id: "primary", label: "reads served by a primary", required: "never" },
     { id: "write", label: "writes routed to a shard", required: "always" },
   ],
-  sideRequests: 1_300,
-  sideCommands: 35_000,
+  overheadRequests: 1_300,
+  overheadCommands: 35_000,
 } as const satisfies JourneyMeta;
 
 const SHARES = meta.operations.map((operation) => operation.share);

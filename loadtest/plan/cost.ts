@@ -33,15 +33,15 @@ export function estimateCost(loads: readonly PlannedLoad[]): RunCost {
       (sum, { share, storeCommands: commands }) => sum + share * commands,
       0,
     );
-    requests += measuredRequests + meta.sideRequests;
-    storeCommands += measuredRequests * perRequest + meta.sideCommands;
+    requests += measuredRequests + meta.overheadRequests;
+    storeCommands += measuredRequests * perRequest + meta.overheadCommands;
     const countedUsd = usdPerMillion({ id: meta.pattern, operations }, [], OBJECT_TIME_MAX_MS) ?? 0;
     const declaredUsd =
       perRequest * pricePerMillion("redisCommands") + pricePerMillion("workerRequests");
     usd +=
       (measuredRequests * Math.max(countedUsd, declaredUsd) +
-        meta.sideCommands * pricePerMillion("redisCommands") +
-        meta.sideRequests * pricePerMillion("workerRequests")) /
+        meta.overheadCommands * pricePerMillion("redisCommands") +
+        meta.overheadRequests * pricePerMillion("workerRequests")) /
       1_000_000;
   }
   return { requests, storeCommands: Math.ceil(storeCommands), usd };

@@ -20,8 +20,8 @@ const META = {
   judgedBy: "tokens",
   operations: [{ id: "check", label: "Check", kind: "write", share: 1, storeCommands: 3 }],
   evidence: [],
-  sideRequests: 1,
-  sideCommands: 3,
+  overheadRequests: 1,
+  overheadCommands: 3,
 };
 
 describe("discovering journeys", () => {

@@ -49,8 +49,8 @@ const metaSchema: z.ZodType<JourneyMeta> = z.strictObject({
       isGrowth: z.boolean().exactOptional(),
     }),
   ),
-  sideRequests: z.int().nonnegative(),
-  sideCommands: z.int().nonnegative(),
+  overheadRequests: z.int().nonnegative(),
+  overheadCommands: z.int().nonnegative(),
 });
 
 export interface DiscoveredJourney {

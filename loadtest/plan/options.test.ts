@@ -20,8 +20,8 @@ const META: JourneyMeta = {
     { id: "b", label: "B", kind: "write", share: 0.25, storeCommands: 8 },
   ],
   evidence: [],
-  sideRequests: 10,
-  sideCommands: 900,
+  overheadRequests: 10,
+  overheadCommands: 900,
 };
 
 describe("the lab's arguments", () => {

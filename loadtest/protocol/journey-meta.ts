@@ -68,7 +68,7 @@ export interface JourneyMeta {
   /** Whether deleting the data needs an API key with the scope `admin`. */
   readonly needsAdmin?: boolean;
   /** Upper estimate of the total requests for setup, verification and clean-up. */
-  readonly sideRequests: number;
-  /** Upper estimate of the billed store commands for `sideRequests`. One batch request may cause many commands. */
-  readonly sideCommands: number;
+  readonly overheadRequests: number;
+  /** Upper estimate of the billed store commands for `overheadRequests`. One batch request may cause many commands. */
+  readonly overheadCommands: number;
 }

@@ -75,13 +75,13 @@ describe("a board as CSV", () => {
 
   it("is imported with a warning if its last row may be a sum", async ({ expect }) => {
     const warningsFor = async (scores: readonly number[]) => {
-      const said: string[] = [];
+      const output: string[] = [];
       const lines = scores.map((score, at) => `${at === scores.length - 1 ? "合計" : at},${score}`);
       const rows = await rowsOf(`member,score\n${lines.join("\n")}\n,\n`, (text) =>
-        said.push(text),
+        output.push(text),
       );
       expect(rows).toHaveLength(scores.length);
-      return said;
+      return output;
     };
     const sums = [
       [4_200, 7, 4_207],

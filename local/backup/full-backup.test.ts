@@ -174,9 +174,9 @@ describe("a backup", () => {
       keysOf(kv).flatMap((keys) => [keys.delete("lost"), keys.set("newer", "since")]),
     );
     await Promise.all(others.map((keys) => keys.delete("a")));
-    const said: string[] = [];
-    const { text } = await importAll(backupIn("backup", { say: (line) => said.push(line) }));
-    expect(said.join("\n")).toMatch(/main: Some cache-aside items already exist.*Some keys/s);
+    const output: string[] = [];
+    const { text } = await importAll(backupIn("backup", { say: (line) => output.push(line) }));
+    expect(output.join("\n")).toMatch(/main: Some cache-aside items already exist.*Some keys/s);
     expect(text.match(/(?<=^ {2})\S+(?=: )/gm)).toEqual([
       "Of:item",
       "main",

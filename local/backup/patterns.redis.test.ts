@@ -372,10 +372,10 @@ describe("export and import", () => {
   const restoredLine = async (pattern: ExportablePattern, line: object) => {
     const copy = { ...copying(`restored-${pattern}.jsonl`), copy: null };
     writeFileSync(copy.file, JSON.stringify(line));
-    const said: string[] = [];
+    const output: string[] = [];
     const place = { pattern, store: "", prefix: "", isBackup: true };
-    await createTransfer(client, { ...place, say: (text) => said.push(text) }).importFrom(copy);
-    return said.join("\n");
+    await createTransfer(client, { ...place, say: (text) => output.push(text) }).importFrom(copy);
+    return output.join("\n");
   };
 
   it("let a backup without a revision replace revision 1, but no higher revision", async ({
@@ -383,15 +383,15 @@ describe("export and import", () => {
   }) => {
     const policy = { algorithm: "gcra", limit: 5, windowMs: 1_000, onError: "open" } as const;
     const limits = [];
-    const said = [];
+    const output = [];
     for (const revision of [1, 2]) {
       const name = `raised-${revision}`;
       await client.rateLimit(name, { ...policy, limit: 9, revision }).check("ann");
-      said.push(await restoredLine("rate-limiting", { policy: name, ...policy }));
+      output.push(await restoredLine("rate-limiting", { policy: name, ...policy }));
       limits.push((await client.rateLimit(name).check("ann")).limit);
     }
     expect(limits).toEqual([5, 9]);
-    expect(said).toEqual(["", expect.stringContaining("has a higher revision")]);
+    expect(output).toEqual(["", expect.stringContaining("has a higher revision")]);
   });
 
   it("report that a group keeps its higher revision", async ({ expect }) => {
@@ -426,13 +426,13 @@ describe("export and import", () => {
       path,
       body: { from: "latest", ...settings },
     });
-    const said = await restoredLine("line-streams", { ...path, from: "earliest", ...settings });
+    const output = await restoredLine("line-streams", { ...path, from: "earliest", ...settings });
     const { data } = await client.request("POST /line-streams/topics/{topic}/groups/{group}/poll", {
       path,
       body: { consumer: "ann", max: 9, waitMs: 0 },
     });
     expect(data?.messages.map(({ payload }) => payload)).toEqual(["before"]);
-    expect(said).toContain('exists with from "latest" instead of "earliest"');
+    expect(output).toContain('exists with from "latest" instead of "earliest"');
   });
 
   it("preserve the exact digits of numbers in items", async ({ expect }) => {

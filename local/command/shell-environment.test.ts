@@ -21,11 +21,11 @@ describe("a proxy that the shell configures", () => {
       const { get } = await import("node:http");
       get(${JSON.stringify(url)}, (reply) => reply.on("data", (data) => console.log(String(data))));`;
     const env = { ...process.env, NODE_USE_ENV_PROXY: "1", HTTP_PROXY: proxy, NO_PROXY: "" };
-    const said = await new Promise((resolve) => {
+    const output = await new Promise((resolve) => {
       const args = ["--input-type=module", "-e", script];
       execFile(process.execPath, args, { env }, (_, stdout, stderr) => resolve(stdout || stderr));
     });
-    expect(said).toBe("direct\ndirect\n");
+    expect(output).toBe("direct\ndirect\n");
   });
 
   it("keeps its other exceptions, and NO_PROXY is not set without a proxy", ({ expect }) => {

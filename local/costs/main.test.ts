@@ -53,8 +53,8 @@ describe("costs", () => {
     ["--patterns leaderboard=1,000", "Write numbers without commas"],
     ["--customers 1 --requests 1 --patterns leaderboard --patterns leaderboard=2", "twice"],
     ["--customers 1 --requests 1 --patterns leaderboard --instead D1", '"D1", which is not one of'],
-  ])("rejects %s", async ([options = "", said = ""], { expect }) => {
-    const stderr = expect.stringContaining(said);
+  ])("rejects %s", async ([options = "", output = ""], { expect }) => {
+    const stderr = expect.stringContaining(output);
     await expect(costs(options)).rejects.toMatchObject({ code: 2, stdout: "", stderr });
   });
 

@@ -49,8 +49,8 @@ describe("basesProblem", () => {
     [8787, 8787, "overlap"],
     [8787, 8790, "overlap"],
     [8787, 8756, "overlap"],
-  ] as const)("rejects %i and %i", ([port, redisPort, said], { expect }) => {
-    expect(validatePortBases({ port, redisPort })).toContain(said);
+  ] as const)("rejects %i and %i", ([port, redisPort, output], { expect }) => {
+    expect(validatePortBases({ port, redisPort })).toContain(output);
   });
 
   it("accepts adjacent ranges, and the highest possible ones", ({ expect }) => {

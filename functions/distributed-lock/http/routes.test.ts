@@ -46,12 +46,15 @@ describe("an unusable setting", () => {
     [{ INSTANCE: "a b" }, "INSTANCE is malformed"],
   ] as const)(
     "is named in the error, with no fallback to locks without Redis: %j",
-    async ([settings, said], { expect }) => {
+    async ([settings, output], { expect }) => {
       const logged = vi.spyOn(console, "error").mockImplementation(() => {});
       onTestFinished(() => logged.mockRestore());
       const { call } = serviceOver({}, settings);
       const { body } = await call("POST", "/s/locks/a/acquire", { owner: "ann", ttlMs: 1_000 });
-      expect(body).toMatchObject({ code: "not_configured", detail: expect.stringContaining(said) });
+      expect(body).toMatchObject({
+        code: "not_configured",
+        detail: expect.stringContaining(output),
+      });
     },
   );
 });

@@ -49,11 +49,11 @@ describe("the examples of the OpenAPI document", () => {
       },
       key: inject("apiKey"),
     });
-    const said = answers.map(({ operation, status, code }) => [
+    const output = answers.map(({ operation, status, code }) => [
       operation.operationId,
       status < 400 ? "works" : code,
     ]);
-    expect(said).toEqual(
+    expect(output).toEqual(
       answers.map(({ operation: { operationId: id } }) => [id, REFUSED[id] ?? "works"]),
     );
   });

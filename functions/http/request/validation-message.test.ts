@@ -10,7 +10,7 @@ const Body = z.strictObject({
   discard: z.literal(true).optional(),
 });
 
-function said(body: unknown): string[] {
+function output(body: unknown): string[] {
   const { error } = Body.safeParse(body, { error: validationMessage });
   return (error?.issues ?? []).map(({ path, message }) => [...path, message].join(" "));
 }
@@ -35,7 +35,7 @@ describe("the message for an invalid field", () => {
   ];
   for (const [body, message] of cases) {
     it(`${JSON.stringify(body)}: ${message}`, ({ expect }) => {
-      expect(said(body)).toEqual([message]);
+      expect(output(body)).toEqual([message]);
     });
   }
 });

@@ -166,12 +166,12 @@ describe("a deployment that is not configured", () => {
     ["DATABASE_URL", "", "/t/postgres/a", "DATABASE_URL is not set."],
     ["DATABASE_URL", `mysql://${CANARY}@h/d`, "/t/postgres/a", "DATABASE_URL is malformed"],
   ];
-  for (const [binding, value, path, said] of cases) {
-    it(`reports: ${said} (${value.slice(0, 12)})`, async ({ expect }) => {
+  for (const [binding, value, path, output] of cases) {
+    it(`reports: ${output} (${value.slice(0, 12)})`, async ({ expect }) => {
       const answer = await shell({ bindings: { [binding]: value } }).call(path);
       expect([answer.status, answer.code]).toEqual([503, "not_configured"]);
       expect(answer.json()).toMatchObject({
-        detail: expect.stringContaining(said),
+        detail: expect.stringContaining(output),
         retryable: false,
       });
       const { missingSetting } = Object(answer.json());

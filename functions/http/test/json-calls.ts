@@ -39,9 +39,9 @@ export function jsonCalls({ worker, key, pattern, routes }: CalledRoutes) {
         : { body: typeof body === "string" ? body : JSON.stringify(body) }),
     });
     const text = await reply.text();
-    const said = text === "" ? null : JSON.parse(text);
+    const output = text === "" ? null : JSON.parse(text);
     const { status } = reply;
-    checkDeclared(routes, { method, path, status, body: said });
-    return { status, text, body: said, headers: reply.headers };
+    checkDeclared(routes, { method, path, status, body: output });
+    return { status, text, body: output, headers: reply.headers };
   };
 }

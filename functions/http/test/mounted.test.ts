@@ -132,8 +132,8 @@ describe("mounted routes", () => {
     expect(await answer(false)).toEqual([401, expect.any(String)]);
     expect(await answer("ann")).toEqual([500, expect.stringMatching(/^`caller` must return /)]);
     for (const scopes of ["write", ["writes"]]) {
-      const said = expect.stringMatching(/^the scopes must be a list of read, write, /);
-      expect(await answer({ ...tenant, scopes })).toEqual([500, said]);
+      const output = expect.stringMatching(/^the scopes must be a list of read, write, /);
+      expect(await answer({ ...tenant, scopes })).toEqual([500, output]);
     }
   });
 });

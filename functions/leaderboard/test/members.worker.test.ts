@@ -73,8 +73,8 @@ describe("a ranking of friends", () => {
     const board = await newBoard();
     const statusOf = async (members: number, path = `${board}/rank-among`) => {
       const body = { members: Array.from({ length: members }, (_, i) => `m${i}`) };
-      const { status, body: said } = await call("POST", path, { body });
-      return status === 200 ? 200 : `${status} ${said.code}`;
+      const { status, body: output } = await call("POST", path, { body });
+      return status === 200 ? 200 : `${status} ${output.code}`;
     };
     expect(await statusOf(100)).toBe(200);
     expect(await statusOf(101)).toBe("400 bad_body");

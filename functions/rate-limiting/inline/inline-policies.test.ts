@@ -19,7 +19,7 @@ describe("an inline policy", () => {
   });
 
   it("is rejected immediately, with the reason", ({ expect }) => {
-    for (const [wrong, said] of [
+    for (const [wrong, output] of [
       [{ ...MINUTE, limit: undefined }, '`limit` of the policy "api" is missing'],
       [
         { ...MINUTE, limit: "100" },
@@ -38,7 +38,7 @@ describe("an inline policy", () => {
         '`timeZone` of the policy "day" must be an IANA time zone',
       ],
     ] as const) {
-      expect(() => policiesOf(wrong), said).toThrow(said);
+      expect(() => policiesOf(wrong), output).toThrow(output);
     }
     for (const name of [undefined, null, 5]) {
       expect(() => policiesOf({ ...MINUTE, name })).toThrow("each policy needs its own `name`");

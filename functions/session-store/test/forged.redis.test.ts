@@ -28,8 +28,8 @@ async function tried(count: number, cookieOf: (index: number) => string) {
         headers: { Cookie: `__Host-sid=${cookieOf(index)}` },
         ...(body === undefined ? {} : { body }),
       });
-      const said = `${reply.status} ${reply.body["code"]} ${reply.headers.get("Kv-Cost")}`;
-      reported[said] = (reported[said] ?? 0) + 1;
+      const output = `${reply.status} ${reply.body["code"]} ${reply.headers.get("Kv-Cost")}`;
+      reported[output] = (reported[output] ?? 0) + 1;
     }
   };
   const trips = await countRoundTrips(redis, () =>

@@ -11,7 +11,7 @@ export const SESSION_COUNT = 300;
 export const FIELD_COUNT = 100;
 export const CART_ITEM_COUNT = 5;
 
-const SALT = { operation: 1, session: 2, field: 3, article: 4 } as const;
+const SALT = { operation: 1, session: 2, field: 3, item: 4 } as const;
 
 const sessionRank = zipf(SESSION_COUNT, 0.6);
 
@@ -20,7 +20,7 @@ export interface PlannedRequest {
   readonly operation: number;
   readonly session: number;
   readonly field: number;
-  readonly article: number;
+  readonly item: number;
 }
 
 /** Returns request number `index` of a run with this seed. */
@@ -33,7 +33,7 @@ export function planRequest(
     operation: pickWeighted(shares, uniformRandom(seed, index, SALT.operation)),
     session: sessionRank(uniformRandom(seed, index, SALT.session)),
     field: Math.floor(uniformRandom(seed, index, SALT.field) * FIELD_COUNT),
-    article: Math.floor(uniformRandom(seed, index, SALT.article) * CART_ITEM_COUNT),
+    item: Math.floor(uniformRandom(seed, index, SALT.item) * CART_ITEM_COUNT),
   };
 }
 
@@ -59,10 +59,10 @@ export function expectedSessions(
   const carts = grid(CART_ITEM_COUNT, () => 0);
   const changes = Array.from({ length: SESSION_COUNT }, () => 0);
   for (const index of run.indexes) {
-    const { operation, session, field, article } = planRequest(run.seed, index, shares);
+    const { operation, session, field, item } = planRequest(run.seed, index, shares);
     if (operation === patch) writers[session]?.[field]?.add(index);
     const cart = carts[session];
-    if (operation === add && cart) cart[article] = (cart[article] ?? 0) + 1;
+    if (operation === add && cart) cart[item] = (cart[item] ?? 0) + 1;
     if (operation === patch || operation === add) changes[session] = (changes[session] ?? 0) + 1;
   }
   return { writers, carts, changes };

@@ -19,8 +19,8 @@ export const meta = {
     { id: "upstash", label: "@upstash/ratelimit", kind: "write", share: 0.5, storeCommands: 6 },
   ],
   evidence: [],
-  sideRequests: 510,
-  sideCommands: 3_100,
+  overheadRequests: 510,
+  overheadCommands: 3_100,
 } as const satisfies JourneyMeta;
 
 const LIMIT = 100;

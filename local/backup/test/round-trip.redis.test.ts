@@ -171,13 +171,13 @@ it("export names a row that another program wrote and import would reject", asyn
       "UPDATE edge_kv_items SET value = to_json(repeat('x', 300000)) WHERE instance = $1 AND tenant = 'foreign'",
       [INSTANCE],
     );
-  const said: string[] = [];
+  const output: string[] = [];
   const place = { pattern: "cache-aside", store: "", prefix: "" } as const;
   await createTransfer(clientOf("foreign"), place).exportTo({
     ...copyIn("foreign.jsonl"),
-    say: (line) => said.push(line),
+    say: (line) => output.push(line),
   });
-  expect(said).toEqual([expect.stringContaining("line 1: value must be at most 262144 bytes")]);
+  expect(output).toEqual([expect.stringContaining("line 1: value must be at most 262144 bytes")]);
 });
 
 it("items survive", async () => {

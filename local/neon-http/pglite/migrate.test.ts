@@ -59,8 +59,8 @@ describe("PGlite data from earlier versions", () => {
     const folder = join(parent, "postgres");
     cpSync(original, folder, { recursive: true });
     await writeFile(join(folder, "backup.sql"), "somebody's own file");
-    const said: string[] = [];
-    const first = await openBuiltIn({ folder, main, say: (line) => said.push(line) });
+    const output: string[] = [];
+    const first = await openBuiltIn({ folder, main, say: (line) => output.push(line) });
     const ask = (text: string) => lastRows(single(first.database, text));
     expect(await ask("SELECT count(*), max(version), min(value::text) FROM edge_kv_items")).toEqual(
       [["100", "100", '{"n": 1.10}']],
@@ -85,16 +85,16 @@ describe("PGlite data from earlier versions", () => {
     ]);
     expect(await ask("SELECT has_table_privilege('clerk', 'orders', 'SELECT')")).toEqual([["t"]]);
     await first.close();
-    expect(said.at(-1)).toBe("Postgres: migrated 4 tables.");
+    expect(output.at(-1)).toBe("Postgres: migrated 4 tables.");
     expect((await readdir(folder)).sort()).toEqual([
       "backup.sql",
       "cluster",
       "libraries",
       "postgres.log",
     ]);
-    const second = await openBuiltIn({ folder, main, say: (line) => said.push(line) });
+    const second = await openBuiltIn({ folder, main, say: (line) => output.push(line) });
     expect(await lastRows(single(second.database, "SELECT count(*) FROM cups"))).toEqual([["3"]]);
-    expect(said).toHaveLength(2);
+    expect(output).toHaveLength(2);
     await second.close();
   });
 

@@ -45,13 +45,13 @@ describe("Postgres' protocol on the port of neon-http", () => {
   });
 
   it("explains a missing Neon extension, over TCP and over HTTP", async ({ expect }) => {
-    const said = /^extension "vector" is not available offline, although Neon may have it\./;
+    const output = /^extension "vector" is not available offline, although Neon may have it\./;
     const client = await connected();
-    await expect(client.query("CREATE EXTENSION vector")).rejects.toThrow(said);
+    await expect(client.query("CREATE EXTENSION vector")).rejects.toThrow(output);
     expect((await client.query("SELECT 1 AS n")).rows).toEqual([{ n: 1 }]);
     await client.end();
     const response = await endpoint.post('{"query": "CREATE EXTENSION vector"}');
-    expect(response.json).toMatchObject({ message: expect.stringMatching(said) });
+    expect(response.json).toMatchObject({ message: expect.stringMatching(output) });
   });
 
   it("shows over HTTP what was written over TCP, in the database that the address names", async ({

@@ -59,13 +59,15 @@ async function dev(project: string, passedOn = ["--inspector-port", "0"]) {
     return ended;
   };
   onTestFinished(async () => void (await stop("SIGINT")));
-  let said = "";
+  let output = "";
   for (const stream of [child.stdout, child.stderr])
     stream.setEncoding("utf8").on("data", (text: string) => {
-      said += text;
+      output += text;
     });
-  await expect.poll(() => child.exitCode !== null || /Ctrl-C|ERROR/.test(said), WITHIN).toBe(true);
-  expect(said).toContain(`App        http://localhost:${port}\n`);
+  await expect
+    .poll(() => child.exitCode !== null || /Ctrl-C|ERROR/.test(output), WITHIN)
+    .toBe(true);
+  expect(output).toContain(`App        http://localhost:${port}\n`);
   const call = async (method: string, path: string) => {
     const reply = await fetch(`http://localhost:${port}${path}`, { method });
     return { status: reply.status, body: await reply.text() };
@@ -74,7 +76,7 @@ async function dev(project: string, passedOn = ["--inspector-port", "0"]) {
   const processes = descendantsOf(child.pid ?? 0);
   const running = (name: string) =>
     commandLines().filter(({ pid, line }) => processes.includes(pid) && line.includes(name));
-  return { call, dataDir, redisPort, ended, running, stop, said: () => said };
+  return { call, dataDir, redisPort, ended, running, stop, said: () => output };
 }
 
 function descendantsOf(pid: number): number[] {
@@ -88,13 +90,13 @@ describe("the project that init writes", () => {
     // Follow the instructions that earlier versions of `start` printed.
     const own = "INSTANCE='dev'\n";
     await writeFile(join(projectDir, ".dev.vars"), own);
-    const { call, said, running, stop } = await dev("small");
+    const { call, said: output, running, stop } = await dev("small");
     const fence = async () => JSON.parse((await call("POST", "/invoices")).body).fence;
     expect(await fence()).toBeLessThan(await fence());
     // On a busy machine, some requests may pass uncounted, and the limit refills in the meantime.
     await expect.poll(async () => (await call("GET", "/")).status, WITHIN).toBe(429);
     expect([...running("redis"), ...running("postgres")]).toEqual([]);
-    expect(said()).toMatch(/Console +http:\/\/\S+\n {2}API +\S+\/_kv /);
+    expect(output()).toMatch(/Console +http:\/\/\S+\n {2}API +\S+\/_kv /);
     await expect(command("small", "dev/main.ts")).rejects.toThrow("dev is already running");
 
     expect(await stop("SIGHUP")).toEqual([0, null]);
@@ -114,17 +116,20 @@ describe("the project that init writes", () => {
     await run(tool("tsc"), ["-p", join(installed.folder, "all")]).catch(({ stdout: faults }) =>
       expect.unreachable(faults),
     );
-    const { call, said, dataDir, redisPort, running, ended } = await dev("all");
+    const { call, said: output, dataDir, redisPort, running, ended } = await dev("all");
     const requests = [...stdout.matchAll(/curl (?:-X (\w+) )?http:\/\/localhost:\d+(\S+)/g)];
     expect(requests).toHaveLength(PATTERNS.length);
     for (const [, method = "GET", path = ""] of requests)
-      expect({ path, ...(await call(method, path)) }, said()).toMatchObject({ path, status: 200 });
-    await expect.poll(said, WITHIN).toMatch(/Mailing.*mug/s);
+      expect({ path, ...(await call(method, path)) }, output()).toMatchObject({
+        path,
+        status: 200,
+      });
+    await expect.poll(output, WITHIN).toMatch(/Mailing.*mug/s);
     expect(running("postgres")).toEqual([]);
 
     const [redis] = running(`redis-server 127.0.0.1:${redisPort}`);
     process.kill(redis?.pid ?? expect.unreachable(), "SIGKILL");
-    await expect.poll(said, WITHIN).toMatch(/Redis main stopped.*Redis main is running again/s);
+    await expect.poll(output, WITHIN).toMatch(/Redis main stopped.*Redis main is running again/s);
     expect((await call("POST", "/wins/ada")).body).toContain('"score":2');
 
     await command("all/src", "backup/export.ts", "--all", "../backup");
@@ -206,9 +211,9 @@ describe("dev", () => {
     await writeFile(join(installed.folder, "other", ".dev.vars"), "GREETING=hello\n");
     const server = `const { GREETING, API_KEYS, PORT } = process.env;
       require("node:http").createServer((_, reply) => reply.end(GREETING + API_KEYS)).listen(PORT);`;
-    const { call, said } = await dev("other", [process.execPath, "--eval", server]);
+    const { call, said: output } = await dev("other", [process.execPath, "--eval", server]);
     expect((await call("GET", "/")).body).toMatch(/^hello\[\{"id":"local"/);
-    expect(said()).toMatch(/has no tooling mount.*pass it with --mount/s);
+    expect(output()).toMatch(/has no tooling mount.*pass it with --mount/s);
   });
 });
 
@@ -217,8 +222,8 @@ describe("init", () => {
     [["--with", "streams"], 2, '--with has no pattern "streams". Did you mean line-streams?'],
     [["--with", "leaderboard", "cache-aside"], 2, "Write --with leaderboard,cache-aside"],
     [["package.json"], 1, "package.json is a file. Pass a folder."],
-  ] as const)("rejects %j", async ([args, code, said]) => {
-    const stderr = expect.stringContaining(said);
+  ] as const)("rejects %j", async ([args, code, output]) => {
+    const stderr = expect.stringContaining(output);
     await expect(init(...args)).rejects.toMatchObject({ code, stderr });
   });
 

@@ -49,9 +49,9 @@ describe("a process whose parent is killed with its whole group", () => {
       detached: true,
     });
     const grandchild = Number((await once(parent.stdout, "data"))[0]);
-    const said = once(parent.stderr, "data");
+    const output = once(parent.stderr, "data");
     signal(-Number(parent.pid), "SIGKILL");
-    expect(String((await said)[0])).toBe("saved\n");
+    expect(String((await output)[0])).toBe("saved\n");
     await expect.poll(() => identify(grandchild), { timeout: 10_000 }).toBeNull();
   });
 });
