@@ -82,7 +82,7 @@ function describeState(stampede: Stampede | null, queried: number): string {
 }
 
 /** Draws each reader as a dot: first those that queried the database, then those that the cache served. */
-function Readers({ queried, cached }: Readonly<Record<"asked" | "cached", number>>) {
+function Readers({ queried, cached }: Readonly<Record<"queried" | "cached", number>>) {
   const description = [`${queried} queried the database`, `${cached} served by the cache`] as const;
   const runs = [
     [queried, "var(--c2)"],
