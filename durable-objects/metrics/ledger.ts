@@ -24,7 +24,7 @@ export const METRICS_HUB_NAME = "metrics";
 
 /**
  * How long the hub retains the sequence numbers of an inactive isolate. An isolate drops a batch much earlier
- * (`BATCH_KEPT_MS`), so a batch is never resent after its number has been evicted.
+ * (`BATCH_RETENTION_MS`), so a batch is never resent after its number has been evicted.
  */
 const SOURCE_RETENTION_MS = 60 * 60_000;
 

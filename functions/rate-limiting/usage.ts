@@ -94,7 +94,7 @@ export async function listLimited(
 
 /**
  * Clears the usage of a key. One round trip. Other isolates may keep rejecting it from their caches for up to
- * `BLOCKED_MS_MAX`.
+ * `REJECTION_TTL_MS`.
  */
 export async function resetUsage(
   context: LimiterContext,

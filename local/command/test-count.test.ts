@@ -36,7 +36,7 @@ describe("countTests", () => {
   });
 });
 
-describe("closingLine", () => {
+describe("summaryLine", () => {
   it("is the summary line that CI parses", ({ expect }) => {
     expect(summaryLine({ passed: 12, failed: 3 })).toBe("12 passed, 3 failed");
   });

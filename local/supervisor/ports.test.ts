@@ -41,7 +41,7 @@ describe("the ports of a stack", () => {
   });
 });
 
-describe("basesProblem", () => {
+describe("validatePortBases", () => {
   it.for([
     [1023, 7400, "--port 1023"],
     [65_533, 7400, "--port 65533"],
@@ -73,7 +73,7 @@ describe("takenPorts", () => {
   });
 });
 
-describe("freePorts", () => {
+describe("findFreePortRange", () => {
   it("returns null when there are none above", async ({ expect }) => {
     const basesOf = (port: number) => ({ port, redisPort: 7400 });
     expect(await findFreePortRange(WORKER_PORTS, 65_534, basesOf)).toBeNull();

@@ -14,7 +14,7 @@ import type { MetricsRegistry } from "./registry.ts";
 
 /**
  * How long an unconfirmed batch is resent. This is well below the time for which the hub remembers sequence numbers
- * (`SOURCE_KEPT_MS`).
+ * (`SOURCE_RETENTION_MS`).
  */
 export const BATCH_RETENTION_MS = 10 * 60_000;
 

@@ -5,8 +5,8 @@ import { identify, signal } from "./process-identity.ts";
 
 const MODULE = new URL("./exit-with-parent.ts", import.meta.url).href;
 const WATCH = `
-  const { whenLauncherGone } = await import(${JSON.stringify(MODULE)});
-  whenLauncherGone(() => process.exit());
+  const { onLauncherExit } = await import(${JSON.stringify(MODULE)});
+  onLauncherExit(() => process.exit());
   setInterval(() => {}, 1e9);
   console.log(process.pid);`;
 

@@ -35,6 +35,6 @@ export function sequenceOf(changeId: string): number {
 
 /**
  * How long a tombstone is retained, together with the record's recent writes. This is much longer than a duplicate
- * write can take to arrive (`REPEATS_KEPT_MS`), and than the interval between two copy passes over a moving slot.
+ * write can take to arrive (`DEDUP_WINDOW_MS`), and than the interval between two copy passes over a moving slot.
  */
 export const TOMBSTONE_MS = 10 * 60_000;
