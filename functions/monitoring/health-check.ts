@@ -7,7 +7,7 @@ import { UpstreamError } from "../../shared/kernel/errors.ts";
 import { after } from "../../shared/kernel/time.ts";
 import type { HealthSnapshot, Report } from "../../shared/protocols/metrics/health-signals.ts";
 import type { Totals } from "../../shared/protocols/metrics/totals.ts";
-import { HUB_NOT_BOUND_MESSAGE, type MetricsHubStub } from "../http/metrics/hub-client.ts";
+import { HUB_NOT_BOUND_MESSAGE, type MetricsHubStub } from "../http/metrics/hub-binding.ts";
 import { NotConfigured } from "../http/problems/not-configured.ts";
 import type { Deps, Stores } from "../runtime/deps.ts";
 import { callObject } from "../runtime/durable-object-call.ts";

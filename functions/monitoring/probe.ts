@@ -6,7 +6,7 @@
 import { deadlineAfter } from "../../shared/kernel/deadline.ts";
 import { UpstreamError } from "../../shared/kernel/errors.ts";
 import { after } from "../../shared/kernel/time.ts";
-import { HUB_NOT_BOUND_MESSAGE } from "../http/metrics/hub-client.ts";
+import { HUB_NOT_BOUND_MESSAGE } from "../http/metrics/hub-binding.ts";
 import { STORE_LIMITS } from "../http/problems/store-limits.ts";
 import type { Deps } from "../runtime/deps.ts";
 import {

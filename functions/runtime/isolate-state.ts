@@ -14,7 +14,7 @@ import { warnOnce } from "../../shared/kernel/warnings.ts";
 import { type RedisDatabase, upstashDatabase } from "../../shared/redis/upstash.ts";
 import { delivery } from "../http/metrics/delivery.ts";
 import { type MetricsFlush, metricsFlush } from "../http/metrics/flush.ts";
-import { findMetricsHub, type MetricsHubStub } from "../http/metrics/hub-client.ts";
+import { findMetricsHub, type MetricsHubStub } from "../http/metrics/hub-binding.ts";
 import { type MetricsRegistry, metricsRegistry } from "../http/metrics/registry.ts";
 import { type Keyring, VERIFIED_KEYS_MAX, VERIFIED_TTL_MS } from "../http/request/auth.ts";
 import { createObjectLookup, type ObjectLookup } from "./durable-object-call.ts";

@@ -62,8 +62,9 @@ export function resultsPageBlocks(results: Results): Record<string, string> {
 export function readmeBlocks(results: Results): Record<string, string> {
   const all = measurePatterns(results);
   const [fastest, slowest] = [least(all, meanMs), most(all, meanMs)];
+  const [weakest, strongest] = [least(all, capacity), most(all, capacity)];
   return {
-    headline: `On two cores with local stores, a request takes between ${timeText(meanMs(fastest))} (${fastest.id}) and ${timeText(meanMs(slowest))} (${slowest.id}). ${degradation(all)}`,
+    headline: `On two cores with local stores, a request takes between ${timeText(meanMs(fastest))} (${fastest.id}) and ${timeText(meanMs(slowest))} (${slowest.id}). Capacity with concurrent callers ranges from ${rateText(weakest.capacity)} (${weakest.id}) to ${rateText(strongest.capacity)} (${strongest.id}).`,
   };
 }
 
@@ -88,16 +89,17 @@ function measurePatterns({ patterns }: Results): Measured[] {
 
 function degradation(all: readonly Measured[]): string {
   const worst = least(all, retained);
-  return retained(worst) >= 1
-    ? "No pattern is slower over 50,000 requests than over 1,000."
-    : `From 1,000 to 50,000 requests, ${worst.id} loses the most throughput: ${percent(1 - retained(worst))}.`;
+  if (retained(worst) >= 1) return "No pattern is slower over 50,000 requests than over 1,000.";
+  const steady = all.filter((one) => retained(one) >= 0.9).length;
+  return `From 1,000 to 50,000 requests, ${steady} of the ${all.length} patterns keep at least 90 % of their throughput, and ${worst.id} loses the most (${percent(1 - retained(worst))}).`;
 }
 
 function summary(all: readonly Measured[]): string {
-  const [fastest, first] = [most(all, throughput), least(all, capacity)];
+  const [strongest, weakest] = [most(all, capacity), least(all, capacity)];
+  const leaders = all.slice(0, 3).map((one) => `${one.id} (${timeText(meanMs(one))})`);
   return [
-    `- **Fastest:** ${fastest.id}, with ${timeText(meanMs(fastest))} per request for one caller and a capacity of ${rateText(fastest.capacity)}.`,
-    `- **Degrades most:** ${degradation(all)} With concurrent callers, ${first.id} saturates first, at ${rateText(first.capacity)}.`,
+    `- **Fastest:** ${strongest.id} has the highest capacity, ${rateText(strongest.capacity)}. For one caller, the quickest are ${new Intl.ListFormat("en").format(leaders)}.`,
+    `- **Degrades most:** with concurrent callers, ${weakest.id} reaches its limit first, at ${rateText(weakest.capacity)}. ${degradation(all)}`,
   ].join("\n");
 }
 

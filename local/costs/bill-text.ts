@@ -187,7 +187,7 @@ function assumptions(app: App, { amounts, operations, setup, lockNodes }: Bill):
     app.isService
       ? `Each call is a request to the service. It sends metrics ${number(ASSUMPTIONS.hubCallsPerDayMax)} times a day at most: one Durable Object request and one row each.`
       : `The patterns run in your Worker, which gets ${number(app.requestsPerDay)} requests a day. With --service each call is a request.`,
-    `A call, or a message of a batch, takes ${ASSUMPTIONS.cpuMs} ms of CPU: the most that the load lab measured. Your own code is extra.`,
+    `A call, or a message of a batch, takes ${ASSUMPTIONS.cpuMs} ms of CPU, more than the load lab measured for any pattern. Your own code is extra.`,
     "An alternative needs as many Worker requests and as much CPU as its pattern.",
     `One request in ${number(LOG_SAMPLE_INTERVAL)} is logged, with ${LOGS.entryKb} KB, for ${LOGS.keptDays} days. Invocation logs are off: a million cost $${LOG_ENTRIES_USD.toFixed(2)}.`,
     Boolean(amounts.objectRequests) &&

@@ -41,7 +41,7 @@ export interface Setup {
 }
 
 export const ASSUMPTIONS = {
-  /** The highest CPU time per request of any pattern in `loadtest/results/example`. */
+  /** An upper bound: no pattern in `loadtest/results/example` takes more CPU time per request. */
   cpuMs: 2.8,
   objectMs: 10,
   /**
