@@ -167,7 +167,7 @@ export function isMissingMethod(error: unknown): boolean {
   return error instanceof Error && error.message.includes("RPC receiver does not implement");
 }
 
-export function toFailure(error: unknown, outcome: Outcome): UpstreamError {
+function toFailure(error: unknown, outcome: Outcome): UpstreamError {
   if (error instanceof TimedOut) return failure("timeout", outcome);
   if (isSubrequestLimit(error)) return subrequestLimitError("durable-object");
   if (isQuotaExhausted(error)) return failure("refused", "not_applied", "FREE_TIER");

@@ -64,7 +64,7 @@ export function readmeBlocks(results: Results): Record<string, string> {
   const [fastest, slowest] = [least(all, meanMs), most(all, meanMs)];
   const [weakest, strongest] = [least(all, capacity), most(all, capacity)];
   return {
-    headline: `On two cores with local stores, a request takes between ${timeText(meanMs(fastest))} (${fastest.id}) and ${timeText(meanMs(slowest))} (${slowest.id}). Capacity with concurrent callers ranges from ${rateText(weakest.capacity)} (${weakest.id}) to ${rateText(strongest.capacity)} (${strongest.id}).`,
+    headline: `On two cores with local stores, a request of the light tier takes between ${timeText(meanMs(fastest))} (${fastest.id}) and ${timeText(meanMs(slowest))} (${slowest.id}). Capacity with concurrent callers ranges from ${rateText(weakest.capacity)} (${weakest.id}) to ${rateText(strongest.capacity)} (${strongest.id}).`,
   };
 }
 
@@ -90,16 +90,20 @@ function measurePatterns({ patterns }: Results): Measured[] {
 function degradation(all: readonly Measured[]): string {
   const worst = least(all, retained);
   if (retained(worst) >= 1) return "No pattern is slower over 50,000 requests than over 1,000.";
-  const steady = all.filter((one) => retained(one) >= 0.9).length;
-  return `From 1,000 to 50,000 requests, ${steady} of the ${all.length} patterns keep at least 90 % of their throughput, and ${worst.id} loses the most (${percent(1 - retained(worst))}).`;
+  const losses = all
+    .filter((one) => retained(one) < 0.9 || one === worst)
+    .toSorted((a, b) => retained(a) - retained(b))
+    .map((one) => `${one.id} loses ${percent(1 - retained(one))}`);
+  return `From 1,000 to 50,000 requests, ${new Intl.ListFormat("en").format(losses)} of its throughput. The others lose less than 10 %.`;
 }
 
 function summary(all: readonly Measured[]): string {
   const [strongest, weakest] = [most(all, capacity), least(all, capacity)];
   const leaders = all.slice(0, 3).map((one) => `${one.id} (${timeText(meanMs(one))})`);
   return [
-    `- **Fastest:** ${strongest.id} has the highest capacity, ${rateText(strongest.capacity)}. For one caller, the quickest are ${new Intl.ListFormat("en").format(leaders)}.`,
-    `- **Degrades most:** with concurrent callers, ${weakest.id} reaches its limit first, at ${rateText(weakest.capacity)}. ${degradation(all)}`,
+    `- **Fastest:** ${strongest.id} has the highest capacity, ${rateText(strongest.capacity)}. For one caller in the light tier, the quickest are ${new Intl.ListFormat("en").format(leaders)}.`,
+    `- **Degrades most:** ${degradation(all)}`,
+    `- **Saturates first:** with concurrent callers, ${weakest.id} reaches its limit at ${rateText(weakest.capacity)}.`,
   ].join("\n");
 }
 
@@ -160,7 +164,7 @@ function figures(all: readonly Measured[], { run, trust, limit, limiters }: Resu
       "--:",
     ),
     `Measured on ${run.startedAt.slice(0, 10)} with \`npm run lab -- --tier all\`. k6 ${versions["k6"]}, the Worker and the stores shared one virtual machine (${cpuModel}, ${cpus} CPUs, ${whole(memoryMib / 1_024)} GiB of memory). The means are for one caller, and capacity is the highest rate with ${limitText(limit)}. In the same run, a sliding-window check took ${sdk.join(" and ")}.`,
-    `The lab's verdict: ${trustText(trust)}.`,
+    `The lab's verdict: ${trustText(trust)}. An attempt is discarded and measured again if other programs disturb it.`,
   ].join("\n\n");
 }
 
@@ -176,7 +180,7 @@ function charts(all: readonly Measured[], results: Results): string {
       `chart ${id}`,
     );
   const sentences = {
-    "1-throughput": `In the light tier, throughput ranges from ${range(throughput, rateText)}. ${chart("1-throughput").note}`,
+    "1-throughput": `In the light tier, throughput ranges from ${range(throughput, rateText)}. It includes k6's own time between requests. Thin lines are 95 % confidence intervals.`,
     "2-response-time": `The mean ranges from ${range(meanMs, timeText)}.`,
     "3-throughput-by-load": chart("3-throughput-by-load").note,
     "4-cpu": `The Worker (first bar) and the stores (second bar) together use ${range(cpuMs, timeText)} of CPU time per request.`,

@@ -36,7 +36,7 @@ export interface Service {
   readonly database?: readonly unknown[];
   readonly deadlineMs: number;
   readonly fetch: Fetch;
-  /** A monotonic clock in milliseconds, like `performance.now`. */
+  /** A monotonic clock in milliseconds. */
   readonly clock: () => number;
   /** Uniform in [0, 1). */
   readonly random: () => number;

@@ -75,14 +75,20 @@ export function buildClient(
 }
 
 /** Returns the option that is malformed, and the rest of a sentence that says why. Null if both are valid. */
-export function invalidAddress({ url, key }: { url: string; key: string | undefined }) {
+export function invalidAddress({
+  url,
+  key,
+}: {
+  url: string;
+  key: string | undefined;
+}): { option: "url" | "key"; rule: string } | null {
   if (!isAddress(url)) {
     const rule = `must be the address of the service, such as https://kv.example.com. It is ${JSON.stringify(url)}.`;
-    return { option: "url", rule } as const;
+    return { option: "url", rule };
   }
   if (key === undefined || !/^$|[^!-~]/.test(key)) return null;
   const rule = "must be an API key of the service, without spaces and line breaks.";
-  return { option: "key", rule } as const;
+  return { option: "key", rule };
 }
 
 function isAddress(url: string): boolean {

@@ -30,7 +30,9 @@ export function mayBeUnsupported(
 }
 
 /** 0.1.0 has no `failedOpen` field, and reports only in a header that it allowed a check without its store. */
-export function hasFailOpenHeader(headers: { get(name: string): string | null } | undefined) {
+export function hasFailOpenHeader(
+  headers: { get(name: string): string | null } | undefined,
+): boolean {
   return headers?.get("Kv-Limiter") === "fail-open";
 }
 

@@ -157,7 +157,7 @@ export interface LockService extends Pick<Service, "perform" | "trace"> {
   readonly url: string;
   readonly key: string | undefined;
   readonly fetch: Fetch;
-  /** A monotonic clock in milliseconds, like `performance.now`. */
+  /** A monotonic clock in milliseconds. */
   readonly clock: () => number;
   /** Uniform in [0, 1). */
   readonly random: () => number;

@@ -82,7 +82,7 @@ export const runProduce = defineScript<
 });
 
 /** Decodes the reply of a script that is built on `produce.lua`. */
-export function decodeProduceReply(
+function decodeProduceReply(
   reply: RedisReply,
 ): (AppendResult & GuessedTopicReply) | StaleConfig | Expired {
   const outcome = decodeOutcome(reply);

@@ -12,6 +12,7 @@
  */
 
 import { isolateWide } from "../../../shared/kernel/isolate-wide.ts";
+import { isGlobalScope } from "../../runtime/is-global-scope.ts";
 import { hasLevels, isGcra, type Policy, type PolicyDefinition } from "../policy.ts";
 
 interface FirstPolicy {
@@ -109,12 +110,4 @@ function formatLimits({ algorithm, limit, windowMs, burst, timeZone }: PolicyDef
   return [algorithm, limit, windowMs, burst, ...(timeZone === undefined ? [] : [timeZone])].join(
     " ",
   );
-}
-
-/**
- * Whether the Worker's modules are still loading, before any request. On Cloudflare, `Date.now()` is 0 during that
- * time. Other platforms give no such sign, so there this is always true.
- */
-function isGlobalScope(): boolean {
-  return Date.now() === 0 || !("WebSocketPair" in globalThis);
 }

@@ -1,6 +1,8 @@
 /**
  * @module
  * The limiter's store in Redis. Maps each step to its script, encodes the arguments and decodes the reply.
+ *
+ * Long because it implements one interface, with an encoder and a decoder for each step.
  */
 
 import type { Expired } from "../../../shared/kernel/attempts.ts";

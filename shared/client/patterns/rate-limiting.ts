@@ -1,6 +1,8 @@
 /**
  * @module
  * `kv.limiter` and `kv.rateLimit`: rate limits and quotas.
+ *
+ * Long because most of it is the documentation of these public methods.
  */
 import { hasConstantLimit, withCountableLimit } from "../../protocols/rate-limiting/limits.ts";
 import type { Service } from "../call.ts";
