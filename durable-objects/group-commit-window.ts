@@ -28,8 +28,7 @@ export class GroupCommitWindow {
   }
 
   /**
-   * Returns how long the first write of a group should wait.
-   *
+   * Returns how many milliseconds the first write of a group should wait for other writes to join it.
    * @param others the size of the previous group, minus one
    */
   msFor(others: number): number {
@@ -37,7 +36,8 @@ export class GroupCommitWindow {
   }
 
   /**
-   * Measures the disk latency. Call this right after a write: without a pending write, the disk would appear too fast.
+   * Reports that a group was just written, and measures how long it takes to reach the disk. Call this right after the
+   * write: without a pending write, the disk would appear too fast.
    */
   stored(): void {
     if (this.#sync === null || this.#isMeasuring) return;

@@ -58,7 +58,7 @@ export interface LockContext {
   readonly callSpace: CallSpace;
   readonly attempts: Attempts;
   readonly newId: () => string;
-  /** Counts the round trips to the nodes that the object made for this request. */
+  /** Adds to this request's count of round trips. `trips` is how many the Durable Object made to the Redis nodes. */
   readonly countTrips: (trips: number) => void;
   /** Runs `work` after the response has been sent, with its own deadline. */
   readonly afterReply: (
@@ -74,7 +74,10 @@ export interface AcquireOptions
 }
 
 export interface HeldLease extends Grant, Pick<CallCost, "hasWaited"> {
-  /** Ends the lease because the response did not reach the caller. The request can then be retried. */
+  /**
+   * Releases the lease that was just granted. Call it if the response did not reach the caller, who can then retry the
+   * request.
+   */
   readonly giveBack: () => void;
 }
 
@@ -91,7 +94,12 @@ const CALLS_MAX = 50;
 const backoffMs = (calls: number, random: Random): number =>
   random() * exponentialDelayMs(calls - 1, { firstMs: BACKOFF_FIRST_MS, maxMs: BACKOFF_MAX_MS });
 
-/** Returns functions that send an acquire request and withdraw it. */
+/**
+ * Returns functions that send an acquire request and withdraw it. The Durable Object receives these fields:
+ * - `request`: the ID of the request. It stays the same if the caller retries with the same `requestId`.
+ * - `call`: the ID of this call to `acquire`. Internal retries reuse it, but a retry by the caller gets a new one.
+ * - `isRemembered`: whether the caller chose the request ID, so that the object must recognize a later retry.
+ */
 function prepareRequest(
   context: LockContext,
   { requestId, locks: requestedLocks, ...params }: AcquireOptions,

@@ -97,8 +97,8 @@ function createKeyring({ apiKeys }: Config): Keyring | null {
         keyId: id,
         tenant,
         scopes: expandScopes(scopes, { isOnlyTenant }),
-        // `admin` is not enough even if all keys belong to one tenant, because other tenants can have data without
-        // having a key.
+        // Access to other tenants requires an explicit `operator` scope. The `admin` scope does not grant it, even if
+        // all API keys belong to one tenant, because other tenants can have data without having an API key.
         isForAnyTenant: scopes.includes("operator"),
       },
     ]),

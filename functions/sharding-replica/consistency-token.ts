@@ -6,7 +6,8 @@
  *
  * Each write raises the sequence number of its stripe (a group of slots), and a replica receives the changes of its
  * primary in order. A replica whose stripe has reached a sequence number therefore has all earlier changes, so one
- * number per stripe is enough.
+ * number per stripe is enough. `Session.saw` records a sequence number that the client has written or read, and
+ * `Session.servedBy` records the epoch of the shard map that served a request.
  *
  * Invariants:
  * 1. Nothing that the session has seen is forgotten. Anything that does not fit into `SESSION_CHARACTERS_MAX` becomes
@@ -48,7 +49,9 @@ type StripeSequences = Map<number, number> | "primary_only";
 export class Session {
   #epoch: number;
   readonly #seen: Map<number, StripeSequences>;
-  /** The latest expiry time that this session has seen pass. */
+  /**
+   * The latest expiry time that this session knows to be in the past, because it found a key with that time expired.
+   */
   #latestExpiryMs: number;
 
   constructor(epoch = 0, seen = new Map<number, StripeSequences>(), latestExpiryMs = 0) {
@@ -63,8 +66,8 @@ export class Session {
   }
 
   /**
-   * Returns the sequence number that a replica's stripe must have reached, or infinity if only the primary may serve
-   * the read.
+   * Returns the minimum sequence number that a replica's stripe needs in order to serve this session's read, or
+   * infinity if only the primary may serve it.
    */
   needs(incarnation: number, stripe: number): number {
     const seen = this.#seen.get(incarnation);
@@ -82,7 +85,11 @@ export class Session {
     if (seen !== "primary_only") seen.set(stripe, Math.max(seen.get(stripe) ?? 0, sequence));
   }
 
-  /** Whether `atMs` has passed, either by the serving database's clock or by an earlier observation of this session. */
+  /**
+   * Whether the expiry time `atMs` has passed, either by the serving database's clock (`nowMs`) or because this session
+   * has already found a key expired at that time or later. Records a recent expiry, so that the key stays expired on
+   * other databases.
+   */
   isOver({ atMs, nowMs }: { readonly atMs: number; readonly nowMs: number }): boolean {
     const latestExpiryMs =
       this.#latestExpiryMs <= nowMs + CLOCK_SKEW_MS_MAX ? this.#latestExpiryMs : 0;

@@ -1,7 +1,8 @@
 /**
  * @module
- * The reference figures: published measurements of the same ten patterns in Python with Flask and Redis, one request after the other. The figures come
- * from another machine and another stack, so they are shown as marks and never ranked.
+ * The reference figures: published measurements of the same ten patterns in Python with Flask and Redis, one request
+ * after the other. The figures come from another machine and another stack, so the charts show them only as reference
+ * markers, and they are left out of all rankings.
  */
 import type { PatternId } from "../../shared/patterns.ts";
 import type { TierId } from "../protocol/tiers.ts";

@@ -132,8 +132,8 @@ export function hasObject(project: Project, className: string): boolean {
 }
 
 /**
- * Whether the project's Wrangler is older than `version`. False if Wrangler is not installed yet, because the latest
- * version will be.
+ * Whether the project's Wrangler is older than `version`. Uses the installed version, or else the version pinned in
+ * `package.json`. Returns false if there is neither, because a new installation is assumed to be up to date.
  */
 export function hasWranglerBefore({ dir, manifest }: Project, version: string): boolean {
   const pinned = /^[\d~].*|^\^3\..*/.exec(manifest?.devDependencies?.["wrangler"] ?? "")?.[0];

@@ -110,8 +110,8 @@ export function manyKeysSpecs<ReadQuery extends z.ZodType>({
 }
 
 /**
- * Describes a per-key failure for the alert, which would otherwise see only the 200. Returns undefined if there was no
- * error.
+ * Builds the `failedKey` of a multi-key response. The response has status 200 even if a key failed, so monitoring needs
+ * this field to raise an alert for the failure. Returns undefined if there was no error.
  */
 export function describeKeyFailure(
   { deps }: Call,

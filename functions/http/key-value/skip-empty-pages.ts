@@ -73,11 +73,11 @@ export function scanPage<Item, Cursor>(
   return skipEmptyPages(deadline, step, { enough: SCAN_PAGE_ITEMS, stepsMax });
 }
 
-/** The minimum number of names that a follow-up scan fetches, however few items the caller requested. */
+/** The minimum number of keys that a follow-up scan fetches, however few items the caller requested. */
 const FOLLOW_UP_NAMES_MIN = 1_000;
 /**
- * The most bytes of values that a follow-up scan reads. Most of the names are probably deleted, and the caller may need
- * only one item.
+ * The most bytes of values that a follow-up scan reads. Most of the keys in the index are probably deleted, and the
+ * caller may need only one item.
  */
 const FOLLOW_UP_BYTES_MAX = 256 * 1_024;
 
@@ -89,7 +89,7 @@ export interface NamesQuery {
   readonly valueBytes: number;
 }
 
-/** Like `skipEmptyPages`, for lists that take names from an index and then read the keys that still exist. */
+/** Like `skipEmptyPages`, for lists that take keys from an index and then read the values of those that still exist. */
 export async function listLiveKeys<Item extends { readonly key: string }>(
   deadline: Deadline,
   query: NamesQuery,

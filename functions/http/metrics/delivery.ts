@@ -1,13 +1,14 @@
 /**
  * @module
- * Sends an isolate's counts to the hub, and retains them until the hub has stored them.
+ * Queues an isolate's counts and health signals (the `signs` of a batch) for delivery to the hub, and retains them
+ * until the hub has stored them.
  *
  * Invariants:
  * 1. Each count belongs to one batch with one sequence number. Every delivery contains all batches that are not yet
  *    confirmed as stored, and the hub ignores duplicates. A delivery may therefore be lost or arrive twice, and a
  *    restarted hub misses nothing.
- * 2. A batch that is still unconfirmed after `BATCH_RETENTION_MS` is dropped and counted as lost, because by then the hub
- *    may have forgotten which sequence numbers it has seen. Counts may be lost, but never doubled.
+ * 2. A batch that is still unconfirmed after `BATCH_RETENTION_MS` is dropped and counted as lost, because by then the
+ *    hub may have forgotten which sequence numbers it has seen. Counts may be lost, but never doubled.
  */
 import type { Batch, CounterBatch } from "../../../shared/protocols/metrics/totals.ts";
 import type { MetricsRegistry } from "./registry.ts";
@@ -19,8 +20,8 @@ import type { MetricsRegistry } from "./registry.ts";
 export const BATCH_RETENTION_MS = 10 * 60_000;
 
 /**
- * The maximum number of unconfirmed batches. At this limit the hub is required to store them, and new counts wait in
- * the registry.
+ * The maximum number of unconfirmed batches. At this limit, a delivery sets `canWait` to false, which makes the hub
+ * write the batches to storage before it responds. Meanwhile, new counts stay in the registry.
  */
 export const BATCHES_MAX = 30;
 

@@ -17,10 +17,11 @@ export interface Roots {
 }
 
 /**
- * Returns a function that names the chunk of a module. For null, the bundler groups it by the entry points that import it.
+ * Returns a function that names the chunk of a module. If that function returns null, the bundler chooses the chunk,
+ * based on which entry points import the module.
  *
- * @param sideEffectModules modules that do something when they are loaded. Each gets its own file, which a bundler drops if the app
- *   uses none of its exports.
+ * @param sideEffectModules modules that do something when they are loaded. Each gets its own file, which a bundler
+ * drops if the app uses none of its exports.
  */
 export function chunkNames(
   roots: Roots,

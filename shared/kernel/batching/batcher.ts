@@ -42,9 +42,12 @@ export interface BatchedStore<Command, Reply> {
 export interface CallScope {
   readonly traffic: RequestSlots;
   readonly deadline: Deadline;
-  /** The timeout for a nearby store (see `store-link.ts`). It starts when the request is sent. */
+  /**
+   * The timeout, measured from when the request is sent. It is extended if the store's estimated response time is
+   * longer (see `store-link.ts`).
+   */
   readonly timeoutMs: number;
-  /** Upper bound on the timeout, however distant the store is. The deadline always applies as well. */
+  /** Upper bound on the timeout, however slow the store is to respond. The deadline always applies as well. */
   readonly timeoutMaxMs?: number | undefined;
   /** Whether the caller fails open on a timeout (see `Timeouts`). */
   readonly failsOpen?: boolean | undefined;
@@ -59,8 +62,8 @@ interface Call<Command, Reply> {
 }
 
 /**
- * Returns a function that sends a command without retrying, and rejects with an `UpstreamError` on failure. The
- * function can be shared across requests.
+ * Returns a function that sends a command without retrying, and rejects with an `UpstreamError` on failure. Concurrent
+ * Worker requests can safely use the same function, because their commands are never batched together.
  */
 export function batcher<Command, Reply>(
   store: BatchedStore<Command, Reply>,

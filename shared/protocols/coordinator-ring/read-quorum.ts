@@ -3,7 +3,8 @@
  * Decides whether the replies of some nodes are enough to return a record. The record must be the newest acknowledged
  * one, or one that every later read will also find. There are three cases:
  *
- * 1. The leader ordered the record in this epoch. It can be returned once a quorum has this record or a newer one.
+ * 1. The record was written under the current leader, in this epoch. It can be returned once a quorum has this record
+ *    or a newer one.
  * 2. The record is from an earlier epoch. It can be returned once a quorum has the same record, because then nothing
  *    newer had been acknowledged when the nodes were queried.
  * 3. The leader already has all writes from earlier epochs. Its older records, including "not found", can be returned
@@ -19,7 +20,10 @@ export type Agreement =
   | { readonly kind: "agreed"; readonly record: RingRecord; readonly node: string }
   /** The leader's record, which too few other nodes have. */
   | { readonly kind: "behind"; readonly record: RingRecord }
-  /** The leader must first recover the writes that were acknowledged before its epoch. */
+  /**
+   * The leader's record is from an earlier epoch, and no quorum has the same record. The leader must first recover the
+   * writes that were acknowledged before its epoch.
+   */
   | { readonly kind: "unsettled" }
   | { readonly kind: "stale"; readonly epoch: number }
   | { readonly kind: "too_few" };

@@ -1,8 +1,11 @@
 /**
  * @module
  * Reads several keys with one request to each node. Each key is evaluated independently, as in `read.ts`, and its value
- * is as fresh as that of a single read. Values that have expired are then deleted together, and keys whose nodes differ
- * are read one by one.
+ * is as fresh as that of a single read. Values that have expired are then deleted together. If the nodes return
+ * different records for a key, that key is read again separately.
+ *
+ * In the code, `names` are the keys to read. A node's reply of kind `holds` contains the records that it stores. An
+ * evaluation of kind `leaning` is usable, but one more reply may improve it.
  */
 import { deleteExpired, hasExpired, remainingTtlMs } from "./expiry.ts";
 import { evaluateReads, type ReadDecision } from "./query-record.ts";
@@ -26,11 +29,11 @@ export interface FoundValue extends ReadValue {
 }
 
 export interface ReadManyOutcome {
-  /** The value of each name, or null if it has none. Names on which the nodes did not agree in time are omitted. */
+  /** The value of each key, or null if it has none. Keys on which the nodes did not agree in time are omitted. */
   readonly values: ReadonlyMap<string, FoundValue | null>;
-  /** For each name, the voters that have missed its record (`QuorumRead.differing`). */
+  /** For each key, the voters that have missed its record (`QuorumRead.differing`). */
   readonly differing: ReadonlyMap<string, readonly Voter[]>;
-  /** Why names were omitted, or null if none were. */
+  /** Why keys were omitted, or null if none were. */
   readonly failure: NoAgreement | null;
 }
 
@@ -46,7 +49,7 @@ type DecidedPoll<Decision> = { readonly kind: "answered"; readonly decision: Dec
 
 /**
  * Reads several keys linearizably.
- * @throws NoAgreement if the nodes agree on none of the names
+ * @throws NoAgreement if the nodes agree on none of the keys
  */
 export async function readMany(
   quorum: Quorum,
@@ -106,10 +109,10 @@ function toFoundValue(record: ReadValue | null, nowMs: number | null): FoundValu
   return record === null ? null : { ...record, expiresInMs: remainingTtlMs(record.version, nowMs) };
 }
 
-/** Fraction of the remaining time that is reserved for the response when names are read one by one. */
+/** Fraction of the remaining time that is reserved for the response when keys are read one by one. */
 const RESERVED_FRACTION = 1 / 4;
 
-/** Reads the names that have no result yet, one by one. Stops at the first failure, and returns it. */
+/** Reads the keys that have no result yet, one by one. Stops at the first failure, and returns it. */
 async function readRemaining(
   quorum: Quorum,
   { names, valueBytes }: ReadManyQuery,

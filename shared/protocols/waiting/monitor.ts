@@ -1,8 +1,8 @@
 /**
  * @module
- * The interface of the Durable Object that wakes polls waiting for messages, and calls waiting for a key to change.
- * Delivery does not depend on this object: if it is unavailable, a waiting poll finds the messages at the end of its
- * wait.
+ * The interface of the Durable Object that wakes two kinds of waiters: polls that wait for messages, and calls that
+ * wait for a key to change. Delivery does not depend on this object: if it is unavailable, a waiting poll finds the
+ * messages at the end of its wait.
  */
 
 /** Maximum number of calls that can wait on one object at the same time. */
@@ -16,8 +16,11 @@ export interface Waiter {
 }
 
 /**
- * What a waiting poll must do next: check again (`look`), end (`over`), end without a final check (`dismissed`), or
- * register again because the object has lost its registration (`unknown`).
+ * What a waiting poll must do next:
+ * - `look`: check for messages again, because there may be new ones.
+ * - `over`: stop waiting, because the wait has ended.
+ * - `dismissed`: stop waiting, without a final check for messages.
+ * - `unknown`: register again, because the object has lost the registration.
  */
 export type WakeAction = "look" | "over" | "dismissed" | "unknown";
 
@@ -28,13 +31,17 @@ export type WakeAction = "look" | "over" | "dismissed" | "unknown";
 export type Registration = "registered" | "queued" | "too_many_waiters";
 
 export interface Monitor {
-  /** Schedules maintenance of the topic in `inMs`, to remove dead consumers or trim old messages. */
+  /**
+   * Schedules a maintenance check of the topic in `inMs` milliseconds, to remove dead consumers or trim old messages.
+   */
   watch(topic: string, inMs: number): Promise<void>;
   /** Reports that messages were appended to the topic, which wakes one poll of each group. */
   appended(topic: string): Promise<void>;
   /** Reports that these keys were written. Wakes all waiters of the groups named after the keys, a few at a time. */
   changed(topic: string, keys: readonly string[]): Promise<void>;
-  /** Wakes one of the group's polls in `dueInMs`, when its messages become deliverable. */
+  /**
+   * Reports that messages of the group become deliverable in `dueInMs` milliseconds. One of its polls is woken then.
+   */
   due(topic: string, group: string, dueInMs: number): Promise<void>;
   /**
    * Registers a poll. From now on, new messages wake this poll or another poll of its group.
@@ -42,7 +49,7 @@ export interface Monitor {
    */
   register(waiter: Waiter, consumer: string, mayQueue?: boolean): Promise<Registration>;
   /**
-   * Waits until there may be messages, or `waitMs` has elapsed.
+   * Waits for the poll's next wake-up: until there may be messages, or `waitMs` has elapsed.
    * @param dueInMs when the next message becomes deliverable according to the poll's last check, or null for never
    * @param expiresInMs when the watched value expires, which counts as a change
    */
@@ -54,7 +61,7 @@ export interface Monitor {
   ): Promise<WakeAction>;
   /** Ends the waiting polls of a consumer that was removed. */
   dismiss(topic: string, group: string, consumer: string): Promise<void>;
-  /** Reports that the poll has ended. If `hasMore` is set, another poll of its group is woken. */
+  /** Unregisters a poll that has ended. If `hasMore` is set, another poll of its group is woken. */
   done(waiter: Waiter, hasMore: boolean): Promise<void>;
 }
 
