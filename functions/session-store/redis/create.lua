@@ -30,11 +30,12 @@
 --   many. The text is `created <kid> <public id> <created> <until> <absolute>`, plus ` adopted` after an adoption. Only
 --   an adoption can fail, with the text `other_user`, `too_large` or `too_many_fields`. Without any change, it returns
 --   { 'mismatch' }, { 'session_ended' } or { 'expired', now }.
--- Retry: returns the stored result. A different request with the same idempotency key gets that result only while the
---   session is active, and not if it was a rejection. A session that has ended is never revived.
+-- Retry: with the same nonce, returns the stored result. If the client resends the request (same idempotency key and
+--   fingerprint, new nonce), it gets the stored result while the session is active, and { 'session_ended' } after that.
+--   A rejected adoption is attempted again. A session that has ended is never revived.
 --
--- TTLs: the operation expires at result_until_ms (rejection_until_ms if rejected), the session at its idle timeout, and
--- the user no earlier than the session's absolute timeout.
+-- TTLs: the operation key expires at result_until_ms, or at rejection_until_ms after a rejection. The session key
+-- expires at the session's idle timeout. The user key lasts at least until the session's absolute timeout.
 --
 -- Needs from clock.lua: now_ms
 
