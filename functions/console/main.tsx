@@ -32,12 +32,12 @@ function Console() {
 
 function Frame({ apiKey }: { readonly apiKey: string }) {
   const kv = useMemo(() => throttledClient(apiKey), [apiKey]);
-  const [first, ...at] = currentRoute.value;
-  const pattern = PATTERNS.find(({ id }) => id === first);
+  const [pageId, ...subPath] = currentRoute.value;
+  const pattern = PATTERNS.find(({ id }) => id === pageId);
   return (
     <>
       <header>
-        <a class="brand" href={linkTo()} aria-current={first === undefined ? "page" : undefined}>
+        <a class="brand" href={linkTo()} aria-current={pageId === undefined ? "page" : undefined}>
           edge-kv-patterns
         </a>
         <StoreStatusBar apiKey={apiKey} />
@@ -49,10 +49,10 @@ function Frame({ apiKey }: { readonly apiKey: string }) {
           </button>
         </nav>
       </header>
-      <Main of={first ?? ""}>
+      <Main of={pageId ?? ""}>
         {pattern !== undefined ? (
-          <PanelPage key={pattern.id} pattern={pattern} at={at} kv={kv} apiKey={apiKey} />
-        ) : LOCAL_STACK && first === LAB_REPORT_ROUTE ? (
+          <PanelPage key={pattern.id} pattern={pattern} at={subPath} kv={kv} apiKey={apiKey} />
+        ) : LOCAL_STACK && pageId === LAB_REPORT_ROUTE ? (
           <LabReport />
         ) : (
           <Home kv={kv} apiKey={apiKey} />

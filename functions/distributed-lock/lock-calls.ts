@@ -219,14 +219,17 @@ export async function release(
   lock: string,
   lease: string,
 ): Promise<ReleaseOutcome> {
-  const op = context.newId();
+  const operationId = context.newId();
   const { reply, wasAmbiguous } = await attemptWrite(
     "durable-object",
     context.attempts,
     async ({ timeoutMs }) => {
-      const kind = await context.callSpace((stub) => stub.release(context.space, lock, lease, op), {
-        timeoutMs,
-      });
+      const kind = await context.callSpace(
+        (stub) => stub.release(context.space, lock, lease, operationId),
+        {
+          timeoutMs,
+        },
+      );
       return { kind };
     },
   );

@@ -12,7 +12,7 @@ import { type BoundedCache, boundedCache } from "../../shared/kernel/bounded-cac
 import type { Clock, Random, Sleep } from "../../shared/kernel/time.ts";
 import { warnOnce } from "../../shared/kernel/warnings.ts";
 import { type RedisDatabase, upstashDatabase } from "../../shared/redis/upstash.ts";
-import { delivery } from "../http/metrics/delivery.ts";
+import { createDeliveryQueue } from "../http/metrics/delivery.ts";
 import { type MetricsFlush, metricsFlush } from "../http/metrics/flush.ts";
 import { findMetricsHub, type MetricsHubStub } from "../http/metrics/hub-binding.ts";
 import { type MetricsRegistry, metricsRegistry } from "../http/metrics/registry.ts";
@@ -82,7 +82,12 @@ export function createIsolate(
     flush:
       metricsHub === null
         ? null
-        : metricsFlush({ delivery: delivery(newId(), metrics), sink: metricsHub, clock, sleep }),
+        : metricsFlush({
+            delivery: createDeliveryQueue(newId(), metrics),
+            sink: metricsHub,
+            clock,
+            sleep,
+          }),
     nextRequestId: requestIds(random),
   };
 }

@@ -82,8 +82,8 @@ async function portsFinding({ dataDir, bases, argv = [] }: MachineCheckOptions):
     return okFinding("ports", `dev is running your app at ${new URL(app.url).origin}`);
   const taken = await takenPorts(portUses(bases, false));
   if (taken.length === 0) return okFinding("ports", `${span} are free`);
-  const typed = { usage: commandText("start"), argv };
-  const { lines, example } = await takenPortsAdvice(taken, bases, typed);
+  const startCommand = { usage: commandText("start"), argv };
+  const { lines, example } = await takenPortsAdvice(taken, bases, startCommand);
   return missingFinding("ports", lines.join(" "), example ?? "stop the programs that use them");
 }
 

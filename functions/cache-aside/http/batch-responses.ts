@@ -44,7 +44,7 @@ function getValueText(found: BatchItemResult | undefined): string {
  * Memory estimate for an `mget` response. Each value is held four times: in the store's reply, in its entry, and in the
  * response's text and bytes.
  */
-export const MGET_SIZE: ReplySize<BatchResults> = {
+export const MGET_MEMORY_ESTIMATE: ReplySize<BatchResults> = {
   copies: 4,
   sizeOf: (found) =>
     [...found.values()].reduce((sum, result) => sum + getValueText(result).length, 0),
@@ -57,8 +57,8 @@ export function serializePage({ items, next }: ItemPage): string {
   return `{"items":[${texts.join(",")}],"cursor":${JSON.stringify(next)}}`;
 }
 
-/** Memory estimate for a page of items, calculated in the same way as `MGET_SIZE`. */
-export const PAGE_SIZE: ReplySize<ItemPage> = {
+/** Memory estimate for a page of items, calculated in the same way as `MGET_MEMORY_ESTIMATE`. */
+export const PAGE_MEMORY_ESTIMATE: ReplySize<ItemPage> = {
   copies: 4,
   sizeOf: ({ items }) => items.reduce((sum, { value }) => sum + value.length, 0),
 };

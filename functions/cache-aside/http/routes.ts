@@ -24,7 +24,12 @@ import { invalidateAndCount } from "../redis/cache.ts";
 import type { ItemRef } from "../redis/keys.ts";
 import { readStats } from "../stats.ts";
 import { type Invalidation, type WriteOutcome, write } from "../write.ts";
-import { MGET_SIZE, PAGE_SIZE, serializeItems, serializePage } from "./batch-responses.ts";
+import {
+  MGET_MEMORY_ESTIMATE,
+  PAGE_MEMORY_ESTIMATE,
+  serializeItems,
+  serializePage,
+} from "./batch-responses.ts";
 import { listLoadedRoute, loadedRoutes } from "./custom-loader-routes.ts";
 import { explainOutdatedTables, invalidationPending, reject } from "./problems.ts";
 import {
@@ -42,7 +47,7 @@ export const cacheAsideRoutes = withErrorHandler(explainOutdatedTables, [
     const { attempts, postgres } = getCacheStores(deps);
     const { instance, tenant } = toItemRef(call, "");
     const listing = { instance, tenant, after, ids: NAME.source, ...query };
-    const page = await withReplyMemory(call, PAGE_SIZE, () =>
+    const page = await withReplyMemory(call, PAGE_MEMORY_ESTIMATE, () =>
       attemptRead(attempts, (timeoutMs) => listItems(postgres, listing, timeoutMs)),
     );
     return jsonText(serializePage(page));
@@ -63,7 +68,7 @@ export const cacheAsideRoutes = withErrorHandler(explainOutdatedTables, [
   endpoint("POST /mget", MGET, async (call) => {
     const { ids } = call.body;
     const items = [...new Set(ids)].map((id) => toItemRef(call, id));
-    const result = await withReplyMemory(call, MGET_SIZE, () =>
+    const result = await withReplyMemory(call, MGET_MEMORY_ESTIMATE, () =>
       readItems(createReadContext(call.deps), items),
     );
     return jsonText(serializeItems(ids, result));

@@ -2,12 +2,12 @@ import fc from "fast-check";
 import { describe, it } from "vitest";
 import { Ledger } from "../../../durable-objects/metrics/ledger.ts";
 import type { Batch } from "../../../shared/protocols/metrics/totals.ts";
-import { BATCH_RETENTION_MS, BATCHES_MAX, delivery } from "./delivery.ts";
+import { BATCH_RETENTION_MS, BATCHES_MAX, createDeliveryQueue } from "./delivery.ts";
 import { metricsRegistry } from "./registry.ts";
 
 function isolate() {
   const registry = metricsRegistry();
-  return { registry, deliver: delivery("isolate-1", registry) };
+  return { registry, deliver: createDeliveryQueue("isolate-1", registry) };
 }
 
 const countOf = (batch: Pick<Batch, "delta"> | null | undefined) =>

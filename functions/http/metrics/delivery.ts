@@ -1,6 +1,6 @@
 /**
  * @module
- * Queues an isolate's counts and health signals (the `signs` of a batch) for delivery to the hub, and retains them
+ * Queues an isolate's counts and health signals (the `healthSignals` of a batch) for delivery to the hub, and retains them
  * until the hub has stored them.
  *
  * Invariants:
@@ -28,7 +28,7 @@ export const BATCHES_MAX = 30;
 /** The subject (the name that counts are grouped by) for counts that belong to no operation. */
 const METRICS_SUBJECT = "metrics";
 
-export interface Delivery {
+export interface DeliveryQueue {
   /** Returns the next delivery, or null if there are no new counts and everything is stored. */
   next(nowMs: number): Batch | null;
   /** Records that the hub has stored all batches up to this sequence number. */
@@ -36,7 +36,7 @@ export interface Delivery {
   readonly isAllStored: boolean;
 }
 
-export function delivery(source: string, registry: MetricsRegistry): Delivery {
+export function createDeliveryQueue(source: string, registry: MetricsRegistry): DeliveryQueue {
   let sequence = 0;
   let pendingBatches: { readonly batch: CounterBatch; readonly sinceMs: number }[] = [];
   let isFull = false;
@@ -48,10 +48,14 @@ export function delivery(source: string, registry: MetricsRegistry): Delivery {
       pendingBatches = retained;
       isFull = pendingBatches.length >= BATCHES_MAX;
       const delta = isFull ? null : registry.drain();
-      const signs = isFull ? [] : registry.drainSigns();
-      if (delta !== null || signs.length > 0) {
+      const healthSignals = isFull ? [] : registry.drainSigns();
+      if (delta !== null || healthSignals.length > 0) {
         sequence += 1;
-        const batch = { sequence, delta: delta ?? {}, ...(signs.length > 0 ? { signs } : {}) };
+        const batch = {
+          sequence,
+          delta: delta ?? {},
+          ...(healthSignals.length > 0 ? { signs: healthSignals } : {}),
+        };
         pendingBatches.push({ batch, sinceMs: nowMs });
       }
       const batches = pendingBatches.map(({ batch }) => batch);

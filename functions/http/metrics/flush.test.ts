@@ -1,6 +1,6 @@
 import { describe, it } from "vitest";
 import { Ledger } from "../../../durable-objects/metrics/ledger.ts";
-import { delivery } from "./delivery.ts";
+import { createDeliveryQueue } from "./delivery.ts";
 import { metricsFlush } from "./flush.ts";
 import { metricsRegistry } from "./registry.ts";
 
@@ -12,7 +12,7 @@ function isolate({ storesAtOnce = false } = {}) {
   const registry = metricsRegistry();
   const seen = { calls: 0, writes: 0, isHubDown: false };
   const flush = metricsFlush({
-    delivery: delivery("isolate-1", registry),
+    delivery: createDeliveryQueue("isolate-1", registry),
     sink: () => ({
       add: async (batch) => {
         seen.calls += 1;

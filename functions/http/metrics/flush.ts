@@ -11,7 +11,7 @@
 import { exponentialDelayMs } from "../../../shared/kernel/backoff.ts";
 import type { Clock, Sleep } from "../../../shared/kernel/time.ts";
 import type { Batch } from "../../../shared/protocols/metrics/totals.ts";
-import type { Delivery } from "./delivery.ts";
+import type { DeliveryQueue } from "./delivery.ts";
 
 /**
  * The interval between flushes. It must be well below the 10 s after which an idle hub is evicted, so that the final
@@ -45,7 +45,7 @@ export interface MetricsFlush {
 }
 
 export interface FlushParts {
-  readonly delivery: Delivery;
+  readonly delivery: DeliveryQueue;
   /** Returns a fresh stub for each flush, because a stub that has thrown may stay broken. */
   readonly sink: () => BatchSink;
   readonly clock: Clock;

@@ -45,7 +45,7 @@ export interface ReadManyQuery {
 
 type HeldValue = { readonly kind: "holds" } & NodeTime & AcceptedRecord<ReadValue | null>;
 type Decisions = readonly ReadDecision<HeldValue>[];
-type DecidedPoll<Decision> = { readonly kind: "answered"; readonly decision: Decision };
+type QuorumOutcome<Decision> = { readonly kind: "answered"; readonly decision: Decision };
 
 /**
  * Reads several keys linearizably.
@@ -64,8 +64,8 @@ export async function readMany(
     evaluate: (replies) => evaluateAll(quorum, names, replies),
   });
   const expired: ExpiredValue[] = [];
-  for (const [at, name] of names.entries()) {
-    const decision = decisions[at];
+  for (const [index, name] of names.entries()) {
+    const decision = decisions[index];
     if (decision?.kind !== "same") continue;
     const { record, nowMs, epoch, ballot } = decision.found;
     if (hasExpired(record?.version ?? null, nowMs)) expired.push({ name, epoch, ballot });
@@ -73,7 +73,8 @@ export async function readMany(
     if (decision.differing.length > 0) differing.set(name, decision.differing);
   }
   const promised = await deleteExpired(quorum, expired);
-  for (const [at, { name }] of expired.entries()) if (promised[at] === null) values.set(name, null);
+  for (const [index, { name }] of expired.entries())
+    if (promised[index] === null) values.set(name, null);
   const failure = await readRemaining(quorum, { names, valueBytes }, values);
   return { values, differing, failure };
 }
@@ -82,10 +83,13 @@ function evaluateAll(
   { voters, attempts }: Quorum,
   names: readonly string[],
   replies: readonly VoterReply<ReadManyResult>[],
-): Evaluation<DecidedPoll<Decisions> | RoundFailure> | null {
+): Evaluation<QuorumOutcome<Decisions> | RoundFailure> | null {
   const nowMs = attempts.clock();
-  const evaluations = names.flatMap((_, at) => {
-    const nameReplies = replies.map((reply) => ({ ...reply, result: resultAt(reply.result, at) }));
+  const evaluations = names.flatMap((_, index) => {
+    const nameReplies = replies.map((reply) => ({
+      ...reply,
+      result: resultAt(reply.result, index),
+    }));
     const evaluation = evaluateReads<HeldValue>(nameReplies, voters.length, nowMs);
     return evaluation === null ? [] : [evaluation];
   });
@@ -98,10 +102,10 @@ function evaluateAll(
   return { kind: isFinal ? "final" : "leaning", decision: { kind: "answered", decision } };
 }
 
-function resultAt(result: ReadManyResult | null, at: number) {
+function resultAt(result: ReadManyResult | null, index: number) {
   if (result?.kind !== "holds") return result;
   const { kind, nowMs, records } = result;
-  const held = records[at];
+  const held = records[index];
   return held === undefined ? null : { kind, nowMs, ...held };
 }
 
@@ -171,8 +175,8 @@ export async function readManyAny(
     },
   });
   return new Map(
-    names.map((name, at) => {
-      const record = records[at]?.record ?? null;
+    names.map((name, index) => {
+      const record = records[index]?.record ?? null;
       const isExpired = hasExpired(record?.version ?? null, nowMs);
       return [name, isExpired ? null : toFoundValue(record, nowMs)];
     }),

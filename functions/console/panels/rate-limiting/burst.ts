@@ -46,10 +46,10 @@ export function countResults(results: readonly RequestResult[]) {
  * - `too_many`: more requests were allowed than the limit permits.
  * - `too_few`: requests were rejected although the limit was not reached.
  */
-export function evaluateBurst(flood: Burst): "exact" | "too_many" | "too_few" {
-  const { passed, refused, unanswered } = countResults(flood.results);
-  const lastAtMs = flood.results.at(-1)?.atMs ?? flood.startedAtMs;
-  const refilled = Math.floor((lastAtMs - flood.startedAtMs) / REFILL_INTERVAL_MS);
+export function evaluateBurst(burst: Burst): "exact" | "too_many" | "too_few" {
+  const { passed, refused, unanswered } = countResults(burst.results);
+  const lastAtMs = burst.results.at(-1)?.atMs ?? burst.startedAtMs;
+  const refilled = Math.floor((lastAtMs - burst.startedAtMs) / REFILL_INTERVAL_MS);
   if (passed > LIMIT + refilled) return "too_many";
   return refused > 0 && passed + unanswered < LIMIT ? "too_few" : "exact";
 }
