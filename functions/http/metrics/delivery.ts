@@ -1,7 +1,7 @@
 /**
  * @module
- * Queues an isolate's counts and health signals (the `healthSignals` of a batch) for delivery to the hub, and retains them
- * until the hub has stored them.
+ * Queues an isolate's counts and health signals (the `signs` field of a batch) for delivery to the hub, and retains
+ * them until the hub has stored them.
  *
  * Invariants:
  * 1. Each count belongs to one batch with one sequence number. Every delivery contains all batches that are not yet
