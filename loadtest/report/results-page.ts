@@ -94,7 +94,7 @@ function degradation(all: readonly Measured[]): string {
     .filter((one) => retained(one) < 0.9 || one === worst)
     .toSorted((a, b) => retained(a) - retained(b))
     .map((one) => `${one.id} loses ${percent(1 - retained(one))}`);
-  return `From 1,000 to 50,000 requests, ${new Intl.ListFormat("en").format(losses)} of its throughput. The others lose less than 10 %.`;
+  return `From 1,000 to 50,000 requests, ${new Intl.ListFormat("en").format(losses)} in throughput. The others lose less than 10 %.`;
 }
 
 function summary(all: readonly Measured[]): string {
