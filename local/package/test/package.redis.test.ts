@@ -73,15 +73,22 @@ describe("the installed package", () => {
     expect(await installed.typeFaults("nodenext")).toBe("");
   });
 
-  it("imports exactly its dependencies, and Hono", async ({ expect }) => {
+  it("imports exactly its dependencies and its peers", async ({ expect }) => {
     const folder = join(installed.folder, "node_modules", "edge-kv-patterns");
     const files = globSync("dist/**/*.{js,d.ts}", { cwd: folder });
     const texts = await Promise.all(files.map((file) => readFile(join(folder, file), "utf8")));
     const imported = texts.flatMap((text) => [...text.matchAll(IMPORT)].map(([, name]) => name));
-    const { dependencies } = JSON.parse(await readFile(join(folder, "package.json"), "utf8"));
+    const { dependencies, peerDependencies } = JSON.parse(
+      await readFile(join(folder, "package.json"), "utf8"),
+    );
     // This installation has no commands. Their build checks that they import no other dependency.
     expect(new Set([...imported, ...PROJECT_PARSERS])).toEqual(
-      new Set([...Object.keys(dependencies), "hono"]),
+      new Set(Object.keys({ ...dependencies, ...peerDependencies })),
+    );
+    // Wrangler is optional, so only `edge-kv-patterns/testing` may need it.
+    const needWrangler = files.filter((_, index) => texts[index]?.includes('from "wrangler"'));
+    expect(needWrangler.filter((file) => !file.startsWith("dist/local/package/harness/"))).toEqual(
+      [],
     );
   });
 
