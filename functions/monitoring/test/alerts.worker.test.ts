@@ -72,11 +72,15 @@ describe("the alert", () => {
   it("does not fire for caller errors", async ({ expect }) => {
     const { call, alarms } = isolateOf("callers");
     const hurried = { headers: { "Kv-Deadline-Ms": "1" } };
-    vi.mocked(fetch).mockImplementationOnce(() => new Promise(() => {}));
-    const statuses = [
-      (await call("/leaderboard/boards/none/top", hurried)).status,
-      (await call("/leaderboard/boards/none/top")).status,
-    ];
+    const statuses: number[] = [];
+    // The deadline may pass before the request is sent, so the hanging store must not outlast this call.
+    await vi.mocked(fetch).withImplementation(
+      () => new Promise(() => {}),
+      async () => {
+        statuses.push((await call("/leaderboard/boards/none/top", hurried)).status);
+      },
+    );
+    statuses.push((await call("/leaderboard/boards/none/top")).status);
     expect([statuses, await alarms()]).toEqual([[504, 404], QUIET]);
   });
 
