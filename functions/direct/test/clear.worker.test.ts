@@ -69,6 +69,10 @@ describe("clear in a Worker", () => {
     const first = await storeIn(name, withSubrequests(2)).clear({ prefix: "k", maxPages: 1 });
     expect(first).toEqual({ deleted: 1_000, cursor: expect.any(String) });
 
+    await expect(storeIn(name).clear({ cursor: first.cursor } as never)).rejects.toThrow(
+      "original prefix",
+    );
+
     const rest = { prefix: "k", cursor: `${first.cursor}` };
     await expect(storeIn(name, withSubrequests(3)).clear(rest)).rejects.toThrow(
       /subrequest limit.* stopped after 1000 keys\. Call it again/,

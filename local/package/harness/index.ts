@@ -4,7 +4,13 @@
  * in Node.js, and adds nothing to the Worker under test.
  */
 import { dirname, resolve } from "node:path";
-import { createTestHarness, type TestHarness, type TestHarnessOptions } from "wrangler";
+import { fileURLToPath } from "node:url";
+import {
+  createTestHarness,
+  type TestHarness,
+  type TestHarnessOptions,
+  unstable_readConfig,
+} from "wrangler";
 import type { Fetch } from "../../../shared/client/abortable.ts";
 import { buildClient } from "../../../shared/client/client.ts";
 import type { Kv } from "../../../shared/client/patterns/create-kv.ts";
@@ -13,7 +19,13 @@ import { warnOnce } from "../../../shared/kernel/warnings.ts";
 import { TOOLING_PATH } from "../../../shared/tooling.ts";
 import { findConfig } from "../../project/locate.ts";
 import { type DrainOptions, drain, type GroupDeadLetter } from "./drain.ts";
-import { assertNoForeignStores, isUnderExec, randomId, testVariables } from "./isolation.ts";
+import {
+  assertNoForeignStores,
+  assertNoRemoteStorage,
+  isUnderExec,
+  randomId,
+  testVariables,
+} from "./isolation.ts";
 import { signIn, type TestSignIn, type TestUser } from "./test-user.ts";
 
 export type { DrainOptions, GroupDeadLetter, TestSignIn, TestUser };
@@ -46,7 +58,7 @@ export interface TestApp extends Omit<TestHarness, "update"> {
   /**
    * Starts the Worker with empty data.
    *
-   * @throws Error if it does not start, or if one of its variables points at a hosted store or at the data of `dev`
+   * @throws Error if it does not start, or if a variable or binding points at a hosted store or at the data of `dev`
    */
   listen(): Promise<{ url: URL }>;
   /** Restarts the Worker with empty data in all patterns and in its own bindings. Its URL changes, and users are signed out. */
@@ -110,11 +122,20 @@ export function createTestApp(options: TestAppOptions = {}): TestApp {
 
   const start = async () => {
     try {
-      await update({ root: resolve(root), workers: [main, ...workers].map(workerInput) });
+      const inputs = [main, ...workers].map(workerInput);
+      const configs = inputs.map(({ configPath, env }) => {
+        const config =
+          configPath instanceof URL ? fileURLToPath(configPath) : resolve(root, configPath);
+        return unstable_readConfig({ config, ...(env && { env }) }, { hideWarnings: true });
+      });
+      for (const config of configs) assertNoRemoteStorage(config);
+      await update({ root: resolve(root), workers: inputs });
       const server = await harness.listen();
       // The check is in time, because a Worker cannot do I/O before its first event.
-      const env = await harness.getWorker().getEnv();
-      assertNoForeignStores(env, projectConfig === null ? root : dirname(projectConfig));
+      for (const [index, { name }] of configs.entries()) {
+        const env = await harness.getWorker(index === 0 ? undefined : name).getEnv();
+        assertNoForeignStores(env, projectConfig === null ? root : dirname(projectConfig));
+      }
       return server;
     } catch (cause) {
       await harness.close();

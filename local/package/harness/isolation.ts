@@ -63,6 +63,28 @@ export function assertNoForeignStores(env: object, projectDir: string): void {
   );
 }
 
+interface StorageBinding {
+  readonly binding: string;
+  readonly remote?: boolean | undefined;
+}
+
+interface StorageConfig
+  extends Record<"kv_namespaces" | "d1_databases" | "r2_buckets", readonly StorageBinding[]> {
+  readonly queues: { readonly producers?: readonly StorageBinding[] | undefined };
+}
+
+/** @throws Error if a storage binding has `remote: true`, with which Wrangler would write to the deployed resource */
+export function assertNoRemoteStorage(config: StorageConfig): void {
+  const { kv_namespaces, d1_databases, r2_buckets, queues } = config;
+  const names = [...kv_namespaces, ...d1_databases, ...r2_buckets, ...(queues.producers ?? [])]
+    .filter(({ remote }) => remote)
+    .map(({ binding }) => binding);
+  if (names.length === 0) return;
+  throw new Error(
+    `Tests must not reach deployed data, but these bindings are remote: ${names.join(", ")}. Pass an env or a configPath in which they are local.`,
+  );
+}
+
 function runStores(): Record<string, string> {
   return pickStoreVariables(JSON.parse(process.env[RUN_STORES_VARIABLE] || "{}"));
 }

@@ -6,6 +6,7 @@ import { DATA_DIR_NAME } from "../../command/install-location.ts";
 import { pickStoreVariables, RUN_STORES_VARIABLE } from "../../project/store-variables.ts";
 import { loadSecrets } from "../../supervisor/secrets.ts";
 import { createTestApp, type TestApp, type TestAppOptions } from "../harness/index.ts";
+import { assertNoRemoteStorage } from "../harness/isolation.ts";
 import { type InstalledPackage, installPackage } from "./installed-package.ts";
 
 const ONE_PER_HOUR = { name: "api", algorithm: "gcra", limit: 1, windowMs: 3_600_000 } as const;
@@ -157,4 +158,34 @@ describe("drain", () => {
     await expect(drain({ group: "idle" })).rejects.toThrow("It has 1 delayed messages");
     expect(await drain({ group: "idle", skipDelayed: true })).toEqual([]);
   });
+});
+
+describe("a test app with a second Worker", () => {
+  async function withSecondWorker(name: string, settings: object) {
+    const configPath = join(installed.folder, `${name}.json`);
+    const config = { name, main: `${name}.js`, compatibility_date: "2026-10-23", ...settings };
+    await writeFile(configPath, JSON.stringify(config));
+    await writeFile(
+      join(installed.folder, config.main),
+      "export default { fetch: () => new Response() };",
+    );
+    return appForThisTest({ workers: [{ configPath }] });
+  }
+
+  it("does not start if that Worker is given the data of dev", async () => {
+    const created = await withSecondWorker("second", { vars: { OWN_TOKEN: devToken } });
+    await expect(created.listen()).rejects.toThrow("is given one in OWN_TOKEN");
+  });
+});
+
+it("rejects remote storage bindings", () => {
+  const local = {
+    kv_namespaces: [{ binding: "LOCAL" }],
+    d1_databases: [],
+    r2_buckets: [],
+    queues: {},
+  };
+  expect(() => assertNoRemoteStorage(local)).not.toThrow();
+  const remote = { ...local, d1_databases: [{ binding: "DB", remote: true }] };
+  expect(() => assertNoRemoteStorage(remote)).toThrow("these bindings are remote: DB.");
 });

@@ -75,6 +75,11 @@ function validateOptions(options: ClearOptions): ClearOptions {
     throw badOption("clear takes { prefix }, which must be a string.");
   }
   if (name !== undefined) throw badOption(`clear has no option ${name}.`);
+  if (cursor && !("prefix" in options)) {
+    throw badOption(
+      "clear needs the original prefix with a cursor. Pass an empty one for the whole store.",
+    );
+  }
   if (!(maxPages >= 1)) throw badOption("maxPages must be at least 1.");
   return withDefaults;
 }
