@@ -60,11 +60,11 @@ describe("latency", () => {
       cluster.network.conditions = { ...RELIABLE_NETWORK, travelMs: [1, 3] };
       for (const node of NODES) cluster.network.cut("client", node);
       const startedMs = world.clock();
-      const mended = world.sleep(1_000).then(() => {
+      const recovered = world.sleep(1_000).then(() => {
         for (const node of NODES) cluster.network.heal("client", node);
       });
       const quorum = cluster.quorum(cluster.process("client"), DEADLINE_MS);
-      await world.run(Promise.all([write(quorum, "key", request("w")), mended]));
+      await world.run(Promise.all([write(quorum, "key", request("w")), recovered]));
       // In the worst case a round began just before.
       expect(world.clock() - startedMs).toBeLessThan(1_000 + 300 + 200);
     }
