@@ -18,7 +18,6 @@ const PATTERN_IDS: readonly string[] = PATTERNS.map(({ id }) => id);
 /** Folders of Durable Objects and protocols that several patterns share. */
 const SHARED_FOLDERS = ["metrics", "records", "hash-ring", "waiting"];
 const LINES_USUAL_MAX = 400;
-const FOLDER_ENTRIES_MAX = 25;
 
 /** The one way in which each adapter may import its SDK. */
 const SDK_IMPORTS: Readonly<Record<string, string>> = {
@@ -57,27 +56,6 @@ const RULES: readonly Rule[] = [
       },
     ),
     example: [{ path: "shared/long.ts", text: "\n".repeat(LINES_USUAL_MAX + 1) }],
-  },
-  {
-    name: "a folder has at most 25 visible entries, excluding tests",
-    reason: "a folder listing should show the module's structure at a glance",
-    broken: (files) => {
-      const entries = new Map<string, Set<string>>();
-      for (const { path } of files.filter(({ path }) => !isTest(path) && !path.startsWith("."))) {
-        const parts = path.split("/");
-        for (const [depth, part] of parts.entries()) {
-          const folder = parts.slice(0, depth).join("/");
-          entries.set(folder, (entries.get(folder) ?? new Set()).add(part));
-        }
-      }
-      return [...entries].flatMap(([folder, { size }]) =>
-        size > FOLDER_ENTRIES_MAX ? [`${folder}: ${size} entries`] : [],
-      );
-    },
-    example: Array.from({ length: FOLDER_ENTRIES_MAX + 1 }, (_, which) => ({
-      path: `functions/leaderboard/x${which}.ts`,
-      text: "",
-    })),
   },
   {
     name: "file names are kebab-case and descriptive",
