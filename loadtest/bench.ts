@@ -123,6 +123,7 @@ async function main(): Promise<number> {
         : await runSlowNode({ generator, target, journey, runs, log, signal });
     return hasPassed ? 0 : EXIT_FAILED;
   } finally {
+    generator.close();
     await target.close();
   }
 }

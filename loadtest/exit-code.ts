@@ -49,6 +49,12 @@ export async function runMain(main: () => Promise<number>): Promise<number> {
   }
 }
 
+/** Whether the run ends with `EXIT_FAILED`. A quick run tolerates a busy machine, unless it is compared with another run. */
+export function hasFailed({ results: { run, trust, patterns }, comparison }: Guide): boolean {
+  const isTolerated = run.settings?.isQuick && comparison === null && trust.isDisturbed;
+  return isTolerated ? patterns.some(({ failures }) => failures.length > 0) : !run.verdict.valid;
+}
+
 interface MissedThreshold {
   readonly exitCode: number;
   /** What missed the threshold, and any possible causes other than the code. */

@@ -169,35 +169,41 @@ describe("a journey without the lab", TIMEOUT, () => {
 });
 
 describe("journeys that take turns", () => {
-  it("send all their requests correctly, beside the reference", TIMEOUT, async ({ expect }) => {
-    const { url, key } = running.stack;
-    const local = { kind: "local", name: "local stack", url, key, restartWorker: null } as const;
-    const toParticipant = (journey: DiscoveredJourney, requests = 200) => ({
-      journey,
-      generator: builtInGenerator(),
-      runId: `turns-${requests}`,
-      seed: 1,
-      repeat: 0,
-      signal: new AbortController().signal,
-      onProgress() {},
-      drive: async (send: SendLoad) =>
-        void (await send({ kind: "response", callers: 1, requests })),
-    });
-    const chosen = [findJourney("distributed-lock"), findJourney("line-streams")];
-    const results = await interleave({
-      target: { ...local, stack: () => running.stack, close: async () => {} },
-      group: "test",
-      seed: 1,
-      patterns: chosen.map((journey) => toParticipant(journey)),
-      reference: toParticipant(referenceJourney(chosen), 40),
-    });
-    expect(results).toHaveLength(2);
-    for (const result of results) {
-      assert(!(result instanceof Error));
-      const { failures, loads, resources } = result.session;
-      expect([failures, loads[0]?.requests.durationUs.length]).toEqual([[], 200]);
-      expect(loads[0]?.slices?.referenceUs?.some((us) => us > 0)).toBe(true);
-      expect(resources?.timesMs).toHaveLength((loads[0]?.slices?.requests.length ?? 0) + 1);
-    }
-  });
+  it(
+    "send all their requests correctly, beside the reference",
+    TIMEOUT,
+    async ({ expect, onTestFinished }) => {
+      const { url, key } = running.stack;
+      const local = { kind: "local", name: "local stack", url, key, restartWorker: null } as const;
+      const builtIn = builtInGenerator();
+      onTestFinished(builtIn.close);
+      const toParticipant = (journey: DiscoveredJourney, requests = 200) => ({
+        journey,
+        generator: builtIn,
+        runId: `turns-${requests}`,
+        seed: 1,
+        repeat: 0,
+        signal: new AbortController().signal,
+        onProgress() {},
+        drive: async (send: SendLoad) =>
+          void (await send({ kind: "response", callers: 1, requests })),
+      });
+      const chosen = [findJourney("distributed-lock"), findJourney("line-streams")];
+      const results = await interleave({
+        target: { ...local, stack: () => running.stack, close: async () => {} },
+        group: "test",
+        seed: 1,
+        patterns: chosen.map((journey) => toParticipant(journey)),
+        reference: toParticipant(referenceJourney(chosen), 40),
+      });
+      expect(results).toHaveLength(2);
+      for (const result of results) {
+        assert(!(result instanceof Error));
+        const { failures, loads, resources } = result.session;
+        expect([failures, loads[0]?.requests.durationUs.length]).toEqual([[], 200]);
+        expect(loads[0]?.slices?.referenceUs?.some((us) => us > 0)).toBe(true);
+        expect(resources?.timesMs).toHaveLength((loads[0]?.slices?.requests.length ?? 0) + 1);
+      }
+    },
+  );
 });

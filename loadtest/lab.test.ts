@@ -150,6 +150,31 @@ describe("the lab's exit code", () => {
   });
 });
 
+describe("--quick", () => {
+  const quick = (name: string, fakeK6 = "") => {
+    const args = ["--quick", "--pattern", "leaderboard", "--out", join(folder, name), ...TARGET];
+    return start("lab.ts", args, fakeK6).ended;
+  };
+
+  it("ends with a ranking and a report, and claims no throughput", async ({ expect }) => {
+    const { code, said: stdout } = await quick("quick");
+    expect(stdout).toMatch(/^leaderboard +1 +baseline .*To add peak throughput.*report\.html/ms);
+    expect(code).toBe(0);
+    const { patterns, run } = computeResults(runIn(join(folder, "quick")));
+    expect([run.sessions.length, patterns[0]?.capacity]).toEqual([1, null]);
+  });
+
+  it("exits with 1 after a wrong response", async ({ expect }) => {
+    expect((await quick("quick-wrong", "wrong")).code).toBe(1);
+  });
+
+  it("prints the cause if an iteration throws", async ({ expect }) => {
+    const { code, said: stdout } = await quick("quick-throws", "throws");
+    expect(stdout).toContain("TypeError: held is undefined");
+    expect(code).toBe(1);
+  });
+});
+
 describe("a long series of two patterns", () => {
   it("is interleaved with each other and with the reference", async ({ expect }) => {
     const out = join(folder, "interleaved");
@@ -213,7 +238,8 @@ describe("a lab that ends early", () => {
     await expect.poll(() => existsSync(pidFile), { timeout: 30_000 }).toBe(true);
     child.kill("SIGINT");
     child.kill("SIGINT");
-    const { code, complained: stderr } = await ended;
+    const { code, said: stdout, complained: stderr } = await ended;
+    expect(stdout).toContain("RANKING BY RESPONSE TIME");
     expect(code).toBe(1);
     expect(stderr).toContain("The run was stopped.");
     const run = runIn(out);

@@ -32,7 +32,7 @@ import {
   pagePath,
 } from "../local/command-support/install-location.ts";
 import { stopSignal } from "../local/command-support/stop-signals.ts";
-import { EXIT_FAILED, EXIT_USAGE, findMissedThreshold, runMain } from "./exit-code.ts";
+import { EXIT_FAILED, EXIT_USAGE, findMissedThreshold, hasFailed, runMain } from "./exit-code.ts";
 import { discoverJourneys } from "./plan/discover.ts";
 import { readLabOptions } from "./plan/options.ts";
 import { isComplete } from "./plan/resume.ts";
@@ -61,7 +61,7 @@ function printResults({ run, baseline, folder, options }: LabResult): number {
   log(`\n${guideText(guide)}\n`);
   log(`report  ${relative(".", folder)}/report.html`);
   log(`run     ${relative(".", folder)}/run.json\n`);
-  if (!run.verdict.valid) {
+  if (hasFailed(guide)) {
     log(`The run is invalid. What to do: ${pagePath("docs/lab.md")}, "When a run is invalid".`);
     if (!isComplete(run)) log(`To measure the untrustworthy parts again: ${resumeCommand(folder)}`);
     return EXIT_FAILED;

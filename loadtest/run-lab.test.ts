@@ -40,6 +40,7 @@ afterAll(() => {
 });
 
 const options = {
+  isQuick: false,
   tiers: ["light" as const],
   scenarios: [],
   patterns: null,

@@ -6,11 +6,12 @@
 import { randomBytes } from "node:crypto";
 import { existsSync, mkdirSync } from "node:fs";
 import { basename, dirname, join, relative, resolve } from "node:path";
-import { commandText, RESULTS_DIR } from "../local/command-support/install-location.ts";
+import { commandText } from "../local/command-support/install-location.ts";
 import { RunStoppedError } from "../local/command-support/stop-signals.ts";
 import { shellQuote, withArguments } from "../local/command-support/suggest-command.ts";
 import { type FolderLock, tryLockFolder } from "../local/stack/supervisor/processes/folder-lock.ts";
 import { PATTERNS } from "../shared/patterns.ts";
+import { measureSteps, printRanking } from "./measure-steps.ts";
 import { estimateCost } from "./plan/cost.ts";
 import { type DiscoveredJourney, discoverJourneys, discoverSdkJourneys } from "./plan/discover.ts";
 import { freePlanWarning } from "./plan/free-plans.ts";
@@ -42,7 +43,6 @@ import {
   requireReachable,
   type Selection,
 } from "./runner/probe-target.ts";
-import { measureSessions } from "./runner/sessions.ts";
 import { waitForOwnStackToStop } from "./runner/stack/own-stack.ts";
 import {
   getExplicitTarget,
@@ -52,9 +52,7 @@ import {
   type Target,
   type TargetOptions,
 } from "./runner/target.ts";
-import { measureScenarios } from "./scenarios/measure-scenarios.ts";
 import { limitText } from "./statistics/format.ts";
-import { readOutages } from "./torture/outages.ts";
 
 export interface LabResult {
   readonly run: Run;
@@ -165,16 +163,17 @@ async function measure(
         `Measuring ${openPatterns.size} of ${journeys.length} patterns, in ${open.length} sessions.`,
       );
     log(`To continue after an interruption: ${resumeCommand(folder)}`);
-    const context = { generator, runId: id, seed: options.seed };
     try {
-      if (target !== null)
-        await measureSessions(plan, { ...context, target, folder, journal }, log, signal);
-      // Each scenario starts its own stack in the same folder.
-      await target?.close();
-      await measureScenarios(options.scenarios, journal, { ...context, journeys, log, signal });
+      const context = { generator, runId: id, seed: options.seed, journeys, log, signal };
+      const { isQuick, scenarios } = options;
+      await measureSteps({ isQuick, scenarios, plan, open, target, folder, journal }, context);
     } catch (error) {
       const run = journal.end(error instanceof RunStoppedError ? "stopped" : "failed");
-      if (run.sessions.length > 0 || run.scenarios) await storeReport(folder, run, baseline);
+      if (!printRanking(run, log)) log("There is no ranking yet.");
+      if (run.sessions.length > 0 || run.scenarios) {
+        await storeReport(folder, run, baseline);
+        log(`report  ${relative(".", folder)}/report.html`);
+      }
       log(`The results so far are stored. To measure the rest: ${resumeCommand(folder)}`);
       throw error;
     }
@@ -265,7 +264,7 @@ function emptyRun(
     readonly environment: Fingerprint;
   },
 ): Run {
-  const { tiers, scenarios, repeats, vus, isLimitGiven, failOnWorse } = options;
+  const { isQuick, tiers, scenarios, repeats, vus, isLimitGiven, failOnWorse } = options;
   return {
     format: RUN_FORMAT,
     version: RUN_VERSION,
@@ -278,6 +277,7 @@ function emptyRun(
     limit: plusNetwork(options.limit, networkMs),
     ...(networkMs > 0 ? { networkMs } : {}),
     settings: {
+      isQuick,
       tiers,
       scenarios,
       repeats,
@@ -290,7 +290,7 @@ function emptyRun(
     },
     patterns: journeys.map(measuredPattern),
     sessions: [],
-    outages: readOutages(options.out, RESULTS_DIR),
+    outages: [],
     verdict: { valid: false, reasons: [] },
   };
 }

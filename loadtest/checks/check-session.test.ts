@@ -2,7 +2,7 @@ import { describe, it } from "vitest";
 import type { RequestRecord } from "../protocol/k6-output.ts";
 import type { Resources, Session } from "../run-file/schema.ts";
 import { syntheticRun } from "../test/synthetic-run.ts";
-import { checkResponses, findDoubts, measureInterference } from "./check-session.ts";
+import { checkResponses, findDisturbances, findDoubts } from "./check-session.ts";
 
 const [session] = syntheticRun({ patterns: ["leaderboard"], repeats: 1 }).sessions;
 if (session === undefined || session.resources === null) throw new Error("there is one session");
@@ -112,14 +112,16 @@ describe("the failures of a pattern", () => {
       history: [],
       operations,
     });
-    expect(failures).toEqual(["rejected with a single caller: 1,000 of 1,000 (deadline)"]);
+    expect(failures).toEqual([
+      "rejected or unanswered with a single caller: 1,000 of 1,000 (deadline)",
+    ]);
   });
 });
 
 describe("doubts about a measurement", () => {
   it("do not arise if nothing disturbed it", ({ expect }) => {
     expect(findDoubts(good)).toEqual([]);
-    expect(measureInterference(good)).toBeLessThan(0.1);
+    expect(findDisturbances(good)).toEqual([]);
   });
 
   it("arise if other programs use the CPU, however busy the stack itself is", ({ expect }) => {

@@ -98,7 +98,9 @@ export function checkResponses({
         ? [`errors and wrong responses: ${formatErrorCount(wrongResponses, records)}`]
         : []),
       ...(hasTooManyRejections
-        ? [`rejected with a single caller: ${formatErrorCount(singleCallerRejected, singleCaller)}`]
+        ? [
+            `rejected or unanswered with a single caller: ${formatErrorCount(singleCallerRejected, singleCaller)}`,
+          ]
         : []),
       ...describeViolations(isInconclusive ? history : [...findings, ...history]).map(
         (violation) => `check failed: ${violation}`,
@@ -149,31 +151,35 @@ export function findDoubts({
 }: MeasuredSession): string[] {
   return [
     ...gaps,
-    ...loads.map(findLoadDoubt),
+    ...loads
+      .filter(isEmpty)
+      .map(({ callers, kind }) => `a load of ${callers} callers (${kind}) has no result`),
     !isComplete && "the load generator did not finish",
     findings.length === 0 && "the stored data was not verified after the load",
+    ...findDisturbances({ loads, resources }),
+  ].filter((doubt) => doubt !== false);
+}
+
+/**
+ * Returns the doubts that concern the machine: it was too busy, or the lab cannot tell whether it was. They spoil
+ * absolute times, tails and throughput, but neither counts nor the ratios between patterns that took turns.
+ */
+export function findDisturbances({ loads, resources }: SampledLoads): string[] {
+  return [
+    ...loads.filter((load) => !isEmpty(load)).map(findSlowGenerator),
     ...(resources === null
       ? ["CPU and memory were not sampled"]
       : findResourceDoubts(loads, resources)),
   ].filter((doubt) => doubt !== false);
 }
 
-/**
- * Returns the fraction of the CPU that other programs used during the loads. This is the only measurement problem that
- * causes a session to be repeated automatically.
- */
-export function measureInterference({ loads, resources }: SampledLoads): number {
-  return resources === null ? 0 : (otherProgramsShare(resources, loads.map(loadSpan)) ?? 0);
-}
+const isEmpty = ({ requests }: Load): boolean => requests.endStepMs.length === 0;
 
-function findLoadDoubt(load: Load): string | false {
-  const { kind, callers, requests } = load;
-  if (requests.endStepMs.length === 0)
-    return `a load of ${callers} callers (${kind}) has no result`;
+function findSlowGenerator(load: Load): string | false {
   const { idleShare: idle, meanMs } = computeLoadStats(load);
   const pauseMs = (meanMs * idle) / (1 - idle);
   return (
-    kind === "response" &&
+    load.kind === "response" &&
     idle > CALLERS_IDLE_MAX &&
     pauseMs > NORMAL_PAUSE_MS_MAX &&
     `the load generator was too slow: its caller spent ${percent(idle)} of the time between requests (allowed: ${percent(CALLERS_IDLE_MAX)})`
@@ -186,7 +192,7 @@ function findResourceDoubts(loads: readonly Load[], resources: Resources): (stri
   const { allowedCpus, machineCpus, limitedBy } = limits;
   const limit = limitedBy === null ? "" : ` (limited by ${limitedBy})`;
   const spans = loads.map(loadSpan);
-  const interference = measureInterference({ loads, resources });
+  const interference = otherProgramsShare(resources, spans) ?? 0;
   const singleCaller = loads.filter(({ kind }) => kind === "response").map(loadSpan);
   const share = (cpusUsedBy(resources, "generator", singleCaller) ?? 0) / allowedCpus;
   const pinnedBusy = allowedCpus < machineCpus ? (allowedCpusBusy ?? 0) : 0;

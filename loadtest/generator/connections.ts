@@ -4,10 +4,14 @@
  * the CPU time of `fetch`. It never follows redirects, stores cookies or retries.
  */
 import { Pool } from "undici";
+import { VERSION } from "../../shared/version.ts";
 import type { HttpRequest, HttpResult } from "./messages.ts";
 
 /** The number of requests that k6 sends to one host at a time in a batch. */
 const CONNECTIONS_MAX = 6;
+
+/** By default, Cloudflare challenges requests without this header. */
+const USER_AGENT = `edge-kv-patterns-lab/${VERSION}`;
 
 /** k6's error codes. A response with a status from 400 up has the code 1000 + status. */
 const GENERAL_ERROR = 1_000;
@@ -40,7 +44,12 @@ export class Connections {
         return startMs === null ? 0 : performance.now() - startMs;
       };
       pool.dispatch(
-        { method, path: pathname + search, body, headers },
+        {
+          method,
+          path: pathname + search,
+          body,
+          headers: { "User-Agent": USER_AGENT, ...headers },
+        },
         {
           // Called when the connection is open. Connecting has undici's own timeout of ten seconds.
           onRequestStart(controller) {

@@ -4,13 +4,14 @@ import { createServer, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { afterAll, describe, it } from "vitest";
-import { GeneratorProcess } from "../runner/generators/built-in.ts";
+import { builtInGenerator, GeneratorProcess } from "../runner/generators/built-in.ts";
 import type { RunHooks } from "../runner/generators/generator.ts";
 
 const waiting: ServerResponse[] = [];
 const server = createServer(({ url, headers }, response) => {
   if (url === "/hang") server.emit("hang");
   else if (url === "/redirect") response.writeHead(302, { location: "/echo" }).end();
+  else if (url === "/agent") response.end(headers["user-agent"]);
   else if (url === "/reset") response.destroy();
   else if (url !== "/together") {
     response.writeHead(404, { ETag: "1", "set-cookie": ["a=1", "b=2"] });
@@ -72,6 +73,32 @@ describe("the built-in generator", () => {
     for (const _ of [1, 2])
       expect(await printedBy(path, { onStart: (pid) => pids.add(pid) })).toEqual(expected);
     expect(pids.size).toBe(1);
+  });
+
+  it("sends a User-Agent", async ({ expect }) => {
+    const [agent] = await printedBy(writeScript('console.log(get("/agent").body);'));
+    expect(agent).toMatch(/^edge-kv-patterns-lab\/\d/);
+  });
+
+  it("passes its process on to the next session, unless that one is interleaved", async ({
+    expect,
+    onTestFinished,
+  }) => {
+    const { open, close } = builtInGenerator();
+    onTestFinished(close);
+    const script = {
+      journey: { path: writeScript("") },
+      target: { url: URL, key: "k" },
+      runId: "r",
+      seed: 1,
+    };
+    const pids: number[] = [];
+    for (const isInterleaved of [true, false, true]) {
+      const tasks = open(script, { isInterleaved });
+      await tasks.run({ kind: "setup", obtained: [] }, { onStart: (pid) => pids.push(pid) });
+      tasks.close();
+    }
+    expect(pids.map((pid) => pid === pids[0])).toEqual([true, true, false]);
   });
 
   it("divides shared iterations among the users", async ({ expect }) => {

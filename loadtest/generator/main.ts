@@ -1,6 +1,6 @@
 /**
  * @module
- * The built-in load generator, which runs the journeys' k6 scripts in Node. The lab starts one process for a session,
+ * The built-in load generator, which runs the journeys' k6 scripts in Node. The lab uses one process for a session,
  * and sends it a job for each task. Threads and the HTTP client therefore start once, and stay warm.
  *
  * Each virtual user runs the script in its own thread (`thread.ts`, `sandbox.ts`), against the few k6 features that the

@@ -113,7 +113,7 @@ function parseMeta(meta: unknown, file: string): JourneyMeta {
   const parsed = metaSchema.safeParse(meta);
   if (parsed.success) return parsed.data;
   throw new Error(
-    `The scenario ${file} does not export a valid \`meta\`. Fix these fields:\n${z.prettifyError(parsed.error)}`,
+    `The journey ${file} does not export a valid \`meta\`. Fix these fields:\n${z.prettifyError(parsed.error)}`,
   );
 }
 

@@ -49,7 +49,7 @@ function exceededAllowances(sessions: readonly PlannedSession[]): string[] {
 /** Returns the lines of the warning, or none if the sessions fit into the free plans. */
 export function freePlanWarning(
   sessions: readonly PlannedSession[],
-  options: Pick<LabOptions, "vus" | "limit">,
+  options: Pick<LabOptions, "vus" | "limit" | "isQuick">,
 ): string[] {
   const exceeded = exceededAllowances(sessions);
   if (exceeded.length === 0) return [];
@@ -64,7 +64,7 @@ export function freePlanWarning(
 /** Returns the options for one repeat of the light tier, with as many of the patterns as fit. */
 function findSmallerRun(
   sessions: readonly PlannedSession[],
-  { vus: givenVus, limit }: Pick<LabOptions, "vus" | "limit">,
+  { vus: givenVus, limit, isQuick }: Pick<LabOptions, "vus" | "limit" | "isQuick">,
 ): string | null {
   const journeysOf = (isSdk: boolean) => [
     ...new Set(sessions.filter((one) => one.isSdk === isSdk).map(({ journey }) => journey)),
@@ -74,13 +74,14 @@ function findSmallerRun(
       const sdkJourneys = journeysOf(true).filter((sdk) =>
         journeys.some(({ meta }) => meta.pattern === sdk.meta.pattern),
       );
-      const options = { tiers: ["light" as const], repeats: 1, vus, limit };
+      const options = { tiers: ["light" as const], repeats: 1, vus, limit, isQuick };
       return exceededAllowances(planSessions(journeys, options, true, sdkJourneys)).length === 0;
     };
     const chosen: DiscoveredJourney[] = [];
     for (const journey of journeysOf(false)) if (fits([...chosen, journey])) chosen.push(journey);
     const names = chosen.map(({ meta }) => meta.pattern).join(",");
-    if (chosen.length > 0) return `--tier light --repeats 1 --vus ${vus} --pattern ${names}`;
+    const size = isQuick ? "--quick" : `--tier light --repeats 1 --vus ${vus}`;
+    if (chosen.length > 0) return `${size} --pattern ${names}`;
   }
   return null;
 }

@@ -30,7 +30,7 @@ export const defaultRepeats = (patterns: number, isRemote: boolean): number =>
   patterns <= FEW_PATTERNS_MAX && !isRemote ? REPEATS_FOR_FEW_PATTERNS : REPEATS_DEFAULT;
 
 /** Default maximum number of concurrent callers in the capacity load. */
-const VUS_DEFAULT = 64;
+const CALLERS_MAX_DEFAULT = 64;
 const REPEATS_MAX = 20;
 /** Environment variable for the deployment's key, which keeps the key out of process lists and CI logs. */
 const KEY_VARIABLE = "KV_LAB_KEY";
@@ -67,6 +67,10 @@ const COMMAND = {
   summary:
     "Load tests the patterns, checks every response, and writes a report with a selection guide.",
   options: {
+    quick: {
+      kind: "flag",
+      help: "rank the patterns in a few minutes: one repeat of the response times, without peak throughput and sustained rates",
+    },
     tier: {
       kind: "text",
       value: "light|medium|heavy|all",
@@ -109,7 +113,7 @@ const COMMAND = {
       kind: "number",
       value: "N",
       help: "maximum concurrent callers when measuring throughput",
-      default: VUS_DEFAULT,
+      default: CALLERS_MAX_DEFAULT,
     },
     slo: {
       kind: "text",
@@ -146,6 +150,8 @@ const COMMAND = {
     list: { kind: "flag", help: "list the patterns and their workloads, and exit" },
   },
   more: `Examples:
+  ${withArguments(USAGE, "--quick")}
+  ${withArguments(USAGE, "--quick --tier all")}
   ${withArguments(USAGE, "--tier all --scenario all")}
   ${withArguments(USAGE, "--scenario outage --pattern coordinator-ring,quorum-consistency")}
   ${withArguments(USAGE, "--tier heavy --pattern leaderboard --compare 20261122-101500-1f2e")}
@@ -154,7 +160,7 @@ const COMMAND = {
   ${withArguments(USAGE, '--slo "p95<20ms" --compare 20261122-101500-1f2e --fail-on-worse')}
 
 Exit codes:
-  0  the run is valid
+  0  the run is valid. With --quick and without --compare, a busy machine is allowed
   1  the run is invalid, a pattern failed, or the lab could not finish. With
      --fail-on-worse also: the earlier run's numbers cannot be trusted, or all its workloads differ
   2  invalid arguments, a target that is unreachable or rejects the key, --yes is missing,
@@ -164,6 +170,8 @@ Exit codes:
 } as const satisfies CommandSpec<Record<string, OptionSpec>>;
 
 export interface LabOptions {
+  /** Measures only response times, and never measures them again because the machine was busy. */
+  readonly isQuick: boolean;
   /** Empty if only scenarios are measured. */
   readonly tiers: readonly TierId[];
   readonly scenarios: readonly ScenarioId[];
@@ -201,6 +209,8 @@ const ALLOWED_WITH_RESUME = ["resume", "key", "yes", "out", "data"];
 
 /** Options that have no effect on a scenario. */
 const LOAD_OPTIONS = ["repeats", "vus", "slo", "compare"];
+/** Options that have no effect on a quick run. */
+const THROUGHPUT_OPTIONS = ["vus", "slo"];
 
 export function readLabOptions(argv?: readonly string[]): LabOptions {
   const { options, given } = readCommandLine(COMMAND, argv);
@@ -210,7 +220,16 @@ export function readLabOptions(argv?: readonly string[]): LabOptions {
       `--${conflictingOption} cannot be used with --resume, which keeps the run's original options.`,
     );
   }
-  const { tier, scenario, pattern, vus, slo, "fail-on-worse": failOnWorse, ...rest } = options;
+  const {
+    quick,
+    tier,
+    scenario,
+    pattern,
+    vus,
+    slo,
+    "fail-on-worse": failOnWorse,
+    ...rest
+  } = options;
   if (vus < 1 || vus > VUS_MAX)
     throw new OptionError(`--vus must be between 1 and ${VUS_MAX}, not ${vus}.`);
   const limit = slo === null ? DEFAULT_LIMIT : parseLimit(slo);
@@ -227,13 +246,21 @@ export function readLabOptions(argv?: readonly string[]): LabOptions {
       "--scenario cannot be used with --target: scenarios kill and delay databases, so they only run on a local stack that the lab starts itself.",
     );
   }
-  const hasLoads = scenario === null || given.has("tier");
+  const throughputOption = [...given].find((name) => THROUGHPUT_OPTIONS.includes(name));
+  if (quick && throughputOption !== undefined) {
+    throw new OptionError(
+      `--${throughputOption} applies to peak throughput and sustained rates, which --quick leaves out. Omit one of the two options.`,
+    );
+  }
+  const hasLoads = quick || scenario === null || given.has("tier");
   const loadOption = [...given].find((name) => LOAD_OPTIONS.includes(name));
   if (!hasLoads && loadOption !== undefined) {
     throw new OptionError(`--${loadOption} does not apply to scenarios. Omit it, or add --tier.`);
   }
   return {
     ...rest,
+    isQuick: quick,
+    repeats: rest.repeats ?? (quick ? 1 : null),
     vus,
     limit,
     failOnWorse,

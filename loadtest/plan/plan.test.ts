@@ -3,12 +3,18 @@ import type { Load } from "../run-file/schema.ts";
 import { computeSustainedRate } from "../statistics/capacity.ts";
 import { syntheticRun } from "../test/synthetic-run.ts";
 import type { DiscoveredJourney } from "./discover.ts";
-import { DEFAULT_LIMIT } from "./options.ts";
+import { DEFAULT_LIMIT, readLabOptions } from "./options.ts";
 import { type LoadSpec, maxRequestCount, planSessions, sendLoads } from "./plan.ts";
 
 const journeys = (count: number) =>
   Array.from({ length: count }, () => ({ meta: {} }) as DiscoveredJourney);
-const options = { tiers: ["light" as const], vus: 2, limit: DEFAULT_LIMIT, repeats: null };
+const options = {
+  isQuick: false,
+  tiers: ["light" as const],
+  vus: 2,
+  limit: DEFAULT_LIMIT,
+  repeats: null,
+};
 const isResponse = ({ kind }: { kind: string }) => kind === "response";
 
 describe("the plan of a run", () => {
@@ -83,8 +89,14 @@ describe("the search for a sustained rate", () => {
   }
 
   it("steps down until the limit holds for three seconds", async ({ expect }) => {
-    expect((await search(750)).steps).toEqual(["0.9:3000", "0.7:3000", "0.5:1000"]);
-    expect((await search(300)).steps.slice(2)).toEqual(["0.5:3000", "0.35:3000", "0.25:3000"]);
+    expect((await search(750)).steps).toEqual(["0.7:3000", "0.9:3000", "0.5:1000"]);
+    expect((await search(300)).steps).toEqual([
+      "0.7:3000",
+      "0.9:1000",
+      "0.5:3000",
+      "0.35:3000",
+      "0.25:3000",
+    ]);
   });
 
   it("reports the lowest rate of the repeats, and none if one of them had none", async ({
@@ -105,7 +117,25 @@ describe("the search for a sustained rate", () => {
     expect,
   }) => {
     const { steps, session } = await search(2_000, true);
-    expect(steps).toEqual(["0.9:1000", "0.7:1000", "0.5:3000"]);
+    expect(steps).toEqual(["0.7:1000", "0.9:1000", "0.5:3000"]);
     expect(computeSustainedRate([session], DEFAULT_LIMIT)?.perSecond).toBe(500);
+  });
+});
+
+describe("a quick run", () => {
+  const planOf = (...args: string[]) =>
+    planSessions(journeys(2), readLabOptions(["--quick", ...args]), false, journeys(1)).map(
+      ({ kind, tiers }) => `${kind} ${tiers}`,
+    );
+
+  it("measures only response times, once unless --repeats is given", ({ expect }) => {
+    expect(planOf()).toEqual(["response light", "response light"]);
+    expect(planOf("--repeats", "2")).toHaveLength(4);
+    expect(planOf("--tier", "all").slice(2)).toEqual(Array(2).fill("response medium,heavy"));
+  });
+
+  it("rejects the options of the loads that it leaves out", ({ expect }) => {
+    expect(() => planOf("--vus", "8")).toThrow("which --quick leaves out");
+    expect(() => planOf("--slo", "p99<5ms")).toThrow("which --quick leaves out");
   });
 });

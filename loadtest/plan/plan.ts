@@ -97,7 +97,7 @@ const LOWER_FRACTIONS = [0.35, 0.25, 0.15, 0.1];
  */
 export function planSessions(
   journeys: readonly DiscoveredJourney[],
-  options: Pick<LabOptions, "tiers" | "vus" | "limit" | "repeats">,
+  options: Pick<LabOptions, "tiers" | "vus" | "limit" | "repeats" | "isQuick">,
   isRemote: boolean,
   sdkJourneys: readonly DiscoveredJourney[] = [],
 ): PlannedSession[] {
@@ -123,7 +123,7 @@ export function planSessions(
       ...sessionsOf("sdk", repeat, SDK_TIERS),
     ]),
     ...(heavier.length === 0 ? [] : sessionsOf("response", 0, heavier)),
-  ];
+  ].filter(({ kind }) => kind === "response" || !options.isQuick);
   const hasReference = chosenTiers.some((tier) => tier !== "light");
   const common = { repeats, vus, limit, isRemote, hasReference };
   return sessions.map((session, step) => ({ ...session, ...common, step }));
@@ -166,23 +166,25 @@ async function findPeak(send: SendLoad, { vus, limit }: PlannedSession): Promise
 }
 
 /**
- * Sends constant rates, highest first, each for `SUSTAINED_MS` until the limit holds. The remaining `STEADY_FRACTIONS`
- * are then sent briefly.
+ * Searches for the sustained rate, starting at `TARGET_UTILIZATION`. A rate is sent for `SUSTAINED_MS` unless a higher
+ * one has held or a lower one has failed. If it is one of the `STEADY_FRACTIONS`, it is then still sent briefly.
  */
 async function sendSteadyLoads(send: SendLoad, peak: number, plan: PlannedSession): Promise<void> {
   const requestsMax = steadyRequestsMax(plan);
   let requestsForLowerRates = requestsMax;
-  let hasHeld = false;
-  for (const part of [...STEADY_FRACTIONS.toReversed(), ...LOWER_FRACTIONS]) {
+  let [highestHeld, lowestFailed] = [0, 1];
+  const parts = new Set([TARGET_UTILIZATION, ...STEADY_FRACTIONS.toReversed(), ...LOWER_FRACTIONS]);
+  for (const part of parts) {
+    const isUndecided = part > highestHeld && part < lowestFailed;
     const perSecond = Math.min(peak * part, STEADY_PER_SECOND_MAX);
     const isLower = LOWER_FRACTIONS.includes(part);
-    if (perSecond < 1 || (isLower && hasHeld)) return;
+    if (perSecond < 1 || (isLower && !isUndecided)) return;
     const countFor = (ms: number) => Math.floor((perSecond * ms) / 1_000);
     const isAffordable = countFor(SUSTAINED_MS) <= (isLower ? requestsForLowerRates : requestsMax);
     if (isLower && !isAffordable) continue;
     const tailMs =
       part === TARGET_UTILIZATION ? Math.ceil((TAIL_SAMPLE_SIZE / perSecond) * 1_000) : 0;
-    const shortestMs = !hasHeld && isAffordable ? SUSTAINED_MS : STEADY_MS_MIN;
+    const shortestMs = isUndecided && isAffordable ? SUSTAINED_MS : STEADY_MS_MIN;
     const forMs = Math.min(STEADY_MS_MAX, Math.max(shortestMs, tailMs));
     const requests = countFor(forMs);
     if (isLower) requestsForLowerRates -= requests;
@@ -194,7 +196,8 @@ async function sendSteadyLoads(send: SendLoad, peak: number, plan: PlannedSessio
       forMs,
       requests,
     });
-    hasHeld ||= isSustained(load, plan.limit);
+    if (isSustained(load, plan.limit)) highestHeld = Math.max(highestHeld, part);
+    else lowestFailed = Math.min(lowestFailed, part);
   }
 }
 

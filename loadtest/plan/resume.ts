@@ -25,6 +25,7 @@ import type { PlannedSession } from "./plan.ts";
  */
 export function restoreOptions(run: Run, cliOptions: LabOptions): LabOptions {
   const {
+    isQuick = false,
     tiers,
     scenarios = [],
     repeats,
@@ -35,6 +36,7 @@ export function restoreOptions(run: Run, cliOptions: LabOptions): LabOptions {
   } = requireSettings(run);
   return {
     ...cliOptions,
+    isQuick,
     tiers,
     scenarios,
     repeats,

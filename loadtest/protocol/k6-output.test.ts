@@ -57,6 +57,8 @@ describe("k6 output lines", () => {
       parseOutput([...lines, countsLine({ tables: 3 }), obtainedLine(obtained)].join("\n")),
     ).toEqual({
       records: [],
+      timeouts: 0,
+      exceptions: [],
       findings: [finding],
       counts: { tables: 3 },
       obtained,

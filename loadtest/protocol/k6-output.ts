@@ -8,6 +8,8 @@
  * c,{"tables":3}        evidence that the verification counted
  * o,atMs,history        writes before the load (acknowledged by atMs), or reads after it (started at atMs)
  * s,["…"]               values that the setup obtained from the service
+ * t                     a request of any task timed out
+ * x,"…"                 the error that ended a caller's load
  * ```
  *
  * `index` is the number of the request in the load, and `operation` its index in the operations of the journey. `error` is empty
@@ -87,6 +89,9 @@ export interface Output {
   /** The unmeasured requests: writes before the load, and reads after it. */
   readonly asides: ObservedInterval[];
   readonly obtained: string[];
+  timeouts: number;
+  /** Errors that ended a caller's load. k6 exits with 0 despite them. */
+  readonly exceptions: string[];
   /** The first few remaining lines, which are k6 warnings and descriptions of wrong responses. */
   readonly notes: string[];
 }
@@ -108,6 +113,10 @@ export const unmeasuredHistoryLine = (atMs: number, history: readonly Observatio
 
 export const obtainedLine = (values: readonly string[]): string => `s,${JSON.stringify(values)}`;
 
+export const TIMEOUT_LINE = "t";
+
+export const exceptionLine = (error: unknown): string => `x,${JSON.stringify(String(error))}`;
+
 export function parseOutput(text: string): Output {
   const output: Output = {
     records: [],
@@ -115,6 +124,8 @@ export function parseOutput(text: string): Output {
     counts: {},
     asides: [],
     obtained: [],
+    timeouts: 0,
+    exceptions: [],
     notes: [],
   };
   for (const line of text.split("\n")) {
@@ -125,6 +136,8 @@ export function parseOutput(text: string): Output {
     else if (kind === "c" && line.endsWith("}"))
       Object.assign(output.counts, JSON.parse(line.slice(2)));
     else if (kind === "s" && line.endsWith("]")) output.obtained.push(...JSON.parse(line.slice(2)));
+    else if (kind === "x" && line.endsWith('"')) output.exceptions.push(JSON.parse(line.slice(2)));
+    else if (line === TIMEOUT_LINE) output.timeouts += 1;
     else if (kind === "o") {
       const times = { startMs: Number(atMs), endMs: Number(atMs) };
       output.asides.push({ ...times, history: parseHistory(history) });

@@ -98,14 +98,18 @@ export const figureNames = (
 
 /**
  * Mean response time, the sustained rate, and the range of prices in `docs/costs.md`. A run without sustained rates
- * shows the peak throughput instead.
+ * shows the peak throughput instead. An untrustworthy run marks the time as approximate, and withholds the rate.
  */
-export function formatFigures(result: PatternResult, { hasSustained }: Conclusions): string[] {
+export function formatFigures(
+  result: PatternResult,
+  { hasSustained, isTrustworthy }: Conclusions,
+): string[] {
   const [light] = result.response;
   const peak = result.capacity?.perSecond ? rateText(result.capacity.perSecond.value) : "–";
+  const rate = hasSustained ? sustainedText(result) : peak;
   return [
-    light === undefined ? "–" : timeText(light.meanMs.value),
-    hasSustained ? sustainedText(result) : peak,
+    light === undefined ? "–" : `${isTrustworthy ? "" : "~"}${timeText(light.meanMs.value)}`,
+    isTrustworthy ? rate : "–",
     costRange(readRecordedCounts()[result.pattern.id] ?? {}),
   ];
 }

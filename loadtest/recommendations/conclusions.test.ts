@@ -68,7 +68,7 @@ describe("what a run shows", () => {
     const clear = withMeans([1, 9], [2, 2], [3, 3]);
     const conclusions = drawConclusions({
       ...clear,
-      trust: { ...clear.trust, isTrustworthy: false },
+      trust: { ...clear.trust, isTrustworthy: false, hasRanking: false },
     });
     expect(conclusions.standing("mean").best).toHaveLength(3);
     expect(conclusions).toMatchObject({ degradations: [], bottleneck: null });

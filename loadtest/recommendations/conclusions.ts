@@ -8,7 +8,8 @@
  * 2. A pattern slows down with its data only if it does so relative to a reference that ran in the same rounds.
  * 3. A bottleneck is the run's only if more than half of the patterns have it.
  * 4. Outages are measured once, so one is shorter only if the other takes over twice as long.
- * 5. An untrustworthy run shows none of these, and a pattern that failed takes no part.
+ * 5. An untrustworthy run shows none of these, except paired ratios, which survive a busy machine. A pattern that
+ *    failed takes no part.
  */
 import type { PatternId } from "../../shared/patterns.ts";
 import { isLongSteadyLoad } from "../statistics/capacity.ts";
@@ -140,7 +141,8 @@ export function drawConclusions(results: Results): Conclusions {
         const [pattern, estimate] = [result.pattern.id, of(result, results)];
         return estimate && (among?.includes(pattern) ?? true) ? { pattern, estimate } : [];
       });
-      const pairs = (isTrustworthy ? entries : []).flatMap((one) =>
+      const canCompare = measure === "mean" ? trust.hasRanking : isTrustworthy;
+      const pairs = (canCompare ? entries : []).flatMap((one) =>
         entries
           .filter((other) => beats(measure, one, other, results))
           .map((other) => ({ better: one.pattern, worse: other.pattern })),

@@ -56,7 +56,7 @@ export function buildGuide(results: Results, baseline: Results | null = null) {
     needs: rankNeeds(conclusions),
     reliability: rankReliability(patterns),
     // Times and rates measured on a local stack do not apply to production.
-    watch: (results.isDeployment ? patterns : []).flatMap((result) => {
+    watch: (results.isDeployment && conclusions.isTrustworthy ? patterns : []).flatMap((result) => {
       const load = conclusions.hasSustained ? sustainedLoad(result, results) : steadyLoad(result);
       return load === null || result.failures.length > 0
         ? []

@@ -3,6 +3,8 @@
  * The one-line notes around the recommendations: whether to trust the run, what its numbers mean, and what changed.
  */
 import { commandText } from "../../local/command-support/install-location.ts";
+import { withArguments } from "../../local/command-support/suggest-command.ts";
+import type { Run } from "../run-file/schema.ts";
 import type { ComparedMetric, Comparison, MetricComparison } from "../statistics/compare.ts";
 import {
   formatInteger,
@@ -11,6 +13,7 @@ import {
   rateText,
   timeText,
 } from "../statistics/format.ts";
+import { hasThroughput } from "../statistics/results.ts";
 import type { Trust } from "../statistics/run-validity.ts";
 import { peakNote, sustainedNote } from "./conclusion-texts.ts";
 import { distanceNote } from "./distance.ts";
@@ -29,7 +32,7 @@ export function trustText(trust: Trust): string {
     `${formatInteger(wrongAnswers)} wrong responses out of ${formatInteger(answers)}`,
   ];
   return [
-    isTrustworthy ? "Trustworthy" : "NOT TRUSTWORTHY",
+    isTrustworthy ? "Trustworthy" : trust.isDisturbed ? "DISTURBED" : "NOT TRUSTWORTHY",
     // These figures describe the usual loads, which a run of only scenarios lacks.
     ...(repeats === 0 && answers === 0 ? [] : loadFacts),
     ...(violations === 0 ? [] : [`${formatInteger(violations)} failed checks`]),
@@ -40,6 +43,31 @@ export function trustText(trust: Trust): string {
   ].join(" · ");
 }
 
+/** Says why the run is not trustworthy. A busy machine disturbs many sessions alike, so one stands for all. */
+export function doubtTexts({ isDisturbed, doubts }: Trust): readonly string[] {
+  if (!isDisturbed) return doubts;
+  return [
+    "The machine was busy, so absolute times are disturbed, and there is no winner for tail latency or throughput. Relative times, the ranking, counts and prices still hold.",
+    `${doubts[0]}${doubts.length > 1 ? `, and ${doubts.length - 1} more in run.json` : ""}`,
+  ];
+}
+
+/** Names what a quick run left out, and the command that adds it. */
+export function quickRunNotes({ settings }: Run): string[] {
+  if (!settings?.isQuick) return [];
+  const target = settings.target === null ? [] : [`--target ${settings.target}`];
+  const lab = (...options: string[]) => {
+    const all = [...options, ...target].join(" ");
+    return all === "" ? commandText("lab") : withArguments(commandText("lab"), all);
+  };
+  return [
+    `To add peak throughput and sustained rates: ${lab()}`,
+    ...(settings.tiers.includes("heavy")
+      ? []
+      : [`To measure all three tiers: ${lab("--quick --tier all")}`]),
+  ];
+}
+
 /** Explains the figures next to the advice, and names the bottleneck if most patterns share one. */
 export function figuresNote({ results, conclusions }: Guide): string {
   const { bottleneck, hasSustained } = conclusions;
@@ -48,7 +76,9 @@ export function figuresNote({ results, conclusions }: Guide): string {
   return [
     `Times are means, ${isDeployment ? "including the network" : "measured on loopback"}. The requests were sent by ${generatorText(results.run)}.`,
     distanceNote(results),
-    hasSustained ? sustainedNote(results) : peakNote(results),
+    ...(hasThroughput(results.patterns)
+      ? [hasSustained ? sustainedNote(results) : peakNote(results)]
+      : []),
     ...(networkMs === undefined ? [] : [`The network takes ${timeText(networkMs)} of that limit.`]),
     ...(bottleneck === null ? [] : [`Peak throughput's bottleneck: mostly ${bottleneck}.`]),
     "Prices: list price per million operations, from the cheapest to the most expensive. Redis commands account for most of it, and fixed plans do not charge for them.",
@@ -59,7 +89,8 @@ export function figuresNote({ results, conclusions }: Guide): string {
 export function nothingToAvoidText({ conclusions, results }: Guide): string {
   // Calls do fail in an outage, but that is no failure of the pattern.
   const verb = results.scenarios.outage.length > 0 ? "broke a guarantee" : "failed";
-  const canDegrade = conclusions.isTrustworthy && conclusions.hasLoads;
+  const canDegrade =
+    conclusions.isTrustworthy && (conclusions.hasTiers || hasThroughput(results.patterns));
   return `no pattern ${verb}${canDegrade ? " or clearly degraded" : ""} in this run`;
 }
 

@@ -37,7 +37,7 @@ type Reason = Pick<PatternToAvoid, "when" | "reason">;
 /** Returns the patterns to avoid, with failed patterns first. */
 export function patternsToAvoid(
   { patterns, limit }: Results,
-  { degradations }: Conclusions,
+  { degradations, isTrustworthy }: Conclusions,
 ): PatternToAvoid[] {
   const failed = patterns.filter(({ failures }) => failures.length > 0);
   const passed = patterns.filter(({ failures }) => failures.length === 0);
@@ -49,7 +49,7 @@ export function patternsToAvoid(
       reason: failureText(result),
     })),
     ...passed.flatMap(({ pattern: { id }, capacity }) => {
-      const overload = findOverloadReasons(capacity, limit);
+      const overload = isTrustworthy ? findOverloadReasons(capacity, limit) : [];
       // Errors already explain a loss of throughput.
       const degraded = degradations.filter(
         ({ pattern, cause }) => pattern === id && (cause !== "callers" || overload.length === 0),

@@ -68,14 +68,15 @@ export interface Need {
 export const rankNeeds = (conclusions: Conclusions): Need[] =>
   NEEDS.map(([title, advice, measure, among]) => {
     const { best, pairs } = conclusions.standing(measure, among);
-    const listed = pairs.length === 0 && best.length > LISTED_PATTERNS_MAX ? [] : best;
+    const canListTie = conclusions.isTrustworthy && best.length <= LISTED_PATTERNS_MAX;
+    const listed = pairs.length > 0 || canListTie ? best : [];
     return {
       title,
       advice,
       measure: MEASURE_NAMES[measure],
       best: listed.map(({ pattern, estimate }) => ({
         pattern,
-        number: formatMeasure(measure, estimate.value),
+        number: `${conclusions.isTrustworthy ? "" : "~"}${formatMeasure(measure, estimate.value)}`,
       })),
     };
   });

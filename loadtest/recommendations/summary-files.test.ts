@@ -51,7 +51,7 @@ describe("the summaries of a run", () => {
 
   it("have one row for each pattern in CSV, with the same number of cells", ({ expect }) => {
     const rows = renderFiles(before)("summary.csv").trimEnd().split("\r\n");
-    expect(rows.map((row) => row.split(",").length)).toEqual([28, 28, 28]);
+    expect(rows.map((row) => row.split(",").length)).toEqual([29, 29, 29]);
     expect(rows[1]).toMatch(/^20260101-000000-test,local stack,leaderboard,true,1,\d/);
   });
 

@@ -7,11 +7,13 @@ import { distanceFigures, distanceNames } from "./distance.ts";
 import type { Guide } from "./guide.ts";
 import {
   avoidText,
+  doubtTexts,
   figuresNote,
   formatChangeCounts,
   formatMetricChange,
   trustText,
 } from "./headlines.ts";
+import { rankingTable } from "./ranking-table.ts";
 import { keyValueTable, scenarioTables, type TextTable } from "./scenario-tables.ts";
 import { buildSummary, type PatternSummary, type Summary } from "./summary-json.ts";
 
@@ -37,9 +39,9 @@ function summaryMarkdown(guide: Guide): string {
   ].join("\n");
   const paragraphs = [
     `**Load lab: ${escapeMarkdown(trustText(results.trust))}**`,
-    list(results.trust.doubts),
+    list(doubtTexts(results.trust)),
     comparison === null ? "" : formatChanges(comparison),
-    ...[keyValueTable(results) ?? []].flat().map(formatTable),
+    ...[keyValueTable(results) ?? rankingTable(guide) ?? []].flat().map(formatTable),
     list(choices(conclusions, results).map(({ label, text }) => `${label}: ${text}`)),
     conclusions.hasLoads ? jobsTable : "",
     list(statements(conclusions).map(({ label, text }) => `${label}: ${text}`)),
@@ -120,6 +122,7 @@ const COLUMNS: Readonly<Record<string, (pattern: PatternSummary, summary: Summar
   hot_key_per_second: ({ hotKey }) => hotKey?.perSecond.value ?? null,
   hot_key_longest_wait_ms: ({ hotKey }) => hotKey?.longestWaitMs ?? null,
   hot_key_lost_updates: ({ hotKey }) => hotKey?.lostUpdates ?? null,
+  disturbed: (_, { disturbed }) => disturbed,
 };
 
 /** One row for each pattern, for spreadsheets. */

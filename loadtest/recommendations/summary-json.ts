@@ -31,6 +31,8 @@ export interface Summary {
   readonly generator: GeneratorName;
   /** Whether the numbers can be trusted and no pattern failed. */
   readonly valid: boolean;
+  /** Whether a busy machine is the only doubt. Ratios, counts and prices then hold, but times and rates do not. */
+  readonly disturbed: boolean;
   readonly reasons: readonly string[];
   readonly repeats: number;
   /** How often the run was continued with `--resume`. */
@@ -89,7 +91,7 @@ export interface PatternSummary {
   readonly wrongAnswers: number;
   /**
    * List price of a million requests of the lab's mix, without Postgres, CPU time and storage. Redis commands are counted by
-   * the local stores, or estimated from a deployment's responses.
+   * the local stores, or estimated from the responses in a quick run and on a deployment.
    */
   readonly usdPerMillion: number | null;
   /**
@@ -110,7 +112,7 @@ export interface PatternSummary {
   readonly hotKey?: HotKeyResult;
 }
 
-/** What the data supports. A list of several patterns is a tie, and in an untrustworthy run all patterns are tied. */
+/** What the data supports. A list of several patterns is a tie, and untrustworthy figures tie all patterns. */
 interface ConclusionsSummary {
   /** By mean response time. */
   readonly fastest: readonly PatternId[];
@@ -153,6 +155,7 @@ export function buildSummary({ results, comparison, ...guide }: Guide): Summary 
     target: run.target.name,
     generator: generatorOf(run),
     valid: run.verdict.valid,
+    disturbed: trust.isDisturbed,
     reasons: run.verdict.reasons,
     repeats: trust.repeats,
     resumed: trust.resumed,

@@ -8,12 +8,15 @@ import { distanceText } from "./distance.ts";
 import type { Guide } from "./guide.ts";
 import {
   avoidText,
+  doubtTexts,
   figuresNote,
   formatChangeCounts,
   formatMetricChange,
   nothingToAvoidText,
+  quickRunNotes,
   trustText,
 } from "./headlines.ts";
+import { rankingTable } from "./ranking-table.ts";
 import { scenarioTables, type TextTable } from "./scenario-tables.ts";
 
 export const COLUMNS_MAX = 100;
@@ -26,9 +29,9 @@ export function guideText(guide: Guide): string {
   return [
     "KEY-VALUE PATTERNS: WHICH ONE, AND WHAT IT COSTS",
     ...wrap(trustText(results.trust), ""),
-    ...results.trust.doubts.flatMap((doubt) => wrap(doubt, "  ")),
+    ...doubtTexts(results.trust).flatMap((doubt) => wrap(doubt, "  ")),
     "",
-    ...(conclusions.hasLoads
+    ...(conclusions.hasLoads && !results.run.settings?.isQuick
       ? [
           row("I need …", "Use", figureNames(results.patterns, conclusions)),
           ...guide.jobs.flatMap((job) => jobLines(job, results)),
@@ -37,6 +40,7 @@ export function guideText(guide: Guide): string {
           "",
         ]
       : []),
+    ...rankingLines(guide),
     ...scenarioTables(results).flatMap(tableLines),
     ...wrapWithLabel(
       "RESULTS",
@@ -50,7 +54,14 @@ export function guideText(guide: Guide): string {
     ),
     ...wrapWithLabel("AVOID", avoid),
     ...(comparison === null ? [] : wrapWithLabel("CHANGED", changeLines(comparison))),
+    ...wrapWithLabel("NEXT", quickRunNotes(results.run)),
   ].join("\n");
+}
+
+/** Returns no lines if the run has no ranking. */
+export function rankingLines(guide: Guide): string[] {
+  const table = rankingTable(guide);
+  return table === null ? [] : tableLines(table);
 }
 
 const jobLines = (

@@ -223,7 +223,7 @@ describe("the report", () => {
     const first = extractFirstScreen(
       buildReport(syntheticRun({ disturbed: "cache-aside" }), null).html,
     );
-    expect(first).toContain("NOT TRUSTWORTHY");
+    expect(first).toContain("DISTURBED");
     expect(first).toContain("other programs used 30 % of the CPU");
   });
 

@@ -24,12 +24,12 @@ export const allSessions = ({ sessions, sdkSessions = [] }: Run): Session[] => [
 ];
 
 export class Journal {
-  readonly #initialRun: Run;
   readonly #plan: readonly Step[];
   readonly #save: (run: Run) => void;
   readonly #sessions: Map<number | undefined, Session>;
   readonly #discarded: NonNullable<Run["discarded"]>;
   readonly #earlierParts: readonly Part[];
+  #saved: Run;
   #part: Part;
   #scenarios: Scenarios | undefined;
 
@@ -41,7 +41,7 @@ export class Journal {
     save: (run: Run) => void,
   ) {
     const { parts = [], discarded = [] } = run;
-    this.#initialRun = run;
+    this.#saved = run;
     this.#plan = plan;
     this.#save = save;
     this.#scenarios = run.scenarios;
@@ -62,6 +62,11 @@ export class Journal {
       calibrationMs,
       busyBefore,
     };
+  }
+
+  /** The run as it was last saved. */
+  get saved(): Run {
+    return this.#saved;
   }
 
   getSession({ step }: Step): Session | undefined {
@@ -147,7 +152,7 @@ export class Journal {
       ...scenarioProblems(this.#scenarios),
     ];
     const run: Run = {
-      ...this.#initialRun,
+      ...this.#saved,
       sessions,
       sdkSessions,
       ...(this.#scenarios && { scenarios: this.#scenarios }),
@@ -156,11 +161,12 @@ export class Journal {
       verdict: { valid: reasons.length === 0, reasons },
     };
     this.#save(run);
+    this.#saved = run;
     return run;
   }
 
   #progressText(): string {
-    const planned = this.#initialRun.settings?.scenarios ?? [];
+    const planned = this.#saved.settings?.scenarios ?? [];
     const measured = planned.filter((id) => this.getScenario(id) !== undefined);
     const sessions = `${this.#sessions.size} of ${this.#plan.length} sessions`;
     const scenarios = `${measured.length} of ${planned.length} scenarios`;

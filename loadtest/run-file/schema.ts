@@ -15,7 +15,7 @@ import { count, patternId } from "./scenario-fields.ts";
 import { SCENARIO_IDS, scenariosSchema } from "./scenarios.ts";
 
 export const RUN_FORMAT = "edge-kv-patterns/run";
-export const RUN_VERSION = 5;
+export const RUN_VERSION = 6;
 
 export const GENERATORS = ["k6", "built-in"] as const;
 export type GeneratorName = (typeof GENERATORS)[number];
@@ -194,6 +194,8 @@ const session = z.strictObject({
   failures: z.array(z.string()),
   /** Reasons why the numbers cannot be trusted, such as another program using the CPU, with one sentence for each. */
   doubts: z.array(z.string()),
+  /** Since version 6: those of the `doubts` that only mean that the machine was busy. Paired ratios survive them. */
+  disturbances: z.array(z.string()).optional(),
   /** Version 2 only: why earlier attempts at this session were discarded. */
   discarded: z.array(z.string()).optional(),
   /** Since version 3: the session's position in the plan, and the index of the part that measured it. */
@@ -238,6 +240,8 @@ export const outageSchema = z.strictObject({
 
 /** What `--resume` needs besides the run's seed, limit and patterns. */
 const settings = z.strictObject({
+  /** Since version 6. */
+  isQuick: z.boolean().optional(),
   /** Empty if the run has only scenarios. */
   tiers: z.array(z.enum(TIER_IDS)).readonly(),
   /** Since version 5. */
@@ -281,7 +285,7 @@ const discardedAttempt = plannedSession.extend({ part: count, reason: z.string()
 
 export const runSchema = z.strictObject({
   format: z.literal(RUN_FORMAT),
-  version: z.literal([2, 3, 4, RUN_VERSION]),
+  version: z.literal([2, 3, 4, 5, RUN_VERSION]),
   id: z.string().regex(/^[\w.-]+$/),
   startedAt: z.iso.datetime(),
   seed: z.int(),
@@ -310,6 +314,7 @@ export const runSchema = z.strictObject({
   settings: settings.optional(),
   parts: z.array(part).min(1).optional(),
   discarded: z.array(discardedAttempt).optional(),
+  /** Empty since version 6. Earlier runs copied these figures from torture runs of any age, so nothing relies on them. */
   outages: z.array(outageSchema),
   verdict,
 });

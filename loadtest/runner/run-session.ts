@@ -7,7 +7,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { RunStoppedError, throwIfStopped } from "../../local/command-support/stop-signals.ts";
 import { checkConsistency, type TimelinePage } from "../checks/check-consistency.ts";
 import { checkEvidence } from "../checks/check-evidence.ts";
-import { checkResponses, findDoubts } from "../checks/check-session.ts";
+import { checkResponses, findDisturbances, findDoubts } from "../checks/check-session.ts";
 import type { DiscoveredJourney } from "../plan/discover.ts";
 import { type LoadSpec, type SendLoad, toSchedule } from "../plan/plan.ts";
 import type { Output, RequestRecord } from "../protocol/k6-output.ts";
@@ -17,6 +17,7 @@ import { callersText } from "../statistics/format.ts";
 import { mean } from "../statistics/quantile.ts";
 import {
   type Generator,
+  HangError,
   LoadFailedError,
   type Script,
   type TaskRunner,
@@ -44,6 +45,8 @@ export interface SessionOptions extends Script {
   readonly drive: (send: SendLoad) => Promise<void>;
   /** Called with the number of responses received so far in the current load. */
   readonly onProgress: (done: number, spec: LoadSpec) => void;
+  /** Called as soon as a response is wrong, or the generator has a warning. */
+  readonly onNote?: (text: string) => void;
   /** Aborting stops the loads, deletes the data, and throws `RunStoppedError`. */
   readonly signal: AbortSignal;
   /** Given if the session's `response` load is interleaved with those of other sessions. */
@@ -63,8 +66,6 @@ export interface FinishedSession {
   readonly session: Session;
   /** All requests, including those of the warm-up. */
   readonly records: readonly RequestRecord[];
-  /** Descriptions of wrong responses, and the generator's warnings. */
-  readonly notes: readonly string[];
   readonly pages: readonly TimelinePage[];
 }
 
@@ -74,13 +75,16 @@ export async function runSession(options: SessionOptions): Promise<FinishedSessi
   throwIfStopped(signal);
   // The lab's own stack needs no clean-up, because it is emptied before each run.
   let needsCleanUp = target.restartWorker === null;
-  const tasks = options.generator.open(options);
+  const tasks = options.generator.open(options, {
+    isInterleaved: options.turnTaking !== undefined,
+  });
   let setupOutput: Output | null = null;
   const cleanUp = async () => {
     if (!needsCleanUp || setupOutput === null) return;
     const task = { kind: "clean-up", obtained: setupOutput.obtained } as const;
     const timeout = AbortSignal.timeout(CLEAN_UP_TIMEOUT_MS[target.kind]);
     needsCleanUp = (await tasks.run(task, { signal: timeout }).catch(nullIfLoadFailed)) === null;
+    if (needsCleanUp) options.onNote?.("some of its data could not be deleted");
   };
   try {
     // Do not interrupt the setup if its data must be cleaned up, or it would leave untracked data behind.
@@ -97,7 +101,7 @@ export async function runSession(options: SessionOptions): Promise<FinishedSessi
 }
 
 function nullIfLoadFailed(error: unknown): null {
-  if (error instanceof LoadFailedError) return null;
+  if (error instanceof LoadFailedError && !(error instanceof HangError)) return null;
   throw error;
 }
 
@@ -150,12 +154,13 @@ async function measure(
     resources,
     failures,
     doubts: [...doubts, ...inconclusive, ...coverage.doubts],
+    disturbances: findDisturbances({ loads, resources }),
   };
-  return { session, records, notes: outputs.flatMap(({ notes }) => notes), pages: history.pages };
+  return { session, records, pages: history.pages };
 }
 
 async function sendLoads(options: SessionOptions, tasks: TaskRunner, obtained: readonly string[]) {
-  const { target, signal, drive, onProgress, turnTaking } = options;
+  const { target, signal, drive, onProgress, onNote, turnTaking } = options;
   const stack = target.stack();
   const loads: Load[] = [];
   const outputs: Output[] = [];
@@ -175,8 +180,13 @@ async function sendLoads(options: SessionOptions, tasks: TaskRunner, obtained: r
       ...(turns && { turnUrl: turns.url }),
     };
     const task = { kind: "load", obtained, load: schedule } as const;
-    const onLines = (count: number) => onProgress(count, spec);
-    const output = await tasks.run(task, { signal, onStart, onLines });
+    let done = 0;
+    const onOutput = ({ records, notes }: Output) => {
+      done += records.length;
+      onProgress(done, spec);
+      for (const note of notes) onNote?.(note);
+    };
+    const output = await tasks.run(task, { signal, onStart, onOutput });
     first += spec.requests;
     outputs.push(output);
     gaps.push(...findGaps(spec, output.records.length));

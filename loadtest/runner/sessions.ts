@@ -1,36 +1,43 @@
 /**
  * @module
- * Measures all sessions of a run. A session that other programs disturbed is measured again.
+ * Measures all sessions of a run. A step is one session, or a group of sessions that take turns.
  */
 import { execFile } from "node:child_process";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { type Progress, progressLine } from "../../local/command-support/progress-line.ts";
 import { throwIfStopped } from "../../local/command-support/stop-signals.ts";
-import { measureInterference } from "../checks/check-session.ts";
 import { referenceJourney } from "../plan/discover.ts";
-import { type LoadSpec, type PlannedSession, sendLoads, sendReferenceLoads } from "../plan/plan.ts";
+import {
+  type LoadSpec,
+  maxRequestCount,
+  type PlannedSession,
+  sendLoads,
+  sendReferenceLoads,
+} from "../plan/plan.ts";
 import { needsMeasuring } from "../plan/resume.ts";
 import { hash32 } from "../protocol/random.ts";
 import { TIERS } from "../protocol/tiers.ts";
 import type { Journal } from "../run-file/journal.ts";
 import type { Session } from "../run-file/schema.ts";
 import { formatInteger } from "../statistics/format.ts";
-import { computeLoadStats } from "../statistics/load-numbers.ts";
-import { OTHER_PROGRAMS_CPU_MAX } from "../statistics/resources.ts";
+import { computeLoadStats, sumBy } from "../statistics/load-numbers.ts";
 import { SDK_NAME } from "../statistics/sdk-comparison.ts";
-import { type Generator, LoadFailedError, returnIfLoadFailed } from "./generators/generator.ts";
+import {
+  type Generator,
+  HangError,
+  LoadFailedError,
+  returnIfLoadFailed,
+} from "./generators/generator.ts";
 import { interleave, type Participant } from "./interleaving/interleave.ts";
 import { requireReachable } from "./probe-target.ts";
+import { type MeasuredStep, remeasureDisturbed } from "./remeasure.ts";
+import type { RunProgress } from "./run-progress.ts";
 import { type FinishedSession, runSession } from "./run-session.ts";
 import type { Target } from "./target.ts";
 
-/**
- * Maximum number of times that sessions are measured again, to wait out a noisy neighbor. Short ones take up to a
- * minute, and long ones many minutes.
- */
-const RETRIES_MAX = { short: 6, long: 2 } as const;
+/** The number of errors that a session prints as they occur. All of them are counted. */
+const NOTES_MAX = 5;
 
 const ENDED_EARLY = "the load generator ended early, so no load has a result";
 
@@ -42,6 +49,10 @@ export interface SessionsContext {
   /** The folder of the run. */
   readonly folder: string;
   readonly journal: Journal;
+  readonly progress: RunProgress;
+  readonly isQuick: boolean;
+  /** Called before each step, with the results so far in the journal. */
+  readonly beforeStep: () => void;
 }
 
 /**
@@ -56,8 +67,8 @@ export async function measureSessions(
   log: (line: string) => void,
   signal: AbortSignal,
 ): Promise<void> {
-  const { journal, target } = context;
-  const measured: Session[] = [];
+  const { journal, target, progress } = context;
+  const measured: MeasuredStep[] = [];
   const names = new Set(plan.map(({ group }) => group));
   const groups = [...names].map((name) => plan.filter(({ group }) => group === name));
   const hasFinalResult = (planned: PlannedSession) => !needsMeasuring(journal.getSession(planned));
@@ -76,42 +87,47 @@ export async function measureSessions(
     const [first] = group;
     if (first === undefined || group.filter(isOpen).every(hasFinalResult)) continue;
     const label = `${groups.indexOf(group) + 1}/${groups.length} ${first.group}`;
-    const attempt = () => {
+    const attempt = async (title: string) => {
       throwIfStopped(signal);
+      const startMs = performance.now();
       const steps = group.map(({ step }) => step);
       const earlierAttempts = journal.begin({ ...first, name: first.group }, steps);
       const members = group.filter(isOpen);
-      return attemptGroup(members, { ...context, label, earlierAttempts, log, signal });
+      context.beforeStep();
+      progress.beginSessions(title, members);
+      const hung = await attemptGroup(members, { ...context, earlierAttempts, log, signal });
+      for (const planned of [...hung, ...group.filter(endsJourney)]) abandoned.add(planned.journey);
+      return performance.now() - startMs;
     };
-    measured.push(
-      ...(await retryWhileDisturbed(attempt, maxRetries(first, target, measured), log)),
-    );
-    for (const planned of group.filter(endsJourney)) abandoned.add(planned.journey);
+    measured.push({
+      durationMs: await attempt(label),
+      sessions: () => group.filter(isOpen).flatMap((planned) => journal.getSession(planned) ?? []),
+      measureAgain: () => attempt(`${label}, again`),
+    });
   }
+  // On a deployment, measuring again would cost more than the user agreed to.
+  if (!context.isQuick && target.kind !== "remote") await remeasureDisturbed(measured);
 }
 
 interface Attempt extends SessionsContext {
-  readonly label: string;
   readonly earlierAttempts: number;
   readonly log: (line: string) => void;
   readonly signal: AbortSignal;
 }
 
-/** Makes one attempt and records it. Returns the sessions for which the generator delivered a result. */
+/** Makes one attempt and records it. Returns the members that hung. */
 async function attemptGroup(
   members: readonly PlannedSession[],
   attempt: Attempt,
-): Promise<Session[]> {
+): Promise<PlannedSession[]> {
   const { journal, target, folder, log } = attempt;
-  const progress = progressLine(attempt.label);
-  progress.show("preparing");
-  const results = await measureOnce(members, attempt, progress).finally(progress.end);
+  const results = await measureOnce(members, attempt);
   const sessions: Session[] = [];
   for (const [index, planned] of members.entries()) {
     const result = results[index];
     if (result instanceof LoadFailedError) recordFailure(planned, result, attempt);
     else if (result !== undefined) {
-      const { session, notes, pages } = result;
+      const { session, pages } = result;
       for (const { file, html } of pages) {
         mkdirSync(folder, { recursive: true });
         writeFileSync(join(folder, file), html);
@@ -119,14 +135,16 @@ async function attemptGroup(
       journal.keep(planned, session);
       sessions.push(session);
       log(describeSession(session, planned));
-      if (session.failures.length > 0) for (const note of notes.slice(0, 5)) progress.note(note);
     }
   }
+  // Sessions that take turns share the machine, so one of their disturbances stands for all.
+  const [disturbance] = sessions.flatMap(({ disturbances = [] }) => disturbances);
+  if (disturbance !== undefined) log(`  Disturbed: ${disturbance}`);
   // Abort if the target is down, because every further session would fail too. The lab's own stack restarts
   // automatically.
   if (sessions.length < members.length && target.restartWorker === null)
     await requireReachable(target, { isAdmin: false });
-  return sessions;
+  return members.filter((_, index) => results[index] instanceof HangError);
 }
 
 function recordFailure(
@@ -147,37 +165,6 @@ function recordFailure(
   );
 }
 
-/**
- * Returns how often a disturbed session may be measured again. This is 0 on a deployment, where it would cost more than
- * the user agreed to, and when the run is already untrustworthy.
- */
-export function maxRetries(
-  { tiers }: Pick<PlannedSession, "tiers">,
-  { kind }: Pick<Target, "kind">,
-  earlierSessions: readonly Session[],
-): number {
-  if (kind === "remote" || earlierSessions.some(({ doubts }) => doubts.length > 0)) return 0;
-  return RETRIES_MAX[tiers.includes("heavy") ? "long" : "short"];
-}
-
-/**
- * Repeats the attempt while other programs use too much CPU, and returns the last result. A session in which the
- * pattern failed is no reason to repeat it, because a busy machine may expose a bug that a quiet one hides.
- */
-export async function retryWhileDisturbed(
-  attempt: () => Promise<readonly Session[]>,
-  retriesMax: number,
-  log: (line: string) => void,
-): Promise<readonly Session[]> {
-  const isDisturbed = (session: Session) =>
-    session.failures.length === 0 && measureInterference(session) > OTHER_PROGRAMS_CPU_MAX;
-  for (let retries = 0; ; retries += 1) {
-    const sessions = await attempt();
-    if (retries >= retriesMax || !sessions.some(isDisturbed)) return sessions;
-    log("    Measuring it again.");
-  }
-}
-
 /** Whether further sessions of the same journey would only give the same result. */
 const shouldAbandon = (session: Session | undefined): boolean =>
   session !== undefined &&
@@ -192,24 +179,37 @@ const hasTimedOut = ({ loads }: Session): boolean =>
 
 async function measureOnce(
   members: readonly PlannedSession[],
-  { generator, target, runId, seed, earlierAttempts, signal }: Attempt,
-  progress: Progress,
+  { generator, target, runId, seed, earlierAttempts, progress, log, signal }: Attempt,
 ): Promise<(FinishedSession | LoadFailedError)[]> {
   // Flush pending disk writes. Otherwise, a store that syncs its own data could stall for up to a second on other
   // programs' writes.
   await promisify(execFile)("sync").catch(() => {});
   // Each attempt uses its own names, because the data of a killed attempt may still exist.
   const suffix = earlierAttempts === 0 ? "" : `-${earlierAttempts}`;
-  const toParticipant = (planned: PlannedSession): Participant => ({
-    generator,
-    seed,
-    signal,
-    runId: `${runId}-${planned.step}${suffix}`,
-    journey: planned.journey,
-    repeat: planned.repeat,
-    drive: (send) => sendLoads(send, planned),
-    onProgress: (done, wanted) => progress.show(progressText(done, wanted)),
-  });
+  const requestsMax = sumBy(members, maxRequestCount);
+  let requestsDone = 0;
+  const toParticipant = (planned: PlannedSession): Participant => {
+    let [doneInLoad, notes] = [0, 0];
+    return {
+      generator,
+      seed,
+      signal,
+      runId: `${runId}-${planned.step}${suffix}`,
+      journey: planned.journey,
+      repeat: planned.repeat,
+      drive: (send) => sendLoads(send, planned),
+      onProgress(done, load) {
+        requestsDone += Math.max(0, done - doneInLoad);
+        doneInLoad = done;
+        // A session that waits for its first turn must not hide that the others are still warming up.
+        if (done > 0) progress.update(progressText(done, load), requestsDone / requestsMax);
+      },
+      onNote(text) {
+        notes += 1;
+        if (notes <= NOTES_MAX) log(`  ${planned.name}: ${text}`);
+      },
+    };
+  };
   const [first] = members;
   if (first === undefined) return [];
   if (first.kind !== "response") {
@@ -219,7 +219,7 @@ async function measureOnce(
     return [await session.catch(returnIfLoadFailed)];
   }
   const reference: Participant = {
-    ...toParticipant(first),
+    ...toParticipant({ ...first, name: "reference" }),
     runId: `${runId}-reference`,
     journey: referenceJourney(members.map(({ journey }) => journey)),
     drive: (send) => sendReferenceLoads(send, members),
@@ -244,13 +244,11 @@ function progressText(done: number, { kind, callers, requests, perSecond }: Load
 }
 
 /**
- * Builds the session for a failed attempt. The error message is not stored, because it may contain a path or an
+ * Builds the session for a failed attempt. The generator's output is not stored, because it may contain a path or an
  * address.
  */
-function createEmptySession(
-  { journey, repeat }: PlannedSession,
-  { isRejected }: LoadFailedError,
-): Session {
+function createEmptySession({ journey, repeat }: PlannedSession, error: LoadFailedError): Session {
+  const { isRejected } = error;
   return {
     pattern: journey.meta.pattern,
     repeat,
@@ -262,7 +260,7 @@ function createEmptySession(
     findings: [],
     resources: null,
     failures: isRejected ? ["it rejected the first requests, so no load could be sent"] : [],
-    doubts: isRejected ? [] : [ENDED_EARLY],
+    doubts: isRejected ? [] : [error instanceof HangError ? error.message : ENDED_EARLY],
   };
 }
 
@@ -271,7 +269,8 @@ function describeSession(
   session: Session,
   { repeat, repeats, isLong, isSdk }: PlannedSession,
 ): string {
-  const { pattern, loads, failures, doubts } = session;
+  const { pattern, loads, failures, disturbances = [] } = session;
+  const doubts = session.doubts.filter((doubt) => !disturbances.includes(doubt));
   const numbers = loads
     .filter(({ requests }) => requests.durationUs.length > 0)
     .map(computeLoadStats);

@@ -1,6 +1,5 @@
 /** @module Measures the scenarios of a run, one after another, and stores each as soon as it has ended. */
 import { throwIfStopped } from "../../local/command-support/stop-signals.ts";
-import { needsMeasuring } from "../plan/resume.ts";
 import type { Journal } from "../run-file/journal.ts";
 import type { ScenarioId, Scenarios } from "../run-file/scenarios.ts";
 import { measureDistance } from "./distance/measure.ts";
@@ -12,16 +11,16 @@ const MEASURE: {
   readonly [Id in ScenarioId]: (context: ScenarioContext) => Promise<NonNullable<Scenarios[Id]>>;
 } = { outage: measureOutage, distance: measureDistance, "hot-key": measureHotKey };
 
-/** Skips the scenarios for which the journal has a final result. */
 export async function measureScenarios(
   ids: readonly ScenarioId[],
   journal: Journal,
   context: ScenarioContext,
+  onBegin: (id: ScenarioId) => void,
 ): Promise<void> {
-  for (const id of ids.filter((one) => needsMeasuring(journal.getScenario(one)))) {
+  for (const id of ids) {
     throwIfStopped(context.signal);
-    context.log(`Measuring the ${id} scenario.`);
     const earlierAttempts = journal.beginScenario(id);
+    onBegin(id);
     const runId = `${context.runId}-${id}-${earlierAttempts}`;
     const record = await MEASURE[id]({ ...context, runId });
     journal.keepScenario(id, record);

@@ -58,6 +58,7 @@ export function computeCapacity(
   groups: readonly RepeatedLoad[],
   limit: Run["limit"],
 ): CapacityResult | null {
+  if (!groups.some(({ load }) => load.kind === "capacity")) return null;
   const singleCallerLoads = groups.filter(
     ({ load }) => load.kind === "response" && load.callers === 1,
   );

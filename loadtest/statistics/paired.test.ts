@@ -70,6 +70,20 @@ describe("patterns that take turns on an unsteady machine", () => {
     expect(conclusions.standing("mean").pairs).toEqual([]);
   });
 
+  it("are paired only within the attempt in which they took turns", ({ expect }) => {
+    const ownMs = (_: number, __: number, repeat: number) => 1 + repeat;
+    const { ratios } = measure({ tier: "light", repeats: 3, ownMs }).results;
+    expect(ratios.map(({ ratio }) => ratio.value.toFixed(1))).toEqual(["1.0", "1.0", "1.0"]);
+  });
+
+  it("do not count towards the price, because they share the stores' counters", ({ expect }) => {
+    const { sessions } = measure({ tier: "light", ownMs: () => 1 }).results.run;
+    const priceOf = (all: Session[]) =>
+      computeResults({ ...BASE, sessions: all }).patterns[0]?.usdPerMillion;
+    const uncounted = sessions.map((session) => ({ ...session, stores: null }));
+    expect(priceOf([...BASE.sessions, ...uncounted])).toBe(priceOf(BASE.sessions));
+  });
+
   it("are tied if they differ by a tenth in a single repeat", ({ expect }) => {
     const { conclusions } = measure({ tier: "medium", ownMs: (pattern) => 1 + pattern / 20 });
     expect(conclusions.standing("mean").pairs).toEqual([]);

@@ -145,6 +145,9 @@ export const evidenceText = ({ evidence }: PatternResult): string =>
 export const atTargetUtilization = ({ steady }: PatternResult): SteadyResult | null =>
   steady.find(({ part }) => part === TARGET_UTILIZATION) ?? null;
 
+export const hasThroughput = (patterns: readonly PatternResult[]): boolean =>
+  patterns.some(({ capacity }) => capacity !== null);
+
 /** Returns the number of callers in the response loads: 1, or 16 in version 1 runs. */
 export const callerCount = (patterns: readonly PatternResult[]): number =>
   patterns.flatMap(({ response }) => response)[0]?.callers ?? 1;

@@ -8,6 +8,13 @@ import { SDK_NAME } from "./sdk-comparison.ts";
 /** Whether the numbers can be trusted. */
 export interface Trust {
   readonly isTrustworthy: boolean;
+  /** Whether the run is untrustworthy only because the machine was busy. */
+  readonly isDisturbed: boolean;
+  /**
+   * Whether the patterns can be ranked by mean time. If they took turns, that holds on a busy machine too, and whatever
+   * happened to the rest of the run.
+   */
+  readonly hasRanking: boolean;
   /** The lowest number of repeats of any pattern. */
   readonly repeats: number;
   /** Fraction of the machine's CPU time that other programs used during the loads, or `null` if unknown. */
@@ -26,6 +33,13 @@ export interface Trust {
 }
 
 type Counts = Pick<Trust, "answers" | "wrongAnswers" | "violations">;
+
+/** Whether a session or scenario has no doubts, apart from a busy machine. */
+export const isSound = ({
+  doubts,
+  disturbances = [],
+}: Pick<Session, "doubts" | "disturbances">): boolean =>
+  doubts.every((doubt) => disturbances.includes(doubt));
 
 export function assessTrust(run: Run, patterns: readonly Counts[]): Trust {
   const { sessions, sdkSessions = [], parts = [], discarded = [], verdict } = run;
@@ -54,8 +68,21 @@ export function assessTrust(run: Run, patterns: readonly Counts[]): Trust {
     // Include the failures of SDK sessions here, because no pattern's row shows them.
     ...labelBySession(sdkSessions, listProblems, SDK_NAME),
   ];
+  const disturbances = sumBy<Pick<Session, "doubts" | "disturbances">>(
+    [
+      ...sessions,
+      ...sdkSessions,
+      ...Object.values(run.scenarios ?? {}).flatMap((one) => one ?? []),
+    ],
+    (one) => one.disturbances?.length ?? 0,
+  );
+  const interleaved = sessions.filter(
+    ({ loads, failures }) => failures.length === 0 && loads.some(({ slices }) => slices),
+  );
   return {
     isTrustworthy: doubts.length === 0,
+    isDisturbed: disturbances > 0 && disturbances >= doubts.length,
+    hasRanking: doubts.length === 0 || (interleaved.length > 0 && interleaved.every(isSound)),
     repeats: fewestRepeats(sessions),
     otherProgramsShare: otherProgramsShares.length === 0 ? null : mean(otherProgramsShares),
     answers: sumBy(patterns, ({ answers }) => answers),

@@ -9,11 +9,13 @@
  * | `goes-back` | a read returns an older version than an earlier read, while the write is still in progress |
  * | `no-ranks` | no request reads a rank, which the leaderboard's journey requires as evidence |
  * | `fails` | exits immediately, without a request |
+ * | `throws` | each load's iteration throws, after which k6 still exits with 0 |
  * | `hangs` | from the second session on, no load ends; its pid is in `FAKE_K6_PID`, and a file beside it shows the clean-up |
  */
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import {
+  exceptionLine,
   findingLine,
   type Observation,
   requestLine,
@@ -54,6 +56,7 @@ async function carryOut(task: Task): Promise<string[]> {
       if (hangs) writeFileSync(`${FAKE_K6_PID}.cleaned`, "");
       return [];
     case "load":
+      if (FAKE_K6 === "throws") return [exceptionLine(new TypeError("held is undefined"))];
       if (hangs && !existsSync(FAKE_K6_PID)) writeFileSync(FAKE_K6_PID, String(process.pid));
       await sleep(hangs ? 1e9 : 0);
       return task.load.turnUrl === undefined ? sendSlice(task.load, LOAD_MS) : takeTurns(task.load);

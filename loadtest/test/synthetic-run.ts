@@ -133,6 +133,7 @@ function syntheticSession(plan: SessionPlan): Session {
       : resources,
     failures: isFailing ? ["99 % of the requests failed (status_503)"] : [],
     doubts: isDisturbed ? [DISTURBANCE] : [],
+    disturbances: isDisturbed ? [DISTURBANCE] : [],
     discarded: isDisturbed ? [DISTURBANCE, DISTURBANCE] : [],
   };
 }

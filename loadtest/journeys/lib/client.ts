@@ -6,13 +6,17 @@
 import { sleep } from "k6";
 import http, { type Params, type RefinedResponse } from "k6/http";
 import type { Call } from "../../../local/command-support/plain-requests.ts";
+import { TIMEOUT_LINE } from "../../protocol/k6-output.ts";
 import type { Settings } from "./settings.ts";
 
 /** Longer than any deadline that the service accepts, so that late responses still arrive. */
 const REQUEST_TIMEOUT = "15s";
 
-/** Requests that `sendAll` keeps in flight. */
-const BATCH_SIZE = 20;
+/** k6's error codes for a request and for a connection attempt that timed out. */
+const TIMEOUT_CODES: readonly number[] = [1_050, 1_211];
+
+/** Requests that `sendAll` keeps in flight. k6 sends no more to one host, so a larger batch would hide a timeout for longer. */
+const BATCH_SIZE = 6;
 
 /** How often `sendAll` retries a call while the service is busy, and the delay before the first retry. */
 const RETRIES_MAX = 6;
@@ -49,13 +53,22 @@ export interface Client {
   sendAll(calls: readonly Call[]): HttpResponse[];
 }
 
-type Service = Pick<Settings, "url" | "key" | "accessHeaders">;
+type Service = Pick<Settings, "url" | "key" | "accessHeaders" | "task">;
+
+export const hasTimedOut = ({ errorCode }: HttpResponse): boolean =>
+  TIMEOUT_CODES.includes(errorCode);
+
+/** Tells the lab about a timeout, so that it can stop if the service hangs. */
+function reportTimeout({ task }: Service, response: HttpResponse): HttpResponse {
+  if (task !== null && hasTimedOut(response)) console.log(TIMEOUT_LINE);
+  return response;
+}
 
 export function createClient(service: Service): Client {
   return {
     send(call) {
       const { method, url, body, params } = buildRequest(service, call);
-      return reply(http.request(method, url, body, params));
+      return reportTimeout(service, reply(http.request(method, url, body, params)));
     },
     sendAll: (calls) =>
       sendWithRetries(calls, (pendingCalls) => sendInBatches(service, pendingCalls)),
@@ -100,7 +113,8 @@ function sendInBatches(service: Service, calls: readonly Call[]): HttpResponse[]
       const headers = { ...prepared.params.headers, "Kv-Deadline-Ms": MAX_DEADLINE_MS };
       return { ...prepared, params: { ...prepared.params, headers } };
     });
-    for (const received of Object.values(http.batch(requests))) replies.push(reply(received));
+    for (const received of Object.values(http.batch(requests)))
+      replies.push(reportTimeout(service, reply(received)));
   }
   return replies;
 }

@@ -70,7 +70,8 @@ export const range = (count: number): number[] => Array.from({ length: count }, 
  */
 export function findStatusError(reply: HttpResponse, expected: readonly number[]): string | null {
   if (expected.includes(reply.status)) return null;
-  if (reply.status === 0) return `no_reply: ${reply.errorCode}`;
+  if (reply.status === 0)
+    return `no_reply: the request timed out or its connection failed (error ${reply.errorCode})`;
   const problem = reply.json();
   const code = isObject(problem) && typeof problem["code"] === "string" ? problem["code"] : null;
   return `${code ?? `status_${reply.status}`}: status ${reply.status} instead of ${expected.join(" or ")}`;

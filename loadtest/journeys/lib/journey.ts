@@ -22,6 +22,7 @@ import type { JourneyMeta } from "../../protocol/journey-meta.ts";
 import {
   type Counts,
   countsLine,
+  exceptionLine,
   type Finding,
   findingLine,
   type Observation,
@@ -35,7 +36,7 @@ import {
   sendCallerRequests,
   sendInTurns,
 } from "../../protocol/tasks.ts";
-import { askForTurn, type Client, createClient, type HttpResponse } from "./client.ts";
+import { askForTurn, type Client, createClient, type HttpResponse, hasTimedOut } from "./client.ts";
 import { readSettings, type Settings } from "./settings.ts";
 
 export interface Run {
@@ -152,7 +153,13 @@ export function defineJourney(journey: Journey) {
     },
     run(setupResult: SetupResult) {
       if (task === null) send(exec.scenario.iterationInTest, null, setupResult);
-      else if (task.kind === "load") sendLoad(task.load, setupResult);
+      if (task?.kind !== "load") return;
+      try {
+        sendLoad(task.load, setupResult);
+      } catch (error) {
+        print(exceptionLine(error));
+        throw error;
+      }
     },
     teardown({ run, obtained }: SetupResult) {
       let hasFailed = false;
@@ -257,7 +264,8 @@ function toRequestRecord(outcome: Outcome, { index, startMs, plannedMs }: Reques
 
 /** Returns the code by which the report groups a network error, a rejection or a wrong response. */
 function errorCode(reply: HttpResponse, violation: string): string {
-  if (reply.errorCode >= 1_000 && reply.status === 0) return `k6_${reply.errorCode}`;
+  if (hasTimedOut(reply)) return "timeout";
+  if (reply.errorCode >= 1_000 && reply.status === 0) return `network_error_${reply.errorCode}`;
   const code = /^[a-z0-9_]+/.exec(violation);
   return code ? code[0] : "wrong_answer";
 }

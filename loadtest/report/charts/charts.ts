@@ -36,6 +36,8 @@ import { estimateRow, type Row, rowsChart } from "./rows.ts";
 import { keyValueChart } from "./scenario-charts.ts";
 
 const TIER_LABELS: Readonly<Record<TierId, string>> = { light: "1k", medium: "10k", heavy: "50k" };
+/** The charts that a busy machine does not affect. */
+const UNTIMED_CHARTS = ["6-memory", "10-price"];
 const NOT_SAMPLED = { ends: [], label: "not sampled" };
 
 /** Builds the charts in page order, omitting those for which the run has no data. */
@@ -107,7 +109,13 @@ export function buildCharts(results: Results, conclusions: Conclusions): Chart[]
     }),
     capacityChart(results),
     tailChart(patterns, limit),
-  ].filter((chart) => chart !== null);
+  ]
+    .filter((chart) => chart !== null)
+    .map((chart) =>
+      results.trust.isDisturbed && !UNTIMED_CHARTS.includes(chart.id)
+        ? { ...chart, title: `${chart.title} (disturbed)` }
+        : chart,
+    );
 }
 
 interface BarChart extends Pick<Chart, "id" | "title" | "note"> {

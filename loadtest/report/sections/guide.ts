@@ -67,7 +67,7 @@ const CAUTIONS = [
   "If the resource can reject a stale write itself (If-Match), it needs no lock.",
   "A lock space is one Durable Object, and so is a bloom-sstable store. For thousands of requests per second, use several.",
   "Set every Redis to noeviction. Otherwise a full database evicts sessions, scores and messages.",
-  "Upstash acknowledges a write before its replicas have it. Data that must never be lost belongs in Postgres, coordinator-ring or quorum-consistency.",
+  "Upstash acknowledges a write before its replicas have it. Data that must never be lost belongs in Postgres. In a failover, coordinator-ring and quorum-consistency keep only the writes that another of their databases has.",
   "Set up the alert described in docs/on-call.md.",
 ];
 

@@ -8,7 +8,12 @@ import {
 import type { Guide } from "../../recommendations/guide.ts";
 import { compact, formatInteger, percent, quantileText } from "../../statistics/format.ts";
 import type { Estimate } from "../../statistics/interval.ts";
-import type { PatternResult, ResponseResult, Results } from "../../statistics/results.ts";
+import {
+  hasThroughput,
+  type PatternResult,
+  type ResponseResult,
+  type Results,
+} from "../../statistics/results.ts";
 import { type Child, element, join, type Markup } from "../markup.ts";
 import { details, numericColumn, paragraph, table } from "./table.ts";
 
@@ -25,7 +30,7 @@ export const percentile = (estimate: Estimate | null): Child =>
 const formatSampled = (value: number | null | undefined): string =>
   value === null || value === undefined ? NOT_SAMPLED : formatInteger(value);
 
-export function numbersSections({ results, conclusions }: Guide): Markup[] {
+export function numbersSections({ results, conclusions }: Guide): (Markup | null)[] {
   const { patterns } = results;
   return [
     details(
@@ -41,20 +46,22 @@ export function numbersSections({ results, conclusions }: Guide): Markup[] {
       ),
       conclusions.hasReference ? slowdownTable(patterns) : null,
     ),
-    details(
-      "All numbers: throughput",
-      conclusions.hasSustained ? sustainedTable(results) : null,
-      table(
-        "Peak throughput by number of callers",
-        CAPACITY_COLUMNS,
-        patterns.flatMap(capacityRows),
-      ),
-      table(
-        "At 50, 70 and 90 % of peak throughput, in milliseconds",
-        STEADY_COLUMNS,
-        patterns.flatMap(steadyRows),
-      ),
-    ),
+    !hasThroughput(patterns)
+      ? null
+      : details(
+          "All numbers: throughput",
+          conclusions.hasSustained ? sustainedTable(results) : null,
+          table(
+            "Peak throughput by number of callers",
+            CAPACITY_COLUMNS,
+            patterns.flatMap(capacityRows),
+          ),
+          table(
+            "At 50, 70 and 90 % of peak throughput, in milliseconds",
+            STEADY_COLUMNS,
+            patterns.flatMap(steadyRows),
+          ),
+        ),
     details(
       "All numbers: CPU, memory and store requests",
       table(

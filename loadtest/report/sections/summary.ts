@@ -6,7 +6,14 @@
 import { figureNames } from "../../recommendations/advice.ts";
 import { distanceFigures, distanceNames, distanceText } from "../../recommendations/distance.ts";
 import type { Guide } from "../../recommendations/guide.ts";
-import { figuresNote, nothingToAvoidText, trustText } from "../../recommendations/headlines.ts";
+import {
+  doubtTexts,
+  figuresNote,
+  nothingToAvoidText,
+  quickRunNotes,
+  trustText,
+} from "../../recommendations/headlines.ts";
+import { rankingTable } from "../../recommendations/ranking-table.ts";
 import type { Run } from "../../run-file/schema.ts";
 import type { Trust } from "../../statistics/run-validity.ts";
 import { element, join, type Markup } from "../markup.ts";
@@ -22,7 +29,7 @@ export function firstScreen(guide: Guide): Markup {
     element("h1", {}, "Key-value patterns: which one, and what it costs"),
     element("p", { class: "soft" }, describeSetup(results.run)),
     verdict(results.trust),
-    keyValueComparison(guide),
+    keyValueComparison(guide) ?? ranking(guide),
     ...(guide.conclusions.hasLoads
       ? [
           element("div", { id: "jobs" }, jobsTable(guide)),
@@ -34,6 +41,17 @@ export function firstScreen(guide: Guide): Markup {
   );
 }
 
+function ranking(guide: Guide): Markup | null {
+  const found = rankingTable(guide);
+  if (found === null) return null;
+  const [first = "", ...others] = found.columns;
+  const notes = [found.notes.join(" "), ...quickRunNotes(guide.results.run)];
+  return join([
+    table(found.title, [first, ...others.map(numericColumn)], found.rows),
+    ...notes.map((note) => element("p", { class: "soft" }, note)),
+  ]);
+}
+
 function describeSetup({ startedAt, target, fingerprint: { cpuModel, cpus } }: Run): string {
   const machine = `one machine that ran the stores, the Worker and the load generator (${cpuModel}, ${cpus} CPUs)`;
   return `Measured on ${target.kind === "remote" ? target.name : machine}, ${startedAt.slice(0, 10)}`;
@@ -43,7 +61,7 @@ function verdict(trust: Trust): Markup {
   const [judgement = "", ...facts] = trustText(trust).split(" · ");
   const [style, color, sign] = trust.isTrustworthy
     ? ["verdict", "good", "✓"]
-    : ["verdict invalid", "bad", "✗"];
+    : ["verdict invalid", "bad", trust.isDisturbed ? "!" : "✗"];
   return element(
     "div",
     { class: style },
@@ -51,7 +69,7 @@ function verdict(trust: Trust): Markup {
       element("b", { class: color }, `${sign} ${judgement}`),
       ...facts.map((fact) => ` · ${fact}`),
     ),
-    trust.doubts.length === 0 ? null : list(trust.doubts),
+    trust.doubts.length === 0 ? null : list(doubtTexts(trust)),
   );
 }
 

@@ -20,11 +20,21 @@ const NODE_FLAGS = ["--experimental-vm-modules", "--disable-warning=Experimental
 
 export function builtInGenerator(): Generator {
   const undici: { version: string } = createRequire(import.meta.url)("undici/package.json");
+  // Starting 64 threads takes seconds, so a session takes over the process of the previous one. Interleaved sessions do
+  // not, because the one with the warm process would have an advantage.
+  let spare: GeneratorProcess | null = null;
+  const setSpare = (next: GeneratorProcess | null) => {
+    spare?.close();
+    spare = next;
+  };
   return {
     name: "built-in",
     versions: { undici: undici.version },
-    open(script) {
-      const generator = new GeneratorProcess();
+    close: () => setSpare(null),
+    open(script, { isInterleaved }) {
+      if (isInterleaved) setSpare(null);
+      const generator = spare ?? new GeneratorProcess();
+      spare = null;
       const taskPath = join(generator.folder, "task.json");
       const job = { path: script.journey.path, env: journeyEnvironment(script, taskPath) };
       return {
@@ -32,7 +42,7 @@ export function builtInGenerator(): Generator {
           writeFileSync(taskPath, JSON.stringify(task));
           return generator.run(job, hooks);
         },
-        close: () => generator.close(),
+        close: () => setSpare(generator),
       };
     },
   };
@@ -46,7 +56,7 @@ export class GeneratorProcess {
   #stderr = "";
 
   /** @throws LoadFailedError */
-  async run(job: Job, { signal, onStart, onLines }: RunHooks = {}): Promise<Output> {
+  async run(job: Job, { signal, onStart, onOutput }: RunHooks = {}): Promise<Output> {
     const child = this.#child ?? this.#start();
     const lines: string[] = [];
     if (child.pid !== undefined) onStart?.(child.pid);
@@ -59,8 +69,8 @@ export class GeneratorProcess {
       const onEnd = () => finish(this.#stderr);
       const onReport = (report: Report) => {
         for (const line of report.lines) lines.push(line);
-        if (report.end === undefined) onLines?.(lines.length);
-        else finish(report.end.error);
+        onOutput?.(parseOutput(report.lines.join("\n")));
+        if (report.end !== undefined) finish(report.end.error);
       };
       child.on("message", onReport).on("close", onEnd).on("error", onEnd);
       signal?.addEventListener("abort", onEnd);

@@ -4,6 +4,7 @@ import type { GeneratorName } from "../../run-file/schema.ts";
 import { builtInGenerator } from "./built-in.ts";
 import type { Generator } from "./generator.ts";
 import { k6Generator } from "./k6.ts";
+import { stopOnHang } from "./stop-on-hang.ts";
 
 /** @param wanted `null` selects k6 if it is installed, and otherwise the built-in generator */
 export async function chooseGenerator(
@@ -13,13 +14,13 @@ export async function chooseGenerator(
 ): Promise<Generator> {
   if (wanted === "built-in") {
     log("Using the built-in load generator.");
-    return builtInGenerator();
+    return stopOnHang(builtInGenerator());
   }
   const k6 = wanted === "k6" ? await findOrBuildK6(log, signal) : await findK6();
   if (k6 === null) {
     log("Using the built-in load generator, because k6 1.3 or later is not installed.");
-    return builtInGenerator();
+    return stopOnHang(builtInGenerator());
   }
   log(`Using k6 ${k6.version} as the load generator.`);
-  return k6Generator(k6);
+  return stopOnHang(k6Generator(k6));
 }

@@ -9,7 +9,10 @@ export interface Generator {
   readonly name: GeneratorName;
   /** The versions of the software that sends the requests, for the run's fingerprint. */
   readonly versions: Readonly<Record<string, string>>;
-  open(script: Script): TaskRunner;
+  /** @param options.isInterleaved whether the session is compared with others that run at the same time */
+  open(script: Script, options: { readonly isInterleaved: boolean }): TaskRunner;
+  /** Ends any process that is waiting for another session. The generator can still be used afterwards. */
+  close(): void;
 }
 
 /** A journey, and what it is run against. */
@@ -33,8 +36,8 @@ export interface RunHooks {
   /** Aborting kills the generator. */
   readonly signal?: AbortSignal | undefined;
   readonly onStart?: (pid: number) => void;
-  /** Called once a second with the number of lines so far. */
-  readonly onLines?: (count: number) => void;
+  /** Called once a second with what the script has printed since the last call, and at its end. */
+  readonly onOutput?: (output: Output) => void;
 }
 
 /** The generator did not complete its task. The message contains its output. */
@@ -46,6 +49,9 @@ export class LoadFailedError extends Error {
     return reportsRejectedSetup(this.message);
   }
 }
+
+/** The journey's requests kept timing out, so the lab stopped it. */
+export class HangError extends LoadFailedError {}
 
 export function returnIfLoadFailed(error: unknown): LoadFailedError {
   if (error instanceof LoadFailedError) return error;

@@ -37,13 +37,14 @@ export const k6Generator = ({ path, version }: K6): Generator => ({
   name: "k6",
   versions: { k6: version },
   open: (script) => ({ run: (task, hooks) => runK6(path, script, task, hooks), close() {} }),
+  close() {},
 });
 
 async function runK6(
   k6Path: string,
   script: Script,
   task: Task,
-  { signal, onStart, onLines }: RunHooks = {},
+  { signal, onStart, onOutput }: RunHooks = {},
 ): Promise<Output> {
   const folder = mkdtempSync(join(tmpdir(), "kv-lab-"));
   const [taskPath, linesPath] = [join(folder, "task.json"), join(folder, "lines.txt")];
@@ -68,20 +69,22 @@ async function runK6(
   };
   child.on("error", appendError).stderr.on("data", appendError);
   if (child.pid !== undefined) onStart?.(child.pid);
-  const progress = setInterval(
-    () => onLines?.(countLines(readFileSync(linesPath))),
-    PROGRESS_INTERVAL_MS,
-  );
+  let reportedBytes = 0;
+  const reportOutput = () => {
+    const bytes = readFileSync(linesPath);
+    const end = bytes.lastIndexOf("\n") + 1;
+    onOutput?.(parseOutput(bytes.toString("utf8", reportedBytes, end)));
+    reportedBytes = end;
+  };
+  const progress = setInterval(reportOutput, PROGRESS_INTERVAL_MS);
   const code = await new Promise((resolve) => child.once("close", resolve));
   clearInterval(progress);
+  reportOutput();
   const output = parseOutput(readFileSync(linesPath, "utf8"));
   rmSync(folder, { recursive: true, force: true });
-  if (code === 0) return output;
-  throw endedEarly(output, errors);
-}
-
-function countLines(bytes: Buffer): number {
-  let count = 0;
-  for (let at = bytes.indexOf(10); at !== -1; at = bytes.indexOf(10, at + 1)) count += 1;
-  return count;
+  if (code !== 0 || output.exceptions.length > 0)
+    throw endedEarly(output, output.exceptions[0] ?? errors);
+  // k6 logs its own warnings and errors there, even if it exits with 0.
+  onOutput?.(parseOutput(errors));
+  return output;
 }

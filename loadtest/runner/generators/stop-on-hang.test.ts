@@ -1,0 +1,52 @@
+import { describe, it } from "vitest";
+import { parseOutput, TIMEOUT_LINE } from "../../protocol/k6-output.ts";
+import { type Generator, LoadFailedError } from "./generator.ts";
+import { stopOnHang } from "./stop-on-hang.ts";
+
+/** Every task has one request, which times out. */
+const timingOut: Generator = {
+  name: "built-in",
+  versions: {},
+  close() {},
+  open: () => ({
+    close() {},
+    async run(_, { onOutput, signal } = {}) {
+      onOutput?.(parseOutput(TIMEOUT_LINE));
+      if (signal?.aborted) throw new LoadFailedError("killed");
+      return parseOutput("");
+    },
+  }),
+};
+
+function setUp() {
+  let nowMs = 0;
+  const generator = stopOnHang(timingOut, () => nowMs);
+  return (path: string) => {
+    const script = { journey: { path }, target: { url: "", key: "" }, runId: "r", seed: 1 };
+    const tasks = generator.open(script, { isInterleaved: true });
+    return (atSeconds: number, kind: "setup" | "clean-up" = "setup") => {
+      nowMs = atSeconds * 1_000;
+      return tasks.run({ kind, obtained: [] }).then(() => "done", String);
+    };
+  };
+}
+
+describe("requests that time out", () => {
+  it("stop their journey the second time, which may still clean up", async ({ expect }) => {
+    const timeOut = setUp()("a");
+    expect(await timeOut(15)).toBe("done");
+    expect(await timeOut(30)).toMatch(/LoadFailedError: its requests kept timing out/);
+    expect(await timeOut(31, "clean-up")).toBe("done");
+  });
+
+  it("stop the run if they belong to several journeys", async ({ expect }) => {
+    const open = setUp();
+    await open("a")(15);
+    expect(await open("b")(30)).toMatch(/RunStoppedError: .* the target hangs/);
+  });
+
+  it("stop nothing if they coincide, or are minutes apart", async ({ expect }) => {
+    const timeOut = setUp()("a");
+    for (const seconds of [15, 16, 200]) expect(await timeOut(seconds)).toBe("done");
+  });
+});
