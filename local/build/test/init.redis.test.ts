@@ -2,8 +2,10 @@ import { execFile, spawn } from "node:child_process";
 import { once } from "node:events";
 import { existsSync } from "node:fs";
 import { mkdir, mkdtemp, readFile, rm, symlink, writeFile } from "node:fs/promises";
+import { request } from "node:http";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { text } from "node:stream/consumers";
 import { promisify } from "node:util";
 import { convertV4MiniflareOptions, Miniflare } from "miniflare";
 import { afterAll, beforeAll, describe, expect, inject, it, onTestFinished } from "vitest";
@@ -61,8 +63,8 @@ async function dev(project: string, passedOn = ["--inspector-port", "0"]) {
   onTestFinished(async () => void (await stop("SIGINT")));
   let output = "";
   for (const stream of [child.stdout, child.stderr])
-    stream.setEncoding("utf8").on("data", (text: string) => {
-      output += text;
+    stream.setEncoding("utf8").on("data", (chunk: string) => {
+      output += chunk;
     });
   await expect
     .poll(() => child.exitCode !== null || /Ctrl-C|ERROR/.test(output), WITHIN)
@@ -97,6 +99,13 @@ describe("the project that init writes", () => {
     await expect.poll(async () => (await call("GET", "/")).status, WITHIN).toBe(429);
     expect([...running("redis"), ...running("postgres")]).toEqual([]);
     expect(output()).toMatch(/Console +http:\/\/\S+\n {2}API +\S+\/_kv /);
+    const { stdout: report } = await command(
+      "small",
+      "smoke/main.ts",
+      "--pattern",
+      "distributed-lock",
+    );
+    expect(report).toMatch(/^health +warning: .*status 404/m);
     await expect(command("small", "dev/main.ts")).rejects.toThrow("dev is already running");
 
     expect(await stop("SIGHUP")).toEqual([0, null]);
@@ -126,6 +135,13 @@ describe("the project that init writes", () => {
       });
     await expect.poll(output, WITHIN).toMatch(/Mailing.*mug/s);
     expect(running("postgres")).toEqual([]);
+    const { port } = new URL(readApp(dataDir)?.url ?? "");
+    for (const host of ["app.example.com", "localhost.example.com"])
+      for (const [, method = "GET", path = ""] of requests) {
+        const sent = request({ host: "localhost", port, method, path, headers: { host } }).end();
+        const [response] = await once(sent, "response");
+        expect(await text(response), host + path).toMatch(/^Not found\. Examples/);
+      }
 
     const [redis] = running(`redis-server 127.0.0.1:${redisPort}`);
     process.kill(redis?.pid ?? expect.unreachable(), "SIGKILL");
@@ -184,6 +200,27 @@ describe("an existing Worker after init --apply", () => {
     for (const name of ["worker-0", "worker-0", "worker-1"])
       scores.push(JSON.parse(await post(name, win)).score);
     expect(scores).toEqual([1, 2, 1]);
+  });
+
+  it("serves its health check, which smoke tells from a page with status 200", async () => {
+    const projectDir = join(installed.folder, "watched");
+    await mkdir(projectDir);
+    const config = { name: "app", main: "index.ts", compatibility_date: "2026-10-23" };
+    await writeFile(join(projectDir, "wrangler.json"), JSON.stringify(config));
+    await writeFile(
+      join(projectDir, "index.ts"),
+      'export default { fetch: () => new Response("home") };',
+    );
+    await init("watched", "--apply", "--with", "monitoring,bloom-sstable");
+    const { call } = await dev("watched");
+    await expect
+      .poll(async () => (await call("GET", "/health/ready")).body, WITHIN)
+      .toContain('"status":"ready"');
+    expect((await call("GET", "/metrics/sales")).body).toBe("home");
+    const smoke = async (...args: string[]) =>
+      (await command("watched", "smoke/main.ts", ...args)).stdout;
+    expect(await smoke()).toMatch(/^health +(not_)?ready, /m);
+    expect(await smoke("--health", "/up")).toMatch(/^health +warning: \/up .*status 200/m);
   });
 });
 

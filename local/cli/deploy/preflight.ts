@@ -16,6 +16,7 @@ import { partNames } from "../../../shared/config/split-variables.ts";
 import { PATTERNS, type PatternId } from "../../../shared/patterns.ts";
 import { commandText } from "../../command-support/install-location.ts";
 import { type KnownValues, toPlainValues } from "./binding-values.ts";
+import { findLocalSecrets } from "./local-secrets.ts";
 
 export interface Deployment {
   /** The `[env.<name>]` to deploy, or `null` for the top level. */
@@ -61,6 +62,10 @@ export function deploymentProblems(
     ...missingBindings(deployment),
     ...malformedValues(deployment, findConfigErrors),
     ...localAddressProblems(deployment),
+    ...findLocalSecrets(toPlainValues(deployment.known)).map((name) => ({
+      what: `${name} has the value that was generated for local development`,
+      fix: correctionHint(deployment, name),
+    })),
     ...voterProblems(deployment),
   ];
 }

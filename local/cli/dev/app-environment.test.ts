@@ -1,4 +1,4 @@
-import { existsSync, rmSync } from "node:fs";
+import { existsSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { parseEnv } from "node:util";
 import { describe, it } from "vitest";
@@ -38,8 +38,17 @@ function projectWith(files: Files = {}, shell: NodeJS.ProcessEnv = {}) {
 }
 
 describe("the variables of dev", () => {
+  const GUARD = readFileSync(
+    join(import.meta.dirname, "../init/templates/example-only.ts"),
+    "utf8",
+  );
+  const GUARD_OF_0_4 = 'if (String(c.env?.KV_EXAMPLES) === "true") return await next();';
+
   it.for([
-    [{}, "true"],
+    [{ "guard.ts": GUARD }, "local"],
+    [{ "guard.ts": GUARD, "env.ts": 'type Env = { KV_EXAMPLES?: "true" };' }, "local"],
+    [{ "guard.ts": GUARD_OF_0_4 }, "true"],
+    [{ "guard.ts": GUARD, "old.ts": GUARD_OF_0_4 }, "true"],
     [{ "wrangler.toml": 'vars.KV_EXAMPLES = "false"' }, "true"],
     [{ ".dev.vars": "KV_EXAMPLES=false\n" }, undefined],
     [{ "a.ts": "" }, undefined],

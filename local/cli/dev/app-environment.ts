@@ -12,7 +12,7 @@ import { loadSecrets } from "../../stack/supervisor/secrets.ts";
 import { addDevVars, removeDevVars } from "../../stack/supervisor/worker/dev-vars.ts";
 import { devVarsFile, workerBindings } from "../../stack/supervisor/worker/worker-bindings.ts";
 import { STORES, type Store } from "../project/app-needs.ts";
-import { EXAMPLES_VARIABLE, usesExampleGuard } from "../project/example-routes.ts";
+import { EXAMPLES_VARIABLE, examplesValue, usesExampleGuard } from "../project/example-routes.ts";
 import { type Project, projectSources, variable } from "../project/project.ts";
 import { STORE_VARIABLES } from "../project/store-variables.ts";
 import { type StoresOptions, startStores } from "./app-stores.ts";
@@ -127,8 +127,9 @@ function limiterSetting({ project, file, log }: EnvironmentOptions): Variables {
 
 /** Turns on the example routes of `init`, even if the configuration turns them off for deployments. */
 function examplesSetting({ project, file }: EnvironmentOptions): Variables {
-  const isNeeded = !(EXAMPLES_VARIABLE in file.own) && usesExampleGuard(projectSources(project));
-  return isNeeded ? { [EXAMPLES_VARIABLE]: "true" } : {};
+  const sources = projectSources(project);
+  const isNeeded = !(EXAMPLES_VARIABLE in file.own) && usesExampleGuard(sources);
+  return isNeeded ? { [EXAMPLES_VARIABLE]: examplesValue(sources) } : {};
 }
 
 interface StoreSource {

@@ -11,7 +11,7 @@ import { asRecord } from "../../../shared/kernel/as-record.ts";
 import { userVariables } from "../../stack/supervisor/worker/dev-vars.ts";
 import type { Store } from "../project/app-needs.ts";
 import { asList, asText, isTable } from "../project/config-file.ts";
-import { type Invocation, optionValues } from "../project/invocation.ts";
+import { type Invocation, listOptionValues, optionVariables } from "../project/invocation.ts";
 import { type Project, setting, usesCf, variable } from "../project/project.ts";
 import { STORE_VARIABLES } from "../project/store-variables.ts";
 
@@ -33,14 +33,13 @@ export interface VariablesFile {
 export function variablesFile({ project, host, args, env }: Invocation): VariablesFile {
   const inProject = (names: readonly string[]) => names.map((name) => resolve(project.dir, name));
   const shell = shellVariables(project, env);
-  const optionVariables = optionValues(args, "--var").map((pair) => pair.split(/:(.*)/s));
   const chooseFile = (
     path: string,
     loadedFiles: readonly string[],
     fromShell: NodeJS.ProcessEnv | null,
   ) => {
     const all = Object.assign(
-      Object.fromEntries(optionVariables),
+      optionVariables(args),
       ...loadedFiles.map(userVariables),
       withoutBlanks((host === null ? env : fromShell) ?? {}),
     );
@@ -54,7 +53,7 @@ export function variablesFile({ project, host, args, env }: Invocation): Variabl
       own: withoutBlanks(all),
     };
   };
-  const explicitFiles = inProject(envFilesIn(args));
+  const explicitFiles = inProject(listOptionValues(args, "--env-file"));
   if (explicitFiles[0] !== undefined) return chooseFile(explicitFiles[0], explicitFiles, shell);
   const suffixes = project.environment ? [`.${project.environment}`, ""] : [""];
   const devVars = inProject(suffixes.map((end) => `.dev.vars${end}`)).find((path) =>
@@ -120,16 +119,6 @@ export function commandEnvironment(
   const isLoadedByHost = host === "wrangler" || !basename(path).startsWith(".dev.vars");
   const devVars = isLoadedByHost ? {} : parseEnv(readFileSync(path, "utf8"));
   return { ...process.env, ...added, ...devVars, ...shell, ...Object.fromEntries(refreshed) };
-}
-
-/** `--env-file` can be repeated, and takes every argument up to the next option. */
-function envFilesIn(args: readonly string[]): string[] {
-  const words = args.flatMap((arg) => arg.split(/(?<=^--env-file)=/));
-  return words.filter(
-    (word, at) =>
-      !word.startsWith("-") &&
-      words.slice(0, at).findLast((earlier) => earlier.startsWith("-")) === "--env-file",
-  );
 }
 
 /** Whether the user's variables point this store somewhere else. Values that were copied from `start` contain a local secret. */

@@ -15,12 +15,15 @@ import {
 } from "../../stack/supervisor/ports.ts";
 import { portUses } from "../../stack/supervisor/topology.ts";
 import { readApp } from "../dev/app-file.ts";
-import { findBuildBlocker, findK6 } from "./k6.ts";
+import { findK6 } from "./k6.ts";
 
 export interface Finding {
   readonly subject: string;
-  /** `optional`: only the lab needs it. `warning`: the Worker runs, but is not ready for production. */
-  readonly grade: "fine" | "missing" | "warning" | "optional";
+  /**
+   * `optional`: only the lab can use it. `warning`: the Worker runs, but is not ready for production. `unknown`: no
+   * problem was found, but the project's files cannot prove that there is none.
+   */
+  readonly grade: "fine" | "missing" | "warning" | "optional" | "unknown";
   readonly detail: string;
   /** The command that fixes the problem, or `null` if there is none. */
   readonly fix: string | null;
@@ -117,13 +120,8 @@ function diskFinding(dataDir: string): Finding {
 async function k6Finding(): Promise<Finding> {
   const found = await findK6();
   if (found !== null) return okFinding("k6", `${found.version}, ${found.path}`);
-  const build = `${withArguments(commandText("doctor"), "--install")} (builds it with Go, about two minutes)`;
-  return {
-    subject: "k6",
-    grade: "optional",
-    detail: `k6 is not installed, so "${commandText("lab")}" uses its built-in load generator`,
-    fix: (await findBuildBlocker()) ?? build,
-  };
+  const detail = `optional: only "${withArguments(commandText("lab"), "--generator k6")}" needs it`;
+  return { subject: "k6", grade: "optional", detail, fix: null };
 }
 
 function nearestExistingFolder(path: string): string {

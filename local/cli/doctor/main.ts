@@ -9,6 +9,7 @@ import { readCommandLine } from "../../command-support/command-line.ts";
 import { commandText, DATA_DIR } from "../../command-support/install-location.ts";
 import { ensureRedisServer } from "../../stack/dependencies/redis-server.ts";
 import { readInvocation } from "../project/invocation.ts";
+import { findConfig } from "../project/locate.ts";
 import { environmentNames, findProject, type Project } from "../project/project.ts";
 import { checkMachine, type Finding } from "./checks.ts";
 import { findOrBuildK6 } from "./k6.ts";
@@ -20,6 +21,7 @@ const GRADES: Readonly<Record<Finding["grade"], string>> = {
   missing: "MISSING",
   warning: "warning",
   optional: "no     ",
+  unknown: "unknown",
 };
 
 const argv = process.argv.slice(2);
@@ -73,7 +75,8 @@ async function checkEverything(): Promise<number> {
     bases: { port: options.port, redisPort: options["redis-port"] },
     argv: argv.filter((argument) => argument !== "--install"),
   });
-  print(machineFindings);
+  const isApp = findConfig() !== null;
+  print(machineFindings.filter(({ grade }) => !isApp || grade !== "optional"));
   const project = findProject(options.env ?? undefined);
   if (project === null) return isMissing(machineFindings) ? 1 : 0;
   const others = environmentNames(project);
@@ -96,7 +99,7 @@ async function checkAndDeploy(): Promise<number> {
   const { project } = invocation;
   if (project.file === null) throw new Error("There is no Worker configuration to check here.");
   const findings = await checkProject(project, invocation.args);
-  print(findings.filter(({ grade }) => grade !== "fine"));
+  print(findings.filter(({ grade }) => grade === "missing" || grade === "warning"));
   if (isMissing(findings))
     throw new Error(
       `Not deployed: ${describeProject(project)}. To skip these checks, run npx ${passedOn.join(" ")}`,

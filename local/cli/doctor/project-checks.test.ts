@@ -4,6 +4,9 @@ import { delimiter, join } from "node:path";
 import { describe, it } from "vitest";
 import { PATTERNS } from "../../../shared/patterns.ts";
 import { ROOT } from "../../command-support/install-location.ts";
+import { planStack } from "../../stack/supervisor/stack-plan.ts";
+import { addDevVars } from "../../stack/supervisor/worker/dev-vars.ts";
+import { workerBindings } from "../../stack/supervisor/worker/worker-bindings.ts";
 import { listing } from "../deploy/test/fixture.ts";
 import { withoutGuard } from "../init/project-files.ts";
 import { writeProject } from "../init/write-project.ts";
@@ -23,7 +26,9 @@ async function findings(files: Files, environment?: string) {
   const all = await checkProject(readProject(join(dir, "wrangler.toml"), environment), [
     "--dry-run",
   ]);
-  const open = all.filter(({ grade, subject }) => grade !== "fine" && subject !== "secrets");
+  const open = all.filter(
+    ({ grade, subject }) => !["fine", "unknown"].includes(grade) && subject !== "secrets",
+  );
   return Object.fromEntries(open.map(({ subject, grade, fix }) => [subject, `${grade}: ${fix}`]));
 }
 
@@ -44,6 +49,7 @@ assets.run_worker_first = ["/api/*"]
       Previews: expect.stringMatching(/^missing: .*\+INSTANCE = "preview"/s),
       "mount routing": expect.stringMatching(/^warning: .*\["\/api\/\*", "\/_kv\/\*"\]/s),
       logs: expect.stringMatching(/^warning: .*\+enabled = true/s),
+      monitoring: expect.stringMatching(/^warning: .*--with monitoring/),
       "exported classes": expect.stringMatching(/^missing: .*export \{ SstableStore \}/s),
     });
   });
@@ -51,7 +57,7 @@ assets.run_worker_first = ["/api/*"]
   function scaffolded(secrets: readonly string[]) {
     const { dir, write, read } = projectFolder({ "bin/calls": "" });
     const init = { folder: dir, packageDir: ROOT, nodeVersion: "24.0.0", appliesEdits: false };
-    writeProject({ ...init, patterns: ["leaderboard"] });
+    writeProject({ ...init, patterns: ["leaderboard"], addsMonitoring: true });
     const script = `#!/bin/sh\nif [ "$1" = secret ]; then ${listing(secrets)}; else echo "$*" >> bin/calls; fi\n`;
     write("bin/wrangler", script);
     chmodSync(join(dir, "bin/wrangler"), 0o755);
@@ -72,7 +78,7 @@ assets.run_worker_first = ["/api/*"]
     expect,
   }) => {
     const { read } = scaffolded([]);
-    const sources = ["rate-limiting", "distributed-lock", "tooling"].map(
+    const sources = ["rate-limiting", "distributed-lock", "tooling", "index"].map(
       (name) => `src/${name}.ts`,
     );
     const files = {
@@ -81,9 +87,15 @@ assets.run_worker_first = ["/api/*"]
     };
     expect(await findings(files)).toEqual({});
     expect(Object.keys(await findings(files, "staging"))).toEqual([
+      "bindings",
       "update strategy",
       "store variables",
     ]);
+  });
+
+  it("warns about a KV_EXAMPLES that was uploaded earlier", async ({ expect }) => {
+    const output = await scaffolded([...REDIS, "API_KEYS", "KV_EXAMPLES"]).deploy();
+    expect(output).toMatch(/^0: warning .*secret delete KV_EXAMPLES/s);
   });
 
   it("lets the deploy script run only if the Worker has its secrets", async ({ expect }) => {
@@ -97,7 +109,14 @@ assets.run_worker_first = ["/api/*"]
 });
 
 describe("the example routes of init", () => {
-  const routeOf = (middleware: string, signIn: string) => `const app = new Hono();
+  const routeOf = (
+    middleware: string,
+    signIn: string,
+  ) => `import { rateLimit } from "edge-kv-patterns/rate-limiting";
+import { basicAuth } from "hono/basic-auth";
+import { cors } from "hono/cors";
+import { logger } from "hono/logger";
+const app = new Hono();
 app.post("/sign-in/:name", ${middleware}async (c) => {
   const userId = c.req.param("name"); // Check the password here.
   await ${signIn}(c, { userId });
@@ -136,7 +155,7 @@ export default app;`;
       "checks a password",
       { "src/session-store.ts": OPEN.replace("here.", "here.\n await verify(c);") },
     ],
-    ["has an access check in front", { "src/session-store.ts": routeOf("auth, ", "signIn") }],
+    ["is only an example", { "src/session-store.ts": routeOf("exampleOnly, ", "signIn") }],
     [
       "is not routed",
       { "src/session-store.ts": OPEN, "src/index.ts": ROUTED.replace("app.", "// app.") },
@@ -144,6 +163,44 @@ export default app;`;
     ["is not connected to the entry", { ...beside, "src/index.ts": "" }],
   ])("allow a deploy if the sign-in %s", async ([, files], { expect }) => {
     expect(await check(files)).not.toHaveProperty("sign-in example");
+  });
+
+  const gradeOf = async (files: Files) =>
+    (await check({ "src/session-store.ts": OPEN, ...files }))["sign-in example"]?.split(":")[0];
+
+  it.for([
+    ['app.use("/sign-in/:user", basicAuth({ verifyUser }));', "warning"],
+    ['app.use("/sign-in/*", cors({ origin: ")" }), auth);', "warning"],
+    ['app.post("/sign-in/*", auth);', "warning"],
+    ["app.use(logger()).use(async (c, next) => check(c, next));", "warning"],
+    ['app.use("/admin/*", auth);', "missing"],
+    ['app.use("/sign-in", auth);', "missing"],
+    ['app.use("/sign/*", auth);', "missing"],
+    ['app.use("/sign-in/root", auth);', "missing"],
+    ["admin.use(auth);", "missing"],
+    ["app.use(logger()); // app.use(auth);", "missing"],
+    ['app.use("*", logger(), /* auth, */ cors({ origin: ["a", "b"] }),);', "missing"],
+    ["const limit = rateLimit({ key: (c) => id(c, 1) });\napp.use(limit);", "missing"],
+  ])("grade a sign-in after %s as %s", async ([line, grade], { expect }) => {
+    const code = OPEN.replace("app.post", `${line}\napp.post`);
+    expect(await gradeOf({ "src/session-store.ts": code })).toBe(grade);
+  });
+
+  it.for([
+    ['app.use("/a/*", auth); app.route("/a", sessionStore);', "warning"],
+    ['api.route("/a", sessionStore); app.use("/v1/a/*", auth); app.route("/v1", api);', "warning"],
+    ['app.route("/a", sessionStore); app.use(auth);', "missing"],
+    ['app.use("/sign-in/*", auth); app.route("/a", sessionStore);', "missing"],
+    ['app.use("/a/*", auth).route("/a", sessionStore).route("/b", sessionStore);', "missing"],
+  ])("grade a sign-in that is mounted by %s as %s", async ([line, grade], { expect }) => {
+    expect(await gradeOf({ "src/index.ts": `${IMPORT}\n${line}` })).toBe(grade);
+  });
+
+  it.for([
+    ["auth, ", "warning"],
+    ["cors(), rateLimit({ limit: 5 }), ", "missing"],
+  ] as const)("grade a sign-in with the handlers %s as %s", async ([list, grade], { expect }) => {
+    expect(await gradeOf({ "src/session-store.ts": routeOf(list, "signIn") })).toBe(grade);
   });
 
   it("are reported if their guard is removed or turned on", async ({ expect }) => {
@@ -183,5 +240,66 @@ describe("monitoring behind static assets", () => {
       "index.ts": `import { monitoring } from "edge-kv-patterns/monitoring";\napp.route("${path}", monitoring());`,
     });
     expect(found["health routing"] ?? "fine").toMatch(expected);
+  });
+});
+
+describe("the health check", () => {
+  const MOUNTED = 'import { monitoring } from "edge-kv-patterns/monitoring";';
+
+  it.for([
+    ["", "", /^warning .*has no \/health\/ready/],
+    [MOUNTED, "", /^warning Without MetricsHub/],
+    [`${MOUNTED} function withPatterns() {}`, "[exports.MetricsHub]", /^warning withPatterns/],
+    [MOUNTED, "[exports.MetricsHub]", /^unknown .*smoke/],
+  ] as const)("is never called ok: %j, %j", async ([code, config, expected], { expect }) => {
+    const { dir } = projectFolder({ "wrangler.toml": config, "index.ts": code });
+    const lines = (await checkProject(readProject(join(dir, "wrangler.toml")), null))
+      .filter(({ subject }) => /health|monitoring/.test(subject))
+      .map(({ grade, detail }) => `${grade} ${detail}`);
+    expect(lines).toEqual([expect.stringMatching(expected)]);
+  });
+});
+
+describe("the variables that a deploy uploads", () => {
+  function developed(dataFolder = ".edge-kv-patterns") {
+    const { dir, write } = projectFolder({
+      "wrangler.toml": "",
+      [`${dataFolder}/.gitignore`]: "*",
+    });
+    const shape = { isSingleDatabase: true, isolatesAheadMs: [], origins: [] };
+    const { stackConfig } = planStack(
+      join(dir, dataFolder),
+      { port: 8787, redisPort: 7400 },
+      shape,
+    );
+    const file = join(dir, ".dev.vars");
+    addDevVars(file, workerBindings(stackConfig, null));
+    const check = async (...args: string[]) =>
+      (await checkProject(readProject(join(dir, "wrangler.toml")), args))
+        .filter(({ subject }) => ["local secrets", "example routes"].includes(subject))
+        .map(({ grade, detail }) => `${grade} ${detail.match(/[A-Z_]{5,}/g)}`);
+    return { file, write, check, secrets: stackConfig.secrets };
+  }
+
+  it("must not be those of dev, wherever its data is", async ({ expect }) => {
+    const { file, check } = developed("elsewhere");
+    const stopped = ["missing API_KEYS,SESSION_SECRETS"];
+    expect(await check("deploy", `--secrets-file=${file}`)).toEqual(stopped);
+    expect(await check("secret", "bulk", "--name", "app", file)).toEqual(stopped);
+    expect(await check("deploy")).toEqual([]);
+  });
+
+  it("must not contain a copy of a local secret", async ({ expect }) => {
+    const { check, secrets } = developed();
+    const copy = `SESSION_SECRETS:{"k1":"${secrets.sessionSecret}"}`;
+    expect(await check("deploy", "--var", copy)).toEqual(["missing SESSION_SECRETS"]);
+  });
+
+  it("get a warning if they turn on the examples", async ({ expect }) => {
+    const { file, write, check } = developed();
+    write(".dev.vars", `KV_EXAMPLES=true\nSESSION_SECRETS='{"k1":"${"a".repeat(48)}"}'`);
+    expect(await check("--secrets-file", file)).toEqual(["warning KV_EXAMPLES"]);
+    expect(await check("--var", "A:1", "KV_EXAMPLES:true")).toEqual(["warning KV_EXAMPLES"]);
+    expect(await check("--var=KV_EXAMPLES:false")).toEqual([]);
   });
 });

@@ -1,11 +1,15 @@
 /** @module Checks a user's own Worker for production: its configuration, its code and its deployed secrets. */
-import { basename, relative } from "node:path";
+import { basename, join, relative } from "node:path";
 import { stripVTControlCharacters } from "node:util";
-import { commandText } from "../../command-support/install-location.ts";
+import { asRecord } from "../../../shared/kernel/as-record.ts";
+import { commandText, DATA_DIR_NAME } from "../../command-support/install-location.ts";
+import { readSavedSecrets } from "../../stack/supervisor/secrets.ts";
+import { findLocalSecrets } from "../deploy/local-secrets.ts";
 import { readSecretsFile } from "../deploy/secrets-file.ts";
 import { listSecrets } from "../deploy/wrangler.ts";
 import {
   detectUsage,
+  hidesHealthRoutes,
   monitoringPaths,
   mountPaths,
   OBJECT_CLASSES,
@@ -22,7 +26,7 @@ import {
   findOpenSignIn,
   usesExampleGuard,
 } from "../project/example-routes.ts";
-import { getOption } from "../project/invocation.ts";
+import { getOption, optionVariables } from "../project/invocation.ts";
 import {
   hasObject,
   type Project,
@@ -38,6 +42,24 @@ const GENERATED_SECRETS: Readonly<Record<string, string>> = {
   API_KEYS: "API_KEYS --scopes read,write,admin,operator",
   SESSION_SECRETS: "SESSION_SECRETS",
 };
+
+/** These checks look for known mistakes. Finding none proves nothing, so they are listed only if they fail. */
+const SEARCHES = [
+  "mount routing",
+  "health routing",
+  "exported classes",
+  "sign-in example",
+  "example routes",
+  "local secrets",
+];
+
+/** Only a request can show that these routes respond. */
+const ROUTES: Readonly<Record<string, string>> = {
+  "tooling mount": "the mount",
+  monitoring: "/health/ready",
+};
+
+type Variables = Readonly<Record<string, unknown>>;
 
 /** @param deployArgs the arguments of the deploy that is about to run, or null */
 export async function checkProject(
@@ -61,24 +83,46 @@ export async function checkProject(
     monitoringPaths: monitoringPaths(sources),
     hasExampleGuard: usesExampleGuard(sources),
   };
+  const uploaded = await readUploads(deployArgs ?? []);
+  const variableSets = [
+    { ...asRecord(setting(project, "vars")), ...uploaded },
+    asRecord(setting(project, "previews", "vars")),
+  ];
   const gaps: (readonly [subject: string, gap: ConfigIssue | null])[] = [
     ...Object.entries(CONFIG_CHECKS).map(([name, check]) => [name, check(project, needs)] as const),
     ["exported classes", checkExports(project, usage)],
     ["tooling mount", checkMount(usage)],
+    ["monitoring", checkMonitoring(project, sources)],
     ["sign-in example", checkSignInExample(files)],
-    ["example routes", checkExampleRoutes(project, files)],
-    ["secrets", await checkSecrets(project, { needed: needs.secrets, deployArgs })],
+    ["example routes", checkExampleRoutes(variableSets, files)],
+    ["local secrets", checkLocalSecrets(project, variableSets)],
+    ["secrets", await checkSecrets(project, { needed: needs.secrets, uploaded, deployArgs })],
   ];
-  return gaps.map(([subject, gap]) =>
-    gap === null
-      ? { subject, grade: "fine", detail: "", fix: null }
-      : {
-          subject,
-          grade: gap.isError ? "missing" : "warning",
-          detail: gap.problem,
-          fix: fixText(project, gap),
-        },
-  );
+  return gaps.flatMap(([subject, gap]): Finding[] => {
+    if (gap === null) return SEARCHES.includes(subject) ? [] : [passedFinding(project, subject)];
+    const grade = gap.isError ? "missing" : "warning";
+    return [{ subject, grade, detail: gap.problem, fix: fixText(project, gap) }];
+  });
+}
+
+function passedFinding(project: Project, subject: string): Finding {
+  const unknown = (detail: string): Finding => ({ subject, grade: "unknown", detail, fix: null });
+  if (subject in ROUTES)
+    return unknown(`To see whether ${ROUTES[subject]} responds, run ${commandText("smoke")}`);
+  if (usesCf(project))
+    return unknown("No problem found, but doctor does not run your configuration's code.");
+  return { subject, grade: "fine", detail: "", fix: null };
+}
+
+/** The variables and secrets that a Wrangler command uploads in addition to those of the configuration. */
+async function readUploads(args: readonly string[]): Promise<Variables> {
+  const file = args.includes("bulk")
+    ? args
+        .slice(args.indexOf("bulk") + 1)
+        .find((word, at, rest) => !word.startsWith("-") && !/^-[^=]+$/.test(rest[at - 1] ?? ""))
+    : getOption(args, "--secrets-file");
+  const secrets = file === undefined ? {} : (await readSecretsFile(file)).values;
+  return { ...optionVariables(args), ...secrets };
 }
 
 function fixText(project: Project, { fix }: ConfigIssue): string {
@@ -119,29 +163,66 @@ function checkMount({ patterns, hasMount }: Usage): ConfigIssue | null {
   };
 }
 
+function checkMonitoring(project: Project, sources: readonly string[]): ConfigIssue | null {
+  const mounts = sources.filter((text) => monitoringPaths([text]).length > 0);
+  const warn = (problem: string) => ({
+    isError: false,
+    problem,
+    fix: "npx edge-kv-patterns init --apply --with monitoring",
+  });
+  if (mounts.length === 0)
+    return warn("The Worker has no /health/ready, so nobody is alerted when it fails.");
+  if (mounts.every(hidesHealthRoutes))
+    return warn("withPatterns does not pass /health/ready to monitoring(), so no alert can fire.");
+  return hasObject(project, "MetricsHub")
+    ? null
+    : warn("Without MetricsHub, /health/ready always returns 503.");
+}
+
 function checkSignInExample(files: readonly SourceFile[]): ConfigIssue | null {
-  const path = findOpenSignIn(files);
-  if (path === undefined) return null;
+  const found = findOpenSignIn(files);
+  if (found === undefined) return null;
+  const problem = `The example route in ${relative(".", found.path)} lets anyone sign in as any user`;
+  if (found.mayBeGuarded)
+    return {
+      isError: false,
+      problem: `${problem}, unless the middleware in front of it prevents that.`,
+      fix: "make sure that the middleware checks the password of the user in the URL, or check it in the route",
+    };
   return {
     isError: true,
-    problem: `The example route in ${relative(".", path)} lets anyone sign in as any user.`,
+    problem: `${problem}.`,
     fix: "check a password before it signs the user in, or remove the route. If it was ever deployed, also replace SESSION_SECRETS, which ends all sessions",
   };
 }
 
-function checkExampleRoutes(project: Project, files: readonly SourceFile[]): ConfigIssue | null {
-  const isTurnedOn = [
-    variable(project, EXAMPLES_VARIABLE),
-    setting(project, "previews", "vars", EXAMPLES_VARIABLE),
-  ].some((value) => String(value) === "true");
-  if (isTurnedOn && usesExampleGuard(files.map(({ text }) => text))) {
-    const problem = `${EXAMPLES_VARIABLE} makes the example routes public. With the session example, anyone can sign in as any user.`;
-    return {
-      isError: false,
-      problem,
-      fix: "remove it from vars: dev and createTestApp set it for you",
-    };
-  }
+function checkLocalSecrets(
+  project: Project,
+  variableSets: readonly Variables[],
+): ConfigIssue | null {
+  const saved = readSavedSecrets(join(project.dir, DATA_DIR_NAME, "secrets.json"));
+  const names = variableSets.flatMap((variables) => findLocalSecrets(variables, saved));
+  if (names.length === 0) return null;
+  return {
+    isError: true,
+    problem: `The deploy would upload secrets that were generated for local development: ${names.join(", ")}.`,
+    fix: `keep production's secrets in a file that dev does not write to, and generate them with ${commandText("make-secret")}`,
+  };
+}
+
+function examplesWarning(fix: string): ConfigIssue {
+  const problem = `${EXAMPLES_VARIABLE} is set for the deployment. If it is "true", the example routes are public, and the one for sessions signs anyone in as any user.`;
+  return { isError: false, problem, fix };
+}
+
+function checkExampleRoutes(
+  variableSets: readonly Variables[],
+  files: readonly SourceFile[],
+): ConfigIssue | null {
+  if (variableSets.some((one) => String(one[EXAMPLES_VARIABLE] || false) !== "false"))
+    return examplesWarning(
+      "remove it from vars, --var and the secrets file: dev and createTestApp set it for you",
+    );
   const paths = findOpenExamples(files).map((path) => relative(".", path));
   if (paths.length === 0) return null;
   return {
@@ -153,16 +234,15 @@ function checkExampleRoutes(project: Project, files: readonly SourceFile[]): Con
 
 interface SecretsCheck {
   readonly needed: readonly string[];
+  readonly uploaded: Variables;
   readonly deployArgs: readonly string[] | null;
 }
 
 async function checkSecrets(
   project: Project,
-  { needed, deployArgs }: SecretsCheck,
+  { needed, uploaded, deployArgs }: SecretsCheck,
 ): Promise<ConfigIssue | null> {
   const args = deployArgs ?? [];
-  const file = getOption(args, "--secrets-file");
-  const uploaded = file === undefined ? {} : (await readSecretsFile(file)).values;
   const unresolved = needed.filter((name) => !variable(project, name) && !uploaded[name]);
   const includesRequiredSecret = (names: readonly string[]) =>
     names.some((name) => name !== "API_KEYS");
@@ -199,13 +279,19 @@ async function checkSecrets(
   const missing = unresolved.filter(
     (name) => listed?.kind !== "listed" || !listed.names.includes(name),
   );
-  if (missing.length === 0) return null;
   const isDefaultConfig = /^wrangler\.\w+$/.test(relative(".", config ?? ""));
   const options = [
     ...(target.env === null ? [] : ["--env", target.env]),
     ...(target.name === null ? [] : ["--name", target.name]),
     ...(isDefaultConfig ? [] : ["--config", relative(".", config ?? "")]),
   ];
+  if (missing.length === 0) {
+    if (listed?.kind !== "listed" || !listed.names.includes(EXAMPLES_VARIABLE)) return null;
+    const remove = ["npx wrangler secret delete", EXAMPLES_VARIABLE, ...options].join(" ");
+    return examplesWarning(
+      `${remove}\nIf it came from .dev.vars, also replace the other secrets from that file.`,
+    );
+  }
   const commands = missing.map((name) => {
     const generated = GENERATED_SECRETS[name];
     const put = ["npx wrangler secret put", name, ...options].join(" ");

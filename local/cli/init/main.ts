@@ -3,7 +3,7 @@
  * The `init` command. It runs on the user's Node, version 20 or later, and installs nothing.
  */
 import { resolve } from "node:path";
-import type { PatternId } from "../../../shared/patterns.ts";
+import { isPatternId } from "../../../shared/config/scopes-and-tenants.ts";
 import { closestMatch, readCommandLine } from "../../command-support/command-line.ts";
 import { IS_PACKAGE, ROOT } from "../../command-support/install-location.ts";
 import { SAMPLE_REQUESTS } from "../project/example-routes.ts";
@@ -11,6 +11,7 @@ import { writeProject } from "./write-project.ts";
 
 const EXIT = { failed: 1, usage: 2, byHand: 3 } as const;
 const PATTERN_IDS = Object.keys(SAMPLE_REQUESTS);
+const CHOICES = [...PATTERN_IDS, "monitoring"];
 
 const { options, operands } = readCommandLine({
   // Omit npx, which outside a project with the package would download this name from a registry.
@@ -34,6 +35,7 @@ const { options, operands } = readCommandLine({
   more: `Patterns:
 ${PATTERN_IDS.map((id) => `  ${id}`).join("\n")}
 
+--with monitoring adds /health/live, /health/ready and /metrics, and the Durable Object that raises the alert.
 With --with, an existing Worker gets only those patterns. Their examples are served by dev and in tests, but not in a deployment.
 Without --apply, existing files stay untouched and the changes are only printed. With it, comments and formatting are kept,
 and whatever cannot be edited safely is printed. Run the command again to add a pattern.
@@ -42,7 +44,7 @@ Exit code: 0 done, ${EXIT.failed} failed, ${EXIT.usage} invalid arguments, ${EXI
 
 const [folder = ".", second] = operands;
 const ambiguousOperand = operands.find(
-  (operand) => options.with !== null && PATTERN_IDS.includes(operand),
+  (operand) => options.with !== null && CHOICES.includes(operand),
 );
 if (ambiguousOperand !== undefined) {
   const advice = `Write --with ${options.with},${ambiguousOperand} for the pattern, or ./${ambiguousOperand} for a folder.`;
@@ -51,9 +53,11 @@ if (ambiguousOperand !== undefined) {
   fail(`Unexpected argument "${second}". Pass only one folder.`, EXIT.usage);
 else {
   try {
+    const chosen = options.with?.split(",") ?? [];
     const { output, isComplete } = writeProject({
       folder,
-      patterns: (options.with?.split(",") ?? []) as PatternId[],
+      patterns: chosen.filter(isPatternId),
+      addsMonitoring: chosen.includes("monitoring"),
       appliesEdits: options.apply,
       packageDir: IS_PACKAGE ? resolve(ROOT, "..", "..") : ROOT,
       nodeVersion: process.versions.node,
@@ -70,10 +74,10 @@ else {
 }
 
 function validatePatternName(name: string): string | null {
-  if (PATTERN_IDS.includes(name)) return null;
+  if (CHOICES.includes(name)) return null;
   const suggestion =
-    PATTERN_IDS.find((id) => name !== "" && id.includes(name)) ?? closestMatch(name, PATTERN_IDS);
-  return `has no pattern "${name}". ${suggestion === null ? `Choose from: ${PATTERN_IDS.join(", ")}.` : `Did you mean ${suggestion}?`}`;
+    CHOICES.find((id) => name !== "" && id.includes(name)) ?? closestMatch(name, CHOICES);
+  return `has no pattern "${name}". ${suggestion === null ? `Choose from: ${CHOICES.join(", ")}.` : `Did you mean ${suggestion}?`}`;
 }
 
 function fail(message: string, code: number): void {

@@ -46,6 +46,9 @@ export function nextSteps({ folder, appliesEdits, nodeVersion }: Run, setup: Set
     const url = `http://localhost:${port}${(worker.examplesPath + path).replace(/(?<=.)\/$/, "")}`;
     return `curl ${method === "GET" ? "" : `-X ${method} `}${url}`;
   });
+  const [healthBase] = worker.monitoringPaths;
+  if (healthBase !== undefined)
+    requests.push(`curl http://localhost:${port}${healthBase}/health/ready`);
   const test = testScript(setup);
   const runsScript = hasScripts && project.manifest?.scripts?.["test"] === undefined;
   return [

@@ -82,7 +82,9 @@ export const TSCONFIG: string = json({
   include: ["src"],
 });
 
-export function wranglerToml(name: string, ids: readonly PatternId[], main: string): string {
+export function wranglerToml(name: string, objects: readonly string[], main: string): string {
+  const hasHub = objects.includes("MetricsHub");
+  const bindings = `bindings = [${hasHub ? '{ name = "METRICS_HUB", class_name = "MetricsHub" }' : ""}]`;
   return `name = "${name}"
 main = "${main}"
 compatibility_date = "2026-10-23"
@@ -99,7 +101,7 @@ LOCK_STORE = "durable-objects"
 INSTANCE = "preview"
 RATE_LIMIT_STORE = "durable-objects"
 LOCK_STORE = "durable-objects"
-
+${hasHub ? `\n[previews.durable_objects]\n${bindings}\n` : ""}
 # Logs errors, but not every invocation: that entry costs more than most calls do.
 [observability]
 enabled = true
@@ -109,11 +111,11 @@ logs.invocation_logs = false
 port = ${PORT}
 
 [durable_objects]
-bindings = []
+${bindings}
 # By default a busy Durable Object keeps its old code and secrets for up to five minutes after a deploy.
 code_update_strategy = { mode = "immediate" }
 
-${getObjectClasses(ids).map(declaration).join("\n\n")}
+${objects.map(declaration).join("\n\n")}
 `;
 }
 
@@ -139,8 +141,13 @@ export default app;
 `;
 }
 
-/** @param hasMount false if the Worker has a tooling mount of its own */
-export function routesModule(ids: readonly PatternId[], hasMount: boolean): string {
+/** The condition under which `withPatterns` serves a route outside its `PATHS`, such as `/health/ready`. */
+export const IS_OWN_ROUTE = "app.routes.some(({ path }) => path === pathname)";
+
+export function routesModule(
+  ids: readonly PatternId[],
+  { hasMount, hasOwnMount }: Readonly<Record<"hasMount" | "hasOwnMount", boolean>>,
+): string {
   const { imports, routes } = wiringLines(ids, { from: ".", path: EXAMPLES_PATH });
   const ifMount = (line: string) => (hasMount ? [line] : []);
   return `import type { WorkerHandlers } from "edge-kv-patterns/tooling";
@@ -150,7 +157,7 @@ ${[...imports, ...ifMount('import tooling from "./tooling";')].join("\n")}
 export const app = new Hono();
 ${[...ifMount('app.route("/", tooling);'), ...routes].join("\n")}
 
-const PATHS = [${[...ifMount(TOOLING_PATH), EXAMPLES_PATH].map((path) => `"${path}/"`).join(", ")}];
+const PATHS = [${[...(hasOwnMount ? [] : [TOOLING_PATH]), EXAMPLES_PATH].map((path) => `"${path}/"`).join(", ")}];
 
 /** Serves the routes above. All other requests and handlers stay your Worker's. */
 export function withPatterns<Worker extends object>(worker: Worker): Worker {
@@ -159,7 +166,8 @@ export function withPatterns<Worker extends object>(worker: Worker): Worker {
     ...worker,
     fetch(request: Request, env: object, context: ExecutionContext) {
       const { pathname } = new URL(request.url);
-      if (PATHS.some((path) => \`\${pathname}/\`.startsWith(path))) {
+      const isRoute = ${IS_OWN_ROUTE};
+      if (isRoute || PATHS.some((path) => \`\${pathname}/\`.startsWith(path))) {
         return app.fetch(request, env, context);
       }
       return own.fetch?.(request, env, context) ?? new Response("Not found", { status: 404 });

@@ -15,9 +15,10 @@ import { asText } from "../project/config-file.ts";
 import { DEFAULT_PATTERNS, usesExampleGuard } from "../project/example-routes.ts";
 import { OUTPUT_PATH } from "../project/framework.ts";
 import { isOwnClass, type Project, setting, usesCf, variable } from "../project/project.ts";
-import { readSourceFiles } from "../project/sources.ts";
+import { readSourceFiles, withoutComments } from "../project/sources.ts";
 import * as code from "./code-edits.ts";
 import { planFramework } from "./framework-config.ts";
+import { importsMonitoring, planMonitoring } from "./monitoring.ts";
 import { formatSection, type Plan } from "./plan.ts";
 import * as files from "./project-files.ts";
 
@@ -50,15 +51,15 @@ export interface WorkerCode {
   readonly monitoringPaths: readonly string[];
 }
 
-/**
- * @param requested the patterns of `--with`
- * @throws Error with a message for the user
- */
-export function planCode(
-  plan: Plan,
-  project: Project,
-  requested: readonly PatternId[],
-): WorkerCode {
+/** What `--with` names. */
+export interface Additions {
+  readonly patterns: readonly PatternId[];
+  readonly addsMonitoring?: boolean;
+}
+
+/** @throws Error with a message for the user */
+export function planCode(plan: Plan, project: Project, additions: Additions): WorkerCode {
+  const requested = additions.patterns;
   const entryInfo = findEntry(plan, project);
   const { entry } = entryInfo;
   const isNew = entry === NEW_ENTRY && plan.read(entry) === undefined;
@@ -80,15 +81,18 @@ export function planCode(
   const main = posix.normalize(asText(setting(project, "main")) ?? "");
   const isInUse = isImported && (entry !== WRAPPER_ENTRY || main === entry);
   const skippedDir = isInUse ? undefined : join(plan.folder, dir);
-  const sources = readSourceFiles(plan.folder, skippedDir).map((file) => file.text);
+  const sourceFiles = readSourceFiles(plan.folder, skippedDir);
+  const sources = sourceFiles.map((file) => file.text);
   const usage = detectUsage(sources);
 
   // An earlier run without --apply has written these examples, and this run connects them.
-  const pending = PATTERNS.map(({ id }) => id).filter(
-    (id) => !isInUse && code.importsFrom(plan.read(`${dir}/routes.ts`) ?? "", `./${id}`),
+  const pendingRoutes = isInUse ? "" : (plan.read(`${dir}/routes.ts`) ?? "");
+  const pending = PATTERNS.map(({ id }) => id).filter((id) =>
+    code.importsFrom(pendingRoutes, `./${id}`),
   );
+  const addsMonitoring = additions.addsMonitoring || importsMonitoring(pendingRoutes);
   const chosen = [...new Set([...pending, ...requested])];
-  const ids = isNew || chosen.length === 0 ? withDefaults : chosen;
+  const ids = isNew || (chosen.length === 0 && !addsMonitoring) ? withDefaults : chosen;
   // What the user has deleted since an earlier run is not recreated.
   const isWanted = (id: PatternId) => !isInUse || requested.includes(id);
   const getsExample = (id: PatternId) => {
@@ -105,21 +109,27 @@ export function planCode(
   const tooling = `${dir}/tooling.ts`;
   const hasOwnMount = usage.hasMount && !plan.read(tooling)?.includes("edge-kv-patterns/tooling");
   const served = [...new Set([...added, ...usage.patterns])];
-  const hasMount = !hasOwnMount && addFile(plan, tooling, files.toolingModule(served));
+  const hasMount =
+    !hasOwnMount && served.length > 0 && addFile(plan, tooling, files.toolingModule(served));
   if (hasMount || hasOwnMount)
     extendMount(plan, { path: hasMount ? tooling : entry, ids: served, sources });
 
   const examplesPath = isScaffolded ? "" : files.EXAMPLES_PATH;
   const routes = isScaffolded ? entry : `${dir}/routes.ts`;
   const heading = `Add to ${entry}, where the diff shows:`;
-  if (!isScaffolded) plan.create(routes, files.routesModule(added, hasMount));
+  if (!isScaffolded) plan.create(routes, files.routesModule(added, { hasMount, hasOwnMount }));
   // The user may have removed the example routes that every project gets.
   const routed = added.filter(
     (id) => !(DEFAULT_PATTERNS.includes(id) && usage.patterns.includes(id)),
   );
   addRoutes(plan, { path: routes, dir, ids: routed, examplesPath, hasMount });
-  const isExported = (name = "") =>
-    code.mentions(text, name) || usage.exportedObjects.includes(name);
+  // An example that an earlier run without --apply has written exports its class, but the entry does not yet.
+  const { exportedObjects } = detectUsage(
+    sourceFiles
+      .filter(({ path }) => !requested.some((id) => path === join(plan.folder, dir, `${id}.ts`)))
+      .map((file) => file.text),
+  );
+  const isExported = (name = "") => code.mentions(text, name) || exportedObjects.includes(name);
   const exampleExports = files.objectExports(
     added.filter((id) => !isExported(OBJECT_CLASSES[id])),
     from,
@@ -129,6 +139,7 @@ export function planCode(
     id === "rate-limiting" && variable(project, "RATE_LIMIT_STORE") === "redis";
   const missingClasses = files
     .getObjectClasses(alreadyUsed.filter((id) => requested.includes(id) || !isPinned(id)))
+    .concat(addsMonitoring ? ["MetricsHub"] : [])
     .filter((name) => !usage.exportedObjects.includes(name) && isOwnClass(project, name));
   const exports = [
     ...exampleExports,
@@ -145,6 +156,7 @@ export function planCode(
     if (!isImported) wrapEntry(plan, { entry, from, heading });
     plan.edit(entry, code.addExports(plan.read(entry) ?? "", exports), { heading });
   }
+  if (addsMonitoring) planMonitoring(plan, { entry, routes, sources });
   return {
     ...entryInfo,
     isNew,
@@ -160,7 +172,7 @@ export function planCode(
       `${mountPaths(sources)[0] ?? TOOLING_PATH}/*`,
       ...(isScaffolded ? [] : [`${examplesPath}*`]),
     ],
-    monitoringPaths: monitoringPaths(sources),
+    monitoringPaths: monitoringPaths([...sources, withoutComments(plan.read(routes) ?? "")]),
   };
 }
 

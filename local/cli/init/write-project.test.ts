@@ -291,6 +291,50 @@ describe("--with in an existing Worker", () => {
   });
 });
 
+describe("--with monitoring", () => {
+  const OPTIONS = { addsMonitoring: true, appliesEdits: true };
+  const WORKER = { ...withMain("a.ts"), "a.ts": "export default {};\n" };
+  const HUB = [{ name: "METRICS_HUB", class_name: "MetricsHub" }];
+
+  it.for<[string, Files, string, string]>([
+    ["a new", {}, "wrangler.toml", "src/index.ts"],
+    ["an existing", WORKER, "wrangler.jsonc", "a.ts"],
+  ])("exports, declares and binds the hub in %s Worker", ([, files, name, entry], { expect }) => {
+    const { init, apply, read, config } = existing(files);
+    init({ addsMonitoring: true });
+    expect(apply().isComplete).toBe(true);
+    expect(read(entry)).toContain("export { MetricsHub }");
+    expect(config(name).config).toMatchObject({
+      exports: { MetricsHub: { storage: "sqlite" } },
+      durable_objects: { bindings: HUB },
+      previews: { durable_objects: { bindings: HUB } },
+    });
+    expect(init(OPTIONS).output).toMatch(/^No file was changed\./);
+  });
+
+  it("adds no pattern, and leaves room for a tooling mount", ({ expect }) => {
+    const { init, apply, read, names } = existing(WORKER);
+    init(OPTIONS);
+    expect(names("kv-patterns")).toEqual(["routes.ts"]);
+    apply("leaderboard");
+    expect(read("kv-patterns/routes.ts")).toMatch(/"\/", tooling.*PATHS = \["\/_kv\/"/s);
+  });
+
+  it.for([
+    ["PATHS.some(matches)", true],
+    ["isMine(pathname)", false],
+  ] as const)("updates an earlier wrapper that tests %s: %s", ([condition, isDone], { expect }) => {
+    const { init, read } = existing({
+      ...WORKER,
+      "a.ts":
+        'import { withPatterns } from "./kv-patterns/routes";\nexport default withPatterns({});',
+      "kv-patterns/routes.ts": `export const app = new Hono();\nexport function withPatterns() { if (${condition}) serve(); }`,
+    });
+    expect(init(OPTIONS).isComplete).toBe(isDone);
+    expect(read("kv-patterns/routes.ts").includes("if (app.routes.some(")).toBe(isDone);
+  });
+});
+
 describe("the example routes", () => {
   const ALL = PATTERNS.map(({ id }) => id);
   const publicRoutes = (read: (path: string) => string, dir: string, ids = ALL) =>
@@ -514,6 +558,7 @@ describe("a project that init has scaffolded", () => {
     expect(output).not.toMatch(/\+.*LockServer/);
     expect(init({ patterns: ["coordinator-ring"], appliesEdits: true }).isComplete).toBe(true);
     expect(read("app/src/index.ts")).toContain('app.route("/", coordinatorRing);');
+    expect(read("app/src/index.ts")).toContain("export { RingCoordinator }");
     expect(read("app/src/tooling.ts")).toContain("distributedLock, coordinatorRing]");
     expect(manifest().scripts.test).toContain("exec --stores-only");
   });

@@ -1,7 +1,6 @@
 /** @module Scaffolds a new Worker or adds the patterns to an existing one, and prints the next steps. */
 import { existsSync, readFileSync, statSync } from "node:fs";
 import { basename, relative, resolve } from "node:path";
-import type { PatternId } from "../../../shared/patterns.ts";
 import { getDependency, readManifest } from "../../command-support/manifest.ts";
 import { findInstallSource } from "../../command-support/package-source.ts";
 import { configIn } from "../project/locate.ts";
@@ -10,14 +9,12 @@ import { nextSteps } from "./next-steps.ts";
 import { planManifest } from "./package-json.ts";
 import { Plan } from "./plan.ts";
 import * as files from "./project-files.ts";
-import { planCode } from "./worker-code.ts";
+import { type Additions, planCode } from "./worker-code.ts";
 import { planConfig } from "./worker-config.ts";
 
-export interface InitOptions {
+export interface InitOptions extends Additions {
   /** The folder as the user typed it. */
   readonly folder: string;
-  /** The patterns of `--with`. */
-  readonly patterns: readonly PatternId[];
   /** Set by `--apply`. If false, existing files are not changed. */
   readonly appliesEdits: boolean;
   /** Where this package is installed. */
@@ -53,11 +50,11 @@ export function writeProject(options: InitOptions): InitOutcome {
     options.nodeVersion.localeCompare(files.WRANGLER.node, "en", { numeric: true }) < 0 &&
     getDependency(manifest, "node") === undefined;
 
-  const worker = planCode(plan, project, options.patterns);
+  const worker = planCode(plan, project, options);
   const { ids } = worker;
   plan.create("package.json", files.packageJson({ name, source, ids, needsNode }));
   if (configPath === null)
-    plan.create("wrangler.toml", files.wranglerToml(name, ids, worker.entry));
+    plan.create("wrangler.toml", files.wranglerToml(name, worker.objects, worker.entry));
   else planConfig(plan, project, worker);
   const hasNewTest = worker.isNew && !usesCf(project);
   if (worker.isNew) plan.create("tsconfig.json", files.TSCONFIG);

@@ -1,5 +1,6 @@
 /** @module Finds the example routes of `init`, from any of its versions, that a project would serve in a deployment. */
 import { PATTERNS, type PatternId } from "../../../shared/patterns.ts";
+import { findRegistrations, mayBeGuarded } from "./hono-routes.ts";
 import type { SourceFile } from "./sources.ts";
 
 /** The variable that turns on the routes behind `exampleOnly`. */
@@ -22,21 +23,38 @@ export const SAMPLE_REQUESTS: Readonly<Record<PatternId, `${"GET" | "POST"} /${s
   "sharding-replica": "POST /shards/visits/home",
 };
 
-/**
- * Matches a route that signs in the user whom its URL names, with no check before that and no middleware except the
- * logger. It applies to code without whitespace, semicolons and comments, so that reformatting does not hide it.
- */
+/** Matches a handler, without its whitespace, that signs in the user whom its URL names and checks nothing first. */
 const OPEN_SIGN_IN =
-  /\.post\(.[^"'`]*:name.,(?:logger\(\),)?async\(?c\)?=>\{constuserId=c\.req\.param\(.name.\)awaitsignIn(?:OrThrow)?\(c,/;
+  /^async\(?c\)?=>\{constuserId=c\.req\.param\(.name.\);?awaitsignIn(?:OrThrow)?\(c,/;
 
 export function usesExampleGuard(sources: readonly string[]): boolean {
   return sources.some((text) => /\bexampleOnly\s*,/.test(text));
 }
 
-/** Returns the path of the file that serves the sign-in example without a password check. */
-export function findOpenSignIn(files: readonly SourceFile[]): string | undefined {
-  const compact = (text: string) => text.replace(/[\s;]\/\/.*|\s\/\*.*?\*\/|[\s;]/g, "");
-  return files.find((file) => OPEN_SIGN_IN.test(compact(file.text)) && isServed(file, files))?.path;
+/**
+ * The value with which `dev` turns on the examples. Guards accept "local" only for local hostnames, so it opens nothing
+ * if it is uploaded. Those that 0.4.0 wrote accept only "true".
+ */
+export function examplesValue(sources: readonly string[]): "local" | "true" {
+  const guards = sources.filter(
+    (text) => text.includes(EXAMPLES_VARIABLE) && /== ?["'](?:true|local)["']/.test(text),
+  );
+  return guards.length > 0 && guards.every((text) => /["']local["']/.test(text)) ? "local" : "true";
+}
+
+/** Finds a served sign-in example whose handler checks no password. One without any guard takes precedence. */
+export function findOpenSignIn(
+  files: readonly SourceFile[],
+): { readonly path: string; readonly mayBeGuarded: boolean } | undefined {
+  const found = files
+    .filter((file) => file.text.includes("signIn") && isServed(file, files))
+    .flatMap(findRegistrations)
+    .filter(
+      ({ handlers }) =>
+        OPEN_SIGN_IN.test(handlers.at(-1) ?? "") && !handlers.includes("exampleOnly"),
+    )
+    .map((route) => ({ path: route.file.path, mayBeGuarded: mayBeGuarded(route, files) }));
+  return found.find((one) => !one.mayBeGuarded) ?? found[0];
 }
 
 /** Returns the paths of the files that serve a `--with` example without any middleware. */

@@ -157,6 +157,21 @@ export function optionValues(args: readonly string[], ...names: readonly string[
   );
 }
 
+/** Every value of an option that takes all arguments up to the next option, such as `--var` and `--env-file`. */
+export function listOptionValues(args: readonly string[], name: string): string[] {
+  const words = args.flatMap((arg) => arg.split(new RegExp(`(?<=^${name})=`)));
+  return words.filter(
+    (word, at) =>
+      !word.startsWith("-") &&
+      words.slice(0, at).findLast((earlier) => earlier.startsWith("-")) === name,
+  );
+}
+
+/** The variables that Wrangler's `--var NAME:value` sets. */
+export function optionVariables(args: readonly string[]): Record<string, string> {
+  return Object.fromEntries(listOptionValues(args, "--var").map((pair) => pair.split(/:(.*)/s)));
+}
+
 /** The last value of an option. */
 export function getOption(
   args: readonly string[],

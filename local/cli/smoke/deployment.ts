@@ -7,10 +7,17 @@ import { asRecord } from "../../../shared/kernel/as-record.ts";
 import type { PatternId } from "../../../shared/patterns.ts";
 import type { Manifest } from "../../../shared/tooling.ts";
 import { targetFetch } from "../../command-support/target-fetch.ts";
-import { type Address, findTarget, TargetError } from "../target/find-target.ts";
+import { type Address, findTarget, probeUrl, TargetError } from "../target/find-target.ts";
 import type { Database } from "./checks/check.ts";
 
 const DATABASES: readonly Database[] = ["Redis", "Postgres"];
+
+interface Readiness {
+  readonly status: string;
+  readonly durability: string;
+  readonly alarms: readonly { readonly cause: string }[];
+  readonly dependencies: readonly Readonly<Record<"name" | "state", string>>[];
+}
 
 export interface Deployment {
   /** The base URL of its API. */
@@ -27,10 +34,14 @@ export interface Deployment {
  * Succeeds even if neither a tooling mount nor the service is found. The Worker may mount individual patterns, and if
  * not, the probes report the cause.
  */
-export async function inspectDeployment(address: Address): Promise<Deployment> {
+export async function inspectDeployment(
+  address: Address,
+  healthPath: string | null = null,
+): Promise<Deployment> {
   try {
     const { url, key, mount } = await findTarget(address);
-    return mount === null ? await inspectService({ url, key }) : describeMount(url, mount);
+    if (mount === null) return await inspectService({ url, key });
+    return describeMount(url, mount, await inspectHealth(url, healthPath));
   } catch (error) {
     if (!(error instanceof TargetError) || ["bad_url", "blocked"].includes(error.reason))
       throw error;
@@ -42,14 +53,40 @@ export async function inspectDeployment(address: Address): Promise<Deployment> {
   }
 }
 
-function describeMount(url: string, { patterns, version, databases }: Manifest): Deployment {
+function describeMount(
+  url: string,
+  { patterns, version, databases }: Manifest,
+  health: string,
+): Deployment {
   const isSet = { Redis: databases.redis, Postgres: databases.postgres };
   return {
     url,
     patterns,
     missing: DATABASES.filter((database) => !isSet[database]),
-    facts: { version, "tooling mount": patterns.join(", ") },
+    facts: { version, "tooling mount": patterns.join(", "), health },
   };
+}
+
+/** Requests `/health/ready` as an uptime monitor would, without a key: by default at the root, then beside the mount. */
+async function inspectHealth(mountUrl: string, path: string | null): Promise<string> {
+  const paths = path === null ? ["/health/ready", "health/ready"] : [path];
+  const failures: string[] = [];
+  for (const url of new Set(paths.map((one) => new URL(one, mountUrl).href))) {
+    const response = await probeUrl(url, null).catch(() => null);
+    if (response !== null && "alarms" in response.body)
+      return describeHealth(response.body as Readiness);
+    failures.push(response === null ? "no response" : `status ${response.status}`);
+  }
+  return `warning: ${paths[0]} does not return the health report (${failures[0]}), so no alert can fire. Run init --apply --with monitoring, or pass its path with --health`;
+}
+
+function describeHealth({ status, durability, alarms, dependencies }: Readiness): string {
+  const down = dependencies
+    .filter(({ state }) => state === "down")
+    .map(({ name }) => `${name} down`);
+  return [...new Set([status, durability, ...alarms.map(({ cause }) => cause), ...down])].join(
+    ", ",
+  );
 }
 
 async function inspectService(service: Address): Promise<Deployment> {
@@ -66,12 +103,6 @@ async function inspectService(service: Address): Promise<Deployment> {
     dependencies.some(
       ({ name, state }) => name === database.toLowerCase() && state === "not_configured",
     );
-  const down = dependencies
-    .filter(({ state }) => state === "down")
-    .map(({ name }) => `${name} down`);
-  const health = ready.data
-    ? [ready.data.status, ready.data.durability, ...alarms.map(({ cause }) => cause), ...down]
-    : [`unknown (${ready.error.code})`];
   const dataCenter = ready.response?.headers.get("Cf-Ray")?.split("-")[1];
   return {
     url: service.url,
@@ -81,7 +112,7 @@ async function inspectService(service: Address): Promise<Deployment> {
       version: openApi.data
         ? String(asRecord(openApi.data["info"])["version"])
         : `unknown (/openapi.json: ${openApi.error.code}, status ${openApi.error.status})`,
-      health: [...new Set(health)].join(", "),
+      health: ready.data ? describeHealth(ready.data) : `unknown (${ready.error.code})`,
       "data center": dataCenter ?? "not on Cloudflare",
     },
   };

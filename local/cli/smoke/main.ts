@@ -46,12 +46,20 @@ const { options } = readCommandLine({
       help: "also probe this database, with the token in UPSTASH_REDIS_REST_TOKEN",
       problem: (url) => (/^https?:/.test(url) && URL.canParse(url) ? null : "must be its REST URL"),
     },
+    health: {
+      kind: "text",
+      value: "PATH",
+      help: "path of your Worker's health check (default /health/ready)",
+      problem: (path) =>
+        /^(?:\/[\w.~-]+)+$/.test(path) ? null : "must be a path such as /ops/health/ready",
+    },
     data: { kind: "text", value: "DIR", help: `as for ${commandText("start")}` },
   },
   more: `Each pattern writes and reads ${ROUNDS} times, and the fastest time counts. Then checks run its Lua scripts and verify the results.
 The first write is shown separately: it includes creating Durable Objects and waking databases.
 A pattern is skipped if its database is not configured, unless --pattern names it. A malformed secret is a failure.
 The scripts for background cleanup, failed nodes and shard migrations are not checked.
+The report shows what the health check returns, or warns that it is not served. Neither affects the exit code.
 
 All names start with ${RESOURCE_NAME}. Test data is deleted at the end, except for an empty store and lock space.
 The key needs the read and write scopes, and boards and topics remain unless it also has the admin scope.
@@ -70,7 +78,7 @@ try {
   const redis = chooseRedis(stack);
   const name = options.suffix === null ? RESOURCE_NAME : `${RESOURCE_NAME}-${options.suffix}`;
   const signal = stopSignal();
-  const { url, patterns, facts, missing } = await inspectDeployment(service);
+  const { url, patterns, facts, missing } = await inspectDeployment(service, options.health);
   const selectedPatterns = options.pattern?.split(",") ?? patterns ?? PATTERNS;
   const outcomes = await runProbes({
     service: { ...service, url, fetch: targetFetch },

@@ -72,7 +72,7 @@ export async function findTarget(
   const candidates = isOrigin ? [base + TOOLING_PATH, base] : [base, base + TOOLING_PATH];
   const responses: ProbeResponse[] = [];
   for (const candidate of candidates) {
-    const probe = await get(candidate + MANIFEST_PATH, key);
+    const probe = await probeUrl(candidate + MANIFEST_PATH, key);
     responses.push(probe);
     if (!probe.isOurs) continue;
     if (Array.isArray(probe.body.patterns)) {
@@ -109,7 +109,8 @@ interface ProbeResponse {
   readonly body: Partial<Manifest> & { readonly code?: string; readonly detail?: string };
 }
 
-async function get(url: string, key: string | null): Promise<ProbeResponse> {
+/** @throws TargetError if there is no response */
+export async function probeUrl(url: string, key: string | null): Promise<ProbeResponse> {
   try {
     const response = await targetFetch(url, {
       headers: key === null ? {} : { Authorization: `Bearer ${key}` },
@@ -150,7 +151,7 @@ export function unreachableError(url: string, error: unknown): TargetError {
 
 /** Detects the full service. Every version has `/metrics`, and checks the key there before it checks the scope. */
 async function isService(url: string, key: string): Promise<boolean> {
-  const probe = await get(`${url}/metrics`, key);
+  const probe = await probeUrl(`${url}/metrics`, key);
   if (!probe.isOurs || probe.status === 404) return false;
   // A service without its metrics object also responds with `not_configured`, and can still be used.
   const isUsable = probe.body.code === "not_configured" && (await checksKeys(url));
@@ -160,7 +161,7 @@ async function isService(url: string, key: string): Promise<boolean> {
 
 /** Whether the service has API keys configured. Only then does it respond with 401 to a request without a key. */
 async function checksKeys(url: string): Promise<boolean> {
-  return (await get(`${url}/metrics`, null)).status === 401;
+  return (await probeUrl(`${url}/metrics`, null)).status === 401;
 }
 
 function assertAccepted({ status, body }: ProbeResponse, url: string): void {

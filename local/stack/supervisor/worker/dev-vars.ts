@@ -92,7 +92,7 @@ function add(path: string, bindings: Bindings): readonly string[] {
   const userValues = new Map(entries.map(({ name, rawValue }) => [name, unquoted(rawValue)]));
   const lines = formatLines(bindings, (name) => !userValues.get(name));
   const action = isAbsent ? "created this file" : "added lines";
-  const header = `# The local stack ${action} and removes its own lines when it stops: ${lines.map(checksum).join(" ")}`;
+  const header = `# The local stack ${action} and removes its own lines when it stops. Never upload this file, which holds local secrets. Checksums: ${lines.map(checksum).join(" ")}`;
   const added = lines.length === 0 ? [] : [header, ...lines];
   // If a name appears twice, the later line wins. The stack's lines therefore go first, unless they must override a
   // blank value.
