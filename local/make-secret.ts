@@ -3,6 +3,7 @@
  * Generates the value of a secret: `npx node local/make-secret.ts API_KEYS | npx wrangler secret put API_KEYS`. The
  * value goes to stdout. The API key itself goes to stderr and is not stored anywhere, since the value holds only its
  * hash. A piped value is also shown on stderr, because Cloudflare never shows it again and the next change needs it.
+ * A signing secret is shown only on a terminal, so that it stays out of CI logs.
  */
 import { createHash, randomBytes } from "node:crypto";
 import {
@@ -78,7 +79,10 @@ if (problem !== null) {
 function printValue(value: object, purpose: string): void {
   const line = `${JSON.stringify(value)}\n`;
   const advice = `Save this value of ${name}. You need it ${purpose}, and Cloudflare never shows it again:\n`;
-  process.stderr.write(process.stdout.isTTY ? advice : advice + line);
+  if (process.stdout.isTTY) process.stderr.write(advice);
+  else if (process.stderr.isTTY || name === "API_KEYS") process.stderr.write(advice + line);
+  else
+    process.stderr.write(`${name} was written only to stdout. Save it: you need it ${purpose}.\n`);
   process.stdout.write(line);
 }
 

@@ -1,4 +1,4 @@
-import { execFile } from "node:child_process";
+import { execFile, spawnSync } from "node:child_process";
 import { createHash } from "node:crypto";
 import { join } from "node:path";
 import { describe, it } from "vitest";
@@ -59,8 +59,19 @@ describe("npx node local/make-secret.ts", () => {
     expect(stderr).toContain("--tenant only applies to API_KEYS.\n");
   });
 
-  it.for(["SESSION_SECRETS", "API_KEYS"])("shows a piped %s too", async (name, { expect }) => {
-    const { stdout, stderr } = await run("../make-secret.ts", name);
+  it.for([true, false])(
+    "shows a piped signing secret only on a terminal (%s)",
+    (isTTY, { expect }) => {
+      const preload = `--import=data:text/javascript,process.stderr.isTTY=${isTTY}`;
+      const args = [preload, join(import.meta.dirname, "../make-secret.ts"), "SESSION_SECRETS"];
+      const { stdout, stderr } = spawnSync(process.execPath, args, { encoding: "utf8" });
+      const secrets = Object.values<string>(JSON.parse(stdout));
+      expect(secrets.map((secret) => stderr.includes(secret))).toEqual([isTTY]);
+    },
+  );
+
+  it("shows a piped API_KEYS too", async ({ expect }) => {
+    const { stdout, stderr } = await run("../make-secret.ts", "API_KEYS");
     expect(JSON.parse(stdout)).toBeTypeOf("object");
     expect(stderr).toContain(`Cloudflare never shows it again:\n${stdout}`);
   });
