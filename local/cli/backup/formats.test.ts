@@ -5,7 +5,7 @@ import { gzipSync } from "node:zlib";
 import { afterAll, describe, it } from "vitest";
 import { checkFile } from "./import-file.ts";
 import type { PatternAdapter } from "./pattern-adapter.ts";
-import { csvLines } from "./patterns/board-csv.ts";
+import { type CsvFlags, csvLines } from "./patterns/board-csv.ts";
 import { parseRecord } from "./patterns/key-record.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "formats-"));
@@ -44,10 +44,15 @@ it("a file that is not JSON Lines is rejected with the name of its format", asyn
 
 describe("a board as CSV", () => {
   /** `<line> <member> <score>` */
-  async function rowsOf(content: string | Uint8Array, log = (_: string) => {}): Promise<string[]> {
+  async function rowsOf(
+    content: string | Uint8Array,
+    log = (_: string) => {},
+    flags: CsvFlags = {},
+  ): Promise<string[]> {
+    const options = { ...flags, board: "arena", commandWith: JSON.stringify };
     const rows: string[] = [];
     let number = 0;
-    for await (const line of csvLines(saved(content), { board: "arena", prefix: "", log })) {
+    for await (const line of csvLines(saved(content), options, log)) {
       number += 1;
       if (line !== "") rows.push(`${number} ${JSON.parse(line).member} ${JSON.parse(line).score}`);
     }
@@ -118,6 +123,33 @@ describe("a board as CSV", () => {
       const message = await rowsOf(file).catch(String);
       expect(message).toContain(`${name} ("${member}")`);
       if (!name.startsWith("Windows")) expect(message).not.toContain("Windows-1252");
+    },
+  );
+
+  it.for([
+    ["Rank,Player,Rating,Born\n1,ann,2830,1990", ["2 ann 2830"]],
+    [
+      "rank,country,total_points\n1,Peru,1.1\n2,Chad,-.07\n3,Fiji,4",
+      ["2 Peru 110", "3 Chad -7", "4 Fiji 400"],
+    ],
+    ["Liga, Mai\n\nVerein;Punkte\nUlm;1,005\nAue;0,5", ["4 Ulm 1005", "5 Aue 500"]],
+    ["member,score\nann,1.200\nben,0.500", ["2 ann 12", "3 ben 5"]],
+    ["ann,83.450", ["1 ann 83450"]],
+  ] as const)("suggests the options that read %j exactly", async ([file, rows], { expect }) => {
+    const [, suggested = ""] = String(await rowsOf(file).catch(String)).split("\n");
+    expect(await rowsOf(file, undefined, JSON.parse(suggested))).toEqual(rows);
+  });
+
+  it.for([
+    ["1.25", "10", /not 1.25 times 10.*multiply all scores by 100:/],
+    ["1.200", "10", /If 1.200 has a thousands separator/],
+    ["1,200\nben;0.125", "1000", /line 2: the score 1,200 has a thousands separator/],
+    ["1500.30000000000004", "100", /Round them in the file/],
+  ] as const)(
+    "neither rounds nor guesses %j at scale %s",
+    async ([score, scale, why], { expect }) => {
+      const flags = { "member-column": "NAME", "score-column": "Elo", scale };
+      await expect(rowsOf(`Name;elo\nann;${score}`, undefined, flags)).rejects.toThrow(why);
     },
   );
 

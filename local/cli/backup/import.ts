@@ -17,7 +17,20 @@ const { options, operands } = readCommandLine({
     board: {
       kind: "text",
       value: "NAME",
-      help: "import a CSV file with the columns member,score into this board",
+      help: "import a CSV file into this board",
+    },
+    "member-column": {
+      kind: "text",
+      value: "NAME",
+      help: "CSV column of members (default: member)",
+    },
+    "score-column": { kind: "text", value: "NAME", help: "CSV column of scores (default: score)" },
+    scale: {
+      kind: "text",
+      value: "FACTOR",
+      help: "multiply CSV scores by this power of ten: with 100, 12.34 is stored as 1234",
+      problem: (factor) =>
+        /^10{0,15}$/.test(factor) ? null : "must be a power of ten, such as 100 for two decimals",
     },
   },
   operands: FILE_OPERAND,
@@ -25,10 +38,10 @@ const { options, operands } = readCommandLine({
 Optional: "contentType", "valueBase64" instead of "value", and "expiresAt":"2027-01-31T12:00:00Z".
 To see the format of another pattern, export it. Of two lines for one key or member, the last wins.
 
-A CSV file has the columns member,score, separated by commas, semicolons or tabs. Other columns are
-ignored. Scores are whole numbers without separators, in the digits of any script. A last row that
-equals the sum of two or more rows above it is imported with a warning, or rejected if it is
-labelled Total or Sum.
+A CSV file is separated by commas, semicolons or tabs, and columns other than the two are ignored.
+Scores can use the digits of any script, but no thousands separators. They are never rounded, so
+decimals need --scale. A last row that equals the sum of two or more rows above it is imported with
+a warning, or rejected if it is labelled Total or Sum.
 
 Files must be UTF-8, or UTF-16 with a byte-order mark. For a legacy encoding such as Shift-JIS, the
 error shows how the text reads in each likely one.

@@ -109,5 +109,5 @@ export function detectOtherFormat(line: string, isJson: boolean): string | null 
   if (isJson) return null;
   if (start === "{") return `is pretty-printed JSON. ${JSON_LINES_HINT}: jq -c . FILE writes that.`;
   if (start.startsWith("{") || !/[,;\t]/.test(start)) return null;
-  return `is CSV. ${JSON_LINES_HINT}. Only a board can be CSV, with the columns member,score: use --pattern leaderboard --board NAME.`;
+  return `is CSV. ${JSON_LINES_HINT}. Only a board can be CSV: use --pattern leaderboard --board NAME.`;
 }

@@ -8,6 +8,7 @@ import type { Parsed } from "../../command-support/command-line.ts";
 import { commandText } from "../../command-support/install-location.ts";
 import { progressLine } from "../../command-support/progress-line.ts";
 import { onStopSignal } from "../../command-support/stop-signals.ts";
+import { suggestCommand } from "../../command-support/suggest-command.ts";
 import { targetFetch } from "../../command-support/target-fetch.ts";
 import {
   findService,
@@ -19,6 +20,7 @@ import { findTarget, type Target, TargetError } from "../target/find-target.ts";
 import type { TransferOptions } from "./export-file.ts";
 import { type BackupOptions, notServedMessage, type TransferResult } from "./full-backup.ts";
 import { isEndpointMissing, ServiceFailed } from "./pattern-adapter.ts";
+import type { Changes, CsvFlags } from "./patterns/board-csv.ts";
 import {
   createTransfer,
   EXPORTABLE_PATTERNS,
@@ -64,10 +66,11 @@ export const FILE_OPERAND = {
   help: "JSON Lines file (default: <pattern>.jsonl). With --all: a folder (default: backup)",
 } as const;
 
-type Options = Parsed<typeof COPY_OPTIONS>["options"] & {
-  readonly prefix?: string | null;
-  readonly board?: string | null;
-};
+type Options = Parsed<typeof COPY_OPTIONS>["options"] &
+  CsvFlags & {
+    readonly prefix?: string | null;
+    readonly board?: string | null;
+  };
 
 export interface CopyArguments {
   readonly options: Options;
@@ -155,15 +158,22 @@ async function runTransfer(
     });
   }
   const { store, prefix, board } = options;
+  const commandWith = (changes: Changes) => importCommand(options, changes);
   const selection = { pattern, store: store ?? "", prefix: prefix ?? "" };
   const adapter = createTransfer(createTargetClient({ url, key }, tenants?.[0]), {
     ...selection,
-    board: board ?? "",
+    ...(board && { csv: { ...options, board, commandWith } }),
     log: hooks.log,
   });
   const file = resolve(operands[0] ?? (board ? `${board}.csv` : `${store ?? pattern}.jsonl`));
   const copy = buildTransferId(key, url, ...Object.values(selection), ...(tenants ?? []));
   return await handlers.one(adapter, { ...hooks, file, copy, repeat }, { tenants, keyTenant });
+}
+
+/** Leaves the API key out, because the text may end up in a log. */
+function importCommand({ key }: Options, changes: Changes): string {
+  const invocation = { usage: commandText("import"), argv: process.argv.slice(2) };
+  return suggestCommand(invocation, { ...changes, ...(key && { key: "YOUR_KEY" }) });
 }
 
 function parsePattern(name: string): ExportablePattern {
@@ -184,6 +194,7 @@ function findOptionConflict({
   board,
   anew,
   unchecked,
+  ...csv
 }: Options) {
   const rules: readonly (readonly [isBroken: unknown, sentence: string])[] = [
     [anew && unchecked, "--anew and --unchecked cannot be used together."],
@@ -205,6 +216,10 @@ function findOptionConflict({
       `--store is only for ${PATTERN_WITH_STORES}.`,
     ],
     [board && pattern !== "leaderboard", "--board is only for leaderboard."],
+    [
+      !board && (csv["member-column"] ?? csv["score-column"] ?? csv.scale),
+      "--member-column, --score-column and --scale are for CSV files, and need --board.",
+    ],
     [tenant?.split(",").some((one) => !PLAIN_NAME.test(one)), `--tenant ${PLAIN_NAME_RULE}`],
   ];
   return rules.find(([isBroken]) => isBroken)?.[1];

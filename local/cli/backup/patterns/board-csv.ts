@@ -1,54 +1,22 @@
-/**
- * @module
- * Reads a board from a CSV file (RFC 4180) with the columns `member` and `score`, separated by commas, semicolons, tabs
- * or vertical bars.
- */
+/** @module Reads a board from a CSV file. */
 import type { AdapterOptions } from "../pattern-adapter.ts";
-import { readLines } from "../read-lines.ts";
+import { ScoreColumn } from "./csv-scores.ts";
+import { DEFAULT_COLUMNS, findTable, normalizeName, readRows, type Table } from "./csv-table.ts";
 
-const DIGIT = /\p{Nd}/u;
-/** Right-to-left locales put these around a number. */
-const DIRECTION_MARKS = /\p{Bidi_Control}/gu;
-
-/**
- * Parses a score in the digits of any script: `4200`, `４２００`, `٤٢٠٠`. Returns the score, or an error message without a
- * final period.
- */
-function parseScore(cell: string): number | string {
-  const text = cell
-    .replace(DIRECTION_MARKS, "")
-    .replace(/(?![0-9])\p{Nd}/gu, asciiDigit)
-    .replace(/^[−－]/, "-")
-    .replace(/^＋/, "+");
-  // Allow at most two zero decimals, because three zeros could be a thousands group.
-  const digits = /^([+-]?\d+)(?:[.,．٫]00?)?$/.exec(text)?.[1];
-  if (digits !== undefined) return Number(digits);
-  if (/^[+-]?\d+([.,]\d+)?E[+-]?\d+$/i.test(text)) {
-    return `the score ${cell} is in scientific notation, and a spreadsheet may have rounded it. Format its column as a number`;
-  }
-  const rule = /\d/.test(text) ? "without separators or units" : "written in digits";
-  return `score must be a whole number ${rule}, not ${cell}`;
+/** The options of `import` that say how to read a CSV file. */
+export interface CsvFlags {
+  readonly "member-column"?: string | null;
+  readonly "score-column"?: string | null;
+  /** A power of ten. */
+  readonly scale?: string | null;
 }
 
-/** Unicode encodes decimal digits in runs from 0 to 9. Some of these runs are adjacent. */
-function asciiDigit(digit: string): string {
-  const code = digit.codePointAt(0) ?? 0;
-  let first = code;
-  while (DIGIT.test(String.fromCodePoint(first - 1))) first -= 1;
-  return `${(code - first) % 10}`;
-}
+export type Changes = { readonly [Flag in keyof CsvFlags]?: string };
 
-const SEPARATORS = [",", ";", "\t", "|"];
-/** How many lines are searched for the header, which may follow a title. */
-const HEADER_LINES_MAX = 10;
-/** Maximum number of lines in one row. A quoted cell can contain line breaks. */
-const ROW_LINES_MAX = 100;
-
-interface Columns {
-  /** The header's line number, or 0 if there is no header. */
-  readonly line: number;
-  readonly separator: string;
-  readonly names: readonly string[];
+export interface CsvOptions extends CsvFlags {
+  readonly board: string;
+  /** Returns the running command with these options changed. */
+  readonly commandWith: (changes: Changes) => string;
 }
 
 /**
@@ -57,98 +25,95 @@ interface Columns {
  */
 export async function* csvLines(
   file: string,
-  { board, log }: AdapterOptions & { readonly board: string },
+  options: CsvOptions,
+  log?: AdapterOptions["log"],
 ): AsyncGenerator<string> {
-  const { line: header, separator, names } = await detectColumns(file);
-  const ignoredColumns = names.filter((name) => !["member", "score", ""].includes(name));
+  const { board } = options;
+  const scale = Number(options.scale ?? 1);
+  const { table, scores } = await inspectFile(file, options);
+  const ignoredColumns = table.names.filter(
+    (name) => ![table.member, table.score, ""].includes(name),
+  );
   if (ignoredColumns.length > 0) log?.(`Ignoring these columns: ${ignoredColumns.join(", ")}.`);
-  let number = 0;
+  let yieldedLines = 0;
   let sum = 0;
   const totals = createTotalRowDetector();
   let warning: string | null = null;
-  let row: string[] = [];
-  const location = () => `${file}, line ${number - row.length + 1}`;
-  const rowError = (what: string) => new Error(`${location()}: ${what}. Nothing was imported.`);
-  for await (const line of readLines(file)) {
-    number += 1;
-    row.push(line);
-    const cells = number <= header ? [] : splitCells(row.join("\n"), separator);
-    if (cells === null && row.length < ROW_LINES_MAX) continue;
-    if (cells === null) break;
-    const entry = cells.some((cell) => cell !== "") ? parseRow(cells, names) : null;
-    if (typeof entry === "string") throw rowError(entry);
-    if (entry?.score === sum && /^(grand )?(total|sum)\b/i.test(entry.member)) {
-      throw rowError(`${entry.member} is the sum of the rows above, not a member. Remove the row`);
+  for await (const { line, cells } of readRows(file, table)) {
+    const location = `${file}, line ${line}`;
+    const rowError = (what: string, advice = "") =>
+      new Error(`${location}: ${what}. Nothing was imported.${advice}`);
+    const row = parseRow(cells, table);
+    if (typeof row === "string") throw rowError(row);
+    const { member } = row;
+    const score = scores.read(row.score, scale);
+    if (typeof score === "string") throw rowError(score);
+    if (score === null) {
+      const scaled = scale === 1 ? row.score : `${row.score} times ${scale}`;
+      const what = `score must be a whole number without separators, not ${scaled}`;
+      throw rowError(what, ` ${describeFix(options, scores)}`);
     }
-    if (entry !== null) {
-      sum += entry.score;
-      warning = totals.add(entry.score) ? `${location()}: ${sumWarning(entry, board)}` : null;
+    if (score === sum && /^(grand )?(total|sum)\b/i.test(member)) {
+      throw rowError(`${member} is the sum of the rows above, not a member. Remove the row`);
     }
-    yield* row.map((_, at) => (at === 0 && entry ? JSON.stringify({ board, ...entry }) : ""));
-    row = [];
+    sum += score;
+    warning = totals.add(score) ? `${location}: ${sumWarning({ member, score }, board)}` : null;
+    for (yieldedLines += 1; yieldedLines < line; yieldedLines += 1) yield "";
+    yield JSON.stringify({ board, member, score });
   }
-  if (row.length > 0)
-    throw rowError("a quoted cell has no closing quote. Add one at the end of the cell");
+  if (scores.ambiguous) log?.(`Reading ${scores.ambiguous} as a decimal, not as thousands.`);
   if (warning !== null) log?.(warning);
+}
+
+/** Reads the whole file once, so that a suggested scale fits every row. */
+async function inspectFile(file: string, options: CsvOptions) {
+  const member = normalizeName(options["member-column"] ?? DEFAULT_COLUMNS.member);
+  const score = normalizeName(options["score-column"] ?? DEFAULT_COLUMNS.score);
+  if (member === score) throw new Error("--member-column and --score-column must differ.");
+  const table = await findTable(file, { member, score });
+  const scores = new ScoreColumn();
+  const scoreIndex = table.names.indexOf(table.score);
+  for await (const { cells } of readRows(file, table)) scores.add(cells[scoreIndex] ?? "");
+  if (table.member === member && table.score === score) return { table, scores };
+  const guess = { "member-column": table.member, "score-column": table.score };
+  const found = table.line === 0 ? "no header" : table.names.filter(Boolean).join(", ");
+  throw new Error(
+    `${file} needs a header with the columns ${member} and ${score}, but has ${found}. Nothing was imported. Check that ${table.member} and ${table.score} are the columns you want. ${describeFix(options, scores, guess)}`,
+  );
+}
+
+function describeFix(
+  { scale, commandWith }: CsvOptions,
+  { scaleNeeded, ambiguous }: ScoreColumn,
+  columns: Changes = {},
+): string {
+  if (scaleNeeded === null) {
+    return `The scores have too many digits to be stored exactly. Round them in the file, for example to two decimals, then run:\n  ${commandWith({ ...columns, scale: "100" })}`;
+  }
+  if (scaleNeeded <= Number(scale ?? 1)) return `Then run:\n  ${commandWith(columns)}`;
+  const purpose = ambiguous
+    ? `If ${ambiguous} has a thousands separator, remove those from the file. If it is a decimal`
+    : "To keep the decimals";
+  return `${purpose}, multiply all scores by ${scaleNeeded}:\n  ${commandWith({ ...columns, scale: `${scaleNeeded}` })}`;
 }
 
 const sumWarning = ({ member, score }: { member: string; score: number }, board: string) =>
   `the last row may be a sum: its score ${score} is the sum of rows above it. ${member} is imported as a member. If it is a total, remove it: DELETE /leaderboard/boards/${board}/members/${encodeURIComponent(member)}`;
 
-function parseRow(cells: readonly string[], names: readonly string[]) {
+function parseRow(cells: readonly string[], table: Table) {
+  const { names } = table;
   if (cells.slice(names.length).some((cell) => cell !== "")) {
     return `the row has more than ${names.length} cells. Put double quotes around a member that contains the separator, and write scores without separators`;
   }
-  const [member = "", score = ""] = ["member", "score"].map((name) => cells[names.indexOf(name)]);
-  if (member === "" || score === "") return `${member === "" ? "member" : "score"} is missing`;
+  const [member = "", score = ""] = [table.member, table.score].map(
+    (name) => cells[names.indexOf(name)],
+  );
+  if (member === "" || score === "")
+    return `${member === "" ? table.member : table.score} is missing`;
   if (/^\d([.,]\d+)?E\+\d\d$/.test(member)) {
     return `the member ${member} looks like a long number that a spreadsheet has rounded. Format its column as text`;
   }
-  const parsed = parseScore(score);
-  return typeof parsed === "number" ? { member, score: parsed } : parsed;
-}
-
-async function detectColumns(file: string): Promise<Columns> {
-  let line = 0;
-  let first = "";
-  for await (const text of readLines(file)) {
-    line += 1;
-    first ||= text.trim();
-    for (const separator of SEPARATORS) {
-      const names = (splitCells(text, separator) ?? []).map((name) =>
-        name.normalize("NFKC").toLowerCase(),
-      );
-      const appearsOnce = (name: string) => names.filter((one) => one === name).length === 1;
-      if (appearsOnce("member") && appearsOnce("score")) return { line, separator, names };
-    }
-    if (line === HEADER_LINES_MAX) break;
-  }
-  if (/^[[{]/.test(first))
-    throw new Error(`${file} is JSON, and --board is only for CSV. Remove the option.`);
-  // Without a header, a numeric member cannot be distinguished from a score, so the first cell must contain a letter.
-  const separator = SEPARATORS.find((one) => {
-    const [member = "", score = "", ...more] = splitCells(first, one) ?? [];
-    return /\p{L}/u.test(member) && typeof parseScore(score) === "number" && more.length === 0;
-  });
-  if (separator !== undefined) return { line: 0, separator, names: ["member", "score"] };
-  throw new Error(
-    `${file} needs a header with the columns member and score, each once. It starts with ${JSON.stringify(first.slice(0, 80))}. Nothing was imported.`,
-  );
-}
-
-/** Splits a row into trimmed cells. Returns null if a quoted cell is not closed. */
-function splitCells(row: string, separator: string): string[] | null {
-  const cell = new RegExp(
-    ` *(?:"((?:[^"]|"")*)" *|(?![ "])([^${separator}]*))([${separator}]|$)`,
-    "y",
-  );
-  const cells: string[] = [];
-  for (;;) {
-    const [, quoted, plain = "", end] = cell.exec(row) ?? [];
-    if (end === undefined) return null;
-    cells.push(quoted?.replaceAll('""', '"') ?? plain.trim());
-    if (end === "") return cells;
-  }
+  return { member, score };
 }
 
 /** Detects a row of totals by its number alone, because its label can be in any language. */

@@ -3,7 +3,7 @@ import type { Client } from "../../../../shared/client/index.ts";
 import { type ExportResult, exportFile, type TransferOptions } from "../export-file.ts";
 import { type ImportResult, importFile } from "../import-file.ts";
 import type { AdapterOptions, PatternAdapter } from "../pattern-adapter.ts";
-import { csvLines } from "./board-csv.ts";
+import { type CsvOptions, csvLines } from "./board-csv.ts";
 import { createBoardsAdapter } from "./boards.ts";
 import { createItemsAdapter } from "./items.ts";
 import {
@@ -26,10 +26,10 @@ const NON_KEY_VALUE_TRANSFERS: Readonly<
   "cache-aside": (client, target) => toFileTransfer(() => createItemsAdapter(client, target)),
   leaderboard: (client, target) =>
     toFileTransfer(() => {
-      const { board } = target;
+      const { csv, log } = target;
       return {
         ...createBoardsAdapter(client, target),
-        ...(board && { convertLines: (file: string) => csvLines(file, { ...target, board }) }),
+        ...(csv && { convertLines: (file: string) => csvLines(file, csv, log) }),
       };
     }),
   "line-streams": (client, target) => toFileTransfer(() => createTopicsAdapter(client, target)),
@@ -56,8 +56,8 @@ export interface CopyTarget extends AdapterOptions {
   readonly pattern: ExportablePattern;
   /** The store name for bloom-sstable, and empty for other patterns. */
   readonly store: string;
-  /** If set, the file is a CSV table of this board's scores. */
-  readonly board?: string;
+  /** If set, the file is a CSV table of a board's scores. */
+  readonly csv?: CsvOptions;
 }
 
 export function createTransfer(client: Client, target: CopyTarget): FileTransfer {
