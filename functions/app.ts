@@ -22,7 +22,7 @@ export function createApp(depsFor: DepsFor) {
   const app = baseApp(depsFor);
   return app
     .route("/", toHono(openApiRoutes(() => app.routes)))
-    .route("/", toHono(monitoringRoutes({ needsApiKeys: true })))
+    .route("/", toHono(monitoringRoutes({ isService: true })))
     .route(
       "/",
       toHono(backupRoutes(() => app.routes, { stores: storeTenants, items: itemTenants })),

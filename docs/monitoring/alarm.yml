@@ -8,3 +8,11 @@ groups:
         annotations:
           summary: '{{ or $labels.cause "no answer" }} {{ $labels.pattern }}{{ $labels.topic }} {{ $labels.group }}'
           description: Look up the cause in docs/on-call.md of edge-kv-patterns.
+      - alert: EdgeKvDeadLetters
+        # Covers every group. One with alertOnDeadLetters raises EdgeKvAlarm too, and sooner.
+        expr: edge_kv_group_dead > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $labels.topic }} {{ $labels.group }} has {{ $value }} dead letters'
+          description: Fix the handler, then redrive or discard them.

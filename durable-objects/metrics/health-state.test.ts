@@ -175,3 +175,66 @@ describe("probes of the stores", () => {
     expect(collectStoreStats).toEqual([topics.slice(0, 10), topics.slice(10)]);
   });
 });
+
+describe("a group with alertOnDeadLetters", () => {
+  const group = { of: "main/orders", group: "mails" };
+  const changed = { ...group, kind: "dead_letters" } as const;
+  const read = (alertOnDeadLetters?: boolean) =>
+    ({ ...group, kind: "read", atMs: 0, silentMs: 0, isBusy: true, alertOnDeadLetters }) as const;
+
+  function watchingHub() {
+    const { at, note, evaluate } = hub();
+    note(0, read(true));
+    const list = (seconds: number) => evaluate(seconds).deadLetters ?? { due: [], known: [] };
+    return {
+      note,
+      list,
+      counts: (seconds: number) => ({
+        due: list(seconds).due.length,
+        known: list(seconds).known.length,
+      }),
+      probe(seconds: number, hasDeadLetters: boolean, { due } = list(seconds)) {
+        const deadLetters = due.map((watched) => ({ ...watched, hasDeadLetters }));
+        at(seconds, (watch, nowMs) => watch.report({ deadLetters }, nowMs));
+      },
+    };
+  }
+
+  it("is probed after activity, and never while it is idle", ({ expect }) => {
+    const { note, probe, counts } = watchingHub();
+    probe(1, false);
+    expect(counts(86_400)).toEqual({ due: 0, known: 0 });
+    note(86_401, changed, { ...changed, group: "other" });
+    expect(counts(86_401)).toEqual({ due: 1, known: 0 });
+  });
+
+  it("is probed every five minutes while it has dead letters", ({ expect }) => {
+    const { probe, counts } = watchingHub();
+    probe(0, true);
+    expect([counts(299), counts(300).due]).toEqual([{ due: 0, known: 1 }, 1]);
+  });
+
+  it("is probed again if it changed during a probe", ({ expect }) => {
+    const { note, probe, list, counts } = watchingHub();
+    const before = list(1);
+    note(1, changed);
+    probe(1, false, before);
+    expect(counts(1).due).toBe(1);
+  });
+
+  it("is forgotten when its own consumer opts out, but not when another polls", ({ expect }) => {
+    const { note, probe, counts } = watchingHub();
+    note(1, read());
+    probe(1, true);
+    expect(counts(1).known).toBe(1);
+    note(2, read(false));
+    expect(counts(2)).toEqual({ due: 0, known: 0 });
+  });
+
+  it("keeps its alert however many other groups are active", ({ expect }) => {
+    const { note, probe, counts } = watchingHub();
+    probe(0, true);
+    note(1, ...Array.from({ length: 600 }, (_, n) => ({ ...read(true), group: `g${n}` })));
+    expect(counts(1)).toEqual({ due: 50, known: 1 });
+  });
+});

@@ -5,7 +5,7 @@
  * Invariants:
  * 1. Each probe of the stores is assigned to one caller: a stats request at most every `STATS_INTERVAL_MS`, and a marker
  *    check at most every `MARKER_CHECK_INTERVAL_MS`. In addition, a group that may be stalled (`stalled-groups.ts`) gets one probe of
- *    its topic.
+ *    its topic. Probes for dead letters have their own schedule (`dead-letter-groups.ts`).
  * 2. A resource is probed only if it was used since its last probe, so monitoring an idle deployment sends no commands.
  * 3. The main Redis counts as flushed if its marker key has disappeared. The marker never expires.
  */
@@ -19,6 +19,12 @@ import type {
   StatsRequest,
 } from "../../shared/protocols/metrics/health-signals.ts";
 import type { CounterBatch } from "../../shared/protocols/metrics/totals.ts";
+import {
+  listWatched,
+  noteActivity,
+  recordProbe,
+  type WatchedGroups,
+} from "./dead-letter-groups.ts";
 import { addFailures, listFailing, type Streaks } from "./failing-operations.ts";
 import {
   applySignal,
@@ -49,6 +55,7 @@ const SERVICE_PREFIX = "service.";
 interface State {
   readonly streaks: Streaks;
   readonly groups: TrackedGroups;
+  readonly watched: WatchedGroups;
   readonly gauges: Map<string, readonly Gauge[]>;
   /** The patterns, topics and stores that were used since their last stats request, oldest first. */
   readonly patterns: Set<string>;
@@ -79,6 +86,7 @@ export class HealthState {
       ...stored,
       streaks: new Map(stored.streaks),
       groups: new Map(stored.groups),
+      watched: new Map(stored.watched),
       gauges: new Map(stored.gauges),
       patterns: new Set(stored.patterns),
       topics: new Set(stored.topics),
@@ -87,8 +95,13 @@ export class HealthState {
   }
 
   get stored(): StoredHealthState {
-    const { streaks, groups, gauges, patterns, topics, stores } = this.#state;
-    const maps = { streaks: [...streaks], groups: [...groups], gauges: [...gauges] };
+    const { streaks, groups, watched, gauges, patterns, topics, stores } = this.#state;
+    const maps = {
+      streaks: [...streaks],
+      groups: [...groups],
+      watched: [...watched],
+      gauges: [...gauges],
+    };
     const sets = { patterns: [...patterns], topics: [...topics], stores: [...stores] };
     return { ...this.#state, ...maps, ...sets };
   }
@@ -105,6 +118,7 @@ export class HealthState {
     }
     for (const signal of signs) {
       applySignal(state.groups, signal, nowMs);
+      noteActivity(state.watched, signal, nowMs);
       const usedResources = signal.kind === "store" ? state.stores : state.topics;
       const isUse = signal.kind !== "read" || signal.isBusy;
       if (isUse && usedResources.size < RESOURCES_MAX) usedResources.add(signal.of);
@@ -127,13 +141,15 @@ export class HealthState {
       gauges: showsGauges ? [...state.gauges.values()].flat() : [],
       marker: marker === null ? null : this.#assignMarkerCheck(marker, isEmptied, nowMs),
       survey: dueStatsRequest ?? this.#statsRequestForSuspects(nowMs),
+      deadLetters: listWatched(state.watched, nowMs),
     };
   }
 
-  report({ marker, gauges = {}, signs = [] }: Report, nowMs: number): void {
+  report({ marker, gauges = {}, signs = [], deadLetters = [] }: Report, nowMs: number): void {
     const state = this.#state;
     if (marker !== undefined) [state.marker, state.isEmptied] = [marker.key, !marker.isThere];
     for (const signal of signs) applySignal(state.groups, signal, nowMs);
+    for (const probed of deadLetters) recordProbe(state.watched, probed, nowMs);
     for (const [resource, values] of Object.entries(gauges)) {
       state.gauges.delete(resource);
       if (values.length > 0) state.gauges.set(resource, values);

@@ -38,7 +38,7 @@ interface TrackedGroup extends StoppedGroup {
 export type TrackedGroups = Map<string, TrackedGroup>;
 
 export function applySignal(groups: TrackedGroups, signal: HealthSignal, nowMs: number): void {
-  if (signal.kind === "store") return;
+  if (signal.kind === "store" || signal.kind === "dead_letters") return;
   if (signal.kind === "read") {
     const { of, group, atMs, silentMs } = signal;
     const name = `${of}/${group}`;

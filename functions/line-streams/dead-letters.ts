@@ -25,6 +25,7 @@ import { type Cursor, encodeCursor, isCursorOf } from "./identifiers/cursor.ts";
 import { messageId, parseMessageId, parseProducedAt } from "./message-id.ts";
 import {
   type DeadLetter,
+  decodeDeadLetter,
   runDiscard,
   runListDeadLetters,
   runRedrive,
@@ -91,6 +92,19 @@ export async function readLetters(
   );
 }
 
+/** Returns null if the group has no dead letter with this id. */
+export async function readLetter(
+  context: StreamsContext,
+  { topic, group }: GroupName,
+  id: string,
+): Promise<DeadLetter | null> {
+  const { letters } = getTopicKeys(context, topic).group(group);
+  const stored = await attemptRead(context.attempts, (timeoutMs) =>
+    context.redis.command(["HGET", letters, id], { timeoutMs }),
+  );
+  return stored === null ? null : decodeDeadLetter([id, stored]);
+}
+
 function truncateToByteLimit(letters: readonly DeadLetter[]): readonly DeadLetter[] {
   let bytes = 0;
   const end = letters.findIndex(({ payload, lastError = "" }, index) => {
@@ -144,6 +158,7 @@ export async function redriveIds(
     ),
   );
   if (reply === null || reply.kind === "no_such_group") return { kind: "no_such_group" };
+  context.note(topic, { kind: "dead_letters", group: name });
   const { redriven, isAwaited, isFull } = reply;
   if (isAwaited && redriven > 0) await notifyMonitor(context, (monitor) => monitor.appended(topic));
   return isFull && redriven === 0 ? { kind: "partition_full" } : { kind: "redriven", redriven };
@@ -199,7 +214,7 @@ async function discard(
   index: readonly ["all" | "some", ...string[]],
 ): Promise<DiscardResult> {
   const { group: groupKey, dead, letters } = getTopicKeys(context, topic).group(name);
-  return await writeToGroup(context, topic, name, (group, { operation, until, timeoutMs }) =>
+  const reply = await writeToGroup(context, topic, name, (group, { operation, until, timeoutMs }) =>
     runDiscard(
       evenIfFull(context.redis),
       [operation, groupKey, dead, letters],
@@ -207,4 +222,6 @@ async function discard(
       { timeoutMs },
     ),
   );
+  context.note(topic, { kind: "dead_letters", group: name });
+  return reply;
 }

@@ -80,6 +80,10 @@ export interface FetchOptions {
   readonly config?: string | undefined;
   /** Lets the consumer start an idle period if the group is idle (`idle-poll.ts`). */
   readonly mayBecomeIdle?: boolean;
+  /** A push consumer's option, which each fetch passes on to monitoring. */
+  readonly alertOnDeadLetters?: boolean;
+  /** Receives the id of each message that this fetch dead-letters. */
+  readonly onDeadLetter?: (id: string) => void;
 }
 
 export interface FetchedMessages extends PollResult {
@@ -131,7 +135,7 @@ export async function fetchMessages(
   const nonces = new Map<number, string>();
   const startOffset = Math.floor(context.random() * PARTITIONS_MAX);
   let isOrdered = false;
-  const { topic, group: groupName, mayBecomeIdle = false } = options;
+  const { topic, group: groupName, mayBecomeIdle = false, alertOnDeadLetters } = options;
   const key = getTopicKeys(context, topic).group(groupName).group;
   const startedAtMs = attempts.clock();
   const { reply } = await attemptWrite("redis", attempts, (attempt) =>
@@ -192,7 +196,17 @@ export async function fetchMessages(
   if (reply.kind === "messages") {
     const { claimedAtMs: atMs, visibilityMs: silentMs, messages, dueInMs, hasMore } = reply;
     const isBusy = messages.length > 0 || (dueInMs !== null && isOrdered);
-    context.note(topic, { kind: "read", group: groupName, atMs, silentMs, isBusy, hasMore });
+    context.note(topic, {
+      kind: "read",
+      group: groupName,
+      atMs,
+      silentMs,
+      isBusy,
+      hasMore,
+      alertOnDeadLetters,
+    });
+    // A lost response or a crash can hide a new dead letter, so any fetch counts.
+    if (alertOnDeadLetters) context.note(topic, { kind: "dead_letters", group: groupName });
   }
   return reply;
 }
@@ -214,7 +228,17 @@ interface PartitionFetch extends Omit<FetchOptions, "group"> {
 
 async function fetchPartitions(
   context: StreamsContext,
-  { topic, group, groupName, consumer, max, partitions, nonce, ...wait }: PartitionFetch,
+  {
+    topic,
+    group,
+    groupName,
+    consumer,
+    max,
+    partitions,
+    nonce,
+    onDeadLetter,
+    ...wait
+  }: PartitionFetch,
   { timeoutMs, expiresAtMs }: WriteAttempt,
 ): Promise<FetchResult | StaleConfig | Expired> {
   const keys = getTopicKeys(context, topic);
@@ -254,7 +278,11 @@ async function fetchPartitions(
     ],
     { timeoutMs },
   );
-  for (const id of deadLetters) console.warn(deadLetterNotice({ topic, group: groupName }, id));
+  for (const id of deadLetters) {
+    console.warn(deadLetterNotice({ topic, group: groupName }, id));
+    context.note(topic, { kind: "dead_letters", group: groupName });
+    onDeadLetter?.(id);
+  }
   if (reply.kind !== "messages") return reply;
   const messages = reply.messages.map((message) => ({ ...message, nonce }));
   return { ...reply, messages, visibilityMs: group.visibilityMs };

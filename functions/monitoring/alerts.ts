@@ -7,6 +7,7 @@ import type { Config } from "../../shared/config/config.ts";
 import type {
   HealthSnapshot,
   OngoingFailure,
+  WatchedGroup,
 } from "../../shared/protocols/metrics/health-signals.ts";
 import type { DependencyState } from "./probe.ts";
 
@@ -20,6 +21,11 @@ export interface Alert {
   readonly labels: Readonly<Record<string, string>>;
 }
 
+/** The hub's view of the deployment, updated by the probes that were due. */
+export interface Findings extends Pick<HealthSnapshot, "failing" | "stopped" | "isEmptied"> {
+  readonly withDeadLetters: readonly WatchedGroup[];
+}
+
 /**
  * A store that failed a request this long ago and still fails its probe raises an alert, even if there has been no
  * request since.
@@ -28,10 +34,10 @@ const CONFIRM_AFTER_MS = 30_000;
 
 export function evaluateAlerts(
   config: Config,
-  snapshot: Pick<HealthSnapshot, "failing" | "stopped" | "isEmptied"> | null,
+  findings: Findings | null,
   dependencies: readonly DependencyState[],
 ): Alert[] {
-  const { failing = [], stopped = [], isEmptied = false } = snapshot ?? {};
+  const { failing = [], stopped = [], isEmptied = false, withDeadLetters = [] } = findings ?? {};
   const isConfirmed = (failure: OngoingFailure) =>
     needsProbe(failure) &&
     dependencies.some(({ name, state }) => state === "down" && isSuspect(name, failure));
@@ -49,6 +55,12 @@ export function evaluateAlerts(
       cause: "consumer_stopped",
       detail:
         "A consumer group has a backlog, but its consumers have stopped polling. Find the group in /metrics, and restart its consumers.",
+      labels: { ...toLabels(of, "topic"), group },
+    })),
+    ...withDeadLetters.map(({ of, group }) => ({
+      cause: "dead_letters",
+      detail:
+        "A consumer group has dead letters. Find the group in /metrics or the Worker's log, then redrive or discard them.",
       labels: { ...toLabels(of, "topic"), group },
     })),
   ];

@@ -5,13 +5,19 @@
  */
 import { UpstreamError } from "../../shared/kernel/errors.ts";
 import { after } from "../../shared/kernel/time.ts";
-import type { HealthSnapshot, Report } from "../../shared/protocols/metrics/health-signals.ts";
+import { topicKeys } from "../../shared/protocols/line-streams/keys.ts";
+import type {
+  HealthSnapshot,
+  Report,
+  WatchedGroup,
+} from "../../shared/protocols/metrics/health-signals.ts";
 import type { Totals } from "../../shared/protocols/metrics/totals.ts";
+import { integer } from "../../shared/redis/reply.ts";
 import { HUB_NOT_BOUND_MESSAGE, type MetricsHubStub } from "../http/metrics/hub-binding.ts";
 import { NotConfigured } from "../http/problems/not-configured.ts";
 import type { Deps, Stores } from "../runtime/deps.ts";
 import { callObject } from "../runtime/durable-object-call.ts";
-import { markerKey } from "./alerts.ts";
+import { type Findings, markerKey } from "./alerts.ts";
 import { collectStoreStats } from "./collect-store-stats.ts";
 import { PROBE_TIMEOUT_MS } from "./probe.ts";
 
@@ -46,15 +52,43 @@ export async function queryHub(
   return result;
 }
 
-/**
- * Sets or checks the data-loss marker in Redis if the hub has requested it. While Redis is unavailable, the hub's last
- * known state applies.
- */
-export async function checkMarker<State extends HealthSnapshot>(
+/** Runs the Redis probes that the hub has requested. While Redis is unavailable, the hub's last known state applies. */
+export async function runDueProbes(deps: Deps, state: HealthSnapshot): Promise<Findings> {
+  const { known = [], due = [] } = state.deadLetters ?? {};
+  const [isEmptied, probed] = await Promise.all([
+    checkMarker(deps, state),
+    checkDeadLetters(deps, due),
+  ]);
+  const withDeadLetters = [...known, ...probed].filter((group) => group.hasDeadLetters);
+  return { ...state, isEmptied, withDeadLetters };
+}
+
+async function checkDeadLetters(
   deps: Deps,
-  state: State,
-): Promise<State> {
-  if (state.marker === null) return state;
+  groups: readonly WatchedGroup[],
+): Promise<readonly WatchedGroup[]> {
+  if (groups.length === 0 || deps.isolate.redis === null) return [];
+  const stores = deps.storesFor(2 * PROBE_TIMEOUT_MS);
+  const probeGroup = async (watched: WatchedGroup) => {
+    const [tenant = "", topic = ""] = watched.of.split("/");
+    const { dead } = topicKeys({ instance: deps.config.instance, tenant }, topic).group(
+      watched.group,
+    );
+    return { ...watched, hasDeadLetters: integer(await stores.redis.command(["ZCARD", dead])) > 0 };
+  };
+  try {
+    const deadLetters = await Promise.all(groups.map(probeGroup));
+    await report(deps, stores, { deadLetters });
+    return deadLetters;
+  } catch (error) {
+    if (error instanceof UpstreamError) return groups;
+    throw error;
+  }
+}
+
+/** Sets or checks the data-loss marker, and returns whether Redis was emptied. */
+async function checkMarker(deps: Deps, state: HealthSnapshot): Promise<boolean> {
+  if (state.marker === null) return state.isEmptied;
   const key = markerKey(deps.config);
   const stores = deps.storesFor(2 * PROBE_TIMEOUT_MS);
   try {
@@ -63,9 +97,9 @@ export async function checkMarker<State extends HealthSnapshot>(
     if (isNew || isThere === state.isEmptied) {
       await report(deps, stores, { marker: { key, isThere } });
     }
-    return { ...state, isEmptied: !isThere };
+    return !isThere;
   } catch (error) {
-    if (error instanceof UpstreamError) return state;
+    if (error instanceof UpstreamError) return state.isEmptied;
     throw error;
   }
 }

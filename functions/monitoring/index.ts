@@ -25,7 +25,7 @@ import { monitoringRoutes } from "./routes.ts";
  */
 export function monitoring(options?: MountOptions): Hono {
   monitoringHook.tell = recordOutcome;
-  const routes = monitoringRoutes({ needsApiKeys: false });
+  const routes = monitoringRoutes({ isService: false });
   const paths = routes.map(({ path }) => path);
   return createMountableApp(toHono(routes), options, paths);
 }

@@ -5,14 +5,17 @@
  */
 import { type Config, listSettingErrors } from "../../shared/config/config.ts";
 import { duplicateDatabaseWarnings } from "../../shared/config/databases.ts";
+import type { SettingError } from "../../shared/config/read-binding.ts";
 import { resolveLockStore } from "../../shared/config/store-choice.ts";
 import { sleep } from "../../shared/kernel/time.ts";
+import type { PatternId } from "../../shared/patterns.ts";
 import type { HealthSnapshot } from "../../shared/protocols/metrics/health-signals.ts";
 import { evictionWarning } from "../../shared/redis/eviction.ts";
 import { VERSION } from "../../shared/version.ts";
 import type { Deps } from "../runtime/deps.ts";
-import { type Alert, evaluateAlerts, isSuspect } from "./alerts.ts";
-import { checkMarker, queryHub } from "./health-check.ts";
+import { objectBinding } from "../runtime/durable-object-call.ts";
+import { type Alert, evaluateAlerts, type Findings, isSuspect } from "./alerts.ts";
+import { queryHub, runDueProbes } from "./health-check.ts";
 import {
   type DependencyState,
   findEvicting,
@@ -39,10 +42,10 @@ export interface Readiness {
 
 export interface ReadinessOptions {
   /**
-   * Whether API keys are required. The standalone service is unusable without them, but a custom Worker may not need
-   * any.
+   * The standalone service needs API keys and offers every pattern. An app's report leaves out what the app does not
+   * use.
    */
-  readonly needsApiKeys: boolean;
+  readonly isService: boolean;
 }
 
 const READINESS_TTL_MS = 1_000;
@@ -75,21 +78,24 @@ export async function recentReadiness(deps: Deps, options: ReadinessOptions): Pr
   return readiness;
 }
 
-async function checkReadiness(deps: Deps, { needsApiKeys }: ReadinessOptions): Promise<Readiness> {
+async function checkReadiness(deps: Deps, { isService }: ReadinessOptions): Promise<Readiness> {
   const { config, isolate } = deps;
   const [redis, { watched, states }, coordinators] = await Promise.all([
     probeRedis(deps),
     probeHubAndPostgres(deps),
     probeCoordinators(deps),
   ]);
-  const dependencies = [...redis.states, ...states, ...coordinators, ...listUnconfigured(deps)];
+  const unused = isService ? [] : listUnused(config, watched);
+  const isUsed = ({ name }: { readonly name: string }) => !unused.includes(name);
+  const unconfigured = listUnconfigured(deps).filter(isUsed);
+  const dependencies = [...redis.states, ...states, ...coordinators, ...unconfigured];
   const alerts = evaluateAlerts(config, watched, dependencies);
   // An omitted setting does not affect readiness until a request needs it. The hub is required, because without it that
   // request's failure would go unreported.
   const isReady =
     alerts.length === 0 &&
     isolate.metricsHub !== null &&
-    !(needsApiKeys && config.apiKeys === null) &&
+    !(isService && config.apiKeys === null) &&
     dependencies.every(({ state }) => state !== "down");
   const distinctAlerts = new Map(
     alerts.map(({ labels, ...alert }) => [alert.cause + alert.detail, alert]),
@@ -99,11 +105,34 @@ async function checkReadiness(deps: Deps, { needsApiKeys }: ReadinessOptions): P
     checkedAt: deps.clock(),
     alarms: [...distinctAlerts.values()],
     durability: config.durability,
-    notPromised: [...redis.warnings, ...listMissingGuarantees(config)],
-    configuration: listSettingErrors(config).map(({ sentence }) => sentence),
+    notPromised: [...redis.warnings, ...listMissingGuarantees(deps)],
+    configuration: listSettingErrors(config)
+      .filter(isUsed)
+      .map(({ sentence }) => sentence),
     dependencies,
     version: VERSION,
   };
+}
+
+/**
+ * Names the settings and dependencies that an app has omitted and does not miss: no request to a pattern that needs them
+ * is failing with `not_configured`.
+ */
+function listUnused({ faults, isWithoutRedis }: Config, findings: Findings | null): string[] {
+  const failures = findings?.failing.filter(({ cause }) => cause === "not_configured") ?? [];
+  const fails = (id: PatternId) => failures.some(({ pattern }) => pattern === id);
+  const isUnset = (fault: SettingError | null) => fault?.kind === "unset";
+  return [
+    isWithoutRedis && failures.length === 0 && ["redis", "UPSTASH_REDIS_REST_URL"],
+    isUnset(faults.apiKeys) && failures.length === 0 && "API_KEYS",
+    isUnset(faults.postgres) && !fails("cache-aside") && ["postgres", "DATABASE_URL"],
+    isUnset(faults.sessionSecrets) &&
+      !fails("session-store") &&
+      !fails("line-streams") &&
+      "SESSION_SECRETS",
+    !fails("coordinator-ring") && "ring-coordinator",
+    !fails("quorum-consistency") && "quorum-keeper",
+  ].flatMap((names) => names || []);
 }
 
 async function probeRedis(deps: Deps): Promise<{
@@ -118,7 +147,7 @@ async function probeRedis(deps: Deps): Promise<{
 
 /** Postgres is probed only after it has failed a request, because regular probes would keep it awake. */
 async function probeHubAndPostgres(deps: Deps): Promise<{
-  readonly watched: HealthSnapshot | null;
+  readonly watched: Findings | null;
   readonly states: readonly DependencyState[];
 }> {
   const { isolate, config } = deps;
@@ -129,7 +158,7 @@ async function probeHubAndPostgres(deps: Deps): Promise<{
   const [hubState] = results;
   const hasFailed = hubState?.failing.some((failure) => isSuspect("postgres", failure)) ?? false;
   const [watched, probed] = await Promise.all([
-    hubState === undefined ? null : checkMarker(deps, hubState),
+    hubState === undefined ? null : runDueProbes(deps, hubState),
     probeStores(deps, (name) => hasFailed && name === "postgres"),
   ]);
   const hasPostgres = config.databaseUrl !== null && config.faults.instance === null;
@@ -138,25 +167,30 @@ async function probeHubAndPostgres(deps: Deps): Promise<{
 
 const NOT_PROBED: DependencyState = { name: "postgres", state: "up", latencyMs: null };
 
-function listMissingGuarantees(config: Config): string[] {
+/** Covers only the patterns whose Durable Objects the Worker has. */
+function listMissingGuarantees({ config, isolate }: Deps): string[] {
+  const has = (binding: string) => isolate.objects(objectBinding(binding)) !== null;
   const locksUseRedis = resolveLockStore(config).kind !== "objects";
   const reason = config.isWithoutRedis ? "no Redis is configured" : "LOCK_STORE is durable-objects";
-  const lockWarnings = locksUseRedis
-    ? []
-    : [
-        `distributed-lock stores its locks only in Durable Objects, because ${reason}. It does not exclude other Redlock clients.`,
-      ];
+  const lockWarnings =
+    locksUseRedis || !has("LOCK_SERVER")
+      ? []
+      : [
+          `distributed-lock stores its locks only in Durable Objects, because ${reason}. It does not exclude other Redlock clients.`,
+        ];
   if (config.isWithoutRedis) return lockWarnings;
-  const replicatedPatterns = locksUseRedis
-    ? "coordinator-ring, quorum-consistency and distributed-lock"
-    : "coordinator-ring and quorum-consistency";
+  const replicated = [
+    has("RING_COORDINATOR") && "coordinator-ring",
+    has("QUORUM_KEEPER") && "quorum-consistency",
+    has("LOCK_SERVER") && locksUseRedis && "distributed-lock",
+  ].filter((pattern) => pattern !== false);
   const { redisNodes, redisShards, faults } = config;
   // A malformed list does not fall back to the main database. `configuration` reports it.
   const singleDatabaseWarnings = [
-    redisNodes === null && faults.redisNodes === null
-      ? `${replicatedPatterns} have all their nodes in one Redis database. They are consistent, but they do not survive the loss of that database. To change that, set REDIS_NODES: see docs/deploying.md.`
+    replicated.length > 0 && redisNodes === null && faults.redisNodes === null
+      ? `${replicated.join(", ")}: all nodes are in one Redis database. They are consistent, but they do not survive the loss of that database. To change that, set REDIS_NODES: see docs/deploying.md.`
       : null,
-    redisShards === null && faults.redisShards === null
+    has("SHARD_DIRECTORY") && redisShards === null && faults.redisShards === null
       ? "sharding-replica has all its shards in one Redis database. It does not spread the load, and it has no replicas. To change that, set REDIS_SHARDS: see docs/deploying.md."
       : null,
   ];

@@ -5,7 +5,7 @@ import { healthText, PROMETHEUS_TYPE, prometheusText } from "../http/metrics/pro
 import { contentReply, json } from "../http/reply.ts";
 import type { Deps } from "../runtime/deps.ts";
 import { evaluateAlerts, isSuspect, needsProbe } from "./alerts.ts";
-import { checkMarker, queryHub } from "./health-check.ts";
+import { queryHub, runDueProbes } from "./health-check.ts";
 import { probeStores } from "./probe.ts";
 import { type ReadinessOptions, recentReadiness } from "./readiness.ts";
 
@@ -112,17 +112,17 @@ export function monitoringRoutes(options: ReadinessOptions): Endpoint[] {
   ];
 }
 
-/** Renders `/metrics`. Probes a store only if it has failed a request. */
+/** Renders `/metrics`. Pings a store only if it has failed a request. */
 async function metricsText(deps: Deps): Promise<string> {
   const check = await queryHub(deps, deps, true);
   const { totals, gauges, failing } = check;
-  const [snapshot, probeResults] = await Promise.all([
-    checkMarker(deps, check),
+  const [findings, probeResults] = await Promise.all([
+    runDueProbes(deps, check),
     probeStores(deps, (name) =>
       failing.some((failure) => needsProbe(failure) && isSuspect(name, failure)),
     ),
   ]);
-  const alerts = evaluateAlerts(deps.config, snapshot, probeResults).map(
+  const alerts = evaluateAlerts(deps.config, findings, probeResults).map(
     ({ cause, labels }): Gauge => ["alarm", { cause, ...labels }, 1],
   );
   const alertGauges: Gauge[] = alerts.length === 0 ? [["alarm", {}, 0]] : alerts;

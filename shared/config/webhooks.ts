@@ -39,6 +39,11 @@ export interface ConsumerSettings {
   readonly visibilityMs: number;
   /** Where a new group starts. With `earliest`, it also receives the topic's existing messages. Default: `earliest`. */
   readonly from: "earliest" | "latest";
+  /**
+   * Raises the alert of `monitoring()` while the group has dead letters. A change takes effect with the group's next
+   * message. Default: false.
+   */
+  readonly alertOnDeadLetters?: boolean | undefined;
   /** Increase this number whenever you change `ordered`, `maxDeliveries` or `visibilityMs`. Default: 1. */
   readonly revision: number;
 }
@@ -98,6 +103,7 @@ const consumerFields = {
   from: z
     .enum(["earliest", "latest"], "it must be earliest or latest")
     .default(GROUP_DEFAULTS.from),
+  alertOnDeadLetters: z.boolean("it must be true or false").optional(),
   revision: integerBetween(1, 1_000_000_000).default(1),
 };
 

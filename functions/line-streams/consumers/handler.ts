@@ -90,19 +90,22 @@ export class Handler {
     }
   }
 
-  report(error: unknown, message?: Message, advice = ""): void {
+  report(error: unknown, message?: Message, { advice = "", willRetry = false } = {}): void {
     const { topic, group } = this.#group;
-    console.error(`${topic}.${group}: message ${message?.id} has failed.${advice}`, error);
+    const failed = `${topic}.${group}: message ${message?.id} has failed`;
+    if (willRetry) console.warn(`${failed}, and will be retried.${advice}`, error);
+    else console.error(`${failed}.${advice}`, error);
   }
 
   /** Reports what the handler threw. */
   #reportHandlerError(error: unknown, message: Message, advice = ""): void {
     const { declared } = this.#fetcher;
     const onError = "handle" in declared ? declared.onError : undefined;
-    if (onError === undefined || advice !== "") this.report(error, message, advice);
+    const willRetry = !this.#fetcher.isFinal(message, toFailure(error));
+    if (onError === undefined || advice !== "") this.report(error, message, { advice, willRetry });
     // An error from `onError`, even an asynchronous one, must not prevent the message from being returned.
     void (async () => onError?.(error, this.#toConsumedMessage(message)))().catch(
-      (thrown: unknown) => this.report(thrown, message, " Its onError has thrown too."),
+      (thrown: unknown) => this.report(thrown, message, { advice: " Its onError has thrown too." }),
     );
   }
 
@@ -113,7 +116,8 @@ export class Handler {
   async #retryWebhook(message: Message, error: WebhookError): Promise<void> {
     const { retryAfterMs, pauseMs, isPermanent } = error;
     const failure = { ...toFailure(error), permanent: isPermanent };
-    this.report(error, message);
+    const willRetry = pauseMs < Infinity && !this.#fetcher.isFinal(message, failure);
+    this.report(error, message, { willRetry });
     if (pauseMs > 0) this.#host.pause(pauseMs);
     const backoffMs = retryDelayMs(this.#fetcher.declared.retryMs, message.deliveries);
     const delayMs =

@@ -13,7 +13,7 @@ import { type Handlers, registerConsumers } from "./registry.ts";
 import type { ConsumedGroup, ConsumerObject, WakeupResult } from "./schedule-wakeup.ts";
 
 export { PermanentError } from "../../../shared/client/consumer/failure.ts";
-export type { ConsumedMessage } from "./registry.ts";
+export type { ConsumedDeadLetter, ConsumedMessage } from "./registry.ts";
 
 /**
  * Creates a `StreamMonitor` class that calls your functions with messages. Export it under that name, instead of the

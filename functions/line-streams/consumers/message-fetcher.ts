@@ -2,6 +2,7 @@
  * @module
  * The consumer group behind a push consumer: stores its definition, fetches its messages and settles them.
  */
+import { type Failure, isFinal } from "../../../shared/client/consumer/failure.ts";
 import type { Message } from "../../../shared/client/consumer/poll-loop.ts";
 import { partitionsWarning } from "../../../shared/client/patterns/topic-definition.ts";
 import type { TopicOptions } from "../../../shared/config/webhooks.ts";
@@ -46,6 +47,8 @@ const WEBHOOK_CALLS_PER_ALARM = 15;
 const ALARM_WAITS_MAX = 10;
 /** Pause before fetching again when a message in an ordered group is due but blocked by an earlier message. */
 const BLOCKED_REFETCH_MS = 250;
+/** By this time, a `nack` has taken effect or expired. */
+const NACK_MS_MAX = 15_000;
 
 export interface FetchedBatch {
   readonly messages: readonly Message[];
@@ -73,6 +76,8 @@ export interface FetcherHost {
   createContext(): StreamsContext;
   /** Sets an immediate alarm, and resolves when it has fired. */
   nextAlarm(): Promise<void>;
+  /** Records that this message may be a dead letter in `inMs`. */
+  expectDeadLetter(id: string, inMs: number): void;
 }
 
 export class MessageFetcher {
@@ -88,6 +93,8 @@ export class MessageFetcher {
   /** The group configuration that this run assumes. Cleared once the first fetch has confirmed it. */
   #assumedConfig: string | undefined;
   #isOrdered = false;
+  /** The stored setting, which can differ from the declared one. */
+  #maxDeliveries = Infinity;
   #keyLimit: KeyLimit | null = null;
 
   constructor(consumedGroup: ConsumedGroup, declared: ConsumerDefinition, host: FetcherHost) {
@@ -135,6 +142,7 @@ export class MessageFetcher {
     this.#assumedConfig = group.text;
     const { perKey } = this.declared;
     this.#isOrdered = group.ordered;
+    this.#maxDeliveries = group.maxDeliveries;
     // Reused across runs, so that it still tracks the parked messages after a pause.
     if (perKey === undefined || group.ordered) this.#keyLimit = null;
     else this.#keyLimit ??= new KeyLimit(perKey, this.#settleAll);
@@ -208,6 +216,8 @@ export class MessageFetcher {
       max,
       waitMs: REPORT_NEXT_DUE,
       config: this.#assumedConfig,
+      alertOnDeadLetters: this.declared.alertOnDeadLetters ?? false,
+      onDeadLetter: (id: string) => this.#host.expectDeadLetter(id, 0),
     };
     const result = await this.#send("line-streams.poll", (context) =>
       withConsumerSlot(context, fetchOptions, context.attempts, () =>
@@ -257,15 +267,32 @@ export class MessageFetcher {
     return this.#keyLimit?.enter(key) ?? (() => {});
   }
 
+  /** Whether this failure makes the message a dead letter. */
+  isFinal(message: Message, failure: Failure | undefined): boolean {
+    return failure !== undefined && isFinal(failure, message, this.#maxDeliveries);
+  }
+
   async settle(message: Message, settlement: Settlement): Promise<void> {
-    await this.#settleAll([this.getDelivery(message)], settlement);
+    await this.#send(`line-streams.${settlement.kind}`, (context) =>
+      this.#settleOne(context, message, settlement),
+    );
   }
 
   /** Like `settle`, but throws if no subrequests are left, instead of waiting for the next alarm. */
   async settleOnce(message: Message, settlement: Settlement): Promise<void> {
     await traced(`line-streams.${settlement.kind}`, () =>
-      settle(this.#host.createContext(), this.#group, [this.getDelivery(message)], settlement),
+      this.#settleOne(this.#host.createContext(), message, settlement),
     );
+  }
+
+  /** Records a final `nack` before it is sent, so that neither a crash nor a lost response hides the dead letter. */
+  async #settleOne(context: StreamsContext, message: Message, settlement: Settlement) {
+    const isFinalNack = settlement.kind === "nack" && this.isFinal(message, settlement.failure);
+    if (isFinalNack) this.#host.expectDeadLetter(message.id, NACK_MS_MAX);
+    const result = await settle(context, this.#group, [this.getDelivery(message)], settlement);
+    const hasDied = result.kind === "settled" && result.deadLetters.length > 0;
+    if (isFinalNack || hasDied) this.#host.expectDeadLetter(message.id, 0);
+    return result;
   }
 
   readonly #settleAll = (receipts: readonly Receipt[], settlement: Settlement) =>

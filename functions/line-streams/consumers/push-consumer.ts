@@ -5,8 +5,8 @@
  * Invariants:
  * 1. An alarm is set throughout a run, so a new instance takes over if this one is killed.
  * 2. A run ends only when it holds no message, no wake-up has arrived since its last fetch, and that fetch either was
- *    empty or took the group's last messages, which are now acknowledged. It leaves an alarm for the next due message
- *    or the end of a scheduled wake-up (`schedule-wakeup.ts`), and no alarm if there is neither.
+ *    empty or took the group's last messages, which are now acknowledged. It leaves an alarm for the next due message,
+ *    the end of a scheduled wake-up (`schedule-wakeup.ts`) or the next call of `onDeadLetter`, and otherwise none.
  * 3. An alarm never waits for a handler, because the run continues in the background. A slow handler therefore blocks
  *    no other message.
  * 4. Every wake-up is followed by an alarm, and no fetch starts in between. Cloudflare allows 16 nested calls between
@@ -20,11 +20,14 @@ import { Consumer, type Message } from "../../../shared/client/consumer/poll-loo
 import { type Dispatch, requester } from "../../../shared/client/methods/invoke.ts";
 import type { WorkerEnv } from "../../../shared/config/read-binding.ts";
 import { exponentialDelayMs } from "../../../shared/kernel/backoff.ts";
+import { warnOnce } from "../../../shared/kernel/warnings.ts";
 import { logFailure } from "../../http/log.ts";
+import { HUB_NOT_BOUND_MESSAGE } from "../../http/metrics/hub-binding.ts";
 import { createDirectService } from "../../library/patterns-of.ts";
 import { type Deps, depsFor } from "../../runtime/deps.ts";
 import { createContext } from "../http/request-context.ts";
 import { lineStreams } from "../index.ts";
+import { DeadLetterHook } from "./dead-letter-hook.ts";
 import { Handler } from "./handler.ts";
 import { CONSUMER_NAME, MessageFetcher } from "./message-fetcher.ts";
 import { listConsumers } from "./registry.ts";
@@ -55,6 +58,7 @@ export class PushConsumer {
   readonly #env: WorkerEnv;
   readonly #pause: WebhookPause;
   #fetcher: MessageFetcher | undefined;
+  #hook: DeadLetterHook | undefined;
   /** Stops the current run. Null between runs. */
   #runController: AbortController | null = null;
   /** Set when messages may have become available since the last fetch started. */
@@ -108,9 +112,11 @@ export class PushConsumer {
     for (const resume of this.#alarmWaiters.splice(0)) resume();
     this.#requestFetch();
     const state = this.#loadState();
-    if (this.#runController !== null || state === undefined) return;
-    this.#runController = new AbortController();
-    this.#ctx.waitUntil(this.#run(state.of, this.#runController.signal));
+    if (this.#runController === null && state !== undefined) {
+      this.#runController = new AbortController();
+      this.#ctx.waitUntil(this.#run(state.of, this.#runController.signal));
+    }
+    if (this.#hook) this.#ctx.waitUntil(this.#hook.callNext());
   }
 
   async #run(of: ConsumedGroup, stopSignal: AbortSignal): Promise<void> {
@@ -291,7 +297,8 @@ export class PushConsumer {
     this.#runController = null;
     const state = this.#loadState();
     if (state !== undefined && state.failures !== failures) this.#saveState({ ...state, failures });
-    return untilMs === Infinity ? storage.deleteAlarm() : storage.setAlarm(untilMs);
+    const alarmAtMs = Math.min(untilMs, this.#hook?.dueAtMs ?? Infinity);
+    return alarmAtMs === Infinity ? storage.deleteAlarm() : storage.setAlarm(alarmAtMs);
   }
 
   /** Returns undefined if the Worker does not declare this consumer. */
@@ -299,16 +306,43 @@ export class PushConsumer {
     const declared = listConsumers(this.#createDeps().config, of).find(
       ({ group }) => group === of.group,
     );
+    if (this.#fetcher !== undefined || declared === undefined) return this.#fetcher;
+    const { storage } = this.#ctx;
+    const { clock, isolate } = this.#createDeps();
     const createStreamsContext = () => createContext({ deps: this.#createDeps(), principal: of });
-    const nextAlarm = () => this.#nextAlarm();
-    this.#fetcher ??=
-      declared &&
-      new MessageFetcher(of, declared, {
+    this.#fetcher = new MessageFetcher(of, declared, {
+      createContext: createStreamsContext,
+      nextAlarm: () => this.#nextAlarm(),
+      expectDeadLetter: (id, inMs) => this.#expectDeadLetter(id, inMs),
+      storage: storage.kv,
+    });
+    const onDeadLetter = "handle" in declared ? declared.onDeadLetter : undefined;
+    this.#hook =
+      onDeadLetter &&
+      new DeadLetterHook(of, {
+        storage,
+        clock,
+        budget: this.#fetcher.budget,
+        timeoutMs: declared.timeoutMs,
         createContext: createStreamsContext,
-        nextAlarm,
-        storage: this.#ctx.storage.kv,
+        onDeadLetter: (letter, signal) => onDeadLetter(letter, this.#env, signal),
       });
+    if (declared.alertOnDeadLetters && isolate.metricsHub === null) {
+      warnOnce(
+        `${of.topic}.${of.group}: alertOnDeadLetters has no effect. ${HUB_NOT_BOUND_MESSAGE}`,
+      );
+    }
     return this.#fetcher;
+  }
+
+  #expectDeadLetter(id: string, inMs: number): void {
+    if (this.#hook) this.#ctx.waitUntil(this.#hook.schedule(id, inMs));
+    // Each fetch notifies monitoring, but from memory. One more fetch makes up for a notification lost in a crash.
+    const state = this.#fetcher?.declared.alertOnDeadLetters && this.#loadState();
+    const nowMs = this.#createDeps().clock();
+    if (state && state.expectedUntilMs < nowMs + ALARM_INTERVAL_MS) {
+      this.#saveState({ ...state, expectedUntilMs: nowMs + 2 * ALARM_INTERVAL_MS });
+    }
   }
 
   #createDeps(): Deps {

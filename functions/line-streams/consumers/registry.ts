@@ -4,6 +4,7 @@
  * registry, so it does not need to be stored.
  */
 import type { Message } from "../../../shared/client/consumer/poll-loop.ts";
+import type { DeadLetter } from "../../../shared/client/patterns/line-streams.ts";
 import type { TopicDefinition } from "../../../shared/client/patterns/topic-definition.ts";
 import { declaredGroups } from "../../../shared/config/consumer-groups.ts";
 import type { Rule, SettingError } from "../../../shared/config/read-binding.ts";
@@ -23,14 +24,26 @@ export interface ConsumedMessage<Payload = unknown> extends Omit<Message, "paylo
   readonly tenant: string;
 }
 
+/** A message that has become a dead letter. */
+export interface ConsumedDeadLetter<Payload = unknown>
+  extends ConsumedMessage<Payload>,
+    Pick<DeadLetter, "lastError" | "permanent"> {}
+
 interface HandlerFunctions<Env> {
   /** @param signal aborted after `timeoutMs`, and when the message is lost and will be redelivered */
   handle(message: ConsumedMessage, env: Env, signal: AbortSignal): unknown;
   /**
-   * Receives what `handle` throws, and timeouts. Default: logs the error. Set it to keep user data in
-   * error messages out of the log, or to report errors elsewhere.
+   * Receives what `handle` throws, and timeouts. Default: logs a warning, or an error if there will be no retry. Set it
+   * to keep user data in error messages out of the log, or to report errors elsewhere.
    */
   onError?(error: unknown, message: ConsumedMessage): void;
+  /**
+   * Called after a message has become a dead letter, even if crashes used up its deliveries. Make it idempotent: it is
+   * attempted up to ten times if it throws, times out or is interrupted. The line-streams page lists when it is missed.
+   *
+   * @param signal aborted after `timeoutMs`, or after 30 s if the group has none
+   */
+  onDeadLetter?(letter: ConsumedDeadLetter, env: Env, signal: AbortSignal): unknown;
 }
 
 export interface HandlerOptions<Env> extends Partial<ConsumerSettings>, HandlerFunctions<Env> {}
@@ -101,18 +114,21 @@ function parseTopic(topic: string, entries: Handlers<unknown>[string]): Consumer
     );
   }
   return groups.map(([group, input]) => {
-    const { handle, onError, ...rest }: HandlerOptions<unknown> =
+    const { handle, onError, onDeadLetter, ...rest }: HandlerOptions<unknown> =
       typeof input === "function" ? { handle: input } : { ...input };
     const subject = `The consumer ${topic}.${group}`;
     if (typeof handle !== "function")
       throw new TypeError(`${subject}: it must be a function, or have one as handle.`);
+    if (onDeadLetter !== undefined && typeof onDeadLetter !== "function")
+      throw new TypeError(`${subject}: onDeadLetter must be a function.`);
     if (definesTopic(rest)) {
       throw new TypeError(
         `${subject}: retentionMs, maxLength and partitions belong to the topic. Put them beside its groups.`,
       );
     }
     const parsed = parse(DeclaredConsumer, { ...rest, topic, group }, subject);
-    return { ...parsed, group, handle, ...(onError && { onError }), topicOptions };
+    const hooks = { ...(onError && { onError }), ...(onDeadLetter && { onDeadLetter }) };
+    return { ...parsed, group, handle, ...hooks, topicOptions };
   });
 }
 

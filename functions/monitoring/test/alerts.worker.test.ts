@@ -304,7 +304,10 @@ describe("monitoring() in a custom Worker", () => {
       "mine",
       200,
     ]);
+    expect(await (await get("/health/ready")).text()).not.toMatch(/DATABASE_URL|API_KEYS/);
     await expect(patterns(own).items.get("book")).rejects.toThrow("DATABASE_URL");
+    aheadMs += 1_000;
+    expect(await (await get("/health/ready")).text()).toContain("DATABASE_URL is not set");
     expect(await (await get("/metrics")).text()).toContain(
       'edge_kv_alarm{cause="not_configured",pattern="cache-aside"} 1',
     );

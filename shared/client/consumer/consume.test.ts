@@ -1,6 +1,7 @@
 import { afterEach, beforeEach, describe, it, vi } from "vitest";
 import type { TypedCall } from "../call-types.ts";
 import { consume } from "./consume.ts";
+import { PermanentError } from "./failure.ts";
 
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => {
@@ -26,7 +27,8 @@ function groupWith(messages: number, failures = 0) {
     const verb = route.slice(route.lastIndexOf("/") + 1);
     asked.push(verb);
     if (asked.length <= failures) return AWAY;
-    if (verb === "{group}") return { data: { ...GROUP, visibilityMs: 1_000, ordered: false } };
+    if (verb === "{group}")
+      return { data: { ...GROUP, visibilityMs: 1_000, ordered: false, maxDeliveries: 2 } };
     if (verb !== "poll") {
       return { data: { results: body?.receipts?.map((receipt) => ({ receipt, status: "ok" })) } };
     }
@@ -52,6 +54,24 @@ describe("`consume`", () => {
     await vi.runAllTimersAsync();
     await consumed;
     expect(told).toMatchObject(Array(3).fill({ name: "Refused" }));
+  });
+
+  it("logs a warning for a failure that is retried, and otherwise an error", async ({ expect }) => {
+    const logs = (["warn", "error"] as const).map((level) =>
+      vi.spyOn(console, level).mockImplementation(() => {}),
+    );
+    const errors = [new Error("later"), new PermanentError("never")];
+    const stop = new AbortController();
+    const options = { ...GROUP, parallel: 2, signal: stop.signal };
+    const consumed = consume(groupWith(2).service, options, async ({ id }) => {
+      stop.abort();
+      throw errors[Number(id)];
+    });
+    await vi.runAllTimersAsync();
+    await consumed;
+    expect(logs.map(({ mock }) => mock.calls.map(([error]) => error))).toEqual(
+      errors.map((error) => [error]),
+    );
   });
 
   it("ends with what `onError` throws, and keeps no message", async ({ expect }) => {

@@ -8,6 +8,7 @@ import type { Service } from "../call.ts";
 import { PARALLEL_MAX, RETRY_MS } from "../limits.ts";
 import { badOption, checkOptions } from "../methods/unknown-options.ts";
 import { newId } from "../new-id.ts";
+import { isFinal, toFailure } from "./failure.ts";
 import type { ConsumerGroup } from "./held-messages.ts";
 import {
   Consumer,
@@ -31,7 +32,7 @@ export interface ConsumeOptions {
   readonly timeoutMs?: number | undefined;
   /** Abort it to stop: the consumer takes no more messages, and finishes those that it has. */
   readonly signal?: AbortSignal | undefined;
-  /** Receives what `work` throws, and each failed request that the consumer survives. If it throws, `consume` ends. Default: `console.error`. */
+  /** Receives what `work` throws, and each failed request that the consumer survives. If it throws, `consume` ends. Default: logs a warning, or an error if there will be no retry. */
   readonly onError?: ((error: unknown, message?: Message) => void) | undefined;
 }
 
@@ -63,15 +64,7 @@ export async function consume(
     "timeoutMs",
     "onError",
   ]);
-  const {
-    topic,
-    group,
-    signal,
-    parallel = 1,
-    retryMs = RETRY_MS,
-    timeoutMs,
-    onError = console.error,
-  } = params;
+  const { topic, group, signal, parallel = 1, retryMs = RETRY_MS, timeoutMs, onError } = params;
   if (!(parallel >= 1 && parallel <= PARALLEL_MAX)) {
     throw badOption(`parallel must be between 1 and ${PARALLEL_MAX}. It is ${parallel}.`);
   }
@@ -81,10 +74,16 @@ export async function consume(
   const path = { topic, group };
   const read = () =>
     service.request("GET /line-streams/topics/{topic}/groups/{group}", { path, signal });
-  const groupInfo = await retryUntilResponse(read, onError, signal);
+  const groupInfo = await retryUntilResponse(read, onError ?? console.warn, signal);
   if (!groupInfo) return;
   const { clock, perform } = service;
   const watchdog = new Watchdog({ ...path, timeoutMs, stalledMs: groupInfo.visibilityMs, clock });
+  const logFailure = (error: unknown, message?: Message) => {
+    if (message === undefined) console.warn(error);
+    else if (isFinal(toFailure(error), message, groupInfo.maxDeliveries))
+      console.error(error, message);
+    else console.warn(error, message);
+  };
   const options: ConsumerOptions = {
     consumer: params.consumer ?? newId(),
     leaves: params.consumer === undefined,
@@ -92,7 +91,7 @@ export async function consume(
     isRemote: perform === undefined,
     parallel,
     retryMs,
-    onError,
+    onError: onError ?? logFailure,
     work: (message, lostSignal) => watchdog.run((signal) => work(message, signal), lostSignal),
   };
   const storedPath = { topic: groupInfo.topic, group: groupInfo.group };

@@ -39,6 +39,15 @@ export function toFailure(thrown: unknown): Failure {
   };
 }
 
+/** Whether this failure makes the message a dead letter. */
+export function isFinal(
+  { permanent }: Failure,
+  { deliveries }: { readonly deliveries: number },
+  maxDeliveries: number,
+): boolean {
+  return permanent || deliveries >= maxDeliveries;
+}
+
 /** The log line for a new dead letter. It contains neither the payload nor the error. */
 export function deadLetterNotice(
   { topic, group }: { readonly topic: string; readonly group: string },

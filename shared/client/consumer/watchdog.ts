@@ -70,13 +70,14 @@ export class Watchdog {
   }
 }
 
-async function runWithTimeout(
+/** @throws HandlerTimeout after `timeoutMs`; whatever the call throws */
+export async function runWithTimeout(
   call: HandlerCall,
-  lostSignal: AbortSignal,
+  lostSignal: AbortSignal | undefined,
   timeoutMs: number,
 ): Promise<void> {
   const controller = new AbortController();
-  const unlisten = onAbort(lostSignal, () => controller.abort(lostSignal.reason));
+  const unlisten = onAbort(lostSignal, () => controller.abort(lostSignal?.reason));
   let timer: ReturnType<typeof setTimeout> | undefined;
   const timeout = new Promise<never>((_, reject) => {
     timer = setTimeout(() => {

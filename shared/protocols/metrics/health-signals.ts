@@ -21,7 +21,11 @@ export type TopicSignal =
       readonly isBusy: boolean;
       /** The poll may have left messages undelivered. */
       readonly hasMore?: boolean;
+      /** The option of a push consumer. Other consumers leave it as it is. */
+      readonly alertOnDeadLetters?: boolean | undefined;
     }
+  /** The group may have gained or lost dead letters. */
+  | { readonly kind: "dead_letters"; readonly group: string }
   /** A consumer is active: it has acknowledged or nacked messages, or extended their visibility by `silentMs`. */
   | { readonly kind: "settled"; readonly group: string; readonly silentMs: number }
   /** The group has received every message that was sent up to `atMs`. */
@@ -72,6 +76,16 @@ export interface StoppedGroup {
   readonly group: string;
 }
 
+/** A group with `alertOnDeadLetters`. */
+export interface WatchedGroup {
+  readonly of: ResourceName;
+  readonly group: string;
+  /** The result of the last probe. */
+  readonly hasDeadLetters: boolean;
+  /** Counts the group's signals, so that the hub can tell whether a probe has missed one. */
+  readonly version: number;
+}
+
 export type Gauge = readonly [
   name: string,
   labels: Readonly<Record<string, string>>,
@@ -109,6 +123,11 @@ export interface HealthSnapshot {
   /** Whether the caller should set or read the marker key. */
   readonly marker: "set" | "read" | null;
   readonly survey: StatsRequest | null;
+  /** The groups that have dead letters, and those that the caller should probe for them. An older hub omits this. */
+  readonly deadLetters?: {
+    readonly known: readonly WatchedGroup[];
+    readonly due: readonly WatchedGroup[];
+  };
 }
 
 export interface Report {
@@ -116,4 +135,5 @@ export interface Report {
   /** Gauges by surveyed resource. They replace that resource's earlier gauges. */
   readonly gauges?: Readonly<Record<string, readonly Gauge[]>>;
   readonly signs?: readonly HealthSignal[];
+  readonly deadLetters?: readonly WatchedGroup[];
 }

@@ -40,7 +40,7 @@ export const runListDeadLetters = defineScript<
   return correction;
 });
 
-function decodeDeadLetter([name, letter]: readonly RedisReply[]): DeadLetter {
+export function decodeDeadLetter([name, letter]: readonly RedisReply[]): DeadLetter {
   const id = text(name);
   const position = parseMessageId(id);
   const parts: unknown = JSON.parse(text(letter));
