@@ -51,10 +51,12 @@ import { VERIFY_BYTES, type VerifyDeps, type VerifyResult, verify } from "./veri
 import { Backpressure } from "./write/backpressure.ts";
 import { type CommitResult, Committer, type PendingWrite } from "./write/committer.ts";
 import { flush } from "./write/flush.ts";
+import { withNumberOnly } from "./write/increment.ts";
 import type { MemoryAccount } from "./write/isolate-memory.ts";
 import { SpaceGuard } from "./write/space-guard.ts";
 import { WriteGroup } from "./write/write-group.ts";
 import type {
+  BatchIncrement,
   BatchOperation,
   StoreBatch,
   StoreIncrement,
@@ -208,16 +210,21 @@ export class LsmStore {
     });
   }
 
-  /** @throws Corrupt when a condition depends on damaged data */
+  /** @throws Corrupt when a condition or an increment depends on damaged data */
   async writeBatch(batch: StoreBatch): Promise<StoreWritten> {
     // A replay reads and writes nothing, so neither damage nor backpressure blocks it.
     if (this.#committer.hasSeenBatch(batch.op)) {
       const result = await this.#commit({ kind: "batch", batch, lookup: new Map() });
       if (result.kind !== "retry") return result;
     }
-    return await this.#backpressure.during(batch, async () => {
+    const counters = (batch.increments ?? []).map(({ key }) => ({
+      key,
+      content: COUNTER_PLACEHOLDER,
+    }));
+    const operations = [...batch.operations, ...counters];
+    return await this.#backpressure.during({ ...batch, operations }, async () => {
       for (;;) {
-        const lookup = await this.#lookUpAll(batch.operations);
+        const lookup = await this.#lookUpAll(batch);
         const result = await this.#commit({ kind: "batch", batch, lookup });
         if (result.kind !== "retry") return result;
       }
@@ -321,18 +328,26 @@ export class LsmStore {
     return orphans;
   }
 
-  /** Looks up the keys that have a condition. Their values are dropped, because they could exhaust memory. */
-  async #lookUpAll(operations: readonly BatchOperation[]): Promise<ReadonlyMap<string, KeyLookup>> {
+  /**
+   * Looks up the counters, and the keys that have a condition. Values other than a counter's number are dropped, because
+   * they could exhaust memory.
+   */
+  async #lookUpAll({
+    operations,
+    increments = [],
+  }: StoreBatch): Promise<ReadonlyMap<string, KeyLookup>> {
     const lookup = new Map<string, KeyLookup>();
-    const lookUpKey = async ({ key }: BatchOperation) => {
-      const { entry, generation } = await this.#state.lookUp(key);
-      lookup.set(key, { entry: entry && withoutValue(entry), generation });
+    const lookUpKey = async (write: BatchOperation | BatchIncrement) => {
+      const { entry, generation } = await this.#state.lookUp(write.key);
+      const shrink = "by" in write ? withNumberOnly : withoutValue;
+      lookup.set(write.key, { entry: entry && shrink(entry), generation });
     };
     const conditional = operations.filter(
       ({ condition }) => condition && condition.kind !== "none",
     );
-    for (let at = 0; at < conditional.length; at += LOOKUP_CONCURRENCY) {
-      await Promise.all(conditional.slice(at, at + LOOKUP_CONCURRENCY).map(lookUpKey));
+    const writes = [...conditional, ...increments];
+    for (let at = 0; at < writes.length; at += LOOKUP_CONCURRENCY) {
+      await Promise.all(writes.slice(at, at + LOOKUP_CONCURRENCY).map(lookUpKey));
     }
     return lookup;
   }

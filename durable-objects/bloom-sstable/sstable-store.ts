@@ -54,6 +54,10 @@ const clock = () => Date.now();
 const SEQUENCES_PER_MS = 1_024;
 const firstSequence = () => Math.floor((clock() + Math.random()) * SEQUENCES_PER_MS);
 
+function withByteKey<Write extends { readonly key: string }>(write: Write): Write {
+  return { ...write, key: byteKey(write.key) };
+}
+
 export interface ListQuery {
   readonly prefix: string;
   readonly start: string;
@@ -130,11 +134,16 @@ export class SstableStore extends DurableObject<WorkerEnv> {
 
   /** Atomically increments the number stored under a key. Earlier versions of the object do not have this method. */
   increment(write: StoreIncrement): Promise<OrDamaged<StoreWritten>> {
-    return this.#run((store) => store.write({ ...write, key: byteKey(write.key) }), "write");
+    return this.#run((store) => store.write(withByteKey(write)), "write");
+  }
+
+  /** Like `increment`, with bounds. It is a separate method because an older version of the object would ignore them. */
+  incrementBounded(write: StoreIncrement): Promise<OrDamaged<StoreWritten>> {
+    return this.increment(write);
   }
 
   write(write: StoreWrite): Promise<OrDamaged<StoreWritten>> {
-    return this.#run((store) => store.write({ ...write, key: byteKey(write.key) }), "write");
+    return this.#run((store) => store.write(withByteKey(write)), "write");
   }
 
   /**
@@ -161,15 +170,15 @@ export class SstableStore extends DurableObject<WorkerEnv> {
     return this.writeBatch(batch);
   }
 
-  writeBatch({ operations, ...batch }: StoreBatch): Promise<OrDamaged<StoreWritten>> {
-    const encodedOperations = operations.map((operation) => ({
-      ...operation,
-      key: byteKey(operation.key),
-    }));
-    return this.#run(
-      (store) => store.writeBatch({ ...batch, operations: encodedOperations }),
-      "write",
-    );
+  /** Like `writeBatch`, with increments. It is a separate method because an older version of the object would ignore them. */
+  writeBatchIncrementing(batch: StoreBatch): Promise<OrDamaged<StoreWritten>> {
+    return this.writeBatch(batch);
+  }
+
+  writeBatch(batch: StoreBatch): Promise<OrDamaged<StoreWritten>> {
+    const operations = batch.operations.map(withByteKey);
+    const increments = batch.increments?.map(withByteKey) ?? [];
+    return this.#run((store) => store.writeBatch({ ...batch, operations, increments }), "write");
   }
 
   list(query: ListQuery): Promise<OrDamaged<ListResult | null>> {

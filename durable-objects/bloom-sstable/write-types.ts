@@ -28,27 +28,32 @@ export interface StoreWrite {
   readonly expiresAtMs: number;
 }
 
-/**
- * Increments the number stored under a key. In the result, `version` holds the new value, so that a retry returns the
- * same value. The result is `refused` if the key's value is not a number.
- */
-export interface StoreIncrement extends Omit<StoreWrite, "content"> {
+export interface Increment {
   readonly by: number;
+  /** A negative `by` must not take the counter below this. */
+  readonly min?: number | undefined;
+  /** A positive `by` must not take the counter above this. */
+  readonly max?: number | undefined;
   /** Applies only if the key has no expiry yet. */
   readonly ttlMs?: number | undefined;
 }
+
+/** Increments the number stored under a key. `write-results.ts` decodes its result. */
+export interface StoreIncrement extends Increment, Omit<StoreWrite, "content"> {}
 
 export interface BatchOperation extends Pick<StoreWrite, "key" | "content"> {
   /** Evaluated against the state before the batch. Default: no condition. */
   readonly condition?: Precondition;
 }
 
-/**
- * An atomic batch of writes. If it is rejected, the result's `version` is the 0-based index of the operation whose
- * condition failed.
- */
+/** Its condition carries only a fencing token. */
+export interface BatchIncrement extends Increment, Omit<BatchOperation, "content"> {}
+
+/** An atomic batch of writes. `write-results.ts` decodes its rejection. */
 export interface StoreBatch {
   readonly operations: readonly BatchOperation[];
+  /** Evaluated once all conditions hold. The key of an increment appears nowhere else in the batch. */
+  readonly increments?: readonly BatchIncrement[];
   readonly op: Op;
   readonly expiresAtMs: number;
   /**

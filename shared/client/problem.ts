@@ -33,9 +33,9 @@ export interface Problem<Code extends string = string> {
     readonly holds: string;
     readonly waitsFor: string;
   }[];
-  /** With `precondition_failed` in a batch: the first key whose condition does not hold. */
+  /** For a rejected batch or increment: the first key whose condition or increment failed. */
   readonly key?: string;
-  /** With `precondition_failed`: no attempt with this idempotency key was applied in the last minute. */
+  /** For a failed condition or increment: no attempt with this idempotency key was applied in the last minute. */
   readonly neverApplied?: boolean;
   /** With `stale_fence`: the highest fencing token that was used. */
   readonly highest?: number;

@@ -19,7 +19,9 @@ import type { StoreRows } from "../rows/store-rows.ts";
 import { type LogRow, logRow, sizeOfLogRow } from "../rows/wal-row.ts";
 import type { KeyLookup, StoreState } from "../store-state.ts";
 import { type EntryContent, isLive, type KeyedEntry, type StoreEntry } from "../table/entry.ts";
+import { encodeBatchFailure, encodeCounter, encodeIncrementFailure } from "../write-results.ts";
 import type {
+  BatchOperation,
   NewContent,
   StoreBatch,
   StoreIncrement,
@@ -80,6 +82,12 @@ class StagedGroup {
       this.latest.set(key, entry);
     }
     return String(sequence);
+  }
+
+  /** Records a rejection, so that a late copy cannot take effect after the caller has seen the failure. */
+  reject(write: Pick<StoreWrite, "op" | "expiresAtMs">, version: string | null): RecordWritten {
+    this.ops.push(knownOp({ ...write, condition: { kind: "none" } }, "refused", version));
+    return { kind: "refused", version, isReplayed: false };
   }
 }
 
@@ -227,8 +235,7 @@ export class Committer {
     if (this.#idempotencyCache.isFull()) return { kind: "too_many_ops" };
     if (decision.kind === "refused") {
       if (version === null) this.#expiry.recordExpiry(keyState.entry);
-      staged.ops.push(knownOp(write, "refused", version));
-      return { kind: "refused", version, isReplayed: false };
+      return staged.reject(write, version);
     }
     staged.replaced.set(key, lookup.entry);
     const written =
@@ -246,15 +253,12 @@ export class Committer {
   ): RecordWritten {
     const current = this.#expiry.existing(entry, staged.nowMs)?.content ?? null;
     const result = applyIncrement(current, write, staged.nowMs);
-    if (result === null) {
-      // The rejection is recorded, so that a late copy cannot take effect after the caller has seen the failure.
-      staged.ops.push(knownOp(write, "refused", null));
-      return { kind: "refused", version: null, isReplayed: false };
-    }
+    if ("reason" in result) return staged.reject(write, encodeIncrementFailure(result.reason));
+    const version = encodeCounter(result.value);
     const isCreated = current === null;
     staged.add([{ key: write.key, content: result.content }]);
-    staged.ops.push(knownOp(write, isCreated ? "created" : "updated", result.sum));
-    return { kind: "written", version: result.sum, isCreated, isReplayed: false };
+    staged.ops.push(knownOp(write, isCreated ? "created" : "updated", version));
+    return { kind: "written", version, isCreated, isReplayed: false };
   }
 
   #evaluateBatch(pending: PendingBatch, staged: StagedGroup, nowMs: number): CommitResult {
@@ -275,24 +279,27 @@ export class Committer {
     if (decision.kind === "answered") return decision.written;
     if (decision.kind === "expired") return decision;
     if (this.#idempotencyCache.isFull()) return { kind: "too_many_ops" };
-    const rejection = this.#evaluateConditions(pending, staged, nowMs);
-    if (rejection !== null) return rejection;
-    const version = staged.add(batch.operations);
+    const fencesByKey = this.#evaluateConditions(pending, staged, nowMs);
+    if (!(fencesByKey instanceof Map)) return fencesByKey;
+    const counters = this.#evaluateIncrements(pending, staged);
+    if (!Array.isArray(counters)) return counters;
+    for (const [key, fences] of fencesByKey) staged.fences.set(key, fences);
+    const version = staged.add([...batch.operations, ...counters]);
     const appliedOp = knownOp(unconditional, "updated", version);
     if (op.body === "" || batch.isBrief) staged.ops.push(appliedOp);
     else staged.batches.push({ ...appliedOp, untilMs: batch.expiresAtMs + BATCH_RETENTION_MS });
     return { kind: "written", version, isCreated: false, isReplayed: false } as RecordWritten;
   }
 
-  /** Returns null if all conditions of a batch hold. Only then are its fencing tokens staged. */
+  /** Returns the fencing tokens to save for each key if all conditions hold, and otherwise the batch's result. */
   #evaluateConditions(
     { batch, lookup }: PendingBatch,
     staged: StagedGroup,
     nowMs: number,
-  ): CommitResult | null {
-    const { op, expiresAtMs } = batch;
+  ): Map<string, readonly KnownOp[]> | CommitResult {
+    const { operations, increments = [], op, expiresAtMs } = batch;
     const fencesByKey = new Map<string, readonly KnownOp[]>();
-    for (const [operationIndex, { key, condition }] of batch.operations.entries()) {
+    for (const [index, { key, condition }] of [...operations, ...increments].entries()) {
       if (condition === undefined) continue;
       const keyState =
         condition.kind === "none"
@@ -308,13 +315,28 @@ export class Committer {
       if (decision.kind === "expired") return decision;
       if (version === null) this.#expiry.recordExpiry(keyState.entry);
       if (decision.kind === "refused") {
-        staged.ops.push(knownOp(write, "refused", String(operationIndex)));
-        return { kind: "refused", version: String(operationIndex), isReplayed: false };
+        return staged.reject(batch, encodeBatchFailure({ reason: "precondition_failed", index }));
       }
       if (condition.fence !== undefined) fencesByKey.set(key, fenceEntries(decision.ops));
     }
-    for (const [key, fences] of fencesByKey) staged.fences.set(key, fences);
-    return null;
+    return fencesByKey;
+  }
+
+  /** Returns the counters to write if all increments succeed, and otherwise the batch's result. */
+  #evaluateIncrements(
+    { batch, lookup }: PendingBatch,
+    staged: StagedGroup,
+  ): BatchOperation[] | CommitResult {
+    const counters: BatchOperation[] = [];
+    for (const [index, { key, ...increment }] of (batch.increments ?? []).entries()) {
+      const keyState = this.#currentEntry(key, lookup.get(key), staged);
+      if (keyState === null) return { kind: "retry" };
+      const current = this.#expiry.existing(keyState.entry, staged.nowMs)?.content ?? null;
+      const result = applyIncrement(current, increment, staged.nowMs);
+      if ("reason" in result) return staged.reject(batch, encodeBatchFailure({ ...result, index }));
+      counters.push({ key, content: result.content });
+    }
+    return counters;
   }
 
   /**

@@ -3,39 +3,53 @@
  * Computes the result of an increment. A counter is an ordinary value: a JSON number.
  */
 
-import type { EntryContent } from "../table/entry.ts";
-import type { NewContent, StoreIncrement } from "../write-types.ts";
+import type { EntryContent, StoreEntry } from "../table/entry.ts";
+import type { IncrementFailure } from "../write-results.ts";
+import type { Increment, NewContent } from "../write-types.ts";
 
 const JSON_NUMBER = /^\s*-?(?:0|[1-9]\d*)(?:\.\d+)?(?:e[+-]?\d+)?\s*$/i;
 const ENCODER = new TextEncoder();
 const DECODER = new TextDecoder();
 
-export interface IncrementResult {
-  /** The new value as JSON. */
-  readonly sum: string;
-  readonly content: NewContent;
-}
+type IncrementResult =
+  | { readonly value: number; readonly content: NewContent }
+  | { readonly reason: IncrementFailure };
 
 /**
- * Adds to a counter, and keeps its expiry if it has one. Returns null if the value is not a number, or if the sum would be
- * too large to be exact.
+ * Adds to a counter, and keeps its expiry if it has one. A counter that is already beyond a bound may move back toward it.
+ * A sum that is too large to be exact counts as `not_a_number`.
  *
  * @param current null if the key is missing or has expired, which counts as 0
  */
 export function applyIncrement(
   current: EntryContent | null,
-  { by, ttlMs }: Pick<StoreIncrement, "by" | "ttlMs">,
+  { by, min = -Infinity, max = Infinity, ttlMs }: Increment,
   nowMs: number,
-): IncrementResult | null {
-  const text = current === null ? "0" : DECODER.decode(current.value);
-  if (!JSON_NUMBER.test(text)) return null;
-  const before = Number(text);
-  if (Math.max(Math.abs(before), Math.abs(before + by)) > Number.MAX_SAFE_INTEGER) return null;
-  const sum = String(before + by);
+): IncrementResult {
+  const before = current === null ? 0 : parseNumber(current);
+  if (!isSafe(before)) return { reason: "not_a_number" };
+  const value = before + by;
+  if ((by < 0 && value < min) || (by > 0 && value > max)) return { reason: "out_of_range" };
+  if (!isSafe(value)) return { reason: "not_a_number" };
   const content = {
     type: "application/json",
-    value: new Uint8Array(ENCODER.encode(sum)),
+    value: toBytes(value),
     ttlMs: current?.untilMs === undefined ? ttlMs : current.untilMs - nowMs,
   };
-  return { sum, content };
+  return { value, content };
 }
+
+/** Shrinks an entry's value to the few bytes that `applyIncrement` needs to reach the same result. */
+export function withNumberOnly(entry: StoreEntry): StoreEntry {
+  const { content } = entry;
+  return { ...entry, content: content && { ...content, value: toBytes(parseNumber(content)) } };
+}
+
+/** Returns NaN for anything but a JSON number. */
+function parseNumber({ value }: EntryContent): number {
+  const text = DECODER.decode(value);
+  return JSON_NUMBER.test(text) ? Number(text) : Number.NaN;
+}
+
+const toBytes = (value: number) => new Uint8Array(ENCODER.encode(String(value)));
+const isSafe = (value: number) => Math.abs(value) <= Number.MAX_SAFE_INTEGER;

@@ -1,15 +1,16 @@
 /**
  * @module
- * Writes and deletes several keys atomically.
+ * Writes, deletes and increments several keys atomically.
  */
 import { bytesToHex } from "@noble/hashes/utils.js";
+import { decodeBatchFailure } from "../../../durable-objects/bloom-sstable/write-results.ts";
 import type { BatchOperation } from "../../../durable-objects/bloom-sstable/write-types.ts";
 import { assert } from "../../../shared/kernel/assert.ts";
 import { fromBase64 } from "../../../shared/kernel/encoding/base64.ts";
 import { HASH_BYTES } from "../../../shared/kernel/encoding/short-hash.ts";
 import { MINUTE_KEY_PREFIX } from "../../../shared/kernel/idempotency.ts";
 import { mayChangeNumbers, parseExactly } from "../../../shared/kernel/json/lossless-numbers.ts";
-import type { Precondition } from "../../../shared/protocols/records/write-types.ts";
+import type { Fence, Precondition } from "../../../shared/protocols/records/write-types.ts";
 import { neverApplied, rejectKey } from "../../http/key-value/problems.ts";
 import { idempotencyMismatch, invalid, staleFence } from "../../http/problems/common-problems.ts";
 import { ErrorReply } from "../../http/problems/problem.ts";
@@ -17,15 +18,11 @@ import { json } from "../../http/reply.ts";
 import { VALUE_BYTES_MAX } from "../../http/request/body.ts";
 import { buildOp } from "../../http/request/idempotency-key.ts";
 import { parseFence } from "../../http/request/precondition.ts";
-import { type StoreCall, writeUntilKnown } from "./call-store.ts";
+import { orOutdated, type StoreCall, writeUntilKnown } from "./call-store.ts";
 import { reject } from "./problems.ts";
-import type { Operation } from "./schema.ts";
+import type { Batch, Operation } from "./schema.ts";
 
 const ENCODER = new TextEncoder();
-
-interface Batch {
-  readonly operations: readonly Operation[];
-}
 
 /**
  * A stored rejection is replayed only for an identical batch, so `idempotency_mismatch` always means that a batch was
@@ -40,33 +37,37 @@ export async function writeBatch(call: StoreCall, requestBody: Batch) {
     const message = `must be at most ${VALUE_BYTES_MAX} bytes`;
     return invalid("bad_body", [{ at: `body.operations.${tooLargeIndex}.put.value`, message }]);
   }
-  const hasConditions = parsed.some((item) => item.condition !== undefined);
+  const { increments: counters = [] } = requestBody;
+  const hasConditions = counters.length > 0 || parsed.some((item) => item.condition !== undefined);
   const idempotencyKey = call.header("Idempotency-Key");
   const body = idempotencyKey === undefined ? "" : await fingerprint(requestBody);
   const condition = hasConditions ? body : "";
   const op = buildOp({ method: "POST", idempotencyKey, body, condition }, call.deps.newId);
   const isBrief = idempotencyKey?.startsWith(MINUTE_KEY_PREFIX) ?? false;
   const fence = parseFence(call);
-  const operations = parsed.map((item): BatchOperation => {
-    return fence === null
-      ? item
-      : { ...item, condition: { kind: "none", ...item.condition, fence } };
-  });
+  const operations = parsed.map((item) => withFence(item, fence));
+  const increments = counters.map((item) => withFence(item, fence));
   const isExpiring = operations.some(({ content }) => content?.ttlMs !== undefined);
-  const written = await writeUntilKnown(call, (stub, expiresAtMs) => {
+  const reply = await writeUntilKnown(call, (stub, expiresAtMs) => {
     const batch = { operations, op, isBrief, expiresAtMs };
+    if (increments.length > 0) {
+      return orOutdated(() => stub.writeBatchIncrementing({ ...batch, increments }));
+    }
     if (hasConditions || fence !== null) return stub.writeBatchIf(batch);
     return isExpiring ? stub.writeBatchExpiring(batch) : stub.writeBatch(batch);
   });
-  if (written instanceof ErrorReply) return written;
+  if (reply instanceof ErrorReply) return reply;
+  // As for a single increment, a rejection means that no earlier attempt took effect either.
+  const written = reply.kind === "ambiguous" && increments.length > 0 ? reply.rejection : reply;
   if ("isReplayed" in written && written.isReplayed) call.setHeader("Idempotency-Replayed", "true");
   switch (written.kind) {
     case "written":
       return json({ version: written.version }, 200);
-    case "refused":
-      return reject("precondition_failed", {
-        members: { key: parsed[Number(written.version)]?.key, ...neverApplied(call, written) },
-      });
+    case "refused": {
+      const { reason, index } = decodeBatchFailure(written);
+      const failed = (reason === "precondition_failed" ? operations : increments)[index];
+      return reject(reason, { members: { key: failed?.key, ...neverApplied(call, written) } });
+    }
     case "mismatch":
       return idempotencyMismatch();
     case "stale_fence":
@@ -76,8 +77,20 @@ export async function writeBatch(call: StoreCall, requestBody: Batch) {
   }
 }
 
-/** Equal to `shortHash` of the JSON, but computed by the runtime, which is many times faster for a long text. */
-async function fingerprint(batch: Batch): Promise<string> {
+function withFence<Write extends Omit<BatchOperation, "content">>(
+  write: Write,
+  fence: Fence | null,
+): Write {
+  if (fence === null) return write;
+  return { ...write, condition: { kind: "none", ...write.condition, fence } };
+}
+
+/**
+ * Equal to `shortHash` of the JSON, but computed by the runtime, which is many times faster for a long text. As in a
+ * single increment, a counter's `ttlMs` may differ on retry.
+ */
+async function fingerprint({ operations, increments }: Batch): Promise<string> {
+  const batch = { operations, increments: increments?.map(({ ttlMs: _, ...fields }) => fields) };
   const digest = await crypto.subtle.digest("SHA-256", ENCODER.encode(JSON.stringify(batch)));
   return bytesToHex(new Uint8Array(digest, 0, HASH_BYTES));
 }

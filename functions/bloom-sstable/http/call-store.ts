@@ -3,9 +3,10 @@ import type { StoreWritten } from "../../../durable-objects/bloom-sstable/write-
 import { attemptWrite } from "../../../shared/kernel/attempts.ts";
 import { exponentialDelayMs } from "../../../shared/kernel/backoff.ts";
 import { UpstreamError } from "../../../shared/kernel/errors.ts";
+import type { RecordWritten } from "../../../shared/protocols/records/write-types.ts";
 import type { Call } from "../../http/endpoint.ts";
-import type { WriteOutcome } from "../../http/key-value/routes.ts";
 import type { ErrorReply } from "../../http/problems/problem.ts";
+import { isMissingMethod } from "../../runtime/durable-object-call.ts";
 import { CorruptStore, callStore, type SstableStoreStub, type StoreRef } from "../store-calls.ts";
 import { reject, stalledProblem } from "./problems.ts";
 
@@ -46,6 +47,23 @@ type WriteResult = StoreWritten | { readonly kind: "outdated" };
 
 type SendWrite = (stub: SstableStoreStub, expiresAtMs: number) => Promise<OrDamaged<WriteResult>>;
 
+/** Wraps a call to a method that earlier versions of the Durable Object lack, so that it fails with `outdated_object`. */
+export async function orOutdated(
+  send: () => Promise<OrDamaged<StoreWritten>>,
+): Promise<OrDamaged<WriteResult>> {
+  try {
+    return await send();
+  } catch (error) {
+    if (!isMissingMethod(error)) throw error;
+    return { kind: "answered", answer: { kind: "outdated" } };
+  }
+}
+
+/** `ambiguous` is a rejection that followed an attempt whose response was lost. */
+type WriteOutcome =
+  | RecordWritten
+  | { readonly kind: "ambiguous"; readonly rejection: Extract<RecordWritten, { kind: "refused" }> };
+
 /** Backoff before a stalled write is retried. */
 const STALL_BACKOFF = { firstMs: 10, maxMs: 250 };
 /**
@@ -69,7 +87,8 @@ export async function writeUntilKnown(
     if (reply.kind === "too_many_ops") return reject("too_many_ops");
     if (reply.kind === "refused") {
       // Earlier versions of the Durable Object omit `mayHaveForgotten`, so assume the worst.
-      return wasAmbiguous ? { kind: "ambiguous" } : { mayHaveForgotten: true, ...reply };
+      const rejection = { mayHaveForgotten: true, ...reply };
+      return wasAmbiguous ? { kind: "ambiguous", rejection } : rejection;
     }
     if (reply.kind !== "stalled") return reply;
     const pauseMs = exponentialDelayMs(stalls, STALL_BACKOFF) * (0.5 + random() / 2);

@@ -30,6 +30,16 @@ export const reject = defineProblems({
     retryable: false,
     outcome: "not_applied",
   },
+  // @error out_of_range: An increment would take the counter below its `min` or above its `max`, so nothing changed.
+  //   To try again once the counter has moved, use a new idempotency key.
+  out_of_range: {
+    status: 409,
+    title: "Counter is at its bound",
+    detail:
+      "The increment would take the counter below min or above max, so nothing changed. To try again once the counter has moved, use a new Idempotency-Key.",
+    retryable: false,
+    outcome: "not_applied",
+  },
   // @error outdated_object: The store's Durable Object runs an older version that lacks this operation. Finish
   //   deploying the Worker that exports `SstableStore`, then retry.
   outdated_object: {

@@ -3,6 +3,7 @@
  * Declares the pattern's endpoints: their requests and responses.
  */
 import * as z from "zod";
+import type { Increment } from "../../../durable-objects/bloom-sstable/write-types.ts";
 import { NAME } from "../../../shared/kernel/name-rule.ts";
 import type { EndpointSpec } from "../../http/endpoint.ts";
 import { TtlMs } from "../../http/key-value/expiry.ts";
@@ -66,6 +67,26 @@ export const MGET = {
   },
 } as const satisfies EndpointSpec;
 
+const INCREMENT_FIELDS = {
+  by: z.number().min(Number.MIN_SAFE_INTEGER).max(Number.MAX_SAFE_INTEGER).default(1).meta({
+    description: "The amount to add. A negative amount subtracts",
+  }),
+  min: z.number().optional().meta({
+    description: "A subtraction whose result would be lower fails with `out_of_range`",
+  }),
+  max: z.number().optional().meta({
+    description:
+      "An addition whose result would be higher fails with `out_of_range`. At least `min`",
+  }),
+  ttlMs: TtlMs.meta({
+    description:
+      "The key's time to live, unless it already has one. Later increments do not extend it, so the counter covers a fixed window",
+  }),
+};
+const INCREMENT_CONFLICTS = ["not_a_number", "out_of_range", "outdated_object"] as const;
+const BOUNDS_RULE = { path: ["min"], error: "must not be greater than max" };
+const hasOrderedBounds = ({ min = -Infinity, max = Infinity }: Increment) => min <= max;
+
 export const INCREMENT = {
   operation: "bloom-sstable.increment",
   summary: "Add to the number under a key, atomically. A missing or expired key counts as 0",
@@ -74,15 +95,7 @@ export const INCREMENT = {
   params: StoreParams.extend({ key: Key.meta({ examples: ["docs-example-counter"] }) }),
   headers: [IDEMPOTENCY_KEY, KV_FENCE],
   isBodyOptional: true,
-  body: z.strictObject({
-    by: z.number().min(Number.MIN_SAFE_INTEGER).max(Number.MAX_SAFE_INTEGER).default(1).meta({
-      description: "The amount to add. A negative amount subtracts",
-    }),
-    ttlMs: TtlMs.meta({
-      description:
-        "The key's time to live, unless it already has one. Later increments do not extend it, so the counter covers a fixed window",
-    }),
-  }),
+  body: z.strictObject(INCREMENT_FIELDS).refine(hasOrderedBounds, BOUNDS_RULE),
   example: { by: 1, ttlMs: 60_000 },
   replies: {
     200: {
@@ -91,7 +104,7 @@ export const INCREMENT = {
     },
   },
   problems: {
-    409: ["not_a_number", "outdated_object", "store_full", "stale_fence", "too_many_fences"],
+    409: [...INCREMENT_CONFLICTS, "store_full", "stale_fence", "too_many_fences"],
     422: ["idempotency_mismatch"],
     ...OBJECT_PROBLEMS,
     503: ["durable_object_unavailable", "stalled", "too_many_ops"],
@@ -147,24 +160,65 @@ const PlainDelete = z.strictObject({ delete: z.strictObject({ key: PlainKey }) }
 
 export type Operation = z.output<typeof PutOrDelete>;
 
+export interface Batch {
+  readonly operations: readonly Operation[];
+  readonly increments?: readonly (Increment & { readonly key: string })[] | undefined;
+}
+
+const BatchFields = z.strictObject({
+  operations: z
+    .array(z.union([PutOrDelete, PlainDelete], OPERATION_RULE))
+    .max(BATCH_OPERATIONS_MAX)
+    .meta(
+      implicitConstraint({
+        items: { properties: { put: KEY_CONSTRAINT, delete: KEY_CONSTRAINT } },
+      }),
+    ),
+  increments: z
+    .array(z.strictObject({ key: Key, ...INCREMENT_FIELDS }).refine(hasOrderedBounds, BOUNDS_RULE))
+    .max(BATCH_OPERATIONS_MAX)
+    .optional()
+    .meta({
+      description:
+        "Counters to change, once all conditions hold. They count toward the limit on operations, and each key may appear only once in the batch",
+    }),
+});
+
+function checkBatch({ operations, increments = [] }: Batch, context: z.RefinementCtx): void {
+  const report = (path: PropertyKey[], message: string) =>
+    context.addIssue({ code: "custom", path, message });
+  if (increments.length === 0) {
+    if (operations.length === 0) report(["operations"], "must have at least 1 item");
+    return;
+  }
+  if (operations.length + increments.length > BATCH_OPERATIONS_MAX) {
+    report(
+      ["increments"],
+      `and operations must have at most ${BATCH_OPERATIONS_MAX} items in total`,
+    );
+  }
+  const keys = new Set(operations.map(({ put, delete: target = put }) => target?.key));
+  for (const [index, { key }] of increments.entries()) {
+    if (keys.has(key)) report(["increments", index, "key"], "must appear only once in the batch");
+    keys.add(key);
+  }
+}
+
 export const BATCH = {
   operation: "bloom-sstable.batch",
-  summary: "Write and delete several keys atomically",
+  summary: "Write, delete and increment several keys atomically",
   scope: "write",
   mutates: true,
   params: StoreParams,
   headers: [IDEMPOTENCY_KEY, KV_FENCE],
-  body: z.strictObject({
-    operations: z
-      .array(z.union([PutOrDelete, PlainDelete], OPERATION_RULE))
-      .min(1)
-      .max(BATCH_OPERATIONS_MAX)
-      .meta(
-        implicitConstraint({
-          items: { properties: { put: KEY_CONSTRAINT, delete: KEY_CONSTRAINT } },
-        }),
-      ),
-  }),
+  body: BatchFields.superRefine(checkBatch).meta(
+    implicitConstraint({
+      anyOf: [
+        { properties: { operations: { minItems: 1 } } },
+        { properties: { increments: { minItems: 1 } }, required: ["increments"] },
+      ],
+    }),
+  ),
   bodyBytesMax: BATCH_BYTES_MAX,
   example: {
     operations: [
@@ -175,12 +229,12 @@ export const BATCH = {
   replies: {
     200: {
       description:
-        "The new version, which is the same for all written keys. If a condition does not hold, nothing is written, and the 412 names its `key`. With the same Idempotency-Key, the identical batch gets that 412 again for a minute, while a corrected one is evaluated",
+        "The new version, which is the same for all written keys. If a condition does not hold, nothing is written, and the 412 names its `key`, as does the 409 of a failed increment. With the same Idempotency-Key, the identical batch gets that error again for a minute, while a corrected one is evaluated",
       schema: z.object({ version: Version }),
     },
   },
   problems: {
-    409: ["store_full", "stale_fence", "too_many_fences"],
+    409: [...INCREMENT_CONFLICTS, "store_full", "stale_fence", "too_many_fences"],
     412: ["precondition_failed"],
     422: ["idempotency_mismatch"],
     ...OBJECT_PROBLEMS,

@@ -26,7 +26,8 @@ export const ProblemSchema = z
       description: "With 503: a store has used up a quota of its plan. It is not misconfigured",
     }),
     neverApplied: z.boolean().optional().meta({
-      description: "On 412: no request with this Idempotency-Key was applied in the last minute",
+      description:
+        "For a failed condition or increment: no request with this Idempotency-Key was applied in the last minute",
     }),
     retryAfterMs: z
       .int()

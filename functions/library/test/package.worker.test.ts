@@ -11,6 +11,7 @@ import { afterEach, describe, it, vi } from "vitest";
 import { patterns } from "../index.ts";
 import "./bad-options.worker.test.ts";
 import "./computed-values.worker.test.ts";
+import "./counters.worker.test.ts";
 import "./locks.worker.test.ts";
 import "./patterns-of.worker.test.ts";
 import "./surface.worker.test.ts";

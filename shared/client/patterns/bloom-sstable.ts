@@ -57,15 +57,16 @@ export interface Store<Stored = unknown> extends Values<KeyOptions, object, Stor
   ): Pages<ListPage<Read<Value, Stored>>, ListEntry<Read<Value, Stored>>>;
   /**
    * Atomically adds to the number under a key, and returns the result. A missing or expired key counts as 0. Throws
-   * `not_a_number` if the key holds something else.
+   * `not_a_number` if the key holds something else, and `out_of_range` instead of crossing `min` or `max`.
    *
    * @example
    * const attempts = await kv.store("logins").increment(address, { ttlMs: 60_000 });
+   * const left = await kv.store("stock").increment(sku, { by: -1, min: 0 });
    */
   increment(key: string, options?: IncrementOptions): Promise<number>;
   /**
-   * Writes and deletes up to 1,000 keys atomically. Throws `precondition_failed` if a condition does not hold. An empty batch
-   * does nothing, and its `version` is empty.
+   * Writes, deletes and increments up to 1,000 keys atomically. Throws `precondition_failed` if a condition does not hold, or
+   * else the error of a failed increment. An empty batch does nothing, and its `version` is empty.
    *
    * @example
    * await stock.batch([{ put: { key: "shop", value: 3, ifAbsent: true } }, { delete: { key: "van" } }]);
@@ -90,6 +91,10 @@ export interface IncrementOptions
     Pick<KeyOptions, "held"> {
   /** The amount to add. A negative amount subtracts. Default: 1. */
   readonly by?: number | undefined;
+  /** A subtraction whose result would be lower throws `out_of_range`, and changes nothing. Default: no bound. */
+  readonly min?: number | undefined;
+  /** An addition whose result would be higher throws `out_of_range`, and changes nothing. Default: no bound. */
+  readonly max?: number | undefined;
   /** Sets the key's TTL unless it has one. Later increments do not extend it, so it makes a fixed window. Default: no TTL. */
   readonly ttlMs?: number | undefined;
 }
@@ -104,7 +109,13 @@ export interface BatchKey extends Pick<SetOptions, "ifVersion" | "ifAbsent"> {
   readonly key: string;
 }
 
+export interface BatchIncrement extends Pick<IncrementOptions, "by" | "min" | "max" | "ttlMs"> {
+  readonly key: string;
+}
+
 export interface BatchOptions extends CallOptions, Pick<KeyOptions, "held"> {
+  /** Counters to change in the same atomic step. A counter's key may appear only once in the batch. Default: none. */
+  readonly increments?: readonly BatchIncrement[] | undefined;
   /** Identifies the batch, so that retries within a day are applied once. Default: a new key for each call. */
   readonly idempotencyKey?: string | undefined;
 }
@@ -132,25 +143,42 @@ function createStore(service: Service, store: string): Store {
     clear: (options) => clearKeys(methods, options),
 
     async increment(key, options) {
-      checkOptions("increment", options, ["by", "ttlMs", "held", "idempotencyKey"]);
-      const [call, { held, ...body }] = splitOptions(options);
+      checkOptions("increment", options, ["by", "min", "max", "ttlMs", "held", "idempotencyKey"]);
+      const [call, { held, ...increment }] = splitOptions(options);
       const headers = { "Kv-Fence": fenceHeader({ held }) };
-      const input = { ...call, path: { store, key }, headers, body };
+      const input = { ...call, path: { store, key }, headers, body: withFiniteBounds(increment) };
       return (await invoke(`POST ${STORE}/keys/{key}/increment`, input)).value;
     },
 
     async batch(operations, options) {
-      checkOptions("batch", options, ["held", "idempotencyKey"], (name) =>
+      checkOptions("batch", options, ["increments", "held", "idempotencyKey"], (name) =>
         anyLacks(operations, name),
       );
-      if (isEmptyList(operations)) return { version: "" };
+      const increments = mapList(options?.increments ?? [], (increment) =>
+        withFiniteBounds(roundDurations(increment)),
+      );
+      const hasIncrements = !isEmptyList(increments);
+      if (isEmptyList(operations) && !hasIncrements) return { version: "" };
       const headers = { "Kv-Fence": fenceHeader(options) };
-      const body = { operations: mapList(operations, toWire) };
+      const body = {
+        operations: mapList(operations, toWire),
+        ...(hasIncrements && { increments }),
+      };
       const [call] = splitOptions(options);
       return await invoke(`POST ${STORE}/batch`, { ...call, path, headers, body });
     },
   };
   return methods;
+}
+
+/** Omits a bound that means "unlimited", because JSON has no infinity. */
+function withFiniteBounds<Fields extends object>(increment: Fields): Fields {
+  const { min, max } = asRecord(increment);
+  return {
+    ...increment,
+    ...(min === -Infinity && { min: undefined }),
+    ...(max === Infinity && { max: undefined }),
+  };
 }
 
 /** JavaScript callers can pass anything, which the service rejects. */

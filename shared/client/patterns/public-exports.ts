@@ -20,6 +20,7 @@ export type {
   WithLockOptions,
 } from "../with-lock.ts";
 export type {
+  BatchIncrement,
   BatchKey,
   BatchOperation,
   BatchOptions,

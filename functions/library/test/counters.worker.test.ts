@@ -1,0 +1,171 @@
+/** @module A sorted store's bounded increments, alone and in a batch. */
+import { env } from "cloudflare:workers";
+import { describe, it } from "vitest";
+import type { BatchIncrement, IncrementOptions, KvError, Store } from "../index.ts";
+import { newName, TRANSPORTS } from "./transports.ts";
+
+const TAKE = { by: -1, min: 0 };
+const OUT_OF_RANGE = {
+  code: "out_of_range",
+  status: 409,
+  outcome: "not_applied",
+  retryable: false,
+};
+/** Not ASCII, because the store converts keys to bytes. */
+const KEY = "plätze";
+
+const METHODS = {
+  increment: (store: Store, options: IncrementOptions): Promise<unknown> =>
+    store.increment(KEY, options),
+  batch: (store: Store, { idempotencyKey, held, ...fields }: IncrementOptions): Promise<unknown> =>
+    store.batch([], { idempotencyKey, held, increments: [{ key: KEY, ...fields }] }),
+};
+
+const orCode = (call: Promise<unknown>) => call.catch(({ code }: KvError) => code);
+
+/** An `env` whose calls to a store pass through `intercept`. */
+function intercepted(intercept: (method: string, send: (method: string) => unknown) => unknown) {
+  const getByName = (name: string) =>
+    new Proxy(
+      {},
+      {
+        get: (_, method: string) => (write: unknown) =>
+          intercept(method, (sent) => Reflect.get(env.SSTABLE_STORE.getByName(name), sent)(write)),
+      },
+    );
+  return { ...env, SSTABLE_STORE: { getByName } };
+}
+
+describe.for(Object.entries(TRANSPORTS))("a counter %s", ([, transport]) => {
+  async function storeWith(value: unknown, own?: object) {
+    const name = newName();
+    await transport().store(name).set(KEY, value);
+    return transport(own).store(name);
+  }
+
+  describe.for(Object.entries(METHODS))("with %s", ([, add]) => {
+    it("stops at its bound, and gives a retry its first result", async ({ expect }) => {
+      const store = await storeWith(10);
+      const buyAll = () =>
+        Promise.all(
+          Array.from({ length: 20 }, (_, order) =>
+            orCode(add(store, { ...TAKE, idempotencyKey: `${order}` })),
+          ),
+        );
+      const results = await buyAll();
+      expect(results.filter((result) => result === "out_of_range")).toHaveLength(10);
+      expect(await store.increment(KEY, { by: 5 })).toBe(5);
+      expect(await buyAll()).toEqual(results);
+      expect(await store.get(KEY)).toBe(5);
+    });
+
+    it.for([
+      [4, { max: 5 }, 5],
+      [9, { by: -1, min: 0, max: 5 }, 8],
+      [-9, { min: 0, max: 5 }, -8],
+      [1, { min: -Infinity, max: Infinity }, 2],
+    ] as const)("takes %i with %o to %i", async ([before, options, after], { expect }) => {
+      const store = await storeWith(before);
+      await add(store, options);
+      expect(await store.get(KEY)).toBe(after);
+    });
+
+    it.for([
+      [4, { by: 2, max: 5 }, OUT_OF_RANGE],
+      [0, { max: 0 }, OUT_OF_RANGE],
+      ["4", TAKE, { code: "not_a_number", problem: { key: KEY } }],
+      [4, { min: 6, max: 5 }, { code: "bad_body" }],
+      [4, { max: Number.NaN }, { code: "bad_body" }],
+      [4, { by: -5, minimum: 0 }, { code: "bad_body" }],
+    ] as const)("leaves %j unchanged by %o", async ([value, options, error], { expect }) => {
+      const store = await storeWith(value);
+      const before = await store.entry(KEY);
+      await expect(add(store, options)).rejects.toMatchObject(error);
+      expect(await store.entry(KEY)).toEqual(before);
+    });
+
+    it("accepts a retry with another TTL, but not with another bound", async ({ expect }) => {
+      const store = await storeWith(0);
+      const once = (options: IncrementOptions) =>
+        orCode(add(store, { ...options, idempotencyKey: "once" }));
+      const first = await once({ max: 5, ttlMs: 600_000.5 });
+      expect(await once({ max: 5, ttlMs: 500_000 })).toEqual(first);
+      expect(await once({ max: 0 })).toBe("idempotency_mismatch");
+      expect(await store.entry(KEY)).toMatchObject({ value: 1, expiresInMs: expect.any(Number) });
+    });
+
+    it.for([
+      ["the endpoint", {}],
+      ["the client", { overloaded: true, durableObjectReset: true }],
+    ] as const)(
+      "reports not_applied if %s retries a lost rejection",
+      async ([, fault], { expect }) => {
+        let calls = 0;
+        const lossy = intercepted(async (method, send) => {
+          const reply = await send(method);
+          calls += 1;
+          if (calls === 1) throw Object.assign(new Error("The connection was lost."), fault);
+          return reply;
+        });
+        await expect(add(await storeWith(0, lossy), TAKE)).rejects.toMatchObject(OUT_OF_RANGE);
+        expect(calls).toBe(2);
+      },
+    );
+
+    it("is guarded by a fencing token", async ({ expect }) => {
+      const [store, lock] = [await storeWith(5), newName()];
+      const former = await transport().lock(lock, async (held) => held);
+      await transport().lock(lock, (held) => add(store, { ...TAKE, held }));
+      expect(await orCode(add(store, { ...TAKE, held: former }))).toBe("stale_fence");
+    });
+
+    it("fails on a Durable Object that would ignore the bound", async ({ expect }) => {
+      const released = ["increment", "writeBatch", "writeBatchExpiring", "writeBatchIf"];
+      const older = intercepted((method, send) =>
+        send(released.includes(method) ? method : "missing"),
+      );
+      await expect(add(await storeWith(5, older), TAKE)).rejects.toMatchObject({
+        code: "outdated_object",
+        outcome: "not_applied",
+      });
+    });
+  });
+
+  it("changes with the rest of its batch or not at all, after the conditions", async ({
+    expect,
+  }) => {
+    const store = await storeWith(1);
+    const increments = [{ key: "sold" }, { key: KEY, ...TAKE }];
+    const buy = (key: string) =>
+      store.batch([{ put: { key, value: true, ifAbsent: true } }], { increments });
+    const { version } = await buy("ann");
+    await expect(buy("bob")).rejects.toMatchObject({ ...OUT_OF_RANGE, problem: { key: KEY } });
+    await expect(buy("ann")).rejects.toMatchObject({
+      code: "precondition_failed",
+      problem: { key: "ann" },
+    });
+    expect(await store.getMany(["ann", "bob", "sold"])).toEqual([true, null, 1]);
+    expect(await store.entry(KEY)).toMatchObject({ value: 0, version });
+  });
+
+  it("evaluates a corrected batch under the same idempotency key", async ({ expect }) => {
+    const store = await storeWith(1);
+    const take = (by: number) => METHODS.batch(store, { by, min: 0, idempotencyKey: "order" });
+    await expect(take(-2)).rejects.toMatchObject(OUT_OF_RANGE);
+    await take(-1);
+    expect(await store.get(KEY)).toBe(0);
+  });
+
+  it.for<[string, unknown]>([
+    ["increments[0].key must appear only once", [{ key: KEY }]],
+    ["increments[1].key must appear only once", [{ key: "a" }, { key: "a" }]],
+    ["1000 items in total", Array.from({ length: 1_000 }, (_, index) => ({ key: `${index}` }))],
+    ["increments must be", { key: "a" }],
+    ["increments[0]", [null]],
+  ])("rejects a batch with: %s", async ([detail, increments], { expect }) => {
+    const store = await storeWith(1);
+    const options = { increments: increments as BatchIncrement[] };
+    await expect(store.batch([{ delete: { key: KEY } }], options)).rejects.toThrow(detail);
+    expect(await store.get(KEY)).toBe(1);
+  });
+});
