@@ -18,11 +18,10 @@ import type { Expiry } from "../expiry.ts";
 import type { StoreRows } from "../rows/store-rows.ts";
 import { type LogRow, logRow, sizeOfLogRow } from "../rows/wal-row.ts";
 import type { KeyLookup, StoreState } from "../store-state.ts";
-import { type EntryContent, isLive, type KeyedEntry, type StoreEntry } from "../table/entry.ts";
+import { isLive, type KeyedEntry, type StoreEntry } from "../table/entry.ts";
 import { encodeBatchFailure, encodeCounter, encodeIncrementFailure } from "../write-results.ts";
 import type {
   BatchOperation,
-  NewContent,
   StoreBatch,
   StoreIncrement,
   StoreWrite,
@@ -32,6 +31,7 @@ import { IdempotencyCache } from "./idempotency-cache.ts";
 import { applyIncrement } from "./increment.ts";
 import type { MemoryAccount } from "./isolate-memory.ts";
 import { sizeOfEntry } from "./memtable.ts";
+import { StagedGroup } from "./staged-group.ts";
 
 /**
  * A new log row starts after this many bytes. A Durable Object's row can hold 2 MB, and a single batch may take 1.5 MB.
@@ -55,41 +55,6 @@ export type PendingWrite =
 type PendingBatch = Extract<PendingWrite, { readonly kind: "batch" }>;
 
 export type CommitResult = StoreWritten | { readonly kind: "retry" } | Corrupt;
-
-/** The effects of a group before they are saved. */
-class StagedGroup {
-  readonly entries: KeyedEntry[] = [];
-  readonly latest = new Map<string, StoreEntry>();
-  readonly replaced = new Map<string, StoreEntry | null>();
-  readonly ops: KnownOp[] = [];
-  readonly batches: KnownOp[] = [];
-  readonly fences = new Map<string, readonly KnownOp[]>();
-  /** The commit time of the group, by the store's expiry clock. */
-  readonly nowMs: number;
-  sequence: number;
-
-  constructor(sequence: number, nowMs: number) {
-    this.sequence = sequence;
-    this.nowMs = nowMs;
-  }
-
-  add(operations: readonly Pick<StoreWrite, "key" | "content">[]): string {
-    this.sequence += 1;
-    const { sequence } = this;
-    for (const { key, content } of operations) {
-      const entry = { sequence, content: content && storedContent(content, this.nowMs) };
-      this.entries.push({ key, ...entry });
-      this.latest.set(key, entry);
-    }
-    return String(sequence);
-  }
-
-  /** Records a rejection, so that a late copy cannot take effect after the caller has seen the failure. */
-  reject(write: Pick<StoreWrite, "op" | "expiresAtMs">, version: string | null): RecordWritten {
-    this.ops.push(knownOp({ ...write, condition: { kind: "none" } }, "refused", version));
-    return { kind: "refused", version, isReplayed: false };
-  }
-}
 
 export class Committer {
   readonly #state: StoreState;
@@ -373,11 +338,6 @@ function stageWrite(write: StoreWrite, version: string | null, staged: StagedGro
 
 function liveVersion(entry: StoreEntry | null, nowMs: number): string | null {
   return entry === null || !isLive(entry, nowMs) ? null : String(entry.sequence);
-}
-
-function storedContent(content: NewContent, nowMs: number): EntryContent {
-  const { ttlMs, ...rest } = content;
-  return ttlMs === undefined ? rest : { ...rest, untilMs: nowMs + ttlMs };
 }
 
 /** Puts the entries into as few rows as possible. Entries of one write or batch stay in one row. */

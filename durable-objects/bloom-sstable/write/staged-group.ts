@@ -1,0 +1,47 @@
+/**
+ * @module
+ * The effects of a group of writes before they are saved.
+ */
+import { type KnownOp, knownOp } from "../../../shared/protocols/records/write-conditions.ts";
+import type { RecordWritten } from "../../../shared/protocols/records/write-types.ts";
+import type { EntryContent, KeyedEntry, StoreEntry } from "../table/entry.ts";
+import type { NewContent, StoreWrite } from "../write-types.ts";
+
+export class StagedGroup {
+  readonly entries: KeyedEntry[] = [];
+  readonly latest = new Map<string, StoreEntry>();
+  readonly replaced = new Map<string, StoreEntry | null>();
+  readonly ops: KnownOp[] = [];
+  readonly batches: KnownOp[] = [];
+  readonly fences = new Map<string, readonly KnownOp[]>();
+  /** The commit time of the group, by the store's expiry clock. */
+  readonly nowMs: number;
+  sequence: number;
+
+  constructor(sequence: number, nowMs: number) {
+    this.sequence = sequence;
+    this.nowMs = nowMs;
+  }
+
+  add(operations: readonly Pick<StoreWrite, "key" | "content">[]): string {
+    this.sequence += 1;
+    const { sequence } = this;
+    for (const { key, content } of operations) {
+      const entry = { sequence, content: content && storedContent(content, this.nowMs) };
+      this.entries.push({ key, ...entry });
+      this.latest.set(key, entry);
+    }
+    return String(sequence);
+  }
+
+  /** Records a rejection, so that a late copy cannot take effect after the caller has seen the failure. */
+  reject(write: Pick<StoreWrite, "op" | "expiresAtMs">, version: string | null): RecordWritten {
+    this.ops.push(knownOp({ ...write, condition: { kind: "none" } }, "refused", version));
+    return { kind: "refused", version, isReplayed: false };
+  }
+}
+
+function storedContent(content: NewContent, nowMs: number): EntryContent {
+  const { ttlMs, ...rest } = content;
+  return ttlMs === undefined ? rest : { ...rest, untilMs: nowMs + ttlMs };
+}
