@@ -43,6 +43,8 @@ export interface Problem<Code extends string = string> {
   readonly missingSetting?: string;
   /** With status 503: a store has used up a quota of its plan. */
   readonly overQuota?: boolean;
+  /** With status 503: a store had already been failing for five seconds when the request arrived. */
+  readonly storeDown?: boolean;
 }
 
 /** Whether this is an outage. An exhausted quota is one, although it is not `retryable`. A wrong secret is not. */
