@@ -1,3 +1,4 @@
+import type { StreamMonitor as PlainMonitor } from "../durable-objects/index.ts";
 import type { WorkerEnv } from "../shared/config/read-binding.ts";
 import { createApp } from "./app.ts";
 import { servePageOr } from "./http/static-assets.ts";
@@ -14,9 +15,10 @@ export {
   ShardDirectory,
   SstableStore,
 } from "../durable-objects/index.ts";
+export type { WorkerEnv };
 
 /** The service has no consumer handlers in code. It only delivers messages to the URLs in WEBHOOKS. */
-const WithWebhooks: ReturnType<typeof consumers> = consumers({});
+const WithWebhooks: typeof PlainMonitor = consumers({});
 export class StreamMonitor extends WithWebhooks {}
 
 type Handlers = ExportedHandler<WorkerEnv>;

@@ -4,7 +4,7 @@ import { pattern } from "../http/mountable-routes.ts";
 import { bloomSstableRoutes } from "./http/routes.ts";
 import { storeTenants } from "./store-calls.ts";
 
-export type { Caller, MountOptions } from "../http/request/principal.ts";
+export type * from "../http/hono/signature-types.ts";
 
 /**
  * The bloom-sstable routes, to mount in your own Hono app. They need the Durable Object `SstableStore`.

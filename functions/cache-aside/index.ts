@@ -3,7 +3,7 @@ import type { Pattern } from "../http/hono/pattern-type.ts";
 import { pattern } from "../http/mountable-routes.ts";
 import { cacheAsideRoutes, itemTenants } from "./http/routes.ts";
 
-export type { Caller, MountOptions } from "../http/request/principal.ts";
+export type * from "../http/hono/signature-types.ts";
 
 /**
  * The cache-aside routes, to mount in your own Hono app. Items also need `DATABASE_URL`.

@@ -3,7 +3,7 @@ import type { Pattern } from "../http/hono/pattern-type.ts";
 import { pattern } from "../http/mountable-routes.ts";
 import { lineStreamsRoutes } from "./http/routes.ts";
 
-export type { Caller, MountOptions } from "../http/request/principal.ts";
+export type * from "../http/hono/signature-types.ts";
 
 /**
  * The routes of line-streams, for your own Hono app. Long polling needs the `StreamMonitor` Durable Object.

@@ -12,6 +12,8 @@ import type { MountOptions } from "../http/request/principal.ts";
 import { depsFor } from "../runtime/deps.ts";
 import { monitoringRoutes } from "./routes.ts";
 
+export type * from "../http/hono/signature-types.ts";
+
 /**
  * Adds `/health/live`, `/health/ready` and `/metrics` to your own Worker, and alerts on errors from the patterns and
  * middleware that it uses. It needs the Durable Object `MetricsHub`, bound as `METRICS_HUB`. Other paths are

@@ -9,10 +9,11 @@ import { pattern } from "../http/mountable-routes.ts";
 import { routesWithProtected } from "./http/protected-demo-route.ts";
 import { rateLimitingRoutes } from "./http/routes.ts";
 
-export type { Caller, MountOptions } from "../http/request/principal.ts";
+export type * from "../http/hono/signature-types.ts";
 export type { InlinePolicy, InlineQuota } from "./inline/inline-policies.ts";
 export { createLimiter, type Limiter, type LimiterOptions } from "./limiter.ts";
 export { type RateLimiter, type RateLimitOptions, rateLimit } from "./middleware.ts";
+export type * from "./signature-types.ts";
 
 /**
  * The routes that store policies and check keys against them.

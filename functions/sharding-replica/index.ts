@@ -3,7 +3,7 @@ import type { Pattern } from "../http/hono/pattern-type.ts";
 import { pattern } from "../http/mountable-routes.ts";
 import { shardingReplicaRoutes } from "./http/routes.ts";
 
-export type { Caller, MountOptions } from "../http/request/principal.ts";
+export type * from "../http/hono/signature-types.ts";
 
 /**
  * The routes of sharding-replica, for your own Hono app. They require the Durable Object `ShardDirectory`.

@@ -9,6 +9,8 @@ import type { Pattern } from "../http/hono/pattern-type.ts";
 import { createMountableApp } from "../http/mountable-routes.ts";
 import { toolingRoutes } from "./routes.ts";
 
+export type * from "../http/hono/signature-types.ts";
+
 export interface ToolingOptions {
   /**
    * The patterns to serve, as `patternsOf` takes them. Only these are bundled. List `rateLimiting` and `sessionStore` even if

@@ -5,11 +5,11 @@
  */
 import { buildClient, type Client, type ClientOptions } from "./client.ts";
 
-export type { Operations } from "./api.ts";
-export type { AnswerOf, TypedCall } from "./call-types.ts";
+export type { Fetch } from "./abortable.ts";
 export type { Client, ClientOptions } from "./client.ts";
+export type { Work } from "./consumer/poll-loop.ts";
 export * from "./patterns/public-exports.ts";
-export type { Route } from "./routes.ts";
-export type { ClientLockOptions, ClientLockWish } from "./with-lock.ts";
+export type * from "./signature-types.ts";
+export type { ClientLockWish } from "./with-lock.ts";
 
 export const createClient: (options: ClientOptions) => Client = buildClient;

@@ -17,6 +17,8 @@ import {
 } from "../raw-store.ts";
 import { attachMetadata, METADATA_CONTENT_TYPE, splitMetadata } from "./metadata.ts";
 
+export type { AnyStore } from "../raw-store.ts";
+
 /** `cacheTtl` is ignored, because nothing is cached. */
 type GetOptions = string | { readonly type?: string } | undefined;
 

@@ -8,6 +8,8 @@ import { warnOnce } from "../../../shared/kernel/warnings.ts";
 import { LIMITS } from "../../../shared/limits.ts";
 import { type AnyStore, type RawValue, rawStore, toRawValue, utf8String } from "../raw-store.ts";
 
+export type { AnyStore } from "../raw-store.ts";
+
 export interface StoreDriverOptions {
   /** A `kv.store(name)`, or a function that returns one. The function is called for each operation. */
   readonly store: AnyStore | (() => AnyStore);
@@ -16,7 +18,7 @@ export interface StoreDriverOptions {
 }
 
 /** Includes the options that unstorage's Workers KV drivers pass on to Workers KV. */
-interface ItemOptions extends Pick<StoreDriverOptions, "ttl"> {
+export interface ItemOptions extends Pick<StoreDriverOptions, "ttl"> {
   /** The time to live, in seconds. */
   readonly expirationTtl?: number | undefined;
   /** When the item expires, in seconds since the epoch. */

@@ -12,8 +12,14 @@ import { PushConsumer } from "./push-consumer.ts";
 import { type Handlers, registerConsumers } from "./registry.ts";
 import type { ConsumedGroup, ConsumerObject, WakeupResult } from "./schedule-wakeup.ts";
 
+export type { Bytes, Operations } from "../../../shared/client/api.ts";
 export { PermanentError } from "../../../shared/client/consumer/failure.ts";
-export type { ConsumedDeadLetter, ConsumedMessage } from "./registry.ts";
+export type { Message } from "../../../shared/client/consumer/poll-loop.ts";
+export type { JsonOf } from "../../../shared/client/json-of.ts";
+export type { DeadLetter } from "../../../shared/client/patterns/line-streams.ts";
+export type { TopicDefinition } from "../../../shared/client/patterns/topic-definition.ts";
+export type { ConsumerSettings } from "../../../shared/config/webhooks.ts";
+export type { ConsumedDeadLetter, ConsumedMessage, HandlerOptions, Handlers } from "./registry.ts";
 
 /**
  * Creates a `StreamMonitor` class that calls your functions with messages. Export it under that name, instead of the

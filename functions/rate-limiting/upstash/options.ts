@@ -30,12 +30,13 @@ export interface MiddlewareOptions<E extends Env> extends CallerOptions<E> {
     | undefined;
 }
 
-interface InstanceOptions<E extends Env> extends Partial<Record<keyof SdkConfig, undefined>> {
+export interface InstanceOptions<E extends Env>
+  extends Partial<Record<keyof SdkConfig, undefined>> {
   /** Your own instance, or a function that creates it. The function is called once per `env`, so in a Worker once per isolate. */
   readonly ratelimit: SdkLimiter | ((env: Context<E>["env"]) => SdkLimiter);
 }
 
-interface EnvOptions extends SdkConfig {
+export interface EnvOptions extends SdkConfig {
   readonly ratelimit?: undefined;
 }
 

@@ -28,6 +28,9 @@ import {
 } from "./isolation.ts";
 import { signIn, type TestSignIn, type TestUser } from "./test-user.ts";
 
+export type * from "../../../shared/client/patterns/public-exports.ts";
+export type * from "../../../shared/client/signature-types.ts";
+
 export type { DrainOptions, GroupDeadLetter, TestSignIn, TestUser };
 
 type HarnessWorker = Extract<TestHarnessOptions["workers"][number], { configPath: unknown }>;

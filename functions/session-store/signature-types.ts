@@ -1,0 +1,15 @@
+/** @module Types that appear in the signatures of the middleware. A project that emits declarations must be able to name them. */
+
+export type { Clock } from "../../shared/kernel/time.ts";
+export type { AnyEnv } from "../http/hono/callbacks.ts";
+export type * from "../http/hono/signature-types.ts";
+export type { Change, Fields, HashField } from "./changes.ts";
+export type { NoSession, UnknownSecret } from "./context.ts";
+export type { CookieContext, SessionCookie } from "./cookie.ts";
+export type { CreateSessionOptions, CreateSessionResult } from "./create.ts";
+export type { SaveFailure } from "./current-session.ts";
+export type { NewSession, SignInResult } from "./http/sign-in.ts";
+export type { AdoptionOptions, ParsedSignInOptions } from "./http/sign-in-options.ts";
+export type { CartLine, Lifetime, Session } from "./record.ts";
+export type { EndSessionResult } from "./revoke.ts";
+export type { RotateResult, RotationReason } from "./rotate.ts";
