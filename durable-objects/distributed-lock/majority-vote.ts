@@ -86,7 +86,7 @@ function tooFewNodesResult(
   errors: readonly UpstreamError[],
 ): TooFewNodes {
   const permanentCodes = errors.flatMap((error) =>
-    isNonRetryable(error) ? (error.storeCode ?? []) : [],
+    error.fault === "refused" && isNonRetryable(error) ? (error.storeCode ?? []) : [],
   );
   const [refusal] = permanentCodes;
   const canRetry = nodes.length - permanentCodes.length >= majoritySize(nodes);

@@ -70,6 +70,11 @@ export class RingMapCache {
   /** When each node last failed to respond. */
   readonly #failedAtMs = new Map<string, number>();
 
+  /** Whether the coordinator has declared the node down. */
+  isDeclaredDown(node: string): boolean {
+    return this.#downNodes.has(node);
+  }
+
   /** Returns a view of the map for one request. */
   mapFor(source: MapSource, clock: Clock): RingMap {
     return {

@@ -91,6 +91,8 @@ export type AcquireCallResult = HeldLease | Exclude<AcquireOutcome, Grant>;
 const BACKOFF_FIRST_MS = 40;
 const BACKOFF_MAX_MS = 200;
 const CALLS_MAX = 50;
+/** Retries of a withdrawal. Like a release, it frees a lock that others wait for. */
+const LEAVE_RETRIES = 2;
 
 const backoffMs = (calls: number, random: Random): number =>
   random() * exponentialDelayMs(calls - 1, { firstMs: BACKOFF_FIRST_MS, maxMs: BACKOFF_MAX_MS });
@@ -122,7 +124,17 @@ function prepareRequest(
           ? stub.acquireAll(space, { ...args, locks, waitedMs })
           : stub.acquire(space, { ...args, waitedMs }),
       ),
-    leave: () => context.afterReply(({ callSpace }) => callSpace((stub) => stub.leave(space, ref))),
+    leave: (retries = LEAVE_RETRIES) =>
+      context.afterReply(async ({ callSpace }) => {
+        for (let retry = 0; ; retry += 1) {
+          try {
+            return await callSpace((stub) => stub.leave(space, ref));
+          } catch (error) {
+            if (retry >= retries) throw error;
+            await context.attempts.sleep(BACKOFF_MAX_MS);
+          }
+        }
+      }),
   };
 }
 
@@ -165,7 +177,8 @@ export async function acquire(
       const delayMs = backoffMs(calls, random);
       const isLast = calls === CALLS_MAX || deadline.remainingMs() <= delayMs || signal.aborted;
       if (!(error instanceof UpstreamError) || isNonRetryable(error) || isLast) {
-        leave();
+        // The object has just failed, and a late withdrawal could race with the caller's retry.
+        leave(0);
         throw mayBeGranted && error instanceof UpstreamError ? error.withOutcome("unknown") : error;
       }
       mayBeGranted ||= error.outcome !== "not_applied";

@@ -3,11 +3,13 @@
  * An endpoint is plain data: its route, a declaration of what it accepts and returns, and its handler. The declaration
  * is used to validate each call (`perform.ts`), to name the operation in metrics, and to generate the OpenAPI document.
  */
+
 import type * as z from "zod";
 import type { CarriedDefinition } from "../../shared/client/request.ts";
 import type { Scope } from "../../shared/config/scopes-and-tenants.ts";
 import { once } from "../../shared/kernel/once.ts";
 import type { Deps } from "../runtime/deps.ts";
+import { surviveDisconnect } from "./client-disconnect.ts";
 import type { ErrorReply } from "./problems/problem.ts";
 import type { JsonReply, OtherReply, Reply } from "./reply.ts";
 import type { Principal } from "./request/auth.ts";
@@ -74,7 +76,7 @@ export function mapSpec(original: Endpoint, map: (spec: EndpointSpec) => Endpoin
 /** Copies an endpoint with some changes. Unlike a spread, this does not evaluate the `spec` getter. */
 function copyWith(
   original: Endpoint,
-  change: Partial<Pick<Endpoint, "path" | "explain">>,
+  change: Partial<Pick<Endpoint, "path" | "handle" | "explain">>,
 ): Endpoint {
   const { method, path, handle, explain } = original;
   return withSpec({ method, path, handle, explain, ...change }, () => original.spec);
@@ -91,6 +93,17 @@ export function withErrorHandler(
   endpoints: readonly Endpoint[],
 ): Endpoint[] {
   return endpoints.map((original) => copyWith(original, { explain }));
+}
+
+/** Copies the endpoints, so that a write finishes and wakes the calls that wait for it even if its caller has left. */
+export function withWritesKeptAlive(endpoints: readonly Endpoint[]): Endpoint[] {
+  return endpoints.map((original) => {
+    const handle: Endpoint["handle"] = (call) => {
+      const reply = original.handle(call);
+      return call.spec.mutates ? surviveDisconnect(call.deps, Promise.resolve(reply)) : reply;
+    };
+    return copyWith(original, { handle });
+  });
 }
 
 /** A call as received from its transport, before any validation. */

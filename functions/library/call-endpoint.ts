@@ -8,7 +8,6 @@ import { onAbort } from "../../shared/client/abortable.ts";
 import type { ApiRequest } from "../../shared/client/request.ts";
 import type { ApiResult, ResponseLike } from "../../shared/client/response.ts";
 import type { WorkerEnv } from "../../shared/config/read-binding.ts";
-import { surviveDisconnect } from "../http/client-disconnect.ts";
 import type { Endpoint, IncomingBody, IncomingCall } from "../http/endpoint.ts";
 import { type CallResult, perform, recordMetrics } from "../http/perform.ts";
 import { tooLarge } from "../http/problems/common-problems.ts";
@@ -79,10 +78,10 @@ export async function callEndpoint(
   });
 }
 
-/** Runs `work` and keeps it alive even if the current request ends first. */
-export async function runWithKeepAlive<Result>(work: () => Promise<Result>): Promise<Result> {
-  const waitUntil = await findWaitUntil();
-  return await surviveDisconnect({ waitUntil }, work());
+/** Keeps `work` running even if the current request ends first. */
+export async function outliveRequest<Result>(work: Promise<Result>): Promise<Result> {
+  await keepAlive(work.catch(() => undefined));
+  return await work;
 }
 
 function toApiResult({ reply, headers }: CallResult): ApiResult {

@@ -18,12 +18,12 @@ import type { Pattern } from "../http/hono/pattern-type.ts";
 import { isSubrequestProblem } from "../http/problems/store-limits.ts";
 import { type Caller, toPrincipal } from "../http/request/principal.ts";
 import { assertEnv } from "../runtime/assert-env.ts";
-import { callEndpoint, findEndpoint, runWithKeepAlive } from "./call-endpoint.ts";
+import { callEndpoint, findEndpoint, outliveRequest } from "./call-endpoint.ts";
 import { createMissingMemberStubs } from "./missing-patterns.ts";
 import { routeDispatcher } from "./request.ts";
 
 export interface PatternsOptions extends Pick<Caller, "tenant"> {
-  /** How long a call may take, including retries. Default: 10 s. At most 50 s. */
+  /** How long a call may take, including retries. Default: 10 s. At most 50 s. If set, calls also wait out a known outage. */
   readonly deadlineMs?: number | undefined;
 }
 
@@ -42,10 +42,10 @@ export function patternsOf<Id extends keyof PatternMembers>(
   const createMembers = (env: WorkerEnv, options: PatternsOptions): object => {
     const service = createService(env, options);
     const apis = given.map(({ methods }) => methods(service as never));
-    const { lock, ...kv }: Partial<Kv> = Object.assign({}, ...apis);
+    const kv: Partial<Kv> = Object.assign({}, ...apis);
     const caller = toCaller(options);
     const request = requester(routeDispatcher(service, { patterns: given, env, caller }));
-    return { ...kv, ...(lock && { lock: withKeepAlive(lock) }), request };
+    return { ...kv, request };
   };
   const defaultMembersByEnv = new WeakMap<WorkerEnv, object>();
   return (maybeEnv, options) => {
@@ -67,14 +67,6 @@ export function patternsOf<Id extends keyof PatternMembers>(
  */
 const NO_ENV = {};
 
-/**
- * Keeps a locked section running after its request ends. Otherwise the work would stop half-way, and the lock would
- * stay held.
- */
-function withKeepAlive(lock: Kv["lock"]): Kv["lock"] {
-  return (...given) => runWithKeepAlive(() => lock(...given));
-}
-
 const REDIS_SETTINGS = ["UPSTASH_REDIS_REST_URL", "UPSTASH_REDIS_REST_TOKEN"];
 
 /** Creates the in-process service that the client calls instead of a deployed one. */
@@ -90,7 +82,10 @@ export function createDirectService(
       url: `kv://${Reflect.get(scope.env, "INSTANCE")}/${principal.tenant}`,
       key: undefined,
       database: REDIS_SETTINGS.map((name) => Reflect.get(scope.env, name)),
+      env: scope.env,
       deadlineMs: options.deadlineMs ?? DEADLINE_MS,
+      failsFast: options.deadlineMs === undefined,
+      keepAlive: outliveRequest,
       fetch,
       clock,
       random,

@@ -50,6 +50,7 @@ export interface Deps extends AllStores {
   readonly newId: () => string;
   /** The id of this request in its response and in log lines. */
   readonly requestId: string;
+  readonly startedAtMs: number;
   readonly caches: Caches;
   readonly isolate: Isolate;
   /** Keeps the Worker running until the work has finished, even after the response. */
@@ -132,6 +133,7 @@ class IsolateStores implements AllStores {
 class RequestDeps extends IsolateStores implements Deps {
   readonly requestId: string;
   readonly waitUntil: Deps["waitUntil"];
+  readonly startedAtMs = clock();
   readonly clock = clock;
   readonly random = Math.random;
   readonly newId = newId;

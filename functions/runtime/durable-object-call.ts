@@ -4,6 +4,7 @@
  * A call is timed, is bounded by the deadline, and fails with an UpstreamError that reveals nothing of what the object
  * threw.
  */
+
 import { exportedNamespace } from "../../shared/config/exported-objects.ts";
 import { readLocationHint } from "../../shared/config/location-hint.ts";
 import { asRecord } from "../../shared/kernel/as-record.ts";
@@ -20,11 +21,13 @@ import {
   UpstreamError,
   type UpstreamFault,
 } from "../../shared/kernel/errors.ts";
+import { breaker } from "../../shared/kernel/store-calls/circuit-breaker.ts";
 import { logProviderError } from "../../shared/kernel/store-calls/provider-errors.ts";
 import { type StoreLink, storeLink } from "../../shared/kernel/store-calls/store-link.ts";
 import type { StoreTraffic } from "../../shared/kernel/store-calls/store-traffic.ts";
 import { type After, type Clock, raceTimeout, TimedOut } from "../../shared/kernel/time.ts";
 import { NotConfigured, notBoundMessage } from "../http/problems/not-configured.ts";
+import { keepAliveFor } from "./wait-until.ts";
 
 export interface ObjectCallScope {
   readonly traffic: StoreTraffic;
@@ -97,6 +100,8 @@ export interface NamedObject<Stub> {
   readonly of: ObjectBinding<Stub>;
   readonly objects: ObjectLookup;
   readonly name: string;
+  /** Sends every call, even while the object is down. */
+  readonly skipsBreaker?: true;
 }
 
 /**
@@ -116,7 +121,22 @@ export async function callNamedObject<Stub, Reply>(
     options.timeoutMs === undefined ? newLink(scope.clock) : getLink(object, scope.clock);
   // Created outside `callObject`, so that a configuration error is not reported as an outage.
   const stub = stubs(object.name);
-  return await callObject(scope, options, () => invoke(stub), link);
+  return await callObject(
+    scope,
+    options,
+    () => invoke(stub),
+    link,
+    () => probeObject(stub),
+  );
+}
+
+/** Calls a method that no class has. The rejection proves that the object is running, whatever its class and version. */
+async function probeObject(stub: unknown): Promise<void> {
+  try {
+    await Object(stub).availabilityProbe?.();
+  } catch (error) {
+    if (!isMissingMethod(error)) throw error;
+  }
 }
 
 /**
@@ -127,17 +147,22 @@ const links = new WeakMap<ObjectLookup, BoundedCache<StoreLink>>();
 
 const LINK_CACHE_OPTIONS = { entriesMax: 1_000, ttlMs: Number.POSITIVE_INFINITY };
 
-function getLink({ of, objects, name }: NamedObject<unknown>, clock?: Clock): StoreLink {
+function getLink(
+  { of, objects, name, skipsBreaker }: NamedObject<unknown>,
+  clock?: Clock,
+): StoreLink {
   const linkCache = links.get(objects) ?? boundedCache<StoreLink>(LINK_CACHE_OPTIONS);
   links.set(objects, linkCache);
   const key = `${of.binding} ${name}`;
-  const link = linkCache.get(key, 0) ?? newLink(clock);
+  const link = linkCache.get(key, 0) ?? newLink(clock, !skipsBreaker);
   linkCache.set(key, link, 0);
   return link;
 }
 
-function newLink(clock: Clock = () => Date.now()): StoreLink {
-  return storeLink({ dependency: "durable-object", clock });
+function newLink(clock: Clock = () => Date.now(), hasBreaker = false): StoreLink {
+  // An object that pauses or restarts fails many calls at once, so only a long outage opens its breaker.
+  const guard = hasBreaker && { breaker: breaker(Number.POSITIVE_INFINITY), keepAliveFor };
+  return storeLink({ dependency: "durable-object", clock, ...guard });
 }
 
 export function notBound({ binding }: ObjectBinding<unknown>): NotConfigured {
@@ -155,6 +180,7 @@ export function callObject<Reply>(
   options: ObjectCallOptions,
   call: () => Promise<Reply>,
   link: StoreLink = newLink(clock),
+  probe: () => Promise<unknown> = call,
 ): Promise<Reply> {
   const { timeoutMs = Number.POSITIVE_INFINITY, timeoutMaxMs = Number.POSITIVE_INFINITY } = options;
   return traffic.run("durable-object", () =>
@@ -165,6 +191,7 @@ export function callObject<Reply>(
       after,
       deadlines: [deadline],
       send: call,
+      probe,
       toFailure: (error) => toFailure(error, options.outcome),
     }),
   );

@@ -20,6 +20,7 @@ import { type Keyring, VERIFIED_KEYS_MAX, VERIFIED_TTL_MS } from "../http/reques
 import { createObjectLookup, type ObjectLookup } from "./durable-object-call.ts";
 import { mainDatabase } from "./main-redis.ts";
 import { requestIds } from "./new-id.ts";
+import { keepAliveFor } from "./wait-until.ts";
 
 export interface Isolate {
   readonly config: Config;
@@ -64,7 +65,7 @@ export function createIsolate(
   const redisByName = new Map(
     (canServe ? redisDatabases(config) : []).map(({ name, ...address }) => [
       name,
-      name === "redis" ? mainDatabase(env, address) : upstashDatabase(address, clock),
+      name === "redis" ? mainDatabase(env, address) : upstashDatabase(address, clock, keepAliveFor),
     ]),
   );
   const metrics = metricsRegistry();

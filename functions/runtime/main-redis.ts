@@ -3,6 +3,7 @@
  * The main Redis, in any Worker. It needs only `env`, and leaves out what only routes use (Postgres,
  * validation, metrics), so a Worker with just a middleware stays small.
  */
+
 import { readMainRedis } from "../../shared/config/main-redis.ts";
 import type { WorkerEnv } from "../../shared/config/read-binding.ts";
 import type { Attempts } from "../../shared/kernel/attempts.ts";
@@ -16,6 +17,7 @@ import {
   upstashDatabase,
 } from "../../shared/redis/upstash.ts";
 import { NotConfigured } from "../http/problems/not-configured.ts";
+import { keepAliveFor } from "./wait-until.ts";
 
 export interface AppRedis {
   /** Prefix of every key. */
@@ -74,7 +76,7 @@ const databases = new WeakMap<WorkerEnv, RedisDatabase>();
 
 /** Middleware and endpoints with the same `env` share this database's client and circuit breaker. */
 export function mainDatabase(env: WorkerEnv, address: UpstashDatabase): RedisDatabase {
-  const database = databases.get(env) ?? upstashDatabase(address, PLATFORM.clock);
+  const database = databases.get(env) ?? upstashDatabase(address, PLATFORM.clock, keepAliveFor);
   databases.set(env, database);
   return database;
 }

@@ -29,3 +29,10 @@ export function isMajorityUsedUp({ config, redisByName }: Isolate): boolean {
   const usedUp = nodes.filter(({ database }) => redisByName.get(database)?.isUsedUp());
   return usedUp.length >= FATAL_REJECTION_COUNT;
 }
+
+/** Whether a majority of the voters is down, and already was at `atMs`. */
+export function isMajorityDown({ config, redisByName }: Isolate, atMs: number): boolean {
+  const voters = (storeNodes(config) ?? []).filter(({ role }) => role === "voter");
+  const down = voters.filter(({ database }) => redisByName.get(database)?.breaker.isDown(atMs));
+  return down.length >= FATAL_REJECTION_COUNT;
+}

@@ -6,6 +6,8 @@
  * where webpack and Vite 7 would fail the build, and Turbopack would replace the import with an error. An app's tests
  * in Node cannot load the module either.
  */
+
+import { builtinModule } from "../../shared/client/builtin-module.ts";
 import { shareInTick } from "../../shared/kernel/batching/tick.ts";
 import { sleep } from "../../shared/kernel/time.ts";
 import { warnOnce } from "../../shared/kernel/warnings.ts";
@@ -15,10 +17,6 @@ export type WaitUntil = (work: Promise<unknown>) => void;
 export interface WorkersModule {
   readonly waitUntil?: WaitUntil;
   readonly tracing?: Tracing;
-}
-
-interface NodeProcess {
-  getBuiltinModule(name: string): WorkersModule | undefined;
 }
 
 export const WORKERS_MODULE = "cloudflare:workers";
@@ -38,7 +36,7 @@ let cachedWaitUntil: WaitUntil | undefined;
  * @returns a promise if the lookup is still running. Await it before the request can end.
  */
 export function keepAlive(work: Promise<unknown>): Promise<void> | undefined {
-  cachedWaitUntil ??= builtinModule(WORKERS_MODULE)?.waitUntil;
+  cachedWaitUntil ??= builtinModule<WorkersModule>(WORKERS_MODULE)?.waitUntil;
   if (cachedWaitUntil === undefined) return findWaitUntil().then((waitUntil) => waitUntil(work));
   cachedWaitUntil(work);
   return undefined;
@@ -49,7 +47,8 @@ export function keepAlive(work: Promise<unknown>): Promise<void> | undefined {
  * work continues by itself.
  */
 export async function findWaitUntil(): Promise<WaitUntil> {
-  cachedWaitUntil ??= builtinModule(WORKERS_MODULE)?.waitUntil ?? (await importWaitUntil());
+  cachedWaitUntil ??=
+    builtinModule<WorkersModule>(WORKERS_MODULE)?.waitUntil ?? (await importWaitUntil());
   return cachedWaitUntil;
 }
 
@@ -67,17 +66,6 @@ async function importWaitUntil(): Promise<WaitUntil> {
 /** Keeps the current request's pending calls running for `ms`, even after its response. Outside a Worker they do so anyway. */
 export async function keepAliveFor(ms: number): Promise<void> {
   if ("WebSocketPair" in globalThis) (await findWaitUntil())(sleep(ms));
-}
-
-/** Loads a built-in module synchronously. This needs Node.js compatibility, which most frameworks turn on. */
-export function builtinModule(name: string): WorkersModule | undefined {
-  try {
-    const process: NodeProcess | undefined = Reflect.get(globalThis, "process");
-    return process?.getBuiltinModule(name);
-  } catch {
-    // A polyfill of `process` may lack the method, or have one that throws.
-    return undefined;
-  }
 }
 
 export async function tryImport(name: string): Promise<WorkersModule | undefined> {

@@ -9,7 +9,8 @@
  *    `neverApplied`.
  *
  * Only `retryable` errors are retried, and never a write that is `applied`. The backoff grows exponentially, and is at
- * least the service's `Retry-After`.
+ * least the service's `Retry-After`. A call that starts during a known outage is not retried, unless it has an explicit
+ * deadline or `waitsOutOutages`.
  */
 
 import { asRecord } from "../kernel/as-record.ts";
@@ -26,7 +27,17 @@ import {
 import type { Problem } from "./problem.ts";
 import { type ApiRequest, buildRequest, type Input, unusableParameter } from "./request.ts";
 import { type ApiResult, noResponse, readResponse } from "./response.ts";
-import { isRead, isSafeToRetry, isStream, type Route } from "./routes.ts";
+import {
+  isLockRelease,
+  isRead,
+  isSafeToRetry,
+  isStream,
+  type Route,
+  waitsOutOutages,
+} from "./routes.ts";
+
+/** A call that waits out a known outage spreads at most this many more attempts over its deadline. */
+const OUTAGE_ATTEMPTS_MAX = 10;
 
 export interface Service {
   /** The base URL, without a trailing slash. */
@@ -34,7 +45,13 @@ export interface Service {
   readonly key: string | undefined;
   /** In the library: the settings that distinguish two Redis databases whose services have the same `url`. */
   readonly database?: readonly unknown[];
+  /** In the library: the `env`, which determines all stores. */
+  readonly env?: object;
   readonly deadlineMs: number;
+  /** Whether calls without their own deadline give up at once in a known outage. */
+  readonly failsFast?: boolean;
+  /** Keeps work that others wait for running after the caller's request has ended. */
+  readonly keepAlive?: <Result>(work: Promise<Result>) => Promise<Result>;
   readonly fetch: Fetch;
   /** A monotonic clock in milliseconds. */
   readonly clock: () => number;
@@ -68,7 +85,10 @@ async function callWithRetries(service: Service, route: Route, input: Input): Pr
   if (!request) return badPath(route, input);
   signal?.throwIfAborted();
   if (!(deadlineMs > 0)) return { error: invalidDeadline(request, deadlineMs) };
-  const endsAtMs = service.clock() + request.waitMs + Math.min(deadlineMs, DEADLINE_MS_MAX);
+  const budgetMs = Math.min(deadlineMs, DEADLINE_MS_MAX);
+  const endsAtMs = service.clock() + request.waitMs + budgetMs;
+  const hasOwnDeadline = input.deadlineMs !== undefined && !asRecord(input)["isDeadlineImplicit"];
+  const failsFast = service.failsFast && !hasOwnDeadline && !waitsOutOutages(route);
   const mayRetry = isSafeToRetry(route, input.body);
   const uploadTimeMs = typeof request.body === "string" ? uploadMs(request.body.length) : 0;
   let mayHaveApplied = false;
@@ -83,14 +103,20 @@ async function callWithRetries(service: Service, route: Route, input: Input): Pr
     mayHaveApplied ||= error.outcome === "unknown";
     // Equal jitter (Brooker, "Exponential Backoff And Jitter"), so that callers do not all retry at the same moment.
     const jitter = 0.5 + service.random() / 2;
-    const pauseMs = Math.max(error.retryAfterMs ?? 0, backoffMs(attempt) * jitter);
+    const isStoreDown = asRecord(error)["storeDown"] === true;
+    // These attempts fail at once, so the usual number would be used up long before the deadline.
+    const isWaitingOut = isStoreDown && !(failsFast && isRead(route));
+    const delayMs = isWaitingOut ? budgetMs / OUTAGE_ATTEMPTS_MAX : backoffMs(attempt) * jitter;
+    const pauseMs = Math.max(requestedPauseMs(route, error), delayMs);
     // A retry needs time beyond the pause and the long-poll wait. Otherwise it would only time out, and hide the real
     // error.
     const neededMs = pauseMs + request.waitMs + backoffMs(0);
-    const isLast = attempt + 1 >= ATTEMPTS_MAX || neededMs >= endsAtMs - service.clock();
-    // The cache is only an optimization, so its calls are retried only while another caller is loading the value.
+    const isLast =
+      (attempt + 1 >= ATTEMPTS_MAX && !isWaitingOut) || neededMs >= endsAtMs - service.clock();
     const isRetryPointless =
-      !error.retryable || (route.includes("/loaded/") && error.code !== "deadline");
+      !error.retryable ||
+      (failsFast && isStoreDown && attempt === 0) ||
+      isCacheFailure(request, error);
     const isRetryUnsafe = error.outcome === "applied" || (error.outcome === "unknown" && !mayRetry);
     const isConditionStale =
       input.failsOnContention && error.code === "contended" && !mayHaveApplied;
@@ -105,6 +131,21 @@ async function callWithRetries(service: Service, route: Route, input: Input): Pr
     // The pause ends late if the event loop was blocked or the machine was asleep.
     if (endsAtMs - service.clock() <= request.waitMs) return giveUp();
   }
+}
+
+/** A release ignores the long pause after a Durable Object's reset or overload, because it ends other callers' waits. */
+function requestedPauseMs(route: Route, { code, retryAfterMs = 0 }: Problem): number {
+  return isLockRelease(route) && code === "durable_object_unavailable" ? 0 : retryAfterMs;
+}
+
+/**
+ * The cache is only an optimization, so its failures are not retried. For a read without a `token`, the service waits
+ * for another caller's load, and `deadline` may only mean that this load is still running.
+ */
+function isCacheFailure({ route, input }: ApiRequest, { code }: Problem): boolean {
+  const isStillLoading =
+    code === "deadline" && isRead(route) && input.query?.["token"] === undefined;
+  return route.includes("/loaded/") && !isStillLoading;
 }
 
 /**

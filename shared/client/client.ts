@@ -14,7 +14,7 @@ import { dispatcher, requester } from "./methods/invoke.ts";
 import { roundDurations } from "./methods/options.ts";
 import { checkOptions } from "./methods/unknown-options.ts";
 import { createKv, type Kv } from "./patterns/create-kv.ts";
-import { clock, fetch as globalFetch, random } from "./platform.ts";
+import { clock, fetch as globalFetch, keepAlive, random } from "./platform.ts";
 import { type ClientLockOptions, type HeldLock, withLock } from "./with-lock.ts";
 
 export interface ClientOptions {
@@ -22,7 +22,7 @@ export interface ClientOptions {
   readonly url: string | undefined;
   /** An API key of the service. Omit it in a browser that has only its session cookie. */
   readonly key?: string | undefined;
-  /** How long a call may take, including retries. Default: 10 s. At most 50 s. */
+  /** How long a call may take, including retries. Default: 10 s. At most 50 s. If set, calls also wait out a known outage. */
   readonly deadlineMs?: number | undefined;
   /** For a service binding: `(url, init) => env.KV.fetch(url, init)`. Default: the global `fetch`. */
   readonly fetch?: Fetch | undefined;
@@ -59,7 +59,18 @@ export function buildClient(
   if (invalid) throw new Error(`${invalid.option} ${invalid.rule}`);
   // Another thread cannot call the caller's own `fetch`.
   const heartbeatThread = options.fetch ? undefined : createHeartbeatThread?.({ url, key });
-  const service = { url, key, deadlineMs, fetch, clock, random, heartbeatThread };
+  const failsFast = options.deadlineMs === undefined;
+  const service = {
+    url,
+    key,
+    deadlineMs,
+    failsFast,
+    keepAlive,
+    fetch,
+    clock,
+    random,
+    heartbeatThread,
+  };
   const request = requester((route, input) => call(service, route, input));
   return {
     ...createKv(service),

@@ -2,7 +2,9 @@
  * @module
  * The platform functions that the client depends on. All its other modules receive them as arguments.
  */
+
 import type { Fetch } from "./abortable.ts";
+import { builtinModule } from "./builtin-module.ts";
 
 /**
  * Looks up the global `fetch` for each request, and calls it on `globalThis`, because runtimes reject any other `this`.
@@ -10,3 +12,10 @@ import type { Fetch } from "./abortable.ts";
 export const fetch: Fetch = (url, init) => globalThis.fetch(url, init);
 export const clock = (): number => performance.now();
 export const random = (): number => Math.random();
+
+/** In a Worker with Node.js compatibility, keeps `work` running even if the current request ends first. */
+export function keepAlive<Result>(work: Promise<Result>): Promise<Result> {
+  const workers = builtinModule<{ waitUntil?(work: Promise<unknown>): void }>("cloudflare:workers");
+  workers?.waitUntil?.(work.catch(() => undefined));
+  return work;
+}

@@ -56,7 +56,9 @@ export function withLock<Result>(
   limitMs?: number,
 ): Promise<Result> {
   const workSignal = limitMs === undefined ? params.signal : undefined;
-  return acquireAndRun(service, params, work, { limitMs, workSignal });
+  const running = acquireAndRun(service, params, work, { limitMs, workSignal });
+  // If the work ended with its request, it would stop half-way, and the lock would stay held.
+  return service.keepAlive?.(running) ?? running;
 }
 
 interface HoldOptions {
@@ -152,7 +154,7 @@ function forwardAbort(from: AbortSignal | undefined, to: AbortController): () =>
   return onAbort(from, () => to.abort(from?.reason));
 }
 
-export interface LockService extends Pick<Service, "perform" | "trace"> {
+export interface LockService extends Pick<Service, "perform" | "trace" | "keepAlive"> {
   /** Address of the service, without `/distributed-lock`. */
   readonly url: string;
   readonly key: string | undefined;

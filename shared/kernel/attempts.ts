@@ -7,6 +7,7 @@
  *    once, no matter which copies arrive or when.
  * 2. After an attempt whose response was lost, a later rejection does not mean "not applied".
  * 3. The outcome `unknown` is reported only after the write has expired: from then on no copy can take effect.
+ * 4. Only a first attempt reports `STORE_DOWN`, because a call that began earlier keeps its retries.
  *
  * A read has no operation ID or expiry, and makes at most three attempts.
  */
@@ -18,6 +19,8 @@ import {
   type Dependency,
   isObjectOverloaded,
   OBJECT_OVERLOADED,
+  SQLITE_FULL,
+  STORE_DOWN,
   SUBREQUEST_LIMIT_CODE,
   UpstreamError,
 } from "./errors.ts";
@@ -62,6 +65,24 @@ const PERMANENT_ERROR_CODES = new Set([
   OBJECT_OVERLOADED,
   SUBREQUEST_LIMIT_CODE,
 ]);
+
+/**
+ * Rejections that can last for seconds but leave the circuit breaker closed, because the store still serves other
+ * commands. `ERR` includes Upstash's connection limit, and the last code is the ring's.
+ */
+const LASTING_ERROR_CODES: ReadonlySet<string | null> = new Set([
+  "READONLY",
+  "MISCONF",
+  "NOREPLICAS",
+  "ERR",
+  "XX000",
+  SQLITE_FULL,
+  "TOO_FEW_REPLICAS",
+]);
+/** After this many quick retries of such an error, a few more are spread over the time until the write expires. */
+const QUICK_RETRIES = 2;
+const SPREAD_RETRIES = 3;
+const SPREAD_PAUSE_MS_MAX = 1_200;
 
 export interface Attempts {
   readonly deadline: Deadline;
@@ -112,9 +133,10 @@ export async function attemptRead<Reply>(
       if (!(error instanceof UpstreamError)) throw error;
       const isLast = attempt + 1 >= READ_ATTEMPTS_MAX || isNonRetryable(error);
       if (isLast || attempts.deadline.remainingMs() <= RETRY_TIME_MIN_MS) {
+        const reported = reportedError(error, attempt);
         throw wasAmbiguous && error.outcome === "not_applied"
-          ? error.withOutcome("unknown")
-          : error;
+          ? reported.withOutcome("unknown")
+          : reported;
       }
       wasAmbiguous ||= error.outcome !== "not_applied";
     }
@@ -139,6 +161,11 @@ export async function attemptWrite<Reply extends { readonly kind: string }>(
   send: (attempt: WriteAttempt) => Promise<Reply | Expired>,
 ): Promise<WriteReply<Reply>> {
   const expiresAtMs = attempts.deadline.expiresAtMs - WRITE_EXPIRY_MARGIN_MS;
+  const spreadMs = Math.min(
+    (expiresAtMs - attempts.clock()) / (SPREAD_RETRIES + 1),
+    SPREAD_PAUSE_MS_MAX,
+  );
+  let lastingErrors = 0;
   let clockSkewMs: number | null = null;
   let wasAmbiguous = false;
   let lastError: UpstreamError | null = null;
@@ -157,12 +184,20 @@ export async function attemptWrite<Reply extends { readonly kind: string }>(
       continue;
     } catch (error) {
       if (!(error instanceof UpstreamError)) throw error;
-      if (lastError === null || !isCutShortByDeadline(error, remainingMs)) lastError = error;
+      if (lastError === null || !isCutShortByDeadline(error, remainingMs))
+        lastError = reportedError(error, attempt);
+      lastingErrors = mayLast(error) ? lastingErrors + 1 : 0;
       wasAmbiguous ||= error.outcome !== "not_applied";
       // A later attempt could still resolve an unknown outcome, but that does not justify adding to an overload.
       if (isNonRetryable(error) && (!wasAmbiguous || isObjectOverloaded(error))) break;
     }
-    await backOff(attempts, attempt, expiresAtMs - attempts.clock());
+    const leftMs = Math.max(0, expiresAtMs - attempts.clock());
+    if (lastingErrors <= QUICK_RETRIES) await backOff(attempts, attempt, leftMs);
+    else
+      await jitteredPause(attempts, {
+        minMs: Math.min(spreadMs, leftMs),
+        maxMs: Math.min(1.2 * spreadMs, leftMs),
+      });
   }
   lastError ??= new UpstreamError({ dependency, fault: "timeout", outcome: "not_applied" });
   if (!wasAmbiguous) throw lastError.withOutcome("not_applied");
@@ -185,6 +220,21 @@ export function growingTimeout(clock: Clock, firstMs: number): () => number {
  */
 export function isCutShortByDeadline({ fault }: UpstreamError, remainingMs: number): boolean {
   return fault === "timeout" && remainingMs < FIRST_TIMEOUT_MS;
+}
+
+function reportedError(error: UpstreamError, attempt: number): UpstreamError {
+  const { dependency, fault, outcome, storeCode } = error;
+  return attempt > 0 && storeCode === STORE_DOWN
+    ? new UpstreamError({ dependency, fault, outcome })
+    : error;
+}
+
+/** Whether no circuit breaker would soon stop the retries. That of a Durable Object opens only once it is down. */
+function mayLast({ dependency, fault, storeCode }: UpstreamError): boolean {
+  return (
+    LASTING_ERROR_CODES.has(storeCode) ||
+    (dependency === "durable-object" && fault === "unreachable")
+  );
 }
 
 function isExpired(reply: { readonly kind: string }): reply is Expired {

@@ -78,6 +78,9 @@ export function isObjectOverloaded(error: unknown): boolean {
   return error instanceof UpstreamError && error.storeCode === OBJECT_OVERLOADED;
 }
 
+/** The `storeCode` of a request that was not sent, because its store has been failing for seconds (`outage-gate.ts`). */
+export const STORE_DOWN = "STORE_DOWN";
+
 /** Whether `error` is an adapter's `UpstreamError` for the subrequest limit. */
 export function isUpstreamSubrequestLimit(error: unknown): boolean {
   return error instanceof UpstreamError && error.storeCode === SUBREQUEST_LIMIT_CODE;

@@ -155,7 +155,7 @@ describe("the Neon adapter", () => {
     for (const sqlstate of ["57P01", "08006", "58030", "XX000"]) {
       const sql = `DO $$ BEGIN RAISE EXCEPTION 'x' USING ERRCODE = '${sqlstate}'; END $$`;
       expect(await catchError(port.query(sql, []))).toMatchObject({
-        fault: "refused",
+        fault: ["57P01", "08006"].includes(sqlstate) ? "unreachable" : "refused",
         storeCode: sqlstate,
         outcome: "unknown",
       });

@@ -160,7 +160,8 @@ describe("the Upstash adapter", () => {
         const { port } = connect();
         inject({ kind: "error", count: 1, status: 400, message });
         const error = await catchError(incr(port, "k"));
-        expect(error).toMatchObject({ fault: "refused", storeCode, outcome });
+        const fault = storeCode === "LOADING" ? "unreachable" : "refused";
+        expect(error).toMatchObject({ fault, storeCode, outcome });
       });
     }
 

@@ -48,7 +48,11 @@ export const cacheAsideRoutes = withErrorHandler(explainOutdatedTables, [
     const { instance, tenant } = toItemRef(call, "");
     const listing = { instance, tenant, after, ids: NAME.source, ...query };
     const page = await withReplyMemory(call, PAGE_MEMORY_ESTIMATE, () =>
-      attemptRead(attempts, (timeoutMs) => listItems(postgres, listing, timeoutMs)),
+      // It may be creating the tables, which other calls wait for.
+      surviveDisconnect(
+        deps,
+        attemptRead(attempts, (timeoutMs) => listItems(postgres, listing, timeoutMs)),
+      ),
     );
     return jsonText(serializePage(page));
   }),
@@ -69,7 +73,7 @@ export const cacheAsideRoutes = withErrorHandler(explainOutdatedTables, [
     const { ids } = call.body;
     const items = [...new Set(ids)].map((id) => toItemRef(call, id));
     const result = await withReplyMemory(call, MGET_MEMORY_ESTIMATE, () =>
-      readItems(createReadContext(call.deps), items),
+      surviveDisconnect(call.deps, readItems(createReadContext(call.deps), items)),
     );
     return jsonText(serializeItems(ids, result));
   }),
@@ -155,7 +159,9 @@ function toWriteResponse(call: Call, id: string, outcome: WriteOutcome) {
 }
 
 async function handleRead(call: Call, id: string) {
-  const result = await readItem(createReadContext(call.deps), toItemRef(call, id));
+  // On a miss, this read takes the lease that other reads wait for.
+  const reading = readItem(createReadContext(call.deps), toItemRef(call, id));
+  const result = await surviveDisconnect(call.deps, reading);
   switch (result.kind) {
     case "overloaded":
       return reject("overloaded");

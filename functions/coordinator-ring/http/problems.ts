@@ -2,10 +2,12 @@
  * @module
  * Error responses specific to coordinator-ring.
  */
+
 import type { Rejection } from "../../../durable-objects/coordinator-ring/membership-changes.ts";
 import { UpstreamError } from "../../../shared/kernel/errors.ts";
 import type { RingFault } from "../../../shared/protocols/coordinator-ring/protocol-context.ts";
 import { defineProblems, ErrorReply } from "../../http/problems/problem.ts";
+import { KNOWN_OUTAGE } from "../../http/problems/store-limits.ts";
 
 const problem = defineProblems({
   // @error no_leader: The node that leads this key is not responding, or the ring is still being created. Retry in a
@@ -59,7 +61,11 @@ export function explainRingFault(error: unknown): ErrorReply | null {
   const code = error instanceof UpstreamError ? CODES[error.storeCode as RingFault] : undefined;
   if (!(error instanceof UpstreamError) || code === undefined) return null;
   const { outcome, storeCode } = error;
-  return problem(code, { outcome, ...(storeCode === "CLOSED" && { detail: CLOSED_DETAIL }) });
+  return problem(code, {
+    outcome,
+    ...(error.fault === "circuit_open" && KNOWN_OUTAGE),
+    ...(storeCode === "CLOSED" && { detail: CLOSED_DETAIL }),
+  });
 }
 
 export function noRingYet(): ErrorReply {

@@ -2,12 +2,14 @@
  * @module
  * Connects a request to the ring: its nodes, the cached map and the coordinator.
  */
+
 import type { RingCoordinator } from "../../../durable-objects/coordinator-ring/ring-coordinator.ts";
 import type { Config } from "../../../shared/config/config.ts";
 import { storeNodes } from "../../../shared/config/databases.ts";
 import { growingTimeout } from "../../../shared/kernel/attempts.ts";
 import { UpstreamError } from "../../../shared/kernel/errors.ts";
 import { after } from "../../../shared/kernel/time.ts";
+import { hasQuorum } from "../../../shared/protocols/coordinator-ring/configuration.ts";
 import type { RingClient } from "../../../shared/protocols/coordinator-ring/protocol-context.ts";
 import {
   type NodeKeys,
@@ -90,6 +92,13 @@ export function createRingClient(call: Call, bytesMax?: number): RingClient {
       deps.afterReply((stores) => work(redisNodes({ keysOf, redisOf: redisIn(stores) }))),
     subrequestLimit: { isReached: false },
     isUsedUp: (node) => Boolean(databaseOf(node)?.isUsedUp() || databaseOf(node)?.rejectsToken()),
+    isQuorumDown(configuration) {
+      const isDown = (node: string) => databaseOf(node)?.breaker.isDown(deps.startedAtMs);
+      // Without a leader, writes reach no other node, so only the coordinator may know that those are down too.
+      const isLeaderDown = isDown(configuration.leader);
+      const isUp = (node: string) => !isDown(node) && !(isLeaderDown && known.isDeclaredDown(node));
+      return configuration.holders.some(isDown) && !hasQuorum(configuration, isUp);
+    },
   };
 }
 

@@ -13,6 +13,7 @@
  * 4. The monitor limits how many waiters read at once. A request deregisters only after its last read, which admits the
  *    next waiter.
  */
+
 import * as z from "zod";
 import { onAbort } from "../../../shared/client/abortable.ts";
 import { deadlineAfter } from "../../../shared/kernel/deadline.ts";
@@ -20,6 +21,7 @@ import { after } from "../../../shared/kernel/time.ts";
 import { WAITERS_MAX } from "../../../shared/protocols/waiting/monitor.ts";
 import type { Stores } from "../../runtime/deps.ts";
 import { streamMonitor } from "../../runtime/stream-monitors.ts";
+import { surviveDisconnect } from "../client-disconnect.ts";
 import { type Call, type EndpointSpec, endpoint } from "../endpoint.ts";
 import { defineProblems, ErrorReply } from "../problems/problem.ts";
 import { empty } from "../reply.ts";
@@ -110,11 +112,12 @@ export function notifyWatchers<Written>(
 ): Promise<Written> {
   if (!writes.some(({ key }) => isWatched(key))) return pendingWrite;
   const keys = writes.map(({ key }) => key).filter(isWatched);
-  return pendingWrite.finally(() =>
+  const notified = pendingWrite.finally(() =>
     call.deps.afterReply((backgroundStores) =>
       getMonitor(call, backgroundStores).changed(topicName(call), keys),
     ),
   );
+  return surviveDisconnect(call.deps, notified);
 }
 
 async function watch(call: Call, key: string, waitMs: number, read: () => Promise<ReadResult>) {

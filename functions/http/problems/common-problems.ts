@@ -8,7 +8,7 @@ import {
   SINGLE_TENANT_EQUIVALENTS,
 } from "../../../shared/config/scopes-and-tenants.ts";
 import { RETRY_TIME_MIN_MS } from "../../../shared/kernel/attempts.ts";
-import { UpstreamError } from "../../../shared/kernel/errors.ts";
+import { STORE_DOWN, UpstreamError } from "../../../shared/kernel/errors.ts";
 import type { Deps } from "../../runtime/deps.ts";
 import type { Call, IncomingCall } from "../endpoint.ts";
 import { type Authentication, explainMalformedAuthorization } from "../request/auth.ts";
@@ -17,7 +17,7 @@ import { Overloaded } from "../request/overloaded.ts";
 import { NotConfigured } from "./not-configured.ts";
 import { ErrorReply } from "./problem.ts";
 import type { FieldError, Problem } from "./problem-reply.ts";
-import { STORE_LIMITS } from "./store-limits.ts";
+import { KNOWN_OUTAGE, STORE_LIMITS } from "./store-limits.ts";
 
 export function invalid(code: string, errors: readonly FieldError[]): ErrorReply {
   const [first] = errors;
@@ -290,6 +290,7 @@ export function dependencyUnavailable(error: UpstreamError): ErrorReply {
     title: "Dependency unavailable",
     detail: `${error.dependency} is not available (${error.fault}). Try again later.`,
     ...STORE_LIMITS.get(error.storeCode),
+    ...(error.storeCode === STORE_DOWN && KNOWN_OUTAGE),
     outcome: error.outcome,
   });
 }

@@ -6,9 +6,9 @@
 import type { Outcome } from "../../../shared/kernel/errors.ts";
 import { isInstanceOf } from "../../../shared/kernel/isolate-wide.ts";
 import type { Deps } from "../../runtime/deps.ts";
-import { isMajorityUsedUp, rejectedTokens } from "../../runtime/rejected-tokens.ts";
+import { isMajorityDown, isMajorityUsedUp, rejectedTokens } from "../../runtime/rejected-tokens.ts";
 import type { Problem } from "./problem-reply.ts";
-import { STORE_LIMITS, WRONG_TOKEN } from "./store-limits.ts";
+import { KNOWN_OUTAGE, STORE_LIMITS, WRONG_TOKEN } from "./store-limits.ts";
 
 /** An error reply. It is a class so that `instanceof` can distinguish it from any successful result. */
 export class ErrorReply {
@@ -81,7 +81,7 @@ const NO_MAJORITY_CODES: ReadonlySet<string> = new Set([
 
 /**
  * Patterns with several nodes can only report that the nodes did not respond. This adds the reason to a 503 if it is a
- * wrong token or a database at its limit.
+ * wrong token, a long outage or a database at its limit.
  */
 function explainOutage(
   { deps }: RejectedCall,
@@ -94,6 +94,8 @@ function explainOutage(
     const reason = `${WRONG_TOKEN.detail} Affected nodes: ${nodes.join(", ")}.`;
     return isFatal ? { ...WRONG_TOKEN, detail: reason } : { detail: `${detail} ${reason}` };
   }
+  if (code === "too_few_nodes" && isMajorityDown(deps.isolate, deps.startedAtMs))
+    return KNOWN_OUTAGE;
   const databases = [...deps.isolate.redisByName.values()];
   // A full database may still serve this call, so it is blamed only if too few nodes responded.
   const limited =

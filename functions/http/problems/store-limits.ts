@@ -33,6 +33,9 @@ export const WRONG_TOKEN: StoreLimit = /* @__PURE__ */ persistentFailure(
   "The Redis database rejected the token. Copy it from the Upstash console, and set the secret again.",
 );
 
+/** Tells clients that the outage began well before their request, so that they can fail fast. */
+export const KNOWN_OUTAGE: Pick<Problem, "members"> = { members: { storeDown: true } };
+
 /** Keyed by the `storeCode` of an `UpstreamError` (see each store's `classify-error.ts`). */
 export const STORE_LIMITS: ReadonlyMap<string | null, StoreLimit> = new Map([
   [

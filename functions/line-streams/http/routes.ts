@@ -7,7 +7,7 @@ import { assert } from "../../../shared/kernel/assert.ts";
 import { attemptRead } from "../../../shared/kernel/attempts.ts";
 import { readConfig } from "../../../shared/redis/cached-config.ts";
 import { mayHaveDisconnected, surviveDisconnect } from "../../http/client-disconnect.ts";
-import { type Call, endpoint } from "../../http/endpoint.ts";
+import { type Call, endpoint, withWritesKeptAlive } from "../../http/endpoint.ts";
 import { badHeader, idempotencyMismatch, invalid } from "../../http/problems/common-problems.ts";
 import { eventStream, json, jsonText, lateReply } from "../../http/reply.ts";
 import { IDEMPOTENCY_KEY, LAST_EVENT_ID } from "../../http/request/headers.ts";
@@ -51,7 +51,7 @@ import { createContext, createContextWithDeadline } from "./request-context.ts";
 import { decodeEventId, resume, streamEvents } from "./subscribe.ts";
 import { getTicket, issueTicket } from "./tickets.ts";
 
-export const lineStreamsRoutes = [
+export const lineStreamsRoutes = withWritesKeptAlive([
   endpoint("PUT /topics/{topic}", PUT_TOPIC, async (call) => {
     const { topic } = call.params;
     const { partitions, maxLength = null, retentionMs = null } = call.body;
@@ -224,7 +224,7 @@ export const lineStreamsRoutes = [
     );
   }),
   ...adminRoutes,
-];
+]);
 
 async function handleSettle(
   call: Call,

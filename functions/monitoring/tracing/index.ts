@@ -2,9 +2,10 @@
  * @module
  * `edge-kv-patterns/tracing`: named spans in Cloudflare's traces.
  */
+import { builtinModule } from "../../../shared/client/builtin-module.ts";
 import { tracer } from "../../../shared/kernel/trace-hook.ts";
 import { warnOnce } from "../../../shared/kernel/warnings.ts";
-import { builtinModule, tryImport, WORKERS_MODULE } from "../../runtime/wait-until.ts";
+import { tryImport, WORKERS_MODULE, type WorkersModule } from "../../runtime/wait-until.ts";
 import { workersTracer } from "./workers-tracer.ts";
 
 /**
@@ -20,7 +21,7 @@ import { workersTracer } from "./workers-tracer.ts";
  * enableTracing();
  */
 export function enableTracing(): void {
-  const workers = builtinModule(WORKERS_MODULE);
+  const workers = builtinModule<WorkersModule>(WORKERS_MODULE);
   if (workers !== undefined) install(workers.tracing);
   else void tryImport(WORKERS_MODULE).then((imported) => install(imported?.tracing));
 }

@@ -2,6 +2,7 @@
  * @module
  * The HTTP routes of the quorum store. Each route parses the request, makes one call and chooses a status.
  */
+
 import type { Operation } from "../../../durable-objects/quorum-consistency/maintenance-rows.ts";
 import { MINUTE_KEY_PREFIX } from "../../../shared/kernel/idempotency.ts";
 import type { ConsensusResult } from "../../../shared/protocols/quorum-consistency/agree.ts";
@@ -17,6 +18,7 @@ import type { Voter } from "../../../shared/protocols/quorum-consistency/voter.t
 import { write } from "../../../shared/protocols/quorum-consistency/write.ts";
 import type { StoredRecord } from "../../../shared/protocols/records/write-types.ts";
 import { tenantKey } from "../../../shared/redis/keys.ts";
+import { surviveDisconnect } from "../../http/client-disconnect.ts";
 import { type Call, endpoint, withErrorHandler } from "../../http/endpoint.ts";
 import { watchedKeyRoutes } from "../../http/key-value/watch.ts";
 import { operationReply } from "../../http/long-running-operations.ts";
@@ -63,7 +65,7 @@ const keyRoutes = watchedKeyRoutes(
       const name = recordName(call, key);
       const isBrief = call.header("Idempotency-Key")?.startsWith(MINUTE_KEY_PREFIX) ?? false;
       const send = () => write(createQuorum(call), name, { ...request, isBrief });
-      const writeResult = await withKeyLock(call.deps, name, send);
+      const writeResult = await surviveDisconnect(call.deps, withKeyLock(call.deps, name, send));
       setQuorumHeaders(call, { acks: writeResult.acks, hinted: writeResult.failures, repaired: 0 });
       hintMissedNodes(call, name, writeResult);
       if (request.content === null) notifyKeeper(call.deps, "deleted");

@@ -8,6 +8,7 @@
 
 import { jsonValue, toJson } from "../../kernel/json/opaque-values.ts";
 import { throttledWarning } from "../../kernel/warnings.ts";
+import type { Service } from "../call.ts";
 import type { CallOptions, TypedCall } from "../call-types.ts";
 import type { JsonOf } from "../json-of.ts";
 import { CACHE_TTL_MS, CACHE_TTL_MS_MAX, FORGET_BATCH_MAX } from "../limits.ts";
@@ -59,7 +60,7 @@ export async function cached<Value>(
   rawId: string,
   load: () => Value | PromiseLike<Value>,
   input: CachedOptionsFor<Value> = {},
-  scope?: LocalScope,
+  scope?: LocalScope & { readonly keepAlive?: Service["keepAlive"] | undefined },
 ): Promise<JsonOf<Value>> {
   checkOptions("kv.cached", input, ["ttlMs", "maxStaleMs"]);
   const { ttlMs = CACHE_TTL_MS, maxStaleMs = 0, ...options } = input;
@@ -73,18 +74,27 @@ export async function cached<Value>(
   const local = scope && maxStaleMs > 0 ? readLocally(scope, id, maxStaleMs) : undefined;
   if (local?.json !== undefined) return JSON.parse(local.json).value;
   const withTtl = local && "true";
-  const { data, error } = await awaitValueOrGrant(request, id, { ...options, withTtl });
-  warnOrThrow(error);
-  const isCached = data && data.grant === undefined && data.cursor === undefined;
-  if (isCached && data.ttlMs) local?.keep(JSON.stringify({ value: data.value }), data.ttlMs);
-  if (isCached) return data.value as JsonOf<Value>;
-  const grant = data?.grant;
-  // Without a grant, the cache is unavailable, the wait is over, or this caller may not store anything.
-  const { json, keptMs } = grant
-    ? await loadAndStore(request, { id, grant, deadlineMs: options.deadlineMs }, loadJson)
-    : await loadJson();
-  if (keptMs > 0) local?.keep(json, keptMs);
-  return JSON.parse(json).value;
+  const keepAlive = scope?.keepAlive ?? (<Work>(work: Work) => work);
+  const readOrLoad = async (): Promise<JsonOf<Value>> => {
+    const { data, error } = await awaitValueOrGrant(request, id, {
+      ...options,
+      withTtl,
+      keepAlive,
+    });
+    warnOrThrow(error);
+    const isCached = data && data.grant === undefined && data.cursor === undefined;
+    if (isCached && data.ttlMs) local?.keep(JSON.stringify({ value: data.value }), data.ttlMs);
+    if (isCached) return data.value as JsonOf<Value>;
+    const grant = data?.grant;
+    // Without a grant, the cache is unavailable, the wait is over, or this caller may not store anything.
+    const { json, keptMs } = grant
+      ? await loadAndStore(request, { id, grant, deadlineMs: options.deadlineMs }, loadJson)
+      : await loadJson();
+    if (keptMs > 0) local?.keep(json, keptMs);
+    return JSON.parse(json).value;
+  };
+  // Other callers wait from the moment that Redis grants the lease, which is before this caller learns of it.
+  return await keepAlive(readOrLoad());
 }
 
 interface LoadGrant {

@@ -18,9 +18,11 @@
  * them loads. After the second they all load, so no caller waits for more than two failures, however many callers there
  * are.
  */
+
 import { exponentialDelayMs } from "../../kernel/backoff.ts";
-import { pause } from "../abortable.ts";
-import type { AnswerOf, CallOptions, TypedCall } from "../call-types.ts";
+import { onAbort, pause } from "../abortable.ts";
+import type { Service } from "../call.ts";
+import type { AnswerOf, CallOptions, InputOf, TypedCall } from "../call-types.ts";
 import { newId } from "../new-id.ts";
 import { mayBeUnsupported } from "../older-services.ts";
 import { clock } from "../platform.ts";
@@ -52,6 +54,10 @@ const HEARTBEAT_TIMEOUT_MS = 1_500;
 
 type Lookup = AnswerOf<"GET /cache-aside/loaded/{id}">;
 
+interface LookupOptions extends CallOptions, Required<Pick<Service, "keepAlive">> {
+  readonly withTtl?: "true" | undefined;
+}
+
 /**
  * Polls until the value is cached or this caller may load it. Returns the last response, which is a failure or still has a
  * `cursor` if the caller must load without a grant.
@@ -59,24 +65,21 @@ type Lookup = AnswerOf<"GET /cache-aside/loaded/{id}">;
 export async function awaitValueOrGrant(
   request: TypedCall,
   id: string,
-  { deadlineMs, signal, withTtl }: CallOptions & { readonly withTtl?: "true" | undefined },
+  options: LookupOptions,
 ): Promise<Lookup> {
+  const { deadlineMs, signal, withTtl } = options;
   const startedAtMs = clock();
   const token = newId();
   let cursor: number | undefined;
   let failures = 0;
   let restartedAtMs: number | undefined;
   for (let poll = 0; ; poll += 1) {
-    const input = { path: { id }, deadlineMs, signal };
-    const result = await request("GET /cache-aside/loaded/{id}", {
-      ...input,
-      query: { token, cursor, withTtl },
-    });
+    const result = await lookUp(request, id, { token, cursor, withTtl }, options);
     // An older service does not support `withTtl`. Retry without it, in which case no local copy is made.
     if (withTtl && mayBeUnsupported("cacheTtl", result.error))
-      return await awaitValueOrGrant(request, id, { deadlineMs, signal });
+      return await awaitValueOrGrant(request, id, { ...options, withTtl: undefined });
     if (mayBeUnsupported("cachePolling", result.error))
-      return await request("GET /cache-aside/loaded/{id}", input);
+      return await request("GET /cache-aside/loaded/{id}", { path: { id }, deadlineMs, signal });
     const waitedMs = clock() - startedAtMs;
     if (result.error) {
       failures += 1;
@@ -102,6 +105,30 @@ export async function awaitValueOrGrant(
     const proportionalDelayMs = (clock() - (restartedAtMs ?? startedAtMs)) / 5;
     await pause(Math.min(leftMs, Math.max(backoffDelayMs, proportionalDelayMs)), signal);
   }
+}
+
+/** Polls once. An abort ends the wait but not the request, whose grant must be given back so that others can load. */
+function lookUp(
+  request: TypedCall,
+  id: string,
+  query: NonNullable<InputOf<"GET /cache-aside/loaded/{id}">["query"]>,
+  { deadlineMs, signal, keepAlive }: LookupOptions,
+): Promise<Lookup> {
+  signal?.throwIfAborted();
+  const path = { id };
+  const lookup = request("GET /cache-aside/loaded/{id}", { path, query, deadlineMs });
+  const giveBack = async () => {
+    const grant = (await lookup).data?.grant;
+    if (grant)
+      await request("PUT /cache-aside/loaded/{id}", { path, query: { grant, ttlMs: 0 }, body: {} });
+  };
+  return new Promise((resolve, reject) => {
+    const unlisten = onAbort(signal, () => {
+      keepAlive(giveBack()).catch(() => undefined);
+      reject(signal?.reason);
+    });
+    lookup.finally(unlisten).then(resolve, reject);
+  });
 }
 
 /** Renews the lease until the returned function is called. A load of less than a second sends nothing. */

@@ -68,7 +68,9 @@ export async function retryUntilResponse<Data>(
     if (!error) return data ?? null;
     if (!error.retryable) throw new Refused(error);
     onError(new Refused(error));
-    await pause(backoffMs(failures), signal);
+    // The service rejects these calls at almost no cost, and a long backoff would delay the recovery.
+    const outagePauseMs = "storeDown" in error ? error.retryAfterMs : undefined;
+    await pause(outagePauseMs ?? backoffMs(failures), signal);
   }
   return null;
 }

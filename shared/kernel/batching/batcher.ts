@@ -24,6 +24,8 @@ const TIMEOUT_SLACK_MS = 10;
 export interface BatchedStore<Command, Reply> {
   readonly dependency: Dependency;
   readonly link: StoreLink;
+  /** A cheap command without any effect. */
+  readonly probe: Command;
   /** Returns the current limits for one request. A command that exceeds `sizeMax` is sent alone. */
   limits(): { readonly commandsMax: number; readonly sizeMax: number };
   /** Returns a command's size in the unit of `sizeMax`, or Infinity if the command must be sent alone. */
@@ -172,7 +174,8 @@ async function sendBatch<Command, Reply>(
   const commands = calls.map(({ call }) => call.command);
   try {
     const send = (signal: AbortSignal | null) => store.send(commands, signal);
-    const results = await link.request({ ...longestTimeouts, deadlines, send, toFailure });
+    const probe = (signal: AbortSignal | null) => store.send([store.probe], signal);
+    const results = await link.request({ ...longestTimeouts, deadlines, send, probe, toFailure });
     for (const [index, result] of results.entries()) {
       if (result instanceof UpstreamError) calls[index]?.call.reject(result);
       else calls[index]?.call.resolve(result);

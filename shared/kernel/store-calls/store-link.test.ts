@@ -31,6 +31,7 @@ function setUp() {
           await sleep(takesMs);
           return "ok";
         },
+        probe: () => sleep(takesMs),
         toFailure: () => failure("timeout", "unknown"),
       })
       .catch((error: UpstreamError) => error.fault);

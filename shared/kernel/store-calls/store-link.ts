@@ -12,7 +12,7 @@
  *    isolate detects that a store has become slower.
  * 4. Every request ends, because Cloudflare allows six open connections and never times one out. A request is aborted
  *    at its timeout. To support invariant 3, one timed-out request at a time stays open until `TIMEOUT_MAX_MS` after it
- *    was sent.
+ *    was sent, and a trial of the breaker at least until the next one. Their Worker request is kept alive that long.
  * 5. Time that the isolate spent computing counts toward neither timeouts nor the estimate (`store-timer.ts`). If the
  *    clock hides that time, a call that would fail open gets a grace period instead.
  */
@@ -21,19 +21,28 @@ import type { Deadline } from "../deadline.ts";
 import {
   type Dependency,
   isUpstreamSubrequestLimit,
+  STORE_DOWN,
   UpstreamError,
   type UpstreamFault,
 } from "../errors.ts";
 import { type After, after, type Clock, TimedOut } from "../time.ts";
-import { type Breaker, COUNTED_TIMEOUT_MS_MIN } from "./circuit-breaker.ts";
+import { type Breaker, COUNTED_TIMEOUT_MS_MIN, OPEN_DURATION_MS } from "./circuit-breaker.ts";
+import { outageGate, PROBE_TIMEOUT_MS } from "./outage-gate.ts";
 import { type RoundTripTime, roundTripEstimator, TIMEOUT_MAX_MS } from "./round-trip-time.ts";
 import { isClockFrozen, StoreTimer } from "./store-timer.ts";
+
+/** A store that has never responded is expected to do so within this time. */
+const FIRST_RESPONSE_MS = 1_000;
+
+/** Keeps the current Worker request running for `ms`. Resolves as soon as that is arranged. */
+export type KeepAliveFor = (ms: number) => Promise<void>;
 
 export interface StoreLinkOptions {
   readonly dependency: Dependency;
   readonly clock: Clock;
-  /** Omitted for Durable Objects, which have no circuit breaker. */
-  readonly breaker?: Breaker;
+  readonly breaker?: Breaker | undefined;
+  /** Not needed inside a Durable Object, whose calls outlive its requests. */
+  readonly keepAliveFor?: KeepAliveFor | undefined;
 }
 
 export interface Timeouts {
@@ -51,6 +60,8 @@ export interface StoreRequest<Reply> extends Timeouts {
   /** The deadlines of the calls in this request. */
   readonly deadlines: readonly Deadline[];
   readonly send: (signal: AbortSignal | null) => Promise<Reply>;
+  /** Sends a request without any effect, to find out whether a store that is down has returned. */
+  readonly probe: (signal: AbortSignal | null) => Promise<unknown>;
   /** Converts `TimedOut` and the errors of `send`. The fault `refused` means that the store has responded. */
   readonly toFailure: (error: unknown) => UpstreamError;
 }
@@ -74,7 +85,13 @@ export interface StoreLink {
   request<Reply>(request: StoreRequest<Reply>): Promise<Reply>;
 }
 
-export function storeLink({ dependency, clock, breaker }: StoreLinkOptions): StoreLink {
+export function storeLink({
+  dependency,
+  clock,
+  breaker,
+  keepAliveFor,
+}: StoreLinkOptions): StoreLink {
+  const hasReturned = breaker && outageGate(breaker, clock);
   const roundTrip = roundTripEstimator();
   let requests = 0;
   /** The number of the request that got the latest response, and the time of that response. */
@@ -84,8 +101,8 @@ export function storeLink({ dependency, clock, breaker }: StoreLinkOptions): Sto
   let isUnresponsive = false;
   let hasFrozenClock: boolean | undefined;
 
-  const notSentError = (fault: UpstreamFault) =>
-    new UpstreamError({ dependency, fault, outcome: "not_applied" });
+  const notSentError = (fault: UpstreamFault, storeCode?: string) =>
+    new UpstreamError({ dependency, fault, storeCode, outcome: "not_applied" });
 
   function resolveTimeout({ timeoutMs, timeoutMaxMs }: Timeouts): number | UpstreamError {
     if (Math.min(timeoutMs, timeoutMaxMs) < 1) return notSentError("timeout");
@@ -102,11 +119,35 @@ export function storeLink({ dependency, clock, breaker }: StoreLinkOptions): Sto
   function request<Reply>(call: StoreRequest<Reply>): Promise<Reply> {
     const timeoutMs = resolveTimeout(call);
     if (typeof timeoutMs !== "number") return Promise.reject(timeoutMs);
+    const nowMs = clock();
+    if (breaker?.isDown(nowMs)) return probeFirst(call);
+    if (breaker?.admits(nowMs) === false) return Promise.reject(notSentError("circuit_open"));
+    const expectedMs = roundTrip.smoothedMs() === null ? FIRST_RESPONSE_MS : roundTrip.timeoutMs();
+    return send(call, timeoutMs, timeoutMs >= expectedMs);
+  }
+
+  async function probeFirst<Reply>(call: StoreRequest<Reply>): Promise<Reply> {
+    const startMs = clock();
+    const probe = async () => {
+      // The caller may stop waiting before the probe times out.
+      await keepAliveFor?.(TIMEOUT_MAX_MS);
+      const overrides = { send: call.probe, timeoutMaxMs: PROBE_TIMEOUT_MS };
+      await send({ ...call, ...overrides }, PROBE_TIMEOUT_MS, true);
+    };
+    if (!(await hasReturned?.({ after, ...call }, probe)))
+      throw notSentError("circuit_open", STORE_DOWN);
+    return await request({ ...call, timeoutMaxMs: call.timeoutMaxMs - (clock() - startMs) });
+  }
+
+  function send<Reply>(
+    call: StoreRequest<Reply>,
+    timeoutMs: number,
+    isTimeoutAdequate: boolean,
+  ): Promise<Reply> {
     const sentAtMs = clock();
-    if (breaker?.admits(sentAtMs) === false) return Promise.reject(notSentError("circuit_open"));
+    const isTrial = breaker?.state(sentAtMs) === "open";
     requests += 1;
     const number = requests;
-    const isTimeoutAdequate = timeoutMs >= roundTrip.timeoutMs();
     // A call to a Durable Object cannot be aborted.
     const controller = dependency === "durable-object" ? null : new AbortController();
     const timer = new StoreTimer({ clock, after: call.after ?? after, deadlines: call.deadlines });
@@ -150,12 +191,17 @@ export function storeLink({ dependency, clock, breaker }: StoreLinkOptions): Sto
         isUnresponsive ||= wasTimeoutAdequate && timeoutMs >= COUNTED_TIMEOUT_MS_MIN;
         const nowMs = clock();
         breaker?.failed("timeout", wasTimeoutAdequate ? timeoutMs : 0, nowMs);
-        reject(call.toFailure(new TimedOut()));
+        const lateMs = endsAtMs(TIMEOUT_MAX_MS) - nowMs;
+        const isSlotFree = nowMs >= lateRequestOpenUntilMs;
+        if (isSlotFree) lateRequestOpenUntilMs = nowMs + lateMs;
+        const trialMs = isTrial && wasTimeoutAdequate ? OPEN_DURATION_MS : 0;
+        const openMs = isSlotFree ? lateMs : Math.min(lateMs, trialMs);
+        const fail = () => reject(call.toFailure(new TimedOut()));
+        if (openMs > 0 && keepAliveFor) keepAliveFor(openMs).then(fail, fail);
+        else fail();
         if (controller === null) return;
-        const openMs = endsAtMs(TIMEOUT_MAX_MS) - nowMs;
-        if (nowMs < lateRequestOpenUntilMs || openMs <= 0) return controller.abort();
-        lateRequestOpenUntilMs = nowMs + openMs;
-        timer.start(openMs, () => controller.abort());
+        if (openMs > 0) timer.start(openMs, () => controller.abort());
+        else controller.abort();
       };
 
       call.send(controller?.signal ?? null).then((reply) => {

@@ -99,15 +99,20 @@ interface NodeList {
 }
 
 async function listNode(
-  { nodes, map }: RingClient,
+  client: RingClient,
   range: KeyRange,
   { outdated, failed }: ListFailures,
   { node, own: nodePartitions }: { readonly node: string; readonly own: readonly NodePartition[] },
 ): Promise<NodeList> {
+  const { nodes, map } = client;
   const fail = (partition: number, failure: "silent" | "absent") => {
     failed.add(node);
     map.reportFailure(partition, node, failure);
-    return ringError("TOO_FEW_REPLICAS", "not_applied");
+    const down = nodePartitions.find(({ configuration }) => client.isQuorumDown?.(configuration));
+    const [storeCode, outcome] = ["TOO_FEW_REPLICAS", "not_applied"] as const;
+    return down
+      ? noQuorumError(client, down.configuration, { storeCode, outcome })
+      : ringError(storeCode, outcome);
   };
   const replies = await nodes
     .range(node, buildRangeRequest(range, node, nodePartitions))

@@ -65,6 +65,8 @@ export interface RingClient {
    * invalid. Defaults to false.
    */
   readonly isUsedUp?: (node: string) => boolean;
+  /** Whether too many of these nodes were already down when the call began. Defaults to false. */
+  readonly isQuorumDown?: (configuration: Configuration) => boolean;
   /**
    * Records whether this call has hit the subrequest limit of the Workers plan. If this field is absent, the error is
    * attributed to the nodes.
@@ -104,10 +106,14 @@ export function ringError(fault: RingFault, outcome: UpstreamError["outcome"]): 
 
 /**
  * Builds the error for a call to which too few nodes responded. The error is not retryable after the subrequest limit,
- * or while too many databases have exhausted their plans.
+ * or while too many databases are down or have exhausted their plans.
  */
 export function noQuorumError(
-  { isUsedUp = () => false, subrequestLimit }: Pick<RingClient, "isUsedUp" | "subrequestLimit">,
+  {
+    isUsedUp = () => false,
+    isQuorumDown,
+    subrequestLimit,
+  }: Pick<RingClient, "isUsedUp" | "isQuorumDown" | "subrequestLimit">,
   configuration: Configuration,
   failure: { readonly storeCode: RingFault; readonly outcome: UpstreamError["outcome"] },
 ): UpstreamError {
@@ -115,7 +121,7 @@ export function noQuorumError(
   if (isClosed(configuration)) return ringError("CLOSED", failure.outcome);
   const isQuorumExhausted =
     nodesOf(configuration).some(isUsedUp) && !hasQuorum(configuration, (node) => !isUsedUp(node));
-  const fault = isQuorumExhausted ? "circuit_open" : "refused";
+  const fault = isQuorumExhausted || isQuorumDown?.(configuration) ? "circuit_open" : "refused";
   return new UpstreamError({ dependency: "redis", fault, ...failure });
 }
 

@@ -101,6 +101,11 @@ async function writeOnce(
   const { write, expiresAtMs, stale } = attempt;
   const tooFewReplicasError = (outcome: UpstreamError["outcome"]) =>
     noQuorumError(client, configuration, { storeCode: "TOO_FEW_REPLICAS", outcome });
+  // Probe with a read, because a write that only the leader accepts would have an unknown outcome.
+  if (client.isQuorumDown?.(configuration)) {
+    const probe = await readOnce(client, configuration, write, { isOfLeader: false });
+    if (probe.kind === "too_few") throw tooFewReplicasError("not_applied");
+  }
   let reply = await writeOnLeader(client, configuration, attempt);
   if (reply.kind === "unsettled") {
     const settled = await settleKey(client, configuration, write);
