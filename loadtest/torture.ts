@@ -6,22 +6,20 @@
  * The Worker runs in two isolates by default, because a deployment has many, and each must detect changes
  * independently.
  *
- * After a successful run that killed a node, the lab's reports show the longest write outage under "Ranking by
- * reliability". The same seed produces the same faults, but they hit different calls each time.
+ * The same seed produces the same faults, but they hit different calls each time.
  *
  * The result is `kept its promise` (exit code 0), `PROMISE BROKEN` with a minimal set of calls that proves it and their
  * timeline, or `NOT PROVED` if the run was stopped, the pattern did not recover or a key could not be checked.
  */
 import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join, relative, resolve } from "node:path";
-import { DATA_DIR, RESULTS_DIR } from "../local/command-support/install-location.ts";
+import { DATA_DIR } from "../local/command-support/install-location.ts";
 import { stopSignal } from "../local/command-support/stop-signals.ts";
 import { readStack } from "../local/stack/stack-file.ts";
 import { EXIT_FAILED, runMain } from "./exit-code.ts";
 import { type OwnStack, startOwnStack } from "./runner/stack/own-stack.ts";
 import { TargetError } from "./runner/target.ts";
 import { readTortureOptions } from "./torture/options.ts";
-import { writeOutage } from "./torture/outages.ts";
 import {
   buildReport,
   progressText,
@@ -79,9 +77,6 @@ async function main(): Promise<number> {
       log(`Timeline of key ${violation.key}: open ${relative(".", page)} in a browser`);
     }
     if (json !== null) writeFileSync(json, `${JSON.stringify(report, null, 2)}\n`);
-    const outage = writeOutage(RESULTS_DIR, report, new Date());
-    if (outage !== null)
-      log(`The lab's next report will show this outage: ${relative(".", outage)}`);
     return report.failures.length === 0 ? 0 : EXIT_FAILED;
   } finally {
     await testStack.stop();

@@ -31,8 +31,8 @@ export function distanceFigures(results: Results, id: string | null): string[] {
     : "–";
   const { distance } = results.scenarios;
   if (distance.length > 0) {
-    const far = distance.find(({ pattern }) => pattern === id)?.far;
-    return [trips, far ? timeText(far.meanMs.value) : "–"];
+    const measured = distance.find(({ pattern }) => pattern === id);
+    return [trips, measured && !measured.isMachineBusy ? timeText(measured.far.meanMs.value) : "–"];
   }
   return results.isDeployment ? [trips] : [trips, (result && timesText(result)) ?? "–"];
 }

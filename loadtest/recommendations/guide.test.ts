@@ -1,8 +1,8 @@
 import { describe, it } from "vitest";
 import { PATTERNS, type PatternId } from "../../shared/patterns.ts";
-import type { Run } from "../run-file/schema.ts";
 import { computeResults, type Results } from "../statistics/results.ts";
 import { syntheticRun } from "../test/synthetic-run.ts";
+import { syntheticScenarios } from "../test/synthetic-scenarios.ts";
 import { buildGuide, buildGuideForRun, type Guide } from "./guide.ts";
 
 const whole = computeResults(syntheticRun());
@@ -11,27 +11,22 @@ const job = ({ jobs }: Guide, id: string) => jobs.find((one) => one.id === id);
 
 const SURVIVORS = ["coordinator-ring", "quorum-consistency"] as const;
 
-/** A run of the two patterns that survive a lost node, in which `slow` takes 50 % longer. */
+/** The results of the two patterns that survive a lost node, in which `slow` takes 50 % longer. */
 function replicatedRun(
   slow: PatternId,
   outages: Readonly<Partial<Record<PatternId, number>>>,
-): Run {
+): Results {
   // The second pattern of a synthetic run is already slower by default.
   const slower = {
     "quorum-consistency": 1 / 1.15,
     [slow]: slow === "quorum-consistency" ? 1.3 : 1.5,
   };
-  const run = syntheticRun({ patterns: SURVIVORS, slower });
-  const measuredAt = "2026-01-01T00:00:00.000Z";
-  return {
-    ...run,
-    outages: SURVIVORS.flatMap((pattern) => {
-      const longestMs = outages[pattern];
-      return longestMs === undefined
-        ? []
-        : [{ pattern, longestMs, faults: 9, measuredAt, commit: null }];
-    }),
-  };
+  const results = computeResults(syntheticRun({ patterns: SURVIVORS, slower }));
+  const outage = syntheticScenarios(results).outage.flatMap((pass) => {
+    const slowestSuccessMs = outages[pass.pattern];
+    return slowestSuccessMs === undefined ? [] : { ...pass, slowestSuccessMs };
+  });
+  return { ...results, scenarios: { ...results.scenarios, outage } };
 }
 
 describe("the advice for a job", () => {
@@ -42,7 +37,7 @@ describe("the advice for a job", () => {
       ["API limits", "rate-limiting"],
       ["logins and carts", "session-store"],
       ["faster database reads", "cache-aside"],
-      ["keys that survive the loss of a database", "quorum-consistency"],
+      ["keys that survive the loss of a database", "coordinator-ring"],
       ["one worker at a time", "distributed-lock"],
       ["messages", "line-streams"],
       ["many small writes to sorted keys", "bloom-sstable"],
@@ -55,7 +50,7 @@ describe("the advice for a job", () => {
   }) => {
     for (const [slow, fast] of [SURVIVORS, SURVIVORS.toReversed()]) {
       if (slow === undefined) continue;
-      const advice = job(buildGuideForRun(replicatedRun(slow, {})), "survival");
+      const advice = job(buildGuide(replicatedRun(slow, {})), "survival");
       expect(advice?.take).toBe(fast);
       expect(advice?.reason).toContain("three independent databases in REDIS_NODES");
       expect(advice?.reason.includes("wait up to a few seconds")).toBe(fast === "coordinator-ring");
@@ -64,7 +59,7 @@ describe("the advice for a job", () => {
 
   it("follows the outages if they differ, however fast the patterns are", ({ expect }) => {
     const take = (outages: Readonly<Partial<Record<PatternId, number>>>) =>
-      job(buildGuideForRun(replicatedRun("quorum-consistency", outages)), "survival");
+      job(buildGuide(replicatedRun("quorum-consistency", outages)), "survival");
     const short = take({ "quorum-consistency": 300, "coordinator-ring": 4_200 });
     expect(short?.take).toBe("quorum-consistency");
     expect(short?.instead[0]?.difference).toMatch(
@@ -80,7 +75,7 @@ describe("the advice for a job", () => {
     for (const outages of [alike, short, {}, { "quorum-consistency": 300 }]) {
       for (const [slow, fast] of [SURVIVORS, SURVIVORS.toReversed()]) {
         if (slow === undefined) continue;
-        const advice = job(buildGuideForRun(replicatedRun(slow, outages)), "survival");
+        const advice = job(buildGuide(replicatedRun(slow, outages)), "survival");
         expect(advice?.take).toBe(fast);
       }
     }

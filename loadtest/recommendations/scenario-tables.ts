@@ -1,11 +1,13 @@
 /** @module The scenarios' figures as tables of plain text, which the report, the terminal and the summary each render. */
 import type { PatternId } from "../../shared/patterns.ts";
-import { type OutageFault, type OutageResult, SLOW_MS } from "../scenarios/outage/results.ts";
+import type { OutageFault } from "../scenarios/outage/record.ts";
+import { type OutageResult, SLOW_MS, subjectName } from "../scenarios/outage/results.ts";
 import { compact, formatInteger, ms, percentText, timeText } from "../statistics/format.ts";
 import type { Estimate } from "../statistics/interval.ts";
-import { summarizeOutages } from "../statistics/outage-summary.ts";
+import { defaultPasses } from "../statistics/outage-summary.ts";
 import type { Results } from "../statistics/results.ts";
 import { LIST } from "./conclusion-texts.ts";
+import { NOT_MEASURED, outageEffects } from "./outage-effects.ts";
 import { KEY_VALUE_GUARANTEES } from "./use-cases.ts";
 
 export interface TextTable {
@@ -18,13 +20,27 @@ export interface TextTable {
 }
 
 export const FAULT_TEXTS: Readonly<Record<OutageFault, string>> = {
-  kill: "is killed and restarted",
-  hang: "hangs",
-  wipe: "comes back empty",
+  kill: "a database is killed and restarted",
+  hang: "a database hangs",
+  wipe: "a database comes back empty",
+  reset: "a Durable Object is reset in the middle of writes",
 };
 
-const NO_OUTAGE_NOTE =
-  "bloom-sstable has no outage run, because it uses no database: locally, its Durable Object can only fail together with the Worker.";
+export const OUTAGE_COLUMNS = { down: "Database is down", dataLoss: "It loses its data" } as const;
+
+interface Measured {
+  readonly isMachineBusy: boolean;
+}
+
+const markIfBusy = ({ isMachineBusy }: Measured, text: string): string =>
+  isMachineBusy ? `${text}*` : text;
+
+const busyNote = (results: readonly Measured[]): string[] =>
+  results.some(({ isMachineBusy }) => isMachineBusy)
+    ? [
+        "An asterisk marks a busy machine: times and failed calls may be too high, and are not ranked. Lost writes, wrong results, round trips and prices still hold.",
+      ]
+    : [];
 
 export const priceText = (usd: number | null): string =>
   usd === null ? "–" : `$${usd.toFixed(2)}`;
@@ -33,11 +49,17 @@ export const priceText = (usd: number | null): string =>
 export function headlineFigures(results: Results, id: PatternId) {
   const distance = results.scenarios.distance.find(({ pattern }) => pattern === id);
   const hot = results.scenarios.hotKey.find(({ pattern }) => pattern === id);
+  const passes = defaultPasses(results, id);
+  const effects = passes.length === 0 ? null : outageEffects(passes);
   return {
     time: distance
-      ? `${ms(distance.near.meanMs.value)} / ${timeText(distance.far.meanMs.value)}`
+      ? markIfBusy(
+          distance,
+          `${ms(distance.near.meanMs.value)} / ${timeText(distance.far.meanMs.value)}`,
+        )
       : null,
-    outage: outageText(results, id),
+    outage: effects && `${effects.database}: ${effects.down}`,
+    dataLoss: effects?.dataLoss ?? null,
     hotKey: hot
       ? [
           `${compact(hot.perSecond.value)}/s`,
@@ -53,23 +75,6 @@ export function headlineFigures(results: Results, id: PatternId) {
   };
 }
 
-function outageText(results: Results, id: PatternId): string | null {
-  const outage = summarizeOutages(results, id);
-  if (outage === null) return null;
-  const { hasFailedCalls, failedShare, longestMs, lostWrites, isChecked } = outage;
-  const failed = failedShare > 0 ? `${percentText(failedShare)} failed` : "errors afterwards";
-  const served = hasFailedCalls ? failed : `no errors, slowest ${timeText(longestMs)}`;
-  const calls = outage.hasStopped ? "stops" : served;
-  const isLostWithoutWipe = results.scenarios.outage.some(
-    (one) => one.pattern === id && one.fault !== "wipe" && (one.lostWrites ?? 0) > 0,
-  );
-  if (lostWrites > 0)
-    return `${calls}, writes lost${isLostWithoutWipe ? "" : " if it comes back empty"}`;
-  if (outage.hasUnreadableWrites)
-    return `${calls}, ${outage.hasRecovered ? "some writes unreadable" : "needs an operator if it comes back empty"}`;
-  return isChecked ? `${calls}, nothing lost` : calls;
-}
-
 /** Compares the patterns that can replace each other. Returns `null` if no scenario measured one of them. */
 export function keyValueTable(results: Results): TextTable | null {
   const { distance, hotKey, outage } = results.scenarios;
@@ -83,11 +88,8 @@ export function keyValueTable(results: Results): TextTable | null {
         `Nearby / ${distance[0]?.delayMs} ms away`,
         "Times are means for one caller, with 80 % reads and 20 % writes. The distance is a delay added to each call to a database or Durable Object.",
       ],
-      [
-        "outage",
-        "A database fails",
-        `Outage figures are the worst of three faults of about ${faultText(outage)}: a database that holds the data is killed, hangs, or comes back empty. Percentages are of the calls during the fault.`,
-      ],
+      ["outage", OUTAGE_COLUMNS.down, downNote(outage)],
+      ["dataLoss", OUTAGE_COLUMNS.dataLoss, DATA_LOSS_NOTE],
       [
         "hotKey",
         "Hot key",
@@ -107,51 +109,67 @@ export function keyValueTable(results: Results): TextTable | null {
     columns: ["Pattern", ...columns.map(([, name]) => name), "Guarantee"],
     rows: measured.map((one) => [
       one.id,
-      ...columns.map(([figure]) => one[figure] ?? "not measured"),
+      ...columns.map(([figure]) => one[figure] ?? NOT_MEASURED),
       one.guarantee,
     ]),
-    notes: [
-      ...columns.map(([, , note]) => note),
-      ...(outage.length > 0 ? noOutageNote(results) : []),
-    ],
+    notes: [...columns.map(([, , note]) => note), ...busyNote([...outage, ...distance])],
   };
 }
 
-const faultText = ([first]: readonly OutageResult[]): string =>
-  first ? `${formatInteger((first.faultEndMs - first.faultStartMs) / 1_000)} s` : "";
+function downNote(passes: readonly OutageResult[]): string {
+  const hang = passes.find(({ fault }) => fault === "hang");
+  const length = hang ? ` for ${timeText(hang.faultEndMs - hang.faultStartMs)}` : "";
+  return `A database that is down is dead or hangs${length}, whichever is worse. Percentages are of the calls during the fault.`;
+}
 
-const noOutageNote = ({ patterns }: Results): string[] =>
-  patterns.some(({ pattern }) => pattern.id === "bloom-sstable") ? [NO_OUTAGE_NOTE] : [];
+const DATA_LOSS_NOTE = "A database that loses its data is killed, and restarts empty.";
 
-/** Returns a table for each scenario in the run. A scenario that measured nothing has only its notes, if any. */
+/** Returns the tables of the scenarios in the run. */
 export const scenarioTables = (results: Results): TextTable[] =>
-  [outageTable(results), distanceTable(results), hotKeyTable(results)].filter(
-    ({ rows, notes }) => rows.length + notes.length > 0,
+  [outageTable(results), faultsTable(results), distanceTable(results), hotKeyTable(results)].filter(
+    ({ rows }) => rows.length > 0,
   );
 
 /** Writes one sentence for each distinct text, naming the patterns to which it applies. */
-function groupByText<Item extends { readonly pattern: PatternId }>(
+function groupByText<Item extends Pick<OutageResult, "pattern" | "variant">>(
   items: readonly Item[],
   textOf: (item: Item) => string | null,
 ): string[] {
   return [...new Set(items.flatMap((item) => textOf(item) ?? []))].map((text) => {
-    const patterns = items.filter((item) => textOf(item) === text).map(({ pattern }) => pattern);
+    const patterns = items.filter((item) => textOf(item) === text).map(subjectName);
     return `${LIST.format(new Set(patterns))}: ${text}`;
   });
 }
 
 const normalText = ({ normalAfterMs }: OutageResult): string =>
-  normalAfterMs === null
-    ? "not in this pass"
-    : normalAfterMs === 0
-      ? "unaffected"
-      : timeText(normalAfterMs);
+  normalAfterMs === null ? "not yet" : normalAfterMs === 0 ? "unaffected" : timeText(normalAfterMs);
 
-function outageTable(results: Results): TextTable {
-  const { outage } = results.scenarios;
+/** Has a row for each pattern, followed by those of its variants. */
+function outageTable({ patterns, scenarios: { outage } }: Results): TextTable {
+  const names = patterns.flatMap(({ pattern: { id } }) =>
+    outage.filter(({ pattern }) => pattern === id).map(subjectName),
+  );
   return {
     id: "outage",
     title: "A database fails",
+    columns: ["Pattern", "Database", OUTAGE_COLUMNS.down, OUTAGE_COLUMNS.dataLoss],
+    rows: [...new Set(names)].map((name) => {
+      const effects = outageEffects(outage.filter((one) => subjectName(one) === name));
+      return [name, effects.database, effects.down, effects.dataLoss];
+    }),
+    notes: [
+      `${downNote(outage)} ${DATA_LOSS_NOTE}`,
+      ...groupByText(outage, ({ note }) => note),
+      ...busyNote(outage),
+    ],
+  };
+}
+
+function faultsTable({ scenarios: { outage } }: Results): TextTable {
+  const faults = [...new Set(outage.map(({ fault }) => `${FAULT_TEXTS[fault]} (${fault})`))];
+  return {
+    id: "faults",
+    title: "The calls during each fault",
     columns: [
       "Pattern",
       "Fault",
@@ -162,8 +180,8 @@ function outageTable(results: Results): TextTable {
       "Lost writes",
     ],
     rows: outage.map((one) => [
-      one.pattern,
-      one.fault,
+      subjectName(one),
+      markIfBusy(one, one.fault),
       percentText(one.failedShare),
       percentText(one.disturbedShare - one.failedShare),
       one.slowestSuccessMs === null ? "–" : timeText(one.slowestSuccessMs),
@@ -175,18 +193,9 @@ function outageTable(results: Results): TextTable {
           : `${formatInteger(one.lostWrites)} of ${formatInteger(one.checkedWrites)}`,
     ]),
     notes: [
-      ...(outage.length === 0
-        ? []
-        : [
-            `Under a steady rate of calls, a database is killed and restarted (kill), hangs (hang), or comes back empty (wipe). Each fault lasts about ${faultText(outage)} and is measured once. A call's time includes the client's retries. Failed and slow calls are shares of those sent during the fault, and a slow one takes ${SLOW_MS} ms longer than usual. The time until service is normal counts from the start of the fault.`,
-          ]),
-      ...groupByText(
-        outage,
-        ({ database, perSecond }) =>
-          `${database} fails, at ${compact(perSecond)} calls per second.`,
-      ),
-      ...groupByText(outage, ({ note }) => note),
-      ...(results.run.scenarios?.outage || outage.length > 0 ? noOutageNote(results) : []),
+      `Under a steady rate of calls, ${LIST.format(faults)}. Each fault is measured once. A call's time includes the client's retries. Failed and slow calls are shares of those sent during the fault, and a slow one takes ${SLOW_MS} ms longer than usual. The time until service is normal counts from the start of the fault.`,
+      ...groupByText(outage, ({ perSecond }) => `${compact(perSecond)} calls per second.`),
+      ...busyNote(outage),
     ],
   };
 }
@@ -203,20 +212,24 @@ function distanceTable({ scenarios: { distance } }: Results): TextTable {
     id: "distance",
     title: `The stores are ${distance[0]?.delayMs} ms away`,
     columns: ["Pattern", "Nearby", "Far, ms", "Far read", "Far write", "Round trips", "Price"],
-    rows: distance.map(({ pattern, near, far, roundTrips: { read, write }, usdPerMillion }) => [
-      pattern,
-      timeText(near.meanMs.value),
-      withRange(far.meanMs, ms),
-      timeOrDash(far.readMs),
-      timeOrDash(far.writeMs),
-      [read, write].map((trips) => trips?.toFixed(2) ?? "–").join(" / "),
-      priceText(usdPerMillion),
+    rows: distance.map((one) => [
+      one.pattern,
+      ...[
+        timeText(one.near.meanMs.value),
+        withRange(one.far.meanMs, ms),
+        timeOrDash(one.far.readMs),
+        timeOrDash(one.far.writeMs),
+      ].map((time) => markIfBusy(one, time)),
+      [one.roundTrips.read, one.roundTrips.write]
+        .map((trips) => trips?.toFixed(2) ?? "–")
+        .join(" / "),
+      priceText(one.usdPerMillion),
     ]),
     notes: [
-      distance.length > 0 &&
-        "Times are means for one caller, with 95 % confidence intervals in parentheses. Round trips are per read / write, and prices per million requests.",
+      "Times are means for one caller, with 95 % confidence intervals in parentheses. Round trips are per read / write, and prices per million requests.",
       common.length > 0 && `On the ring's workload: ${LIST.format(common)}.`,
       own.length > 0 && `On a workload of their own, and so not comparable: ${LIST.format(own)}.`,
+      ...busyNote(distance),
     ].filter((note) => note !== false),
   };
 }

@@ -95,8 +95,8 @@ export interface PatternSummary {
    */
   readonly usdPerMillion: number | null;
   /**
-   * Longest time without a write while nodes failed. The outage scenario gives its slowest successful call, or the time for
-   * which calls failed. Without that scenario, the figure is the torture command's.
+   * The outage scenario's slowest successful call, or the time for which calls failed. `null` without that scenario, or
+   * if the machine was busy.
    */
   readonly longestOutageMs: number | null;
   /** The worst figures of the outage scenario, and those of each fault. Like the next two, absent if not measured. */
@@ -107,6 +107,8 @@ export interface PatternSummary {
     /** `null` if no loss was found, but the writes could not be checked after every fault. */
     readonly lostWrites: number | null;
     readonly faults: readonly Omit<OutageResult, "calls">[];
+    /** The same for other options or databases, such as replica reads. They do not count towards the worst figures. */
+    readonly variants?: readonly Omit<OutageResult, "calls">[];
   };
   readonly distance?: DistanceResult;
   readonly hotKey?: HotKeyResult;
@@ -229,6 +231,7 @@ function scenarioSummaries(
   const { scenarios } = results;
   const isOwn = ({ pattern }: { readonly pattern: PatternId }) => pattern === id;
   const worst = summarizeOutages(results, id);
+  const passes = scenarios.outage.filter(isOwn).map(({ calls: _, ...figures }) => figures);
   const summaries = {
     outage:
       worst === null
@@ -237,7 +240,8 @@ function scenarioSummaries(
             failedShare: worst.failedShare,
             hasRecovered: worst.hasRecovered,
             lostWrites: worst.isChecked || worst.lostWrites > 0 ? worst.lostWrites : null,
-            faults: scenarios.outage.filter(isOwn).map(({ calls: _, ...figures }) => figures),
+            faults: passes.filter(({ variant }) => variant === undefined),
+            variants: passes.filter(({ variant }) => variant !== undefined),
           },
     distance: scenarios.distance.find(isOwn),
     hotKey: scenarios.hotKey.find(isOwn),

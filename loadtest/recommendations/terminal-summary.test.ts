@@ -20,7 +20,7 @@ describe("the first screen on a terminal", () => {
     );
     expect(text).toMatch(/^API limits +rate-limiting +[\d.]+ ms +\d+\/s +\$[\d.]+ to \$[\d.]+$/m);
     expect(text).toMatch(/^ {2}Alternative: Cloudflare Queues, if /m);
-    expect(text).toMatch(/^ {2}Or coordinator-ring: longer outages, /m);
+    expect(text).toMatch(/^ {2}Or quorum-consistency: /m);
     expect(text.replaceAll("\n", " ")).toContain("Peak throughput's bottleneck: mostly ");
     expect(text).toMatch(/^AVOID {4}leaderboard: 99 % of the requests failed/m);
     expect(text).toMatch(/^CHANGED {2}since .*: \d worse, \d better, \d+ not distinguishable$/m);

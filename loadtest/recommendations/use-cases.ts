@@ -35,7 +35,7 @@ const REDIS_GB_MAX = Math.max(...FIXED_PLANS.map(({ gb }) => gb));
 export const KEY_VALUE_GUARANTEES: readonly (readonly [PatternId, guarantee: string])[] = [
   ["coordinator-ring", "Linearizable, replicated"],
   ["quorum-consistency", "Linearizable, replicated"],
-  ["sharding-replica", "Read-your-writes; replicas lag"],
+  ["sharding-replica", "Latest write from the primary; replicas lag"],
   ["cache-aside", "Fresh reads; stored in Postgres"],
   ["bloom-sstable", "Linearizable, in one Durable Object"],
 ];

@@ -260,7 +260,7 @@ describe("the guide below the first screen", () => {
   ] as const;
   const partsOf = (failing: (typeof patterns)[number]) =>
     buildReport(syntheticRun({ patterns, failing }), null).html.split("<section").slice(3);
-  const [stores, , uses, cautions, , details] = partsOf("quorum-consistency");
+  const [stores, , uses, cautions] = partsOf("quorum-consistency");
 
   it("lists the use cases and the cautions", ({ expect }) => {
     expect(uses).toMatch(/Web application.*API gateway.*Games.*Finance.*Distributed database/);
@@ -275,12 +275,8 @@ describe("the guide below the first screen", () => {
     expect(partsOf("leaderboard")[2]).toContain('ranks<small class="bad">failed');
   });
 
-  it("gives one consistent failover time, and shows the measured outage only with its cause", ({
-    expect,
-  }) => {
+  it("gives one consistent failover time", ({ expect }) => {
     expect(stores).toMatch(/writes wait up to a few seconds.*until you promote a replica/);
-    expect(stores).not.toContain("4.2 s");
-    expect(details).toContain('"Outage after a kill">4.2 s<');
   });
 });
 

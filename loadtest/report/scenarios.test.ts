@@ -2,6 +2,7 @@ import { describe, it } from "vitest";
 import { choices } from "../recommendations/conclusion-texts.ts";
 import { drawConclusions } from "../recommendations/conclusions.ts";
 import { buildGuide } from "../recommendations/guide.ts";
+import { scenarioTables } from "../recommendations/scenario-tables.ts";
 import { COLUMNS_MAX, guideText } from "../recommendations/terminal-summary.ts";
 import type { OutageResult } from "../scenarios/outage/results.ts";
 import { computeResults, type Results } from "../statistics/results.ts";
@@ -15,7 +16,7 @@ const run = syntheticRun({
 });
 const loads = computeResults(run);
 const scenarios = syntheticScenarios(loads);
-const alone = computeResults({ ...run, sessions: [], outages: [] });
+const alone = computeResults({ ...run, sessions: [] });
 const NONE = { outage: [], distance: [], hotKey: [] };
 
 const changed = (change: Partial<Results["scenarios"]>): Results => ({
@@ -44,7 +45,7 @@ describe("the choice of a key-value pattern", () => {
     expect(said(changed({}))).toEqual([
       expect.stringMatching(/^quorum-consistency, .* 40 ms, against 3.0 s for coordinator-ring/),
       expect.stringMatching(
-        /^coordinator-ring, with an update rate of 20\/s .* 17\/s to 19\/s for the others/,
+        /coordinator-ring, with an update rate of 20\/s .* 17\/s to 19\/s for the others/,
       ),
       expect.stringMatching(/^coordinator-ring, with a mean of 32 ms/),
     ]);
@@ -83,7 +84,7 @@ describe("the report of a run with scenarios", () => {
       const { texts } = render(changed({ ...NONE, [id]: scenarios[id] }));
       for (const text of texts) {
         expect(text).not.toMatch(/NaN|Infinity|undefined|null|I need|repeats|<tbody><\/tbody>/);
-        expect(text.includes("bloom-sstable has no outage run")).toBe(id === "outage");
+        expect(text.includes("It loses its data")).toBe(id === "outage");
         expect(text.includes("For a busy counter")).toBe(id === "hotKey");
         expect(text.includes("Far write")).toBe(id === "distance");
       }
@@ -92,7 +93,7 @@ describe("the report of a run with scenarios", () => {
     },
   );
 
-  it("replaces calculated distances and earlier outages with its own", ({ expect }) => {
+  it("replaces calculated distances with its own", ({ expect }) => {
     const { texts, summary } = render({ ...loads, scenarios });
     for (const text of texts) expect(text).not.toContain("Calculated");
     expect(summary.patterns).toMatchObject([
@@ -103,14 +104,73 @@ describe("the report of a run with scenarios", () => {
     ]);
   });
 
+  it("ignores the torture figures in an older run file", ({ expect }) => {
+    const old = { faults: 3, measuredAt: "2025-01-01T00:00:00.000Z", commit: null };
+    const renderWith = (outages: typeof run.outages) => render(computeResults({ ...run, outages }));
+    expect(
+      renderWith([
+        { ...old, pattern: "coordinator-ring", longestMs: 4_200 },
+        { ...old, pattern: "quorum-consistency", longestMs: 300 },
+      ]),
+    ).toEqual(renderWith([]));
+  });
+
+  it("keeps downtime apart from data loss, and a variant apart from its pattern", ({ expect }) => {
+    const outage = scenarios.outage.flatMap((one): OutageResult[] => {
+      if (one.pattern !== "quorum-consistency") return [one];
+      if (one.fault === "wipe") return [{ ...one, slowestSuccessMs: 444 }];
+      return [
+        one,
+        { ...one, pattern: "sharding-replica", variant: "replica reads", slowestSuccessMs: 9_000 },
+        { ...one, pattern: "bloom-sstable", fault: "reset", database: "its Durable Object" },
+      ];
+    });
+    expect(
+      scenarioTables(changed({ outage }))[0]
+        ?.rows.map((row) => row.join(" | "))
+        .toSorted(),
+    ).toEqual([
+      "bloom-sstable | Durable Object | no errors when reset | not measured",
+      "coordinator-ring | one Redis database | no errors, slowest 3.0 s | nothing lost",
+      "quorum-consistency | one Redis database | no errors, slowest 40 ms | nothing lost",
+      "sharding-replica (replica reads) | one Redis database | no errors, slowest 9.0 s | not measured",
+      "sharding-replica | one Redis database | stops | data is lost",
+    ]);
+    const { summary, texts } = render(changed({ outage }));
+    expect(summary.patterns[2]).toMatchObject({
+      longestOutageMs: 4_984,
+      outage: { faults: { length: 3 }, variants: { length: 2 } },
+    });
+    for (const line of texts[1]?.split("\n") ?? [])
+      expect(line.length).toBeLessThanOrEqual(COLUMNS_MAX);
+  });
+
+  it("keeps the counts from a busy machine, but marks its times and ranks no outage", ({
+    expect,
+  }) => {
+    const busy = <Result>(one: Result) => ({ ...one, isMachineBusy: true });
+    const results = changed({
+      outage: scenarios.outage.map(busy),
+      distance: scenarios.distance.map(busy),
+    });
+    const { texts, summary, svgs } = render(results);
+    expect(drawConclusions(results).standing("outage").best).toEqual([]);
+    expect(summary.patterns[2]).toMatchObject({
+      longestOutageMs: null,
+      outage: { lostWrites: 50 },
+    });
+    expect(svgs.get("11-key-value.svg")).not.toMatch(/longest outage|ms away/);
+    expect(texts[1]).toMatch(/sharding-replica +wipe\* .* 50 of 200/);
+    expect(texts[1]).toMatch(/64 ms\* +1.00 \/ 2.00 +\$5.00/);
+    for (const text of texts) expect(text).not.toMatch(/For a balance|slowest \d/);
+  });
+
   it("gives only a lower bound for an outage that did not end", ({ expect }) => {
     const outage = scenarios.outage.map((one) =>
-      one.pattern === "sharding-replica" && one.fault === "wipe"
-        ? { ...one, normalAfterMs: null, lostWrites: null }
-        : one,
+      one.pattern === "sharding-replica" ? { ...one, normalAfterMs: null, lostWrites: null } : one,
     );
     const { svgs, summary } = render(changed({ outage }));
-    expect(svgs.get("11-key-value.svg")).toContain("over 5.0 s, unreadable keys");
+    expect(svgs.get("11-key-value.svg")).toContain("over 5.0 s, errors");
     expect(summary.patterns[2].outage).toMatchObject({ hasRecovered: false, lostWrites: null });
   });
 

@@ -228,8 +228,8 @@ const fingerprint = z.strictObject({
   busyBefore: z.number().min(0).max(1).nullable(),
 });
 
-/** The outage that the torture command measured after killing nodes, with and without data loss. */
-export const outageSchema = z.strictObject({
+/** A figure that runs before version 6 copied from an earlier run of the torture command. Reports ignore it. */
+const outageSchema = z.strictObject({
   pattern: patternId,
   /** The longest time without an acknowledged write on a key. */
   longestMs: z.number().nonnegative(),
@@ -329,4 +329,3 @@ export type Requests = z.infer<typeof requests>;
 export type Resources = z.infer<typeof resources>;
 export type GeneratorLimits = z.infer<typeof generatorLimits>;
 export type Fingerprint = z.infer<typeof fingerprint>;
-export type Outage = z.infer<typeof outageSchema>;

@@ -11,7 +11,7 @@ import { sumBy } from "../statistics/load-numbers.ts";
 const TYPICAL_MS = { request: 2.5, throughputSession: 16_000 } as const;
 /** A scenario's duration per pattern, which hardly depends on the machine. */
 const SCENARIO_MS: Readonly<Record<ScenarioId, number>> = {
-  outage: 70_000,
+  outage: 42_000,
   distance: 20_000,
   "hot-key": 25_000,
 };

@@ -4,8 +4,8 @@ import { dirname, join } from "node:path";
 import { bundleFarEntry, FAR_ENTRIES, shippedEntryPath } from "./far-worker.ts";
 
 const [outDir = "."] = process.argv.slice(2);
-for (const [entry, module] of Object.entries(FAR_ENTRIES)) {
+for (const [entry, code] of Object.entries(FAR_ENTRIES)) {
   const file = join(outDir, shippedEntryPath(entry));
   mkdirSync(dirname(file), { recursive: true });
-  writeFileSync(file, await bundleFarEntry(module));
+  writeFileSync(file, await bundleFarEntry(code));
 }

@@ -13,26 +13,35 @@ import { DELAY_BINDING, DELAYED_CALLS_PATH, type DelayedCalls, SET_DELAY_PATH } 
 /** The round-trip time between the Worker and its stores. */
 export const DISTANCE_MS = 30;
 
+const SERVICE_MODULE = "service.mjs";
+
 /**
- * What a far Worker can run: the service as it is (`null`), or a module, given by its path without the extension, whose
- * `createWorker` takes the library's `patterns` and returns a `Handler`.
+ * What a far Worker can run: the service as it is, the service with a sorted store that can be reset, or an app that uses
+ * the library. Each entry is code that defines `worker`, a `Handler`.
  */
 export const FAR_ENTRIES = {
-  service: null,
-  "hot-key": "loadtest/scenarios/hot-key/worker",
-} satisfies Record<string, string | null>;
+  service: `import worker from "./${SERVICE_MODULE}";`,
+  outage: `
+    import service, { SstableStore as Store } from "./${SERVICE_MODULE}";
+    import { resettable, withResets } from "./loadtest/scenarios/outage/resettable-store";
+    export const SstableStore = resettable(Store);
+    const worker = withResets(service);`,
+  "hot-key": `
+    import { patterns } from "./functions/library/patterns";
+    import { createWorker } from "./loadtest/scenarios/hot-key/worker";
+    const worker = createWorker(patterns);`,
+};
 export type FarEntry = keyof typeof FAR_ENTRIES;
 
 /** Where the package keeps a bundled entry, relative to its root. */
 export const shippedEntryPath = (entry: string): string => join("far-workers", `${entry}.js`);
-
-const SERVICE_MODULE = "service.mjs";
 
 export interface FarWorkerOptions {
   readonly entry: FarEntry;
   /** All isolates share the same Durable Objects. */
   readonly isolates: number;
   readonly delayMs: number;
+  readonly bindings?: Readonly<Record<string, string>>;
 }
 
 export interface FarWorker extends ExtraWorker {
@@ -45,14 +54,14 @@ export interface FarWorker extends ExtraWorker {
 /** @param startWorker the method of the lab's own stack */
 export async function startFarWorker(
   startWorker: StartWorker,
-  { entry, isolates, delayMs }: FarWorkerOptions,
+  { entry, isolates, delayMs, bindings }: FarWorkerOptions,
 ): Promise<FarWorker> {
   const code = IS_PACKAGE
     ? await readFile(join(ROOT, shippedEntryPath(entry)), "utf8")
     : await bundleFarEntry(FAR_ENTRIES[entry]);
   const worker = await startWorker({
     isolates,
-    bindings: { [DELAY_BINDING]: String(delayMs) },
+    bindings: { ...bindings, [DELAY_BINDING]: String(delayMs) },
     async writeBundle(dir, { serviceDir }) {
       await cp(serviceDir, dir, { recursive: true });
       await rename(join(dir, "index.js"), join(dir, SERVICE_MODULE));
@@ -79,17 +88,11 @@ async function sumDelayedCalls(urls: readonly string[]): Promise<DelayedCalls> {
 }
 
 /** Needs a checkout. The package ships the results, and does not install esbuild. */
-export async function bundleFarEntry(module: string | null): Promise<string> {
+export async function bundleFarEntry(entryCode: string): Promise<string> {
   const { build }: typeof import("esbuild") = createRequire(import.meta.url)("esbuild");
-  const worker =
-    module === null
-      ? `import worker from "./${SERVICE_MODULE}";`
-      : `import { createWorker } from "./${module}";
-         import { patterns } from "./functions/library/patterns";
-         const worker = createWorker(patterns);`;
   const contents = `
     import { far } from "./loadtest/scenarios/far-env";
-    ${worker}
+    ${entryCode}
     export * from "./${SERVICE_MODULE}";
     export default far(worker);`;
   const { outputFiles } = await build({

@@ -17,11 +17,18 @@ export interface OutageSummary {
   readonly isChecked: boolean;
   /** Whether some could not be read back, so that more may have been lost. */
   readonly hasUnreadableWrites: boolean;
+  readonly isMachineBusy: boolean;
 }
 
+/** The passes in which the pattern had its default options, and the database with its data failed. */
+export const defaultPasses = ({ scenarios }: Results, id: PatternId): OutageResult[] =>
+  scenarios.outage.filter(({ pattern, variant }) => pattern === id && variant === undefined);
+
 /** Returns `null` if the scenario did not measure the pattern. */
-export function summarizeOutages({ scenarios }: Results, id: PatternId): OutageSummary | null {
-  const passes = scenarios.outage.filter(({ pattern }) => pattern === id);
+export const summarizeOutages = (results: Results, id: PatternId): OutageSummary | null =>
+  summarizePasses(defaultPasses(results, id));
+
+export function summarizePasses(passes: readonly OutageResult[]): OutageSummary | null {
   if (passes.length === 0) return null;
   const worst = (figure: (pass: OutageResult) => number) => Math.max(...passes.map(figure));
   return {
@@ -33,6 +40,7 @@ export function summarizeOutages({ scenarios }: Results, id: PatternId): OutageS
     lostWrites: worst(({ lostWrites }) => lostWrites ?? 0),
     isChecked: passes.every((pass) => pass.lostWrites !== null && pass.checkedWrites > 0),
     hasUnreadableWrites: passes.some(({ lostWrites }) => lostWrites === null),
+    isMachineBusy: passes.some(({ isMachineBusy }) => isMachineBusy),
   };
 }
 
@@ -46,10 +54,16 @@ function outageMs({ calls, slowestSuccessMs }: OutageResult): number {
   return Math.max(slowestSuccessMs ?? 0, failingMs);
 }
 
-/** From this run's outage scenario, or else from an earlier run of the torture command. */
-export const longestOutageMs = (result: PatternResult, results: Results): number | null =>
-  summarizeOutages(results, result.pattern.id)?.longestMs ?? result.outage?.longestMs ?? null;
+/** Returns `null` unless this run measured it on a quiet machine. */
+export function longestOutageMs({ pattern }: PatternResult, results: Results): number | null {
+  const summary = summarizeOutages(results, pattern.id);
+  return summary === null || summary.isMachineBusy ? null : summary.longestMs;
+}
 
 /** Such as `21 s`, or `over 30 s` if the outage had not ended when the measurement did. */
-export const outageLengthText = ({ hasRecovered, longestMs }: OutageSummary): string =>
-  `${hasRecovered ? "" : "over "}${timeText(longestMs)}`;
+export const outageLengthText = ({
+  hasRecovered,
+  longestMs,
+  isMachineBusy,
+}: OutageSummary): string =>
+  isMachineBusy ? "busy machine" : `${hasRecovered ? "" : "over "}${timeText(longestMs)}`;

@@ -5,7 +5,7 @@
  */
 import { STEADY_FRACTIONS, TARGET_UTILIZATION, TIERS, type TierId } from "../protocol/tiers.ts";
 import { scenarioFailures } from "../run-file/scenarios.ts";
-import type { Load, MeasuredPattern, Outage, Run, Session } from "../run-file/schema.ts";
+import type { Load, MeasuredPattern, Run, Session } from "../run-file/schema.ts";
 import { computeDistanceResults, type DistanceResult } from "../scenarios/distance/results.ts";
 import { computeHotKeyResults, type HotKeyResult } from "../scenarios/hot-key/results.ts";
 import { computeOutageResults, type OutageResult } from "../scenarios/outage/results.ts";
@@ -75,7 +75,6 @@ export interface PatternResult {
   readonly violations: number;
   /** What the last session of the heaviest tier exercised. Empty in runs before version 4. */
   readonly evidence: NonNullable<Session["evidence"]>;
-  readonly outage: Outage | null;
   /** Estimated cost in US dollars of a million requests of this mix in a deployment, or `null` if unknown. */
   readonly usdPerMillion: number | null;
   /** Mean store round trips and requests per operation. They are `null` if no response reported them. */
@@ -184,7 +183,6 @@ function computePatternResult(run: Run, pattern: MeasuredPattern): PatternResult
     evidence:
       sessions.findLast(({ loads }) => loads.some(({ tier }) => tier === response.at(-1)?.tier))
         ?.evidence ?? [],
-    outage: run.outages.find((outage) => outage.pattern === pattern.id) ?? null,
     usdPerMillion: usdPerMillion(pattern, sessions, response[0]?.meanMs.value ?? 0),
     operations: pattern.operations.map(({ label, share }, operation) => {
       const costs = sessions.flatMap(({ cost }) =>

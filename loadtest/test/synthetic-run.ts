@@ -77,15 +77,7 @@ export function syntheticRun(plan: SyntheticPlan = {}): Run {
     limit: { quantile: 0.99, ms: 50 },
     patterns: patterns.map(syntheticPattern),
     sessions,
-    outages: patterns
-      .filter((pattern) => pattern === "coordinator-ring" || pattern === "quorum-consistency")
-      .map((pattern) => ({
-        pattern,
-        longestMs: pattern === "coordinator-ring" ? 4_200 : 310,
-        faults: 12,
-        measuredAt: "2026-01-01T00:00:00.000Z",
-        commit: null,
-      })),
+    outages: [],
     verdict: validateRun(sessions),
   };
 }

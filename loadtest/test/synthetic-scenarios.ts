@@ -30,6 +30,8 @@ function outage(pattern: PatternId, fault: OutageResult["fault"]): OutageResult 
     normalAfterMs: isStopped ? 5_000 : 0,
     checkedWrites: 200,
     lostWrites: isStopped && fault === "wipe" ? 50 : 0,
+    wrongResults: 0,
+    isMachineBusy: false,
     note: null,
   };
 }
@@ -54,6 +56,7 @@ export function syntheticScenarios({ patterns }: Results): Results["scenarios"] 
       far: times(32 + 4 * index),
       roundTrips: { read: 1, write: 2 },
       usdPerMillion: 5,
+      isMachineBusy: false,
     })),
     hotKey: ids.map((pattern, index) => ({
       pattern,

@@ -3,13 +3,13 @@
  * Draws every call during a fault, in the manner of Jepsen's latency plots. Plot would write an element for each of
  * thousands of calls. Here, a panel has two paths, and calls that would overlap are drawn once.
  */
-import type { OutageResult } from "../../scenarios/outage/results.ts";
+import { type OutageResult, subjectName } from "../../scenarios/outage/results.ts";
 import { percentText, timeText } from "../../statistics/format.ts";
 import { element, join, type Markup } from "../markup.ts";
 import { type Chart, type Drawing, NARROW_WIDTH } from "./draw.ts";
 
 const WIDE_WIDTH = 840;
-const [LEFT_PX, GAP_PX, TOP_PX, PLOT_PX, BOTTOM_PX, LEGEND_PX] = [46, 12, 40, 84, 20, 20];
+const [LEFT_PX, GAP_PX, TOP_PX, PLOT_PX, BOTTOM_PX, LEGEND_PX] = [46, 12, 50, 84, 20, 20];
 const PANEL_PX = TOP_PX + PLOT_PX + BOTTOM_PX;
 /** The scale spans five powers of ten. Calls beyond it are drawn at its edge. */
 const [LOG_MS_MIN, LOG_MS_MAX] = [-0.5, 4.5];
@@ -19,13 +19,15 @@ const SHAPES = {
   cross: { gridPx: 5, path: "m-2-2l4 4m0-4l-4 4", stroke: "var(--bad)", "stroke-width": 1 },
 } as const;
 
-const summary = ({ failedShare, slowestSuccessMs }: OutageResult): string =>
-  `${percentText(failedShare)} failed${slowestSuccessMs === null ? "" : `, max ${timeText(slowestSuccessMs)}`}`;
+const summary = ({ failedShare, slowestSuccessMs, isMachineBusy }: OutageResult): string =>
+  isMachineBusy
+    ? "busy machine"
+    : `${percentText(failedShare)} failed${slowestSuccessMs === null ? "" : `, max ${timeText(slowestSuccessMs)}`}`;
 
 export const callsChart = (
   passes: readonly OutageResult[],
 ): Pick<Chart, "alternative" | "referenceMark" | "wide" | "narrow"> => ({
-  alternative: passes.map((pass) => `${pass.pattern}: ${summary(pass)}`).join("; "),
+  alternative: passes.map((pass) => `${subjectName(pass)}: ${summary(pass)}`).join("; "),
   referenceMark: null,
   wide: drawPasses(passes, WIDE_WIDTH, 3),
   narrow: drawPasses(passes, NARROW_WIDTH, 2),
@@ -82,7 +84,9 @@ function drawPanel(pass: OutageResult, widthPx: number, hasAxis: boolean): Marku
     label(xOf(firstMs + index * stepMs), PLOT_PX + 14, "middle", `${(index * stepMs) / 1_000} s`),
   );
   return join([
-    element("text", { y: -20, "text-anchor": "start" }, pass.pattern),
+    // A narrow panel has no room for the pattern and its variant on one line.
+    element("text", { y: pass.variant ? -34 : -20, "text-anchor": "start" }, pass.pattern),
+    pass.variant ? element("text", { y: -20, "text-anchor": "start" }, `(${pass.variant})`) : null,
     label(0, -6, "start", summary(pass)),
     element("rect", {
       x: xOf(faultStartMs),

@@ -3,7 +3,11 @@ import type { PatternId } from "../../../shared/patterns.ts";
 import { FAULT_TEXTS } from "../../recommendations/scenario-tables.ts";
 import { KEY_VALUE_PATTERNS } from "../../recommendations/use-cases.ts";
 import { compact, timeText } from "../../statistics/format.ts";
-import { outageLengthText, summarizeOutages } from "../../statistics/outage-summary.ts";
+import {
+  defaultPasses,
+  outageLengthText,
+  summarizePasses,
+} from "../../statistics/outage-summary.ts";
 import type { Results } from "../../statistics/results.ts";
 import { element, join } from "../markup.ts";
 import { callsChart } from "./calls.ts";
@@ -25,15 +29,15 @@ export function keyValueChart(results: Results): Chart | null {
       : { heading, ...rowsChart(rows) };
   };
   const parts = [
-    part("A database fails: longest outage, in seconds", (id) => {
-      const outage = summarizeOutages(results, id);
+    part("A database is down: longest outage, in seconds", (id) => {
+      const passes = defaultPasses(results, id).filter(({ fault }) => fault !== "wipe");
+      const outage = summarizePasses(passes);
       if (outage === null) return undefined;
       const calls = outage.hasFailedCalls ? "errors" : "no errors";
-      const writes = outage.hasUnreadableWrites ? "unreadable keys" : null;
-      const effect = outage.lostWrites > 0 ? "lost writes" : (writes ?? calls);
+      const effect = outage.lostWrites > 0 ? "lost writes" : calls;
       return {
-        ends: [outage.longestMs / 1_000],
-        label: `${outageLengthText(outage)}, ${effect}`,
+        ends: outage.isMachineBusy ? [] : [outage.longestMs / 1_000],
+        label: `${outageLengthText(outage)}, ${effect}${passes[0]?.fault === "reset" ? " when reset" : ""}`,
       };
     }),
     part(`${hotKey[0]?.callers} callers on one key: updates per second`, (id) => {
@@ -41,7 +45,7 @@ export function keyValueChart(results: Results): Chart | null {
       return one && estimateRow(one.perSecond, (value) => `${compact(value)}/s`);
     }),
     part(`Stores ${distance[0]?.delayMs} ms away: mean response time, in ms`, (id) => {
-      const one = distance.find(({ pattern }) => pattern === id);
+      const one = distance.find(({ pattern, isMachineBusy }) => pattern === id && !isMachineBusy);
       return one && estimateRow(one.far.meanMs, timeText);
     }),
   ].flat();
@@ -64,7 +68,7 @@ export function keyValueChart(results: Results): Chart | null {
   return {
     id: "11-key-value",
     title: "Where the key-value patterns differ",
-    note: "Thin lines are 95 % confidence intervals. An outage is the slowest successful call, or the time for which calls failed, in the worst of the faults.",
+    note: "Thin lines are 95 % confidence intervals. An outage is the slowest successful call, or the time for which calls failed, while the database was dead or hung.",
     alternative: parts.map(({ heading, alternative }) => `${heading}. ${alternative}.`).join(" "),
     referenceMark: null,
     wide: stack("wide"),
@@ -78,7 +82,7 @@ export const outageCharts = ({ scenarios: { outage } }: Results): Chart[] =>
     if (passes.length === 0) return [];
     return {
       id: `12-outage-${fault}`,
-      title: `Calls over time while a database ${text}`,
+      title: `Calls over time while ${text}`,
       note: "Each call's response time, on a logarithmic scale, by its scheduled start. The fault is shaded. Dots are successful calls, and crosses are failed ones.",
       ...callsChart(passes),
     };

@@ -1,6 +1,6 @@
 import type { ConsistencyLevel } from "../../protocol/journey-meta.ts";
 import type { Guide } from "../../recommendations/guide.ts";
-import { formatInteger, percent, timeText } from "../../statistics/format.ts";
+import { formatInteger, percent } from "../../statistics/format.ts";
 import { outageLengthText, summarizeOutages } from "../../statistics/outage-summary.ts";
 import { evidenceText, type PatternResult } from "../../statistics/results.ts";
 import type { Markup } from "../markup.ts";
@@ -55,10 +55,9 @@ export function verificationSection(patterns: readonly PatternResult[]): Markup 
 
 export const reliabilitySection = ({ reliability, results }: Guide): Markup => {
   const hasScenario = results.scenarios.outage.length > 0;
-  const outageText = ({ pattern, outage }: PatternResult) => {
+  const outageText = ({ pattern }: PatternResult) => {
     const summary = summarizeOutages(results, pattern.id);
-    if (summary !== null) return outageLengthText(summary);
-    return outage ? timeText(outage.longestMs) : "–";
+    return summary === null ? "–" : outageLengthText(summary);
   };
   return details(
     "Ranking by reliability",
@@ -66,7 +65,7 @@ export const reliabilitySection = ({ reliability, results }: Guide): Markup => {
       "Patterns share a rank if the difference between their error rates could be due to chance. ",
       hasScenario
         ? "The last column is the slowest successful call, or the time for which calls failed, during the worst fault."
-        : "The last column is the longest wait for a write while the torture command killed nodes, or a dash if that command had not been run. A node that hangs takes longer to detect.",
+        : "To measure outages, run the lab with --scenario outage.",
     ),
     table(
       null,
@@ -77,7 +76,7 @@ export const reliabilitySection = ({ reliability, results }: Guide): Markup => {
           "Wrong responses",
           "Failed checks",
           "Error rate, upper bound (95 %)",
-          hasScenario ? "Longest outage" : "Outage after a kill",
+          ...(hasScenario ? ["Longest outage"] : []),
         ].map(numericColumn),
       ],
       reliability.map(({ pattern, rank, estimate, result }) => [
@@ -86,7 +85,7 @@ export const reliabilitySection = ({ reliability, results }: Guide): Markup => {
         `${formatInteger(result.wrongAnswers)} of ${formatInteger(result.answers)}`,
         `${formatInteger(result.violations)} of ${formatInteger(result.checked)}`,
         percent(estimate.high, 3),
-        outageText(result),
+        ...(hasScenario ? [outageText(result)] : []),
       ]),
     ),
   );

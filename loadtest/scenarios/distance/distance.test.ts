@@ -44,6 +44,13 @@ describe("the results of the distance scenario", () => {
     });
   });
 
+  it("are marked if the machine was busy, and keep their round trips and price", () => {
+    const doubts = ["leaderboard: other programs used 30 % of the CPU"];
+    const record = { failures: [], doubts, disturbances: doubts, delayMs: 30, patterns: [RING] };
+    expect(computeDistanceResults(record)).toEqual([{ ...resultOf(), isMachineBusy: true }]);
+    expect(resultOf()?.isMachineBusy).toBe(false);
+  });
+
   it("have no read time for a workload without reads", () => {
     const operations = RING.operations.map((one) => ({ ...one, kind: "write" as const }));
     expect(resultOf({ operations })).toMatchObject({

@@ -107,6 +107,7 @@ function toRecord(
   delayedCalls: Readonly<Record<string, number>>,
 ): DistanceRecord {
   const record: DistanceRecord = { failures: [], doubts: [], delayMs: DISTANCE_MS, patterns: [] };
+  const disturbances: string[] = [];
   const sent = measured.map(({ result }) => (result && "records" in result ? result.records : []));
   const selected = selectMeasured(sent, sizes);
   for (const [at, { journey, result, usage }] of measured.entries()) {
@@ -127,12 +128,15 @@ function toRecord(
     record.patterns.push(patternRecord);
     record.failures.push(...failures.map((reason) => ({ pattern, reason })));
     record.doubts.push(...doubts.map((doubt) => `${pattern}: ${doubt}`));
+    disturbances.push(...(verdict.disturbances ?? []).map((doubt) => `${pattern}: ${doubt}`));
   }
-  return record;
+  return { ...record, disturbances };
 }
 
 /** The generator's message is not stored, because it may contain a path or an address. */
-function sessionVerdict(result: Measured["result"]): { failures: string[]; doubts: string[] } {
+function sessionVerdict(
+  result: Measured["result"],
+): Pick<FinishedSession["session"], "failures" | "doubts" | "disturbances"> {
   if (result !== undefined && !(result instanceof LoadFailedError)) return result.session;
   return result?.isRejected
     ? { failures: ["it rejected the first requests, so no load could be sent"], doubts: [] }
@@ -152,7 +156,7 @@ function toColumns(requests: readonly RequestRecord[]): RequestColumns {
   };
 }
 
-function describeResult({ pattern, near, far }: DistanceResult): string {
+function describeResult({ pattern, near, far, isMachineBusy }: DistanceResult): string {
   const describe = (name: string, key: keyof Times) => {
     const [nearMs, farMs] = [near[key], far[key]];
     return nearMs && farMs
@@ -160,5 +164,5 @@ function describeResult({ pattern, near, far }: DistanceResult): string {
       : [];
   };
   const times = [describe("reads", "readMs"), describe("writes", "writeMs")].flat();
-  return `  ${pattern.padEnd(20)} ${times.join("   ")}`;
+  return `  ${pattern.padEnd(20)} ${times.join("   ")}${isMachineBusy ? " (busy machine)" : ""}`;
 }

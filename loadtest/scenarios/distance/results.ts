@@ -27,6 +27,8 @@ export interface DistanceResult {
   readonly roundTrips: { readonly read: number | null; readonly write: number | null };
   /** The list price of a million requests of this workload, or `null` if unknown. */
   readonly usdPerMillion: number | null;
+  /** If so, the times may be too high. The patterns ran together, so this holds for all of them or for none. */
+  readonly isMachineBusy: boolean;
 }
 
 type Operations = PatternRecord["operations"];
@@ -38,7 +40,12 @@ const BATCHES = 10;
 const PROCESS_HALF_WIDTH = SINGLE_REPEAT_HALF_WIDTH / Math.SQRT2;
 
 /** Leaves out the patterns that have too few requests. The record has a doubt for each of them. */
-export function computeDistanceResults({ delayMs, patterns }: DistanceRecord): DistanceResult[] {
+export function computeDistanceResults({
+  delayMs,
+  patterns,
+  disturbances = [],
+}: DistanceRecord): DistanceResult[] {
+  const isMachineBusy = disturbances.length > 0;
   return patterns.filter(hasEnoughRequests).flatMap((record) => {
     const { pattern, isCommonWorkload, operations } = record;
     const near = computeTimes(record.near, operations, 0);
@@ -48,7 +55,16 @@ export function computeDistanceResults({ delayMs, patterns }: DistanceRecord): D
       weightedMean(record.far, "roundTrips", sharesOf(operations, kind))?.value ?? null;
     const roundTrips = { read: trips("read"), write: trips("write") };
     const usd = price(record, near.meanMs.value);
-    return { pattern, isCommonWorkload, delayMs, near, far, roundTrips, usdPerMillion: usd };
+    return {
+      pattern,
+      isCommonWorkload,
+      delayMs,
+      near,
+      far,
+      roundTrips,
+      usdPerMillion: usd,
+      isMachineBusy,
+    };
   });
 }
 

@@ -1,47 +1,64 @@
 /** @module The databases that fail in the outage scenario, how they fail, and the evidence that they did. */
+import { setTimeout as sleep } from "node:timers/promises";
 import { Redis } from "@upstash/redis";
 import * as z from "zod";
 import type { StackFile } from "../../../local/stack/stack-file.ts";
 import { sqlOverHttp } from "../../../shared/postgres/sql-over-http.ts";
 import { ControlError, controlStack } from "../../runner/stack/control-stack.ts";
-import type { OutageFault } from "./results.ts";
+import type { OutageFault } from "./record.ts";
+import { RESETS_PATH } from "./resettable-store.ts";
 
-/** The keys are the names that the control endpoint uses. */
+/** Except for `object`, the keys are the names that the control endpoint uses. The rates are calls per subject. */
 export const DATABASES = {
-  "node-1": "one of three Redis nodes",
-  "shard-1-primary": "the primary of one of three shards",
-  postgres: "Postgres",
-  main: "the only Redis",
+  "node-1": { name: "one of three Redis nodes", perSecond: 40 },
+  "shard-1-primary": { name: "the primary of one of three shards", perSecond: 40 },
+  postgres: { name: "Postgres", perSecond: 40 },
+  // Seven subjects share this pass. At the full rate, their retries would saturate a small machine.
+  main: { name: "the only Redis", perSecond: 10 },
+  object: { name: "its Durable Object", perSecond: 40 },
 } as const;
 
 export type DatabaseId = keyof typeof DATABASES;
 
+export const canHaveFault = (database: DatabaseId, fault: OutageFault): boolean =>
+  (database === "object") === (fault === "reset");
+
+interface OutagePlan {
+  readonly stack: StackFile;
+  readonly workerUrls: readonly string[];
+  readonly database: DatabaseId;
+  readonly fault: OutageFault;
+  readonly faultMs: number;
+  readonly signal: AbortSignal;
+}
+
 export interface Outage {
-  begin(): Promise<unknown>;
   /** Resolves when the database is back. */
-  end(): Promise<unknown>;
+  run(): Promise<void>;
   /** Call it when the pass is over, because the stack takes a moment to reconnect to the database. */
   hasOccurred(): Promise<boolean>;
 }
 
 const MARKER = "outage_marker";
+const RESETS = 5;
 
 const faultsSchema = z.array(z.object({ id: z.string(), hits: z.int() }));
 
-export async function prepareOutage(
-  stack: StackFile,
-  target: DatabaseId,
-  fault: OutageFault,
-): Promise<Outage> {
-  if (fault === "hang") return prepareHang(stack, target);
+export async function prepareOutage(plan: OutagePlan): Promise<Outage> {
+  const { stack, database: target, fault, faultMs, signal } = plan;
+  if (fault === "hang") return prepareHang(plan);
+  if (fault === "reset") return prepareResets(plan);
   const path = `/processes/${target}`;
   const readProcess = () => controlStack(stack, { method: "GET", path });
   const marker = target === "postgres" ? postgresMarker(stack) : redisMarker(stack, target);
   if (fault === "wipe") await marker.write();
   const { pid } = await readProcess();
   return {
-    begin: () => controlStack(stack, { path: `${path}/kill`, body: { hold: true } }),
-    end: () => controlStack(stack, { path: `${path}/${fault === "wipe" ? "wipe" : "start"}` }),
+    async run() {
+      await controlStack(stack, { path: `${path}/kill`, body: { hold: true } });
+      await sleep(faultMs, undefined, { signal });
+      await controlStack(stack, { path: `${path}/${fault === "wipe" ? "wipe" : "start"}` });
+    },
     async hasOccurred() {
       const now = await readProcess();
       const hasRestarted = now["state"] === "up" && now["pid"] !== pid;
@@ -50,19 +67,33 @@ export async function prepareOutage(
   };
 }
 
-function prepareHang(stack: StackFile, target: DatabaseId): Outage {
-  let id: unknown;
+function prepareHang({ stack, database: target, faultMs, signal }: OutagePlan): Outage {
   let hits = 0;
   return {
-    async begin() {
-      ({ id } = await controlStack(stack, { path: "/faults", body: { target, kind: "hang" } }));
-    },
-    async end() {
+    async run() {
+      const { id } = await controlStack(stack, { path: "/faults", body: { target, kind: "hang" } });
+      await sleep(faultMs, undefined, { signal });
       const { faults } = await controlStack(stack, { method: "GET", path: "/faults" });
       hits = faultsSchema.parse(faults).find((one) => one.id === id)?.hits ?? 0;
       await controlStack(stack, { method: "DELETE", path: `/faults/${id}` });
     },
     hasOccurred: async () => hits > 0,
+  };
+}
+
+function prepareResets({ workerUrls, faultMs, signal }: OutagePlan): Outage {
+  const callWorkers = (method: "GET" | "POST") =>
+    Promise.all(
+      workerUrls.map(async (url) => (await fetch(url + RESETS_PATH, { method, signal })).json()),
+    );
+  return {
+    async run() {
+      for (let done = 0; done < RESETS; done += 1) {
+        await callWorkers("POST");
+        await sleep(faultMs / RESETS, undefined, { signal });
+      }
+    },
+    hasOccurred: async () => (await callWorkers("GET")).every((restarts) => Number(restarts) > 0),
   };
 }
 

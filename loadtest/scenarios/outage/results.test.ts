@@ -1,7 +1,10 @@
 import { describe, it } from "vitest";
+import { PATTERNS } from "../../../shared/patterns.ts";
+import { planPasses } from "./measure.ts";
 import { type OutageSeries, outageRecordSchema } from "./record.ts";
-import { computeOutageResults, toResult } from "./results.ts";
+import { computeOutageResults, subjectName, toResult } from "./results.ts";
 import { judgeOutage } from "./verdict.ts";
+import { SUBJECTS } from "./workloads.ts";
 
 const range = (from: number, to: number) => Array.from({ length: to - from }, (_, n) => from + n);
 
@@ -28,6 +31,27 @@ function series(
     ...changes,
   };
 }
+
+describe("the passes", () => {
+  const passes = planPasses(SUBJECTS);
+
+  it("cover every pattern", ({ expect }) => {
+    const covered = passes.flatMap(({ subjects }) => subjects.map(({ pattern }) => pattern));
+    expect(new Set(covered)).toEqual(new Set(PATTERNS.map(({ id }) => id)));
+  });
+
+  it("fail one database at a time, and run only the patterns that use it", ({ expect }) => {
+    const wipes = passes.filter(({ fault }) => fault === "wipe");
+    expect(wipes.map(({ database, subjects }) => [database, ...subjects.map(subjectName)])).toEqual(
+      [
+        ["node-1", "coordinator-ring", "quorum-consistency", "distributed-lock"],
+        ["shard-1-primary", "sharding-replica", "sharding-replica (replica reads)"],
+        ["postgres", "cache-aside"],
+        expect.arrayContaining(["main", "cache-aside (Redis cache)", "session-store"]),
+      ],
+    );
+  });
+});
 
 describe("the figures of an outage", () => {
   it("shows no pause for a pattern that carries on, whatever happened before the fault", ({
@@ -88,7 +112,7 @@ describe("the figures of an outage", () => {
       lostWrites: null,
       note: expect.stringMatching(/13 of 40.*operator/),
     });
-    expect(judgeOutage([shards])).toEqual({ failures: [], doubts: [] });
+    expect(judgeOutage([shards])).toEqual({ failures: [], doubts: [], disturbances: [] });
   });
 });
 
@@ -98,6 +122,7 @@ describe("the verdict on an outage", () => {
     ["quorum-consistency", "wipe", true],
     ["cache-aside", "kill", true],
     ["leaderboard", "hang", true],
+    ["bloom-sstable", "reset", true],
     ["cache-aside", "wipe", false],
     ["sharding-replica", "kill", false],
     ["leaderboard", "wipe", false],
@@ -108,9 +133,42 @@ describe("the verdict on an outage", () => {
       expect(judgeOutage([series({ pattern, fault, lostWrites: 3 })])).toEqual({
         failures: isFailure ? [{ pattern, reason }] : [],
         doubts: [],
+        disturbances: [],
       });
     },
   );
+
+  it.for([
+    ["cache-aside", "Redis cache", "wipe", 1],
+    ["rate-limiting", "Durable Objects", "wipe", 1],
+    ["rate-limiting", "fail-open", "wipe", 0],
+    ["sharding-replica", "replica reads", "hang", 0],
+  ] as const)(
+    "a stale read of %s (%s) in a %s makes %i failures",
+    ([pattern, variant, fault, count], { expect }) => {
+      const { failures } = judgeOutage([series({ pattern, variant, fault, wrongResults: 1 })]);
+      expect(failures).toHaveLength(count);
+    },
+  );
+
+  it("blames a busy machine for timeouts, but not for lost writes or a missing fault", ({
+    expect,
+  }) => {
+    const flaws = { failed: { deadline: [7] }, lostWrites: 3, hasOccurred: false };
+    const { failures, doubts, disturbances } = judgeOutage([series({ ...flaws, lateMs: 400 })]);
+    expect(failures).toHaveLength(1);
+    expect(doubts).toEqual([expect.stringContaining("was not killed"), ...(disturbances ?? [])]);
+    expect(judgeOutage([series(flaws)]).disturbances).toEqual([]);
+  });
+
+  it("marks a pass beside other programs, but accepts it if the schedule was kept", ({
+    expect,
+  }) => {
+    const busy = series({ otherProgramsShare: 0.5 });
+    expect(toResult(busy).isMachineBusy).toBe(true);
+    expect(judgeOutage([busy]).doubts).toEqual([]);
+    expect(toResult(series({ otherProgramsShare: 0.05 })).isMachineBusy).toBe(false);
+  });
 
   it("fails stale reads and overlapping leases", ({ expect }) => {
     const lock = series({ pattern: "distributed-lock", fault: "wipe", wrongResults: 2 });

@@ -1,14 +1,13 @@
 /** @module What the outage scenario shows for each pattern and fault. */
 import type { PatternId } from "../../../shared/patterns.ts";
 import { median } from "../../statistics/quantile.ts";
-import type { OutageRecord, OutageSeries } from "./record.ts";
-
-/** The database is killed and restarted, hangs, or is killed and comes back empty. */
-export type OutageFault = "kill" | "hang" | "wipe";
+import type { OutageFault, OutageRecord, OutageSeries, OutageVariant } from "./record.ts";
 
 /** One pattern during one fault. */
 export interface OutageResult {
   readonly pattern: PatternId;
+  /** Absent if the pattern has its default options, and the database that fails holds its data. */
+  readonly variant?: OutageVariant;
   readonly fault: OutageFault;
   /** The database that failed, such as `one of three Redis nodes`. */
   readonly database: string;
@@ -33,6 +32,10 @@ export interface OutageResult {
   /** The acknowledged writes that were checked afterwards, and how many were gone. `null` if they could not be read. */
   readonly checkedWrites: number;
   readonly lostWrites: number | null;
+  /** Reads that missed an acknowledged write, and leases that overlapped or whose fencing token did not rise. */
+  readonly wrongResults: number;
+  /** If so, the times and the shares of failed and slow calls may be too high. Lost writes and wrong results still hold. */
+  readonly isMachineBusy: boolean;
   /** A sentence that the figures need, such as what an operator has to do. */
   readonly note: string | null;
 }
@@ -45,12 +48,28 @@ export const SLOW_MS = 250;
 const NORMAL_FOR_MS = 3_000;
 /** A database serves calls a moment before the stack reports that it is back. */
 const RESTART_MS = 500;
+/** Twice the limit of a load, because the sampler misses part of the CPU time of a database that restarts. */
+const OTHER_PROGRAMS_SHARE_MAX = 0.2;
+
+/** A call that starts this late would count as slow without any fault. */
+export const isBehindSchedule = ({ lateMs }: OutageSeries): boolean => lateMs > SLOW_MS;
+
+export const wasMachineBusy = (series: OutageSeries): boolean =>
+  isBehindSchedule(series) || (series.otherProgramsShare ?? 0) > OTHER_PROGRAMS_SHARE_MAX;
+
+/** Such as `rate-limiting (fail-open)`. */
+export const subjectName = ({
+  pattern,
+  variant,
+}: Pick<OutageSeries, "pattern" | "variant">): string =>
+  variant === undefined ? pattern : `${pattern} (${variant})`;
 
 export const computeOutageResults = (record: OutageRecord): OutageResult[] =>
   record.series.map(toResult);
 
 export function toResult(series: OutageSeries): OutageResult {
-  const { pattern, fault, database, perSecond, faultStartMs, faultEndMs, checkedWrites } = series;
+  const { pattern, variant, fault, database, perSecond, faultStartMs, faultEndMs, checkedWrites } =
+    series;
   const calls = listCalls(series);
   const before = callsBeforeFault(series);
   const usualMs = before.length === 0 ? 0 : median(before.map(({ ms }) => ms));
@@ -71,12 +90,22 @@ export function toResult(series: OutageSeries): OutageResult {
     slowestSuccessMs: successesMs.length === 0 ? null : Math.max(...successesMs),
     normalAfterMs: isNormal ? Math.max(0, Math.round(normalAtMs - faultStartMs)) : null,
     lostWrites: series.unreadableWrites > 0 ? null : series.lostWrites,
+    wrongResults: series.wrongResults,
+    isMachineBusy: wasMachineBusy(series),
   };
   const isUnserved = ({ atMs, ms, isOk }: Call) => !isOk || atMs + ms > faultEndMs - RESTART_MS;
   const hasStopped = share(isUnserved) > STOPPED_SHARE;
   const note = explain(series, hasStopped);
   const setting = { pattern, fault, database, perSecond, faultStartMs, faultEndMs };
-  return { ...setting, calls, checkedWrites, ...figures, hasStopped, note };
+  return {
+    ...setting,
+    ...(variant && { variant }),
+    calls,
+    checkedWrites,
+    ...figures,
+    hasStopped,
+    note,
+  };
 }
 
 function listCalls({ ms, failed, perSecond }: OutageSeries): Call[] {
@@ -96,7 +125,15 @@ export const callsBeforeFault = (series: OutageSeries): Call[] =>
 const STOPPED_SHARE = 0.9;
 
 function explain(
-  { pattern, failed, checkedWrites, unreadableWrites }: OutageSeries,
+  {
+    pattern,
+    variant,
+    fault,
+    failed,
+    failedOpen = 0,
+    checkedWrites,
+    unreadableWrites,
+  }: OutageSeries,
   hasStopped: boolean,
 ): string | null {
   if ("data_lost" in failed) {
@@ -104,9 +141,16 @@ function explain(
   }
   if (unreadableWrites > 0)
     return `${unreadableWrites} of ${checkedWrites} writes could not be read back.`;
+  if (fault === "reset")
+    return "The object restarts after each reset. If it were unreachable, all calls to its store would fail.";
   if (hasStopped)
     return "Service stops: a call succeeds only if the database returns while it is being retried.";
-  if (pattern === "cache-aside")
+  if (failedOpen > 0) return "Checks are allowed without being counted, so no limit applies.";
+  if (variant === "replica reads")
+    return "Reads may be stale. The replica keeps its data only because the primary is set up to reject replicas when it restarts empty.";
+  if ("invalidation_pending" in failed)
+    return "Reads go to Postgres. Writes are stored, but throw invalidation_pending.";
+  if (pattern === "cache-aside" && variant === undefined)
     return "Cached items are still served, but writes and cache misses need Postgres.";
   return null;
 }

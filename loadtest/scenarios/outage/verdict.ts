@@ -1,19 +1,21 @@
 /** @module Decides whether a pattern broke its guarantees in an outage, and whether the figures can be trusted. */
 import type { PatternId } from "../../../shared/patterns.ts";
 import { formatInteger } from "../../statistics/format.ts";
-import type { OutageRecord, OutageSeries } from "./record.ts";
-import { callsBeforeFault, type OutageFault, SLOW_MS } from "./results.ts";
+import type { OutageFault, OutageRecord, OutageSeries } from "./record.ts";
+import { callsBeforeFault, isBehindSchedule, subjectName, wasMachineBusy } from "./results.ts";
 
 export const FAULT_TEXT: Readonly<Record<OutageFault, string>> = {
   kill: "was killed",
   hang: "hung",
   wipe: "came back empty",
+  reset: "was reset",
 };
 
 const MISSING_EVIDENCE: Readonly<Record<OutageFault, string>> = {
   kill: "was not killed and restarted",
   hang: "left no request hanging",
   wipe: "did not come back empty",
+  reset: "did not restart",
 };
 
 /** The patterns whose guarantees hold even if one database loses its data. */
@@ -23,22 +25,24 @@ const REPLICATED: readonly PatternId[] = [
   "distributed-lock",
 ];
 
-/** A hang destroys nothing. Postgres survives a kill, whereas a lone Redis may lose its last second. */
-const isGuaranteed = ({ pattern, fault }: OutageSeries): boolean =>
-  REPLICATED.includes(pattern) ||
-  fault === "hang" ||
-  (fault === "kill" && pattern === "cache-aside");
+function isGuaranteed({ pattern, variant, fault }: OutageSeries): boolean {
+  if (variant === "replica reads") return false;
+  const hasDataElsewhere =
+    REPLICATED.includes(pattern) || variant === "Redis cache" || variant === "Durable Objects";
+  // Postgres survives a kill, whereas a lone Redis may lose its last second.
+  const mayDestroyData = fault === "wipe" || (fault === "kill" && pattern !== "cache-aside");
+  return hasDataElsewhere || !mayDestroyData;
+}
 
-export function judgeOutage(
-  series: readonly OutageSeries[],
-): Pick<OutageRecord, "failures" | "doubts"> {
+export function judgeOutage(series: readonly OutageSeries[]): Omit<OutageRecord, "series"> {
+  const list = (find: (one: OutageSeries) => string[]) =>
+    series.flatMap((one) => find(one).map((text) => `${subjectName(one)}, ${one.fault}: ${text}`));
   return {
     failures: series.flatMap((one) =>
       findFailures(one).map((reason) => ({ pattern: one.pattern, reason })),
     ),
-    doubts: series.flatMap((one) =>
-      findDoubts(one).map((doubt) => `${one.pattern}, ${one.fault}: ${doubt}`),
-    ),
+    doubts: list((one) => [...findMissingEvidence(one), ...findOverload(one)]),
+    disturbances: list((one) => (wasMachineBusy(one) ? findOverload(one) : [])),
   };
 }
 
@@ -56,16 +60,22 @@ function findFailures(series: OutageSeries): string[] {
   ].filter((reason) => reason !== false);
 }
 
-function findDoubts(series: OutageSeries): string[] {
-  const { pattern, database, fault, hasOccurred, lateMs, unreadableWrites } = series;
+/** Finds the doubts that a busy machine can explain. */
+function findOverload(series: OutageSeries): string[] {
   const before = callsBeforeFault(series);
   const isHealthy = before.length > 0 && before.every(({ isOk }) => isOk);
+  return [
+    isBehindSchedule(series) &&
+      `the generator fell ${formatInteger(series.lateMs)} ms behind its schedule`,
+    !isHealthy && "calls did not succeed even before the fault",
+  ].filter((doubt) => doubt !== false);
+}
+
+function findMissingEvidence(series: OutageSeries): string[] {
+  const { pattern, database, fault, hasOccurred, unreadableWrites } = series;
   const needsOperator = pattern === "sharding-replica" && fault === "wipe";
   return [
     !hasOccurred && `${database} ${MISSING_EVIDENCE[fault]}`,
-    // A call that starts this late would count as slow without any fault.
-    lateMs > SLOW_MS && `the generator fell ${formatInteger(lateMs)} ms behind its schedule`,
-    !isHealthy && "calls did not succeed even before the fault",
     unreadableWrites > 0 &&
       !needsOperator &&
       `${unreadableWrites} acknowledged writes could not be read back`,

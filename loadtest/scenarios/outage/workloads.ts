@@ -9,11 +9,15 @@ import type { Values } from "../../../shared/client/patterns/key-value.ts";
 import { KvError } from "../../../shared/client/problem.ts";
 import type { PatternId } from "../../../shared/patterns.ts";
 import type { DatabaseId } from "./databases.ts";
+import type { OutageVariant } from "./record.ts";
+
+/** The result of a write that succeeded without its store, and so guarantees nothing. */
+export const FAILED_OPEN = Symbol("failed open");
 
 export interface Workload {
   /** The other calls are reads. */
   readonly writeShare: number;
-  /** Resolves once the write is acknowledged. */
+  /** Resolves once the write is acknowledged, or with `FAILED_OPEN`. */
   write(id: string): Promise<unknown>;
   /** Returns whether an acknowledged write is there. */
   read?(id: string): Promise<boolean>;
@@ -24,18 +28,21 @@ export interface Workload {
 export interface WorkloadContext {
   readonly kv: Client;
   readonly url: string;
-  /** A name for a board, topic or policy, which no other pass uses. */
-  readonly name: string;
   readonly signal: AbortSignal;
   readonly reportWrongResult: () => void;
 }
 
 export interface Subject {
   readonly pattern: PatternId;
+  readonly variant?: OutageVariant;
   readonly database: DatabaseId;
+  /** Added to those of its Worker. */
+  readonly bindings?: Readonly<Record<string, string>>;
   readonly createWorkload: (context: WorkloadContext) => Workload;
 }
 
+/** The name of the store, board, topic and policy. */
+const NAME = "outage";
 const VALUE_BYTES = 250;
 const LOCKS = 20;
 /** Calls come in pairs that want the same lock. The first holds it until the second is well past due. */
@@ -45,7 +52,6 @@ const LOCK_WAIT_MS = 10_000;
 const DRAIN_TIMEOUT_MS = 60_000;
 const DAY_MS = 86_400_000;
 
-/** Bloom-sstable is missing because its data is in a Durable Object, so it has no database that could fail. */
 export const SUBJECTS: readonly Subject[] = [
   // Every node leads a third of the ring's keys, and votes on all keys and locks.
   { pattern: "coordinator-ring", database: "node-1", createWorkload: (c) => keys(c.kv.ring, c) },
@@ -59,21 +65,56 @@ export const SUBJECTS: readonly Subject[] = [
     database: "shard-1-primary",
     createWorkload: (c) => keys(c.kv.shards, c),
   },
+  {
+    pattern: "sharding-replica",
+    variant: "replica reads",
+    database: "shard-1-primary",
+    createWorkload: replicaReads,
+  },
   { pattern: "distributed-lock", database: "node-1", createWorkload: locks },
-  // As for the other key-value patterns, the database that fails is one that holds the data, not a copy.
   { pattern: "cache-aside", database: "postgres", createWorkload: items },
+  { pattern: "cache-aside", variant: "Redis cache", database: "main", createWorkload: items },
+  {
+    pattern: "bloom-sstable",
+    database: "object",
+    createWorkload: (c) => keys(c.kv.store(NAME), c),
+  },
   { pattern: "rate-limiting", database: "main", createWorkload: limits },
+  {
+    pattern: "rate-limiting",
+    variant: "fail-open",
+    database: "main",
+    createWorkload: (c) => limits(c, "open"),
+  },
+  {
+    pattern: "rate-limiting",
+    variant: "Durable Objects",
+    database: "main",
+    bindings: { RATE_LIMIT_STORE: "durable-objects" },
+    createWorkload: limits,
+  },
   { pattern: "session-store", database: "main", createWorkload: sessions },
   { pattern: "leaderboard", database: "main", createWorkload: scores },
   { pattern: "line-streams", database: "main", createWorkload: messages },
 ];
 
+const valueFor = (id: string) => id.padEnd(VALUE_BYTES, ".");
+
 function keys(values: Values<object>, { signal }: WorkloadContext): Workload {
-  const valueFor = (id: string) => id.padEnd(VALUE_BYTES, ".");
   return {
     writeShare: 0.2,
     write: (id) => values.set(id, valueFor(id), { signal }),
     read: async (id) => (await values.get(id, { signal })) === valueFor(id),
+  };
+}
+
+/** Only reads the keys that the warm-up wrote. */
+function replicaReads(context: WorkloadContext): Workload {
+  const { kv, signal } = context;
+  return {
+    ...keys(kv.shards, context),
+    writeShare: 0,
+    read: async (id) => (await kv.shards.get(id, { read: "replica", signal })) === valueFor(id),
   };
 }
 
@@ -116,11 +157,18 @@ function locks({ kv, signal, reportWrongResult }: WorkloadContext): Workload {
   };
 }
 
-function limits({ kv, name, signal }: WorkloadContext): Workload {
-  const limiter = kv.limiter({ name, algorithm: "gcra", limit: 1, windowMs: DAY_MS });
+/** Only checks are timed, because `usage` never fails open. */
+function limits({ kv, signal }: WorkloadContext, onError: "closed" | "open" = "closed"): Workload {
+  const limiter = kv.limiter({
+    name: NAME,
+    algorithm: "gcra",
+    limit: 1,
+    windowMs: DAY_MS,
+    onError,
+  });
   return {
-    writeShare: 0.8,
-    write: (id) => limiter.check(id, { signal }),
+    writeShare: 1,
+    write: async (id) => ((await limiter.check(id, { signal })).failedOpen ? FAILED_OPEN : null),
     read: async (id) => !(await limiter.usage(id, { signal })).allowed,
   };
 }
@@ -147,8 +195,8 @@ function sessions({ kv, url, signal }: WorkloadContext): Workload {
   };
 }
 
-function scores({ kv, name, signal }: WorkloadContext): Workload {
-  const board = kv.leaderboard(name, { mode: "best" });
+function scores({ kv, signal }: WorkloadContext): Workload {
+  const board = kv.leaderboard(NAME, { mode: "best" });
   return {
     writeShare: 0.5,
     write: (id) => board.submit(id, 1, { signal }),
@@ -157,8 +205,8 @@ function scores({ kv, name, signal }: WorkloadContext): Workload {
 }
 
 /** Only the producer is timed. A consumer reads the whole topic afterwards. */
-function messages({ kv, name, signal }: WorkloadContext): Workload {
-  const topic = kv.topic<string>(name, { retentionMs: DAY_MS });
+function messages({ kv, signal }: WorkloadContext): Workload {
+  const topic = kv.topic<string>(NAME, { retentionMs: DAY_MS });
   return {
     writeShare: 1,
     write: (id) => topic.send(id, { signal }),
