@@ -21,8 +21,10 @@ const scriptAsText: Plugin = {
   },
 };
 
+/** These install and build real frameworks, so they run only on request, as in `npm run nightly`. */
+const UNREQUESTED = process.env["FRAMEWORKS"] ? [] : ["local/build/test/frameworks/**"];
 /** The tests of an example run in its own folder, against the installed package. */
-const EXCLUDED = ["**/node_modules/**", "**/.local/**", "examples/**"];
+const EXCLUDED = ["**/node_modules/**", "**/.local/**", "examples/**", ...UNREQUESTED];
 const WITH_STORES = "**/*.redis.test.ts";
 const ALONE = [
   // Drizzle changes how the Postgres driver parses dates for the whole process.

@@ -6,6 +6,7 @@
 import { type Context, Hono, type HonoRequest } from "hono";
 import { basePath, routePath } from "hono/route";
 import type { Service } from "../../shared/client/call.ts";
+import { honoEnv } from "../runtime/assert-env.ts";
 import { depsFor } from "../runtime/deps.ts";
 import type { TenantSource } from "../runtime/tenant-source.ts";
 import type { AppEnv } from "./app-env.ts";
@@ -67,7 +68,7 @@ export function createMountableApp(
       path: path.startsWith("/") ? path : `/${path}`,
       caller: authentication,
     });
-    const reply = await app.fetch(request, c.env ?? {}, getExecutionContext(c));
+    const reply = await app.fetch(request, honoEnv(c), getExecutionContext(c));
     preserveHeaders(c);
     if (isPersonal(reply)) c.header("Cache-Control", undefined);
     return reply;

@@ -80,7 +80,8 @@ export interface Limiter {
  * app.use("/api/*", rateLimit({ access: () => limiter.access(), policies }));
  */
 export function createLimiter(options: LimiterOptions): Limiter {
-  if (options.env !== undefined) assertEnv(options.env, "createLimiter({ env })");
+  const usesEnv = options.env !== undefined || ("env" in options && options.url === undefined);
+  if (usesEnv) assertEnv(options.env, "createLimiter({ env })");
   return newLimiter(options);
 }
 

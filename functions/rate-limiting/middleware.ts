@@ -14,6 +14,7 @@ import { checkCallbacks } from "../http/hono/callbacks.ts";
 import { runMonitored } from "../http/hono/monitoring-hook.ts";
 import { warnOfFailure } from "../http/log.ts";
 import { problemReply } from "../http/problems/problem-reply.ts";
+import { honoEnv } from "../runtime/assert-env.ts";
 import { CHECK_TIMEOUT_MS_MAX, check, type Decision, type InvalidCheck } from "./check.ts";
 import { clientKey, isUserKey } from "./client-key.ts";
 import type { LimiterContext } from "./context.ts";
@@ -135,7 +136,7 @@ export interface RateLimiter<E extends Env> extends MiddlewareHandler<E> {
 export function rateLimit<E extends Env = AnyEnv>(options: RateLimitOptions<E>): RateLimiter<E> {
   const { timeoutMs } = options;
   checkTimeout(timeoutMs);
-  const { access = (c) => getLimiter(c.env ?? {}).access(timeoutMs), cost = () => 1 } = options;
+  const { access = (c) => getLimiter(honoEnv(c)).access(timeoutMs), cost = () => 1 } = options;
   checkCallbacks(options, CALLBACKS);
   checkOptions("rateLimit", options, ["policies", "timeoutMs", ...CALLBACKS]);
   const getPolicies = policySource(options);

@@ -6,6 +6,7 @@
  */
 import type { WorkerEnv } from "../../shared/config/read-binding.ts";
 import { asRecord } from "../../shared/kernel/as-record.ts";
+import { warnOnce } from "../../shared/kernel/warnings.ts";
 
 /** The properties under which frameworks store an object that contains `env`. */
 const ENV_CONTAINER_KEYS = ["cloudflare", "platform", "runtime"];
@@ -18,8 +19,17 @@ export function assertEnv(value: unknown, usage: string): asserts value is Worke
   const mistake = describeMistake(value);
   if (mistake === null) return;
   throw new TypeError(
-    `${usage} needs the Worker's env, but got ${mistake}. Pass c.env in Hono, platform.env in SvelteKit, getCloudflareContext().env in Next.js, or the second argument of your fetch handler.`,
+    `${usage} needs the Worker's env, but got ${mistake}. Import env from "cloudflare:workers" in SvelteKit 3, Astro and React Router. Otherwise pass c.env in Hono, getCloudflareContext().env in Next.js, or the second argument of your fetch handler. See docs/frameworks.md.`,
   );
+}
+
+/** Returns `c.env`. If it is missing, logs that, because the errors that follow blame single settings. */
+export function honoEnv({ env }: { readonly env: unknown }): WorkerEnv {
+  if (!env)
+    warnOnce(
+      "edge-kv-patterns: c.env is missing, so no setting can be read. Pass the Worker's env to Hono: app.fetch(request, env).",
+    );
+  return env ?? {};
 }
 
 function describeMistake(value: unknown): string | null {

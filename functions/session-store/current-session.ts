@@ -15,6 +15,7 @@ import {
   rejectionError,
   withFailureResponse,
 } from "./http/middleware-problems.ts";
+import { emitSessionEvent } from "./http/session-events.ts";
 import { cookieLifetimeMs, type Session } from "./record.ts";
 import { type EndSessionResult, endSession, endSessions } from "./revoke.ts";
 import {
@@ -98,12 +99,17 @@ export class CurrentSession {
    */
   set(field: string, value: unknown): void {
     this.#fields.set(field, fieldJson(field, value));
-    this.#changedFields.add(field);
+    this.#markChanged(field);
   }
 
   /** Removes a field, if it exists. */
   unset(field: string): void {
-    if (this.#fields.delete(field)) this.#changedFields.add(field);
+    if (this.#fields.delete(field)) this.#markChanged(field);
+  }
+
+  #markChanged(field: string): void {
+    this.#changedFields.add(field);
+    emitSessionEvent(this, "field");
   }
 
   /**
@@ -144,6 +150,7 @@ export class CurrentSession {
     if (rotated.kind !== "rotated") return rotated;
     this.#rotatedCookie = rotated.cookie;
     this.#cookie = verifyCookie(rotated.cookie, this.#getAccess()) ?? this.#cookie;
+    emitSessionEvent(this, "rotation");
     return rotated;
   }
 
@@ -179,6 +186,7 @@ export class CurrentSession {
       }),
     );
     this.#isEnded = kind !== "left_behind";
+    if (this.#isEnded) emitSessionEvent(this, "sign-out");
     return kind;
   }
 
@@ -243,6 +251,7 @@ export class CurrentSession {
     this.#changedFields.clear();
     this.#rotatedCookie = null;
     this.#isEnded = false;
+    emitSessionEvent(this, "sign-in");
   }
 
   /** Returns the `Set-Cookie` header for a sign-out or rotation by the route, or null if there was neither. */

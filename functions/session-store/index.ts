@@ -8,9 +8,10 @@ export { type SecondaryStorage, secondaryStorage } from "./better-auth-storage.t
 export type { Cart } from "./cart.ts";
 export type { SessionAccess } from "./context.ts";
 export type { CurrentSession } from "./current-session.ts";
+export type { CookieStore } from "./http/cookie-store.ts";
 export { signIn } from "./http/patching-sign-in.ts";
 export { signInOrThrow } from "./http/sign-in.ts";
 export type { SignIn } from "./http/sign-in-options.ts";
 export { type SessionOptions, type SessionVariables, session } from "./middleware.ts";
 export { sessionStore } from "./pattern.ts";
-export { type Visitor, type WithSessionOptions, withSession } from "./with-session.ts";
+export { type Visitor, type WithSessionOptions, withSession, withVisitor } from "./with-session.ts";

@@ -72,7 +72,7 @@ type InferredEnv<E extends Env, Variables extends object> = 0 extends 1 & E
  * - It reads the session before the route runs, in one round trip.
  * - It stores the fields that the route changed after the route has run and before the response is sent, in one more
  *   round trip, so the next request sees them. If nothing changed, it writes nothing.
- * - If the route throws, no fields are stored. Neither are changes made after a streamed response has started.
+ * - If the route throws, no fields are stored. Changes made while the response streams need `await session.save()`.
  * - The response gets `Cache-Control: no-store`, unless the route sets that header itself.
  * - Put `cors()` before it, so that pages of other origins can read its errors. Put `etag()` after it, or a 304 loses
  *   the session's new cookie.
@@ -110,8 +110,8 @@ export function session<E extends SessionEnv = AnyEnv>(
 ): MiddlewareHandler<InferredEnv<E, SessionVariables>>;
 /**
  * With `optional: true` the routes also run for a visitor without a valid session. `c.get("session")` is then
- * undefined, until a sign-in creates one. An app that declares its own types should declare `Variables:
- * Partial<SessionVariables>`.
+ * undefined until a sign-in creates one, and again after a sign-out. An app that declares its own types should declare
+ * `Variables: Partial<SessionVariables>`.
  *
  * While Redis is unavailable, a request with a cookie still gets 503, so that a signed-in user is never treated as
  * signed out.
@@ -139,7 +139,9 @@ export function session<E extends SessionEnv>(
     const exchange = honoExchange(c);
     const outer = { session: exchange.session, source: exchange.source };
     const runRoute = async () => {
-      if (exchange.session) await next();
+      if (optional !== true) exchange.requireSession();
+      // A sign-out behind an outer, optional `session()` has cleared the variable.
+      if (exchange.session && c.get("session")) await next();
       else if (onNoSession === undefined) rejectBeforeRoute(exchange, "no_session");
       else {
         // Discard the result of Hono's `next`, which is not a response.
@@ -151,7 +153,7 @@ export function session<E extends SessionEnv>(
     if (admitRequest(exchange, options)) {
       exchange.source = source;
       // An outer `session()` with the same stores has already read the session, and will store it.
-      if (outer.session && outer.source === source) await next();
+      if (outer.session && outer.source === source) await runRoute();
       else
         await serveSession(
           exchange,

@@ -1,22 +1,29 @@
 /**
  * @module
- * Sessions for a plain `Request` and `Response`, in any framework or none.
+ * Sessions in any framework or none: `withSession` where you have the request and the response, and `withVisitor`
+ * where the framework keeps them to itself.
  */
 import { checkOptions } from "../../shared/client/methods/unknown-options.ts";
-import { asRecord } from "../../shared/kernel/as-record.ts";
 import { assertEnv } from "../runtime/assert-env.ts";
-import { keepAlive, type WaitUntil } from "../runtime/wait-until.ts";
 import type { CurrentSession } from "./current-session.ts";
+import { assertCookieStore, type CookieStore, parseSetCookie } from "./http/cookie-store.ts";
 import { checkDeadline, contextFromEnv } from "./http/env-context.ts";
-import type { Exchange } from "./http/exchange.ts";
-import { preventCaching, sendsCookie } from "./http/request-session.ts";
+import { inferRequest } from "./http/infer-request.ts";
+import { type PlainExchange, plainExchange } from "./http/plain-exchange.ts";
+import {
+  openSession,
+  preventCaching,
+  requestCookieContext,
+  sendsCookie,
+} from "./http/request-session.ts";
 import { admitRequest, serveSession } from "./http/serve-session.ts";
 import { type NewSession, requireNewSession, trySignIn } from "./http/sign-in.ts";
 import type { SignIn } from "./http/sign-in-options.ts";
+import { describeThrown, type Thrown } from "./http/thrown.ts";
 
 /** Whoever sent the request, signed in or not. */
 export interface Visitor {
-  /** The visitor's session, or undefined if they have none. After a sign-in, it is the new session. */
+  /** The visitor's session, or undefined if they have none or have just signed out. After a sign-in, it is the new session. */
   readonly session: CurrentSession | undefined;
   /** Creates a session and adds its cookie to the response, like the `signInOrThrow` function in Hono. */
   signInOrThrow(user: SignIn): Promise<NewSession>;
@@ -27,6 +34,11 @@ export interface WithSessionOptions {
   readonly origins?: readonly string[] | undefined;
   /** How long each read or write of the session may take, from 200 to 10,000 ms. Default: 2 s. */
   readonly deadlineMs?: number | undefined;
+  /**
+   * The framework's cookie store, such as `event.cookies` in SvelteKit. With it, the framework sends a thrown redirect
+   * itself, and an internal `fetch` sees a session that this request has created.
+   */
+  readonly cookies?: CookieStore | undefined;
 }
 
 /**
@@ -35,7 +47,9 @@ export interface WithSessionOptions {
  *
  * - No fields are saved if the handler throws, or if its response has a status of 500 or more, which is how frameworks
  *   report a route that threw.
- * - A thrown redirect is no failure: the fields are saved, and the cookie is sent. A thrown `Response` is returned.
+ * - Fields that change later, while the response streams, need `await session.save()`.
+ * - A redirect that SvelteKit or Next.js throws is no failure: the fields are saved, and the cookie is sent.
+ *   A thrown `Response` is returned.
  * - An error from a session method becomes its error response. Any other error is rethrown, and then no cookie is sent.
  *
  * @param request its body is not read
@@ -52,14 +66,78 @@ export async function withSession(
   handler: (visitor: Visitor) => Response | Promise<Response>,
   options: WithSessionOptions = {},
 ): Promise<Response> {
-  assertEnv(env ?? {}, "withSession(request, env, handler)");
+  assertEnv(env, "withSession(request, env, handler)");
+  checkOptions("withSession", options, ["origins", "cookies"]);
+  const { cookies } = options;
+  if (cookies !== undefined) assertCookieStore(cookies);
+  const exchange = plainExchange(request, env, cookies);
+  const thrown = await serveVisitor(exchange, handler, options);
+  preventCaching(exchange);
+  if (thrown?.kind === "error") {
+    if (sendsCookie(exchange)) console.error(COOKIE_NOT_SENT);
+    throw thrown.error;
+  }
+  if (thrown?.kind !== "redirect" || exchange.rejection) return exchange.res;
+  // The framework knows best how to send its redirect, but it needs our cookie, and would let a permanent one be cached.
+  const isInStore = cookies !== undefined && exchange.storeError === undefined;
+  const isPermanent = [301, 308].includes(exchange.res.status);
+  if (sendsCookie(exchange) && (!isInStore || isPermanent)) return exchange.res;
+  throw thrown.error;
+}
+
+const COOKIE_NOT_SENT =
+  "session-store: the handler of withSession() threw, so the new session cookie was not sent. Catch the error in the handler, and return a Response.";
+
+/**
+ * Like `withSession`, for code that has neither a request nor a response, such as a server component or a server action
+ * in Next.js. It returns or throws what `handler` does, and sends the cookie through the framework's cookie store.
+ *
+ * - Changed fields are saved when the handler returns or throws a redirect.
+ * - It cannot see the method, so it checks the origin of every request that has an `Origin` or `Content-Type` header.
+ * - It cannot set `Cache-Control`. Next.js does that for pages and actions; in a route handler, use `withSession`.
+ *
+ * @param env the Worker's bindings
+ * @throws HTTPException where `withSession` responds with an error, with the same `status` and `code`
+ * @throws the cookie store's error if it rejects the cookie of a sign-in or rotation, as in a server component
+ * @example
+ * const request = { headers: await headers(), cookies: await cookies() };
+ * const userId = await withVisitor(request, env, ({ session }) => session?.userId);
+ */
+export async function withVisitor<Result>(
+  { headers, cookies }: { readonly headers: Pick<Headers, "get">; readonly cookies: CookieStore },
+  env: unknown,
+  handler: (visitor: Visitor) => Result | Promise<Result>,
+  options: Omit<WithSessionOptions, "cookies"> = {},
+): Promise<Result> {
+  assertEnv(env, "withVisitor({ headers, cookies }, env, handler)");
+  checkOptions("withVisitor", options, ["origins"]);
+  assertCookieStore(cookies);
+  const exchange = plainExchange(inferRequest(headers, env), env, cookies);
+  let returned: { readonly result: Result } | undefined;
+  const keepResult = async (visitor: Visitor) => {
+    returned = { result: await handler(visitor) };
+    return new Response(null);
+  };
+  const thrown = await serveVisitor(exchange, keepResult, options);
+  if (exchange.rejection) throw exchange.rejection;
+  // A deletion or a migrated cookie can wait, but without a new cookie the browser is signed out.
+  const newCookie =
+    exchange.createdCookie ?? openSession(exchange)?.setCookie(requestCookieContext(exchange));
+  if (newCookie && exchange.storeError !== undefined) throw exchange.storeError;
+  if (returned === undefined) throw thrown?.error;
+  return returned.result;
+}
+
+/** Leaves the response in `exchange`, and returns what the handler threw. */
+async function serveVisitor(
+  exchange: PlainExchange,
+  handler: (visitor: Visitor) => Response | Promise<Response>,
+  options: WithSessionOptions,
+): Promise<Thrown | undefined> {
   checkDeadline(options);
-  checkOptions("withSession", options, ["origins"]);
-  const registrations: (Promise<void> | undefined)[] = [];
-  const exchange = plainExchange(request, env, (work) => registrations.push(keepAlive(work)));
   const visitor: Visitor = {
     get session() {
-      return exchange.session ?? undefined;
+      return openSession(exchange);
     },
     signInOrThrow: async (user) => requireNewSession(exchange, await trySignIn(exchange, [user])),
   };
@@ -77,68 +155,24 @@ export async function withSession(
   };
   if (admitRequest(exchange, options))
     await serveSession(exchange, () => contextFromEnv(exchange), runHandler);
-  preventCaching(exchange);
-  await Promise.all(registrations);
-  if (thrown?.kind === "error") {
-    if (sendsCookie(exchange)) console.error(COOKIE_NOT_SENT);
-    throw thrown.error;
-  }
-  // The framework knows best how to send its redirect, but it cannot add our cookie or report a failed save.
-  const isRedirected = exchange.res.status === thrown?.response.status;
-  if (thrown?.kind === "redirect" && isRedirected && !sendsCookie(exchange)) throw thrown.error;
-  return exchange.res;
-}
-
-const COOKIE_NOT_SENT =
-  "session-store: the handler of withSession() threw, so the new session cookie was not sent. Catch the error in the handler, and return a Response.";
-
-/** What a handler threw, and the response that stands for it. */
-interface Thrown {
-  readonly kind: "response" | "redirect" | "error";
-  readonly error: unknown;
-  readonly response: Response;
-}
-
-/** Goes by shape, because the classes belong to a framework, or to another copy of Hono or this package. */
-function describeThrown(error: unknown): Thrown {
-  const { getResponse, status, location } = asRecord(error);
-  const response: unknown = typeof getResponse === "function" ? getResponse.call(error) : error;
-  if (response instanceof Response) return { kind: "response", error, response };
-  if (typeof location === "string" && typeof status === "number" && status >= 300 && status < 400) {
-    const redirect = new Response(null, { status, headers: { location } });
-    return { kind: "redirect", error, response: redirect };
-  }
-  return { kind: "error", error, response: new Response(null, { status: 500 }) };
+  await Promise.all(exchange.registrations);
+  return thrown;
 }
 
 /**
  * Copies a response, whose headers may be immutable or shared between requests, and adds the cookies of `earlier`. The
- * response's own cookies come last, so that they win.
+ * response's own cookies win: the framework may have added ours from its store, or a later one.
  */
 function copyWithCookies(response: Response, earlier: Headers): Response {
   if (typeof response?.status !== "number")
     throw new TypeError("The handler of withSession() must return a Response.");
   const copy = new Response(response.body, response);
-  const cookies = [...earlier.getSetCookie(), ...copy.headers.getSetCookie()];
+  const own = copy.headers.getSetCookie();
+  const missing = earlier.getSetCookie().filter((cookie) => {
+    const { name, domain } = parseSetCookie(cookie);
+    return !own.map(parseSetCookie).some((other) => other.name === name && other.domain === domain);
+  });
   copy.headers.delete("Set-Cookie");
-  for (const cookie of cookies) copy.headers.append("Set-Cookie", cookie);
+  for (const cookie of [...missing, ...own]) copy.headers.append("Set-Cookie", cookie);
   return copy;
-}
-
-function plainExchange(
-  { method, url, headers }: Pick<Request, "method" | "url" | "headers">,
-  env: unknown,
-  waitUntil: WaitUntil,
-): Exchange {
-  const exchange: Exchange = {
-    req: { method, url, header: (name: string) => headers.get(name) ?? undefined },
-    env,
-    executionCtx: { waitUntil },
-    res: new Response(null),
-    session: undefined,
-    writableHeaders: () => exchange.res.headers,
-    replaceResponse: (res) => Object.assign(exchange, { res }),
-    setSession: (session) => Object.assign(exchange, { session }),
-  };
-  return exchange;
 }

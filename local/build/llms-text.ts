@@ -75,7 +75,8 @@ The package includes these pages. A running service describes its HTTP API at \`
 
 - [Getting started](docs/getting-started.md): installation, secrets and Durable Objects
 - [Concepts](${CONCEPTS}): failures, batching, tenants, names and lists
-- [Recipes](docs/recipes.md): logins, plans, cron jobs and frameworks
+- [Recipes](docs/recipes.md): logins, plans and cron jobs
+- [Frameworks](docs/frameworks.md): SvelteKit, Next.js, Astro, React Router and Nuxt
 - [Tests](docs/testing.md): your Worker under Vitest
 - [Key-value methods](docs/key-value.md): conditions, expiry, bytes and limits
 - [Moving from Workers KV](docs/workers-kv.md): a store as a \`KVNamespace\`

@@ -1,7 +1,7 @@
 /**
  * @module
- * `npm run nightly`: runs the randomised tests with many more seeds and steps, then tests the patterns that guarantee
- * linearizability under real faults.
+ * `npm run nightly`: runs the manual's examples in the real frameworks, and the randomised tests with many more seeds and
+ * steps. Then it tests the patterns that guarantee linearizability under real faults.
  */
 import { execFileSync } from "node:child_process";
 import { join } from "node:path";
@@ -27,7 +27,8 @@ const LONG_RUNS = {
 
 const { options } = readCommandLine({
   usage: "npm run nightly",
-  summary: "Runs the randomised tests for hours: simulations, checkers, long runs and real faults.",
+  summary:
+    "Runs tests for hours: real frameworks, simulations, checkers, long runs and real faults.",
   options: {
     seeds: { kind: "number", value: "N", default: 10_000, help: "seeds for each simulation" },
     minutes: {
@@ -83,6 +84,7 @@ const torture = (pattern: string): Step => ({
 });
 
 process.exitCode = await runSteps([
+  tests("frameworks", ["test/frameworks/"], { FRAMEWORKS: "all" }),
   tests("checkers", [CHECKERS], { SEEDS: String(HISTORIES) }),
   tests("simulations", simulations, { SEEDS: String(options.seeds) }),
   tests("long runs", longRuns, LONG_RUNS),

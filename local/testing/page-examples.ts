@@ -12,6 +12,7 @@
  * | `expect: [3x] POST /path [Name:value] [BODY] => 200 [TEXT]` | a request to `app` or the default export, and the status and part of the body that it gets. Cookies are kept. `CRON` instead of a request runs `scheduled` |
  * | `not run: REASON` | it is only compiled |
  * | `from: PATH` | it is an excerpt of this file, which is compiled and run elsewhere |
+ * | `app: NAME` | it belongs to this app of `local/build/test/frameworks/`, in the file that the sentence above it ends with |
  */
 
 export interface Example {
@@ -35,18 +36,20 @@ export interface Visit {
 }
 
 const EXAMPLE = /^```(?:ts|typescript)\n(.*?)^```$((?:\n+<!-- [\w ]+: [^\n]* -->$)*)/gms;
-const DIRECTIVES = ["given", "expect", "not run", "from"];
+const APP_FILE = /`([^`\n]+)`:\n\n```\w+\n((?:(?!```).)*)```\n<!-- app: (\S+) -->/gs;
+const DIRECTIVES = ["given", "expect", "not run", "from", "app"];
 const VISIT =
   /^(?:(\d+)x )?([A-Z]+)(?: (\/\S*))?((?: [A-Z][\w-]*:\S+)*)(?: (.+?))? => (\d{3})(?: (.+))?$/;
 const IMPORT = /^import .*?;\n/gms;
 
 export function parseExamples(page: string): Example[] {
-  return [...page.matchAll(EXAMPLE)].map(([, code = "", below = ""]) => {
+  return [...page.matchAll(EXAMPLE)].flatMap(([, code = "", below = ""]) => {
     const comments = [...below.matchAll(/<!-- ([\w ]+): (.*) -->/g)];
     const unknown = comments.find(([, name = ""]) => !DIRECTIVES.includes(name));
     if (unknown) throw new Error(`${unknown[0]} is none of: ${DIRECTIVES.join(", ")}`);
     const all = (directive: string) =>
       comments.flatMap(([, name, value = ""]) => (name === directive ? [value] : []));
+    if (all("app").length > 0) return [];
     return {
       code,
       given: all("given"),
@@ -55,6 +58,12 @@ export function parseExamples(page: string): Example[] {
       source: all("from")[0] ?? null,
     };
   });
+}
+
+/** Returns the page's examples for one framework's app, keyed by path. */
+export function parseAppFiles(page: string, app: string): Record<string, string> {
+  const files = [...page.matchAll(APP_FILE)].filter(([, , , name]) => name === app);
+  return Object.fromEntries(files.map(([, path = "", code = ""]) => [path, code]));
 }
 
 function parseVisits(label: string): Visit[] {

@@ -7,6 +7,7 @@
  * 1. Without the setting, only the host-only cookie signs anyone in, because any subdomain can plant a shared one.
  * 2. With it, the open session that was created last wins. The others are ended, or they would reappear after it.
  * 3. For the same reason, a sign-in or sign-out also ends the sessions of the cookies that invariant 1 ignores.
+ *    A sign-in spares those of other tenants, which belong to another app.
  * 4. A host-only cookie is copied rather than moved, so that a Worker without the setting still finds it. It is deleted
  *    once the two cookies differ.
  */

@@ -11,6 +11,7 @@ import { tracer } from "../../../shared/kernel/trace-hook.ts";
 import { warnOnce } from "../../../shared/kernel/warnings.ts";
 import { monitoringHook } from "../../http/hono/monitoring-hook.ts";
 import { NotConfigured } from "../../http/problems/not-configured.ts";
+import { honoEnv } from "../../runtime/assert-env.ts";
 import { appRedis, logAndReturn } from "../../runtime/main-redis.ts";
 import { newId } from "../../runtime/new-id.ts";
 import type { SessionAccess } from "../context.ts";
@@ -86,7 +87,7 @@ export function contextFromEnv(exchange: Exchange): SessionAccess {
 }
 
 function buildContext(exchange: Exchange): SessionAccess {
-  const env: WorkerEnv = exchange.env ?? {};
+  const env = honoEnv(exchange);
   const { instance, forWork } = appRedis(env);
   const stores = forWork(Math.ceil(exchange.deadlineMs ?? DEADLINE_MS));
   tracer.count?.(stores.traffic);

@@ -1,7 +1,7 @@
 /**
  * @module
  * A request and its response as the session code sees them, whichever framework serves them. `hono-exchange.ts` and
- * `../with-session.ts` each provide one.
+ * `plain-exchange.ts` each provide one.
  */
 import type { Invocation } from "../../http/hono/execution-context.ts";
 import type { CurrentSession } from "../current-session.ts";
@@ -17,6 +17,8 @@ export interface Exchange extends Invocation {
   replaceResponse(response: Response): void;
   /** Makes `session` the request's `session`, and shows it to the routes. */
   setSession(session: CurrentSession | null): void;
+  /** Receives the `Set-Cookie` headers that have just been put on `res`, the session cookie first. */
+  onCookies?(cookies: readonly string[]): void;
 
   /** Null if the request has no session, and undefined if nothing has read it, so that nothing would save it either. */
   readonly session: CurrentSession | null | undefined;
@@ -25,4 +27,8 @@ export interface Exchange extends Invocation {
   deadlineMs?: number | undefined;
   /** The cookie of the session that a sign-in has created during the request, as the browser will send it. */
   createdCookie?: string | undefined;
+  /** Once this is true, nothing saves further changes. */
+  hasRouteReturned?: boolean | undefined;
+  /** The error that has taken the place of the route's response. */
+  rejection?: Error;
 }

@@ -3,10 +3,14 @@ import { isolateWide, type SharedKey } from "../../../shared/kernel/isolate-wide
 import { getExecutionContext } from "../../http/hono/execution-context.ts";
 import { preserveHeaders, writableHeaders } from "../../http/hono/response-headers.ts";
 import type { Exchange } from "./exchange.ts";
+import { openSession } from "./request-session.ts";
+import { onSessionEvent } from "./session-events.ts";
 
 interface HonoExchange extends Exchange {
   /** What the session was read from: the `access` option of a `session()`, or "env". */
   source?: unknown;
+  /** Keeps `c.get("session")` defined after a sign-out, as the types of a required `session()` promise. */
+  requireSession(): void;
 }
 
 /** The state of each request. Earlier versions use the same keys, and may serve the same request. */
@@ -16,6 +20,9 @@ const origins = /* @__PURE__ */ requestState<Exchange["origins"]>("admitted-orig
 const deadlines = /* @__PURE__ */ requestState<Exchange["deadlineMs"]>("session-deadlines@1");
 const createdCookies =
   /* @__PURE__ */ requestState<Exchange["createdCookie"]>("created-sessions@1");
+const returnedRoutes =
+  /* @__PURE__ */ requestState<Exchange["hasRouteReturned"]>("returned-routes@1");
+const required = /* @__PURE__ */ requestState<true>("required-sessions@1");
 
 function requestState<Value>(key: SharedKey): WeakMap<Context, Value> {
   return isolateWide(key, () => new WeakMap());
@@ -24,7 +31,9 @@ function requestState<Value>(key: SharedKey): WeakMap<Context, Value> {
 /** Returns an exchange whose state all `session()` middleware and sign-ins of the request share. */
 export function honoExchange(c: Context): HonoExchange {
   preserveHeaders(c);
-  return {
+  const showSession = () =>
+    c.set("session", required.has(c) ? (exchange.session ?? undefined) : openSession(exchange));
+  const exchange: HonoExchange = {
     req: {
       get method() {
         return c.req.method;
@@ -70,6 +79,13 @@ export function honoExchange(c: Context): HonoExchange {
     set createdCookie(value) {
       createdCookies.set(c, value);
     },
+    get hasRouteReturned() {
+      return returnedRoutes.get(c);
+    },
+    set hasRouteReturned(value) {
+      returnedRoutes.set(c, value);
+    },
+    requireSession: () => void required.set(c, true),
     writableHeaders: () => writableHeaders(c),
     replaceResponse(response) {
       // Otherwise Hono would copy the previous response's headers.
@@ -77,9 +93,15 @@ export function honoExchange(c: Context): HonoExchange {
       c.res = response;
     },
     setSession(session) {
-      // If there is no session, also hide any that an outer `session()` with other stores has found.
-      if (session !== null || sessions.get(c)) c.set("session", session ?? undefined);
+      const outer = sessions.get(c);
       sessions.set(c, session);
+      // If there is no session, also hide any that an outer `session()` with other stores has found.
+      if (session || outer) showSession();
+      if (session === null) return;
+      onSessionEvent(session, (event) => {
+        if (event === "sign-in" || event === "sign-out") showSession();
+      });
     },
   };
+  return exchange;
 }

@@ -8,7 +8,13 @@ import { readCookieDomain } from "../../../shared/config/session-settings.ts";
 import { UpstreamError } from "../../../shared/kernel/errors.ts";
 import { warnOfFailure } from "../../http/log.ts";
 import type { SessionAccess } from "../context.ts";
-import { type CookieContext, type CookieSigningConfig, verifyCookie } from "../cookie.ts";
+import {
+  type CookieContext,
+  type CookieSigningConfig,
+  formatCookieDeletion,
+  verifyCookie,
+} from "../cookie.ts";
+import type { CurrentSession } from "../current-session.ts";
 import { isTrustedRequest } from "./csrf.ts";
 import {
   cookieContextFor,
@@ -43,7 +49,15 @@ export function requestCookieContext(exchange: Exchange): CookieContext {
   });
 }
 
-/** Returns the valid session cookies that apply to this request. A sign-in during the request replaces them all. */
+/** Returns the request's session, unless the route has signed out. */
+export function openSession(exchange: Exchange): CurrentSession | undefined {
+  const { session } = exchange;
+  if (!session) return undefined;
+  const context = requestCookieContext(exchange);
+  return session.setCookie(context) === formatCookieDeletion(context) ? undefined : session;
+}
+
+/** Returns the valid session cookies that apply to this request, without those that a sign-in during it has replaced. */
 export function presentedCookies(exchange: Exchange, signing: CookieSigningConfig): RequestCookies {
   const cookies = readCookies(
     exchange.req.header("Cookie"),
@@ -52,7 +66,8 @@ export function presentedCookies(exchange: Exchange, signing: CookieSigningConfi
   );
   if (exchange.createdCookie === undefined) return cookies;
   const cookie = verifyCookie(exchange.createdCookie, signing);
-  return { ...cookies, candidates: cookie ? [{ cookie, migrated: null }] : [], ignored: [] };
+  const ignored = cookies.ignored.filter(({ tenant }) => tenant !== cookie?.tenant);
+  return { ...cookies, candidates: cookie ? [{ cookie, migrated: null }] : [], ignored };
 }
 
 /**
@@ -69,6 +84,7 @@ export function sendCookie(exchange: Exchange, text: string, presented: RequestC
   headers.delete("Set-Cookie");
   for (const cookieHeader of [...otherCookies, ...sessionCookies])
     headers.append("Set-Cookie", cookieHeader);
+  exchange.onCookies?.(sessionCookies);
 }
 
 /** Whether the response already sets or deletes the session cookie. */

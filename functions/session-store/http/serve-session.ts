@@ -1,7 +1,7 @@
 /**
  * @module
  * The steps around a route that uses sessions: check the origin, read the session, run the route, save its changes and
- * send the cookie. `session()` and `withSession()` adapt them to Hono and to a plain `Request`.
+ * send the cookie. `../middleware.ts` adapts them to Hono, and `../with-session.ts` to other frameworks.
  */
 import { traced, tracer } from "../../../shared/kernel/trace-hook.ts";
 import { runMonitored } from "../../http/hono/monitoring-hook.ts";
@@ -14,7 +14,8 @@ import { endSessions } from "../revoke.ts";
 import { explainMissingOrigin, isSafeMethod } from "./csrf.ts";
 import { chooseCookie, type RequestCookies } from "./domain-cookie.ts";
 import type { Exchange } from "./exchange.ts";
-import { problemResponse, type RejectionCode } from "./middleware-problems.ts";
+import { logLateChanges } from "./late-changes.ts";
+import { problemResponse, type RejectionCode, rejectionError } from "./middleware-problems.ts";
 import {
   catchStoreFailure,
   ignoreBackgroundFailures,
@@ -55,17 +56,22 @@ export async function serveSession(
 ): Promise<void> {
   const access = ignoreBackgroundFailures(getAccess());
   const cookies = presentedCookies(exchange, access);
-  const found = await catchStoreFailure("reading a session", async () => {
-    const loaded = await loadSession(exchange, access, cookies);
-    if (loaded === null) await endIgnoredSessions(exchange, access, cookies);
-    return loaded;
-  });
+  const found = await catchStoreFailure("reading a session", () =>
+    loadSession(exchange, access, cookies),
+  );
   if (found === "store_unavailable") return rejectBeforeRoute(exchange, found);
+  const isOutermost = exchange.session === undefined;
   exchange.setSession(found && new CurrentSession(getAccess, found.cookie, found, cookies.ignored));
-  const hasSucceeded = await runRoute();
+  const mayBeSignOut = !found && cookies.ignored.length > 0 && !isSafeMethod(exchange.req.method);
+  const route = runRoute();
+  const hasSucceeded = await (mayBeSignOut
+    ? endIgnoredSessionsAfter(route, exchange, getAccess, cookies)
+    : route);
+  exchange.hasRouteReturned = isOutermost;
   // A sign-in may have created the session since.
   const current = exchange.session;
   if (!current) return;
+  logLateChanges(exchange, current);
   const save = () => runMonitored(exchange, SAVE_OPERATION, () => current.save());
   const saveFailure = hasSucceeded ? await catchStoreFailure("saving a session", save) : null;
   if (saveFailure !== null) rejectAfterRoute(exchange, saveFailure);
@@ -95,15 +101,24 @@ async function loadSession(
 
 /**
  * Without a session, a sign-out route has nothing to end, so the session of an ignored cookie would survive it. Any
- * state-changing request may be a sign-out, and therefore ends those sessions.
+ * state-changing request may be a sign-out, and therefore ends those sessions, even if its route throws or the visitor
+ * leaves. Only a sign-in is known not to be one, and it has already ended those of its own tenant.
  */
-async function endIgnoredSessions(
+function endIgnoredSessionsAfter(
+  route: Promise<boolean>,
   exchange: Exchange,
-  access: SessionAccess,
+  getAccess: () => SessionAccess,
   { ignored }: RequestCookies,
-): Promise<void> {
-  if (ignored.length === 0 || isSafeMethod(exchange.req.method)) return;
-  await runMonitored(exchange, READ_OPERATION, () => endSessions(access, ignored));
+): Promise<boolean> {
+  const finished = route.finally(async () => {
+    if (exchange.createdCookie !== undefined) return;
+    const end = () =>
+      runMonitored(exchange, READ_OPERATION, () => endSessions(getAccess(), ignored));
+    const failure = await catchStoreFailure("a sign-out", end);
+    if (failure === "store_unavailable") rejectAfterRoute(exchange, failure);
+  });
+  exchange.executionCtx.waitUntil(finished.catch(() => undefined));
+  return finished;
 }
 
 /**
@@ -129,7 +144,7 @@ function latestCookie(
 export function rejectBeforeRoute(exchange: Exchange, code: RejectionCode): void {
   const outcome = isSafeMethod(exchange.req.method) ? undefined : "not_applied";
   const details = code === "bad_origin" ? explainMissingOrigin(exchange.req) : {};
-  exchange.replaceResponse(problemResponse(code, { outcome, ...details }, exchange.res.headers));
+  reject(exchange, code, { outcome, ...details }, exchange.res.headers);
 }
 
 /**
@@ -144,7 +159,17 @@ function rejectAfterRoute(exchange: Exchange, code: RejectionCode): void {
   const preservedHeaders = new Headers(headers);
   for (const name of [...preservedHeaders.keys()])
     if (CONTENT_HEADERS.test(name)) preservedHeaders.delete(name);
-  exchange.replaceResponse(problemResponse(code, { outcome: "unknown" }, preservedHeaders));
+  reject(exchange, code, { outcome: "unknown" }, preservedHeaders);
+}
+
+function reject(
+  exchange: Exchange,
+  code: RejectionCode,
+  details: Parameters<typeof problemResponse>[1],
+  headers: Headers,
+): void {
+  exchange.rejection = rejectionError(code, details.outcome, details);
+  exchange.replaceResponse(problemResponse(code, details, headers));
 }
 
 /** Headers that describe a response's content, or what a client or cache may do with it. */

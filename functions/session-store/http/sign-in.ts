@@ -12,11 +12,14 @@ import { type CreateSessionOptions, type CreateSessionResult, createSession } fr
 import { CurrentSession } from "../current-session.ts";
 import { readSession } from "../read.ts";
 import { cookieLifetimeMs, type Session } from "../record.ts";
+import { endSessions } from "../revoke.ts";
+import { visibleTenants } from "../tenants.ts";
 import { explainMissingOrigin } from "./csrf.ts";
-import { chooseReplaced } from "./domain-cookie.ts";
+import { chooseReplaced, ofTenants } from "./domain-cookie.ts";
 import { contextFromEnv } from "./env-context.ts";
 import type { Exchange } from "./exchange.ts";
 import { honoExchange } from "./hono-exchange.ts";
+import { logIfCookieIsLate } from "./late-changes.ts";
 import { rejectionError, withFailureResponse } from "./middleware-problems.ts";
 import {
   ignoreBackgroundFailures,
@@ -134,13 +137,21 @@ async function startSession(
   if (saveFailure === "too_large" || saveFailure === "too_many_fields")
     return { kind: saveFailure };
   const cookies = presentedCookies(exchange, access);
-  const replaces = await chooseReplaced(access, cookies);
+  const { ignored } = ofTenants(cookies, visibleTenants(options.tenant));
+  const replaces = await chooseReplaced(access, { ...cookies, ignored });
   const adopts = isAdopting ? { adopts: replaces } : {};
   let created = await createSession(access, { ...options, replaces, ...adopts });
   // Another user is still signed in on this browser. Do not adopt their cart.
   if (created.kind === "other_user")
     created = await createSession(access, { ...options, replaces });
-  if (created.kind !== "created") return created;
+  if (created.kind !== "created") {
+    // Only a sign-in that succeeds spares the sessions of other tenants.
+    const isSpared = (cookie: SessionCookie) =>
+      !ignored.includes(cookie) && cookie.publicId !== replaces?.publicId;
+    await endSessions(access, cookies.ignored.filter(isSpared));
+    return created;
+  }
+  logIfCookieIsLate(exchange);
   const context = requestCookieContext(exchange);
   sendCookie(exchange, setCookie(context, created.cookie, cookieLifetimeMs(created)), cookies);
   preventCaching(exchange);

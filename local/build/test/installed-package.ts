@@ -84,6 +84,12 @@ export async function sharedInstallation(): Promise<string> {
   }
 }
 
+/** Returns the path of the tarball that the shared installation was made from. */
+export async function sharedTarball(): Promise<string> {
+  await sharedInstallation();
+  return join(SHARED, ...globSync("packed/*.tgz", { cwd: SHARED }));
+}
+
 async function install(installed: string): Promise<void> {
   await rm(SHARED, { recursive: true });
   const draft = join(SHARED, "draft");

@@ -1,4 +1,4 @@
-import { Hono } from "hono";
+import { type Context, Hono } from "hono";
 import { describe, inject, it, vi } from "vitest";
 import { session, sessionStore, signInOrThrow } from "../../index.ts";
 import { ORIGIN, ownApp } from "../own-app.ts";
@@ -252,6 +252,49 @@ describe("a browser with a shared and a host-only cookie", () => {
     const cookie = await signedIn({ userId: "ann" });
     const sent = { cookie: asShared(cookie), origin: "https://other.test" };
     expect([(await send("POST /me", sent)).status, await isOpen(cookie)]).toEqual([403, true]);
+  });
+
+  const signInTo =
+    (tenant: string, data = {}) =>
+    (c: Context) =>
+      signInOrThrow(c, { userId: "clerk", tenant, data });
+  const tooLarge = { text: "x".repeat(17_000) };
+
+  it.for([
+    ["signs in to another tenant", true, signInTo("staff")],
+    ["signs in to its tenant", false, signInTo("main")],
+    [
+      "signs in to both",
+      false,
+      (c: Context) => signInTo("staff")(c).then(() => signInTo("main")(c)),
+    ],
+    ["fails to sign in to another tenant", false, signInTo("staff", tooLarge)],
+    ["throws past Hono", false, () => Promise.reject("broken")],
+  ] as const)(
+    "after a route that %s, has the shared one's session: %s",
+    async ([, isSpared, route], { expect }) => {
+      const { env, signedIn, isOpen } = ownApp(inject("redis"));
+      const cookie = await signedIn({ userId: "ann" });
+      const admin = new Hono().post("/", session({ optional: true }), async (c) =>
+        c.json(await route(c)),
+      );
+      const headers = { Origin: ORIGIN, Cookie: asShared(cookie) };
+      await Promise.allSettled([admin.request(ORIGIN, { method: "POST", headers }, env)]);
+      expect(await isOpen(cookie)).toBe(isSpared);
+    },
+  );
+
+  it("keeps the shared one's session when its own signs in to another tenant again", async ({
+    expect,
+  }) => {
+    const { signedIn, isOpen } = ownApp(inject("redis"));
+    const clerk = { userId: "clerk", tenant: "staff" };
+    const shared = await signedIn({ userId: "ann" });
+    const first = await signedIn(clerk);
+    const second = await signedIn(clerk, `${asShared(shared)}; ${first}`);
+    expect([await isOpen(shared), await isOpen(first)]).toEqual([true, false]);
+    await signedIn({ ...clerk, data: tooLarge }, `${asShared(shared)}; ${second}`);
+    expect([await isOpen(shared), await isOpen(second)]).toEqual([false, true]);
   });
 
   it("ends the shared one's session over HTTP, even if it has no other", async ({ expect }) => {

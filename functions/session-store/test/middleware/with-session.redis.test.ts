@@ -1,5 +1,7 @@
 import { Hono } from "hono";
 import { afterEach, describe, inject, it, vi } from "vitest";
+import { resetIsolate } from "../../../../local/testing/reset-isolate.ts";
+import { spyOnWarnings } from "../../../../local/testing/spy-on-warnings.ts";
 import { type Visitor, type WithSessionOptions, withSession } from "../../index.ts";
 import { FRONT_END, ORIGIN, ownApp } from "../own-app.ts";
 
@@ -9,6 +11,10 @@ afterEach(() => void vi.restoreAllMocks());
 
 /** What SvelteKit's `redirect()` throws. */
 const REDIRECT = { status: 303, location: "/home" };
+/** What it throws in Next.js. */
+const NEXT_REDIRECT = Object.assign(new Error("NEXT_REDIRECT"), {
+  digest: "NEXT_REDIRECT;replace;/店;a=1/home;303;",
+});
 
 /** A browser that keeps its cookie, and the Hono app of the same deployment. */
 function open() {
@@ -61,6 +67,7 @@ describe("withSession", () => {
     ["an immutable redirect", () => Response.redirect(`${ORIGIN}/home`, 303)],
     ["a thrown Response", throwing(Response.redirect(`${ORIGIN}/home`, 303))],
     ["a thrown redirect", throwing(REDIRECT)],
+    ["a redirect of Next.js", throwing(NEXT_REDIRECT)],
   ] as const)("signs in and saves with %s", async ([, respond], { expect }) => {
     const { send, read } = open();
     const { status, headers } = await send(signInThen(respond));
@@ -78,11 +85,39 @@ describe("withSession", () => {
     expect([...shared.headers]).toEqual([...new Headers(own)]);
   });
 
-  it("saves, and rethrows a redirect that needs no cookie", async ({ expect }) => {
-    const { send, read, signIn } = open();
+  it.for([REDIRECT, NEXT_REDIRECT])(
+    "saves, and rethrows a redirect that needs no cookie",
+    async (redirect, { expect }) => {
+      const { send, read, signIn } = open();
+      await signIn();
+      await expect(send(changeThen(throwing(redirect)))).rejects.toBe(redirect);
+      expect(await read()).toEqual(["ann", "light"]);
+    },
+  );
+
+  it("has no session between a sign-out and the next sign-in", async ({ expect }) => {
+    const { send, signIn } = open();
     await signIn();
-    await expect(send(changeThen(throwing(REDIRECT)))).rejects.toBe(REDIRECT);
-    expect(await read()).toEqual(["ann", "light"]);
+    const response = await send(async (visitor) => {
+      const saved = visitor.session;
+      await saved?.endOrThrow();
+      const between = [visitor.session, saved?.userId];
+      await visitor.signInOrThrow({ userId: "bob" });
+      return Response.json([...between, visitor.session?.userId]);
+    });
+    expect(await response.json()).toEqual([null, "ann", "bob"]);
+  });
+
+  it("names a missing env, as session() does", async ({ expect }) => {
+    await expect(withSession(new Request(ORIGIN), undefined, () => new Response())).rejects.toThrow(
+      /env, but got undefined.*cloudflare:workers/,
+    );
+    vi.spyOn(console, "error").mockImplementation(() => {});
+    const warn = spyOnWarnings();
+    resetIsolate();
+    const { session } = await import("../../index.ts");
+    await new Hono().use(session()).request(ORIGIN);
+    expect(warn).toHaveBeenCalledWith(expect.stringContaining("c.env is missing"));
   });
 
   it("saves nothing after an error", async ({ expect }) => {

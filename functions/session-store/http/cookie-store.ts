@@ -1,0 +1,73 @@
+/**
+ * @module
+ * Reads and writes the session cookie through a framework's cookie store, which belongs to one request.
+ */
+import { type CookieContext, cookieValues } from "../cookie.ts";
+
+/** A framework's cookies for the current request, such as `event.cookies` in SvelteKit or `await cookies()` in Next.js. */
+export interface CookieStore {
+  get(name: string): string | { readonly value: string } | undefined;
+  set(name: string, value: string, attributes: CookieAttributes): unknown;
+}
+
+interface CookieAttributes {
+  /** In seconds. Zero deletes the cookie. */
+  maxAge: number;
+  domain?: string;
+  path: string;
+  httpOnly: boolean;
+  secure: boolean;
+  sameSite: "lax";
+}
+
+export function assertCookieStore(store: CookieStore | undefined): void {
+  if (typeof store?.get === "function" && typeof store.set === "function") return;
+  throw new TypeError(
+    "`cookies` must have the methods get and set. Pass event.cookies in SvelteKit, or `await cookies()` in Next.js.",
+  );
+}
+
+export function readFromStore(store: CookieStore | undefined, name: string): string {
+  const cookie = store?.get(name);
+  return typeof cookie === "string" ? cookie : (cookie?.value ?? "");
+}
+
+/** @param header a `Set-Cookie` header from `setCookie` */
+export function writeToStore(store: CookieStore, header: string): void {
+  const { name, value, domain } = parseSetCookie(header);
+  store.set(name, value, {
+    maxAge: Number(/; Max-Age=(\d+)/.exec(header)?.[1]),
+    ...(domain === undefined ? {} : { domain }),
+    path: "/",
+    httpOnly: true,
+    secure: header.includes("; Secure"),
+    sameSite: "lax",
+  });
+}
+
+export function parseSetCookie(header: string): {
+  name: string;
+  value: string;
+  domain: string | undefined;
+} {
+  const [, name = "", value = ""] = /^([^=]*)=([^;]*)/.exec(header) ?? [];
+  return { name, value, domain: /; Domain=([^;]+)/i.exec(header)?.[1] };
+}
+
+/**
+ * Returns the `Cookie` header with the store's value for one cookie, which may have been set during this request.
+ *
+ * A store picks one of several cookies, and may accept a name that only resembles ours. Another subdomain can plant
+ * either, so such a header is left to the stricter rules of `cookie.ts`.
+ */
+export function withStoredCookie(
+  header: string,
+  { name, value }: { readonly name: CookieContext["name"]; readonly value: string },
+): string {
+  if (value === "") return header;
+  const pairs = header.split(";");
+  const others = pairs.filter((pair) => pair.split("=")[0]?.trim() !== name);
+  const count = pairs.length - others.length;
+  if (count > 1 || count !== cookieValues(header, name).length) return header;
+  return [...others, `${name}=${value.replaceAll(";", "%3B")}`].join(";");
+}

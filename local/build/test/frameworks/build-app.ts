@@ -1,0 +1,78 @@
+/**
+ * @module
+ * Installs and builds a framework's app, from the examples of docs/frameworks.md and the packed package.
+ */
+import { exec } from "node:child_process";
+import { hash } from "node:crypto";
+import { existsSync } from "node:fs";
+import { cp, mkdir, readdir, readFile, rm, writeFile } from "node:fs/promises";
+import { delimiter, dirname, join } from "node:path";
+import { promisify } from "node:util";
+import { ROOT } from "../../../command-support/install-location.ts";
+import { QUIET_WRANGLER_ENV } from "../../../command-support/shell-environment.ts";
+import { parseAppFiles } from "../../../testing/page-examples.ts";
+import { sharedTarball } from "../installed-package.ts";
+import type { App } from "./apps.ts";
+
+const INSTALLATION = ["node_modules", "package-lock.json"];
+
+/** Does nothing if `folder` already has a build of the same files. */
+export async function buildApp(app: App, folder: string): Promise<void> {
+  const tarball = await sharedTarball();
+  const tarballName = `${hash("sha1", await readFile(tarball))}.tgz`;
+  const { devDependencies } = JSON.parse(await readFile(join(ROOT, "package.json"), "utf8"));
+  const shared = ["hono", "wrangler"].map((name) => [name, devDependencies[name]]);
+  const dependencies = {
+    ...app.dependencies,
+    ...Object.fromEntries(shared),
+    "edge-kv-patterns": `file:${tarballName}`,
+  };
+  const files = {
+    "package.json": JSON.stringify({
+      private: true,
+      type: "module",
+      scripts: app.scripts,
+      dependencies,
+    }),
+    "wrangler.json": JSON.stringify({
+      name: app.name,
+      compatibility_date: "2026-10-23",
+      compatibility_flags: ["nodejs_compat"],
+      ...app.wrangler,
+    }),
+    ...app.files(parseAppFiles(await readFile(join(ROOT, "docs/frameworks.md"), "utf8"), app.name)),
+  };
+  const stamp = join(folder, `${hash("sha1", JSON.stringify(files))}.built`);
+  if (existsSync(stamp)) return;
+
+  await mkdir(folder, { recursive: true });
+  for (const entry of await readdir(folder))
+    if (!INSTALLATION.includes(entry)) await rm(join(folder, entry), { recursive: true });
+  for (const [path, text] of Object.entries(files)) {
+    await mkdir(dirname(join(folder, path)), { recursive: true });
+    await writeFile(join(folder, path), text);
+  }
+  await cp(tarball, join(folder, tarballName));
+  await run("npm install --prefer-offline --no-audit --no-fund && npm run worker", folder);
+  await writeFile(stamp, "");
+}
+
+async function run(command: string, cwd: string): Promise<void> {
+  // The variables that Vitest sets would make this a development or test build.
+  const inherited = Object.entries(process.env).filter(
+    ([name]) => !/^(?:NODE_ENV|TEST|VITEST.*|MODE|DEV|PROD|SSR|BASE_URL)$/.test(name),
+  );
+  const env = {
+    ...Object.fromEntries(inherited),
+    ...QUIET_WRANGLER_ENV,
+    // An app without a TypeScript compiler of its own uses ours.
+    PATH: [join(ROOT, "node_modules/.bin"), process.env["PATH"]].join(delimiter),
+    CI: "1",
+    ASTRO_TELEMETRY_DISABLED: "1",
+    NEXT_TELEMETRY_DISABLED: "1",
+    NUXT_TELEMETRY_DISABLED: "1",
+  };
+  await promisify(exec)(command, { cwd, env }).catch(({ stdout, stderr }) => {
+    throw new Error(`The build in ${cwd} failed.\n${stdout}\n${stderr}`);
+  });
+}

@@ -1,0 +1,233 @@
+/** The apps of docs/frameworks.md, built by the real frameworks and served in workerd. */
+import { once } from "node:events";
+import { mkdtempSync, rmSync } from "node:fs";
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
+import { tmpdir } from "node:os";
+import { join, resolve } from "node:path";
+import { afterAll, beforeAll, beforeEach, describe, inject, it } from "vitest";
+import { createTestHarness } from "wrangler";
+import { launchBrowser } from "../../../testing/browser.ts";
+import { APPS } from "./apps.ts";
+import { buildApp } from "./build-app.ts";
+
+const BUILD_TIMEOUT_MS = 30 * 60_000;
+/** The address that the Worker sees, so that it uses the cookie of a deployment. */
+const SITE = "https://shop.test";
+const SIBLING = { Origin: "https://blog.shop.test" };
+const COOKIE = "__Host-sid";
+const WELCOME = /Welcome back.*user-ann/s;
+
+const { FRAMEWORKS = "all", FRAMEWORK_APPS } = process.env;
+const selected = APPS.filter(
+  ({ name }) => FRAMEWORKS === "all" || FRAMEWORKS.split(",").includes(name),
+);
+const scratch = mkdtempSync(join(tmpdir(), "frameworks-"));
+afterAll(() => rmSync(scratch, { recursive: true }));
+
+describe.for(selected)("$name", (app) => {
+  const server = createTestHarness();
+  const log = () =>
+    server
+      .getLogs()
+      .map(({ message }) => message)
+      .join("\n");
+
+  beforeAll(async () => {
+    const root = resolve(FRAMEWORK_APPS ?? scratch, `edge-kv-${app.name}`);
+    await buildApp(app, root);
+    const secrets = { ...inject("workerBindings"), INSTANCE: crypto.randomUUID() };
+    await server.update({
+      root,
+      workers: [{ configPath: app.builtConfig ?? "wrangler.json", secrets }],
+    });
+    await server.listen();
+  }, BUILD_TIMEOUT_MS);
+  afterAll(() => server.close());
+  beforeEach(({ onTestFailed }) => {
+    server.clearLogs();
+    onTestFailed(() => console.error(log()));
+  });
+
+  /** A browser without JavaScript, which follows no redirect. */
+  function newClient(jar = new Map<string, string>()) {
+    async function send(path: string, form?: FormData, more: Record<string, string> = {}) {
+      const Cookie = [...jar].map((pair) => pair.join("=")).join("; ");
+      const encoded = new Response(form);
+      const response = await server.getWorker().fetch(SITE + path, {
+        ...(form && { method: "POST", body: await encoded.text() }),
+        headers: {
+          Accept: "text/html",
+          Cookie,
+          ...(form && { Origin: SITE }),
+          ...Object.fromEntries(encoded.headers),
+          ...more,
+        },
+        redirect: "manual",
+      });
+      const { status, headers } = response;
+      const cookies = headers.getSetCookie();
+      for (const cookie of cookies) {
+        const [name = "", value = ""] = cookie.split(/[=;]/);
+        if (value === "") jar.delete(name);
+        else jar.set(name, value);
+      }
+      return { status, headers, cookies, text: await response.text() };
+    }
+    async function submit(action: "signIn" | "signOut", headers?: Record<string, string>) {
+      const form = new FormData();
+      form.set(action === "signIn" ? "password" : "signOut", "secret");
+      // Next.js names a server action in a hidden field.
+      const [actionField] = /\$ACTION_ID_\w+/.exec((await send("/")).text) ?? [];
+      if (actionField) form.set(actionField, "");
+      return await send(app.actions?.[action] ?? "/", form, headers);
+    }
+    return { jar, send, submit };
+  }
+
+  it("signs in, redirects, and shows the user and a flash message once", async ({ expect }) => {
+    const { send, submit } = newClient();
+    const signIn = await submit("signIn");
+    expect([signIn.status, signIn.headers.get("Location")]).toEqual([303, "/"]);
+    expect(signIn.cookies).toHaveLength(1);
+    for (const part of [/^__Host-sid=/, /; HttpOnly/, /; Secure/, /; SameSite=Lax/i])
+      expect(signIn.cookies[0]).toMatch(part);
+    const [first, second] = [await send("/"), await send("/")];
+    expect(first.text).toMatch(WELCOME);
+    expect(second.text).toContain("user-ann");
+    expect(second.text).not.toContain("Welcome back");
+    for (const { headers } of [signIn, first])
+      expect(headers.get("Cache-Control")).toContain("no-store");
+    expect((await newClient().send("/")).text).not.toContain("user-ann");
+    expect(log()).not.toContain("session-store");
+  });
+
+  it("rejects a POST from another origin", async ({ expect }) => {
+    const { send, submit } = newClient();
+    await submit("signIn");
+    expect((await submit("signOut", SIBLING)).status).toBeGreaterThanOrEqual(400);
+    expect((await send("/")).text).toContain("user-ann");
+    // Most frameworks check forms themselves, so also send a request that only the library checks.
+    const { text, cookies } = await send(app.endpoint, new FormData(), {
+      ...SIBLING,
+      "content-type": "application/json",
+    });
+    expect(cookies).toEqual([]);
+    await expect
+      .poll(() => text + log())
+      .toContain("needs an Origin header with this app's origin");
+  });
+
+  it("signs out, and ends the session of a copied cookie", async ({ expect }) => {
+    const { jar, submit } = newClient();
+    await submit("signIn");
+    const copy = newClient(new Map(jar));
+    expect((await copy.send("/")).text).toContain("user-ann");
+    for (const { status, text } of [await submit("signOut"), await copy.send("/")]) {
+      expect(status).toBeLessThan(400);
+      expect(text).not.toContain("user-ann");
+    }
+    expect(jar.has(COOKIE)).toBe(false);
+  });
+
+  if (["sveltekit", "astro"].includes(app.name)) {
+    it("gives concurrent guests one session each, across a fetch or rewrite", async ({
+      expect,
+    }) => {
+      const replies = await Promise.all([newClient().send("/guest"), newClient().send("/guest")]);
+      const [first, second] = replies.map(({ text }) => JSON.parse(text));
+      expect([first[1], second[1]]).toEqual([first[0], second[0]]);
+      expect(first[0]).not.toBe(second[0]);
+      expect(replies.map(({ cookies }) => cookies.length)).toEqual([1, 1]);
+    });
+  }
+
+  if (app.name === "sveltekit") {
+    it("sends a hook's redirect to an enhanced form, with all cookies", async ({ expect }) => {
+      const { jar, send, submit } = newClient();
+      await submit("signIn");
+      const { text } = await send("/?/signOut&banned", new FormData(), {
+        Accept: "application/json",
+      });
+      expect(JSON.parse(text)).toMatchObject({ type: "redirect", location: "/" });
+      expect([...jar.keys()]).toEqual(["reason"]);
+    });
+
+    it("signs out through an internal fetch", async ({ expect }) => {
+      const { jar, send, submit } = newClient();
+      await submit("signIn");
+      expect([(await send("/leave", new FormData())).text, jar.size]).toEqual(["nobody", 0]);
+    });
+  }
+
+  if (app.name === "next") {
+    it.for([
+      ["withSession", undefined],
+      ["withVisitor", new FormData()],
+    ] as const)("signs in and calls redirect() within %s", async ([, form], { expect }) => {
+      const { jar, send } = newClient();
+      expect((await send("/me")).status).toBe(307);
+      expect((await send("/callback", form)).status).toBe(307);
+      expect([...jar.keys()].sort()).toEqual([COOKIE, "provider"]);
+      expect((await send("/")).text).toMatch(WELCOME);
+      expect((await send("/me")).text).toContain("user-ann");
+    });
+  }
+
+  if (app.name === "astro") {
+    it("logs a change by a component that renders late", async ({ expect }) => {
+      const { send, submit } = newClient();
+      await submit("signIn");
+      await send("/streamed");
+      await expect.poll(log).toContain("session.save()");
+    });
+  }
+
+  if (["sveltekit", "next"].includes(app.name)) {
+    it("works in Chromium, with forms that JavaScript submits", { tags: ["browser"] }, async ({
+      expect,
+      onTestFinished,
+    }) => {
+      const browser = await launchBrowser();
+      onTestFinished(() => browser.close());
+      const { url } = await server.listen();
+      const page = await browser.newPage();
+      const posts: string[] = [];
+      page.on(
+        "request",
+        (request) => request.method() === "POST" && posts.push(request.resourceType()),
+      );
+      const shown = () => page.innerText("body");
+      const load = () => page.goto(url.href).then(() => page.waitForSelector(".hydrated"));
+
+      await load();
+      await page.fill("[name=password]", "secret");
+      await page.click("button");
+      await expect.poll(shown).toMatch(WELCOME);
+      expect(await page.context().cookies()).toMatchObject([{ name: "sid", httpOnly: true }]);
+      await load();
+      expect(await shown()).toMatch(/^\s*user-ann/);
+
+      // Another port is another origin of the same site, so the browser sends the cookie.
+      const form = (await page.locator("form").evaluate((element) => element.outerHTML)).replace(
+        'action="',
+        `action="${url}`,
+      );
+      const other = createServer((_, response) =>
+        response.setHeader("Content-Type", "text/html").end(form),
+      );
+      onTestFinished(() => void other.close());
+      await once(other.listen(0, url.hostname), "listening");
+      await page.goto(`http://${url.hostname}:${(other.address() as AddressInfo).port}`);
+      const [rejected] = await Promise.all([page.waitForNavigation(), page.click("button")]);
+      expect(rejected?.status()).toBeGreaterThanOrEqual(400);
+      await load();
+      expect(await shown()).toContain("user-ann");
+
+      await page.click("button");
+      await expect.poll(shown).toMatch(/^\s*Sign in/);
+      expect(await page.context().cookies()).toEqual([]);
+      expect(posts).toEqual(["fetch", "document", "fetch"]);
+    });
+  }
+});
