@@ -1,4 +1,5 @@
 /** @module A run's conclusions in words, which are the same on every page and in every summary. */
+import type { HotKeyResult } from "../scenarios/hot-key/results.ts";
 import { compact, limitText, percentText, rateText, timeText } from "../statistics/format.ts";
 import type { PatternResult, Results } from "../statistics/results.ts";
 import type { Conclusions, Entry, Measure, Standing } from "./conclusions.ts";
@@ -64,11 +65,9 @@ export function choices(
       .filter((id) => !isOutage || survivors.includes(id));
     const { best } = standing(measure, eligible);
     if (best.length === 0)
-      return {
-        label,
-        measure,
-        text: "no pattern got through every fault without errors or losses.",
-      };
+      return [
+        { label, measure, text: "no pattern got through every fault without errors or losses." },
+      ];
     const names = LIST.format(best.map(({ pattern }) => pattern));
     const rest = entries.filter(({ pattern }) => best.every((one) => one.pattern !== pattern));
     const others = rest.length === 1 ? rest[0]?.pattern : "the others";
@@ -77,7 +76,7 @@ export function choices(
         ? `, while ${others} had errors or may have lost writes`
         : `, against ${entriesRange(measure, rest)} for ${others}`;
     const text = `${best.length > 1 ? "a tie between " : ""}${names}, with ${figure(entriesRange(measure, best))}${rest.length === 0 ? "" : comparison}.`;
-    return { label, measure, text };
+    return [{ label, measure, text }];
   };
   return [
     outage.length === 0
@@ -92,13 +91,32 @@ export function choices(
       "For a busy counter",
       "hotKey",
       (range) => `an update rate of ${range} from ${hotKey[0]?.callers} callers`,
-    ),
+    ).map((choice) => ({ ...choice, text: counterAdvice(choice.text, hotKey) })),
     choose(
       "For a Worker far from its stores",
       "far",
       (range) => `a mean of ${range} when they are ${distance[0]?.delayMs} ms away`,
     ),
   ].flat();
+}
+
+/** Puts `increment` before the ranking of `update`, and adds the rate of `update` where it cannot share writes. */
+function counterAdvice(ranking: string, hotKey: readonly HotKeyResult[]): string {
+  const variants = hotKey.flatMap((result) => result.variants ?? []);
+  const rates = (method: HotKeyResult["method"]) => {
+    const values = variants
+      .filter((one) => one.method === method)
+      .map(({ perSecond }) => perSecond.value);
+    return values.length === 0
+      ? null
+      : rangeText(values, (value) => formatMeasure("hotKey", value));
+  };
+  const [increment, spread] = [rates("increment"), rates(undefined)];
+  return [
+    `use \`kv.store().increment\`, which is one atomic call${increment ? ` and reached ${increment}` : ""}.`,
+    `Other changes need \`update\`${spread ? `, which reached ${spread} with one caller per isolate` : ""}.`,
+    `Fastest in ${hotKey[0]?.isolates} isolates: ${ranking}`,
+  ].join(" ");
 }
 
 function endText(measure: Measure, standing: Standing, end: "best" | "worst"): string {

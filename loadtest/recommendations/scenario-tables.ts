@@ -1,5 +1,6 @@
 /** @module The scenarios' figures as tables of plain text, which the report, the terminal and the summary each render. */
 import type { PatternId } from "../../shared/patterns.ts";
+import { type HotKeyResult, withVariants } from "../scenarios/hot-key/results.ts";
 import type { OutageFault } from "../scenarios/outage/record.ts";
 import { type OutageResult, SLOW_MS, subjectName } from "../scenarios/outage/results.ts";
 import { compact, formatInteger, ms, percentText, timeText } from "../statistics/format.ts";
@@ -93,7 +94,7 @@ export function keyValueTable(results: Results): TextTable | null {
       [
         "hotKey",
         "Hot key",
-        `The hot key is a counter that ${hotKey[0]?.callers} callers update at once, ${hotKey[0]?.delayMs} ms from the stores.`,
+        `The hot key is a counter that ${hotKey[0]?.callers} callers in ${hotKey[0]?.isolates} isolates update at once, ${hotKey[0]?.delayMs} ms from the stores.`,
       ],
       [
         "price",
@@ -126,17 +127,21 @@ const DATA_LOSS_NOTE = "A database that loses its data is killed, and restarts e
 
 /** Returns the tables of the scenarios in the run. */
 export const scenarioTables = (results: Results): TextTable[] =>
-  [outageTable(results), faultsTable(results), distanceTable(results), hotKeyTable(results)].filter(
-    ({ rows }) => rows.length > 0,
-  );
+  [
+    outageTable(results),
+    faultsTable(results),
+    distanceTable(results),
+    ...hotKeyTables(results),
+  ].filter(({ rows }) => rows.length > 0);
 
 /** Writes one sentence for each distinct text, naming the patterns to which it applies. */
 function groupByText<Item extends Pick<OutageResult, "pattern" | "variant">>(
   items: readonly Item[],
   textOf: (item: Item) => string | null,
+  nameOf: (item: Item) => string = subjectName,
 ): string[] {
   return [...new Set(items.flatMap((item) => textOf(item) ?? []))].map((text) => {
-    const patterns = items.filter((item) => textOf(item) === text).map(subjectName);
+    const patterns = items.filter((item) => textOf(item) === text).map(nameOf);
     return `${LIST.format(new Set(patterns))}: ${text}`;
   });
 }
@@ -234,31 +239,45 @@ function distanceTable({ scenarios: { distance } }: Results): TextTable {
   };
 }
 
-function hotKeyTable({ scenarios: { hotKey } }: Results): TextTable {
-  return {
-    id: "hot-key",
-    title: `${hotKey[0]?.callers} callers want one key`,
-    columns: ["Pattern", "Updates/s", "Longest wait", "Failed calls", "Conflicts", "Lost updates"],
-    rows: hotKey.map((one) => [
-      one.pattern,
-      withRange(one.perSecond, compact),
-      timeText(one.longestWaitMs),
-      formatInteger(one.failedCalls),
-      formatInteger(one.conflicts),
-      `${formatInteger(one.lostUpdates)} of ${formatInteger(one.updates)}`,
-    ]),
-    notes: [
-      ...hotKey
-        .slice(0, 1)
-        .map(
-          ({ isolates, delayMs }) =>
-            `The callers run in ${isolates} isolates, ${delayMs} ms from the stores. Parentheses give 95 % confidence intervals.`,
+const hotKeyName = ({ pattern, method }: HotKeyResult): string =>
+  method ? `${pattern} (${method})` : pattern;
+
+const hotKeyCells = (results: readonly HotKeyResult[]): Pick<TextTable, "columns" | "rows"> => ({
+  columns: ["Pattern", "Updates/s", "Longest wait", "Failed calls", "Conflicts", "Lost updates"],
+  rows: results.map((one) => [
+    hotKeyName(one),
+    withRange(one.perSecond, compact),
+    timeText(one.longestWaitMs),
+    formatInteger(one.failedCalls),
+    formatInteger(one.conflicts),
+    `${formatInteger(one.lostUpdates)} of ${formatInteger(one.updates)}`,
+  ]),
+});
+
+function hotKeyTables({ scenarios: { hotKey } }: Results): TextTable[] {
+  if (hotKey[0] === undefined) return [];
+  const { callers, isolates, delayMs } = hotKey[0];
+  const all = hotKey.flatMap(withVariants);
+  const sharing = all.filter(({ isSpread }) => !isSpread);
+  return [
+    {
+      id: "hot-key",
+      title: `${callers} callers want one key`,
+      ...hotKeyCells(sharing),
+      notes: [
+        `The callers run in ${isolates} isolates, ${delayMs} ms from the stores. Parentheses give 95 % confidence intervals.`,
+        ...groupByText(
+          sharing,
+          (one) => `each caller ${one.operation}. Conflicts are ${one.conflictLabel}.`,
+          hotKeyName,
         ),
-      ...groupByText(
-        hotKey,
-        ({ operation, conflictLabel }) =>
-          `each caller ${operation}. Conflicts are ${conflictLabel}.`,
-      ),
-    ],
-  };
+      ],
+    },
+    {
+      id: "hot-key-spread",
+      title: "The same, with one caller per isolate",
+      ...hotKeyCells(all.filter(({ isSpread }) => isSpread)),
+      notes: ["Updates share a write only within an isolate, so here each one needs its own."],
+    },
+  ];
 }

@@ -92,11 +92,6 @@ function qualify(measure: Measure, { standing }: Conclusions, results: Results):
       : [
           `For data replicated across databases, choose ${ids(safe).join(" or ")} (${entriesRange(measure, safe)}).`,
         ]),
-    ...(measure === "hotKey"
-      ? [
-          `\`update\` reads, writes and retries on a conflict. If you only add, increment a leaderboard score instead: that is one atomic call, and reached ${headlineFigures(results, "leaderboard").hotKey}.`,
-        ]
-      : []),
   ];
 }
 

@@ -94,23 +94,20 @@ describe.for(Object.entries(TRANSPORTS))("a counter %s", ([, transport]) => {
       expect(await store.entry(KEY)).toMatchObject({ value: 1, expiresInMs: expect.any(Number) });
     });
 
-    it.for([
-      ["the endpoint", {}],
-      ["the client", { overloaded: true, durableObjectReset: true }],
-    ] as const)(
-      "reports not_applied if %s retries a lost rejection",
-      async ([, fault], { expect }) => {
-        let calls = 0;
-        const lossy = intercepted(async (method, send) => {
-          const reply = await send(method);
-          calls += 1;
-          if (calls === 1) throw Object.assign(new Error("The connection was lost."), fault);
-          return reply;
-        });
-        await expect(add(await storeWith(0, lossy), TAKE)).rejects.toMatchObject(OUT_OF_RANGE);
-        expect(calls).toBe(2);
-      },
-    );
+    it("confirms that it never applied, after a rejection was lost", async ({ expect }) => {
+      let calls = 0;
+      const lossy = intercepted(async (method, send) => {
+        const reply = await send(method);
+        calls += 1;
+        if (calls === 1) throw new Error("The connection was lost.");
+        return reply;
+      });
+      await expect(add(await storeWith(0, lossy), TAKE)).rejects.toMatchObject({
+        ...OUT_OF_RANGE,
+        problem: { neverApplied: true },
+      });
+      expect(calls).toBe(2);
+    });
 
     it("is guarded by a fencing token", async ({ expect }) => {
       const [store, lock] = [await storeWith(5), newName()];

@@ -1,27 +1,30 @@
 /** @module Lets the callers compete for one key. Each sends its next request as soon as the last one has ended. */
 import type { FarWorker } from "../far-worker.ts";
-import type { CallReply, HotPattern } from "./operations.ts";
+import type { CallReply, Subject } from "./operations.ts";
 import type { Repeat } from "./record.ts";
 
 /** Only detects a hang. The library gives up much earlier. */
 const CALL_TIMEOUT_MS = 120_000;
 
 export interface Contest {
-  readonly pattern: HotPattern;
+  readonly subject: Subject;
   /** Must be new. */
   readonly key: string;
   readonly callers: number;
+  readonly isolates: number;
   readonly durationMs: number;
 }
 
-/** Spreads the callers evenly over the Worker's isolates. */
+/** Distributes the callers evenly over the Worker's first `isolates`. */
 export async function runCallers(
   worker: FarWorker,
-  { pattern, key, callers, durationMs }: Contest,
+  { subject, key, callers, isolates, durationMs }: Contest,
   signal: AbortSignal,
 ): Promise<Repeat> {
+  const { pattern } = subject;
+  const path = `/${pattern}/${key}/${subject.method ?? ""}`;
   const request = async <Reply>(method: string, isolate: number) => {
-    const response = await fetch(`${worker.urls[isolate]}/${pattern}/${key}`, {
+    const response = await fetch(`${worker.urls[isolate]}${path}`, {
       method,
       signal: AbortSignal.any([signal, AbortSignal.timeout(CALL_TIMEOUT_MS)]),
     });
@@ -55,10 +58,8 @@ export async function runCallers(
       if (error) errors.push(error);
     } while (nowMs() < durationMs);
   };
-  await Promise.all(
-    Array.from({ length: callers }, (_, caller) => keepCalling(caller % worker.urls.length)),
-  );
+  await Promise.all(Array.from({ length: callers }, (_, caller) => keepCalling(caller % isolates)));
   const delayedCalls = (await countDelayedCalls()) - delayedBefore;
   const finalValue = await request<number>("GET", 0);
-  return { pattern, durationMs, calls, errors, holds, finalValue, delayedCalls };
+  return { ...subject, durationMs, calls, errors, holds, finalValue, delayedCalls };
 }

@@ -26,6 +26,38 @@ export const OPERATIONS = {
 
 export type HotPattern = keyof typeof OPERATIONS;
 
+/** What one row of the results measures. */
+export interface Subject {
+  readonly pattern: HotPattern;
+  /** Replaces `update`. Only the sorted store has it. */
+  readonly method?: "increment" | undefined;
+  /** Whether each caller has an isolate of its own, where its updates cannot share a write with any others. */
+  readonly isSpread?: boolean | undefined;
+}
+
+const INCREMENT = { kind: "atomic", description: "adds 1 with kv.store().increment" } as const;
+
+export const operationOf = ({ pattern, method }: Subject) =>
+  method ? INCREMENT : OPERATIONS[pattern];
+
+/** Lists the pattern's main subject first. */
+export function subjectsOf(pattern: HotPattern): Subject[] {
+  if (OPERATIONS[pattern].kind !== "optimistic") return [{ pattern }];
+  const methods: Subject[] = [{ pattern }];
+  if (pattern === "bloom-sstable") methods.push({ pattern, method: "increment" });
+  return methods.flatMap((subject) => [subject, { ...subject, isSpread: true }]);
+}
+
+/** Such as `bloom-sstable (increment, spread)`. */
+export function subjectName({
+  pattern,
+  method,
+  isSpread,
+}: Omit<Subject, "pattern"> & { readonly pattern: PatternId }): string {
+  const details = [method, isSpread && "spread"].filter(Boolean).join(", ");
+  return details === "" ? pattern : `${pattern} (${details})`;
+}
+
 export const isHotPattern = (id: string): id is HotPattern => Object.hasOwn(OPERATIONS, id);
 
 /** A turn with the lock, by the Worker's clock, which all isolates share. */
@@ -35,11 +67,11 @@ export interface Hold {
   readonly toMs: number;
 }
 
-/** The response to `POST /<pattern>/<key>`. `GET` returns the counter as a number. */
+/** The response to `POST /<pattern>/<key>/[method]`. `GET` returns the counter as a number. */
 export interface CallReply {
   /** The counter after this call. Absent if the call failed. */
   readonly value?: number;
-  /** How many of the call's conditional writes were rejected. */
+  /** How often the call started over. A rejected write counts for each call that shared it. */
   readonly rejections: number;
   readonly hold?: Hold;
   readonly error?: { readonly code: string; readonly mayHaveApplied: boolean };

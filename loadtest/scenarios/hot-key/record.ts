@@ -3,9 +3,11 @@ import * as z from "zod";
 import { count, scenarioVerdict } from "../../run-file/scenario-fields.ts";
 import { type HotPattern, isHotPattern } from "./operations.ts";
 
-/** One repeat of one pattern, on a new key. */
+/** One repeat of one `Subject`, on a new key. */
 const repeatSchema = z.strictObject({
   pattern: z.custom<HotPattern>((id) => typeof id === "string" && isHotPattern(id)),
+  method: z.literal("increment").optional(),
+  isSpread: z.boolean().optional(),
   /** Callers start calls for this long, and then finish the last one. */
   durationMs: z.number().positive(),
   /** The columns have one entry per call. */
@@ -31,6 +33,7 @@ export type Repeat = z.infer<typeof repeatSchema>;
 export const hotKeyRecordSchema = z.strictObject({
   ...scenarioVerdict,
   callers: count,
+  /** How many isolates the callers share, unless they are spread. */
   isolates: count,
   delayMs: count,
   repeats: z.array(repeatSchema),

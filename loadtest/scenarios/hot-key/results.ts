@@ -2,10 +2,17 @@
 import { PATTERNS, type PatternId } from "../../../shared/patterns.ts";
 import { type Estimate, estimateFromRepeats } from "../../statistics/interval.ts";
 import { sumBy } from "../../statistics/load-numbers.ts";
-import { isHotPattern, OPERATIONS, type OperationKind } from "./operations.ts";
+import {
+  isHotPattern,
+  type OperationKind,
+  operationOf,
+  type Subject,
+  subjectName,
+  subjectsOf,
+} from "./operations.ts";
 import type { HotKeyMeasurement, Repeat } from "./record.ts";
 
-export interface HotKeyResult {
+export interface HotKeyResult extends Omit<Subject, "pattern"> {
   readonly pattern: PatternId;
   /** What each caller does, such as `increments a counter with update`. */
   readonly operation: string;
@@ -18,14 +25,16 @@ export interface HotKeyResult {
   readonly longestWaitMs: number;
   readonly updates: number;
   readonly failedCalls: number;
-  /** How often callers got in each other's way, and how that shows, such as `rejected conditional writes`. */
+  /** How often callers got in each other's way, and how that shows, such as `retries after a rejected write`. */
   readonly conflicts: number;
   readonly conflictLabel: string;
   readonly lostUpdates: number;
+  /** The pattern's results with `increment`, or with one caller per isolate. Absent if there are none. */
+  readonly variants?: readonly HotKeyResult[];
 }
 
 const CONFLICT_LABELS: Readonly<Record<OperationKind, string>> = {
-  optimistic: "rejected conditional writes",
+  optimistic: "retries after a rejected write",
   lock: "calls that queued behind another isolate",
   atomic: "calls that interleaved with another isolate's",
 };
@@ -33,29 +42,46 @@ const CONFLICT_LABELS: Readonly<Record<OperationKind, string>> = {
 export function computeHotKeyResults(record: HotKeyMeasurement): HotKeyResult[] {
   const patterns = PATTERNS.map(({ id }) => id).filter(isHotPattern);
   return patterns.flatMap((pattern) => {
-    const repeats = record.repeats.filter((repeat) => repeat.pattern === pattern);
-    if (repeats.length === 0) return [];
-    const { kind, description } = OPERATIONS[pattern];
-    const calls = repeats.flatMap(callsOf);
-    const updates = calls.filter(isAcknowledged).length;
-    return {
-      pattern,
-      operation: description,
-      callers: record.callers,
-      isolates: record.isolates,
-      delayMs: record.delayMs,
-      perSecond: estimateFromRepeats(repeats.map(updatesPerSecond)),
-      longestWaitMs: calls.reduce((longest, { waitMs }) => Math.max(longest, waitMs), 0),
-      updates,
-      failedCalls: calls.length - updates,
-      conflicts:
-        kind === "optimistic"
-          ? sumBy(calls, ({ rejections }) => rejections)
-          : sumBy(repeats, countInterleavedCalls),
-      conflictLabel: CONFLICT_LABELS[kind],
-      lostUpdates: sumBy(repeats, countLostUpdates),
-    };
+    const [main, ...variants] = subjectsOf(pattern).flatMap(
+      (subject) => computeResult(record, subject) ?? [],
+    );
+    return main === undefined ? [] : { ...main, ...(variants.length > 0 && { variants }) };
   });
+}
+
+export const withVariants = (result: HotKeyResult): HotKeyResult[] => [
+  result,
+  ...(result.variants ?? []),
+];
+
+export const repeatsOf = (
+  { repeats }: HotKeyMeasurement,
+  subject: Subject | HotKeyResult,
+): Repeat[] => repeats.filter((repeat) => subjectName(repeat) === subjectName(subject));
+
+function computeResult(record: HotKeyMeasurement, subject: Subject): HotKeyResult | null {
+  const repeats = repeatsOf(record, subject);
+  if (repeats.length === 0) return null;
+  const { kind, description } = operationOf(subject);
+  const calls = repeats.flatMap(callsOf);
+  const updates = calls.filter(isAcknowledged).length;
+  return {
+    ...subject,
+    operation: description,
+    callers: record.callers,
+    isolates: subject.isSpread ? record.callers : record.isolates,
+    delayMs: record.delayMs,
+    perSecond: estimateFromRepeats(repeats.map(updatesPerSecond)),
+    longestWaitMs: calls.reduce((longest, { waitMs }) => Math.max(longest, waitMs), 0),
+    updates,
+    failedCalls: calls.length - updates,
+    conflicts:
+      kind === "optimistic"
+        ? sumBy(calls, ({ rejections }) => rejections)
+        : sumBy(repeats, countInterleavedCalls),
+    conflictLabel: CONFLICT_LABELS[kind],
+    lostUpdates: sumBy(repeats, countLostUpdates),
+  };
 }
 
 type Call = { readonly [Column in keyof Repeat["calls"]]: number };

@@ -62,6 +62,28 @@ describe("the verdict of the hot-key scenario", () => {
     expect(judge(repeat())).toMatchObject({ failures: [], doubts: [] });
   });
 
+  it("accepts updates that shared their calls to the store", ({ expect }) => {
+    expect(judge(repeat({ delayedCalls: 2 })).doubts).toEqual([]);
+  });
+
+  it("judges a pattern's variants separately", ({ expect }) => {
+    const pattern = "bloom-sstable";
+    const repeats = [
+      repeat({ pattern, method: "increment", finalValue: 3 }),
+      repeat({ pattern, isSpread: true }, { rejections: [0, 0, 0, 0] }),
+      repeat({ pattern }),
+    ];
+    expect(resultOf(...repeats)).toMatchObject({
+      updates: 4,
+      lostUpdates: 0,
+      variants: [{ isolates: 4 }, { method: "increment", isolates: 3, lostUpdates: 1 }],
+    });
+    expect(judge(...repeats)).toMatchObject({
+      failures: [{ pattern, reason: "1 of 4 acknowledged updates were lost." }],
+      doubts: [expect.stringContaining("bloom-sstable (spread): There were no retries")],
+    });
+  });
+
   it("fails a counter that is too low", ({ expect }) => {
     expect(reasons(repeat({ finalValue: 2 }))).toEqual(["2 of 4 acknowledged updates were lost."]);
   });
@@ -92,7 +114,8 @@ describe("the verdict of the hot-key scenario", () => {
     ["no rejected write", repeat({}, { rejections: [0, 0, 0, 0] }), "not contended"],
     ["one isolate", repeat({ pattern: "leaderboard" }, { isolate: [0, 0, 0, 0] }), "not contended"],
     ["no success", repeat({ finalValue: 0 }, { value: [0, 0, 0, 0] }), "no update succeeded"],
-    ["too few delayed calls", repeat({ delayedCalls: 3 }), "not 30 ms away"],
+    ["too few delayed calls", repeat({ delayedCalls: 1 }), "not 30 ms away"],
+    ["too few for spread callers", repeat({ delayedCalls: 3, isSpread: true }), "not 30 ms away"],
     ["a call faster than the delay", repeat({}, { waitMs: [5, 200, 300, 900] }), "not 30 ms away"],
   ] as const)("doubts a run with %s", ([, one, doubt], { expect }) => {
     expect(judge(one).doubts).toEqual([expect.stringContaining(doubt)]);

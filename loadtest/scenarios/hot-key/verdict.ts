@@ -1,19 +1,25 @@
 /** @module Decides whether a pattern broke its guarantee on the hot key, and whether the measurement can be trusted. */
+import { operationOf, subjectName } from "./operations.ts";
 import type { HotKeyMeasurement, HotKeyRecord, Repeat } from "./record.ts";
-import { acknowledgedCalls, computeHotKeyResults, type HotKeyResult } from "./results.ts";
+import {
+  acknowledgedCalls,
+  computeHotKeyResults,
+  type HotKeyResult,
+  repeatsOf,
+  withVariants,
+} from "./results.ts";
 
 export function judgeHotKey(measurement: HotKeyMeasurement): HotKeyRecord {
-  const judged = computeHotKeyResults(measurement).map((result) => ({
-    result,
-    repeats: measurement.repeats.filter(({ pattern }) => pattern === result.pattern),
-  }));
+  const judged = computeHotKeyResults(measurement)
+    .flatMap(withVariants)
+    .map((result) => ({ result, repeats: repeatsOf(measurement, result) }));
   return {
     ...measurement,
     failures: judged.flatMap(({ result, repeats }) =>
       findFailures(result, repeats).map((reason) => ({ pattern: result.pattern, reason })),
     ),
     doubts: judged.flatMap(({ result, repeats }) =>
-      findDoubts(result, repeats).map((doubt) => `${result.pattern}: ${doubt}`),
+      findDoubts(result, repeats).map((doubt) => `${subjectName(result)}: ${doubt}`),
     ),
   };
 }
@@ -36,7 +42,7 @@ function findDoubts(result: HotKeyResult, repeats: Repeat[]): string[] {
       "In one round, no update succeeded.",
     result.conflicts === 0 &&
       `There were no ${result.conflictLabel}, so the key was not contended.`,
-    repeats.some((repeat) => !wasDelayed(repeat, result.delayMs)) &&
+    repeats.some((repeat) => !wasDelayed(repeat, result)) &&
       `The stores were not ${result.delayMs} ms away for every call.`,
   ].filter((doubt) => doubt !== false);
 }
@@ -58,11 +64,12 @@ function lockSuccessions({ holds }: Repeat) {
 /** Timers can fire slightly early, by the caller's clock. */
 const DELAY_SHARE_MIN = 0.8;
 
-/** Every update calls a store at least once, and cannot be faster than that round trip. */
-function wasDelayed(repeat: Repeat, delayMs: number): boolean {
+/** Every update waits for at least one call to a store, which the optimistic updates of one isolate can share. */
+function wasDelayed(repeat: Repeat, { callers, isolates, delayMs }: HotKeyResult): boolean {
   const calls = acknowledgedCalls(repeat);
+  const sharersMax = operationOf(repeat).kind === "optimistic" ? Math.ceil(callers / isolates) : 1;
   return (
-    repeat.delayedCalls >= Math.max(1, calls.length) &&
+    repeat.delayedCalls >= Math.max(1, calls.length / sharersMax) &&
     calls.every(({ waitMs }) => waitMs >= DELAY_SHARE_MIN * delayMs)
   );
 }

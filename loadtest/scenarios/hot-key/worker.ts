@@ -10,7 +10,7 @@ interface Counter {
   read(key: string): Promise<number>;
 }
 
-/** No run reaches this limit, and it restores its first unit only after five minutes. */
+/** No run reaches this limit, and a limiter restores its first unit only after five minutes. */
 const LIMIT = 100_000;
 const YEAR_MS = 365 * 24 * 3_600_000;
 
@@ -35,6 +35,14 @@ function updatedCounter(keys: Pick<Kv["items"], "get" | "update">): Counter {
       return { value };
     },
     read: async (key) => (await keys.get<number>(key)) ?? 0,
+  };
+}
+
+function atomicCounter(kv: Kv): Counter {
+  const store = kv.store<number>("counters");
+  return {
+    increment: async (key) => ({ value: await store.increment(key, { max: LIMIT }) }),
+    read: async (key) => (await store.get(key)) ?? 0,
   };
 }
 
@@ -87,9 +95,9 @@ async function increment(counter: Counter, key: string): Promise<CallReply> {
 
 export const createWorker = (patterns: (env: unknown) => Kv): Handler => ({
   async fetch(request, env) {
-    const [, pattern = "", key = ""] = new URL(request.url).pathname.split("/");
+    const [, pattern = "", key = "", method] = new URL(request.url).pathname.split("/");
     if (!isHotPattern(pattern)) return new Response(null, { status: 404 });
-    const counter = COUNTERS[pattern](patterns(env));
+    const counter = (method === "increment" ? atomicCounter : COUNTERS[pattern])(patterns(env));
     const isWrite = request.method === "POST";
     return Response.json(await (isWrite ? increment(counter, key) : counter.read(key)));
   },

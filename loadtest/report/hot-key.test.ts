@@ -1,0 +1,41 @@
+import { describe, it } from "vitest";
+import { choices } from "../recommendations/conclusion-texts.ts";
+import { drawConclusions } from "../recommendations/conclusions.ts";
+import { scenarioTables } from "../recommendations/scenario-tables.ts";
+import type { HotKeyResult } from "../scenarios/hot-key/results.ts";
+import { computeResults } from "../statistics/results.ts";
+import { syntheticRun } from "../test/synthetic-run.ts";
+import { around, syntheticScenarios } from "../test/synthetic-scenarios.ts";
+
+const loads = computeResults(
+  syntheticRun({ patterns: ["coordinator-ring", "bloom-sstable"], plannedMs: 50 }),
+);
+const STORE_VARIANTS: readonly Partial<HotKeyResult>[] = [
+  { isSpread: true, perSecond: around(9) },
+  { method: "increment", perSecond: around(400) },
+  { method: "increment", isSpread: true, perSecond: around(300) },
+];
+const hotKey = syntheticScenarios(loads).hotKey.map((one) =>
+  one.pattern === "bloom-sstable"
+    ? { ...one, variants: STORE_VARIANTS.map((variant) => ({ ...one, ...variant })) }
+    : one,
+);
+const results = { ...loads, scenarios: { outage: [], distance: [], hotKey } };
+
+describe("the report on the hot key", () => {
+  it("recommends increment, and gives the worst case of update", ({ expect }) => {
+    expect(choices(drawConclusions(results), results)[0]?.text).toMatch(
+      /^use `kv.store\(\).increment`.* 300\/s to 400\/s\. .* 9\/s with one caller per isolate/,
+    );
+  });
+
+  it("has a table for each way of placing the callers", ({ expect }) => {
+    const rates = scenarioTables(results).map(({ rows }) =>
+      rows.map(([name, rate = ""]) => `${name} ${Number.parseFloat(rate)}`),
+    );
+    expect(rates).toEqual([
+      ["coordinator-ring 20", "bloom-sstable 19", "bloom-sstable (increment) 400"],
+      ["bloom-sstable 9", "bloom-sstable (increment) 300"],
+    ]);
+  });
+});
