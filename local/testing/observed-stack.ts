@@ -10,6 +10,7 @@ import { build, type Plugin } from "esbuild";
 import { Redis } from "ioredis";
 import { convertV4MiniflareOptions, Miniflare } from "miniflare";
 import { replaceClockReads } from "../../shared/testing/program-edits.ts";
+import { billedCommands } from "../stack/billed-commands.ts";
 import { startTestPostgres, startTestRedis } from "./stores.ts";
 
 const ROOT = resolve(import.meta.dirname, "../..");
@@ -34,20 +35,8 @@ const shiftedScripts: Plugin = {
   },
 };
 
-/**
- * Commands that the tests send themselves. The Redis emulator also sends `COMMAND` before it lets a script call
- * `PUBSUB`.
- */
-const NOT_COUNTED = new Set([
-  "info",
-  "pubsub",
-  "command",
-  "subscribe",
-  "unsubscribe",
-  "client",
-  "hello",
-  "ping",
-]);
+/** The commands that shift the scripts' clock. */
+const CLOCK_COMMANDS = ["pubsub", "subscribe", "unsubscribe"];
 
 /** Call counts for each Redis command, including those inside scripts, and for SQL statements. */
 export type StoreCosts = Readonly<Record<string, number>>;
@@ -98,14 +87,10 @@ export async function startObservedStack(options: ObservedStackOptions): Promise
       await clock.subscribe(`${AHEAD}${Math.round(aheadMs / 1_000)}`);
     },
     async costs() {
-      const stats = await direct.info("commandstats");
-      // redis-http sends XINFO CONSUMERS itself, to enforce the limit on pending entries.
-      const lines = stats.matchAll(/^cmdstat_(?!xinfo\|consumers)([^:|]+)[^:]*:calls=(\d+)/gm);
-      const commands = [...lines].flatMap(([, name = "", calls]) =>
-        NOT_COUNTED.has(name) ? [] : [[name, Number(calls)] as const],
-      );
+      const commands = billedCommands(await direct.info("commandstats"));
+      for (const name of CLOCK_COMMANDS) delete commands[name];
       const { statements } = postgres.http.counters();
-      return { ...Object.fromEntries(commands), statements };
+      return { ...commands, statements };
     },
     stop,
   };

@@ -3,6 +3,7 @@
  * Measures the cost of a call at the stores, not in the code that makes it.
  */
 import type { Redis } from "ioredis";
+import { countBilledCommands } from "../stack/billed-commands.ts";
 import type { TestRedis } from "./stores.ts";
 
 /** Counts the requests that reach the store's HTTP endpoint during `work`. */
@@ -17,20 +18,9 @@ export async function countRoundTrips(
   return count() - before;
 }
 
-/**
- * Commands that only this module and the emulator send. The emulator uses them to find a command's keys and to count
- * pending entries.
- */
-const NOT_BILLED = ["info", "command|getkeys", "xinfo|consumers"];
-
-/** Counts the commands that Redis has run since it started, including those inside scripts. */
+/** Counts the billed commands that Redis has run since it started. */
 export async function commandsSoFar(direct: Redis): Promise<number> {
-  const stats = await direct.info("commandstats");
-  const lines = [...stats.matchAll(/^cmdstat_([^:]+):calls=(\d+)/gm)];
-  return lines.reduce(
-    (sum, [, name = "", n]) => (NOT_BILLED.includes(name) ? sum : sum + Number(n)),
-    0,
-  );
+  return countBilledCommands(await direct.info("commandstats"));
 }
 
 /** Counts the commands that Redis runs during `work`. */

@@ -9,6 +9,7 @@ import {
   type RoundResult,
 } from "../../../durable-objects/quorum-consistency/node-maintenance.ts";
 import type { Sql } from "../../../durable-objects/sql.ts";
+import { countBilledCommands } from "../../../local/stack/billed-commands.ts";
 import { deadlineAfter } from "../../../shared/kernel/deadline.ts";
 import { UpstreamError } from "../../../shared/kernel/errors.ts";
 import {
@@ -115,10 +116,7 @@ export class Fixture {
     let calls = 0;
     for (const database of this.#databases.values()) {
       const stats = text(await database.port(scope(5_000)).command(["INFO", "commandstats"]));
-      for (const [, name, count] of stats.matchAll(/^cmdstat_([^:]+):calls=(\d+)/gm)) {
-        // The emulator sends `COMMAND GETKEYS` itself.
-        if (name !== "info" && name !== "command|getkeys") calls += Number(count);
-      }
+      calls += countBilledCommands(stats);
     }
     return calls;
   }

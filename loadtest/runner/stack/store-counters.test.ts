@@ -4,12 +4,7 @@ import { Redis } from "ioredis";
 import { describe, it, onTestFinished } from "vitest";
 import type { StackFile } from "../../../local/stack/stack-file.ts";
 import { startRedisServer } from "../../../local/testing/redis-server.ts";
-import {
-  diffStoreCounters,
-  readStoreCounters,
-  type StoreReading,
-  sumCommandStats,
-} from "./store-counters.ts";
+import { diffStoreCounters, readStoreCounters, type StoreReading } from "./store-counters.ts";
 
 const main = (requests: number, commands: number | null, countedBy = "run-1"): StoreReading => ({
   id: "main",
@@ -111,18 +106,5 @@ describe("the stores' counters", () => {
     expect(diffStoreCounters([main(10, 50)], [postgres(4, 7)])).toBeNull();
     expect(diffStoreCounters(null, both)).toBeNull();
     expect(diffStoreCounters(both, null)).toBeNull();
-  });
-
-  it("include commands inside scripts, but not those for connections and replication", ({
-    expect,
-  }) => {
-    const info = [
-      "# Commandstats",
-      "cmdstat_evalsha:calls=2,usec=9,usec_per_call=4.5,rejected_calls=0,failed_calls=0",
-      "cmdstat_zadd:calls=6,usec=9,usec_per_call=1.5,rejected_calls=0,failed_calls=0",
-      "cmdstat_client|setname:calls=40,usec=1,usec_per_call=1,rejected_calls=0,failed_calls=0",
-      "cmdstat_ping:calls=7,usec=1,usec_per_call=1,rejected_calls=0,failed_calls=0",
-    ].join("\r\n");
-    expect(sumCommandStats(info)).toBe(8);
   });
 });

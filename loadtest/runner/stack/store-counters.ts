@@ -8,6 +8,7 @@
  */
 import { Redis } from "ioredis";
 import * as z from "zod";
+import { countBilledCommands } from "../../../local/stack/billed-commands.ts";
 import type { StackFile, StackRedis } from "../../../local/stack/stack-file.ts";
 
 const TIMEOUT_MS = 2_000;
@@ -94,25 +95,12 @@ async function queryServer({ port, token }: StackRedis): Promise<ServerCount | n
     await client.connect();
     const [server, stats] = [await client.info("server"), await client.info("commandstats")];
     const runId = /^run_id:(\w+)/m.exec(server)?.[1];
-    return runId === undefined ? null : { runId, commands: sumCommandStats(stats) };
+    return runId === undefined ? null : { runId, commands: countBilledCommands(stats) };
   } catch {
     return null;
   } finally {
     client.disconnect();
   }
-}
-
-/** Commands for connections and replication, which are not billed. */
-const UNBILLED_COMMANDS =
-  /^(?:auth|hello|client|select|info|ping|replconf|psync|script|command|config|xinfo\|consumers)(?:\||$)/;
-
-/** Sums the billed calls in an `INFO commandstats` reply, whose lines look like `cmdstat_get:calls=21,usec=175,…`. */
-export function sumCommandStats(info: string): number {
-  let calls = 0;
-  for (const [, command = "", count = "0"] of info.matchAll(/^cmdstat_([^:]+):calls=(\d+)/gm)) {
-    if (!UNBILLED_COMMANDS.test(command)) calls += Number(count);
-  }
-  return calls;
 }
 
 /**

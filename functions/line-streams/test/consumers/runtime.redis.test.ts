@@ -11,6 +11,7 @@ import { Redis } from "ioredis";
 import { convertV4MiniflareOptions, Miniflare } from "miniflare";
 import { afterAll, beforeAll, describe, it, vi } from "vitest";
 import { bundleSource } from "../../../../local/testing/bundle-source.ts";
+import { commandsSoFar } from "../../../../local/testing/store-costs.ts";
 import { startTestRedis, type TestRedis } from "../../../../local/testing/stores.ts";
 
 const IS_MEASURING = process.env["MESSAGES"] !== undefined;
@@ -152,11 +153,7 @@ const numbersOf = (group: string) => done.filter((call) => call.group === group)
 
 async function commands(): Promise<number> {
   const direct = new Redis({ port: redis.port });
-  const stats = await direct.info("commandstats");
-  direct.disconnect();
-  const billed = /^cmdstat_(?!info|client|command|hello|ping|xinfo\|consumers)[^:]+:calls=(\d+)/gm;
-  const counts = stats.matchAll(billed);
-  return [...counts].reduce((sum, [, count]) => sum + Number(count), 0);
+  return await commandsSoFar(direct).finally(() => direct.disconnect());
 }
 
 async function measure(): Promise<void> {
