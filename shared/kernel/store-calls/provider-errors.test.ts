@@ -1,3 +1,4 @@
+import { globSync, readFileSync } from "node:fs";
 import { describe, it, onTestFinished, vi } from "vitest";
 import { logProviderError, maskUserData } from "./provider-errors.ts";
 
@@ -15,6 +16,38 @@ describe("an unrecognized error of a provider", () => {
     ["ERR script failed\nstack traceback: stored value", "ERR script failed"],
   ])("shows no user data: %s", ([text = "", masked], { expect }) => {
     expect(maskUserData(text, ["app:scores:ann", "c2VjcmV0IHZhbHVl", "Köln", 7])).toBe(masked);
+  });
+
+  it.for([
+    ["ERR Command is not available: 'XINFO GROUPS'. See the docs"],
+    ["ERR wrong number of arguments for 'xgroup|create' command"],
+    ["ERR unsupported command HGET"],
+    [
+      "ERR Error running script: @user_script:7: bad 7",
+      "ERR Error running script: @user_script:7: bad ***",
+    ],
+    [
+      "ERR failed script: e1391e42, on @user_script:7.",
+      "ERR failed script: *** on @user_script:7.",
+    ],
+    ["ERR unknown command 'HGET', with args: 'get'", "ERR unknown command 'HGET', with args: ***"],
+    ["ERR unknown command 'SECRET'", "ERR unknown command ***"],
+    ["ERR unknown command 'GET ann'", "ERR unknown command ***"],
+    [`ERR stored "command 'GET' at user_script:9"`, "ERR stored ***"],
+  ])("shows commands and script lines: %s", ([text = "", masked = text], { expect }) => {
+    expect(maskUserData(text, ["e1391e42", 7, "HGET", "user:ann"])).toBe(masked);
+  });
+
+  it("hides a value that looks like a script line", ({ expect }) => {
+    expect(maskUserData("ERR bad user_script:4711", ["user_script:4711"])).toBe("ERR bad ***");
+  });
+
+  it("may name any command of a script", ({ expect }) => {
+    const errors = globSync("{durable-objects,functions,shared}/**/*.lua")
+      .flatMap((path) => [...readFileSync(path, "utf8").matchAll(/call\(\s*'([A-Z]+)'/g)])
+      .map(([, name]) => `ERR unknown command '${name}'`);
+    expect(errors.length).toBeGreaterThan(100);
+    expect(errors.filter((text) => maskUserData(text, []) !== text)).toEqual([]);
   });
 
   it("is logged once a minute, even if its numbers change", ({ expect }) => {

@@ -3,7 +3,8 @@
  * Logs the text of errors that an adapter does not recognize. Providers use messages that they do not document, and
  * without the text an operator sees only an outage.
  *
- * A message may repeat users' data, so quoted passages and every word that occurs in the request are masked.
+ * A message may repeat users' data, so quoted passages and every word that occurs in the request are masked. The
+ * exceptions are what a diagnosis needs: the name of a known command, and a line number in a script.
  */
 import { boundedCache } from "../bounded-cache.ts";
 
@@ -13,6 +14,14 @@ const MASK = "***";
 /** From an opening quote to the quote that ends a word, or else to the end of the text. */
 const QUOTED = /(?<![\p{L}\p{N}])(["'`]).*?(?:\1(?![\p{L}\p{N}])|$)/gsu;
 const WORD = /[\p{L}\p{N}]+/gu;
+
+/** The Redis commands and subcommands that the patterns send, also from scripts. */
+const COMMAND_NAMES = `CREATE DECRBY DEL DELCONSUMER DESTROY ECHO EVAL EVALSHA EVALSHA_RO EVAL_RO EXISTS GET GETDEL
+  GETEX GROUPS HDEL HEXISTS HGET HGETALL HINCRBY HKEYS HLEN HMGET HSCAN HSET HVALS INCR INCRBY INFO MGET MSET PERSIST
+  PEXPIRE PEXPIREAT PEXPIRETIME PING PTTL REPLICAOF SADD SCAN SCARD SET SETID SMEMBERS SMISMEMBER SREM TIME TYPE
+  UNLINK WAIT XACK XADD XCLAIM XDEL XGROUP XINFO XLEN XPENDING XRANGE XREAD XREADGROUP XTRIM ZADD ZCARD ZCOUNT ZMSCORE
+  ZRANGE ZRANGEBYLEX ZRANGEBYSCORE ZRANK ZREM ZREMRANGEBYSCORE ZSCORE`;
+const SCRIPT_LINE = /^@?(user_script:\d+)[:.]?$/;
 
 /** A word of this length is also masked if it is only part of a word in the request, because it may be truncated. */
 const PARTIAL_MATCH_LENGTH_MIN = 4;
@@ -47,7 +56,28 @@ export function maskUserData(text: string, privateValues: readonly unknown[]): s
       ? request.includes(word)
       : new RegExp(`(?<![\\p{L}\\p{N}])${word}(?![\\p{L}\\p{N}])`, "u").test(request);
   const [firstLine = ""] = text.trim().slice(0, TEXT_LENGTH_MAX).split("\n", 1);
+  const isScriptLine = (token: string) => {
+    const position = SCRIPT_LINE.exec(token)?.[1];
+    return position !== undefined && !request.includes(position);
+  };
   return firstLine
-    .replaceAll(QUOTED, MASK)
-    .replaceAll(/\S+/g, (token) => (token.match(WORD)?.some(isPrivate) ? MASK : token));
+    .replaceAll(QUOTED, (quoted, _quote, at, line) =>
+      namesCommand(quoted, at, line) ? quoted : MASK,
+    )
+    .replaceAll(/\S+/g, (token, at, line) => {
+      if (isScriptLine(token) || namesCommand(token, at, line)) return token;
+      return token.match(WORD)?.some(isPrivate) ? MASK : token;
+    });
+}
+
+/** Whether a passage is a known command, and the line calls it one. Anywhere else, `get` may be a user's value. */
+function namesCommand(passage: string, at: number, line: string): boolean {
+  const isCalledCommand =
+    /command( is)?( not \w+)?( from scripts?)?:? $/i.test(line.slice(0, at)) ||
+    line.startsWith(" command", at + passage.length);
+  const names = passage
+    .replaceAll(/^["'`]|["'`]?[.,:]?$/g, "")
+    .toUpperCase()
+    .split(/[ |]/);
+  return isCalledCommand && names.every((name) => COMMAND_NAMES.split(/\s+/).includes(name));
 }
