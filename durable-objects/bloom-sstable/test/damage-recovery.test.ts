@@ -101,7 +101,7 @@ describe("the log", () => {
       op: { id: `${number}`, body: "", nonce: "" },
       expiresAtMs: 5_000,
     });
-    const numbers = Array.from({ length: 40 }, (_, at) => at);
+    const numbers = Array.from({ length: 24 }, (_, at) => at);
     const written = await Promise.all(numbers.map((number) => store.lsm.writeBatch(batch(number))));
     expect(written.every(({ kind }) => kind === "written")).toBe(true);
     expect(largestRowBytes(store)).toBeLessThan(2_000_000 - MIB);

@@ -167,7 +167,8 @@ describe("a store with plenty of room", () => {
       await app.store.lsm.flush();
       await app.store.rest();
       const tables = app.store.lsm.tables();
-      for (const key of keys) await write(app, `${key}:views`);
+      // Too few to fill the memtable.
+      for (const key of keys.slice(0, 180)) await write(app, `${key}:views`);
       expect(app.store.lsm.tables()).toEqual(tables);
     },
   );

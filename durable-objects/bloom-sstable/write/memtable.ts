@@ -14,8 +14,11 @@ import {
   supersede,
 } from "../table/entry.ts";
 
-/** Estimated memory overhead of an entry's objects and references, in addition to its key and value. */
-const ENTRY_OVERHEAD_BYTES = 160;
+/**
+ * The memory that an entry takes in addition to its key and value. Heap snapshots of workerd show 210 to 260 bytes, and
+ * the rest allows for the bookkeeping of the value's buffer outside the heap.
+ */
+const ENTRY_OVERHEAD_BYTES = 300;
 
 /** Limits a listing to `liveMax` keys that are live at `nowMs`. */
 export interface LiveKeyLimit {
