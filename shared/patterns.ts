@@ -35,7 +35,7 @@ export const PATTERNS: readonly Pattern[] = [
     id: "sharding-replica",
     title: "Sharding with replicas",
     promise:
-      "Keys sharded across several Redis databases with replicas. A client always reads its own writes. Shards can be added and removed without downtime",
+      "Keys sharded across several Redis databases with replicas. Primaries return the latest write, and replicas may lag. Shards can be added and removed without downtime",
   },
   {
     id: "distributed-lock",
