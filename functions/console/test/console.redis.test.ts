@@ -123,6 +123,15 @@ describe("the console", { tags: "browser" }, () => {
     await page.close();
   });
 
+  it("keeps the tour bar clear of the demo on a laptop", async ({ expect, onTestFinished }) => {
+    const page = await open("rate-limiting");
+    onTestFinished(() => page.close());
+    await page.setViewportSize({ width: 1_280, height: 800 });
+    const bar = await page.getByRole("navigation", { name: "Tour" }).boundingBox();
+    const demo = await page.locator(".scene").boundingBox();
+    expect(bar && bar.y + bar.height).toBeLessThan(demo?.y ?? 0);
+  });
+
   it("leads through the whole tour by keyboard, on a phone", { timeout: TOUR_MS }, async ({
     expect,
   }) => {

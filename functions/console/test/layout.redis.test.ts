@@ -45,6 +45,13 @@ describe("long names and values", { tags: "browser" }, () => {
     await page.keyboard.press("Escape");
   });
 
+  it("get the full width while no entry is open", async ({ expect }) => {
+    const shown = await open("sharding-replica/data");
+    await shown.setViewportSize(LAPTOP);
+    const list = await shown.getByRole("region", { name: "Keys" }).boundingBox();
+    expect(list?.width).toBeGreaterThan(LAPTOP.width * 0.9);
+  });
+
   it("leave most of a laptop's width to dead letters, in both consoles", async ({ expect }) => {
     for (const shown of [page, await open()]) {
       await shown.setViewportSize(LAPTOP);
