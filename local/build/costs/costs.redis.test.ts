@@ -4,7 +4,7 @@ import { COUNTS_FILE, readRecordedCounts } from "../../cli/costs/recorded-counts
 import { costsPageWith } from "./costs.ts";
 import { measureOperations } from "./measure.ts";
 
-describe("the cost of an operation", () => {
+describe("the cost of an operation", { timeout: 600_000 }, () => {
   it("matches counts.json; update it with `npx node local/build/costs/costs.ts --update`", async ({
     expect,
   }) => {

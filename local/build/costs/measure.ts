@@ -9,6 +9,7 @@ import { createClient, type Kv } from "../../../shared/client/index.ts";
 import { PATTERNS, type PatternId } from "../../../shared/patterns.ts";
 import type { Counts, CountsByPattern, OperationCounts } from "../../cli/costs/recorded-counts.ts";
 import { API_KEY, type MeteredWorker, startMeteredWorker } from "./counted-worker.ts";
+import { COLD_START_PATH } from "./object-counters.ts";
 import { OPERATIONS, type Operation, type Send } from "./operations.ts";
 import { createSender } from "./send-operations.ts";
 
@@ -26,13 +27,21 @@ const DEPLOYMENTS: readonly { databases: number; suffix: string; patterns: Patte
 ];
 
 export async function measureOperations(): Promise<CountsByPattern> {
-  const measured: Record<string, Record<string, OperationCounts>> = {};
+  const measured: Record<string, CountsByPattern[string]> = {};
   for (const { databases, suffix, patterns } of DEPLOYMENTS) {
     const worker = await startMeteredWorker(databases);
     try {
-      for (const id of patterns) {
-        for (const [name, counts] of Object.entries(await measurePattern(worker, id))) {
-          measured[id] = { ...measured[id], [`${name}${suffix}`]: counts };
+      const warm = new Map<PatternId, Record<string, OperationCounts>>();
+      for (const id of patterns) warm.set(id, await measurePattern(worker, id, "warm"));
+      // Cold isolates come last, because each one later sends its metrics to a Durable Object.
+      for (const [id, operations] of warm) {
+        const cold = await measurePattern(worker, id, "cold");
+        for (const [name, counts] of Object.entries(operations)) {
+          const coldRedisCommands = cold[name]?.redisCommands;
+          measured[id] = {
+            ...measured[id],
+            [`${name}${suffix}`]: { ...counts, coldRedisCommands },
+          };
         }
       }
     } finally {
@@ -60,6 +69,7 @@ function libraryOperations(pattern: PatternId, kv: Kv): Operation[] {
 async function measurePattern(
   worker: MeteredWorker,
   pattern: PatternId,
+  isolate: "warm" | "cold",
 ): Promise<Record<string, OperationCounts>> {
   let workerRequests = 0;
   const send = createSender(getGlobalDispatcher(), { url: worker.url, key: API_KEY });
@@ -77,7 +87,7 @@ async function measurePattern(
   });
   const operations = [
     ...libraryOperations(pattern, kv),
-    ...OPERATIONS[pattern](countingSend, "garden"),
+    ...OPERATIONS[pattern](countingSend, isolate),
   ];
   const counts = async () => ({ ...(await waitForStableCounts(worker)), workerRequests });
   const measured: Record<string, OperationCounts> = {};
@@ -88,7 +98,14 @@ async function measurePattern(
       await operation.before?.();
       await operation.run();
     }
-    const samples = await collectSamples(operation, counts);
+    const before = async () => {
+      await operation.before?.();
+      await fetch(`${worker.url}${COLD_START_PATH}`);
+    };
+    const samples = await collectSamples(
+      isolate === "cold" ? { ...operation, before } : operation,
+      counts,
+    );
     // Durable Objects run occasional maintenance on their nodes. Taking the median leaves that out.
     measured[operation.name] = buildCounts(
       (name) => median(samples.map((one) => one[name])) / (operation.atOnce ?? 1),

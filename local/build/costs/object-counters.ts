@@ -2,11 +2,13 @@
 import type { Counts } from "../../cli/costs/recorded-counts.ts";
 
 export const COUNTS_PATH = "/counts-of-objects";
+/** A request to this path empties the Worker's caches. They belong to its `env`, which is replaced by a copy. */
+export const COLD_START_PATH = "/cold-start";
 
 export type ObjectCounts = Pick<Counts, "objectRequests" | "rowsRead" | "rowsWritten">;
 
 interface Worker {
-  fetch(request: Request, ...rest: unknown[]): unknown;
+  fetch(request: Request, env: object, ...rest: unknown[]): unknown;
 }
 
 interface DurableObject {
@@ -40,10 +42,16 @@ export function counting(worker: Worker, exports: Readonly<Record<string, unknow
       if (name !== "constructor") countCalls(objectClass.prototype, name);
     }
   }
+  let coldEnv: object | undefined;
   return {
     ...worker,
-    fetch(request, ...rest) {
-      if (new URL(request.url).pathname !== COUNTS_PATH) return worker.fetch(request, ...rest);
+    fetch(request, env, ...rest) {
+      const { pathname } = new URL(request.url);
+      if (pathname === COLD_START_PATH) {
+        coldEnv = { ...env };
+        return new Response();
+      }
+      if (pathname !== COUNTS_PATH) return worker.fetch(request, coldEnv ?? env, ...rest);
       return Response.json({
         objectRequests,
         rowsRead: rows.read,

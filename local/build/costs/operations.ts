@@ -200,7 +200,7 @@ function sendAndReceive(send: Send, name: string, atOnce: number): Operation[] {
   const message = { key: "ann", payload: 1 };
   const body = atOnce === 1 ? message : { messages: times(atOnce, () => message) };
   const prepare = async () => {
-    await send(topic.create({ partitions: 1 }));
+    await send(topic.create({ partitions: 1, retentionMs: 86_400_000 }));
     await send(group.create({ from: "earliest", visibilityMs: 60_000, maxDeliveries: 5 }));
   };
   const produce = () => send(topic.send(body));

@@ -192,6 +192,8 @@ function assumptions(app: App, { amounts, operations, setup, lockNodes }: Bill):
     `One request in ${number(LOG_SAMPLE_INTERVAL)} is logged, with ${LOGS.entryKb} KB, for ${LOGS.keptDays} days. Invocation logs are off: a million cost $${LOG_ENTRIES_USD.toFixed(2)}.`,
     Boolean(amounts.objectRequests) &&
       `A Durable Object runs for ${ASSUMPTIONS.objectMs} ms per request, and is billed for ${OBJECT_TIME.gb} GB.`,
+    hasRedis &&
+      `After ${ASSUMPTIONS.coldAfterSeconds} s without a call to its pattern, a call takes the commands of a cold isolate.`,
     hasRedis && `Peak traffic is ${app.peak} times the average (--peak).`,
     hasRedis && `A request to Redis, or a message of a batch, transfers ${ASSUMPTIONS.redisKb} KB.`,
     hasRedis &&

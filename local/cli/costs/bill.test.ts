@@ -67,6 +67,12 @@ describe("the monthly bill", () => {
     expect(plans(bill)).toEqual({ Cloudflare: ["Workers Paid", 196.73] });
   });
 
+  it("has the commands of cold isolates for a quiet site", ({ expect }) => {
+    const commandsPerSend = (perDay: number) =>
+      computeBill(app(perDay, ["line-streams"]), COUNTS).operations[0]?.takes.redisCommands;
+    expect([1, 1_000, 100_000].map(commandsPerSend)).toEqual([9, 7, 5]);
+  });
+
   it("for a sorted store includes its wakes and the size of its values", ({ expect }) => {
     const rows = (perDay: number, valueKb: number) =>
       computeBill(app(perDay, ["bloom-sstable"], { valueKb }), COUNTS).operations.map(
@@ -105,7 +111,7 @@ describe("the monthly bill", () => {
       "check, without Redis",
       "kv.lock, without Redis",
     ]);
-    expect(names(2_000, ["rate-limiting", "distributed-lock", "leaderboard"])).toEqual([
+    expect(names(1_500, ["rate-limiting", "distributed-lock", "leaderboard"])).toEqual([
       "check",
       "kv.lock, without Redis",
     ]);
@@ -137,12 +143,11 @@ describe("the monthly bill", () => {
       const { amounts } = computeBill(app(perDay, ["line-streams"], { isPolling: false }), COUNTS);
       return (amounts.redisCommands ?? 0) / (perDay * 30);
     };
-    const measured = (name: string) =>
-      ["send a message", `deliver to consumers(), ${name}`]
-        .map((operation) => COUNTS["line-streams"]?.[operation]?.redisCommands ?? Number.NaN)
-        .reduce((sum, count) => sum + count);
-    expect(commands(1)).toBeCloseTo(measured("after a pause"), 0);
-    expect(commands(100_000)).toBeCloseTo(measured("one at a time"));
+    const { "send a message": send, ...others } = COUNTS["line-streams"] ?? {};
+    const delivery = (name: string) =>
+      Number(others[`deliver to consumers(), ${name}`]?.redisCommands);
+    expect(commands(1)).toBeCloseTo(Number(send?.coldRedisCommands) + delivery("after a pause"), 0);
+    expect(commands(100_000)).toBeCloseTo(Number(send?.redisCommands) + delivery("one at a time"));
   });
 
   it("with three lock nodes has a plan for each, and only one of them is free", ({ expect }) => {

@@ -10,7 +10,7 @@ import {
   PRICES_AS_OF,
   SOURCES,
 } from "./prices.ts";
-import type { CountsByPattern, OperationCounts } from "./recorded-counts.ts";
+import type { CountsByPattern, OperationCounts, RecordedCounts } from "./recorded-counts.ts";
 
 const HOURS_A_MONTH = DAYS_PER_MONTH * 24;
 
@@ -25,7 +25,7 @@ export function adviceText(measured: CountsByPattern): string {
       .reduce((sum, [, counts]) => sum + dollarsPerMillion(counts), 0)
       .toFixed(2);
   return [
-    `1. **Choose a fixed Upstash plan** once you exceed ${usd / perMillion} million commands a month. Fixed plans do not charge per command, and commands account for most of the prices below. The smallest costs $${usd} a month and includes ${gb * 1_000} MB of storage, ${trafficGb} GB of bandwidth and ${number(perSecond)} commands per second.`,
+    `1. **Choose a fixed Upstash plan,** which is cheaper above ${usd / perMillion} million commands a month. Fixed plans do not charge per command, and commands account for most of the prices below. The smallest costs $${usd} a month and includes ${gb * 1_000} MB of storage, ${trafficGb} GB of bandwidth and ${number(perSecond)} commands per second.`,
     `2. **Send and receive messages in batches.** A million messages cost $${messages(true)} in batches of 100, and $${messages(false)} one at a time.`,
   ].join("\n");
 }
@@ -40,8 +40,8 @@ export function costsText(measured: CountsByPattern): string {
   );
   const sources = Object.entries(SOURCES).map(([name, url]) => `[${name}](${url})`);
   return [
-    "| Pattern | Operation | Redis commands | Per million | Free per day | Limited by |",
-    "|---|---|--:|--:|--:|---|",
+    "| Pattern | Operation | Redis commands | In a cold isolate | Per million | Free per day | Limited by |",
+    "|---|---|--:|--:|--:|--:|---|",
     ...rows,
     "",
     `Neon bills Postgres by compute time rather than by query, and suspends it after ${NEON.sleepsAfterMinutes} idle minutes. The smallest compute costs $${(NEON.perHour * HOURS_A_MONTH).toFixed(0)} if it runs all month. The free plan covers ${Math.floor(NEON.freeHoursPerDay)} hours a day.`,
@@ -64,12 +64,13 @@ export function dollarsPerMillion(counts: OperationCounts): number {
   return PRICES.reduce((sum, price) => sum + price.perMillion * counts[price.count], 0);
 }
 
-function formatRow(pattern: string, operation: string, counts: OperationCounts): string {
+function formatRow(pattern: string, operation: string, counts: RecordedCounts): string {
   const free = PRICES.map(({ name, count, freePerDay }) => ({
     name,
     times: freePerDay / counts[count],
   }));
   const first = free.reduce((least, next) => (next.times < least.times ? next : least));
   const times = number(Math.floor(first.times));
-  return `| ${pattern} | ${operation} | ${number(counts.redisCommands)} | $${dollarsPerMillion(counts).toFixed(2)} | ${times} | ${first.name} |`;
+  const cold = counts.coldRedisCommands === undefined ? "" : number(counts.coldRedisCommands);
+  return `| ${pattern} | ${operation} | ${number(counts.redisCommands)} | ${cold} | $${dollarsPerMillion(counts).toFixed(2)} | ${times} | ${first.name} |`;
 }

@@ -21,8 +21,13 @@ export interface OperationCounts extends Counts {
   readonly workerRequests: number;
 }
 
+export interface RecordedCounts extends OperationCounts {
+  /** The commands in an isolate that has cached nothing. Absent for deliveries, which a Durable Object makes. */
+  readonly coldRedisCommands?: number | undefined;
+}
+
 /** Counts keyed by pattern, then by operation name. */
-export type CountsByPattern = Readonly<Record<string, Readonly<Record<string, OperationCounts>>>>;
+export type CountsByPattern = Readonly<Record<string, Readonly<Record<string, RecordedCounts>>>>;
 
 /** Written by `local/build/costs/measure.ts`. A test compares it with a new measurement. */
 export const COUNTS_FILE = join(import.meta.dirname, "counts.json");

@@ -6,7 +6,7 @@ import { LOG_SAMPLE_INTERVAL } from "../../../shared/config/log-sample.ts";
 import type { PatternId } from "../../../shared/patterns.ts";
 import { ALTERNATIVES, type Alternative } from "./alternatives.ts";
 import { DAYS_PER_MONTH, LOGS, METERS, type Meter, MILLION, NEON, OBJECT_TIME } from "./prices.ts";
-import type { CountsByPattern } from "./recorded-counts.ts";
+import type { CountsByPattern, OperationCounts, RecordedCounts } from "./recorded-counts.ts";
 
 export interface App {
   readonly customers: number;
@@ -54,6 +54,8 @@ export const ASSUMPTIONS = {
   cachedPercent: 90,
   /** `consumers()` goes idle after this long without a message. */
   consumerIdleMinutes: 2,
+  /** A call is priced as in a cold isolate if its pattern has not been used for this long. */
+  coldAfterSeconds: 60,
   /** A Durable Object leaves memory after this long without a call. */
   objectIdleSeconds: 10,
   /** An upper bound on the rows that a sorted store of up to 100 MiB reads when it wakes. */
@@ -123,7 +125,7 @@ export function estimateUsage(app: App, setup: Setup, measured: CountsByPattern)
           throw new Error(
             `counts.json has no "${name}" for ${pattern}. Update it: npx node local/build/costs/costs.ts --update`,
           );
-        const { workerRequests: calls, ...own } = counts;
+        const { workerRequests: calls, ...own } = withColdCalls(counts, perDay);
         const takes =
           findAlternative(pattern, setup)?.takes[index] ??
           (pattern === "bloom-sstable" ? withStoreRows(own, { ...app, perDay }) : own);
@@ -157,14 +159,27 @@ export function estimateUsage(app: App, setup: Setup, measured: CountsByPattern)
   };
 }
 
+/** The share of randomly arriving calls that follow a pause of at least `seconds`. */
+function shareAfterPause({ perDay, seconds }: { perDay: number; seconds: number }): number {
+  return Math.exp((-perDay * seconds) / 86_400);
+}
+
+/** Averages the commands of warm and cold isolates. */
+function withColdCalls(
+  { redisCommands: warm, coldRedisCommands: cold = warm, ...counts }: RecordedCounts,
+  perDay: number,
+): OperationCounts {
+  const coldShare = shareAfterPause({ perDay, seconds: ASSUMPTIONS.coldAfterSeconds });
+  return { ...counts, redisCommands: Number((warm + coldShare * (cold - warm)).toFixed(2)) };
+}
+
 /** Adds what a sorted store's measured counts leave out, because they are for a store that is awake and small values. */
 function withStoreRows(
   { rowsRead = 0, rowsWritten = 0, ...takes }: OperationUsage,
   { perDay, valueKb = 0 }: { readonly perDay: number; readonly valueKb?: number },
 ): OperationUsage {
   const { objectIdleSeconds, storeWakeRows, storeRowKb, storeRowsPerKb } = ASSUMPTIONS;
-  // The share of randomly arriving calls that find the store asleep.
-  const wakeShare = Math.exp((-perDay * objectIdleSeconds) / 86_400);
+  const wakeShare = shareAfterPause({ perDay, seconds: objectIdleSeconds });
   const tableRows = rowsWritten > 0 ? storeRowsPerKb * valueKb : 0;
   const round = (rows: number) => Math.round(rows * 10) / 10;
   return {
@@ -232,8 +247,7 @@ function listOperationShares(
     case "line-streams": {
       const send = [`send a message${batch}`, 1] as const;
       if (isPolling || isReplaced) return [send, [`receive and acknowledge one${batch}`, 1]];
-      // The share of randomly arriving messages that find the consumer idle.
-      const idleShare = Math.exp((-perDay * ASSUMPTIONS.consumerIdleMinutes) / 1_440);
+      const idleShare = shareAfterPause({ perDay, seconds: ASSUMPTIONS.consumerIdleMinutes * 60 });
       return [
         send,
         ["deliver to consumers(), after a pause", idleShare],
