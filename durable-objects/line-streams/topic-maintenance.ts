@@ -12,8 +12,8 @@
  * round is scheduled if there are no live consumers and nothing to trim, or if the topic was deleted. A failed round is
  * retried after a minute and then with exponential backoff, or when the topic is used again.
  *
- * In a topic without writes, a message is deleted up to 1/24 of `retentionMs` late. A message that is acknowledged even
- * later is deleted once its group's consumers have been inactive for three times `visibilityMs`, and at least 30 s.
+ * A message is deleted up to 1/24 of `retentionMs` late. In a topic without writes, one that is acknowledged even later
+ * is deleted once its group's consumers have been inactive for three times `visibilityMs`, and at least 30 s.
  */
 
 import { type Attempts, attemptRead, attemptWrite } from "../../shared/kernel/attempts.ts";

@@ -48,11 +48,11 @@ for partition_index, count in pairs(length_max == '0' and {} or count_by_partiti
     if is_expired() then
       return { 'expired', now }
     end
-    local has_room, first_ms = trim(KEYS[2 * partition_index], excess, now, tonumber(retention_ms), trim_max)
+    local has_room, due_in_ms = trim(KEYS[2 * partition_index], excess, now, tonumber(retention_ms), trim_max)
     if not has_room then
       return finish('backlog_full', rejection_until_ms)
     end
-    skip_trim_ms = math.max(0, math.min(skip_trim_ms, (first_ms or 0) + retention_ms - now))
+    skip_trim_ms = math.min(skip_trim_ms, due_in_ms)
   end
 end
 -- The store may reject a write mid-script, and the appends are then undone. They are also undone if the first id, which

@@ -238,3 +238,41 @@ describe("waiting without messages", () => {
     });
   });
 });
+
+describe("a send to a topic that is older than its retention", () => {
+  const HOUR_MS = 3_600_000;
+
+  /** Returns the commands of three sends, and the topic's length afterwards. */
+  async function sendTo({ expired = 3, overdueMs = HOUR_MS, hasGroup = false }) {
+    // Loads the script.
+    await topicOf(1);
+    // A stopped clock never ends a pause.
+    const nowMs = Date.now();
+    const isolate = createFixture(redis, { clock: () => nowMs });
+    const { newTopic, newGroup, produce: send } = createCalls(isolate);
+    const topic = await newTopic({ partitions: 1, retentionMs: HOUR_MS });
+    const stream = isolate.keys(topic).stream(0);
+    const ids = Array.from({ length: expired }, (_, n) => `${nowMs - HOUR_MS - overdueMs}-${n}`);
+    await Promise.all(ids.map((id) => direct.xadd(stream, id, "p", "1", "k", "")));
+    if (hasGroup) await newGroup(topic);
+    const spent: number[] = [];
+    for (let n = 0; n < 3; n += 1) spent.push(await commands(() => send(topic, ["x"])));
+    return [spent, await direct.xlen(stream)];
+  }
+
+  it.for([
+    ["leaves messages that have only just expired", { overdueMs: 1_000 }, [8, 5, 5], 6],
+    ["trims overdue messages, and then pauses", {}, [11, 5, 5], 3],
+    ["does not pause while more are overdue", { expired: 250 }, [11, 11, 5], 3],
+    ["pauses if a group still needs them", { hasGroup: true }, [9, 5, 5], 6],
+  ] as const)("%s", async ([, topic, ...expected], { expect }) => {
+    expect(await sendTo(topic)).toEqual(expected);
+  });
+});
+
+it("a send takes more commands near a topic's maxLength, which is exact", async ({ expect }) => {
+  const topic = await calls.newTopic({ partitions: 1, maxLength: 2, retentionMs: 3_600_000 });
+  const send = () => calls.produce(topic, ["x"]);
+  await send();
+  expect([await commands(send), await commands(send)]).toEqual([8, 10]);
+});
