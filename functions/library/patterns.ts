@@ -24,7 +24,8 @@ import { type PatternsOptions, patternsOf } from "./patterns-of.ts";
  *
  * - Redis has not seen its script yet.
  * - A cold isolate sends to a topic that has `consumers()` or webhooks, or sends the topic's earliest delayed message.
- * - A cold isolate finds that the stored policy or topic differs from the definition in your code.
+ * - The board, policy or topic is missing, or differs from the definition in your code.
+ * - A cold isolate stores a topic's or policy's definition before any method but a send, `check` or `reserve`.
  * - A cold isolate uses a board whose windows have a time zone, without passing the definition.
  * - Another isolate has reset the board, or invalidated a cache entry that this one has read.
  * - A cold isolate reads a quorum value larger than 48 KiB.

@@ -47,6 +47,8 @@ export interface StreamsContext {
   readonly random: Random;
   /** Wakes waiting polls. */
   readonly monitor: Monitor;
+  /** Whether this Worker has push consumers for the topic. */
+  readonly hasConsumers: (topic: string) => boolean;
   /**
    * Runs a write that adds messages to the topic, and notifies this Worker's push consumers. Returns null if the topic
    * cannot be created.

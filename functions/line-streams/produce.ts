@@ -56,7 +56,7 @@ import {
   partitionOfKey,
   type Topic,
 } from "./topic-config.ts";
-import { withTopic } from "./topics.ts";
+import { mustCreateFirst, withTopic } from "./topics.ts";
 
 /** Maximum number of messages per call. */
 export const BATCH_MAX = 100;
@@ -108,6 +108,7 @@ export async function produce(
   messages: readonly NewMessage[],
   idempotencyKey: string | null,
 ): Promise<ProduceResult> {
+  if (await mustCreateFirst(context, name)) return { kind: "no_such_topic" };
   const caller = idempotencyKey === null ? null : { idempotencyKey, scope: IDEMPOTENCY_SCOPE };
   const hasDelays = isDelayed(messages);
   const operation = createOperation(context.newId(), caller, () => fingerprintMessages(messages));
@@ -161,8 +162,7 @@ export async function cancel(
   context: StreamsContext,
   name: string,
   idempotencyKey: string,
-): Promise<CancelResult | NoSuchTopic> {
-  if (context.definition === null) return { kind: "no_such_topic" };
+): Promise<CancelResult> {
   const keys = getTopicKeys(context, name);
   const operation = keys.operation(workerOperationId(context.newId()));
   const sendOperationKey = keys.operation(callerOperationId(IDEMPOTENCY_SCOPE, idempotencyKey));

@@ -58,7 +58,6 @@ export interface TopicStats {
 
 /** Returns null if the topic does not exist. Takes two round trips, the first of which lists the groups. */
 export async function readStats(context: StreamsContext, name: string): Promise<TopicStats | null> {
-  if (context.definition === null) return null;
   const keys = getTopicKeys(context, name);
   return await attemptRead(context.attempts, async (timeoutMs) => {
     for (let rounds = 0; rounds < READ_ATTEMPTS_MAX; rounds += 1) {

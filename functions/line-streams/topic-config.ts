@@ -36,11 +36,9 @@ export interface TopicDefinition extends TopicLimits {
 /** The topic definition that the caller declared and sent along with a call. */
 export interface DeclaredTopicSettings extends TopicLimits {
   readonly partitions: number | undefined;
-  /**
-   * Whether the caller has already stored this definition, in which case different stored limits take precedence.
-   * Otherwise the call requires the topic to have these limits.
-   */
-  readonly isStored: boolean;
+  readonly revision: number;
+  /** Whether a send requires the topic to have these settings and this revision. Otherwise the stored ones apply. */
+  readonly mustMatch: boolean;
 }
 
 export interface Topic extends TopicDefinition {
@@ -90,8 +88,10 @@ const GUESSED_REVISION = "?";
  */
 export function guessTopic(declared: DeclaredTopicSettings | undefined): Topic {
   const partitions = declared?.partitions ?? PARTITIONS_MAX;
-  const limits = declared === undefined || declared.isStored ? "" : encodeLimits(declared);
-  const text = `${GUESSED_REVISION} ${partitions} ${limits}`;
+  const required = declared?.mustMatch
+    ? `${declared.revision} ${encodeLimits(declared)} ${declared.partitions ?? "*"}`
+    : "";
+  const text = `${GUESSED_REVISION} ${partitions} ${required}`;
   return {
     revision: GUESSED_REVISION,
     createdAtMs: 0,

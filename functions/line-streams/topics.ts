@@ -36,7 +36,6 @@ import {
   guessTopic,
   hasLimits,
   isGuess,
-  limitDifferences,
   listPartitions,
   PARTITIONS_DEFAULT,
   type StoredTopic,
@@ -89,7 +88,7 @@ interface TopicCallOptions extends RedisCallOptions {
 /**
  * Calls `send` with the cached topic, and retries with the stored topic if the cache is stale. Creates a missing topic,
  * unless the call carries a definition. In that case it returns `no_such_topic`, which prompts the caller to store its
- * definition. The same happens if the topic does not have the definition's limits yet.
+ * definition. The same happens if the topic must match the definition, and does not.
  */
 export async function withTopic<Reply extends { readonly kind: string }>(
   context: StreamsContext,
@@ -103,19 +102,15 @@ export async function withTopic<Reply extends { readonly kind: string }>(
     ...topicConfig(context, name),
     guess: mayGuess && (() => guessTopic(definition)),
   };
-  const differsFromDeclaredLimits = (topic: Topic) =>
-    definition?.isStored === false &&
-    !isGuess(topic) &&
-    limitDifferences(topic, definition).length > 0;
-  const cached = context.topics.get(config.key, context.attempts.clock());
-  // Confirm the mismatch with the store, because the definition may have just been stored.
-  if (cached && differsFromDeclaredLimits(cached)) context.topics.delete(config.key);
+  // The script compares the definition only with a guess, and any other topic here means that it rejected the guess.
+  if (definition?.mustMatch) context.topics.delete(config.key);
   for (let creations = 0; creations <= CREATIONS_MAX; creations += 1) {
     const reply = await withConfig<Topic, Reply | NoSuchTopic>(
       context,
       config,
       options,
-      async (topic) => (differsFromDeclaredLimits(topic) ? NO_SUCH_TOPIC : await send(topic)),
+      async (topic) =>
+        definition?.mustMatch && !isGuess(topic) ? NO_SUCH_TOPIC : await send(topic),
     );
     if (reply !== null) return reply;
     if (definition !== undefined) return NO_SUCH_TOPIC;
@@ -126,6 +121,16 @@ export async function withTopic<Reply extends { readonly kind: string }>(
 }
 
 const NO_SUCH_TOPIC: NoSuchTopic = { kind: "no_such_topic" };
+
+/** Whether the topic is missing, and a push consumer would create it without the partitions that the caller declared. */
+export async function mustCreateFirst(context: StreamsContext, name: string): Promise<boolean> {
+  const { mustMatch, partitions } = context.definition ?? {};
+  if (!mustMatch || partitions === undefined || !context.hasConsumers(name)) return false;
+  const topic = await attemptRead(context.attempts, (timeoutMs) =>
+    readConfig(context, topicConfig(context, name), { timeoutMs, mayBeBehind: true }),
+  );
+  return topic === null;
+}
 
 /** Creates a topic with default settings, unless it exists. */
 function ensureTopic(context: StreamsContext, name: string): Promise<PutTopicResult> {
@@ -172,8 +177,8 @@ async function put(
   cacheConfig(context, topicConfig(context, name), reply.topic.text);
   if (reply.kind === "created" || !hasLimits(reply.topic)) return reply;
   // Request maintenance even if nothing changed, because the earlier call that made the change may have failed before
-  // it requested maintenance. Clients store their definition again every minute, and those calls do not wait for the
-  // monitor.
+  // it requested maintenance. HTTP clients store their definition again every minute, and those calls do not wait for
+  // the monitor.
   if (reply.kind !== "changed" && definitionRevision > 0) {
     context.afterReply(({ monitor }) => monitor.watch(name, 0));
   } else await notifyMonitor(context, (monitor) => monitor.watch(name, 0));

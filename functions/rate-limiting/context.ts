@@ -53,6 +53,8 @@ export interface LimitStore {
    * matches the stored policy.
    */
   expecting(expected: ExpectedPolicy, onStored: OnStored): LimitStore;
+  /** Reads the revision of a policy's definition, or 0 if it has none. A replica may serve this read. */
+  definitionRevision(name: string, timeout: Timeout): Promise<number>;
 }
 
 /** A plain number is the timeout for a nearby store. For a distant store, the timeout may grow up to the deadline. */

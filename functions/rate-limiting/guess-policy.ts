@@ -4,6 +4,7 @@
  * last, or the definition in the caller's code. The store compares the guess with the stored policy, and counts nothing
  * if they differ.
  */
+import { REFRESH_TIMEOUT_MS } from "../../shared/client/limits.ts";
 import { decodedRead } from "../../shared/redis/reply.ts";
 import type { LimiterContext, LimitStore } from "./context.ts";
 import { cachedPolicy, cachePolicyText, lastKnownPolicies } from "./policies.ts";
@@ -13,10 +14,17 @@ import { definitionText, type Policy, type PolicyDefinition, parsePolicy } from 
 export interface CarriedPolicy {
   readonly definition: PolicyDefinition;
   /**
-   * Whether this isolate has stored the definition. Until it has, the stored policy may be about to be replaced, and
-   * must not be applied.
+   * Whether this isolate has stored or verified the definition. Until it has, the stored policy may be about to be
+   * replaced, and must not be applied.
    */
   readonly isStored: boolean;
+}
+
+interface Verification {
+  readonly name: string;
+  readonly definition: PolicyDefinition;
+  readonly revision: number;
+  readonly onOutdated: () => void;
 }
 
 export interface Guess {
@@ -57,6 +65,27 @@ export function guessPolicy(
     }),
   );
   return { policy, store };
+}
+
+/**
+ * Runs a check, and calls `onOutdated` if the stored policy differs from the caller's definition or revision. The
+ * check's script does not see the revision, so that is read in the same round trip.
+ */
+export async function withVerification<Result extends { readonly kind: string }>(
+  context: LimiterContext,
+  { name, definition, revision, onOutdated }: Verification,
+  check: () => Promise<Result>,
+): Promise<Result> {
+  // If this read fails, the caller stores the definition, and logs it if that fails too.
+  const storedRevision = context.store
+    .definitionRevision(name, REFRESH_TIMEOUT_MS)
+    .catch(() => null);
+  const result = await check();
+  if (result.kind !== "judged") return result;
+  const stored = cachedPolicy(context, name);
+  if ((await storedRevision) !== revision || !stored || !isSameDefinition(stored, definition))
+    onOutdated();
+  return result;
 }
 
 function isSameDefinition(a: PolicyDefinition, b: PolicyDefinition): boolean {

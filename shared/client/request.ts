@@ -34,10 +34,15 @@ export interface CarriedDefinition {
   readonly body: unknown;
   readonly revision: number;
   /**
-   * Whether the caller has already sent that PUT. If the stored definition still differs, it takes precedence over this
-   * one.
+   * Whether the caller has already sent that PUT, or found it unnecessary. If the stored definition differs, it then
+   * takes precedence over this one.
    */
   readonly isStored: boolean;
+  /**
+   * Set if the endpoint must verify the whole definition, including its revision. If it finds a difference and performs
+   * the call anyway, it calls this function, and the caller then sends the PUT.
+   */
+  readonly onOutdated?: (() => void) | undefined;
 }
 
 export interface ApiRequest {

@@ -1,10 +1,10 @@
 /**
  * @module
- * Boards and topics in a cold isolate: one request per call, and the same results as in a warm one. Each `env` object is a new
+ * Definitions in a cold isolate: one request per call, and the same results as in a warm one. Each `env` object is a new
  * isolate.
  */
 import { beforeAll, beforeEach, describe, it, vi } from "vitest";
-import { countRoundTrips } from "../../../local/testing/store-costs.ts";
+import { countCommands, countRoundTrips } from "../../../local/testing/store-costs.ts";
 import { useTestStores } from "../../../local/testing/use-test-stores.ts";
 import type {
   Leaderboard,
@@ -13,10 +13,11 @@ import type {
 import { leaderboard } from "../../leaderboard/index.ts";
 import { lineStreams } from "../../line-streams/index.ts";
 import { partitionOfKey } from "../../line-streams/topic-config.ts";
+import { rateLimiting } from "../../rate-limiting/index.ts";
 import { patternsOf } from "../patterns-of.ts";
 
-const { redis } = useTestStores("redis");
-const patterns = patternsOf(leaderboard, lineStreams);
+const { redis, direct } = useTestStores("redis");
+const patterns = patternsOf(leaderboard, lineStreams, rateLimiting);
 
 const cold = () =>
   patterns({ UPSTASH_REDIS_REST_URL: redis.url, UPSTASH_REDIS_REST_TOKEN: redis.token });
@@ -94,10 +95,17 @@ describe("a board in a cold isolate", () => {
     },
   );
 
-  it("is created in the request of its first submits", async ({ expect }) => {
+  it("is not stored again", async ({ expect }) => {
+    const name = await existing({ mode: "best" });
+    for (const member of ["ada", "bob"]) await cold().leaderboard(name).submit(member, 1);
+    const board = cold().leaderboard(name, { mode: "best" });
+    expect(await countCommands(direct, async () => await board.top({ limit: 1 }))).toBe(5);
+  });
+
+  it("is created by its first submits, in three requests", async ({ expect }) => {
     const board = cold().leaderboard(crypto.randomUUID(), { mode: "increment" });
     const seen = await counted(() => Promise.all([1, 2, 3].map((n) => board.submit("ada", n))));
-    expect([seen.requests, seen.result?.at(-1)?.score]).toEqual([1, 6]);
+    expect([seen.requests, seen.result?.at(-1)?.score]).toEqual([3, 6]);
   });
 
   it.for([
@@ -169,6 +177,13 @@ describe("a topic in a cold isolate", () => {
     expect(await cold().topic(topic).stats()).toMatchObject({ length: 15, delayed: 15 });
   });
 
+  it("warns if only the number of partitions differs", async ({ expect }) => {
+    await cold()
+      .topic(await existing({ partitions: 2 }), { partitions: 8, revision: 2 })
+      .send(1);
+    expect(console.warn).toHaveBeenCalledWith(expect.stringContaining("8 does not apply"));
+  });
+
   it("spreads messages without a key, and applies the stored limits", async ({ expect }) => {
     const topic = await existing({ partitions: 2, maxLength: 1 });
     for (let n = 0; n < 30; n += 1) await cold().topic(topic).send(n);
@@ -190,7 +205,6 @@ describe("a topic in a cold isolate", () => {
   it("rejects every call with an invalid definition", async ({ expect }) => {
     const topic = cold().topic(await existing({}), { maxLength: -1, revision: 3 });
     const calls = [() => topic.stats(), () => topic.cancel("k"), () => topic.send(1)];
-    // The first call stores the definition at the same time, and later ones do not.
     for (const call of [...calls, ...calls]) {
       await expect(call(), `${call}`).rejects.toMatchObject({ code: "bad_body" });
     }
@@ -199,7 +213,7 @@ describe("a topic in a cold isolate", () => {
   it.for(["send", "group"])("is recreated with its definition by a %s", async (by, { expect }) => {
     const path = { topic: crypto.randomUUID() };
     const topic = cold().topic(path.topic, { partitions: 2 });
-    expect((await counted(() => topic.send(1))).requests).toBe(1);
+    expect((await counted(() => topic.send(1))).requests).toBe(3);
     await cold().request(`DELETE ${TOPIC}`, { path });
     await (by === "send" ? topic.send(2) : topic.group("g", { ordered: false }).deadLetters());
     expect((await cold().topic(path.topic).stats()).partitions).toHaveLength(2);
@@ -231,4 +245,97 @@ describe("a topic in a cold isolate", () => {
       expect(data).toMatchObject(body);
     },
   );
+});
+
+const topicOf = (size: number) => ({ retentionMs: size * 3_600_000 });
+const policyOf = (limit: number) =>
+  ({ algorithm: "gcra", limit, windowMs: 3_600_000, onError: "closed" }) as const;
+
+describe.for([
+  {
+    kind: "topic",
+    commands: 9,
+    settingsOf: topicOf,
+    use: (kv: ReturnType<typeof cold>, name: string, revision: number) =>
+      kv.topic(name, { ...topicOf(10), revision }).send(1),
+    put: (topic: string, size: number, query: { revision?: number }) =>
+      cold().request("PUT /line-streams/topics/{topic}", {
+        path: { topic },
+        query,
+        body: topicOf(size),
+      }),
+    get: (topic: string) => cold().request("GET /line-streams/topics/{topic}", { path: { topic } }),
+  },
+  {
+    kind: "policy",
+    commands: 6,
+    settingsOf: policyOf,
+    use: (kv: ReturnType<typeof cold>, name: string, revision: number) =>
+      kv.rateLimit(name, { ...policyOf(10), revision }).check("ada"),
+    put: (policy: string, size: number, query: { revision?: number }) =>
+      cold().request("PUT /rate-limiting/policies/{policy}", {
+        path: { policy },
+        query,
+        body: policyOf(size),
+      }),
+    get: (policy: string) =>
+      cold().request("GET /rate-limiting/policies/{policy}", { path: { policy } }),
+  },
+])("the definition of a $kind", ({ commands, settingsOf, use, put, get }) => {
+  let name: string;
+  const passAMinute = () => {
+    vi.advanceTimersByTime(60_000);
+  };
+
+  beforeEach(async () => {
+    name = crypto.randomUUID();
+    await use(cold(), "scripts", 1);
+    vi.useFakeTimers({ toFake: ["Date", "performance"] });
+    return () => vi.useRealTimers();
+  });
+
+  it("is not stored again, on first use or a minute later", async ({ expect }) => {
+    await put(name, 10, { revision: 2 });
+    const kv = cold();
+    const cost = () => counted(() => countCommands(direct, () => use(kv, name, 2)));
+    expect(await cost()).toEqual({ requests: 1, result: commands });
+    passAMinute();
+    expect(await cost()).toEqual({ requests: 1, result: commands });
+  });
+
+  it.for([{}, { revision: 1 }])(
+    "raises the revision of equal settings: %j",
+    async (query, { expect }) => {
+      await put(name, 10, query);
+      const revision = (query.revision ?? 0) + 1;
+      await use(cold(), name, revision);
+      expect((await get(name)).data).toMatchObject({ definitionRevision: revision });
+    },
+  );
+
+  it("warns of a higher stored revision", async ({ expect }) => {
+    await put(name, 10, { revision: 3 });
+    await use(cold(), name, 2);
+    expect(console.warn).toHaveBeenCalledWith(expect.stringContaining("stored with revision 3"));
+  });
+
+  it("is restored a minute after old code has recreated it", async ({ expect }) => {
+    const kv = cold();
+    await use(kv, name, 2);
+    await direct.flushall();
+    await put(name, 5, { revision: 1 });
+    passAMinute();
+    await use(kv, name, 2);
+    expect((await get(name)).data).toMatchObject(settingsOf(10));
+  });
+
+  it("leaves an operator's change, with a warning", async ({ expect }) => {
+    const kv = cold();
+    await use(kv, name, 1);
+    await put(name, 5, {});
+    passAMinute();
+    await use(kv, name, 1);
+    expect((await get(name)).data).toMatchObject(settingsOf(5));
+    expect(console.warn).toHaveBeenCalledWith(expect.stringContaining(name));
+  });
 });

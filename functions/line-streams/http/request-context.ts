@@ -6,6 +6,7 @@ import type { RedisPort } from "../../../shared/redis/port.ts";
 import type { Call } from "../../http/endpoint.ts";
 import type { Deps, Stores } from "../../runtime/deps.ts";
 import { streamMonitor } from "../../runtime/stream-monitors.ts";
+import { groupsToWake } from "../consumers/registry.ts";
 import { withWakeup } from "../consumers/schedule-wakeup.ts";
 import {
   GROUP_CACHE,
@@ -80,11 +81,17 @@ class RequestContext implements StreamsContext {
 
   get definition(): StreamsContext["definition"] {
     if (this.#caller.definition === undefined) return undefined;
-    const { body, isStored } = this.#caller.definition;
+    const { body, revision, isStored, onOutdated } = this.#caller.definition;
     const { data } = TopicBody.safeParse(body);
     if (data === undefined) return null;
     const { partitions, maxLength = null, retentionMs = null } = data;
-    return { partitions, maxLength, retentionMs, isStored };
+    return {
+      partitions,
+      maxLength,
+      retentionMs,
+      revision,
+      mustMatch: !isStored || onOutdated !== undefined,
+    };
   }
 
   get idle(): BoundedCache<IdleState> {
@@ -95,6 +102,10 @@ class RequestContext implements StreamsContext {
     const { traffic, attempts } = this.#stores;
     const scope = { traffic, deadline: attempts.deadline, after };
     return streamMonitor(this.#deps.isolate.objects, this.space, scope);
+  }
+
+  hasConsumers(topic: string): boolean {
+    return groupsToWake(this.#deps.config, { tenant: this.space.tenant, topic }).length > 0;
   }
 
   announced<Reply>(topic: string, write: () => Promise<Reply>): Promise<Reply | null> {

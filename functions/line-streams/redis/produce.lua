@@ -4,9 +4,9 @@
 -- ARGV.
 --
 -- KEYS[1]  operation: lives until result_until_ms (rejection_until_ms if rejected); no other key has a TTL
--- KEYS[3]  mark (hash) of a partition: its copy of the topic config
+-- KEYS[3]  mark (hash) of a partition: its copy of the topic config. The first also has the definition's revision
 -- ARGV[1]  topic config as cached by the Worker, or, if it has none, a placeholder (a guess):
---          `? <partitions> <limits or ''>`
+--          `? <partitions> <definition or ''>`, where the definition is `<its revision> <limits> <partitions or *>`
 -- ARGV[2]  expires_at_ms: deadline after which the call is rejected
 -- ARGV[3]  result_until_ms: when the stored result expires
 -- ARGV[4]  rejection_until_ms: when a stored rejection expires
@@ -20,7 +20,7 @@
 -- Retry: returns the stored result, unless the topic has been recreated since.
 --
 -- With a guess, KEYS has the keys of that many partitions, in order, and ends with the topic. The stored topic is
--- adopted if it has at most that many partitions, and its limits match the guessed ones, if any. Each message then
+-- adopted if it has at most that many partitions, and matches the guessed definition, if any. Each message then
 -- carries a hash, which assign_partitions converts to a partition.
 --
 -- Defines: adopted_config, assign_partitions, finish, is_expired, now, rejection_until_ms, result_until_ms, revision,
@@ -36,19 +36,21 @@ local fingerprint = ARGV[5]
 local nonce = ARGV[6]
 
 local recorded = redis.call('GET', operation_key)
-local stored_config, waiting_until_ms = unpack(redis.call('HMGET', mark_key, 'config', 'waiting'))
+local stored_config, waiting_until_ms, defined_revision =
+  unpack(redis.call('HMGET', mark_key, 'config', 'waiting', 'defined'))
 local rejected_nonces = ''
 local now = nil
 local recorded_fingerprint, recorded_nonce, result = string.match(recorded or '- - -', '^(%S+) (%S+) (.*)$')
 local adopted_config = false
-local partitions_max, guessed_limits = string.match(topic_config, '^%? (%d+) (.*)$')
+local partitions_max, guessed = string.match(topic_config, '^%? (%d+) (.*)$')
 if partitions_max then
   stored_config = redis.call('HGET', KEYS[#KEYS], 'config')
   local partitions, limits = string.match(stored_config or '', '^1 %S+ %d+ (%d+) (.*)$')
+  local definition = limits and (defined_revision or '0') .. ' ' .. limits .. ' '
   if
-    limits
+    definition
     and tonumber(partitions) <= tonumber(partitions_max)
-    and (guessed_limits == '' or guessed_limits == limits)
+    and (guessed == '' or guessed == definition .. '*' or guessed == definition .. partitions)
   then
     adopted_config = stored_config
     topic_config = adopted_config

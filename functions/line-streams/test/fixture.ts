@@ -61,6 +61,7 @@ export function createFixture(database: IsolateDatabase, options: FixtureOptions
     idle,
     monitor,
     note: () => {},
+    hasConsumers: () => false,
     announced: (_, write) => write(),
     afterReply: (work) => later.push(work(request())),
   });

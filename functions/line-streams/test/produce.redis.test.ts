@@ -200,7 +200,8 @@ describe("a topic with a retention", () => {
     await calls.produce(topic, ["new"]);
     expect(await lengthOf(topic)).toBe(2);
     await calls.settle(topic, held, ACK);
-    await calls.produce(topic, ["newer"]);
+    // This isolate has paused its trimming.
+    await createCalls(fixture.another()).produce(topic, ["newer"]);
     expect(await lengthOf(topic)).toBe(2);
   });
 });
@@ -274,7 +275,13 @@ describe("a send from a cold isolate", () => {
         throw new UpstreamError({ dependency: "redis", fault: "unreachable", outcome: "unknown" });
       },
     };
-    const definition = { partitions: 1, maxLength: null, retentionMs: null, isStored: true };
+    const definition = {
+      partitions: 1,
+      maxLength: null,
+      retentionMs: null,
+      revision: 1,
+      mustMatch: false,
+    };
     const sending = produce(
       { ...context, redis, definition },
       topic,

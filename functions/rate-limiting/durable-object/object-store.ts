@@ -143,6 +143,10 @@ export function objectStore(deps: ObjectStoreDeps, space: LimitSpace): LimitStor
     run: (step, call, timeout) =>
       multiObjectSteps[step]?.(call, timeout) ?? runStep(step, call, timeout),
     expecting,
+    async definitionRevision(name, timeout) {
+      const [row] = await runStep("readPolicies", { name }, timeout);
+      return row?.definitionRevision ?? 0;
+    },
   };
   return store;
 }

@@ -9,6 +9,7 @@ import { type Call, endpoint } from "../../http/endpoint.ts";
 import { empty, json } from "../../http/reply.ts";
 import { checkByName, type Decision, type InvalidCheck } from "../check.ts";
 import { toHoldId } from "../gcra.ts";
+import { withVerification } from "../guess-policy.ts";
 import {
   cachedPolicy,
   deletePolicy,
@@ -148,14 +149,17 @@ async function checkOne(
   const context = { ...createContext(call), timeoutMs };
   const namedChecks = [{ policy: call.params.policy, key, cost }];
   if (call.definition === undefined) return await checkByName(context, namedChecks, hold);
-  const { body, isStored } = call.definition;
+  const { body, revision, isStored, onOutdated } = call.definition;
   // A cached policy needs no guess, which saves parsing the definition for each check.
-  if (isStored && cachedPolicy(context, call.params.policy))
+  if (isStored && !onOutdated && cachedPolicy(context, call.params.policy))
     return await checkByName(context, namedChecks, hold);
   const { data: definition } = PolicyBody.safeParse(body);
   // An invalid definition is reported in detail when the client then tries to store it.
   if (definition === undefined) return { kind: "no_such_policy", checkIndex: 0 };
-  return await checkByName(context, namedChecks, hold, { definition, isStored });
+  const check = () => checkByName(context, namedChecks, hold, { definition, isStored });
+  if (!onOutdated) return await check();
+  const name = call.params.policy;
+  return await withVerification(context, { name, definition, revision, onOutdated }, check);
 }
 
 async function usageReply(call: Call<{ readonly policy: string }>, key: string) {

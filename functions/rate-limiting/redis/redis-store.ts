@@ -73,6 +73,10 @@ export function redisStore(redis: RedisPort, space: LimitSpace): LimitStore {
       return STEPS[step](call, { redis: port, space, guess, options: timeoutOptions(timeout) });
     },
     expecting: (expected, onStored) => storeWith({ expected, onStored }),
+    async definitionRevision(name, timeout) {
+      const options = { ...timeoutOptions(timeout), mayBeBehind: true } as const;
+      return integer((await redis.command(["HGET", limitKeys(space).defined, name], options)) ?? 0);
+    },
   });
   return storeWith(null);
 }

@@ -1,12 +1,12 @@
 /**
  * @module
- * Stores the definition of a board, policy, topic or group from the caller's code: on its first use in this process,
- * once a minute while it is in use, and after it has been deleted. The service uses `revision` to decide whether to
- * replace the stored definition.
+ * Keeps the stored definition of a board, policy, topic or group up to date with the caller's code: on its first use in
+ * this process, once a minute while it is in use, and after it has been deleted. The service uses `revision` to decide
+ * whether to replace the stored definition.
  *
- * In the library, each call can carry the definition. The call then need not wait for the definition to be stored: both
- * are sent concurrently, and the call changes nothing unless the stored definition matches. Over HTTP the definition is
- * stored first, because an older service would ignore a carried one.
+ * In the library, a call can carry the definition. Its endpoint compares that with the stored one, so the definition is
+ * stored only if it is missing or differs. Over HTTP it is always stored first, because an older service would ignore a
+ * carried one.
  */
 
 import { asRecord } from "../../kernel/as-record.ts";
@@ -26,9 +26,9 @@ import { type Dispatch, dispatcher } from "./invoke.ts";
 import { roundDurations } from "./options.ts";
 
 interface DefinitionStatus {
-  /** False while the first attempt to store the definition is in flight. */
+  /** False until the definition has been stored, or found in the store. */
   readonly isStored: boolean;
-  /** When to store the definition again. */
+  /** When to verify or store the definition again. */
   readonly dueAtMs: number;
 }
 
@@ -53,10 +53,7 @@ interface Resource {
    * that verify it, and calls to other routes wait until it is stored.
    */
   readonly travels?: true | ((route: Route) => boolean);
-  /**
-   * Recognizes a fallback result that was produced without the store. Such a call does not wait for the definition to
-   * be stored.
-   */
+  /** Recognizes a fallback result that was produced without the store, and so has verified nothing. */
   readonly isOutage?: (result: ApiResult) => boolean;
 }
 
@@ -113,21 +110,13 @@ export function ensureDefinition(
       );
     return undefined;
   };
-  /**
-   * Marks the definition as being stored, so that concurrent calls do not send the same PUT. They carry the definition,
-   * so they find out if this PUT has failed.
-   */
-  const storeOnce = (input: Input) => {
-    setStatus(false, REFRESH_TIMEOUT_MS);
-    return store(input);
-  };
   // Only the PUT reports an invalid revision, so such a definition is never carried.
   const isCarried = travels && service.perform && Number.isSafeInteger(revision) && revision >= 1;
   const json: unknown = isCarried && JSON.parse(JSON.stringify(body));
-  const send = (route: Route, input: Input, isStored: boolean) =>
+  const send = (route: Route, input: Input, isStored: boolean, onOutdated?: () => void) =>
     dispatch(
       route,
-      isCarried ? { ...input, definition: { body: json, revision, isStored } } : input,
+      isCarried ? { ...input, definition: { body: json, revision, isStored, onOutdated } } : input,
     );
   /**
    * Resends a call that found no matching definition. It reuses the idempotency key, because an attempt of the first
@@ -142,21 +131,23 @@ export function ensureDefinition(
   return async (route, input) => {
     const { isStored = false, dueAtMs = 0 } = statuses.get(id) ?? {};
     const isDue = service.clock() >= dueAtMs;
-    const refreshing = isStored && isDue ? refresh(input) : undefined;
     if (!isCarried || (travels !== true && !travels(route))) {
+      const refreshing = isStored && isDue ? refresh(input) : undefined;
       const failure = await (isStored ? refreshing : store(input));
       const result = failure ?? (await send(route, input, true));
       return isMissing(result) ? resend(route, input, result.error, await store(input)) : result;
     }
-    const storing = !isStored && isDue ? storeOnce(input) : undefined;
-    const put = storing ?? refreshing;
-    // An abort rejects both the PUT and the call, so avoid an unhandled rejection.
-    put?.catch(() => {});
-    const result = await send(route, input, isStored);
-    if (isOutage?.(result)) return result;
-    const failure = await put;
-    if (!isMissing(result)) return result;
-    return resend(route, input, result.error, failure ?? (await (storing ?? store(input))));
+    // Set the status first, so that concurrent calls do not verify it too.
+    if (isDue) setStatus(isStored, REFRESH_TIMEOUT_MS);
+    let isOutdated = false;
+    const onOutdated = () => {
+      isOutdated = true;
+    };
+    const result = await send(route, input, isStored, isDue ? onOutdated : undefined);
+    if (isMissing(result)) return resend(route, input, result.error, await store(input));
+    if (isOutdated) await refresh(input);
+    else if (isDue && !result.error && !isOutage?.(result)) setStatus(true, DEFINITION_TTL_MS);
+    return result;
   };
 }
 

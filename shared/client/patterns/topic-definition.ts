@@ -37,8 +37,7 @@ export function topicDispatcher(
     route: "PUT /line-streams/topics/{topic}",
     path: { topic },
     definition,
-    // A group is created with the partitions of its topic, so its calls wait for the topic.
-    travels: (route: string) => !route.includes("/groups/"),
+    travels: (route: string) => route === "POST /line-streams/topics/{topic}/messages",
   } as const;
   return ensureDefinition(service, resource, async (route, input) => {
     const result = await dispatch(route, input);

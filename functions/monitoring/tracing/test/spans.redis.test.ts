@@ -99,11 +99,12 @@ describe("a library call", () => {
     const requests = await countRoundTrips(redis, async () => {
       spans = await spansOf("/submit");
     });
-    // The board's definition is sent with the score, and Redis has not cached either script yet.
-    expect(requests).toBe(2);
+    // The board does not exist, and Redis has not cached either script yet.
+    expect(requests).toBe(5);
     expect(spans).toMatchObject([
+      { name: "leaderboard.submit", trips: 2, error_code: "no_such_board" },
       { name: "leaderboard.put-board", trips: 2 },
-      { name: "leaderboard.submit", trips: 2 },
+      { name: "leaderboard.submit", trips: 1 },
     ]);
     expect(await spansOf("/submit")).toEqual([
       { name: "leaderboard.submit", ...OK, trips: 1, object_trips: 0 },
