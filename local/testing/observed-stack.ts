@@ -9,8 +9,8 @@ import { fileURLToPath } from "node:url";
 import { build, type Plugin } from "esbuild";
 import { Redis } from "ioredis";
 import { convertV4MiniflareOptions, Miniflare } from "miniflare";
+import { billedCommands } from "../../shared/redis/billed-commands.ts";
 import { replaceClockReads } from "../../shared/testing/program-edits.ts";
-import { billedCommands } from "../stack/billed-commands.ts";
 import { startTestPostgres, startTestRedis } from "./stores.ts";
 
 const ROOT = resolve(import.meta.dirname, "../..");

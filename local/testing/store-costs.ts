@@ -3,7 +3,7 @@
  * Measures the cost of a call at the stores, not in the code that makes it.
  */
 import type { Redis } from "ioredis";
-import { countBilledCommands } from "../stack/billed-commands.ts";
+import { countBilledCommands } from "../../shared/redis/billed-commands.ts";
 import type { TestRedis } from "./stores.ts";
 
 /** Counts the requests that reach the store's HTTP endpoint during `work`. */

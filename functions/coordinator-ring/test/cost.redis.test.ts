@@ -27,7 +27,7 @@ async function costOf(call: () => Promise<unknown>): Promise<readonly number[]> 
     await redis.command(["PING"]);
   });
   const { trips, requests } = worker.traffic.spent();
-  return [trips, requests, commands - 1];
+  return [trips, requests, commands];
 }
 
 function putFor(key: string, ttlMs: number) {

@@ -9,7 +9,6 @@ import {
   type RoundResult,
 } from "../../../durable-objects/quorum-consistency/node-maintenance.ts";
 import type { Sql } from "../../../durable-objects/sql.ts";
-import { countBilledCommands } from "../../../local/stack/billed-commands.ts";
 import { deadlineAfter } from "../../../shared/kernel/deadline.ts";
 import { UpstreamError } from "../../../shared/kernel/errors.ts";
 import {
@@ -27,6 +26,7 @@ import { NoAgreement } from "../../../shared/protocols/quorum-consistency/round-
 import { VoterHealth } from "../../../shared/protocols/quorum-consistency/voter-health.ts";
 import { write } from "../../../shared/protocols/quorum-consistency/write.ts";
 import type { Precondition, RecordWritten } from "../../../shared/protocols/records/write-types.ts";
+import { countBilledCommands } from "../../../shared/redis/billed-commands.ts";
 import { text } from "../../../shared/redis/reply.ts";
 import { type RedisDatabase, upstashDatabase } from "../../../shared/redis/upstash.ts";
 import type { IsolateDatabase } from "../../runtime/test/isolate.ts";

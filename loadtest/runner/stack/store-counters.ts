@@ -8,8 +8,8 @@
  */
 import { Redis } from "ioredis";
 import * as z from "zod";
-import { countBilledCommands } from "../../../local/stack/billed-commands.ts";
 import type { StackFile, StackRedis } from "../../../local/stack/stack-file.ts";
+import { countBilledCommands } from "../../../shared/redis/billed-commands.ts";
 
 const TIMEOUT_MS = 2_000;
 
