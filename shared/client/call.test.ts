@@ -1,5 +1,6 @@
 import { afterEach, beforeEach, describe, it, vi } from "vitest";
 import { call, type Service, send } from "./call.ts";
+import { retryUntilResponse } from "./consumer/poll-loop.ts";
 import { buildRequest } from "./request.ts";
 import type { Route } from "./routes.ts";
 
@@ -382,4 +383,35 @@ describe("the path of a call", () => {
       expect([error?.code, asked.length]).toEqual(["bad_path", 0]);
     });
   }
+});
+
+describe("in a known outage", () => {
+  const down = () => problem(503, { storeDown: true, retryAfterMs: 1_000, outcome: "not_applied" });
+  const path = { board: "b", topic: "t", group: "g", space: "s", name: "n" };
+
+  it.for([
+    [SUBMIT, 1],
+    ["POST /line-streams/topics/{topic}/groups/{group}/ack", 2],
+    ["POST /line-streams/topics/{topic}/groups/{group}/nack", 2],
+    ["POST /line-streams/topics/{topic}/groups/{group}/extend", 2],
+    ["POST /distributed-lock/{space}/locks/{name}/heartbeat", 2],
+  ] as const)("%s takes %i attempts", async ([route, attempts], { expect }) => {
+    const { service, asked } = answering(down, done);
+    await run({ ...service, failsFast: true }, route, { path });
+    expect(asked).toHaveLength(attempts);
+  });
+
+  it("a write that may have been applied is retried", async ({ expect }) => {
+    const { service } = answering(lost, down, done);
+    expect(await run({ ...service, failsFast: true }, SUBMIT)).toMatchObject({ data: { rank: 1 } });
+  });
+
+  it("a consumer or watcher keeps polling once a second", async ({ expect }) => {
+    const { service, asked } = answering(...Array(20).fill(down), done);
+    const poll = () => call({ ...service, failsFast: true }, TOP, INPUT);
+    const startMs = Date.now();
+    const polling = retryUntilResponse(poll, () => {}, undefined);
+    await vi.runAllTimersAsync();
+    expect([await polling, asked.at(-1)?.atMs]).toEqual([{ rank: 1 }, startMs + 20_000]);
+  });
 });

@@ -103,7 +103,7 @@ async function callWithRetries(service: Service, route: Route, input: Input): Pr
     mayHaveApplied ||= error.outcome === "unknown";
     // Equal jitter (Brooker, "Exponential Backoff And Jitter"), so that callers do not all retry at the same moment.
     const jitter = 0.5 + service.random() / 2;
-    const isStoreDown = asRecord(error)["storeDown"] === true;
+    const isStoreDown = error.storeDown === true;
     // These attempts fail at once, so the usual number would be used up long before the deadline.
     const isWaitingOut = isStoreDown && !(failsFast && isRead(route));
     const delayMs = isWaitingOut ? budgetMs / OUTAGE_ATTEMPTS_MAX : backoffMs(attempt) * jitter;
@@ -115,7 +115,7 @@ async function callWithRetries(service: Service, route: Route, input: Input): Pr
       (attempt + 1 >= ATTEMPTS_MAX && !isWaitingOut) || neededMs >= endsAtMs - service.clock();
     const isRetryPointless =
       !error.retryable ||
-      (failsFast && isStoreDown && attempt === 0) ||
+      (failsFast && isStoreDown && attempt === 0 && !mayHaveApplied) ||
       isCacheFailure(request, error);
     const isRetryUnsafe = error.outcome === "applied" || (error.outcome === "unknown" && !mayRetry);
     const isConditionStale =

@@ -69,7 +69,7 @@ export async function retryUntilResponse<Data>(
     if (!error.retryable) throw new Refused(error);
     onError(new Refused(error));
     // The service rejects these calls at almost no cost, and a long backoff would delay the recovery.
-    const outagePauseMs = "storeDown" in error ? error.retryAfterMs : undefined;
+    const outagePauseMs = error.storeDown ? error.retryAfterMs : undefined;
     await pause(outagePauseMs ?? backoffMs(failures), signal);
   }
   return null;

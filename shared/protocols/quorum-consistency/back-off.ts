@@ -31,10 +31,8 @@ export async function backOff(
  * are batched.
  */
 export function backOffAfterNoResponse(attempts: BackoffContext, round: number): Promise<void> {
-  return jitteredPause(attempts, {
-    minMs: 0,
-    maxMs: ceilingMs(attempts, round, NO_RESPONSE_BACKOFF_MS),
-  });
+  const maxMs = ceilingMs(attempts, round, NO_RESPONSE_BACKOFF_MS);
+  return jitteredPause(attempts, { minMs: maxMs / 2, maxMs });
 }
 
 function ceilingMs({ deadline }: BackoffContext, round: number, roundMs: number): number {

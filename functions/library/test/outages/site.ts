@@ -18,17 +18,28 @@ import { session, signInOrThrow } from "../../../session-store/index.ts";
 import { type Kv, patterns } from "../../index.ts";
 
 export type Store = "redis" | "postgres" | "node" | "shard" | "object";
-export type State = "up" | "dead" | "hanging" | { readonly delayMs: number } | { readonly error: string };
+export type State =
+  | "up"
+  | "dead"
+  | "hanging"
+  | { readonly delayMs: number }
+  | { readonly error: string };
 export type Transport = "library" | "HTTP client";
 
-export const POLICY = { name: "api", algorithm: "gcra", limit: 1_000, windowMs: 1_000, onError: "open" } as const;
+export const POLICY = {
+  name: "api",
+  algorithm: "gcra",
+  limit: 1_000,
+  windowMs: 1_000,
+  onError: "open",
+} as const;
 
 const realFetch = globalThis.fetch;
 const service = createApp(depsFor);
 const CONTEXT = { waitUntil() {}, passThroughOnException() {}, props: {} };
 
 /** The maps that tell the isolate which databases to call. */
-const RING_MAP = { texts: Array(PARTITIONS).fill("1 a a,b,c a,b,c"), down: [] };
+const RING_MAP = { texts: Array(PARTITIONS).fill("1 a a,b,c a,b,c"), down: [..."abc"] };
 const SHARD_MAP = {
   epoch: 1,
   shards: [{ id: "s", incarnation: 1, primary: "shard/s/primary", replicas: [] }],
@@ -52,18 +63,27 @@ export class Site {
   #cookie = "";
 
   constructor(transport: Transport = "library", options: { deadlineMs?: number } = {}) {
+    // Drops the timers of an earlier site in the same test.
+    vi.useRealTimers();
     vi.useFakeTimers({ toFake: ["Date", "performance", "setTimeout", "clearTimeout"] });
     // The shortest pauses make for the most requests.
     vi.spyOn(Math, "random").mockReturnValue(0);
-    for (const level of ["log", "warn", "error"] as const) vi.spyOn(console, level).mockReturnValue();
+    for (const level of ["log", "warn", "error"] as const)
+      vi.spyOn(console, level).mockReturnValue();
     vi.stubGlobal("fetch", (url: string, init: RequestInit) => this.#fetch(new URL(url), init));
     onTestFinished(() => {
       vi.useRealTimers();
       vi.restoreAllMocks();
       vi.unstubAllGlobals();
     });
-    const fetch = async (url: string, init: RequestInit) => await service.request(url, init, this.#env, CONTEXT);
-    const client = { url: `http://${this.#env.INSTANCE}.invalid`, key: inject("apiKey"), fetch, ...options };
+    const fetch = async (url: string, init: RequestInit) =>
+      await service.request(url, init, this.#env, CONTEXT);
+    const client = {
+      url: `http://${this.#env.INSTANCE}.invalid`,
+      key: inject("apiKey"),
+      fetch,
+      ...options,
+    };
     this.kv = transport === "library" ? patterns(this.#env, options) : createClient(client);
   }
 
@@ -85,9 +105,17 @@ export class Site {
     const startMs = Date.now();
     let ended: { ms: number; requests: number; result: string; error: unknown } | undefined;
     const end = (result: string, error?: unknown) => {
-      ended = { result, error, ms: Date.now() - startMs, requests: Math.max(0, ...this.#requests.values()) };
+      ended = {
+        result,
+        error,
+        ms: Date.now() - startMs,
+        requests: Math.max(0, ...this.#requests.values()),
+      };
     };
-    call().then(() => end("ok"), (error) => end(`${asRecord(error)["code"] ?? error}`, error));
+    call().then(
+      () => end("ok"),
+      (error) => end(`${asRecord(error)["code"] ?? error}`, error),
+    );
     for (;;) {
       await setImmediate();
       await vi.dynamicImportSettled();
@@ -114,7 +142,9 @@ export class Site {
       ...inject("workerBindings"),
       INSTANCE: `outage-${crypto.randomUUID().slice(0, 8)}`,
       UPSTASH_REDIS_REST_URL: database("redis").url,
-      REDIS_NODES: JSON.stringify([..."abc"].map((id) => ({ id, role: "voter", ...database(`node-${id}`) }))),
+      REDIS_NODES: JSON.stringify(
+        [..."abc"].map((id) => ({ id, role: "voter", ...database(`node-${id}`) })),
+      ),
       REDIS_SHARDS: JSON.stringify([{ id: "s", primary: database("shard"), replicas: [] }]),
       RING_COORDINATOR: binding({ map: async () => RING_MAP, complain: async () => {} }),
       SHARD_DIRECTORY: binding({ map: async () => ({ kind: "map", map: SHARD_MAP }) }),
@@ -132,9 +162,12 @@ export class Site {
   async #fetch(url: URL, { signal, ...init }: RequestInit): Promise<Response> {
     const [name = "postgres", store = "postgres"] = /~([a-z]+)[-\w]*/.exec(url.pathname) ?? [];
     const { error, delayMs } = asRecord(await this.#connect(store as Store, name));
-    if (error && url.pathname.endsWith("/pipeline")) return Response.json(JSON.parse(`${init.body}`).map(() => ({ error })));
+    if (error && url.pathname.endsWith("/pipeline"))
+      return Response.json(JSON.parse(`${init.body}`).map(() => ({ error })));
     if (error) return Response.json({ error, message: error, code: error }, { status: 400 });
-    const transit = realFetch(url, init).then(async (reply) => new Response(await reply.text(), reply));
+    const transit = realFetch(url, init).then(
+      async (reply) => new Response(await reply.text(), reply),
+    );
     this.#inTransit.add(transit);
     const response = await transit.finally(() => this.#inTransit.delete(transit));
     if (delayMs) await sleep(Number(delayMs));

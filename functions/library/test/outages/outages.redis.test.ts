@@ -1,0 +1,253 @@
+/**
+ * @module
+ * What a caller gets while a store is down, how long it waits, and how many requests it makes.
+ */
+import { readFileSync } from "node:fs";
+import { describe, expect, it, vi } from "vitest";
+import { sleep } from "../../../../shared/kernel/time.ts";
+import * as waitUntil from "../../../runtime/wait-until.ts";
+import { POLICY, Site, type State, type Store } from "./site.ts";
+
+type Call = (site: Site) => Promise<unknown>;
+
+const TRANSPORTS = ["library", "HTTP client"] as const;
+const REQUESTS_MAX = 20;
+
+const send: Call = ({ kv }) => kv.topic("views").send(1);
+const visit: Call = (site) => site.visit("/session");
+const setItem: Call = ({ kv }) => kv.items.set("a", 1);
+const load: Call = ({ kv }) => kv.cached("a", () => 1);
+
+/** The calls behind each row of the table in `docs/concepts.md`. */
+const ROWS: readonly (readonly [label: string, store: Store, ...calls: Call[]])[] = [
+  ["`rateLimit()` that fails open", "redis", (site) => site.visit("/limited")],
+  ["`session()`", "redis", visit],
+  ["`kv.cached`", "redis", load],
+  ["`kv.items.get` without Redis", "redis", ({ kv }) => kv.items.get("a")],
+  ["Other reads from Redis", "redis", ({ kv }) => kv.leaderboard("a").top()],
+  ["Writes to Redis", "redis", send, ({ kv }) => kv.forget("a")],
+  ["`kv.items` without Postgres", "postgres", ({ kv }) => kv.items.get("a"), setItem],
+  [
+    "`kv.shards` without the primary",
+    "shard",
+    ({ kv }) => kv.shards.get("a"),
+    ({ kv }) => kv.shards.set("a", 1),
+  ],
+  [
+    "`kv.ring` without its nodes",
+    "node",
+    ({ kv }) => kv.ring.get("a"),
+    ({ kv }) => kv.ring.set("a", 1),
+    async ({ kv }) => await kv.ring.list(),
+  ],
+  [
+    "`kv.quorum` without its nodes",
+    "node",
+    ({ kv }) => kv.quorum.get("a"),
+    ({ kv }) => kv.quorum.set("a", 1),
+  ],
+  [
+    "`kv.store` without its Durable Object",
+    "object",
+    ({ kv }) => kv.store("a").get("a"),
+    ({ kv }) => kv.store("a").set("a", 1),
+  ],
+];
+
+const PAGE = readFileSync(new URL("../../../../docs/concepts.md", import.meta.url), "utf8");
+
+/** Lets the isolate see more than five seconds of failures, and then waits until all its calls have ended. */
+async function learnOfOutage(site: Site, call: Call): Promise<void> {
+  await site.keepCalling(() => call(site), 7_000);
+  await site.measure(() => sleep(12_000));
+}
+
+describe.each(TRANSPORTS)("the %s", (transport) => {
+  async function brokenSite(store: Store, state: State, options = {}): Promise<Site> {
+    const site = new Site(transport, options);
+    await site.signIn();
+    site.states[store] = state;
+    return site;
+  }
+
+  /** Measures a call during which Redis returns. */
+  function rideOut(site: Site, call: Call, backInMs: number) {
+    setTimeout(() => Object.assign(site.states, { redis: "up" }), backInMs);
+    return site.measure(() => call(site));
+  }
+
+  it.for(ROWS)("behaves as documented: %s", async ([label, store, ...calls]) => {
+    const row = PAGE.split("\n").find((line) => line.startsWith(`| ${label} |`)) ?? "";
+    const [, gets = ""] = row.split(" | ");
+    const cells: string[] = [];
+    for (const state of ["dead", "hanging"] as const) {
+      let [ms, requests] = [0, 0];
+      for (const call of calls) {
+        const site = await brokenSite(store, state);
+        const cold = await site.measure(() => call(site));
+        [ms, requests] = [Math.max(ms, cold.ms), Math.max(requests, cold.requests)];
+        await learnOfOutage(site, call);
+        const known = await site.measure(() => call(site));
+        expect.soft(known.ms).toBeLessThanOrEqual(state === "dead" ? 0 : 400);
+        expect.soft(known.requests).toBe(1);
+        if (known.result === "ok") expect.soft(gets).toMatch(/^The /);
+        else expect.soft(gets).toContain(known.result);
+        expect.soft([known.result, ...(known.error ? ["deadline"] : [])]).toContain(cold.result);
+      }
+      expect.soft(requests).toBeLessThanOrEqual(REQUESTS_MAX);
+      cells.push(`${Math.round(ms / 100) / 10} s (${requests})`);
+    }
+    expect(`| ${label} | ${gets} | ${cells.join(" | ")} |`).toBe(row);
+  });
+
+  it("fails a write at once in a known outage, without a request unless a probe is due", async () => {
+    const site = await brokenSite("redis", "hanging");
+    await site.measure(() => send(site));
+    await site.measure(() => send(site));
+    const error = { retryable: true, outcome: "not_applied", problem: { storeDown: true } };
+    expect(await site.measure(() => send(site))).toMatchObject({ ms: 0, requests: 0, error });
+  });
+
+  it("fails open at once in a known outage, although the policy is not stored yet", async () => {
+    const site = await brokenSite("redis", "dead");
+    await learnOfOutage(site, send);
+    const { name, ...policy } = POLICY;
+    const check = () => site.kv.rateLimit(name, policy).check("ann");
+    expect(await site.measure(check)).toMatchObject({ result: "ok", ms: 0 });
+  });
+
+  it.for([
+    ["redis", "LOADING Redis is loading the dataset in memory", send, true],
+    ["redis", "BUSY Redis is busy running a script", send, true],
+    ["redis", "READONLY You can't write against a read only replica", send, false],
+    ["postgres", "57P03", setItem, true],
+  ] as const)(
+    "limits its requests when %s responds with %s",
+    async ([store, error, call, isDown]) => {
+      const site = await brokenSite(store, { error });
+      const { result, requests } = await site.measure(() => call(site));
+      expect(result).toBe(`${store}_unavailable`);
+      expect(requests).toBeLessThanOrEqual(REQUESTS_MAX);
+      await site.measure(() => sleep(1_000));
+      // Parallel calls share a pipeline, which reports errors differently.
+      const { ms } = await site.measure(() => Promise.all([call(site), call(site)]));
+      expect(ms === 0).toBe(isDown);
+    },
+  );
+
+  it("keeps retrying a call that began before the outage was known", async () => {
+    const site = await brokenSite("redis", "dead");
+    await site.keepCalling(() => visit(site), 4_500);
+    expect(await rideOut(site, send, 7_500)).toMatchObject({ result: "ok" });
+  });
+
+  it.for([
+    [
+      "the call's deadline",
+      {},
+      ({ kv }: Site) => kv.topic("views").send(1, { deadlineMs: 20_000 }),
+    ],
+    ["the client's deadline", { deadlineMs: 20_000 }, send],
+  ] as const)("waits out a known outage until %s", async ([, options, call]) => {
+    const site = await brokenSite("redis", "dead", options);
+    await learnOfOutage(site, visit);
+    expect(await rideOut(site, call, 15_000)).toMatchObject({ result: "ok", ms: 16_000 });
+  });
+
+  it("serves all of the first calls after Redis has returned unnoticed", async () => {
+    const site = await brokenSite("redis", "dead");
+    await learnOfOutage(site, send);
+    site.states.redis = { delayMs: 100 };
+    const overlapping = () => Promise.all([send(site), sleep(10).then(() => visit(site))]);
+    expect(await site.measure(overlapping)).toMatchObject({ result: "ok" });
+  });
+
+  it("forgets an outage after a minute, so that a sleeping Postgres has time to wake", async () => {
+    const site = await brokenSite("postgres", "dead");
+    await learnOfOutage(site, setItem);
+    await site.measure(() => sleep(60_000));
+    site.states.postgres = { delayMs: 500 };
+    expect(await site.measure(() => setItem(site))).toMatchObject({ result: "ok" });
+  });
+
+  it("keeps a cache load alive from its first request until the value is stored", async () => {
+    const site = await brokenSite("redis", { delayMs: 100 });
+    const kept: Promise<unknown>[] = [];
+    const keep = (work: Promise<unknown>) => void kept.push(work);
+    const { getBuiltinModule } = process;
+    vi.spyOn(waitUntil, "keepAlive").mockImplementation(keep);
+    vi.spyOn(process, "getBuiltinModule").mockImplementation((name) =>
+      name === "cloudflare:workers" ? { waitUntil: keep } : getBuiltinModule(name),
+    );
+    void site.kv.cached("a", () => sleep(300).then(() => "loaded"));
+    await site.measure(() => sleep(1).then(() => Promise.all(kept)));
+    const peek = () =>
+      site.kv.request("GET /cache-aside/loaded/{id}", {
+        path: { id: "a" },
+        query: { peek: "true" },
+      });
+    site.states.redis = "up";
+    expect(await peek()).toMatchObject({ data: { value: "loaded" } });
+  });
+
+  it("gives back a cache lease that was granted after an abort", async () => {
+    const site = await brokenSite("redis", { delayMs: 100 });
+    const leave = new AbortController();
+    setTimeout(() => leave.abort("left"), 50);
+    const aborted = () => site.kv.cached("a", () => 1, { signal: leave.signal });
+    expect(await site.measure(aborted)).toMatchObject({ result: "left", ms: 50 });
+    await site.measure(() => sleep(500));
+    site.states.redis = "up";
+    expect(await site.measure(() => load(site))).toMatchObject({ result: "ok", ms: 0 });
+  });
+});
+
+describe("a store that returns with slow responses", () => {
+  it.for([
+    ["dead", 3_000],
+    ["dead", 8_000],
+    ["hanging", 8_000],
+    ["hanging", 9_000],
+    ["hanging", 10_000],
+  ] as const)(
+    "is in use again within two seconds, after it was %s for %i ms",
+    async ([state, outageMs]) => {
+      const site = new Site();
+      await site.signIn();
+      await site.keepCalling(() => visit(site), 1_000);
+      site.states.redis = state;
+      await site.keepCalling(() => visit(site), outageMs);
+      site.states.redis = { delayMs: 700 };
+      await site.keepCalling(() => visit(site), 2_000);
+      expect(await site.measure(() => visit(site))).toMatchObject({ result: "ok" });
+    },
+  );
+
+  it.for(ROWS.slice(1))(
+    "can respond after the timeout, because the request stays alive: %s",
+    async ([, store, call]) => {
+      const site = new Site();
+      const keepAliveFor = vi.spyOn(waitUntil, "keepAliveFor");
+      await site.signIn();
+      site.states[store] = "hanging";
+      await site.measure(async () => await call?.(site));
+      expect(keepAliveFor.mock.calls[0]?.[0]).toBeGreaterThan(700);
+    },
+  );
+});
+
+it.for<readonly [string, Store, Call]>([
+  ["the load of an item", "postgres", ({ kv }) => kv.items.get("a")],
+  ["the load of several items", "postgres", ({ kv }) => kv.items.getMany(["a", "b"])],
+  ["a send, which wakes consumers,", "redis", send],
+  ["a write that wakes watchers", "shard", ({ kv }) => kv.shards.set("watched:a", 1)],
+  ["a quorum write, which holds its key's turn,", "node", ({ kv }) => kv.quorum.set("a", 1)],
+])("%s outlives its request", async ([, store, call]) => {
+  const site = new Site();
+  const keepAlive = vi.spyOn(waitUntil, "keepAlive");
+  site.states[store] = "hanging";
+  call(site).catch(() => {});
+  const keptWork = () => Promise.all(keepAlive.mock.calls.map(([work]) => work));
+  const { ms } = await site.measure(() => sleep(1).then(keptWork));
+  expect(ms).toBeGreaterThan(2_000);
+});
