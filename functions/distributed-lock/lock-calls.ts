@@ -25,7 +25,7 @@ import {
   RETRY_TIME_MIN_MS,
 } from "../../shared/kernel/attempts.ts";
 import { exponentialDelayMs } from "../../shared/kernel/backoff.ts";
-import { UpstreamError } from "../../shared/kernel/errors.ts";
+import { isObjectOverloaded, UpstreamError } from "../../shared/kernel/errors.ts";
 import type { Random } from "../../shared/kernel/time.ts";
 import type { SpaceRef } from "../../shared/protocols/distributed-lock/redis-keys.ts";
 
@@ -238,13 +238,16 @@ export async function release(
     "durable-object",
     context.attempts,
     async ({ timeoutMs }) => {
-      const kind = await context.callSpace(
-        (stub) => stub.release(context.space, lock, lease, operationId),
-        {
-          timeoutMs,
-        },
-      );
-      return { kind };
+      try {
+        const send = (stub: LockServerStub) =>
+          stub.release(context.space, lock, lease, operationId);
+        return { kind: await context.callSpace(send, { timeoutMs }) };
+      } catch (error) {
+        if (!(error instanceof UpstreamError && isObjectOverloaded(error))) throw error;
+        // Unlike other calls, a release is retried after a reset or an overload, because it ends other callers' waits.
+        const { dependency, outcome } = error;
+        throw new UpstreamError({ dependency, fault: "unreachable", outcome });
+      }
     },
   );
   return reply.kind === "not_held" && wasAmbiguous ? "ambiguous" : reply.kind;

@@ -27,14 +27,7 @@ import {
 import type { Problem } from "./problem.ts";
 import { type ApiRequest, buildRequest, type Input, unusableParameter } from "./request.ts";
 import { type ApiResult, noResponse, readResponse } from "./response.ts";
-import {
-  isLockRelease,
-  isRead,
-  isSafeToRetry,
-  isStream,
-  type Route,
-  waitsOutOutages,
-} from "./routes.ts";
+import { isRead, isSafeToRetry, isStream, type Route, waitsOutOutages } from "./routes.ts";
 
 /** A call that waits out a known outage spreads at most this many more attempts over its deadline. */
 const OUTAGE_ATTEMPTS_MAX = 10;
@@ -107,7 +100,7 @@ async function callWithRetries(service: Service, route: Route, input: Input): Pr
     // These attempts fail at once, so the usual number would be used up long before the deadline.
     const isWaitingOut = isStoreDown && !(failsFast && isRead(route));
     const delayMs = isWaitingOut ? budgetMs / OUTAGE_ATTEMPTS_MAX : backoffMs(attempt) * jitter;
-    const pauseMs = Math.max(requestedPauseMs(route, error), delayMs);
+    const pauseMs = Math.max(error.retryAfterMs ?? 0, delayMs);
     // A retry needs time beyond the pause and the long-poll wait. Otherwise it would only time out, and hide the real
     // error.
     const neededMs = pauseMs + request.waitMs + backoffMs(0);
@@ -131,11 +124,6 @@ async function callWithRetries(service: Service, route: Route, input: Input): Pr
     // The pause ends late if the event loop was blocked or the machine was asleep.
     if (endsAtMs - service.clock() <= request.waitMs) return giveUp();
   }
-}
-
-/** A release ignores the long pause after a Durable Object's reset or overload, because it ends other callers' waits. */
-function requestedPauseMs(route: Route, { code, retryAfterMs = 0 }: Problem): number {
-  return isLockRelease(route) && code === "durable_object_unavailable" ? 0 : retryAfterMs;
 }
 
 /**

@@ -84,9 +84,6 @@ export const isRead = (route: string): boolean =>
 export const isRaw = (route: string): boolean => RAW_READS.has(route);
 export const isStream = (route: string): boolean => route === EVENT_STREAM;
 
-export const isLockRelease = (route: Route): boolean =>
-  route === "POST /distributed-lock/{space}/locks/{name}/release";
-
 /** Whether the operation is retried even in a known outage, because giving up would lose a lock or redeliver a message. */
 export const waitsOutOutages = (route: Route): boolean =>
   route.startsWith("POST /distributed-lock/") || /\/(ack|nack|extend)$/.test(route);
