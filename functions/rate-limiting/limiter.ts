@@ -23,6 +23,7 @@ import { assertEnv } from "../runtime/assert-env.ts";
 import { createObjectLookup, type ObjectLookup } from "../runtime/durable-object-call.ts";
 import { APP_TENANT, logAndReturn, mainDatabase, PLATFORM } from "../runtime/main-redis.ts";
 import { newId } from "../runtime/new-id.ts";
+import { keepAliveFor } from "../runtime/wait-until.ts";
 import { type CachedRejection, REJECTION_CACHE_OPTIONS } from "./blocked-cache.ts";
 import { RESPONSE_MARGIN_MS } from "./check.ts";
 import { LAST_KNOWN_CACHE_OPTIONS, type LimiterContext, POLICY_CACHE_OPTIONS } from "./context.ts";
@@ -90,7 +91,7 @@ function newLimiter(options: LimiterOptions): Limiter {
   const { clock = PLATFORM.clock, random = PLATFORM.random, sleep = PLATFORM.sleep } = options;
   const location: StoreLocation =
     env === undefined
-      ? { instance: "main", database: upstashDatabase(parseDatabase(options), clock) }
+      ? { instance: "main", database: upstashDatabase(parseDatabase(options), clock, keepAliveFor) }
       : locateStore(env);
   const { space = { instance: location.instance, tenant: APP_TENANT } } = options;
   const caches = createCaches();

@@ -88,12 +88,20 @@ export function createObjectLookup(env: object): ObjectLookup {
       // An object never moves, so a malformed location hint must not create one in the wrong place.
       if (hint.kind === "malformed") throw new NotConfigured(hint);
       const stub = namespace.getByName(name, options);
-      // With RPC enabled, a stub has a method for every possible name.
-      if (stub.id !== undefined && !Reflect.get(stub, "anyMethod"))
-        throw new NotConfigured(NO_RPC_MESSAGE);
+      if (stub.id !== undefined && !hasRpc(stub, binding)) throw new NotConfigured(NO_RPC_MESSAGE);
       return stub as Stub;
     };
   };
+}
+
+/** With RPC enabled, a stub has a method for every possible name. */
+function hasRpc(stub: object, binding: string): boolean {
+  try {
+    return Boolean(Reflect.get(stub, "anyMethod"));
+  } catch {
+    // Only the stubs of Wrangler's platform proxy throw here, for a class whose code it does not have.
+    throw notBound({ binding });
+  }
 }
 
 export interface NamedObject<Stub> {
@@ -133,7 +141,8 @@ export async function callNamedObject<Stub, Reply>(
 /** Calls a method that no class has. The rejection proves that the object is running, whatever its class and version. */
 async function probeObject(stub: unknown): Promise<void> {
   try {
-    await Object(stub).availabilityProbe?.();
+    const { availabilityProbe } = asRecord(stub);
+    if (typeof availabilityProbe === "function") await availabilityProbe();
   } catch (error) {
     if (!isMissingMethod(error)) throw error;
   }

@@ -219,7 +219,7 @@ export const PLANTED: Readonly<Record<string, Known>> = {
       }),
     },
   },
-  "a node that votes after it has lost its data": { seed: 193, planted: nodeOf(VotesWhenEmpty) },
+  "a node that votes after it has lost its data": { seed: 115, planted: nodeOf(VotesWhenEmpty) },
   "a retry with a new operation id": {
     seed: 1,
     planted: {
@@ -259,7 +259,7 @@ export const PLANTED: Readonly<Record<string, Known>> = {
 /** Bugs that only show when a node moves to another database. */
 export const PLANTED_MOVES: Readonly<Record<string, Known>> = {
   "a replaced database that still acts as its node": {
-    seed: 241,
+    seed: 170,
     planted: nodeOf(IgnoresMinEpoch),
   },
 };

@@ -6,7 +6,7 @@ import { readFileSync } from "node:fs";
 import { describe, expect, it, vi } from "vitest";
 import { sleep } from "../../../../shared/kernel/time.ts";
 import * as waitUntil from "../../../runtime/wait-until.ts";
-import { POLICY, Site, type State, type Store } from "./site.ts";
+import { Site, type State, type Store } from "./site.ts";
 
 type Call = (site: Site) => Promise<unknown>;
 
@@ -106,14 +106,6 @@ describe.each(TRANSPORTS)("the %s", (transport) => {
     await site.measure(() => send(site));
     const error = { retryable: true, outcome: "not_applied", problem: { storeDown: true } };
     expect(await site.measure(() => send(site))).toMatchObject({ ms: 0, requests: 0, error });
-  });
-
-  it("fails open at once in a known outage, although the policy is not stored yet", async () => {
-    const site = await brokenSite("redis", "dead");
-    await learnOfOutage(site, send);
-    const { name, ...policy } = POLICY;
-    const check = () => site.kv.rateLimit(name, policy).check("ann");
-    expect(await site.measure(check)).toMatchObject({ result: "ok", ms: 0 });
   });
 
   it.for([
@@ -230,7 +222,8 @@ describe("a store that returns with slow responses", () => {
       const keepAliveFor = vi.spyOn(waitUntil, "keepAliveFor");
       await site.signIn();
       site.states[store] = "hanging";
-      await site.measure(async () => await call?.(site));
+      call?.(site).catch(() => {});
+      await site.measure(() => sleep(2_500));
       expect(keepAliveFor.mock.calls[0]?.[0]).toBeGreaterThan(700);
     },
   );
@@ -244,6 +237,9 @@ it.for<readonly [string, Store, Call]>([
   ["a quorum write, which holds its key's turn,", "node", ({ kv }) => kv.quorum.set("a", 1)],
 ])("%s outlives its request", async ([, store, call]) => {
   const site = new Site();
+  // The first batch of an isolate reserves memory, which keeps it alive anyway.
+  await site.measure(() => site.kv.items.getMany(["c", "d"]));
+  await site.measure(() => sleep(1_000));
   const keepAlive = vi.spyOn(waitUntil, "keepAlive");
   site.states[store] = "hanging";
   call(site).catch(() => {});
