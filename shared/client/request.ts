@@ -18,6 +18,8 @@ export interface Input {
   readonly body?: unknown;
   readonly idempotencyKey?: string | undefined;
   readonly deadlineMs?: number | undefined;
+  /** The library chose `deadlineMs`, so it does not mean that the caller wants to wait out an outage. */
+  readonly isDeadlineImplicit?: boolean | undefined;
   readonly signal?: AbortSignal | undefined;
   /** Return `contended` instead of retrying, if nothing was applied. The caller's condition is probably stale by then. */
   readonly failsOnContention?: true;

@@ -71,12 +71,14 @@ export function ensureDefinition(
     statuses.set(id, { isStored, dueAtMs: service.clock() + ttlMs });
   };
   /** Stores the definition, and returns the failure if there is one. */
-  const store = async ({ deadlineMs, signal }: Input): Promise<ApiResult | undefined> => {
+  const store = async (input: Input): Promise<ApiResult | undefined> => {
+    const { deadlineMs, isDeadlineImplicit, signal } = input;
     const { data, error } = await dispatch(putRoute, {
       path,
       query: { revision },
       body,
       deadlineMs,
+      isDeadlineImplicit,
       signal,
     });
     if (error?.code === "same_revision") warnOnce(error.detail);
@@ -97,6 +99,7 @@ export function ensureDefinition(
     setStatus(true, REFRESH_RETRY_MS);
     const failure = await store({
       deadlineMs: Math.min(REFRESH_TIMEOUT_MS, deadlineMs / 4),
+      isDeadlineImplicit: true,
       signal,
     });
     const { status = 0, retryable = false } = failure?.error ?? {};
