@@ -31,13 +31,15 @@ export function keyValueChart(results: Results): Chart | null {
   const parts = [
     part("A database is down: longest outage, in seconds", (id) => {
       const passes = defaultPasses(results, id).filter(({ fault }) => fault !== "wipe");
+      // A reset is over at once, so it is not comparable.
+      if (passes[0]?.fault === "reset") return { ends: [], label: "no database" };
       const outage = summarizePasses(passes);
       if (outage === null) return undefined;
       const calls = outage.hasFailedCalls ? "errors" : "no errors";
       const effect = outage.lostWrites > 0 ? "lost writes" : calls;
       return {
         ends: outage.isMachineBusy ? [] : [outage.longestMs / 1_000],
-        label: `${outageLengthText(outage)}, ${effect}${passes[0]?.fault === "reset" ? " when reset" : ""}`,
+        label: `${outageLengthText(outage)}, ${effect}`,
       };
     }),
     part(`${hotKey[0]?.callers} callers on one key: updates per second`, (id) => {
