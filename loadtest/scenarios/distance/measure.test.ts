@@ -17,8 +17,10 @@ it("delays each call of a pattern that uses only a Durable Object", async ({ sig
   const journeys = (await discoverJourneys()).filter(
     ({ meta }) => meta.pattern === "bloom-sstable",
   );
+  const generator = builtInGenerator();
+  onTestFinished(() => generator.close());
   const record = await measureDistance(
-    { journeys, generator: builtInGenerator(), runId: "test", seed: 1, log() {}, signal },
+    { journeys, generator, runId: "test", seed: 1, log() {}, signal },
     { dataDir, sizes: { warmup: 2, near: 20, priced: 2, far: 40, farMs: 120_000 } },
   );
   const { failures, patterns } = distanceRecordSchema.parse(record);
