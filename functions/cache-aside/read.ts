@@ -107,6 +107,11 @@ export async function readItem(context: ReadContext, item: ItemRef): Promise<Ite
   }
 }
 
+/** Reads an item that is about to be written. It does not call Redis, and counts as neither a hit nor a miss. */
+export async function readUncached(context: ReadContext, item: ItemRef): Promise<CacheEntry> {
+  return (await loadWithRetries(context, item)).entry;
+}
+
 const COUNTER_BY_SOURCE = {
   hit: "hits",
   stale: "stale",

@@ -88,14 +88,26 @@ export const FAIL_OPEN_MS = 1_000;
 export const UPDATE_ATTEMPTS_MAX = 50;
 /** Added to the maximum backoff of `update` after each attempt. */
 export const UPDATE_PAUSE_STEP_MS = 10;
-/**
- * For a distant store, the maximum backoff of `update` is the duration of its read multiplied by this factor (about two
- * attempts), up to `UPDATE_PAUSE_MS_MAX`.
- */
-export const UPDATE_PAUSE_READ_MULTIPLIER = 6;
+/** For a distant store, the maximum backoff of `update` lasts this many writes, up to `UPDATE_PAUSE_MS_MAX`. */
+export const UPDATE_PAUSE_WRITES = 3;
 export const UPDATE_PAUSE_MS_MAX = 2_000;
 /** An update that keeps losing gives up its turn after this long, so that it cannot block the others in its isolate. */
 export const UPDATE_TURN_MS_MAX = 2_500;
+/** The most updates that share one write. */
+export const UPDATE_GROUP_MAX = 64;
+/** A value with more characters or bytes gets its own write. At three bytes per character, this fits every store. */
+export const UPDATE_SHARED_LENGTH_MAX = 80_000;
+/** Bounds on how long after its read a group admits the updates that are waiting. */
+export const UPDATE_GATHER_MS_MIN = 50;
+export const UPDATE_GATHER_MS_MAX = 250;
+/** A group is written without an update whose `change` takes longer. */
+export const UPDATE_CHANGE_WAIT_MS = 250;
+/** The larger a group, the less often each member polls, so that together they stay near this rate. */
+export const UPDATE_POLLS_PER_MS = 4;
+/** An update that has made this many more store calls than another leaves the write to it, to spread their subrequests. */
+export const UPDATE_EXTRA_CALLS_MAX = 2;
+/** A group's write is not resent later than this. With `DEADLINE_MS_MAX`, it adds up to the lifetime of its idempotency key. */
+export const UPDATE_RESEND_MS_MAX = 10_000;
 /** The longest wait for a change that the service allows. */
 export const WATCH_WAIT_MS = 50_000;
 /** The pause between two long polls, so that a constantly changing key is read at most ten times a second. */

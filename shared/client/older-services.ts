@@ -21,6 +21,8 @@ const UNSUPPORTED_ERROR_CODES = {
   nackFailure: "bad_body",
   /** 0.3.0 does not accept `firstLineOf` when listing a store. */
   listFirstLine: "bad_query",
+  /** 0.4.0 does not accept `cache` when reading an item. */
+  cacheBypass: "bad_query",
 } as const;
 
 /** Whether a request that used the feature may have failed because the service is too old. If so, retry without it. */

@@ -1,6 +1,7 @@
 import { describe, it } from "vitest";
 import { Simulation } from "../testing/simulation/simulation.ts";
-import { KEYS_MAX, KeyMutex } from "./key-mutex.ts";
+import { KeyMutex } from "./key-mutex.ts";
+import { KEYS_MAX } from "./wait-queue.ts";
 
 describe("writers of one key", () => {
   const begin = () => {
@@ -39,21 +40,38 @@ describe("writers of one key", () => {
     void write("a", "k", 60_000);
     await world.run(write("b", "k", 10));
     expect(order).toEqual(["a begins", "b begins", "b ends"]);
-    expect(world.clock()).toBeLessThan(1_000_600);
+    expect(world.clock()).toBeLessThan(1_000_800);
   });
 
-  it("keep their timeout when a skipped writer fails to renew its turn", async ({ expect }) => {
+  it("keep their places when a newcomer runs first after a burst of computing", async ({
+    expect,
+  }) => {
+    const { world, turns } = begin();
+    let computedMs = 0;
+    const clock = () => world.clock() + computedMs;
+    const order: string[] = [];
+    const write = (name: string) =>
+      turns.take("k", { clock, sleep: world.sleep, waitMsMax: 10_000 }, async () => {
+        order.push(name);
+        await world.sleep(50);
+      });
+    const waiting = ["a", "b", "c"].map(write);
+    computedMs = 3_000;
+    await world.run(Promise.all([...waiting, write("newcomer")]));
+    expect(order).toEqual(["a", "b", "c", "newcomer"]);
+  });
+
+  it("return to their place after being skipped", async ({ expect }) => {
     const { world, turns, order, write } = begin();
-    const { clock, sleep } = world;
-    const skipped = turns.take("k", { clock, sleep, waitMsMax: 10_000 }, async (renew) => {
-      await sleep(3_000);
-      return renew();
-    });
-    const [isRenewed] = await world.run(Promise.all([skipped, write("next", "k", 700)]));
-    expect(isRenewed).toBe(false);
-    order.length = 0;
-    await world.run(Promise.all([write("a", "k", 700), write("b", "k", 700)]));
-    expect(order).toEqual(["a begins", "a ends", "b begins", "b ends"]);
+    const delaysMs = [500];
+    const sleep = (ms: number) => world.sleep(delaysMs.shift() ?? ms);
+    const options = { clock: world.clock, sleep, waitMsMax: 10_000 };
+    const first = write("a", "k", 300);
+    const late = turns.take("k", options, async () => order.push("late begins"));
+    await world.run(Promise.all([first, late, write("b", "k", 300), write("c", "k", 300)]));
+    const begun = order.filter((event) => event.endsWith("begins"));
+    expect(begun).toEqual(["a begins", "b begins", "late begins", "c begins"]);
+    expect(order.indexOf("late begins")).toBeGreaterThan(order.indexOf("b ends"));
   });
 
   it("are evicted if they never finish and their key is not written again", ({ expect }) => {

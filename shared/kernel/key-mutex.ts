@@ -3,11 +3,11 @@
  * Serializes the writers of each key within an isolate. This is not needed for safety: concurrent writers only force
  * each other to retry, but under heavy contention some would miss their deadline.
  *
- * Each writer polls for its turn, because on Workers a request must not await another request's promise. A writer that
- * never releases its turn, for example because its request was cancelled, is skipped after a timeout.
+ * A writer that never releases its turn, for example because its request was canceled, is skipped after a timeout.
  */
 import { boundedCache } from "./bounded-cache.ts";
 import type { Clock, Sleep } from "./time.ts";
+import { KEYS_MAX, POLL_MS_MAX, turnTimeoutMs, type Waiter, WaitQueue } from "./wait-queue.ts";
 
 /**
  * The poll interval is this fraction of the current turn's age, and at least `POLL_MS_MIN`. It is multiplied by the
@@ -15,23 +15,6 @@ import type { Clock, Sleep } from "./time.ts";
  */
 const POLL_SHARE = 1 / 8;
 const POLL_MS_MIN = 2;
-const POLL_MS_MAX = 100;
-
-/**
- * A writer is skipped after this multiple of the previous turn's duration, within the bounds below. The timeout thus
- * adapts to the store's latency.
- */
-const TURN_TIMEOUT_FACTOR = 3;
-const TURN_TIMEOUT_MS_MIN = 500;
-const TURN_TIMEOUT_MS_MAX = 2_500;
-/** The assumed duration of a turn, until one has been measured. */
-const INITIAL_TURN_ESTIMATE_MS = 500;
-
-/**
- * Maximum number of keys with a queue. A cancelled writer leaves its queue behind, so beyond this number the queues of
- * the least recently written keys are dropped.
- */
-export const KEYS_MAX = 2_000;
 
 export interface TurnOptions {
   readonly clock: Clock;
@@ -40,67 +23,48 @@ export interface TurnOptions {
   readonly waitMsMax: number;
 }
 
-interface Turn {
-  /** When the writer last polled. For the writer at the head of the queue, this is when its turn began or was renewed. */
-  seenAtMs: number;
+interface Writer extends Waiter {
+  startedAtMs?: number;
 }
 
 export class KeyMutex {
-  readonly #queues = boundedCache<Turn[]>({
+  readonly #queues = boundedCache<WaitQueue<Writer>>({
     entriesMax: KEYS_MAX,
     ttlMs: Number.POSITIVE_INFINITY,
   });
-  #lastTurnMs = INITIAL_TURN_ESTIMATE_MS;
+  #lastTurnMs: number | undefined;
 
-  /**
-   * Runs `work` when it is the caller's turn. If the queue is empty, `work` starts synchronously. Work with several steps
-   * calls `renew` between them, which restarts the timeout of its turn, and returns whether it still has the turn.
-   */
+  /** Runs `work` when it is the caller's turn. If the queue is empty, `work` starts synchronously. */
   async take<Result>(
     name: string,
     { clock, sleep, waitMsMax }: TurnOptions,
-    work: (renew: () => boolean) => Promise<Result>,
+    work: () => Promise<Result>,
   ): Promise<Result> {
-    const turn = { seenAtMs: clock() };
-    const waitEndsAtMs = turn.seenAtMs + waitMsMax;
-    const queue = this.#queues.get(name, 0) ?? [];
+    const queue = this.#queues.get(name, 0) ?? new WaitQueue<Writer>();
     this.#queues.set(name, queue, 0);
-    queue.push(turn);
-    const renew = () => {
-      if (queue[0] !== turn) return false;
-      turn.seenAtMs = clock();
-      return true;
-    };
+    const me: Writer = queue.newWaiter(clock());
+    const waitEndsAtMs = clock() + waitMsMax;
     try {
-      while (turn.seenAtMs < waitEndsAtMs) {
-        const pollMs = this.#pollMs(queue, turn);
-        if (pollMs === null) break;
+      for (let nowMs = clock(); nowMs < waitEndsAtMs; nowMs = clock()) {
+        const first = queue.poll(me, nowMs);
+        if (first === me) break;
+        const ageMs = nowMs - (first?.startedAtMs ?? nowMs);
+        const stepMs = Math.max(POLL_MS_MIN, POLL_SHARE * ageMs);
+        const pollMs = Math.min(POLL_MS_MAX, queue.position(me) * stepMs);
+        me.sleptAtMs = nowMs;
+        me.dueAtMs = nowMs + pollMs;
         await sleep(pollMs);
-        turn.seenAtMs = clock();
       }
-      const result = await work(renew);
-      this.#lastTurnMs = clock() - turn.seenAtMs;
+      // A skipped waiter that returns must line up behind this writer.
+      if (queue.position(me) === 0) me.ticket = 0;
+      me.startedAtMs = clock();
+      me.dueAtMs = me.startedAtMs + turnTimeoutMs(this.#lastTurnMs);
+      const result = await work();
+      this.#lastTurnMs = clock() - me.startedAtMs;
       return result;
     } finally {
-      if (queue.includes(turn)) queue.splice(queue.indexOf(turn), 1);
-      if (queue.length === 0 && this.#queues.get(name, 0) === queue) this.#queues.delete(name);
+      queue.remove(me);
+      if (queue.size === 0 && this.#queues.get(name, 0) === queue) this.#queues.delete(name);
     }
-  }
-
-  /** Skips overdue writers, and returns how long `turn` should sleep, or null if it may write now. */
-  #pollMs(queue: Turn[], turn: Turn): number | null {
-    const turnTimeoutMs = Math.min(
-      TURN_TIMEOUT_MS_MAX,
-      Math.max(TURN_TIMEOUT_MS_MIN, TURN_TIMEOUT_FACTOR * this.#lastTurnMs),
-    );
-    for (let first = queue[0]; first !== undefined && first !== turn; first = queue[0]) {
-      const ageMs = Math.abs(turn.seenAtMs - first.seenAtMs);
-      if (ageMs < turnTimeoutMs) {
-        const position = Math.max(1, queue.indexOf(turn));
-        return Math.min(POLL_MS_MAX, position * Math.max(POLL_MS_MIN, POLL_SHARE * ageMs));
-      }
-      queue.shift();
-    }
-    return null;
   }
 }

@@ -135,6 +135,12 @@ export const GET_ITEM = {
   scope: "read",
   mutates: false,
   params: ItemParams,
+  query: z.strictObject({
+    cache: z.literal("bypass").optional().meta({
+      description:
+        "Read from Postgres, and do not fill the cache. Use it before a conditional write",
+    }),
+  }),
   headers: [IF_NONE_MATCH],
   replies: {
     200: {

@@ -3,7 +3,9 @@
  * Values under keys: the methods that `kv.store`, `kv.ring`, `kv.quorum`, `kv.shards` and `kv.items` share.
  */
 
+import { MINUTE_KEY_PREFIX } from "../../kernel/idempotency.ts";
 import { jsonValue } from "../../kernel/json/opaque-values.ts";
+import { pause } from "../abortable.ts";
 import type { Service } from "../call.ts";
 import type { CallOptions } from "../call-types.ts";
 import type { JsonOf } from "../json-of.ts";
@@ -11,9 +13,12 @@ import { dispatcher, unwrap } from "../methods/invoke.ts";
 import { roundDurations } from "../methods/options.ts";
 import type { Pages } from "../methods/pages.ts";
 import { checkOptions } from "../methods/unknown-options.ts";
+import { newId } from "../new-id.ts";
+import { mayBeUnsupported } from "../older-services.ts";
 import type { Input } from "../request.ts";
-import type { ResponseLike } from "../response.ts";
+import { type ApiResult, type ResponseLike, tryParseJson } from "../response.ts";
 import { isRaw } from "../routes.ts";
+import { type Update, updateValue } from "../update/update-value.ts";
 import type { HeldLock } from "../with-lock.ts";
 import {
   getMany,
@@ -23,8 +28,16 @@ import {
   type ListPage,
   list,
 } from "./many-keys.ts";
-import { updateValue, type VersionedKey } from "./update-value.ts";
-import { type Codec, JSON_OR_BYTES, type Read, readValue, type ValueOf } from "./value-codec.ts";
+import {
+  type Codec,
+  decodeCopy,
+  encodeJson,
+  JSON_OR_BYTES,
+  type Read,
+  readContent,
+  readValue,
+  type ValueOf,
+} from "./value-codec.ts";
 
 /**
  * `Stored` is the type of the values. Reads return bytes as a `Uint8Array`, and everything else as it comes back from
@@ -81,9 +94,9 @@ export interface Values<Options = KeyOptions, ReadOptions = object, Stored = unk
   ): Promise<{ version: string }>;
   /**
    * Atomically replaces the value with the result of `change`, and returns it. `change` runs again after a concurrent write.
-   * Updates of one key in the same isolate or process take turns: a stalled one is skipped after 0.5 to 2.5 s, and a caller
-   * waits at most `deadlineMs` for its turn. After losing to another isolate, it backs off for up to 2 s, and keeps its
-   * turn for up to 2.5 s. It gives up after 50 attempts. If the error's `outcome` is `unknown`, read the key instead of retrying.
+   * Waiting updates of one key in the same isolate or process share a read and a write, and each gets its own value or
+   * error, as if they had run in turn. A caller waits at most `deadlineMs` for its turn, and gives up after 50 attempts.
+   * If the error's `outcome` is `unknown`, read the key instead of retrying.
    *
    * @example
    * const visits = await kv.ring.update<number>("visits", (count) => (count ?? 0) + 1);
@@ -165,6 +178,26 @@ interface KeyspaceOptions {
   readonly codec?: Codec;
 }
 
+interface RequestParts {
+  readonly body?: unknown;
+  readonly contentType?: string;
+  readonly cache?: "bypass";
+}
+
+function versionAndTtl({ response }: ApiResult): { version: string; expiresInMs?: number } {
+  // A proxy that compresses the response puts `W/` before the quotes. The service rejects a condition with an empty version.
+  const version = response?.headers.get("ETag")?.split('"')[1] ?? "";
+  const expiresIn = response?.headers.get("Kv-Expires-In-Ms");
+  return { version, ...(expiresIn && { expiresInMs: Number(expiresIn) }) };
+}
+
+/** The update outlives its request, because later updates of the key wait for it. */
+function runUpdate(service: Service, update: Update): Promise<unknown> {
+  const { clock, random, keepAlive = (work) => work } = service;
+  const newIdempotencyKey = () => MINUTE_KEY_PREFIX + newId();
+  return keepAlive(updateValue({ clock, random, pause, keepAlive, newIdempotencyKey }, update));
+}
+
 export function createValues(
   service: Service,
   keyPath: KeyPath,
@@ -176,7 +209,7 @@ export function createValues(
     method: "GET" | "PUT" | "DELETE",
     key: string,
     options: AnyOptions = {},
-    { body, contentType = "application/json" }: { body?: unknown; contentType?: string } = {},
+    { body, contentType = "application/json", cache }: RequestParts = {},
   ) => {
     const { ttlMs, read, ifVersion, ifAbsent } = options;
     const headers = {
@@ -186,7 +219,7 @@ export function createValues(
       "Kv-Fence": fenceHeader(options),
     };
     const path = { store, key, id: key };
-    const query = roundDurations({ ttlMs, read });
+    const query = roundDurations({ ttlMs, read, cache });
     return dispatch(`${method} ${keyPath}`, { ...options, path, query, headers, body });
   };
   const entry = async (
@@ -196,30 +229,69 @@ export function createValues(
     const result = await call("GET", key, { deadlineMs, signal, read });
     if (result.error?.code === "not_found") return null;
     const data = unwrap(result);
-    // A proxy that compresses the response puts `W/` before the quotes. The service rejects a condition with an empty version.
-    const version = result.response?.headers.get("ETag")?.split('"')[1] ?? "";
-    const expiresIn = result.response?.headers.get("Kv-Expires-In-Ms");
     const value = isBytes ? await readValue(data as ResponseLike, codec) : data;
-    return { value, version, ...(expiresIn && { expiresInMs: Number(expiresIn) }) };
+    return { value, ...versionAndTtl(result) };
   };
   const set = async (key: string, value: unknown = null, options?: AnyOptions) => {
     const content = isBytes ? codec.encode(value) : { body: jsonValue("The value", value) };
     return unwrap(await call("PUT", key, options, content));
   };
-  const update = (key: string, change: (value: unknown) => unknown, options?: AnyOptions) => {
-    const versioned: VersionedKey = {
-      name: `${keyPath} ${store} ${key}`,
-      read: () => entry(key, options),
-      write: (value, ifVersion, leftMs) =>
-        set(key, value, {
+  // Items are read from Postgres, because the update's write would empty the cache again.
+  let bypassesCache = keyPath === "/cache-aside/items/{id}";
+  const readForUpdate = async (key: string, options: AnyOptions) => {
+    const parts: RequestParts = bypassesCache ? { cache: "bypass" } : {};
+    let result = await call("GET", key, options, parts);
+    if (parts.cache && mayBeUnsupported("cacheBypass", result.error)) {
+      result = await call("GET", key, options);
+      bypassesCache = mayBeUnsupported("cacheBypass", result.error);
+    }
+    if (result.error?.code === "not_found") return null;
+    const data = unwrap(result);
+    const content = isBytes ? await readContent(data as ResponseLike) : encodeJson(data);
+    return { content, ...versionAndTtl(result) };
+  };
+  const update = (key: string, change: (value: unknown) => unknown, options: AnyOptions) => {
+    const { signal, deadlineMs, ttlMs, keepTtl = false, read = readDefaults?.read } = options;
+    // The next caller must not see a value that expires at once.
+    const isAlone = options.held || options.idempotencyKey !== undefined || Number(ttlMs) <= 0;
+    const connection = [service.env ?? service.fetch, service.deadlineMs, service.failsFast];
+    return runUpdate(service, {
+      // The API key selects the tenant.
+      name: JSON.stringify([
+        service.url,
+        service.key,
+        service.database,
+        keyPath,
+        `${store}`,
+        `${key}`,
+      ]),
+      sharing: isAlone
+        ? null
+        : [...connection, codec, ttlMs, keepTtl, read, deadlineMs],
+      signal,
+      waitMsMax: deadlineMs ?? service.deadlineMs,
+      read: () => readForUpdate(key, { deadlineMs, signal, read }),
+      async change(content) {
+        const value = await change(content ? decodeCopy(content, codec) : null);
+        return {
+          value,
+          content: isBytes ? codec.encode(value ?? null) : encodeJson(value ?? null),
+        };
+      },
+      async write({ content, version, remainingTtlMs, idempotencyKey }, writeSignal) {
+        const conditional: AnyOptions = {
           ...options,
-          ttlMs: (options?.keepTtl ? leftMs : undefined) ?? options?.ttlMs,
-          ifVersion,
-          ifAbsent: ifVersion === undefined,
+          signal: writeSignal,
+          idempotencyKey: options.idempotencyKey ?? idempotencyKey,
+          ttlMs: (keepTtl ? remainingTtlMs : undefined) ?? ttlMs,
+          ifVersion: version,
+          ifAbsent: version === undefined,
           failsOnContention: true,
-        }),
-    };
-    return updateValue(service, versioned, change, options);
+        };
+        const parts = isBytes ? content : { body: tryParseJson(`${content.body}`) };
+        return unwrap(await call("PUT", key, conditional, parts));
+      },
+    });
   };
   const get = async (key: string, options?: AnyOptions) =>
     (await entry(key, options))?.value ?? null;
@@ -244,7 +316,7 @@ export function createValues(
     },
     async update(key: string, change: (value: unknown) => unknown, options?: AnyOptions) {
       checkOptions("update", options, UPDATE_OPTIONS);
-      return await update(key, change, options);
+      return await update(key, change, options ?? {});
     },
     async delete(key: string, options?: AnyOptions) {
       checkOptions("delete", options, DELETE_OPTIONS);

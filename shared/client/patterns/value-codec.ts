@@ -32,14 +32,16 @@ export interface Codec {
  */
 export const BYTES_TYPE = "application/octet-stream; kv=bytes";
 
+export function encodeJson(value: unknown): Content {
+  // A function or a symbol has no JSON.
+  const body = toJson(jsonValue("The value", value), "value") ?? "";
+  return { body, contentType: "application/json" };
+}
+
 export const JSON_OR_BYTES: Codec = {
   encode(value) {
     const body = copyBytes(value);
-    if (body) return { body, contentType: BYTES_TYPE };
-    return {
-      body: toJson(jsonValue("The value", value), "value"),
-      contentType: "application/json",
-    };
+    return body ? { body, contentType: BYTES_TYPE } : encodeJson(value);
   },
   decode({ body, contentType }) {
     if (contentType === BYTES_TYPE) return withBufferFields(body);
@@ -66,9 +68,22 @@ function withBufferFields(bytes: Uint8Array): Uint8Array {
   });
 }
 
-export async function readValue(response: ResponseLike, codec: Codec): Promise<unknown> {
+export async function readContent(
+  response: ResponseLike,
+): Promise<Content<Uint8Array<ArrayBuffer>>> {
   const body = new Uint8Array(await response.arrayBuffer());
-  return codec.decode({ body, contentType: response.headers.get("Content-Type") ?? "" });
+  return { body, contentType: response.headers.get("Content-Type") ?? "" };
+}
+
+export async function readValue(response: ResponseLike, codec: Codec): Promise<unknown> {
+  return codec.decode(await readContent(response));
+}
+
+/** Returns what a read of this content would return, and shares no memory with it. */
+export function decodeCopy({ body, contentType }: Content, codec: Codec): unknown {
+  if (typeof body !== "string") return codec.decode({ body: body.slice(), contentType });
+  if (codec === JSON_OR_BYTES) return tryParseJson(body, body);
+  return codec.decode({ body: new TextEncoder().encode(body), contentType });
 }
 
 /**

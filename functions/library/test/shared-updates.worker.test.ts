@@ -1,0 +1,62 @@
+import { env } from "cloudflare:workers";
+import { describe, it } from "vitest";
+import { type Kv, patterns, type Values } from "../index.ts";
+import { clientOf, newName, TRANSPORTS } from "./transports.ts";
+
+const KEYSPACES = Object.entries<(kv: Kv) => Values<object>>({
+  store: (kv) => kv.store("shared-updates"),
+  ring: (kv) => kv.ring,
+  quorum: (kv) => kv.quorum,
+  shards: (kv) => kv.shards,
+  items: (kv) => kv.items,
+});
+
+const increment = (count: number | null) => (count ?? 0) + 1;
+
+describe.for(Object.entries(TRANSPORTS))("concurrent updates %s", ([, connect]) => {
+  it.for(KEYSPACES)("get their own value or error in %s", async ([, keysOf], { expect }) => {
+    const keys = keysOf(connect());
+    const key = newName();
+    await keys.set(key, []);
+    const push = (item: string) =>
+      keys.update<string[]>(key, (list) => {
+        list?.push(item);
+        if (item === "throws") throw { code: "own" };
+        return list?.filter((one) => one === item || one.length < 10) ?? [];
+      });
+    const items = ["throws", "a", "throws", "b", "x".repeat(300_000), "c"];
+    const calls = items.map((item) =>
+      push(item).then(
+        (list) => list.at(-1),
+        ({ code }) => code,
+      ),
+    );
+    expect(await Promise.all(calls)).toEqual(["own", "a", "own", "b", "too_large", "c"]);
+    expect((await keys.get<string[]>(key))?.toSorted()).toEqual(["a", "b", "c"]);
+  });
+
+  it("do not share bytes", async ({ expect }) => {
+    const files = connect().store<Uint8Array>(newName());
+    await files.set("a", Uint8Array.of(1));
+    const spoiled = files.update("a", (bytes) => Promise.reject(bytes?.fill(9)));
+    const copy = () => files.update("a", (bytes) => Uint8Array.from(bytes ?? []));
+    const spoiledLater = () => files.update("a", (bytes) => Promise.reject(bytes?.fill(8)));
+    await Promise.allSettled([spoiled, copy(), spoiledLater(), copy()]);
+    expect([...((await files.get("a")) ?? [])]).toEqual([1]);
+  });
+});
+
+it("updates of different tenants stay apart", async ({ expect }) => {
+  const key = newName();
+  const add = (tenant: string) => patterns(env, { tenant }).store("a").update(key, increment);
+  expect(await Promise.all(["one", "two"].map(add))).toEqual([1, 1]);
+});
+
+it("an item's update sees Postgres, and leaves the cache alone", async ({ expect }) => {
+  const kv = clientOf();
+  const id = newName();
+  await kv.items.set(id, 1);
+  await expect(kv.items.update(id, (value) => Promise.reject(value))).rejects.toBe(1);
+  const { response } = await kv.request("GET /cache-aside/items/{id}", { path: { id } });
+  expect(response?.headers.get("Cache-Status")).toMatch(/fwd=miss; ttl/);
+});

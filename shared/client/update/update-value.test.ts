@@ -1,0 +1,179 @@
+import { beforeEach, describe, it } from "vitest";
+import { type CallOptions, CONFLICT, SimulatedKey, UNKNOWN } from "./test/fixture.ts";
+
+let key: SimulatedKey<number>;
+
+beforeEach(() => {
+  key = new SimulatedKey();
+});
+
+const increment = (count: number | null) => (count ?? 0) + 1;
+const add = (options?: CallOptions) => key.update(increment, options);
+const adds = (length: number, options?: CallOptions) => Array.from({ length }, () => add(options));
+const upTo = (length: number) => Array.from({ length }, (_, index) => index + 1);
+const slowly = (ms: number) => (count: number | null) =>
+  key.world.sleep(ms).then(() => increment(count));
+const soldOut = () => Promise.reject("sold out");
+
+/** The first writes fail with these errors. */
+const failing = (...errors: object[]): CallOptions => ({
+  onWrite(apply) {
+    if (errors.length > 0) throw errors.shift();
+    apply();
+  },
+});
+
+describe("a lone update", () => {
+  it("takes one read, one write and no timer", async ({ expect }) => {
+    expect(await key.results([add().then(() => add())])).toEqual([2]);
+    expect(key.counts).toEqual({ reads: 2, writes: 2, polls: 0 });
+  });
+
+  it("starts over after contention, but never after an unknown outcome", async ({ expect }) => {
+    const contended = { status: 409, code: "contended", outcome: "not_applied" };
+    const unknown = { status: 412, outcome: "unknown" };
+    expect(await key.results([add(failing(contended, unknown))])).toEqual([unknown]);
+  });
+
+  it("gives up after 50 attempts", async ({ expect }) => {
+    expect(await key.results([add(failing(...Array(60).fill(CONFLICT)))])).toEqual([CONFLICT]);
+    expect(key.counts.writes).toBe(50);
+  });
+
+  it("does not deadlock when `change` updates the same key", async ({ expect }) => {
+    const nested = async (count: number | null) => {
+      if (count === null) await add();
+      return increment(count);
+    };
+    expect(await key.results([key.update(nested)])).toEqual([2]);
+  });
+});
+
+describe("waiting updates", () => {
+  it("share a read and a write in groups of 64, in order and with few polls", async ({
+    expect,
+  }) => {
+    expect(await key.results(adds(130))).toEqual(upTo(130));
+    expect(key.counts).toMatchObject({ reads: 3, writes: 3 });
+    expect(key.counts.polls / 130).toBeLessThan(25);
+  });
+
+  it("take turns if their options differ", async ({ expect }) => {
+    const calls = [["a"], ["b"], null, null, ["b"]].map((sharing) => add({ sharing }));
+    expect(await key.results(calls)).toEqual(upTo(5));
+    expect(key.counts.writes).toBe(5);
+  });
+
+  it.for([[[]], [null]])(
+    "keep their order after losing a race (sharing: %j)",
+    async ([sharing = null], { expect }) => {
+      expect(await key.results(adds(5, { ...failing(CONFLICT, CONFLICT), sharing }))).toEqual(
+        upTo(5),
+      );
+    },
+  );
+
+  it("keep their order after a burst of computing", async ({ expect }) => {
+    const waiting = adds(4, { sharing: null });
+    key.computedMs = 800;
+    expect(await key.results([...waiting, add()])).toEqual(upTo(5));
+  });
+
+  it("spread the writes of lost rounds over their requests", async ({ expect }) => {
+    const writers: number[] = [];
+    const onWrite = (caller: number) => (apply: () => void) => {
+      if (writers.push(caller) < 4) throw CONFLICT;
+      apply();
+    };
+    await key.results(upTo(4).map((caller) => add({ onWrite: onWrite(caller) })));
+    expect(writers.filter((caller) => caller === 4)).toHaveLength(2);
+  });
+
+  it("go ahead of a caller that keeps losing", async ({ expect }) => {
+    const losing = add({ ...failing(...Array(10).fill(CONFLICT)), sharing: null });
+    expect(await key.results([losing, add()])).toEqual([2, 1]);
+  });
+
+  it("stop waiting for their turn at their deadline", async ({ expect }) => {
+    const calls = [key.update(slowly(400)), add({ waitMsMax: 50 })];
+    expect(await key.results(calls)).toEqual([2, 1]);
+  });
+
+  it("complete a burst that outlasts the wait for a turn", async ({ expect }) => {
+    await key.results(adds(60, { sharing: null, waitMsMax: 1_500 }));
+    expect(key.value).toBe(60);
+  });
+
+  it("write nothing if every change throws", async ({ expect }) => {
+    const calls = upTo(10).map(() => key.update(soldOut));
+    expect(await key.results(calls)).toEqual(Array(10).fill("sold out"));
+    expect(key.counts).toMatchObject({ reads: 2, writes: 0 });
+  });
+
+  it("all learn of an unknown outcome", async ({ expect }) => {
+    const options = failing(UNKNOWN);
+    const calls = [add(options), key.update(soldOut, options), add(options)];
+    expect(await key.results(calls)).toEqual([UNKNOWN, UNKNOWN, UNKNOWN]);
+    expect(key.counts.writes).toBe(1);
+  });
+
+  it("do not repeat a write that failed after it was applied", async ({ expect }) => {
+    const applied = { status: 503, outcome: "applied" };
+    const calls = [add(), key.update(soldOut), add(failing(applied))];
+    expect(await key.results(calls)).toEqual([applied, "sold out", applied]);
+  });
+});
+
+describe("the other updates succeed when one", () => {
+  it.for([0, 1, 2])("never finishes its change, at position %i", async (position, { expect }) => {
+    const startedAtMs = key.world.clock();
+    const ahead = adds(position);
+    void key.update(() => new Promise(() => {}));
+    expect(await key.results([...ahead, ...adds(3 - position)])).toEqual(upTo(3));
+    expect(key.world.clock() - startedAtMs).toBeLessThan(1_100);
+  });
+
+  it("is too slow to ever beat another isolate", async ({ expect }) => {
+    const overtaken = key.update(async (count) => {
+      key.set(key.value ?? 0);
+      return await slowly(220)(count);
+    });
+    expect(await key.results([overtaken, ...adds(2)])).toEqual([CONFLICT, 1, 2]);
+  });
+
+  it("cannot write", async ({ expect }) => {
+    const spent = { status: 503, outcome: "not_applied" };
+    expect(await key.results([...adds(2), add(failing(spent, spent))])).toEqual([1, 2, spent]);
+  });
+
+  it("is aborted before the write, which leaves out its change", async ({ expect }) => {
+    const stop = new AbortController();
+    key.world.after(180, () => stop.abort("enough"));
+    const calls = [add(), add({ signal: stop.signal }), key.update(slowly(150))];
+    expect(await key.results(calls)).toEqual([1, "enough", 2]);
+  });
+
+  it("is aborted while it writes for the group", async ({ expect }) => {
+    const stop = new AbortController();
+    const onWrite = (apply: () => void) => {
+      stop.abort("enough");
+      apply();
+    };
+    const calls = [...adds(2), add({ signal: stop.signal, onWrite })];
+    expect(await key.results(calls)).toEqual([1, 2, "enough"]);
+    expect(key.counts.writes).toBe(1);
+  });
+
+  it.for([true, false])(
+    "vanishes while it writes for the group (applied: %s)",
+    async (isApplied, { expect }) => {
+      const others = adds(2);
+      void add({
+        hasVanished: () => key.counts.writes > 0,
+        onWrite: (apply) => isApplied && apply(),
+      });
+      expect(await key.results(others)).toEqual([1, 2]);
+      expect([key.value, key.counts.writes]).toEqual([3, 2]);
+    },
+  );
+});

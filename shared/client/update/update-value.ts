@@ -1,0 +1,99 @@
+/**
+ * @module
+ * `update`: read, change, and write if the version is still the same.
+ *
+ * The waiting updates of one key in an isolate share a read and a write (`round.ts`). Each caller runs the loop below in its
+ * own request, and does what the key's queue tells it to (`update-queue.ts`). Rounds of different isolates race.
+ */
+import { boundedCache } from "../../kernel/bounded-cache.ts";
+import { KEYS_MAX } from "../../kernel/wait-queue.ts";
+import type { Content } from "../patterns/value-codec.ts";
+import type { Caller, ConditionalWrite, Result, Round, StoredEntry } from "./round.ts";
+import { UpdateQueue } from "./update-queue.ts";
+
+/** One call of `update`. Its functions run only in its own request. */
+export interface Update extends Pick<Caller, "sharing"> {
+  /** Updates with the same name take turns. */
+  readonly name: string;
+  readonly signal: AbortSignal | undefined;
+  readonly waitMsMax: number;
+  read(): Promise<StoredEntry | null>;
+  /** Decodes its own copy of the content, so that callers share no object. */
+  change(content: Content | undefined): Promise<Result>;
+  write(write: ConditionalWrite, signal: AbortSignal | undefined): Promise<unknown>;
+}
+
+export interface UpdateRuntime {
+  clock(): number;
+  random(): number;
+  newIdempotencyKey(): string;
+  /** Resolves early if the signal is aborted. */
+  pause(ms: number, signal: AbortSignal | undefined): Promise<void>;
+  keepAlive<Value>(work: Promise<Value>): Promise<Value>;
+}
+
+const queues = /* @__PURE__ */ boundedCache<UpdateQueue>({
+  entriesMax: KEYS_MAX,
+  ttlMs: Number.POSITIVE_INFINITY,
+});
+
+export async function updateValue(runtime: UpdateRuntime, update: Update): Promise<unknown> {
+  const { clock } = runtime;
+  const { name, signal, waitMsMax } = update;
+  const queue = queues.get(name, 0) ?? new UpdateQueue();
+  queues.set(name, queue, 0);
+  const me = queue.enter(update.sharing, clock());
+  /** The caller's own write for a group, while it is in flight. */
+  let sharedWrite: Promise<void> | null = null;
+
+  async function read(round: Round) {
+    me.storeCalls += 1;
+    const stored = await update.read();
+    queue.lastMs.reading = clock() - round.sinceMs;
+    round.open(stored, clock() + queue.gatherMs);
+    await change(round);
+  }
+
+  async function change(round: Round) {
+    const startedAtMs = clock();
+    round.beginChange(me, startedAtMs);
+    const result = await update.change(round.draft).catch((error: unknown) => ({ error }));
+    me.changeMs = queue.lastMs.changing = clock() - startedAtMs;
+    round.endChange(me, result, clock());
+  }
+
+  async function write(round: Round) {
+    me.storeCalls += 1;
+    const conditional = round.beginWrite(me, clock(), runtime.newIdempotencyKey());
+    const send = async (writeSignal?: AbortSignal) => {
+      try {
+        await update.write(conditional, writeSignal);
+        queue.lastMs.writing = clock() - round.sinceMs;
+        round.succeed();
+      } catch (error) {
+        if (round.fail(error)) queue.backOff(round, { nowMs: clock(), jitter: runtime.random() });
+      }
+    };
+    if (round.members.size === 1) return await send(signal);
+    // The write outlives an abort. Meanwhile the caller keeps polling, which shows the others that its request is alive.
+    sharedWrite = runtime.keepAlive(send()).finally(() => {
+      sharedWrite = null;
+    });
+  }
+
+  try {
+    while (!me.result) {
+      signal?.throwIfAborted();
+      const action = queue.nextAction(me, { nowMs: clock(), waitMsMax });
+      if (action.kind === "sleep") {
+        const paused = runtime.pause(action.ms, signal);
+        await Promise.race([paused, sharedWrite ?? paused]);
+      } else if (action.kind === "give_up") action.round.giveUp();
+      else await { read, change, write }[action.kind](action.round);
+    }
+  } finally {
+    queue.leave(me);
+  }
+  if ("error" in me.result) throw me.result.error;
+  return me.result.value;
+}
