@@ -18,7 +18,7 @@ import type { CacheEntry } from "../entry.ts";
 import { expectMiss } from "../lookup.ts";
 import { listItems, listItemTenants } from "../postgres/item-list.ts";
 import { TOO_MANY_OPS } from "../postgres/items.ts";
-import { readItem, type Source } from "../read.ts";
+import { readItem, readUncached, type Source } from "../read.ts";
 import { readItems } from "../read-many.ts";
 import { invalidateAndCount } from "../redis/cache.ts";
 import type { ItemRef } from "../redis/keys.ts";
@@ -66,7 +66,10 @@ export const cacheAsideRoutes = withErrorHandler(explainOutdatedTables, [
     const { invalidate = "strict" } = call.query;
     return handleWrite(call, { method: "DELETE", id, value: null, invalidate });
   }),
-  endpoint("GET /items/{id}", GET_ITEM, (call) => handleRead(call, call.params.id)),
+  endpoint("GET /items/{id}", GET_ITEM, (call) => {
+    const { id } = call.params;
+    return call.query.cache === "bypass" ? handleUncachedRead(call, id) : handleRead(call, id);
+  }),
   listLoadedRoute,
   ...withPrefix("/loaded", loadedRoutes),
   endpoint("POST /mget", MGET, async (call) => {
@@ -174,6 +177,12 @@ async function handleRead(call: Call, id: string) {
         cachingHeaders(result.entry, result.source, call.deps.clock()),
       );
   }
+}
+
+async function handleUncachedRead(call: Call, id: string) {
+  const reading = readUncached(createReadContext(call.deps), toItemRef(call, id));
+  const entry = await surviveDisconnect(call.deps, reading);
+  return toItemResponse(call, entry, { Age: "0", "Cache-Status": "edge-kv; fwd=bypass; ttl=0" });
 }
 
 const CACHE_STATUS_BY_SOURCE = {

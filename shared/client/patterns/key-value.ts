@@ -265,9 +265,7 @@ export function createValues(
         `${store}`,
         `${key}`,
       ]),
-      sharing: isAlone
-        ? null
-        : [...connection, codec, ttlMs, keepTtl, read, deadlineMs],
+      sharing: isAlone ? null : [...connection, codec, ttlMs, keepTtl, read, deadlineMs],
       signal,
       waitMsMax: deadlineMs ?? service.deadlineMs,
       read: () => readForUpdate(key, { deadlineMs, signal, read }),

@@ -20,8 +20,8 @@ import {
   UPDATE_GATHER_MS_MIN,
   UPDATE_GROUP_MAX,
   UPDATE_PAUSE_MS_MAX,
-  UPDATE_PAUSE_WRITES,
   UPDATE_PAUSE_STEP_MS,
+  UPDATE_PAUSE_WRITES,
   UPDATE_POLLS_PER_MS,
   UPDATE_RESEND_MS_MAX,
   UPDATE_TURN_MS_MAX,
@@ -79,7 +79,10 @@ export class UpdateQueue {
   }
 
   /** Delays the members of a round that lost a race, in proportion to the round-trip time. They keep their places. */
-  backOff({ members, reader, sinceMs }: Round, { nowMs, jitter }: { nowMs: number; jitter: number }): void {
+  backOff(
+    { members, reader, sinceMs }: Round,
+    { nowMs, jitter }: { nowMs: number; jitter: number },
+  ): void {
     // A write takes up to two round trips, and longer while it competes for a quorum.
     const writeMs = Math.max(2 * (this.lastMs.reading ?? 0), nowMs - sinceMs);
     const latencyMs = Math.min(UPDATE_PAUSE_MS_MAX, UPDATE_PAUSE_WRITES * writeMs);

@@ -117,6 +117,15 @@ describe("waiting updates", () => {
     expect(key.counts.writes).toBe(1);
   });
 
+  it("do not trust a rejected resend if the store may have forgotten the write", async ({
+    expect,
+  }) => {
+    const survivor = add(failing({ status: 412, outcome: "not_applied" }));
+    void add({ hasVanished: () => key.counts.writes > 0 });
+    expect(await key.results([survivor])).toMatchObject([{ outcome: "unknown" }]);
+    expect(key.value).toBe(2);
+  });
+
   it("do not repeat a write that failed after it was applied", async ({ expect }) => {
     const applied = { status: 503, outcome: "applied" };
     const calls = [add(), key.update(soldOut), add(failing(applied))];

@@ -30,7 +30,10 @@ const listModel = (final: readonly string[]): Model<number, Call, string[]> => (
     if (throws) return [length];
     return final[length] === id ? [length + 1] : [];
   },
-  trace: ({ id, throws }, seen) => ({ shows: seen ? [seen.at(-1) ?? ""] : [], leaves: throws ? [] : [id] }),
+  trace: ({ id, throws }, seen) => ({
+    shows: seen ? [seen.at(-1) ?? ""] : [],
+    leaves: throws ? [] : [id],
+  }),
 });
 
 async function simulate(seed: number) {
@@ -40,6 +43,7 @@ async function simulate(seed: number) {
   const events = new Set<string>();
   const isolates = world.between(1, 3);
   const throwRate = world.pick([0.1, 0.5, 0.9]);
+  const faultRate = world.pick([0.05, 0.3]);
   const spanMs = world.pick([200, 1_500]);
   key.oneWayMs = () => (world.chance(0.02) ? world.between(500, 3_000) : world.between(5, 60));
   world.after(world.between(0, spanMs), () => {
@@ -72,8 +76,8 @@ async function simulate(seed: number) {
       return [...(list ?? []), id];
     };
     const onWrite = (apply: () => void) => {
-      if (world.chance(0.05)) endRequest();
-      if (world.chance(0.1)) throw world.pick([UNAVAILABLE, UNKNOWN]);
+      if (world.chance(faultRate)) endRequest();
+      if (world.chance(faultRate)) throw world.pick([UNAVAILABLE, UNKNOWN]);
       apply();
       if (world.chance(0.1)) throw UNKNOWN;
     };
