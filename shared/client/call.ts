@@ -80,7 +80,7 @@ async function callWithRetries(service: Service, route: Route, input: Input): Pr
   if (!(deadlineMs > 0)) return { error: invalidDeadline(request, deadlineMs) };
   const budgetMs = Math.min(deadlineMs, DEADLINE_MS_MAX);
   const endsAtMs = service.clock() + request.waitMs + budgetMs;
-  const hasOwnDeadline = input.deadlineMs !== undefined && !asRecord(input)["isDeadlineImplicit"];
+  const hasOwnDeadline = input.deadlineMs !== undefined && !input.isDeadlineImplicit;
   const failsFast = service.failsFast && !hasOwnDeadline && !waitsOutOutages(route);
   const mayRetry = isSafeToRetry(route, input.body);
   const uploadTimeMs = typeof request.body === "string" ? uploadMs(request.body.length) : 0;

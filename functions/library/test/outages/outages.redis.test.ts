@@ -6,7 +6,7 @@ import { readFileSync } from "node:fs";
 import { describe, expect, it, vi } from "vitest";
 import { sleep } from "../../../../shared/kernel/time.ts";
 import * as waitUntil from "../../../runtime/wait-until.ts";
-import { Site, type State, type Store } from "./site.ts";
+import { POLICY, Site, type State, type Store } from "./site.ts";
 
 type Call = (site: Site) => Promise<unknown>;
 
@@ -106,6 +106,14 @@ describe.each(TRANSPORTS)("the %s", (transport) => {
     await site.measure(() => send(site));
     const error = { retryable: true, outcome: "not_applied", problem: { storeDown: true } };
     expect(await site.measure(() => send(site))).toMatchObject({ ms: 0, requests: 0, error });
+  });
+
+  it("fails open at once in a known outage, although the policy is not stored yet", async () => {
+    const site = await brokenSite("redis", "dead");
+    await learnOfOutage(site, send);
+    const { name, ...policy } = POLICY;
+    const check = () => site.kv.rateLimit(name, policy).check("ann");
+    expect(await site.measure(check)).toMatchObject({ result: "ok", ms: 0 });
   });
 
   it.for([
