@@ -1,6 +1,6 @@
 import { execFile, spawn } from "node:child_process";
 import { once } from "node:events";
-import { existsSync } from "node:fs";
+import { existsSync, lstatSync } from "node:fs";
 import { mkdir, mkdtemp, readFile, rm, symlink, writeFile } from "node:fs/promises";
 import { request } from "node:http";
 import { tmpdir } from "node:os";
@@ -205,7 +205,12 @@ describe("an existing Worker after init --apply", () => {
   it("serves its health check, which smoke tells from a page with status 200", async () => {
     const projectDir = join(installed.folder, "watched");
     await mkdir(projectDir);
-    const config = { name: "app", main: "index.ts", compatibility_date: "2026-10-23" };
+    const config = {
+      name: "app",
+      main: "index.ts",
+      compatibility_date: "2026-10-23",
+      routes: ["app.example.com/*"],
+    };
     await writeFile(join(projectDir, "wrangler.json"), JSON.stringify(config));
     await writeFile(
       join(projectDir, "index.ts"),
@@ -216,6 +221,7 @@ describe("an existing Worker after init --apply", () => {
     await expect
       .poll(async () => (await call("GET", "/health/ready")).body, WITHIN)
       .toContain('"status":"ready"');
+    expect((await call("POST", "/_kv-examples/store/visits/home")).status).toBe(200);
     expect((await call("GET", "/metrics/sales")).body).toBe("home");
     const smoke = async (...args: string[]) =>
       (await command("watched", "smoke/main.ts", ...args)).stdout;
@@ -250,7 +256,11 @@ describe("dev", () => {
     const config = { name: "app", main: ".open-next/worker.js", compatibility_date: "2026-10-23" };
     await writeFile(
       join(projectDir, "wrangler.json"),
-      JSON.stringify({ ...config, dev: { port: (await freeBases()).port } }),
+      JSON.stringify({
+        ...config,
+        kv_namespaces: [{ binding: "KV", id: "a" }],
+        dev: { port: (await freeBases()).port },
+      }),
     );
     await init("framework", "--apply", "--with", "bloom-sstable,distributed-lock,line-streams");
     // As in Wrangler's platform proxy, a binding to the Worker's own class leads nowhere.
@@ -258,6 +268,10 @@ describe("dev", () => {
       import { patterns } from "edge-kv-patterns";
       import "edge-kv-patterns/monitoring";
       import "edge-kv-patterns/tooling";
+      import { getPlatformProxy } from "wrangler";
+      const proxy = await getPlatformProxy();
+      await proxy.env.KV.put("a", "b");
+      await proxy.dispose();
       const kv = patterns({ ...process.env, LOCK_SERVER: {}, LOCK_STORE: "durable-objects" }, { deadlineMs: 20_000 });
       const visit = () => kv.lock("visits", () => kv.store("visits").increment("home"));
       const order = () => kv.topic("orders").send("mug");
@@ -276,6 +290,10 @@ describe("dev", () => {
     expect(await mounted.store("visits").get("home")).toBe(3);
     await call("POST", "/order");
     await expect.poll(said, WITHIN).toContain("Mailing mug");
+    // The platform proxy shares KV with the Worker, but not the storage of its Durable Objects.
+    const state = join(projectDir, ".wrangler", "state");
+    expect(existsSync(join(state, "v3", "kv", "a"))).toBe(true);
+    expect(lstatSync(join(state, "platform-proxy", "do")).isDirectory()).toBe(true);
     expect(running("workerd")).not.toEqual([]);
     await stop("SIGINT");
     expect(running("workerd")).toEqual([]);

@@ -12,8 +12,9 @@ import { loadSecrets } from "../../stack/supervisor/secrets.ts";
 import { addDevVars, removeDevVars } from "../../stack/supervisor/worker/dev-vars.ts";
 import { devVarsFile, workerBindings } from "../../stack/supervisor/worker/worker-bindings.ts";
 import { STORES, type Store } from "../project/app-needs.ts";
+import { asList } from "../project/config-file.ts";
 import { EXAMPLES_VARIABLE, examplesValue, usesExampleGuard } from "../project/example-routes.ts";
-import { type Project, projectSources, variable } from "../project/project.ts";
+import { type Project, projectSources, setting, variable } from "../project/project.ts";
 import { STORE_VARIABLES } from "../project/store-variables.ts";
 import { type StoresOptions, startStores } from "./app-stores.ts";
 import {
@@ -130,6 +131,18 @@ function examplesSetting({ project, file }: EnvironmentOptions): Variables {
   const sources = projectSources(project);
   const isNeeded = !(EXAMPLES_VARIABLE in file.own) && usesExampleGuard(sources);
   return isNeeded ? { [EXAMPLES_VARIABLE]: examplesValue(sources) } : {};
+}
+
+/**
+ * If the Worker has routes, `wrangler dev` gives every request their hostname, which the guard of the examples rejects.
+ * These arguments turn the examples on without writing "true" to a file that could be uploaded.
+ */
+export function examplesArguments(project: Project, variables: NodeJS.Dict<string>): string[] {
+  const hasRoutes =
+    (setting(project, "route") ?? asList(setting(project, "routes"))[0]) !== undefined;
+  return hasRoutes && variables[EXAMPLES_VARIABLE] === "local"
+    ? ["--var", `${EXAMPLES_VARIABLE}:true`]
+    : [];
 }
 
 interface StoreSource {

@@ -14,6 +14,7 @@ import { asList, asText, isTable } from "../project/config-file.ts";
 import { type Invocation, listOptionValues, optionVariables } from "../project/invocation.ts";
 import { type Project, setting, usesCf, variable } from "../project/project.ts";
 import { STORE_VARIABLES } from "../project/store-variables.ts";
+import { previewVariablesPath } from "./vite.ts";
 
 export type Variables = Readonly<Record<string, string>>;
 
@@ -30,7 +31,8 @@ export interface VariablesFile {
  * Chooses the variables file by Wrangler's rules. In particular, creating a `.dev.vars` would make Wrangler ignore
  * `.env` files and the shell.
  */
-export function variablesFile({ project, host, args, env }: Invocation): VariablesFile {
+export function variablesFile(invocation: Invocation): VariablesFile {
+  const { project, host, args, env } = invocation;
   const inProject = (names: readonly string[]) => names.map((name) => resolve(project.dir, name));
   const shell = shellVariables(project, env);
   const chooseFile = (
@@ -53,6 +55,8 @@ export function variablesFile({ project, host, args, env }: Invocation): Variabl
       own: withoutBlanks(all),
     };
   };
+  const built = invocation.servesEarlierBuild ? previewVariablesPath(invocation) : null;
+  if (built !== null) return chooseFile(built, [built], null);
   const explicitFiles = inProject(listOptionValues(args, "--env-file"));
   if (explicitFiles[0] !== undefined) return chooseFile(explicitFiles[0], explicitFiles, shell);
   const suffixes = project.environment ? [`.${project.environment}`, ""] : [""];

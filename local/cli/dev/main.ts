@@ -22,11 +22,12 @@ import { getOption, readInvocation } from "../project/invocation.ts";
 import { appDataDir, packageDir } from "../project/locate.ts";
 import { type Project, projectSources, setting } from "../project/project.ts";
 import { type AppCommand, appCommand, commandWords, urlWatcher } from "./app-command.ts";
-import { type AppEnvironment, openEnvironment } from "./app-environment.ts";
+import { type AppEnvironment, examplesArguments, openEnvironment } from "./app-environment.ts";
 import { clearApp, type RunningApp, readApp, writeApp } from "./app-file.ts";
 import { commandEnvironment, type Variables, variablesFile } from "./app-variables.ts";
 import { findMount } from "./find-mount.ts";
 import { type SideWorker, startSideWorker } from "./objects/side-worker.ts";
+import { servedSecretsWarning } from "./vite.ts";
 
 const USAGE = commandText("dev");
 const URL_HINT_DELAY_MS = 30_000;
@@ -157,7 +158,16 @@ async function dev(): Promise<number> {
       if (isNodeDevServer(invocation))
         worker = await startSideWorker({ project, env, stopped, log });
       throwIfStopped(stopped);
-      return await runApp(command, { environment, env, paths, variablesPath: file.path, worker });
+      const warning = servedSecretsWarning(invocation, dataDir);
+      if (warning !== null) log(warning);
+      const args = [
+        ...command.args,
+        ...(command.isWrangler ? examplesArguments(project, env) : []),
+      ];
+      return await runApp(
+        { ...command, args },
+        { environment, env, paths, variablesPath: file.path, worker },
+      );
     } finally {
       await worker?.stop();
       clearApp(dataDir);

@@ -1,12 +1,11 @@
 /** @module Plans the changes to a framework's own configuration, without which its build would overwrite or ignore the wrapper entry. */
 import { asList } from "../project/config-file.ts";
+import { CONFIG_REDIRECT } from "../project/framework.ts";
 import { type Project, setting } from "../project/project.ts";
 import { withoutComments } from "../project/sources.ts";
 import type { Plan } from "./plan.ts";
 
 const ADAPTER_CONFIG = "wrangler.adapter.jsonc";
-/** Nitro's build leaves this file, which makes Wrangler use Nitro's configuration. */
-const CONFIG_REDIRECT = ".wrangler/deploy/config.json";
 const NODE_COMPAT_DEFAULT_DATE = "2026-08-04";
 
 /** Returns instructions if the user must make the changes by hand, and null otherwise. */

@@ -8,6 +8,7 @@ import { ownDevCommand, readInvocation } from "../project/invocation.ts";
 import { type Project, usesCf } from "../project/project.ts";
 import type { Plan } from "./plan.ts";
 import * as files from "./project-files.ts";
+import { scriptCommands } from "./script-commands.ts";
 import type { WorkerCode } from "./worker-code.ts";
 
 export interface Setup {
@@ -23,7 +24,8 @@ export interface Setup {
 
 /** Matches a script with shell syntax, which cannot be passed to `dev` after `--`. */
 const NEEDS_SHELL = /[;&|<>()`]|^\w+=/;
-const PREVIEW_COMMAND = /(?<=^|&& )(?:npx )?(wrangler dev|opennextjs-cloudflare preview)\b/;
+const PREVIEW_COMMAND =
+  /(?<=^|&& )(?:npx )?(wrangler dev|(?:opennextjs-cloudflare|vite|astro) preview)\b/;
 const DEPLOY_COMMAND = /(?<=^|&& )(?:npx )?((?:wrangler|opennextjs-cloudflare) deploy)\b/;
 
 export function planManifest(plan: Plan, setup: Setup): void {
@@ -67,12 +69,33 @@ export function planManifest(plan: Plan, setup: Setup): void {
     plan.leave("Regenerate Wrangler's types while dev is stopped: npx wrangler types", {
       isRequired: false,
     });
+  const final = Object.entries(own).map(
+    ([name, script]) => [name, scripts[name] ?? script] as const,
+  );
+  const isUnderDev = (server: string) =>
+    final.some(
+      ([name, script]) =>
+        script.includes("edge-kv-patterns") &&
+        (name === server || `${script} `.includes(`run ${server} `)),
+    );
+  for (const name of serverScripts(setup).filter((one) => !isUnderDev(one)))
+    plan.leave(
+      `Your ${name} script was left without the local stores and secrets. To provide them, run it as: npx ${files.SCRIPTS.dev} -- npm run ${name}`,
+      { isRequired: false },
+    );
   const deploy = scripts["deploy"] ?? own["deploy"];
   if (deploy?.includes("edge-kv-patterns") === false)
     plan.leave(
       "Your deploy script was left without the production check. Run npx edge-kv-patterns doctor before you deploy, with --env if you use one.",
       { isRequired: false },
     );
+}
+
+/** The scripts that run the app's server code. Without a framework, a server in Node has only the front end. */
+function serverScripts({ project, worker }: Setup): string[] {
+  return scriptCommands(project)
+    .filter(({ isServer, host }) => isServer && (host !== null || worker.buildOutput !== null))
+    .map(({ script }) => script);
 }
 
 interface ScriptRepair {
@@ -82,14 +105,26 @@ interface ScriptRepair {
 }
 
 /** The changes that keep the project's other scripts working. */
-function scriptRepairs({ worker }: Setup): ScriptRepair[] {
+function scriptRepairs(setup: Setup): ScriptRepair[] {
+  const { worker } = setup;
   const types: ScriptRepair = {
     reason:
       "Wrangler's types change with the configuration and while dev runs, so the scripts regenerate them.",
     isRequired: false,
     fix: (script) => script.replace(/\b(wrangler types[^;&|]*) --check(?=[^;&|]*&&)/g, "$1"),
   };
-  if (!worker.isConnected || worker.buildOutput === null) return [types];
+  const preview: ScriptRepair = {
+    reason: "A preview needs the local stores and secrets.",
+    isRequired: false,
+    fix: (script, name) =>
+      name === "preview" &&
+      !script.includes("edge-kv-patterns") &&
+      serverScripts(setup).includes(name)
+        ? script.replace(PREVIEW_COMMAND, `${files.SCRIPTS.dev} -- $1`)
+        : script,
+  };
+  if (!worker.isConnected) return [types];
+  if (worker.buildOutput === null) return [types, preview];
   const output = posix.join(posix.dirname(worker.entry), worker.buildOutput);
   return [
     types,
@@ -101,14 +136,7 @@ function scriptRepairs({ worker }: Setup): ScriptRepair[] {
           path === output ? "" : word,
         ),
     },
-    {
-      reason: "A preview needs the local stores and secrets.",
-      isRequired: false,
-      fix: (script, name) =>
-        name === "preview" && !script.includes("edge-kv-patterns")
-          ? script.replace(PREVIEW_COMMAND, `${files.SCRIPTS.dev} -- $1`)
-          : script,
-    },
+    preview,
   ];
 }
 

@@ -14,6 +14,7 @@ import {
 import { asText } from "../project/config-file.ts";
 import { DEFAULT_PATTERNS, usesExampleGuard } from "../project/example-routes.ts";
 import { OUTPUT_PATH } from "../project/framework.ts";
+import { hasNodeAstroAdapter } from "../project/invocation.ts";
 import { isOwnClass, type Project, setting, usesCf, variable } from "../project/project.ts";
 import { readSourceFiles, withoutComments } from "../project/sources.ts";
 import * as code from "./code-edits.ts";
@@ -27,6 +28,7 @@ const NEW_ENTRY = "src/index.ts";
 /** The entry that `init` creates to wrap a generated entry. */
 const WRAPPER_ENTRY = "worker/entry.js";
 const ASTRO_ENTRY = "@astrojs/cloudflare/entrypoints/server";
+const ASTRO_5_ENTRY = "dist/_worker.js/index.js";
 
 export interface WorkerCode {
   /** The file that exports the Durable Objects. */
@@ -181,7 +183,8 @@ function findEntry(
   project: Project,
 ): Pick<WorkerCode, "entry" | "buildOutput" | "isConnected"> {
   const isAstro = getDependency(project.manifest, "@astrojs/cloudflare") !== undefined;
-  const configured = asText(setting(project, "main")) ?? (isAstro ? ASTRO_ENTRY : undefined);
+  const astroEntry = hasNodeAstroAdapter(project.dir) ? ASTRO_5_ENTRY : ASTRO_ENTRY;
+  const configured = asText(setting(project, "main")) ?? (isAstro ? astroEntry : undefined);
   const main = posix.normalize(configured ?? NEW_ENTRY);
   const hasOnlyAssets =
     configured === undefined && !usesCf(project) && setting(project, "assets") !== undefined;

@@ -1,17 +1,41 @@
 /** @module Plans the edits to an existing configuration, at the top level and in every environment. */
-import { basename, posix } from "node:path";
+import { dirname, posix, relative, resolve } from "node:path";
 import { needsRedis, requiredSecrets, storeSelectablePatterns } from "../project/app-needs.ts";
 import { cfLines } from "../project/cf-config.ts";
 import { CONFIG_CHECKS, type ConfigIssue, type Requirements } from "../project/config-checks.ts";
 import { type ConfigEdit, describeEdit, editConfig, withEdit } from "../project/config-edit.ts";
 import { asText } from "../project/config-file.ts";
+import { OUTPUT_PATH } from "../project/framework.ts";
 import { environmentNames, type Project, setting, usesCf } from "../project/project.ts";
 import { formatSection, type Plan } from "./plan.ts";
 import { PUBLIC_FETCH_FLAG } from "./project-files.ts";
+import { scriptCommands } from "./script-commands.ts";
 import type { WorkerCode } from "./worker-code.ts";
 
+/** Plans the same edits for the other configurations of this Worker that scripts name, and lists those that it skips. */
+export function planScriptConfigs(plan: Plan, project: Project, worker: WorkerCode): void {
+  const entryOf = (one: Project) => resolve(one.dir, asText(setting(one, "main")) ?? "");
+  const entry = resolve(plan.folder, worker.entry);
+  const entries = [entry, entryOf(project), resolve(dirname(entry), worker.buildOutput ?? entry)];
+  const planned = new Set([project.file?.path]);
+  for (const { script, namedConfig, project: selected } of scriptCommands(project)) {
+    if (namedConfig === undefined || planned.has(namedConfig)) continue;
+    const path = relative(plan.folder, namedConfig);
+    const other = { ...selected, environment: undefined };
+    if (other.file?.path === namedConfig && entries.includes(entryOf(other))) {
+      planned.add(namedConfig);
+      planConfig(plan, other, worker);
+    } else if (!OUTPUT_PATH.test(path))
+      plan.leave(
+        `Your ${script} script uses ${path}, which was not changed because it has another entry or does not exist. If it runs this Worker, give it the same Durable Objects and variables.`,
+        { isRequired: ["dev", "deploy"].includes(script) },
+      );
+  }
+}
+
 export function planConfig(plan: Plan, project: Project, worker: WorkerCode): void {
-  const path = basename(project.file?.path ?? "");
+  const path = relative(plan.folder, project.file?.path ?? "");
+  const entry = relative(project.dir, resolve(plan.folder, worker.entry));
   const unapplied: ConfigEdit[] = [];
   let isRequired = false;
   let { config } = project;
@@ -26,9 +50,9 @@ export function planConfig(plan: Plan, project: Project, worker: WorkerCode): vo
   };
 
   const main = asText(setting(project, "main"));
-  if (worker.isConnected && posix.normalize(main ?? "") !== worker.entry) {
+  if (worker.isConnected && posix.normalize(main ?? "") !== entry) {
     const problem = `${worker.entry} is the Worker's entry, and exports its Durable Objects.`;
-    applyFix({ isError: true, problem, fix: [{ path: ["main"], value: worker.entry }] });
+    applyFix({ isError: true, problem, fix: [{ path: ["main"], value: entry }] });
   }
   for (const environment of [undefined, ...environmentNames(project)]) {
     const current = () => ({ ...project, config, environment });

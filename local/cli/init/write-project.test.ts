@@ -291,6 +291,69 @@ describe("--with in an existing Worker", () => {
   });
 });
 
+describe("a project's scripts", () => {
+  const toml = (main: string) => `main = "${main}"\ncompatibility_date = "2026-10-23"\n`;
+  const withScripts = (scripts: object, files: Files) =>
+    existing({
+      "a.ts": "export default {};\n",
+      "package.json": JSON.stringify({ scripts }),
+      ...files,
+    });
+
+  it("get the local stores, or are listed", ({ expect }) => {
+    const scripts = {
+      dev: "tsc && vite",
+      preview: "npm run build && vite preview",
+      qa: "wrangler dev --env qa",
+      start: "npm run preview",
+      build: "vite build --mode dev",
+      branch: "wrangler preview",
+    };
+    const { apply, read } = withScripts(scripts, {
+      ...withMain("a.ts"),
+      "vite.config.ts": 'import "@cloudflare/vite-plugin";',
+    });
+    expect(apply().output.match(/\w+(?= script was left)/g)).toEqual(["dev", "qa"]);
+    expect(read("package.json")).toContain("npm run build && edge-kv-patterns dev -- vite preview");
+  });
+
+  it("have each configuration of this Worker edited", ({ expect }) => {
+    const { apply, config } = withScripts(
+      { dev: "wrangler dev -c dev.toml", qa: "wrangler deploy --config=config/qa.toml" },
+      {
+        ...withMain("dist/a.js"),
+        "dev.toml": toml("./dist/a.js"),
+        "config/qa.toml": toml("../dist/a.js"),
+      },
+    );
+    expect(apply().isComplete).toBe(true);
+    expect([config("dev.toml").config, config("config/qa.toml").config]).toMatchObject([
+      { main: "worker/entry.js", exports: { LockServer: {} } },
+      { main: "../worker/entry.js", exports: { LockServer: {} } },
+    ]);
+    expect(apply().output).toMatch(/^No file was changed\./);
+  });
+
+  it("may name the only configuration", ({ expect }) => {
+    const { apply, read, names } = withScripts(
+      { dev: "wrangler dev -c dev.toml" },
+      { "dev.toml": toml("a.ts") },
+    );
+    apply();
+    expect(read("dev.toml")).toContain("LockServer");
+    expect(names()).not.toContain("wrangler.toml");
+  });
+
+  it.for(["other.toml", "generated.toml"])("leave a step if they name %s", (name, { expect }) => {
+    const { apply, read } = withScripts(
+      { deploy: `wrangler deploy -c ${name}` },
+      { ...withMain("a.ts"), "other.toml": toml("b.ts") },
+    );
+    expect(apply()).toEqual({ isComplete: false, output: expect.stringContaining(`uses ${name}`) });
+    expect(read("other.toml")).toBe(toml("b.ts"));
+  });
+});
+
 describe("--with monitoring", () => {
   const OPTIONS = { addsMonitoring: true, appliesEdits: true };
   const WORKER = { ...withMain("a.ts"), "a.ts": "export default {};\n" };

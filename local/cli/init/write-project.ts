@@ -1,6 +1,6 @@
 /** @module Scaffolds a new Worker or adds the patterns to an existing one, and prints the next steps. */
 import { existsSync, readFileSync, statSync } from "node:fs";
-import { basename, relative, resolve } from "node:path";
+import { basename, dirname, relative, resolve } from "node:path";
 import { getDependency, readManifest } from "../../command-support/manifest.ts";
 import { findInstallSource } from "../../command-support/package-source.ts";
 import { configIn } from "../project/locate.ts";
@@ -9,8 +9,9 @@ import { nextSteps } from "./next-steps.ts";
 import { planManifest } from "./package-json.ts";
 import { Plan } from "./plan.ts";
 import * as files from "./project-files.ts";
+import { scriptCommands } from "./script-commands.ts";
 import { type Additions, planCode } from "./worker-code.ts";
-import { planConfig } from "./worker-config.ts";
+import { planConfig, planScriptConfigs } from "./worker-config.ts";
 
 export interface InitOptions extends Additions {
   /** The folder as the user typed it. */
@@ -35,7 +36,7 @@ export function writeProject(options: InitOptions): InitOutcome {
     throw new Error(`${options.folder} is a file. Pass a folder.`);
   const name = workerName(folder);
   const manifest = readManifest(folder);
-  const configPath = configIn(folder);
+  const configPath = configIn(folder) ?? configOfScripts(folder);
   const project = {
     ...(configPath === null ? unconfiguredProject(folder) : readProject(configPath)),
     manifest,
@@ -56,6 +57,7 @@ export function writeProject(options: InitOptions): InitOutcome {
   if (configPath === null)
     plan.create("wrangler.toml", files.wranglerToml(name, worker.objects, worker.entry));
   else planConfig(plan, project, worker);
+  planScriptConfigs(plan, project, worker);
   const hasNewTest = worker.isNew && !usesCf(project);
   if (worker.isNew) plan.create("tsconfig.json", files.TSCONFIG);
   if (hasNewTest) plan.create(files.TEST_MODULE, files.testModule(ids));
@@ -65,6 +67,15 @@ export function writeProject(options: InitOptions): InitOutcome {
 
   const { paragraphs, isComplete } = plan.carryOut(options.appliesEdits);
   return { output: `${[...paragraphs, ...nextSteps(options, setup)].join("\n\n")}\n`, isComplete };
+}
+
+/** Finds a configuration in this folder that has none of the default names. */
+function configOfScripts(folder: string): string | null {
+  const paths = scriptCommands({
+    ...unconfiguredProject(folder),
+    manifest: readManifest(folder),
+  }).flatMap(({ namedConfig }) => namedConfig ?? []);
+  return paths.find((path) => dirname(path) === folder && existsSync(path)) ?? null;
 }
 
 function planGitignore(plan: Plan): void {

@@ -2,17 +2,20 @@
 import { existsSync, readFileSync } from "node:fs";
 import { basename, resolve } from "node:path";
 import { asText, type TextFile } from "./config-file.ts";
-import type { Invocation } from "./invocation.ts";
+import { type Invocation, VITE_PROGRAMS } from "./invocation.ts";
 import { type Project, setting } from "./project.ts";
 import { withoutComments } from "./sources.ts";
 
 /** Matches a path, relative to the project, that a build writes. */
 export const OUTPUT_PATH = /^(?:\.[\w-]+|dist|build|out|node_modules)\/|\b_worker\.js\b/;
 
+/** The builds of Nitro and of the Vite plugin leave this file, which points Wrangler at their own configuration. */
+export const CONFIG_REDIRECT = ".wrangler/deploy/config.json";
+
 export const RELATIVE_IMPORT = /(?<=\b(?:from|import)[\s(]*["'])\.\.?\/[^"']*/g;
 
 /** The dev servers that run in Node unless a plugin of Cloudflare's is installed. */
-const NODE_SERVERS = ["vite", "next", "nuxt", "nuxi", "nitro", "vinxi"];
+const NODE_SERVERS = [...VITE_PROGRAMS, "next", "nuxt", "nuxi", "nitro", "vinxi"];
 
 export function isNodeDevServer({ host, args }: Invocation): boolean {
   return host === null && args.some((word) => NODE_SERVERS.includes(basename(word)));

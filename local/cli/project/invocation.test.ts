@@ -5,6 +5,9 @@ import { type Files, projectFolder } from "./test/project-folder.ts";
 
 const PLUGIN = 'import { cloudflare } from "@cloudflare/vite-plugin";\n';
 const scripts = (entries: Files) => ({ "package.json": JSON.stringify({ scripts: entries }) });
+const astro = (range: string) => ({
+  "package.json": JSON.stringify({ dependencies: { "@astrojs/cloudflare": range } }),
+});
 
 function invoke(line: string, files: Files) {
   const { dir } = projectFolder({ "wrangler.toml": "", "api/wrangler.json": "{}", ...files });
@@ -47,6 +50,16 @@ describe("the project that a command runs", () => {
         "vite.config.js": `${PLUGIN}process.env.CLOUDFLARE_ENV = "qa";\ncloudflare({ auxiliaryWorkers: [{ configPath: "wrangler.toml" }], configPath: "api/wrangler.json" })`,
       },
       "vite api/wrangler.json qa",
+    ],
+    ["astro dev", astro("^12.6.12"), "null wrangler.toml"],
+    ["astro dev", astro("^13.0.0"), "vite wrangler.toml"],
+    [
+      "astro dev",
+      {
+        ...astro("catalog:"),
+        "node_modules/@astrojs/cloudflare/package.json": '{"version":"12.0.0"}',
+      },
+      "null wrangler.toml",
     ],
     ["cf dev", { "cloudflare.config.ts": "" }, "cf cloudflare.config.ts"],
     ["node server.js --env qa", {}, "null wrangler.toml"],

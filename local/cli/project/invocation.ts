@@ -8,13 +8,17 @@ import { basename, join, resolve } from "node:path";
 import { getDependency, readManifest } from "../../command-support/manifest.ts";
 import { userVariables } from "../../stack/supervisor/worker/dev-vars.ts";
 import { CF_CONFIG, findConfig, packageDir } from "./locate.ts";
-import { type Project, readProject, unconfiguredProject } from "./project.ts";
+import { installedVersion, type Project, readProject, unconfiguredProject } from "./project.ts";
 import { withoutComments } from "./sources.ts";
 
 export interface Invocation {
   readonly project: Project;
   /** The tool that hosts the Worker. Null for any other program, which may read `process.env` directly. */
   readonly host: "wrangler" | "vite" | "cf" | null;
+  /** The configuration file that the command names, which may not exist. */
+  readonly namedConfig?: string | undefined;
+  /** Whether the command is a Vite preview of an earlier build. */
+  readonly servesEarlierBuild?: boolean;
   /** The arguments of that program. */
   readonly args: readonly string[];
   /** The program's environment variables, including those that the script sets. */
@@ -33,8 +37,11 @@ const FOLDER_OPTIONS = ["--prefix", "--dir", "-C", "--cwd"];
 /** Programs that take Wrangler's options. */
 const WRANGLER_PROGRAMS = ["wrangler", "opennextjs-cloudflare"];
 /** Programs that run Vite. */
-const VITE_PROGRAMS = ["vite", "astro", "react-router", "vike", "waku"];
-const VITE_PLUGINS = ["@cloudflare/vite-plugin", "@astrojs/cloudflare"];
+export const VITE_PROGRAMS = ["vite", "astro", "react-router", "remix", "vike", "waku"];
+const VITE_PLUGIN = "@cloudflare/vite-plugin";
+const ASTRO_ADAPTER = "@astrojs/cloudflare";
+/** The first major version of Astro's adapter that uses the Vite plugin. */
+const ASTRO_ADAPTER_WITH_PLUGIN = 13;
 const VITE_CONFIGS = ["vite", "astro"].flatMap((name) =>
   ["js", "mjs", "ts", "mts"].map((extension) => `${name}.config.${extension}`),
 );
@@ -48,6 +55,11 @@ export function readInvocation(
   const hosts = steps.flatMap((step) => detectHost(step) ?? []);
   // A script may run `wrangler types` or `vite build` before its server.
   const serverInvocation = hosts.findLast(({ args }) => args.includes("dev")) ?? hosts.at(-1);
+  if (serverInvocation?.host === "vite" && serverInvocation.args[0] === "preview")
+    return {
+      ...serverInvocation,
+      servesEarlierBuild: !steps.some((step) => step.words.includes("build")),
+    };
   const last = steps.at(-1) ?? { words, cwd, env };
   return (
     serverInvocation ?? { project: projectAt(last), host: null, args: last.words, env: last.env }
@@ -68,13 +80,13 @@ function detectHost(step: Step): Invocation | null {
     const [config] = optionValues(args, "--config", "-c");
     const environment = getOption(args, "--env", "-e") ?? env["CLOUDFLARE_ENV"];
     const project = projectAt({ cwd: folder, env: { CLOUDFLARE_ENV: environment } }, config);
-    return { project, host: "wrangler", args, env };
+    return { project, host: "wrangler", namedConfig: config && resolve(folder, config), args, env };
   }
   if (programs[at] === "cf") return { project: projectAt(step, CF_CONFIG), host: "cf", args, env };
   const manifest = readManifest(packageDir(cwd));
   const code = viteConfig(cwd, getOption(args, "--config", "-c"));
-  if (!VITE_PLUGINS.some((name) => getDependency(manifest, name) || code.includes(name)))
-    return null;
+  const uses = (name: string) => getDependency(manifest, name) !== undefined || code.includes(name);
+  if (!uses(VITE_PLUGIN) && (!uses(ASTRO_ADAPTER) || hasNodeAstroAdapter(cwd))) return null;
   const mode = getOption(args, "--mode", "-m") ?? "development";
   const files = [".env", ".env.local", `.env.${mode}`, `.env.${mode}.local`];
   const fileVariables = Object.assign({}, ...files.map((name) => userVariables(join(cwd, name))));
@@ -84,7 +96,21 @@ function detectHost(step: Step): Invocation | null {
     fileVariables.CLOUDFLARE_ENV;
   const entryWorker = code.replace(/\bauxiliaryWorkers:\s*\[[^\]]*\]/, "");
   const config = /\bconfigPath:\s*["']([^"']+)/.exec(entryWorker)?.[1];
-  return { project: projectAt({ cwd, env: { CLOUDFLARE_ENV } }, config), host: "vite", args, env };
+  return {
+    project: projectAt({ cwd, env: { CLOUDFLARE_ENV } }, config),
+    host: "vite",
+    namedConfig: config && resolve(cwd, config),
+    args,
+    env,
+  };
+}
+
+/** Whether the project has the adapter for Astro 5 or earlier, whose dev server runs in Node. */
+export function hasNodeAstroAdapter(dir: string): boolean {
+  const version =
+    installedVersion(dir, ASTRO_ADAPTER) ??
+    getDependency(readManifest(packageDir(dir)), ASTRO_ADAPTER);
+  return Number(/^[\^~]?(\d+)/.exec(version ?? "")?.[1]) < ASTRO_ADAPTER_WITH_PLUGIN;
 }
 
 /** The code of Vite's or Astro's configuration, or an empty string. */
@@ -136,7 +162,7 @@ function expandScripts({ words, cwd, env }: Step, depth: number): Step[] {
 }
 
 /** Splits a script into commands and words. A quoted command, as `concurrently` and `sh -c` take it, is split too. */
-function shellCommands(script: string): string[][] {
+export function shellCommands(script: string): string[][] {
   const commands: string[][] = [[]];
   for (const [token] of script.matchAll(/[;&|]+|(?:"[^"]*"|'[^']*'|[^\s;&|"'])+/g)) {
     const word = token.replace(/"([^"]*)"|'([^']*)'/g, "$1$2");
@@ -195,5 +221,5 @@ export function ownDevCommand({ dir, file, manifest }: Project): string[] | null
   const wrapped = /\bedge-kv-patterns dev\b.*? -- ([^-].*)/.exec(script ?? "")?.[1];
   if (wrapped !== undefined) return shellCommands(wrapped)[0] ?? null;
   if (isCf) return ["cf", "dev"];
-  return viteConfig(dir).includes("@cloudflare/vite-plugin") ? ["vite"] : null;
+  return viteConfig(dir).includes(VITE_PLUGIN) ? ["vite"] : null;
 }

@@ -148,15 +148,15 @@ export function hasObject(project: Project, className: string): boolean {
  */
 export function hasWranglerBefore({ dir, manifest }: Project, version: string): boolean {
   const pinned = /^[\d~].*|^\^3\..*/.exec(manifest?.devDependencies?.["wrangler"] ?? "")?.[0];
-  const wranglerVersion = installedWrangler(dir) ?? pinned?.replace(/^\D|\.x$/g, "");
+  const wranglerVersion = installedVersion(dir, "wrangler") ?? pinned?.replace(/^\D|\.x$/g, "");
   return (
     wranglerVersion?.includes(".") === true &&
     wranglerVersion.localeCompare(version, "en", { numeric: true }) < 0
   );
 }
 
-function installedWrangler(from: string): string | undefined {
-  const folder = join(from, "node_modules", "wrangler");
+export function installedVersion(from: string, name: string): string | undefined {
+  const folder = join(from, "node_modules", name);
   if (existsSync(folder)) return readManifest(folder)?.version;
-  return dirname(from) === from ? undefined : installedWrangler(dirname(from));
+  return dirname(from) === from ? undefined : installedVersion(dirname(from), name);
 }

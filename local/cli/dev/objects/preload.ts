@@ -5,10 +5,12 @@
  */
 import { declaredGroups } from "../../../../shared/config/consumer-groups.ts";
 import { registerClass, toClassName } from "../../../../shared/config/exported-objects.ts";
+import { useProxyState } from "./proxy-state.ts";
 import { decode, encode, type ObjectCall, RELAY_VARIABLE, type Relay } from "./wire.ts";
 
 const {
   url = "",
+  proxyState,
   bindings = [],
   groups = [],
 }: Partial<Relay> = JSON.parse(process.env[RELAY_VARIABLE] ?? "{}");
@@ -21,6 +23,7 @@ async function send(call: ObjectCall): Promise<unknown> {
   return decode(await response.json());
 }
 
+if (proxyState !== undefined) useProxyState(proxyState);
 for (const [topic, names] of groups) declaredGroups.set(topic, names);
 for (const binding of bindings) {
   // A WebSocket cannot be relayed. Without one, a waiting call falls back to RPC.

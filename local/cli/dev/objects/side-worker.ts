@@ -24,7 +24,9 @@ import {
   setting,
 } from "../../project/project.ts";
 import { appCommand, urlWatcher } from "../app-command.ts";
-import { RELAY_VARIABLE, type Relay } from "./wire.ts";
+import { examplesArguments } from "../app-environment.ts";
+import { createProxyState } from "./proxy-state.ts";
+import { hashPath, RELAY_VARIABLE, type Relay } from "./wire.ts";
 
 /** After a build error, Wrangler neither starts nor exits. */
 const START_TIMEOUT_MS = 60_000;
@@ -50,6 +52,8 @@ export async function startSideWorker(options: SideWorkerOptions): Promise<SideW
   const entry = readWrapperEntry(project);
   if (entry === null) return null;
   const path = `/${randomUUID()}`;
+  const args = prepareWorker(project, entry, await hashPath(path));
+  const proxyState = createProxyState(project.dir);
   let onReady = (_origin: string) => {};
   const ready = new Promise<string>((resolve) => {
     onReady = resolve;
@@ -59,7 +63,7 @@ export async function startSideWorker(options: SideWorkerOptions): Promise<SideW
   const stop = new AbortController();
   const signal = AbortSignal.any([stopped, stop.signal]);
   const ended = runCommand({
-    ...appCommand(["wrangler", "dev", ...prepareWorker(project, entry, path)], null),
+    ...appCommand(["wrangler", "dev", ...args, ...examplesArguments(project, env)], null),
     env,
     stopped: signal,
     log,
@@ -90,7 +94,12 @@ export async function startSideWorker(options: SideWorkerOptions): Promise<SideW
   return {
     origin,
     env: {
-      [RELAY_VARIABLE]: JSON.stringify({ url: origin + path, bindings, groups } satisfies Relay),
+      [RELAY_VARIABLE]: JSON.stringify({
+        url: origin + path,
+        proxyState,
+        bindings,
+        groups,
+      } satisfies Relay),
       NODE_OPTIONS: `${env["NODE_OPTIONS"] ?? ""} ${preload}`.trim(),
     },
     stop: () => {
@@ -111,7 +120,7 @@ function fetchGroups(url: string, signal: AbortSignal): Promise<Relay["groups"] 
  * Writes the Worker's modules and returns Wrangler's arguments. The build output may not exist and changes with every
  * build, so a copy of the entry imports a stand-in for it: `wrangler dev` ignores `--alias`.
  */
-function prepareWorker(project: Project, entry: TextFile, path: string): string[] {
+function prepareWorker(project: Project, entry: TextFile, pathHash: string): string[] {
   const dir = join(project.dir, ".wrangler", "edge-kv-patterns");
   const copy = `./entry${extname(entry.path)}`;
   // Wrangler requires every declared class. The entry's own exports take precedence over these.
@@ -130,7 +139,7 @@ export default { fetch: () => new Response("The dev server has this page.", { st
     "main.js": `import { withRelay } from ${JSON.stringify(programPath("local/cli/dev/objects/relay"))};
 import worker from "${copy}";
 export * from "${copy}";
-export default withRelay(worker, "${path}");`,
+export default withRelay(worker, "${pathHash}");`,
   };
   mkdirSync(join(dir, "assets"), { recursive: true });
   for (const [name, text] of Object.entries(modules)) writeFileSync(join(dir, name), text);

@@ -11,3 +11,9 @@ it("carries what RPC can, and data that looks like a tag", () => {
   };
   expect(decode(JSON.parse(JSON.stringify(encode(value))))).toStrictEqual(value);
 });
+
+it("sends bytes at little more than their size", () => {
+  const bytes = new Uint8Array(3000).fill(255);
+  for (const value of [bytes, bytes.buffer])
+    expect(JSON.stringify(encode(value)).length).toBeLessThan(4100);
+});

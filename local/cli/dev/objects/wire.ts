@@ -1,4 +1,5 @@
 /** @module Carries a Durable Object's arguments and results as JSON, including the values that RPC has and JSON lacks. */
+import { fromBase64, toBase64 } from "../../../../shared/kernel/encoding/base64.ts";
 
 type Tagged = readonly [type: string, content?: unknown];
 
@@ -9,8 +10,8 @@ export function encode(value: unknown): unknown {
   if (typeof value === "number" && !Number.isFinite(value)) return ["number", String(value)];
   if (typeof value !== "object" || value === null) return value;
   if (Array.isArray(value)) return ["array", value.map(encode)];
-  if (value instanceof Uint8Array) return ["bytes", [...value]];
-  if (value instanceof ArrayBuffer) return ["buffer", [...new Uint8Array(value)]];
+  if (value instanceof Uint8Array) return ["bytes", toBase64(value)];
+  if (value instanceof ArrayBuffer) return ["buffer", toBase64(new Uint8Array(value))];
   if (value instanceof Map) return ["map", [...value].map(encode)];
   if (value instanceof Set) return ["set", [...value].map(encode)];
   return mapValues(value, encode);
@@ -23,9 +24,9 @@ export function decode(value: unknown): unknown {
   if (type === "undefined") return undefined;
   if (type === "bigint") return BigInt(String(content));
   if (type === "number") return Number(content);
+  if (type === "bytes") return fromBase64(String(content));
+  if (type === "buffer") return fromBase64(String(content)).buffer;
   const items = (content as unknown[]).map(decode);
-  if (type === "bytes") return new Uint8Array(items as number[]);
-  if (type === "buffer") return new Uint8Array(items as number[]).buffer;
   if (type === "map") return new Map(items as [unknown, unknown][]);
   return type === "set" ? new Set(items) : items;
 }
@@ -34,12 +35,21 @@ function mapValues(object: object, convert: (value: unknown) => unknown): object
   return Object.fromEntries(Object.entries(object).map(([key, value]) => [key, convert(value)]));
 }
 
+/** The Worker's files contain only this hash of the relay's path, because a dev server may serve them. */
+export async function hashPath(path: string): Promise<string> {
+  return toBase64(
+    new Uint8Array(await crypto.subtle.digest("SHA-256", new TextEncoder().encode(path))),
+  );
+}
+
 /** The environment variable that holds a `Relay`, as JSON. */
 export const RELAY_VARIABLE = "EDGE_KV_PATTERNS_OBJECTS";
 
 export interface Relay {
   /** Where to post an `ObjectCall`. Its path is a secret. */
   readonly url: string;
+  /** The folder in which the dev server's platform proxy keeps its state. */
+  readonly proxyState: string;
   readonly bindings: readonly string[];
   /** The consumer groups that a send must wake, by topic. */
   readonly groups: readonly (readonly [topic: string, groups: readonly string[]])[];
