@@ -299,6 +299,23 @@ describe("dev", () => {
     expect(running("workerd")).toEqual([]);
   });
 
+  it("is recommended when a call reaches a binding of Wrangler's platform proxy", async () => {
+    const cwd = join(installed.folder, "proxied");
+    await mkdir(cwd);
+    const config = { name: "app", main: "dist/worker.js", compatibility_date: "2025-10-08" };
+    await writeFile(join(cwd, "wrangler.json"), JSON.stringify(config));
+    await init("proxied", "--apply", "--with", "bloom-sstable");
+    const script = `import { patterns } from "edge-kv-patterns";
+      import { getPlatformProxy } from "wrangler";
+      const { env, dispose } = await getPlatformProxy();
+      await patterns(env).store("a").get("b").catch(({ code, message }) => console.log(code, message));
+      await dispose();`;
+    await writeFile(join(cwd, "call.mjs"), script);
+    const env = { ...process.env, ...QUIET_WRANGLER_ENV };
+    const { stdout } = await run(process.execPath, ["call.mjs"], { cwd, env });
+    expect(stdout).toMatch(/^not_configured .*runs in Node.*edge-kv-patterns dev/m);
+  });
+
   it("gives another command the user's variables, and explains a missing mount", async () => {
     await mkdir(join(installed.folder, "other"));
     await writeFile(join(installed.folder, "other", ".dev.vars"), "GREETING=hello\n");

@@ -21,8 +21,7 @@ const DENIED_BY_DEFAULT = [
 export function servedSecretsWarning(invocation: Invocation, dataDir: string): string | null {
   const { project, host, args } = invocation;
   const root = packageDir(project.dir);
-  const config =
-    viteConfig(root, getOption(args, "--config", "-c")) || viteConfig(root, "nuxt.config.ts");
+  const config = viteConfig(root, getOption(args, "--config", "-c"));
   const hasPlugin = host === "vite" || (host === "cf" && config !== "");
   const isVite = hasPlugin || (isNodeDevServer(invocation) && !args.includes("next"));
   // SvelteKit serves only its source folders.

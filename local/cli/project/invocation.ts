@@ -42,7 +42,7 @@ const VITE_PLUGIN = "@cloudflare/vite-plugin";
 const ASTRO_ADAPTER = "@astrojs/cloudflare";
 /** The first major version of Astro's adapter that uses the Vite plugin. */
 const ASTRO_ADAPTER_WITH_PLUGIN = 13;
-const VITE_CONFIGS = ["vite", "astro"].flatMap((name) =>
+const VITE_CONFIGS = ["vite", "astro", "nuxt"].flatMap((name) =>
   ["js", "mjs", "ts", "mts"].map((extension) => `${name}.config.${extension}`),
 );
 
@@ -113,7 +113,7 @@ export function hasNodeAstroAdapter(dir: string): boolean {
   return Number(/^[\^~]?(\d+)/.exec(version ?? "")?.[1]) < ASTRO_ADAPTER_WITH_PLUGIN;
 }
 
-/** The code of Vite's or Astro's configuration, or an empty string. */
+/** The code of Vite's, Astro's or Nuxt's configuration, or an empty string. */
 export function viteConfig(folder: string, name?: string): string {
   const path = (name === undefined ? VITE_CONFIGS : [name])
     .map((one) => resolve(folder, one))

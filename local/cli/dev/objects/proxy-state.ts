@@ -9,7 +9,7 @@ import Module from "node:module";
 import { join } from "node:path";
 
 /** These are linked even if Wrangler has not created them yet. */
-const SHARED_FOLDERS = ["cache", "d1", "kv", "r2"];
+const SHARED_FOLDERS = ["cache", "d1", "kv", "r2", "secrets-store"];
 
 /** Returns the path of the proxy's folder. */
 export function createProxyState(projectDir: string): string {
