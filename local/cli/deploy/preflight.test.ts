@@ -188,3 +188,11 @@ describe("the deployment notes", () => {
     ]);
   });
 });
+
+it("rejects the session secret of local development", ({ expect }) => {
+  const values = { SESSION_SECRETS: JSON.stringify({ local: "0a".repeat(24) }) };
+  expect(problems({ known: known(values) })).toMatchObject([
+    { what: expect.stringContaining("local development") },
+  ]);
+  expect(problems({ known: known(values, "shell") })).toEqual([]);
+});

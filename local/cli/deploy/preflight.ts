@@ -62,10 +62,7 @@ export function deploymentProblems(
     ...missingBindings(deployment),
     ...malformedValues(deployment, findConfigErrors),
     ...localAddressProblems(deployment),
-    ...findLocalSecrets(toPlainValues(deployment.known)).map((name) => ({
-      what: `${name} has the value that was generated for local development`,
-      fix: correctionHint(deployment, name),
-    })),
+    ...localSecretProblems(deployment),
     ...voterProblems(deployment),
   ];
 }
@@ -241,6 +238,16 @@ function localAddressProblems(deployment: Deployment): readonly Problem[] {
       },
     ];
   });
+}
+
+/** The shell's values do not count, because they are not uploaded. */
+function localSecretProblems(deployment: Deployment): readonly Problem[] {
+  return findLocalSecrets(toPlainValues(deployment.known))
+    .filter((name) => deployment.known[name]?.source !== "shell")
+    .map((name) => ({
+      what: `${name} has the value that was generated for local development`,
+      fix: correctionHint(deployment, name),
+    }));
 }
 
 function voterProblems(deployment: Deployment): readonly Problem[] {

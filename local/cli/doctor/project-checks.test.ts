@@ -7,6 +7,7 @@ import { ROOT } from "../../command-support/install-location.ts";
 import { planStack } from "../../stack/supervisor/stack-plan.ts";
 import { addDevVars } from "../../stack/supervisor/worker/dev-vars.ts";
 import { workerBindings } from "../../stack/supervisor/worker/worker-bindings.ts";
+import { freeBases } from "../../testing/started-stack.ts";
 import { listing } from "../deploy/test/fixture.ts";
 import { withoutGuard } from "../init/project-files.ts";
 import { writeProject } from "../init/write-project.ts";
@@ -91,6 +92,23 @@ assets.run_worker_first = ["/api/*"]
       "update strategy",
       "store variables",
     ]);
+  });
+
+  it("does not mention a missing k6", async ({ expect }) => {
+    const { port, redisPort } = await freeBases();
+    const args = [
+      join(ROOT, "local/cli/doctor/main.ts"),
+      "--port",
+      `${port}`,
+      "--redis-port",
+      `${redisPort}`,
+    ];
+    const options = { cwd: projectFolder({ "wrangler.toml": "" }).dir, env: { PATH: "" } };
+    const output = await new Promise<string>((resolve) =>
+      execFile(process.execPath, args, options, (_, stdout) => resolve(stdout)),
+    );
+    expect(output).toContain("For production");
+    expect(output).not.toMatch(/^no +k6/m);
   });
 
   it("warns about a KV_EXAMPLES that was uploaded earlier", async ({ expect }) => {
