@@ -147,7 +147,7 @@ async function serveVisitor(
     try {
       response = await handler(visitor);
     } catch (error) {
-      thrown = describeThrown(error);
+      thrown = describeThrown(error, exchange.req);
       response = thrown.response;
     }
     exchange.replaceResponse(copyWithCookies(response, exchange.res.headers));

@@ -10,7 +10,7 @@ export interface CookieStore {
   set(name: string, value: string, attributes: CookieAttributes): unknown;
 }
 
-interface CookieAttributes {
+export interface CookieAttributes {
   /** In seconds. Zero deletes the cookie. */
   maxAge: number;
   domain?: string;

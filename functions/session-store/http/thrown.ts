@@ -4,6 +4,7 @@
  * belong to a framework, or to another copy of Hono or this package.
  */
 import { asRecord } from "../../../shared/kernel/as-record.ts";
+import type { RequestOrigin } from "./csrf.ts";
 
 /** What a handler threw, and the response that stands for it. */
 export interface Thrown {
@@ -14,18 +15,24 @@ export interface Thrown {
 
 /** The `digest` of the error that `redirect()` throws in Next.js. The URL may contain semicolons. */
 const NEXT_REDIRECT = /^NEXT_REDIRECT;\w+;(.*);(\d{3});$/s;
+const FORM = /^(?:application\/x-www-form-urlencoded|multipart\/form-data)/i;
 
-export function describeThrown(error: unknown): Thrown {
+export function describeThrown(error: unknown, request: RequestOrigin): Thrown {
   const { getResponse, digest } = asRecord(error);
   const response: unknown = typeof getResponse === "function" ? getResponse.call(error) : error;
   if (response instanceof Response) return { kind: "response", error, response };
-  const next = typeof digest === "string" ? NEXT_REDIRECT.exec(digest) : null;
-  const { status, location } = next
-    ? { location: next[1], status: Number(next[2]) }
-    : asRecord(error);
+  const { status, location } = parseNextRedirect(digest, request) ?? asRecord(error);
   if (typeof location === "string" && typeof status === "number" && status >= 300 && status < 400) {
     const headers = { location: location.replace(/[^ -~]+/g, encodeURI) };
     return { kind: "redirect", error, response: new Response(null, { status, headers }) };
   }
   return { kind: "error", error, response: new Response(null, { status: 500 }) };
+}
+
+function parseNextRedirect(digest: unknown, { method, header }: RequestOrigin) {
+  const match = typeof digest === "string" ? NEXT_REDIRECT.exec(digest) : null;
+  if (match === null) return null;
+  // Like Next.js, respond to a form with 303. After a 307, the browser would post the password to the new location.
+  const isForm = method === "POST" && FORM.test(header("Content-Type") ?? "");
+  return { location: match[1], status: isForm ? 303 : Number(match[2]) };
 }

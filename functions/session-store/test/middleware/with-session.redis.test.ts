@@ -13,7 +13,7 @@ afterEach(() => void vi.restoreAllMocks());
 const REDIRECT = { status: 303, location: "/home" };
 /** What it throws in Next.js. */
 const NEXT_REDIRECT = Object.assign(new Error("NEXT_REDIRECT"), {
-  digest: "NEXT_REDIRECT;replace;/店;a=1/home;303;",
+  digest: "NEXT_REDIRECT;replace;/店;a=1/home;307;",
 });
 
 /** A browser that keeps its cookie, and the Hono app of the same deployment. */
@@ -67,7 +67,6 @@ describe("withSession", () => {
     ["an immutable redirect", () => Response.redirect(`${ORIGIN}/home`, 303)],
     ["a thrown Response", throwing(Response.redirect(`${ORIGIN}/home`, 303))],
     ["a thrown redirect", throwing(REDIRECT)],
-    ["a redirect of Next.js", throwing(NEXT_REDIRECT)],
   ] as const)("signs in and saves with %s", async ([, respond], { expect }) => {
     const { send, read } = open();
     const { status, headers } = await send(signInThen(respond));
@@ -75,6 +74,24 @@ describe("withSession", () => {
     expect(headers.get("Location")).toMatch(/\/home$/);
     expect(await read()).toEqual(["ann", "dark"]);
   });
+
+  it.for([
+    ["JSON", 307, "{}"],
+    ["a form", 303, new URLSearchParams()],
+    ["a multipart form", 303, new FormData()],
+  ] as const)(
+    "signs in with %s, and sends the redirect of Next.js as %i",
+    async ([, status, body], { expect }) => {
+      const { env, isOpen } = open().hono;
+      const request = new Request(ORIGIN, { method: "POST", headers: { Origin: ORIGIN }, body });
+      const response = await withSession(request, env, signInThen(throwing(NEXT_REDIRECT)));
+      expect([response.status, response.headers.get("Location")]).toEqual([
+        status,
+        "/%E5%BA%97;a=1/home",
+      ]);
+      expect(await isOpen(response.headers.get("Set-Cookie") ?? "")).toBe(true);
+    },
+  );
 
   it("keeps the handler's cookies, and leaves a shared response unchanged", async ({ expect }) => {
     const own = { "Set-Cookie": "lang=de", "Cache-Control": "public, max-age=60" };

@@ -141,8 +141,8 @@ const next: App = {
         (await cookies()).set("provider", "mail");
         redirect("/");
       }
-      export const GET = (request) => withSession(request, getCloudflareContext().env, signIn);
-      export const POST = () => visit(signIn);`,
+      export const POST = (request) =>
+        request.url.endsWith("?withSession") ? withSession(request, getCloudflareContext().env, signIn) : visit(signIn);`,
   }),
 };
 

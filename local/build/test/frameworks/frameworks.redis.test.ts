@@ -12,9 +12,9 @@ import { APPS } from "./apps.ts";
 import { buildApp } from "./build-app.ts";
 
 const BUILD_TIMEOUT_MS = 30 * 60_000;
-/** The address that the Worker sees, so that it uses the cookie of a deployment. */
+/** The Worker sees this host, and therefore uses the cookie of a deployment. */
 const SITE = "https://shop.test";
-const SIBLING = { Origin: "https://blog.shop.test" };
+const SIBLING = { Origin: "https://blog.shop.test", "Sec-Fetch-Site": "same-site" };
 const COOKIE = "__Host-sid";
 const WELCOME = /Welcome back.*user-ann/s;
 
@@ -54,12 +54,12 @@ describe.for(selected)("$name", (app) => {
     async function send(path: string, form?: FormData, more: Record<string, string> = {}) {
       const Cookie = [...jar].map((pair) => pair.join("=")).join("; ");
       const encoded = new Response(form);
-      const response = await server.getWorker().fetch(SITE + path, {
+      const response = await server.fetch(SITE + path, {
         ...(form && { method: "POST", body: await encoded.text() }),
         headers: {
           Accept: "text/html",
           Cookie,
-          ...(form && { Origin: SITE }),
+          ...(form && { Origin: SITE, "Sec-Fetch-Site": "same-origin" }),
           ...Object.fromEntries(encoded.headers),
           ...more,
         },
@@ -161,17 +161,17 @@ describe.for(selected)("$name", (app) => {
   }
 
   if (app.name === "next") {
-    it.for([
-      ["withSession", undefined],
-      ["withVisitor", new FormData()],
-    ] as const)("signs in and calls redirect() within %s", async ([, form], { expect }) => {
-      const { jar, send } = newClient();
-      expect((await send("/me")).status).toBe(307);
-      expect((await send("/callback", form)).status).toBe(307);
-      expect([...jar.keys()].sort()).toEqual([COOKIE, "provider"]);
-      expect((await send("/")).text).toMatch(WELCOME);
-      expect((await send("/me")).text).toContain("user-ann");
-    });
+    it.for(["withSession", "withVisitor"])(
+      "signs in and calls redirect() within %s",
+      async (api, { expect }) => {
+        const { jar, send } = newClient();
+        expect((await send("/me")).status).toBe(307);
+        expect((await send(`/callback?${api}`, new FormData())).status).toBe(303);
+        expect([...jar.keys()].sort()).toEqual([COOKIE, "provider"]);
+        expect((await send("/")).text).toMatch(WELCOME);
+        expect((await send("/me")).text).toContain("user-ann");
+      },
+    );
   }
 
   if (app.name === "astro") {
