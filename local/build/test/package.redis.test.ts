@@ -14,6 +14,7 @@ import { expectLinesWork, readCodeBlocks } from "../../testing/readme-examples.t
 import { startTestRedis, type TestRedis } from "../../testing/stores.ts";
 import { type InstalledPackage, installPackage } from "./installed-package.ts";
 import { machinePathsIn } from "./machine-paths.ts";
+import { unnameableTypes } from "./unnameable-types.ts";
 
 /** These classes are declared but not bound. */
 const OBJECTS = [
@@ -72,7 +73,11 @@ async function start(
 describe("the installed package", () => {
   it("has types that any project can check", async ({ expect }) => {
     expect(await installed.typeFaults("bundler")).toBe("");
-    expect(await installed.typeFaults("nodenext")).toBe("");
+    expect(await installed.typeFaults("nodenext", { declaration: true })).toBe("");
+  });
+
+  it("exports every type in its public signatures", ({ expect }) => {
+    expect(unnameableTypes(join(installed.folder, "node_modules", "edge-kv-patterns"))).toEqual([]);
   });
 
   it("imports exactly its dependencies and its peers", async ({ expect }) => {
