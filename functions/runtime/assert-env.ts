@@ -19,7 +19,7 @@ export function assertEnv(value: unknown, usage: string): asserts value is Worke
   const mistake = describeMistake(value);
   if (mistake === null) return;
   throw new TypeError(
-    `${usage} needs the Worker's env, but got ${mistake}. Import env from "cloudflare:workers" in SvelteKit 3, Astro and React Router. Otherwise pass c.env in Hono, getCloudflareContext().env in Next.js, or the second argument of your fetch handler. See docs/frameworks.md.`,
+    `${usage} needs the Worker's env, but got ${mistake}. Import env from the module cloudflare:workers in SvelteKit 3, Astro and React Router. Otherwise pass c.env in Hono, getCloudflareContext().env in Next.js, or the second argument of your fetch handler. See docs/frameworks.md.`,
   );
 }
 
