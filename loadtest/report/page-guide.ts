@@ -13,7 +13,7 @@ import {
 } from "../recommendations/conclusions.ts";
 import { headlineFigures, keyValueTable, priceText } from "../recommendations/scenario-tables.ts";
 import { JOBS, KEY_VALUE_PATTERNS, REPLICATED_PATTERNS } from "../recommendations/use-cases.ts";
-import { compact, formatInteger, timeText } from "../statistics/format.ts";
+import { compact, formatInteger, ms, timeText } from "../statistics/format.ts";
 import type { Results } from "../statistics/results.ts";
 import { SDK_NAME } from "../statistics/sdk-comparison.ts";
 import { required, table } from "./results-page.ts";
@@ -97,21 +97,32 @@ function qualify(measure: Measure, { standing }: Conclusions, results: Results):
 
 function otherPatterns(results: Results): string {
   const [ours, sdk] = results.limiters.map(({ meanMs }) => timeText(meanMs.value));
-  return JOBS.flatMap(({ patterns, otherwise }) =>
-    patterns.flatMap(([id]) => {
-      if (KEY_VALUE_PATTERNS.includes(id)) return [];
-      const { price, outage, hotKey } = headlineFigures(results, id);
-      const { near, far } = find(results.scenarios.distance, id);
-      const figures = [
-        `${timeText(near.meanMs.value)} nearby, ${timeText(far.meanMs.value)} far, ${price} per million.`,
-        `Outage: ${required(outage, `outage for ${id}`)}.`,
-        ...(hotKey === null ? [] : [`Hot key: ${hotKey}.`]),
-      ];
-      const measured =
-        id === "rate-limiting" ? ` \`${SDK_NAME}\` took ${sdk} per check, and ours ${ours}.` : "";
-      return `- **${link(id)}:** ${figures.join(" ")}\n  - Alternative: ${otherwise}${measured}`;
-    }),
-  ).join("\n");
+  const others = JOBS.flatMap(({ patterns, otherwise }) =>
+    patterns.flatMap(([id]) => (KEY_VALUE_PATTERNS.includes(id) ? [] : { id, otherwise })),
+  );
+  const rows = others.map(({ id }) => {
+    const { price, outage, dataLoss, hotKey } = headlineFigures(results, id);
+    const { near, far } = find(results.scenarios.distance, id);
+    const times = `${ms(near.meanMs.value)} / ${timeText(far.meanMs.value)}`;
+    return [
+      link(id),
+      ...[times, outage, dataLoss, hotKey, price].map((cell) => keepUnits(cell ?? "–")),
+    ];
+  });
+  const alternatives = others.map(({ id, otherwise }) => {
+    const measured =
+      id === "rate-limiting" ? ` \`${SDK_NAME}\` took ${sdk} per check, and ours ${ours}.` : "";
+    return `- **Instead of ${id}:** ${otherwise}${measured}`;
+  });
+  const columns = [
+    "Pattern",
+    "Nearby / far",
+    "Database is down",
+    "It loses its data",
+    "Hot key",
+    "Price per million",
+  ];
+  return `${table(columns, rows)}\n\n${alternatives.join("\n")}`;
 }
 
 /** The article's five needs. */

@@ -80,7 +80,7 @@ export function labPageBlocks(results: Results): Record<string, string> {
         "Slowdown: the time per request in the last fifth of the 50,000, relative to the first fifth.",
       peakNote(results),
       conclusions.hasSustained && sustainedNote(results),
-      "Patterns are tied if the run cannot tell them apart, so one whose repeats varied widely can be tied at both ends.",
+      "Patterns are tied if the run cannot tell them apart, so one whose repeats varied widely can tie with both the fastest and the slowest.",
     ]
       .flatMap((note) => (note === false ? [] : `- ${note}`))
       .join("\n"),
