@@ -4,6 +4,8 @@
  * requests? With `--slow-node`: how much does a slow voter slow down `quorum-consistency`? With `--store`: how does
  * `kv.store` compare with a plain Durable Object?
  */
+
+import { EXIT_FAILED } from "../local/command-support/command-error.ts";
 import {
   type CommandSpec,
   closestMatch,
@@ -18,7 +20,7 @@ import { runSoak } from "./bench/run-soak.ts";
 import { runSlowNode } from "./bench/slow-node.ts";
 import { SOAK_RUNS } from "./bench/soak.ts";
 import { BATCH_KEYS, compareStores, comparisonTable } from "./bench/store-comparison.ts";
-import { EXIT_FAILED, runMain } from "./exit-code.ts";
+import { runMain } from "./exit-code.ts";
 import { discoverJourneys } from "./plan/discover.ts";
 import { choosePatterns, GENERATOR_OPTION, OptionError, parseGenerator } from "./plan/options.ts";
 import { chooseGenerator } from "./runner/generators/choose.ts";

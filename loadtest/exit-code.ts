@@ -1,51 +1,24 @@
-/** @module Exit codes of lab, bench and torture, and the errors that end them with a message instead of a stack trace. */
+/** @module Exit codes of lab, bench and torture. */
 
-import { K6MissingError } from "../local/cli/doctor/k6.ts";
-import { RunStoppedError } from "../local/command-support/stop-signals.ts";
-import { StackStartError } from "../local/stack/supervisor/spawned-stack.ts";
-import { BenchError } from "./bench/compare-versions.ts";
-import { type LabOptions, OptionError } from "./plan/options.ts";
+import { CommandError, EXIT_FAILED } from "../local/command-support/command-error.ts";
+import type { LabOptions } from "./plan/options.ts";
 import type { Guide } from "./recommendations/guide.ts";
-import { RunFileError } from "./run-file/store.ts";
-import { LoadFailedError } from "./runner/generators/generator.ts";
-import { ControlError } from "./runner/stack/control-stack.ts";
-import { TargetError } from "./runner/target.ts";
 import type { Comparison } from "./statistics/compare.ts";
 import { limitText } from "./statistics/format.ts";
-import { PatternError } from "./torture/run-torture.ts";
 
-/** The run was invalid, missed a threshold, violated a guarantee, or could not finish. */
-export const EXIT_FAILED = 1;
-/** The arguments are invalid, the target is unreachable or rejects the key, or `--yes` is missing. */
-export const EXIT_USAGE = 2;
 /** `--slo` was given, and a pattern misses it with one caller. */
 const EXIT_SLO_MISSED = 3;
 /** `--fail-on-worse` was given, and something is worse than in the earlier run. */
 const EXIT_REGRESSION = 4;
-
-/** Expected errors and their exit codes. Any other error is a bug, and is printed with its stack trace. */
-const EXPECTED_ERRORS: readonly (readonly [new (...args: never[]) => Error, number])[] = [
-  [OptionError, EXIT_USAGE],
-  [TargetError, EXIT_USAGE],
-  [RunFileError, EXIT_USAGE],
-  [K6MissingError, EXIT_FAILED],
-  [LoadFailedError, EXIT_FAILED],
-  [StackStartError, EXIT_FAILED],
-  [RunStoppedError, EXIT_FAILED],
-  [PatternError, EXIT_FAILED],
-  [ControlError, EXIT_FAILED],
-  [BenchError, EXIT_FAILED],
-];
 
 /** Returns the result of `main`. If it throws an expected error, prints the message and returns the exit code of that error. */
 export async function runMain(main: () => Promise<number>): Promise<number> {
   try {
     return await main();
   } catch (error) {
-    const expected = EXPECTED_ERRORS.find(([kind]) => error instanceof kind);
-    if (!expected || !(error instanceof Error)) throw error;
+    if (!(error instanceof CommandError)) throw error;
     process.stderr.write(`${error.message}\n`);
-    return expected[1];
+    return error.exitCode;
   }
 }
 

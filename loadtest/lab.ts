@@ -1,19 +1,8 @@
 /**
  * @module
  * `npm run lab`: load tests the patterns, checks every response, and recommends a pattern for each use case.
- * `exit-code.ts` lists the exit codes, and `docs/lab.md` describes the method. A run passes through these folders:
- *
- * - `plan/` reads the options, finds the journeys and chooses the loads.
- * - `runner/` has the load generator send each load, and samples CPU and memory meanwhile. `runner/interleaving/` lets
- *   the patterns take turns.
- * - `journeys/` has the k6 scripts, which send the requests and check each response. `generator/` runs them if k6 is not
- *   used. `protocol/` defines what the lab and the journeys exchange.
- * - `scenarios/` measures the patterns while a database fails, with distant stores, and with many callers on one key.
- * - `checks/` checks the histories, and decides whether a pattern failed and whether its numbers are trustworthy.
- * - `run-file/` defines `run.json`. Everything below is computed from that file alone.
- * - `statistics/` computes response times, capacity and intervals, and compares two runs.
- * - `recommendations/` decides what the run shows and chooses a pattern for each job, for the terminal and the summaries.
- * - `report/` renders the page and its charts.
+ * `exit-code.ts` lists the exit codes, and `docs/lab.md` describes the method. `docs/architecture.md` has a map of the
+ * folders.
  *
  * To add a pattern:
  *
@@ -25,6 +14,7 @@
  *    `statistics/price.ts`.
  */
 import { relative } from "node:path";
+import { EXIT_FAILED, EXIT_USAGE } from "../local/command-support/command-error.ts";
 import {
   DATA_DIR,
   IS_PACKAGE,
@@ -32,12 +22,12 @@ import {
   pagePath,
 } from "../local/command-support/install-location.ts";
 import { stopSignal } from "../local/command-support/stop-signals.ts";
-import { EXIT_FAILED, EXIT_USAGE, findMissedThreshold, hasFailed, runMain } from "./exit-code.ts";
+import { findMissedThreshold, hasFailed, runMain } from "./exit-code.ts";
 import { discoverJourneys } from "./plan/discover.ts";
 import { readLabOptions } from "./plan/options.ts";
 import { isComplete } from "./plan/resume.ts";
 import { buildGuideForRun } from "./recommendations/guide.ts";
-import { guideText } from "./recommendations/terminal-summary.ts";
+import { guideText } from "./report/terminal-summary.ts";
 import { type LabResult, resumeCommand, runLab } from "./run-lab.ts";
 
 const log = (line: string) => process.stdout.write(`${line}\n`);

@@ -3,7 +3,7 @@ import type { LabOptions } from "./plan/options.ts";
 import type { PlannedSession } from "./plan/plan.ts";
 import { needsMeasuring } from "./plan/resume.ts";
 import { buildGuideForRun } from "./recommendations/guide.ts";
-import { rankingLines } from "./recommendations/terminal-summary.ts";
+import { rankingLines } from "./report/terminal-summary.ts";
 import type { Journal } from "./run-file/journal.ts";
 import type { Run } from "./run-file/schema.ts";
 import { RunProgress } from "./runner/run-progress.ts";

@@ -18,10 +18,11 @@
  * - An outage is measured once, so it is shorter than another only if that takes over twice as long, and over a second.
  *
  * `summary.md` is for pull requests, `summary.csv` for spreadsheets and `summary.json` for programs. The JSON's `valid`
- * field is the verdict; `loadtest/recommendations/summary-json.ts` documents the others.
+ * field is the verdict; `loadtest/report/summary-json.ts` documents the others.
  */
 import { existsSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
+import { EXIT_USAGE } from "../local/command-support/command-error.ts";
 import {
   type CommandSpec,
   type OptionSpec,
@@ -48,8 +49,6 @@ const COMMAND = {
   },
   operands: { name: "run.json", help: "the file that the lab wrote" },
 } as const satisfies CommandSpec<Record<string, OptionSpec>>;
-
-const EXIT_USAGE = 2;
 
 function main(): number {
   const { options, operands } = readCommandLine(COMMAND);

@@ -13,13 +13,15 @@
  */
 import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join, relative, resolve } from "node:path";
-import { DATA_DIR } from "../local/command-support/install-location.ts";
+import { EXIT_FAILED } from "../local/command-support/command-error.ts";
+import { DATA_DIR, RESULTS_DIR } from "../local/command-support/install-location.ts";
 import { stopSignal } from "../local/command-support/stop-signals.ts";
 import { readStack } from "../local/stack/stack-file.ts";
-import { EXIT_FAILED, runMain } from "./exit-code.ts";
+import { runMain } from "./exit-code.ts";
 import { type OwnStack, startOwnStack } from "./runner/stack/own-stack.ts";
 import { TargetError } from "./runner/target.ts";
 import { readTortureOptions } from "./torture/options.ts";
+import { writeOutage } from "./torture/outages.ts";
 import {
   buildReport,
   progressText,
@@ -77,6 +79,7 @@ async function main(): Promise<number> {
       log(`Timeline of key ${violation.key}: open ${relative(".", page)} in a browser`);
     }
     if (json !== null) writeFileSync(json, `${JSON.stringify(report, null, 2)}\n`);
+    writeOutage(RESULTS_DIR, report, new Date());
     return report.failures.length === 0 ? 0 : EXIT_FAILED;
   } finally {
     await testStack.stop();

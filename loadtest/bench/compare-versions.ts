@@ -9,6 +9,7 @@ import { join } from "node:path";
 import { Agent } from "undici";
 import { OPERATIONS, type Operation, type Send } from "../../local/build/costs/operations.ts";
 import { createSender } from "../../local/build/costs/send-operations.ts";
+import { CommandError } from "../../local/command-support/command-error.ts";
 import { RunStoppedError, throwIfStopped } from "../../local/command-support/stop-signals.ts";
 import { PATTERNS, type PatternId } from "../../shared/patterns.ts";
 import { startOwnStack } from "../runner/stack/own-stack.ts";
@@ -17,7 +18,7 @@ import { type Side, type Timing, timeInterleaved } from "./interleaved-timing.ts
 import { needsRemeasuring } from "./regression-check.ts";
 
 /** The benchmark could not run. The message gives the reason. */
-export class BenchError extends Error {
+export class BenchError extends CommandError {
   override readonly name = "BenchError";
 }
 

@@ -3,6 +3,7 @@
  * Parses the lab's command line. Invalid arguments are reported before anything starts.
  */
 import { relative } from "node:path";
+import { UsageError } from "../../local/command-support/command-error.ts";
 import {
   type CommandSpec,
   closestMatch,
@@ -200,7 +201,7 @@ export interface LabOptions {
 }
 
 /** An invalid argument. The message explains what is allowed. */
-export class OptionError extends Error {
+export class OptionError extends UsageError {
   override readonly name = "OptionError";
 }
 

@@ -3,7 +3,6 @@
  * The report as one HTML page. It contains no script and loads nothing from elsewhere.
  */
 import { buildGuideForRun, type Guide } from "../recommendations/guide.ts";
-import { summaryFiles } from "../recommendations/summary-files.ts";
 import type { Run } from "../run-file/schema.ts";
 import { buildCharts } from "./charts/charts.ts";
 import type { Chart } from "./charts/draw.ts";
@@ -29,6 +28,7 @@ import {
   verificationSection,
 } from "./sections/verification.ts";
 import { pageCss, themeCss } from "./styles.ts";
+import { summaryFiles } from "./summary-files.ts";
 
 export interface Report {
   readonly html: string;

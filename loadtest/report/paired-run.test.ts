@@ -2,14 +2,14 @@ import { describe, it } from "vitest";
 import { SUSTAINED_MS } from "../protocol/tiers.ts";
 import { statements } from "../recommendations/conclusion-texts.ts";
 import { buildGuide } from "../recommendations/guide.ts";
-import { summaryFiles } from "../recommendations/summary-files.ts";
-import { guideText } from "../recommendations/terminal-summary.ts";
 import { computeResults, type Results } from "../statistics/results.ts";
 import { syntheticRun } from "../test/synthetic-run.ts";
 import { buildCharts } from "./charts/charts.ts";
 import { labPageBlocks, resultsPageBlocks } from "./results-page.ts";
 import { numbersSections } from "./sections/numbers.ts";
 import { pairsDetails } from "./sections/pairs.ts";
+import { summaryFiles } from "./summary-files.ts";
+import { guideText } from "./terminal-summary.ts";
 
 const [A, B, C] = ["bloom-sstable", "distributed-lock", "leaderboard"] as const;
 const older = computeResults(

@@ -3,12 +3,12 @@ import { choices } from "../recommendations/conclusion-texts.ts";
 import { drawConclusions } from "../recommendations/conclusions.ts";
 import { buildGuide } from "../recommendations/guide.ts";
 import { scenarioTables } from "../recommendations/scenario-tables.ts";
-import { COLUMNS_MAX, guideText } from "../recommendations/terminal-summary.ts";
 import type { OutageResult } from "../scenarios/outage/results.ts";
 import { computeResults, type Results } from "../statistics/results.ts";
 import { syntheticRun } from "../test/synthetic-run.ts";
 import { around, syntheticScenarios } from "../test/synthetic-scenarios.ts";
 import { renderReport } from "./page.ts";
+import { COLUMNS_MAX, guideText } from "./terminal-summary.ts";
 
 const run = syntheticRun({
   patterns: ["coordinator-ring", "quorum-consistency", "sharding-replica", "bloom-sstable"],

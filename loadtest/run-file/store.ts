@@ -2,6 +2,7 @@ import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from "
 import { dirname } from "node:path";
 import { gunzipSync } from "node:zlib";
 import * as z from "zod";
+import { UsageError } from "../../local/command-support/command-error.ts";
 import { commandText } from "../../local/command-support/install-location.ts";
 import { readTextFile } from "../../local/command-support/text-file.ts";
 import { parseJson } from "../../shared/kernel/json/parse-json.ts";
@@ -13,7 +14,7 @@ export const RUN_FILE = "run.json";
 export const BASELINE_FILE = "baseline.json";
 
 /** The file is not a readable run. The message names the file and the reason. */
-export class RunFileError extends Error {
+export class RunFileError extends UsageError {
   override readonly name = "RunFileError";
 }
 

@@ -2,6 +2,8 @@
  * @module
  * Decides where a run sends its requests: to a deployment, to the running local stack, or to a stack that the lab starts.
  */
+
+import { UsageError } from "../../local/command-support/command-error.ts";
 import { readStack, type StackFile } from "../../local/stack/stack-file.ts";
 import { controlStack } from "./stack/control-stack.ts";
 import type { ExtraWorker } from "./stack/extra-workers.ts";
@@ -30,7 +32,7 @@ export interface TargetOptions {
 }
 
 /** The options conflict, or the target does not exist. The message explains what to change. */
-export class TargetError extends Error {
+export class TargetError extends UsageError {
   override readonly name = "TargetError";
 }
 

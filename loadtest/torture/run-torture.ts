@@ -5,6 +5,7 @@
  */
 import { once } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";
+import { CommandError } from "../../local/command-support/command-error.ts";
 import type { StackFile } from "../../local/stack/stack-file.ts";
 import { buildRequest, interpretResponse } from "./clients/http-mapping.ts";
 import { KeyClient, type KeyService } from "./clients/key-client.ts";
@@ -43,7 +44,7 @@ export interface TortureRun {
 }
 
 /** The pattern does not serve keys on this stack. The message contains its response. */
-export class PatternError extends Error {
+export class PatternError extends CommandError {
   override readonly name = "PatternError";
 }
 

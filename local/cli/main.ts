@@ -8,6 +8,7 @@ import { spawn } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { delimiter, dirname, join } from "node:path";
 import { pathToFileURL } from "node:url";
+import { EXIT_USAGE } from "../command-support/command-error.ts";
 import { closestMatch } from "../command-support/command-line.ts";
 import { commandText, npxText, ROOT } from "../command-support/install-location.ts";
 import { STOP_SIGNALS, stopSignal } from "../command-support/stop-signals.ts";
@@ -22,8 +23,6 @@ import {
 import { onLauncherExit } from "../stack/supervisor/processes/exit-with-parent.ts";
 import { COMMANDS, type PackageCommand } from "./commands.ts";
 import { copyToCache } from "./copy-to-cache.ts";
-
-const EXIT_USAGE = 2;
 
 const [name = "", ...argv] = process.argv.slice(2);
 const build = readBuild(ROOT);

@@ -5,6 +5,7 @@
  */
 import { parseArgs } from "node:util";
 import { VERSION } from "../../shared/version.ts";
+import { EXIT_USAGE } from "./command-error.ts";
 import { bypassProxyForLoopback } from "./shell-environment.ts";
 import { withArguments } from "./suggest-command.ts";
 
@@ -73,9 +74,6 @@ export type ParseOutcome<Options extends Readonly<Record<string, OptionSpec>>> =
   | { readonly kind: "help"; readonly text: string }
   | { readonly kind: "wrong"; readonly message: string }
   | ({ readonly kind: "run"; readonly notes: readonly string[] } & Parsed<Options>);
-
-/** Exit code for invalid arguments. */
-const EXIT_USAGE = 2;
 
 const ignoreError = () => undefined;
 

@@ -2,6 +2,7 @@
  * @module
  * Stops a program exactly once, however many signals arrive. Under npm, one Ctrl-C delivers two signals.
  */
+import { CommandError } from "./command-error.ts";
 
 export const STOP_SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
 
@@ -28,7 +29,7 @@ export function stopSignal(): AbortSignal {
 }
 
 /** The run was interrupted by a stop signal. */
-export class RunStoppedError extends Error {
+export class RunStoppedError extends CommandError {
   override readonly name = "RunStoppedError";
 
   constructor(message = "The run was stopped.") {

@@ -6,7 +6,7 @@
 import { execFileSync } from "node:child_process";
 import { join } from "node:path";
 import { readCommandLine } from "../command-support/command-line.ts";
-import { runSteps, type Step } from "../command-support/run-steps.ts";
+import { runSteps, type Step } from "./run-steps.ts";
 
 const ROOT = join(import.meta.dirname, "../..");
 const VITEST = join(ROOT, "node_modules", "vitest", "vitest.mjs");

@@ -9,14 +9,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { readCommandLine } from "../command-support/command-line.ts";
 import { CLOUD_LOCALE_ENV, QUIET_WRANGLER_ENV } from "../command-support/shell-environment.ts";
-import {
-  countTests,
-  skippedLines,
-  summaryLine,
-  type VitestReport,
-} from "../command-support/test-count.ts";
 import { ensureRedisServer } from "../stack/dependencies/redis-server.ts";
 import { REQUIREMENTS } from "./requirements.ts";
+import { countTests, skippedLines, summaryLine, type VitestReport } from "./test-count.ts";
 
 const ROOT = join(import.meta.dirname, "../..");
 /** The tests start hundreds of Node processes that load the same modules. */

@@ -25,13 +25,10 @@ export const ProblemSchema = z
     overQuota: z.boolean().optional().meta({
       description: "With 503: a store has used up a quota of its plan. It is not misconfigured",
     }),
-    storeDown: z
-      .boolean()
-      .optional()
-      .meta({
-        description:
-          "With 503: a store had already been failing for five seconds, so a retry is unlikely to help soon",
-      }),
+    storeDown: z.boolean().optional().meta({
+      description:
+        "With 503: a store had already been failing for five seconds, so a retry is unlikely to help soon",
+    }),
     neverApplied: z.boolean().optional().meta({
       description:
         "For a failed condition or increment: no request with this Idempotency-Key was applied in the last minute",

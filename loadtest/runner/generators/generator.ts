@@ -1,4 +1,6 @@
 /** @module What the lab needs from a load generator. There are two: k6, and the built-in one. */
+
+import { CommandError } from "../../../local/command-support/command-error.ts";
 import { type Output, reportsRejectedSetup } from "../../protocol/k6-output.ts";
 import type { Task } from "../../protocol/tasks.ts";
 import type { GeneratorName } from "../../run-file/schema.ts";
@@ -41,7 +43,7 @@ export interface RunHooks {
 }
 
 /** The generator did not complete its task. The message contains its output. */
-export class LoadFailedError extends Error {
+export class LoadFailedError extends CommandError {
   override readonly name = "LoadFailedError";
 
   /** Whether the service rejected the setup. Otherwise, the generator or the network may be at fault. */

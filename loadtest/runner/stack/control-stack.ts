@@ -1,4 +1,6 @@
 /** @module Calls a local stack's control endpoint, which injects faults and controls processes (`docs/local-stack.md`). */
+
+import { CommandError } from "../../../local/command-support/command-error.ts";
 import type { StackFile } from "../../../local/stack/stack-file.ts";
 
 export interface ControlCall {
@@ -9,7 +11,7 @@ export interface ControlCall {
 }
 
 /** The control endpoint rejected a call or did not respond. The message includes its response, if any. */
-export class ControlError extends Error {
+export class ControlError extends CommandError {
   override readonly name = "ControlError";
 }
 

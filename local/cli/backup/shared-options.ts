@@ -4,6 +4,7 @@ import { invalidAddress } from "../../../shared/client/client.ts";
 import { type Client, createClient } from "../../../shared/client/index.ts";
 import { withCachedBody } from "../../../shared/kernel/json/lossless-numbers.ts";
 import { PLAIN_NAME, PLAIN_NAME_RULE } from "../../../shared/kernel/name-rule.ts";
+import { EXIT_USAGE } from "../../command-support/command-error.ts";
 import type { Parsed } from "../../command-support/command-line.ts";
 import { commandText } from "../../command-support/install-location.ts";
 import { progressLine } from "../../command-support/progress-line.ts";
@@ -32,7 +33,6 @@ import { buildTransferId } from "./progress-file.ts";
 
 const PATTERN_NAMES: readonly string[] = EXPORTABLE_PATTERNS;
 const PATTERN_WITH_STORES = "bloom-sstable";
-const EXIT_USAGE = 2;
 
 const isPattern = (name: string): name is ExportablePattern => PATTERN_NAMES.includes(name);
 

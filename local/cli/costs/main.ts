@@ -4,6 +4,7 @@
  */
 import { createInterface } from "node:readline";
 import { PATTERNS, type PatternId } from "../../../shared/patterns.ts";
+import { EXIT_USAGE } from "../../command-support/command-error.ts";
 import {
   closestMatch,
   parseCommandLine,
@@ -17,7 +18,6 @@ import { billText } from "./bill-text.ts";
 import { readRecordedCounts } from "./recorded-counts.ts";
 import type { App } from "./usage.ts";
 
-const EXIT_USAGE = 2;
 const COUNT_MAX = 10_000_000_000;
 const PATTERN_IDS: readonly string[] = PATTERNS.map(({ id }) => id);
 const USAGE = commandText("costs");

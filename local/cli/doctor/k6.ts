@@ -7,6 +7,7 @@ import { execFile, spawn } from "node:child_process";
 import { mkdirSync } from "node:fs";
 import { join, relative } from "node:path";
 import { promisify } from "node:util";
+import { CommandError } from "../../command-support/command-error.ts";
 import { TOOLS_DIR } from "../../command-support/install-location.ts";
 import { RunStoppedError, throwIfStopped } from "../../command-support/stop-signals.ts";
 import { findProgram, isAtLeast, programVersion } from "../../stack/dependencies/programs.ts";
@@ -26,7 +27,7 @@ export interface K6 {
 }
 
 /** Thrown when k6 is not installed and cannot be built here. The message explains how to install it. */
-export class K6MissingError extends Error {
+export class K6MissingError extends CommandError {
   override readonly name = "K6MissingError";
 }
 

@@ -6,6 +6,7 @@
 import { existsSync } from "node:fs";
 import { enableCompileCache } from "node:module";
 import { basename, resolve } from "node:path";
+import { EXIT_USAGE } from "../../command-support/command-error.ts";
 import { readCommandLine } from "../../command-support/command-line.ts";
 import {
   commandText,
@@ -37,7 +38,6 @@ import type { Run, RunStack } from "./run-stack.ts";
 
 const USAGE = commandText("exec");
 const EXAMPLE = withArguments(USAGE, "-- npm test");
-const EXIT_USAGE = 2;
 
 const argv = process.argv.slice(2);
 const { options, passedOn } = readCommandLine(

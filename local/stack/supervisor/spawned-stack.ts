@@ -4,6 +4,7 @@
  */
 import { type ChildProcess, spawn } from "node:child_process";
 import { setTimeout as sleep } from "node:timers/promises";
+import { CommandError } from "../../command-support/command-error.ts";
 import { programPath } from "../../command-support/install-location.ts";
 import { throwIfStopped } from "../../command-support/stop-signals.ts";
 import { readStack, type StackFile } from "../stack-file.ts";
@@ -40,7 +41,7 @@ export interface SpawnedStack {
 }
 
 /** The local stack did not start. The message contains its output. */
-export class StackStartError extends Error {
+export class StackStartError extends CommandError {
   override readonly name = "StackStartError";
 }
 

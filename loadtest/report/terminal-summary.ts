@@ -1,11 +1,9 @@
 /** @module The first screen of the report for the terminal, at most 100 columns wide. */
-import type { Comparison } from "../statistics/compare.ts";
-import { timeText } from "../statistics/format.ts";
-import type { Results } from "../statistics/results.ts";
-import { type Advice, figureNames } from "./advice.ts";
-import { choices, statements } from "./conclusion-texts.ts";
-import { distanceText } from "./distance.ts";
-import type { Guide } from "./guide.ts";
+
+import { type Advice, figureNames } from "../recommendations/advice.ts";
+import { choices, statements } from "../recommendations/conclusion-texts.ts";
+import { distanceText } from "../recommendations/distance.ts";
+import type { Guide } from "../recommendations/guide.ts";
 import {
   avoidText,
   doubtTexts,
@@ -15,9 +13,12 @@ import {
   nothingToAvoidText,
   quickRunNotes,
   trustText,
-} from "./headlines.ts";
-import { rankingTable } from "./ranking-table.ts";
-import { scenarioTables, type TextTable } from "./scenario-tables.ts";
+} from "../recommendations/headlines.ts";
+import { rankingTable } from "../recommendations/ranking-table.ts";
+import { scenarioTables, type TextTable } from "../recommendations/scenario-tables.ts";
+import type { Comparison } from "../statistics/compare.ts";
+import { timeText } from "../statistics/format.ts";
+import type { Results } from "../statistics/results.ts";
 
 export const COLUMNS_MAX = 100;
 const INDENT = 9;

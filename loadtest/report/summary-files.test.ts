@@ -1,7 +1,7 @@
 import { describe, it } from "vitest";
+import { buildGuideForRun } from "../recommendations/guide.ts";
 import type { Run } from "../run-file/schema.ts";
 import { syntheticRun } from "../test/synthetic-run.ts";
-import { buildGuideForRun } from "./guide.ts";
 import { csvCell, summaryFiles } from "./summary-files.ts";
 
 const PATTERNS = ["leaderboard", "cache-aside"] as const;

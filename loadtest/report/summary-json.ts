@@ -4,6 +4,8 @@
  * increments `version`. Unless a field says otherwise, `null` means not measured or not applicable.
  */
 import type { PatternId } from "../../shared/patterns.ts";
+import type { Conclusions } from "../recommendations/conclusions.ts";
+import type { Guide } from "../recommendations/guide.ts";
 import { type GeneratorName, generatorOf, type Run } from "../run-file/schema.ts";
 import type { DistanceResult } from "../scenarios/distance/results.ts";
 import type { HotKeyResult } from "../scenarios/hot-key/results.ts";
@@ -12,8 +14,6 @@ import type { Comparison, MetricComparison } from "../statistics/compare.ts";
 import type { Estimate } from "../statistics/interval.ts";
 import { longestOutageMs, summarizeOutages } from "../statistics/outage-summary.ts";
 import { atTargetUtilization, type PatternResult, type Results } from "../statistics/results.ts";
-import type { Conclusions } from "./conclusions.ts";
-import type { Guide } from "./guide.ts";
 
 const FORMAT = "edge-kv-patterns/summary";
 const VERSION = 1;

@@ -4,7 +4,7 @@
  */
 import { spawn } from "node:child_process";
 import { join } from "node:path";
-import { QUIET_WRANGLER_ENV } from "./shell-environment.ts";
+import { QUIET_WRANGLER_ENV } from "../command-support/shell-environment.ts";
 
 const ROOT = join(import.meta.dirname, "..", "..");
 

@@ -1,6 +1,6 @@
 import { describe, it } from "vitest";
+import { buildGuideForRun } from "../recommendations/guide.ts";
 import { type SyntheticPlan, syntheticRun } from "../test/synthetic-run.ts";
-import { buildGuideForRun } from "./guide.ts";
 import { COLUMNS_MAX, guideText } from "./terminal-summary.ts";
 
 function renderText(plan: SyntheticPlan, before: SyntheticPlan | null = null): string {

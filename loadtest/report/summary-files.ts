@@ -1,10 +1,9 @@
 /** @module A run's results as small files for other programs. `docs/lab.md` describes them. */
 
-import type { Comparison } from "../statistics/compare.ts";
-import { type Advice, figureNames } from "./advice.ts";
-import { choices, statements } from "./conclusion-texts.ts";
-import { distanceFigures, distanceNames } from "./distance.ts";
-import type { Guide } from "./guide.ts";
+import { type Advice, figureNames } from "../recommendations/advice.ts";
+import { choices, statements } from "../recommendations/conclusion-texts.ts";
+import { distanceFigures, distanceNames } from "../recommendations/distance.ts";
+import type { Guide } from "../recommendations/guide.ts";
 import {
   avoidText,
   doubtTexts,
@@ -12,9 +11,14 @@ import {
   formatChangeCounts,
   formatMetricChange,
   trustText,
-} from "./headlines.ts";
-import { rankingTable } from "./ranking-table.ts";
-import { keyValueTable, scenarioTables, type TextTable } from "./scenario-tables.ts";
+} from "../recommendations/headlines.ts";
+import { rankingTable } from "../recommendations/ranking-table.ts";
+import {
+  keyValueTable,
+  scenarioTables,
+  type TextTable,
+} from "../recommendations/scenario-tables.ts";
+import type { Comparison } from "../statistics/compare.ts";
 import { buildSummary, type PatternSummary, type Summary } from "./summary-json.ts";
 
 /** Returns the content of each summary file, keyed by file name. */

@@ -3,10 +3,10 @@ import { describe, it } from "vitest";
 import { validateRun } from "../checks/check-session.ts";
 import { hasFailed } from "../exit-code.ts";
 import { requireSettings } from "../plan/resume.ts";
-import { buildCharts } from "../report/charts/charts.ts";
+import { buildGuideForRun } from "../recommendations/guide.ts";
 import type { Session } from "../run-file/schema.ts";
 import { readRun } from "../run-file/store.ts";
-import { buildGuideForRun } from "./guide.ts";
+import { buildCharts } from "./charts/charts.ts";
 import { buildSummary } from "./summary-json.ts";
 import { COLUMNS_MAX, guideText, rankingLines } from "./terminal-summary.ts";
 
