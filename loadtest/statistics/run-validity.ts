@@ -35,7 +35,7 @@ export interface Trust {
 type Counts = Pick<Trust, "answers" | "wrongAnswers" | "violations">;
 
 /** Whether a session or scenario has no doubts, apart from a busy machine. */
-export const isSound = ({
+const isSound = ({
   doubts,
   disturbances = [],
 }: Pick<Session, "doubts" | "disturbances">): boolean =>

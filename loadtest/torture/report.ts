@@ -133,7 +133,7 @@ export function reportText(report: TortureReport): string {
   return lines.join("\n");
 }
 
-function summaryLine({ pattern, failures, ...report }: TortureReport): string {
+export function summaryLine({ pattern, failures, ...report }: TortureReport): string {
   if (failures.length === 0) {
     return `${pattern}: kept its promise through ${report.faults.length} faults in ${formatDuration(report.durationMs)}`;
   }

@@ -44,7 +44,7 @@ export interface TortureRun {
 }
 
 /** The pattern does not serve keys on this stack. The message contains its response. */
-export class PatternError extends CommandError {
+class PatternError extends CommandError {
   override readonly name = "PatternError";
 }
 

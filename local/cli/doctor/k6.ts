@@ -27,7 +27,7 @@ export interface K6 {
 }
 
 /** Thrown when k6 is not installed and cannot be built here. The message explains how to install it. */
-export class K6MissingError extends CommandError {
+class K6MissingError extends CommandError {
   override readonly name = "K6MissingError";
 }
 

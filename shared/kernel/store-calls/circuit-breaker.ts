@@ -30,13 +30,13 @@ export const OPEN_DURATION_MS = 1_000;
  */
 export const COUNTED_TIMEOUT_MS_MIN = 300;
 
-export const DOWN_AFTER_MS = 5_000;
+const DOWN_AFTER_MS = 5_000;
 /** Lower than `FAILURES_TO_OPEN`, because a hanging store fails only a few requests in that time. */
 const FAILURES_TO_BE_DOWN = 3;
 /** While calls keep coming, trials fail at most this far apart. An outage is assumed to last this long after a failure. */
 const FAILURE_GAP_MS = 1_500;
 /** An outage is forgotten this long after its last failure. A database that has since gone to sleep needs time to wake. */
-export const OUTAGE_TTL_MS = 60_000;
+const OUTAGE_TTL_MS = 60_000;
 
 export type BreakerState = "closed" | "open" | "half_open";
 
