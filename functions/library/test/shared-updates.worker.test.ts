@@ -35,6 +35,20 @@ describe.for(Object.entries(TRANSPORTS))("concurrent updates %s", ([, connect]) 
     expect((await keys.get<string[]>(key))?.toSorted()).toEqual(["a", "b", "c"]);
   });
 
+  it.for(
+    Object.entries<unknown>({
+      "nested too deeply": JSON.parse("[".repeat(129) + "]".repeat(129)),
+      "not JSON": Symbol(),
+    }),
+  )("neither see nor hide an item that is %s", async ([, invalid], { expect }) => {
+    const { items } = connect();
+    const id = newName();
+    const add = () => items.update(id, increment);
+    const spoil = () => items.update(id, () => invalid).catch(({ status }) => status);
+    const results = await Promise.all([spoil(), add(), spoil(), add()]);
+    expect(results.toSorted()).toEqual([1, 2, 400, 400]);
+  });
+
   it("do not share bytes", async ({ expect }) => {
     const files = connect().store<Uint8Array>(newName());
     await files.set("a", Uint8Array.of(1));

@@ -4,11 +4,14 @@
  */
 
 import { MINUTE_KEY_PREFIX } from "../../kernel/idempotency.ts";
+import { exceedsDepth } from "../../kernel/json/exceeds-depth.ts";
 import { jsonValue } from "../../kernel/json/opaque-values.ts";
+import { LIMITS } from "../../limits.ts";
 import { pause } from "../abortable.ts";
 import type { Service } from "../call.ts";
 import type { CallOptions } from "../call-types.ts";
 import type { JsonOf } from "../json-of.ts";
+import { UPDATE_SHARED_LENGTH_MAX } from "../limits.ts";
 import { dispatcher, unwrap } from "../methods/invoke.ts";
 import { roundDurations } from "../methods/options.ts";
 import type { Pages } from "../methods/pages.ts";
@@ -30,6 +33,7 @@ import {
 } from "./many-keys.ts";
 import {
   type Codec,
+  type Content,
   decodeCopy,
   encodeJson,
   JSON_OR_BYTES,
@@ -191,6 +195,11 @@ function versionAndTtl({ response }: ApiResult): { version: string; expiresInMs?
   return { version, ...(expiresIn && { expiresInMs: Number(expiresIn) }) };
 }
 
+/** The service parses an item, whereas the other patterns store any bytes. */
+function isInvalidItem({ body }: Content): boolean {
+  return body === "" || exceedsDepth(tryParseJson(`${body}`), LIMITS.jsonDepth);
+}
+
 /** The update outlives its request, because later updates of the key wait for it. */
 function runUpdate(service: Service, update: Update): Promise<unknown> {
   const { clock, random, keepAlive = (work) => work } = service;
@@ -269,12 +278,11 @@ export function createValues(
       signal,
       waitMsMax: deadlineMs ?? service.deadlineMs,
       read: () => readForUpdate(key, { deadlineMs, signal, read }),
-      async change(content) {
-        const value = await change(content ? decodeCopy(content, codec) : null);
-        return {
-          value,
-          content: isBytes ? codec.encode(value ?? null) : encodeJson(value ?? null),
-        };
+      async change(current) {
+        const value = await change(current ? decodeCopy(current, codec) : null);
+        const content = isBytes ? codec.encode(value ?? null) : encodeJson(value ?? null);
+        const isLarge = content.body.length > UPDATE_SHARED_LENGTH_MAX;
+        return { value, content, mayBeRejected: isLarge || (!isBytes && isInvalidItem(content)) };
       },
       async write({ content, version, remainingTtlMs, idempotencyKey }, writeSignal) {
         const conditional: AnyOptions = {

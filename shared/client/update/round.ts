@@ -11,12 +11,12 @@
  */
 import { asRecord } from "../../kernel/as-record.ts";
 import type { Waiter } from "../../kernel/wait-queue.ts";
-import { UPDATE_ATTEMPTS_MAX, UPDATE_GROUP_MAX, UPDATE_SHARED_LENGTH_MAX } from "../limits.ts";
+import { UPDATE_ATTEMPTS_MAX, UPDATE_GROUP_MAX } from "../limits.ts";
 import type { Content } from "../patterns/value-codec.ts";
 import { KvError } from "../problem.ts";
 
 export type Result =
-  | { readonly value: unknown; readonly content: Content }
+  | { readonly value: unknown; readonly content: Content; readonly mayBeRejected?: boolean }
   | { readonly error: unknown };
 
 /** What the other requests know about a call of `update`. It holds only data, because I/O belongs to one request. */
@@ -107,11 +107,11 @@ export class Round {
   endChange(caller: Caller, result: Result, nowMs: number): void {
     const isLate = this.step !== "changing";
     const isFirst = this.members.size === 0;
-    // Only the store knows whether a value is too large, so the next change must not replace it unseen.
-    const isLarge = "content" in result && result.content.body.length > UPDATE_SHARED_LENGTH_MAX;
-    if (isLate || isLarge) caller.sharing = null;
+    // The next change must neither see nor replace a value that the service may reject.
+    const needsOwnWrite = "content" in result && result.mayBeRejected;
+    if (isLate || needsOwnWrite) caller.sharing = null;
     if (!isLate) this.#begin("open", caller, nowMs);
-    if (isLate || (isLarge && !isFirst)) caller.round = null;
+    if (isLate || (needsOwnWrite && !isFirst)) caller.round = null;
     else if (isFirst && "error" in result) caller.result = result;
     else {
       this.members.set(caller, result);

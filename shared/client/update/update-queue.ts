@@ -35,6 +35,8 @@ export type Action =
 export class UpdateQueue {
   /** How long each step last took. Timeouts and polls adapt to it. */
   readonly lastMs: Partial<Record<Step, number>> = { open: 0, changing: 0 };
+  /** When a read last met a known outage. Those waiting then read at once, rather than take turns to fail. */
+  storeDownAtMs: number = Number.NEGATIVE_INFINITY;
   readonly #callers = new WaitQueue<Caller>();
   #round: Round | null = null;
 
@@ -66,7 +68,8 @@ export class UpdateQueue {
     let action: Action | null = null;
     if (me.round) action = this.#memberAction(me, me.round, next, nowMs);
     else if (me === next) action = this.#turnAction(me, nowMs);
-    const mayWait = me.round || nowMs < me.readyAtMs + waitMsMax;
+    const mayWait =
+      me.round || (nowMs < me.readyAtMs + waitMsMax && me.readyAtMs > this.storeDownAtMs);
     if (!mayWait) action ??= { kind: "read", round: this.#newRound(me, nowMs) };
     if (action) {
       me.dueAtMs = nowMs + TURN_TIMEOUT_MS_MAX;

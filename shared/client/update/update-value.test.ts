@@ -110,6 +110,21 @@ describe("waiting updates", () => {
     expect(key.counts).toMatchObject({ reads: 2, writes: 0 });
   });
 
+  it("do not take turns to fail in a known outage, and share again after it", async ({
+    expect,
+  }) => {
+    const down = { status: 503, problem: { storeDown: true } };
+    const onRead = () => {
+      throw down;
+    };
+    const startedAtMs = key.world.clock();
+    expect(await key.results(adds(50, { onRead }))).toEqual(Array(50).fill(down));
+    expect(key.world.clock() - startedAtMs).toBeLessThan(300);
+    await key.results([key.world.sleep(1)]);
+    expect(await key.results(adds(5))).toEqual(upTo(5));
+    expect(key.counts.writes).toBe(1);
+  });
+
   it("all learn of an unknown outcome", async ({ expect }) => {
     const options = failing(UNKNOWN);
     const calls = [add(options), key.update(soldOut, options), add(options)];

@@ -5,6 +5,7 @@
  * The waiting updates of one key in an isolate share a read and a write (`round.ts`). Each caller runs the loop below in its
  * own request, and does what the key's queue tells it to (`update-queue.ts`). Rounds of different isolates race.
  */
+import { asRecord } from "../../kernel/as-record.ts";
 import { boundedCache } from "../../kernel/bounded-cache.ts";
 import { KEYS_MAX } from "../../kernel/wait-queue.ts";
 import type { Content } from "../patterns/value-codec.ts";
@@ -48,7 +49,10 @@ export async function updateValue(runtime: UpdateRuntime, update: Update): Promi
 
   async function read(round: Round) {
     me.storeCalls += 1;
-    const stored = await update.read();
+    const stored = await update.read().catch((error: unknown) => {
+      if (asRecord(asRecord(error)["problem"])["storeDown"]) queue.storeDownAtMs = clock();
+      throw error;
+    });
     queue.lastMs.reading = clock() - round.sinceMs;
     round.open(stored, clock() + queue.gatherMs);
     await change(round);

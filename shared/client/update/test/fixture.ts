@@ -15,6 +15,8 @@ export interface CallOptions extends Partial<Pick<Update, "sharing" | "signal" |
   readonly isolate?: number;
   /** Once true, none of the request's timers and responses arrive, as if even `waitUntil` had ended. */
   readonly hasVanished?: () => boolean;
+  /** Runs when one of this caller's reads reaches the store. */
+  readonly onRead?: () => undefined;
   /** Runs in place of each of this caller's writes, when it reaches the store. */
   readonly onWrite?: (apply: () => void) => void;
 }
@@ -46,7 +48,7 @@ export class SimulatedKey<Value> {
 
   update(change: (value: Value | null) => Value | Promise<Value>, options: CallOptions = {}) {
     const { isolate = 0, sharing = [], signal, waitMsMax = 10_000 } = options;
-    const { hasVanished, onWrite = (apply) => apply() } = options;
+    const { hasVanished, onRead, onWrite = (apply) => apply() } = options;
     const { world, counts } = this;
     const inRequest = <Result>(work: Promise<Result>, abort?: AbortSignal) =>
       new Promise<Result>((resolve, reject) => {
@@ -80,7 +82,7 @@ export class SimulatedKey<Value> {
       read: () => {
         counts.reads += 1;
         return inRequest(
-          roundTrip(() => this.#stored),
+          roundTrip(() => onRead?.() ?? this.#stored),
           signal,
         );
       },
