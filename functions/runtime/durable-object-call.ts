@@ -109,7 +109,7 @@ export interface NamedObject<Stub> {
   readonly objects: ObjectLookup;
   readonly name: string;
   /** Sends every call, even while the object is down. */
-  readonly skipsBreaker?: true;
+  readonly skipsBreaker?: boolean | undefined;
 }
 
 /**
@@ -134,7 +134,8 @@ export async function callNamedObject<Stub, Reply>(
     options,
     () => invoke(stub),
     link,
-    () => probeObject(stub),
+    // An exception may break a stub, so the probe has its own.
+    () => probeObject(stubs(object.name)),
   );
 }
 
@@ -144,7 +145,8 @@ async function probeObject(stub: unknown): Promise<void> {
     const { availabilityProbe } = asRecord(stub);
     if (typeof availabilityProbe === "function") await availabilityProbe();
   } catch (error) {
-    if (!isMissingMethod(error)) throw error;
+    // The message is undocumented. If recovery depended on it alone, a new wording would keep the breaker open.
+    if (!(error instanceof TypeError || isMissingMethod(error))) throw error;
   }
 }
 
@@ -162,7 +164,7 @@ function getLink(
 ): StoreLink {
   const linkCache = links.get(objects) ?? boundedCache<StoreLink>(LINK_CACHE_OPTIONS);
   links.set(objects, linkCache);
-  const key = `${of.binding} ${name}`;
+  const key = `${of.binding} ${!skipsBreaker} ${name}`;
   const link = linkCache.get(key, 0) ?? newLink(clock, !skipsBreaker);
   linkCache.set(key, link, 0);
   return link;

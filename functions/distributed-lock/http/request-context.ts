@@ -36,8 +36,8 @@ export function createLockContext(call: SpaceCall): RequestContext {
     of: LOCK_SERVER,
     objects: deps.isolate.objects,
     name,
-    skipsBreaker: true,
-  } as const;
+    skipsBreaker: call.spec.mutates,
+  };
   const outcome = call.spec.mutates ? "unknown" : "not_applied";
   const callerFor =
     (stores: { readonly attempts: Attempts; readonly traffic: StoreTraffic }): CallSpace =>

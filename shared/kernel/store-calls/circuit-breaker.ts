@@ -31,7 +31,7 @@ export const OPEN_DURATION_MS = 1_000;
 export const COUNTED_TIMEOUT_MS_MIN = 300;
 
 const DOWN_AFTER_MS = 5_000;
-/** Lower than `FAILURES_TO_OPEN`, because a hanging store fails only a few requests in that time. */
+/** Timeouts that span `DOWN_AFTER_MS` need no such minimum, because a single request may hang for that long. */
 const FAILURES_TO_BE_DOWN = 3;
 /** While calls keep coming, trials fail at most this far apart. An outage is assumed to last this long after a failure. */
 const FAILURE_GAP_MS = 1_500;
@@ -49,7 +49,7 @@ export interface Breaker {
   state(nowMs: number): BreakerState;
   /** Whether the store is down, and already was at `atMs`. */
   isDown(atMs: number): boolean;
-  /** Whether the breaker is open without a recent failure to confirm it. */
+  /** Whether the breaker is open on a single failure, or without a recent one to confirm it. */
   isOutdated(nowMs: number): boolean;
   /** Milliseconds until the next trial; 0 when requests are admitted. */
   retryAfterMs(nowMs: number): number;
@@ -61,24 +61,25 @@ export function breaker(failuresToOpen: number = FAILURES_TO_OPEN): Breaker {
   let firstFailureAtMs = 0;
   let lastFailureAtMs = 0;
   let failingSinceMs = 0;
+  let hasHung = false;
   let isOpen = false;
   let trialAtMs = 0;
 
   const succeeded = () => {
     failures = 0;
+    hasHung = false;
     isOpen = false;
   };
 
   const hasPersisted = () => lastFailureAtMs - firstFailureAtMs >= FAILURE_SPAN_MS_MIN;
   const isDown = (atMs: number) =>
-    failures >= FAILURES_TO_BE_DOWN &&
-    hasPersisted() &&
+    (hasHung || (failures >= FAILURES_TO_BE_DOWN && hasPersisted())) &&
     atMs - lastFailureAtMs < OUTAGE_TTL_MS &&
     Math.min(atMs, lastFailureAtMs + FAILURE_GAP_MS) - failingSinceMs >= DOWN_AFTER_MS;
 
   return {
     isDown,
-    isOutdated: (nowMs) => isOpen && nowMs - lastFailureAtMs > FAILURE_GAP_MS,
+    isOutdated: (nowMs) => isOpen && (failures === 1 || nowMs - lastFailureAtMs > FAILURE_GAP_MS),
     admits(nowMs) {
       isOpen ||= isDown(nowMs);
       if (!isOpen) return true;
@@ -100,6 +101,9 @@ export function breaker(failuresToOpen: number = FAILURES_TO_OPEN): Breaker {
       }
       // Probes are a second apart however long they take, so that even a slow store is back in use within two.
       if (!isOpen || !isDown(nowMs)) trialAtMs = nowMs + OPEN_DURATION_MS;
+      // One lost request must not block a healthy store, so the next call probes it.
+      if (failures === 0) trialAtMs = nowMs;
+      hasHung ||= fault === "timeout" && nowMs - failingSinceMs >= DOWN_AFTER_MS;
       failures += 1;
       lastFailureAtMs = nowMs;
       isOpen ||= failures >= failuresToOpen && hasPersisted();

@@ -190,7 +190,9 @@ export function storeLink({
         hasTimedOut = true;
         isUnresponsive ||= wasTimeoutAdequate && timeoutMs >= COUNTED_TIMEOUT_MS_MIN;
         const nowMs = clock();
-        breaker?.failed("timeout", wasTimeoutAdequate ? timeoutMs : 0, nowMs);
+        // An outage cannot have begun before the store's latest response.
+        const silentMs = Math.max(nowMs - latestResponse.atMs, COUNTED_TIMEOUT_MS_MIN);
+        breaker?.failed("timeout", wasTimeoutAdequate ? Math.min(timeoutMs, silentMs) : 0, nowMs);
         const lateMs = endsAtMs(TIMEOUT_MAX_MS) - nowMs;
         const isSlotFree = nowMs >= lateRequestOpenUntilMs;
         if (isSlotFree) lateRequestOpenUntilMs = nowMs + lateMs;

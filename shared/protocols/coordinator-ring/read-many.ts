@@ -78,7 +78,9 @@ async function readBatch(
     const { configuration, places, isLeaderless } = group;
     const keys = places.map(({ key }) => key);
     const [leader = "", ...others] = nodesOf(configuration);
-    const targets = isLeaderless ? others : [leader, ...chooseFollowers(configuration, client)];
+    const fewest = isLeaderless ? others : [leader, ...chooseFollowers(configuration, client)];
+    // In a known outage, probe all nodes at once, so that the waits do not add up.
+    const targets = client.isQuorumDown?.(configuration) ? [leader, ...others] : fewest;
     for (const node of targets) {
       const withValues = isLeaderless || node === leader;
       const requests = byNode.get(node) ?? [];

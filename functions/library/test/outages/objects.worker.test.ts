@@ -71,7 +71,12 @@ it("a waiter that leaves during a reset still withdraws its request", async () =
   expect(calls).toHaveLength(2);
 });
 
-it("a probe finds that an object is back", async () => {
+const REWORDED = { availabilityProbe: () => Promise.reject(new TypeError("No such method.")) };
+
+it.for([
+  ["this runtime's error", env],
+  ["another wording", { SSTABLE_STORE: { getByName: () => REWORDED } }],
+] as const)("a probe finds that an object is back, given %s", async ([, bindings]) => {
   let nowMs = Date.now();
   const clock = () => nowMs;
   const scope = {
@@ -82,7 +87,7 @@ it("a probe finds that an object is back", async () => {
   };
   const object = {
     of: objectBinding("SSTABLE_STORE"),
-    objects: createObjectLookup(env),
+    objects: createObjectLookup(bindings),
     name: newName(),
   };
   const call = (invoke: () => Promise<string>) =>

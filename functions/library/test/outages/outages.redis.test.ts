@@ -17,6 +17,10 @@ const send: Call = ({ kv }) => kv.topic("views").send(1);
 const visit: Call = (site) => site.visit("/session");
 const setItem: Call = ({ kv }) => kv.items.set("a", 1);
 const load: Call = ({ kv }) => kv.cached("a", () => 1);
+const checkOrFail: Call = ({ kv }) => {
+  const { name, ...policy } = POLICY;
+  return kv.rateLimit(name, { ...policy, onError: "closed" }).check("ann");
+};
 
 /** The calls behind each row of the table in `docs/concepts.md`. */
 const ROWS: readonly (readonly [label: string, store: Store, ...calls: Call[]])[] = [
@@ -199,6 +203,51 @@ describe.each(TRANSPORTS)("the %s", (transport) => {
     await site.measure(() => sleep(500));
     site.states.redis = "up";
     expect(await site.measure(() => load(site))).toMatchObject({ result: "ok", ms: 0 });
+  });
+});
+
+describe("a quiet isolate", () => {
+  const path = { space: "main", name: "a" };
+
+  it.for<readonly [string, Store, Call]>([
+    ["a limiter that fails closed", "redis", checkOrFail],
+    ["ring.get", "node", ({ kv }) => kv.ring.get("a")],
+    ["ring.getMany", "node", ({ kv }) => kv.ring.getMany([..."abcdefghijklmnopqrst"])],
+    [
+      "a lock's state",
+      "object",
+      ({ kv }) => kv.request("GET /distributed-lock/{space}/locks/{name}", { path }),
+    ],
+  ])("fails fast after one call has hung: %s", async ([, store, call]) => {
+    const site = new Site();
+    site.states[store] = "hanging";
+    expect((await site.measure(() => call(site))).ms).toBeGreaterThan(5_000);
+    for (const pauseMs of [0, 3_000]) {
+      await site.measure(() => sleep(pauseMs));
+      expect((await site.measure(() => call(site))).ms).toBeLessThanOrEqual(400);
+    }
+  });
+
+  it("serves the calls that follow one lost request", async () => {
+    const site = new Site();
+    site.states.redis = "hanging";
+    await site.measure(() => checkOrFail(site));
+    site.states.redis = { delayMs: 100 };
+    const overlapping = () => Promise.all([send(site), sleep(10).then(() => send(site))]);
+    expect(await site.measure(overlapping)).toMatchObject({ result: "ok" });
+  });
+
+  it("does not date an outage back to a request that was lost while others were served", async () => {
+    const site = new Site();
+    site.states.redis = "hanging";
+    const lost = checkOrFail(site).catch(() => {});
+    await site.measure(() => sleep(8_500));
+    site.states.redis = "up";
+    await site.measure(() => send(site).then(() => lost));
+    site.states.redis = "dead";
+    await site.keepCalling(() => load(site), 1_500);
+    site.states.redis = "up";
+    expect(await site.measure(() => send(site))).toMatchObject({ result: "ok" });
   });
 });
 

@@ -148,6 +148,7 @@ export class Site {
       REDIS_SHARDS: JSON.stringify([{ id: "s", primary: database("shard"), replicas: [] }]),
       RING_COORDINATOR: binding({ map: async () => RING_MAP, complain: async () => {} }),
       SHARD_DIRECTORY: binding({ map: async () => ({ kind: "map", map: SHARD_MAP }) }),
+      LOCK_SERVER: binding(new Proxy({}, { get: () => unreachable })),
       SSTABLE_STORE: binding(new Proxy({}, { get: () => unreachable })),
     };
   }
