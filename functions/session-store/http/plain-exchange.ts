@@ -29,7 +29,10 @@ export function plainExchange(
   let session: CurrentSession | null | undefined;
   const header = (name: string) =>
     name === "Cookie"
-      ? withStoredCookie(headers.get(name) ?? "", { name: context.name, value: storedCookie() })
+      ? withStoredCookie(headers.get(name) ?? "", {
+          name: context.name,
+          value: readFromStore(store, context.name),
+        })
       : (headers.get(name) ?? undefined);
   const exchange: PlainExchange = {
     req: { method, url, header },
@@ -67,7 +70,9 @@ export function plainExchange(
     },
   };
   const context = requestCookieContext(exchange);
-  const storedCookie = () => readFromStore(store, context.name);
+  // Until it is migrated, a session has only the host-only cookie.
+  const storedCookie = () =>
+    readFromStore(store, context.name) || readFromStore(store, (context.hostOnly ?? context).name);
   let knownCookie = storedCookie();
   return exchange;
 }

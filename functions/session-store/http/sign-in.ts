@@ -144,11 +144,12 @@ async function startSession(
   // Another user is still signed in on this browser. Do not adopt their cart.
   if (created.kind === "other_user")
     created = await createSession(access, { ...options, replaces });
+  const spared = cookies.ignored.filter(
+    (cookie) => !ignored.includes(cookie) && cookie.publicId !== replaces?.publicId,
+  );
   if (created.kind !== "created") {
     // Only a sign-in that succeeds spares the sessions of other tenants.
-    const isSpared = (cookie: SessionCookie) =>
-      !ignored.includes(cookie) && cookie.publicId !== replaces?.publicId;
-    await endSessions(access, cookies.ignored.filter(isSpared));
+    await endSessions(access, spared);
     return created;
   }
   logIfCookieIsLate(exchange);
@@ -163,7 +164,7 @@ async function startSession(
   const session = buildNewSession(created, options) ?? (await loadSession(access, cookie));
   if (session === null) return created;
   if (current) current.become(getAccess, cookie, { session });
-  else exchange.setSession(new CurrentSession(getAccess, cookie, { session }));
+  else exchange.setSession(new CurrentSession(getAccess, cookie, { session }, spared));
   return created;
 }
 

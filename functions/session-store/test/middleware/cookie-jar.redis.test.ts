@@ -268,6 +268,11 @@ describe("a browser with a shared and a host-only cookie", () => {
       false,
       (c: Context) => signInTo("staff")(c).then(() => signInTo("main")(c)),
     ],
+    [
+      "signs in to another tenant, and then out",
+      false,
+      (c: Context) => signInTo("staff")(c).then(() => c.get("session").end()),
+    ],
     ["fails to sign in to another tenant", false, signInTo("staff", tooLarge)],
     ["throws past Hono", false, () => Promise.reject("broken")],
   ] as const)(

@@ -84,6 +84,17 @@ describe("withSession with a cookie store", () => {
     expect([status, headers.getSetCookie()]).toEqual([200, [expect.stringContaining(`${NAME}=;`)]]);
   });
 
+  it("sees an internal sign-out of a browser that has no shared cookie yet", async ({ expect }) => {
+    const { visit } = newRequest({ Cookie: await signedIn({ userId: "ann" }) });
+    const shared = { SESSION_COOKIE_DOMAIN: "shop.test" };
+    const users = await visit(async (visitor) => {
+      const before = userOf(visitor);
+      await visit(({ session }) => session?.endOrThrow(), shared);
+      return [before, userOf(visitor)];
+    }, shared);
+    expect(users).toEqual(["ann", undefined]);
+  });
+
   it("accepts no cookie from the store that it rejects in the header", async ({ expect }) => {
     const [ann, bob] = [await signedIn({ userId: "ann" }), await signedIn({ userId: "bob" })];
     const users = [bob, `${ann}; ${bob}`, `a=1; \u00a0${bob}`].map((Cookie) =>
