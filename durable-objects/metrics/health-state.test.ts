@@ -6,8 +6,8 @@ import { HealthState } from "./health-state.ts";
 const START_MS = 1_000_000_000;
 
 /** A hub that is restarted between any two calls. Times are in seconds. */
-function hub() {
-  let text = "{}";
+function hub(stored = "{}") {
+  let text = stored;
   const at = <Reply>(seconds: number, call: (watch: HealthState, nowMs: number) => Reply) => {
     const watch = new HealthState(JSON.parse(text));
     const reply = call(watch, START_MS + seconds * 1_000);
@@ -206,6 +206,15 @@ describe("a group with alertOnDeadLetters", () => {
     expect(counts(86_400)).toEqual({ due: 0, known: 0 });
     note(86_401, changed, { ...changed, group: "other" });
     expect(counts(86_401)).toEqual({ due: 1, known: 0 });
+  });
+
+  it("is watched by a hub whose state 0.4.0 stored (format 11)", ({ expect }) => {
+    const { note, evaluate, stopped } = hub(
+      '{"surveyAtMs":0,"marker":null,"markerAtMs":0,"isUsedSinceMarker":false,"isEmptied":false,"streaks":[],"groups":[["main/orders/mails",{"of":"main/orders","group":"mails","readAtMs":1,"sentAtMs":2,"silentMs":30000,"sinceMs":1000000000}]],"gauges":[],"patterns":[],"topics":["main/orders"],"stores":[]}',
+    );
+    expect([stopped(60), evaluate(60).deadLetters]).toEqual([["mails"], { due: [], known: [] }]);
+    note(61, read(true));
+    expect(evaluate(61).deadLetters?.due).toMatchObject([group]);
   });
 
   it("is probed every five minutes while it has dead letters", ({ expect }) => {

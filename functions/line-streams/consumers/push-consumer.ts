@@ -116,7 +116,8 @@ export class PushConsumer {
       this.#runController = new AbortController();
       this.#ctx.waitUntil(this.#run(state.of, this.#runController.signal));
     }
-    if (this.#hook) this.#ctx.waitUntil(this.#hook.callNext());
+    // The run may be waiting for the share of the budget that the call holds.
+    if (this.#hook) this.#ctx.waitUntil(this.#hook.callNext().then(() => this.#resume()));
   }
 
   async #run(of: ConsumedGroup, stopSignal: AbortSignal): Promise<void> {

@@ -148,6 +148,37 @@ describe("onDeadLetter", () => {
     expect(letters.map(({ payload }) => payload)).toEqual([1, 3]);
   });
 
+  it("hands its place to a waiting message without waiting for an alarm", async () => {
+    const { open, pass } = gate();
+    const { topic, letters, seen, object, alarm } = failing({
+      parallel: 5,
+      handle: ({ payload }) => (payload === "bad" ? fail() : hang()),
+      onDeadLetter: pass,
+    });
+    await topic.send("bad");
+    await until(() => letters.length > 0);
+    for (const n of [1, 2, 3, 4, 5]) await topic.send(n);
+    await until(async () => seen.length === 5 && Number(await alarm()) > Date.now() + 2_000);
+    await runInDurableObject(object(), (_, { storage }) => storage.deleteAlarm());
+    open();
+    await until(() => seen.length === 6);
+  });
+
+  it("is called by an object that has only the state of 0.4.0 (format 11)", async () => {
+    const { name, topic, letters, object, crash, isDone } = failing();
+    await topic.send(1);
+    await until(() => letters.length > 0 && isDone());
+    await runInDurableObject(object(), (_, { storage }) => {
+      const of = { tenant: "test", topic: name, group: "g" };
+      storage.kv.put("consumed", { of, expectedUntilMs: 0, failures: 0 });
+      storage.sql.exec("DROP TABLE dead_letter_calls");
+      return storage.sync();
+    });
+    await crash();
+    await topic.send(2);
+    await until(() => letters.some(({ payload }) => payload === 2));
+  });
+
   it("must be a function", ({ expect }) => {
     const g = Object({ handle() {}, onDeadLetter: "alert" });
     expect(() => consumers({ t: { g } })).toThrow("onDeadLetter must be a function");
