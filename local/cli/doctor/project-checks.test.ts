@@ -196,6 +196,8 @@ export default app;`;
     ['app.use("/sign/*", auth);', "missing"],
     ['app.use("/sign-in/root", auth);', "missing"],
     ["admin.use(auth);", "missing"],
+    ["const admin = new Hono()\n  .use(auth);", "missing"],
+    ["admin.use(logger()).use(auth);", "missing"],
     ["app.use(logger()); // app.use(auth);", "missing"],
     ['app.use("*", logger(), /* auth, */ cors({ origin: ["a", "b"] }),);', "missing"],
     ["const limit = rateLimit({ key: (c) => id(c, 1) });\napp.use(limit);", "missing"],
@@ -207,6 +209,7 @@ export default app;`;
   it.for([
     ['app.use("/a/*", auth); app.route("/a", sessionStore);', "warning"],
     ['api.route("/a", sessionStore); app.use("/v1/a/*", auth); app.route("/v1", api);', "warning"],
+    ['const app = new Hono().use(auth);\napp.route("/a", sessionStore);', "warning"],
     ['app.route("/a", sessionStore); app.use(auth);', "missing"],
     ['app.use("/sign-in/*", auth); app.route("/a", sessionStore);', "missing"],
     ['app.use("/a/*", auth).route("/a", sessionStore).route("/b", sessionStore);', "missing"],
@@ -219,6 +222,17 @@ export default app;`;
     ["cors(), rateLimit({ limit: 5 }), ", "missing"],
   ] as const)("grade a sign-in with the handlers %s as %s", async ([list, grade], { expect }) => {
     expect(await gradeOf({ "src/session-store.ts": routeOf(list, "signIn") })).toBe(grade);
+  });
+
+  it.for([
+    ['export { rateLimit as guard } from "edge-kv-patterns/rate-limiting";', "missing"],
+    ['import { cors } from "hono/cors";\nexport const guard = cors();', "missing"],
+    ['import { cors } from "hono/cors";\nexport const guard = requireUser();', "warning"],
+    ['export { basicAuth as guard } from "hono/basic-auth";', "warning"],
+    ['export { guard } from "./middleware";', "warning"],
+  ] as const)("grade a sign-in behind the module %s as %s", async ([code, grade], { expect }) => {
+    const entry = `import { guard } from "./middleware";\napp.use(guard);\n${ROUTED}`;
+    expect(await gradeOf({ "src/middleware.ts": code, "src/index.ts": entry })).toBe(grade);
   });
 
   it("are reported if their guard is removed or turned on", async ({ expect }) => {

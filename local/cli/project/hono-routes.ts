@@ -9,7 +9,7 @@ import type { SourceFile } from "./sources.ts";
 export interface Registration {
   readonly file: SourceFile;
   readonly offset: number;
-  /** The app's variable, or undefined within a chain of calls. */
+  /** The app's variable, or undefined if it is not known. */
   readonly app: string | undefined;
   readonly method: string;
   readonly path: string;
@@ -20,6 +20,8 @@ export interface Registration {
 /** The lookbehind skips a call in a trailing comment. */
 const CALL = /(?:\b(\w+)\s*)?\.(use|all|post|route)\((?<![\s;]\/\/.*)/g;
 const TOKEN = /\/\/.*|\/\*[\s\S]*?\*\/|(["'])(?:\\.|(?!\1)[^\\\n])*\1|`[^`]*`|\S/g;
+/** The start of a top-level statement, and the app that it creates or calls. */
+const STATEMENT = /^(?:(?:export )?const (\w+)\s*=\s*new Hono\b|(\w+)\s*\.|\w)/gm;
 const NESTING_MAX = 5;
 
 /** The modules whose middleware checks no password: ours, and Hono's except for these. */
@@ -34,12 +36,18 @@ export function findRegistrations(file: SourceFile): Registration[] {
     return {
       file,
       offset: index,
-      app,
+      app: app ?? findChainedApp(file.text.slice(0, index + 1)),
       method,
       path: path ?? (method === "use" ? "*" : ""),
       handlers,
     };
   });
+}
+
+/** @param code the text up to a call within a chain of calls */
+function findChainedApp(code: string): string | undefined {
+  const [, created, called] = [...code.matchAll(STATEMENT)].at(-1) ?? [];
+  return created ?? called;
 }
 
 /** @param code the text after a call's opening parenthesis */
@@ -70,7 +78,7 @@ export function mayBeGuarded(
     ...earlier.flatMap(({ handlers }) => handlers),
     ...route.handlers.slice(0, -1),
   ];
-  if (middleware.some((code) => !isHarmless(code, file))) return true;
+  if (middleware.some((code) => !isHarmless(code, file, files))) return true;
   const mounts =
     depth < NESTING_MAX
       ? files.flatMap(findRegistrations).filter((one) => isMountOf(one, route))
@@ -97,21 +105,33 @@ function isMountOf(
 ): boolean {
   if (method !== "route") return false;
   if (file === route.file) return name === route.app;
-  const moduleName = (path = "") => /([^/]+?)(?:\/index)?(?:\.[cm]?[jt]sx?)?$/.exec(path)?.[1];
-  return moduleName(importedFrom(name, file)) === moduleName(route.file.path);
+  return moduleName(findImport(name, file)?.from) === moduleName(route.file.path);
 }
 
-/** Recognizes `cors(…)`, and `limit` after `const limit = rateLimit(…)`. */
-function isHarmless(code: string, file: SourceFile): boolean {
+const moduleName = (path = "") => /([^/]+?)(?:\/index)?(?:\.[cm]?[jt]sx?)?$/.exec(path)?.[1];
+
+/** Recognizes `cors(…)`, and `limit` after `const limit = rateLimit(…)`, also in another of the project's files. */
+function isHarmless(code: string, file: SourceFile, files: readonly SourceFile[]): boolean {
   const [name] = /^\w+/.exec(code) ?? [];
   if (name === undefined) return false;
   const factory = new RegExp(String.raw`\bconst ${name}\b[^=\n]*=\s*(\w+)[(<]`).exec(
     file.text,
   )?.[1];
-  return HARMLESS_MODULE.test(importedFrom(factory ?? name, file) ?? "");
+  const imported = findImport(factory ?? name, file);
+  if (imported === undefined) return false;
+  if (HARMLESS_MODULE.test(imported.from)) return true;
+  const others = files.filter((one) => one !== file);
+  const modules = others.filter(({ path }) => moduleName(path) === moduleName(imported.from));
+  return modules.length > 0 && modules.every((one) => isHarmless(imported.name, one, others));
 }
 
-function importedFrom(name: string, { text }: SourceFile): string | undefined {
-  const imports = [...text.matchAll(/\bimport\s([^;"']+)from\s*["']([^"']+)/g)];
-  return imports.find(([, names = ""]) => names.split(/[^\w$]+/).includes(name))?.[2];
+/** Returns the module from which a name is imported or re-exported, and its name there. */
+function findImport(name: string, { text }: SourceFile) {
+  const imports = [
+    ...text.matchAll(/\b(?:import\s|export\s*(?=\{[^}]*\}\s*from))([^;"']+)from\s*["']([^"']+)/g),
+  ];
+  const [, names = "", from] =
+    imports.find(([, list = ""]) => list.split(/[^\w$]+/).includes(name)) ?? [];
+  const alias = [...names.matchAll(/(\w+)\s+as\s+(\w+)/g)].find(([, , local]) => local === name);
+  return from === undefined ? undefined : { from, name: alias?.[1] ?? name };
 }
