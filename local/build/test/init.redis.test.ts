@@ -1,7 +1,7 @@
 import { execFile, spawn } from "node:child_process";
 import { once } from "node:events";
 import { existsSync, lstatSync } from "node:fs";
-import { mkdir, mkdtemp, readFile, rm, symlink, writeFile } from "node:fs/promises";
+import { mkdir, mkdtemp, readdir, readFile, rm, symlink, writeFile } from "node:fs/promises";
 import { request } from "node:http";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -12,6 +12,7 @@ import { afterAll, beforeAll, describe, expect, inject, it, onTestFinished } fro
 import { createClient } from "../../../shared/client/index.ts";
 import { PATTERNS } from "../../../shared/patterns.ts";
 import { readApp } from "../../cli/dev/app-file.ts";
+import { RELAY_VARIABLE } from "../../cli/dev/objects/wire.ts";
 import { TSCONFIG } from "../../cli/init/project-files.ts";
 import { readProject, setting } from "../../cli/project/project.ts";
 import { ROOT } from "../../command-support/install-location.ts";
@@ -53,7 +54,8 @@ async function dev(project: string, passedOn = ["--inspector-port", "0"]) {
   const args = ["--port", `${port}`, "--redis-port", `${redisPort}`, "--", ...passedOn];
   const child = spawn(process.execPath, [join(ROOT, "local/cli/dev/main.ts"), ...args], {
     cwd: join(installed.folder, project),
-    env: { ...process.env, ...QUIET_WRANGLER_ENV },
+    // Wrangler stores traces in the project by default.
+    env: { ...process.env, ...QUIET_WRANGLER_ENV, X_LOCAL_OBSERVABILITY: "true" },
   });
   const ended = once(child, "close");
   const stop = (signal: NodeJS.Signals) => {
@@ -269,6 +271,7 @@ describe("dev", () => {
       import "edge-kv-patterns/monitoring";
       import "edge-kv-patterns/tooling";
       import { getPlatformProxy } from "wrangler";
+      console.log("Relay:", process.env.${RELAY_VARIABLE});
       const proxy = await getPlatformProxy();
       await proxy.env.KV.put("a", "b");
       await proxy.dispose();
@@ -294,6 +297,13 @@ describe("dev", () => {
     const state = join(projectDir, ".wrangler", "state");
     expect(existsSync(join(state, "v3", "kv", "a"))).toBe(true);
     expect(lstatSync(join(state, "platform-proxy", "do")).isDirectory()).toBe(true);
+    // A dev server may serve any file in the project.
+    const secret = /Relay: .*"secret":"([^"]+)/.exec(said())?.[1] ?? expect.unreachable();
+    const entries = await readdir(projectDir, { recursive: true, withFileTypes: true });
+    for (const { parentPath, name } of entries.filter((entry) => entry.isFile())) {
+      const path = join(parentPath, name);
+      expect((await readFile(path).catch(() => "")).includes(secret), path).toBe(false);
+    }
     expect(running("workerd")).not.toEqual([]);
     await stop("SIGINT");
     expect(running("workerd")).toEqual([]);

@@ -6,10 +6,18 @@
 import { declaredGroups } from "../../../../shared/config/consumer-groups.ts";
 import { registerClass, toClassName } from "../../../../shared/config/exported-objects.ts";
 import { useProxyState } from "./proxy-state.ts";
-import { decode, encode, type ObjectCall, RELAY_VARIABLE, type Relay } from "./wire.ts";
+import {
+  decode,
+  encode,
+  type ObjectCall,
+  RELAY_VARIABLE,
+  type Relay,
+  SECRET_HEADER,
+} from "./wire.ts";
 
 const {
   url = "",
+  secret = "",
   proxyState,
   bindings = [],
   groups = [],
@@ -18,7 +26,11 @@ const {
 const { fetch } = globalThis;
 
 async function send(call: ObjectCall): Promise<unknown> {
-  const response = await fetch(url, { method: "POST", body: JSON.stringify(encode(call)) });
+  const response = await fetch(url, {
+    method: "POST",
+    headers: { [SECRET_HEADER]: secret },
+    body: JSON.stringify(encode(call)),
+  });
   if (!response.ok) throw new Error(await response.text());
   return decode(await response.json());
 }

@@ -1,7 +1,7 @@
 /** @module Runs in the Worker that `dev` starts beside a framework's dev server, and makes the calls that `preload.ts` sends. */
 import { declaredGroups } from "../../../../shared/config/consumer-groups.ts";
 import { exportedNamespace } from "../../../../shared/config/exported-objects.ts";
-import { decode, encode, hashPath, type ObjectCall } from "./wire.ts";
+import { decode, encode, hashSecret, type ObjectCall, SECRET_HEADER } from "./wire.ts";
 
 type Namespace = { getByName(name: string): Record<string, (...args: unknown[]) => unknown> };
 type Env = Readonly<Record<string, Namespace | undefined>>;
@@ -10,12 +10,12 @@ interface Worker {
   fetch(request: Request, env: Env, context: unknown): Response | Promise<Response>;
 }
 
-/** @param pathHash identifies a path that is secret, because these calls need no API key */
-export function withRelay(worker: Worker, pathHash: string): Worker {
+/** @param secretHash authenticates the relayed calls, which have no API key */
+export function withRelay(worker: Worker, secretHash: string): Worker {
   return {
     ...worker,
     async fetch(request, env, context) {
-      if ((await hashPath(new URL(request.url).pathname)) !== pathHash)
+      if ((await hashSecret(request.headers.get(SECRET_HEADER) ?? "")) !== secretHash)
         return worker.fetch(request, env, context);
       if (request.method === "GET") return Response.json([...declaredGroups]);
       const [binding, name, method, args] = decode(await request.json()) as ObjectCall;

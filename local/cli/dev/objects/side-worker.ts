@@ -26,7 +26,7 @@ import {
 import { appCommand, urlWatcher } from "../app-command.ts";
 import { examplesArguments } from "../app-environment.ts";
 import { createProxyState } from "./proxy-state.ts";
-import { hashPath, RELAY_VARIABLE, type Relay } from "./wire.ts";
+import { hashSecret, RELAY_VARIABLE, type Relay, SECRET_HEADER } from "./wire.ts";
 
 /** After a build error, Wrangler neither starts nor exits. */
 const START_TIMEOUT_MS = 60_000;
@@ -51,8 +51,8 @@ export async function startSideWorker(options: SideWorkerOptions): Promise<SideW
   const { project, env, stopped, log } = options;
   const entry = readWrapperEntry(project);
   if (entry === null) return null;
-  const path = `/${randomUUID()}`;
-  const args = prepareWorker(project, entry, await hashPath(path));
+  const secret = randomUUID();
+  const args = prepareWorker(project, entry, await hashSecret(secret));
   const proxyState = createProxyState(project.dir);
   let onReady = (_origin: string) => {};
   const ready = new Promise<string>((resolve) => {
@@ -76,7 +76,7 @@ export async function startSideWorker(options: SideWorkerOptions): Promise<SideW
   }).then(() => null);
   const timer = setTimeout(() => stop.abort("SIGTERM"), START_TIMEOUT_MS);
   const origin = await Promise.race([ready, ended]);
-  const groups = origin === null ? null : await fetchGroups(origin + path, signal);
+  const groups = origin === null ? null : await fetchGroups({ url: origin, secret }, signal);
   clearTimeout(timer);
   if (origin === null || groups === null) {
     stop.abort("SIGTERM");
@@ -95,7 +95,8 @@ export async function startSideWorker(options: SideWorkerOptions): Promise<SideW
     origin,
     env: {
       [RELAY_VARIABLE]: JSON.stringify({
-        url: origin + path,
+        url: origin,
+        secret,
         proxyState,
         bindings,
         groups,
@@ -110,8 +111,11 @@ export async function startSideWorker(options: SideWorkerOptions): Promise<SideW
 }
 
 /** Returns null if the Worker does not respond. */
-function fetchGroups(url: string, signal: AbortSignal): Promise<Relay["groups"] | null> {
-  return fetch(url, { signal })
+function fetchGroups(
+  { url, secret }: Pick<Relay, "url" | "secret">,
+  signal: AbortSignal,
+): Promise<Relay["groups"] | null> {
+  return fetch(url, { headers: { [SECRET_HEADER]: secret }, signal })
     .then((response) => response.json() as Promise<Relay["groups"]>)
     .catch(() => null);
 }
@@ -120,7 +124,7 @@ function fetchGroups(url: string, signal: AbortSignal): Promise<Relay["groups"] 
  * Writes the Worker's modules and returns Wrangler's arguments. The build output may not exist and changes with every
  * build, so a copy of the entry imports a stand-in for it: `wrangler dev` ignores `--alias`.
  */
-function prepareWorker(project: Project, entry: TextFile, pathHash: string): string[] {
+function prepareWorker(project: Project, entry: TextFile, secretHash: string): string[] {
   const dir = join(project.dir, ".wrangler", "edge-kv-patterns");
   const copy = `./entry${extname(entry.path)}`;
   // Wrangler requires every declared class. The entry's own exports take precedence over these.
@@ -139,7 +143,7 @@ export default { fetch: () => new Response("The dev server has this page.", { st
     "main.js": `import { withRelay } from ${JSON.stringify(programPath("local/cli/dev/objects/relay"))};
 import worker from "${copy}";
 export * from "${copy}";
-export default withRelay(worker, "${pathHash}");`,
+export default withRelay(worker, "${secretHash}");`,
   };
   mkdirSync(join(dir, "assets"), { recursive: true });
   for (const [name, text] of Object.entries(modules)) writeFileSync(join(dir, name), text);

@@ -35,10 +35,13 @@ function mapValues(object: object, convert: (value: unknown) => unknown): object
   return Object.fromEntries(Object.entries(object).map(([key, value]) => [key, convert(value)]));
 }
 
-/** The Worker's files contain only this hash of the relay's path, because a dev server may serve them. */
-export async function hashPath(path: string): Promise<string> {
+/** Carries the relay's secret, which must not be in the URL: Wrangler stores traces of requests in the project. */
+export const SECRET_HEADER = "Kv-Relay-Secret";
+
+/** The Worker's files contain only this hash of the relay's secret, because a dev server may serve them. */
+export async function hashSecret(secret: string): Promise<string> {
   return toBase64(
-    new Uint8Array(await crypto.subtle.digest("SHA-256", new TextEncoder().encode(path))),
+    new Uint8Array(await crypto.subtle.digest("SHA-256", new TextEncoder().encode(secret))),
   );
 }
 
@@ -46,10 +49,11 @@ export async function hashPath(path: string): Promise<string> {
 export const RELAY_VARIABLE = "EDGE_KV_PATTERNS_OBJECTS";
 
 export interface Relay {
-  /** Where to post an `ObjectCall`. Its path is a secret. */
+  /** Where to post an `ObjectCall`. */
   readonly url: string;
+  readonly secret: string;
   /** The folder in which the dev server's platform proxy keeps its state. */
-  readonly proxyState: string;
+  readonly proxyState: string | undefined;
   readonly bindings: readonly string[];
   /** The consumer groups that a send must wake, by topic. */
   readonly groups: readonly (readonly [topic: string, groups: readonly string[]])[];
