@@ -57,15 +57,15 @@ describe("an error that Neon returns before it sends the statement", () => {
   }
 
   const passing = [
-    [500, "Too many connections to this endpoint. Please try again later.", "refused", "53300"],
-    [500, "57P03 the database system is starting up", "refused", "57P03"],
-    [500, "Control plane request failed", "unreachable", null],
-    [500, "Couldn't connect to compute node", "unreachable", null],
+    [500, "Too many connections to this endpoint. Please try again later.", "53300"],
+    [500, "57P03 the database system is starting up", "57P03"],
+    [500, "Control plane request failed", null],
+    [500, "Couldn't connect to compute node", null],
   ] as const;
-  for (const [status, message, fault, storeCode] of passing) {
+  for (const [status, message, storeCode] of passing) {
     it(`is retried, and nothing was applied: ${status} ${message}`, async ({ expect }) => {
       const { said, requests } = await writeTo(status, message);
-      expect(said).toEqual([fault, "not_applied", storeCode]);
+      expect(said).toEqual(["unreachable", "not_applied", storeCode]);
       expect(requests).toBeGreaterThan(1);
     });
   }

@@ -9,7 +9,9 @@ const KEYS = Array.from({ length: 40 }, (_, at) => `key-${at}`);
 
 /** Level 0 is at its limit, and compacting it takes a step for each key. */
 async function atTheLimit(): Promise<TestStore> {
-  const store = new TestStore({ sql: nodeSql(), clock: () => 1_000_000 });
+  // With tables this large, the writes never owe a compaction step.
+  const settings = { ...DEFAULT_SIZES, tableBytes: 2 ** 30 };
+  const store = new TestStore({ sql: nodeSql(), settings, clock: () => 1_000_000 });
   for (let table = 0; table < 20; table += 1) {
     await Promise.all(KEYS.map((key) => store.put(key, `${table}`)));
     await store.lsm.flush();

@@ -53,7 +53,8 @@ describe("a lock", () => {
 
   it("is granted to waiting owners in arrival order", async ({ expect }) => {
     const { acquire, release, waiting } = newSpace();
-    const first = await acquire("w0");
+    const first = await acquire("w0", { ttlMs: 60_000, waitMs: 20_000 });
+    expect(first.status).toBe(200);
     const served: string[] = [];
     const waits = [];
     for (const owner of ["w1", "w2", "w3"]) {
@@ -72,7 +73,7 @@ describe("a lock", () => {
 
   it("skips a waiting caller that has disconnected", async ({ expect }) => {
     const { call, acquire, release, waiting } = newSpace();
-    const first = await acquire("ann");
+    const first = await acquire("ann", { ttlMs: 60_000, waitMs: 20_000 });
     const gone = new AbortController();
     const bob = acquire("bob", { waitMs: 20_000 }, "a", gone.signal);
     await waiting(1);
@@ -87,7 +88,8 @@ describe("a lock", () => {
 
   it("keeps the order of waiting owners when its object is restarted", async ({ expect }) => {
     const { acquire, release, waiting, stub } = newSpace();
-    const first = await acquire("w0");
+    const first = await acquire("w0", { ttlMs: 60_000, waitMs: 20_000 });
+    expect(first.status).toBe(200);
     const bob = acquire("bob", { waitMs: 20_000 });
     await waiting(1);
     const cid = acquire("cid", { waitMs: 20_000 });

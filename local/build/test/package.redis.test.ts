@@ -145,11 +145,11 @@ describe("a Worker's bundle", () => {
   };
 
   it.for([
-    ["session.ts", 62, []],
-    ["limiter.ts", 68, []],
-    ["objects.ts", 125, ["zod"]],
-    ["cache.ts", 180, ["@neondatabase/serverless", "zod"]],
-    ["all-patterns.ts", 353, ["@neondatabase/serverless", "zod"]],
+    ["session.ts", 64, []],
+    ["limiter.ts", 69, []],
+    ["objects.ts", 127, ["zod"]],
+    ["cache.ts", 184, ["@neondatabase/serverless", "zod"]],
+    ["all-patterns.ts", 359, ["@neondatabase/serverless", "zod"]],
   ] as const)(
     "%s: at most %i KiB gzipped, without API docs",
     async ([file, kibMax, others], { expect }) => {

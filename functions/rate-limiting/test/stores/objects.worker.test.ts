@@ -64,7 +64,7 @@ describe("a limiter without Redis", () => {
     const cold = patterns({ ...bindings, LIMIT_COUNTER: { getByName } });
     const result = await cold.rateLimit("api", { ...rule, revision: 2 }).check("ann");
     expect(result).toMatchObject({ allowed: true, remaining: 8 });
-    expect(calls.sort()).toEqual(["guessed tokenBucket", "putPolicy"]);
+    expect(calls.sort()).toEqual(["guessed tokenBucket", "putPolicy", "readPolicies"]);
   });
 
   it("allows exactly the limit, although its objects are killed in between", async ({ expect }) => {

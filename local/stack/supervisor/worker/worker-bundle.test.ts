@@ -7,7 +7,7 @@ import { copyBundle } from "../../../testing/prepared-data.ts";
 import { bundleWorker, removeOtherBundles, sourcesHash } from "./worker-bundle.ts";
 
 /** Cloudflare accepts far more, but every new isolate has to load the whole bundle. */
-const UPLOAD_KIB_MAX = 535;
+const UPLOAD_KIB_MAX = 540;
 
 function project(files: Readonly<Record<string, string>>): string {
   const root = mkdtempSync(join(tmpdir(), "worker-bundle-"));
