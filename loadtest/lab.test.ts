@@ -168,8 +168,8 @@ describe("--quick", () => {
     expect((await quick("quick-wrong", "wrong")).code).toBe(1);
   });
 
-  it("prints the cause if an iteration throws", async ({ expect }) => {
-    const { code, said: stdout } = await quick("quick-throws", "throws");
+  it.for(["throws", "quits"])("prints the cause if an iteration %s", async (how, { expect }) => {
+    const { code, said: stdout } = await quick(`quick-${how}`, how);
     expect(stdout).toContain("TypeError: held is undefined");
     expect(code).toBe(1);
   });

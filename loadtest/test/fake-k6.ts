@@ -10,6 +10,7 @@
  * | `no-ranks` | no request reads a rank, which the leaderboard's journey requires as evidence |
  * | `fails` | exits immediately, without a request |
  * | `throws` | each load's iteration throws, after which k6 still exits with 0 |
+ * | `quits` | each load ends before its first request, with only k6's own log line and the exit code 0 |
  * | `hangs` | from the second session on, no load ends; its pid is in `FAKE_K6_PID`, and a file beside it shows the clean-up |
  */
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
@@ -56,6 +57,10 @@ async function carryOut(task: Task): Promise<string[]> {
       if (hangs) writeFileSync(`${FAKE_K6_PID}.cleaned`, "");
       return [];
     case "load":
+      if (FAKE_K6 === "quits") {
+        process.stderr.write("TypeError: held is undefined\n");
+        return [];
+      }
       if (FAKE_K6 === "throws") return [exceptionLine(new TypeError("held is undefined"))];
       if (hangs && !existsSync(FAKE_K6_PID)) writeFileSync(FAKE_K6_PID, String(process.pid));
       await sleep(hangs ? 1e9 : 0);

@@ -117,7 +117,11 @@ async function runMember(
         onStart(pid) {
           member.generatorPid = pid;
         },
-        resources: async () => (await sampler).resources(member),
+        async resources() {
+          // If the journey ended without asking for a turn, the sampler is still waiting for it.
+          seat.close();
+          return (await sampler).resources(member);
+        },
       },
     });
   } catch (error) {
