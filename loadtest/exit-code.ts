@@ -23,9 +23,9 @@ export async function runMain(main: () => Promise<number>): Promise<number> {
 }
 
 /** Whether the run ends with `EXIT_FAILED`. A quick run tolerates a busy machine, unless it is compared with another run. */
-export function hasFailed({ results: { run, trust, patterns }, comparison }: Guide): boolean {
+export function hasFailed({ results: { run, trust }, comparison }: Guide): boolean {
   const isTolerated = run.settings?.isQuick && comparison === null && trust.isDisturbed;
-  return isTolerated ? patterns.some(({ failures }) => failures.length > 0) : !run.verdict.valid;
+  return isTolerated ? trust.failedPatterns > 0 : !run.verdict.valid;
 }
 
 interface MissedThreshold {

@@ -165,7 +165,9 @@ describe("--quick", () => {
   });
 
   it("exits with 1 after a wrong response", async ({ expect }) => {
-    expect((await quick("quick-wrong", "wrong")).code).toBe(1);
+    const { code, said: stdout } = await quick("quick-wrong", "wrong");
+    expect(stdout).toContain("1 pattern FAILED");
+    expect(code).toBe(1);
   });
 
   it.for(["throws", "quits"])("prints the cause if an iteration %s", async (how, { expect }) => {

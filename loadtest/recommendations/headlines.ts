@@ -23,7 +23,7 @@ import type { PatternToAvoid } from "./patterns-to-avoid.ts";
 /** `Trustworthy · 3 repeats · 3 % of the CPU used by other programs · 0 wrong responses out of 120,000 · resumed once` */
 export function trustText(trust: Trust): string {
   const { isTrustworthy, repeats, otherProgramsShare, answers, wrongAnswers, violations } = trust;
-  const { resumed, discarded } = trust;
+  const { failedPatterns, resumed, discarded } = trust;
   const loadFacts = [
     `${repeats} ${repeats === 1 ? "repeat" : "repeats"}`,
     otherProgramsShare === null
@@ -33,6 +33,9 @@ export function trustText(trust: Trust): string {
   ];
   return [
     isTrustworthy ? "Trustworthy" : trust.isDisturbed ? "DISTURBED" : "NOT TRUSTWORTHY",
+    ...(failedPatterns === 0
+      ? []
+      : [`${failedPatterns} ${failedPatterns === 1 ? "pattern" : "patterns"} FAILED`]),
     // These figures describe the usual loads, which a run of only scenarios lacks.
     ...(repeats === 0 && answers === 0 ? [] : loadFacts),
     ...(violations === 0 ? [] : [`${formatInteger(violations)} failed checks`]),

@@ -24,6 +24,8 @@ export interface Trust {
   readonly wrongAnswers: number;
   /** Failed checks of stored data and histories. */
   readonly violations: number;
+  /** A pattern can also fail in the warm-up or a scenario, which the counts above leave out. */
+  readonly failedPatterns: number;
   /** Reasons to distrust the numbers. A session's reasons are prefixed with its pattern. */
   readonly doubts: readonly string[];
   /** How often the run was continued with `--resume`. */
@@ -32,7 +34,9 @@ export interface Trust {
   readonly discarded: readonly string[];
 }
 
-type Counts = Pick<Trust, "answers" | "wrongAnswers" | "violations">;
+type Counts = Pick<Trust, "answers" | "wrongAnswers" | "violations"> & {
+  readonly failures: readonly string[];
+};
 
 /** Whether a session or scenario has no doubts, apart from a busy machine. */
 const isSound = ({
@@ -88,6 +92,7 @@ export function assessTrust(run: Run, patterns: readonly Counts[]): Trust {
     answers: sumBy(patterns, ({ answers }) => answers),
     wrongAnswers: sumBy(patterns, ({ wrongAnswers }) => wrongAnswers),
     violations: sumBy(patterns, ({ violations }) => violations),
+    failedPatterns: patterns.filter(({ failures }) => failures.length > 0).length,
     doubts,
     resumed: Math.max(0, parts.length - 1),
     discarded: [
