@@ -16,7 +16,7 @@ describe("the first screen on a terminal", () => {
       { seed: 2, slower: { "cache-aside": 1.5 } },
     );
     expect(text).toMatch(
-      /^Trustworthy · 3 repeats · 2 % of the CPU used by other programs · [\d,]+ wrong/m,
+      /^Trustworthy · 1 pattern FAILED · 3 repeats · 2 % of the CPU used by other programs · [\d,]+ wrong/m,
     );
     expect(text).toMatch(/^API limits +rate-limiting +[\d.]+ ms +\d+\/s +\$[\d.]+ to \$[\d.]+$/m);
     expect(text).toMatch(/^ {2}Alternative: Cloudflare Queues, if /m);
