@@ -80,7 +80,7 @@ describe("the built-in generator", () => {
     expect(agent).toMatch(/^edge-kv-patterns-lab\/\d/);
   });
 
-  it("passes its process on to the next session, unless that one is interleaved", async ({
+  it("passes its process on to the next session, up to a limit", async ({
     expect,
     onTestFinished,
   }) => {
@@ -93,12 +93,12 @@ describe("the built-in generator", () => {
       seed: 1,
     };
     const pids: number[] = [];
-    for (const isInterleaved of [true, false, true]) {
-      const tasks = open(script, { isInterleaved });
+    for (let session = 0; session < 13; session += 1) {
+      const tasks = open(script);
       await tasks.run({ kind: "setup", obtained: [] }, { onStart: (pid) => pids.push(pid) });
       tasks.close();
     }
-    expect(pids.map((pid) => pid === pids[0])).toEqual([true, true, false]);
+    expect(pids.map((pid) => pid === pids[0])).toEqual([...Array(12).fill(true), false]);
   });
 
   it("divides shared iterations among the users", async ({ expect }) => {

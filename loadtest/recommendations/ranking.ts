@@ -61,6 +61,7 @@ export interface Need {
   readonly advice: string;
   /** Name of the metric, such as `peak throughput`. */
   readonly measure: string;
+  readonly isMeasured: boolean;
   /** The winner, or the patterns that are tied for first place, with values such as `3.1 ms`. */
   readonly best: readonly { readonly pattern: PatternId; readonly number: string }[];
 }
@@ -74,6 +75,7 @@ export const rankNeeds = (conclusions: Conclusions): Need[] =>
       title,
       advice,
       measure: MEASURE_NAMES[measure],
+      isMeasured: best.length > 0,
       best: listed.map(({ pattern, estimate }) => ({
         pattern,
         number: `${conclusions.isTrustworthy ? "" : "~"}${formatMeasure(measure, estimate.value)}`,

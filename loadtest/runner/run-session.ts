@@ -75,9 +75,7 @@ export async function runSession(options: SessionOptions): Promise<FinishedSessi
   throwIfStopped(signal);
   // The lab's own stack needs no clean-up, because it is emptied before each run.
   let needsCleanUp = target.restartWorker === null;
-  const tasks = options.generator.open(options, {
-    isInterleaved: options.turnTaking !== undefined,
-  });
+  const tasks = options.generator.open(options);
   let setupOutput: Output | null = null;
   const cleanUp = async () => {
     if (!needsCleanUp || setupOutput === null) return;

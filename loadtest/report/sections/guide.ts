@@ -20,7 +20,7 @@ const STORES: readonly [PatternId, promise: string, whenANodeFails: string][] = 
   ],
   [
     "sharding-replica",
-    "each client reads its own writes",
+    "the primary returns the last write; replicas lag",
     "the last writes can be lost; writes fail until you promote a replica",
   ],
   [
@@ -87,11 +87,13 @@ export function guideSections(guide: Guide): (Markup | null)[] {
         ...formatFigures(result, guide.conclusions),
       ]),
   );
-  const needs = guide.needs.map(({ title, advice, measure, best }) => [
+  const needs = guide.needs.map(({ title, advice, measure, isMeasured, best }) => [
     title,
     advice,
     best.length === 0
-      ? "no clear winner"
+      ? isMeasured
+        ? "no clear winner"
+        : "not measured"
       : join([
           best.length > 1 ? element("small", {}, "Tied:") : null,
           lines(best.map(({ pattern, number }) => [pattern, `: ${measure} ${number}`])),

@@ -17,11 +17,12 @@ import {
 } from "./generator.ts";
 
 const NODE_FLAGS = ["--experimental-vm-modules", "--disable-warning=ExperimentalWarning"];
+/** Enough for one repeat. A script's context is never freed, so a session with 64 callers leaves about 140 MiB behind. */
+const SESSIONS_PER_PROCESS_MAX = 12;
 
 export function builtInGenerator(): Generator {
   const undici: { version: string } = createRequire(import.meta.url)("undici/package.json");
-  // Starting 64 threads takes seconds, so a session takes over the process of the previous one. Interleaved sessions do
-  // not, because the one with the warm process would have an advantage.
+  // Starting 64 threads takes seconds, so a session takes over the process of the previous one.
   let spare: GeneratorProcess | null = null;
   const setSpare = (next: GeneratorProcess | null) => {
     spare?.close();
@@ -31,10 +32,10 @@ export function builtInGenerator(): Generator {
     name: "built-in",
     versions: { undici: undici.version },
     close: () => setSpare(null),
-    open(script, { isInterleaved }) {
-      if (isInterleaved) setSpare(null);
+    open(script) {
       const generator = spare ?? new GeneratorProcess();
       spare = null;
+      generator.sessions += 1;
       const taskPath = join(generator.folder, "task.json");
       const job = { path: script.journey.path, env: journeyEnvironment(script, taskPath) };
       return {
@@ -42,7 +43,8 @@ export function builtInGenerator(): Generator {
           writeFileSync(taskPath, JSON.stringify(task));
           return generator.run(job, hooks);
         },
-        close: () => setSpare(generator),
+        close: () =>
+          generator.sessions < SESSIONS_PER_PROCESS_MAX ? setSpare(generator) : generator.close(),
       };
     },
   };
@@ -52,6 +54,8 @@ export function builtInGenerator(): Generator {
 export class GeneratorProcess {
   /** A temporary folder, which is deleted by `close`. */
   readonly folder = mkdtempSync(join(tmpdir(), "kv-lab-"));
+  /** The number of sessions that have used it. */
+  sessions = 0;
   #child: ChildProcess | null = null;
   #stderr = "";
 

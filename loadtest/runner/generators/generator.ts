@@ -11,8 +11,7 @@ export interface Generator {
   readonly name: GeneratorName;
   /** The versions of the software that sends the requests, for the run's fingerprint. */
   readonly versions: Readonly<Record<string, string>>;
-  /** @param options.isInterleaved whether the session is compared with others that run at the same time */
-  open(script: Script, options: { readonly isInterleaved: boolean }): TaskRunner;
+  open(script: Script): TaskRunner;
   /** Ends any process that is waiting for another session. The generator can still be used afterwards. */
   close(): void;
 }

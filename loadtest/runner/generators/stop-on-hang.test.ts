@@ -23,7 +23,7 @@ function setUp() {
   const generator = stopOnHang(timingOut, () => nowMs);
   return (path: string) => {
     const script = { journey: { path }, target: { url: "", key: "" }, runId: "r", seed: 1 };
-    const tasks = generator.open(script, { isInterleaved: true });
+    const tasks = generator.open(script);
     return (atSeconds: number, kind: "setup" | "clean-up" = "setup") => {
       nowMs = atSeconds * 1_000;
       return tasks.run({ kind, obtained: [] }).then(() => "done", String);

@@ -31,8 +31,8 @@ export function stopOnHang(generator: Generator, nowMs: () => number = Date.now)
 
   return {
     ...generator,
-    open(script, options) {
-      const tasks = generator.open(script, options);
+    open(script) {
+      const tasks = generator.open(script);
       const journey = new AbortController();
       const hang = AbortSignal.any([everyJourney.signal, journey.signal]);
       return {

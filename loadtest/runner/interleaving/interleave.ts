@@ -41,6 +41,8 @@ export async function interleave(
 ): Promise<(FinishedSession | LoadFailedError)[]> {
   const { target, patterns, reference } = interleaving;
   const participants = [...patterns, ...(reference === null ? [] : [reference])];
+  // A process left by an earlier session would give one participant a warm start, and holds memory that the Workers need.
+  for (const { generator } of participants) generator.close();
   const starting = participants.map(async () => target.startWorker?.());
   try {
     const workers = await Promise.all(starting);
