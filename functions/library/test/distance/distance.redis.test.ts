@@ -131,7 +131,12 @@ describe("round trips and subrequests, in a cold isolate and in a warm one", () 
     // Another isolate has stored the data, and Redis has cached the scripts.
     await post(`${operation}?near`);
     await post(`${operation}?near`);
-    expect([await costOf(`${operation}?cold`), await costOf(operation)]).toEqual([cold, warm]);
+    expect(await costOf(`${operation}?cold`)).toEqual(cold);
+    const [trips, requests] = await costOf(operation);
+    expect(trips).toBe(warm[0]);
+    // A warm isolate avoids a voter that was slow by the real clock, and then needs fewer requests.
+    if (operation.startsWith("all-quorum")) expect(requests).toBeLessThanOrEqual(warm[1]);
+    else expect(requests).toBe(warm[1]);
   });
 });
 
