@@ -125,11 +125,12 @@ else
     rejection = created.err and created
   end
   local fields = { 'config', config, 'defined', new_revision, 'delayed', string.format('%.0f', delayed_ms) }
-  for i = 2, rejection and 0 or 3 do -- the topic, then the group
-    local stored = rejection
-      or redis.pcall('HSET', KEYS[i], unpack(i == 2 and { 'g ' .. group_name, config } or fields))
-    rejection = type(stored) == 'table' and stored
+  -- Returns the error if the write failed.
+  local function try_hset(...)
+    local reply = redis.pcall('HSET', ...)
+    return type(reply) == 'table' and reply
   end
+  rejection = rejection or try_hset(topic_key, 'g ' .. group_name, config) or try_hset(group_key, unpack(fields))
   if rejection then
     -- The store is full. Roll back, because a group left on a stream would block trimming.
     redis.call('HDEL', topic_key, 'g ' .. group_name)
