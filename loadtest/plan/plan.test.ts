@@ -27,6 +27,14 @@ describe("the plan of a run", () => {
     ).toHaveLength(8);
   });
 
+  it("starts the throughput sessions of each repeat with another pattern", ({ expect }) => {
+    const four = journeys(4);
+    const order = planSessions(four, options, false)
+      .filter(({ kind }) => kind === "throughput")
+      .map(({ journey }) => four.indexOf(journey));
+    expect(order).toEqual([0, 1, 2, 3, 1, 2, 3, 0, 2, 3, 0, 1]);
+  });
+
   it("repeats only the lightest tier, and sends the others last, as one load", async ({
     expect,
   }) => {

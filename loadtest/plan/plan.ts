@@ -116,10 +116,17 @@ export function planSessions(
       return { journey, kind, repeat, tiers, name, group, isSdk, isLong };
     });
   };
+  // The first throughput session of a repeat starts the generator's threads, which can lower its result. Each repeat
+  // therefore starts with another pattern.
+  const throughputOf = (repeat: number) => {
+    const inOrder = sessionsOf("throughput", repeat, []);
+    const first = repeat % inOrder.length;
+    return [...inOrder.slice(first), ...inOrder.slice(0, first)];
+  };
   const sessions = [
     ...firstIndexes(repeats).flatMap((repeat) => [
       ...sessionsOf("response", repeat, lightest),
-      ...sessionsOf("throughput", repeat, []),
+      ...throughputOf(repeat),
       ...sessionsOf("sdk", repeat, SDK_TIERS),
     ]),
     ...(heavier.length === 0 ? [] : sessionsOf("response", 0, heavier)),
