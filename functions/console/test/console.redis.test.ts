@@ -143,7 +143,7 @@ describe("the console", { tags: "browser" }, () => {
     await tabTo(main);
     const before = await main.boundingBox();
     await page.keyboard.press("Enter");
-    await page.getByText(/^node-\d is dead\. \d+ confirmed writes, 0\slost\.$/).waitFor();
+    await page.getByText(/^node-\d is dead\. [\d,]+ confirmed writes, 0\slost\.$/).waitFor();
     expect(await page.locator(":focus").textContent()).toMatch(/^Repair node-/);
     expect((await main.boundingBox())?.y).toBe(before?.y);
     for (let stop = 1; stop <= PATTERNS.length; stop += 1) {

@@ -41,7 +41,7 @@ const kill = async () => {
   await sleep(BEFORE_KILL_MS);
   // Use the keyboard, so that the focus ring shows which button is pressed.
   await page.getByRole("button", { name: "Kill a database" }).press("Enter", { delay: FRAME_MS });
-  await page.getByText(/is dead\. \d+ confirmed writes, 0\slost/).waitFor();
+  await page.getByText(/is dead\. [\d,]+ confirmed writes, 0\slost/).waitFor();
   await sleep(AFTER_KILL_MS);
 };
 const killed = kill().finally(() => (isFinished = true));

@@ -2,7 +2,7 @@ import type { Page } from "playwright-core";
 
 export async function seePromise(page: Page): Promise<void> {
   await page.getByRole("button", { name: "Kill a database" }).click();
-  await page.getByText(/^node-\d is dead\. \d+ confirmed writes, 0\slost\.$/).waitFor();
+  await page.getByText(/^node-\d is dead\. [\d,]+ confirmed writes, 0\slost\.$/).waitFor();
   await page.getByRole("button", { name: /^Repair node-/ }).click();
   // The button is disabled whenever the ring copies data, which may start again just before a click lands.
   const harmed = page.getByText(/has lost all its data|was emptied/).first();
