@@ -73,10 +73,10 @@ const COMMAND = {
   more: `Both versions are built with the installed dependencies and share the stores of a new stack.
 Two processes of the same version differ by a few percent, so an operation that seems to differ
 is measured again in new processes. It is reported as slower or faster if the median difference
-is at least 5 % and every pair shows half of that. On Linux everything runs on one CPU, which
+is at least 5% and every pair shows half of that. On Linux everything runs on one CPU, which
 makes the pairs more alike. If they are far apart, stop other programs.
 
---steady allows 10 % less throughput and 48 MiB more memory, and takes 5 to 20 minutes a pattern.
+--steady allows 10% less throughput and 48 MiB more memory, and takes 5 to 20 minutes a pattern.
 
 Exit codes: 0 nothing is slower and every bound is met, 1 otherwise, 2 invalid arguments.`,
 } as const satisfies CommandSpec<Record<string, OptionSpec>>;

@@ -1,24 +1,7 @@
 /**
  * @module
  * `npx node loadtest/report.ts <run.json>`: regenerates a run's report. The same run always gives the same bytes.
- *
- * How to read the figures:
- *
- * - Brackets are 95% confidence intervals, derived from the variation between repeats. For a single measurement, a
- *   typical variation is assumed.
- * - Mean times are compared in pairs, round by round, which cancels the machine's drift. A pattern is faster only if the
- *   ratio is at least 1.05 and its interval excludes 1. Other figures, and the means of runs that were not interleaved,
- *   differ only if their intervals do not overlap.
- * - Tiers are compared after dividing their times by the drift of a reference workload whose data cannot grow.
- * - Peak throughput comes from callers that wait for each response. Only the sustained rate says at which arrival rate
- *   the limit held.
- * - A percentile appears only if at least ten requests were slower, pooling the repeats if necessary.
- * - Round trips are sequential calls to stores and Durable Objects, averaged over a warm Worker's requests that were
- *   not rate limited. Without the distance scenario, times for stores 5 and 100 ms away are calculated from them.
- * - An outage is measured once, so it is shorter than another only if that takes over twice as long, and over a second.
- *
- * `summary.md` is for pull requests, `summary.csv` for spreadsheets and `summary.json` for programs. The JSON's `valid`
- * field is the verdict; `loadtest/report/summary-json.ts` documents the others.
+ * `docs/lab.md` explains how to read the figures.
  */
 import { existsSync } from "node:fs";
 import { dirname, join, relative } from "node:path";

@@ -125,7 +125,7 @@ describe("--resume", () => {
   it("leaves a run unchanged if the code has changed", async ({ expect }) => {
     vi.stubEnv("PATH", `${folder}${delimiter}${process.env["PATH"]}`);
     onTestFinished(() => void vi.unstubAllEnvs());
-    const path = storedRun("disturbed", ["other programs used 30 % of the CPU"]);
+    const path = storedRun("disturbed", ["other programs used 30% of the CPU"]);
     const before = readFileSync(path, "utf8");
     await expect(resume(path)).rejects.toThrow("it was measured with different source files");
     expect(readFileSync(path, "utf8")).toBe(before);

@@ -17,7 +17,7 @@ describe("interleaved timing", () => {
   }
   const limits = { ms: 2_000, signal: new AbortController().signal };
 
-  it("detects a 10 % slowdown despite machine noise, and excludes set-up time", async ({
+  it("detects a 10% slowdown despite machine noise, and excludes set-up time", async ({
     expect,
   }) => {
     const { work, clock } = machine();
@@ -62,9 +62,9 @@ describe("the result of a comparison", () => {
 
   it("is summarized below the table", ({ expect }) => {
     const results = new Map([["ring-read", timings(1.01)]]);
-    expect(formatComparison(results)).toMatch(/No difference of 5 % or more was found\.$/);
+    expect(formatComparison(results)).toMatch(/No difference of 5% or more was found\.$/);
     results.set("cache-hit", timings(1.1, 1.2, 1.1));
-    expect(formatComparison(results)).toMatch(/cache-hit +2\.00 ms +\+10\.0 % +slower/);
+    expect(formatComparison(results)).toMatch(/cache-hit +2\.00 ms +\+10\.0% +slower/);
     expect(formatComparison(results)).toMatch(/The new version is slower in cache-hit\.$/);
   });
 });

@@ -29,7 +29,7 @@ export function classifyChange(timings: readonly Timing[]): SpeedChange {
 
 /** Formats a table of all operations, followed by a summary. */
 export function formatComparison(results: ReadonlyMap<string, readonly Timing[]>): string {
-  const percent = (ratio: number) => `${ratio < 1 ? "" : "+"}${((ratio - 1) * 100).toFixed(1)} %`;
+  const percent = (ratio: number) => `${ratio < 1 ? "" : "+"}${((ratio - 1) * 100).toFixed(1)}%`;
   const line = (id: string, ms: string, change: string, rest: string) =>
     `  ${id.padEnd(20)}${ms.padStart(9)}${change.padStart(10)}   ${rest}`.trimEnd();
   const lines = [...results].map(([id, timings]) => {
@@ -48,6 +48,6 @@ export function formatComparison(results: ReadonlyMap<string, readonly Timing[]>
     line("operation", "old", "new", "verdict in each pair"),
     ...lines,
     "",
-    summary.join("\n") || `No difference of ${REPORT_THRESHOLD * 100} % or more was found.`,
+    summary.join("\n") || `No difference of ${REPORT_THRESHOLD * 100}% or more was found.`,
   ].join("\n");
 }

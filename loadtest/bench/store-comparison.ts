@@ -14,6 +14,7 @@ import {
   type HostedWorker,
   hostWorker,
 } from "../../local/stack/supervisor/worker/hosted-worker.ts";
+import { markdownTable } from "../report/markdown-table.ts";
 import { processReader } from "../runner/sampler/processes.ts";
 import { median } from "../statistics/quantile.ts";
 import { BenchError } from "./compare-versions.ts";
@@ -69,9 +70,9 @@ export function comparisonTable(figures: readonly Figure[]): string {
   const rows = figures.map(({ title, unit, values }) => {
     const [ours = 0, plain = 0] = values;
     const cells = values.map((value) => `${Math.round(value).toLocaleString("en")} ${unit}`);
-    return `| ${[title, ...cells, (ours / plain).toFixed(1)].join(" | ")} |`;
+    return [title, ...cells, (ours / plain).toFixed(1)];
   });
-  return ["| | `kv.store` | Plain object | Ratio |", "|---|--:|--:|--:|", ...rows].join("\n");
+  return markdownTable(["", "`kv.store`", "Plain object", "Ratio"], rows, (column) => column > 0);
 }
 
 async function measure(

@@ -126,7 +126,7 @@ describe("doubts about a measurement", () => {
 
   it("arise if other programs use the CPU, however busy the stack itself is", ({ expect }) => {
     expect(doubts(busier("others", 3)).join()).toMatch(
-      /^other programs or virtual machines used \d\d % of the CPU/,
+      /^other programs or virtual machines used \d\d% of the CPU/,
     );
     expect(doubts(busier("generator", 1.2))).toEqual([]);
   });
@@ -156,7 +156,7 @@ describe("doubts about a measurement", () => {
     ]);
     const limits = { machineCpus: 8, allowedCpus: 4, limitedBy: "CPU affinity" };
     expect(doubts(withGenerator({ limits, allowedCpusBusy: 0.99 })).join()).toMatch(
-      /may use only 4 of 8 CPUs \(limited by CPU affinity\), and these were 99 % busy/,
+      /may use only 4 of 8 CPUs \(limited by CPU affinity\), and these were 99% busy/,
     );
     expect(doubts(withGenerator({ limits, allowedCpusBusy: 0.5 }))).toEqual([]);
   });
@@ -170,7 +170,7 @@ describe("doubts about a measurement", () => {
       },
     }));
     expect(doubts({ loads })[0]).toMatch(
-      /^the load generator was too slow: its caller spent \d+ % of the time/,
+      /^the load generator was too slow: its caller spent \d+% of the time/,
     );
     // A service that responds in 0.3 ms, with equally long pauses between requests.
     const [fast] = syntheticRun({ patterns: ["leaderboard"], meanMs: 0.6, plannedMs: 50 }).sessions;

@@ -17,7 +17,7 @@ export const meta = {
   pattern: "bloom-sstable",
   ...KEY_VALUE_WORKLOAD,
   workload:
-    "40 % inserts of new keys with values of 1,000 bytes, 20 % reads of earlier inserts, 20 % reads of missing keys; 15 % reads and 5 % writes of 500 keys chosen by Zipf 0.99",
+    "40% inserts of new keys with values of 1,000 bytes, 20% reads of earlier inserts, 20% reads of missing keys; 15% reads and 5% writes of 500 keys chosen by Zipf 0.99",
   workloadVersion: 2,
   verifies: `${KEY_VALUE_WORKLOAD.verifies}; the store lists every inserted key and no other`,
   operations: [

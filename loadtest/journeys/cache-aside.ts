@@ -13,7 +13,7 @@ import { chooseWorkload, keyName, keyValueJourney } from "./lib/key-value-journe
 export const meta = {
   pattern: "cache-aside",
   workload:
-    "90 % reads, 10 % writes; 400 items of about 250 bytes chosen by Zipf 0.99, all written once before the load",
+    "90% reads, 10% writes; 400 items of about 250 bytes chosen by Zipf 0.99, all written once before the load",
   verifies:
     "no read is older than the last acknowledged write of its item, each version has one value, and after the load cache and database hold the last write",
   consistency: "fresh",

@@ -35,7 +35,7 @@ import {
 export const meta = {
   pattern: "leaderboard",
   workload:
-    "50 % submits, 25 % reads of the top ten, 15 % of one rank, 10 % of the eleven ranks around a member; 1,000 members chosen by Zipf 0.99; two boards, one for the best score and one for the sum",
+    "50% submits, 25% reads of the top ten, 15% of one rank, 10% of the eleven ranks around a member; 1,000 members chosen by Zipf 0.99; two boards, one for the best score and one for the sum",
   verifies:
     "both boards equal the sorted result of all submits, ties included; no submit is lost or counted twice, and no read shows an older score than one that was read or acknowledged before",
   consistency: "linearizable",

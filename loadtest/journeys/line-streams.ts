@@ -16,7 +16,7 @@ import { isAfter, type Message, messageViolations, planRequest } from "./models/
 export const meta = {
   pattern: "line-streams",
   workload:
-    "50 % produces of one message, 25 % polls of up to 20 messages, 25 % acknowledgements; one message in 20 fails once and is redelivered; 200 keys chosen by Zipf 0.99, four partitions, two groups",
+    "50% produces of one message, 25% polls of up to 20 messages, 25% acknowledgements; one message in 20 fails once and is redelivered; 200 keys chosen by Zipf 0.99, four partitions, two groups",
   workloadVersion: 2,
   verifies:
     "an unused group receives every message once and in order for each key, and the group of the load has no message left and no dead letter",

@@ -32,7 +32,7 @@ import {
 export const meta = {
   pattern: "rate-limiting",
   workload:
-    "50 % checks by gcra, 20 % by two gcra policies together, 10 % by a fixed window, 20 % reads of current usage; 400, 200 and 200 callers chosen by Zipf 0.99, each with a limit of 20",
+    "50% checks by gcra, 20% by two gcra policies together, 10% by a fixed window, 20% reads of current usage; 400, 200 and 200 callers chosen by Zipf 0.99, each with a limit of 20",
   verifies:
     "every caller was allowed each request up to its limit and none above it, and a check of two policies counted on both or neither",
   consistency: "linearizable",

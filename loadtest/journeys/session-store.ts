@@ -29,7 +29,7 @@ import {
 export const meta = {
   pattern: "session-store",
   workload:
-    "50 % reads of a session, 30 % edits of one of its 100 fields, 10 % additions to its cart, 5 % sign-ins, 5 % forged cookies; 300 sessions chosen by Zipf 0.6",
+    "50% reads of a session, 30% edits of one of its 100 fields, 10% additions to its cart, 5% sign-ins, 5% forged cookies; 300 sessions chosen by Zipf 0.6",
   verifies:
     "each session contains its edits and each addition to its cart once, and its version equals the number of changes; a forged cookie was rejected without a store request",
   consistency: "linearizable",

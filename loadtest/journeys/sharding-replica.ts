@@ -26,7 +26,7 @@ import { isValue, valueFor } from "./models/values.ts";
 export const meta = {
   pattern: "sharding-replica",
   workload:
-    "75 % reads, 20 % writes, 5 % reads of ten keys at once; 1,000 keys of about 250 bytes chosen by Zipf 0.99; each virtual user has a session",
+    "75% reads, 20% writes, 5% reads of ten keys at once; 1,000 keys of about 250 bytes chosen by Zipf 0.99; each virtual user has a session",
   verifies:
     "read-your-writes and monotonic reads for each virtual user; after the load every key holds a value that was written, and the replicas catch up with their primaries",
   consistency: "session",

@@ -16,6 +16,7 @@ import { CODE_EXTENSION, programPath } from "../../local/command-support/install
 import { PATTERNS } from "../../shared/patterns.ts";
 import { CONSISTENCY_LEVELS, type JourneyMeta } from "../protocol/journey-meta.ts";
 import { REFERENCE_META } from "../protocol/reference.ts";
+import { sumBy } from "../statistics/load-numbers.ts";
 
 const JOURNEYS_DIR: string = join(dirname(fileURLToPath(import.meta.url)), "..", "journeys");
 const META_READER_PATH = programPath("loadtest/plan/read-meta");
@@ -40,7 +41,7 @@ const metaSchema: z.ZodType<JourneyMeta> = z.strictObject({
       }),
     )
     .min(1)
-    .refine((operations) => Math.abs(sum(operations.map((one) => one.share)) - 1) < 1e-9, {
+    .refine((operations) => Math.abs(sumBy(operations, ({ share }) => share) - 1) < 1e-9, {
       error: "the shares of the operations must add up to 1",
     }),
   evidence: z.array(
@@ -116,6 +117,3 @@ function parseMeta(meta: unknown, file: string): JourneyMeta {
     `The journey ${file} does not export a valid \`meta\`. Fix these fields:\n${z.prettifyError(parsed.error)}`,
   );
 }
-
-const sum = (values: readonly number[]): number =>
-  values.reduce((total, value) => total + value, 0);

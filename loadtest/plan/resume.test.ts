@@ -99,7 +99,7 @@ describe("resuming a run", () => {
 
     expect(saved.discarded?.map(({ part, reason }) => [part, reason])).toEqual([
       [0, "the lab was killed"],
-      [1, "other programs used 30 % of the CPU"],
+      [1, "other programs used 30% of the CPU"],
     ]);
     const { html, summaries } = buildReport(saved, null);
     for (const text of [html, summaries.get("summary.md")]) {

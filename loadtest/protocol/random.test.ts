@@ -43,9 +43,7 @@ describe("draws", () => {
 });
 
 describe("zipf", () => {
-  it("gives the hottest of 1,000 keys 13 % and the hottest tenth 69 % of the draws", ({
-    expect,
-  }) => {
+  it("gives the hottest of 1,000 keys 13% and the hottest tenth 69% of the draws", ({ expect }) => {
     const rank = zipf(1_000);
     let hottest = 0;
     let tenth = 0;

@@ -36,7 +36,7 @@ const ZIPF_EXPONENT = 0.99;
 /**
  * Returns a function that maps a uniform number in [0, 1) to a Zipf-distributed rank in [0, size), so that a few keys
  * are hot, as in real traffic. By default, the probability of rank r is proportional to 1 / r^0.99. With 1,000 keys,
- * the hottest key gets 13 % of the requests, and the hottest tenth get 69 %.
+ * the hottest key gets 13% of the requests, and the hottest tenth get 69%.
  */
 export function zipf(size: number, exponent: number = ZIPF_EXPONENT): (uniform: number) => number {
   const cumulative: number[] = [];

@@ -93,14 +93,14 @@ export const figureNames = (
 ): string[] => [
   callersText(callerCount(patterns)),
   hasSustained ? "Sustained" : "Peak",
-  "Price per million",
+  "Price range",
 ];
 
 /**
  * Mean response time, the sustained rate, and the range of prices in `docs/costs.md`. A run without sustained rates
  * shows the peak throughput instead. An untrustworthy run marks the time as approximate, and withholds the rate.
  */
-export function formatFigures(
+function formatFigures(
   result: PatternResult,
   { hasSustained, isTrustworthy }: Conclusions,
 ): string[] {

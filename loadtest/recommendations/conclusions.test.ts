@@ -1,6 +1,5 @@
 import { describe, it } from "vitest";
 import { buildReport } from "../report/page.ts";
-import { resultsPageBlocks } from "../report/results-page.ts";
 import { computeResults, type PatternResult, type Results } from "../statistics/results.ts";
 import { syntheticRun } from "../test/synthetic-run.ts";
 import { statements } from "./conclusion-texts.ts";
@@ -45,11 +44,11 @@ describe("what a run shows", () => {
   });
 
   it("has a degradation only beyond what drift can cause", ({ expect }) => {
-    expect(said(withMeans([1, 1.6], [1, 1], [1, 1]), "Degrades")).toMatch(/^no pattern clearly/);
-    expect(said(withMeans([1, 1], [1, 2.5], [1, 1]), "Degrades")).toMatch(
+    expect(said(withMeans([1, 1.6], [1, 1], [1, 1]), "Degradation")).toMatch(/^no pattern clearly/);
+    expect(said(withMeans([1, 1], [1, 2.5], [1, 1]), "Degradation")).toMatch(
       /^session-store .* 2.5 times/,
     );
-    expect(said(withMeans([1], [1], [1]), "Degrades")).toBeUndefined();
+    expect(said(withMeans([1], [1], [1]), "Degradation")).toBeUndefined();
   });
 
   it("has a bottleneck only if most patterns share it", ({ expect }) => {
@@ -75,13 +74,13 @@ describe("what a run shows", () => {
     expect(statements(conclusions)).toEqual([]);
   });
 
-  it("is the same on the results page, in the report and in the summary", ({ expect }) => {
+  it("is the same in the report and in the summary", ({ expect }) => {
     const run = syntheticRun({ tiers: ["light", "medium", "heavy"], plannedMs: 50 });
     const results = computeResults(run);
     const { html, summaries } = buildReport(run, null);
     const shown = statements(drawConclusions(results));
     expect(shown).toHaveLength(4);
-    for (const page of [html, summaries.get("summary.md"), resultsPageBlocks(results)["summary"]])
+    for (const page of [html, summaries.get("summary.md")])
       for (const { text } of shown) expect(page).toContain(text);
   });
 });

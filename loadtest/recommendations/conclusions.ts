@@ -1,9 +1,9 @@
 /**
  * @module
- * Decides what a run shows. The README, the results page, the report and the summaries take every winner, degradation
- * and bottleneck from here, so they cannot disagree.
+ * Decides what a run shows. The report and the summaries take every winner, degradation and bottleneck from here,
+ * so they cannot disagree.
  *
- * 1. One pattern has a lower mean time than another only if the 95 % interval of their paired ratio excludes 1. For other
+ * 1. One pattern has a lower mean time than another only if the 95% interval of their paired ratio excludes 1. For other
  *    measures, and in runs without slices, their own intervals must not overlap. Patterns that nothing beats are tied.
  * 2. A pattern slows down with its data only if it does so relative to a reference that ran in the same rounds.
  * 3. A bottleneck is the run's only if more than half of the patterns have it.
@@ -19,7 +19,7 @@ import {
   type Estimate,
   isSignificantlyBetter,
 } from "../statistics/interval.ts";
-import { longestOutageMs, summarizeOutages } from "../statistics/outage-summary.ts";
+import { longestOutageMs } from "../statistics/outage-summary.ts";
 import type { PatternResult, Results } from "../statistics/results.ts";
 
 /** Fraction of its peak throughput that a pattern should retain at the highest number of callers. */
@@ -50,14 +50,10 @@ interface MeasureSpec {
   readonly of: (result: PatternResult, results: Results) => Estimate | null | undefined;
 }
 
-/**
- * `mean` and `p99` are those of the lightest tier, and `longP99` is that of the heaviest. `outage` is the longest outage,
- * `far` the mean time with distant stores, and `hotKey` the updates per second of one key.
- */
+/** `mean` and `p99` are those of the lightest tier, and `outage` is the longest outage. */
 const MEASURES = {
   mean: { better: "lower", of: ({ response }) => response[0]?.meanMs },
   p99: { better: "lower", of: ({ response }) => response[0]?.p99Ms },
-  longP99: { better: "lower", of: ({ response }) => response.at(-1)?.p99Ms },
   capacity: {
     better: "higher",
     of: ({ capacity }) => capacity && (capacity.perSecond ?? NO_CAPACITY),
@@ -69,21 +65,11 @@ const MEASURES = {
       return value === null ? null : { value, low: value, high: value };
     },
   },
-  far: {
-    better: "lower",
-    of: ({ pattern }, { scenarios }) =>
-      scenarios.distance.find((one) => one.pattern === pattern.id)?.far.meanMs,
-  },
-  hotKey: {
-    better: "higher",
-    of: ({ pattern }, { scenarios }) =>
-      scenarios.hotKey.find((one) => one.pattern === pattern.id)?.perSecond,
-  },
 } as const satisfies Record<string, MeasureSpec>;
 
 export type Measure = keyof typeof MEASURES;
 
-export interface Entry {
+interface Entry {
   readonly pattern: PatternId;
   readonly estimate: Estimate;
 }
@@ -110,10 +96,7 @@ export interface Degradation {
 
 export interface Conclusions {
   readonly isTrustworthy: boolean;
-  /** Compares all patterns, or only those in `among`. */
-  standing(measure: Measure, among?: readonly PatternId[]): Standing;
-  /** The patterns that had no failed call and verifiably lost no write during any fault of the outage scenario. */
-  readonly survivors: readonly PatternId[];
+  standing(measure: Measure): Standing;
   /** Whether the usual loads were measured, and not only scenarios. */
   readonly hasLoads: boolean;
   /** Whether a long series or several tiers were measured, without which no degradation with the data can show. */
@@ -135,11 +118,11 @@ export function drawConclusions(results: Results): Conclusions {
   const hasReference = passed.some(({ slowdown }) => slowdown !== null);
   return {
     isTrustworthy,
-    standing(measure, among) {
+    standing(measure) {
       const { of }: MeasureSpec = MEASURES[measure];
       const entries = passed.flatMap((result) => {
         const [pattern, estimate] = [result.pattern.id, of(result, results)];
-        return estimate && (among?.includes(pattern) ?? true) ? { pattern, estimate } : [];
+        return estimate ? { pattern, estimate } : [];
       });
       const canCompare = measure === "mean" ? trust.hasRanking : isTrustworthy;
       const pairs = (canCompare ? entries : []).flatMap((one) =>
@@ -151,10 +134,6 @@ export function drawConclusions(results: Results): Conclusions {
         entries.filter(({ pattern }) => pairs.every((pair) => pair[side] !== pattern));
       return { entries, pairs, best: never("worse"), worst: never("better") };
     },
-    survivors: trusted.flatMap(({ pattern: { id } }) => {
-      const outage = summarizeOutages(results, id);
-      return outage?.isChecked && !outage.hasFailedCalls && outage.lostWrites === 0 ? id : [];
-    }),
     hasLoads: run.sessions.length > 0,
     hasTiers: hasReference || passed.some(({ response }) => response.length > 1),
     hasReference,
@@ -169,7 +148,6 @@ function beats(measure: Measure, one: Entry, other: Entry, { ratios }: Results):
   const [a, b] = [one.estimate, other.estimate];
   if (measure === "mean" && ratios.length > 0) return isFaster(one.pattern, other.pattern, ratios);
   if (measure === "outage") return 2 * Math.max(OUTAGE_MS_MIN, a.value) < b.value;
-  if (measure === "far" && b.value < a.value * RATIO_MIN) return false;
   return isSignificantlyBetter(a, b, MEASURES[measure].better);
 }
 

@@ -1,5 +1,5 @@
 import { describe, it } from "vitest";
-import { PATTERNS, type PatternId } from "../../shared/patterns.ts";
+import type { PatternId } from "../../shared/patterns.ts";
 import { computeResults, type Results } from "../statistics/results.ts";
 import { syntheticRun } from "../test/synthetic-run.ts";
 import { syntheticScenarios } from "../test/synthetic-scenarios.ts";
@@ -11,7 +11,7 @@ const job = ({ jobs }: Guide, id: string) => jobs.find((one) => one.id === id);
 
 const SURVIVORS = ["coordinator-ring", "quorum-consistency"] as const;
 
-/** The results of the two patterns that survive a lost node, in which `slow` takes 50 % longer. */
+/** The results of the two patterns that survive a lost node, in which `slow` takes 50% longer. */
 function replicatedRun(
   slow: PatternId,
   outages: Readonly<Partial<Record<PatternId, number>>>,
@@ -42,6 +42,7 @@ describe("the advice for a job", () => {
       ["messages", "line-streams"],
       ["many small writes to sorted keys", "bloom-sstable"],
       ["more data than one Redis holds", "sharding-replica"],
+      ["a busy counter, or limited stock", "bloom-sstable"],
     ]);
   });
 
@@ -98,9 +99,8 @@ describe("a pattern that failed", () => {
       pattern: "quorum-consistency",
       when: "",
       isFailed: true,
-      reason: "99 % of the requests failed (status_503)",
+      reason: "99% of the requests failed (status_503)",
     });
-    expect(guide.needs[0]?.best).toMatchObject([{ pattern: "coordinator-ring" }]);
     expect(guide.reliability.at(-1)?.pattern).toBe("quorum-consistency");
     expect(guide.reliability.filter(({ rank }) => rank === 1)).toHaveLength(9);
   });
@@ -125,7 +125,7 @@ describe("a pattern that failed", () => {
       errors: [{ load: "", operation: "", code: "deadline", status: 503, count: 4 }],
     }));
     expect(buildGuide({ ...results, patterns: failed }).avoid).toMatchObject([
-      { when: "with 16 or more callers", reason: "0.4 % of the requests failed (deadline)" },
+      { when: "with 16 or more callers", reason: "0.4% of the requests failed (deadline)" },
     ]);
   });
 
@@ -176,46 +176,17 @@ describe("the patterns to avoid under load", () => {
     expect(avoid(0, 0.5)).toMatchObject([
       {
         when: "above 640/s in this test",
-        reason: "with 64 callers its rate falls to 50 % of its peak",
+        reason: "with 64 callers its rate falls to 50% of its peak",
       },
     ]);
     expect(avoid(0.4, 0.5)).toMatchObject([
-      { when: "above 640/s in this test", reason: "errors 40 %, P99 2.1 s", isFailed: false },
+      { when: "above 640/s in this test", reason: "errors 40%, P99 2.1 s", isFailed: false },
     ]);
   });
 
   it("include those that miss the limit with one caller", ({ expect }) => {
     const [one] = buildGuide(withCapacity({ perSecond: null, callers: null })).avoid;
     expect(one?.when).toBe("if you need P99 under 50 ms");
-  });
-});
-
-describe("the ranking by need", () => {
-  const { needs, reliability } = buildGuide(whole);
-
-  it("covers each need", ({ expect }) => {
-    expect(needs.map(({ title }) => title)).toEqual([
-      "Consistency first",
-      "Throughput",
-      "Response time",
-      "Large volume",
-      "Real time",
-    ]);
-    expect(reliability).toHaveLength(PATTERNS.length);
-  });
-
-  it("compares the patterns that survive a lost database by speed, and excludes locks", ({
-    expect,
-  }) => {
-    const ranked = needs[0]?.best.map(({ pattern }) => pattern);
-    expect(ranked?.toSorted()).toEqual([...SURVIVORS]);
-  });
-
-  it("names no winner if many patterns are indistinguishable", ({ expect }) => {
-    const response = whole.patterns[0]?.response ?? [];
-    const patterns = whole.patterns.map((one) => ({ ...one, response }));
-    expect(needs[2]?.best.length).toBeGreaterThan(0);
-    expect(buildGuide({ ...whole, patterns }).needs[2]?.best).toEqual([]);
   });
 });
 
@@ -228,7 +199,7 @@ describe("alert thresholds", () => {
     const ofBoard = ({ watch }: Guide) =>
       watch.filter(({ metric }) => metric.includes("leaderboard"));
     expect(ofBoard(buildGuide(results))[0]?.alarm).toBe(
-      `above ${Math.round(steady?.perSecond ?? 0)}/s for 5 minutes: 70 % of peak throughput`,
+      `above ${Math.round(steady?.perSecond ?? 0)}/s for 5 minutes: 70% of peak throughput`,
     );
     expect(ofBoard(buildGuide(whole))).toEqual([]);
   });

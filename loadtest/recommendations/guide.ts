@@ -21,7 +21,7 @@ import {
 import { buildAdvice } from "./advice.ts";
 import { drawConclusions } from "./conclusions.ts";
 import { patternsToAvoid } from "./patterns-to-avoid.ts";
-import { rankNeeds, rankReliability } from "./ranking.ts";
+import { rankReliability } from "./ranking.ts";
 
 /** Alert when the tail latency is this many times the measured value. Smaller changes are normal variation. */
 const ALERT_FACTOR = 2;
@@ -53,7 +53,6 @@ export function buildGuide(results: Results, baseline: Results | null = null) {
     comparison: baseline && compareRuns(results, baseline),
     jobs: buildAdvice(conclusions.hasLoads ? patterns : [], conclusions),
     avoid: patternsToAvoid(results, conclusions),
-    needs: rankNeeds(conclusions),
     reliability: rankReliability(patterns),
     // Times and rates measured on a local stack do not apply to production.
     watch: (results.isDeployment && conclusions.isTrustworthy ? patterns : []).flatMap((result) => {
@@ -86,7 +85,7 @@ function steadyLoad(result: PatternResult): NormalLoad | null {
   const steady = atTargetUtilization(result);
   if (steady === null) return null;
   const tailMs = steady.p99Ms?.value ?? null;
-  return { name: "70 % of peak throughput", perSecond: steady.perSecond, quantile: 0.99, tailMs };
+  return { name: "70% of peak throughput", perSecond: steady.perSecond, quantile: 0.99, tailMs };
 }
 
 /**

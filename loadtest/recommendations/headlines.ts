@@ -20,7 +20,7 @@ import { distanceNote } from "./distance.ts";
 import type { Guide } from "./guide.ts";
 import type { PatternToAvoid } from "./patterns-to-avoid.ts";
 
-/** `Trustworthy · 3 repeats · 3 % of the CPU used by other programs · 0 wrong responses out of 120,000 · resumed once` */
+/** `Trustworthy · 3 repeats · 3% of the CPU used by other programs · 0 wrong responses out of 120,000 · resumed once` */
 export function trustText(trust: Trust): string {
   const { isTrustworthy, repeats, otherProgramsShare, answers, wrongAnswers, violations } = trust;
   const { failedPatterns, resumed, discarded } = trust;
@@ -97,7 +97,7 @@ export function nothingToAvoidText({ conclusions, results }: Guide): string {
   return `no pattern ${verb}${canDegrade ? " or clearly degraded" : ""} in this run`;
 }
 
-/** `leaderboard above 640/s in this test: errors 40 %, P99 2.1 s` */
+/** `leaderboard above 640/s in this test: errors 40%, P99 2.1 s` */
 export const avoidText = ({ pattern, when, reason }: PatternToAvoid): string =>
   `${pattern}${when === "" ? "" : ` ${when}`}: ${reason}`;
 
@@ -108,7 +108,7 @@ export const formatChangeCounts = ({ baselineId, ...counts }: Comparison): strin
 export const METRIC_LABELS: Readonly<Record<ComparedMetric, string>> = {
   response: "response time",
   capacity: "peak throughput",
-  tail: "P99 at 70 % of peak throughput",
+  tail: "P99 at 70% of peak throughput",
 };
 
 /** `leaderboard: response time 3.1 ms, was 2.6 ms (worse)` */

@@ -1,6 +1,6 @@
 /** @module Says in a few words what happens to a pattern when its database is down, and when it loses its data. */
 import type { OutageResult } from "../scenarios/outage/results.ts";
-import { formatInteger, percentText, timeText } from "../statistics/format.ts";
+import { formatInteger, percentText, roughTimeText } from "../statistics/format.ts";
 import { summarizePasses } from "../statistics/outage-summary.ts";
 
 export const NOT_MEASURED = "not measured";
@@ -36,7 +36,7 @@ function downText(passes: readonly OutageResult[]): string {
   if (passes[0]?.fault === "reset") return `${calls} when reset`;
   if (problem !== null) return calls;
   if (passes[0]?.variant === "fail-open") return `${calls}, no limit`;
-  return isMachineBusy ? calls : `${calls}, slowest ${timeText(worst.longestMs)}`;
+  return isMachineBusy ? calls : `${calls}, slowest ${roughTimeText(worst.longestMs)}`;
 }
 
 function dataLossText(wipe: OutageResult | undefined): string {

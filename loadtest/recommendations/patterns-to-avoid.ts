@@ -25,7 +25,7 @@ export interface PatternToAvoid {
    * load.
    */
   readonly when: string;
-  /** What happens under that condition, such as `errors 40 %, P99 2.1 s`. */
+  /** What happens under that condition, such as `errors 40%, P99 2.1 s`. */
   readonly reason: string;
   /** Whether the pattern behaved incorrectly, in which case it is not recommended at all. */
   readonly isFailed: boolean;

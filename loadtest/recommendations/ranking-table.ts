@@ -3,6 +3,7 @@ import { costRange } from "../../local/cli/costs/docs-table.ts";
 import { readRecordedCounts } from "../../local/cli/costs/recorded-counts.ts";
 import type { PatternId } from "../../shared/patterns.ts";
 import { timeText } from "../statistics/format.ts";
+import { isInterleaved } from "../statistics/load-numbers.ts";
 import type { Results } from "../statistics/results.ts";
 import { resolutionText } from "./conclusion-texts.ts";
 import { distanceFigures } from "./distance.ts";
@@ -14,9 +15,7 @@ export function rankingTable({ results, conclusions }: Guide): TextTable | null 
   const { entries, pairs } = conclusions.standing("mean");
   const sorted = entries.toSorted((a, b) => a.estimate.value - b.estimate.value);
   const [fastest] = sorted;
-  const interleaved = results.run.sessions.filter(({ loads }) =>
-    loads.some(({ slices }) => slices),
-  );
+  const interleaved = results.run.sessions.filter(isInterleaved);
   if (!results.trust.hasRanking || fastest === undefined || interleaved.length === 0) return null;
   const isDisturbed = interleaved.some(({ disturbances = [] }) => disturbances.length > 0);
   const tails = isDisturbed ? [] : conclusions.standing("p99").entries;
@@ -35,18 +34,10 @@ export function rankingTable({ results, conclusions }: Guide): TextTable | null 
   return {
     id: "ranking",
     title: "Ranking by response time, with one caller",
-    columns: [
-      "Pattern",
-      "Rank",
-      "Relative time",
-      "Mean",
-      "P99",
-      "Round trips",
-      "Price per million",
-    ],
+    columns: ["Pattern", "Rank", "Relative time", "Mean", "P99", "Round trips", "Price range"],
     rows,
     notes: [
-      "Each pattern runs its own workload, so compare only those that do your job. Its rank is 1 plus the number of patterns that are clearly faster. Prices range from its cheapest operation to its most expensive.",
+      "Each pattern runs its own workload, so compare only those that do your job. Its rank is 1 plus the number of patterns that are clearly faster. Prices are per million, from its cheapest operation to its most expensive.",
       ...(rows.length > 1 ? [resolutionText(conclusions, results)] : []),
       ...(isDisturbed
         ? ["~ The machine was busy, so this time is too high, and the P99 is withheld."]

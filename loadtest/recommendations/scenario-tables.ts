@@ -43,11 +43,10 @@ const busyNote = (results: readonly Measured[]): string[] =>
       ]
     : [];
 
-export const priceText = (usd: number | null): string =>
-  usd === null ? "–" : `$${usd.toFixed(2)}`;
+const priceText = (usd: number | null): string => (usd === null ? "–" : `$${usd.toFixed(2)}`);
 
 /** A pattern's headline figure in each scenario, or `null` where it was not measured. */
-export function headlineFigures(results: Results, id: PatternId) {
+function headlineFigures(results: Results, id: PatternId) {
   const distance = results.scenarios.distance.find(({ pattern }) => pattern === id);
   const hot = results.scenarios.hotKey.find(({ pattern }) => pattern === id);
   const passes = defaultPasses(results, id);
@@ -87,14 +86,14 @@ export function keyValueTable(results: Results): TextTable | null {
       [
         "time",
         `Nearby / ${distance[0]?.delayMs} ms away`,
-        "Times are means for one caller, with 80 % reads and 20 % writes. The distance is a delay added to each call to a database or Durable Object.",
+        "Times are means for one caller, with 80% reads and 20% writes. The distance is a delay added to each call to a database or Durable Object.",
       ],
       ["outage", OUTAGE_COLUMNS.down, downNote(outage)],
       ["dataLoss", OUTAGE_COLUMNS.dataLoss, DATA_LOSS_NOTE],
       [
         "hotKey",
-        "Hot key",
-        `The hot key is a counter that ${hotKey[0]?.callers} callers in ${hotKey[0]?.isolates} isolates update at once, ${hotKey[0]?.delayMs} ms from the stores.`,
+        "Hot key, with update",
+        `The hot key is a counter that ${hotKey[0]?.callers} callers in ${hotKey[0]?.isolates} isolates update at once, ${hotKey[0]?.delayMs} ms from the stores. To avoid their conflicts, use kv.store().increment.`,
       ],
       [
         "price",
@@ -231,7 +230,7 @@ function distanceTable({ scenarios: { distance } }: Results): TextTable {
       priceText(one.usdPerMillion),
     ]),
     notes: [
-      "Times are means for one caller, with 95 % confidence intervals in parentheses. Round trips are per read / write, and prices per million requests.",
+      "Times are means for one caller, with 95% confidence intervals in parentheses. Round trips are per read / write, and prices per million requests.",
       common.length > 0 && `On the ring's workload: ${LIST.format(common)}.`,
       own.length > 0 && `On a workload of their own, and so not comparable: ${LIST.format(own)}.`,
       ...busyNote(distance),
@@ -265,7 +264,7 @@ function hotKeyTables({ scenarios: { hotKey } }: Results): TextTable[] {
       title: `${callers} callers want one key`,
       ...hotKeyCells(sharing),
       notes: [
-        `The callers run in ${isolates} isolates, ${delayMs} ms from the stores. Parentheses give 95 % confidence intervals.`,
+        `The callers run in ${isolates} isolates, ${delayMs} ms from the stores. Parentheses give 95% confidence intervals.`,
         ...groupByText(
           sharing,
           (one) => `each caller ${one.operation}. Conflicts are ${one.conflictLabel}.`,

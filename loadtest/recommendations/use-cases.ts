@@ -22,13 +22,8 @@ function describeAlternative(pattern: PatternId, condition: string): string {
   return `${name}, if ${condition}. ${lacks}`;
 }
 
-/**
- * The duration of a leader election, worded as in the ring's README. An election follows two failed probes, and a
- * probe's timeout grows with the nodes' latency.
- */
-export const LEADER_WAIT_TEXT = "up to a few seconds";
 /** What the ring and the quorum need to survive the loss of a database. A new deployment has only one database. */
-export const DATABASE_REQUIREMENT = "three independent databases in REDIS_NODES";
+const DATABASE_REQUIREMENT = "three independent databases in REDIS_NODES";
 const REDIS_GB_MAX = Math.max(...FIXED_PLANS.map(({ gb }) => gb));
 
 /** The patterns that can replace each other, with what each guarantees. */
@@ -40,8 +35,6 @@ export const KEY_VALUE_GUARANTEES: readonly (readonly [PatternId, guarantee: str
   ["bloom-sstable", "Linearizable, in one Durable Object"],
 ];
 export const KEY_VALUE_PATTERNS = KEY_VALUE_GUARANTEES.map(([id]) => id);
-/** The patterns that guarantee to keep every acknowledged write when a database is lost. */
-export const REPLICATED_PATTERNS: readonly PatternId[] = ["coordinator-ring", "quorum-consistency"];
 
 export const JOBS: readonly Job[] = [
   {
@@ -90,7 +83,7 @@ export const JOBS: readonly Job[] = [
       ],
       [
         "coordinator-ring",
-        `Writes wait ${LEADER_WAIT_TEXT} when a leader fails. Needs ${DATABASE_REQUIREMENT}.`,
+        `Writes wait up to a few seconds when a leader fails. Needs ${DATABASE_REQUIREMENT}.`,
       ],
     ],
     otherwise: describeAlternative("coordinator-ring", "one provider is enough, as for most apps"),
@@ -129,8 +122,23 @@ export const JOBS: readonly Job[] = [
     id: "beyond-one-redis",
     need: "more data than one Redis holds",
     patterns: [
-      ["sharding-replica", "Add databases without downtime. Losing one can lose its last writes."],
+      [
+        "sharding-replica",
+        "Add databases without downtime. Losing one can lose its last writes, and blocks new ones until you promote its replica.",
+      ],
     ],
     otherwise: `A larger Redis database: Upstash has plans of up to ${REDIS_GB_MAX} GB. Postgres or R2, if most of the data is rarely read.`,
+  },
+  {
+    id: "counters",
+    need: "a busy counter, or limited stock",
+    patterns: [
+      [
+        "bloom-sstable",
+        "Use kv.store().increment, which never conflicts. Its min option prevents overselling.",
+      ],
+    ],
+    otherwise:
+      "A conditional UPDATE in Postgres, if the stock is already there. A retry can apply it twice.",
   },
 ];

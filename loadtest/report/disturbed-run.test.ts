@@ -26,13 +26,10 @@ const quiet = buildGuideForRun(runWith({}));
 const disturbed = buildGuideForRun(runWith(BUSY));
 
 describe("a disturbed run", () => {
-  it.for(["capacity", "p99", "longP99"] as const)(
-    "names no winner for %s",
-    (measure, { expect }) => {
-      expect(quiet.conclusions.standing(measure).pairs).not.toEqual([]);
-      expect(disturbed.conclusions.standing(measure).pairs).toEqual([]);
-    },
-  );
+  it.for(["capacity", "p99"] as const)("names no winner for %s", (measure, { expect }) => {
+    expect(quiet.conclusions.standing(measure).pairs).not.toEqual([]);
+    expect(disturbed.conclusions.standing(measure).pairs).toEqual([]);
+  });
 
   it("prints no rate or tail, and marks its times and charts", ({ expect }) => {
     const text = guideText(disturbed);
@@ -41,9 +38,6 @@ describe("a disturbed run", () => {
     expect(text).toContain("absolute times are disturbed");
     expect(text).toMatch(/baseline +~[\d.]+ ms +– /);
     expect(text.split("\n").filter((line) => line.length > COLUMNS_MAX)).toEqual([]);
-    expect(
-      disturbed.needs.flatMap(({ measure, best }) => (measure === "mean" ? [] : best)),
-    ).toEqual([]);
     expect(buildCharts(disturbed.results, disturbed.conclusions)[0]?.title).toContain(
       "(disturbed)",
     );

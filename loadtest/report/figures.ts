@@ -9,15 +9,19 @@ import { CHART_FILE_ATTRIBUTES, withPlainColors } from "./styles.ts";
 
 /** Includes both the wide and the narrow drawing. The style sheet decides which is shown. */
 export function figure(chart: Chart): Markup {
-  const { title, note, wide, narrow, alternative } = chart;
+  const { title, note, wide, narrow, alternative, referenceMark } = chart;
+  const legend = referenceMark && ` ${legendText(referenceMark)}.`;
   return element(
     "figure",
     { class: wide.width > COLUMN_WIDTH_MAX ? "whole" : undefined },
-    element("figcaption", {}, element("h3", {}, title), element("p", {}, note)),
+    element("figcaption", {}, element("h3", {}, title), element("p", {}, note, legend)),
     chartSvg(wide, alternative, "wide"),
     chartSvg(narrow, alternative, "narrow"),
   );
 }
+
+const legendText = (mark: string): string =>
+  `${mark} Reference: ${REFERENCE_SOURCE.stack}, on another machine`;
 
 /** Wider drawings take both columns of the page. */
 const COLUMN_WIDTH_MAX = 500;
@@ -44,7 +48,7 @@ export function chartFile({ title, note, wide, referenceMark }: Chart): string {
       element(
         "text",
         { ...start, y: wide.height + LEGEND_PX - 4, fill: "var(--reference)" },
-        `${referenceMark} Reference: ${REFERENCE_SOURCE.stack}, on another machine`,
+        legendText(referenceMark),
       ),
   ]);
   const { svg, darkCss } = withPlainColors(content.markup);

@@ -1,11 +1,11 @@
 import { describe, it } from "vitest";
-import { choices } from "../recommendations/conclusion-texts.ts";
-import { drawConclusions } from "../recommendations/conclusions.ts";
+import { buildGuide } from "../recommendations/guide.ts";
 import { scenarioTables } from "../recommendations/scenario-tables.ts";
 import type { HotKeyResult } from "../scenarios/hot-key/results.ts";
 import { computeResults } from "../statistics/results.ts";
 import { syntheticRun } from "../test/synthetic-run.ts";
 import { around, syntheticScenarios } from "../test/synthetic-scenarios.ts";
+import { keyValueChart } from "./charts/scenario-charts.ts";
 
 const loads = computeResults(
   syntheticRun({ patterns: ["coordinator-ring", "bloom-sstable"], plannedMs: 50 }),
@@ -23,9 +23,11 @@ const hotKey = syntheticScenarios(loads).hotKey.map((one) =>
 const results = { ...loads, scenarios: { outage: [], distance: [], hotKey } };
 
 describe("the report on the hot key", () => {
-  it("recommends increment, and gives the worst case of update", ({ expect }) => {
-    expect(choices(drawConclusions(results), results)[0]?.text).toMatch(
-      /^use `kv.store\(\).increment`.* 300\/s to 400\/s\. .* 9\/s with one caller per isolate/,
+  it("recommends increment, and draws it beside update", ({ expect }) => {
+    const advice = buildGuide(results).jobs.find(({ id }) => id === "counters");
+    expect(advice?.reason).toContain("kv.store().increment");
+    expect(keyValueChart(results)?.alternative).toContain(
+      "bloom-sstable: 19/s; kv.store().increment: 400/s.",
     );
   });
 

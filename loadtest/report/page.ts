@@ -30,6 +30,8 @@ import {
 import { pageCss, themeCss } from "./styles.ts";
 import { summaryFiles } from "./summary-files.ts";
 
+const OPENING_CHARTS = ["11-key-value", "2-response-time", "10-price"];
+
 export interface Report {
   readonly html: string;
   /** The charts as separate files, by file name. */
@@ -78,15 +80,17 @@ function pageBody(
   const { results, conclusions, comparison } = guide;
   const { run, patterns } = results;
   const aboutLoads = (...parts: (Markup | null)[]) => (conclusions.hasLoads ? parts : []);
+  const opening = OPENING_CHARTS.flatMap((id) => charts.others.filter((chart) => chart.id === id));
+  const more = charts.others.filter((chart) => !opening.includes(chart));
   return element(
     "main",
     {},
-    firstScreen(guide),
+    firstScreen(guide, opening),
     ...scenarioSections(guide, charts.outages),
     ...aboutLoads(...guideSections(guide), sdkSection(results)),
-    charts.others.length === 0
+    more.length === 0
       ? null
-      : section("charts", "Charts", ...aboutLoads(chartsNote(results)), chartGrid(charts.others)),
+      : section("charts", "More charts", chartsNote(results), chartGrid(more)),
     evidenceSection(patterns),
     section(
       "details",

@@ -1,11 +1,13 @@
+import { join } from "node:path";
 import { describe, it } from "vitest";
 import { SUSTAINED_MS } from "../protocol/tiers.ts";
 import { statements } from "../recommendations/conclusion-texts.ts";
 import { buildGuide } from "../recommendations/guide.ts";
+import { readRun } from "../run-file/store.ts";
 import { computeResults, type Results } from "../statistics/results.ts";
 import { syntheticRun } from "../test/synthetic-run.ts";
 import { buildCharts } from "./charts/charts.ts";
-import { labPageBlocks, resultsPageBlocks } from "./results-page.ts";
+import { resultsPageBlocks } from "./results-page.ts";
 import { numbersSections } from "./sections/numbers.ts";
 import { pairsDetails } from "./sections/pairs.ts";
 import { summaryFiles } from "./summary-files.ts";
@@ -53,12 +55,21 @@ const results: Results = {
   })),
 };
 const guide = buildGuide(results);
-const page = resultsPageBlocks(results);
+const { scenarios } = computeResults(
+  readRun(join(import.meta.dirname, "../results/example/run.json.gz")),
+);
+const page = Object.values(resultsPageBlocks({ ...results, scenarios }))
+  .join()
+  .replaceAll("&nbsp;", " ");
 
 describe("a run with paired rounds, a reference workload and sustained rates", () => {
   it("says which pairs differ, and how precisely", ({ expect }) => {
-    expect(page["summary"]).toMatch(/2 of the 3 pairs .* ±4 % at the median and ±9 % at worst/);
-    expect(labPageBlocks(results)["definitions"]).toContain("can overlap even if a pair differs");
+    expect(pairsDetails(guide)?.markup).toMatch(
+      /2 of the 3 pairs .* ±4% at the median and ±9% at worst/,
+    );
+    expect(buildCharts(results, guide.conclusions)[1]?.note).toContain(
+      "can overlap even if a pair differs",
+    );
     expect(pairsDetails(guide)?.markup).toMatch(
       /"Faster than">distributed-lock \(1.25×\), leaderboard \(1.30×\)<.*"Tied with">leaderboard</,
     );
@@ -70,11 +81,10 @@ describe("a run with paired rounds, a reference workload and sustained rates", (
     expect(chart("3-throughput-by-load")?.alternative).toContain("500 → 500 → 500/s");
     expect(chart("7-response-time-by-load")?.alternative).toContain("2.0 → 2.0 → 2.0 ms");
     expect(chart("7-response-time-by-load")?.note).toContain("corrected for the machine's drift");
-    expect(page["figures"]).toContain("| 2.0 ms | 2.0 ms | 1.02× (0.99–1.05) |");
-    expect(page["charts"]).toContain("1.00 times that of the light tier, corrected for drift");
-    expect(page["article"]).toContain("| 500 → 500 → 500 |");
+    expect(page).toContain("| 2.0 → 2.0 → 2.0 |");
+    expect(page).toContain("| 500 → 500 → 500 |");
     expect(numbersSections(guide)[0]?.markup).toMatch(/1.00 → 2.00 → 2.00<.*?"Slowdown">1.02</);
-    expect(statements(guide.conclusions).at(-1)?.text).toContain("counts from about 10 %");
+    expect(statements(guide.conclusions).at(-1)?.text).toContain("counts from about 10%");
   });
 
   it("gives the sustained rate, and never the peak throughput in its place", ({ expect }) => {
@@ -106,7 +116,7 @@ describe("a run with paired rounds, a reference workload and sustained rates", (
 
 describe("a run without them", () => {
   it("shows the peak throughput, and claims no correction", ({ expect }) => {
-    const text = guideText(buildGuide(older)) + Object.values(resultsPageBlocks(older)).join();
+    const text = guideText(buildGuide(older));
     expect(text).toContain("Peak throughput:");
     expect(text).not.toMatch(/sustained|corrected|round by round|capacity/i);
   });

@@ -21,7 +21,7 @@ export interface ReferenceFigures {
   readonly memoryMib: number;
 }
 
-/** In the reference's run of 50,000 requests, 99.6 % of the requests to bloom-sstable failed. */
+/** In the reference's run of 50,000 requests, 99.6% of the requests to bloom-sstable failed. */
 export const REFERENCE_ERRORS = { pattern: "bloom-sstable", tier: "heavy", rate: 0.996 } as const;
 
 /**

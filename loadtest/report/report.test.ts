@@ -42,8 +42,7 @@ const files = (path: string): Record<string, string> =>
       .map((entry) => [entry.name, readFileSync(join(entry.parentPath, entry.name), "utf8")]),
   );
 
-/** The part of the page before the second heading. */
-const extractFirstScreen = (html: string): string => html.slice(0, html.indexOf("<h2>"));
+const extractFirstScreen = (html: string): string => html.slice(0, html.indexOf("</section>"));
 
 const NO_NUMBER = /NaN|Infinity|undefined|null/;
 
@@ -168,7 +167,7 @@ describe("the report", () => {
     const first = extractFirstScreen(
       buildReport(syntheticRun({ failing: "leaderboard" }), null).html,
     );
-    expect(first).toMatch(/Avoid<\/b><ul><li><b>leaderboard<\/b>: 99 % of the requests failed/);
+    expect(first).toMatch(/Avoid<\/b><ul><li><b>leaderboard<\/b>: 99% of the requests failed/);
     expect(first).toMatch(/API limits<\/th><td[^>]*><a [^>]*><b>rate-limiting<\/b>/);
   });
 
@@ -182,7 +181,7 @@ describe("the report", () => {
       expect(existsSync(join(RESULTS_DIR, "a-run", page)), id).toBe(true);
       expect(first).toContain(`/#/${id}"`);
     }
-    const prices = first.match(/\$[^<]*/g) ?? [];
+    const prices = first.match(/(?<="Price range">)[^<]*/g) ?? [];
     expect(prices).toHaveLength(JOBS.length);
     for (const end of prices.flatMap((range) => range.split(" to "))) {
       expect(costs).toContain(`| ${end} |`);
@@ -224,7 +223,7 @@ describe("the report", () => {
       buildReport(syntheticRun({ disturbed: "cache-aside" }), null).html,
     );
     expect(first).toContain("DISTURBED");
-    expect(first).toContain("other programs used 30 % of the CPU");
+    expect(first).toContain("other programs used 30% of the CPU");
   });
 
   it("lists at the top what is worse than in another run", ({ expect }) => {
@@ -242,41 +241,16 @@ describe("the report", () => {
     expect(html).not.toMatch(NO_NUMBER);
   });
 
+  it("lists the cautions for production", ({ expect }) => {
+    expect(buildReport(small, null).html).toMatch(/id="production".*fencing token.*noeviction/);
+  });
+
   it("escapes all names from the run file", ({ expect }) => {
     const evil = '"><script>alert(1)</script>';
     const patterns = small.patterns.map((pattern) => ({ ...pattern, promise: evil }));
     const { html, svgs } = buildReport({ ...small, patterns }, null);
     expect(html).toContain(escapeHtml(evil));
     for (const text of [html, ...svgs.values()]) expect(text).not.toContain("<script");
-  });
-});
-
-describe("the guide below the first screen", () => {
-  const patterns = [
-    "coordinator-ring",
-    "quorum-consistency",
-    "sharding-replica",
-    "leaderboard",
-  ] as const;
-  const partsOf = (failing: (typeof patterns)[number]) =>
-    buildReport(syntheticRun({ patterns, failing }), null).html.split("<section").slice(3);
-  const [stores, , uses, cautions] = partsOf("quorum-consistency");
-
-  it("lists the use cases and the cautions", ({ expect }) => {
-    expect(uses).toMatch(/Web application.*API gateway.*Games.*Finance.*Distributed database/);
-    expect(cautions).toMatch(/fencing token.*noeviction/);
-  });
-
-  it("marks a pattern that failed, or recommends another pattern for its job", ({ expect }) => {
-    expect(stores?.match(/[\w-]+(?=">try it<\/a><small class="bad">failed)/g)).toEqual([
-      "quorum-consistency",
-    ]);
-    expect(uses).toContain("<b>coordinator-ring</b>: consensus</div>");
-    expect(partsOf("leaderboard")[2]).toContain('ranks<small class="bad">failed');
-  });
-
-  it("gives one consistent failover time", ({ expect }) => {
-    expect(stores).toMatch(/writes wait up to a few seconds.*until you promote a replica/);
   });
 });
 

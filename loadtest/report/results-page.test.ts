@@ -4,24 +4,17 @@ import { describe, it } from "vitest";
 import { ROOT } from "../../local/command-support/install-location.ts";
 import { replaceBlocks } from "../../shared/testing/program-edits.ts";
 import { readRun } from "../run-file/store.ts";
-import { computeResults, type Results } from "../statistics/results.ts";
+import { computeResults } from "../statistics/results.ts";
 import { syntheticRun } from "../test/synthetic-run.ts";
-import { guideBlocks, readmeBlocks } from "./page-guide.ts";
 import { labPageBlocks, resultsPageBlocks } from "./results-page.ts";
 
 const example = computeResults(readRun(join(ROOT, "loadtest/results/example/run.json.gz")));
 
-const allBlocks = (results: Results) => ({
-  ...guideBlocks(results),
-  ...resultsPageBlocks(results),
-});
-
 describe("the example run", () => {
   it.for([
-    ["loadtest/README.md", allBlocks],
+    ["loadtest/README.md", resultsPageBlocks],
     ["docs/lab.md", labPageBlocks],
-    ["README.md", readmeBlocks],
-  ] as const)("provides the figures of %s", async ([page, blocks], { expect }) => {
+  ] as const)("provides the tables of %s", async ([page, blocks], { expect }) => {
     const path = join(ROOT, page);
     await expect(replaceBlocks(readFileSync(path, "utf8"), blocks(example))).toMatchFileSnapshot(
       path,
@@ -35,8 +28,9 @@ describe("the example run", () => {
 
   it("cannot be replaced by a run without the heavy tier or the scenarios", ({ expect }) => {
     const light = computeResults(syntheticRun({ patterns: ["leaderboard"] }));
-    expect(() => resultsPageBlocks(light)).toThrow("no heavy tier");
-    for (const blocks of [guideBlocks, readmeBlocks])
-      expect(() => blocks(light)).toThrow("--tier all --scenario all");
+    expect(() => resultsPageBlocks(light)).toThrow("no outage scenario");
+    expect(() => resultsPageBlocks({ ...light, scenarios: example.scenarios })).toThrow(
+      "no heavy tier",
+    );
   });
 });

@@ -1,12 +1,11 @@
 import { describe, it } from "vitest";
-import { choices } from "../recommendations/conclusion-texts.ts";
 import { drawConclusions } from "../recommendations/conclusions.ts";
 import { buildGuide } from "../recommendations/guide.ts";
 import { scenarioTables } from "../recommendations/scenario-tables.ts";
 import type { OutageResult } from "../scenarios/outage/results.ts";
 import { computeResults, type Results } from "../statistics/results.ts";
 import { syntheticRun } from "../test/synthetic-run.ts";
-import { around, syntheticScenarios } from "../test/synthetic-scenarios.ts";
+import { syntheticScenarios } from "../test/synthetic-scenarios.ts";
 import { renderReport } from "./page.ts";
 import { COLUMNS_MAX, guideText } from "./terminal-summary.ts";
 
@@ -23,8 +22,6 @@ const changed = (change: Partial<Results["scenarios"]>): Results => ({
   ...alone,
   scenarios: { ...scenarios, ...change },
 });
-const said = (results: Results) =>
-  choices(drawConclusions(results), results).map(({ text }) => text);
 
 function render(results: Results) {
   const guide = buildGuide(results);
@@ -32,50 +29,6 @@ function render(results: Results) {
   const texts = [html, guideText(guide), summaries.get("summary.md") ?? ""];
   return { html, svgs, texts, summary: JSON.parse(summaries.get("summary.json") ?? "") };
 }
-
-describe("the choice of a key-value pattern", () => {
-  const withQuorum = (change: Partial<OutageResult>) => {
-    const outage = scenarios.outage.map((one) =>
-      one.pattern === "quorum-consistency" && one.fault === "wipe" ? { ...one, ...change } : one,
-    );
-    return said(changed({ outage }))[0];
-  };
-
-  it("follows each scenario's figures", ({ expect }) => {
-    expect(said(changed({}))).toEqual([
-      expect.stringMatching(/^quorum-consistency, .* 40 ms, against 3.0 s for coordinator-ring/),
-      expect.stringMatching(
-        /coordinator-ring, with an update rate of 20\/s .* 17\/s to 19\/s for the others/,
-      ),
-      expect.stringMatching(/^coordinator-ring, with a mean of 32 ms/),
-    ]);
-  });
-
-  it("is a tie if the figures are close", ({ expect }) => {
-    expect(withQuorum({ slowestSuccessMs: 1_600 })).toMatch(
-      /^a tie between coordinator-ring and q/,
-    );
-    const distance = scenarios.distance.map((one, index) => ({
-      ...one,
-      far: { ...one.far, meanMs: around(32 + index ** 2) },
-    }));
-    expect(said(changed({ distance }))[2]).toMatch(
-      /^a tie between coordinator-ring and quorum-consistency,/,
-    );
-  });
-
-  it("for a balance is never one that failed a call, lost a write or was not checked", ({
-    expect,
-  }) => {
-    const calls = [{ atMs: 6_000, ms: 2, isOk: false }];
-    for (const change of [{ calls }, { lostWrites: 1 }, { lostWrites: null }])
-      expect(withQuorum(change)).toMatch(/^coordinator-ring, /);
-  });
-
-  it("is not made from an untrustworthy run", ({ expect }) => {
-    expect(said({ ...changed({}), trust: { ...alone.trust, isTrustworthy: false } })).toEqual([]);
-  });
-});
 
 describe("the report of a run with scenarios", () => {
   it.for(["outage", "distance", "hotKey"] as const)(
@@ -85,13 +38,19 @@ describe("the report of a run with scenarios", () => {
       for (const text of texts) {
         expect(text).not.toMatch(/NaN|Infinity|undefined|null|I need|repeats|<tbody><\/tbody>/);
         expect(text.includes("It loses its data")).toBe(id === "outage");
-        expect(text.includes("For a busy counter")).toBe(id === "hotKey");
+        expect(text.includes("Lost updates")).toBe(id === "hotKey");
         expect(text.includes("Far write")).toBe(id === "distance");
       }
       for (const line of texts[1]?.split("\n") ?? [])
         expect(line.length).toBeLessThanOrEqual(COLUMNS_MAX);
     },
   );
+
+  it("opens with a chart, with or without them", ({ expect }) => {
+    const opening = (results: Results) => /<table|<h3>([^<]*)/.exec(render(results).html)?.[1];
+    expect(opening({ ...loads, scenarios })).toBe("Where the key-value patterns differ");
+    expect(opening(loads)).toBe("Mean response time");
+  });
 
   it("replaces calculated distances with its own", ({ expect }) => {
     const { texts, summary } = render({ ...loads, scenarios });
@@ -162,7 +121,7 @@ describe("the report of a run with scenarios", () => {
     expect(svgs.get("11-key-value.svg")).not.toMatch(/longest outage|ms away/);
     expect(texts[1]).toMatch(/sharding-replica +wipe\* .* 50 of 200/);
     expect(texts[1]).toMatch(/64 ms\* +1.00 \/ 2.00 +\$5.00/);
-    for (const text of texts) expect(text).not.toMatch(/For a balance|slowest \d/);
+    for (const text of texts) expect(text).not.toMatch(/slowest \d/);
   });
 
   it("gives only a lower bound for an outage that did not end", ({ expect }) => {

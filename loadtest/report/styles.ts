@@ -91,9 +91,10 @@ const FIRST_SCREEN = [
   "@media (min-width:1001px){#jobs thead th:last-child{width:26%}}",
   "#jobs td.number{font-weight:600}#jobs small{font-size:.9em}",
   "@media (max-width:1000px){#jobs th,#jobs td{padding-right:8px}#jobs td:nth-last-child(2){min-width:0}}",
-  "#needs thead th:last-child,#uses thead th:last-child{width:45%}",
+  "#first h2{margin-top:20px}",
+  "#first figure:first-child:nth-last-child(3){grid-row:span 2}",
   ".callout details,.callout summary{border:0;padding:0;font-weight:400}",
-  ".callout{border-top:1px solid var(--grid);margin:8px 0 0;padding:8px 0 0}",
+  ".callout{border-bottom:1px solid var(--grid);margin:0 0 8px;padding:0 0 8px}",
 ];
 
 const TABLES = [
@@ -125,7 +126,7 @@ const CARDS = [
 ];
 
 const CHARTS = [
-  ".charts{display:grid;grid-template-columns:1fr 1fr;gap:28px 32px;margin-top:14px}",
+  ".charts{display:grid;grid-template-columns:1fr 1fr;grid-auto-flow:dense;gap:28px 32px;margin:14px 0}",
   "figure{margin:0;break-inside:avoid;min-width:0}",
   "figure.whole{grid-column:1/-1}",
   "h3{font-size:16px;margin:0}",

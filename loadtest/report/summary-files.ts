@@ -1,7 +1,7 @@
 /** @module A run's results as small files for other programs. `docs/lab.md` describes them. */
 
 import { type Advice, figureNames } from "../recommendations/advice.ts";
-import { choices, statements } from "../recommendations/conclusion-texts.ts";
+import { statements } from "../recommendations/conclusion-texts.ts";
 import { distanceFigures, distanceNames } from "../recommendations/distance.ts";
 import type { Guide } from "../recommendations/guide.ts";
 import {
@@ -19,6 +19,7 @@ import {
   type TextTable,
 } from "../recommendations/scenario-tables.ts";
 import type { Comparison } from "../statistics/compare.ts";
+import { markdownTable } from "./markdown-table.ts";
 import { buildSummary, type PatternSummary, type Summary } from "./summary-json.ts";
 
 /** Returns the content of each summary file, keyed by file name. */
@@ -36,17 +37,17 @@ function summaryMarkdown(guide: Guide): string {
   const { results, conclusions, jobs, avoid, comparison } = guide;
   const { run } = results;
   const figures = [...figureNames(results.patterns, conclusions), ...distanceNames(results)];
-  const jobsTable = [
-    row(["I need …", "Use", "Why", "Alternative", ...figures]),
-    `|---|---|---|---|${"--:|".repeat(figures.length)}`,
-    ...jobs.map((job) => row([...cells(job), ...distanceFigures(results, job.take)])),
-  ].join("\n");
+  const texts = ["I need …", "Use", "Why", "Alternative"];
+  const jobsTable = markdownTable(
+    escapeCells([...texts, ...figures]),
+    jobs.map((job) => escapeCells([...cells(job), ...distanceFigures(results, job.take)])),
+    (column) => column >= texts.length,
+  );
   const paragraphs = [
     `**Load lab: ${escapeMarkdown(trustText(results.trust))}**`,
     list(doubtTexts(results.trust)),
     comparison === null ? "" : formatChanges(comparison),
     ...[keyValueTable(results) ?? rankingTable(guide) ?? []].flat().map(formatTable),
-    list(choices(conclusions, results).map(({ label, text }) => `${label}: ${text}`)),
     conclusions.hasLoads ? jobsTable : "",
     list(statements(conclusions).map(({ label, text }) => `${label}: ${text}`)),
     avoid.length === 0 ? "" : `**Avoid**\n\n${list(avoid.map(avoidText))}`,
@@ -58,10 +59,8 @@ function summaryMarkdown(guide: Guide): string {
 }
 
 function formatTable({ title, columns, rows, notes }: TextTable): string {
-  const lines = [row(columns), `|${"---|".repeat(columns.length)}`, ...rows.map(row)];
-  return [`**${title}**`, ...(rows.length === 0 ? [] : [lines.join("\n")]), list(notes)].join(
-    "\n\n",
-  );
+  const table = markdownTable(escapeCells(columns), rows.map(escapeCells));
+  return [`**${title}**`, table, list(notes)].join("\n\n");
 }
 
 function formatChanges(comparison: Comparison): string {
@@ -76,7 +75,7 @@ function cells({ need, take, reason, instead, otherwise, figures }: Advice): str
   return [need, take ?? "nothing", [reason, ...others].join(" "), otherwise, ...figures];
 }
 
-const row = (cells: readonly string[]): string => `| ${cells.map(escapeMarkdown).join(" | ")} |`;
+const escapeCells = (cells: readonly string[]): string[] => cells.map(escapeMarkdown);
 
 const list = (items: readonly string[]): string =>
   items.map((item) => `- ${escapeMarkdown(item)}`).join("\n");

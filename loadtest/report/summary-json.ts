@@ -59,7 +59,7 @@ export interface Summary {
   readonly changes: ChangeSummary | null;
 }
 
-/** A measured number with its 95 % interval. */
+/** A measured number with its 95% interval. */
 type Interval = Readonly<Record<"value" | "low" | "high", number>>;
 
 export interface PatternSummary {
@@ -85,7 +85,7 @@ export interface PatternSummary {
   readonly slowdown: Interval | null;
   /** The reference workload's mean time during the heaviest tier divided by that during the lightest. */
   readonly drift: number | null;
-  /** P99 at 70 % of the peak throughput. */
+  /** P99 at 70% of the peak throughput. */
   readonly p99AtWorkMs: number | null;
   readonly answers: number;
   readonly wrongAnswers: number;

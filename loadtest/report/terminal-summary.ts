@@ -1,7 +1,7 @@
 /** @module The first screen of the report for the terminal, at most 100 columns wide. */
 
 import { type Advice, figureNames } from "../recommendations/advice.ts";
-import { choices, statements } from "../recommendations/conclusion-texts.ts";
+import { statements } from "../recommendations/conclusion-texts.ts";
 import { distanceText } from "../recommendations/distance.ts";
 import type { Guide } from "../recommendations/guide.ts";
 import {
@@ -45,9 +45,7 @@ export function guideText(guide: Guide): string {
     ...scenarioTables(results).flatMap(tableLines),
     ...wrapWithLabel(
       "RESULTS",
-      [...choices(conclusions, results), ...statements(conclusions)].map(
-        ({ label, text }) => `${label}: ${text}`,
-      ),
+      statements(conclusions).map(({ label, text }) => `${label}: ${text}`),
     ),
     ...wrapWithLabel(
       "LIMITERS",

@@ -29,7 +29,7 @@ describe("comparing runs", () => {
     });
   });
 
-  it("finds a pattern that takes 50 % longer, and flags no other", ({ expect }) => {
+  it("finds a pattern that takes 50% longer, and flags no other", ({ expect }) => {
     for (const [seed, before] of runs.entries()) {
       const found = named(
         run(seed + 100, { plannedMs: 150, slower: { leaderboard: 1.5 } }),

@@ -2,13 +2,14 @@
  * @module
  * Compares two runs by response time with one caller, capacity, and tail latency under load.
  *
- * A machine's speed varies from hour to hour, so only clear differences are reported: both runs are valid, the 95 %
+ * A machine's speed varies from hour to hour, so only clear differences are reported: both runs are valid, the 95%
  * intervals do not overlap, and the difference is large. The bench finds smaller ones.
  */
 import type { PatternId } from "../../shared/patterns.ts";
 import { generatorOf, type Run } from "../run-file/schema.ts";
 import { ERROR_RATE_MAX } from "./capacity.ts";
 import { type Estimate, isSignificantlyBetter } from "./interval.ts";
+import { isInterleaved } from "./load-numbers.ts";
 import { atTargetUtilization, callerCount, type PatternResult, type Results } from "./results.ts";
 
 /** The smallest ratio between two values that is reported as a difference. */
@@ -16,7 +17,7 @@ const REPORTED_RATIOS_MIN = { response: 1.25, capacity: 1.25, tail: 2 } as const
 /** The report warns if the calibration times of the two machines differ by more than this fraction. */
 const CALIBRATION_DIFFERENCE_MAX = 0.2;
 
-/** `response`: mean response time with one caller. `tail`: P99 at 70 % of the capacity. */
+/** `response`: mean response time with one caller. `tail`: P99 at 70% of the capacity. */
 export type ComparedMetric = keyof typeof REPORTED_RATIOS_MIN;
 
 export interface MetricComparison {
@@ -48,7 +49,8 @@ export interface Comparison {
 export function compareRuns(now: Results, before: Results): Comparison {
   const isSameGenerator = generatorOf(now.run) === generatorOf(before.run);
   const isTrusted = isSameGenerator && !isDoubtful(now.run) && !isDoubtful(before.run);
-  const isSameMethod = isInterleaved(now.run) === isInterleaved(before.run);
+  const isSameMethod =
+    now.run.sessions.some(isInterleaved) === before.run.sessions.some(isInterleaved);
   const canDiffer = (metric: ComparedMetric) =>
     isTrusted && (isSameMethod || metric === "capacity");
   const pairs = (isSameGenerator ? now.patterns : []).flatMap((result) => {
@@ -119,9 +121,6 @@ function classifyDifference(metric: ComparedMetric, now: Estimate, before: Estim
   return isSignificantlyBetter(before, now, better) ? "worse" : "none";
 }
 
-const isInterleaved = ({ sessions }: Run): boolean =>
-  sessions.some(({ loads }) => loads.some(({ slices }) => slices !== undefined));
-
 /** Whether anything other than the patterns may have affected the run's measurements. */
 const isDoubtful = ({ sessions }: Run): boolean => sessions.some(({ doubts }) => doubts.length > 0);
 
@@ -134,7 +133,7 @@ function findCaveats({ run, patterns }: Results, before: Results): string[] {
   return [
     generatorOf(run) !== generatorOf(baseline) &&
       `The runs are not compared, because their load generators differ: ${generatorOf(run)} in this run, ${generatorOf(baseline)} in the other. Measure a new baseline.`,
-    isInterleaved(run) !== isInterleaved(baseline) &&
+    run.sessions.some(isInterleaved) !== baseline.sessions.some(isInterleaved) &&
       "Differences in response time are not reported, because only one of the runs interleaved the patterns. Measure a new baseline.",
     doubtful.length > 0 &&
       `Speed is not compared, because the numbers of ${doubtful.join(" and ")} cannot be trusted. Measure again.`,

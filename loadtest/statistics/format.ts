@@ -6,6 +6,13 @@ import { generatorOf, type Run } from "../run-file/schema.ts";
 
 const integerFormat = new Intl.NumberFormat("en-US", { maximumFractionDigits: 0 });
 const decimalFormat = new Intl.NumberFormat("en-US", { maximumFractionDigits: 3 });
+const twoDigitFormat = new Intl.NumberFormat("en-US", {
+  minimumSignificantDigits: 2,
+  maximumSignificantDigits: 2,
+});
+
+/** `0.85`, `9.0`, `17`, `1,700` */
+export const twoDigits = (value: number): string => twoDigitFormat.format(value);
 
 export const formatInteger = (value: number): string => integerFormat.format(value);
 
@@ -27,7 +34,7 @@ const toTrimmedFixed = (value: number, digits: number): string =>
   value.toFixed(digits).replace(/\.?0+$/, "");
 
 export const percent = (fraction: number, digits = 0): string =>
-  `${(fraction * 100).toFixed(digits)} %`;
+  `${(fraction * 100).toFixed(digits)}%`;
 
 /** `1 caller`, `16 callers` */
 export const callersText = (count: number): string =>
@@ -49,7 +56,10 @@ export const rateText = (perSecond: number): string => `${formatInteger(perSecon
 export const timeText = (value: number): string =>
   value < 999.5 ? `${ms(value)} ms` : `${ms(value / 1_000)} s`;
 
-/** Shows one decimal below 1 %, and never rounds a nonzero value to 0. */
+/** The same with two significant digits, so that 656 becomes `660 ms`. */
+export const roughTimeText = (value: number): string => timeText(Number(value.toPrecision(2)));
+
+/** Shows one decimal below 1%, and never rounds a nonzero value to 0. */
 export const percentText = (fraction: number): string =>
   fraction > 0 && fraction < 0.01 ? percent(Math.max(0.001, fraction), 1) : percent(fraction);
 

@@ -1,19 +1,19 @@
 /**
  * @module
- * Computes 95 % confidence intervals. Requests within one repeat are correlated, because they share a process and its
+ * Computes 95% confidence intervals. Requests within one repeat are correlated, because they share a process and its
  * pauses. Intervals are therefore derived from the variation between repeats.
  */
 import { type LoadStats, mergeDurationsUs, quantileMs, sumBy } from "./load-numbers.ts";
 import { hasEnoughSamples, mean } from "./quantile.ts";
 
-/** A measured number with its 95 % interval. `low <= value <= high`. */
+/** A measured number with its 95% interval. `low <= value <= high`. */
 export interface Estimate {
   readonly value: number;
   readonly low: number;
   readonly high: number;
 }
 
-/** Student's t for 95 % and 1, 2, 3 … degrees of freedom. */
+/** Student's t for 95% and 1, 2, 3 … degrees of freedom. */
 const STUDENT_T_95 = [12.71, 4.3, 3.18, 2.78, 2.57, 2.45, 2.36, 2.31, 2.26, 2.23, 2.2, 2.18, 2.16];
 const STUDENT_T_95_FALLBACK = 2.12;
 const Z_95 = 1.959964;
@@ -77,7 +77,7 @@ export const isSignificantlyBetter = (
 ): boolean => (better === "higher" ? a.low > b.high : a.high < b.low);
 
 /**
- * The Wilson score interval (1927) of a proportion, at 95 %. Unlike the normal approximation, it is also valid for 0
+ * The Wilson score interval (1927) of a proportion, at 95%. Unlike the normal approximation, it is also valid for 0
  * out of n.
  */
 export function proportion(hits: number, count: number): Estimate {

@@ -125,6 +125,10 @@ export function mergeDurationsUs(loads: readonly Pick<LoadStats, "durationsUs">[
 export const overallErrorRate = (loads: readonly LoadStats[]): number =>
   sumBy(loads, ({ wrong }) => wrong) / sumBy(loads, ({ requests }) => requests);
 
+/** Whether the session took turns with others. */
+export const isInterleaved = ({ loads }: Pick<Session, "loads">): boolean =>
+  loads.some(({ slices }) => slices !== undefined);
+
 export const sumBy = <Item>(items: readonly Item[], getValue: (item: Item) => number): number =>
   items.reduce((sum, item) => sum + getValue(item), 0);
 

@@ -1,7 +1,7 @@
 /** @module A pattern's worst figures over all the faults of the outage scenario. */
 import type { PatternId } from "../../shared/patterns.ts";
 import type { OutageResult } from "../scenarios/outage/results.ts";
-import { timeText } from "./format.ts";
+import { roughTimeText } from "./format.ts";
 import type { PatternResult, Results } from "./results.ts";
 
 export interface OutageSummary {
@@ -66,4 +66,4 @@ export const outageLengthText = ({
   longestMs,
   isMachineBusy,
 }: OutageSummary): string =>
-  isMachineBusy ? "busy machine" : `${hasRecovered ? "" : "over "}${timeText(longestMs)}`;
+  isMachineBusy ? "busy machine" : `${hasRecovered ? "" : "over "}${roughTimeText(longestMs)}`;

@@ -44,11 +44,11 @@ function slicesOf({ slices, requests: { durationUs } }: Load): Slice[] {
     const own = durationUs.slice(sent, sent + count);
     sent += count;
     const referenceUs = slices?.referenceUs?.[round] ?? 0;
-    return own.length === 0 ? [] : { requests: own.length, totalUs: sum(own), referenceUs };
+    return own.length === 0
+      ? []
+      : { requests: own.length, totalUs: sumBy(own, (us) => us), referenceUs };
   });
 }
-
-const sum = (values: readonly number[]): number => sumBy(values, (value) => value);
 
 const meanUs = (slices: readonly Slice[]): number =>
   sumBy(slices, ({ totalUs }) => totalUs) / sumBy(slices, ({ requests }) => requests);

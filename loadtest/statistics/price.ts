@@ -11,7 +11,7 @@ import type { OperationCounts } from "../../local/cli/costs/recorded-counts.ts";
 import { readRecordedCounts } from "../../local/cli/costs/recorded-counts.ts";
 import type { PatternId } from "../../shared/patterns.ts";
 import type { MeasuredPattern, Session } from "../run-file/schema.ts";
-import { sumBy } from "./load-numbers.ts";
+import { isInterleaved, sumBy } from "./load-numbers.ts";
 
 /**
  * The operation in `counts.json` that is equivalent to a journey's operation, and the fraction of its cost that
@@ -132,9 +132,8 @@ export function recordedPerRequest(
 function countedCommands(sessions: readonly Usage[]): number | null {
   let commands = 0;
   let requests = 0;
-  for (const { stores, loads, warmupRequests } of sessions) {
-    // Interleaved sessions share the stores with each other.
-    if (loads.some(({ slices }) => slices !== undefined)) continue;
+  // Interleaved sessions share the stores with each other.
+  for (const { stores, loads, warmupRequests } of sessions.filter((one) => !isInterleaved(one))) {
     for (const store of stores ?? [{ id: "", commands: null }]) {
       if (store.id === POSTGRES_ID) continue;
       if (store.commands === null) return null;

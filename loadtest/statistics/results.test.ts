@@ -80,7 +80,7 @@ describe("results", () => {
     ).patterns;
     expect(ring).toMatchObject({ wrongAnswers: 0, errors: [], failures: [] });
     expect(ring?.capacity?.callers).toBe(16);
-    expect(board?.failures).toEqual(["99 % of the requests failed (status_503)"]);
+    expect(board?.failures).toEqual(["99% of the requests failed (status_503)"]);
     expect(board?.capacity).toMatchObject({ perSecond: null });
     expect(board?.response[0]?.errorRate).toBeCloseTo(0.99, 2);
     expect(board?.errors.find(({ load }) => load.includes("caller"))).toMatchObject({

@@ -62,7 +62,7 @@ export interface PatternResult {
   readonly sustained: SustainedRate | null;
   /** The time per request at the end of the longest series divided by that at its start, relative to the reference. */
   readonly slowdown: Estimate | null;
-  /** At 50, 70 and 90 % of the capacity. */
+  /** At 50, 70 and 90% of the capacity. */
   readonly steady: readonly SteadyResult[];
   /** The number of responses across all loads and repeats, and how many of them were errors or wrong. */
   readonly answers: number;

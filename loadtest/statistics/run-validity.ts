@@ -1,6 +1,6 @@
 import { scenarioFailures } from "../run-file/scenarios.ts";
 import type { Run, Session } from "../run-file/schema.ts";
-import { loadSpan, sumBy } from "./load-numbers.ts";
+import { isInterleaved, loadSpan, sumBy } from "./load-numbers.ts";
 import { mean } from "./quantile.ts";
 import { otherProgramsShare } from "./resources.ts";
 import { SDK_NAME } from "./sdk-comparison.ts";
@@ -81,7 +81,7 @@ export function assessTrust(run: Run, patterns: readonly Counts[]): Trust {
     (one) => one.disturbances?.length ?? 0,
   );
   const interleaved = sessions.filter(
-    ({ loads, failures }) => failures.length === 0 && loads.some(({ slices }) => slices),
+    (session) => session.failures.length === 0 && isInterleaved(session),
   );
   return {
     isTrustworthy: doubts.length === 0,

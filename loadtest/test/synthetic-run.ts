@@ -15,15 +15,15 @@ export interface SyntheticPlan {
   readonly patterns?: readonly PatternId[];
   readonly repeats?: number;
   readonly tiers?: readonly TierId[];
-  /** Mean response time of the first pattern with one caller. Each further pattern takes 15 % longer. */
+  /** Mean response time of the first pattern with one caller. Each further pattern takes 15% longer. */
   readonly meanMs?: number;
   /** Relative standard deviation between the repeats of a load. */
   readonly deviation?: number;
   /** Multiplier for the response times of specific patterns. */
   readonly slower?: Readonly<Partial<Record<PatternId, number>>>;
-  /** This pattern fails 99 % of its requests. */
+  /** This pattern fails 99% of its requests. */
   readonly failing?: PatternId;
-  /** Other programs used 30 % of the CPU during this pattern's first session, including its retries. */
+  /** Other programs used 30% of the CPU during this pattern's first session, including its retries. */
   readonly disturbed?: PatternId;
   readonly isRemote?: boolean;
   readonly seed?: number;
@@ -40,7 +40,7 @@ const PARTS = [0.5, 0.7, 0.9];
 const BUSY_PART = 0.4;
 const WARMUP_REQUESTS = 200;
 const PAUSE_MS = 50;
-const DISTURBANCE = "other programs used 30 % of the CPU";
+const DISTURBANCE = "other programs used 30% of the CPU";
 
 export function syntheticRun(plan: SyntheticPlan = {}): Run {
   const { patterns = PATTERNS.map(({ id }) => id), repeats = 3, seed = 1 } = plan;
@@ -123,7 +123,7 @@ function syntheticSession(plan: SessionPlan): Session {
           processes: resources.processes.filter(({ role }) => !isServiceRole(role)),
         }
       : resources,
-    failures: isFailing ? ["99 % of the requests failed (status_503)"] : [],
+    failures: isFailing ? ["99% of the requests failed (status_503)"] : [],
     doubts: isDisturbed ? [DISTURBANCE] : [],
     disturbances: isDisturbed ? [DISTURBANCE] : [],
     discarded: isDisturbed ? [DISTURBANCE, DISTURBANCE] : [],

@@ -17,7 +17,7 @@ import type { Outcome, Run } from "./journey.ts";
 /** The `meta` fields shared by the patterns with linearizable keys. */
 export const KEY_VALUE_WORKLOAD = {
   workload:
-    "80 % reads, 20 % writes; 500 keys with values of about 250 bytes chosen by Zipf 0.99, all written once before the load",
+    "80% reads, 20% writes; 500 keys with values of about 250 bytes chosen by Zipf 0.99, all written once before the load",
   verifies:
     "all requests together are linearizable, and after the load each key holds a value that was written last",
   consistency: "linearizable",

@@ -49,7 +49,7 @@ export function buildCharts(results: Results, conclusions: Conclusions): Chart[]
     barChart(patterns, {
       id: "1-throughput",
       title: `Responses per second with ${callersText(callerCount(patterns))}`,
-      note: "Correct responses only. Thin lines are 95 % confidence intervals.",
+      note: "Correct responses only. Thin lines are 95% confidence intervals.",
       better: "higher",
       row: ({ perSecond }) => estimateRow(perSecond, rateText),
       reference: ({ perSecond }) => [perSecond],
@@ -81,7 +81,7 @@ export function buildCharts(results: Results, conclusions: Conclusions): Chart[]
     barChart(patterns, {
       id: "5-tail-latency",
       title: "Tail latency: P95 and P99",
-      note: "Milliseconds within which 95 % and 99 % of the requests completed.",
+      note: "Milliseconds within which 95% and 99% of the requests completed.",
       better: "lower",
       row: tailRow,
       reference: ({ p95Ms, p99Ms }) => [p95Ms, p99Ms],
@@ -286,7 +286,7 @@ function tailChart(patterns: readonly PatternResult[], limit: Results["limit"]):
   });
   return {
     id: "9-tail-at-work",
-    title: "Response time at 50, 70 and 90 % of peak throughput",
+    title: "Response time at 50, 70 and 90% of peak throughput",
     note: `Milliseconds from a request's scheduled start. Unlike the callers above, these requests keep arriving during a pause, so more of them are slow. Lines from bottom to top: P50, P95 and, where enough requests were sent, P99. Dotted: the limit, ${limitText(limit)}.`,
     ...panelsChart(panels, {
       steps,

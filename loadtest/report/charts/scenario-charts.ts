@@ -2,7 +2,9 @@
 import type { PatternId } from "../../../shared/patterns.ts";
 import { FAULT_TEXTS } from "../../recommendations/scenario-tables.ts";
 import { KEY_VALUE_PATTERNS } from "../../recommendations/use-cases.ts";
-import { compact, timeText } from "../../statistics/format.ts";
+import { type HotKeyResult, withVariants } from "../../scenarios/hot-key/results.ts";
+import { timeText, twoDigits } from "../../statistics/format.ts";
+import { sumBy } from "../../statistics/load-numbers.ts";
 import {
   defaultPasses,
   outageLengthText,
@@ -22,11 +24,21 @@ export function keyValueChart(results: Results): Chart | null {
   const ids = KEY_VALUE_PATTERNS.filter((id) =>
     results.patterns.some((one) => one.pattern.id === id),
   );
-  const part = (heading: string, rowOf: (id: PatternId) => Omit<Row, "name"> | undefined) => {
+  const rateRow = ({ perSecond }: HotKeyResult) =>
+    estimateRow(perSecond, (value) => `${twoDigits(value)}/s`);
+  const increments = hotKey
+    .flatMap(withVariants)
+    .filter(({ method, isSpread }) => method === "increment" && !isSpread)
+    .map((one) => ({ name: "kv.store().increment", ...rateRow(one) }));
+  const part = (
+    heading: string,
+    rowOf: (id: PatternId) => Omit<Row, "name"> | undefined,
+    extraRows: readonly Row[] = [],
+  ) => {
     const rows = ids.map((name) => ({ name, ...(rowOf(name) ?? { ends: [], label: "no run" }) }));
     return rows.filter(({ ends }) => ends.length > 0).length < 2
       ? []
-      : { heading, ...rowsChart(rows) };
+      : { heading, ...rowsChart([...rows, ...extraRows]) };
   };
   const parts = [
     part("A database is down: longest outage, in seconds", (id) => {
@@ -42,10 +54,14 @@ export function keyValueChart(results: Results): Chart | null {
         label: `${outageLengthText(outage)}, ${effect}`,
       };
     }),
-    part(`${hotKey[0]?.callers} callers on one key: updates per second`, (id) => {
-      const one = hotKey.find(({ pattern }) => pattern === id);
-      return one && estimateRow(one.perSecond, (value) => `${compact(value)}/s`);
-    }),
+    part(
+      `${hotKey[0]?.callers} callers on one key: updates per second`,
+      (id) => {
+        const one = hotKey.find(({ pattern }) => pattern === id);
+        return one && rateRow(one);
+      },
+      increments,
+    ),
     part(`Stores ${distance[0]?.delayMs} ms away: mean response time, in ms`, (id) => {
       const one = distance.find(({ pattern, isMachineBusy }) => pattern === id && !isMachineBusy);
       return one && estimateRow(one.far.meanMs, timeText);
@@ -53,24 +69,21 @@ export function keyValueChart(results: Results): Chart | null {
   ].flat();
   if (parts.length === 0) return null;
   const stack = (size: "wide" | "narrow"): Drawing => {
-    const [width, partPx] = [
-      parts[0]?.[size].width ?? 0,
-      (parts[0]?.[size].height ?? 0) + HEADING_PX,
-    ];
+    const heightOf = (some: typeof parts) => sumBy(some, (one) => HEADING_PX + one[size].height);
     const groups = parts.map((one, index) =>
       element(
         "g",
-        { transform: `translate(0,${index * partPx + HEADING_PX})` },
+        { transform: `translate(0,${heightOf(parts.slice(0, index)) + HEADING_PX})` },
         element("text", { y: -7, "text-anchor": "start", "font-weight": 600 }, one.heading),
         one[size].content,
       ),
     );
-    return { width, height: parts.length * partPx, content: join(groups) };
+    return { width: parts[0]?.[size].width ?? 0, height: heightOf(parts), content: join(groups) };
   };
   return {
     id: "11-key-value",
     title: "Where the key-value patterns differ",
-    note: "Thin lines are 95 % confidence intervals. An outage is the slowest successful call, or the time for which calls failed, while the database was dead or hung.",
+    note: "Thin lines are 95% confidence intervals. An outage is the slowest successful call, or the time for which calls failed, while the database was dead or hung.",
     alternative: parts.map(({ heading, alternative }) => `${heading}. ${alternative}.`).join(" "),
     referenceMark: null,
     wide: stack("wide"),

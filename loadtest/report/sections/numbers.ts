@@ -36,7 +36,7 @@ export function numbersSections({ results, conclusions }: Guide): (Markup | null
     details(
       "All numbers: response time",
       paragraph(
-        "The ranges are 95 % confidence intervals, from the variation between repeats. With one repeat, a typical variation is assumed. A percentile is shown only if at least ten requests were slower.",
+        "The ranges are 95% confidence intervals, from the variation between repeats. With one repeat, a typical variation is assumed. A percentile is shown only if at least ten requests were slower.",
         overlapNote(results),
       ),
       table(
@@ -57,7 +57,7 @@ export function numbersSections({ results, conclusions }: Guide): (Markup | null
             patterns.flatMap(capacityRows),
           ),
           table(
-            "At 50, 70 and 90 % of peak throughput, in milliseconds",
+            "At 50, 70 and 90% of peak throughput, in milliseconds",
             STEADY_COLUMNS,
             patterns.flatMap(steadyRows),
           ),

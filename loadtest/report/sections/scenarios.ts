@@ -1,5 +1,4 @@
 /** @module The comparison of the key-value patterns on the first screen, and a section for each scenario. */
-import { choices } from "../../recommendations/conclusion-texts.ts";
 import type { Guide } from "../../recommendations/guide.ts";
 import {
   keyValueTable,
@@ -15,19 +14,12 @@ const TEXT_COLUMNS = ["Pattern", "Database", ...Object.values(OUTAGE_COLUMNS), "
 
 const toColumn = (name: string) => (TEXT_COLUMNS.includes(name) ? name : numericColumn(name));
 
-const withCodeSpans = (text: string) =>
-  text.split("`").map((part, index) => (index % 2 === 0 ? part : element("code", {}, part)));
-
-export function keyValueComparison({ results, conclusions }: Guide): Markup | null {
+export function keyValueComparison({ results }: Guide): Markup | null {
   const overview = keyValueTable(results);
   if (overview === null) return null;
-  const items = choices(conclusions, results).map(({ label, text }) =>
-    join([element("b", {}, `${label}:`), " ", ...withCodeSpans(text)]),
-  );
   return join([
     table(overview.title, overview.columns.map(toColumn), overview.rows),
     element("p", { class: "soft" }, overview.notes.join(" ")),
-    items.length === 0 ? null : list(items),
   ]);
 }
 

@@ -1,7 +1,7 @@
 /**
  * @module
- * The report's first screen: whether the numbers can be trusted, which pattern suits which job, what to avoid, and what
- * changed.
+ * The top of the report: whether the numbers can be trusted, what to avoid, what changed, the main charts, and which
+ * pattern suits which job.
  */
 import { figureNames } from "../../recommendations/advice.ts";
 import { distanceFigures, distanceNames, distanceText } from "../../recommendations/distance.ts";
@@ -16,12 +16,13 @@ import {
 import { rankingTable } from "../../recommendations/ranking-table.ts";
 import type { Run } from "../../run-file/schema.ts";
 import type { Trust } from "../../statistics/run-validity.ts";
+import type { Chart } from "../charts/draw.ts";
 import { element, join, type Markup } from "../markup.ts";
 import { changeSummary } from "./comparison.ts";
-import { keyValueComparison } from "./scenarios.ts";
+import { chartGrid, keyValueComparison } from "./scenarios.ts";
 import { details, list, numericColumn, paragraph, patternLinks, table } from "./table.ts";
 
-export function firstScreen(guide: Guide): Markup {
+export function firstScreen(guide: Guide, charts: readonly Chart[]): Markup {
   const { results, comparison } = guide;
   return element(
     "section",
@@ -29,15 +30,18 @@ export function firstScreen(guide: Guide): Markup {
     element("h1", {}, "Key-value patterns: which one, and what it costs"),
     element("p", { class: "soft" }, describeSetup(results.run)),
     verdict(results.trust),
+    avoidList(guide),
+    comparison && element("div", { class: "callout" }, changeSummary(comparison)),
+    charts.length === 0 ? null : element("h2", {}, "At a glance"),
+    chartGrid(charts),
     keyValueComparison(guide) ?? ranking(guide),
     ...(guide.conclusions.hasLoads
       ? [
+          element("h2", {}, "Which pattern for which job"),
           element("div", { id: "jobs" }, jobsTable(guide)),
           element("p", { class: "soft" }, figuresNote(guide)),
         ]
       : []),
-    avoidList(guide),
-    comparison && element("div", { class: "callout" }, changeSummary(comparison)),
   );
 }
 

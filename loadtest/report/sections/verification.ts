@@ -75,7 +75,7 @@ export const reliabilitySection = ({ reliability, results }: Guide): Markup => {
           "Rank",
           "Wrong responses",
           "Failed checks",
-          "Error rate, upper bound (95 %)",
+          "Error rate, upper bound (95%)",
           ...(hasScenario ? ["Longest outage"] : []),
         ].map(numericColumn),
       ],

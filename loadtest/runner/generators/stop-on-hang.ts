@@ -50,7 +50,7 @@ export function stopOnHang(generator: Generator, nowMs: () => number = Date.now)
               },
             });
           } catch (error) {
-            throw hang.aborted && limit.aborted && task.kind !== "clean-up" ? hang.reason : error;
+            throw hang.aborted && task.kind !== "clean-up" ? hang.reason : error;
           }
         },
       };

@@ -4,7 +4,7 @@ import type { PatternRecord, RequestColumns } from "./record.ts";
 import { computeDistanceResults } from "./results.ts";
 import { findDelayDoubts, findFarFailures } from "./validity.ts";
 
-/** Half of the 200 requests are writes with two round trips, although the plan has only 20 %. */
+/** Half of the 200 requests are writes with two round trips, although the plan has only 20%. */
 function requests(delayMs: number, localMs = (_at: number) => 1): RequestColumns {
   const operation = Array.from({ length: 200 }, (_, at) => at % 2);
   const roundTrips = operation.map((one) => one + 1);
@@ -45,7 +45,7 @@ describe("the results of the distance scenario", () => {
   });
 
   it("are marked if the machine was busy, and keep their round trips and price", () => {
-    const doubts = ["leaderboard: other programs used 30 % of the CPU"];
+    const doubts = ["leaderboard: other programs used 30% of the CPU"];
     const record = { failures: [], doubts, disturbances: doubts, delayMs: 30, patterns: [RING] };
     expect(computeDistanceResults(record)).toEqual([{ ...resultOf(), isMachineBusy: true }]);
     expect(resultOf()?.isMachineBusy).toBe(false);
@@ -99,7 +99,7 @@ describe("the validity of the distance scenario", () => {
     expect(findDelayDoubts({ ...RING, ...changes }, 30)).toEqual([expect.stringContaining(doubt)]);
   });
 
-  it("fails a pattern if more than 1 % of its far requests failed", () => {
+  it("fails a pattern if more than 1% of its far requests failed", () => {
     const far = (errors: number) =>
       Array.from({ length: 100 }, (_, at) => ({ error: at < errors ? "deadline" : null }));
     expect(findFarFailures(far(1))).toEqual([]);

@@ -182,7 +182,7 @@ function assumptions(app: App, { amounts, operations, setup, lockNodes }: Bill):
   const hasRedis = operations.some(({ takes }) => takes.redisCommands);
   const texts = [
     `${DAYS_PER_MONTH} identical days, and accounts that are used for nothing else.`,
-    `${app.writesPercent} % of data operations are writes (--writes).`,
+    `${app.writesPercent}% of data operations are writes (--writes).`,
     `${number(app.customers)} customers have ${number(app.storedKb)} KB each in every pattern that stores data (--kb).`,
     app.isService
       ? `Each call is a request to the service. It sends metrics ${number(ASSUMPTIONS.hubCallsPerDayMax)} times a day at most: one Durable Object request and one row each.`
@@ -228,7 +228,7 @@ function assumptions(app: App, { amounts, operations, setup, lockNodes }: Bill):
       `A value in bloom-sstable has ${number(app.valueKb ?? 0)} KB (--value-kb). Compaction writes ${ASSUMPTIONS.storeRowsPerKb} rows for each KB, and more in stores above 60 MB.`,
     uses("bloom-sstable") &&
       `Calls reach one sorted store at random times. After ${ASSUMPTIONS.objectIdleSeconds} idle seconds, a call wakes it and reads ${ASSUMPTIONS.storeWakeRows} rows.`,
-    uses("cache-aside") && `${ASSUMPTIONS.cachedPercent} % of cache-aside reads are cache hits.`,
+    uses("cache-aside") && `${ASSUMPTIONS.cachedPercent}% of cache-aside reads are cache hits.`,
     uses("cache-aside") &&
       !app.hasItems &&
       "kv.cached needs no Postgres, and your own database is extra. With --items, cache-aside stores the data in Postgres.",

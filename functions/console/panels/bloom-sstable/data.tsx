@@ -95,7 +95,7 @@ function renderStats(stats: Stats) {
   const ratio = (value: number | null, what: string) =>
     value !== null && `${value.toFixed(1)} ${what}`;
   const share = (part: number, rest: number, what: string) =>
-    part + rest > 0 && `${Math.floor((100 * part) / (part + rest))} % ${what}`;
+    part + rest > 0 && `${Math.floor((100 * part) / (part + rest))}% ${what}`;
   return (
     <>
       {damage !== null && (

@@ -105,7 +105,7 @@ export const Demo = defineDemo(
         { label: "stale carts that others saw", value: scenario.older.value },
         {
           label: "customer reads served by a replica",
-          value: reads.length > 0 ? `${percent} %` : "–",
+          value: reads.length > 0 ? `${percent}%` : "–",
         },
         {
           label: `slots moved${longest}`,
