@@ -135,7 +135,7 @@ export const JOBS: readonly Job[] = [
     patterns: [
       [
         "bloom-sstable",
-        "Use kv.store().increment, which never conflicts. Its min option prevents overselling.",
+        "Use kv.store().increment, which never conflicts. Its min option prevents overselling. These figures are for mixed reads and writes; the hot-key scenario measures increments.",
       ],
     ],
     otherwise:

@@ -82,7 +82,7 @@ const row = (need: string, take: string, [time = "", rate = "", price = ""]: rea
   need.padEnd(42) + take.padEnd(19) + time.padStart(10) + rate.padStart(10) + price.padStart(18);
 
 function tableLines({ title, columns, rows, notes }: TextTable): string[] {
-  const all = rows.length === 0 ? [] : [columns, ...rows];
+  const all = [columns, ...rows];
   const pad = (cell: string, column: number) => {
     const width = Math.max(...all.map((cells) => cells[column]?.length ?? 0));
     return column === 0 ? cell.padEnd(width) : cell.padStart(width);

@@ -57,7 +57,7 @@ export function buildCharts(results: Results, conclusions: Conclusions): Chart[]
     barChart(patterns, {
       id: "2-response-time",
       title: "Mean response time",
-      note: `Milliseconds from sending a request to the end of its response.${overlapNote(results)}`,
+      note: `Milliseconds per request with ${callersText(callerCount(patterns))}, on each pattern's own workload.${overlapNote(results)}`,
       better: "lower",
       row: ({ meanMs }) => estimateRow(meanMs, (value) => `${ms(value)} ms`),
       reference: ({ meanMs }) => [meanMs],
