@@ -1,9 +1,9 @@
 import { once } from "node:events";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, assert, beforeAll, describe, it } from "vitest";
 import { freeBases, type StartedStack, startStack } from "../local/testing/started-stack.ts";
+import { useTempDir } from "../local/testing/temp-dir.ts";
 import { PATTERNS, type PatternId } from "../shared/patterns.ts";
 import { checkConsistency } from "./checks/check-consistency.ts";
 import { checkResponses } from "./checks/check-session.ts";
@@ -30,7 +30,7 @@ const REQUESTS = 60;
 /** Setup and verification send up to 1,500 requests. */
 const TIMEOUT = { timeout: 300_000 };
 
-const dataDir = mkdtempSync(join(tmpdir(), "kv-journeys-"));
+const dataDir = useTempDir();
 const generator = new GeneratorProcess();
 let running: StartedStack;
 let proxy: TamperingProxy;
@@ -47,7 +47,6 @@ afterAll(async () => {
   proxy.close();
   running.process.kill("SIGINT");
   if (running.process.exitCode === null) await once(running.process, "exit");
-  rmSync(dataDir, { recursive: true, force: true });
 });
 
 const replace =

@@ -1,18 +1,10 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
-import {
-  chmodSync,
-  existsSync,
-  mkdtempSync,
-  readdirSync,
-  readFileSync,
-  rmSync,
-  writeFileSync,
-} from "node:fs";
-import { tmpdir } from "node:os";
+import { chmodSync, existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { afterAll, beforeAll, describe, it } from "vitest";
+import { useTempDir } from "../local/testing/temp-dir.ts";
 import { RUN_FILE, readRun } from "./run-file/store.ts";
 import { computeResults } from "./statistics/results.ts";
 import { startCountingServer } from "./test/counting-server.ts";
@@ -24,7 +16,7 @@ const server = await startCountingServer();
 const TARGET = ["--target", server.url, "--key", "k"];
 const SMALL = ["--vus", "2", "--repeats", "1", ...TARGET];
 
-const folder = mkdtempSync(join(tmpdir(), "kv-lab-test-"));
+const folder = useTempDir();
 const pidFile = join(folder, "pid");
 beforeAll(() => {
   const k6 = join(folder, "k6");
@@ -34,10 +26,7 @@ beforeAll(() => {
   // written.
   writeFileSync(join(folder, "sync"), "#!/bin/sh\n", { mode: 0o755 });
 });
-afterAll(() => {
-  server.close();
-  rmSync(folder, { recursive: true });
-});
+afterAll(() => void server.close());
 
 const environment = (fakeK6: string) => ({
   ...process.env,

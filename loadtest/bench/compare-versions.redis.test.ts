@@ -1,20 +1,14 @@
 import { execFileSync } from "node:child_process";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { inject, it, onTestFinished } from "vitest";
+import { inject, it } from "vitest";
 import { copyBundle } from "../../local/testing/prepared-data.ts";
+import { createTempDir } from "../../local/testing/temp-dir.ts";
 import { resolveVersions } from "./builds.ts";
 import { compareBundles, ROWS } from "./compare-versions.ts";
 
-function folder(): string {
-  const dir = mkdtempSync(join(tmpdir(), "bench-test-"));
-  onTestFinished(() => rmSync(dir, { recursive: true, force: true }));
-  return dir;
-}
-
 it("compares the working tree with the last commit that differs from it", ({ expect }) => {
-  const cwd = folder();
+  const cwd = createTempDir();
   const git = (...args: string[]) =>
     execFileSync("git", ["-c", "user.name=a", "-c", "user.email=a@example.com", ...args], { cwd });
   const titles = (given = {}) => {
@@ -34,7 +28,7 @@ it("compares the working tree with the last commit that differs from it", ({ exp
 it("runs every operation successfully on two Workers that share their stores", async ({
   expect,
 }) => {
-  const bundle = await copyBundle(folder());
+  const bundle = await copyBundle(createTempDir());
   const given = (name: string) => inject("workerBindings")[name] ?? "";
   const main = { url: given("UPSTASH_REDIS_REST_URL"), token: given("UPSTASH_REDIS_REST_TOKEN") };
   const stack = {

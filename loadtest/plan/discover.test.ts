@@ -1,16 +1,15 @@
-import { mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { readdirSync, writeFileSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { afterAll, describe, it } from "vitest";
+import { describe, it } from "vitest";
+import { useTempDir } from "../../local/testing/temp-dir.ts";
 import { PATTERNS } from "../../shared/patterns.ts";
 import { discoverJourneys } from "./discover.ts";
 import { choosePatterns } from "./options.ts";
 
 const JOURNEYS = join(dirname(fileURLToPath(import.meta.url)), "..", "journeys");
 
-const folder = mkdtempSync(join(tmpdir(), "kv-journeys-"));
-afterAll(() => rmSync(folder, { recursive: true }));
+const folder = useTempDir();
 
 const META = {
   pattern: "rate-limiting",

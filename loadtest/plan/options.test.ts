@@ -1,8 +1,6 @@
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
-import { afterAll, describe, it, onTestFinished, vi } from "vitest";
+import { describe, it, onTestFinished, vi } from "vitest";
 import { writeStackFile } from "../../local/stack/stack-file.ts";
+import { useTempDir } from "../../local/testing/temp-dir.ts";
 import type { JourneyMeta } from "../protocol/journey-meta.ts";
 import { isLoopback, resolveTarget, TargetError } from "../runner/target.ts";
 import { estimateCost } from "./cost.ts";
@@ -131,8 +129,7 @@ describe("the cost of a run", () => {
 });
 
 describe("a target on this machine", () => {
-  const folder = mkdtempSync(join(tmpdir(), "kv-target-"));
-  afterAll(() => rmSync(folder, { recursive: true }));
+  const folder = useTempDir();
   const log = () => {};
   const resolveUrl = (url: string) =>
     resolveTarget({ url, key: "k", dataDir: folder }, log, running);

@@ -1,16 +1,15 @@
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { gzipSync } from "node:zlib";
 import fc from "fast-check";
-import { afterAll, describe, it } from "vitest";
+import { describe, it } from "vitest";
+import { useTempDir } from "../../local/testing/temp-dir.ts";
 import { computeResults } from "../statistics/results.ts";
 import { syntheticRun } from "../test/synthetic-run.ts";
 import { fromColumns, type MeasuredRequest, toColumns } from "./requests.ts";
 import { parseRun, RunFileError, readRun, writeRun } from "./store.ts";
 
-const folder = mkdtempSync(join(tmpdir(), "kv-run-file-"));
-afterAll(() => rmSync(folder, { recursive: true }));
+const folder = useTempDir();
 
 const run = syntheticRun({ patterns: ["cache-aside"], repeats: 1 });
 const requests = run.sessions[0]?.loads.flatMap((load) => load.requests.durationUs) ?? [];

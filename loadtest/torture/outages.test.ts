@@ -1,14 +1,9 @@
-import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
-import { afterAll, describe, it } from "vitest";
+import { readdirSync, readFileSync } from "node:fs";
+import { describe, it } from "vitest";
+import { createTempDir } from "../../local/testing/temp-dir.ts";
 import type { LoggedFault } from "./faults/fault-log.ts";
 import { writeOutage } from "./outages.ts";
 import type { TortureReport } from "./report.ts";
-
-const root = mkdtempSync(join(tmpdir(), "kv-outages-"));
-afterAll(() => rmSync(root, { recursive: true }));
-const newFolder = () => mkdtempSync(join(root, "results-"));
 
 const fault: LoggedFault = {
   kind: "down",
@@ -43,7 +38,7 @@ const late = new Date("2026-01-02T10:00:00Z");
 describe("recorded outages", () => {
   it("are the longest wait after a lost node, or a lock's longest gap", ({ expect }) => {
     const written = (faults: LoggedFault[]) =>
-      JSON.parse(readFileSync(writeOutage(newFolder(), { ...report, faults }, late) ?? "", "utf8"));
+      JSON.parse(readFileSync(writeOutage(createTempDir(), { ...report, faults }, late) ?? "", "utf8"));
     // A Worker restart does not count as a lost node.
     const restart = { ...fault, kind: "worker", waitMs: 9_000 } as const;
     expect(written([fault, restart])).toMatchObject({
@@ -55,7 +50,7 @@ describe("recorded outages", () => {
   });
 
   it("are unchanged after a run that failed or lost no node", ({ expect }) => {
-    const here = newFolder();
+    const here = createTempDir();
     expect(writeOutage(here, { ...report, failures: ["the run was stopped"] }, late)).toBeNull();
     expect(writeOutage(here, { ...report, faults: [] }, late)).toBeNull();
     for (const kind of ["worker", "pause", "cut"] as const) {

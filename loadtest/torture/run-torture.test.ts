@@ -1,18 +1,17 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, it } from "vitest";
 import { prepareDataDir } from "../../local/testing/prepared-data.ts";
 import { callControl } from "../../local/testing/stack-calls.ts";
 import { freeBases, type StartedStack, startStack } from "../../local/testing/started-stack.ts";
+import { useTempDir } from "../../local/testing/temp-dir.ts";
 import { FAULT_KINDS, type FaultKind, losesData } from "./faults/schedule.ts";
 import { buildReport } from "./report.ts";
 import { runTorture, type TortureSettings } from "./run-torture.ts";
 import { getProfile } from "./testable-patterns.ts";
 
-const dataDir = mkdtempSync(join(tmpdir(), "torture-"));
+const dataDir = useTempDir();
 const program = join(import.meta.dirname, "test", "one-node-stack.ts");
 let own: StartedStack;
 
@@ -21,10 +20,7 @@ beforeAll(async () => {
   own = await startStack({ bases: await freeBases(), dataDir, program });
 });
 
-afterAll(async () => {
-  await own.stop();
-  rmSync(dataDir, { recursive: true, force: true });
-});
+afterAll(() => own.stop());
 
 const run = async (settings: Partial<TortureSettings> & { readonly pattern: string }) =>
   buildReport(

@@ -1,12 +1,11 @@
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { delimiter, join } from "node:path";
-import { expect, it, onTestFinished } from "vitest";
+import { expect, it } from "vitest";
+import { createTempDir } from "../testing/temp-dir.ts";
 import { makeDataDir, npxText } from "./install-location.ts";
 
 it("hides a new data folder from git, but not a folder that contains the user's files", () => {
-  const parent = mkdtempSync(join(tmpdir(), "origin-"));
-  onTestFinished(() => rmSync(parent, { recursive: true, force: true }));
+  const parent = createTempDir();
   const data = join(parent, "data");
   makeDataDir(data);
   makeDataDir(data);
@@ -17,8 +16,7 @@ it("hides a new data folder from git, but not a folder that contains the user's 
 });
 
 it("hides a stack's keys from git even if standalone Redis used the folder first", () => {
-  const parent = mkdtempSync(join(tmpdir(), "origin-"));
-  onTestFinished(() => rmSync(parent, { recursive: true, force: true }));
+  const parent = createTempDir();
   const data = join(parent, ".edge-kv-patterns");
   makeDataDir(join(data, "redis-http"));
   makeDataDir(data);
@@ -26,8 +24,7 @@ it("hides a stack's keys from git even if standalone Redis used the folder first
 });
 
 it("suggests the tarball instead of the package name when npx ran outside a project", () => {
-  const parent = mkdtempSync(join(tmpdir(), "origin-"));
-  onTestFinished(() => rmSync(parent, { recursive: true, force: true }));
+  const parent = createTempDir();
   const cache = join(parent, "_npx", "1f");
   mkdirSync(cache, { recursive: true });
   const path = ["/bin", join(cache, "node_modules", ".bin")].join(delimiter);

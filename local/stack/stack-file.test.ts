@@ -1,9 +1,9 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { mkdtempSync, readdirSync, rmSync, statSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
-import { describe, it, onTestFinished } from "vitest";
+import { describe, it } from "vitest";
+import { createTempDir } from "../testing/temp-dir.ts";
 import { readStack, removeStackFile, type StackFile, writeStackFile } from "./stack-file.ts";
 
 const redis = { id: "main", url: "http://127.0.0.1:2", token: "t", port: 1, pid: 1 };
@@ -19,15 +19,9 @@ const stack: StackFile = {
   faults: { url: "http://127.0.0.1:4" },
 };
 
-function folder(): string {
-  const dir = mkdtempSync(join(tmpdir(), "stack-file-"));
-  onTestFinished(() => rmSync(dir, { recursive: true, force: true }));
-  return dir;
-}
-
 describe("stack.json", () => {
   it("reads back what was written, readable by its owner only", ({ expect }) => {
-    const dir = join(folder(), "made");
+    const dir = join(createTempDir(), "made");
     writeStackFile(dir, stack);
     expect(readStack(dir)).toEqual(stack);
     expect(statSync(join(dir, "stack.json")).mode & 0o777).toBe(0o600);
@@ -35,7 +29,7 @@ describe("stack.json", () => {
   });
 
   it("reports no stack if its supervisor has exited", async ({ expect }) => {
-    const dir = folder();
+    const dir = createTempDir();
     const gone = spawn(process.execPath, ["-e", ""]);
     await once(gone, "exit");
     writeStackFile(dir, { ...stack, pid: gone.pid ?? 0 });
@@ -45,7 +39,7 @@ describe("stack.json", () => {
   it("reports no stack after the file is removed, and tolerates removing it twice", ({
     expect,
   }) => {
-    const dir = folder();
+    const dir = createTempDir();
     writeStackFile(dir, stack);
     removeStackFile(dir);
     removeStackFile(dir);

@@ -1,12 +1,11 @@
 import { execFileSync } from "node:child_process";
 import { once } from "node:events";
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join, resolve } from "node:path";
+import { resolve } from "node:path";
 import { afterAll, beforeAll, describe, it } from "vitest";
 import { prepareDataDir } from "./prepared-data.ts";
 import { countCurlCommands, expectLinesWork, readCurlExamples } from "./readme-examples.ts";
 import { freeBases, type StartedStack, startStack } from "./started-stack.ts";
+import { useTempDir } from "./temp-dir.ts";
 
 const ROOT = resolve(import.meta.dirname, "../..");
 /** The curl commands in examples/ need their apps, which another test starts. */
@@ -21,7 +20,7 @@ const PAGES = execFileSync(
   .trim()
   .split("\n");
 
-const dataDir = mkdtempSync(join(tmpdir(), "pages-"));
+const dataDir = useTempDir();
 let running: StartedStack;
 
 beforeAll(async () => {
@@ -32,7 +31,6 @@ beforeAll(async () => {
 afterAll(async () => {
   running.process.kill("SIGINT");
   if (running.process.exitCode === null) await once(running.process, "exit");
-  rmSync(dataDir, { recursive: true, force: true });
 });
 
 // The pages run concurrently, because each uses unique names and some of them wait.

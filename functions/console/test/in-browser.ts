@@ -1,13 +1,12 @@
 /** @module The console of a whole local stack in a real browser, for the tests of one file. */
 import { once } from "node:events";
-import { mkdtempSync, readFileSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { readFileSync } from "node:fs";
 import type { Browser, BrowserContext, Page } from "playwright-core";
 import { afterAll, beforeAll } from "vitest";
 import { launchBrowser } from "../../../local/testing/browser.ts";
 import { prepareDataDir } from "../../../local/testing/prepared-data.ts";
 import { freeBases, type StartedStack, startStack } from "../../../local/testing/started-stack.ts";
+import { useTempDir } from "../../../local/testing/temp-dir.ts";
 
 export const WAIT_MS = 30_000;
 
@@ -16,7 +15,7 @@ const AXE = readFileSync(new URL(import.meta.resolve("axe-core/axe.min.js")), "u
 const AXE_RUN = 'axe.run({ resultTypes: ["violations"] }).then(({ violations }) => violations)';
 
 export function useConsole() {
-  const dataDir = mkdtempSync(join(tmpdir(), "console-"));
+  const dataDir = useTempDir();
   let started: StartedStack;
   let browser: Browser;
   /**
@@ -41,7 +40,6 @@ export function useConsole() {
     await browser?.close();
     started?.process.kill("SIGINT");
     if (started?.process.exitCode === null) await once(started.process, "exit");
-    rmSync(dataDir, { recursive: true, force: true });
   });
 
   const newPage = (profile = 0) => profiles[profile === 0 ? 0 : 1].newPage();

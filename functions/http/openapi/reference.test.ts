@@ -1,10 +1,10 @@
-import { mkdtemp, readFile, rm } from "node:fs/promises";
-import { tmpdir } from "node:os";
+import { readFile } from "node:fs/promises";
 import { join } from "node:path";
-import { describe, it, onTestFinished } from "vitest";
+import { describe, it } from "vitest";
 import { prebuiltReference } from "../../../local/build/console/api-reference.ts";
 import { ROOT } from "../../../local/command-support/install-location.ts";
 import { copyBundle } from "../../../local/testing/prepared-data.ts";
+import { createTempDir } from "../../../local/testing/temp-dir.ts";
 import { createApp } from "../../app.ts";
 import { createDepsFor } from "../../runtime/deps.ts";
 import * as source from "./reference.ts";
@@ -22,8 +22,7 @@ describe("the prebuilt API reference", () => {
   });
 
   it("is in the Worker that wrangler bundles", async ({ expect }) => {
-    const dataDir = await mkdtemp(join(tmpdir(), "api-reference-"));
-    onTestFinished(() => rm(dataDir, { recursive: true }));
+    const dataDir = createTempDir();
     const worker = await readFile(join(await copyBundle(dataDir), "index.js"), "utf8");
     expect(worker.includes('"operationId":"service.openapi"')).toBe(true);
   });

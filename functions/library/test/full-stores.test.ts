@@ -4,15 +4,13 @@
  * Redis for all patterns, like a default deployment.
  */
 
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { Redis } from "ioredis";
 import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
 import { maintainTopic } from "../../../durable-objects/line-streams/topic-maintenance.ts";
 import { directRedis } from "../../../local/testing/direct-stores.ts";
 import { callSql } from "../../../local/testing/stack-calls.ts";
 import { freeBases, type StartedStack, startStack } from "../../../local/testing/started-stack.ts";
+import { useTempDir } from "../../../local/testing/temp-dir.ts";
 import { type Client, createClient } from "../../../shared/client/index.ts";
 import { deadlineAfter } from "../../../shared/kernel/deadline.ts";
 import { sleep } from "../../../shared/kernel/time.ts";
@@ -23,7 +21,7 @@ const LARGE = "x".repeat(65_000);
 const KEYS = names(50);
 const SOON = { timeout: 30_000, interval: 20 };
 
-const dataDir = mkdtempSync(join(tmpdir(), "full-stores-"));
+const dataDir = useTempDir();
 let running: StartedStack;
 let redis: Redis;
 let kv: Client;
@@ -40,7 +38,6 @@ afterEach(() => redis.config("SET", "maxmemory", 0));
 afterAll(async () => {
   redis.disconnect();
   await running.stop();
-  rmSync(dataDir, { recursive: true, force: true });
 });
 
 function names(count: number): string[] {

@@ -1,9 +1,7 @@
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
 import { readStack } from "../../../local/stack/stack-file.ts";
 import { prepareDataDir } from "../../../local/testing/prepared-data.ts";
+import { createTempDir } from "../../../local/testing/temp-dir.ts";
 import { discoverJourneys } from "../../plan/discover.ts";
 import { builtInGenerator } from "../../runner/generators/built-in.ts";
 import { measureDistance } from "./measure.ts";
@@ -11,8 +9,7 @@ import { distanceRecordSchema } from "./record.ts";
 import { findDelayDoubts } from "./validity.ts";
 
 it("delays each call of a pattern that uses only a Durable Object", async ({ signal }) => {
-  const dataDir = mkdtempSync(join(tmpdir(), "kv-distance-"));
-  onTestFinished(() => rmSync(dataDir, { recursive: true, force: true }));
+  const dataDir = createTempDir();
   await prepareDataDir(dataDir);
   const journeys = (await discoverJourneys()).filter(
     ({ meta }) => meta.pattern === "bloom-sstable",

@@ -1,9 +1,7 @@
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
-import { describe, it, onTestFinished } from "vitest";
+import { describe, it } from "vitest";
 import { readStack } from "../../../local/stack/stack-file.ts";
 import { prepareDataDir } from "../../../local/testing/prepared-data.ts";
+import { createTempDir } from "../../../local/testing/temp-dir.ts";
 import { discoverJourneys } from "../../plan/discover.ts";
 import { measureHotKey } from "./measure.ts";
 import { subjectName } from "./operations.ts";
@@ -13,8 +11,7 @@ const MEASURED = ["bloom-sstable", "distributed-lock", "leaderboard"];
 
 describe("the hot-key scenario", () => {
   it("finds conflicts but no lost update, and stops its stack", async ({ expect, signal }) => {
-    const dataDir = mkdtempSync(join(tmpdir(), "kv-hot-key-"));
-    onTestFinished(() => rmSync(dataDir, { recursive: true, force: true }));
+    const dataDir = createTempDir();
     await prepareDataDir(dataDir);
     const journeys = (await discoverJourneys()).filter(({ meta }) =>
       [...MEASURED, "session-store"].includes(meta.pattern),

@@ -1,16 +1,13 @@
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
-import { expect, it, onTestFinished } from "vitest";
+import { expect, it } from "vitest";
 import { readStack } from "../../../local/stack/stack-file.ts";
 import { prepareDataDir } from "../../../local/testing/prepared-data.ts";
+import { createTempDir } from "../../../local/testing/temp-dir.ts";
 import { discoverJourneys } from "../../plan/discover.ts";
 import { measureOutage, type OutageSettings } from "./measure.ts";
 import { outageRecordSchema } from "./record.ts";
 
 async function measure(patterns: readonly string[], faultsMs: OutageSettings["faultsMs"]) {
-  const dataDir = mkdtempSync(join(tmpdir(), "kv-outage-"));
-  onTestFinished(() => rmSync(dataDir, { recursive: true, force: true }));
+  const dataDir = createTempDir();
   await prepareDataDir(dataDir);
   const journeys = (await discoverJourneys()).filter(({ meta }) => patterns.includes(meta.pattern));
   const record = await measureOutage(

@@ -1,25 +1,17 @@
 import { spawnSync } from "node:child_process";
 import { once } from "node:events";
-import {
-  appendFileSync,
-  existsSync,
-  mkdtempSync,
-  readFileSync,
-  rmSync,
-  truncateSync,
-  writeFileSync,
-} from "node:fs";
-import { tmpdir } from "node:os";
+import { appendFileSync, existsSync, readFileSync, truncateSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, it } from "vitest";
 import { type Client, createClient } from "../../../shared/client/index.ts";
 import { prepareDataDir } from "../../testing/prepared-data.ts";
 import { freeBases, type StartedStack, startStack } from "../../testing/started-stack.ts";
+import { useTempDir } from "../../testing/temp-dir.ts";
 import type { TransferOptions } from "./export-file.ts";
 import { createKeyValueAdapter, KEY_VALUE_NAMES } from "./patterns/key-values.ts";
 import { createTransfer } from "./patterns/patterns.ts";
 
-const folder = mkdtempSync(join(tmpdir(), "copy-"));
+const folder = useTempDir();
 const dataDir = join(folder, "data");
 let running: StartedStack;
 let client: Client;
@@ -33,7 +25,6 @@ beforeAll(async () => {
 afterAll(async () => {
   running.process.kill("SIGINT");
   if (running.process.exitCode === null) await once(running.process, "exit");
-  rmSync(folder, { recursive: true, force: true });
 });
 
 const storeAt = (store: string) =>

@@ -1,15 +1,14 @@
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { gzipSync } from "node:zlib";
-import { afterAll, describe, it } from "vitest";
+import { describe, it } from "vitest";
+import { useTempDir } from "../../testing/temp-dir.ts";
 import { checkFile } from "./import-file.ts";
 import type { PatternAdapter } from "./pattern-adapter.ts";
 import { type CsvFlags, csvLines } from "./patterns/board-csv.ts";
 import { parseRecord } from "./patterns/key-record.ts";
 
-const folder = mkdtempSync(join(tmpdir(), "formats-"));
-afterAll(() => rmSync(folder, { recursive: true }));
+const folder = useTempDir();
 
 function saved(content: string | Uint8Array): string {
   const file = join(folder, crypto.randomUUID());

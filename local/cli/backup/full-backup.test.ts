@@ -7,17 +7,7 @@
 import { execFile } from "node:child_process";
 import { hash } from "node:crypto";
 import { once } from "node:events";
-import {
-  appendFileSync,
-  cpSync,
-  existsSync,
-  mkdtempSync,
-  readdirSync,
-  readFileSync,
-  rmSync,
-  writeFileSync,
-} from "node:fs";
-import { tmpdir } from "node:os";
+import { appendFileSync, cpSync, existsSync, mkdtempSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { parseEnv, promisify } from "node:util";
 import { afterAll, beforeAll, describe, it, onTestFinished, vi } from "vitest";
@@ -25,12 +15,13 @@ import { type Client, createClient } from "../../../shared/client/index.ts";
 import { withCachedBody } from "../../../shared/kernel/json/lossless-numbers.ts";
 import { devVarsFile } from "../../stack/supervisor/worker/worker-bindings.ts";
 import { freeBases, type StartedStack, startStack } from "../../testing/started-stack.ts";
+import { useTempDir } from "../../testing/temp-dir.ts";
 import { startWorkerProcesses } from "../../testing/worker-processes.ts";
 import { clearApp } from "../dev/app-file.ts";
 import { findService } from "../target/find-service.ts";
 import { type BackupOptions, exportAll, importAll } from "./full-backup.ts";
 
-const folder = mkdtempSync(join(tmpdir(), "backup-"));
+const folder = useTempDir();
 const PAGE = readFileSync(join(import.meta.dirname, "../../../docs/backups.md"), "utf8");
 let running: StartedStack;
 
@@ -41,7 +32,6 @@ beforeAll(async () => {
 afterAll(async () => {
   running.process.kill("SIGINT");
   if (running.process.exitCode === null) await once(running.process, "exit");
-  rmSync(folder, { recursive: true, force: true });
 });
 
 /** These are the only responses whose body an export reads twice. */

@@ -1,14 +1,14 @@
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { afterAll, beforeAll, describe, type ExpectStatic, inject, it, vi } from "vitest";
+import { beforeAll, describe, type ExpectStatic, inject, it, vi } from "vitest";
 import { type Client, createClient } from "../../../shared/client/index.ts";
 import { withCachedBody } from "../../../shared/kernel/json/lossless-numbers.ts";
 import { startTestRedis } from "../../testing/stores.ts";
+import { useTempDir } from "../../testing/temp-dir.ts";
 import { startWorkerProcesses } from "../../testing/worker-processes.ts";
 import { createTransfer, type ExportablePattern } from "./patterns/patterns.ts";
 
-const folder = mkdtempSync(join(tmpdir(), "copy-patterns-"));
+const folder = useTempDir();
 let service: { readonly url: string; readonly key: string };
 let client: Client;
 
@@ -29,8 +29,6 @@ beforeAll(async () => {
   });
   return () => worker.stop().then(() => redis.stop());
 });
-
-afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
 const copying = (name: string, onProgress: (records: number) => void = () => {}) => ({
   file: join(folder, name),

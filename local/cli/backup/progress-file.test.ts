@@ -1,12 +1,10 @@
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { it, onTestFinished } from "vitest";
+import { it } from "vitest";
+import { createTempDir } from "../../testing/temp-dir.ts";
 import { buildTransferId, readProgress, writeProgress } from "./progress-file.ts";
 
 it("progress is not shared between transfers with different API keys", ({ expect }) => {
-  const folder = mkdtempSync(join(tmpdir(), "progress-"));
-  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const folder = createTempDir();
   const file = join(folder, "items.jsonl");
   const copy = (key: string) => buildTransferId(key, "https://kv.example.com", "cache-aside");
   const progress = { copy: copy("one"), records: 1, bytes: 9, next: "book-1" };

@@ -1,9 +1,9 @@
-import { mkdtempSync, readFileSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, it, onTestFinished, vi } from "vitest";
 import { unstable_readConfig } from "wrangler";
 import { QUIET_WRANGLER_ENV } from "../../command-support/shell-environment.ts";
+import { createTempDir } from "../../testing/temp-dir.ts";
 import { upload } from "./wrangler.ts";
 
 const ROOT = join(import.meta.dirname, "../../..");
@@ -26,11 +26,8 @@ describe("wrangler", () => {
   it("uploads secrets byte for byte, even if the shell has variables of the same names", async ({
     expect,
   }) => {
-    const folder = mkdtempSync(join(tmpdir(), "deploy-test-"));
-    onTestFinished(() => {
-      vi.unstubAllEnvs();
-      rmSync(folder, { recursive: true, force: true });
-    });
+    const folder = createTempDir();
+    onTestFinished(() => void vi.unstubAllEnvs());
     const shell = { HOME: folder, WRANGLER_LOG: "error", DATABASE_URL: "of the shell", NAME: "x" };
     for (const [name, value] of Object.entries({ ...QUIET_WRANGLER_ENV, ...shell })) {
       vi.stubEnv(name, value);

@@ -1,17 +1,16 @@
-import { mkdtempSync, rmSync } from "node:fs";
 import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, it, onTestFinished } from "vitest";
 import { freeBases } from "../../testing/started-stack.ts";
+import { createTempDir } from "../../testing/temp-dir.ts";
 import { checkMachine, nodeFinding } from "./checks.ts";
 
 describe("the doctor", () => {
   it("finds nothing to fix on the test machine, and accepts a data folder that does not exist yet", async ({
     expect,
   }) => {
-    const dir = mkdtempSync(join(tmpdir(), "checks-"));
-    onTestFinished(() => rmSync(dir, { recursive: true, force: true }));
+    const dir = createTempDir();
     const dataDir = join(dir, "not", "there");
     const findings = await checkMachine({ dataDir, bases: await freeBases() });
     expect(findings.map(({ subject }) => subject)).toEqual([

@@ -1,7 +1,7 @@
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, it, onTestFinished, vi } from "vitest";
+import { createTempDir } from "../../testing/temp-dir.ts";
 import { findBuildBlocker, installAdvice, parseK6Version } from "./k6.ts";
 
 describe("k6", () => {
@@ -17,11 +17,8 @@ describe("k6", () => {
   it("is built with Go 1.25 or newer; otherwise there is an install command for the platform", async ({
     expect,
   }) => {
-    const dir = mkdtempSync(join(tmpdir(), "doctor-k6-"));
-    onTestFinished(() => {
-      vi.unstubAllEnvs();
-      rmSync(dir, { recursive: true });
-    });
+    const dir = createTempDir();
+    onTestFinished(() => void vi.unstubAllEnvs());
     vi.stubEnv("PATH", dir);
     const withGo = (version: string) => {
       writeFileSync(join(dir, "go"), `#!/bin/sh\necho go version go${version}`, { mode: 0o755 });

@@ -1,7 +1,6 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { mkdirSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { afterAll, beforeAll, describe, it, onTestFinished } from "vitest";
@@ -11,6 +10,7 @@ import { sendSql } from "../../stack/supervisor/schema.ts";
 import { copyBundle } from "../../testing/prepared-data.ts";
 import { callControl, callRedis, callSql } from "../../testing/stack-calls.ts";
 import { freeBases, type StartedStack, startStack } from "../../testing/started-stack.ts";
+import { useTempDir } from "../../testing/temp-dir.ts";
 
 /** Only Linux has more than one loopback address. */
 const HOST = process.platform === "linux" ? "127.0.0.2" : "localhost";
@@ -25,7 +25,7 @@ type Told = Readonly<
   Record<"URL" | "KEY" | "CONTROL" | "INSTANCE" | "DATABASE_URL" | "PID" | "PATH", string>
 >;
 
-const folder = mkdtempSync(join(tmpdir(), "exec-"));
+const folder = useTempDir();
 const dataDir = join(folder, "data");
 const TMPDIR = join(folder, "tmp");
 let running: StartedStack;
@@ -40,10 +40,7 @@ beforeAll(async () => {
   await copyBundle(join(dataDir, "exec"));
 }, SLOW.timeout);
 
-afterAll(async () => {
-  await running.stop();
-  rmSync(folder, { recursive: true, force: true });
-});
+afterAll(() => running.stop());
 
 /** Resolves once the command is running. */
 async function exec(...options: readonly string[]) {

@@ -1,16 +1,15 @@
-import { existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { describe, it, onTestFinished } from "vitest";
+import { describe, it } from "vitest";
 import { identify } from "../../stack/supervisor/processes/process-identity.ts";
+import { createTempDir } from "../../testing/temp-dir.ts";
 import { runCommand } from "./run-command.ts";
 
 const WITHIN = { timeout: 20_000, interval: 20 };
 
 /** The command gets a private folder in `$DIR`. */
 function run(program: string, ...args: readonly string[]) {
-  const DIR = mkdtempSync(join(tmpdir(), "run-command-"));
-  onTestFinished(() => rmSync(DIR, { recursive: true, force: true }));
+  const DIR = createTempDir();
   const stop = new AbortController();
   const printed: string[] = [];
   const env = { ...process.env, DIR };

@@ -1,9 +1,8 @@
 import { execFile } from "node:child_process";
 import { createHash } from "node:crypto";
 import { once } from "node:events";
-import { mkdtempSync, rmSync } from "node:fs";
+import { mkdtempSync } from "node:fs";
 import { connect, type Socket } from "node:net";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { build } from "esbuild";
@@ -15,6 +14,7 @@ import { hostWorker } from "../../stack/supervisor/worker/hosted-worker.ts";
 import { copyBundle } from "../../testing/prepared-data.ts";
 import { freeBases, type StartedStack, startStack } from "../../testing/started-stack.ts";
 import { commandsSoFar } from "../../testing/store-costs.ts";
+import { useTempDir } from "../../testing/temp-dir.ts";
 import { expectEqual, type Fixture } from "./checks/check.ts";
 import { inspectDeployment } from "./deployment.ts";
 import { PROBES, type Probe, RESOURCE_NAME } from "./probes.ts";
@@ -23,7 +23,7 @@ import { type Outcome, runProbes } from "./run-probes.ts";
 import { NOT_REACHED, scriptsMissingFrom } from "./test/scripts.ts";
 
 const SMOKE = join(import.meta.dirname, "main.ts");
-const dataDir = mkdtempSync(join(tmpdir(), "smoke-"));
+const dataDir = useTempDir();
 let running: StartedStack;
 
 beforeAll(async () => {
@@ -33,7 +33,6 @@ beforeAll(async () => {
 afterAll(async () => {
   running.process.kill("SIGINT");
   if (running.process.exitCode === null) await once(running.process, "exit");
-  rmSync(dataDir, { recursive: true, force: true });
 });
 
 function smoke(...args: string[]): Promise<{ readonly code: unknown; readonly said: string }> {

@@ -1,7 +1,8 @@
-import { mkdirSync, mkdtempSync, readdirSync, rmSync, utimesSync, writeFileSync } from "node:fs";
+import { mkdirSync, readdirSync, utimesSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { describe, it, onTestFinished } from "vitest";
+import { describe, it } from "vitest";
+import { createTempDir } from "../../testing/temp-dir.ts";
 import { cacheDir, deleteOldVersions, markUsed } from "./cache-folder.ts";
 
 describe("the cache folder", () => {
@@ -22,8 +23,7 @@ describe("the cache folder", () => {
   });
 
   it("retains the two most recently used versions, and all other files", ({ expect }) => {
-    const folder = mkdtempSync(join(tmpdir(), "package-cache-"));
-    onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
+    const folder = createTempDir();
     const versions = ["a", "b", "c"].map((letter) => letter.repeat(16));
     for (const [index, name] of ["bin", ...versions].entries()) {
       mkdirSync(join(folder, name));

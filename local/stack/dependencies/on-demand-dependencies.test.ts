@@ -1,7 +1,7 @@
-import { mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { mkdirSync, realpathSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { expect, it, onTestFinished } from "vitest";
+import { expect, it } from "vitest";
+import { createTempDir } from "../../testing/temp-dir.ts";
 import { isSupportedNode, projectMiniflare } from "./on-demand-dependencies.ts";
 
 it.for([
@@ -21,8 +21,7 @@ it.for([
   ["6.20270101.0", "app", false],
   ["5.20261208.1", "cache.zip", false],
 ] as const)("the Miniflare %s of a wrangler in %s is used: %s", ([version, name, isUsed]) => {
-  const parent = realpathSync(mkdtempSync(join(tmpdir(), "package-parts-")));
-  onTestFinished(() => rmSync(parent, { recursive: true, force: true }));
+  const parent = realpathSync(createTempDir());
   expect(projectMiniflare("5.20261208.1", parent)).toBe(null);
   const wrangler = join(parent, name, "node_modules", "wrangler");
   const miniflare = join(wrangler, "node_modules", "miniflare");

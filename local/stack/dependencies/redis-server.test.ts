@@ -1,8 +1,8 @@
 import { execFile } from "node:child_process";
-import { chmodSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { chmodSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { describe, it, onTestFinished } from "vitest";
+import { describe, it } from "vitest";
+import { createTempDir } from "../../testing/temp-dir.ts";
 import { isAtLeast, parseVersion } from "./programs.ts";
 
 interface Told {
@@ -13,8 +13,7 @@ interface Told {
 
 /** Creates a private PATH with these programs as shell scripts. `$BIN` is their folder. */
 function pathWith(programs: Readonly<Record<string, string>>): string {
-  const dir = mkdtempSync(join(tmpdir(), "doctor-"));
-  onTestFinished(() => rmSync(dir, { recursive: true, force: true }));
+  const dir = createTempDir();
   for (const [name, script] of Object.entries(programs)) {
     const path = join(dir, name);
     writeFileSync(path, `#!/bin/sh\nBIN="${dir}"\n${script}\n`);

@@ -1,12 +1,12 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { appendFile, mkdtemp, readFile, rm, stat } from "node:fs/promises";
+import { appendFile, readFile, rm, stat } from "node:fs/promises";
 import { type AddressInfo, createServer } from "node:net";
-import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { neon, neonConfig } from "@neondatabase/serverless";
 import { Client } from "pg";
 import { afterEach, beforeEach, describe, it } from "vitest";
+import { createTempDir } from "../../testing/temp-dir.ts";
 import { identify } from "../supervisor/processes/process-identity.ts";
 import { copyPostgresTemplate, temporaryPostgresFolder } from "./test/temporary-postgres.ts";
 
@@ -16,14 +16,13 @@ const ALONE = join(import.meta.dirname, "standalone.ts");
 
 describe("npm run postgres", () => {
   let data: string;
-  beforeEach(async () => {
-    data = await mkdtemp(join(tmpdir(), "neon-http-"));
+  beforeEach(() => {
+    data = createTempDir();
   });
   // This setting is global to the driver, and other tests in this process rely on it.
   const { fetchEndpoint } = neonConfig;
-  afterEach(async () => {
+  afterEach(() => {
     neonConfig.fetchEndpoint = fetchEndpoint;
-    await rm(data, { recursive: true, force: true });
   });
 
   const run = (...options: readonly string[]) => {

@@ -1,11 +1,10 @@
 import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Redis } from "@upstash/redis";
 import { describe, it, onTestFinished } from "vitest";
 import { startRedisServer } from "../../testing/redis-server.ts";
+import { createTempDir } from "../../testing/temp-dir.ts";
 import { identify } from "../supervisor/processes/process-identity.ts";
 
 /** Only Linux has more than one loopback address. */
@@ -64,8 +63,7 @@ describe("the command line of redis-http", () => {
   });
 
   it("starts its own Redis, stops it on exit, and keeps the data and token", async ({ expect }) => {
-    const data = mkdtempSync(join(tmpdir(), "redis-alone-"));
-    onTestFinished(() => rmSync(data, { recursive: true, force: true }));
+    const data = createTempDir();
     let token: string | undefined;
     for (const count of [1, 2]) {
       const alone = join(import.meta.dirname, "standalone.ts");
@@ -87,8 +85,7 @@ describe("the command line of redis-http", () => {
   it("serves the address of --host, and ends when the npm that started it is killed", async ({
     expect,
   }) => {
-    const data = mkdtempSync(join(tmpdir(), "redis-alone-"));
-    onTestFinished(() => rmSync(data, { recursive: true, force: true }));
+    const data = createTempDir();
     const npm = `process.env.npm_lifecycle_event = "redis";
       child_process.spawn(process.execPath, process.argv.slice(1), { stdio: "inherit" });`;
     const alone = [join(import.meta.dirname, "standalone.ts"), "--data", data, "--http-port", "0"];

@@ -1,15 +1,14 @@
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { describe, it, onTestFinished } from "vitest";
+import { describe, it } from "vitest";
 import { ROOT } from "../../command-support/install-location.ts";
+import { createTempDir } from "../../testing/temp-dir.ts";
 import { checkDataFolder, resolveTenant } from "./data-folder.ts";
 import { loadSecrets } from "./secrets.ts";
 import { serveStack } from "./stack.ts";
 
 function folder(files: Readonly<Record<string, string>>): string {
-  const dir = mkdtempSync(join(tmpdir(), "data-folder-"));
-  onTestFinished(() => rmSync(dir, { recursive: true }));
+  const dir = createTempDir();
   for (const [path, text] of Object.entries(files)) {
     mkdirSync(dirname(join(dir, path)), { recursive: true });
     writeFileSync(join(dir, path), text);

@@ -1,12 +1,11 @@
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { describe, it, onTestFinished } from "vitest";
+import { describe, it } from "vitest";
+import { createTempDir } from "../../testing/temp-dir.ts";
 import { resolveTenant } from "./data-folder.ts";
 
 function folderWith(...names: readonly string[]): string {
-  const dir = mkdtempSync(join(tmpdir(), "data-tenant-"));
-  onTestFinished(() => rmSync(dir, { recursive: true, force: true }));
+  const dir = createTempDir();
   for (const name of names) mkdirSync(join(dir, name));
   return dir;
 }

@@ -1,21 +1,12 @@
 import { execFileSync } from "node:child_process";
 import { once } from "node:events";
-import {
-  chmodSync,
-  existsSync,
-  mkdirSync,
-  mkdtempSync,
-  readdirSync,
-  readFileSync,
-  rmSync,
-  writeFileSync,
-} from "node:fs";
-import { tmpdir } from "node:os";
+import { chmodSync, existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import { setTimeout } from "node:timers/promises";
 import { describe, it, onTestFinished } from "vitest";
 import { prepareDataDir } from "../../testing/prepared-data.ts";
 import { freeBases } from "../../testing/started-stack.ts";
+import { createTempDir } from "../../testing/temp-dir.ts";
 import { identify } from "./processes/process-identity.ts";
 import { spawnStack } from "./spawned-stack.ts";
 import { serveStack } from "./stack.ts";
@@ -44,8 +35,7 @@ async function isReady(port: number): Promise<boolean> {
 
 describe("a stack that was stopped before it had started", () => {
   it("does not start, and releases its data folder", async ({ expect }) => {
-    const dataDir = mkdtempSync(join(tmpdir(), "stack-stop-"));
-    onTestFinished(() => rmSync(dataDir, { recursive: true, force: true }));
+    const dataDir = createTempDir();
     const serving = serveStack({
       root: dataDir,
       dataDir,
@@ -65,8 +55,7 @@ describe("Ctrl-C while the stack starts", () => {
   it("stops it even in the last phase, while a replica is not following its primary", async ({
     expect,
   }) => {
-    const dir = mkdtempSync(join(tmpdir(), "stack-stop-"));
-    onTestFinished(() => rmSync(dir, { recursive: true, force: true }));
+    const dir = createTempDir();
     const dataDir = join(dir, "data");
     await prepareDataDir(dataDir);
     const { PATH = "" } = process.env;

@@ -1,17 +1,6 @@
 import { once } from "node:events";
-import {
-  existsSync,
-  mkdirSync,
-  mkdtempSync,
-  readdirSync,
-  readFileSync,
-  renameSync,
-  rmSync,
-  statSync,
-  writeFileSync,
-} from "node:fs";
+import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, statSync, writeFileSync } from "node:fs";
 import { createServer } from "node:http";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, it } from "vitest";
 import {
@@ -22,6 +11,7 @@ import {
   requireStack,
 } from "../../testing/stack-calls.ts";
 import { freeBases, type StartedStack, startStack } from "../../testing/started-stack.ts";
+import { useTempDir } from "../../testing/temp-dir.ts";
 import { readStack, type StackFile, type StackRedis } from "../stack-file.ts";
 import type { PortBases } from "./ports.ts";
 import type { ProcessSnapshot } from "./processes/managed-process.ts";
@@ -32,7 +22,7 @@ import { type StartArguments, spawnStack } from "./spawned-stack.ts";
 const OFTEN = { interval: 20 };
 const STOPPED_WITHIN_MS = 5000;
 
-const dataDir = mkdtempSync(join(tmpdir(), "stack-"));
+const dataDir = useTempDir();
 const USER_PAGE = join(dataDir, "pages", "index.tsx");
 const DEV_VARS = join(dataDir, ".dev.vars");
 let bases: PortBases;
@@ -46,10 +36,7 @@ beforeAll(async () => {
   running = await startStack({ bases, dataDir, more: ["--dev-vars", DEV_VARS] });
 });
 
-afterAll(async () => {
-  await running.stop();
-  rmSync(dataDir, { recursive: true, force: true });
-});
+afterAll(() => running.stop());
 
 const stack = () => requireStack(dataDir);
 const redis = callRedis;

@@ -1,12 +1,12 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { mkdtemp, rm, writeFile } from "node:fs/promises";
+import { writeFile } from "node:fs/promises";
 import { createServer, type Server } from "node:http";
 import type { AddressInfo } from "node:net";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { afterAll, beforeAll, beforeEach, describe, it } from "vitest";
+import { createTempDir } from "../../../local/testing/temp-dir.ts";
 
 const THREAD_MODULE = new URL("../heartbeat-thread.ts", import.meta.url).href;
 
@@ -94,14 +94,13 @@ describe("the heartbeat thread", () => {
   });
 
   it("does not end the process when it fails", async ({ expect }) => {
-    const folder = await mkdtemp(join(tmpdir(), "stand-in-"));
+    const folder = createTempDir();
     const file = join(folder, "preloaded.cjs");
     const fails = `if (!require("node:worker_threads").isMainThread) throw new Error("only once");`;
     await writeFile(file, fails);
     const env = { NODE_OPTIONS: `--require=${file}` };
     const after = `await new Promise((ended) => process.on("worker", (thread) => thread.on("exit", ended).ref()));`;
     expect(await run({ env, after })).toEqual({ printed: "true", errors: "", code: 0 });
-    await rm(folder, { recursive: true });
   });
 
   it("is absent in an older Node, without an error", async ({ expect }) => {

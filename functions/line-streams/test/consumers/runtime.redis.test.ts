@@ -1,10 +1,7 @@
 /** A real workerd, killed while it delivers. `MESSAGES=10000 npm test -- consumers/runtime` also measures, which takes minutes. */
 import { createHash, createHmac } from "node:crypto";
-import { mkdtemp, rm } from "node:fs/promises";
 import { createServer, type IncomingHttpHeaders } from "node:http";
 import type { AddressInfo } from "node:net";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { json, text } from "node:stream/consumers";
 import { setTimeout as sleep } from "node:timers/promises";
 import { Redis } from "ioredis";
@@ -13,6 +10,7 @@ import { afterAll, beforeAll, describe, it, vi } from "vitest";
 import { bundleSource } from "../../../../local/testing/bundle-source.ts";
 import { commandsSoFar } from "../../../../local/testing/store-costs.ts";
 import { startTestRedis, type TestRedis } from "../../../../local/testing/stores.ts";
+import { useTempDir } from "../../../../local/testing/temp-dir.ts";
 
 const IS_MEASURING = process.env["MESSAGES"] !== undefined;
 const MESSAGES = Number(process.env["MESSAGES"] ?? 100);
@@ -63,7 +61,7 @@ const server = createServer(async (request, response) => {
 });
 
 let redis: TestRedis;
-let folder: string;
+const folder = useTempDir();
 let code: string;
 let worker: Miniflare;
 
@@ -128,7 +126,6 @@ beforeAll(async () => {
   code = await bundleSource('export { app as default, StreamMonitor } from "./app.ts";', {
     dir: import.meta.dirname,
   });
-  folder = await mkdtemp(join(tmpdir(), "consumers-"));
   redis = await startTestRedis();
   await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
   await start();
@@ -139,7 +136,6 @@ afterAll(async () => {
   server.closeAllConnections();
   server.close();
   await redis?.stop();
-  await rm(folder, { recursive: true, force: true });
 });
 
 async function send(numbers: readonly number[]): Promise<void> {

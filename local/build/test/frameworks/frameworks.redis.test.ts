@@ -1,13 +1,12 @@
 /** The apps of docs/frameworks.md, built by the real frameworks and served in workerd. */
 import { once } from "node:events";
-import { mkdtempSync, rmSync } from "node:fs";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
-import { tmpdir } from "node:os";
-import { join, resolve } from "node:path";
+import { resolve } from "node:path";
 import { afterAll, beforeAll, beforeEach, describe, inject, it } from "vitest";
 import { createTestHarness } from "wrangler";
 import { launchBrowser } from "../../../testing/browser.ts";
+import { useTempDir } from "../../../testing/temp-dir.ts";
 import { APPS } from "./apps.ts";
 import { buildApp } from "./build-app.ts";
 
@@ -22,8 +21,7 @@ const { FRAMEWORKS = "all", FRAMEWORK_APPS } = process.env;
 const selected = APPS.filter(
   ({ name }) => FRAMEWORKS === "all" || FRAMEWORKS.split(",").includes(name),
 );
-const scratch = mkdtempSync(join(tmpdir(), "frameworks-"));
-afterAll(() => rmSync(scratch, { recursive: true }));
+const scratch = useTempDir();
 
 describe.for(selected)("$name", (app) => {
   const server = createTestHarness();

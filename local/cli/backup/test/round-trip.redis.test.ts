@@ -3,8 +3,6 @@
  * Whatever the API accepts reads the same after an export and an import, as a backup and as a single file.
  */
 import { hash } from "node:crypto";
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import fc from "fast-check";
 import { beforeAll, expect, inject, it } from "vitest";
@@ -14,6 +12,7 @@ import { withCachedBody } from "../../../../shared/kernel/json/lossless-numbers.
 import { storeTraffic } from "../../../../shared/kernel/store-calls/store-traffic.ts";
 import { neonDatabase } from "../../../../shared/postgres/neon.ts";
 import { startTestRedis } from "../../../testing/stores.ts";
+import { useTempDir } from "../../../testing/temp-dir.ts";
 import { startWorkerProcesses } from "../../../testing/worker-processes.ts";
 import { KEY_VALUE_NAMES } from "../patterns/key-values.ts";
 import { createTransfer, type ExportablePattern } from "../patterns/patterns.ts";
@@ -23,7 +22,7 @@ const SEED = 1;
 const KEY = "operator";
 const SOURCE = "source";
 const INSTANCE = `round-trip-${crypto.randomUUID()}`;
-const folder = mkdtempSync(join(tmpdir(), "round-trip-"));
+const folder = useTempDir();
 let url: string;
 
 beforeAll(async () => {
@@ -41,7 +40,6 @@ beforeAll(async () => {
   return async () => {
     await worker.stop();
     await redis.stop();
-    rmSync(folder, { recursive: true, force: true });
   };
 });
 

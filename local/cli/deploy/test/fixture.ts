@@ -5,20 +5,10 @@
  */
 import { type ChildProcess, execFile, fork } from "node:child_process";
 import { once } from "node:events";
-import {
-  chmodSync,
-  existsSync,
-  mkdirSync,
-  mkdtempSync,
-  readdirSync,
-  readFileSync,
-  rmSync,
-  writeFileSync,
-} from "node:fs";
-import { tmpdir } from "node:os";
+import { chmodSync, existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import { pathToFileURL } from "node:url";
-import { onTestFinished } from "vitest";
+import { createTempDir } from "../../../testing/temp-dir.ts";
 import type { DeployRan, DeployRun } from "./deploy-again.ts";
 
 const DEPLOY = join(import.meta.dirname, "../main.ts");
@@ -71,7 +61,7 @@ export async function deploy({
   network = "no network",
   hasOwnProcess = false,
 }: DeployOptions): Promise<Deployed> {
-  const dir = temporaryFolder();
+  const dir = createTempDir();
   const [calls, uploaded, temporary] = ["calls", "uploaded", "tmp"].map((name) => join(dir, name));
   const file = (path = "") => (existsSync(path) ? readFileSync(path, "utf8") : null);
   mkdirSync(temporary ?? "");
@@ -136,13 +126,7 @@ function startAgain() {
 
 /** A file for `--secrets-file`. */
 export function secretsFile(content: string | Uint8Array): string {
-  const path = join(temporaryFolder(), "secrets");
+  const path = join(createTempDir(), "secrets");
   writeFileSync(path, content);
   return path;
-}
-
-function temporaryFolder(): string {
-  const dir = mkdtempSync(join(tmpdir(), "deploy-test-"));
-  onTestFinished(() => rmSync(dir, { recursive: true, force: true }));
-  return dir;
 }

@@ -1,14 +1,12 @@
 /** @module A temporary folder with a user's files, for one test. */
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { onTestFinished } from "vitest";
+import { createTempDir } from "../../../testing/temp-dir.ts";
 
 export type Files = Readonly<Record<string, string>>;
 
 export function projectFolder(files: Files) {
-  const dir = mkdtempSync(join(tmpdir(), "project-"));
-  onTestFinished(() => rmSync(dir, { recursive: true }));
+  const dir = createTempDir();
   const write = (path: string, text: string) => {
     mkdirSync(dirname(join(dir, path)), { recursive: true });
     writeFileSync(join(dir, path), text);

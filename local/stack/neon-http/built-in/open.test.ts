@@ -1,8 +1,8 @@
-import { mkdir, mkdtemp, readFile, realpath, rm, writeFile } from "node:fs/promises";
-import { tmpdir } from "node:os";
+import { mkdir, readFile, realpath, rm, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { Client } from "pg";
-import { afterEach, beforeEach, describe, it, onTestFinished, vi } from "vitest";
+import { beforeEach, describe, it, onTestFinished, vi } from "vitest";
+import { createTempDir } from "../../../testing/temp-dir.ts";
 import { identify } from "../../supervisor/processes/process-identity.ts";
 import { lastRows, single } from "../test/sql-calls.ts";
 import {
@@ -17,9 +17,8 @@ const main = { user: "local", database: "local" };
 describe("openBuiltIn", () => {
   let parent: string;
   beforeEach(async () => {
-    parent = await realpath(await mkdtemp(join(tmpdir(), "neon-http-")));
+    parent = await realpath(createTempDir());
   });
-  afterEach(() => rm(parent, { recursive: true, force: true }));
 
   it("creates a database, even after an interrupted initdb, and reopens it", async ({ expect }) => {
     const folder = join(parent, "postgres");

@@ -1,18 +1,9 @@
 import { cpSync } from "node:fs";
-import { mkdtemp, readdir, readFile, realpath, rm, writeFile } from "node:fs/promises";
-import { tmpdir } from "node:os";
+import { readdir, readFile, realpath, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { PGlite } from "@electric-sql/pglite";
-import {
-  afterAll,
-  afterEach,
-  beforeAll,
-  beforeEach,
-  describe,
-  it,
-  onTestFinished,
-  vi,
-} from "vitest";
+import { beforeAll, beforeEach, describe, it, onTestFinished, vi } from "vitest";
+import { createTempDir, useTempDir } from "../../../testing/temp-dir.ts";
 import { openBuiltIn } from "../built-in/open.ts";
 import { lastRows, single } from "../test/sql-calls.ts";
 
@@ -38,10 +29,9 @@ const OF_A_USER = `
   ALTER DATABASE postgres SET search_path = "My Shop", public;`;
 
 describe("PGlite data from earlier versions", () => {
-  let original: string;
+  const original = useTempDir();
   let parent: string;
   beforeAll(async () => {
-    original = await mkdtemp(join(tmpdir(), "pglite-"));
     const db = await PGlite.create({ dataDir: original, relaxedDurability: false });
     await db.exec(await readFile(SCHEMA, "utf8"));
     await db.exec(`INSERT INTO edge_kv_items (instance, tenant, id, value, version, updated_at)
@@ -49,11 +39,9 @@ describe("PGlite data from earlier versions", () => {
     await db.exec(OF_A_USER);
     await db.close();
   });
-  afterAll(() => rm(original, { recursive: true, force: true }));
   beforeEach(async () => {
-    parent = await realpath(await mkdtemp(join(tmpdir(), "neon-http-")));
+    parent = await realpath(createTempDir());
   });
-  afterEach(() => rm(parent, { recursive: true, force: true }));
 
   it("is migrated completely, and is there on the next start", async ({ expect }) => {
     const folder = join(parent, "postgres");

@@ -1,5 +1,4 @@
-import { mkdir, mkdtemp, rm, writeFile } from "node:fs/promises";
-import { tmpdir } from "node:os";
+import { mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { neon } from "@neondatabase/serverless";
 import { desc, eq, sql as fragment } from "drizzle-orm";
@@ -7,6 +6,7 @@ import { drizzle } from "drizzle-orm/neon-http";
 import { migrate } from "drizzle-orm/neon-http/migrator";
 import * as pg from "drizzle-orm/pg-core";
 import { afterAll, beforeAll, describe, it } from "vitest";
+import { createTempDir } from "../../../testing/temp-dir.ts";
 import { type TestEndpoint, testEndpoint } from "./http-fixture.ts";
 
 describe("drizzle-orm/neon-http", () => {
@@ -37,7 +37,7 @@ CREATE TABLE drizzle_users (id serial PRIMARY KEY, name text NOT NULL UNIQUE, mo
   const database = () => drizzle({ client: neon(endpoint.connectionString), schema: { users } });
 
   it("applies a migration only once", async ({ expect }) => {
-    const folder = await mkdtemp(join(tmpdir(), "neon-http-"));
+    const folder = createTempDir();
     await mkdir(join(folder, "meta"));
     await writeFile(join(folder, "0000_start.sql"), MIGRATION);
     const entries = [{ idx: 0, version: "7", when: 1, tag: "0000_start", breakpoints: true }];
@@ -47,7 +47,6 @@ CREATE TABLE drizzle_users (id serial PRIMARY KEY, name text NOT NULL UNIQUE, mo
     );
     await migrate(database(), { migrationsFolder: folder });
     await migrate(database(), { migrationsFolder: folder });
-    await rm(folder, { recursive: true });
     expect(await endpoint.sql`SELECT count(*) FROM drizzle.__drizzle_migrations`).toEqual([
       { count: "1" },
     ]);

@@ -1,17 +1,16 @@
-import { mkdirSync, mkdtempSync, rmSync, utimesSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { mkdirSync, utimesSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, it, onTestFinished } from "vitest";
 import { LOCALHOST } from "../../../../shared/config/origins.ts";
 import { freeBases } from "../../../testing/started-stack.ts";
+import { createTempDir } from "../../../testing/temp-dir.ts";
 import { controlPort } from "../ports.ts";
 import { startControlServer } from "./control-server.ts";
 import { latestReport } from "./lab-report.ts";
 
 describe("the report in the console", () => {
   it("is the latest run's, or the example until there is a run", async ({ expect }) => {
-    const dir = mkdtempSync(join(tmpdir(), "results-"));
-    onTestFinished(() => rmSync(dir, { recursive: true }));
+    const dir = createTempDir();
     expect(await latestReport(join(dir, "none"))).toMatch(/This is an example.*npm run lab.*<h1>/);
     for (const [run, at] of [
       ["a", 2],
@@ -29,8 +28,7 @@ describe("the report in the console", () => {
   it("can be framed by the pages of wrangler dev, links to their panels, and reports read errors", async ({
     expect,
   }) => {
-    const resultsDir = mkdtempSync(join(tmpdir(), "results-"));
-    onTestFinished(() => rmSync(resultsDir, { recursive: true }));
+    const resultsDir = createTempDir();
     const port = controlPort((await freeBases()).redisPort);
     const handle = async () => ({ status: 200 });
     const options = { port, key: "key", origins: [LOCALHOST], resultsDir, handle };

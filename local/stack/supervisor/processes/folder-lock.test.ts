@@ -1,18 +1,17 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { mkdtemp, readdir, rm, writeFile } from "node:fs/promises";
-import { tmpdir } from "node:os";
+import { readdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { afterEach, beforeEach, describe, it } from "vitest";
+import { beforeEach, describe, it } from "vitest";
+import { createTempDir } from "../../../testing/temp-dir.ts";
 import { lockDataFolder, lockFolder, tryLockFolder } from "./folder-lock.ts";
 import { identify } from "./process-identity.ts";
 
 describe("the lock of a folder", () => {
   let parent: string;
-  beforeEach(async () => {
-    parent = await mkdtemp(join(tmpdir(), "neon-http-"));
+  beforeEach(() => {
+    parent = createTempDir();
   });
-  afterEach(() => rm(parent, { recursive: true, force: true }));
 
   it("excludes a second process until the first releases it", async ({ expect }) => {
     const folder = join(parent, "data");

@@ -1,8 +1,8 @@
 import { once } from "node:events";
-import { existsSync, mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { describe, it, onTestFinished } from "vitest";
+import { createTempDir } from "../../../testing/temp-dir.ts";
 import {
   ManagedProcess,
   type ProcessEvent,
@@ -157,8 +157,7 @@ describe("a managed process", () => {
   });
 
   it("stops gracefully even if it was paused", async ({ expect }) => {
-    const dir = mkdtempSync(join(tmpdir(), "managed-process-"));
-    onTestFinished(() => rmSync(dir, { recursive: true, force: true }));
+    const dir = createTempDir();
     const marker = join(dir, "stopped");
     const { process: one } = managed(
       `process.on("SIGINT",()=>{require("fs").writeFileSync(${JSON.stringify(marker)},"");process.exit()});${SERVE}`,

@@ -1,16 +1,10 @@
 import { spawn } from "node:child_process";
-import { mkdtempSync, readdirSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { describe, it, onTestFinished } from "vitest";
+import { createTempDir } from "../../../testing/temp-dir.ts";
 import { clusterName, stopLeftovers, writeRecord } from "./orphans.ts";
 import { childPids, identify, isRunning } from "./process-identity.ts";
-
-function folder(): string {
-  const dir = mkdtempSync(join(tmpdir(), "process-record-"));
-  onTestFinished(() => rmSync(dir, { recursive: true, force: true }));
-  return dir;
-}
 
 /** A process that runs until it is killed. `script` can make it ignore signals. */
 async function running(script = "", { argv0 = "node", title = "" } = {}): Promise<number> {
@@ -60,7 +54,7 @@ describe("stopLeftovers", () => {
   it("stops recorded processes, including one that ignores the signal and one that is paused", async ({
     expect,
   }) => {
-    const dir = folder();
+    const dir = createTempDir();
     const polite = await running();
     const deaf = await running('process.on("SIGINT",()=>{})');
     const paused = await running();
@@ -72,7 +66,7 @@ describe("stopLeftovers", () => {
   });
 
   it("does not stop another process that has reused a recorded pid", async ({ expect }) => {
-    const dir = folder();
+    const dir = createTempDir();
     const pid = await running();
     writeRecord(dir, [{ id: "main", pid, startedAt: "earlier" }]);
     expect(await stopLeftovers(dir)).toEqual([]);
@@ -82,12 +76,12 @@ describe("stopLeftovers", () => {
   it("stops a Postgres with the folder's title, even from a path with spaces, and no other process", async ({
     expect,
   }) => {
-    const dir = folder();
+    const dir = createTempDir();
     const argv0 = "/home/ada/My Projects/native/bin/postgres";
     const asked = `process.on("SIGINT",()=>fs.writeFileSync(${JSON.stringify(join(dir, "asked"))},""))`;
     const pids = await Promise.all([
       running(asked, { argv0, title: clusterName(dir) }),
-      running("", { argv0, title: clusterName(folder()) }),
+      running("", { argv0, title: clusterName(createTempDir()) }),
       running("", { argv0: "grep", title: clusterName(dir) }),
     ]);
     await stopLeftovers(dir);
@@ -97,6 +91,6 @@ describe("stopLeftovers", () => {
   });
 
   it("has nothing to do where nothing was recorded", async ({ expect }) => {
-    expect(await stopLeftovers(folder())).toEqual([]);
+    expect(await stopLeftovers(createTempDir())).toEqual([]);
   });
 });

@@ -1,16 +1,15 @@
 import * as fs from "node:fs";
-import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { parseEnv } from "node:util";
-import { describe, it, onTestFinished } from "vitest";
+import { describe, it } from "vitest";
+import { createTempDir } from "../../../testing/temp-dir.ts";
 import { addDevVars, removeDevVars } from "./dev-vars.ts";
 
 const BINDINGS = { INSTANCE: "dev", DATABASE_URL: "postgres://local:new@127.0.0.1:7426/local" };
 const OTHER = { ...BINDINGS, DATABASE_URL: "postgres://local:other@127.0.0.1:7526/local" };
 
 function devVars(content?: string | Buffer) {
-  const dir = fs.mkdtempSync(join(tmpdir(), "dev-vars-"));
-  onTestFinished(() => fs.rmSync(dir, { recursive: true }));
+  const dir = createTempDir();
   const path = join(dir, ".dev.vars");
   if (content !== undefined) fs.writeFileSync(path, content);
   const text = () => fs.readFileSync(path, "utf8");

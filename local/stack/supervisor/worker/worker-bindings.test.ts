@@ -1,24 +1,18 @@
 import { execFileSync } from "node:child_process";
 import { createHash } from "node:crypto";
-import { mkdtempSync, rmSync, statSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { describe, it, onTestFinished } from "vitest";
+import { describe, it } from "vitest";
 import { allowsLanHttp } from "../../../../shared/config/origins.ts";
+import { createTempDir } from "../../../testing/temp-dir.ts";
 import { loadSecrets } from "../secrets.ts";
 import { allRedis, topology } from "../topology.ts";
 import { workerBindings } from "./worker-bindings.ts";
 
-function folder(): string {
-  const dir = mkdtempSync(join(tmpdir(), "worker-bindings-"));
-  onTestFinished(() => rmSync(dir, { recursive: true, force: true }));
-  return dir;
-}
-
 function stackConfig(isSingleDatabase: boolean) {
   const shape = topology(7400, isSingleDatabase);
   const ids = allRedis(shape).map(({ id }) => id);
-  const secrets = loadSecrets(folder(), ids);
+  const secrets = loadSecrets(createTempDir(), ids);
   const bases = { port: 8787, redisPort: 7400 };
   return { topology: shape, secrets, tenant: "main", bases, isolates: [], origins: ["localhost"] };
 }
@@ -99,7 +93,7 @@ describe("the secret that signs session cookies", () => {
 
 describe("secrets", () => {
   it("stay the same when new nodes are added", ({ expect }) => {
-    const dir = folder();
+    const dir = createTempDir();
     const first = loadSecrets(dir, ["main"]);
     const second = loadSecrets(dir, ["main", "node-1"]);
     expect(second).toMatchObject(first);
@@ -109,7 +103,7 @@ describe("secrets", () => {
   });
 
   it("are not replaced without notice when their file is damaged", ({ expect }) => {
-    const dir = folder();
+    const dir = createTempDir();
     writeFileSync(join(dir, "secrets.json"), "{");
     expect(() => loadSecrets(dir, [])).toThrow(
       /secrets.json is not valid JSON at line 1.* new secrets on the next start/,

@@ -1,17 +1,16 @@
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { gzipSync } from "node:zlib";
-import { describe, it, onTestFinished } from "vitest";
+import { describe, it } from "vitest";
 import { copyBundle } from "../../../testing/prepared-data.ts";
+import { createTempDir } from "../../../testing/temp-dir.ts";
 import { bundleWorker, removeOtherBundles, sourcesHash } from "./worker-bundle.ts";
 
 /** Cloudflare accepts far more, but every new isolate has to load the whole bundle. */
 const UPLOAD_KIB_MAX = 540;
 
 function project(files: Readonly<Record<string, string>>): string {
-  const root = mkdtempSync(join(tmpdir(), "worker-bundle-"));
-  onTestFinished(() => rmSync(root, { recursive: true, force: true }));
+  const root = createTempDir();
   for (const [path, text] of Object.entries(files)) {
     mkdirSync(dirname(join(root, path)), { recursive: true });
     writeFileSync(join(root, path), text);

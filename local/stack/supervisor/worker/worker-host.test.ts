@@ -1,8 +1,8 @@
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, it, onTestFinished } from "vitest";
 import { freeBases } from "../../../testing/started-stack.ts";
+import { createTempDir } from "../../../testing/temp-dir.ts";
 import { hostWorker } from "./hosted-worker.ts";
 
 /** Counts its requests in memory and in a Durable Object, and reports its clock. */
@@ -31,7 +31,7 @@ describe("a Worker in several isolates", () => {
   it("has separate memory, clocks and bindings, but shares its Durable Objects", async ({
     expect,
   }) => {
-    const dir = mkdtempSync(join(tmpdir(), "worker-host-"));
+    const dir = createTempDir();
     writeFileSync(join(dir, "index.js"), WORKER);
     writeFileSync(join(dir, "options.json"), JSON.stringify(OPTIONS));
     const { port } = await freeBases();
@@ -42,10 +42,7 @@ describe("a Worker in several isolates", () => {
       bindings: { NAME: "a" },
       isolates,
     });
-    onTestFinished(async () => {
-      await worker.stop();
-      rmSync(dir, { recursive: true, force: true });
-    });
+    onTestFinished(() => worker.stop());
     const call = async (url: string) =>
       (await (await fetch(url)).json()) as {
         own: number;
