@@ -1,7 +1,8 @@
 /** Tests Durable Objects at their storage limit in a real workerd, whose experimental API can lower the 1 GB limit. */
-import { convertV4MiniflareOptions, Miniflare } from "miniflare";
+import type { Miniflare } from "miniflare";
 import { afterAll, beforeAll, describe, it } from "vitest";
 import { bundleSource } from "../local/testing/bundle-source.ts";
+import { moduleWorker, QUIET, startMiniflare } from "../local/testing/miniflare.ts";
 import { hash32 } from "../shared/kernel/encoding/hash32.ts";
 
 const POLL_OPTIONS = { timeout: 30_000, interval: 50 };
@@ -51,17 +52,14 @@ async function call(...steps: readonly unknown[]): Promise<CallResult> {
 beforeAll(async () => {
   const contents = await bundleSource(APP, { dir: import.meta.dirname });
   const app = {
-    name: "app",
-    modules: [{ type: "ESModule" as const, path: "index.js", contents }],
-    compatibilityDate: "2026-10-23",
+    ...moduleWorker(contents),
     compatibilityFlags: ["experimental"],
     durableObjects: {
       SSTABLE_STORE: { className: "SstableStore", useSQLite: true },
       LIMIT_COUNTER: { className: "LimitCounter", useSQLite: true },
     },
   };
-  const quiet = { cf: false as const, logRequests: false, handleStructuredLogs: () => {} };
-  worker = new Miniflare(convertV4MiniflareOptions({ workers: [app], port: 0, ...quiet }));
+  worker = startMiniflare([app], QUIET);
   await worker.ready;
 });
 

@@ -8,9 +8,10 @@ import { resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import { build, type Plugin } from "esbuild";
 import { Redis } from "ioredis";
-import { convertV4MiniflareOptions, Miniflare } from "miniflare";
+import type { Miniflare } from "miniflare";
 import { billedCommands } from "../../shared/redis/billed-commands.ts";
 import { replaceClockReads } from "../../shared/testing/program-edits.ts";
+import { moduleWorker, startMiniflare } from "./miniflare.ts";
 import { startTestPostgres, startTestRedis } from "./stores.ts";
 
 const ROOT = resolve(import.meta.dirname, "../..");
@@ -105,9 +106,8 @@ function startWorker(
     ([name, className]) => [name, { className, useSQLite: true }] as const,
   );
   const worker = {
+    ...moduleWorker(code),
     name: "observed",
-    modules: [{ type: "ESModule" as const, path: "index.js", contents: code }],
-    compatibilityDate: "2026-10-23",
     compatibilityFlags: [
       "enable_request_signal",
       "no_nodejs_global_timers",
@@ -116,8 +116,7 @@ function startWorker(
     bindings: { ...bindings, ...stores },
     durableObjects: Object.fromEntries(classes),
   };
-  const options = { workers: [worker], port: 0, cf: false as const, logRequests: false };
-  return new Miniflare(convertV4MiniflareOptions(options));
+  return startMiniflare([worker]);
 }
 
 /** Bundles the Worker into one module, resolving imports as Wrangler does. */

@@ -6,9 +6,10 @@ import { join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { gzipSync } from "node:zlib";
-import { convertV4MiniflareOptions, Miniflare } from "miniflare";
+import type { Miniflare } from "miniflare";
 import { afterAll, beforeAll, describe, inject, it } from "vitest";
 import { QUIET_WRANGLER_ENV } from "../../../local/command-support/shell-environment.ts";
+import { COMPATIBILITY_DATE, startMiniflare } from "../../../local/testing/miniflare.ts";
 
 const ROOT = resolve(import.meta.dirname, "../../..");
 const WORKER = fileURLToPath(new URL("./socket-worker.ts", import.meta.url));
@@ -34,23 +35,15 @@ export * from "../../functions/index.ts";\n`,
     [wrangler, "deploy", entry, "--dry-run", "--outdir", join(dir, "out")],
     { cwd: ROOT, env: { ...process.env, ...QUIET_WRANGLER_ENV } },
   );
-  miniflare = new Miniflare(
-    convertV4MiniflareOptions({
-      workers: [
-        {
-          name: "socket",
-          modules: await modulesOf(join(dir, "out")),
-          compatibilityDate: "2026-10-23",
-          bindings: inject("workerBindings"),
-          durableObjects: { METRICS_HUB: { className: "MetricsHub", useSQLite: true } },
-          unsafeDirectSockets: [{ host: "127.0.0.1", port: 0 }],
-        },
-      ],
-      port: 0,
-      cf: false,
-      logRequests: false,
-    }),
-  );
+  const app = {
+    name: "socket",
+    modules: await modulesOf(join(dir, "out")),
+    compatibilityDate: COMPATIBILITY_DATE,
+    bindings: inject("workerBindings"),
+    durableObjects: { METRICS_HUB: { className: "MetricsHub", useSQLite: true } },
+    unsafeDirectSockets: [{ host: "127.0.0.1", port: 0 }],
+  };
+  miniflare = startMiniflare([app]);
   port = Number((await miniflare.unsafeGetDirectURL("socket")).port);
 });
 

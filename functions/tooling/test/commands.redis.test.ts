@@ -3,12 +3,12 @@ import { execFile } from "node:child_process";
 import { createHash } from "node:crypto";
 import { join } from "node:path";
 import { build } from "esbuild";
-import { convertV4MiniflareOptions, Miniflare } from "miniflare";
 import { beforeAll, describe, it, onTestFinished } from "vitest";
 import { startConsole } from "../../../local/cli/console/server.ts";
 import { findTarget } from "../../../local/cli/target/find-target.ts";
 import { ROOT } from "../../../local/command-support/install-location.ts";
 import { launchBrowser } from "../../../local/testing/browser.ts";
+import { moduleWorker, QUIET, startMiniflare } from "../../../local/testing/miniflare.ts";
 import { useTestStores } from "../../../local/testing/use-test-stores.ts";
 import { command, press } from "../../console/test/data-steps.ts";
 
@@ -34,11 +34,7 @@ beforeAll(async () => {
   const sha256 = createHash("sha256").update(key).digest("hex");
   const object = (className: string) => ({ className, useSQLite: true });
   const worker = {
-    name: "app",
-    compatibilityDate: "2026-10-23",
-    modules: [
-      { type: "ESModule" as const, path: "index.js", contents: outputFiles[0]?.text ?? "" },
-    ],
+    ...moduleWorker(outputFiles[0]?.text ?? ""),
     bindings: {
       UPSTASH_REDIS_REST_URL: redis.url,
       UPSTASH_REDIS_REST_TOKEN: redis.token,
@@ -54,15 +50,7 @@ beforeAll(async () => {
       STREAM_MONITOR: object("StreamMonitor"),
     },
   };
-  const miniflare = new Miniflare(
-    convertV4MiniflareOptions({
-      workers: [worker],
-      port: 0,
-      cf: false,
-      logRequests: false,
-      handleStructuredLogs() {},
-    }),
-  );
+  const miniflare = startMiniflare([worker], QUIET);
   url = (await miniflare.ready).origin;
   return () => miniflare.dispose();
 });

@@ -6,7 +6,6 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { delimiter, dirname, join, resolve } from "node:path";
 import { promisify } from "node:util";
-import { convertV4MiniflareOptions, Miniflare } from "miniflare";
 import { afterAll, assert, beforeAll, describe, it, onTestFinished } from "vitest";
 import { createClient } from "../../../shared/client/index.ts";
 import { replaceOrThrow } from "../../../shared/testing/program-edits.ts";
@@ -15,6 +14,7 @@ import { shellQuote } from "../../command-support/suggest-command.ts";
 import { copyPostgresTemplate } from "../../stack/neon-http/test/temporary-postgres.ts";
 import { derivePageKey } from "../../stack/supervisor/secrets.ts";
 import { launchBrowser } from "../../testing/browser.ts";
+import { moduleWorker, startMiniflare } from "../../testing/miniflare.ts";
 import { copyBundle, prepareDataDir } from "../../testing/prepared-data.ts";
 import { expectLinesWork, readCodeBlocks } from "../../testing/readme-examples.ts";
 import { freeBases, type StartedStack, startStack } from "../../testing/started-stack.ts";
@@ -150,10 +150,8 @@ describe("the service in the installed package", () => {
   }) => {
     const entry = 'export { default } from "edge-kv-patterns/worker";';
     await writeFile(join(installed.folder, "service.ts"), entry);
-    const { code: contents } = await installed.bundle("service.ts");
-    const modules = [{ type: "ESModule" as const, path: "index.js", contents }];
-    const workers = [{ name: "service", modules, compatibilityDate: "2026-10-23" }];
-    const packed = new Miniflare(convertV4MiniflareOptions({ workers, cf: false }));
+    const { code } = await installed.bundle("service.ts");
+    const packed = startMiniflare([moduleWorker(code)]);
     onTestFinished(() => packed.dispose());
     const served = await (await packed.dispatchFetch("http://service/openapi.json")).text();
     expect(served === (await (await fetch(`${running.stack.url}/openapi.json`)).text())).toBe(true);

@@ -7,7 +7,6 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { promisify } from "node:util";
-import { convertV4MiniflareOptions, Miniflare } from "miniflare";
 import { afterAll, beforeAll, describe, expect, inject, it, onTestFinished } from "vitest";
 import { createClient } from "../../../shared/client/index.ts";
 import { PATTERNS } from "../../../shared/patterns.ts";
@@ -19,6 +18,7 @@ import { ROOT } from "../../command-support/install-location.ts";
 import { QUIET_WRANGLER_ENV } from "../../command-support/shell-environment.ts";
 import { appInstance } from "../../stack/supervisor/app-instance.ts";
 import { childPids, commandLines } from "../../stack/supervisor/processes/process-identity.ts";
+import { moduleWorker, startMiniflare } from "../../testing/miniflare.ts";
 import { freeBases } from "../../testing/started-stack.ts";
 import { type InstalledPackage, installPackage } from "./installed-package.ts";
 
@@ -184,12 +184,11 @@ describe("an existing Worker after init --apply", () => {
     const [deployed, preview] = [setting(project, "vars"), setting(project, "previews", "vars")];
     const turnedOn = [deployed, preview].map((vars) => ({ ...Object(vars), KV_EXAMPLES: "true" }));
     const workers = [...turnedOn, deployed].map((vars, at) => ({
+      ...moduleWorker(code),
       name: `worker-${at}`,
-      modules: [{ type: "ESModule" as const, path: "index.js", contents: code }],
-      compatibilityDate: "2026-10-23",
       bindings: { ...secrets, ...Object(vars) },
     }));
-    const runtime = new Miniflare(convertV4MiniflareOptions({ workers, cf: false }));
+    const runtime = startMiniflare(workers);
     onTestFinished(() => runtime.dispose());
     const post = async (name: string, path: string) =>
       (

@@ -4,9 +4,10 @@ import { readFileSync } from "node:fs";
 import { symlink, writeFile } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { formatWithOptions } from "node:util";
-import { convertV4MiniflareOptions, Miniflare } from "miniflare";
+import type { Miniflare } from "miniflare";
 import { afterAll, beforeAll, describe, inject, it } from "vitest";
 import { ROOT } from "../../command-support/install-location.ts";
+import { moduleWorker, startMiniflare } from "../../testing/miniflare.ts";
 import { buildModules, getExpectedOutput, parseExamples } from "../../testing/page-examples.ts";
 import { type InstalledPackage, installPackage } from "./installed-package.ts";
 
@@ -52,9 +53,7 @@ beforeAll(async () => {
   await writeFile(join(folder, "index.ts"), index);
   const { code } = await installed.bundle("index.ts");
   const app = {
-    name: "manual",
-    modules: [{ type: "ESModule" as const, path: "index.js", contents: code }],
-    compatibilityDate: "2026-10-23",
+    ...moduleWorker(code),
     compatibilityFlags: ["enable_request_signal"],
     bindings: { ...inject("workerBindings"), INSTANCE: `manual-${crypto.randomUUID()}` },
     kvNamespaces: ["SETTINGS"],
@@ -63,7 +62,7 @@ beforeAll(async () => {
       useSQLite: true,
     })),
   };
-  worker = new Miniflare(convertV4MiniflareOptions({ workers: [app], cf: false }));
+  worker = startMiniflare([app]);
 });
 
 afterAll(async () => {

@@ -5,11 +5,12 @@ import { join } from "node:path";
 import { runInNewContext } from "node:vm";
 import { gzipSync } from "node:zlib";
 import { buildSync } from "esbuild";
-import { convertV4MiniflareOptions, Miniflare } from "miniflare";
+import type { Miniflare } from "miniflare";
 import { afterAll, beforeAll, describe, inject, it } from "vitest";
 import { PATTERNS } from "../../../shared/patterns.ts";
 import { replaceOrThrow } from "../../../shared/testing/program-edits.ts";
 import { PROJECT_PARSERS } from "../../stack/dependencies/on-demand-dependencies.ts";
+import { moduleWorker, startMiniflare } from "../../testing/miniflare.ts";
 import { expectLinesWork, readCodeBlocks } from "../../testing/readme-examples.ts";
 import { startTestRedis, type TestRedis } from "../../testing/stores.ts";
 import { type InstalledPackage, installPackage } from "./installed-package.ts";
@@ -48,24 +49,17 @@ async function start(
   objects: readonly string[] = [],
 ): Promise<string> {
   const { code } = await installed.bundle(file);
-  const options = convertV4MiniflareOptions({
-    workers: [
-      {
-        name: "app",
-        modules: [{ type: "ESModule", path: "index.js", contents: code }],
-        compatibilityDate: "2026-10-23",
-        compatibilityFlags: ["enable_request_signal"],
-        bindings,
-        durableObjects: objects === OBJECTS ? HUB : {},
-        additionalUnboundDurableObjects: objects.map((className) => ({
-          className,
-          useSQLite: true,
-        })),
-      },
-    ],
-    cf: false,
-  });
-  const worker = new Miniflare(options);
+  const app = {
+    ...moduleWorker(code),
+    compatibilityFlags: ["enable_request_signal"],
+    bindings,
+    durableObjects: objects === OBJECTS ? HUB : {},
+    additionalUnboundDurableObjects: objects.map((className) => ({
+      className,
+      useSQLite: true,
+    })),
+  };
+  const worker = startMiniflare([app]);
   workers.push(worker);
   return (await worker.ready).origin;
 }

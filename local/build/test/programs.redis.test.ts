@@ -3,8 +3,8 @@ import { once } from "node:events";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { convertV4MiniflareOptions, Miniflare } from "miniflare";
 import { afterAll, beforeAll, describe, inject, it, onTestFinished } from "vitest";
+import { moduleWorker, startMiniflare } from "../../testing/miniflare.ts";
 import { readCodeBlocks } from "../../testing/readme-examples.ts";
 import { type InstalledPackage, installPackage } from "./installed-package.ts";
 
@@ -28,24 +28,17 @@ async function newKey() {
 async function startWorker(code: string, API_KEYS: string): Promise<string> {
   await writeFile(join(installed.folder, "orders.ts"), code);
   const bundle = await installed.bundle("orders.ts");
-  const options = convertV4MiniflareOptions({
-    workers: [
-      {
-        name: "app",
-        modules: [{ type: "ESModule", path: "index.js", contents: bundle.code }],
-        compatibilityDate: "2026-10-23",
-        compatibilityFlags: ["enable_request_signal"],
-        bindings: {
-          ...inject("workerBindings"),
-          INSTANCE: `programs-${crypto.randomUUID()}`,
-          API_KEYS,
-        },
-        durableObjects: { STREAM_MONITOR: { className: "StreamMonitor", useSQLite: true } },
-      },
-    ],
-    cf: false,
-  });
-  const worker = new Miniflare(options);
+  const app = {
+    ...moduleWorker(bundle.code),
+    compatibilityFlags: ["enable_request_signal"],
+    bindings: {
+      ...inject("workerBindings"),
+      INSTANCE: `programs-${crypto.randomUUID()}`,
+      API_KEYS,
+    },
+    durableObjects: { STREAM_MONITOR: { className: "StreamMonitor", useSQLite: true } },
+  };
+  const worker = startMiniflare([app]);
   onTestFinished(() => worker.dispose());
   return (await worker.ready).origin;
 }

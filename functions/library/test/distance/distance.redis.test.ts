@@ -4,8 +4,9 @@
  */
 import { join } from "node:path";
 import { type BuildOptions, build } from "esbuild";
-import { convertV4MiniflareOptions, Miniflare } from "miniflare";
+import type { Miniflare } from "miniflare";
 import { beforeAll, describe, inject, it } from "vitest";
+import { moduleWorker, startMiniflare } from "../../../../local/testing/miniflare.ts";
 
 type Cost = readonly [trips: number, requests: number];
 
@@ -109,17 +110,15 @@ async function costOf(path: string): Promise<Cost> {
 
 beforeAll(async () => {
   const worker = {
-    name: "app",
+    ...moduleWorker(await workerCode()),
     // The oldest that `init` accepts. It has no Node.js compatibility, so a cold isolate has to import `waitUntil`.
     compatibilityDate: "2025-11-17",
-    modules: [{ type: "ESModule" as const, path: "index.js", contents: await workerCode() }],
     bindings: bindings(),
     durableObjects: Object.fromEntries(
       Object.entries(OBJECTS).map(([name, className]) => [name, { className, useSQLite: true }]),
     ),
   };
-  const options = { workers: [worker], port: 0, cf: false as const, logRequests: false };
-  miniflare = new Miniflare(convertV4MiniflareOptions(options));
+  miniflare = startMiniflare([worker]);
   cookie = (await post("sign-in?near")).headers.get("Set-Cookie")?.split(";")[0] ?? "";
   return () => miniflare.dispose();
 });

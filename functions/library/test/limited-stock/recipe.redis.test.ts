@@ -2,10 +2,10 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { transform } from "esbuild";
-import { convertV4MiniflareOptions, Miniflare } from "miniflare";
 import { beforeAll, describe, inject, it, onTestFinished } from "vitest";
 import { ROOT } from "../../../../local/command-support/install-location.ts";
 import { bundleSource } from "../../../../local/testing/bundle-source.ts";
+import { moduleWorker, startMiniflare } from "../../../../local/testing/miniflare.ts";
 import { parseExamples } from "../../../../local/testing/page-examples.ts";
 
 /** More than a purchase or the sweep of one order takes. Each death uses up an isolate. */
@@ -37,8 +37,7 @@ beforeAll(async () => {
 
 async function openSale() {
   const worker = {
-    modules: [{ type: "ESModule" as const, path: "index.js", contents: script }],
-    compatibilityDate: "2026-10-23",
+    ...moduleWorker(script),
     bindings: { ...inject("workerBindings"), INSTANCE: `sale-${crypto.randomUUID().slice(0, 8)}` },
     durableObjects: {
       // The store has an isolate of its own, so that its clock can be advanced.
@@ -52,9 +51,7 @@ async function openSale() {
     name,
     routes: [`${name}/*`],
   }));
-  const miniflare = new Miniflare(
-    convertV4MiniflareOptions({ workers, cf: false, logRequests: false }),
-  );
+  const miniflare = startMiniflare(workers);
   onTestFinished(() => miniflare.dispose());
   const post = async (url: string) =>
     (await miniflare.dispatchFetch(`http://${url}`, { method: "POST" })).json();

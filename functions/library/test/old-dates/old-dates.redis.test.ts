@@ -1,7 +1,7 @@
 /** The library in a Worker that has been running for years, without compatibility flags. */
 import { build } from "esbuild";
-import { convertV4MiniflareOptions, Miniflare } from "miniflare";
 import { beforeAll, inject, it, onTestFinished } from "vitest";
+import { moduleWorker, startMiniflare } from "../../../../local/testing/miniflare.ts";
 import { toClassName } from "../../../../shared/config/exported-objects.ts";
 
 const BINDINGS = [
@@ -33,9 +33,8 @@ beforeAll(async () => {
 /** Returns the Worker's response for each of `uses`. */
 async function resultsAt(compatibilityDate: string, uses: readonly string[]) {
   const worker = {
-    name: "app",
+    ...moduleWorker(code),
     compatibilityDate,
-    modules: [{ type: "ESModule" as const, path: "index.js", contents: code }],
     bindings: {
       ...inject("workerBindings"),
       INSTANCE: `old-${crypto.randomUUID().slice(0, 8)}`,
@@ -45,8 +44,7 @@ async function resultsAt(compatibilityDate: string, uses: readonly string[]) {
       BINDINGS.map((name) => [name, { className: toClassName(name), useSQLite: true }]),
     ),
   };
-  const options = { workers: [worker], port: 0, cf: false as const, logRequests: false };
-  const miniflare = new Miniflare(convertV4MiniflareOptions(options));
+  const miniflare = startMiniflare([worker]);
   onTestFinished(() => miniflare.dispose());
   const results: Record<string, unknown> = {};
   for (const use of uses) {

@@ -1,8 +1,8 @@
 /** One isolate with two separately bundled copies of the package, as under SvelteKit or Next.js. */
 import { join } from "node:path";
 import { type BuildOptions, build } from "esbuild";
-import { convertV4MiniflareOptions, Miniflare } from "miniflare";
 import { beforeAll, describe, it } from "vitest";
+import { startMiniflare } from "../../../../local/testing/miniflare.ts";
 import { startTestRedis, type TestRedis } from "../../../../local/testing/stores.ts";
 
 const SESSION_SECRETS = JSON.stringify({ k1: "s".repeat(43) });
@@ -72,15 +72,9 @@ function startWorker({ site, compatibilityDate, bindings }: WorkerOptions) {
       METRICS_HUB: { className: "MetricsHub", useSQLite: true },
     },
   };
-  const miniflare = new Miniflare(
-    convertV4MiniflareOptions({
-      workers: [worker],
-      port: 0,
-      cf: false,
-      logRequests: false,
-      handleStructuredLogs: ({ message }: { message: string }) => void logs.push(message),
-    }),
-  );
+  const miniflare = startMiniflare([worker], {
+    handleStructuredLogs: ({ message }) => void logs.push(message),
+  });
   const get = (path: string, headers: Record<string, string> = {}) =>
     miniflare.dispatchFetch(`https://app${path}`, { headers });
   return {

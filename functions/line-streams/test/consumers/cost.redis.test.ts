@@ -1,6 +1,7 @@
-import { convertV4MiniflareOptions, Miniflare } from "miniflare";
+import type { Miniflare } from "miniflare";
 import { afterAll, beforeAll, describe, it, vi } from "vitest";
 import { bundleSource } from "../../../../local/testing/bundle-source.ts";
+import { moduleWorker, QUIET, startMiniflare } from "../../../../local/testing/miniflare.ts";
 import { countCommands } from "../../../../local/testing/store-costs.ts";
 import { useTestStores } from "../../../../local/testing/use-test-stores.ts";
 
@@ -14,14 +15,11 @@ beforeAll(async () => {
     { dir: import.meta.dirname },
   );
   const app = {
-    name: "app",
-    modules: [{ type: "ESModule" as const, path: "index.js", contents }],
-    compatibilityDate: "2026-10-23",
+    ...moduleWorker(contents),
     bindings: { UPSTASH_REDIS_REST_URL: redis.url, UPSTASH_REDIS_REST_TOKEN: redis.token },
     durableObjects: { OBJECTS: { className: "StreamMonitor", useSQLite: true } },
   };
-  const quiet = { cf: false as const, logRequests: false, handleStructuredLogs: () => {} };
-  worker = new Miniflare(convertV4MiniflareOptions({ workers: [app], port: 0, ...quiet }));
+  worker = startMiniflare([app], QUIET);
   await worker.ready;
 });
 

@@ -5,9 +5,10 @@ import type { AddressInfo } from "node:net";
 import { json, text } from "node:stream/consumers";
 import { setTimeout as sleep } from "node:timers/promises";
 import { Redis } from "ioredis";
-import { convertV4MiniflareOptions, Miniflare } from "miniflare";
+import type { Miniflare } from "miniflare";
 import { afterAll, beforeAll, describe, it, vi } from "vitest";
 import { bundleSource } from "../../../../local/testing/bundle-source.ts";
+import { moduleWorker, QUIET, startMiniflare } from "../../../../local/testing/miniflare.ts";
 import { commandsSoFar } from "../../../../local/testing/store-costs.ts";
 import { startTestRedis, type TestRedis } from "../../../../local/testing/stores.ts";
 import { useTempDir } from "../../../../local/testing/temp-dir.ts";
@@ -70,9 +71,7 @@ async function start(revision = 1): Promise<void> {
   const secret = `whsec_${SIGNING_KEY.toString("base64")}`;
   const hashOf = (key: string) => createHash("sha256").update(key).digest("hex");
   const app = {
-    name: "app",
-    modules: [{ type: "ESModule" as const, path: "index.js", contents: code }],
-    compatibilityDate: "2026-10-23",
+    ...moduleWorker(code),
     bindings: {
       INSTANCE: "main",
       UPSTASH_REDIS_REST_URL: redis.url,
@@ -116,9 +115,7 @@ async function start(revision = 1): Promise<void> {
     },
     durableObjects: { OBJECTS: { className: "StreamMonitor", useSQLite: true } },
   };
-  const quiet = { cf: false as const, logRequests: false, handleStructuredLogs: () => {} };
-  const options = { workers: [app], port: 0, resourcePersistencePath: folder, ...quiet };
-  worker = new Miniflare(convertV4MiniflareOptions(options));
+  worker = startMiniflare([app], { ...QUIET, resourcePersistencePath: folder });
   await worker.ready;
 }
 

@@ -1,7 +1,8 @@
 /** The spans of a Worker in workerd, read back from the trace collector that `wrangler dev` uses. */
-import { convertV4MiniflareOptions, Miniflare } from "miniflare";
+import type { Miniflare } from "miniflare";
 import { afterAll, afterEach, beforeAll, describe, expect, inject, it, vi } from "vitest";
 import { bundleSource } from "../../../../local/testing/bundle-source.ts";
+import { moduleWorker, QUIET, startMiniflare } from "../../../../local/testing/miniflare.ts";
 import { countRoundTrips } from "../../../../local/testing/store-costs.ts";
 import { useTestStores } from "../../../../local/testing/use-test-stores.ts";
 import { toClassName } from "../../../../shared/config/exported-objects.ts";
@@ -24,8 +25,7 @@ beforeAll(async () => {
     { dir: import.meta.dirname },
   );
   const app = {
-    name: "app",
-    modules: [{ type: "ESModule" as const, path: "index.js", contents }],
+    ...moduleWorker(contents),
     // The oldest compatibility date that the library supports. It has no `process`, so the tracing API has to be
     // imported.
     compatibilityDate: "2024-04-03",
@@ -38,11 +38,8 @@ beforeAll(async () => {
       OBJECTS.map((name) => [name, { className: toClassName(name), useSQLite: true }]),
     ),
   };
-  const quiet = { cf: false as const, logRequests: false, handleStructuredLogs: () => {} };
   const traces = { unsafeObservability: true, unsafeLocalExplorer: true };
-  worker = new Miniflare(
-    convertV4MiniflareOptions({ workers: [app], port: 0, ...quiet, ...traces }),
-  );
+  worker = startMiniflare([app], { ...QUIET, ...traces });
   await worker.ready;
 });
 
