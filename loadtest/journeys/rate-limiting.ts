@@ -61,13 +61,13 @@ const SHARES = meta.operations.map((operation) => operation.share);
 const DAY_MS = 86_400_000;
 
 /**
- * Nothing is replenished during a load: refilling one unit takes 36 minutes for `buildCheckCall` and `joint`, and 20 minutes for
- * `pair`.
+ * The checks assume that nothing is replenished during a load, so refilling one unit takes a day. The heavy tier takes
+ * turns with the other patterns, and can last hours against a deployment.
  */
 const DEFINITIONS = {
-  check: { algorithm: "gcra", limit: LIMIT, windowMs: DAY_MS / 2, onError: "closed" },
-  joint: { algorithm: "gcra", limit: LIMIT, windowMs: DAY_MS / 2, onError: "closed" },
-  pair: { algorithm: "gcra", limit: 1_000, windowMs: 14 * DAY_MS, onError: "closed" },
+  check: { algorithm: "gcra", limit: LIMIT, windowMs: LIMIT * DAY_MS, onError: "closed" },
+  joint: { algorithm: "gcra", limit: LIMIT, windowMs: LIMIT * DAY_MS, onError: "closed" },
+  pair: { algorithm: "gcra", limit: 30, windowMs: 30 * DAY_MS, onError: "closed" },
   fixed: { algorithm: "fixed-window", limit: LIMIT, windowMs: 31 * DAY_MS, onError: "closed" },
 } as const;
 
@@ -87,7 +87,7 @@ export const { options, setup, run, teardown } = defineJourney({
   request,
   verify,
   cleanUp(service, run) {
-    // The counters of the other policies expire after twelve hours at most.
+    // The counters of the other policies expire within 20 days.
     service.sendAll(range(CALLER_COUNTS.fixed).map((key) => callsFor(run, "fixed", key).reset()));
     service.sendAll(POLICIES.map((policy) => callsFor(run, policy).delete()));
   },
