@@ -3,7 +3,14 @@ import type { PatternId } from "../../shared/patterns.ts";
 import { type HotKeyResult, withVariants } from "../scenarios/hot-key/results.ts";
 import type { OutageFault } from "../scenarios/outage/record.ts";
 import { type OutageResult, SLOW_MS, subjectName } from "../scenarios/outage/results.ts";
-import { compact, formatInteger, ms, percentText, timeText, twoDigits } from "../statistics/format.ts";
+import {
+  compact,
+  formatInteger,
+  ms,
+  percentText,
+  timeText,
+  twoDigits,
+} from "../statistics/format.ts";
 import type { Estimate } from "../statistics/interval.ts";
 import { defaultPasses } from "../statistics/outage-summary.ts";
 import type { Results } from "../statistics/results.ts";

@@ -38,7 +38,9 @@ const late = new Date("2026-01-02T10:00:00Z");
 describe("recorded outages", () => {
   it("are the longest wait after a lost node, or a lock's longest gap", ({ expect }) => {
     const written = (faults: LoggedFault[]) =>
-      JSON.parse(readFileSync(writeOutage(createTempDir(), { ...report, faults }, late) ?? "", "utf8"));
+      JSON.parse(
+        readFileSync(writeOutage(createTempDir(), { ...report, faults }, late) ?? "", "utf8"),
+      );
     // A Worker restart does not count as a lost node.
     const restart = { ...fault, kind: "worker", waitMs: 9_000 } as const;
     expect(written([fault, restart])).toMatchObject({
