@@ -8,8 +8,8 @@ import {
   formatInteger,
   ms,
   percentText,
+  roughRateText,
   timeText,
-  twoDigits,
 } from "../statistics/format.ts";
 import type { Estimate } from "../statistics/interval.ts";
 import { defaultPasses } from "../statistics/outage-summary.ts";
@@ -69,7 +69,7 @@ function headlineFigures(results: Results, id: PatternId) {
     dataLoss: effects?.dataLoss ?? null,
     hotKey: hot
       ? [
-          `${twoDigits(hot.perSecond.value)}/s`,
+          roughRateText(hot.perSecond.value),
           ...(hot.failedCalls === 0
             ? []
             : [`${percentText(hot.failedCalls / (hot.failedCalls + hot.updates))} failed`]),

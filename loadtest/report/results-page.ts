@@ -6,7 +6,7 @@
 import type { PatternId } from "../../shared/patterns.ts";
 import { scenarioTables } from "../recommendations/scenario-tables.ts";
 import { KEY_VALUE_PATTERNS } from "../recommendations/use-cases.ts";
-import { percent, roughTimeText, twoDigits } from "../statistics/format.ts";
+import { percent, roughRateText, roughTimeText, twoDigits } from "../statistics/format.ts";
 import type { PatternResult, Results } from "../statistics/results.ts";
 import { correctedMeanMs, correctedPerSecond } from "./drift.ts";
 import { markdownTable } from "./markdown-table.ts";
@@ -40,7 +40,7 @@ export const labPageBlocks = ({ patterns }: Results): Record<string, string> => 
 const isFigure = (column: number): boolean => column > 0;
 
 const rateCell = (perSecond: number | undefined): string =>
-  perSecond === undefined ? "–" : `${twoDigits(perSecond)}/s`;
+  perSecond === undefined ? "–" : roughRateText(perSecond);
 
 const trendCell = (values: readonly number[]): string =>
   values.map(twoDigits).join("&nbsp;→&nbsp;");

@@ -49,10 +49,8 @@ export interface Comparison {
 export function compareRuns(now: Results, before: Results): Comparison {
   const isSameGenerator = generatorOf(now.run) === generatorOf(before.run);
   const isTrusted = isSameGenerator && !isDoubtful(now.run) && !isDoubtful(before.run);
-  const isSameMethod =
-    now.run.sessions.some(isInterleaved) === before.run.sessions.some(isInterleaved);
   const canDiffer = (metric: ComparedMetric) =>
-    isTrusted && (isSameMethod || metric === "capacity");
+    isTrusted && (isSameMethod(now.run, before.run) || metric === "capacity");
   const pairs = (isSameGenerator ? now.patterns : []).flatMap((result) => {
     const earlier = before.patterns.find(({ pattern }) => pattern.id === result.pattern.id);
     return earlier === undefined ? [] : [{ id: result.pattern.id, result, earlier }];
@@ -121,6 +119,9 @@ function classifyDifference(metric: ComparedMetric, now: Estimate, before: Estim
   return isSignificantlyBetter(before, now, better) ? "worse" : "none";
 }
 
+const isSameMethod = (a: Run, b: Run): boolean =>
+  a.sessions.some(isInterleaved) === b.sessions.some(isInterleaved);
+
 /** Whether anything other than the patterns may have affected the run's measurements. */
 const isDoubtful = ({ sessions }: Run): boolean => sessions.some(({ doubts }) => doubts.length > 0);
 
@@ -133,7 +134,7 @@ function findCaveats({ run, patterns }: Results, before: Results): string[] {
   return [
     generatorOf(run) !== generatorOf(baseline) &&
       `The runs are not compared, because their load generators differ: ${generatorOf(run)} in this run, ${generatorOf(baseline)} in the other. Measure a new baseline.`,
-    run.sessions.some(isInterleaved) !== baseline.sessions.some(isInterleaved) &&
+    !isSameMethod(run, baseline) &&
       "Differences in response time are not reported, because only one of the runs interleaved the patterns. Measure a new baseline.",
     doubtful.length > 0 &&
       `Speed is not compared, because the numbers of ${doubtful.join(" and ")} cannot be trusted. Measure again.`,

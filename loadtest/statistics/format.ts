@@ -52,6 +52,8 @@ export const generatorText = (run: Run): string =>
 
 export const rateText = (perSecond: number): string => `${formatInteger(perSecond)}/s`;
 
+export const roughRateText = (perSecond: number): string => `${twoDigits(perSecond)}/s`;
+
 /** `0.84 ms`, `3.1 ms`, `460 ms`, `4.2 s` */
 export const timeText = (value: number): string =>
   value < 999.5 ? `${ms(value)} ms` : `${ms(value / 1_000)} s`;

@@ -3,7 +3,7 @@ import type { PatternId } from "../../../shared/patterns.ts";
 import { FAULT_TEXTS } from "../../recommendations/scenario-tables.ts";
 import { KEY_VALUE_PATTERNS } from "../../recommendations/use-cases.ts";
 import { type HotKeyResult, withVariants } from "../../scenarios/hot-key/results.ts";
-import { timeText, twoDigits } from "../../statistics/format.ts";
+import { roughRateText, timeText } from "../../statistics/format.ts";
 import { sumBy } from "../../statistics/load-numbers.ts";
 import {
   defaultPasses,
@@ -24,8 +24,7 @@ export function keyValueChart(results: Results): Chart | null {
   const ids = KEY_VALUE_PATTERNS.filter((id) =>
     results.patterns.some((one) => one.pattern.id === id),
   );
-  const rateRow = ({ perSecond }: HotKeyResult) =>
-    estimateRow(perSecond, (value) => `${twoDigits(value)}/s`);
+  const rateRow = ({ perSecond }: HotKeyResult) => estimateRow(perSecond, roughRateText);
   const increments = hotKey
     .flatMap(withVariants)
     .filter(({ method, isSpread }) => method === "increment" && !isSpread)
