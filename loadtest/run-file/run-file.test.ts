@@ -4,6 +4,8 @@ import { gzipSync } from "node:zlib";
 import fc from "fast-check";
 import { describe, it } from "vitest";
 import { useTempDir } from "../../local/testing/temp-dir.ts";
+import { buildGuideForRun } from "../recommendations/guide.ts";
+import { buildSummary } from "../report/summary-json.ts";
 import { computeResults } from "../statistics/results.ts";
 import { syntheticRun } from "../test/synthetic-run.ts";
 import { fromColumns, type MeasuredRequest, toColumns } from "./requests.ts";
@@ -94,5 +96,20 @@ describe("the run file", () => {
       doubts: ["leaderboard, repeat 1: 300 of 1000 requests have a result"],
     });
     expect(read.verdict).toEqual(old.verdict);
+  });
+
+  // The fixture is an excerpt of a run that 0.4.0 wrote, and the figures are those of its own summary.
+  it("reads a run of version 5 with the same results", ({ expect }) => {
+    const run = readRun(join(import.meta.dirname, "test", "version-5.json.gz"));
+    expect(run.version).toBe(5);
+    expect(buildSummary(buildGuideForRun(run)).patterns).toMatchObject([
+      {
+        pattern: "coordinator-ring",
+        meanMs: { value: 1.603 },
+        longestOutageMs: 656,
+        distance: { far: { meanMs: { value: 44.41 } }, usdPerMillion: 16.87 },
+        hotKey: { perSecond: { value: 9.685 }, updates: 258, conflicts: 153 },
+      },
+    ]);
   });
 });
