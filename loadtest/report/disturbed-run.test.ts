@@ -13,10 +13,21 @@ import { COLUMNS_MAX, guideText, rankingLines } from "./terminal-summary.ts";
 const example = readRun(join(import.meta.dirname, "../results/example/run.json.gz"));
 const BUSY = { doubts: ["busy"], disturbances: ["busy"] };
 
+/** Gives one pattern a clearly longer tail, which the published run need not have. */
+function withSlowQuorum(session: Session): Session {
+  if (session.pattern !== "quorum-consistency") return session;
+  const loads = session.loads.map(({ requests, ...load }) => ({
+    ...load,
+    requests: { ...requests, durationUs: requests.durationUs.map((us) => 3 * us) },
+  }));
+  return { ...session, loads };
+}
+
 /** The light tier of the published run, with `change` applied to its first session. */
 function runWith(change: Partial<Session>, isQuick = false) {
   const sessions = example.sessions
     .filter(({ loads: [load] }) => (isQuick ? load?.tier === "light" : load?.tier !== "heavy"))
+    .map(withSlowQuorum)
     .map((session, index) => (index === 0 ? { ...session, ...change } : session));
   const settings = { ...requireSettings(example), isQuick };
   return { ...example, scenarios: {}, sessions, settings, verdict: validateRun(sessions) };
