@@ -10,16 +10,21 @@ import { readRecordedCounts } from "../../local/cli/costs/recorded-counts.ts";
 import { ROOT } from "../../local/command-support/install-location.ts";
 import { PATTERNS, type PatternId } from "../../shared/patterns.ts";
 import { TIERS } from "../protocol/tiers.ts";
+import { LIST } from "../recommendations/conclusion-texts.ts";
 import { drawConclusions } from "../recommendations/conclusions.ts";
 import { JOBS, KEY_VALUE_PATTERNS } from "../recommendations/use-cases.ts";
 import { readRun } from "../run-file/store.ts";
+import { withVariants } from "../scenarios/hot-key/results.ts";
+import type { OutageVariant } from "../scenarios/outage/record.ts";
 import {
   formatInteger,
   generatorText,
   limitText,
+  percentText,
   roughTimeText,
   twoDigits,
 } from "../statistics/format.ts";
+import { sumBy } from "../statistics/load-numbers.ts";
 import { defaultPasses, summarizeOutages, summarizePasses } from "../statistics/outage-summary.ts";
 import { computeResults } from "../statistics/results.ts";
 import { REFERENCE_ERRORS } from "./reference-figures.ts";
@@ -38,6 +43,14 @@ const distance = (id: PatternId) =>
 const hotKey = (id: PatternId) => defined(scenarios.hotKey.find(({ pattern }) => pattern === id));
 const down = (id: PatternId) =>
   defined(summarizePasses(defaultPasses(results, id).filter(({ fault }) => fault !== "wipe")));
+const busyRate = (id: PatternId, variant: { method?: "increment"; isSpread?: true }) =>
+  defined(
+    withVariants(hotKey(id)).find(
+      ({ method, isSpread }) => method === variant.method && isSpread === variant.isSpread,
+    ),
+  ).perSecond.value;
+const variantPasses = (name: OutageVariant) =>
+  defined(summarizePasses(scenarios.outage.filter(({ variant }) => variant === name)));
 const usd = (id: PatternId) => defined(distance(id).usdPerMillion);
 const price = (id: PatternId) => `$${twoDigits(usd(id))}`;
 const range = (values: number[]) =>
@@ -61,10 +74,23 @@ const steadiest = lowest(survivors, (id) => down(id).longestMs);
 const cheaperSurvivor = lowest(survivors, usd);
 const cheapest = lowest(KEY_VALUE_PATTERNS, usd);
 const fastest = lowest(KEY_VALUE_PATTERNS, (id) => distance(id).far.meanMs.value);
+const incrementRate = busyRate(madeFor("counters"), { method: "increment" });
+const updateRates = (id: PatternId) => [busyRate(id, {}), busyRate(id, { isSpread: true })];
+const sustained = (id: PatternId) =>
+  defined(patterns.find(({ pattern }) => pattern.id === id)?.sustained).perSecond;
+const readShare = sumBy(
+  defined(run.scenarios?.distance?.patterns.find((one) => one.isCommonWorkload)).operations,
+  ({ kind, share }) => (kind === "read" ? share : 0),
+);
 const lock = hotKey(madeFor("one-at-a-time"));
 const peaks = conclusions.standing("capacity").best;
 const [ourLimiter, sdk] = results.limiters.map(({ meanMs }) => roughTimeText(meanMs.value));
 const hang = defined(scenarios.outage.find(({ fault }) => fault === "hang"));
+const cacheErrors = new Set(
+  defined(run.scenarios?.outage)
+    .series.filter(({ variant }) => variant === "Redis cache")
+    .flatMap(({ failed }) => Object.keys(failed)),
+);
 const commandUsd = defined(PRICES.find(({ count }) => count === "redisCommands")).perMillion;
 /** The holder's read and write, and the handover to the next holder. */
 const LOCKED_ROUND_TRIPS = 3;
@@ -73,32 +99,46 @@ const FINDINGS = [
   `Start with ${cheapest} (\`kv.store\`)`,
   onlyIf(
     cheapest === fastest,
-    `the fastest and cheapest key-value pattern: ${roughTimeText(distance(fastest).far.meanMs.value)} per call from ${distance(fastest).delayMs} ms away, and ${price(cheapest)} per million`,
+    `the fastest and cheapest key-value pattern: ${roughTimeText(distance(fastest).far.meanMs.value)} per call, including ${distance(fastest).delayMs} ms of network delay, and ${price(cheapest)} per million`,
   ),
-  onlyIf(madeFor("counters") === "bloom-sstable", "flash sale, use `kv.store().increment`"),
-  `With \`update\`, a busy key took only ${range(KEY_VALUE_PATTERNS.map((id) => hotKey(id).perSecond.value))} writes a second`,
+  onlyIf(
+    incrementRate > Math.max(...KEY_VALUE_PATTERNS.flatMap(updateRates)),
+    `flash sale, use \`kv.store().increment\`. It handled ${twoDigits(incrementRate)} writes a second on a busy key`,
+  ),
+  `the same store managed only ${range(updateRates(madeFor("counters")))}`,
   `must stay available, use ${steadiest}`,
   `With ${defaultPasses(results, steadiest)[0]?.database} down, it lost nothing, returned no errors, and took at most ${roughTimeText(down(steadiest).longestMs)}`,
   `It costs ${price(steadiest)} per million`,
-  // Later versions write later run files.
-  onlyIf(run.version === 5, "measured with 0.4.0"),
 ];
 
 const DETAILS = [
   `${cheaperSurvivor} also survived, and costs ${price(cheaperSurvivor)}, but paused for up to ${roughTimeText(down(cheaperSurvivor).longestMs)}`,
   `Choose ${madeFor("database-reads")} if the data belongs in Postgres, and ${madeFor("beyond-one-redis")} if it outgrows`,
-  `${cheapest} allows ${freePerDay(cheapest, "write")} writes a day`,
+  `covers ${freePerDay(cheapest, "write")} ${cheapest} writes a day`,
   `about ${freePerDay("session-store", "read")} session reads a day`,
-  `stores ${lock.delayMs} ms away. The busy key has ${lock.callers} callers in ${lock.isolates} isolates`,
+  `stores are ${lock.delayMs} ms away. The busy key has ${lock.callers} callers`,
+  `the higher with ${lock.isolates} isolates`,
+  `for ${percentText(readShare)} reads`,
   `Above ${FIXED_PLANS[0].usd / commandUsd} million Redis commands a month`,
-  `two round trips of the holder's own work, which with the handover cap it at ${twoDigits(1_000 / (LOCKED_ROUND_TRIPS * lock.delayMs))} a second`,
+  `two round trips of the holder's own work. With the handover, that allows at most ${twoDigits(1_000 / (LOCKED_ROUND_TRIPS * lock.delayMs))} turns a second`,
   `took ${ourLimiter} per check, and \`@upstash/ratelimit\` ${sdk}`,
   `dead or hanging for ${roughTimeText(hang.faultEndMs - hang.faultStartMs)}`,
   onlyIf(
     down("session-store").hasStopped && down("session-store").lostWrites === 0,
     "Sessions stop while Redis is down. Requests with a session cookie get a 503, but nobody is signed out",
   ),
-  `Throughput: ${peaks.map(({ pattern }) => pattern).join(" and ")} peaked highest, at ${range(peaks.map(({ estimate }) => estimate.value))} requests a second`,
+  onlyIf(!variantPasses("replica reads").hasFailedCalls, "keep working: the shards' replica reads"),
+  onlyIf(
+    !variantPasses("Durable Objects").hasFailedCalls,
+    "limiters that use only Durable Objects",
+  ),
+  onlyIf(!variantPasses("fail-open").hasFailedCalls, "fails open allows every request"),
+  onlyIf(
+    variantPasses("Redis cache").lostWrites === 0 && cacheErrors.size === 1,
+    `Without Redis, ${madeFor("database-reads")} reads from Postgres. Only its writes fail: they are stored, but throw \`${[...cacheErrors]}\``,
+  ),
+  `Throughput: ${LIST.format(peaks.map(({ pattern }) => pattern))} peaked highest, at ${range(peaks.map(({ estimate }) => estimate.value))} requests a second`,
+  `they sustained ${range(peaks.map(({ pattern }) => sustained(pattern)))}`,
   `Strong consistency: with ${survivors.join(" or ")},`,
   onlyIf(
     conclusions.hasReference && conclusions.degradations.length === 0,
@@ -111,7 +151,7 @@ const DETAILS = [
     `Mutual exclusion: ${lock.pattern} lost no update, and no caller waited over ${roughTimeText(lock.longestWaitMs)}`,
   ),
   `tiers of ${TIERS.map(({ requests }) => formatInteger(requests)).join(" → ")} requests`,
-  `with a ${limitText(results.limit)}`,
+  `require a ${limitText(results.limit)}`,
   `on ${run.startedAt.slice(0, 10)} with ${generatorText(run)}`,
   `(${run.fingerprint.cpuModel}, ${run.fingerprint.cpus} CPUs, ${formatInteger(run.fingerprint.memoryMib / 1_024)} GiB)`,
   `Its ${REFERENCE_ERRORS.pattern} collapsed in the ${REFERENCE_ERRORS.tier} tier`,

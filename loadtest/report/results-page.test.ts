@@ -1,6 +1,7 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, it } from "vitest";
+import { ASSUMPTIONS } from "../../local/cli/costs/usage.ts";
 import { ROOT } from "../../local/command-support/install-location.ts";
 import { replaceBlocks } from "../../shared/testing/program-edits.ts";
 import { readRun } from "../run-file/store.ts";
@@ -24,6 +25,12 @@ describe("the example run", () => {
   it("is valid, and has evidence for every pattern", ({ expect }) => {
     expect(example.run.verdict).toEqual({ valid: true, reasons: [] });
     expect(example.patterns.filter(({ evidence }) => evidence.length > 0)).toHaveLength(10);
+  });
+
+  it("takes less CPU time per request than the cost estimate assumes", ({ expect }) => {
+    const tiers = example.patterns.flatMap(({ response }) => response);
+    const mostUs = Math.max(...tiers.map(({ cpuUs }) => cpuUs.worker ?? Number.NaN));
+    expect(mostUs / 1_000).toBeLessThan(ASSUMPTIONS.cpuMs);
   });
 
   it("cannot be replaced by a run without the heavy tier or the scenarios", ({ expect }) => {

@@ -6,6 +6,7 @@
 import type { PatternId } from "../../shared/patterns.ts";
 import { scenarioTables } from "../recommendations/scenario-tables.ts";
 import { KEY_VALUE_PATTERNS } from "../recommendations/use-cases.ts";
+import { type HotKeyResult, withVariants } from "../scenarios/hot-key/results.ts";
 import { percent, roughRateText, roughTimeText, twoDigits } from "../statistics/format.ts";
 import type { PatternResult, Results } from "../statistics/results.ts";
 import { correctedMeanMs, correctedPerSecond } from "./drift.ts";
@@ -42,6 +43,12 @@ const isFigure = (column: number): boolean => column > 0;
 const rateCell = (perSecond: number | undefined): string =>
   perSecond === undefined ? "–" : roughRateText(perSecond);
 
+/** A range, if the pattern also ran with one caller per isolate. */
+function busyKeyCell(result: HotKeyResult | undefined): string {
+  const spread = result && withVariants(result).find(({ isSpread, method }) => isSpread && !method);
+  return `${spread ? `${twoDigits(spread.perSecond.value)}–` : ""}${rateCell(result?.perSecond.value)}`;
+}
+
 const trendCell = (values: readonly number[]): string =>
   values.map(twoDigits).join("&nbsp;→&nbsp;");
 
@@ -55,7 +62,7 @@ function overviewTable(ids: readonly PatternId[], { scenarios }: Results): strin
     return [
       `[${id}](../functions/${id}/README.md)`,
       roughTimeText(far.meanMs.value),
-      rateCell(scenarios.hotKey.find(({ pattern }) => pattern === id)?.perSecond.value),
+      busyKeyCell(scenarios.hotKey.find(({ pattern }) => pattern === id)),
       `$${usd.toFixed(usd < 10 ? 2 : 0)}${id === "cache-aside" ? " + Postgres" : ""}`,
     ];
   });

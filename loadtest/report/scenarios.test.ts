@@ -133,6 +133,19 @@ describe("the report of a run with scenarios", () => {
     expect(summary.patterns[2].outage).toMatchObject({ hasRecovered: false, lostWrites: null });
   });
 
+  it("counts a failed call in a panel's longest time", ({ expect }) => {
+    const outage = scenarios.outage.map((one) => ({
+      ...one,
+      calls: one.calls.map((call) => (call.isOk ? call : { ...call, ms: 9_000 })),
+    }));
+    const svg = render(changed({ outage })).svgs.get("12-outage-kill.svg");
+    expect(svg?.match(/\d+% failed[^<]*/g)).toEqual([
+      "0% failed, max 3.0 s",
+      "0% failed, max 40 ms",
+      "100% failed, max 9.0 s",
+    ]);
+  });
+
   it("draws failed calls as crosses, within the shaded fault", ({ expect }) => {
     const svg = render(changed({})).svgs.get("12-outage-kill.svg") ?? "";
     const [, start, width] = svg.match(/<rect x="(\d+)" width="(\d+)"/)?.map(Number) ?? [];

@@ -9,7 +9,7 @@ import { element, join, type Markup } from "../markup.ts";
 import { type Chart, type Drawing, NARROW_WIDTH } from "./draw.ts";
 
 const WIDE_WIDTH = 840;
-const [LEFT_PX, GAP_PX, TOP_PX, PLOT_PX, BOTTOM_PX, LEGEND_PX] = [46, 12, 50, 84, 20, 20];
+const [LEFT_PX, GAP_PX, TOP_PX, PLOT_PX, BOTTOM_PX, LEGEND_PX] = [46, 12, 50, 84, 28, 20];
 const PANEL_PX = TOP_PX + PLOT_PX + BOTTOM_PX;
 /** The scale spans five powers of ten. Calls beyond it are drawn at its edge. */
 const [LOG_MS_MIN, LOG_MS_MAX] = [-0.5, 4.5];
@@ -19,10 +19,12 @@ const SHAPES = {
   cross: { gridPx: 5, path: "m-2-2l4 4m0-4l-4 4", stroke: "var(--bad)", "stroke-width": 1 },
 } as const;
 
-const summary = ({ failedShare, slowestSuccessMs, isMachineBusy }: OutageResult): string =>
-  isMachineBusy
-    ? "busy machine"
-    : `${percentText(failedShare)} failed${slowestSuccessMs === null ? "" : `, max ${timeText(slowestSuccessMs)}`}`;
+/** The maximum includes failed calls, because their callers waited too. */
+function summary({ calls, failedShare, slowestSuccessMs, isMachineBusy }: OutageResult): string {
+  if (isMachineBusy) return "busy machine";
+  const failedMs = calls.filter(({ isOk }) => !isOk).map(({ ms }) => ms);
+  return `${percentText(failedShare)} failed, max ${timeText(Math.max(slowestSuccessMs ?? 0, ...failedMs))}`;
+}
 
 export const callsChart = (
   passes: readonly OutageResult[],
@@ -80,7 +82,9 @@ function drawPanel(pass: OutageResult, widthPx: number, hasAxis: boolean): Marku
   };
   const ticks = Object.entries(TIME_TICKS);
   const stepMs = 5_000 * Math.max(1, Math.ceil((lastMs - firstMs) / 5_000 / (widthPx / 45)));
-  const seconds = Array.from({ length: Math.floor((lastMs - firstMs) / stepMs) + 1 }, (_, index) =>
+  // A label at the right edge would run into the first one of the next panel.
+  const labeledMs = (lastMs - firstMs) * (1 - GAP_PX / widthPx);
+  const seconds = Array.from({ length: Math.floor(labeledMs / stepMs) + 1 }, (_, index) =>
     label(xOf(firstMs + index * stepMs), PLOT_PX + 14, "middle", `${(index * stepMs) / 1_000} s`),
   );
   return join([
