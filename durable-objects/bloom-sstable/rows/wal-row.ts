@@ -2,8 +2,8 @@
  * @module
  * The format of a row in the write-ahead log. A row holds writes in order, plus a second copy of their keys.
  *
- *     bytes    begin | for each write: key size varint | key | entry | seal keys     begin | for each write: key size
- *     varint | key | seal
+ *     bytes    begin | for each write: key size varint | key | entry | seal
+ *     keys     begin | for each write: key size varint | key | seal
  *     begin    version | last sequence of the row before varint | last sequence varint
  *
  * Each row contains the last sequence of the row before it, so a missing row is detected, which matters because its

@@ -4,8 +4,8 @@
  * Every sixteenth entry is a restart point, which has its whole key, so that a search can begin there (LevelDB,
  * "table_format").
  *
- *     entry    common varint | rest varint | rest of the key | entry (`entry.ts`) block    entry ... | offset of each
- *     restart uint32 ... | restarts uint32 | seal (`checksum.ts`)
+ *     entry    common varint | rest varint | rest of the key | entry (`entry.ts`)
+ *     block    entry ... | offset of each restart uint32 ... | restarts uint32 | seal (`checksum.ts`)
  */
 import { ByteReader } from "./byte-reader.ts";
 import type { ByteWriter } from "./byte-writer.ts";

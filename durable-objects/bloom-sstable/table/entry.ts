@@ -5,8 +5,8 @@
  *     sequence varint | 0                                        deleted
  *     sequence varint | 1 | type text | size varint | value      exists
  *     sequence varint | 2                                        lost
- *     sequence varint | 3 | entry                                lost, with the previous entry of the key sequence
- *     varint | 4 | end varint | type text | size varint | value
+ *     sequence varint | 3 | entry                                lost, with the previous entry of the key
+ *     sequence varint | 4 | end varint | type text | size varint | value
  *                                                                exists until that time, in milliseconds since 1970
  *
  * Earlier versions would misread kind 4, so a table or log row with such an entry has a format version that they

@@ -14,7 +14,8 @@
 -- ARGV[5]     fingerprint: distinguishes different requests with the same idempotency key
 -- ARGV[6]     nonce: unique to this request, so that a retry recognizes its own result
 -- ARGV[7]     the current day according to the Worker: `<from_ms> <until_ms>`
--- ARGV[8]     mode: how a score combines with the existing one ('best', 'set', 'add' or 'keep')
+-- ARGV[8]     mode: how a score combines with the existing one: 'best', 'set' or 'increment'. Restores also use 'keep',
+--             which leaves an existing score alone, and 'add', which increments. Neither replaces stored metadata
 -- ARGV[9]     tie: how equal scores are ordered
 -- ARGV[10]    rank mode: 'ordinal', 'competition' or 'dense'
 -- ARGV[11]    members_max
