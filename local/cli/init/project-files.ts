@@ -88,8 +88,9 @@ export function wranglerToml(name: string, objects: readonly string[], main: str
   return `name = "${name}"
 main = "${main}"
 compatibility_date = "2026-10-23"
-# Lets the Worker fetch other Workers in your zone or workers.dev account.
-compatibility_flags = ["${PUBLIC_FETCH_FLAG}"]
+# enable_request_signal aborts request.signal when the visitor disconnects.
+# ${PUBLIC_FETCH_FLAG} lets the Worker fetch other Workers in your zone or workers.dev account.
+compatibility_flags = ["enable_request_signal", "${PUBLIC_FETCH_FLAG}"]
 
 [vars]
 # Keeps rate limits and locks in Durable Objects, even if you add Redis for another pattern.

@@ -55,6 +55,14 @@ describe("a new project", () => {
     expect(machine({}, "file:kv.tgz").init).toThrow(/kv\.tgz, which no longer exists/);
   });
 
+  it("passes the request's signal to its lock, and enables that signal", ({ expect }) => {
+    const { init, root, read } = machine();
+    init({ patterns: ["distributed-lock"] });
+    expect(read("app/src/distributed-lock.ts")).toContain("{ signal: c.req.raw.signal }");
+    const project = readProject(join(root, "app", "wrangler.toml"), undefined);
+    expect(setting(project, "compatibility_flags")).toContain("enable_request_signal");
+  });
+
   it("has a name that Cloudflare accepts", ({ expect }) => {
     const { init, root, read } = machine();
     const { output } = init({ folder: join(root, 'My "App"') });
