@@ -45,11 +45,17 @@ export interface WithSessionOptions {
  * Runs `handler` with the request's session, saves the fields that it changed, and returns its response with the
  * session's cookie. It behaves like `session({ optional: true })` in Hono, and responds with the same errors.
  *
+ * **Always return its result.** If Redis is down or the origin is rejected, `handler` does not run and the result is the
+ * error response, so code after the call is unguarded. Next.js pages and server actions cannot return a response, and
+ * need {@link withVisitor}.
+ *
  * - No fields are saved if the handler throws, or if its response has a status of 500 or more, which is how frameworks
  *   report a route that threw.
  * - Fields that change later, while the response streams, need `await session.save()`.
- * - A redirect that SvelteKit or Next.js throws is no failure: the fields are saved, and the cookie is sent.
+ * - A redirect that SvelteKit or Next.js throws is no failure: the fields are saved, and a new cookie is sent.
  *   A thrown `Response` is returned.
+ * - Next.js's redirect is rethrown, unless the handler signed in or rotated and that session is still open. A failed
+ *   save is then only logged, and deleting the cookie of an ended session needs the option `cookies`.
  * - An error from a session method becomes its error response. Any other error is rethrown, and then no cookie is sent.
  *
  * @param request its body is not read
@@ -74,10 +80,12 @@ export async function withSession(
   const thrown = await serveVisitor(exchange, handler, options);
   preventCaching(exchange);
   if (thrown?.kind === "error") {
-    if (sendsCookie(exchange)) console.error(COOKIE_NOT_SENT);
+    if (hasNewCookie(exchange)) console.error(COOKIE_NOT_SENT);
     throw thrown.error;
   }
-  if (thrown?.kind !== "redirect" || exchange.rejection) return exchange.res;
+  // A Next.js page may rely on redirect() to stop it, and would render if it got a response instead.
+  if (thrown?.kind === "next-redirect" && !hasNewCookie(exchange)) throw thrown.error;
+  if (thrown === undefined || thrown.kind === "response" || exchange.rejection) return exchange.res;
   // The framework knows best how to send its redirect, but it needs our cookie, and would let a permanent one be cached.
   const isInStore = cookies !== undefined && exchange.storeError === undefined;
   const isPermanent = [301, 308].includes(exchange.res.status);
@@ -120,12 +128,19 @@ export async function withVisitor<Result>(
   };
   const thrown = await serveVisitor(exchange, keepResult, options);
   if (exchange.rejection) throw exchange.rejection;
-  // A deletion or a migrated cookie can wait, but without a new cookie the browser is signed out.
-  const newCookie =
-    exchange.createdCookie ?? openSession(exchange)?.setCookie(requestCookieContext(exchange));
-  if (newCookie && exchange.storeError !== undefined) throw exchange.storeError;
+  if (hasNewCookie(exchange) && exchange.storeError !== undefined) throw exchange.storeError;
   if (returned === undefined) throw thrown?.error;
   return returned.result;
+}
+
+/**
+ * Whether the handler signed in or rotated, and that session is still open. Without this cookie the browser is signed
+ * out, whereas a deletion or a migrated cookie can wait.
+ */
+function hasNewCookie(exchange: PlainExchange): boolean {
+  const session = openSession(exchange);
+  if (session === undefined || session.isLost) return false;
+  return Boolean(exchange.createdCookie ?? session.setCookie(requestCookieContext(exchange)));
 }
 
 /** Leaves the response in `exchange`, and returns what the handler threw. */

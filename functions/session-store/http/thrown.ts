@@ -8,7 +8,7 @@ import type { RequestOrigin } from "./csrf.ts";
 
 /** What a handler threw, and the response that stands for it. */
 export interface Thrown {
-  readonly kind: "response" | "redirect" | "error";
+  readonly kind: "response" | "redirect" | "next-redirect" | "error";
   readonly error: unknown;
   readonly response: Response;
 }
@@ -21,10 +21,12 @@ export function describeThrown(error: unknown, request: RequestOrigin): Thrown {
   const { getResponse, digest } = asRecord(error);
   const response: unknown = typeof getResponse === "function" ? getResponse.call(error) : error;
   if (response instanceof Response) return { kind: "response", error, response };
-  const { status, location } = parseNextRedirect(digest, request) ?? asRecord(error);
+  const nextRedirect = parseNextRedirect(digest, request);
+  const { status, location } = nextRedirect ?? asRecord(error);
   if (typeof location === "string" && typeof status === "number" && status >= 300 && status < 400) {
     const headers = { location: location.replace(/[^ -~]+/g, encodeURI) };
-    return { kind: "redirect", error, response: new Response(null, { status, headers }) };
+    const kind = nextRedirect ? "next-redirect" : "redirect";
+    return { kind, error, response: new Response(null, { status, headers }) };
   }
   return { kind: "error", error, response: new Response(null, { status: 500 }) };
 }

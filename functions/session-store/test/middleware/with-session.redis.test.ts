@@ -112,6 +112,74 @@ describe("withSession", () => {
     },
   );
 
+  describe("with a guard that redirects", () => {
+    type Step = (visitor: Visitor) => unknown;
+    const signInAgain: Step = (visitor) => visitor.signInOrThrow({ userId: "bob" });
+    const signOut: Step = ({ session }) => session?.endOrThrow();
+    const rotate: Step = ({ session }) => session?.rotateOrThrow("periodic");
+    const overfill: Step = ({ session }) => session?.set("returnTo", "x".repeat(17_000));
+    const guard =
+      (steps: Step[], redirect: unknown = NEXT_REDIRECT): Handler =>
+      async (visitor) => {
+        for (const step of steps) await step(visitor);
+        throw redirect;
+      };
+
+    it.for<[string, Step[]]>([
+      ["a sign-out", [signOut]],
+      ["a sign-in and a sign-out", [signInAgain, signOut]],
+      ["a rotation and a sign-out", [rotate, signOut]],
+    ])("stops a Next.js page after %s", async ([, steps], { expect }) => {
+      const { send, read, signIn } = open();
+      await signIn();
+      await expect(send(guard(steps))).rejects.toBe(NEXT_REDIRECT);
+      expect(await read()).toEqual([null, null]);
+    });
+
+    it("stops a Next.js page after a failed save, which it logs", async ({ expect }) => {
+      const log = vi.spyOn(console, "error").mockImplementation(() => {});
+      const { send, signIn } = open();
+      await signIn();
+      await expect(send(guard([overfill]))).rejects.toBe(NEXT_REDIRECT);
+      expect(log).toHaveBeenCalledWith(expect.stringContaining("too_large"));
+    });
+
+    it("stops a Next.js page if another request ends the rotated session", async ({ expect }) => {
+      vi.spyOn(console, "error").mockImplementation(() => {});
+      const { send, signIn } = open();
+      await signIn();
+      const steps = [
+        rotate,
+        () => send(guard([signOut], REDIRECT)),
+        changeThen(() => new Response()),
+      ];
+      await expect(send(guard(steps))).rejects.toBe(NEXT_REDIRECT);
+    });
+
+    it("stops a Next.js page while the cookie moves to a domain", async ({ expect }) => {
+      const { hono, signIn, cookie } = open();
+      await signIn();
+      const request = new Request(ORIGIN, { headers: { Cookie: cookie() } });
+      const env = { ...hono.env, SESSION_COOKIE_DOMAIN: "shop.test" };
+      await expect(withSession(request, env, guard([]))).rejects.toBe(NEXT_REDIRECT);
+      const { headers } = await withSession(request, env, guard([], REDIRECT));
+      expect(headers.get("Set-Cookie")).toMatch(/^__Secure-sid=/);
+    });
+
+    it.for([
+      ["a rotation in Next.js", guard([rotate]), "ann"],
+      ["a sign-out and a sign-in in Next.js", guard([signOut, signInAgain]), "bob"],
+      ["a sign-out in SvelteKit", guard([signOut], REDIRECT), null],
+    ] as const)("responds with the cookie of %s", async ([, handler, userId], { expect }) => {
+      const { send, read, signIn, cookie } = open();
+      await signIn();
+      const before = cookie();
+      expect((await send(handler)).headers.get("Location")).toMatch(/\/home$/);
+      expect(cookie()).not.toBe(before);
+      expect(await read()).toHaveProperty("0", userId);
+    });
+  });
+
   it("has no session between a sign-out and the next sign-in", async ({ expect }) => {
     const { send, signIn } = open();
     await signIn();
