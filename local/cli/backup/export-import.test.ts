@@ -56,6 +56,41 @@ const command = (name: "export" | "import", ...args: string[]) => {
   return { status, said };
 };
 
+describe("an import with repeated rows", () => {
+  async function logOf(transfer: ReturnType<typeof createTransfer>, file: string, lines: string[]) {
+    const output: string[] = [];
+    writeFileSync(fileOf(file), lines.join("\n"));
+    await transfer.importFrom(copying(file, file, { log: (text) => void output.push(text) }));
+    return output;
+  }
+
+  it("says how many repeated a member, and keeps the last", async ({ expect }) => {
+    const board = client.leaderboard("laps", { order: "desc", mode: "best", tie: "latest" });
+    await board.submit("bob", 1);
+    const csv = { board: "laps", commandWith: JSON.stringify };
+    const transfer = createTransfer(client, {
+      pattern: "leaderboard",
+      store: "",
+      prefix: "",
+      csv,
+    });
+    const rows = ["member,score", "ann,90", "bob,50", "ann,10", "ann,20"];
+    expect(await logOf(transfer, "laps.csv", rows)).toEqual([
+      "2 rows repeated a member, starting at line 4. The last row of each member counts, whatever the board's mode.",
+    ]);
+    expect(await board.rank("ann")).toMatchObject({ score: 20 });
+    expect(await logOf(transfer, "laps.csv", rows.slice(0, 3))).toEqual([]);
+  });
+
+  it("says how many repeated a key", async ({ expect }) => {
+    const lines = ["old", "new"].map((value) => JSON.stringify({ key: "a", value }));
+    expect(await logOf(storeAt("repeats"), "repeats.jsonl", lines)).toEqual([
+      "1 row repeated a key, starting at line 2. The last row of each key counts.",
+    ]);
+    expect(await client.store("repeats").get("a")).toBe("new");
+  });
+});
+
 describe("exporting and importing a store", () => {
   it("copies everything even if both are interrupted", async ({ expect }) => {
     const lines = Array.from({ length: 1_200 }, (_, at) =>

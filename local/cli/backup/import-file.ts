@@ -5,6 +5,7 @@ import type { TransferOptions } from "./export-file.ts";
 import { EntryRejectedError, type Line, type PatternAdapter } from "./pattern-adapter.ts";
 import { deleteProgress, type Progress, readProgress, writeProgress } from "./progress-file.ts";
 import { detectOtherFormat, readLines } from "./read-lines.ts";
+import { reportRepeats } from "./repeated-records.ts";
 import { canResume, hasImportedLines } from "./resume-check.ts";
 
 /** Records per step. Steps are written sequentially, and an interrupted import resumes at a step boundary. */
@@ -44,7 +45,10 @@ export async function importFile<Entry>(
   const doneLines = Number(progress?.next ?? 0);
   let records = progress?.records ?? 0;
   let expired = 0;
-  for await (const step of splitIntoSteps(readEntries(file, adapter), adapter, doneLines)) {
+  const entries = readEntries(file, adapter);
+  // A full backup repeats only the records that changed while it was taken.
+  const lines = copy === null ? entries : reportRepeats(entries, adapter, options.log);
+  for await (const step of splitIntoSteps(lines, adapter, doneLines)) {
     if (signal.aborted) return { records, expired, isComplete: false };
     const skipped = await writeStep(file, step, adapter);
     expired += skipped;
