@@ -24,6 +24,7 @@ import {
   TRANSIT_MS,
   uploadMs,
 } from "./limits.ts";
+import { checkParameters, withoutNullCursor } from "./parameter-check.ts";
 import type { Problem } from "./problem.ts";
 import { type ApiRequest, buildRequest, type Input, unusableParameter } from "./request.ts";
 import { type ApiResult, noResponse, readResponse } from "./response.ts";
@@ -74,8 +75,10 @@ export function call(service: Service, route: Route, input: Input): Promise<ApiR
 async function callWithRetries(service: Service, route: Route, input: Input): Promise<ApiResult> {
   const { signal } = input;
   const deadlineMs = input.deadlineMs ?? service.deadlineMs;
-  const request = buildRequest(service, route, input);
+  const request = buildRequest(service, route, withoutNullCursor(input));
   if (!request) return badPath(route, input);
+  const invalid = checkParameters(input);
+  if (invalid) return { error: invalid };
   signal?.throwIfAborted();
   if (!(deadlineMs > 0)) return { error: invalidDeadline(request, deadlineMs) };
   const budgetMs = Math.min(deadlineMs, DEADLINE_MS_MAX);

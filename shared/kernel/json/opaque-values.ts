@@ -3,13 +3,17 @@
  * Detects values whose content `JSON.stringify` silently drops, such as a `Map`, an `ArrayBuffer` or a `Response`.
  *
  * At the top level, such a value is a mistake and causes an error. A nested value of this kind may be irrelevant to the
- * program, so only its path is logged. It is serialized as `{}`, so the search runs only if the JSON contains `{}`.
+ * program, so only its path is logged. Values that become `null`, such as `NaN`, are logged once per kind. The search
+ * runs only if the JSON contains `{}` or `null`.
  */
 import { asRecord } from "../as-record.ts";
 import { warnOnce } from "../warnings.ts";
 
 /** Maximum number of warnings per value, because paths may contain IDs and so be unbounded. */
 const WARNINGS_MAX = 10;
+
+/** The search is recursive, and must not overflow the stack on a value that JSON can hold. */
+const DEPTH_MAX = 100;
 
 const ADVICE = "Convert it to an array, a plain object or a string first.";
 
@@ -35,13 +39,22 @@ export function toJson(value: unknown, path = ""): string {
   return json;
 }
 
+/** Logs once per kind if `value` is undefined, or a number that is not finite. */
+export function warnIfNulled(value: unknown): void {
+  const isNumber = typeof value === "number";
+  if (isNumber ? Number.isFinite(value) : value !== undefined) return;
+  const cause = isNumber ? "how it is computed" : "for a missing return";
+  warnOnce(`A value is or contains ${value}, which JSON can store only as null. Check ${cause}.`);
+}
+
 /** @param json the serialized form of `value` */
 export function warnAboutDroppedContent(
   value: unknown,
   json: string | undefined,
   path: string,
 ): void {
-  if (!json?.includes("{}")) return;
+  if (!json?.includes("{}") && !json?.includes("null")) return;
+  warnIfNulled(value);
   const pathSegments = [path];
   const messages = new Set<string>();
   const visit = (part: object) => {
@@ -51,16 +64,19 @@ export function warnAboutDroppedContent(
       messages.add(`The ${kind} at ${location} is stored as {}. ${ADVICE}`);
     }
     if (kind || "toJSON" in part || ArrayBuffer.isView(part)) return;
+    if (pathSegments.length > DEPTH_MAX) return;
     const isList = Array.isArray(part);
     for (const key of isList ? part.keys() : Object.keys(part)) {
       const child: unknown = Reflect.get(part, key);
+      // An undefined field is omitted, and so reads back as undefined.
+      if (isList || child !== undefined) warnIfNulled(child);
       if (typeof child !== "object" || child === null) continue;
       pathSegments.push(isList ? "[]" : `${key}`);
       visit(child);
       pathSegments.pop();
     }
   };
-  visit(asRecord(value));
+  if (typeof value === "object") visit(asRecord(value));
   for (const message of messages) warnOnce(message);
 }
 
