@@ -3,6 +3,7 @@
  * Values under keys: the methods that `kv.store`, `kv.ring`, `kv.quorum`, `kv.shards` and `kv.items` share.
  */
 
+import { isSubrequestLimit } from "../../kernel/errors.ts";
 import { MINUTE_KEY_PREFIX } from "../../kernel/idempotency.ts";
 import { exceedsDepth } from "../../kernel/json/exceeds-depth.ts";
 import { jsonValue } from "../../kernel/json/opaque-values.ts";
@@ -18,6 +19,7 @@ import type { Pages } from "../methods/pages.ts";
 import { checkOptions } from "../methods/unknown-options.ts";
 import { newId } from "../new-id.ts";
 import { mayBeUnsupported } from "../older-services.ts";
+import type { KvError } from "../problem.ts";
 import type { Input } from "../request.ts";
 import { type ApiResult, type ResponseLike, tryParseJson } from "../response.ts";
 import { isRaw } from "../routes.ts";
@@ -204,7 +206,11 @@ function isInvalidItem({ body }: Content): boolean {
 function runUpdate(service: Service, update: Update): Promise<unknown> {
   const { clock, random, keepAlive = (work) => work } = service;
   const newIdempotencyKey = () => MINUTE_KEY_PREFIX + newId();
-  return keepAlive(updateValue({ clock, random, pause, keepAlive, newIdempotencyKey }, update));
+  // The HTTP client has no `isFinal`, and quotes the runtime's error.
+  const isOwnLimit = (error: KvError) =>
+    service.isFinal?.(error.problem) ?? isSubrequestLimit(error);
+  const runtime = { clock, random, pause, keepAlive, newIdempotencyKey, isOwnLimit };
+  return keepAlive(updateValue(runtime, update));
 }
 
 export function createValues(
@@ -284,7 +290,7 @@ export function createValues(
         const isLarge = content.body.length > UPDATE_SHARED_LENGTH_MAX;
         return { value, content, mayBeRejected: isLarge || (!isBytes && isInvalidItem(content)) };
       },
-      async write({ content, version, remainingTtlMs, idempotencyKey }, writeSignal) {
+      async write({ content, version, remainingTtlMs, idempotencyKey, isResent }, writeSignal) {
         const conditional: AnyOptions = {
           ...options,
           signal: writeSignal,
@@ -292,7 +298,7 @@ export function createValues(
           ttlMs: (keepTtl ? remainingTtlMs : undefined) ?? ttlMs,
           ifVersion: version,
           ifAbsent: version === undefined,
-          failsOnContention: true,
+          ...(!isResent && { failsOnContention: true }),
         };
         const parts = isBytes ? content : { body: tryParseJson(`${content.body}`) };
         return unwrap(await call("PUT", key, conditional, parts));

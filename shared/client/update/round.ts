@@ -29,6 +29,8 @@ export interface Caller extends Waiter {
   /** How often its `change` has run, and how long that last took. */
   attempts: number;
   changeMs: number;
+  /** The total time of those runs that were too slow for a group. */
+  slowChangesMs: number;
   /** How many reads and writes it has sent. */
   storeCalls: number;
   /** When it arrived, or when its backoff ends. */
@@ -43,6 +45,8 @@ export interface ConditionalWrite {
   readonly version: string | undefined;
   readonly remainingTtlMs: number | undefined;
   readonly idempotencyKey: string;
+  /** Whether another member has sent it before, so that it may already have been applied. */
+  readonly isResent?: boolean;
 }
 
 export interface StoredEntry {
@@ -72,7 +76,6 @@ export class Round {
   readonly #startedAtMs: number;
   #stored: StoredEntry | null = null;
   #write: ConditionalWrite | undefined;
-  #isResent = false;
 
   /** @param ticket callers with a lower one arrived before the read */
   constructor(reader: Caller, { ticket, nowMs }: { ticket: number; nowMs: number }) {
@@ -123,7 +126,7 @@ export class Round {
   beginWrite(caller: Caller, nowMs: number, idempotencyKey: string): ConditionalWrite {
     if (this.#write) {
       this.actor = caller;
-      this.#isResent = true;
+      this.#write = { ...this.#write, isResent: true };
       return this.#write;
     }
     this.#begin("writing", caller, nowMs);
@@ -139,7 +142,7 @@ export class Round {
     this.#end((_, result) => result);
   }
 
-  /** Ends the round before its write. The members try again. */
+  /** Ends the round. The members that have no result try again. */
   abandon(): void {
     this.#end(() => null);
   }
@@ -150,16 +153,30 @@ export class Round {
     const { status, code, outcome, neverApplied } = asRecord(error);
     if (outcome === "applied") this.#end((_, result) => ("error" in result ? result : { error }));
     else if (outcome === "unknown") this.#end(() => ({ error }));
-    else if (this.#isResent && !neverApplied) this.giveUp();
+    else if (this.#write?.isResent && !neverApplied) this.giveUp();
     else if (status === 412 || code === "contended") {
       this.#end(({ attempts }) => (attempts < UPDATE_ATTEMPTS_MAX ? null : { error }));
       return true;
     } else {
-      // The cause may be one member's value or the writer's request, so each member finds out for itself.
+      // The cause may be one member's value, so each member finds out for itself.
       for (const [member] of this.members) member.sharing = null;
       this.#end(() => (this.members.size > 1 ? null : { error }));
     }
     return false;
+  }
+
+  /**
+   * Fails a writer whose own request can send nothing more. The other members start over if the write certainly had no
+   * effect. Otherwise the round goes on, and one of them resends it.
+   */
+  failWriter(writer: Caller, error: KvError): void {
+    if (this.step === "ended") return;
+    const { outcome = "not_applied", problem } = error;
+    const mayHaveApplied = outcome !== "not_applied" || this.#write?.isResent;
+    writer.result = {
+      error: mayHaveApplied ? new KvError({ ...problem, outcome: "unknown" }) : error,
+    };
+    if (!mayHaveApplied || [...this.members.keys()].every(({ result }) => result)) this.abandon();
   }
 
   /** Ends a round whose writer is gone, and whose outcome cannot be found out. */

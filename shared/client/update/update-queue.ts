@@ -3,7 +3,8 @@
  * Schedules the updates of one key in an isolate: who reads, changes or writes next, and how long the others sleep.
  *
  * Callers act in order of arrival. The first one reads, and the last one to change the draft writes it. Rounds normally
- * run one at a time. A stalled round is skipped, and then races the next one as another isolate's would.
+ * run one at a time. A stalled round is skipped, and then races the next one as another isolate's would. So does every
+ * further round of a caller whose slow changes have used up its turn.
  */
 import {
   isOverdue,
@@ -32,6 +33,10 @@ export type Action =
   | { readonly kind: "read" | "change" | "write" | "give_up"; readonly round: Round }
   | { readonly kind: "sleep"; readonly ms: number };
 
+function takesTurns({ slowChangesMs }: Caller): boolean {
+  return slowChangesMs < UPDATE_TURN_MS_MAX;
+}
+
 export class UpdateQueue {
   /** How long each step last took. Timeouts and polls adapt to it. */
   readonly lastMs: Partial<Record<Step, number>> = { open: 0, changing: 0 };
@@ -47,7 +52,7 @@ export class UpdateQueue {
   }
 
   enter(sharing: Caller["sharing"], nowMs: number): Caller {
-    const counts = { attempts: 0, changeMs: 0, storeCalls: 0 };
+    const counts = { attempts: 0, changeMs: 0, slowChangesMs: 0, storeCalls: 0 };
     const waiter = this.#callers.newWaiter(nowMs);
     return { ...waiter, ...counts, sharing, round: null, readyAtMs: nowMs, turnSinceMs: null };
   }
@@ -63,13 +68,13 @@ export class UpdateQueue {
   nextAction(me: Caller, { nowMs, waitMsMax }: { nowMs: number; waitMsMax: number }): Action {
     // No other caller may spoil the last attempt.
     if (!me.round && me.attempts >= UPDATE_ATTEMPTS_MAX - 1) me.sharing = null;
-    const next = this.#callers.poll(me, nowMs, ({ round }) => !round);
+    const next = this.#callers.poll(me, nowMs, (caller) => !caller.round && takesTurns(caller));
     if (this.#round && this.#isOver(this.#round, me.sleptAtMs)) this.#round = null;
     let action: Action | null = null;
     if (me.round) action = this.#memberAction(me, me.round, next, nowMs);
     else if (me === next) action = this.#turnAction(me, nowMs);
-    const mayWait =
-      me.round || (nowMs < me.readyAtMs + waitMsMax && me.readyAtMs > this.storeDownAtMs);
+    const waitEndsAtMs = me.readyAtMs + (takesTurns(me) ? waitMsMax : 0);
+    const mayWait = me.round || (nowMs < waitEndsAtMs && me.readyAtMs > this.storeDownAtMs);
     if (!mayWait) action ??= { kind: "read", round: this.#newRound(me, nowMs) };
     if (action) {
       me.dueAtMs = nowMs + TURN_TIMEOUT_MS_MAX;
@@ -130,7 +135,9 @@ export class UpdateQueue {
     const waitedMs = me.sleptAtMs - round.sinceMs;
     if (round.step === "changing") return waitedMs > UPDATE_CHANGE_WAIT_MS ? write : null;
     if (round.step === "writing") {
-      if (waitedMs < TURN_TIMEOUT_MS_MAX || !isOverdue(round.actor, me.sleptAtMs)) return null;
+      const hasWriterFailed = round.actor.result !== undefined;
+      const isWriterGone = waitedMs >= TURN_TIMEOUT_MS_MAX && isOverdue(round.actor, me.sleptAtMs);
+      if (!hasWriterFailed && !isWriterGone) return null;
       return nowMs - round.sinceMs < UPDATE_RESEND_MS_MAX ? write : { kind: "give_up", round };
     }
     if (round !== this.#round || nowMs >= round.closesAtMs) return write;
@@ -140,6 +147,7 @@ export class UpdateQueue {
   }
 
   #pollMs(me: Caller, next: Caller, nowMs: number): number {
+    if (!me.round && !takesTurns(me)) return me.readyAtMs - nowMs;
     const round = me.round ?? this.#round;
     const ahead = me.round ? 0 : this.#callers.position(me) - this.#callers.position(next);
     const roundsAhead = canShare(next, me) ? Math.floor(ahead / UPDATE_GROUP_MAX) : ahead;

@@ -1,5 +1,11 @@
-import { beforeEach, describe, it } from "vitest";
-import { type CallOptions, CONFLICT, SimulatedKey, UNKNOWN } from "./test/fixture.ts";
+import { beforeEach, describe, it, vi } from "vitest";
+import {
+  type CallOptions,
+  CONFLICT,
+  outOfSubrequests,
+  SimulatedKey,
+  UNKNOWN,
+} from "./test/fixture.ts";
 
 let key: SimulatedKey<number>;
 
@@ -148,6 +154,39 @@ describe("waiting updates", () => {
   });
 });
 
+describe("a slow change on a busy key", () => {
+  /** Starts four updates a second for 15 s, and returns how long each took. */
+  const steadyUpdates = () =>
+    upTo(60).map(async (index) => {
+      await key.world.sleep(250 * index);
+      const startedAtMs = key.world.clock();
+      await add();
+      return key.world.clock() - startedAtMs;
+    });
+
+  it("gets a turn that is long enough on its second attempt", async ({ expect }) => {
+    const change = vi.fn(slowly(2_000));
+    await key.results([key.update(change), ...steadyUpdates()]);
+    expect([key.value, change.mock.calls.length]).toEqual([61, 2]);
+  });
+
+  it.for([600, 2_000, 3_000])(
+    "stops delaying the others if it keeps losing (%i ms)",
+    async (changeMs, { expect }) => {
+      const change = vi.fn(slowly(changeMs));
+      void key.update(change, failing(...Array(50).fill(CONFLICT)));
+      const tookMs = await key.results(steadyUpdates());
+      expect(tookMs.slice(30)).toEqual(Array(30).fill(200));
+      expect(change.mock.calls.length).toBeGreaterThan(4);
+    },
+  );
+
+  it("succeeds among others that are just as slow", async ({ expect }) => {
+    await key.results(upTo(10).map(() => key.update(slowly(3_000))));
+    expect(key.value).toBe(10);
+  });
+});
+
 describe("the other updates succeed when one", () => {
   it.for([0, 1, 2])("never finishes its change, at position %i", async (position, { expect }) => {
     const startedAtMs = key.world.clock();
@@ -168,6 +207,36 @@ describe("the other updates succeed when one", () => {
   it("cannot write", async ({ expect }) => {
     const spent = { status: 503, outcome: "not_applied" };
     expect(await key.results([...adds(2), add(failing(spent, spent))])).toEqual([1, 2, spent]);
+  });
+
+  it("runs out of subrequests before its write, and they still share theirs", async ({
+    expect,
+  }) => {
+    const spent = outOfSubrequests("not_applied");
+    expect(await key.results([...adds(3), add(failing(spent))])).toEqual([1, 2, 3, spent]);
+    expect([key.value, key.counts.writes]).toEqual([3, 2]);
+  });
+
+  it.for([true, false])(
+    "runs out of subrequests during its write (applied: %s)",
+    async (isApplied, { expect }) => {
+      const startedAtMs = key.world.clock();
+      const onWrite = (apply: () => void) => {
+        if (isApplied) apply();
+        throw outOfSubrequests("unknown");
+      };
+      const results = await key.results([...adds(2), add({ onWrite })]);
+      expect(results).toMatchObject([1, 2, { outcome: "unknown" }]);
+      expect([key.value, key.counts.writes]).toEqual([3, 2]);
+      expect(key.world.clock() - startedAtMs).toBeLessThan(400);
+    },
+  );
+
+  it("has no subrequest left to resend the write", async ({ expect }) => {
+    const options = failing(outOfSubrequests("unknown"), outOfSubrequests("not_applied"));
+    const errors = (await key.results(adds(4, options))).filter((one) => one instanceof Error);
+    expect(errors).toMatchObject([{ outcome: "unknown" }, { outcome: "unknown" }]);
+    expect(key.value).toBe(4);
   });
 
   it("is aborted before the write, which leaves out its change", async ({ expect }) => {

@@ -9,6 +9,7 @@ import { asRecord } from "../../kernel/as-record.ts";
 import { boundedCache } from "../../kernel/bounded-cache.ts";
 import { KEYS_MAX } from "../../kernel/wait-queue.ts";
 import type { Content } from "../patterns/value-codec.ts";
+import { KvError } from "../problem.ts";
 import type { Caller, ConditionalWrite, Result, Round, StoredEntry } from "./round.ts";
 import { UpdateQueue } from "./update-queue.ts";
 
@@ -31,6 +32,8 @@ export interface UpdateRuntime {
   /** Resolves early if the signal is aborted. */
   pause(ms: number, signal: AbortSignal | undefined): Promise<void>;
   keepAlive<Value>(work: Promise<Value>): Promise<Value>;
+  /** Whether the caller's own request has run out of subrequests. */
+  isOwnLimit(error: KvError): boolean;
 }
 
 const queues = /* @__PURE__ */ boundedCache<UpdateQueue>({
@@ -63,22 +66,28 @@ export async function updateValue(runtime: UpdateRuntime, update: Update): Promi
     round.beginChange(me, startedAtMs);
     const result = await update.change(round.draft).catch((error: unknown) => ({ error }));
     me.changeMs = queue.lastMs.changing = clock() - startedAtMs;
+    if (me.changeMs > queue.gatherMs) me.slowChangesMs += me.changeMs;
     round.endChange(me, result, clock());
   }
 
   async function write(round: Round) {
     me.storeCalls += 1;
     const conditional = round.beginWrite(me, clock(), runtime.newIdempotencyKey());
+    const isShared = round.members.size > 1;
     const send = async (writeSignal?: AbortSignal) => {
       try {
         await update.write(conditional, writeSignal);
         queue.lastMs.writing = clock() - round.sinceMs;
         round.succeed();
       } catch (error) {
-        if (round.fail(error)) queue.backOff(round, { nowMs: clock(), jitter: runtime.random() });
+        if (isShared && error instanceof KvError && runtime.isOwnLimit(error)) {
+          round.failWriter(me, error);
+        } else if (round.fail(error)) {
+          queue.backOff(round, { nowMs: clock(), jitter: runtime.random() });
+        }
       }
     };
-    if (round.members.size === 1) return await send(signal);
+    if (!isShared) return await send(signal);
     // The write outlives an abort. Meanwhile the caller keeps polling, which shows the others that its request is alive.
     sharedWrite = runtime.keepAlive(send()).finally(() => {
       sharedWrite = null;

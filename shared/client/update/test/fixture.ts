@@ -5,11 +5,15 @@
 import { Simulation } from "../../../testing/simulation/simulation.ts";
 import { onAbort } from "../../abortable.ts";
 import { decodeCopy, encodeJson, JSON_OR_BYTES } from "../../patterns/value-codec.ts";
+import { KvError } from "../../problem.ts";
 import type { ConditionalWrite, StoredEntry } from "../round.ts";
 import { type Update, type UpdateRuntime, updateValue } from "../update-value.ts";
 
 export const CONFLICT = { status: 412, outcome: "not_applied", neverApplied: true };
 export const UNKNOWN = { status: 504, outcome: "unknown" };
+
+export const outOfSubrequests = (outcome: "not_applied" | "applied" | "unknown") =>
+  new KvError({ code: "subrequests", detail: "", status: 503, retryable: true, outcome });
 
 export interface CallOptions extends Partial<Pick<Update, "sharing" | "signal" | "waitMsMax">> {
   readonly isolate?: number;
@@ -65,6 +69,7 @@ export class SimulatedKey<Value> {
       random: world.random,
       newIdempotencyKey: () => `${this.#ids++}`,
       keepAlive: (work) => work,
+      isOwnLimit: ({ code }) => code === "subrequests",
       pause(ms, abort) {
         counts.polls += 1;
         return inRequest(world.sleep(ms), abort).catch(() => {});

@@ -10,7 +10,7 @@ import { checkLinearizable } from "../../../histories/linearizability.ts";
 import type { Model } from "../../../histories/model.ts";
 import { asRecord } from "../../../kernel/as-record.ts";
 import { Round } from "../round.ts";
-import { CONFLICT, SimulatedKey, UNKNOWN } from "./fixture.ts";
+import { CONFLICT, outOfSubrequests, SimulatedKey, UNKNOWN } from "./fixture.ts";
 
 const CALLERS = 30;
 const UNAVAILABLE = { status: 503, outcome: "not_applied" };
@@ -61,7 +61,7 @@ async function simulate(seed: number) {
     await world.sleep(world.between(0, spanMs));
     if (world.chance(0.1)) world.after(world.between(0, 50), () => appendAtOnce(`near ${id}`));
     const throws = world.chance(throwRate);
-    const changeMs = world.chance(0.1) ? world.pick([20, 300, 900]) : 0;
+    const changeMs = world.chance(0.1) ? world.pick([20, 300, 900, 2_600]) : 0;
     const stop = new AbortController();
     let hasVanished = false;
     const endRequest = () => {
@@ -78,8 +78,9 @@ async function simulate(seed: number) {
     const onWrite = (apply: () => void) => {
       if (world.chance(faultRate)) endRequest();
       if (world.chance(faultRate)) throw world.pick([UNAVAILABLE, UNKNOWN]);
+      if (world.chance(faultRate)) throw outOfSubrequests(world.pick(["not_applied", "unknown"]));
       apply();
-      if (world.chance(0.1)) throw UNKNOWN;
+      if (world.chance(0.2)) throw world.pick([UNKNOWN, outOfSubrequests("unknown")]);
     };
     const pending = history.begin(id, "key", { id, throws });
     try {
@@ -161,7 +162,7 @@ describe("simulated updates of one key", { timeout: 60_000 + 500 * RUNS }, () =>
       for (const event of events) reached.add(event);
     }
     expect(reached).toEqual(
-      new Set(["shared", "threw", "aborted", "not_applied", "unknown", "no_answer"]),
+      new Set(["shared", "threw", "aborted", "not_applied", "unknown", "no_answer", "subrequests"]),
     );
   });
 
