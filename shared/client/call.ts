@@ -41,6 +41,8 @@ export interface Service {
   readonly database?: readonly unknown[];
   /** In the library: the `env`, which determines all stores. */
   readonly env?: object;
+  /** Whether the names in a path are already in their stored form, and must not be escaped again. */
+  readonly hasStoredNames?: boolean;
   readonly deadlineMs: number;
   /** Whether calls without their own deadline give up at once in a known outage. */
   readonly failsFast?: boolean;

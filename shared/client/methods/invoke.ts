@@ -38,7 +38,7 @@ export function dispatcher(service: Service): Dispatch {
     const path = { ...input.path };
     for (const parameter of NAME_PARAMETERS) {
       const name = path[parameter];
-      if (needsEscaping(name) && route.includes(`{${parameter}}`)) {
+      if (!service.hasStoredNames && needsEscaping(name) && route.includes(`{${parameter}}`)) {
         path[parameter] = await storedName(name);
       }
     }

@@ -1,9 +1,16 @@
 import fc from "fast-check";
 import { describe, it } from "vitest";
 import { NAME, PLAIN_NAME } from "../../kernel/name-rule.ts";
-import { storedName } from "./stored-name.ts";
+import { originalName, storedName } from "./stored-name.ts";
 
 const LONG = `https://example.com/${"a".repeat(200)}`;
+
+it.for(["=41", "=C3", "=FED83D=FEDE00", "a%7C"])(
+  "finds no original name for %s, which the library never stores",
+  (stored, { expect }) => {
+    expect(originalName(stored)).toBeNull();
+  },
+);
 
 describe("storedName", () => {
   it.for([
@@ -38,6 +45,9 @@ describe("storedName", () => {
     // Someone who has seen a stored name may pass it as their own id.
     const names = [...new Set([...strings, ...(await Promise.all(strings.map(storedName)))])];
     const stored = await Promise.all(names.map(storedName));
+    expect(stored.map(originalName)).toEqual(
+      names.map((name, i) => (stored[i]?.includes("=FF") ? null : name)),
+    );
     expect(new Set(stored).size).toBe(names.length);
     expect(stored.filter((name) => !NAME.test(name))).toEqual([]);
     expect(stored.filter((name, i) => name !== names[i] && PLAIN_NAME.test(name))).toEqual([]);

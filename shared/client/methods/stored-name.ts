@@ -15,6 +15,9 @@ import { sha256Hex } from "./sha256.ts";
 const DIGEST_MARK = "=FF";
 const SURROGATE_MARK = "=FE";
 
+/** How much of a long name precedes the mark and the 64 digits of its digest. */
+export const STORED_PREFIX_LENGTH_MAX = 61;
+
 const ENCODER = /* @__PURE__ */ new TextEncoder();
 
 /** Also false for invalid names, such as an empty string or `undefined`, which are left for the service to reject. */
@@ -31,11 +34,39 @@ export function needsEscaping(name: unknown): name is string {
  */
 export async function storedName(name: string): Promise<string> {
   if (!needsEscaping(name)) return name;
-  const escaped = name.replace(/^\.(?=\.?$)|[^\w.~:@-]/gu, escapeCharacter);
+  const escaped = escapeName(name);
   if (escaped.length <= NAME_LENGTH_MAX) return escaped;
   const digest = DIGEST_MARK + (await sha256Hex(escaped));
-  const start = escaped.slice(0, NAME_LENGTH_MAX - digest.length).replace(/=.?$/, "");
+  const start = escaped.slice(0, STORED_PREFIX_LENGTH_MAX).replace(/=.?$/, "");
   return start + digest;
+}
+
+/**
+ * Turns a name from a listing, such as a board's or a consumer group's, back into the name that the methods take. Returns
+ * `null` if there is none to recover, as for a long name that was shortened with a hash.
+ *
+ * @example
+ * originalName("auth0=7C62c1"); // "auth0|62c1"
+ */
+export function originalName(stored: string): string | null {
+  try {
+    const withSurrogates = stored.replace(/=FE([0-9A-F]{4})/g, (_, hex: string) =>
+      String.fromCharCode(Number.parseInt(hex, 16)),
+    );
+    const name = decodeURIComponent(withSurrogates.replace(/=/g, "%"));
+    return escapeName(name) === stored ? name : null;
+  } catch {
+    return null;
+  }
+}
+
+/** Escapes the start of a name, to search for stored names. */
+export function storedPrefix(prefix: string): string {
+  return prefix.replace(/[^\w.~:@-]/gu, escapeCharacter);
+}
+
+function escapeName(name: string): string {
+  return storedPrefix(name).replace(/^\.(?=\.?$)/, escapeCharacter);
 }
 
 function escapeCharacter(character: string): string {

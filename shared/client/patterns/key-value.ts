@@ -276,6 +276,7 @@ export function createValues(
         service.url,
         service.key,
         service.database,
+        service.hasStoredNames,
         keyPath,
         `${store}`,
         `${key}`,
