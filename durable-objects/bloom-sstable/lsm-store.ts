@@ -6,7 +6,7 @@
  *
  * 1. A write is acknowledged after it has been appended to the log. The platform holds the response back until the log
  *    is on disk.
- * 2. Background tasks run one at a time: a flush, a compaction step, or a deletion of tables.
+ * 2. Background tasks run one at a time: a flush, a compaction step, or a search for orphaned tables.
  * 3. A write for which the store has no capacity is rejected before any part of it is applied.
  *
  * A crash is safe at any point (`test/crash.test.ts` crashes before each statement):
@@ -41,6 +41,7 @@ import type { Sql } from "./rows/sql.ts";
 import { StoreRows } from "./rows/store-rows.ts";
 import { type Page, type Range, scan } from "./scan.ts";
 import type { SizeSettings } from "./size-settings.ts";
+import { Snapshots } from "./snapshots.ts";
 import { TableReader } from "./storage/table-reader.ts";
 import type { TableStorage } from "./storage/table-storage.ts";
 import { type KeyLookup, StoreState } from "./store-state.ts";
@@ -106,6 +107,7 @@ export class LsmStore {
   readonly #committer: Committer;
   readonly #compactor: Compactor;
   readonly #headroom: Headroom;
+  readonly #snapshots: Snapshots;
   readonly #group: WriteGroup<PendingWrite, CommitResult>;
   readonly #backpressure: Backpressure;
   #background: Promise<unknown> = Promise.resolve();
@@ -135,12 +137,22 @@ export class LsmStore {
     );
     const onBehind = () => this.#wakeBackground();
     const collect = () => this.#collectGarbage(ALL_KEYS);
-    const space = new SpaceGuard({ ...deps, state, rows, headroom, compactor, collect });
+    this.#snapshots = new Snapshots({ ...deps, state });
+    const freeTables = () => this.#freeTables();
+    const space = new SpaceGuard({
+      ...deps,
+      state,
+      rows,
+      headroom,
+      compactor,
+      collect,
+      freeTables,
+    });
     const shared = { state, rows, account, settings, clock, sleep, onBehind, space };
     this.#backpressure = new Backpressure({ ...shared, after: deps.after, background: this });
     // An earlier alarm may have been lost, because the platform drops an alarm that fails repeatedly.
     if (this.prepareWork()) onBehind();
-    else this.#saveSnapshot();
+    else this.#saveManifestSnapshot();
     if (rows.metadata.damage !== null) {
       // If this check fails, `work()` repeats it and reports the error.
       this.#enqueue(() => compactor.recheckDamage()).then(
@@ -239,6 +251,17 @@ export class LsmStore {
     return scan(this.#state, range, { ...this.#deps, expiry: this.#expiry, onGarbage });
   }
 
+  /**
+   * Like `scan`, from the named snapshot or a `new` one. Returns null if the snapshot is lost.
+   *
+   * @throws Corrupt
+   */
+  scanSnapshot(name: string, range: Range): Promise<Page | null> {
+    // Collecting garbage would not speed up a snapshot, which keeps its tables.
+    const deps = { ...this.#deps, expiry: this.#expiry, onGarbage() {} };
+    return this.#snapshots.read(name, (source) => scan(source, range, deps));
+  }
+
   /** Flushes all memtables into tables. */
   flush(): Promise<void> {
     return this.#enqueue(async () => {
@@ -266,12 +289,11 @@ export class LsmStore {
       await this.#compactor.recheckDamage();
       await this.#withMemory(2 * this.#deps.settings.tableBytes, () => this.#compactor.step());
       this.#backpressure.stepped();
-      const retired = this.#state.pins.release();
-      for (const table of retired) this.#state.reader.forget(table);
-      await this.#remove(retired.map(({ id }) => id));
+      if (this.hasHeldTables && this.#headroom.measure() < 1) this.#snapshots.releaseTables();
+      await this.#removeRetired();
     });
     if (this.prepareWork()) return true;
-    this.#saveSnapshot(EAGER_SNAPSHOT_TABLES_MAX);
+    this.#saveManifestSnapshot(EAGER_SNAPSHOT_TABLES_MAX);
     return false;
   }
 
@@ -288,6 +310,11 @@ export class LsmStore {
   /** Whether any replaced tables still await deletion because reads were using them. */
   get hasPinnedTables(): boolean {
     return this.#state.pins.retired.length > 0;
+  }
+
+  /** Whether a snapshot keeps any replaced tables. */
+  get hasHeldTables(): boolean {
+    return this.#state.pins.held.length > 0;
   }
 
   /** Whether the store is completely empty: it has no tables and no writes in memory. */
@@ -318,7 +345,7 @@ export class LsmStore {
   async #findOrphans(): Promise<readonly string[]> {
     const outputs = this.#rows.metadata.compaction?.outputs ?? [];
     const { levels, pins } = this.#state;
-    const inUse = new Set([...levels.flat(), ...pins.retired, ...outputs].map(({ id }) => id));
+    const inUse = new Set([...levels, pins.retired, pins.held, outputs].flat().map(({ id }) => id));
     const tables = await this.#deps.storage.list();
     const orphans = tables.filter((id) => !inUse.has(id));
     // The platform may have replaced this instance while it is still running, in which case the orphans may be its
@@ -417,11 +444,11 @@ export class LsmStore {
       return flush(frozen, { ...this.#deps, state, rows, committer, expiry: this.#expiry });
     });
     if (this.#compactor.prepareWork()) this.#deps.onWork();
-    else this.#saveSnapshot(EAGER_SNAPSHOT_TABLES_MAX);
+    else this.#saveManifestSnapshot(EAGER_SNAPSHOT_TABLES_MAX);
   }
 
   /** Call this when no compaction is due, because the next change of the manifest deletes the snapshot. */
-  #saveSnapshot(tablesMax = Number.POSITIVE_INFINITY): void {
+  #saveManifestSnapshot(tablesMax = Number.POSITIVE_INFINITY): void {
     const { levels } = this.#state;
     if (!this.#rows.snapshot.isDue(levels) || this.tables().length > tablesMax) return;
     if (this.#headroom.measure() >= RESERVE_FOR_SNAPSHOT) this.#rows.snapshot.save(levels);
@@ -432,6 +459,23 @@ export class LsmStore {
     // If this flush fails, `work()` retries it and reports the error.
     await this.flush().catch(() => {});
     this.#compactor.planCollection(range);
+  }
+
+  /** Makes room for a write. It bypasses the background queue and deletes only a few tables, because the write is waiting. */
+  #freeTables(): Promise<boolean> {
+    this.#snapshots.releaseTables();
+    return this.#removeRetired(DELETE_BATCH_SIZE).catch(() => {
+      this.#hasNoOrphans = false;
+      return false;
+    });
+  }
+
+  /** Deletes replaced tables that nothing reads any more, and returns whether there were any. */
+  async #removeRetired(countMax?: number): Promise<boolean> {
+    const retired = this.#state.pins.release(countMax);
+    for (const table of retired) this.#state.reader.forget(table);
+    await this.#remove(retired.map(({ id }) => id));
+    return retired.length > 0;
   }
 
   async #remove(tables: readonly string[]): Promise<void> {

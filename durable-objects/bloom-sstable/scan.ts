@@ -33,10 +33,15 @@ export interface Page {
   readonly entries: readonly KeyedEntry[];
   /** The next page starts after this key. Null if the range has no more keys. */
   readonly after: string | null;
+  /** The name of the snapshot from which later pages can be read, if one was requested. */
+  readonly snapshot?: string;
 }
 
 /** `key` is a byte string, so each character takes one byte in the response, or several if JSON escapes it. */
 const sizeInJson = (key: string, type: string) => JSON.stringify([key, byteKey(type)]).length;
+
+/** What a scan reads: the store's current state, or a snapshot of it. */
+export type ScanSource = Pick<StoreState, "levels" | "reader" | "pins" | "recent">;
 
 export interface ScanDeps {
   readonly account: Pick<MemoryAccount, "add" | "pressure">;
@@ -52,7 +57,7 @@ export interface ScanDeps {
  *
  * @throws Corrupt
  */
-export async function scan(state: StoreState, range: Range, deps: ScanDeps): Promise<Page> {
+export async function scan(state: ScanSource, range: Range, deps: ScanDeps): Promise<Page> {
   const nowMs = deps.expiry.nowMs();
   const page = new PageBuilder(range, { ...deps, nowMs });
   const read = async () => {

@@ -20,6 +20,7 @@ import { LsmStore } from "./lsm-store.ts";
 import { dropDamagedRows } from "./rows/damaged-rows.ts";
 import { hasTable, NO_DATABASE, objectSql } from "./rows/sql.ts";
 import { DEFAULT_SIZES, R2_SIZES } from "./size-settings.ts";
+import { SNAPSHOT_IDLE_MS } from "./snapshots.ts";
 import { collectStats, type StoreStats } from "./stats.ts";
 import { cachedTables, type PartCounts } from "./storage/cached-tables.ts";
 import { migratingTables, r2Tables } from "./storage/r2-tables.ts";
@@ -75,12 +76,16 @@ export interface ListQuery {
   readonly hasValues?: boolean;
   /** See `Range`. An older version of the object ignores it, and returns whole values. */
   readonly firstLineOf?: string | undefined;
+  /** `new`, or the `snapshot` of the previous page. If that snapshot is lost, `list` returns null. */
+  readonly snapshot?: string | undefined;
 }
 
 export interface ListResult {
   readonly items: readonly (StoredValue & { readonly key: string })[];
   /** The next page starts after this key; null on the last page. */
   readonly next: string | null;
+  /** The name of the requested snapshot. An older version of the object ignores the request, and omits this. */
+  readonly snapshot?: string | undefined;
 }
 
 /** The stored data that the call needs is damaged. */
@@ -182,23 +187,26 @@ export class SstableStore extends DurableObject<WorkerEnv> {
   }
 
   list(query: ListQuery): Promise<OrDamaged<ListResult | null>> {
-    const { prefix, start, end, limit, known, ...options } = query;
+    const { prefix, start, end, limit, known, snapshot, ...options } = query;
     return this.#run(async (store) => {
       if (known !== undefined && !(await store.hasEntry(byteKey(known)))) return null;
       const [first, last] = [byteKey(prefix), endOfPrefix(byteKey(prefix))];
       const [from, queryEnd] = [byteKey(start), end === null ? null : byteKey(end)];
-      const page = await store.scan({
+      const range = {
         ...options,
         from: from > first ? from : first,
         end: queryEnd !== null && (last === null || queryEnd < last) ? queryEnd : last,
         entriesMax: limit,
         bytesMax: PAGE_BYTES_MAX,
-      });
+      };
+      const page = await (snapshot ? store.scanSnapshot(snapshot, range) : store.scan(range));
+      if (page === null) return null;
       const items = page.entries.flatMap((entry) => {
         const value = storedValue(entry, store.nowMs);
         return value === null ? [] : [{ ...value, key: textOfKey(entry.key) }];
       });
-      return { items, next: page.after === null ? null : textOfKey(page.after) };
+      const next = page.after === null ? null : textOfKey(page.after);
+      return { items, next, snapshot: page.snapshot };
     });
   }
 
@@ -251,9 +259,11 @@ export class SstableStore extends DurableObject<WorkerEnv> {
     }
     // Do not await between `#isAlarmRunning = false` and these reads, or work that arises in between would set no alarm.
     const hasWork = this.#store.prepareWork();
-    const { hasPinnedTables, nextExpiryMs } = this.#store;
+    const { hasPinnedTables, hasHeldTables, nextExpiryMs } = this.#store;
     if (hasWork) await this.ctx.storage.setAlarm(clock());
     else if (hasPinnedTables) await this.ctx.storage.setAlarm(clock() + PINNED_TABLES_POLL_MS);
+    // A restart would turn a snapshot's tables into orphans, which only an alarm deletes.
+    else if (hasHeldTables) await this.ctx.storage.setAlarm(clock() + SNAPSHOT_IDLE_MS);
     else if (nextExpiryMs !== null) await this.ctx.storage.setAlarm(nextExpiryMs);
   }
 

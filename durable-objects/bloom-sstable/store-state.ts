@@ -253,6 +253,14 @@ export class StoreState {
     return [newest, this.#frozen.memtable.list(range, { ...limit, liveMax })];
   }
 
+  /** Merges the memtables into a new one, which shares their values. */
+  copyMemtables(): Memtable {
+    const copy = new Memtable();
+    const entries = [...(this.#frozen?.memtable.entries() ?? []), ...this.#memtable.entries()];
+    for (const entry of entries) copy.put(entry.key, entry);
+    return copy;
+  }
+
   /**
    * Freezes and returns the memtable to flush, or null if it is empty. After a failed flush, returns the same memtable
    * again.

@@ -33,6 +33,8 @@ export interface SpaceGuardDeps {
   readonly clock: Clock;
   /** Flushes, and schedules garbage collection for all keys. Never rejects. */
   readonly collect: () => Promise<void>;
+  /** Ends snapshots that keep replaced tables, and deletes a few such tables. Returns whether it did. Never rejects. */
+  readonly freeTables: () => Promise<boolean>;
   /** Starts the background work. */
   readonly onWork: () => void;
 }
@@ -53,8 +55,12 @@ export class SpaceGuard {
 
   /** Returns why the write must be rejected, or null if it may proceed. */
   async rejection(incoming: IncomingWrite): Promise<Stalled | StoreFull | null> {
-    const { rows, headroom, compactor, clock, collect, onWork } = this.#deps;
-    if (this.#fits(incoming)) return null;
+    const { state, rows, headroom, compactor, clock, collect, freeTables, onWork } = this.#deps;
+    do {
+      if (this.#fits(incoming)) return null;
+    } while (headroom.isShort && (await freeTables()));
+    // A running read still uses replaced tables, whose space is about to become free.
+    if (headroom.isShort && state.pins.retired.length > 0) return STALLED_FOR_GC;
     // Normally only accepted writes prune expired results, but a day's batch results can fill the database.
     rows.forgetOps(clock());
     const canCollect = headroom.measure() >= RESERVE_FOR_FLUSH;

@@ -76,8 +76,13 @@ function decodeCursor(list: ListRef, text: string): Cursor {
 const listName = ({ tenant, store }: StoreRef) => `${tenant}/${store}`;
 const listOrder = ({ isReversed }: ListRef): Order => (isReversed ? "2" : "1");
 
-/** A sentinel page, which means that the store has no entry for a legacy cursor's key. */
-const BAD_CURSOR_PAGE: ListResult = { items: [], next: null };
+/** Ends a listing whose snapshot is lost, or whose legacy cursor is a key for which the store has no entry. */
+const BAD_CURSOR_PAGE = { items: [], next: null, isBadCursor: true };
+
+const SNAPSHOT_LOST = {
+  detail:
+    "The snapshot has ended, or the cursor belongs to another list. Start over with snapshot=new and no cursor.",
+};
 
 /** Responds with one page of a store's keys. */
 export async function listKeys(call: StoreCall, params: z.output<typeof LIST.query>) {
@@ -89,6 +94,7 @@ export async function listKeys(call: StoreCall, params: z.output<typeof LIST.que
     return reject("bad_cursor");
   }
   const { attempts } = call.deps;
+  let { snapshot } = params;
   const page = await skipEmptyPages(attempts.deadline, async (from: string | null) => {
     const previous = from === null ? requestCursor : { key: from, isLegacy: false };
     const query: ListQuery = {
@@ -97,6 +103,7 @@ export async function listKeys(call: StoreCall, params: z.output<typeof LIST.que
       isReversed,
       hasValues: params.values === "true",
       firstLineOf,
+      snapshot,
       ...(previous === null
         ? { start, end }
         : remainingRange({ start, end, isReversed }, previous)),
@@ -112,17 +119,23 @@ export async function listKeys(call: StoreCall, params: z.output<typeof LIST.que
         ),
       ),
     );
-    return listResult ?? BAD_CURSOR_PAGE;
+    // After a rollback, an older version of the object ignores the snapshot's name.
+    if (listResult === null || (snapshot !== "new" && listResult.snapshot !== snapshot)) {
+      return BAD_CURSOR_PAGE;
+    }
+    snapshot = listResult.snapshot;
+    return { ...listResult, isBadCursor: false };
   });
-  if (page === BAD_CURSOR_PAGE) return reject("bad_cursor");
+  if (page.isBadCursor) return reject("bad_cursor", snapshot === undefined ? {} : SNAPSHOT_LOST);
   const next = page.next === null ? null : encodeCursor(list, page.next);
   const items = page.items.map(({ key, version, type, value, expiresInMs }) => {
     return { key, version, contentType: type, bytes: value, expiresInMs };
   });
-  return jsonOrBytes({ items, cursor: next }, () => {
+  const position = { cursor: next, ...(snapshot !== undefined && { snapshot }) };
+  return jsonOrBytes({ items, ...position }, () => {
     return {
       items: page.items.map((item) => ({ key: item.key, ...toJsonValue(item) })),
-      cursor: next,
+      ...position,
     };
   });
 }

@@ -263,11 +263,28 @@ export const LIST = {
       description:
         "A content type. Values of this type end after their first line, and all others are empty. This lists metadata that is stored in front of large values",
     }),
+    snapshot: z
+      .string()
+      .regex(/^(?:new|\d{1,20})$/, "must be `new`, or the `snapshot` of the previous page")
+      .optional()
+      .meta({
+        description:
+          "Reads all pages from one snapshot: send `new`, and then the `snapshot` of the previous page, within 30 seconds. `bad_cursor` means that the snapshot was lost, so start over",
+      }),
   }),
   replies: {
     200: {
       description: `One page, read from one snapshot. It holds at most 3 MiB of values, and passes over at most 8 MiB that were not requested. ${PAGE_END_DESCRIPTION}`,
-      schema: ListReply.extend({ items: z.array(ListedItem) }),
+      schema: ListReply.extend({
+        items: z.array(ListedItem),
+        snapshot: z
+          .string()
+          .optional()
+          .meta({
+            description:
+              "Present if a snapshot was requested, unless the Durable Object runs an older version",
+          }),
+      }),
     },
   },
   problems: {
