@@ -89,6 +89,8 @@ export default defineConfig({
   // Declared at the root, because projects without their own plugins share one server, which transforms each file only
   // once.
   plugins: [scriptAsText],
+  // `npm run nightly` also tests the other major version of this peer dependency.
+  resolve: { alias: process.env["HONO"] === "5" ? { hono: "hono-5" } : {} },
   test: {
     // Most tests wait for a store or a process, so it takes four workers to keep two cores busy.
     maxWorkers: Math.max(4, availableParallelism()),

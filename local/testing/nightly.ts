@@ -28,7 +28,7 @@ const LONG_RUNS = {
 const { options } = readCommandLine({
   usage: "npm run nightly",
   summary:
-    "Runs tests for hours: real frameworks, simulations, checkers, long runs and real faults.",
+    "Runs tests for hours: real frameworks, Hono 5, simulations, checkers, long runs and real faults.",
   options: {
     seeds: { kind: "number", value: "N", default: 10_000, help: "seeds for each simulation" },
     minutes: {
@@ -70,6 +70,10 @@ const simulations = testsWith(["SEEDS", "bug-detection-rate"]).filter(
   (file) => !file.startsWith(CHECKERS),
 );
 const longRuns = testsWith(Object.keys(LONG_RUNS).map((name) => `"${name}"`));
+const honoTests = [
+  "functions/http/",
+  ...testsWith(["hono"]).filter((file) => file.startsWith("functions/")),
+];
 
 const torture = (pattern: string): Step => ({
   name: `${pattern} under faults`,
@@ -85,6 +89,7 @@ const torture = (pattern: string): Step => ({
 
 process.exitCode = await runSteps([
   tests("frameworks", ["test/frameworks/"], { FRAMEWORKS: "all" }),
+  tests("Hono 5", honoTests, { HONO: "5" }),
   tests("checkers", [CHECKERS], { SEEDS: String(HISTORIES) }),
   tests("simulations", simulations, { SEEDS: String(options.seeds) }),
   tests("long runs", longRuns, LONG_RUNS),

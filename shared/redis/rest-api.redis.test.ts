@@ -33,7 +33,7 @@ function connect(token = stores.token) {
 const codeOf = (message: string) => classifyRedisError(message)?.storeCode;
 
 describe("the adapter and the SDK's public API", () => {
-  it("send the same requests, apart from the encoding", async ({ expect }) => {
+  it("send the same requests", async ({ expect }) => {
     const { sdk, ours } = connect();
     const { calls } = vi.spyOn(globalThis, "fetch").mock;
     await ours(["set", KEY, TEXT, "px", 60_000]);
@@ -47,7 +47,7 @@ describe("the adapter and the SDK's public API", () => {
       headers: Object.fromEntries(new Headers(init?.headers)),
       body: init?.body,
     }));
-    const optional = { "upstash-encoding": "base64", "upstash-sync-token": expect.any(String) };
+    const optional = { "upstash-sync-token": expect.any(String) };
     expect(requests.slice(2)).toEqual(
       requests.slice(0, 2).map((one) => ({ ...one, headers: { ...one.headers, ...optional } })),
     );

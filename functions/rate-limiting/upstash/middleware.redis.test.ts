@@ -68,6 +68,13 @@ describe("upstashRateLimit", () => {
     expect(ratelimit).toHaveBeenCalledOnce();
   });
 
+  it("limits a caller whose name the SDK reserves", async ({ expect }) => {
+    const bucket = Ratelimit.tokenBucket(1, "36500 d", 1);
+    const { get } = appOf({ limiter: bucket, prefix: newPrefix(), onError: "open" });
+    const status = async () => (await get({ "X-User": "events:1" })).status;
+    expect([await status(), await status()]).toEqual([200, 429]);
+  });
+
   it("hands the analytics to waitUntil", async ({ expect }) => {
     const prefix = newPrefix();
     const { get, pending } = appOf({ limiter, prefix, analytics: true });

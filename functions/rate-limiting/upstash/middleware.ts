@@ -98,7 +98,7 @@ export function sdkMiddleware<E extends Env>(
     const request = { ...(usesDenyLists(limiter) && denyListValues(c, caller)), rate };
     const identifier = toIdentifier(caller);
     const limit = () =>
-      limiter.limit(identifier, request).catch((error: unknown) => {
+      limitAnyCaller(limiter, identifier, request).catch((error: unknown) => {
         throw toUpstreamError(error, [identifier, ...Object.values(request)]);
       });
     const result = await runSdk(c, limit, warnPending);
@@ -167,6 +167,21 @@ const SDK_OPTIONS = [
 function toIdentifier(caller: Client): string {
   const key = clientKey(caller);
   return key.slice(key.indexOf(":") + 1);
+}
+
+/**
+ * The SDK's token bucket throws, before it calls Redis, if an identifier such as `events:1` is the name of one of its own
+ * keys. That caller gets another name, because it would otherwise be locked out or, with `onError: "open"`, not limited.
+ */
+function limitAnyCaller(
+  limiter: SdkLimiter,
+  ...[identifier, request]: Parameters<SdkLimiter["limit"]>
+): Promise<SdkResult> {
+  return limiter.limit(identifier, request).catch((error: unknown) => {
+    // The SDK gives this error no class or code.
+    if (!String(error).startsWith(`Error: "${identifier}" is reserved`)) throw error;
+    return limiter.limit(`reserved:${identifier}`, request);
+  });
 }
 
 /** The values that the SDK looks up in its deny lists, besides the identifier. It skips empty values. */
