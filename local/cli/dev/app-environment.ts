@@ -14,7 +14,7 @@ import { devVarsFile, workerBindings } from "../../stack/supervisor/worker/worke
 import { STORES, type Store } from "../project/app-needs.ts";
 import { asList } from "../project/config-file.ts";
 import { EXAMPLES_VARIABLE, examplesValue, usesExampleGuard } from "../project/example-routes.ts";
-import { type Project, projectSources, setting, variable } from "../project/project.ts";
+import { type Project, projectFiles, setting, variable } from "../project/project.ts";
 import { STORE_VARIABLES } from "../project/store-variables.ts";
 import { type StoresOptions, startStores } from "./app-stores.ts";
 import {
@@ -128,9 +128,9 @@ function limiterSetting({ project, file, log }: EnvironmentOptions): Variables {
 
 /** Turns on the example routes of `init`, even if the configuration turns them off for deployments. */
 function examplesSetting({ project, file }: EnvironmentOptions): Variables {
-  const sources = projectSources(project);
-  const isNeeded = !(EXAMPLES_VARIABLE in file.own) && usesExampleGuard(sources);
-  return isNeeded ? { [EXAMPLES_VARIABLE]: examplesValue(sources) } : {};
+  const files = projectFiles(project);
+  const isNeeded = !(EXAMPLES_VARIABLE in file.own) && usesExampleGuard(files);
+  return isNeeded ? { [EXAMPLES_VARIABLE]: examplesValue(files) } : {};
 }
 
 /**

@@ -1,6 +1,7 @@
 import { execFile } from "node:child_process";
-import { chmodSync, readFileSync } from "node:fs";
+import { chmodSync, readFileSync, writeFileSync } from "node:fs";
 import { delimiter, join } from "node:path";
+import { transformSync } from "esbuild";
 import { describe, it } from "vitest";
 import { PATTERNS } from "../../../shared/patterns.ts";
 import { ROOT } from "../../command-support/install-location.ts";
@@ -13,6 +14,8 @@ import { withoutGuard } from "../init/project-files.ts";
 import { writeProject } from "../init/write-project.ts";
 import { DEFAULT_PATTERNS } from "../project/example-routes.ts";
 import { readProject } from "../project/project.ts";
+import { readSourceFiles } from "../project/sources.ts";
+import { findNodes, rangeOf } from "../project/syntax.ts";
 import { type Files, projectFolder } from "../project/test/project-folder.ts";
 import { checkProject } from "./project-checks.ts";
 
@@ -134,6 +137,7 @@ describe("the example routes of init", () => {
 import { basicAuth } from "hono/basic-auth";
 import { cors } from "hono/cors";
 import { logger } from "hono/logger";
+import { validator } from "hono/validator";
 const app = new Hono();
 app.post("/sign-in/:name", ${middleware}async (c) => {
   const userId = c.req.param("name"); // Check the password here.
@@ -156,6 +160,9 @@ export default app;`;
     ["beside an existing Worker", { ...beside, "src/index.ts": WRAPPED }],
     ["without its comment", { "src/session-store.ts": OPEN.replace(/ \/\/.*/, "") }],
     ["reformatted", { "src/session-store.ts": OPEN.replaceAll('"', "'").replaceAll(";", "\r") }],
+    ["with another name for the context", { "src/auth.ts": OPEN.replace(/\bc\b/g, "ctx") }],
+    ["as a function", { "src/auth.ts": OPEN.replace("(c) =>", "function (c)") }],
+    ["beside JSX", { "src/auth.tsx": `${OPEN}\nconst page = <p>Don't</p>;` }],
     ["renamed", { "src/auth.ts": OPEN }],
     [
       "in a chain of routes",
@@ -173,6 +180,11 @@ export default app;`;
       "checks a password",
       { "src/session-store.ts": OPEN.replace("here.", "here.\n await verify(c);") },
     ],
+    [
+      "checks a password in its argument",
+      { "src/session-store.ts": OPEN.replace("{ userId }", "await verify(userId)") },
+    ],
+    ["is only text", { "src/session-store.ts": `export default \`${OPEN}\`;` }],
     ["is only an example", { "src/session-store.ts": routeOf("exampleOnly, ", "signIn") }],
     [
       "is not routed",
@@ -219,6 +231,7 @@ export default app;`;
 
   it.for([
     ["auth, ", "warning"],
+    ['validator("form", checkPassword), ', "warning"],
     ["cors(), rateLimit({ limit: 5 }), ", "missing"],
   ] as const)("grade a sign-in with the handlers %s as %s", async ([list, grade], { expect }) => {
     expect(await gradeOf({ "src/session-store.ts": routeOf(list, "signIn") })).toBe(grade);
@@ -233,6 +246,13 @@ export default app;`;
   ] as const)("grade a sign-in behind the module %s as %s", async ([code, grade], { expect }) => {
     const entry = `import { guard } from "./middleware";\napp.use(guard);\n${ROUTED}`;
     expect(await gradeOf({ "src/middleware.ts": code, "src/index.ts": entry })).toBe(grade);
+  });
+
+  it("only warn if a module that may guard the sign-in does not parse", async ({ expect }) => {
+    expect(await check({ "src/auth.ts": OPEN, "src/index.ts": `${ROUTED}\nif (` })).toMatchObject({
+      syntax: expect.stringMatching(/^warning/),
+      "sign-in example": expect.stringMatching(/^warning/),
+    });
   });
 
   it("are reported if their guard is removed or turned on", async ({ expect }) => {
@@ -252,6 +272,74 @@ export default app;`;
       const turnedOn = { ...project(id), "wrangler.toml": "vars.KV_EXAMPLES = true" };
       expect(await reported(turnedOn), id).toEqual(["warning"]);
     }
+  });
+});
+
+describe("the verdicts on a project from init", () => {
+  const insertAt = (code: string, offsets: number[], text: string) =>
+    [...new Set(offsets)]
+      .sort((a, b) => b - a)
+      .reduce((edited, at) => edited.slice(0, at) + text + edited.slice(at), code);
+  const RESTYLINGS: Record<string, (code: string) => string> = {
+    minified: (code) =>
+      transformSync(code.replaceAll("exampleOnly", "devOnly"), {
+        loader: "ts",
+        format: "esm",
+        minifyIdentifiers: true,
+        minifyWhitespace: true,
+      }).code,
+    reformatted: (code) =>
+      code
+        .replace(/;$/gm, "")
+        .replace(/^app\./gm, "app\n.")
+        .replaceAll("\n", "\r\n\t"),
+    commented: (code) =>
+      insertAt(
+        code,
+        findNodes(code, "Identifier").map((node) => rangeOf(node).end),
+        ` /* Ann's "app.use(auth);" */`,
+      ),
+    typed: (code) =>
+      code
+        .replace(/\bconst (\w+) =/g, "const $1: Of<() => void> =")
+        .replaceAll("(c) =>", "(c: Context<{ Bindings: Env }>): Promise<Response> =>")
+        .replace(/c\.req\.param\("\w+"\)|logger\(\)/g, "($&! as never)"),
+  };
+  const EXISTING = {
+    "wrangler.toml": 'main = "src/index.ts"\ncompatibility_date = "2026-10-23"',
+    "src/index.ts": "export default {};",
+  };
+
+  it.for<[string, Files, boolean]>([
+    ["new", {}, false],
+    ["new and open", {}, true],
+    ["existing", EXISTING, false],
+    ["existing and open", EXISTING, true],
+  ])("do not depend on the code's style: %s", async ([, files, isOpen], { expect }) => {
+    const { dir } = projectFolder(files);
+    const patterns = PATTERNS.map(({ id }) => id);
+    writeProject({
+      folder: dir,
+      patterns,
+      addsMonitoring: true,
+      appliesEdits: true,
+      packageDir: ROOT,
+      nodeVersion: "24.0.0",
+    });
+    const originals = readSourceFiles(dir).map(({ path }) => ({
+      path,
+      code: readFileSync(path, "utf8"),
+    }));
+    const verdicts = (restyle: (code: string) => string) => {
+      for (const { path, code } of originals)
+        writeFileSync(path, restyle(isOpen ? withoutGuard(code) : code));
+      return checkProject(readProject(join(dir, "wrangler.toml")), ["--dry-run"]);
+    };
+    const expected = await verdicts((code) => code);
+    const stops = expected.filter(({ grade }) => grade === "missing").map(({ subject }) => subject);
+    expect(stops).toEqual(isOpen ? ["sign-in example"] : []);
+    for (const [name, restyle] of Object.entries(RESTYLINGS))
+      expect(await verdicts(restyle), name).toEqual(expected);
   });
 });
 

@@ -35,7 +35,7 @@ import {
   usesCf,
   variable,
 } from "../project/project.ts";
-import type { SourceFile } from "../project/sources.ts";
+import { findUnparsed, type SourceFile } from "../project/sources.ts";
 import type { Finding } from "./checks.ts";
 
 const GENERATED_SECRETS: Readonly<Record<string, string>> = {
@@ -48,6 +48,7 @@ const SEARCHES = [
   "mount routing",
   "health routing",
   "exported classes",
+  "syntax",
   "sign-in example",
   "example routes",
   "local secrets",
@@ -81,7 +82,7 @@ export async function checkProject(
     paths: usage.hasMount ? [`${mountPaths(sources)[0]}/*`] : [],
     secrets: [...secrets, ...(usage.hasMount ? ["API_KEYS"] : [])],
     monitoringPaths: monitoringPaths(sources),
-    hasExampleGuard: usesExampleGuard(sources),
+    hasExampleGuard: usesExampleGuard(files),
   };
   const uploaded = await readUploads(deployArgs ?? []);
   const variableSets = [
@@ -93,6 +94,7 @@ export async function checkProject(
     ["exported classes", checkExports(project, usage)],
     ["tooling mount", checkMount(usage)],
     ["monitoring", checkMonitoring(project, sources)],
+    ["syntax", checkSyntax(files)],
     ["sign-in example", checkSignInExample(files)],
     ["example routes", checkExampleRoutes(variableSets, files)],
     ["local secrets", checkLocalSecrets(project, variableSets)],
@@ -177,6 +179,16 @@ function checkMonitoring(project: Project, sources: readonly string[]): ConfigIs
   return hasObject(project, "MetricsHub")
     ? null
     : warn("Without MetricsHub, /health/ready always returns 503.");
+}
+
+function checkSyntax(files: readonly SourceFile[]): ConfigIssue | null {
+  const paths = findUnparsed(files).map(({ path }) => relative(".", path));
+  if (paths.length === 0) return null;
+  return {
+    isError: false,
+    problem: `Could not parse ${paths.join(", ")}, so the routes there were not checked.`,
+    fix: "fix any syntax error, or check by hand that no example route is public",
+  };
 }
 
 function checkSignInExample(files: readonly SourceFile[]): ConfigIssue | null {

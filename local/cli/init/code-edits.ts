@@ -1,28 +1,50 @@
 /**
  * @module
- * Edits JavaScript and TypeScript modules by adding whole lines beside top-level statements, so it needs no parser. Where the
- * code does not have the expected shape, a function returns null and the user gets instructions instead.
+ * Edits JavaScript and TypeScript modules by inserting text, so the user's formatting stays as it is. Where the code
+ * does not parse or does not have the expected shape, an edit returns null and the user gets instructions instead.
  */
-import { withoutComments } from "../project/sources.ts";
+import type { Node, Statement } from "@babel/types";
+import { findRegistrations } from "../project/hono-routes.ts";
+import {
+  findDeclared,
+  findNodes,
+  nameOf,
+  parseModule,
+  propertyOf,
+  rangeOf,
+  stringOf,
+  withoutTypes,
+} from "../project/syntax.ts";
 
-const IMPORT = /^import[\s{][^;"']*["'][^"'\n]+["'](?:\s*with\s*\{[^}]*\})?.*/gm;
-const RE_EXPORT = /^export \{[^}]*\} from .*/gm;
 /** Comments that only work at the top of a file. */
 const DIRECTIVES = /^\uFEFF?(?:(?:#!|\/\/\/|\/\/ *@ts-(?:no)?check).*\r?\n)*/;
 
+const insert = (code: string, at: number, text: string) =>
+  code.slice(0, at) + text + code.slice(at);
+
 /** Uses the quotes and semicolons of the file's first import. */
 function matchStyle(code: string, lines: readonly string[]): string {
-  const [first = '";'] = withoutComments(code).match(IMPORT) ?? [];
-  const text = first.includes("'") ? lines.join("\n").replaceAll('"', "'") : lines.join("\n");
-  return first.includes(";") ? text : text.replace(/;$/gm, "");
+  const [first] = findNodes(code, "ImportDeclaration");
+  if (first === undefined) return lines.join("\n");
+  const text = lines.join("\n").replaceAll('"', code.charAt(rangeOf(first.source).start));
+  return code[rangeOf(first).end - 1] === ";" ? text : text.replace(/;$/gm, "");
 }
 
-function addAfterLast(code: string, pattern: RegExp, lines: readonly string[]): string | null {
+/** Adds lines after the last matching statement, and after any comment that follows it on its line. */
+function addAfterLast(
+  code: string,
+  matches: (statement: Statement) => boolean,
+  lines: readonly string[],
+): string | null {
   if (lines.length === 0) return code;
-  const last = [...withoutComments(code).matchAll(pattern)].at(-1);
+  const { statements, comments } = parseModule(code);
+  const last = statements.findLast(matches);
   if (last === undefined) return null;
-  const at = last.index + last[0].length;
-  return `${code.slice(0, at)}\n${matchStyle(code, lines)}${code.slice(at)}`;
+  let at = rangeOf(last).end;
+  for (const { start, end } of comments.map(rangeOf))
+    if (start >= at && /^[ \t]*$/.test(code.slice(at, start))) at = end;
+  const needsSemicolon = /^[ \t]*\S/.test(code.slice(at));
+  return insert(code, at, `\n${needsSemicolon ? lines.join("\n") : matchStyle(code, lines)}`);
 }
 
 function addAtEnd(code: string, lines: readonly string[]): string {
@@ -30,59 +52,141 @@ function addAtEnd(code: string, lines: readonly string[]): string {
 }
 
 export function addImports(code: string, lines: readonly string[]): string {
-  const at = DIRECTIVES.exec(code)?.[0].length ?? 0;
-  const atTop = `${code.slice(0, at)}${lines.join("\n")}\n\n${code.slice(at)}`;
-  return addAfterLast(code, IMPORT, lines) ?? atTop;
+  const atTop = insert(code, DIRECTIVES.exec(code)?.[0].length ?? 0, `${lines.join("\n")}\n\n`);
+  return addAfterLast(code, ({ type }) => type === "ImportDeclaration", lines) ?? atTop;
 }
 
 export function addExports(code: string, lines: readonly string[]): string {
-  return addAfterLast(code, RE_EXPORT, lines) ?? addAtEnd(code, lines);
+  const isReExport = (one: Statement) =>
+    one.type === "ExportNamedDeclaration" && Boolean(one.source);
+  return addAfterLast(code, isReExport, lines) ?? addAtEnd(code, lines);
 }
 
-/** Inserts routes after the last existing route, or else after the app's declaration. */
+/** Returns the variables, functions and classes that a statement declares. */
+function declarationsIn(statement: Statement): Node[] {
+  const node = statement.type === "ExportNamedDeclaration" ? statement.declaration : statement;
+  return node?.type === "VariableDeclaration" ? node.declarations : node ? [node] : [];
+}
+
+const declares = (statement: Statement, name: string) =>
+  declarationsIn(statement).some((node) => "id" in node && nameOf(node.id) === name);
+
+/** Returns the variable that holds a new Hono app: `app`, or else the module's only app. Empty if there is none. */
+function findApp(code: string): string {
+  const isHono = (node?: Node) => node?.type === "NewExpression" && nameOf(node.callee) === "Hono";
+  const apps = findNodes(code, "VariableDeclarator").filter(({ init }) =>
+    isHono(withoutTypes(init)),
+  );
+  const isOnly = parseModule(code).nodes.filter(isHono).length === 1 && !findDeclared(code, "app");
+  return apps.map(({ id }) => nameOf(id)).find((name) => isOnly || name === "app") ?? "";
+}
+
+const onApp = (app: string, lines: readonly string[]) =>
+  lines.map((line) => app + line.slice("app".length));
+
+/** Inserts `app.route(…)` lines after the last existing one, or else after the app's declaration. */
 export function addRoutes(code: string, lines: readonly string[]): string | null {
-  return addAfterLast(code, /^app\.route\(.*\);?$/gm, lines) ?? addFirstRoutes(code, lines);
+  const app = findApp(code) || "app";
+  const isRoute = (one: Statement) =>
+    one.type === "ExpressionStatement" &&
+    one.expression.type === "CallExpression" &&
+    nameOf(one.expression.callee) === `${app}.route`;
+  return addAfterLast(code, isRoute, onApp(app, lines)) ?? addFirstRoutes(code, lines);
 }
 
-/** Inserts routes directly after the app's declaration, ahead of any middleware. */
+/** Inserts `app.route(…)` lines directly after the app's declaration, ahead of any middleware. */
 export function addFirstRoutes(code: string, lines: readonly string[]): string | null {
-  return addAfterLast(code, /^(?:export )?const app = new Hono(?:<.*>)?\(\);$/gm, lines);
+  const app = findApp(code);
+  return addAfterLast(code, (one) => declares(one, app), onApp(app, lines));
 }
 
 export function mentions(code: string, word: string): boolean {
-  return new RegExp(String.raw`(?<![\w$/-])${word}(?![\w$/-])`).test(withoutComments(code));
+  if (!parseModule(code).isParsed) return code.includes(word);
+  return findNodes(code, "Identifier").some(({ name }) => name === word);
 }
 
 export function exportsName(code: string, name: string): boolean {
-  const exported = String.raw`\bexport\s+(?:const\s+|class\s+|\{[^}]*)\b${name}\b(?!\s+as\b)`;
-  return new RegExp(exported).test(withoutComments(code));
+  return findNodes(code, "ExportNamedDeclaration").some(
+    (one) =>
+      declares(one, name) || one.specifiers.some(({ exported }) => nameOf(exported) === name),
+  );
 }
 
+/** Whether a string is this import path, with or without an extension. */
+const isPath = (node: Node, path: string) => `${stringOf(node)}.`.startsWith(`${path}.`);
+
 export function importsFrom(code: string, path: string): boolean {
-  return ['"', "'", "."].some((end) => withoutComments(code).includes(path + end));
+  if (!parseModule(code).isParsed) return code.includes(path);
+  return findNodes(code, "StringLiteral").some((node) => isPath(node, path));
+}
+
+/** Whether the code passes the default export of a module to `app.route("/", …)`. */
+export function mountsAtRoot(code: string, path: string): boolean {
+  if (!parseModule(code).isParsed) return code.includes(path);
+  const names = findNodes(code, "ImportDeclaration")
+    .flatMap(({ source, specifiers }) => (isPath(source, path) ? specifiers : []))
+    .map(({ local }) => local.name);
+  return findRegistrations({ path: "", text: code }).some(
+    (one) =>
+      one.method === "route" && one.path === "/" && names.includes(nameOf(one.handlers[0]) ?? ""),
+  );
 }
 
 /** Adds names to the list in `patterns: [a, b]`. */
 export function addToPatterns(code: string, names: readonly string[]): string | null {
-  const [list, second] = withoutComments(code).matchAll(/\bpatterns:\s*\[[\w\s,]*\w(?=[\s,]*\])/g);
-  if (list === undefined || second !== undefined) return null;
-  const at = list.index + list[0].length;
-  return code.slice(0, at) + names.map((name) => `, ${name}`).join("") + code.slice(at);
+  const [list, second] = findNodes(code, "ObjectExpression")
+    .map((options) => propertyOf(options, "patterns"))
+    .filter((value) => value?.type === "ArrayExpression");
+  const last = list?.elements.at(-1);
+  if (last?.type !== "Identifier" || last.extra?.["parenthesized"] || second) return null;
+  return insert(code, rangeOf(last).end, names.map((name) => `, ${name}`).join(""));
 }
 
 /** Passes the default export through a function. It must be an object of handlers, and not a class. */
 export function wrapDefaultExport(code: string, wrapper: string): string | null {
-  const active = withoutComments(code);
+  if (mentions(code, wrapper)) return null;
+  const [statement] = findNodes(code, "ExportDefaultDeclaration");
+  if (statement === undefined) return wrapReExport(code, wrapper);
+  const { declaration } = statement;
+  if (mayBeClass(code, withoutTypes(declaration))) return null;
+  const { start, end } = rangeOf(declaration);
+  if (declaration.type === "Identifier")
+    return insert(insert(code, end, ")"), start, `${wrapper}(`);
+  const keywords = {
+    start: rangeOf(statement).start,
+    end: Number(declaration.extra?.["parenStart"] ?? start),
+  };
+  return wrapAtEnd(code, wrapper, { ...keywords, declare: (name) => `const ${name} = ` });
+}
+
+/** Wrapping copies an object's own properties, which would lose the methods of a class and of its instances. */
+function mayBeClass(code: string, node: Node | undefined): boolean {
+  const named = node && "callee" in node ? node.callee : node;
+  const { type = "" } = findDeclared(code, nameOf(named)) ?? node ?? {};
+  return type.startsWith("Class") || type === "FunctionDeclaration";
+}
+
+/** Handles `export { default } from "…"`. */
+function wrapReExport(code: string, wrapper: string): string | null {
+  const found = findNodes(code, "ExportNamedDeclaration").find(
+    ({ specifiers: [only, other] }) =>
+      !other &&
+      only?.type === "ExportSpecifier" &&
+      [only.local, only.exported].every((one) => nameOf(one) === "default"),
+  );
+  if (!found?.source) return null;
+  const keywords = { start: rangeOf(found).start, end: rangeOf(found.source).start };
+  return wrapAtEnd(code, wrapper, { ...keywords, declare: (name) => `import ${name} from ` });
+}
+
+/** Replaces the keywords of an export with those of a declaration, and exports the wrapped variable at the end. */
+function wrapAtEnd(
+  code: string,
+  wrapper: string,
+  { start, end, declare }: { start: number; end: number; declare: (name: string) => string },
+): string | null {
   const name = ["worker", "appWorker"].find((one) => !mentions(code, one));
-  const [found, second] = active.matchAll(/^export (?:default\s|\{ default \} from)/gm);
-  if (found === undefined || second !== undefined || mentions(code, wrapper)) return null;
-  const [before, after] = [code.slice(0, found.index), code.slice(found.index + found[0].length)];
-  const [, first = ""] = /^\s*(?:new\s+)?([\w$]+)/.exec(after) ?? [];
-  const isClass = new RegExp(String.raw`\b(?:class|function)\s+${first}\b`).test(active);
-  if (["abstract", "async", "class", "function"].includes(first) || (first && isClass)) return null;
-  if (/^[\w$]+(?:;|\s*$)/.test(after))
-    return `${before}export default ${wrapper}(${first})${after.slice(first.length)}`;
   if (name === undefined) return null;
-  const declaration = found[0].endsWith("from") ? `import ${name} from` : `const ${name} = `;
-  return addAtEnd(before + declaration + after, [`export default ${wrapper}(${name});`]);
+  const declared = code.slice(0, start) + declare(name) + code.slice(end);
+  return addAtEnd(declared, [`export default ${wrapper}(${name});`]);
 }

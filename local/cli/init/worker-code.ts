@@ -12,11 +12,12 @@ import {
   type Usage,
 } from "../project/app-needs.ts";
 import { asText } from "../project/config-file.ts";
-import { DEFAULT_PATTERNS, usesExampleGuard } from "../project/example-routes.ts";
+import { DEFAULT_PATTERNS } from "../project/example-routes.ts";
 import { OUTPUT_PATH } from "../project/framework.ts";
 import { hasNodeAstroAdapter } from "../project/invocation.ts";
 import { isOwnClass, type Project, setting, usesCf, variable } from "../project/project.ts";
 import { readSourceFiles, withoutComments } from "../project/sources.ts";
+import { parseModule } from "../project/syntax.ts";
 import * as code from "./code-edits.ts";
 import { planFramework } from "./framework-config.ts";
 import { importsMonitoring, planMonitoring } from "./monitoring.ts";
@@ -71,10 +72,8 @@ export function planCode(plan: Plan, project: Project, additions: Additions): Wo
   // A Worker that `init` has scaffolded has the patterns' files in `src`, and routes to them in its entry.
   const isScaffolded =
     isNew ||
-    [...PATTERNS.map(({ id }) => id), "tooling"].some(
-      (id) =>
-        code.importsFrom(text, `${importPath(entry, "src")}/${id}`) &&
-        new RegExp(String.raw`\bapp\.route\(["']/["'], ${files.toCamelCase(id)}\)`).test(text),
+    [...PATTERNS.map(({ id }) => id), "tooling"].some((id) =>
+      code.mountsAtRoot(text, `${importPath(entry, "src")}/${id}`),
     );
   const dir = isScaffolded ? "src" : posix.join(posix.dirname(entry), "kv-patterns");
   const from = importPath(entry, dir);
@@ -149,8 +148,12 @@ export function planCode(plan: Plan, project: Project, additions: Additions): Wo
       .filter((name) => !code.exportsName(text, name))
       .map((name) => `export { ${name} } from "edge-kv-patterns/durable-objects";`),
   ];
-  const isModule = /^export\b/m.test(text);
-  if (!isModule)
+  const { isParsed, statements } = parseModule(text);
+  const isModule = statements.some(({ type }) => type.startsWith("Export"));
+  if (!isParsed) {
+    const advice = `Could not parse ${entry}, so it is unchanged. Fix any syntax error, and run init again.`;
+    plan.leave(exports.length === 0 ? advice : formatSection(`${advice} It needs:`, exports));
+  } else if (!isModule)
     plan.leave(
       `${entry} exports nothing, but Durable Objects need an ES module. Convert it to \`export default { fetch }\`, then run init again.`,
     );
@@ -168,7 +171,9 @@ export function planCode(plan: Plan, project: Project, additions: Additions): Wo
     objects: [
       ...new Set([...files.getObjectClasses(added), ...missingClasses, ...usage.exportedObjects]),
     ],
-    hasGuard: added.some((id) => usesExampleGuard([plan.read(`${dir}/${id}.ts`) ?? ""])),
+    hasGuard: added.some((id) =>
+      code.importsFrom(plan.read(`${dir}/${id}.ts`) ?? "", "./example-only"),
+    ),
     examplesPath,
     paths: [
       `${mountPaths(sources)[0] ?? TOOLING_PATH}/*`,

@@ -571,6 +571,16 @@ describe("an entry that cannot be edited", () => {
     expect(read("wrangler.jsonc")).not.toContain("LockServer");
   });
 
+  it("is left to the user if it does not parse", ({ expect }) => {
+    const code = "export default { fetch( };\n";
+    const { apply, read } = existing({ ...withMain("a.ts"), "a.ts": code });
+    expect(apply()).toEqual({
+      isComplete: false,
+      output: expect.stringContaining("Could not parse a.ts"),
+    });
+    expect(read("a.ts")).toBe(code);
+  });
+
   it("is not wrapped if it is a class", ({ expect }) => {
     const code = "export default class extends WorkerEntrypoint {}\n";
     const { apply, read } = existing({ ...withMain("a.ts"), "a.ts": code });

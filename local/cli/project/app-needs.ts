@@ -69,7 +69,7 @@ export const STORE_SETTINGS = {
 } as const;
 
 const IMPORT =
-  /\b(?:import|export)\s+([^;"']*?)\s*from\s*["']edge-kv-patterns(?:\/([\w-]+))?["']|\b(?:import|require)\(\s*["']edge-kv-patterns(?:\/([\w-]+))?["']/g;
+  /\b(?:import|export)\b\s*([^;"']*?)\s*from\s*["']edge-kv-patterns(?:\/([\w-]+))?["']|\b(?:import|require)\(\s*["']edge-kv-patterns(?:\/([\w-]+))?["']/g;
 /** Imports that need no store: types, and the better-auth adapter, which uses whichever store it is given. */
 const STORELESS_IMPORT =
   /^type\s[\s\S]*|\btype\s+\w+(?:\s+as\s+\w+)?|\bsecondaryStorage\b(?:\s+as\s+\w+)?/g;
@@ -109,11 +109,11 @@ export function detectUsage(sources: readonly string[]): Usage {
   const classes = imports
     .filter(({ entry }) => entry === "durable-objects")
     .flatMap(({ names }) => names.match(/(?<!\bas\s+)\b[A-Z]\w+\b(?!\s+as\b)/g) ?? []);
-  const hasConsumers = mentions(/\bStreamMonitor\s*=\s*consumers\b/);
+  const hasConsumers = isImported("consumers");
   return {
     patterns,
     exportedObjects: [...new Set([...classes, ...(hasConsumers ? ["StreamMonitor"] : [])])].filter(
-      (name) => mentions(new RegExp(String.raw`\bexport\s+(?:const\s+|\{[^}]*)\b${name}\b`)),
+      (name) => mentions(new RegExp(String.raw`\bexport\s*(?:const\s+|\{[^}]*)\b${name}\b`)),
     ),
     needsRedis: patterns.some(needsRedis) || isImported("upstash-ratelimit"),
     callsRedis: mentions(/UPSTASH_REDIS_REST_URL|["']@upstash\/redis\b/),
@@ -172,9 +172,9 @@ function findImports(source: string): { readonly entry: string; readonly names: 
 
 const PATH = String.raw`["'](\/[^"']+)["']`;
 const MOUNT = new RegExp(
-  String.raw`\.route\(\s*${PATH},\s*tooling\(|\b(?:tooling|withTooling)\([\s\S]*?\bpath:\s*${PATH}`,
+  String.raw`\.route\(\s*${PATH}\s*,\s*tooling\(|\b(?:tooling|withTooling)\([\s\S]*?\bpath:\s*${PATH}`,
 );
-const MONITORING = new RegExp(String.raw`\.route\(\s*${PATH},\s*monitoring\(`);
+const MONITORING = new RegExp(String.raw`\.route\(\s*${PATH}\s*,\s*monitoring\(`);
 
 /** Returns the candidate paths of the tooling mount, most likely first. */
 export function mountPaths(sources: readonly string[]): string[] {
@@ -191,7 +191,7 @@ export function monitoringPaths(sources: readonly string[]): string[] {
 
 /** Whether this is the `routes.ts` of an `init` before 0.5.0, whose `withPatterns` passes no health check to its app. */
 export function hidesHealthRoutes(code: string): boolean {
-  return code.includes("function withPatterns") && !/\bapp\.routes\b|\/health\b/.test(code);
+  return code.includes("function withPatterns") && !/\.routes\b|\/health\b/.test(code);
 }
 
 /**
@@ -211,7 +211,7 @@ function servedPaths(
       const path = findOwnPath(text);
       if (path === undefined) return [];
       const owner = new RegExp(String.raw`\b(\w+)\s*\.route\([^,]+,\s*${entry}\(`).exec(text)?.[1];
-      const parents = owner ? findPaths(String.raw`\.route\(\s*${PATH},\s*${owner}\s*\)`) : [];
+      const parents = owner ? findPaths(String.raw`\.route\(\s*${PATH}\s*,\s*${owner}\s*\)`) : [];
       return [...findPaths(String.raw`\.basePath\(\s*${PATH}`), ""].flatMap((base) =>
         [...parents, ""].map((parent) => `${base}${parent}${path}`.replace(/\/+/g, "/")),
       );

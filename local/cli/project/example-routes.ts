@@ -1,7 +1,11 @@
 /** @module Finds the example routes of `init`, from any of its versions, that a project would serve in a deployment. */
+import { basename } from "node:path";
+import type { Node } from "@babel/types";
 import { PATTERNS, type PatternId } from "../../../shared/patterns.ts";
-import { findRegistrations, mayBeGuarded } from "./hono-routes.ts";
-import type { SourceFile } from "./sources.ts";
+import { findDefinition, isImportedAs } from "./definitions.ts";
+import { findRegistrations, mayBeGuarded, type Registration } from "./hono-routes.ts";
+import { findUnparsed, type SourceFile } from "./sources.ts";
+import { findNodes, nameOf, nodesIn, parseModule, stringOf, withoutTypes } from "./syntax.ts";
 
 /** The variable that turns on the routes behind `exampleOnly`. */
 export const EXAMPLES_VARIABLE = "KV_EXAMPLES";
@@ -23,72 +27,126 @@ export const SAMPLE_REQUESTS: Readonly<Record<PatternId, `${"GET" | "POST"} /${s
   "sharding-replica": "POST /shards/visits/home",
 };
 
-/** Matches a handler, without its whitespace, that signs in the user whom its URL names and checks nothing first. */
-const OPEN_SIGN_IN =
-  /^async\(?c\)?=>\{constuserId=c\.req\.param\(.name.\);?awaitsignIn(?:OrThrow)?\(c,/;
+export function usesExampleGuard(files: readonly SourceFile[]): boolean {
+  if (!files.some(({ text }) => text.includes(EXAMPLES_VARIABLE))) return false;
+  return files
+    .filter(({ text }) => /hono|exampleOnly/i.test(text))
+    .some(
+      (file) =>
+        // `dev` sets the variable once, and the user may fix a syntax error afterwards.
+        !parseModule(file.text).isParsed ||
+        findRegistrations(file).some((route) => isExampleOnly(route, files)),
+    );
+}
 
-export function usesExampleGuard(sources: readonly string[]): boolean {
-  return sources.some((text) => /\bexampleOnly\s*,/.test(text));
+/** Recognizes the guard by its name or, if it has been renamed, by the variable that it reads. */
+function isExampleOnly({ handlers, file }: Registration, files: readonly SourceFile[]): boolean {
+  const isVariable = (node: Node) => (nameOf(node) ?? stringOf(node)) === EXAMPLES_VARIABLE;
+  return handlers.some((handler) => {
+    const { node } = findDefinition(handler, file, files);
+    return nameOf(handler) === "exampleOnly" || (node && nodesIn(node).some(isVariable));
+  });
 }
 
 /**
  * The value with which `dev` turns on the examples. Guards accept "local" only for local hostnames, so it opens nothing
  * if it is uploaded. Those that 0.4.0 wrote accept only "true".
  */
-export function examplesValue(sources: readonly string[]): "local" | "true" {
-  const guards = sources.filter(
-    (text) => text.includes(EXAMPLES_VARIABLE) && /== ?["'](?:true|local)["']/.test(text),
-  );
-  return guards.length > 0 && guards.every((text) => /["']local["']/.test(text)) ? "local" : "true";
+export function examplesValue(files: readonly SourceFile[]): "local" | "true" {
+  const guards = files
+    .filter(({ text }) => text.includes(EXAMPLES_VARIABLE))
+    .map(({ text }) => findNodes(text, "BinaryExpression").map(({ right }) => stringOf(right)))
+    .filter((values) => values.includes("true") || values.includes("local"));
+  return guards.length > 0 && guards.every((values) => values.includes("local")) ? "local" : "true";
 }
 
 /** Finds a served sign-in example whose handler checks no password. One without any guard takes precedence. */
 export function findOpenSignIn(
   files: readonly SourceFile[],
 ): { readonly path: string; readonly mayBeGuarded: boolean } | undefined {
+  const hasUnknownMounts = findUnparsed(files).some(({ text }) => text.includes(".route("));
   const found = files
     .filter((file) => file.text.includes("signIn") && isServed(file, files))
     .flatMap(findRegistrations)
     .filter(
-      ({ handlers }) =>
-        OPEN_SIGN_IN.test(handlers.at(-1) ?? "") && !handlers.includes("exampleOnly"),
+      (route) =>
+        route.method !== "get" && signsInUnchecked(route, files) && !isExampleOnly(route, files),
     )
-    .map((route) => ({ path: route.file.path, mayBeGuarded: mayBeGuarded(route, files) }));
+    .map((route) => ({
+      path: route.file.path,
+      mayBeGuarded: hasUnknownMounts || mayBeGuarded(route, files),
+    }));
   return found.find((one) => !one.mayBeGuarded) ?? found[0];
+}
+
+/**
+ * Whether the handler starts as the example does, whatever its names and types:
+ *
+ *     const userId = c.req.param("name");
+ *     await signInOrThrow(c, { userId });
+ */
+function signsInUnchecked(route: Registration, files: readonly SourceFile[]): boolean {
+  const { node, file } = findDefinition(route.handlers.at(-1), route.file, files);
+  if (!node || !("params" in node && "body" in node) || node.body.type !== "BlockStatement")
+    return false;
+  const [first, second] = node.body.body.filter(({ type }) => !type.startsWith("TS"));
+  if (first?.type !== "VariableDeclaration" || second?.type !== "ExpressionStatement") return false;
+  const [user, other] = first.declarations;
+  const [read, awaited] = [withoutTypes(user?.init), withoutTypes(second.expression)];
+  const signIn = awaited?.type === "AwaitExpression" ? withoutTypes(awaited.argument) : undefined;
+  if (other || read?.type !== "CallExpression" || signIn?.type !== "CallExpression") return false;
+  return (
+    nameOf(read.callee) === `${nameOf(node.params[0])}.req.param` &&
+    ["signIn", "signInOrThrow"].includes(findDefinition(signIn.callee, file, files).name ?? "") &&
+    // An argument that awaits something may be checking the password.
+    !nodesIn(signIn).some(({ type }) => type === "AwaitExpression")
+  );
 }
 
 /** Returns the paths of the files that serve a `--with` example without any middleware. */
 export function findOpenExamples(files: readonly SourceFile[]): string[] {
   return PATTERNS.flatMap(({ id }) => {
     if (DEFAULT_PATTERNS.includes(id)) return [];
-    const prefix = SAMPLE_REQUESTS[id].split("/")[1];
-    const route = new RegExp(String.raw`^app\.\w+\(["']/${prefix}\b[^,]*,\s*async\b`, "m");
+    const isOpen = ({ method, path, handlers }: Registration) =>
+      method !== "use" &&
+      path.split("/")[1] === SAMPLE_REQUESTS[id].split("/")[1] &&
+      handlers.length === 1;
     return files
-      .filter((file) => file.path.endsWith(`/${id}.ts`) && route.test(file.text))
+      .filter((file) => file.path.endsWith(`/${id}.ts`) && findRegistrations(file).some(isOpen))
       .filter((file) => isServed(file, files))
       .map(({ path }) => path);
   });
 }
 
 /** A file that the user has renamed counts as served, because a framework may load it without an import. */
-function isServed({ path }: SourceFile, files: readonly SourceFile[]): boolean {
-  const id = PATTERNS.find((one) => path.endsWith(`/${one.id}.ts`))?.id;
-  if (id === undefined) return true;
-  return files
-    .filter(({ text }) => usesModule(text, id))
-    .some(
-      (user) =>
-        !user.path.endsWith("kv-patterns/routes.ts") ||
-        files.some(({ text }) => usesModule(text, "routes")),
-    );
+function isServed(file: SourceFile, files: readonly SourceFile[]): boolean {
+  if (!PATTERNS.some(({ id }) => file.path.endsWith(`/${id}.ts`))) return true;
+  const usersOf = (module: SourceFile) => files.filter((one) => usesModule(one, module));
+  return usersOf(file).some(
+    (user) => !user.path.endsWith("kv-patterns/routes.ts") || usersOf(user).length > 0,
+  );
 }
 
-/** Whether the code loads the project's module of this name, other than by an unused import or to export a class. */
-function usesModule(code: string, name: string): boolean {
-  const from = String.raw`["'](?!edge-kv-patterns/)[^"'\s]*/${name}(?:\.[jt]s)?["']`;
-  const staticImport = new RegExp(String.raw`\bimport\s([^;"']+)\sfrom\s*${from}`);
-  const classExport = new RegExp(String.raw`\bexport\s*\{\s*[A-Z]\w+\s*\}\s*from\s*${from}`);
-  const names = staticImport.exec(code)?.[1]?.match(/\w+/g) ?? [];
-  const rest = code.replace(staticImport, "").replace(classExport, "");
-  return new RegExp([from, ...names.map((one) => String.raw`\b${one}\b`)].join("|")).test(rest);
+/** Whether a file loads a module, other than by an unused import or to export a class. */
+function usesModule(user: SourceFile, module: SourceFile): boolean {
+  if (!user.text.includes(basename(module.path, ".ts"))) return false;
+  const isModule = (source?: Node | null) => isImportedAs(stringOf(source) ?? "", user)(module);
+  const isUsed = ({ local }: { local: Node }) =>
+    findNodes(user.text, "Identifier").some(
+      ({ name, start }) => name === nameOf(local) && start !== local.start,
+    );
+  return parseModule(user.text).nodes.some((node) => {
+    if (node.type === "CallExpression")
+      return (
+        ["Import", "require"].includes(nameOf(node.callee) ?? node.callee.type) &&
+        isModule(node.arguments[0])
+      );
+    if (!("source" in node) || !isModule(node.source)) return false;
+    if (node.type === "ImportDeclaration")
+      return node.specifiers.length === 0 || node.specifiers.some(isUsed);
+    return (
+      node.type !== "ExportNamedDeclaration" ||
+      node.specifiers.some(({ exported }) => !/^[A-Z]/.test(nameOf(exported) ?? ""))
+    );
+  });
 }

@@ -1,9 +1,12 @@
 /**
  * @module
- * Finds the routes in a Hono app's source text, and the middleware in front of them. It matches brackets and follows
- * imports by name, so it misses whatever is registered in a less direct way.
+ * Finds the routes in a Hono app's source, and the middleware in front of them. It runs no code, so it misses whatever
+ * is registered in a less direct way.
  */
+import type { Node } from "@babel/types";
+import { findDefinition } from "./definitions.ts";
 import type { SourceFile } from "./sources.ts";
+import { findDeclared, findNodes, nameOf, rangeOf, stringOf, withoutTypes } from "./syntax.ts";
 
 /** A call such as `app.use(path, …handlers)`. */
 export interface Registration {
@@ -12,59 +15,48 @@ export interface Registration {
   /** The app's variable, or undefined if it is not known. */
   readonly app: string | undefined;
   readonly method: string;
+  /** Empty if it is computed. */
   readonly path: string;
-  /** The code of each handler, without whitespace and comments. */
-  readonly handlers: readonly string[];
+  readonly handlers: readonly Node[];
 }
 
-/** The lookbehind skips a call in a trailing comment. */
-const CALL = /(?:\b(\w+)\s*)?\.(use|all|post|route)\((?<![\s;]\/\/.*)/g;
-const TOKEN = /\/\/.*|\/\*[\s\S]*?\*\/|(["'])(?:\\.|(?!\1)[^\\\n])*\1|`[^`]*`|\S/g;
-/** The start of a top-level statement, and the app that it creates or calls. */
-const STATEMENT = /^(?:(?:export )?const (\w+)\s*=\s*new Hono\b|(\w+)\s*\.|\w)/gm;
+const METHODS = ["use", "all", "get", "post", "route"];
 const NESTING_MAX = 5;
 
 /** The modules whose middleware checks no password: ours, and Hono's except for these. */
 const HARMLESS_MODULE =
-  /^edge-kv-patterns\b|^hono\/(?!.*auth|jw[tk]|ip-restriction|combine|factory)/;
+  /^edge-kv-patterns\b|^hono\/(?!.*auth|jw[tk]|ip-restriction|combine|factory|validator)/;
 
 export function findRegistrations(file: SourceFile): Registration[] {
-  return [...file.text.matchAll(CALL)].map(({ 0: call, 1: app, 2: method = "", index }) => {
-    const args = splitArguments(file.text.slice(index + call.length));
-    const path = /^["'`](.*).$/.exec(args[0] ?? "")?.[1];
-    const handlers = path === undefined && method === "use" ? args : args.slice(1);
-    return {
-      file,
-      offset: index,
-      app: app ?? findChainedApp(file.text.slice(0, index + 1)),
-      method,
-      path: path ?? (method === "use" ? "*" : ""),
-      handlers,
-    };
+  return findNodes(file.text, "CallExpression").flatMap((call) => {
+    const { callee, arguments: args } = call;
+    const method = callee.type === "MemberExpression" ? nameOf(callee.property) : undefined;
+    if (method === undefined || !METHODS.includes(method)) return [];
+    const path = stringOf(args[0]) ?? stringOf(findDeclared(file.text, nameOf(args[0])));
+    const isAppWide = method === "use" && path === undefined;
+    const route = isAppWide
+      ? { path: "*", handlers: args }
+      : { path: path ?? "", handlers: args.slice(1) };
+    return { file, offset: rangeOf(call).end, app: findApp(call, file), method, ...route };
   });
 }
 
-/** @param code the text up to a call within a chain of calls */
-function findChainedApp(code: string): string | undefined {
-  const [, created, called] = [...code.matchAll(STATEMENT)].at(-1) ?? [];
-  return created ?? called;
+/** Returns the variable with which a chain of calls starts, or to which its `new Hono()` is assigned. */
+function findApp(call: Node, { text }: SourceFile): string | undefined {
+  const start = chainStart(call);
+  const owner = findNodes(text, "VariableDeclarator").find(
+    ({ init }) => chainStart(init) === start,
+  );
+  return nameOf(start) ?? nameOf(owner?.id);
 }
 
-/** @param code the text after a call's opening parenthesis */
-function splitArguments(code: string): string[] {
-  const args = [""];
-  let depth = 0;
-  for (const [token] of code.matchAll(TOKEN)) {
-    if ("([{".includes(token)) depth += 1;
-    if (")]}".includes(token)) depth -= 1;
-    if (depth < 0) break;
-    if (token === "," && depth === 0) args.push("");
-    else if (!/^\/[/*]/.test(token)) args[args.length - 1] += token;
-  }
-  return args.filter((arg) => arg !== "");
+function chainStart(expression: Node | null | undefined): Node | undefined {
+  const node = withoutTypes(expression);
+  if (node?.type !== "CallExpression" || node.callee.type !== "MemberExpression") return node;
+  return chainStart(node.callee.object);
 }
 
-/** Whether every request to this route first passes middleware that might check credentials. */
+/** Whether every POST to this route first passes middleware that might check credentials. */
 export function mayBeGuarded(
   route: Registration,
   files: readonly SourceFile[],
@@ -72,17 +64,17 @@ export function mayBeGuarded(
 ): boolean {
   const { file, app, path } = route;
   const earlier = findRegistrations(file)
-    .filter((one) => one.offset < route.offset && one.method !== "route")
+    .filter((one) => one.offset < route.offset && !["route", "get"].includes(one.method))
     .filter((one) => (!app || !one.app || one.app === app) && covers(one, path));
   const middleware = [
     ...earlier.flatMap(({ handlers }) => handlers),
     ...route.handlers.slice(0, -1),
   ];
-  if (middleware.some((code) => !isHarmless(code, file, files))) return true;
-  const mounts =
-    depth < NESTING_MAX
-      ? files.flatMap(findRegistrations).filter((one) => isMountOf(one, route))
-      : [];
+  if (middleware.some((node) => !isHarmless(node, file, files))) return true;
+  const mounts = files
+    .filter(({ text }) => depth < NESTING_MAX && text.includes("route"))
+    .flatMap(findRegistrations)
+    .filter((one) => isMountOf(one, route, files));
   return (
     mounts.length > 0 &&
     mounts.every((mount) =>
@@ -100,38 +92,22 @@ function covers(middleware: Registration, path: string): boolean {
 }
 
 function isMountOf(
-  { file, method, handlers: [name = ""] }: Registration,
+  mount: Registration,
   route: Registration,
+  files: readonly SourceFile[],
 ): boolean {
-  if (method !== "route") return false;
-  if (file === route.file) return name === route.app;
-  return moduleName(findImport(name, file)?.from) === moduleName(route.file.path);
+  const [mounted] = mount.handlers;
+  if (mount.method !== "route") return false;
+  if (mount.file === route.file) return nameOf(mounted) === route.app;
+  return findDefinition(mounted, mount.file, files).file === route.file;
 }
-
-const moduleName = (path = "") => /([^/]+?)(?:\/index)?(?:\.[cm]?[jt]sx?)?$/.exec(path)?.[1];
 
 /** Recognizes `cors(…)`, and `limit` after `const limit = rateLimit(…)`, also in another of the project's files. */
-function isHarmless(code: string, file: SourceFile, files: readonly SourceFile[]): boolean {
-  const [name] = /^\w+/.exec(code) ?? [];
-  if (name === undefined) return false;
-  const factory = new RegExp(String.raw`\bconst ${name}\b[^=\n]*=\s*(\w+)[(<]`).exec(
-    file.text,
-  )?.[1];
-  const imported = findImport(factory ?? name, file);
-  if (imported === undefined) return false;
-  if (HARMLESS_MODULE.test(imported.from)) return true;
-  const others = files.filter((one) => one !== file);
-  const modules = others.filter(({ path }) => moduleName(path) === moduleName(imported.from));
-  return modules.length > 0 && modules.every((one) => isHarmless(imported.name, one, others));
-}
-
-/** Returns the module from which a name is imported or re-exported, and its name there. */
-function findImport(name: string, { text }: SourceFile) {
-  const imports = [
-    ...text.matchAll(/\b(?:import\s|export\s*(?=\{[^}]*\}\s*from))([^;"']+)from\s*["']([^"']+)/g),
-  ];
-  const [, names = "", from] =
-    imports.find(([, list = ""]) => list.split(/[^\w$]+/).includes(name)) ?? [];
-  const alias = [...names.matchAll(/(\w+)\s+as\s+(\w+)/g)].find(([, , local]) => local === name);
-  return from === undefined ? undefined : { from, name: alias?.[1] ?? name };
+function isHarmless(middleware: Node, file: SourceFile, files: readonly SourceFile[]): boolean {
+  const found = findDefinition(middleware, file, files);
+  const { from = "" } =
+    found.node?.type === "CallExpression"
+      ? findDefinition(found.node.callee, found.file, files)
+      : found;
+  return HARMLESS_MODULE.test(from);
 }

@@ -4,6 +4,7 @@
  */
 import { readdirSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
+import { parseModule, rangeOf } from "./syntax.ts";
 
 const SOURCE_FILE = /\.(?:[cm]?[jt]sx?|svelte|vue|astro)$/;
 const NON_APP_FILE = /\.(?:d|test|spec)\.\w+$/;
@@ -13,19 +14,37 @@ const FILES_MAX = 20_000;
 /** Larger files are assumed to be generated. */
 const FILE_MAX_BYTES = 512 * 1024;
 
+/** Only code with routes or with calls into this package is parsed, because a project may have thousands of files. */
+const WORTH_PARSING = /edge-kv-patterns|\bhono\b|\.route\(/;
+
 /**
- * Replaces comments that start a line with spaces, so that offsets stay the same. Trailing comments are left alone,
- * because they could be part of a string.
+ * Replaces comments with spaces, so that offsets stay the same. In code that is not parsed, trailing comments are left
+ * alone, because they could be part of a string.
  */
 export function withoutComments(code: string): string {
-  return code.replace(/^[ \t]*(?:\/\/.*|\/\*[\s\S]*?\*\/)/gm, (comment) =>
-    comment.replace(/[^\r\n]/g, " "),
+  const blank = (comment: string) => comment.replace(/[^\r\n]/g, " ");
+  if (!WORTH_PARSING.test(code) || !parseModule(code).isParsed)
+    return code.replace(/^[ \t]*(?:\/\/.*|\/\*[\s\S]*?\*\/)/gm, blank);
+  return parseModule(code)
+    .comments.map(rangeOf)
+    .reduce(
+      (text, { start, end }) =>
+        text.slice(0, start) + blank(code.slice(start, end)) + text.slice(end),
+      code,
+    );
+}
+
+/** Lists the modules whose routes are unknown, because they do not parse. */
+export function findUnparsed(files: readonly SourceFile[]): SourceFile[] {
+  return files.filter(
+    ({ path, text }) =>
+      /[jt]sx?$/.test(path) && WORTH_PARSING.test(text) && !parseModule(text).isParsed,
   );
 }
 
 export interface SourceFile {
   readonly path: string;
-  /** Without comment lines. */
+  /** Without comments. */
   readonly text: string;
 }
 

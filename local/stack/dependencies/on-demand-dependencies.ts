@@ -22,7 +22,12 @@ interface Part {
  * The packages that read and edit a user's project. They are also regular dependencies, for the commands that install
  * no parts.
  */
-export const PROJECT_PARSERS = ["diff", "jsonc-parser", "toml-eslint-parser"] as const;
+export const PROJECT_PARSERS = [
+  "@babel/parser",
+  "diff",
+  "jsonc-parser",
+  "toml-eslint-parser",
+] as const;
 
 export const PARTS = {
   libraries: {
