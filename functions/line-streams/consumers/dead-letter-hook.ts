@@ -10,7 +10,7 @@
  */
 import { wakeBy } from "../../../durable-objects/set-alarm.ts";
 import { readRows, type Sql } from "../../../durable-objects/sql.ts";
-import { retryDelayMs } from "../../../shared/client/consumer/poll-loop.ts";
+import { retryDelayMs } from "../../../shared/client/consumer/retry-delay.ts";
 import { runWithTimeout } from "../../../shared/client/consumer/watchdog.ts";
 import type { Clock } from "../../../shared/kernel/time.ts";
 import type { StreamsContext } from "../context.ts";

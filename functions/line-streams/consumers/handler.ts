@@ -8,7 +8,8 @@
  */
 
 import { toFailure } from "../../../shared/client/consumer/failure.ts";
-import { type Message, retryDelayMs } from "../../../shared/client/consumer/poll-loop.ts";
+import type { Message } from "../../../shared/client/consumer/poll-loop.ts";
+import { redeliveryDelayMs, retryDelayMs } from "../../../shared/client/consumer/retry-delay.ts";
 import { Watchdog } from "../../../shared/client/consumer/watchdog.ts";
 import { isUpstreamSubrequestLimit } from "../../../shared/kernel/errors.ts";
 import { after, type Clock, type Random } from "../../../shared/kernel/time.ts";
@@ -31,6 +32,7 @@ export interface HandlerHost {
   readonly clock: Clock;
   readonly random: Random;
   readonly visibilityMs: number;
+  readonly maxDeliveries: number;
   /** Pauses new calls for this long. */
   pause(forMs: number): void;
 }
@@ -133,7 +135,8 @@ export class Handler {
   async #retryCall(message: Message, error: unknown): Promise<void> {
     const fetcher = this.#fetcher;
     const call = this.#calls.get(message);
-    const delayMs = retryDelayMs(fetcher.declared.retryMs, message.deliveries);
+    const settings = { retryMs: fetcher.declared.retryMs, maxDeliveries: this.#host.maxDeliveries };
+    const delayMs = redeliveryDelayMs(error, message, settings);
     const nack: Settlement = { kind: "nack", delayMs, failure: toFailure(error) };
     if (call === undefined) return await fetcher.settle(message, nack);
     if (!reportsSubrequestLimit(error) && !fetcher.budget.wasLoweredDuring(call)) {

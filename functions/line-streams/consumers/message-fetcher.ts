@@ -21,6 +21,7 @@ import { type Delivery, fetchMessages, REPORT_NEXT_DUE } from "../poll.ts";
 import { withConsumerSlot } from "../reassignments.ts";
 import { limitDifferences } from "../topic-config.ts";
 import { putTopic, readTopic } from "../topics.ts";
+import type { CrashIsolation } from "./crash-isolation.ts";
 import { KeyLimit } from "./key-concurrency.ts";
 import { type ConsumerDefinition, getTopicOptions } from "./registry.ts";
 import type { ConsumedGroup } from "./schedule-wakeup.ts";
@@ -72,6 +73,7 @@ const DEFINITION_STORAGE_KEY = "defined";
 
 export interface FetcherHost {
   readonly storage: SyncKvStorage;
+  readonly isolation: CrashIsolation | null;
   /** Creates a context with a fresh deadline. */
   createContext(): StreamsContext;
   /** Sets an immediate alarm, and resolves when it has fired. */
@@ -217,7 +219,10 @@ export class MessageFetcher {
       waitMs: REPORT_NEXT_DUE,
       config: this.#assumedConfig,
       alertOnDeadLetters: this.declared.alertOnDeadLetters ?? false,
-      onDeadLetter: (id: string) => this.#host.expectDeadLetter(id, 0),
+      onDeadLetter: (id: string) => {
+        this.#host.isolation?.forget(id);
+        this.#host.expectDeadLetter(id, 0);
+      },
     };
     const result = await this.#send("line-streams.poll", (context) =>
       withConsumerSlot(context, fetchOptions, context.attempts, () =>
@@ -239,7 +244,7 @@ export class MessageFetcher {
       throw new NotConfigured(
         `The group ${topic}.${group} cannot fetch messages: ${result.kind}. It will retry.`,
       );
-    const admitted = (await this.#keyLimit?.admit(result.messages, capacity)) ?? result.messages;
+    const admitted = await this.#admit(result.messages, capacity);
     // Messages that are blocked by a running handler are fetched when that handler finishes.
     const blockedMs = this.#isOrdered && !holdsNoMessages ? Infinity : BLOCKED_REFETCH_MS;
     return {
@@ -248,6 +253,14 @@ export class MessageFetcher {
       dueInMs: result.dueInMs === 0 ? blockedMs : (result.dueInMs ?? Infinity),
       isDrained: result.isDrained === true && result.dueInMs !== 0,
     };
+  }
+
+  /** Returns the messages whose calls may start. The others go back to the group, and their delivery does not count. */
+  async #admit(fetched: readonly Delivery[], capacity: number): Promise<readonly Delivery[]> {
+    const allowed = (await this.#keyLimit?.admit(fetched, capacity)) ?? fetched;
+    const giveBack = (others: readonly Delivery[]) => this.#settleAll(others, { kind: "return" });
+    const { visibilityMs } = this.declared;
+    return (await this.#host.isolation?.admit(allowed, visibilityMs, giveBack)) ?? allowed;
   }
 
   #toMessage(delivery: Delivery): Message {

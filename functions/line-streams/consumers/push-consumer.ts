@@ -8,7 +8,7 @@
  *    empty or took the group's last messages, which are now acknowledged. It leaves an alarm for the next due message,
  *    the end of a scheduled wake-up (`schedule-wakeup.ts`) or the next call of `onDeadLetter`, and otherwise none.
  * 3. An alarm never waits for a handler, because the run continues in the background. A slow handler therefore blocks
- *    no other message.
+ *    no other message, except after a crash (`crash-isolation.ts`).
  * 4. Every wake-up is followed by an alarm, and no fetch starts in between. Cloudflare allows 16 nested calls between
  *    objects, counted from an object's latest event, so handlers that send to their own topic or to each other's would
  *    otherwise go one level deeper with each message. An alarm resets both that depth and the subrequest count
@@ -27,6 +27,7 @@ import { createDirectService } from "../../library/patterns-of.ts";
 import { type Deps, depsFor } from "../../runtime/deps.ts";
 import { createContext } from "../http/request-context.ts";
 import { lineStreams } from "../index.ts";
+import { CrashIsolation } from "./crash-isolation.ts";
 import { DeadLetterHook } from "./dead-letter-hook.ts";
 import { Handler } from "./handler.ts";
 import { CONSUMER_NAME, MessageFetcher } from "./message-fetcher.ts";
@@ -57,6 +58,7 @@ export class PushConsumer {
   readonly #ctx: DurableObjectState;
   readonly #env: WorkerEnv;
   readonly #pause: WebhookPause;
+  readonly #isolation: CrashIsolation;
   #fetcher: MessageFetcher | undefined;
   #hook: DeadLetterHook | undefined;
   /** Stops the current run. Null between runs. */
@@ -74,6 +76,7 @@ export class PushConsumer {
     this.#ctx = ctx;
     this.#env = env;
     this.#pause = new WebhookPause(ctx.storage.kv);
+    this.#isolation = new CrashIsolation(ctx.storage, () => this.#createDeps().clock());
   }
 
   get hasGroup(): boolean {
@@ -136,7 +139,7 @@ export class PushConsumer {
         const untilMs = this.#shouldFetch ? startedAtMs : this.#getAnnouncedUntilMs(startedAtMs);
         return await this.#endRun({ untilMs, failures: 0 });
       }
-      const { visibilityMs, ordered: isOrdered } = group;
+      const { visibilityMs, maxDeliveries, ordered: isOrdered } = group;
       const service = this.#createSettleService(of);
       const dispatch: Dispatch = async (route, input) => {
         if (route.endsWith("/poll")) {
@@ -156,6 +159,7 @@ export class PushConsumer {
         random,
         pause,
         visibilityMs,
+        maxDeliveries,
       });
       await new Consumer(
         { request: requester(dispatch), clock: service.clock, path, visibilityMs },
@@ -166,13 +170,18 @@ export class PushConsumer {
           isOnePerPartition: true,
           parallel: fetcher.declared.parallel,
           retryMs: fetcher.declared.retryMs,
+          maxDeliveries,
           work: (message, signal) => handler.handle(message, signal),
           retry: (message, error) => handler.retry(message, error).then(() => this.#requestFetch()),
           onError: (error, message) => {
             this.#requestFetch();
             handler.report(error, message);
           },
-          onReleased: () => (this.#drainedState === null ? this.#requestFetch() : this.#resume()),
+          onReleased: (message) => {
+            this.#isolation.release(fetcher.getDelivery(message));
+            if (this.#drainedState === null) this.#requestFetch();
+            else this.#resume();
+          },
         },
       ).run(stopSignal);
     } catch (error) {
@@ -216,7 +225,8 @@ export class PushConsumer {
       await this.#endRun({ untilMs, failures: 0 });
       return [];
     }
-    const needsFetch = !isPaused && (this.#shouldFetch || holdsNoMessages);
+    const mayFetch = !isPaused && this.#isolation.allowsFetch;
+    const needsFetch = mayFetch && (this.#shouldFetch || holdsNoMessages);
     const capacity = Math.min(freeSlots, budget.room);
     if (!needsFetch || capacity === 0) {
       const resumed = new Promise<void>((resolve) => {
@@ -316,6 +326,8 @@ export class PushConsumer {
       nextAlarm: () => this.#nextAlarm(),
       expectDeadLetter: (id, inMs) => this.#expectDeadLetter(id, inMs),
       storage: storage.kv,
+      // A webhook runs none of the app's code here.
+      isolation: "handle" in declared ? this.#isolation : null,
     });
     const onDeadLetter = "handle" in declared ? declared.onDeadLetter : undefined;
     this.#hook =

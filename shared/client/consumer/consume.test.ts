@@ -1,5 +1,6 @@
 import { afterEach, beforeEach, describe, it, vi } from "vitest";
 import type { TypedCall } from "../call-types.ts";
+import { KvError } from "../problem.ts";
 import { consume } from "./consume.ts";
 import { PermanentError } from "./failure.ts";
 
@@ -73,6 +74,28 @@ describe("`consume`", () => {
       errors.map((error) => [error]),
     );
   });
+
+  it.for([9_999, 10_000])(
+    "delays a message in an outage, and pauses its slot for 10 s or until it stops (%i ms)",
+    async (afterMs, { expect }) => {
+      const { service, asked } = groupWith(1);
+      const request = vi.spyOn(service, "request");
+      const stop = new AbortController();
+      const cause = new KvError({ ...AWAY.error, storeDown: true });
+      const options = { ...GROUP, signal: stop.signal, onError: () => {} };
+      const consumed = consume(service, options, () => Promise.reject(new Error("", { cause })));
+      await vi.advanceTimersByTimeAsync(afterMs);
+      expect(request.mock.calls[2]).toMatchObject([
+        expect.any(String),
+        { body: { delayMs: 21_000 } },
+      ]);
+      const isPaused = afterMs < 10_000;
+      expect(asked.slice(2)).toEqual(isPaused ? ["nack"] : ["nack", "poll"]);
+      stop.abort();
+      if (!isPaused) await vi.runAllTimersAsync();
+      await consumed;
+    },
+  );
 
   it("ends with what `onError` throws, and keeps no message", async ({ expect }) => {
     const { service, asked } = groupWith(2);

@@ -3,17 +3,17 @@
  * The consumer loop: polls while it has free slots, and runs the handler on each message.
  */
 
-import { exponentialDelayMs } from "../../kernel/backoff.ts";
 import { traced } from "../../kernel/trace-hook.ts";
 import { PARTITIONS_MAX } from "../../protocols/line-streams/limits.ts";
 import { backoffMs, onAbort, pause } from "../abortable.ts";
 import type { Operations } from "../api.ts";
-import { PARALLEL_MAX, POLL_GRACE_MS, POLL_WAIT_MS, RETRY_MS_MAX } from "../limits.ts";
+import { PARALLEL_MAX, POLL_GRACE_MS, POLL_WAIT_MS } from "../limits.ts";
 import { mayBeUnsupported } from "../older-services.ts";
 import { type Problem, Refused } from "../problem.ts";
 import { type Acknowledge, acknowledger } from "./acknowledge.ts";
 import { deadLetterNotice, toFailure } from "./failure.ts";
 import { type ConsumerGroup, HeldMessages } from "./held-messages.ts";
+import { redeliveryDelayMs, skippedRetriesMs } from "./retry-delay.ts";
 
 type PollResponse = Operations["POST /line-streams/topics/{topic}/groups/{group}/poll"]["data"];
 export type Message = PollResponse["messages"][number];
@@ -23,6 +23,7 @@ export interface ConsumerOptions {
   readonly consumer: string;
   readonly parallel: number;
   readonly retryMs: number;
+  readonly maxDeliveries: number;
   readonly isOrdered: boolean;
   /**
    * Whether polls return at most one message per partition of an ordered group, so that no message waits behind
@@ -35,18 +36,13 @@ export interface ConsumerOptions {
   /** Whether the consumer leaves the group (is removed from it) when it stops. */
   readonly leaves: boolean;
   readonly onError: (error: unknown, message?: Message) => void;
-  /** Called when a message is no longer held, whether it succeeded, failed or was lost. */
-  readonly onReleased?: () => void;
+  /** Called when a message has freed its slot, whether it succeeded, failed or was lost. */
+  readonly onReleased?: (message: Message) => void;
   /**
    * Handles a message whose `work` has thrown. The default calls `onError`, and sends a `nack` with exponential
    * backoff.
    */
   readonly retry?: (message: Message, error: unknown) => Promise<void>;
-}
-
-/** The delay after a failed delivery: it doubles each time, up to an hour. */
-export function retryDelayMs(retryMs: number, deliveries: number): number {
-  return Math.round(exponentialDelayMs(deliveries - 1, { firstMs: retryMs, maxMs: RETRY_MS_MAX }));
 }
 
 /**
@@ -84,6 +80,8 @@ export class Consumer {
    * group.
    */
   readonly #lanes = new Set<Promise<void>>();
+  /** Slots that hold no message, but are paused because of an outage. */
+  #pausedSlots = 0;
   /** Errors that stopped the consumer, such as those thrown by `onError`. */
   readonly #fatalErrors: unknown[] = [];
   /** Aborted to prevent further polls. */
@@ -130,7 +128,8 @@ export class Consumer {
   /** How many messages the next poll may take. */
   #pollCapacity(): number {
     const { parallel, isOrdered, isOnePerPartition } = this.#options;
-    if (!isOrdered || isOnePerPartition) return parallel - this.#heldMessages.size;
+    if (!isOrdered || isOnePerPartition)
+      return parallel - this.#heldMessages.size - this.#pausedSlots;
     // In an ordered group, each lane occupies one slot however many messages it has queued, so a slow partition does
     // not block the others. One `extend` request must cover all held messages (`PARALLEL_MAX`), so this poll leaves
     // capacity for one message per remaining free slot.
@@ -183,8 +182,16 @@ export class Consumer {
       // failed one.
       if (isInOrder) isInOrder = await this.#processMessage(message);
       this.#heldMessages.delete(message.receipt);
-      this.#options.onReleased?.();
+      this.#options.onReleased?.(message);
     }
+  }
+
+  /** Leaves the slot of a failed message unused, so that an outage does not run through the whole backlog. */
+  async #pauseSlot({ receipt }: Message, ms: number): Promise<void> {
+    this.#heldMessages.delete(receipt);
+    this.#pausedSlots += 1;
+    await pause(ms, this.#stopPolling.signal);
+    this.#pausedSlots -= 1;
   }
 
   /** Handles and settles one message. Returns false if it will be redelivered. */
@@ -196,6 +203,8 @@ export class Consumer {
       await traced("line-streams.deliver", async () => void (await work(message, signal)));
     } catch (error) {
       await (retry ? retry(message, error) : this.#nack(message, error));
+      const outageMs = skippedRetriesMs(error);
+      if (outageMs > 0) await this.#pauseSlot(message, outageMs);
       return false;
     }
     const failure = await this.#acknowledge(message.receipt);
@@ -208,9 +217,9 @@ export class Consumer {
   /** Reports the failure, and sends a `nack` so that the message is redelivered after a delay. */
   async #nack(message: Message, failure: unknown): Promise<void> {
     const { request, path } = this.#group;
-    const { retryMs, onError, isRemote } = this.#options;
+    const { onError, isRemote } = this.#options;
     onError(failure, message);
-    const delayMs = retryDelayMs(retryMs, message.deliveries);
+    const delayMs = redeliveryDelayMs(failure, message, this.#options);
     const nack = (failureFields: object) =>
       request("POST /line-streams/topics/{topic}/groups/{group}/nack", {
         path,

@@ -1,8 +1,9 @@
 import { env } from "cloudflare:workers";
 import { afterEach, beforeEach, describe, it, vi } from "vitest";
+import { KvError } from "../../../../shared/client/problem.ts";
 import { patterns } from "../../../library/patterns.ts";
 import { consumers, PermanentError } from "../../consumers/index.ts";
-import { call, consumed, gate, until } from "./fixture.ts";
+import { call, consumed, gate, redis, until } from "./fixture.ts";
 
 let logged: string[];
 beforeEach(() => {
@@ -44,6 +45,20 @@ describe("a handler in `consumers`", () => {
     expect(signals).toHaveLength(2);
     const [letter] = (await topic.group("g").deadLetters()).deadLetters;
     expect(letter?.lastError).toContain("timeoutMs (21 ms)");
+  });
+
+  it("waits out an outage that caused its error before the last delivery", async ({ expect }) => {
+    const problem = { code: "postgres_unavailable", detail: "", status: 503, retryable: true };
+    const cause = new KvError({ ...problem, storeDown: true });
+    const onError = vi.fn();
+    const handle = () => Promise.reject(new Error("Cannot save", { cause }));
+    const { topic, groupKeys } = consumed({ maxDeliveries: 2, handle, onError });
+    const sentAtMs = Date.now();
+    const { partition } = await topic.send(1);
+    await until(() => onError.mock.calls.length > 0);
+    const [, dueAtMs] = Object(await redis("ZRANGE", groupKeys.due(partition), 0, 0, "WITHSCORES"));
+    expect(Number(dueAtMs)).toBeGreaterThan(sentAtMs + 20_000);
+    expect(Number(dueAtMs)).toBeLessThan(Date.now() + 21_000);
   });
 
   it("that hangs without `timeoutMs` is logged", async () => {

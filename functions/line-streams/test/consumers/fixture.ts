@@ -5,6 +5,7 @@
 import { runDurableObjectAlarm, runInDurableObject } from "cloudflare:test";
 import { env, exports } from "cloudflare:workers";
 import { inject, vi } from "vitest";
+import { topicKeys } from "../../../../shared/protocols/line-streams/keys.ts";
 import { patterns } from "../../../library/patterns.ts";
 import { type ConsumedMessage, consumers } from "../../consumers/index.ts";
 import type { HandlerOptions } from "../../consumers/registry.ts";
@@ -38,6 +39,7 @@ export function consumed({ handle = () => {}, ...settings }: Partial<HandlerOpti
     topicIn,
     stats,
     topic: topicIn(env),
+    groupKeys: topicKeys({ instance: env.INSTANCE, tenant: "test" }, name).group("g"),
     payloads: () => seen.map(({ payload }) => payload),
     /** Simulates the end of the time that sends have announced. */
     async endAnnouncement() {

@@ -1,0 +1,95 @@
+/**
+ * @module
+ * Keeps a message that crashes the Worker from using up the deliveries of the messages beside it.
+ *
+ * The object stores the IDs of the redeliveries that it holds. Those that its successor finds there are suspects, and
+ * each of them runs alone. First deliveries are not stored, so they cost no row, and a deployment that interrupts them
+ * does not slow the group down.
+ */
+import type { Clock } from "../../../shared/kernel/time.ts";
+import { messageId } from "../message-id.ts";
+import type { Delivery } from "../poll.ts";
+
+const STORAGE_KEY = "redeliveries";
+/** A suspect that another consumer takes, or that is deleted, is forgotten only beyond this number. */
+const SUSPECTS_MAX = 1_000;
+/** The group waits for a handler this long, or `visibilityMs` if that is longer, because the handler may hang. */
+const WAIT_MS_MIN = 60_000;
+
+export class CrashIsolation {
+  readonly #storage: DurableObjectStorage;
+  readonly #clock: Clock;
+  readonly #held = new Set<Delivery>();
+  #loadedSuspects: Set<string> | undefined;
+  /** Set while a suspect runs, or waits for the held messages to finish. */
+  #waitEndsAtMs: number | null = null;
+
+  constructor(storage: DurableObjectStorage, clock: Clock) {
+    this.#storage = storage;
+    this.#clock = clock;
+  }
+
+  get allowsFetch(): boolean {
+    return this.#waitEndsAtMs === null || this.#clock() >= this.#waitEndsAtMs;
+  }
+
+  /**
+   * Returns the fetched messages whose calls may start.
+   *
+   * @param giveBack returns the others to the group. If they waited here, a crash would count as their delivery
+   */
+  async admit(
+    fetched: readonly Delivery[],
+    visibilityMs: number,
+    giveBack: (deliveries: readonly Delivery[]) => Promise<unknown>,
+  ): Promise<readonly Delivery[]> {
+    // The last wait has run out, and each further suspect could stall the group for just as long.
+    if (this.#waitEndsAtMs !== null) this.#suspects.clear();
+    this.#waitEndsAtMs = null;
+    const suspect = fetched.find((one) => isRedelivery(one) && this.#suspects.has(messageId(one)));
+    let admitted = fetched;
+    if (suspect) {
+      admitted = this.#held.size === 0 ? [suspect] : [];
+      const others = fetched.filter((one) => !admitted.includes(one));
+      if (others.length > 0) await giveBack(others);
+    }
+    for (const delivery of admitted) this.#held.add(delivery);
+    if (suspect && this.#held.size > 0) {
+      this.#waitEndsAtMs = this.#clock() + Math.max(WAIT_MS_MIN, visibilityMs);
+    } else if (admitted.some(isRedelivery)) {
+      this.#save();
+      // A handler can crash before its first request, which would otherwise be what waits for the commit.
+      await this.#storage.sync();
+    }
+    return admitted;
+  }
+
+  /** Call when a message is no longer held, whatever its result. */
+  release(delivery: Delivery): void {
+    if (!this.#held.delete(delivery)) return;
+    if (this.#held.size === 0) this.#waitEndsAtMs = null;
+    if (!isRedelivery(delivery)) return;
+    this.#suspects.delete(messageId(delivery));
+    this.#save();
+  }
+
+  /** Call when a fetch has made a message a dead letter. */
+  forget(id: string): void {
+    if (this.#suspects.delete(id)) this.#save();
+  }
+
+  get #suspects(): Set<string> {
+    this.#loadedSuspects ??= new Set(this.#storage.kv.get<string[]>(STORAGE_KEY));
+    return this.#loadedSuspects;
+  }
+
+  #save(): void {
+    const ids = [...this.#suspects, ...[...this.#held].filter(isRedelivery).map(messageId)];
+    if (ids.length > 0) this.#storage.kv.put(STORAGE_KEY, ids.slice(-SUSPECTS_MAX));
+    else this.#storage.kv.delete(STORAGE_KEY);
+  }
+}
+
+function isRedelivery({ deliveries }: Delivery): boolean {
+  return deliveries > 1;
+}

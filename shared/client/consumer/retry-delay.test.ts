@@ -1,0 +1,42 @@
+import { describe, it } from "vitest";
+import { LockRefused } from "../methods/lock-errors.ts";
+import { KvError } from "../problem.ts";
+import { redeliveryDelayMs } from "./retry-delay.ts";
+
+const UNAVAILABLE = { code: "postgres_unavailable", detail: "", status: 503, retryable: true };
+const outage = new KvError({ ...UNAVAILABLE, storeDown: true });
+const wrap = (cause: unknown) => new Error("Cannot save", { cause });
+const delaysAfter = (thrown: unknown, retryMs = 1_000) =>
+  [1, 2, 3].map((deliveries) =>
+    redeliveryDelayMs(thrown, { deliveries }, { retryMs, maxDeliveries: 4 }),
+  );
+
+describe("the delays of a message", () => {
+  it.for(
+    Object.entries({
+      "the error": outage,
+      "a plain problem": outage.problem,
+      "a cause": wrap(wrap(wrap(wrap(wrap(wrap(outage)))))),
+      "one of several errors": new AggregateError([new Error("other"), wrap(outage)]),
+    }),
+  )("add a deadline per delivery if an outage is %s", ([, thrown], { expect }) => {
+    expect(delaysAfter(thrown)).toEqual([11_000, 12_000, 24_000]);
+  });
+
+  it("make up for the longer retries of a lock", ({ expect }) => {
+    const refused = new LockRefused("too_few_nodes", "", { storeDown: true });
+    expect(delaysAfter(refused)).toEqual([21_000, 22_000, 44_000]);
+  });
+
+  it("only double after anything else", ({ expect }) => {
+    const cycle = new AggregateError([]);
+    cycle.errors.push(cycle, wrap(cycle));
+    for (const thrown of [new KvError(UNAVAILABLE), cycle, null, undefined, "text"]) {
+      expect(delaysAfter(thrown)).toEqual([1_000, 2_000, 4_000]);
+    }
+  });
+
+  it("stay within the hour that the service accepts", ({ expect }) => {
+    expect(delaysAfter(outage, 3_599_000)).toEqual(Array(3).fill(3_600_000));
+  });
+});
