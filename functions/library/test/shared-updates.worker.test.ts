@@ -1,5 +1,6 @@
 import { env } from "cloudflare:workers";
-import { describe, it } from "vitest";
+import { AsyncLocalStorage } from "node:async_hooks";
+import { afterEach, describe, it, vi } from "vitest";
 import { type Kv, patterns, type Values } from "../index.ts";
 import { clientOf, newName, TRANSPORTS } from "./transports.ts";
 
@@ -57,6 +58,34 @@ describe.for(Object.entries(TRANSPORTS))("concurrent updates %s", ([, connect]) 
     const spoiledLater = () => files.update("a", (bytes) => Promise.reject(bytes?.fill(8)));
     await Promise.allSettled([spoiled, copy(), spoiledLater(), copy()]);
     expect([...((await files.get("a")) ?? [])]).toEqual([1]);
+  });
+});
+
+describe("an update that runs out of subrequests fails alone", () => {
+  afterEach(() => void vi.restoreAllMocks());
+
+  it.for([
+    ["ring", 1],
+    ["quorum", 1],
+    ["shards", 0],
+    ["items", 0],
+  ] as const)("in %s, with %i left", async ([name, left], { expect }) => {
+    const keys: Values<object> = TRANSPORTS["in a Worker"]()[name];
+    const key = newName();
+    await keys.set(key, 0);
+    const budget = new AsyncLocalStorage<{ left: number }>();
+    const original = globalThis.fetch;
+    vi.spyOn(globalThis, "fetch").mockImplementation(async (...request) => {
+      const own = budget.getStore();
+      if (own && own.left-- <= 0) throw new Error("Too many subrequests.");
+      return await original(...request);
+    });
+    const add = () => keys.update(key, increment);
+    const others = Promise.all([add(), add(), add()]);
+    const error = await budget.run({ left }, add).catch((thrown) => thrown);
+    expect(error.detail).toContain("subrequest limit");
+    expect((await others).toSorted()).toEqual([1, 2, 3]);
+    expect(await keys.get(key)).toBe(error.outcome === "unknown" ? 4 : 3);
   });
 });
 
