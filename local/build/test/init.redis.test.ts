@@ -88,7 +88,7 @@ function descendantsOf(pid: number): number[] {
 }
 
 describe("the project that init writes", () => {
-  it("limits and locks without any store, and passes its own test", async () => {
+  it("limits, locks and stores without any database, and passes its own test", async () => {
     await init("small");
     const projectDir = join(installed.folder, "small");
     // Follow the instructions that earlier versions of `start` printed.
@@ -97,6 +97,7 @@ describe("the project that init writes", () => {
     const { call, said: output, running, stop } = await dev("small");
     const fence = async () => JSON.parse((await call("POST", "/invoices")).body).fence;
     expect(await fence()).toBeLessThan(await fence());
+    expect((await call("POST", "/store/visits/home")).body).toBe('{"visits":1}');
     // On a busy machine, some requests may pass uncounted, and the limit refills in the meantime.
     await expect.poll(async () => (await call("GET", "/")).status, WITHIN).toBe(429);
     expect([...running("redis"), ...running("postgres")]).toEqual([]);
@@ -124,6 +125,9 @@ describe("the project that init writes", () => {
   it("with every pattern has the right types, serves each request, and can be backed up", async () => {
     const [first, ...others] = PATTERNS.map(({ id }) => id);
     const { stdout } = await init("all", "--with", `${first}`, "--with", others.join(","));
+    const asInTheManual = `import { env } from "cloudflare:workers";
+export const scheduled = (_: ScheduledController, own: Env = env) => own;`;
+    await writeFile(join(installed.folder, "all/src/cron.ts"), asInTheManual);
     await run(tool("tsc"), ["-p", join(installed.folder, "all")]).catch(({ stdout: faults }) =>
       expect.unreachable(faults),
     );
@@ -339,6 +343,7 @@ describe("dev", () => {
 describe("init", () => {
   it.for([
     [["--with", "streams"], 2, '--with has no pattern "streams". Did you mean line-streams?'],
+    [["--with", "store"], 2, "Did you mean bloom-sstable?"],
     [["--with", "leaderboard", "cache-aside"], 2, "Write --with leaderboard,cache-aside"],
     [["package.json"], 1, "package.json is a file. Pass a folder."],
   ] as const)("rejects %j", async ([args, code, output]) => {

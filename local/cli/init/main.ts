@@ -17,7 +17,7 @@ const { options, operands } = readCommandLine({
   // Omit npx, which outside a project with the package would download this name from a registry.
   usage: "edge-kv-patterns init",
   summary:
-    "Scaffolds a small Worker with a rate limiter, a lock and the tooling mount, or adds them to an existing one. It needs no account and no secrets.",
+    "Scaffolds a small Worker with a store, a rate limiter, a lock and the tooling mount, or adds patterns to an existing one. It needs no account and no secrets.",
   operands: { name: "folder", help: "the project folder (default: the current one)" },
   options: {
     with: {
@@ -75,8 +75,10 @@ else {
 
 function validatePatternName(name: string): string | null {
   if (CHOICES.includes(name)) return null;
-  const suggestion =
-    CHOICES.find((id) => name !== "" && id.includes(name)) ?? closestMatch(name, CHOICES);
+  // `kv.store` is not named after its pattern, and "store" is also part of "session-store".
+  const suggestion = /^(?:kv|(?:kv[.-]?|sorted-)?stores?)$/i.test(name)
+    ? "bloom-sstable"
+    : (CHOICES.find((id) => name !== "" && id.includes(name)) ?? closestMatch(name, CHOICES));
   return `has no pattern "${name}". ${suggestion === null ? `Choose from: ${CHOICES.join(", ")}.` : `Did you mean ${suggestion}?`}`;
 }
 

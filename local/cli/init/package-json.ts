@@ -20,6 +20,7 @@ export interface Setup {
   readonly source: string;
   readonly needsNode: boolean;
   readonly hasNewTest: boolean;
+  readonly hasNewTypes: boolean;
 }
 
 /** Matches a script with shell syntax, which cannot be passed to `dev` after `--`. */
@@ -140,7 +141,13 @@ function scriptRepairs(setup: Setup): ScriptRepair[] {
   ];
 }
 
-export function missingDependencies({ project, source, needsNode, hasNewTest }: Setup) {
+export function missingDependencies({
+  project,
+  source,
+  needsNode,
+  hasNewTest,
+  hasNewTypes,
+}: Setup) {
   const missing = (required: Readonly<Record<string, string>>) =>
     Object.fromEntries(
       Object.entries(required).filter(
@@ -151,6 +158,7 @@ export function missingDependencies({ project, source, needsNode, hasNewTest }: 
     dependencies: missing({ "edge-kv-patterns": source, hono: files.HONO_RANGE }),
     devDependencies: missing({
       ...(usesCf(project) ? {} : { wrangler: files.WRANGLER.range }),
+      ...(hasNewTypes ? files.WORKER_TYPES : {}),
       ...(hasNewTest ? files.TEST_TOOLS : {}),
       ...(needsNode ? { node: files.NODE_RANGE } : {}),
     }),

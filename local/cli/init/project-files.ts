@@ -20,6 +20,9 @@ export const HONO_RANGE = "^4.12.0";
 /** The dependencies of `npm test`. */
 export const TEST_TOOLS = { "@types/node": "^24.19.2", vitest: "^5.1.1" } as const;
 
+/** The types that `TSCONFIG` names. */
+export const WORKER_TYPES = { "@cloudflare/workers-types": "^5.20261208.1" } as const;
+
 export const SCRIPTS = {
   dev: "edge-kv-patterns dev",
   test: "vitest run",
@@ -62,25 +65,34 @@ export function packageJson({ name, source, ids, needsNode }: NewPackage): strin
     type: "module",
     scripts: { dev: SCRIPTS.dev, test: testScript(ids), deploy: SCRIPTS.deploy },
     dependencies: { "edge-kv-patterns": source, hono: HONO_RANGE },
-    devDependencies: { ...TEST_TOOLS, ...node, wrangler: WRANGLER.range },
+    devDependencies: { ...WORKER_TYPES, ...TEST_TOOLS, ...node, wrangler: WRANGLER.range },
     // npm warns about or skips install scripts that are not listed.
     allowScripts: { esbuild: true, node: true, workerd: true },
   });
 }
 
-/** The tsconfig for editor support. It needs no types package, which saves a download. */
 export const TSCONFIG: string = json({
   compilerOptions: {
     target: "es2024",
     module: "esnext",
     moduleResolution: "bundler",
-    lib: ["es2024", "webworker"],
+    lib: ["es2024"],
+    types: Object.keys(WORKER_TYPES),
     strict: true,
     skipLibCheck: true,
     noEmit: true,
   },
   include: ["src"],
 });
+
+/** Written by hand, because the output of `wrangler types` changes while `dev` runs. */
+export const ENV_TYPES = `declare namespace Cloudflare {
+  // Add the variables, secrets and bindings that your own code reads.
+  interface Env {}
+}
+
+interface Env extends Cloudflare.Env {}
+`;
 
 export function wranglerToml(name: string, objects: readonly string[], main: string): string {
   const hasHub = objects.includes("MetricsHub");

@@ -66,7 +66,10 @@ export function planCode(plan: Plan, project: Project, additions: Additions): Wo
   const entryInfo = findEntry(plan, project);
   const { entry } = entryInfo;
   const isNew = entry === NEW_ENTRY && plan.read(entry) === undefined;
-  const withDefaults = [...new Set([...DEFAULT_PATTERNS, ...requested])];
+  // Only a new Worker gets the store unasked, because a deploy that adds a class cannot be rolled back.
+  const getsStore = isNew && requested.length === 0 && !additions.addsMonitoring;
+  const extras: readonly PatternId[] = getsStore ? ["bloom-sstable"] : requested;
+  const withDefaults = [...new Set([...DEFAULT_PATTERNS, ...extras])];
   if (isNew) plan.create(entry, files.indexModule(withDefaults));
   const text = plan.read(entry) ?? "";
   // A Worker that `init` has scaffolded has the patterns' files in `src`, and routes to them in its entry.
@@ -104,7 +107,7 @@ export function planCode(plan: Plan, project: Project, additions: Additions): Wo
   const alreadyUsed = ids.filter((id) => isWanted(id) && !getsExample(id));
   const added = ids.filter((id) => {
     // The limiter and the lock of a new Worker are its first routes, which the user is about to deploy.
-    const isPublic = isNew && !requested.includes(id);
+    const isPublic = isNew && !extras.includes(id);
     return getsExample(id) && addExample(plan, { dir, id, isPublic });
   });
   const tooling = `${dir}/tooling.ts`;

@@ -38,7 +38,27 @@ describe("a new project", () => {
     expect(init().isComplete).toBe(true);
     const { dependencies, devDependencies } = manifest();
     expect(dependencies).toEqual({ "edge-kv-patterns": GIT, hono: expect.any(String) });
-    expect(Object.keys(devDependencies)).toEqual(["@types/node", "vitest", "wrangler"]);
+    expect(Object.keys(devDependencies)).toEqual([
+      "@cloudflare/workers-types",
+      "@types/node",
+      "vitest",
+      "wrangler",
+    ]);
+  });
+
+  it("has a store that is mounted for backups, and whose example is not public", ({ expect }) => {
+    const { init, read } = machine();
+    init();
+    expect(read("app/src/bloom-sstable.ts")).toContain('"/store/visits/:page", exampleOnly,');
+    expect(read("app/src/tooling.ts")).toContain("[rateLimiting, distributedLock, bloomSstable]");
+    expect(read("app/wrangler.toml")).toContain("[exports.SstableStore]");
+  });
+
+  it("gets no store with --with, nor from a later run", ({ expect }) => {
+    const { init, read } = machine();
+    init({ patterns: ["leaderboard"] });
+    init({ appliesEdits: true });
+    expect(read("app/wrangler.toml") + read("app/src/index.ts")).not.toContain("SstableStore");
   });
 
   it("gets a copy of the tarball that the package came from", ({ expect }) => {

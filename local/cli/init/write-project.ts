@@ -59,10 +59,14 @@ export function writeProject(options: InitOptions): InitOutcome {
   else planConfig(plan, project, worker);
   planScriptConfigs(plan, project, worker);
   const hasNewTest = worker.isNew && !usesCf(project);
-  if (worker.isNew) plan.create("tsconfig.json", files.TSCONFIG);
+  const hasNewTypes = worker.isNew && plan.read("tsconfig.json") === undefined;
+  if (hasNewTypes) {
+    plan.create("tsconfig.json", files.TSCONFIG);
+    plan.create("src/env.d.ts", files.ENV_TYPES);
+  }
   if (hasNewTest) plan.create(files.TEST_MODULE, files.testModule(ids));
   planGitignore(plan);
-  const setup = { project, ids, worker, source, needsNode, hasNewTest };
+  const setup = { project, ids, worker, source, needsNode, hasNewTest, hasNewTypes };
   if (manifest !== null) planManifest(plan, setup);
 
   const { paragraphs, isComplete } = plan.carryOut(options.appliesEdits);
