@@ -55,6 +55,9 @@ const DEV_OPTIONS: Readonly<Record<string, string>> = {
   SESSION_SECRETS: "",
 };
 
+const MOUNT_ADVICE =
+  "List each pattern that you use in your tooling mount, or backups will miss its data.";
+
 /** Adds instructions for an unset setting. The message for a malformed setting already states the rule. */
 function withRemedy({ kind, name, sentence }: SettingError): string {
   if (kind === "malformed") return sentence;
@@ -63,7 +66,9 @@ function withRemedy({ kind, name, sentence }: SettingError): string {
     option === undefined
       ? "and for `wrangler dev` in .dev.vars."
       : `or for local development run \`npx edge-kv-patterns dev${option}\`, which provides it.`;
-  return `${sentence} Set it with \`npx wrangler secret put ${name}\` (for Previews, \`npx wrangler preview base-config secret put ${name}\`), ${localAdvice}`;
+  // A missing database usually means that the app has just started to use another pattern.
+  const mountAdvice = option ? ` ${MOUNT_ADVICE}` : "";
+  return `${sentence} Set it with \`npx wrangler secret put ${name}\` (for Previews, \`npx wrangler preview base-config secret put ${name}\`), ${localAdvice}${mountAdvice}`;
 }
 
 /** The message for a Durable Object class that the Worker does not have. */
@@ -77,5 +82,6 @@ export function notBoundMessage(binding: string): string {
 type = "durable-object"
 storage = "sqlite"
 If the file has [[migrations]], add one with new_sqlite_classes = ["${className}"] instead.
+${MOUNT_ADVICE}
 On Node 20, wrangler is too old for this: npm install -D node@24 wrangler@latest`;
 }
