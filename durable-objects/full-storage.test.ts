@@ -17,15 +17,32 @@ const APP = `
       ctx.storage.sql.setMaxPageCountForTest(pages);
       super(ctx, env);
     }
+    fillEveryPage() {
+      const { sql } = this.ctx.storage;
+      try {
+        for (;;) sql.exec("INSERT INTO ops (until_ms, known) SELECT 0, zeroblob(3000)");
+      } catch ({ message }) {
+        return message;
+      }
+    }
   };
   export const SstableStore = limited(objects.SstableStore, 3_000);
   export const LimitCounter = limited(objects.LimitCounter, 6);
+
+  const warnings = [];
+  console.warn = (message) => warnings.push(message);
+  const inspect = (env, store) => ({
+    warnings: () => warnings.filter((message) => message.includes(store)),
+    stats: async () => (await patterns(env).request("GET /bloom-sstable/stores/{store}/stats", { path: { store } })).data,
+    fillEveryPage: () => env.SSTABLE_STORE.getByName("full/main/" + store).fillEveryPage(),
+  });
 
   export default {
     async fetch(request, env) {
       const [part, name, method, ...args] = await request.json();
       try {
-        return Response.json({ result: await patterns(env)[part](name)[method](...args) });
+        const target = part === "inspect" ? inspect(env, name) : patterns(env)[part](name);
+        return Response.json({ result: await target[method](...args) });
       } catch ({ code, outcome, message }) {
         return Response.json({ code, outcome, message });
       }
@@ -53,6 +70,7 @@ beforeAll(async () => {
   const contents = await bundleSource(APP, { dir: import.meta.dirname });
   const app = {
     ...moduleWorker(contents),
+    bindings: { INSTANCE: "full" },
     compatibilityFlags: ["experimental"],
     durableObjects: {
       SSTABLE_STORE: { className: "SstableStore", useSQLite: true },
@@ -95,6 +113,24 @@ describe("a Durable Object at its storage limit", () => {
       for (const key of keys) expect((await store("get", key)).result).toBe(value);
     },
   );
+
+  it("makes a store warn before it is full, and can be destroyed without a free page", async ({
+    expect,
+  }) => {
+    const store = (...args: unknown[]) =>
+      call("store", "customer", ...args, { deadlineMs: 20_000 });
+    const inspect = async (method: string) => (await call("inspect", "customer", method)).result;
+    expect(await inspect("stats")).toMatchObject({ sizeBytes: 0, limitBytes: 1e9 });
+    for (let at = 0; `${await inspect("warnings")}` === ""; at += 1) {
+      expect((await store("set", `key-${at}`, "x".repeat(200_000))).code).toBeUndefined();
+    }
+    expect(await inspect("warnings")).toEqual([expect.stringMatching(/8\d% of its limit of 6 MB/)]);
+
+    expect(await inspect("fillEveryPage")).toContain("database or disk is full");
+    expect(await store("destroy")).toEqual({});
+    expect(await store("get", "key-0")).toEqual({ result: null });
+    expect((await store("set", "key-0", 1)).code).toBe("store_destroyed");
+  });
 
   it("makes a limiter report the limit, and recovers when its counters expire", async ({
     expect,

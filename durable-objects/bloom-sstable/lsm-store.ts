@@ -40,6 +40,7 @@ import { Headroom } from "./rows/headroom.ts";
 import type { Sql } from "./rows/sql.ts";
 import { StoreRows } from "./rows/store-rows.ts";
 import { type Page, type Range, scan } from "./scan.ts";
+import { nearestLimit, type SpaceUsage } from "./size-limit.ts";
 import type { SizeSettings } from "./size-settings.ts";
 import { Snapshots } from "./snapshots.ts";
 import { TableReader } from "./storage/table-reader.ts";
@@ -246,7 +247,10 @@ export class LsmStore {
   /** @throws Corrupt */
   scan(range: Range): Promise<Page> {
     const onGarbage = (scannedRange: KeyRange) => {
-      void this.#collectGarbage(scannedRange).then(() => this.prepareWork() && this.#deps.onWork());
+      // This fails if the store is destroyed meanwhile. After any other failure, the next listing tries again.
+      this.#collectGarbage(scannedRange)
+        .then(() => this.prepareWork() && this.#deps.onWork())
+        .catch(() => {});
     };
     return scan(this.#state, range, { ...this.#deps, expiry: this.#expiry, onGarbage });
   }
@@ -320,6 +324,17 @@ export class LsmStore {
   /** Whether the store is completely empty: it has no tables and no writes in memory. */
   get isUnused(): boolean {
     return this.#state.memtableBytes === 0 && !this.#state.frozen && this.tables().length === 0;
+  }
+
+  /** @param isFresh measures the database, instead of using its size before the latest write */
+  spaceUsage({ isFresh = false } = {}): SpaceUsage {
+    return nearestLimit(this.#headroom.usage(isFresh), this.#state.tableBytes, this.#deps.settings);
+  }
+
+  /** Ends the snapshots and releases the memory of a store that is being destroyed. */
+  close(): void {
+    this.#snapshots.closeAll();
+    this.#deps.account.close();
   }
 
   tables(): readonly TableMeta[] {

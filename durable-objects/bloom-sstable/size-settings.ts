@@ -18,6 +18,8 @@ export interface SizeSettings {
   readonly growth: number;
   /** When the total size of the tables reaches this limit, the store accepts only deletes. */
   readonly storeBytes: number;
+  /** If true, the tables take no space in the database. */
+  readonly hasTablesInR2?: boolean;
   /**
    * The store also accepts only deletes when its database has less free space than this. The space is reserved for
    * deletes and compactions.
@@ -50,5 +52,6 @@ export const DEFAULT_SIZES: SizeSettings = {
 export const R2_SIZES: SizeSettings = {
   ...DEFAULT_SIZES,
   storeBytes: 65_536 * MIB,
+  hasTablesInR2: true,
   reserveBytes: 4 * MIB,
 };

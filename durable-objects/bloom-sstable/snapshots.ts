@@ -79,6 +79,10 @@ export class Snapshots implements MemoryHolder {
     }
   }
 
+  closeAll(): void {
+    for (const name of this.#timers.keys()) this.#close(name);
+  }
+
   /** Any store in the isolate may call this, so it must not touch this object's timers or storage. */
   release(): void {
     for (const [name, { memoryBytes }] of this.#open) {

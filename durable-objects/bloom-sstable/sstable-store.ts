@@ -2,6 +2,8 @@
  * @module
  * The Durable Object `SstableStore`, one for each store. The class is a shell around `lsm-store.ts`. It converts keys
  * between text and bytes, returns damage as a result instead of throwing, and runs the background work in its alarm.
+ *
+ * Long because every RPC must be a method of this class, including those that Workers of earlier releases call.
  */
 import { DurableObject } from "cloudflare:workers";
 import { exportedNamespace } from "../../shared/config/exported-objects.ts";
@@ -16,9 +18,12 @@ import { registerExportedClass } from "../binding-fallback.ts";
 import { GroupCommitWindow } from "../group-commit-window.ts";
 import { workForOneAlarm } from "./compaction/alarm-budget.ts";
 import { Corrupt, type CorruptLocation } from "./corruption.ts";
+import { Destruction } from "./destruction.ts";
 import { LsmStore } from "./lsm-store.ts";
+import { Revocable } from "./revocable.ts";
 import { dropDamagedRows } from "./rows/damaged-rows.ts";
 import { hasTable, NO_DATABASE, objectSql } from "./rows/sql.ts";
+import { warnIfNearlyFull } from "./size-limit.ts";
 import { DEFAULT_SIZES, R2_SIZES } from "./size-settings.ts";
 import { SNAPSHOT_IDLE_MS } from "./snapshots.ts";
 import { collectStats, type StoreStats } from "./stats.ts";
@@ -98,6 +103,11 @@ export interface Damaged {
 
 export type OrDamaged<Result> = { readonly kind: "answered"; readonly answer: Result } | Damaged;
 
+const DESTROYED: OrDamaged<StoreWritten> = {
+  kind: "answered",
+  answer: { kind: "full", isDestroyed: true },
+};
+
 interface StoreBindings {
   readonly SSTABLE_STORE?: DurableObjectNamespace<SstableStore>;
   readonly SSTABLES?: R2Bucket;
@@ -113,12 +123,23 @@ export class SstableStore extends DurableObject<WorkerEnv> {
   readonly #redisCacheCounts: PartCounts = { hits: 0, misses: 0 };
   #isAlarmRunning = false;
   readonly #registry: StoreRegistry;
+  readonly #destruction: Destruction;
+  /** The engine's access to SQLite and R2. */
+  #handles = new Revocable();
 
   constructor(ctx: DurableObjectState, env: WorkerEnv) {
     super(ctx, env);
     this.#isCreated = hasTable(objectSql(ctx.storage), "wal");
     this.#store = this.#open();
     this.#registry = new StoreRegistry(ctx, () => this.#stores());
+    const { SSTABLES: bucket } = env as StoreBindings;
+    this.#destruction = new Destruction({
+      storage: ctx.storage,
+      hasLog: this.#isCreated,
+      clock,
+      bucketTables: () => (bucket ? this.#openR2Storage(bucket) : null),
+      unregister: (name) => this.#registry.remove(name),
+    });
   }
 
   get(key: string): Promise<OrDamaged<StoredValue | null>> {
@@ -139,7 +160,7 @@ export class SstableStore extends DurableObject<WorkerEnv> {
 
   /** Atomically increments the number stored under a key. Earlier versions of the object do not have this method. */
   increment(write: StoreIncrement): Promise<OrDamaged<StoreWritten>> {
-    return this.#run((store) => store.write(withByteKey(write)), "write");
+    return this.#write((store) => store.write(withByteKey(write)));
   }
 
   /** Like `increment`, with bounds. It is a separate method because an older version of the object would ignore them. */
@@ -148,7 +169,7 @@ export class SstableStore extends DurableObject<WorkerEnv> {
   }
 
   write(write: StoreWrite): Promise<OrDamaged<StoreWritten>> {
-    return this.#run((store) => store.write(withByteKey(write)), "write");
+    return this.#write((store) => store.write(withByteKey(write)));
   }
 
   /**
@@ -183,7 +204,7 @@ export class SstableStore extends DurableObject<WorkerEnv> {
   writeBatch(batch: StoreBatch): Promise<OrDamaged<StoreWritten>> {
     const operations = batch.operations.map(withByteKey);
     const increments = batch.increments?.map(withByteKey) ?? [];
-    return this.#run((store) => store.writeBatch({ ...batch, operations, increments }), "write");
+    return this.#write((store) => store.writeBatch({ ...batch, operations, increments }));
   }
 
   list(query: ListQuery): Promise<OrDamaged<ListResult | null>> {
@@ -246,14 +267,34 @@ export class SstableStore extends DurableObject<WorkerEnv> {
   }
 
   /**
+   * Erases the store (see `destruction.ts`). Earlier versions of the object do not have this method.
+   *
+   * @param name the object's own name
+   */
+  async destroy(name: string): Promise<OrDamaged<{ readonly kind: "destroyed" }>> {
+    this.#destruction.begin(name);
+    this.#handles.isRevoked = true;
+    this.#handles = new Revocable();
+    if (this.#store instanceof LsmStore) this.#store.close();
+    this.#isCreated = false;
+    this.#store = this.#open();
+    await this.#destruction.erase();
+    return { kind: "answered", answer: { kind: "destroyed" } };
+  }
+
+  /**
    * Runs the background work. The due work is derived from stored state, so it is safe for the alarm to fire twice or
    * late.
    */
   override async alarm(): Promise<void> {
+    if (this.#destruction.isUnderway) return await this.#destruction.resume();
     if (!(this.#store instanceof LsmStore)) return;
+    const handles = this.#handles;
     this.#isAlarmRunning = true;
     try {
       await workForOneAlarm(this.#store, { clock, sleep });
+    } catch (error) {
+      if (!handles.isRevoked) throw error;
     } finally {
       this.#isAlarmRunning = false;
     }
@@ -273,12 +314,13 @@ export class SstableStore extends DurableObject<WorkerEnv> {
   }
 
   #open({ dropsDamage = false, isCreated = this.#isCreated } = {}): LsmStore | CorruptLocation {
-    const sql = isCreated ? objectSql(this.ctx.storage) : NO_DATABASE;
+    const handles = this.#handles;
+    const sql = isCreated ? handles.sql(objectSql(this.ctx.storage)) : NO_DATABASE;
     const sqliteStorage = sqliteTables(sql);
     const { SSTABLES: bucket } = this.env as StoreBindings;
     const { id } = this.ctx;
     const storage = bucket
-      ? migratingTables(sqliteStorage, this.#openR2Storage(bucket))
+      ? migratingTables(sqliteStorage, handles.tables(this.#openR2Storage(bucket)))
       : sqliteStorage;
     try {
       if (dropsDamage) dropDamagedRows(sql);
@@ -295,7 +337,9 @@ export class SstableStore extends DurableObject<WorkerEnv> {
         commitWindow: new GroupCommitWindow(() => this.ctx.storage.sync()),
         newId: () => crypto.randomUUID(),
         firstSequence: firstSequence(),
-        onWork: () => this.#wake(),
+        onWork: () => {
+          if (!handles.isRevoked) this.#wake();
+        },
       });
     } catch (error) {
       if (error instanceof Corrupt) return error.place;
@@ -326,26 +370,50 @@ export class SstableStore extends DurableObject<WorkerEnv> {
     });
   }
 
-  async #run<Result>(
-    work: (store: LsmStore) => Promise<Result>,
-    kind?: "write",
-  ): Promise<OrDamaged<Result>> {
-    if (!this.#registry.isDone) {
-      const hasData = !(this.#store instanceof LsmStore && this.#store.isUnused);
-      // A store that an earlier version created keeps serving even if registration fails. The next call retries.
-      if (hasData) await this.#registry.add().catch(() => {});
-      else if (kind === "write") await this.#registry.add();
-    }
-    if (kind === "write" && !this.#isCreated) {
+  /** Registers and creates the store if necessary, and runs a write unless the store was destroyed. */
+  async #write(work: (store: LsmStore) => Promise<StoreWritten>): Promise<OrDamaged<StoreWritten>> {
+    const destruction = this.#destruction;
+    if (destruction.isUnderway) await destruction.finishWhenDue();
+    if (!this.#registry.isDone && !destruction.isUnderway) await this.#register();
+    if (destruction.isUnderway) return DESTROYED;
+    if (!this.#isCreated) {
       this.#store = this.#open({ isCreated: true });
       this.#isCreated = true;
     }
+    const reply = await this.#useEngine(work);
+    if (this.#store instanceof LsmStore) warnIfNearlyFull(this.ctx.id, this.#store.spaceUsage());
+    return reply ?? DESTROYED;
+  }
+
+  /** Runs a call that does not create the store. */
+  async #run<Result>(work: (store: LsmStore) => Promise<Result>): Promise<OrDamaged<Result>> {
+    if (this.#destruction.isUnderway) await this.#destruction.ensureAlarm();
+    else if (!this.#registry.isDone && this.#hasData) await this.#register();
+    return (await this.#useEngine(work)) ?? (await this.#run(work));
+  }
+
+  get #hasData(): boolean {
+    return !(this.#store instanceof LsmStore && this.#store.isUnused);
+  }
+
+  async #register(): Promise<void> {
+    // A store that an earlier version created keeps serving even if registration fails. The next call retries.
+    if (this.#hasData) await this.#registry.add().catch(() => {});
+    else await this.#registry.add();
+  }
+
+  /** Returns null if `destroy` has interrupted the work. */
+  async #useEngine<Result>(
+    work: (store: LsmStore) => Promise<Result>,
+  ): Promise<OrDamaged<Result> | null> {
     if (!(this.#store instanceof LsmStore)) {
       return { kind: "corrupt", place: this.#store, isClosed: true };
     }
+    const handles = this.#handles;
     try {
       return { kind: "answered", answer: await work(this.#store) };
     } catch (error) {
+      if (handles.isRevoked) return null;
       if (error instanceof Corrupt) {
         return { kind: "corrupt", place: error.place, isClosed: false };
       }

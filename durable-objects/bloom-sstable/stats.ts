@@ -1,9 +1,10 @@
 import { sizeOfLevel } from "./compaction/levels.ts";
 import type { CorruptLocation } from "./corruption.ts";
 import type { LsmStore } from "./lsm-store.ts";
+import type { SpaceUsage } from "./size-limit.ts";
 import { ISOLATE_BYTES_MAX } from "./write/isolate-memory.ts";
 
-export interface StoreStats {
+export interface StoreStats extends SpaceUsage {
   readonly memtableBytes: number;
   readonly immutableBytes: number;
   readonly levels: readonly {
@@ -53,6 +54,7 @@ export function collectStats(store: LsmStore, l2: StoreStats["cache"]["l2"]): St
   const deepest = bytes.findLast((size) => size > 0) ?? 0;
   const absent = filter.negatives + filter.falsePositives;
   return {
+    ...store.spaceUsage({ isFresh: true }),
     memtableBytes: state.memtableBytes,
     immutableBytes: state.frozen?.memtable.bytes ?? 0,
     levels: state.levels.map((tables, level) => {

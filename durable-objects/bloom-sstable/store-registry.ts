@@ -4,6 +4,7 @@
  * object `<instance>`, with one key `<tenant>/<store>` per store.
  *
  * A store registers only once: before its first write or, if an earlier version created it, on its first call.
+ * Destroying the store removes its entry.
  */
 import type { StoreWrite, StoreWritten } from "./write-types.ts";
 
@@ -21,39 +22,58 @@ export class StoreRegistry {
   /** Whether the store is registered. Always true for the registry itself. */
   isDone: boolean;
   #pendingRegistration: Promise<void> | null = null;
+  #name: string;
   readonly #ctx: DurableObjectState;
   readonly #stores: () => Stores | undefined;
 
   constructor(ctx: DurableObjectState, stores: () => Stores | undefined) {
     this.#ctx = ctx;
     this.#stores = stores;
-    this.isDone =
-      !STORE_NAME.test(ctx.id.name ?? "") || ctx.storage.kv.get(REGISTERED_KEY) === true;
+    this.#name = ctx.id.name ?? "";
+    this.isDone = !STORE_NAME.test(this.#name) || ctx.storage.kv.get(REGISTERED_KEY) === true;
   }
 
   /** Registers the store. Concurrent calls share one write. Rejects if the registry does not accept the write. */
   add(): Promise<void> {
-    this.#pendingRegistration ??= this.#write().finally(() => {
+    this.#pendingRegistration ??= this.#register().finally(() => {
       this.#pendingRegistration = null;
     });
     return this.#pendingRegistration;
   }
 
-  async #write(): Promise<void> {
-    const [, instance = "", key = ""] = STORE_NAME.exec(this.#ctx.id.name ?? "") ?? [];
+  /**
+   * Removes the store's entry. Rejects if the registry does not accept the write.
+   *
+   * @param name the object's name, which `ctx.id` may lack if an alarm has woken the object
+   */
+  async remove(name: string): Promise<void> {
+    await this.#pendingRegistration?.catch(() => {});
+    this.#name = name;
+    this.isDone = false;
+    this.#ctx.storage.kv.delete(REGISTERED_KEY);
+    if ((await this.#write(null)) !== "deleted")
+      throw new Error("Could not remove this store from the registry of stores.");
+  }
+
+  async #register(): Promise<void> {
+    if ((await this.#write({ type: "text/plain", value: new Uint8Array() })) !== "written")
+      throw new Error("Could not add this store to the registry of stores. Retry the write.");
+    this.#ctx.storage.kv.put(REGISTERED_KEY, true);
+    this.isDone = true;
+  }
+
+  async #write(content: StoreWrite["content"]): Promise<StoreWritten["kind"] | undefined> {
+    const [, instance = "", key = ""] = STORE_NAME.exec(this.#name) ?? [];
     const id = crypto.randomUUID().replaceAll("-", "");
     const reply = await this.#stores()
       ?.getByName(instance)
       .write({
         key,
-        content: { type: "text/plain", value: new Uint8Array() },
+        content,
         op: { id, body: "", nonce: id },
         condition: { kind: "none" },
         expiresAtMs: Date.now() + WRITE_TIMEOUT_MS,
       });
-    if (reply?.answer?.kind !== "written")
-      throw new Error("Could not add this store to the registry of stores. Retry the write.");
-    this.#ctx.storage.kv.put(REGISTERED_KEY, true);
-    this.isDone = true;
+    return reply?.answer?.kind;
   }
 }

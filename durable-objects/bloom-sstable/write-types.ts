@@ -77,6 +77,11 @@ export interface Stalled {
 /** The store has reached its maximum size and accepts only deletes. */
 export interface StoreFull {
   readonly kind: "full";
+  /**
+   * The store was just destroyed instead, and accepts no write at all. This is not a kind of its own, because Workers
+   * of earlier releases must recognize the rejection.
+   */
+  readonly isDestroyed?: true;
 }
 
 export type StoreWritten = RecordWritten | Expired | Stalled | StoreFull;

@@ -36,9 +36,9 @@ export type SstableStoreStub = Pick<
   | "compact"
   | "verify"
   | "stats"
+  | "destroy"
 >;
 
-/** An object is named `<instance>/<tenant>/<store>`. */
 const SSTABLE_STORE = objectBinding<SstableStoreStub>("SSTABLE_STORE");
 
 /** The stored data that the call needs is damaged. */
@@ -59,16 +59,20 @@ export interface StoreRef {
   readonly store: string;
 }
 
+export function objectName(instance: string, { tenant, store }: StoreRef): string {
+  return `${instance}/${tenant}/${store}`;
+}
+
 /** @throws CorruptStore, UpstreamError */
 export async function callStore<Result>(
   deps: Pick<Deps, "config" | "isolate" | "traffic" | "attempts">,
-  { tenant, store }: StoreRef,
+  ref: StoreRef,
   options: ObjectCallOptions,
   send: (stub: SstableStoreStub) => Promise<OrDamaged<Result>>,
 ): Promise<Result> {
   const { config, isolate, traffic, attempts } = deps;
   const scope = { traffic, deadline: attempts.deadline, after };
-  const name = `${config.instance}/${tenant}/${store}`;
+  const name = objectName(config.instance, ref);
   const object = { of: SSTABLE_STORE, objects: isolate.objects, name };
   const result = await callNamedObject(scope, object, options, send);
   if (result.kind === "corrupt") throw new CorruptStore(result);

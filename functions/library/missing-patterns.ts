@@ -10,6 +10,7 @@ import { problemParts } from "../http/problems/problem-reply.ts";
 
 const PATTERN_OF_MEMBER: { [Id in keyof PatternMembers as PatternMembers[Id]]: Id } = {
   store: "bloom-sstable",
+  stores: "bloom-sstable",
   cached: "cache-aside",
   forget: "cache-aside",
   items: "cache-aside",
@@ -26,7 +27,7 @@ const PATTERN_OF_MEMBER: { [Id in keyof PatternMembers as PatternMembers[Id]]: I
 };
 
 export function missingPattern(id: string | undefined): Problem {
-  const advice = `Pass the pattern ${id} to patternsOf. Operations outside the ten patterns need a deployed service.`;
+  const advice = `Pass the pattern ${id} to patternsOf. List it in your tooling mount too, or backups will miss its data. Operations outside the ten patterns need a deployed service.`;
   return JSON.parse(problemParts(new NotConfigured(advice).problem).body);
 }
 

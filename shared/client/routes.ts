@@ -48,7 +48,8 @@ const READ_ONLY_POSTS: ReadonlySet<string> = new Set<Route>([
 ]);
 
 /** Writes that are safe to retry without a key: a lease or receipt identifies them, or they set a state. */
-const IDEMPOTENT_POSTS: ReadonlySet<string> = new Set<Route>([
+const IDEMPOTENT_WRITES: ReadonlySet<string> = new Set<Route>([
+  "DELETE /bloom-sstable/stores/{store}",
   "POST /cache-aside/invalidate",
   "POST /cache-aside/loaded/{id}/heartbeat",
   "POST /distributed-lock/{space}/fences/{resource}/check",
@@ -94,7 +95,7 @@ export function isSafeToRetry(route: string, body: unknown): boolean {
     isRead(route) ||
     takesIdempotencyKey(route) ||
     route.startsWith("PUT ") ||
-    IDEMPOTENT_POSTS.has(route) ||
+    IDEMPOTENT_WRITES.has(route) ||
     // The lock service recognizes a retry by its `requestId`.
     asRecord(body)["requestId"] !== undefined
   );

@@ -8,6 +8,7 @@
  */
 import { isStorageFull } from "../../../shared/kernel/errors.ts";
 import type { Clock } from "../../../shared/kernel/time.ts";
+import type { SpaceUsage } from "../size-limit.ts";
 import type { SizeSettings } from "../size-settings.ts";
 import type { Sql } from "./sql.ts";
 import type { StoreRows } from "./store-rows.ts";
@@ -18,6 +19,8 @@ const FILLER_SHARE = 1 / 16;
 const ASSUMED_CAPACITY_SHARE = 1 / 4;
 /** How long a measured limit is trusted. It is measured again afterwards, because a plan upgrade may have raised it. */
 const LIMIT_TTL_MS = 60_000;
+/** What a Durable Object holds on each Workers plan. */
+const PLAN_BYTES = { free: 1e9, paid: 1e10 };
 
 /**
  * Uses `SELECT` so that SQLite rolls back only this statement when the database is full. With `VALUES`, SQLite would
@@ -40,6 +43,9 @@ export class Headroom {
   #capacityBytes: number;
   #nextProbeMs = 0;
   #isShort = false;
+  #lastSizeBytes = 0;
+  /** Whether the last probe has hit the database's limit. */
+  #isLimitKnown = false;
 
   constructor(deps: HeadroomDeps) {
     this.#deps = deps;
@@ -53,12 +59,28 @@ export class Headroom {
   }
 
   /**
+   * Returns the database's size, and the size at which only the reserve is left. A probe finds that limit too late for a
+   * warning, so the Free plan is assumed until the database has outgrown it.
+   */
+  usage(isFresh: boolean): SpaceUsage {
+    const { sql, settings } = this.#deps;
+    const capacity = this.#capacityBytes;
+    const assumedBytes = capacity > PLAN_BYTES.free ? PLAN_BYTES.paid : PLAN_BYTES.free;
+    const measuredBytes = Math.max(capacity - settings.reserveBytes, Math.ceil(capacity / 2));
+    return {
+      sizeBytes: isFresh ? sql.sizeBytes() : this.#lastSizeBytes,
+      limitBytes: this.#isLimitKnown ? measuredBytes : assumedBytes,
+    };
+  }
+
+  /**
    * Returns the free space that remains after `incomingBytes` are added, as a multiple of the reserve. Below 1, the
    * reserve is in use.
    */
   measure(incomingBytes = 0): number {
     const { sql, settings, clock } = this.#deps;
     const sizeBytes = sql.sizeBytes();
+    this.#lastSizeBytes = sizeBytes;
     // Rewriting a small store needs no more free space than the store's current size.
     const reserveBytes = Math.min(settings.reserveBytes, sizeBytes);
     const freeReserves = () => (this.#capacityBytes - sizeBytes - incomingBytes) / reserveBytes;
@@ -84,7 +106,8 @@ export class Headroom {
       if (!(error instanceof Rollback || isStorageFull(error))) throw error;
     }
     this.#capacityBytes = sizeBytes + freeBytes;
-    if (freeBytes < wantedBytes) this.#nextProbeMs = clock() + LIMIT_TTL_MS;
+    this.#isLimitKnown = freeBytes < wantedBytes;
+    if (this.#isLimitKnown) this.#nextProbeMs = clock() + LIMIT_TTL_MS;
     else rows.updateMetadata({ capacityBytes: this.#capacityBytes });
   }
 }

@@ -129,6 +129,7 @@ export class MemoryAccount {
   readonly #holders: MemoryHolder[] = [];
   #bytes = 0;
   #unsortedBytes = 0;
+  #isClosed = false;
 
   constructor(isolateMemory: IsolateMemory, flush: () => Promise<unknown>) {
     this.#isolateMemory = isolateMemory;
@@ -140,7 +141,7 @@ export class MemoryAccount {
   }
 
   get unsortedBytes(): number {
-    return this.#unsortedBytes;
+    return this.#isClosed ? 0 : this.#unsortedBytes;
   }
 
   get ledgerBytes(): number {
@@ -149,6 +150,7 @@ export class MemoryAccount {
 
   /** `bytes` is negative when memory is freed. */
   add(bytes: number): void {
+    if (this.#isClosed) return;
     this.#bytes += bytes;
     this.#isolateMemory.add(this, bytes);
   }
@@ -157,6 +159,12 @@ export class MemoryAccount {
   addUnsorted(bytes: number): void {
     this.#unsortedBytes += bytes;
     this.add(bytes);
+  }
+
+  /** Stops counting the store's memory, including whatever its unfinished calls add or free later. */
+  close(): void {
+    this.add(-this.#bytes);
+    this.#isClosed = true;
   }
 
   addHolder(holder: MemoryHolder): void {

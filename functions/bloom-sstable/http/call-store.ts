@@ -48,9 +48,9 @@ type WriteResult = StoreWritten | { readonly kind: "outdated" };
 type SendWrite = (stub: SstableStoreStub, expiresAtMs: number) => Promise<OrDamaged<WriteResult>>;
 
 /** Wraps a call to a method that earlier versions of the Durable Object lack, so that it fails with `outdated_object`. */
-export async function orOutdated(
-  send: () => Promise<OrDamaged<StoreWritten>>,
-): Promise<OrDamaged<WriteResult>> {
+export async function orOutdated<Result>(
+  send: () => Promise<OrDamaged<Result>>,
+): Promise<OrDamaged<Result | { readonly kind: "outdated" }>> {
   try {
     return await send();
   } catch (error) {
@@ -83,7 +83,7 @@ export async function writeUntilKnown(
   for (let stalls = 0; ; stalls += 1) {
     const { reply, wasAmbiguous } = await sendWithRetries(call, send);
     if (reply.kind === "outdated") return reject("outdated_object");
-    if (reply.kind === "full") return reject("store_full");
+    if (reply.kind === "full") return reject(reply.isDestroyed ? "store_destroyed" : "store_full");
     if (reply.kind === "too_many_ops") return reject("too_many_ops");
     if (reply.kind === "refused") {
       // Earlier versions of the Durable Object omit `mayHaveForgotten`, so assume the worst.

@@ -65,6 +65,16 @@ export const reject = defineProblems({
       "Writes are arriving faster than the store can flush and compact them, or it is still freeing space. Nothing was applied. Retry later, or spread the keys over more stores.",
     outcome: "not_applied",
   },
+  // @error store_destroyed: The store was [destroyed](functions/bloom-sstable/README.md#erase-a-store), and rejects
+  //   writes for two minutes. A later write creates a new store. To empty a store and keep using it, call `clear`.
+  store_destroyed: {
+    status: 409,
+    title: "The store was destroyed",
+    detail:
+      "A destroyed store rejects writes for two minutes, and until its data is erased. A later write creates a new store. To empty a store and keep using it, call clear instead.",
+    retryable: false,
+    outcome: "not_applied",
+  },
   // @error store_full: The store has reached its size limit. Delete keys, or spread them over more stores.
   store_full: {
     status: 409,

@@ -6,25 +6,15 @@ import { attemptRead } from "../../../shared/kernel/attempts.ts";
 import { shortHash } from "../../../shared/kernel/encoding/short-hash.ts";
 import { endpoint, withErrorHandler, withPrefix } from "../../http/endpoint.ts";
 import { keyValueRoutes } from "../../http/key-value/routes.ts";
-import { json } from "../../http/reply.ts";
-import { listStores } from "../store-calls.ts";
+import { empty, json } from "../../http/reply.ts";
+import { listStores, objectName } from "../store-calls.ts";
 import { writeBatch } from "./batch.ts";
-import { callRequestStore, writeUntilKnown } from "./call-store.ts";
+import { callRequestStore, getStoreRef, orOutdated, writeUntilKnown } from "./call-store.ts";
 import { incrementKey } from "./increment.ts";
+import { COMPACT, DESTROY, FLUSH, STATS, VERIFY } from "./maintenance-schema.ts";
 import { listKeys, readKeys } from "./mget-and-list.ts";
 import { explainCorruptStore, reject } from "./problems.ts";
-import {
-  BATCH,
-  COMPACT,
-  FLUSH,
-  INCREMENT,
-  KEYS,
-  LIST,
-  MGET,
-  STATS,
-  STORES,
-  VERIFY,
-} from "./schema.ts";
+import { BATCH, INCREMENT, KEYS, LIST, MGET, STORES } from "./schema.ts";
 
 const keyRoutes = keyValueRoutes(KEYS, {
   async read(call, key) {
@@ -61,6 +51,11 @@ export const bloomSstableRoutes = withErrorHandler(explainCorruptStore, [
     const { names, next } = await listStores(deps, page);
     const stores = names.map((name) => ({ store: name.slice(tenantPrefix.length) }));
     return json({ stores, cursor: next?.slice(tenantPrefix.length) ?? null }, 200);
+  }),
+  endpoint("DELETE /stores/{store}", DESTROY, async (call) => {
+    const name = objectName(call.deps.config.instance, getStoreRef(call));
+    const { kind } = await callRequestStore(call, (stub) => orOutdated(() => stub.destroy(name)));
+    return kind === "outdated" ? reject("outdated_object") : empty(204);
   }),
   ...withPrefix("/stores/{store}", keyRoutes),
   endpoint("POST /stores/{store}/keys/{key}/increment", INCREMENT, (call) =>

@@ -1,6 +1,6 @@
 /**
  * @module
- * Declares the pattern's endpoints: their requests and responses.
+ * Declares the endpoints that read and write data: their requests and responses.
  */
 import * as z from "zod";
 import type { Increment } from "../../../durable-objects/bloom-sstable/write-types.ts";
@@ -33,8 +33,8 @@ const BATCH_BYTES_MAX = 1_024 * 1_024;
 const BATCH_OPERATIONS_MAX = 1_000;
 const VERSION_CHARACTERS_MAX = 128;
 
-const StoreParams = z.strictObject({ store: Name });
-const OBJECT_PROBLEMS = {
+export const StoreParams = z.strictObject({ store: Name });
+export const OBJECT_PROBLEMS = {
   500: ["corrupt"],
   503: ["durable_object_unavailable"],
   504: ["deadline"],
@@ -47,7 +47,7 @@ export const KEYS = keyValueSpecs({
   readQuery: NO_QUERY,
   replyHeaders: {},
   readProblems: { 500: ["corrupt"] },
-  writeProblems: { 500: ["corrupt"], 409: ["store_full"], 503: ["stalled"] },
+  writeProblems: { 500: ["corrupt"], 409: ["store_full", "store_destroyed"], 503: ["stalled"] },
 });
 
 export const MGET = {
@@ -104,7 +104,13 @@ export const INCREMENT = {
     },
   },
   problems: {
-    409: [...INCREMENT_CONFLICTS, "store_full", "stale_fence", "too_many_fences"],
+    409: [
+      ...INCREMENT_CONFLICTS,
+      "store_full",
+      "store_destroyed",
+      "stale_fence",
+      "too_many_fences",
+    ],
     422: ["idempotency_mismatch"],
     ...OBJECT_PROBLEMS,
     503: ["durable_object_unavailable", "stalled", "too_many_ops"],
@@ -234,7 +240,13 @@ export const BATCH = {
     },
   },
   problems: {
-    409: [...INCREMENT_CONFLICTS, "store_full", "stale_fence", "too_many_fences"],
+    409: [
+      ...INCREMENT_CONFLICTS,
+      "store_full",
+      "store_destroyed",
+      "stale_fence",
+      "too_many_fences",
+    ],
     412: ["precondition_failed"],
     422: ["idempotency_mismatch"],
     ...OBJECT_PROBLEMS,
@@ -277,13 +289,10 @@ export const LIST = {
       description: `One page, read from one snapshot. It holds at most 3 MiB of values, and passes over at most 8 MiB that were not requested. ${PAGE_END_DESCRIPTION}`,
       schema: ListReply.extend({
         items: z.array(ListedItem),
-        snapshot: z
-          .string()
-          .optional()
-          .meta({
-            description:
-              "Present if a snapshot was requested, unless the Durable Object runs an older version",
-          }),
+        snapshot: z.string().optional().meta({
+          description:
+            "Present if a snapshot was requested, unless the Durable Object runs an older version",
+        }),
       }),
     },
   },
@@ -304,112 +313,6 @@ export const STORES = {
     200: {
       description: "One page",
       schema: z.object({ stores: z.array(StoreParams), cursor: NextNames }),
-    },
-  },
-  problems: OBJECT_PROBLEMS,
-} as const satisfies EndpointSpec;
-
-const DamageLocation = z.object({
-  table: z.string(),
-  block: z.int().nullable(),
-  detail: z.string(),
-});
-
-const ADMIN_ENDPOINT_DEFAULTS = {
-  scope: "admin",
-  mutates: true,
-  params: StoreParams,
-  problems: OBJECT_PROBLEMS,
-} as const;
-
-export const FLUSH = {
-  ...ADMIN_ENDPOINT_DEFAULTS,
-  operation: "bloom-sstable.flush",
-  summary: "Flush the memtable to SSTables",
-  replies: { 202: { description: "Done", schema: z.object({}) } },
-} as const satisfies EndpointSpec;
-
-export const COMPACT = {
-  ...ADMIN_ENDPOINT_DEFAULTS,
-  operation: "bloom-sstable.compact",
-  summary: "Compact all tables into one level, dropping deleted, overwritten and expired values",
-  isBodyOptional: true,
-  example: { dropDamage: false },
-  body: z.strictObject({
-    dropDamage: z.boolean().default(false).meta({
-      description:
-        "Discard damaged data that has stopped compaction or closed the store. Reads of the affected keys may then return older values",
-    }),
-  }),
-  replies: {
-    202: {
-      description: "The compaction has started; `stats` shows its progress",
-      schema: z.object({}),
-    },
-  },
-} as const satisfies EndpointSpec;
-
-export const VERIFY = {
-  ...ADMIN_ENDPOINT_DEFAULTS,
-  problems: { 400: ["bad_cursor"], ...OBJECT_PROBLEMS },
-  operation: "bloom-sstable.verify",
-  summary: "Check the log and all tables, and list what is damaged",
-  query: z.strictObject({
-    cursor: z.string().default("").meta({ description: "The `cursor` of the previous response" }),
-  }),
-  replies: {
-    200: {
-      description:
-        "How many blocks were read, and where damage was found. `cursor` is null when everything was checked",
-      schema: z.object({
-        blocks: z.int(),
-        corrupt: z.array(DamageLocation),
-        cursor: z.string().nullable(),
-      }),
-    },
-  },
-} as const satisfies EndpointSpec;
-
-const Ratio = z.number().nullable();
-const Bytes = z.int().meta({ description: "Bytes" });
-
-export const STATS = {
-  operation: "bloom-sstable.stats",
-  summary: "Get sizes, amplification, and the hit rates of bloom filters and caches",
-  scope: "read",
-  mutates: false,
-  params: StoreParams,
-  replies: {
-    200: {
-      description:
-        "Counters reset when the Durable Object restarts; sizes, write amplification and compactions cover the store's lifetime",
-      schema: z.object({
-        memtableBytes: Bytes,
-        immutableBytes: Bytes,
-        levels: z.array(z.object({ level: z.int(), tables: z.int(), bytes: Bytes })),
-        ledgerBytes: Bytes,
-        ledgerLimitBytes: Bytes,
-        writeAmplification: Ratio,
-        readAmplification: Ratio,
-        spaceAmplification: Ratio,
-        bloom: z.object({
-          probes: z.int(),
-          negatives: z.int(),
-          falsePositives: z.int(),
-          rate: Ratio,
-        }),
-        cache: z.object({
-          l1: z.object({ hits: z.int(), misses: z.int(), bytes: Bytes }),
-          l2: z.object({ hits: z.int(), misses: z.int() }),
-        }),
-        stalls: z.int(),
-        walRows: z.int(),
-        compactions: z.int(),
-        damage: DamageLocation.nullable().meta({
-          description:
-            "The damage that has stopped compaction; `compact` with `dropDamage` continues without the damaged data",
-        }),
-      }),
     },
   },
   problems: OBJECT_PROBLEMS,

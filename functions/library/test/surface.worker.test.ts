@@ -246,6 +246,9 @@ const batch: Story = async (kv, name) => {
   await bank.set("ann:logo", Uint8Array.of(0, 255));
   expect(await bank.get("ann:logo")).toEqual(Uint8Array.of(0, 255));
   expect(await bank.clear({ prefix: "ann" })).toEqual({ deleted: 2, cursor: null });
+  expect(await kv.stores({ prefix: name })).toMatchObject({ stores: [{ name }], cursor: null });
+  await bank.destroy();
+  await refused(bank.set("ann", 1), { code: "store_destroyed" });
 };
 
 const request: Story = async (kv, name) => {

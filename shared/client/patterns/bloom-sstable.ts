@@ -10,9 +10,11 @@ import type { CallOptions } from "../call-types.ts";
 import type { JsonOf } from "../json-of.ts";
 import { dispatcher, invoker } from "../methods/invoke.ts";
 import { isEmptyList, mapList, roundDurations, splitOptions } from "../methods/options.ts";
-import type { Pages } from "../methods/pages.ts";
-import { checkOptions } from "../methods/unknown-options.ts";
+import { type PageOptions, type Pages, paginate } from "../methods/pages.ts";
+import { originalName, STORED_PREFIX_LENGTH_MAX, storedPrefix } from "../methods/stored-name.ts";
+import { badOption, checkOptions } from "../methods/unknown-options.ts";
 import { type ClearApi, clearKeys } from "./clear-keys.ts";
+import { type DestroyApi, destroyOptions } from "./destroy-store.ts";
 import {
   createValues,
   fenceHeader,
@@ -24,7 +26,7 @@ import {
 import type { ListEntry, ListOptions, ListPage } from "./many-keys.ts";
 import { BYTES_TYPE, type Codec, copyBytes, type Read, type ValueOf } from "./value-codec.ts";
 
-export interface BloomSstableApi {
+export interface BloomSstableApi extends Callable<StoresApi> {
   /**
    * Returns a key-value store that lives in one Durable Object and needs no Redis. Its first write creates it. `Stored` is
    * the type of its values, and is not checked at run time.
@@ -36,16 +38,43 @@ export interface BloomSstableApi {
   store<Stored = unknown>(store: string): Store<Stored>;
 }
 
-type Clear = NonNullable<ClearApi["clear"]>;
+interface StoresApi {
+  /**
+   * Lists the stores that have been written to. `await` it for one page, or use `for await` for all stores.
+   *
+   * @example
+   * for await (const { name, store } of kv.stores()) console.log(name, await store.get("plan"));
+   */
+  stores?<Stored = unknown>(options?: StoresOptions): Pages<StorePage<Stored>, ListedStore<Stored>>;
+}
+
+export interface StoresOptions extends PageOptions {
+  /** List only stores whose name starts with this. */
+  readonly prefix?: string | undefined;
+  /** The size of a page, up to 1,000. Default: 100. */
+  readonly limit?: number | undefined;
+}
+
+export type StorePage<Stored = unknown> = { stores: ListedStore<Stored>[]; cursor: string | null };
+
+export type ListedStore<Stored = unknown> = {
+  /** The name that `kv.store` takes, or `null` if it was so long that it is stored as a hash. */
+  name: string | null;
+  /** The store itself, even if `name` is `null`. */
+  store: Store<Stored>;
+};
 
 /**
- * Makes `clear` optional for a hand-written `Store`, but callable on any `Store` without a check. TypeScript does not add
+ * Keeps methods optional for a hand-written fake, but makes them callable without a check. TypeScript does not add
  * `undefined` to an optional member of a mapped type if the member's type includes `void`.
  */
+type Callable<Api> = { [Name in keyof Api]: OrVoid<Required<Api>[Name]> };
 // biome-ignore lint/suspicious/noConfusingVoidType: `undefined` would defeat the purpose.
-type WithClear = { [Name in keyof ClearApi]: Clear | (Clear & void) };
+type OrVoid<Method> = Method | (Method & void);
 
-export interface Store<Stored = unknown> extends Values<KeyOptions, object, Stored>, WithClear {
+export interface Store<Stored = unknown>
+  extends Values<KeyOptions, object, Stored>,
+    Callable<ClearApi & DestroyApi> {
   /**
    * Lists keys with their values, sorted by their UTF-8 bytes. `await` it for one page, or use `for await` for all entries.
    *
@@ -121,7 +150,43 @@ export interface BatchOptions extends CallOptions, Pick<KeyOptions, "held"> {
 }
 
 export function bloomSstableApi(service: Service): BloomSstableApi {
-  return { store: <Stored>(store: string) => createStore(service, store) as Store<Stored> };
+  return {
+    store: <Stored>(store: string) => createStore(service, store) as Store<Stored>,
+    stores: <Stored>(options?: StoresOptions) => listStores<Stored>(service, options),
+  };
+}
+
+function listStores<Stored>(service: Service, options: StoresOptions | undefined) {
+  const open = ({ store: stored }: { readonly store: string }): ListedStore<Stored> => {
+    const name = originalName(stored);
+    const store =
+      name === null
+        ? createStore({ ...service, hasStoredNames: true }, stored)
+        : createStore(service, name);
+    return { name, store: store as Store<Stored> };
+  };
+  const readPage = async (cursor: string | undefined): Promise<StorePage<Stored>> => {
+    // Ignoring a bare prefix would hand every store to a loop that may destroy them.
+    if (options !== undefined && asRecord(options) !== options)
+      throw badOption("stores takes its options as an object, such as { prefix }.");
+    const [call, fields] = splitOptions(options);
+    const query = { ...fields, prefix: toStoredPrefix(fields.prefix), cursor };
+    const page = await invoker(dispatcher(service))("GET /bloom-sstable/stores", {
+      ...call,
+      query,
+    });
+    return { stores: page.stores.map(open), cursor: page.cursor };
+  };
+  return paginate(options?.cursor, readPage, (page) => page.stores);
+}
+
+function toStoredPrefix(prefix = ""): string {
+  if (typeof prefix !== "string") throw badOption("prefix must be a string.");
+  const stored = storedPrefix(prefix);
+  if (stored.length <= STORED_PREFIX_LENGTH_MAX) return stored;
+  throw badOption(
+    `prefix must have at most ${STORED_PREFIX_LENGTH_MAX} characters once it is escaped, because only that much of a long name is stored.`,
+  );
 }
 
 /**
@@ -141,6 +206,10 @@ function createStore(service: Service, store: string): Store {
     ...createValues(service, keyPath, { store }),
     [WITH_CODEC]: (codec) => createValues(service, keyPath, { store, codec }),
     clear: (options) => clearKeys(methods, options),
+
+    async destroy(...args) {
+      await invoke(`DELETE ${STORE}`, { ...destroyOptions(args), path });
+    },
 
     async increment(key, options) {
       checkOptions("increment", options, ["by", "min", "max", "ttlMs", "held", "idempotencyKey"]);
