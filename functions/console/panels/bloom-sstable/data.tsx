@@ -5,6 +5,7 @@
 
 import { useSignal } from "@preact/signals";
 import type { AnswerOf } from "../../../../shared/client/index.ts";
+import { originalName } from "../../../../shared/client/methods/stored-name.ts";
 import type { DataProps } from "../../app/panels.ts";
 import { Action } from "../../view/action-button.tsx";
 import { Browser } from "../../view/data/browser.tsx";
@@ -31,6 +32,7 @@ export function Data({ kv }: DataProps) {
   return (
     <Browser
       title="Stores"
+      hasEscapedNames
       about="Choose a store to see its keys. A store is created when your application first writes to it."
       load={(query) => kv.request("GET /bloom-sstable/stores", { query })}
       entries={({ stores }) => stores.map(({ store }) => ({ name: store }))}
@@ -42,7 +44,7 @@ export function Data({ kv }: DataProps) {
             kv={kv}
             of={STORE}
             store={store}
-            placement={() => `in the Durable Object of ${store}.`}
+            placement={() => `in the Durable Object of ${originalName(store) ?? store}.`}
           />
           <Fold title="Size, compaction and corruption">
             <Health kv={kv} store={store} />
@@ -91,6 +93,7 @@ function Health({ kv, store }: StoreProps) {
  */
 function renderStats(stats: Stats) {
   const { damage, stalls, ledgerBytes, ledgerLimitBytes, levels, bloom, cache } = stats;
+  const { sizeBytes = 0, limitBytes } = stats;
   const sum = (name: "tables" | "bytes") => levels.reduce((all, level) => all + level[name], 0);
   const ratio = (value: number | null, what: string) =>
     value !== null && `${value.toFixed(1)} ${what}`;
@@ -109,6 +112,8 @@ function renderStats(stats: Stats) {
       )}
       <Facts
         of={{
+          Size:
+            limitBytes !== undefined && `${formatSize(sizeBytes)} of ${formatSize(limitBytes)}.`,
           "In memory": `${formatSize(stats.memtableBytes + stats.immutableBytes)}: the latest writes, which are also in the write-ahead log.`,
           "In tables": `${formatSize(sum("bytes"))} in ${formatCount(sum("tables"), "sorted table")} on disk.`,
           "Memory of all stores": `${formatSize(ledgerBytes)} of ${formatSize(ledgerLimitBytes)}, shared by the stores in one isolate.`,

@@ -23,6 +23,7 @@ export function Data({ kv }: DataProps) {
   return (
     <Browser
       title="Spaces"
+      hasEscapedNames
       about="Locks are grouped into spaces, which your application names. Choose one to see its held locks."
       load={(query) => kv.request("GET /distributed-lock/spaces", { query })}
       entries={({ spaces }) => spaces.map(({ space }) => ({ name: space }))}
@@ -32,6 +33,7 @@ export function Data({ kv }: DataProps) {
         <>
           <Browser
             title="Held locks"
+            hasEscapedNames
             about="Choose a lock to see its holders and waiters."
             load={(query) => kv.request(`GET ${SPACE}/locks`, { path: { space }, query })}
             entries={({ locks }) =>

@@ -40,6 +40,7 @@ export function Data({ kv, at: [, ranking] }: DataProps) {
   return (
     <Browser
       title="Boards"
+      hasEscapedNames
       about="Choose a board to see who is on it."
       load={(query) => kv.request("GET /leaderboard/boards", { query })}
       entries={({ boards }) => boards.map(({ board }) => ({ name: board }))}

@@ -46,6 +46,7 @@ export function Data({ kv }: DataProps) {
   return (
     <Browser
       title="Topics"
+      hasEscapedNames
       about="Choose a topic to see its groups' lag and dead letters."
       load={load}
       entries={({ entries }) => entries}
@@ -97,6 +98,7 @@ function Topic({ kv, topic }: TopicProps) {
           </div>
           <Browser
             title="Groups"
+            hasEscapedNames
             about="Each group receives every message. Choose one to see its dead letters and consumers."
             load={stats}
             isStacked

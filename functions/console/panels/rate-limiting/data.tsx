@@ -60,6 +60,7 @@ export function Data({ kv }: DataProps) {
   return (
     <Browser
       title="Policies"
+      hasEscapedNames
       about="Choose a policy to see which keys are limited, and the usage of any key."
       load={load}
       headingOf={(name) => name.split(" ", 1).join("")}

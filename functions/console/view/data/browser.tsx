@@ -6,6 +6,13 @@
 import { useSignal } from "@preact/signals";
 import type { ComponentChildren } from "preact";
 import { useContext, useEffect, useRef } from "preact/hooks";
+import {
+  originalName,
+  STORED_PREFIX_LENGTH_MAX,
+  storedName,
+  storedPrefix,
+} from "../../../../shared/client/methods/stored-name.ts";
+import { NAME } from "../../../../shared/kernel/name-rule.ts";
 import { currentRoute, linkTo } from "../../app/hash-route.ts";
 import { Notice, RouteContext } from "./command-button.tsx";
 import { type LoadResult, Paged, type Pages, refresh } from "./data-loader.tsx";
@@ -39,6 +46,8 @@ export interface BrowserProps<Page> {
   readonly order?: string;
   /** An extra URL segment before the selected name. */
   readonly under?: string;
+  /** Whether the names are stored escaped. If so, they are shown and searched as the application writes them. */
+  readonly hasEscapedNames?: boolean;
   /** Whether the user can open a name that the list does not contain, or has not loaded yet. */
   readonly opensAnyName?: boolean;
   /**
@@ -64,7 +73,15 @@ export function Browser<Page extends object>(props: BrowserProps<Page>) {
   const selectedName = currentRoute.value[listRoute.length];
   const isViewer = useContext(ViewedTarget) !== null;
   const search = useSignal(isExpensive && !LOCAL_STACK && !isViewer ? null : "");
-  const prefix = search.value;
+  const exactName = useSignal("");
+  const searched = search.value;
+  // As on the command line, a valid stored name stands for itself.
+  const needsEscaping = (text: string) => props.hasEscapedNames && !NAME.test(text);
+  const prefix =
+    searched !== null && needsEscaping(searched)
+      ? storedPrefix(searched).slice(0, STORED_PREFIX_LENGTH_MAX)
+      : searched;
+  const display = (name: string) => (props.hasEscapedNames && originalName(name)) || name;
   const isFound = ({ name }: ListEntry) => name.startsWith(prefix ?? "");
   const [list, detailSection] = [useRef<HTMLElement>(null), useRef<HTMLElement>(null)];
   const previousName = useRef(selectedName);
@@ -74,19 +91,20 @@ export function Browser<Page extends object>(props: BrowserProps<Page>) {
       (selectedName === undefined ? list : detailSection).current?.focus();
     previousName.current = selectedName;
   }, [selectedName]);
-  const submit = (event: SubmitEvent & { readonly currentTarget: HTMLFormElement }) => {
+  const submit = async (event: SubmitEvent & { readonly currentTarget: HTMLFormElement }) => {
     event.preventDefault();
     const text = String(new FormData(event.currentTarget).get("prefix"));
-    if (text === prefix) refresh();
+    exactName.value = needsEscaping(text) ? await storedName(text) : text;
+    if (text === searched) refresh();
     search.value = text;
   };
   const link = ({ name, label = name, note, preview, isBad }: ListEntry) => (
-    <li key={name} class={name === prefix ? "exact" : undefined}>
+    <li key={name} class={name === exactName.value ? "exact" : undefined}>
       <a
         href={linkTo(...listRoute, name)}
         aria-current={name === selectedName ? "true" : undefined}
       >
-        <b>{label}</b> <small class={isBad ? "bad" : undefined}>{note}</small>{" "}
+        <b>{display(label)}</b> <small class={isBad ? "bad" : undefined}>{note}</small>{" "}
         {preview !== undefined && <span>{preview}</span>}
       </a>
     </li>
@@ -97,7 +115,7 @@ export function Browser<Page extends object>(props: BrowserProps<Page>) {
       <>
         <ul>{matches.map(link)}</ul>
         <footer>
-          <p role="status">{describeResults(pages, matches.length, prefix ?? "")}</p>
+          <p role="status">{describeResults(pages, matches.length, searched ?? "", isFound)}</p>
           {more}
         </footer>
       </>
@@ -142,8 +160,8 @@ export function Browser<Page extends object>(props: BrowserProps<Page>) {
           </Paged>
         )}
         {opensAnyName && prefix && (
-          <a class="any-name" href={linkTo(...listRoute, prefix)}>
-            Open exactly “{prefix}”
+          <a class="any-name" href={linkTo(...listRoute, exactName.value)}>
+            Open exactly “{searched}”
           </a>
         )}
       </section>
@@ -153,7 +171,7 @@ export function Browser<Page extends object>(props: BrowserProps<Page>) {
         <section
           class="opened"
           key={selectedName}
-          aria-label={`${title}: ${selectedName}`}
+          aria-label={`${title}: ${display(selectedName)}`}
           ref={detailSection}
           tabIndex={-1}
         >
@@ -161,7 +179,7 @@ export function Browser<Page extends object>(props: BrowserProps<Page>) {
             ← {title}
           </a>
           <div class="top">
-            <Name>{props.headingOf?.(selectedName) ?? selectedName}</Name>
+            <Name>{display(props.headingOf?.(selectedName) ?? selectedName)}</Name>
             {parentRoute === null && !isViewer && (
               <button type="button" class="action" onClick={refresh}>
                 Refresh
@@ -183,13 +201,12 @@ function describeResults(
   { rows, requests, cursor }: Pages<ListEntry>,
   found: number,
   prefix: string,
+  isFound: (entry: ListEntry) => boolean,
 ): string {
   const prefixClause = prefix === "" ? "" : ` ${found > 1 ? "begin" : "begins"} with “${prefix}”`;
   if (cursor === null)
     return `${found || "None"}${prefixClause || (found > 0 ? " in total" : "")}.`;
   const pages = requests === 1 ? "page" : `${requests} pages`;
-  const searchedText = rows.some(({ name }) => !name.startsWith(prefix))
-    ? rows.length.toLocaleString("en")
-    : pages;
+  const searchedText = !rows.every(isFound) ? rows.length.toLocaleString("en") : pages;
   return `${found || "None"} in the first ${searchedText}${prefixClause}. There may be more.`;
 }
