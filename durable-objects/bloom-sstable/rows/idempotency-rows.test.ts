@@ -16,4 +16,20 @@ describe("the stored results of a flushed log", () => {
     rows.replace(copied);
     expect([...rows.known(15)].flat().map(({ id }) => id)).toEqual(["w500"]);
   });
+
+  it("are not copied again once they fill a row, which stays until they are forgotten", async ({
+    expect,
+  }) => {
+    const sql = nodeSql();
+    const rows = new OpRows(sql);
+    const ops = Array.from({ length: 1_100 }, (_, at) => opUntil(10, `w${at}`));
+    const placesAfterFlush = async (remembered: readonly KnownOp[]) => {
+      rows.replace(await rows.copy(remembered, async () => {}));
+      expect([...rows.known(0)].flat()).toEqual(remembered);
+      return sql.all<{ place: number }>("SELECT place FROM ops").map(({ place }) => place);
+    };
+    expect(await placesAfterFlush(ops.slice(0, 600))).toEqual([1, 2]);
+    expect(await placesAfterFlush(ops)).toEqual([1, 3, 4]);
+    expect(await placesAfterFlush(ops.slice(500))).toEqual([3, 5]);
+  });
 });

@@ -45,15 +45,18 @@ export function deserializeOps(known: string): readonly KnownOp[] {
   return parseOps(parseChecksummedText<string>(known) ?? (isLegacy(known) ? known : ""));
 }
 
-/** The last row of `ops` before a copy. The rows up to `lastPlace`, a rowid, are obsolete once the flush completes. */
+/** The rows of `ops` up to `lastPlace`, a rowid, are obsolete once a flush completes, except for `retainedPlaces`. */
 export interface CopyCheckpoint {
   readonly lastPlace: string;
+  readonly retainedPlaces: readonly string[];
 }
 
 export class OpRows {
   /** Batch results, keyed by Idempotency-Key. */
   readonly batches: MirroredRows;
   readonly #sql: Sql;
+  /** The place of each result that has been copied into a full row. */
+  readonly #places = new WeakMap<KnownOp, string>();
 
   constructor(sql: Sql) {
     this.#sql = sql;
@@ -74,26 +77,32 @@ export class OpRows {
 
   /**
    * Copies the results of recent writes into this table before a flush deletes their log rows. `replace` then deletes
-   * the older rows of this table.
+   * the older rows of this table. Full rows stay as they are, so that a busy store copies most results only once.
    *
    * @param pause yields to requests
    */
   async copy(ops: readonly KnownOp[], pause: () => Promise<void>): Promise<CopyCheckpoint> {
-    const [last] = this.#sql.all<{ place: string | null }>(
-      "SELECT CAST(MAX(place) AS TEXT) AS place FROM ops",
-    );
+    const lastPlace = this.#lastPlace();
+    const retainedPlaces = [...new Set(ops.flatMap((op) => this.#places.get(op) ?? []))];
+    const uncopied = ops.filter((op) => !this.#places.has(op));
     // All rows get the same expiry. Otherwise `forget` could empty the table during a pause, and the next row would
     // reuse an older row's number.
     const untilMs = latestExpiryMs(ops);
-    for (let at = 0; at < ops.length; at += COPY_BATCH_SIZE) {
+    for (let at = 0; at < uncopied.length; at += COPY_BATCH_SIZE) {
       if (at > 0) await pause();
-      this.#insert(ops.slice(at, at + COPY_BATCH_SIZE), untilMs);
+      const batch = uncopied.slice(at, at + COPY_BATCH_SIZE);
+      this.#insert(batch, untilMs);
+      if (batch.length < COPY_BATCH_SIZE) break;
+      const place = this.#lastPlace();
+      for (const op of batch) this.#places.set(op, place);
     }
-    return { lastPlace: last?.place ?? "0" };
+    return { lastPlace, retainedPlaces };
   }
 
-  replace({ lastPlace }: CopyCheckpoint): void {
-    this.#sql.run("DELETE FROM ops WHERE place <= CAST(? AS INTEGER)", lastPlace);
+  replace({ lastPlace, retainedPlaces }: CopyCheckpoint): void {
+    const statement = `DELETE FROM ops
+      WHERE place <= CAST(? AS INTEGER) AND place NOT IN (SELECT value FROM json_each(?))`;
+    this.#sql.run(statement, lastPlace, `[${retainedPlaces.join()}]`);
   }
 
   /** Yields the unexpired writes in this table, oldest first. */
@@ -147,6 +156,11 @@ export class OpRows {
 
   #insert(ops: readonly KnownOp[], untilMs: number): void {
     this.#sql.run("INSERT INTO ops (until_ms, known) VALUES (?, ?)", untilMs, serializeOps(ops));
+  }
+
+  #lastPlace(): string {
+    const query = "SELECT CAST(MAX(place) AS TEXT) AS place FROM ops";
+    return this.#sql.all<{ place: string | null }>(query)[0]?.place ?? "0";
   }
 
   #readAllRows() {
