@@ -18,6 +18,7 @@ import { type Levels, sizeOfLevel, tablesFor } from "./compaction/levels.ts";
 import { PinnedTables } from "./compaction/pinned-tables.ts";
 import { Corrupt, lostWriteLocation } from "./corruption.ts";
 import { countRowsToMerge, LOG_ROWS_MAX, type LogRowSize } from "./rows/log-merge.ts";
+import { type ExtendedRow, LOG_TAIL_BYTES } from "./rows/log-tail.ts";
 import type { StoreRows } from "./rows/store-rows.ts";
 import { entriesOfLogRow, type LogRow, sizeOfLogRow } from "./rows/wal-row.ts";
 import type { SizeSettings } from "./size-settings.ts";
@@ -77,6 +78,7 @@ export class StoreState {
   /** This memtable's log rows, oldest first, and their total size. */
   #logRows: LogRowSize[] = [];
   #logBytes = 0;
+  #logTail: LogRow | null = null;
   /**
    * The table space that this memtable's tombstones and small values shadow. `guessed` covers all writes, but assumes
    * that each key has an average value in the tables, so it only decides when to take a sample. `seen` is exact for
@@ -199,13 +201,18 @@ export class StoreState {
   }
 
   /**
-   * Call this right before appending to the log, so that `apply` cannot fail. Merges log rows if there are too many, and
-   * returns the number of bytes that this wrote.
+   * Call this right before writing to the log, so that `apply` cannot fail. Returns the newest row if it may be
+   * extended: it must be small, and not belong to the frozen memtable, whose rows the flush deletes.
    *
    * @throws Corrupt
    */
-  prepareAppend(nowMs: number): number {
+  prepareAppend(): LogRow | null {
     if (this.#loaded === null) this.#reload();
+    return this.#logTail;
+  }
+
+  /** Merges log rows if there is no room for another, and returns the number of bytes that this wrote. */
+  shortenLog(nowMs: number): number {
     const count = countRowsToMerge(this.#logRows);
     if (count === 0) return 0;
     const { rows } = this.#deps;
@@ -221,7 +228,7 @@ export class StoreState {
   }
 
   /** Makes entries visible after their rows were appended to the log. */
-  apply({ entries, replaced }: LoggedGroup, rows: readonly LogRow[]): void {
+  apply({ entries, replaced }: LoggedGroup, rows: readonly (LogRow | ExtendedRow)[]): void {
     if (entries.length === 0) return;
     const memtable = this.#memtable;
     // Counted in steps, because the guess survives a restart and the last sample does not.
@@ -273,6 +280,7 @@ export class StoreState {
       this.#memtableBytes = 0;
       this.#logRows = [];
       this.#logBytes = 0;
+      this.#logTail = null;
       this.#hiddenBytes = { guessed: 0, seen: 0 };
       this.#isSampleDue = false;
       this.#hasLeftoverLog = false;
@@ -312,6 +320,7 @@ export class StoreState {
     // During a flush, the log also holds the writes of the frozen memtable.
     if (this.#loaded === null || this.#memtableBytes === 0 || this.#frozen !== null) return;
     this.#loaded = null;
+    this.#logTail = null;
     this.#deps.account.addUnsorted(-this.#memtableBytes);
   }
 
@@ -356,8 +365,10 @@ export class StoreState {
     return memtable;
   }
 
-  #addLogRow(row: LogRow): void {
+  #addLogRow(row: LogRow | ExtendedRow): void {
+    if ("replaces" in row) this.#logBytes -= this.#logRows.pop()?.sizeBytes ?? 0;
     const sizeBytes = sizeOfLogRow(row);
+    this.#logTail = sizeBytes < LOG_TAIL_BYTES ? row : null;
     this.#logRows.push({ lastSequence: row.lastSequence, sizeBytes });
     this.#logBytes += sizeBytes;
   }

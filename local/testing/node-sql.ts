@@ -29,6 +29,7 @@ export function nodeSql(beforeRun: (statement: string) => void = () => {}): Node
       else prepared(statement).run(...bindings);
     },
     all<Row>(query: string, ...bindings: readonly SqlValue[]) {
+      if (query.includes("RETURNING")) beforeRun(query);
       return prepared(query).all(...bindings) as Row[];
     },
     atomically(work) {

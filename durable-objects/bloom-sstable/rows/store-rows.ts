@@ -23,6 +23,7 @@ import { FencingTokenRows } from "./fencing-token-rows.ts";
 import { type CopyCheckpoint, deserializeOps, OpRows, serializeOps } from "./idempotency-rows.ts";
 import { mergeLogRows } from "./log-merge.ts";
 import { IS_MISPLACED, readLoggedResults, readLogRows } from "./log-reader.ts";
+import type { ExtendedRow } from "./log-tail.ts";
 import { ManifestSnapshot } from "./manifest-snapshot.ts";
 import type { MirroredRows } from "./mirrored-rows.ts";
 import type { Sql } from "./sql.ts";
@@ -179,11 +180,34 @@ export class StoreRows {
       this.ops.keep(last === undefined ? ops : [], batches);
       this.fences.keep(fences, entries, nowMs);
     };
-    // Most groups take one statement, which is atomic without the two that a transaction adds.
-    const hasFences = fences.size > 0 || this.fences.hasTokens;
-    if (logged.length === 1 && batches.length === 0 && !hasFences) save();
+    if (logged.length === 1 && this.#changesOnlyLog({ batches, fences })) save();
     else this.#sql.atomically(save);
     return logged;
+  }
+
+  /**
+   * Saves a group of writes by replacing the log's newest row. Returns false, and saves nothing, if a damaged row
+   * number prevents that.
+   */
+  extend(row: ExtendedRow, group: Omit<WriteGroupRows, "rows">, nowMs: number): boolean {
+    const { lastSequence, bytes, keys, known = "", replaces } = row;
+    const update = `UPDATE OR IGNORE wal SET last_sequence = ?1, last_again = ?1, bytes = ?2, keys = ?3, known = ?4
+      WHERE last_sequence = ?5 AND last_again = ?5 RETURNING 1`;
+    let isSaved = false;
+    const save = () => {
+      isSaved = this.#sql.all(update, lastSequence, bytes, keys, known, replaces).length > 0;
+      if (!isSaved) return;
+      this.ops.keep([], group.batches);
+      this.fences.keep(group.fences, group.entries, nowMs);
+    };
+    if (this.#changesOnlyLog(group)) save();
+    else this.#sql.atomically(save);
+    return isSaved;
+  }
+
+  /** Most groups take one statement, which is atomic without the two that a transaction adds. */
+  #changesOnlyLog({ batches, fences }: Pick<WriteGroupRows, "batches" | "fences">): boolean {
+    return batches.length === 0 && fences.size === 0 && !this.fences.hasTokens;
   }
 
   /** Replaces the log rows after `previousSequence` with one row, and returns it. Returns null if they are damaged. */

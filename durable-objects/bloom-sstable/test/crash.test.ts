@@ -14,7 +14,9 @@ class Crash extends Error {}
 class Mortal {
   crashAt = Number.POSITIVE_INFINITY;
   statements = 0;
-  readonly sql: Sql = nodeSql(() => {
+  extensions = 0;
+  readonly sql: Sql = nodeSql((statement) => {
+    if (/^UPDATE .*wal SET last_sequence/.test(statement)) this.extensions += 1;
     this.statements += 1;
     if (this.statements >= this.crashAt) throw new Crash();
   });
@@ -69,6 +71,7 @@ describe("a store that crashes", () => {
     const undisturbed = new TestStore({ sql: whole.sql, settings: SMALL });
     await live(undisturbed, 1);
     expect(whole.statements).toBeGreaterThan(150);
+    expect(whole.extensions).toBeGreaterThan(STEPS / 2);
     expect(undisturbed.lsm.internals.state.levels.length).toBeGreaterThan(2);
     for (let crashAt = 10; crashAt <= whole.statements; crashAt += 1) {
       const mortal = new Mortal();

@@ -1,7 +1,7 @@
 import { describe, it } from "vitest";
 import { nodeSql } from "../../../local/testing/node-sql.ts";
 import { Corrupt } from "../corruption.ts";
-import { damage, filled, LOGGED, listCells, readResult } from "./filled-store.ts";
+import { damage, filled, inNewRow, LOGGED, listCells, readResult } from "./filled-store.ts";
 import { TestStore } from "./store.ts";
 
 /** All columns with bytes or text in these rows. */
@@ -126,7 +126,9 @@ describe("a key whose last write was damaged in the log", () => {
       for (const isCompacted of [false, true]) {
         const first = new TestStore({ sql: nodeSql() });
         for (const step of steps)
-          await (step === "flush" ? first.lsm.flush() : first.put("a", step));
+          await (step === "flush"
+            ? first.lsm.flush()
+            : inNewRow(first, () => first.put("a", step)));
         const lost = steps.length - steps.indexOf("2");
         const rows = listCells(first.sql, "wal", "bytes").length;
         for (let row = rows - lost; row < rows; row += 1) damage(first.sql, "wal", "bytes", row);

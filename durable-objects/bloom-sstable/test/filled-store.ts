@@ -1,4 +1,5 @@
 import { Corrupt } from "../corruption.ts";
+import { LOG_TAIL_BYTES } from "../rows/log-tail.ts";
 import type { Sql } from "../rows/sql.ts";
 import { DEFAULT_SIZES, type SizeSettings } from "../size-settings.ts";
 import { TestStore } from "./store.ts";
@@ -36,10 +37,26 @@ export const readResult = (store: TestStore, key: string) =>
     throw error;
   });
 
-/** The sequences of the log's rows in a `filled` store. */
+/** A value that shares its log row with no earlier or later write. */
+export const fullRow = (text: string) => text.padEnd(LOG_TAIL_BYTES);
+
+/** The keys of the log's rows in a `filled` store. */
 export const LOGGED = [["also", "both"], ["gone"], ["new"]];
 
-/** A store with two tables and three rows in the log. `both` and `gone` have an older value in the tables. */
+/**
+ * Makes a small write start a new log row, so that a test can damage every byte of several rows quickly. Meanwhile the
+ * existing rows lack the copy of their number, like those of early versions, which are never extended.
+ */
+export async function inNewRow({ sql }: TestStore, write: () => Promise<unknown>): Promise<void> {
+  sql.run("UPDATE wal SET last_again = NULL");
+  await write();
+  sql.run("UPDATE wal SET last_again = last_sequence");
+}
+
+/**
+ * A store with two tables and three rows in the log, of which the first was extended.
+ * `both` and `gone` have an older value in the tables.
+ */
 export async function filled(sql: Sql, settings: SizeSettings = DEFAULT_SIZES) {
   const store = new TestStore({ sql, settings });
   const model = new Map<string, string | null>();
@@ -52,8 +69,9 @@ export async function filled(sql: Sql, settings: SizeSettings = DEFAULT_SIZES) {
   await put("gone", "1");
   await put("old", "2");
   await store.lsm.flush();
-  await Promise.all([put("also", "1"), put("both", "2")]);
-  await put("gone", null);
-  await put("new", "1");
+  await put("also", "1");
+  await put("both", "2");
+  await inNewRow(store, () => put("gone", null));
+  await inNewRow(store, () => put("new", "1"));
   return { store, model };
 }

@@ -4,7 +4,10 @@ import { nodeSql } from "../../../local/testing/node-sql.ts";
 import { TestStore } from "./store.ts";
 
 /** Rows that were inserted, changed or deleted: Cloudflare bills each of them. */
-async function rowsOf(store: TestStore, work: () => Promise<unknown>): Promise<number> {
+async function rowsOf(
+  store: Pick<TestStore, "sql">,
+  work: () => Promise<unknown>,
+): Promise<number> {
   const count = () =>
     store.sql.all<{ rows: number }>("SELECT total_changes() AS rows")[0]?.rows ?? 0;
   const before = count();
@@ -31,16 +34,33 @@ describe("the store's row writes", () => {
     expect(await rowsOf(store, () => store.get("a"))).toBe(0);
   });
 
-  it("are about two per small write, including merges of the log and a flush", async ({
-    expect,
-  }) => {
-    const store = new TestStore({ sql: nodeSql() });
-    const rows = await rowsOf(store, async () => {
-      for (let at = 0; at < 1_000; at += 1) await store.put(`k${at}`, "x".repeat(250));
-      await store.lsm.flush();
-    });
-    expect(rows / 1_000).toBeLessThan(2.1);
-  });
+  it.for(["is awake", "wakes for each"])(
+    "are about one per small write, with merges and a flush, if the store %s",
+    async (mode, { expect }) => {
+      let store = new TestStore({ sql: nodeSql() });
+      const { sql } = store;
+      const content = { type: "application/json", value: new Uint8Array(250) };
+      const rows = await rowsOf({ sql }, async () => {
+        for (let at = 0; at < 400; at += 1) {
+          // As long as the IDs of the library's writes.
+          const id = `${at}`.padStart(32, "0");
+          const op = { id, body: id, nonce: id.slice(-22) };
+          const expiresAtMs = Date.now() + 60_000;
+          await store.lsm.write({
+            key: `k${at}`,
+            content,
+            op,
+            condition: { kind: "none" },
+            expiresAtMs,
+          });
+          if (mode !== "is awake") store = store.restarted();
+        }
+        await store.lsm.flush();
+      });
+      expect(await store.list("", null, 500)).toHaveLength(400);
+      expect(rows / 400).toBeLessThan(1.15);
+    },
+  );
 
   it("grow with the size of the values, as the costs command assumes", {
     timeout: 120_000,

@@ -3,13 +3,13 @@ import { nodeSql } from "../../../local/testing/node-sql.ts";
 import { LOG_ROWS_MAX } from "../rows/log-merge.ts";
 import { DEFAULT_SIZES } from "../size-settings.ts";
 import { sqliteTables } from "../storage/sqlite-tables.ts";
-import { damage } from "./filled-store.ts";
+import { damage, fullRow } from "./filled-store.ts";
 import { TestStore } from "./store.ts";
 
 const logRows = (store: TestStore) => store.lsm.internals.rows.logRows();
 const turn = () => new Promise((resolve) => setImmediate(resolve));
 
-async function putAll(store: TestStore, count: number, text = "1"): Promise<void> {
+async function putAll(store: TestStore, count: number, text = fullRow("1")): Promise<void> {
   for (let at = 0; at < count; at += 1) await store.put(`key-${at}`, text);
 }
 
@@ -17,13 +17,13 @@ describe("merging the rows of the log", () => {
   it("keeps it short without a table, also when each write wakes the store", async ({ expect }) => {
     let store = new TestStore({ sql: nodeSql() });
     for (let at = 0; at < 150; at += 1) {
-      await store.put(`key-${at % 100}`, at % 7 === 0 ? null : `${at}`);
+      await store.put(`key-${at % 100}`, at % 7 === 0 ? null : fullRow(`${at}`));
       store = store.restarted();
       expect(logRows(store)).toBeLessThan(LOG_ROWS_MAX);
     }
     expect(store.lsm.tables()).toEqual([]);
     const values = ["key-0", "key-5", "key-50"].map((key) => store.get(key));
-    expect(await Promise.all(values)).toEqual(["100", null, "50"]);
+    expect(await Promise.all(values)).toEqual([fullRow("100"), null, fullRow("50")]);
   });
 
   it("retains the results of writes that may be retried, and no others", async ({ expect }) => {
@@ -38,6 +38,8 @@ describe("merging the rows of the log", () => {
         expiresAtMs: nowMs + 1_000,
       });
     for (let at = 0; at < 100; at += 1) await increment(`op-${at}`);
+    await putAll(store, LOG_ROWS_MAX);
+    expect(logRows(store)).toBeLessThan(LOG_ROWS_MAX);
     store = store.restarted();
     expect(await increment("op-0")).toMatchObject({ kind: "written", version: "1" });
     const { logBytes } = store.lsm.internals.state;
@@ -45,7 +47,7 @@ describe("merging the rows of the log", () => {
       nowMs += 100_000;
       await increment(`op-${at}`);
     }
-    expect(store.lsm.internals.state.logBytes).toBeLessThan(2 * logBytes);
+    expect(store.lsm.internals.state.logBytes).toBeLessThan(logBytes + 1_000);
     expect(await store.restarted().get("views")).toBe("400");
   });
 

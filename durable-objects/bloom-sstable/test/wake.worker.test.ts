@@ -5,6 +5,7 @@ import { LOG_ROWS_MAX } from "../rows/log-merge.ts";
 import { objectSql } from "../rows/sql.ts";
 import { DEFAULT_SIZES, type SizeSettings } from "../size-settings.ts";
 import { SstableStore } from "../sstable-store.ts";
+import { fullRow } from "./filled-store.ts";
 import { TestStore } from "./store.ts";
 
 /** The real sizes, divided by 128: 880 KB of values make as many tables as 110 MB do. */
@@ -94,7 +95,8 @@ describe("waking a store with many tables and a long history", () => {
         const store = filled.restarted({ settings: DEFAULT_SIZES });
         await write(store);
         // The worst moment for a wake is just before log rows are merged.
-        while (store.lsm.internals.rows.logRows() < LOG_ROWS_MAX - 1) await store.put("last", "1");
+        while (store.lsm.internals.rows.logRows() < LOG_ROWS_MAX - 1)
+          await store.put("last", fullRow("1"));
 
         const get = await wake(state, (object) => object.get("key-7"));
         const query = { prefix: "key-", start: "key-8", end: "key-82", limit: 3 };

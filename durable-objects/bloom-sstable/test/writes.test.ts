@@ -7,6 +7,7 @@ import { sqliteTables } from "../storage/sqlite-tables.ts";
 import { CALLER_OPS_MAX, IdempotencyCache } from "../write/idempotency-cache.ts";
 import { IsolateMemory } from "../write/isolate-memory.ts";
 import type { StoreWrite } from "../write-types.ts";
+import { fullRow } from "./filled-store.ts";
 import { TestStore } from "./store.ts";
 
 const START_MS = 1_000_000;
@@ -167,7 +168,7 @@ describe("a log", () => {
 
   it.for(Object.entries(DAMAGES))("%s closes the store", async ([, damage], { expect }) => {
     const store = new TestStore({ sql: nodeSql() });
-    for (const key of ["a", "b", "c"]) await store.put(key, "1");
+    for (const key of ["a", "b", "c"]) await store.put(key, fullRow("1"));
     store.sql.run(damage);
     expect(() => store.restarted()).toThrow(Corrupt);
   });

@@ -15,6 +15,7 @@ import type { Op, RecordWritten } from "../../../shared/protocols/records/write-
 import type { GroupCommitWindow } from "../../group-commit-window.ts";
 import { Corrupt } from "../corruption.ts";
 import type { Expiry } from "../expiry.ts";
+import { extendLogRow } from "../rows/log-tail.ts";
 import type { StoreRows } from "../rows/store-rows.ts";
 import { type LogRow, logRow, sizeOfLogRow } from "../rows/wal-row.ts";
 import type { KeyLookup, StoreState } from "../store-state.ts";
@@ -165,9 +166,7 @@ export class Committer {
       ),
     );
     if (staged.ops.length === 0 && staged.batches.length === 0) return results;
-    const rows = logRows(this.#state.sequence, staged.entries);
-    if (rows.length > 0) this.#loggedBytes += this.#state.prepareAppend(nowMs);
-    const logged = this.#rows.append({ ...staged, rows }, nowMs);
+    const logged = this.#save(staged, nowMs);
     // A single writer never waits for others, so it need not pay for measuring the disk.
     if (group.length > 1) this.#commitWindow.stored();
     this.#state.apply(staged, logged);
@@ -177,6 +176,18 @@ export class Committer {
     }
     for (const row of logged) this.#loggedBytes += sizeOfLogRow(row);
     return results;
+  }
+
+  /** Returns the log rows that it has written. */
+  #save(staged: StagedGroup, nowMs: number): readonly LogRow[] {
+    if (staged.entries.length > 0) {
+      const tail = this.#state.prepareAppend();
+      const extended = tail && extendLogRow(tail, staged, nowMs);
+      if (extended && this.#rows.extend(extended, staged, nowMs)) return [extended];
+      this.#loggedBytes += this.#state.shortenLog(nowMs);
+    }
+    const rows = logRows(this.#state.sequence, staged.entries);
+    return this.#rows.append({ ...staged, rows }, nowMs);
   }
 
   #evaluate(
