@@ -2,12 +2,11 @@
  * @module
  * Writes, deletes and increments several keys atomically.
  */
-import { bytesToHex } from "@noble/hashes/utils.js";
 import { decodeBatchFailure } from "../../../durable-objects/bloom-sstable/write-results.ts";
 import type { BatchOperation } from "../../../durable-objects/bloom-sstable/write-types.ts";
 import { assert } from "../../../shared/kernel/assert.ts";
 import { fromBase64 } from "../../../shared/kernel/encoding/base64.ts";
-import { HASH_BYTES } from "../../../shared/kernel/encoding/short-hash.ts";
+import { shortHashAsync } from "../../../shared/kernel/encoding/short-hash.ts";
 import { MINUTE_KEY_PREFIX } from "../../../shared/kernel/idempotency.ts";
 import { mayChangeNumbers, parseExactly } from "../../../shared/kernel/json/lossless-numbers.ts";
 import type { Fence, Precondition } from "../../../shared/protocols/records/write-types.ts";
@@ -85,14 +84,10 @@ function withFence<Write extends Omit<BatchOperation, "content">>(
   return { ...write, condition: { kind: "none", ...write.condition, fence } };
 }
 
-/**
- * Equal to `shortHash` of the JSON, but computed by the runtime, which is many times faster for a long text. As in a
- * single increment, a counter's `ttlMs` may differ on retry.
- */
-async function fingerprint({ operations, increments }: Batch): Promise<string> {
+/** As in a single increment, a counter's `ttlMs` may differ on retry. */
+function fingerprint({ operations, increments }: Batch): Promise<string> {
   const batch = { operations, increments: increments?.map(({ ttlMs: _, ...fields }) => fields) };
-  const digest = await crypto.subtle.digest("SHA-256", ENCODER.encode(JSON.stringify(batch)));
-  return bytesToHex(new Uint8Array(digest, 0, HASH_BYTES));
+  return shortHashAsync(JSON.stringify(batch));
 }
 
 /** Parsing the body rounded its numbers, such as IDs above 2^53. This restores the JSON values from the body's text. */

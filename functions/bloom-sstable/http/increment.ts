@@ -13,7 +13,7 @@ import { neverApplied, rejectKey } from "../../http/key-value/problems.ts";
 import { idempotencyMismatch, staleFence } from "../../http/problems/common-problems.ts";
 import { ErrorReply } from "../../http/problems/problem.ts";
 import { json } from "../../http/reply.ts";
-import { buildOp } from "../../http/request/idempotency-key.ts";
+import { buildOpAsync } from "../../http/request/idempotency-key.ts";
 import { parseFence } from "../../http/request/precondition.ts";
 import { orOutdated, writeUntilKnown } from "./call-store.ts";
 import { reject } from "./problems.ts";
@@ -29,7 +29,7 @@ export async function incrementKey(
   // The fingerprint omits `ttlMs`, because a caller that computes it from the end of a window sends a smaller value on
   // retry.
   const body = JSON.stringify(isBounded ? { by, min, max } : by);
-  const op = buildOp({ method: "POST", idempotencyKey, body }, call.deps.newId);
+  const op = await buildOpAsync({ method: "POST", idempotencyKey, body }, call.deps.newId);
   // An Idempotency-Key is scoped to one key, but the store's operation IDs are shared by all its keys.
   const id = idempotencyKey === undefined ? op.id : shortHash(`${op.id} ${key}`);
   const fence = parseFence(call);

@@ -10,7 +10,7 @@ import {
   preconditionFailed,
 } from "../../http/problems/common-problems.ts";
 import { empty, json, jsonText } from "../../http/reply.ts";
-import { buildOp } from "../../http/request/idempotency-key.ts";
+import { buildOpAsync } from "../../http/request/idempotency-key.ts";
 import { isUnchanged, parsePrecondition } from "../../http/request/precondition.ts";
 import { withReplyMemory } from "../../http/request/reply-memory.ts";
 import type { TenantSource } from "../../runtime/tenant-source.ts";
@@ -127,7 +127,7 @@ async function handleWrite(call: Call, { method, id, value, invalidate }: WriteC
   }
   const { deps } = call;
   const idempotencyKey = call.header("Idempotency-Key");
-  const op = buildOp({ method, idempotencyKey, body: value ?? "" }, deps.newId);
+  const op = await buildOpAsync({ method, idempotencyKey, body: value ?? "" }, deps.newId);
   const { outboxScheduler } = getIsolateState(deps);
   const afterReply = createAfterReply(deps);
   const context = { ...getCacheStores(deps), afterReply, outboxScheduler };

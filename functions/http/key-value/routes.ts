@@ -22,7 +22,7 @@ import {
 } from "../problems/common-problems.ts";
 import { ErrorReply } from "../problems/problem.ts";
 import { contentReply, empty, json } from "../reply.ts";
-import { buildOp } from "../request/idempotency-key.ts";
+import { buildOpAsync } from "../request/idempotency-key.ts";
 import { isUnchanged, parseFence, parsePrecondition } from "../request/precondition.ts";
 import { withReplyMemory } from "../request/reply-memory.ts";
 import { inertHeaders } from "./content-security.ts";
@@ -137,7 +137,10 @@ async function write<Params>(
   const idempotencyKey = call.header("Idempotency-Key");
   const body = serializeWrite(request);
   const conditionText = condition.kind === "none" ? "" : Object.values(condition).join(" ");
-  const op = buildOp({ method, idempotencyKey, body, condition: conditionText }, call.deps.newId);
+  const op = await buildOpAsync(
+    { method, idempotencyKey, body, condition: conditionText },
+    call.deps.newId,
+  );
   const fence = parseFence(call);
   const fenced = fence === null ? condition : { ...condition, fence };
   const outcome = await send(call, { ...record, op, condition: fenced });

@@ -1,5 +1,5 @@
 import { hash32 } from "../../../shared/kernel/encoding/hash32.ts";
-import { shortHash } from "../../../shared/kernel/encoding/short-hash.ts";
+import { shortHash, shortHashAsync } from "../../../shared/kernel/encoding/short-hash.ts";
 import type { Op } from "../../../shared/protocols/records/write-types.ts";
 
 export interface WriteRequest {
@@ -20,9 +20,16 @@ export interface WriteRequest {
 export function buildOp(
   { method, idempotencyKey, body, condition = "" }: WriteRequest,
   newId: () => string,
+  bodyHash?: string,
 ): Op {
   if (idempotencyKey === undefined) return { id: newId(), body: "", nonce: "" };
   const conditionSuffix = condition === "" ? "" : `.${hash32(condition).toString(36)}`;
   const id = shortHash(`${method} ${idempotencyKey}`);
-  return { id, body: shortHash(body), nonce: `${newId()}${conditionSuffix}` };
+  return { id, body: bodyHash ?? shortHash(body), nonce: `${newId()}${conditionSuffix}` };
+}
+
+/** Equal to `buildOp`, but faster for a long body. */
+export async function buildOpAsync(request: WriteRequest, newId: () => string): Promise<Op> {
+  const bodyHash = request.idempotencyKey === undefined ? "" : await shortHashAsync(request.body);
+  return buildOp(request, newId, bodyHash);
 }

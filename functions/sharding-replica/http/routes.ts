@@ -11,7 +11,7 @@ import { type ScanResult, skipEmptyPages } from "../../http/key-value/skip-empty
 import { notifyWatchers, watchedKeyRoutes } from "../../http/key-value/watch.ts";
 import type { ErrorReply } from "../../http/problems/problem.ts";
 import { type JsonReply, json } from "../../http/reply.ts";
-import { buildOp } from "../../http/request/idempotency-key.ts";
+import { buildOpAsync } from "../../http/request/idempotency-key.ts";
 import { type ReplySize, withReplyMemory } from "../../http/request/reply-memory.ts";
 import { parseSession, Session } from "../consistency-token.ts";
 import { DataLost } from "../directory-calls.ts";
@@ -130,7 +130,7 @@ export const shardingReplicaRoutes = withErrorHandler(explainDataLost, [
     // The prefix keeps the two apart, because a caller's key cannot contain a space.
     const idempotencyKey = callersKey === undefined ? undefined : `mset ${callersKey}`;
     const body = call.bodyText;
-    const op = buildOp({ method: "PUT", idempotencyKey, body }, call.deps.newId);
+    const op = await buildOpAsync({ method: "PUT", idempotencyKey, body }, call.deps.newId);
     const pendingWrites = writeAll(context, session, { writes, op, condition: { kind: "none" } });
     const written = await notifyWatchers(call, items, pendingWrites);
     setSessionHeaders(call, session, servedBy([...written.values()]));
