@@ -6,6 +6,7 @@ import { collectStats } from "../stats.ts";
 import { sqliteTables } from "../storage/sqlite-tables.ts";
 import type { TableStorage } from "../storage/table-storage.ts";
 import { ISOLATE_BYTES_MAX } from "../write/isolate-memory.ts";
+import { fullRow } from "./filled-store.ts";
 import { TestStore } from "./store.ts";
 
 const MIB = 1_024 * 1_024;
@@ -64,7 +65,7 @@ describe("the log", () => {
     const store = new TestStore({ sql, settings, storage: { ...tables, write } });
     const kinds = new Set<string>();
     for (let round = 0; round < 200; round += 1) {
-      kinds.add((await store.put("hot", `${round} ${"x".repeat(1_000)}`)).kind);
+      kinds.add((await store.put("hot", `${round} ${"x".repeat(4_000)}`)).kind);
     }
     expect([...kinds]).toEqual(["written", "stalled"]);
     expect(logBytes(store)).toBeLessThan(50_000);
@@ -75,7 +76,7 @@ describe("the log", () => {
   it("is read in small parts after a restart", async ({ expect }) => {
     const sql = nodeSql();
     const store = new TestStore({ sql });
-    for (let row = 0; row < 50; row += 1) await store.put(`${row}`, "1");
+    for (let row = 0; row < 50; row += 1) await store.put(`${row}`, fullRow("1"));
     let rowsMost = 0;
     const next = store.restarted({
       sql: {
@@ -88,7 +89,7 @@ describe("the log", () => {
       },
     });
     expect(rowsMost).toBeLessThan(20);
-    expect([await next.get("0"), await next.get("49")]).toEqual(["1", "1"]);
+    expect([await next.get("0"), await next.get("49")]).toEqual([fullRow("1"), fullRow("1")]);
   });
 
   it("has rows that fit into SQLite, also with very small entries", async ({ expect }) => {
