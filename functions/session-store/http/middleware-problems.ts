@@ -174,6 +174,6 @@ export async function withFailureResponse<Result>(
     warnOfFailure(`session-store: ${action} failed`, error);
     const getResponse = () =>
       problemResponse("store_unavailable", { outcome: requestOutcome ?? error.outcome });
-    throw Object.assign(error, { getResponse });
+    throw Object.assign(error, { status: 503, code: "store_unavailable", getResponse });
   }
 }

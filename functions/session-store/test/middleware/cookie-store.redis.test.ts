@@ -1,5 +1,6 @@
 /** The contract with a framework's cookie store. `local/build/test/frameworks/` tests the real ones. */
 import { afterEach, describe, inject, it, vi } from "vitest";
+import { spyOnWarnings } from "../../../../local/testing/spy-on-warnings.ts";
 import { type CookieStore, type Visitor, withSession, withVisitor } from "../../index.ts";
 import { FRONT_END, ORIGIN, ownApp } from "../own-app.ts";
 
@@ -160,6 +161,17 @@ describe("withVisitor", () => {
     await expect(
       visit(({ session }) => session?.set("text", "x".repeat(17_000))),
     ).rejects.toMatchObject({ code: "too_large" });
+  });
+
+  it("throws the same status and code whether Redis fails a read or a sign-in", async ({
+    expect,
+  }) => {
+    spyOnWarnings();
+    for (const Cookie of [await signedIn({ userId: "ann" }), ""]) {
+      await expect(
+        newRequest({ Cookie }).visit(signIn, { UPSTASH_REDIS_REST_TOKEN: "wrong" }),
+      ).rejects.toMatchObject({ status: 503, code: "store_unavailable" });
+    }
   });
 
   it("can sign out with a read-only store, but not rotate or sign in", async ({ expect }) => {
