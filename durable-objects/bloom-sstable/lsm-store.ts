@@ -59,7 +59,7 @@ import { SpaceGuard } from "./write/space-guard.ts";
 import { WriteGroup } from "./write/write-group.ts";
 import type {
   BatchIncrement,
-  BatchOperation,
+  BatchCheck,
   StoreBatch,
   StoreIncrement,
   StoreWrite,
@@ -377,15 +377,18 @@ export class LsmStore {
   async #lookUpAll({
     operations,
     increments = [],
+    checks = [],
   }: StoreBatch): Promise<ReadonlyMap<string, KeyLookup>> {
     const lookup = new Map<string, KeyLookup>();
-    const lookUpKey = async (write: BatchOperation | BatchIncrement) => {
+    const lookUpKey = async (write: BatchCheck | BatchIncrement) => {
       const { entry, generation } = await this.#state.lookUp(write.key);
       const shrink = "by" in write ? withNumberOnly : withoutValue;
       lookup.set(write.key, { entry: entry && shrink(entry), generation });
     };
-    const conditional = operations.filter(
-      ({ condition }) => condition && condition.kind !== "none",
+    // A check of a counter shares the counter's lookup. One of its own could replace that, and drop the number.
+    const counterKeys = new Set(increments.map(({ key }) => key));
+    const conditional = [...operations, ...checks].filter(
+      ({ key, condition }) => condition && condition.kind !== "none" && !counterKeys.has(key),
     );
     const writes = [...conditional, ...increments];
     for (let at = 0; at < writes.length; at += LOOKUP_CONCURRENCY) {

@@ -201,10 +201,16 @@ export class SstableStore extends DurableObject<WorkerEnv> {
     return this.writeBatch(batch);
   }
 
+  /** Like `writeBatch`, with checks. It is a separate method because an older version of the object would ignore them. */
+  writeBatchChecking(batch: StoreBatch): Promise<OrDamaged<StoreWritten>> {
+    return this.writeBatch(batch);
+  }
+
   writeBatch(batch: StoreBatch): Promise<OrDamaged<StoreWritten>> {
     const operations = batch.operations.map(withByteKey);
     const increments = batch.increments?.map(withByteKey) ?? [];
-    return this.#write((store) => store.writeBatch({ ...batch, operations, increments }));
+    const checks = batch.checks?.map(withByteKey) ?? [];
+    return this.#write((store) => store.writeBatch({ ...batch, operations, increments, checks }));
   }
 
   list(query: ListQuery): Promise<OrDamaged<ListResult | null>> {

@@ -7,7 +7,7 @@
  * |---|---|
  * | An applied increment | The counter's new value |
  * | A rejected increment | `out_of_range`, or null for `not_a_number` |
- * | A batch whose condition failed | The index of the operation, such as `2` |
+ * | A batch whose condition failed | The index of the operation or check, such as `2` |
  * | A batch whose increment failed | The index of the increment and the reason, such as `0 out_of_range` |
  */
 import type { RecordWritten } from "../../shared/protocols/records/write-types.ts";
@@ -16,7 +16,10 @@ export type IncrementFailure = "not_a_number" | "out_of_range";
 
 export interface BatchFailure {
   readonly reason: IncrementFailure | "precondition_failed";
-  /** The position in the batch's `operations` for `precondition_failed`, and otherwise in its `increments`. */
+  /**
+   * For `precondition_failed`, the position among the batch's `operations`, `increments` and `checks`, in that order.
+   * Otherwise, the position in its `increments`.
+   */
   readonly index: number;
 }
 

@@ -49,11 +49,15 @@ export interface BatchOperation extends Pick<StoreWrite, "key" | "content"> {
 /** Its condition carries only a fencing token. */
 export interface BatchIncrement extends Increment, Omit<BatchOperation, "content"> {}
 
+/** A condition that writes nothing, and therefore carries no fencing token. */
+export type BatchCheck = Omit<BatchOperation, "content">;
+
 /** An atomic batch of writes. `write-results.ts` decodes its rejection. */
 export interface StoreBatch {
   readonly operations: readonly BatchOperation[];
-  /** Evaluated once all conditions hold. The key of an increment appears nowhere else in the batch. */
+  /** Evaluated once all conditions hold. Nothing else in the batch writes the key of an increment. */
   readonly increments?: readonly BatchIncrement[];
+  readonly checks?: readonly BatchCheck[];
   readonly op: Op;
   readonly expiresAtMs: number;
   /**

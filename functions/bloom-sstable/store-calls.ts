@@ -27,6 +27,7 @@ export type SstableStoreStub = Pick<
   | "write"
   | "writeExpiring"
   | "writeBatch"
+  | "writeBatchChecking"
   | "writeBatchExpiring"
   | "writeBatchIf"
   | "writeBatchIncrementing"

@@ -273,9 +273,9 @@ export class Committer {
     staged: StagedGroup,
     nowMs: number,
   ): Map<string, readonly KnownOp[]> | CommitResult {
-    const { operations, increments = [], op, expiresAtMs } = batch;
+    const { operations, increments = [], checks = [], op, expiresAtMs } = batch;
     const fencesByKey = new Map<string, readonly KnownOp[]>();
-    for (const [index, { key, condition }] of [...operations, ...increments].entries()) {
+    for (const [index, { key, condition }] of [...operations, ...increments, ...checks].entries()) {
       if (condition === undefined) continue;
       const keyState =
         condition.kind === "none"

@@ -3,6 +3,7 @@
  * `edge-kv-patterns/kv-namespace`: the interface of Workers KV, on `kv.store`.
  */
 
+import { rejectConditions } from "../../../shared/client/methods/unknown-options.ts";
 import { mayBeUnsupported } from "../../../shared/client/older-services.ts";
 import type { ListEntry, ListOptions } from "../../../shared/client/patterns/many-keys.ts";
 import { KvError } from "../../../shared/client/problem.ts";
@@ -91,6 +92,7 @@ async function put(
   value: unknown,
   options?: KVNamespacePutOptions,
 ): Promise<void> {
+  rejectConditions("put", options);
   const { stored, ttlMs } = await toWrite(value, options).catch((error: unknown) => {
     if (!(error instanceof RangeError)) throw error;
     // The caller is often a library or a loop, whose stack trace does not identify the key.

@@ -2,7 +2,7 @@
  * @module
  * `edge-kv-patterns/unstorage`: an unstorage driver for `kv.store`. It declares its own types, so that it needs no dependency.
  */
-import { checkOptions } from "../../../shared/client/methods/unknown-options.ts";
+import { checkOptions, rejectConditions } from "../../../shared/client/methods/unknown-options.ts";
 import { KvError } from "../../../shared/client/problem.ts";
 import { warnOnce } from "../../../shared/kernel/warnings.ts";
 import { LIMITS } from "../../../shared/limits.ts";
@@ -81,6 +81,7 @@ export default function storeDriver(options: StoreDriverOptions): StoreDriver {
     if (content === null) {
       throw new TypeError("setItemRaw takes a string or bytes. Use setItem for other values.");
     }
+    rejectConditions("The unstorage driver's setItem", itemOptions);
     checkOptions("The unstorage driver's setItem", itemOptions, ITEM_OPTIONS);
     // As in unstorage's own drivers, 0 means no expiry.
     const ttl = workersKvTtl(itemOptions) ?? itemOptions?.ttl ?? options.ttl ?? 0;

@@ -3,7 +3,11 @@
  * Writes, deletes and increments several keys atomically.
  */
 import { decodeBatchFailure } from "../../../durable-objects/bloom-sstable/write-results.ts";
-import type { BatchOperation } from "../../../durable-objects/bloom-sstable/write-types.ts";
+import type {
+  BatchCheck,
+  BatchOperation,
+} from "../../../durable-objects/bloom-sstable/write-types.ts";
+import { checkRepeatedKeys } from "../../../shared/client/patterns/conditions.ts";
 import { assert } from "../../../shared/kernel/assert.ts";
 import { fromBase64 } from "../../../shared/kernel/encoding/base64.ts";
 import { shortHashAsync } from "../../../shared/kernel/encoding/short-hash.ts";
@@ -19,7 +23,7 @@ import { buildOp } from "../../http/request/idempotency-key.ts";
 import { parseFence } from "../../http/request/precondition.ts";
 import { orOutdated, type StoreCall, writeUntilKnown } from "./call-store.ts";
 import { reject } from "./problems.ts";
-import type { Batch, Operation } from "./schema.ts";
+import type { Batch, Check, Operation } from "./schema.ts";
 
 const ENCODER = new TextEncoder();
 
@@ -37,7 +41,10 @@ export async function writeBatch(call: StoreCall, requestBody: Batch) {
     return invalid("bad_body", [{ at: `body.operations.${tooLargeIndex}.put.value`, message }]);
   }
   const { increments: counters = [] } = requestBody;
-  const hasConditions = counters.length > 0 || parsed.some((item) => item.condition !== undefined);
+  const checks = requestBody.checks?.map(toKeyAndCondition) ?? [];
+  const hasConditions =
+    counters.length + checks.length > 0 || parsed.some((item) => item.condition !== undefined);
+  if (hasConditions) checkRepeatedKeys(requestBody.operations);
   const idempotencyKey = call.header("Idempotency-Key");
   const body = idempotencyKey === undefined ? "" : await fingerprint(requestBody);
   const condition = hasConditions ? body : "";
@@ -49,6 +56,9 @@ export async function writeBatch(call: StoreCall, requestBody: Batch) {
   const isExpiring = operations.some(({ content }) => content?.ttlMs !== undefined);
   const reply = await writeUntilKnown(call, (stub, expiresAtMs) => {
     const batch = { operations, op, isBrief, expiresAtMs };
+    if (checks.length > 0) {
+      return orOutdated(() => stub.writeBatchChecking({ ...batch, increments, checks }));
+    }
     if (increments.length > 0) {
       return orOutdated(() => stub.writeBatchIncrementing({ ...batch, increments }));
     }
@@ -64,7 +74,8 @@ export async function writeBatch(call: StoreCall, requestBody: Batch) {
       return json({ version: written.version }, 200);
     case "refused": {
       const { reason, index } = decodeBatchFailure(written);
-      const failed = (reason === "precondition_failed" ? operations : increments)[index];
+      const all = [...operations, ...increments, ...checks];
+      const failed = (reason === "precondition_failed" ? all : increments)[index];
       return reject(reason, { members: { key: failed?.key, ...neverApplied(call, written) } });
     }
     case "mismatch":
@@ -84,9 +95,14 @@ function withFence<Write extends Omit<BatchOperation, "content">>(
   return { ...write, condition: { kind: "none", ...write.condition, fence } };
 }
 
-/** As in a single increment, a counter's `ttlMs` may differ on retry. */
-function fingerprint({ operations, increments }: Batch): Promise<string> {
-  const batch = { operations, increments: increments?.map(({ ttlMs: _, ...fields }) => fields) };
+/** As in a single increment, a counter's `ttlMs` may differ on retry. A batch without checks has the same fingerprint as in
+ * earlier versions. */
+function fingerprint({ operations, increments, checks = [] }: Batch): Promise<string> {
+  const batch = {
+    operations,
+    increments: increments?.map(({ ttlMs: _, ...fields }) => fields),
+    ...(checks.length > 0 && { checks }),
+  };
   return shortHashAsync(JSON.stringify(batch));
 }
 
@@ -103,13 +119,15 @@ function withExactNumbers({ operations }: Batch, bodyText: string): readonly Ope
 
 function toBatchOperation({ put, delete: target = put }: Operation): BatchOperation {
   assert(target !== undefined, "an operation is a put or a delete");
-  const { key, ifVersion, ifAbsent } = target;
-  const content = put === undefined ? null : toContent(put);
-  if (ifAbsent) return { key, content, condition: { kind: "absent" } };
-  if (ifVersion === undefined) return { key, content };
+  return { ...toKeyAndCondition(target), content: put === undefined ? null : toContent(put) };
+}
+
+function toKeyAndCondition({ key, ifVersion, ifAbsent }: Check): BatchCheck {
+  if (ifAbsent) return { key, condition: { kind: "absent" } };
+  if (ifVersion === undefined) return { key };
   const condition: Precondition =
     ifVersion === "*" ? { kind: "exists" } : { kind: "version", version: ifVersion };
-  return { key, content, condition };
+  return { key, condition };
 }
 
 function toContent(put: NonNullable<Operation["put"]>): BatchOperation["content"] {

@@ -164,11 +164,28 @@ const PutOrDelete = z
  */
 const PlainDelete = z.strictObject({ delete: z.strictObject({ key: PlainKey }) });
 
+const KeyCheck = z
+  .strictObject({ ...KEY_AND_CONDITION_FIELDS, key: Key })
+  .refine(
+    ({ ifVersion, ifAbsent = false }) => (ifVersion !== undefined) !== ifAbsent,
+    "must have exactly one condition, such as ifVersion or ifAbsent",
+  )
+  .meta(
+    implicitConstraint({
+      oneOf: [
+        { required: ["ifVersion"] },
+        { properties: { ifAbsent: { const: true } }, required: ["ifAbsent"] },
+      ],
+    }),
+  );
+
+export type Check = z.output<typeof KeyCheck>;
 export type Operation = z.output<typeof PutOrDelete>;
 
 export interface Batch {
   readonly operations: readonly Operation[];
   readonly increments?: readonly (Increment & { readonly key: string })[] | undefined;
+  readonly checks?: readonly Check[] | undefined;
 }
 
 const BatchFields = z.strictObject({
@@ -186,18 +203,27 @@ const BatchFields = z.strictObject({
     .optional()
     .meta({
       description:
-        "Counters to change, once all conditions hold. They count toward the limit on operations, and each key may appear only once in the batch",
+        "Counters to change, once all conditions hold. They count toward the limit on operations, and each key may be written only once in the batch",
     }),
+  checks: z.array(KeyCheck).max(BATCH_OPERATIONS_MAX).optional().meta({
+    description:
+      "Conditions on keys that the batch need not write, each with either `ifVersion` or `ifAbsent`. They count toward the limit on operations. A batch of only checks is rejected",
+  }),
 });
 
-function checkBatch({ operations, increments = [] }: Batch, context: z.RefinementCtx): void {
+function checkBatch(
+  { operations, increments = [], checks = [] }: Batch,
+  context: z.RefinementCtx,
+): void {
   const report = (path: PropertyKey[], message: string) =>
     context.addIssue({ code: "custom", path, message });
-  if (increments.length === 0) {
-    if (operations.length === 0) report(["operations"], "must have at least 1 item");
-    return;
+  const writeCount = operations.length + increments.length;
+  if (writeCount === 0) report(["operations"], "must have at least 1 item");
+  if (checks.length > 0 && writeCount + checks.length > BATCH_OPERATIONS_MAX) {
+    report(["checks"], `and writes must have at most ${BATCH_OPERATIONS_MAX} items in total`);
   }
-  if (operations.length + increments.length > BATCH_OPERATIONS_MAX) {
+  if (increments.length === 0) return;
+  if (writeCount > BATCH_OPERATIONS_MAX) {
     report(
       ["increments"],
       `and operations must have at most ${BATCH_OPERATIONS_MAX} items in total`,

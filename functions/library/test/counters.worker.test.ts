@@ -1,8 +1,7 @@
 /** @module A sorted store's bounded increments, alone and in a batch. */
-import { env } from "cloudflare:workers";
 import { describe, it } from "vitest";
 import type { BatchIncrement, IncrementOptions, KvError, Store } from "../index.ts";
-import { newName, TRANSPORTS } from "./transports.ts";
+import { intercepted, newName, TRANSPORTS } from "./transports.ts";
 
 const TAKE = { by: -1, min: 0 };
 const OUT_OF_RANGE = {
@@ -22,19 +21,6 @@ const METHODS = {
 };
 
 const orCode = (call: Promise<unknown>) => call.catch(({ code }: KvError) => code);
-
-/** An `env` whose calls to a store pass through `intercept`. */
-function intercepted(intercept: (method: string, send: (method: string) => unknown) => unknown) {
-  const getByName = (name: string) =>
-    new Proxy(
-      {},
-      {
-        get: (_, method: string) => (write: unknown) =>
-          intercept(method, (sent) => Reflect.get(env.SSTABLE_STORE.getByName(name), sent)(write)),
-      },
-    );
-  return { ...env, SSTABLE_STORE: { getByName } };
-}
 
 describe.for(Object.entries(TRANSPORTS))("a counter %s", ([, transport]) => {
   async function storeWith(value: unknown, own?: object) {

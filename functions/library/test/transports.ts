@@ -31,6 +31,21 @@ export function envOf(client: string): object {
   return { ...env, UPSTASH_REDIS_REST_URL: `${url}/~${client}` };
 }
 
+/** An `env` whose calls to a store pass through `intercept`. */
+export function intercepted(
+  intercept: (method: string, send: (method: string) => unknown) => unknown,
+) {
+  const getByName = (name: string) =>
+    new Proxy(
+      {},
+      {
+        get: (_, method: string) => (write: unknown) =>
+          intercept(method, (sent) => Reflect.get(env.SSTABLE_STORE.getByName(name), sent)(write)),
+      },
+    );
+  return { ...env, SSTABLE_STORE: { getByName } };
+}
+
 export const newName = () => `o-${crypto.randomUUID()}`;
 
 export const BOARD = { order: "desc", mode: "increment", tie: "earliest" } as const;

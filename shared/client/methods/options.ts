@@ -3,7 +3,7 @@
  * Prepares the options of a method for its request.
  */
 import type { CallOptions } from "../call-types.ts";
-import { checkOptions } from "./unknown-options.ts";
+import { checkOptions, rejectConditions } from "./unknown-options.ts";
 
 export interface IdempotentOptions extends CallOptions {
   /** Identifies the write, so that it is applied once however often you retry it. Default: a new key for each call. */
@@ -20,6 +20,7 @@ export function splitOptions<Options extends IdempotentOptions>(
   options: Options | undefined,
 ): [call: IdempotentOptions, fields: Fields<Options>] {
   if (typeof options !== "object") checkOptions("A method of kv", options, []);
+  rejectConditions("This method", options, ["checks"]);
   const { idempotencyKey, deadlineMs, signal, ...fields } = options ?? ({} as Options);
   return [{ idempotencyKey, deadlineMs, signal }, roundDurations(fields)];
 }

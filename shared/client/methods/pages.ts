@@ -14,7 +14,7 @@ import type { CallOptions } from "../call-types.ts";
 export interface Pages<Page, Entry> extends Promise<Page>, AsyncIterable<Entry> {}
 
 export interface PageOptions extends CallOptions {
-  /** The `cursor` of the previous page. Default: start at the first page. */
+  /** The `cursor` of the previous page. If it may be null, pass `cursor ?? undefined`. Default: start at the first page. */
   readonly cursor?: string | undefined;
 }
 
@@ -24,7 +24,8 @@ export function paginate<Page extends { readonly cursor: string | null }, Entry>
   readPage: (cursor: string | undefined) => Promise<Page>,
   entriesOf: (page: Page) => readonly Entry[],
 ): Pages<Page, Entry> {
-  const first = readPage(firstCursor);
+  // `searchParams.get` returns null for the first page.
+  const first = readPage(firstCursor ?? undefined);
   return Object.assign(first, {
     async *[Symbol.asyncIterator]() {
       for (let page = await first; ; page = await readPage(page.cursor)) {

@@ -38,6 +38,8 @@ export function checkOptions(
     return;
   }
   const values = asRecord(options);
+  const isWrite = knownOptions.includes("idempotencyKey") || knownOptions.includes("ttlMs");
+  if (isWrite) rejectConditions(method, options, knownOptions);
   for (const name of Object.keys(values)) {
     if (knownOptions.includes(name) || COMMON_OPTIONS.includes(name)) continue;
     if (values[name] === undefined || values[name] === false) continue;
@@ -60,6 +62,22 @@ export function checkOptions(
   }
 }
 
-export function badOption(detail: string): KvError {
-  return new KvError({ code: "bad_query", status: 400, retryable: false, detail });
+/** Rejects `ifUnchanged`, even if undefined, and `checks`, in a write that would ignore them. @throws KvError */
+export function rejectConditions(
+  method: string,
+  options: unknown,
+  knownOptions: readonly string[] = [],
+): void {
+  const values = asRecord(options);
+  const reject = (name: string, validPlace: string) => {
+    if (knownOptions.includes(name)) return;
+    throw badOption(`${method} has no option ${name}. Use it in ${validPlace}.`);
+  };
+  if ("ifUnchanged" in values)
+    reject("ifUnchanged", "set, delete, or a batch's put, delete or checks");
+  if (Array.isArray(values["checks"])) reject("checks", "the options of batch");
+}
+
+export function badOption(detail: string, code = "bad_query"): KvError {
+  return new KvError({ code, status: 400, retryable: false, detail });
 }

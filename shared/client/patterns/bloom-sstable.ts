@@ -4,7 +4,7 @@
  */
 import { asRecord } from "../../kernel/as-record.ts";
 import { toBase64 } from "../../kernel/encoding/base64.ts";
-import { jsonValue } from "../../kernel/json/opaque-values.ts";
+import { jsonValue, warnIfNulled } from "../../kernel/json/opaque-values.ts";
 import type { Service } from "../call.ts";
 import type { CallOptions } from "../call-types.ts";
 import type { JsonOf } from "../json-of.ts";
@@ -12,9 +12,10 @@ import { dispatcher, invoker } from "../methods/invoke.ts";
 import { isEmptyList, mapList, roundDurations, splitOptions } from "../methods/options.ts";
 import { type PageOptions, type Pages, paginate } from "../methods/pages.ts";
 import { originalName, STORED_PREFIX_LENGTH_MAX, storedPrefix } from "../methods/stored-name.ts";
-import { badOption, checkOptions } from "../methods/unknown-options.ts";
+import { badOption, checkOptions, rejectConditions } from "../methods/unknown-options.ts";
 import { type ClearApi, clearKeys } from "./clear-keys.ts";
 import { type DestroyApi, destroyOptions } from "./destroy-store.ts";
+import { checkRepeatedKeys, resolveCondition } from "./conditions.ts";
 import {
   createValues,
   fenceHeader,
@@ -95,7 +96,8 @@ export interface Store<Stored = unknown>
   increment(key: string, options?: IncrementOptions): Promise<number>;
   /**
    * Writes, deletes and increments up to 1,000 keys atomically. Throws `precondition_failed` if a condition does not hold, or
-   * else the error of a failed increment. An empty batch does nothing, and its `version` is empty.
+   * else the error of a failed increment. An empty batch does nothing, and its `version` is empty. A key that
+   * `ifUnchanged` guards may be written only once.
    *
    * @example
    * await stock.batch([{ put: { key: "shop", value: 3, ifAbsent: true } }, { delete: { key: "van" } }]);
@@ -134,7 +136,7 @@ export interface BatchPut<Value = unknown> extends BatchKey, Pick<KeyOptions, "t
   readonly value: Value;
 }
 
-export interface BatchKey extends Pick<SetOptions, "ifVersion" | "ifAbsent"> {
+export interface BatchKey extends Pick<SetOptions, "ifUnchanged" | "ifVersion" | "ifAbsent"> {
   readonly key: string;
 }
 
@@ -143,7 +145,15 @@ export interface BatchIncrement extends Pick<IncrementOptions, "by" | "min" | "m
 }
 
 export interface BatchOptions extends CallOptions, Pick<KeyOptions, "held"> {
-  /** Counters to change in the same atomic step. A counter's key may appear only once in the batch. Default: none. */
+  /**
+   * Conditions on keys that the batch depends on, but need not write. Each has exactly one condition, and the batch must
+   * write something. Default: none.
+   *
+   * @example
+   * await forum.batch([{ put: { key: "vote:ann", value: 1 } }], { checks: [{ key: "user:ann", ifUnchanged: user }] });
+   */
+  readonly checks?: readonly BatchKey[] | undefined;
+  /** Counters to change in the same atomic step. A counter's key may be written only once in the batch. Default: none. */
   readonly increments?: readonly BatchIncrement[] | undefined;
   /** Identifies the batch, so that retries within a day are applied once. Default: a new key for each call. */
   readonly idempotencyKey?: string | undefined;
@@ -220,19 +230,24 @@ function createStore(service: Service, store: string): Store {
     },
 
     async batch(operations, options) {
-      checkOptions("batch", options, ["increments", "held", "idempotencyKey"], (name) =>
+      checkOptions("batch", options, ["checks", "increments", "held", "idempotencyKey"], (name) =>
         anyLacks(operations, name),
       );
-      const increments = mapList(options?.increments ?? [], (increment) =>
-        withFiniteBounds(roundDurations(increment)),
-      );
+      const increments = mapList(options?.increments ?? [], (increment) => {
+        rejectConditions("increment", increment);
+        return withFiniteBounds(roundDurations(increment));
+      });
+      const checks = mapList(options?.checks ?? [], resolveCondition);
+      const hasChecks = !isEmptyList(checks);
       const hasIncrements = !isEmptyList(increments);
-      if (isEmptyList(operations) && !hasIncrements) return { version: "" };
+      if (isEmptyList(operations) && !hasIncrements && !hasChecks) return { version: "" };
       const headers = { "Kv-Fence": fenceHeader(options) };
       const body = {
         operations: mapList(operations, toWire),
         ...(hasIncrements && { increments }),
+        ...(hasChecks && { checks }),
       };
+      checkRepeatedKeys(operations, options?.checks);
       const [call] = splitOptions(options);
       return await invoke(`POST ${STORE}/batch`, { ...call, path, headers, body });
     },
@@ -265,9 +280,11 @@ function anyLacks(operations: readonly BatchOperation[], name: string): boolean 
 }
 
 function toWire(operation: BatchOperation) {
-  if (!isPut(operation)) return operation;
-  const { put } = operation;
-  checkOptions("put", put, ["key", "value", "ttlMs", "ifVersion", "ifAbsent"]);
+  rejectConditions("An operation", operation);
+  if (!isPut(operation)) return { ...operation, delete: resolveCondition(operation?.delete) };
+  const put = resolveCondition(operation.put);
+  checkOptions("put", put, ["key", "value", "ttlMs", "ifUnchanged", "ifVersion", "ifAbsent"]);
+  warnIfNulled(put.value);
   const bytes = copyBytes(put.value);
   const content = bytes
     ? { value: undefined, valueBase64: toBase64(bytes), contentType: BYTES_TYPE }

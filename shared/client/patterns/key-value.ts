@@ -6,7 +6,7 @@
 import { isSubrequestLimit } from "../../kernel/errors.ts";
 import { MINUTE_KEY_PREFIX } from "../../kernel/idempotency.ts";
 import { exceedsDepth } from "../../kernel/json/exceeds-depth.ts";
-import { jsonValue } from "../../kernel/json/opaque-values.ts";
+import { jsonValue, warnIfNulled } from "../../kernel/json/opaque-values.ts";
 import { LIMITS } from "../../limits.ts";
 import { pause } from "../abortable.ts";
 import type { Service } from "../call.ts";
@@ -25,6 +25,7 @@ import { type ApiResult, type ResponseLike, tryParseJson } from "../response.ts"
 import { isRaw } from "../routes.ts";
 import { type Update, updateValue } from "../update/update-value.ts";
 import type { HeldLock } from "../with-lock.ts";
+import { resolveCondition } from "./conditions.ts";
 import {
   getMany,
   type KeyPath,
@@ -81,7 +82,7 @@ export interface Values<Options = KeyOptions, ReadOptions = object, Stored = unk
   list<Value extends JsonOf<Stored> = ValueOf<Stored>>(
     options?: ReadOptions & ListOptions,
   ): Pages<ListPage<Read<Value, Stored>>, ListEntry<Read<Value, Stored>>>;
-  /** Returns the value with its version, for use with `ifVersion`, and its remaining TTL, or `null` if there is none. */
+  /** Returns the value with its version, for use with `ifUnchanged`, and its remaining TTL, or `null` if there is none. */
   entry<Value extends JsonOf<Stored> = ValueOf<Stored>>(
     key: string,
     options?: ReadOptions & CallOptions,
@@ -102,7 +103,8 @@ export interface Values<Options = KeyOptions, ReadOptions = object, Stored = unk
    * Atomically replaces the value with the result of `change`, and returns it. `change` runs again after a concurrent write.
    * Waiting updates of one key in the same isolate or process share a read and a write, and each gets its own value or
    * error, as if they had run in turn. A caller waits at most `deadlineMs` for its turn, and gives up after 50 attempts.
-   * If the error's `outcome` is `unknown`, read the key instead of retrying.
+   * If the error's `outcome` is `unknown`, read the key instead of retrying. If `change` returns `NaN`, it throws a
+   * `TypeError` and writes nothing.
    *
    * @example
    * const visits = await kv.ring.update<number>("visits", (count) => (count ?? 0) + 1);
@@ -141,7 +143,16 @@ export interface ReplicaOptions {
 }
 
 export interface WriteOptions extends CallOptions {
-  /** Write only if the stored value has this version. */
+  /**
+   * Write only if the key is still as `entry` returned it: with the same version or, for `null`, without a value.
+   * `undefined` throws.
+   *
+   * @example
+   * const cart = await carts.entry(userId);
+   * await carts.set(userId, [...(cart?.value ?? []), item], { ifUnchanged: cart });
+   */
+  readonly ifUnchanged?: { readonly version: string; readonly value?: unknown } | null;
+  /** Write only if the stored value has this version. `undefined` is no condition, so prefer `ifUnchanged`. */
   readonly ifVersion?: string | undefined;
   /** Identifies the write, so that retries within a minute are applied once. Default: a new key for each call. */
   readonly idempotencyKey?: string | undefined;
@@ -168,8 +179,8 @@ type AnyOptions = KeyOptions &
   Pick<Input, "failsOnContention">;
 
 const READ_OPTIONS = ["read"];
-const WRITE_OPTIONS = ["ttlMs", "held", "ifVersion", "ifAbsent", "idempotencyKey"];
-const DELETE_OPTIONS = ["held", "ifVersion", "idempotencyKey"];
+const WRITE_OPTIONS = ["ttlMs", "held", "ifUnchanged", "ifVersion", "ifAbsent", "idempotencyKey"];
+const DELETE_OPTIONS = ["held", "ifUnchanged", "ifVersion", "idempotencyKey"];
 const UPDATE_OPTIONS = ["ttlMs", "held", "keepTtl", "idempotencyKey", "read"];
 
 /** Adds `typed`, which changes only the type. */
@@ -287,6 +298,9 @@ export function createValues(
       read: () => readForUpdate(key, { deadlineMs, signal, read }),
       async change(current) {
         const value = await change(current ? decodeCopy(current, codec) : null);
+        if (Number.isNaN(value))
+          throw new TypeError("The result of update is NaN, so it was not written.");
+        warnIfNulled(value);
         const content = isBytes ? codec.encode(value ?? null) : encodeJson(value ?? null);
         const isLarge = content.body.length > UPDATE_SHARED_LENGTH_MAX;
         return { value, content, mayBeRejected: isLarge || (!isBytes && isInvalidItem(content)) };
@@ -325,7 +339,8 @@ export function createValues(
     },
     async set(key: string, value: unknown, options?: AnyOptions) {
       checkOptions("set", options, WRITE_OPTIONS);
-      return await set(key, value, options);
+      warnIfNulled(value);
+      return await set(key, value, resolveCondition(options));
     },
     async update(key: string, change: (value: unknown) => unknown, options?: AnyOptions) {
       checkOptions("update", options, UPDATE_OPTIONS);
@@ -333,7 +348,7 @@ export function createValues(
     },
     async delete(key: string, options?: AnyOptions) {
       checkOptions("delete", options, DELETE_OPTIONS);
-      return unwrap(await call("DELETE", key, options));
+      return unwrap(await call("DELETE", key, resolveCondition(options)));
     },
   } as Values<KeyOptions, ReplicaOptions>;
 }

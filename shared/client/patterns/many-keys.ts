@@ -153,7 +153,7 @@ export function list(
 ): Pages<ListPage, ListEntry> {
   const [call, fields] = splitOptions(options);
   const readPage = async (cursor: string | undefined): Promise<ListPage> => {
-    const query = { ...fields, read: fields.read ?? read, cursor: cursor ?? undefined };
+    const query = { ...fields, read: fields.read ?? read, cursor };
     const result = await dispatch(ROUTES[keyPath].list, { ...call, path: { store }, query });
     const page = unwrap(result) as { items: WireEntry[]; cursor: string | null };
     return { items: page.items.map((item) => toListEntry(item, codec)), cursor: page.cursor };
