@@ -26,184 +26,219 @@
 -- Retry: returns the stored result, without the dead letters.
 --
 -- Needs from clock.lua: now_ms
--- Needs from add.lua: add_letter, new_letters
+-- Needs from tuples.lua: tuples
+-- Needs from deliveries.lua: NO_NONCE, decode_delivery, encode_delivery, list_pending, remove_pending
+-- Needs from add.lua: add_letter
 
-local operation_key = KEYS[1]
-local group_key = KEYS[2]
-local cached_config = ARGV[1]
-local expires_at_ms = tonumber(ARGV[2])
-local result_until_ms = ARGV[3]
-local action = ARGV[4]
-local delay_ms = ARGV[5]
-local is_ordered = ARGV[6] == '1'
-local group_name = ARGV[7]
-local failure_kind = ARGV[8]
-local error_text = ARGV[9]
-local deliveries_max = tonumber(ARGV[10])
-local letters_max = tonumber(ARGV[11])
+local BLOCKED_MAX = 1000
 
-local config, waiting_until_ms, quiet_until_ms = unpack(redis.call('HMGET', group_key, 'config', 'waiting', 'quiet'))
-if config ~= cached_config then
+local function decode_call()
+  local has_failed = ARGV[8] ~= ''
+  local last_partition_key = #KEYS - (has_failed and 3 or 1)
+  local dead_key, letters_key = unpack(KEYS, last_partition_key + 1, #KEYS - 1)
+  local partitions = {}
+  for stream_key, due_key, held_key in tuples(3, KEYS, 3, last_partition_key) do
+    partitions[#partitions + 1] = {
+      stream_key = stream_key,
+      due_key = due_key,
+      held_key = held_key,
+      ids = {}, -- the messages that the receipts name, each once
+      deliveries = {}, -- by id: the latest delivery, or false
+      valid_ids = {}, -- the messages with a valid receipt, each once
+      is_valid = {}, -- the same as a set
+    }
+  end
+  local receipts = {}
+  for index, id, nonce in tuples(3, ARGV, 12) do
+    receipts[#receipts + 1] = { partition = partitions[tonumber(index)], id = id, nonce = nonce }
+  end
+  return {
+    operation_key = KEYS[1],
+    group_key = KEYS[2],
+    partitions = partitions,
+    dead_key = dead_key,
+    letters_key = letters_key,
+    former_operation_key = KEYS[#KEYS],
+    cached_config = ARGV[1],
+    expires_at_ms = tonumber(ARGV[2]),
+    result_until_ms = ARGV[3],
+    action = ARGV[4],
+    delay_ms = tonumber(ARGV[5]),
+    is_ordered = ARGV[6] == '1',
+    group_name = ARGV[7],
+    has_failed = has_failed,
+    is_permanent = ARGV[8] == 'permanent',
+    error_text = ARGV[9] ~= '' and ARGV[9],
+    deliveries_max = tonumber(ARGV[10]),
+    letters_max = tonumber(ARGV[11]),
+    receipts = receipts,
+    new_letters = {},
+  }
+end
+
+local function read_deliveries(call)
+  for _, receipt in ipairs(call.receipts) do
+    local partition = receipt.partition
+    if partition.deliveries[receipt.id] == nil then
+      partition.deliveries[receipt.id] = false
+      partition.ids[#partition.ids + 1] = receipt.id
+    end
+  end
+  for _, partition in ipairs(call.partitions) do
+    for n, record in ipairs(redis.call('HMGET', partition.held_key, unpack(partition.ids))) do
+      local id = partition.ids[n]
+      partition.deliveries[id] = decode_delivery(id, record) or false
+    end
+  end
+end
+
+-- Fills each partition's valid_ids. Returns the receipts' statuses, and the number of valid messages by holder.
+local function check_receipts(call)
+  local statuses = ''
+  local count_by_holder = {}
+  for _, receipt in ipairs(call.receipts) do
+    local partition, id = receipt.partition, receipt.id
+    local delivery = partition.deliveries[id]
+    local status = not delivery and 'g' or delivery.nonce ~= receipt.nonce and 's' or 'o'
+    if status == 'o' and not partition.is_valid[id] then
+      partition.is_valid[id] = true
+      partition.valid_ids[#partition.valid_ids + 1] = id
+      count_by_holder[delivery.holder] = (count_by_holder[delivery.holder] or 0) + 1
+    end
+    statuses = statuses .. status
+  end
+  return statuses, count_by_holder
+end
+
+-- Every action except `extend` invalidates its receipts, so a call whose receipts are all valid cannot be a retry.
+local function read_stored_result(call, statuses)
+  if call.action ~= 'extend' and not string.find(statuses, '[^o]') then
+    return false
+  end
+  local recorded, former = unpack(redis.call('MGET', call.operation_key, call.former_operation_key))
+  return recorded or former
+end
+
+-- Only requeuing fails if Redis has no memory for the result: an `ack` frees space, and an `extend` is already applied.
+local function store_result(call, statuses)
+  local run = (call.action == 'ack' or call.action == 'extend') and redis.pcall or redis.call
+  run('SET', call.operation_key, statuses, 'PXAT', call.result_until_ms)
+end
+
+local function set_due(partition, ids, due_ms)
+  local dues = {}
+  for _, id in ipairs(ids) do
+    dues[#dues + 1] = due_ms
+    dues[#dues + 1] = id
+  end
+  redis.call('ZADD', partition.due_key, unpack(dues))
+end
+
+-- Dead-letters the failed messages that must not be redelivered, and stores the error for the rest. Returns how many it
+-- dead-lettered.
+local function record_failures(call, partition)
+  local dead_count = 0
+  for _, id in ipairs(partition.valid_ids) do
+    local delivery = partition.deliveries[id]
+    local is_final = call.is_permanent or delivery.count >= call.deliveries_max
+    if is_final and add_letter(call, partition, delivery) then
+      delivery.is_dead = true
+      dead_count = dead_count + 1
+      remove_pending(partition, call.group_name, { id })
+      redis.pcall('HINCRBY', call.group_key, 'c ' .. delivery.holder, -1)
+    elseif call.error_text then
+      redis.pcall('HSET', partition.held_key, 'e ' .. id, call.error_text)
+    end
+  end
+  return dead_count
+end
+
+-- Returns the first message with a valid receipt and all pending messages behind it.
+local function list_blocked(call, partition)
+  local ids = {}
+  for _, id in ipairs(list_pending(partition, call.group_name, BLOCKED_MAX)) do
+    if #ids > 0 or partition.is_valid[id] then
+      ids[#ids + 1] = id
+    end
+  end
+  return ids
+end
+
+-- Invalidates the receipts and schedules the redeliveries. An ordered group also requeues the messages behind these, so
+-- that they cannot overtake them. They are due immediately if all that failed were dead-lettered.
+local function requeue_or_dead_letter(call, partition, due_ms)
+  local affected_ids = call.is_ordered and list_blocked(call, partition) or partition.valid_ids
+  local dead_count = call.has_failed and record_failures(call, partition) or 0
+  local ids = {}
+  local records = {}
+  for _, id in ipairs(affected_ids) do
+    local delivery = partition.deliveries[id] or decode_delivery(id, redis.call('HGET', partition.held_key, id))
+    if not delivery.is_dead then
+      local is_undelivered = call.action == 'return' and partition.is_valid[id]
+      ids[#ids + 1] = id
+      records[#records + 1] = id
+      records[#records + 1] = encode_delivery(NO_NONCE, delivery.count - (is_undelivered and 1 or 0), delivery.holder)
+    end
+  end
+  if #ids > 0 then
+    redis.call('HSET', partition.held_key, unpack(records))
+    set_due(partition, ids, dead_count < #partition.valid_ids and due_ms or call.now)
+  end
+end
+
+-- After an `ack` a consumer holds fewer messages, and an `extend` shows that it is alive.
+local function update_holders(call, count_by_holder)
+  for holder, count in pairs(count_by_holder) do
+    if call.action == 'ack' then
+      redis.pcall('HINCRBY', call.group_key, 'c ' .. holder, -count)
+    elseif call.action == 'extend' then
+      redis.pcall('HSET', call.group_key, 's ' .. holder, string.format('%.0f', call.now))
+    end
+  end
+end
+
+-- 1. Check that the caller knows the group's current config.
+local call = decode_call()
+local config, waiting_until_ms, quiet_until_ms =
+  unpack(redis.call('HMGET', call.group_key, 'config', 'waiting', 'quiet'))
+if config ~= call.cached_config then
   return { 'stale', config }
 end
-local now = now_ms()
-local has_waiter = tonumber(waiting_until_ms or 0) > now and 1 or 0
-local due_ms = now + delay_ms
-local ids_by_partition = {}
-local is_listed = {}
-local stored = {}
-for at = 12, #ARGV, 3 do
-  local i = tonumber(ARGV[at])
-  local id = ARGV[at + 1]
-  ids_by_partition[i], is_listed[i] = ids_by_partition[i] or {}, is_listed[i] or {}
-  if not is_listed[i][id] then
-    table.insert(ids_by_partition[i], id)
-  end
-  is_listed[i][id] = true
+call.now = now_ms()
+local has_waiter = tonumber(waiting_until_ms or 0) > call.now and 1 or 0
+
+-- 2. Check the receipts. Only that of a message's latest delivery is valid. A retry gets its original result.
+read_deliveries(call)
+local statuses, count_by_holder = check_receipts(call)
+local stored_statuses = read_stored_result(call, statuses)
+if stored_statuses then
+  return { 'settled', stored_statuses, has_waiter }
 end
-for i, ids in pairs(ids_by_partition) do
-  stored[i] = {}
-  for n, record in ipairs(redis.call('HMGET', KEYS[3 * i + 2], unpack(ids))) do
-    local nonce, deliveries, holder = string.match(record or '', '^(%S+) (%S+) (%S+)$')
-    if nonce then
-      stored[i][ids[n]] = { nonce = nonce, deliveries = tonumber(deliveries), holder = holder, record = record }
-    end
-  end
-end
-local result = ''
-local valid_by_partition = {}
-local count_by_holder = {}
-for at = 12, #ARGV, 3 do
-  local i = tonumber(ARGV[at])
-  local id = ARGV[at + 1]
-  local delivery = stored[i][id]
-  local status = not delivery and 'g' or delivery.nonce ~= ARGV[at + 2] and 's' or 'o'
-  if status == 'o' and not delivery.is_valid then
-    valid_by_partition[i], delivery.is_valid = valid_by_partition[i] or {}, true
-    table.insert(valid_by_partition[i], id)
-    count_by_holder[delivery.holder] = (count_by_holder[delivery.holder] or 0) + 1
-  end
-  result = result .. status
-end
--- Every action except `extend` invalidates its receipts. For those actions, a retry always has an invalid receipt, so
--- only then is the stored result looked up.
-local recorded = (action == 'extend' or string.find(result, '[^o]')) and redis.call('MGET', operation_key, KEYS[#KEYS])
-  or {}
-if recorded[1] or recorded[2] then
-  return { 'settled', recorded[1] or recorded[2], has_waiter }
-end
-if now > expires_at_ms then
-  return { 'expired', now }
-end
--- An `ack` frees space, so it must succeed even if Redis has no memory to store the result. An `extend` is recorded
--- after it is applied.
-local call = action == 'ack' and redis.pcall or redis.call
-if action ~= 'extend' then
-  call('SET', operation_key, result, 'PXAT', result_until_ms)
+if call.now > call.expires_at_ms then
+  return { 'expired', call.now }
 end
 
--- Sets when messages are due. Every action except `extend` also invalidates their receipts.
-local function reschedule(i, ids, at_ms)
-  if #ids == 0 then
-    return
-  end
-  local records, dues = {}, {}
-  for n, id in ipairs(ids) do
-    local delivery = stored[i][id] or {}
-    local deliveries, holder =
-      string.match(delivery.record or redis.call('HGET', KEYS[3 * i + 2], id), '^%S+ (%S+) (%S+)$')
-    if action == 'return' and delivery.is_valid then
-      deliveries = deliveries - 1
-    end
-    records[2 * n - 1], records[2 * n] = id, string.format('- %d %s', tonumber(deliveries), holder)
-    dues[2 * n - 1], dues[2 * n] = at_ms, id
-  end
-  if action ~= 'extend' then
-    redis.call('HSET', KEYS[3 * i + 2], unpack(records))
-  end
-  redis.call('ZADD', KEYS[3 * i + 1], unpack(dues))
+-- 3. Apply the action to the messages with valid receipts. One that invalidates them stores its result first.
+if call.action ~= 'extend' then
+  store_result(call, statuses)
 end
-
--- Removes pending messages and their stored errors.
-local function remove(i, ids)
-  local fields = {}
-  for n, id in ipairs(ids) do
-    fields[2 * n - 1] = id
-    fields[2 * n] = 'e ' .. id
-  end
-  redis.call('XACK', KEYS[3 * i], group_name, unpack(ids))
-  redis.call('ZREM', KEYS[3 * i + 1], unpack(ids))
-  redis.call('HDEL', KEYS[3 * i + 2], unpack(fields))
+local due_ms = call.now + call.delay_ms
+if call.action ~= 'ack' and due_ms < tonumber(quiet_until_ms or 0) then
+  redis.call('HDEL', call.group_key, 'quiet') -- polls would not look for due messages until then
 end
-
--- Dead-letters the failed messages that must not be redelivered. Stores the error for the rest and returns their ids.
-local function fail(i, ids)
-  local keys = { stream = KEYS[3 * i], held = KEYS[3 * i + 2], dead = KEYS[#KEYS - 2], letters = KEYS[#KEYS - 1] }
-  local retried = {}
-  for _, id in ipairs(ids) do
-    local delivery = stored[i][id]
-    local message = {
-      id = id,
-      partition = string.match(keys.stream, '%d+$'),
-      deliveries = delivery.deliveries,
-      holder = delivery.holder,
-      last_error = error_text ~= '' and error_text,
-      is_permanent = failure_kind == 'permanent',
-    }
-    local is_final = message.is_permanent or delivery.deliveries >= deliveries_max
-    if is_final and add_letter(keys, message, letters_max, now) then
-      delivery.is_dead = true
-      remove(i, { id })
-      redis.pcall('HINCRBY', group_key, 'c ' .. delivery.holder, -1)
-    else
-      retried[#retried + 1] = id
-      if message.last_error then
-        redis.pcall('HSET', keys.held, 'e ' .. id, message.last_error)
-      end
+for _, partition in ipairs(call.partitions) do
+  if #partition.valid_ids > 0 then
+    if call.action == 'ack' then
+      remove_pending(partition, call.group_name, partition.valid_ids)
+    elseif call.action == 'extend' then
+      set_due(partition, partition.valid_ids, due_ms)
+    else -- 'nack' or 'return'
+      requeue_or_dead_letter(call, partition, due_ms)
     end
   end
-  return retried
 end
-
--- poll.lua skips its check for due messages until the time in `quiet`, so that time must be cleared.
-if action ~= 'ack' and due_ms < tonumber(quiet_until_ms or 0) then
-  redis.call('HDEL', group_key, 'quiet')
+update_holders(call, count_by_holder)
+if call.action == 'extend' then
+  store_result(call, statuses)
 end
-for i, ids in pairs(valid_by_partition) do
-  if action == 'ack' then
-    remove(i, ids)
-  elseif action ~= 'extend' and is_ordered then
-    -- Messages behind a requeued one are requeued too, so that they cannot overtake it.
-    local blocked = {}
-    local is_blocked = false
-    for _, entry in ipairs(redis.call('XPENDING', KEYS[3 * i], group_name, '-', '+', 1000)) do
-      is_blocked = is_blocked or stored[i][entry[1]] and stored[i][entry[1]].is_valid
-      if is_blocked then
-        blocked[#blocked + 1] = entry[1]
-      end
-    end
-    local retried = failure_kind == '' and ids or fail(i, ids)
-    local requeued = {}
-    for _, id in ipairs(blocked) do
-      if not (stored[i][id] or {}).is_dead then
-        requeued[#requeued + 1] = id
-      end
-    end
-    -- If all of them were dead-lettered, the messages behind them are due immediately.
-    reschedule(i, requeued, #retried > 0 and due_ms or now)
-  else
-    reschedule(i, failure_kind == '' and ids or fail(i, ids), due_ms)
-  end
-end
-for holder, n in pairs(count_by_holder) do
-  if action == 'ack' then
-    redis.pcall('HINCRBY', group_key, 'c ' .. holder, -n)
-  end
-  if action == 'extend' then
-    redis.pcall('HSET', group_key, 's ' .. holder, string.format('%.0f', now))
-  end
-end
-if action == 'extend' then
-  redis.pcall('SET', operation_key, result, 'PXAT', result_until_ms)
-end
-return { 'settled', result, has_waiter, new_letters }
+return { 'settled', statuses, has_waiter, call.new_letters }

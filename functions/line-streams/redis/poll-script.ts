@@ -5,24 +5,29 @@ import { withClock } from "../../../shared/redis/clock.ts";
 import type { RedisReply } from "../../../shared/redis/port.ts";
 import { integer, list, text } from "../../../shared/redis/reply.ts";
 import { defineScript } from "../../../shared/redis/script.ts";
+import { withTuples } from "../../../shared/redis/tuples.ts";
 import type { MessagePosition } from "../message-id.ts";
 import addLetterSource from "./dead-letters/add.lua";
 import appendDueSource from "./delayed/append-due.lua";
+import deliveriesSource from "./deliveries.lua";
 import pollSource from "./poll/poll.lua";
+import batchSource from "./poll/poll-batch.lua";
+import groupSource from "./poll/poll-group.lua";
 import newMessagesSource from "./poll/poll-new.lua";
 import redeliverSource from "./poll/poll-redeliver.lua";
+import resultSource from "./poll/poll-result.lua";
 import waitSource from "./poll/poll-wait.lua";
 import { toRows } from "./reply-rows.ts";
 
 const POLL_SOURCE = withClock(
-  withPendingLimit(
-    addLetterSource,
-    appendDueSource,
-    pollSource,
-    redeliverSource,
-    newMessagesSource,
-    waitSource,
-  ),
+  withTuples(withPendingLimit(deliveriesSource, addLetterSource, appendDueSource)),
+  groupSource,
+  batchSource,
+  redeliverSource,
+  newMessagesSource,
+  waitSource,
+  resultSource,
+  pollSource,
 );
 
 export interface DeliveredMessage extends MessagePosition {

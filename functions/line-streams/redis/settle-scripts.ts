@@ -3,9 +3,11 @@ import { decodeStaleOrExpired, type StaleConfig } from "../../../shared/redis/ca
 import { withClock } from "../../../shared/redis/clock.ts";
 import { integer, list, MalformedReply, text } from "../../../shared/redis/reply.ts";
 import { defineScript } from "../../../shared/redis/script.ts";
+import { withTuples } from "../../../shared/redis/tuples.ts";
 import type { ReceiptStatus } from "../identifiers/receipt.ts";
 import settleSource from "./acknowledge.lua";
 import addLetterSource from "./dead-letters/add.lua";
+import deliveriesSource from "./deliveries.lua";
 import resumeSource from "./resume.lua";
 
 const STATUSES = new Map<string, ReceiptStatus>([
@@ -42,7 +44,7 @@ export const runSettle = defineScript<
     }
   | StaleConfig
   | Expired
->(withClock(addLetterSource, settleSource), (reply) => {
+>(withClock(withTuples(deliveriesSource, addLetterSource, settleSource)), (reply) => {
   const [kind, statusCodes, isAwaited, deadLetterIds] = list(reply);
   if (kind !== "settled") return decodeStaleOrExpired(reply);
   const statuses = [...text(statusCodes)].map((code) => STATUSES.get(code) ?? malformed());

@@ -88,7 +88,7 @@ interface Planted extends Omit<PlantedBug, "source"> {
 const PLANTED: Readonly<Record<string, Planted>> = {
   "accepts the old receipt after a nack": {
     script: "acknowledge.lua",
-    right: "delivery.nonce ~= ARGV[at + 2] and 's' or 'o'",
+    right: "delivery.nonce ~= receipt.nonce and 's' or 'o'",
     wrong: "'o'",
     caught: /ack was accepted after a nack with the same receipt/,
   },
@@ -108,22 +108,22 @@ const PLANTED: Readonly<Record<string, Planted>> = {
   },
   "delivers a message behind an unacknowledged one of an ordered group": {
     script: "poll/poll-redeliver.lua",
-    right: "not is_ordered or redis.call('ZCARD', due_key(i)) == 0",
-    wrong: "true",
+    right: "poll.is_ordered and redis.call('ZCARD', partition.due_key) > 0",
+    wrong: "false",
     options: { isOrdered: true },
     caught: /overtook/,
   },
   "does not count deliveries": {
-    script: "poll/poll-redeliver.lua",
-    right: "nonce .. ' ' .. deliveries + 1)",
-    wrong: "nonce .. ' ' .. 1)",
+    script: "poll/poll-batch.lua",
+    right: "NO_NONCE, message.deliveries, poll.consumer)",
+    wrong: "NO_NONCE, 1, poll.consumer)",
     // The bug appears on the third delivery of a message.
     options: { putsBack: 0.4 },
     caught: /delivered twice as delivery/,
   },
   "loses dead letters": {
     script: "dead-letters/add.lua",
-    right: "type(redis.pcall('HSET', keys.letters, name, cjson.encode(letter))) ~= 'number'",
+    right: "type(redis.pcall('HSET', call.letters_key, name, cjson.encode(letter))) ~= 'number'",
     wrong: "false",
     options: { dies: 0.5 },
     caught: /is no dead letter/,

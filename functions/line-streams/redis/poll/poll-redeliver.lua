@@ -1,120 +1,95 @@
 #!lua flags=allow-key-locking
--- Fragment, step 2 of poll.lua: redelivers messages, and dead-letters those that have no deliveries left.
+-- Fragment of poll.lua: redelivers messages, and dead-letters those that have no deliveries left.
 --
+-- Needs from deliveries.lua: decode_delivery, decode_message, list_pending, remove_pending
 -- Needs from add.lua: add_letter
--- Needs from poll.lua: batch_room, batches, bytes, bytes_max, capacity, consumer, dead_key, deliveries_max, due_key,
---   group_name, has_no_pending, held_key, is_ordered, letters_key, letters_max, nonce, now, pending_delta, pending_max,
---   stream_key, visibility_ms
--- Defines: deliver, readable
+-- Needs from poll-batch.lua: add_to_batch, count_held
+-- Defines: redeliver_or_dead_letter
 
-local function remove_pending(i, id, holder)
-  pending_delta[holder] = pending_delta[holder] - 1
-  redis.call('XACK', stream_key(i), group_name, id)
-  redis.call('ZREM', due_key(i), id)
-  redis.call('HDEL', held_key(i), id, 'e ' .. id)
+local function drop_delivery(poll, batch, partition, delivery)
+  count_held(batch, delivery.holder, -1)
+  remove_pending(partition, poll.group_name, { delivery.id })
 end
 
--- Returns false when the group or the store has no room for more dead letters: then the message stays pending.
-local function dead_letter(i, id, deliveries, holder)
-  local keys = { stream = stream_key(i), held = held_key(i), dead = dead_key, letters = letters_key }
-  local message = { id = id, partition = ARGV[16 + i], deliveries = tonumber(deliveries), holder = holder }
-  if not add_letter(keys, message, letters_max, now) then
-    redis.call('ZADD', due_key(i), now + visibility_ms, id)
+-- Returns false if the group or the store has no room for the letter. The message then stays pending.
+local function dead_letter(poll, batch, partition, delivery)
+  if not add_letter(poll, partition, delivery) then
+    redis.call('ZADD', partition.due_key, poll.now + poll.visibility_ms, delivery.id)
     return false
   end
-  remove_pending(i, id, holder)
+  drop_delivery(poll, batch, partition, delivery)
   return true
 end
 
--- Adds a message to the partition's batch. One that exceeds bytes_max is claimed but not returned, and stays due.
-local function deliver(i, id, fields, deliveries, holder)
-  local batch = batches[i]
-  local is_over_size = bytes > 0 and bytes + #fields[2] > bytes_max
-  local dues = batch.dues
-  local records = batch.records
-  dues[#dues + 1], dues[#dues + 2] = is_over_size and now or now + visibility_ms, id
-  records[#records + 1] = id
-  records[#records + 1] = (is_over_size and '- ' .. deliveries or nonce .. ' ' .. deliveries + 1) .. ' ' .. consumer
-  batch.holders[#batch.holders + 1] = holder or ''
-  bytes, batch_room = bytes + #fields[2] + #fields[4] + 200, is_over_size and 0 or batch_room - 1
-  if not holder then
-    capacity = capacity - 1
-    batch.unread[#batch.unread + 1] = id
+-- Returns the ids of the due messages, or in an ordered group those of the oldest pending ones, due or not.
+local function list_candidates(poll, batch, partition)
+  if poll.is_ordered then
+    return list_pending(partition, poll.group_name, batch.room)
   end
-  if is_over_size then
-    batch.is_over_size = true
-    return
+  if #partition.due_ids == 0 or batch.capacity > 0 then
+    return partition.due_ids
   end
-  batch.delivery_log = batch.delivery_log .. i .. ' ' .. id .. ' ' .. deliveries + 1 .. ';'
-  for _, value in ipairs({ ARGV[16 + i], id, deliveries + 1, fields[4], fields[2] }) do
-    batch.rows[#batch.rows + 1] = value
+  -- A consumer at its limit still gets its own messages redelivered.
+  local own_ids = list_pending(partition, poll.group_name, poll.pending_max, poll.consumer)
+  local due_ids = {}
+  for n, due_ms in ipairs(#own_ids > 0 and redis.call('ZMSCORE', partition.due_key, unpack(own_ids)) or {}) do
+    if tonumber(due_ms or 0) <= poll.now then
+      due_ids[#due_ids + 1] = own_ids[n]
+    end
   end
+  return due_ids
 end
 
--- Redelivers the messages of a partition. Returns whether new messages may be read from it, which an ordered group
--- allows only if none is unacknowledged.
-local function redeliver(i)
-  local ids = batches[i].ids
-  local claim = {}
-  local previous = {}
-  if is_ordered then
-    for _, entry in ipairs(redis.call('XPENDING', stream_key(i), group_name, '-', '+', batch_room)) do
-      ids[#ids + 1] = entry[1]
-    end
-  elseif #ids > 0 and capacity <= 0 then -- a consumer at its limit still gets its own messages redelivered
-    local own = {}
-    for n, entry in ipairs(redis.call('XPENDING', stream_key(i), group_name, '-', '+', pending_max, consumer)) do
-      own[n] = entry[1]
-    end
-    ids = {}
-    for n, score in ipairs(#own > 0 and redis.call('ZMSCORE', due_key(i), unpack(own)) or {}) do
-      if tonumber(score or 0) <= now then
-        ids[#ids + 1] = own[n]
-      end
-    end
-  end
-  local count = math.min(#ids, batch_room)
-  if count == 0 then
-    return true
-  end
-  for n, record in ipairs(redis.call('HMGET', held_key(i), unpack(ids, 1, count))) do
+-- Dead-letters the candidates that have no deliveries left. Returns the ids of those to redeliver, and their latest
+-- deliveries by id. An ordered group stops at the first message that has to stay where it is.
+local function triage(poll, batch, partition, ids)
+  local chosen_ids = {}
+  local deliveries = {}
+  for n, record in ipairs(redis.call('HMGET', partition.held_key, unpack(ids, 1, math.min(#ids, batch.room)))) do
     local id = ids[n]
-    local deliveries, holder = string.match(record or '- 0 -', '^%S+ (%d+) (%S+)$')
+    local delivery = decode_delivery(id, record) or { id = id, count = 0, holder = '-' }
+    local is_due = not poll.is_ordered or tonumber(redis.call('ZSCORE', partition.due_key, id) or 0) <= poll.now
     -- In an ordered group, a message's final attempt is delivered alone, so that its failure does not use up the
     -- attempts of the messages behind it.
-    local is_alone = is_ordered and deliveries + 1 == deliveries_max
-    if is_ordered and tonumber(redis.call('ZSCORE', due_key(i), id) or 0) > now or is_alone and #claim > 0 then
+    local is_alone = poll.is_ordered and delivery.count + 1 == poll.deliveries_max
+    if not is_due or is_alone and #chosen_ids > 0 then
       break
     end
-    local has_deliveries_left = tonumber(deliveries) < deliveries_max
-    local is_stuck = holder ~= consumer and capacity <= 0
-    if not has_deliveries_left then
-      is_stuck = not dead_letter(i, id, deliveries, holder)
+    local is_own = delivery.holder == poll.consumer
+    local is_stuck = not is_own and batch.capacity <= 0
+    if delivery.count >= poll.deliveries_max then
+      is_stuck = not dead_letter(poll, batch, partition, delivery)
+    elseif not is_stuck then
+      chosen_ids[#chosen_ids + 1] = id
+      deliveries[id] = delivery
+      batch.capacity = batch.capacity - (is_own and 0 or 1)
     end
-    if has_deliveries_left and not is_stuck then
-      claim[#claim + 1], previous[id] = id, { deliveries, holder }
-      capacity = capacity - (holder == consumer and 0 or 1)
-    end
-    if is_alone or is_ordered and is_stuck then
+    if is_alone or poll.is_ordered and is_stuck then
       break
     end
   end
-  local claimed = #claim > 0 and redis.call('XCLAIM', stream_key(i), group_name, consumer, 0, unpack(claim)) or {}
-  for _, entry in ipairs(claimed) do
-    local deliveries, holder = unpack(previous[entry[1]])
-    previous[entry[1]] = nil
-    deliver(i, entry[1], entry[2], deliveries, holder)
-  end
-  -- Messages that XCLAIM did not return were deleted from the stream manually.
-  for id, delivery in pairs(previous) do
-    remove_pending(i, id, delivery[2])
-  end
-  return not is_ordered or redis.call('ZCARD', due_key(i)) == 0
+  return chosen_ids, deliveries
 end
 
-local readable = {}
-for i = 1, #batches do
-  if batch_room > 0 and (has_no_pending or redeliver(i)) then
-    readable[#readable + 1] = i
+-- Claims a partition's due messages. Returns whether the partition is blocked: an ordered group gets no new message
+-- from it while an earlier one is unacknowledged.
+local function redeliver_or_dead_letter(poll, batch, partition)
+  local candidates = list_candidates(poll, batch, partition)
+  if #candidates == 0 then
+    return false
   end
+  local ids, deliveries = triage(poll, batch, partition, candidates)
+  if #ids > 0 then
+    local entries = redis.call('XCLAIM', partition.stream_key, poll.group_name, poll.consumer, 0, unpack(ids))
+    for _, entry in ipairs(entries) do
+      local message = decode_message(entry)
+      add_to_batch(poll, batch, partition, message, deliveries[message.id])
+      deliveries[message.id] = nil
+    end
+  end
+  -- Messages that XCLAIM did not return were deleted from the stream manually.
+  for _, delivery in pairs(deliveries) do
+    drop_delivery(poll, batch, partition, delivery)
+  end
+  return poll.is_ordered and redis.call('ZCARD', partition.due_key) > 0
 end
