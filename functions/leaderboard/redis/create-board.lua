@@ -3,7 +3,7 @@
 --
 -- KEYS[1]  operation (string): the result of this call
 -- KEYS[2]  board (string, no TTL): `<revision> <created_at_ms> <definition>`
--- KEYS[3]  metadata (hash, no TTL): gets a copy of the board's revision, see submit.lua
+-- KEYS[3]  metadata (hash, no TTL): gets a copy of the board's revision, see submit-members.lua
 -- ARGV[1]  definition: the board's settings
 -- ARGV[2]  random part of the revision
 -- ARGV[3]  expires_at_ms: deadline after which the call is rejected

@@ -10,11 +10,11 @@ export const ALL_TIME = "all";
 export interface BoardKeys {
   /** String: the board's configuration (see `board-config.ts`). */
   readonly board: string;
-  /** Hash: each member's metadata as JSON text, and the board's revision (see `submit.lua`). */
+  /** Hash: each member's metadata as JSON text, and the board's revision (see `submit-members.lua`). */
   readonly metadata: string;
-  /** Hash: each member's tiebreakers ("places" in `submit.lua`). Unused with `tie: "member"`. */
+  /** Hash: each member's tiebreakers ("places" in `submit-members.lua`). Unused with `tie: "member"`. */
   readonly members: string;
-  /** String: the last reserved tiebreaker (see `submit.lua`). Unused with `tie: "member"`. */
+  /** String: the last reserved tiebreaker (see `submit-members.lua`). Unused with `tie: "member"`. */
   readonly sequence: string;
   /** Sorted set: the entries, best first. */
   ranking(id: string): string;

@@ -10,6 +10,7 @@ import { withClock } from "../../../shared/redis/clock.ts";
 import type { RedisPort } from "../../../shared/redis/port.ts";
 import { integer, list, MalformedReply, text } from "../../../shared/redis/reply.ts";
 import { defineScript } from "../../../shared/redis/script.ts";
+import { withTuples } from "../../../shared/redis/tuples.ts";
 import { type Board, type Mode, parseBoard } from "../board-config.ts";
 import type { Ranking } from "../open-rankings.ts";
 import { flipForOrder, type Order } from "../score-encoding.ts";
@@ -19,6 +20,13 @@ import adoptSource from "./adopt-board.lua";
 import { type Correction, decodeCorrection } from "./corrections.ts";
 import type { BoardKeys } from "./keys.ts";
 import submitSource from "./submit.lua";
+import membersSource from "./submit-members.lua";
+import rankingsSource from "./submit-rankings.lua";
+import resultSource from "./submit-result.lua";
+
+const SUBMIT_SOURCE = withClock(
+  withTuples(adoptSource, resultSource, membersSource, rankingsSource, submitSource),
+);
 
 export type SubmitOutcome =
   /** `isReplay`: this is the stored result of an earlier request with the same idempotency key. */
@@ -122,7 +130,7 @@ const runSubmit = defineScript<
     ...rankingsThenScores: (string | number)[],
   ],
   SubmitOutcome | GuessedBoardReply | Correction | Expired
->(withClock(adoptSource, submitSource), (reply) => {
+>(SUBMIT_SOURCE, (reply) => {
   const [kind, storedResult, isReplay, board] = list(reply);
   if (kind === "mismatch") return { kind: "idempotency_mismatch" };
   if (kind !== "result") return decodeCorrection(reply);

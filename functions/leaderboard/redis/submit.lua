@@ -31,263 +31,125 @@
 -- TTLs: the operation lives until result_until_ms (rejection_until_ms if rejected) and a window until its
 -- expires_at_ms. The other keys have none.
 --
--- A record in `members` is `<score> <place> <ranking id>;...`, with one part per ranking. A place is a tiebreaker: a
--- unique sequence number that orders equal scores. entries.ts describes the elements. No member can be named `\255`,
--- which is not valid UTF-8. That field holds `<last place used> <revision>` in `members` and `<revision>` in
--- `metadata`.
---
 -- Needs from clock.lua: now_ms
--- Needs from adopt-board.lua: adopt
+-- Needs from tuples.lua: tuples
+-- Needs from adopt-board.lua: adopt_board
+-- Needs from submit-result.lua: all_or_nothing, replay, store_result
+-- Needs from submit-members.lua: REVISION_FIELD, format_integer, read_members
+-- Needs from submit-rankings.lua: apply_moves, plan_moves, read_rank
 
-local operation_key = KEYS[1]
-local board_key = KEYS[2]
-local metadata_key = KEYS[3]
-local members_key = KEYS[4]
-local sequence_key = KEYS[5]
-local cached_board = ARGV[1]
-local expires_at_ms = ARGV[2]
-local result_until_ms = ARGV[3]
-local rejection_until_ms = ARGV[4]
-local fingerprint = ARGV[5]
-local nonce = ARGV[6]
-local day = ARGV[7]
-
-local recorded, board, sequence = unpack(redis.call('MGET', operation_key, board_key, sequence_key))
-if recorded and board then
-  local recorded_fingerprint, recorded_nonce, revision, result = string.match(recorded, '^(%S+) ([^%s@]+)@?(%S*) (.*)$')
-  local is_retry = recorded_nonce == nonce
-  local is_same_board = revision == string.match(board, '^%S+')
-  if revision == '' then
-    -- An older version (543c6cd) stored no revision. Such a result belongs to this board unless it predates the
-    -- timestamp at the end of the board's revision.
-    local written_at_ms = 2 * expires_at_ms - result_until_ms + redis.call('PTTL', operation_key)
-    is_same_board = written_at_ms >= tonumber(string.match(board, '^%S+%-(%d+) ') or 0)
+local function decode_submit()
+  local rank_mode = ARGV[10]
+  local keys = { unpack(KEYS, 6) }
+  local ranking_count = rank_mode == 'dense' and #keys / 2 or #keys
+  local first_submission = 14 + 2 * ranking_count
+  local rankings = {}
+  for id, expires_at_ms in tuples(2, ARGV, 14, first_submission - 1) do
+    local i = #rankings + 1
+    rankings[i] = { id = id, key = keys[i], scores_key = keys[ranking_count + i], expires_at_ms = expires_at_ms }
   end
-  if is_same_board and recorded_fingerprint ~= fingerprint then
-    return { 'mismatch' }
+  local submissions = {}
+  for member, score, metadata in tuples(3, ARGV, first_submission) do
+    submissions[#submissions + 1] = { member = member, score = tonumber(score), metadata = metadata }
   end
-  if is_same_board or is_retry then
-    return { 'result', result, is_retry and 0 or 1 }
-  end
+  local day_from_ms, day_until_ms = string.match(ARGV[7], '(%d+) (%d+)')
+  return {
+    operation_key = KEYS[1],
+    board_key = KEYS[2],
+    metadata_key = KEYS[3],
+    members_key = KEYS[4],
+    sequence_key = KEYS[5],
+    cached_board = ARGV[1],
+    expires_at_ms = tonumber(ARGV[2]),
+    result_until_ms = ARGV[3],
+    rejection_until_ms = ARGV[4],
+    fingerprint = ARGV[5],
+    nonce = ARGV[6],
+    day_from_ms = tonumber(day_from_ms),
+    day_until_ms = tonumber(day_until_ms),
+    mode = ARGV[8],
+    tie = ARGV[9],
+    rank_mode = rank_mode,
+    members_max = tonumber(ARGV[11]),
+    retained_ids = ARGV[12],
+    order = ARGV[13],
+    rankings = rankings,
+    submissions = submissions,
+    undo_log = {},
+  }
 end
-local is_adopted = board ~= cached_board and adopt(cached_board, board)
-if board ~= cached_board and not is_adopted then
+
+-- With 'best', metadata belongs to the best score. A restore only adds metadata that is missing.
+local function should_store_metadata(submit, submission, score)
+  if submission.metadata == '' then
+    return false
+  elseif submit.mode == 'keep' or submit.mode == 'add' then
+    return redis.call('HEXISTS', submit.metadata_key, submission.member) == 0
+  end
+  return submit.mode ~= 'best' or submission.score == score
+end
+
+local function format_result(submit, previous, score, rank, total)
+  local applied = (submit.mode ~= 'best' or score ~= previous) and 1 or 0
+  return string.format('%d %s %.0f %d %d', applied, previous and format_integer(previous) or 'n', score, rank, total)
+end
+
+-- 1. A submit that has already run gets its original result.
+local submit = decode_submit()
+local recorded, board, sequence =
+  unpack(redis.call('MGET', submit.operation_key, submit.board_key, submit.sequence_key))
+submit.board = board
+submit.revision = board and string.match(board, '^%S+')
+local replayed = recorded and board and replay(submit, recorded)
+if replayed then
+  return replayed
+end
+
+-- 2. Check what the Worker assumed: the board's config, the deadline, and the day for which it chose the windows.
+if board ~= submit.cached_board and not adopt_board(submit, board) then
   return { 'stale', board }
 end
 local now = now_ms()
-if now > tonumber(expires_at_ms) then
+if now > submit.expires_at_ms then
   return { 'expired', now }
 end
-local day_from_ms, day_until_ms = string.match(day, '(%d+) (%d+)')
-if now < tonumber(day_from_ms) or now >= tonumber(day_until_ms) then
+if now < submit.day_from_ms or now >= submit.day_until_ms then
   return { 'day', now }
 end
 
--- Read these after adopt, which may have replaced KEYS and ARGV.
-local all_time_key = KEYS[6]
-local mode = ARGV[8]
-local tie = ARGV[9]
-local rank_mode = ARGV[10]
-local members_max = tonumber(ARGV[11])
-local retained_ids = ARGV[12]
-local order = ARGV[13]
-
-local revision = string.match(board, '^%S+')
-
-local function finish(result, until_ms)
-  redis.call('SET', operation_key, fingerprint .. ' ' .. nonce .. '@' .. revision .. ' ' .. result, 'PXAT', until_ms)
-  return { 'result', result, 0, is_adopted and board }
-end
-
-local is_dense = rank_mode == 'dense'
-local ranking_count = (#KEYS - 5) / (is_dense and 2 or 1)
-local is_sequenced = tie ~= 'member'
-local ranking_index = {}
-for i = 1, ranking_count do
-  ranking_index[ARGV[12 + 2 * i]] = i
-end
-local first_score = 14 + 2 * ranking_count
-local members = {}
-local entries = {}
-for at = first_score, #ARGV, 3 do
-  members[#members + 1] = ARGV[at]
-end
-local records = is_sequenced and redis.call('HMGET', members_key, '\255', unpack(members)) or {}
-for n, member in ipairs(members) do
-  local entry = { score = {}, element = {}, retained = '', record = records[n + 1] }
-  for part, score, place, id in string.gmatch(entry.record or '', '((%S+) (%S+) ([^;]+);)') do
-    local i = ranking_index[id]
-    if i then
-      entry.score[i], entry.element[i] = tonumber(score), place .. ':' .. member
-    elseif string.find(retained_ids, ' ' .. id .. ' ', 1, true) then
-      entry.retained = entry.retained .. part
+local members, places = read_members(submit, sequence)
+return all_or_nothing(submit, function()
+  -- 3. Combine each score with the member's old ones, move the member in every ranking, and read its all-time rank.
+  local all_time = submit.rankings[1]
+  local total = redis.call('ZCARD', all_time.key)
+  local results = {}
+  local metadata = {}
+  for n, submission in ipairs(submit.submissions) do
+    local member = members[submission.member]
+    local previous = member.scores[all_time.id]
+    if not previous and total >= submit.members_max then
+      return nil, 'board_full'
     end
-  end
-  entries[member] = entry
-end
-for i = 1, is_sequenced and 0 or ranking_count do
-  for n, score in ipairs(redis.call('ZMSCORE', KEYS[5 + i], unpack(members))) do
-    entries[members[n]].score[i] = score and score + 0 or nil -- gopher-lua's tonumber rejects 1e+15
-  end
-end
-
--- Places (tiebreakers) are reserved in blocks of 1,000, and the sequence key holds the last one reserved. An older
--- version (543c6cd) reserved them one at a time, so if the sequence is not a multiple of 1,000, the rest of that block
--- is skipped.
-local reserved = tonumber(sequence or 0)
-local used = tonumber(string.match(records[1] or '0', '^%d+'))
-
-local function new_element(member)
-  if not is_sequenced then
-    return member
-  end
-  if reserved % 1000 ~= 0 or used >= reserved or used <= reserved - 1000 then
-    used = math.ceil(reserved / 1000) * 1000
-    reserved = used + 1000
-    redis.call('SET', sequence_key, string.format('%.0f', reserved))
-  end
-  used = used + 1
-  return string.format('%016.0f:', tie == 'earliest' and used or 9007199254740991 - used) .. member
-end
-
--- Apply the scores in order. If one is rejected, or the store is full, all earlier writes are undone.
---
--- The result is stored before the metadata, which needs the most space. That way a retry is not applied twice, even on
--- a store that aborts the whole script when it rejects a write. A full store may also reject restoring an old entry, so
--- that entry is only deleted after the new one and the record are stored.
-local undo = {}
-local metadata = {}
-local results = {}
-local full_reason = 'board_full'
-
-local function format_integer(number)
-  return string.format('%.0f', number)
-end
-
-local function combine(old, score)
-  if not old or mode == 'set' then
-    return score
-  end
-  return mode == 'keep' and old or mode == 'best' and math.min(old, score) or old + score
-end
-
-local function store_record(member, before, after)
-  redis.call('HSET', members_key, member, after, '\255', format_integer(used) .. ' ' .. revision)
-  undo[#undo + 1] = before and { 'HSET', members_key, member, before } or { 'HDEL', members_key, member }
-  return after
-end
-
--- A move in ranking i replaces the element `from` (score `old`) with the element `to` (score `new`).
-local function add(i, to, new, from, old)
-  local key, scores_key = KEYS[5 + i], KEYS[5 + ranking_count + i]
-  redis.call('ZADD', key, format_integer(new), to)
-  undo[#undo + 1] = to == from and { 'ZADD', key, format_integer(old), from } or { 'ZREM', key, to }
-  if scores_key and redis.call('ZADD', scores_key, format_integer(new), format_integer(new)) == 1 then
-    undo[#undo + 1] = { 'ZREM', scores_key, format_integer(new) }
-  end
-  if from or ARGV[13 + 2 * i] == '0' then
-    return
-  end
-  for _, expiring_key in ipairs({ key, scores_key }) do
-    redis.call('PEXPIREAT', expiring_key, ARGV[13 + 2 * i])
-  end
-end
-
-local function remove(i, to, _, from, old)
-  local function remove_element(key, element)
-    redis.call('ZREM', key, element)
-    undo[#undo + 1] = { 'ZADD', key, format_integer(old), element }
-  end
-  if from and to ~= from then
-    remove_element(KEYS[5 + i], from)
-  end
-  if from and is_dense and redis.call('ZCOUNT', KEYS[5 + i], format_integer(old), format_integer(old)) == 0 then
-    remove_element(KEYS[5 + ranking_count + i], format_integer(old))
-  end
-end
-
-local result
-
-local function apply()
-  local total = redis.call('ZCARD', all_time_key)
-  for at = first_score, #ARGV, 3 do
-    local member = ARGV[at]
-    local score = tonumber(ARGV[at + 1])
-    local new_metadata = ARGV[at + 2]
-    local entry = entries[member]
-    local previous = entry.score[1]
-    local to = nil
-    local moves = {}
-    local parts = { entry.retained }
-    if not previous and total >= members_max then
-      return 'board_full'
+    local moves = plan_moves(submit, places, member, submission.score)
+    if not moves then
+      return nil, 'score_range ' .. (n - 1)
     end
-    for i = 1, ranking_count do
-      local old = entry.score[i]
-      local new = combine(entry.score[i], score)
-      if math.abs(new) > 9007199254740991 then
-        return 'score_range ' .. (at - first_score) / 3
-      end
-      if new ~= old then
-        to = to or new_element(member)
-        moves[#moves + 1] = { i, to, new, old and (entry.element[i] or member), old }
-        entry.score[i], entry.element[i] = new, to
-      end
-      local place = string.sub(entry.element[i] or '', 1, 16)
-      parts[i + 1] = format_integer(new) .. ' ' .. place .. ' ' .. ARGV[12 + 2 * i] .. ';'
-    end
-    for _, move in ipairs(moves) do
-      add(unpack(move, 1, 5))
-    end
-    if to and is_sequenced then
-      entry.record = store_record(member, entry.record, table.concat(parts))
-    end
-    for _, move in ipairs(moves) do
-      remove(unpack(move, 1, 5))
-    end
-    local is_worse = score > entry.score[1]
-    local is_better = not previous or score < previous
-    local keeps_metadata = mode == 'best' and is_worse or mode == 'keep' or mode == 'add'
-    if
-      new_metadata ~= '' and (not keeps_metadata or mode ~= 'best' and redis.call('HEXISTS', metadata_key, member) == 0)
-    then
-      metadata[#metadata + 1], metadata[#metadata + 2] = member, new_metadata
-    end
-    local stored = format_integer(entry.score[1])
-    local ahead = nil
-    if rank_mode ~= 'ordinal' then
-      ahead = redis.call('ZCOUNT', is_dense and KEYS[6 + ranking_count] or all_time_key, '-inf', '(' .. stored)
-    else
-      ahead = redis.call('ZRANK', all_time_key, entry.element[1] or member)
-    end
+    apply_moves(submit, places, member, moves)
     total = total + (previous and 0 or 1)
-    local applied = (mode ~= 'best' or is_better) and 1 or 0
-    results[#results + 1] =
-      table.concat({ applied, previous and format_integer(previous) or 'n', stored, ahead + 1, total }, ' ')
+    local score = member.scores[all_time.id]
+    if should_store_metadata(submit, submission, score) then
+      metadata[#metadata + 1] = member.name
+      metadata[#metadata + 1] = submission.metadata
+    end
+    results[n] = format_result(submit, previous, score, read_rank(submit, all_time, member), total)
   end
-  result = finish('done ' .. order .. ' ' .. table.concat(results, ';'), result_until_ms)
-  full_reason = 'board_full metadata'
-  if #metadata > 0 then
-    redis.call('HSET', metadata_key, '\255', revision, unpack(metadata))
-  end
-end
 
-local succeeded, rejection = pcall(apply)
-if succeeded and result then
-  return result
-end
-if result then
-  redis.call('DEL', operation_key)
-end
-for i = #undo, 1, -1 do
-  redis.call(unpack(undo[i]))
-end
-if succeeded then
-  return finish(rejection, rejection_until_ms)
-end
-rejection = type(rejection) == 'table' and rejection.err or rejection
-if string.find(rejection, 'record size', 1, true) then
-  return finish(full_reason, rejection_until_ms)
-end
-redis.call('DEL', operation_key)
-return redis.error_reply('OOM ' .. rejection)
+  -- 4. Store the result, and only then the metadata, which needs the most space. That way a retry is not applied twice,
+  -- even on a store that aborts the whole script when it rejects a write.
+  local result = 'done ' .. submit.order .. ' ' .. table.concat(results, ';')
+  local reply = store_result(submit, result, submit.result_until_ms)
+  if #metadata > 0 then
+    redis.call('HSET', submit.metadata_key, REVISION_FIELD, submit.revision, unpack(metadata))
+  end
+  return reply
+end)
