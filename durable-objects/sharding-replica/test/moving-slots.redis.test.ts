@@ -66,7 +66,7 @@ const BUGS: readonly [name: string, plant: Plant][] = [
   ],
   [
     "changes were not indexed",
-    BLIND(changed(/redis\.call\('ZADD', live, sequence, member\)/g, "")),
+    BLIND(changed(/redis\.call\('ZADD', (write\.live_key|live), [^)]+\)/g, "")),
   ],
   [
     "deletions were not copied",

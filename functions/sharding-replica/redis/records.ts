@@ -29,11 +29,12 @@ import { tenantKey } from "../../../shared/redis/keys.ts";
 import type { RedisPort, RedisReply } from "../../../shared/redis/port.ts";
 import { integer, list, MalformedReply, nullable, text } from "../../../shared/redis/reply.ts";
 import { defineScript } from "../../../shared/redis/script.ts";
+import { withTuples } from "../../../shared/redis/tuples.ts";
 import readSource from "./read.lua";
 import writeSource from "./write.lua";
 
 const READ_SOURCE = withClock(withExpiring(readSource));
-const WRITE_SOURCE = conditionalScript(withExpiring(writeSource));
+const WRITE_SOURCE = conditionalScript(withExpiring(withTuples(writeSource)));
 
 /** The stored name of a tenant's key (`tenantKey`), and the slot that it belongs to. */
 export interface Member {

@@ -4,8 +4,12 @@
 -- Releases without expiry support treat such a record as a tombstone, because its version is not in field `v` but in
 -- `x`: `<last change> <expiry> <version>`. If such a release changes the record, `x` no longer matches its last change.
 --
--- Defines: clear_stale_expiry, deletion_time, format_expiry, index_entry, index_expiring, parse_expiry, stripe_time,
---   sweep_expiring
+-- Defines: SEQUENCES_PER_MS, clear_stale_expiry, deletion_time, format_expiry, index_entry, index_expiring,
+--   parse_expiry, stripe_time, sweep_expiring
+
+-- sequence.ts explains these.
+local SEQUENCES_PER_MS = 8
+local CLOCK_SKEW_MS_MAX = 10000
 
 local function parse_expiry(change, x)
   local expiry_change, expires_at, version = string.match(x or '', '^(%S+) (%d+) (%S+)$')
@@ -20,8 +24,8 @@ end
 
 -- Returns the time against which a stripe checks expiry. sequence.ts has the same function.
 local function stripe_time(last, now)
-  local last_ms = math.floor(tonumber(last or 0) / 8)
-  return last_ms > now and last_ms <= now + 10000 and last_ms or now
+  local last_ms = math.floor(tonumber(last or 0) / SEQUENCES_PER_MS)
+  return last_ms > now and last_ms <= now + CLOCK_SKEW_MS_MAX and last_ms or now
 end
 
 -- The expiry index has members `<time> <key>`, scored by the sequence number of the last change. `time` is when Redis
