@@ -1,94 +1,151 @@
 #!lua flags=allow-key-locking
 -- Fragment: reads a caller's current usage of a policy, for gcra.lua and settle-gcra.lua.
 --
--- Usage is stored as a level, as in a leaky bucket: the string
--- `<level> <at_ms> <revision> <limit> <window_ms> <burst> <back_ms>`; a missing level means no usage. Each hold appends
--- ` <id> <units> <until_ms>`, earliest expiry first. Held units are reserved: they count as used and do not drain. The
--- hold with the id `ending_hold_id` is skipped. Earlier releases ignore holds.
+-- Usage is a level, as in a leaky bucket. One unit raises it by window_ms, and each millisecond lowers it by limit, so
+-- all numbers are integers below 2^53.
 --
--- `since` is the revision at which the policy was created, or 0. A level with a lower revision belongs to a deleted
--- policy of the same name and counts as missing.
---
--- `others` lists ` <limit> <window_ms> <burst> ` for every other policy that an app has declared under this name. A
--- level with those numbers belongs to that policy, which used this key before a deployment changed their order. It also
--- counts as missing.
---
--- One unit raises the level by window_ms, and each millisecond lowers it by limit, so all numbers are integers below
--- 2^53. When the policy's window_ms changes, the level is converted and rounded up, so usage is preserved. When the
--- clock steps back, nothing drains until it reaches at_ms again, but for no longer than one window after back_ms, the
--- time when a check first saw the clock behind. back_ms is 0 while the clock is not behind.
---
--- A quota does not drain, so it is computed in whole units: `unit` is 1 instead of window_ms. It is still stored as a
--- multiple of window_ms, which can be far above 2^53. Dividing and rounding recovers up to 2^51 units exactly.
---
--- `newer` is the newer policy that the level refers to: revision, limit, window_ms, burst. A caller must change nothing
--- if it is set, or if there is no level because `periods` does not include the current period (quota.lua).
+-- It is stored as `<level> <at_ms> <revision> <limit> <window_ms> <burst> <back_ms>`; a missing level means no usage.
+-- Each hold appends ` <id> <units> <until_ms>`, earliest expiry first. Held units are reserved: they count as used and
+-- do not drain. Earlier releases ignore holds.
 --
 -- Needs from quota.lua: read_quota
--- Defines: read_level
+-- Defines: decode_policy, read_level
 
-local function read_level(text, now, revision, since, limit, window_ms, burst, periods, others, ending_hold_id)
-  local state =
-    { revision = tonumber(revision), limit = tonumber(limit), window_ms = tonumber(window_ms), burst = tonumber(burst) }
-  local stored = {}
-  for part in string.gmatch(text or '', '%d+') do
-    -- Without a decimal point, gopher-lua parses only what fits in 64 bits.
-    stored[#stored + 1] = tonumber(part .. '.0')
+local function decode_policy(revision, since, limit, window_ms, burst, periods, others)
+  return {
+    revision = tonumber(revision),
+    since = tonumber(since), -- the revision at which the policy was created, or 0
+    limit = tonumber(limit),
+    window_ms = tonumber(window_ms),
+    burst = tonumber(burst),
+    periods = periods ~= '' and periods, -- only for a quota, see quota.lua
+    others = others, -- ` <limit> <window_ms> <burst> ` for every other policy that an app declares under this name
+  }
+end
+
+local function decode_level(text)
+  local level, at_ms, revision, limit, window_ms, burst, back_ms, rest =
+    string.match(text, '(%d+) (%d+) (%d+) (%d+) (%d+) (%d+) ?(%d*)(.*)')
+  if not level then
+    return nil
   end
-  if stored[1] and stored[3] < tonumber(since) then
-    stored = {}
+  local holds = {}
+  for id, units, until_ms in string.gmatch(rest, '(%d+) (%d+) (%d+)') do
+    holds[#holds + 1] = { id = tonumber(id), units = tonumber(units), until_ms = tonumber(until_ms) }
   end
-  if stored[1] and string.find(others, string.format(' %.0f %.0f %.0f ', unpack(stored, 4, 6)), 1, true) then
-    stored = {}
+  return {
+    level = tonumber(level .. '.0'), -- without a decimal point, gopher-lua parses only what fits in 64 bits
+    at_ms = tonumber(at_ms),
+    revision = tonumber(revision),
+    limit = tonumber(limit),
+    window_ms = tonumber(window_ms),
+    burst = tonumber(burst),
+    back_ms = back_ms ~= '' and tonumber(back_ms) or 0,
+    holds = holds,
+  }
+end
+
+-- A level may belong to a deleted policy of the same name, or to one that used this key before a deployment changed the
+-- order of an app's policies.
+local function is_of_other_policy(stored, policy)
+  if stored.revision < policy.since then
+    return true
+  elseif policy.others == '' then
+    return false
   end
-  state.newer = stored[1] and stored[3] > state.revision and { unpack(stored, 3, 6) }
-  state.is_outdated = stored[1] and stored[3] < state.revision
-  state.now = now
-  state.holds = {}
-  state.held = 0
-  for i = 8, #stored, 3 do
-    if stored[i + 2] > now and stored[i] == tonumber(ending_hold_id or 0) then
+  local numbers = string.format(' %.0f %.0f %.0f ', stored.limit, stored.window_ms, stored.burst)
+  return string.find(policy.others, numbers, 1, true) ~= nil
+end
+
+local function add_active_holds(state, holds, ending_hold_id)
+  for _, hold in ipairs(holds) do
+    if hold.until_ms > state.now and hold.id == ending_hold_id then
       state.was_held = true
-    elseif stored[i + 2] > now then
-      state.holds[#state.holds + 1], state.held = { unpack(stored, i, i + 2) }, state.held + stored[i + 1]
+    elseif hold.until_ms > state.now then
+      state.holds[#state.holds + 1] = hold
+      state.held = state.held + hold.units
     end
   end
-  if periods ~= '' then
-    local units = stored[1] and math.floor(stored[1] / stored[5] + 0.5) or 0
-    state.level, state.at_ms, state.period_left_ms = read_quota(units, stored[2] or 0, now, periods)
-    state.unit = 1
-    -- The list of limited keys takes each key's limit from its level, so a changed limit must be stored.
-    state.is_outdated = state.is_outdated or stored[1] and stored[4] ~= state.limit
-    state.back_ms, state.behind_ms = 0, 0
-    return state
+end
+
+-- A quota does not drain, so it is computed in whole units. It is still stored as a multiple of window_ms, which can be
+-- far above 2^53. Dividing and rounding recovers up to 2^51 units exactly.
+local function count_current_period(state, stored)
+  local units = stored and math.floor(stored.level / stored.window_ms + 0.5) or 0
+  local period = stored and stored.at_ms or 0
+  state.level, state.at_ms, state.period_left_ms = read_quota(units, period, state.now, state.policy.periods)
+end
+
+-- Lowers the level by what has drained since it was stored. If the clock has stepped back, nothing drains until it
+-- reaches at_ms again, but for no longer than one window after a check first noticed.
+local function drain(state, stored)
+  local now = state.now
+  local back_ms = stored.back_ms > 0 and math.min(stored.back_ms, now) or now
+  local from_ms = stored.at_ms > now and math.min(stored.at_ms, back_ms + state.policy.window_ms) or stored.at_ms
+  if now >= from_ms then
+    state.level = math.max(0, stored.level - stored.limit * (now - from_ms))
+  else
+    state.level = stored.level
+    state.at_ms = stored.at_ms
+    state.back_ms = back_ms
+    state.behind_ms = from_ms - now
   end
-  local level = stored[1] or 0
-  local at_ms = stored[2] or now
-  local back_ms = stored[7] or 0
-  if at_ms <= now then
-    back_ms = 0
-  elseif back_ms == 0 or back_ms > now then
-    back_ms = now
+end
+
+-- Preserves the usage, rounded up. Usage under a much larger plan can exceed what this one can represent.
+local function convert_to_window(level, old_window_ms, policy)
+  local level_max = math.max(9000000000000000, (policy.burst + policy.limit) * policy.window_ms)
+  return math.min(level_max, math.ceil(level / old_window_ms * policy.window_ms))
+end
+
+-- Even a denied check must store a changed policy. A level drains at the rate stored in it, so retry_ms would be wrong,
+-- and the list of limited keys takes each key's limit from its level.
+local function is_outdated(stored, state)
+  local policy = state.policy
+  local has_other_drain = stored.window_ms ~= policy.window_ms or stored.back_ms ~= state.back_ms
+  return stored.revision < policy.revision or stored.limit ~= policy.limit or not policy.periods and has_other_drain
+end
+
+local function unused_state(policy, now)
+  return {
+    policy = policy,
+    now = now,
+    level = 0,
+    unit = policy.periods and 1 or policy.window_ms, -- how much one unit raises the level
+    at_ms = now,
+    back_ms = 0, -- while the clock is behind at_ms: when a check first noticed
+    behind_ms = 0, -- how long until the level drains again
+    holds = {},
+    held = 0, -- the units of all holds
+  }
+end
+
+-- Returns the usage at `now`, without the hold `ending_hold_id`. A caller must change nothing if the state has a
+-- newer_policy, or if it has no level because the policy's periods do not include the current one.
+local function read_level(text, now, policy, ending_hold_id)
+  -- 1. Start from the stored level, unless it belongs to another policy.
+  local state = unused_state(policy, now)
+  local stored = decode_level(text or '')
+  if stored and is_of_other_policy(stored, policy) then
+    stored = nil
   end
-  local drain_from_ms = back_ms > 0 and math.min(at_ms, back_ms + state.window_ms) or at_ms
-  if stored[1] and now >= drain_from_ms then
-    level = math.max(0, level - stored[4] * (now - drain_from_ms))
-    at_ms = now
-    back_ms = 0
+
+  -- 2. Bring it up to date. A quota resets with each period, and any other level drains continuously.
+  if policy.periods then
+    count_current_period(state, stored)
+  elseif stored then
+    drain(state, stored)
+    if stored.window_ms ~= policy.window_ms then
+      state.level = convert_to_window(state.level, stored.window_ms, policy)
+    end
   end
-  if stored[1] and stored[5] ~= state.window_ms then
-    -- Usage under a much larger plan can exceed what this one can represent.
-    local level_max = math.max(9000000000000000, (state.burst + state.limit) * state.window_ms)
-    level = math.min(level_max, math.ceil(level / stored[5] * state.window_ms))
+
+  -- 3. Add the reserved units, and note whether the level or the caller has the older policy.
+  if stored then
+    add_active_holds(state, stored.holds, ending_hold_id)
+    state.is_outdated = is_outdated(stored, state)
+    state.newer_policy = stored.revision > policy.revision
+      and { stored.revision, stored.limit, stored.window_ms, stored.burst }
   end
-  state.unit = state.window_ms
-  state.level = level
-  state.at_ms = at_ms
-  state.back_ms = back_ms
-  state.behind_ms = math.max(0, drain_from_ms - now)
-  -- A level drains at the rate stored in it. So even a denied check must store a changed rate, or its retry_ms would be
-  -- wrong.
-  state.is_outdated = state.is_outdated
-    or stored[1] and ((stored[7] or 0) ~= back_ms or stored[4] ~= state.limit or stored[5] ~= state.window_ms)
   return state
 end

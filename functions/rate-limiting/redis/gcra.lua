@@ -12,62 +12,86 @@
 -- Retry: would charge twice, so callers never retry a check.
 --
 -- Needs from clock.lua: now_ms
+-- Needs from tuples.lua: tuples
 -- Needs from expected-policy.lua: stored_revision, stored_since, with_policy
--- Needs from gcra-state.lua: read_level
+-- Needs from gcra-state.lua: decode_policy, read_level
 -- Needs from gcra-decision.lua: compute_wait_ms, decision, store_command
 
 local ttl_ms_min = ARGV[#ARGV - 1]
 local mode = ARGV[#ARGV]
+local is_peek = mode == '0'
+local hold_id, hold_ttl_ms = string.match(mode, '^(%d+) (%d+)$')
 
--- A caller that has not cached the policy sends the definition that it expects (a guess, see expected-policy.lua).
--- Revision 0 then means that the first check takes its revision and `since` from the stored policy.
-if stored_revision and ARGV[1] == '0' then
-  ARGV[1] = stored_revision
-  ARGV[2] = stored_since
+local function decode_checks()
+  local checks = {}
+  for revision, since, limit, window_ms, burst, periods, others, cost in tuples(8, ARGV, 1, #ARGV - 2) do
+    local i = #checks + 1
+    -- A caller that has not cached the policy sends the definition that it expects (a guess, see expected-policy.lua).
+    -- Revision 0 then means that the first check takes its revision and `since` from the stored policy.
+    if i == 1 and stored_revision and revision == '0' then
+      revision, since = stored_revision, stored_since
+    end
+    local policy = decode_policy(revision, since, limit, window_ms, burst, periods, others)
+    checks[i] = { key = KEYS[i], policy = policy, cost = tonumber(cost) }
+  end
+  return checks
 end
+
+local function append_all(list, values)
+  for _, value in ipairs(values) do
+    list[#list + 1] = value
+  end
+end
+
+local function stale_reply(checks)
+  local reply = { 'stale' }
+  for _, check in ipairs(checks) do
+    append_all(reply, check.state.newer_policy or { 0, 0, 0, 0 })
+  end
+  return reply
+end
+
+local function add_hold(state, hold)
+  local at = #state.holds + 1
+  while at > 1 and state.holds[at - 1].until_ms > hold.until_ms do
+    at = at - 1
+  end
+  table.insert(state.holds, at, hold)
+  state.held = state.held + hold.units
+end
+
+-- 1. Read each level as of now. The request is allowed if every cost fits under its burst without waiting.
+local checks = decode_checks()
 local now = now_ms()
 local levels = redis.call('MGET', unpack(KEYS))
-local hold_id, hold_ttl_ms = string.match(mode, '^(%d+) (%d+)$')
-local checks = {}
-local stale_reply = { 'stale' }
 local is_stale = false
 local is_allowed = true
-for i = 1, #KEYS do
-  local check = read_level(levels[i], now, unpack(ARGV, 8 * i - 7, 8 * i - 1))
-  if not check.level then
+for i, check in ipairs(checks) do
+  check.state = read_level(levels[i], now, check.policy)
+  if not check.state.level then
     return with_policy({ 'clock', now })
   end
-  for part = 1, 4 do
-    stale_reply[#stale_reply + 1] = check.newer and check.newer[part] or 0
-  end
-  is_stale = is_stale or check.newer
-  check.wait_ms = compute_wait_ms(check, tonumber(ARGV[8 * i]), hold_id)
+  check.wait_ms = compute_wait_ms(check.state, check.cost, hold_id)
   is_allowed = is_allowed and check.wait_ms == 0
-  checks[i] = check
+  is_stale = is_stale or check.state.newer_policy
 end
 if is_stale then
-  return with_policy(stale_reply)
+  return with_policy(stale_reply(checks))
 end
-local reply = { 'judged', is_allowed and 1 or 0 }
-local is_peek = mode == '0'
+
+-- 2. If it is allowed, raise every level by its cost, or reserve the cost. Either way, report what remains.
 local should_charge = is_allowed and not is_peek
-for i, check in ipairs(checks) do
-  local cost = ARGV[8 * i]
+local reply = { 'judged', is_allowed and 1 or 0 }
+for _, check in ipairs(checks) do
+  local state = check.state
   if should_charge and hold_id then
-    local at = #check.holds + 1
-    while at > 1 and check.holds[at - 1][3] > now + hold_ttl_ms do
-      at = at - 1
-    end
-    table.insert(check.holds, at, { tonumber(hold_id), tonumber(cost), now + hold_ttl_ms })
-    check.held = check.held + cost
+    add_hold(state, { id = tonumber(hold_id), units = check.cost, until_ms = now + hold_ttl_ms })
   elseif should_charge then
-    check.level = check.level + cost * check.unit
+    state.level = state.level + check.cost * state.unit
   end
-  if should_charge or (check.is_outdated and not is_peek) then
-    redis.call(unpack(store_command(KEYS[i], check, ttl_ms_min)))
+  if should_charge or (state.is_outdated and not is_peek) then
+    redis.call(unpack(store_command(check.key, state, ttl_ms_min)))
   end
-  for _, value in ipairs({ decision(check, check.wait_ms) }) do
-    reply[#reply + 1] = value
-  end
+  append_all(reply, { decision(state, check.wait_ms) })
 end
 return with_policy(reply)

@@ -37,6 +37,7 @@ import {
 } from "../../../shared/redis/reply.ts";
 import { scanKeys } from "../../../shared/redis/scan.ts";
 import { defineScript, joinedSource, type RunScript } from "../../../shared/redis/script.ts";
+import { withTuples } from "../../../shared/redis/tuples.ts";
 import { type LimitStore, type OnStored, timeoutOptions, WrongGuess } from "../context.ts";
 import bucketSource from "./bucket-state.lua";
 import deletePolicySource from "./delete-policy.lua";
@@ -148,7 +149,7 @@ function decodeWriteReply<Result>(decode: () => Result): Result {
 
 const LEVEL_SOURCE = joinedSource(quotaSource, levelSource, verdictSource);
 
-const GCRA_SOURCE: string = withClock(LEVEL_SOURCE, gcraSource);
+const GCRA_SOURCE: string = withClock(withTuples(LEVEL_SOURCE, gcraSource));
 
 const STEPS: { readonly [Name in StepName]: StepRunner<Name> } = {
   judgeLevels: checkScript<"judgeLevels">(

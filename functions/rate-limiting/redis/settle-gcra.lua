@@ -15,25 +15,25 @@
 --   `periods` does not include the current period.
 -- Retry: see settle.lua.
 --
--- Needs from gcra-state.lua: read_level
+-- Needs from gcra-state.lua: decode_policy, read_level
 -- Needs from gcra-decision.lua: compute_wait_ms, decision, store_command
 -- Needs from settle.lua: clamp_units, finish, now, stored
 
 local level_key = KEYS[2]
 local ttl_ms_min = ARGV[5]
-local revision, since, limit, window_ms, burst, periods, others = unpack(ARGV, 6, 12)
-local hold_id = ARGV[13]
+local policy = decode_policy(unpack(ARGV, 6, 12))
+local hold_id = tonumber(ARGV[13])
 local units = ARGV[14]
 
-local state = read_level(stored[2], now, revision, since, limit, window_ms, burst, periods, others, hold_id)
+local state = read_level(stored[2], now, policy, hold_id)
 if not state.level then
   return { 'clock', now }
 end
-if state.newer then
-  return { 'stale', unpack(state.newer) }
+if state.newer_policy then
+  return { 'stale', unpack(state.newer_policy) }
 end
-local applied = clamp_units(units * state.unit, state.level, (state.burst + state.limit) * state.unit)
+local applied = clamp_units(units * state.unit, state.level, (policy.burst + policy.limit) * state.unit)
 state.level = state.level + applied
 -- Rounded, because a refund may cover a fraction of a unit.
-local result = { math.floor(applied / state.unit + 0.5), state.limit, decision(state, compute_wait_ms(state, 1)) }
+local result = { math.floor(applied / state.unit + 0.5), policy.limit, decision(state, compute_wait_ms(state, 1)) }
 return finish(result, (applied ~= 0 or state.was_held) and { store_command(level_key, state, ttl_ms_min) } or {})
