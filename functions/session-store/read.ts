@@ -1,5 +1,4 @@
 import { attemptRead } from "../../shared/kernel/attempts.ts";
-import { withClock } from "../../shared/redis/clock.ts";
 import { integer, list, MalformedReply, nullable, text } from "../../shared/redis/reply.ts";
 import { defineScript } from "../../shared/redis/script.ts";
 import {
@@ -11,6 +10,7 @@ import {
 } from "./context.ts";
 import type { SessionCookie } from "./cookie.ts";
 import { cookieLifetimeMs, decodeSession, type Session } from "./record.ts";
+import { withAuthentication } from "./redis/authenticate.ts";
 import readSource from "./redis/read.lua";
 import { touchIfDue } from "./redis/touch.ts";
 import { tokenHash } from "./tokens.ts";
@@ -41,7 +41,7 @@ const runRead = defineScript<
   [session: string, user: string],
   [tokenHash: string],
   SessionFound | NoSession
->(withClock(readSource), (reply) => {
+>(withAuthentication(readSource), (reply) => {
   const [kind, now, kid, flat, idleTimeout] = list(reply);
   if (kind === "no_session") return { kind };
   if (kind !== "session") throw new MalformedReply();

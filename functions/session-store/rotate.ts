@@ -13,7 +13,6 @@
  *    stolen or planted earlier stops working.
  */
 import { attemptWrite, type Expired, type WriteAttempt } from "../../shared/kernel/attempts.ts";
-import { withClock } from "../../shared/redis/clock.ts";
 import { expired, integer, list, nullable, text } from "../../shared/redis/reply.ts";
 import { defineScript } from "../../shared/redis/script.ts";
 import {
@@ -29,6 +28,7 @@ import {
 import type { SessionCookie } from "./cookie.ts";
 import { PREDECESSORS_MAX } from "./lifetime-policy.ts";
 import { cookieLifetimeMs, type Lifetime } from "./record.ts";
+import { withAuthentication } from "./redis/authenticate.ts";
 import rotateSource from "./redis/rotate.lua";
 import { touchIfDue } from "./redis/touch.ts";
 import { deriveSuccessor, tokenHash } from "./tokens.ts";
@@ -80,7 +80,7 @@ const runRotate = defineScript<
     predecessorsMax: number,
   ],
   RotationReply | NoSession | Expired
->(withClock(rotateSource), (reply) => {
+>(withAuthentication(rotateSource), (reply) => {
   const [kind, storedKid, createdAt, idleExpiresAt, absoluteExpiresAt, now, idleTimeout] =
     list(reply);
   switch (kind) {

@@ -1,6 +1,5 @@
 import type { Expired, WriteAttempt } from "../../../shared/kernel/attempts.ts";
 import { type Operation, RESULT_MARGIN_MS } from "../../../shared/kernel/idempotency.ts";
-import { withClock } from "../../../shared/redis/clock.ts";
 import { expired, integer, list, MalformedReply, text } from "../../../shared/redis/reply.ts";
 import { defineScript } from "../../../shared/redis/script.ts";
 import type { Fields } from "../changes.ts";
@@ -14,6 +13,7 @@ import {
 } from "../lifetime-policy.ts";
 import type { Lifetime } from "../record.ts";
 import { tokenHash } from "../tokens.ts";
+import { withAuthentication } from "./authenticate.ts";
 import createSource from "./create.lua";
 import { creationKey, hashUserId, sessionKeys } from "./keys.ts";
 
@@ -133,7 +133,7 @@ const runCreate = defineScript<
     ...facts: string[],
   ],
   CreationReply | Expired
->(withClock(createSource), (reply) => {
+>(withAuthentication(createSource), (reply) => {
   const [kind, nonce, result, isReplay, ended] = list(reply);
   if (kind === "mismatch") return { kind: "idempotency_mismatch" };
   if (kind === "session_ended") return { kind };

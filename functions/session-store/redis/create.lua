@@ -38,6 +38,7 @@
 -- expires at the session's idle timeout. The user key lasts at least until the session's absolute timeout.
 --
 -- Needs from clock.lua: now_ms
+-- Needs from authenticate.lua: authenticate, read_hash
 
 local operation_key = KEYS[1]
 local session_key = KEYS[2]
@@ -97,17 +98,8 @@ local fields = {}
 local replaced_field = nil
 local is_adopted = false
 if old_session_key then
-  local flat = redis.call('HGETALL', old_session_key)
-  local old_session = {}
-  for i = 1, #flat, 2 do
-    old_session[flat[i]] = flat[i + 1]
-  end
-  local grace_until_ms = string.match(old_session['p:' .. old_token_hash] or '', '^%S+')
-  local is_active = old_session['m:token']
-    and tonumber(old_session['m:until']) > now
-    and (old_session['m:token'] == old_token_hash or tonumber(grace_until_ms or 0) > now)
-  local user = is_active and redis.call('HMGET', old_user_key, 'epoch', 's:' .. old_session['m:public'])
-  if user and user[2] and tonumber(old_session['m:epoch']) >= tonumber(user[1] or 0) then
+  local old_session = read_hash(old_session_key)
+  if authenticate(old_session, old_user_key, old_token_hash, now) then
     replaced_field, is_adopted = 's:' .. old_session['m:public'], adoption == 'adopt'
   end
   if is_adopted then

@@ -8,7 +8,6 @@
  * The field is written when the session is created or touched. Without it the session has ended. The list leaves out
  * expired sessions; the next creation removes their fields.
  */
-import { withClock } from "../../../shared/redis/clock.ts";
 import type { RedisReply } from "../../../shared/redis/port.ts";
 import { integer, list, MalformedReply, nullable, text } from "../../../shared/redis/reply.ts";
 import { defineScript } from "../../../shared/redis/script.ts";
@@ -16,6 +15,7 @@ import { cookieKeys, type NoSession, type SessionAccess } from "../context.ts";
 import type { SessionCookie } from "../cookie.ts";
 import { fieldPairs } from "../record.ts";
 import { tokenHash } from "../tokens.ts";
+import { withAuthentication } from "./authenticate.ts";
 import type { SessionKeys } from "./keys.ts";
 import listSource from "./list.lua";
 import type { SessionExpiry } from "./touch.ts";
@@ -57,7 +57,7 @@ const runList = defineScript<
   [session: string, user: string, ...linked: string[]],
   [tokenHash: string],
   SessionsFound | NoSession
->(withClock(listSource), (reply) => {
+>(withAuthentication(listSource), (reply) => {
   const [kind, now, kid, idleExpiresAt, absoluteExpiresAt, flat, idleTimeout] = list(reply);
   if (kind === "no_session") return { kind };
   if (kind !== "sessions") throw new MalformedReply();

@@ -11,6 +11,7 @@
 -- Retry: safe, read-only.
 --
 -- Needs from clock.lua: now_ms
+-- Needs from authenticate.lua: is_expired, is_revoked, match_token, read_fields, read_hash
 
 local session_key = KEYS[1]
 local user_key = KEYS[2]
@@ -18,31 +19,14 @@ local linked_user_key = KEYS[3]
 local token_hash = ARGV[1]
 
 local now = now_ms()
-local session = redis.call(
-  'HMGET',
-  session_key,
-  'm:token',
-  'm:until',
-  'm:epoch',
-  'p:' .. token_hash,
-  'm:absolute',
-  'm:public',
-  'm:idle'
-)
-local current_hash, until_ms, epoch, predecessor, absolute_until_ms, public_id, idle_ms = unpack(session)
-local grace_until_ms, kid = string.match(predecessor or '', '^(%S+) (%S+)$')
-if not current_hash or tonumber(until_ms) <= now then
+local names = { 'm:token', 'm:until', 'm:epoch', 'p:' .. token_hash, 'm:absolute', 'm:public', 'm:idle' }
+local session = read_fields(session_key, names)
+local kid = not is_expired(session, now) and match_token(session, token_hash, now)
+if not kid then
   return { 'no_session' }
 end
-if current_hash ~= token_hash and not (grace_until_ms and tonumber(grace_until_ms) > now) then
-  return { 'no_session' }
-end
-local flat = redis.call('HGETALL', user_key)
-local user = {}
-for i = 1, #flat, 2 do
-  user[flat[i]] = flat[i + 1]
-end
-if not user['s:' .. public_id] or tonumber(epoch) < tonumber(user.epoch or 0) then
+local user, flat = read_hash(user_key)
+if is_revoked(session, user.epoch, user['s:' .. session['m:public']]) then
   return { 'no_session' }
 end
 if linked_user_key then
@@ -50,4 +34,4 @@ if linked_user_key then
     flat[#flat + 1] = part
   end
 end
-return { 'sessions', now, current_hash == token_hash and '' or kid, until_ms, absolute_until_ms, flat, idle_ms }
+return { 'sessions', now, kid, session['m:until'], session['m:absolute'], flat, session['m:idle'] }

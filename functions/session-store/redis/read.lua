@@ -10,27 +10,16 @@
 -- Retry: safe, read-only.
 --
 -- Needs from clock.lua: now_ms
+-- Needs from authenticate.lua: authenticate, read_hash
 
 local session_key = KEYS[1]
 local user_key = KEYS[2]
 local token_hash = ARGV[1]
 
 local now = now_ms()
-local flat = redis.call('HGETALL', session_key)
-local session = {}
-for i = 1, #flat, 2 do
-  session[flat[i]] = flat[i + 1]
-end
-local current_hash = session['m:token']
-local grace_until_ms, kid = string.match(session['p:' .. token_hash] or '', '^(%S+) (%S+)$')
-if not current_hash or tonumber(session['m:until']) <= now then
+local session, flat = read_hash(session_key)
+local kid = authenticate(session, user_key, token_hash, now)
+if not kid then
   return { 'no_session' }
 end
-if current_hash ~= token_hash and not (grace_until_ms and tonumber(grace_until_ms) > now) then
-  return { 'no_session' }
-end
-local user_epoch, user_entry = unpack(redis.call('HMGET', user_key, 'epoch', 's:' .. session['m:public']))
-if not user_entry or tonumber(session['m:epoch']) < tonumber(user_epoch or 0) then
-  return { 'no_session' }
-end
-return { 'session', now, current_hash == token_hash and '' or kid, flat, session['m:idle'] }
+return { 'session', now, kid, flat, session['m:idle'] }

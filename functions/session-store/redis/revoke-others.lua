@@ -18,6 +18,7 @@
 -- Retry: returns the stored result and does not revoke sessions created since.
 --
 -- Needs from clock.lua: now_ms
+-- Needs from authenticate.lua: is_expired, is_revoked, match_token, read_hash
 
 local operation_key = KEYS[1]
 local session_key = KEYS[2]
@@ -38,28 +39,13 @@ if recorded then
   return reply
 end
 local now = now_ms()
-
-local function read_hash(key)
-  local flat = redis.call('HGETALL', key)
-  local fields = {}
-  for i = 1, #flat, 2 do
-    fields[flat[i]] = flat[i + 1]
-  end
-  return fields
-end
-
 local session = read_hash(session_key)
-local grace_until_ms = string.match(session['p:' .. token_hash] or '', '^%S+')
-if not session['m:token'] or tonumber(session['m:until']) <= now then
-  return { 'no_session' }
-end
-local is_fresh = session['m:token'] ~= token_hash
-if is_fresh and not (grace_until_ms and tonumber(grace_until_ms) > now) then
+if is_expired(session, now) or not match_token(session, token_hash, now) then
   return { 'no_session' }
 end
 local user = read_hash(user_key)
 local own_field = 's:' .. public_id
-if not user[own_field] or tonumber(session['m:epoch']) < tonumber(user.epoch or 0) then
+if is_revoked(session, user.epoch, user[own_field]) then
   return { 'no_session' }
 end
 if now > expires_at_ms then
@@ -91,6 +77,7 @@ for field in pairs(session) do
     predecessors[#predecessors + 1] = field
   end
 end
+local is_fresh = session['m:token'] ~= token_hash
 local life_ms = is_fresh and string.format('%.0f', session['m:absolute'] - session['m:created']) or nil
 -- Revoking must succeed even if Redis is out of memory, unless a fresh token has to be stored.
 local call = is_fresh and redis.call or redis.pcall

@@ -1,12 +1,12 @@
 import type { Expired, WriteAttempt } from "../../../shared/kernel/attempts.ts";
 import { RESULT_MARGIN_MS } from "../../../shared/kernel/idempotency.ts";
-import { withClock } from "../../../shared/redis/clock.ts";
 import { evenIfFull } from "../../../shared/redis/even-if-full.ts";
 import { expired, integer, list, nullable } from "../../../shared/redis/reply.ts";
 import { defineScript } from "../../../shared/redis/script.ts";
 import { cookieKeys, type NoSession, type SessionAccess } from "../context.ts";
 import type { SessionCookie } from "../cookie.ts";
 import { tokenHash } from "../tokens.ts";
+import { withAuthentication } from "./authenticate.ts";
 import type { SessionKeys } from "./keys.ts";
 import endSource from "./revoke.lua";
 import endOthersSource from "./revoke-others.lua";
@@ -64,7 +64,7 @@ const runEndOthers = defineScript<
     answerUntilMs: number,
   ],
   EndOthersReply | NoSession | Expired
->(withClock(endOthersSource), (reply) => {
+>(withAuthentication(endOthersSource), (reply) => {
   const [kind, endedCount, , lifeMs] = list(reply);
   switch (kind) {
     case "ended":
@@ -113,7 +113,7 @@ const runEnd = defineScript<
   [session: string, user: string, toEnd: string, ...linked: string[]],
   [tokenHash: string, publicId: string, expiresAtMs: number],
   EndReply | Expired
->(withClock(endSource), (reply) => {
+>(withAuthentication(endSource), (reply) => {
   const [kind] = list(reply);
   switch (kind) {
     case "ended":

@@ -15,6 +15,7 @@
 -- Retry: revokes nothing else. If the caller revoked their own session, it returns `no_session`.
 --
 -- Needs from clock.lua: now_ms
+-- Needs from authenticate.lua: is_expired, is_revoked, match_token, read_fields
 
 local session_key = KEYS[1]
 local user_key = KEYS[2]
@@ -26,18 +27,16 @@ local target_id = ARGV[2]
 local expires_at_ms = tonumber(ARGV[3])
 
 local now = now_ms()
-local current_hash, until_ms, epoch, predecessor, public_id =
-  unpack(redis.call('HMGET', session_key, 'm:token', 'm:until', 'm:epoch', 'p:' .. token_hash, 'm:public'))
-local grace_until_ms = string.match(predecessor or '', '^%S+')
-if not current_hash or tonumber(until_ms) <= now then
+local session = read_fields(session_key, { 'm:token', 'm:until', 'm:epoch', 'p:' .. token_hash, 'm:public' })
+if is_expired(session, now) then
   return { 'no_session' }
 end
 local user_epoch, user_entry, target_entry =
-  unpack(redis.call('HMGET', user_key, 'epoch', 's:' .. public_id, 's:' .. target_id))
-if not user_entry or tonumber(epoch) < tonumber(user_epoch or 0) then
+  unpack(redis.call('HMGET', user_key, 'epoch', 's:' .. session['m:public'], 's:' .. target_id))
+if is_revoked(session, user_epoch, user_entry) then
   return { 'no_session' }
 end
-if current_hash ~= token_hash and not (grace_until_ms and tonumber(grace_until_ms) > now) then
+if not match_token(session, token_hash, now) then
   return { 'left_behind' }
 end
 if now > expires_at_ms then

@@ -17,6 +17,7 @@
 --   different current token, or has expired.
 --
 -- Needs from clock.lua: now_ms
+-- Needs from authenticate.lua: authenticate, read_hash
 
 local session_key = KEYS[1]
 local user_key = KEYS[2]
@@ -28,23 +29,12 @@ local grace_ms = ARGV[5]
 local predecessors_max = tonumber(ARGV[6])
 
 local now = now_ms()
-local flat = redis.call('HGETALL', session_key)
-local session = {}
-for i = 1, #flat, 2 do
-  session[flat[i]] = flat[i + 1]
-end
+local session = read_hash(session_key)
 local current_hash, until_ms = session['m:token'], session['m:until']
-local grace_until_ms, kid = string.match(session['p:' .. token_hash] or '', '^(%S+) (%S+)$')
 local is_login = grace_ms == '0'
-local is_retry = grace_ms == '0' and current_hash == successor_hash
-if not current_hash or tonumber(until_ms) <= now then
-  return { 'no_session' }
-end
-if current_hash ~= token_hash and not is_retry and not (grace_until_ms and tonumber(grace_until_ms) > now) then
-  return { 'no_session' }
-end
-local user_epoch, user_entry = unpack(redis.call('HMGET', user_key, 'epoch', 's:' .. session['m:public']))
-if not user_entry or tonumber(session['m:epoch']) < tonumber(user_epoch or 0) then
+local is_retry = is_login and current_hash == successor_hash
+local kid = authenticate(session, user_key, is_retry and successor_hash or token_hash, now)
+if not kid then
   return { 'no_session' }
 end
 

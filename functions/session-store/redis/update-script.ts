@@ -1,6 +1,5 @@
 import type { Expired, WriteAttempt } from "../../../shared/kernel/attempts.ts";
 import { type Operation, RESULT_MARGIN_MS } from "../../../shared/kernel/idempotency.ts";
-import { withClock } from "../../../shared/redis/clock.ts";
 import {
   expired,
   integer,
@@ -21,6 +20,7 @@ import type { SessionCookie } from "../cookie.ts";
 import { FIELDS_MAX, QUANTITY_MAX, SESSION_BYTES_MAX, SKUS_MAX } from "../lifetime-policy.ts";
 import { type CartLine, decodeCart } from "../record.ts";
 import { tokenHash } from "../tokens.ts";
+import { withAuthentication } from "./authenticate.ts";
 import updateSource from "./update.lua";
 
 /** The result of a write, as stored for replays. */
@@ -104,7 +104,7 @@ const runUpdate = defineScript<
     ...changes: (string | number)[],
   ],
   UpdateReply
->(withClock(updateSource), (reply) => {
+>(withAuthentication(updateSource), (reply) => {
   const [kind, storedResult, isReplay, kid, lifeMs] = list(reply);
   switch (kind) {
     case "result":

@@ -30,6 +30,7 @@
 -- changes. The session's expiry slides with its idle timeout, but never past its absolute timeout.
 --
 -- Needs from clock.lua: now_ms
+-- Needs from authenticate.lua: authenticate, read_fields, read_hash
 
 local operation_key = KEYS[1]
 local session_key = KEYS[2]
@@ -55,8 +56,7 @@ if recorded and recorded_nonce == nonce then
   return { 'result', result, 0, '' }
 end
 
--- The session's fields by name. With 'cart' all are read, otherwise only the metadata and the fields to change.
-local session = {}
+-- With 'cart' the whole session is read, otherwise only its metadata and the fields to change.
 local names = {
   'm:token',
   'm:until',
@@ -74,32 +74,14 @@ local names = {
 for i = FIRST_CHANGE, #ARGV, 3 do
   names[#names + 1] = ARGV[i + 1]
 end
-if include == 'cart' then
-  local flat = redis.call('HGETALL', session_key)
-  for i = 1, #flat, 2 do
-    session[flat[i]] = flat[i + 1]
-  end
-else
-  for i, value in ipairs(redis.call('HMGET', session_key, unpack(names))) do
-    session[names[i]] = value
-  end
-end
+local session = include == 'cart' and read_hash(session_key) or read_fields(session_key, names)
 local now = now_ms()
-local current_hash = session['m:token']
-local grace_until_ms, kid = string.match(session['p:' .. token_hash] or '', '^(%S+) (%S+)$')
-if not current_hash or tonumber(session['m:until']) <= now then
-  return { 'no_session' }
-end
-if current_hash ~= token_hash and not (grace_until_ms and tonumber(grace_until_ms) > now) then
-  return { 'no_session' }
-end
-local user_epoch, user_entry = unpack(redis.call('HMGET', user_key, 'epoch', 's:' .. session['m:public']))
-if not user_entry or tonumber(session['m:epoch']) < tonumber(user_epoch or 0) then
+local kid, user_entry = authenticate(session, user_key, token_hash, now)
+if not kid then
   return { 'no_session' }
 end
 
-local life_ms = current_hash ~= token_hash and session['m:absolute'] - session['m:created'] or nil
-kid = current_hash == token_hash and '' or kid
+local life_ms = kid ~= '' and session['m:absolute'] - session['m:created'] or nil
 if recorded and recorded_fingerprint ~= fingerprint then
   return { 'mismatch' }
 end
