@@ -3,13 +3,15 @@
  * Sends one step to all nodes in parallel, and determines the majority result.
  */
 import { isNonRetryable } from "../../shared/kernel/attempts.ts";
-import { UpstreamError } from "../../shared/kernel/errors.ts";
+import { STORE_DOWN, UpstreamError } from "../../shared/kernel/errors.ts";
 import type { LockNode, Step, StepResult } from "./lock-node.ts";
 
 export interface TooFewNodes {
   readonly kind: "too_few_nodes";
   /** The Redis error code, if the nodes failed with a permanent error that a retry cannot fix. */
   readonly refusal?: string;
+  /** Whether too many nodes are in a known outage. Unlike a refusal, that ends nobody's wait. */
+  readonly isDown?: boolean;
 }
 
 export type VoteOutcome =
@@ -85,6 +87,8 @@ function tooFewNodesResult(
   nodes: readonly LockNode[],
   errors: readonly UpstreamError[],
 ): TooFewNodes {
+  const down = errors.filter(({ storeCode }) => storeCode === STORE_DOWN);
+  if (down.length >= majoritySize(nodes)) return { kind: "too_few_nodes", isDown: true };
   const permanentCodes = errors.flatMap((error) =>
     error.fault === "refused" && isNonRetryable(error) ? (error.storeCode ?? []) : [],
   );

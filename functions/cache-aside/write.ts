@@ -14,7 +14,6 @@
 
 import { attemptRead, attemptWrite } from "../../shared/kernel/attempts.ts";
 import { UpstreamError } from "../../shared/kernel/errors.ts";
-import { OPEN_DURATION_MS } from "../../shared/kernel/store-calls/circuit-breaker.ts";
 import { warnOfFailure } from "../http/log.ts";
 import { createOutboxScheduler, type OutboxScheduler } from "./outbox-scheduler.ts";
 import {
@@ -132,11 +131,10 @@ function invalidate({ redis, attempts }: Pick<CacheStores, "redis" | "attempts">
   return attemptRead(attempts, (timeoutMs) => invalidateItems(redis, [item], timeoutMs));
 }
 
-/**
- * Retries the invalidation once, when the circuit breaker allows calls again. If that fails too, the outbox row
- * remains.
- */
+const INVALIDATION_RETRY_MS = 1_000;
+
+/** Retries the invalidation once, after a pause. If that fails too, the outbox row remains. */
 async function retryInvalidation(stores: WriteStores, item: ItemRef): Promise<void> {
-  await stores.attempts.sleep(OPEN_DURATION_MS);
+  await stores.attempts.sleep(INVALIDATION_RETRY_MS);
   await invalidate(stores, item);
 }

@@ -17,6 +17,7 @@ import type {
   CallRef,
   Grant,
 } from "../../durable-objects/distributed-lock/queue/lock-queue.ts";
+import { asRecord } from "../../shared/kernel/as-record.ts";
 import {
   type Attempts,
   attemptRead,
@@ -91,6 +92,9 @@ export type AcquireCallResult = HeldLease | Exclude<AcquireOutcome, Grant>;
 const BACKOFF_FIRST_MS = 40;
 const BACKOFF_MAX_MS = 200;
 const CALLS_MAX = 50;
+/** A request whose wait is over has no queue position to lose, so it slows down after this many calls. */
+const QUICK_CALLS = 5;
+const SLOW_RETRY_MS = 800;
 /** Retries of a withdrawal. Like a release, it frees a lock that others wait for. */
 const LEAVE_RETRIES = 2;
 
@@ -117,12 +121,16 @@ function prepareRequest(
   const request = isMultiLock ? [...locks, id].join() : id;
   const args = { ...params, lock, request, call, isRemembered: requestId !== null };
   const ref: CallRef = { lock, owner: params.owner, request, call };
+  // Only a call that does not wait reveals the object's health, and `callSpace` records that only if it has a timeout.
+  const timeout = params.waitMs === 0 ? { timeoutMs: Number.POSITIVE_INFINITY } : {};
   return {
     send: (waitedMs: number) =>
-      context.callSpace((stub) =>
-        isMultiLock
-          ? stub.acquireAll(space, { ...args, locks, waitedMs })
-          : stub.acquire(space, { ...args, waitedMs }),
+      context.callSpace(
+        (stub) =>
+          isMultiLock
+            ? stub.acquireAll(space, { ...args, locks, waitedMs })
+            : stub.acquire(space, { ...args, waitedMs }),
+        timeout,
       ),
     leave: (retries = LEAVE_RETRIES) =>
       context.afterReply(async ({ callSpace }) => {
@@ -152,6 +160,10 @@ export async function acquire(
   const { clock, sleep, random, deadline } = context.attempts;
   const { send, leave } = prepareRequest(context, params);
   const startedMs = clock();
+  const pauseMs = (calls: number) =>
+    calls >= QUICK_CALLS && clock() - startedMs >= params.waitMs
+      ? SLOW_RETRY_MS + backoffMs(calls, random)
+      : backoffMs(calls, random);
   let mayBeGranted = false;
   for (let calls = 1; ; calls += 1) {
     const calledMs = clock();
@@ -171,14 +183,14 @@ export async function acquire(
         return { ...subtractTravelTime(result, clock() - calledMs), giveBack: leave };
       }
       const isTransient = result.kind === "too_few_nodes" && result.refusal === undefined;
-      if (!isTransient || !canRetry) return result;
-      await sleep(backoffMs(calls, random));
+      if (!isTransient || !canRetry || (result.isDown && calls === 1)) return result;
+      await sleep(Math.min(pauseMs(calls), deadline.remainingMs() - RETRY_TIME_MIN_MS));
     } catch (error) {
-      const delayMs = backoffMs(calls, random);
+      const delayMs = pauseMs(calls);
       const isLast = calls === CALLS_MAX || deadline.remainingMs() <= delayMs || signal.aborted;
       if (!(error instanceof UpstreamError) || isNonRetryable(error) || isLast) {
         // The object has just failed, and a late withdrawal could race with the caller's retry.
-        leave(0);
+        if (mayBeGranted || asRecord(error)["fault"] !== "circuit_open") leave(0);
         throw mayBeGranted && error instanceof UpstreamError ? error.withOutcome("unknown") : error;
       }
       mayBeGranted ||= error.outcome !== "not_applied";

@@ -8,7 +8,7 @@
 import { LOG_SAMPLE_INTERVAL } from "../../shared/config/log-sample.ts";
 import { UpstreamError } from "../../shared/kernel/errors.ts";
 import { isolateWide } from "../../shared/kernel/isolate-wide.ts";
-import { throttledWarning } from "../../shared/kernel/warnings.ts";
+import { type LogThrottle, logThrottle, throttledWarning } from "../../shared/kernel/warnings.ts";
 import { NotConfigured } from "./problems/not-configured.ts";
 
 export interface Failure {
@@ -36,11 +36,29 @@ export interface FailureLine {
   readonly detail?: string;
 }
 
+const FAILURE_KINDS_MAX = 100;
+/** A few lines per interval, so that sporadic failures can still be found by their request ID. */
+const OUTAGE_LINES_MAX = 5;
+
+const outageThrottles = new Map<string, LogThrottle>();
+
+/** An outage fails every call, so its lines are throttled, separately for each operation and cause. */
 export function logFailure(failure: Failure): void {
-  console.error(JSON.stringify(failureLine(failure)));
+  const line = failureLine(failure);
+  const { operation, code, status, fault, storeCode } = line;
+  const log = (skipped: number) =>
+    console.error(JSON.stringify(skipped === 0 ? line : { ...line, skipped }));
+  const isOutage = fault !== undefined || status === 503 || status === 504;
+  if (isOutage) throttleOf([operation, code, fault, storeCode].join())(log);
+  else log(0);
 }
 
-const FAILURE_WARNINGS_MAX = 100;
+function throttleOf(kind: string): LogThrottle {
+  if (outageThrottles.size > FAILURE_KINDS_MAX) outageThrottles.clear();
+  const throttle = outageThrottles.get(kind) ?? logThrottle(() => Date.now(), OUTAGE_LINES_MAX);
+  outageThrottles.set(kind, throttle);
+  return throttle;
+}
 
 const failureWarnings = /* @__PURE__ */ isolateWide(
   "failure-warnings@1",
@@ -53,7 +71,7 @@ const failureWarnings = /* @__PURE__ */ isolateWide(
  */
 export function warnOfFailure(effect: string, cause: UpstreamError): void {
   const message = `${effect} (${cause.message})`;
-  if (failureWarnings.size > FAILURE_WARNINGS_MAX) failureWarnings.clear();
+  if (failureWarnings.size > FAILURE_KINDS_MAX) failureWarnings.clear();
   const warn = failureWarnings.get(message) ?? throttledWarning(() => Date.now());
   failureWarnings.set(message, warn);
   warn(message);

@@ -68,6 +68,7 @@ export async function perform(
 ): Promise<CallResult> {
   const { spec } = endpoint;
   const call = new CheckedCall(spec, incoming);
+  incoming.deps.attempts.deadline.isRead = !spec.mutates;
   let memory: RequestMemory | undefined;
   try {
     const rejection =

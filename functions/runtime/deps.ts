@@ -3,7 +3,7 @@
  * Composition root: builds the dependencies of handlers from `env`. Only this file and the constructors of Durable
  * Objects read `env`.
  *
- * Clients, circuit breakers, verified keys, metrics and small caches live as long as the isolate (`isolate-state.ts`).
+ * Clients, outage records, verified keys, metrics and small caches live as long as the isolate (`isolate-state.ts`).
  * The deadline, the count of store calls and the ports belong to one request.
  */
 
@@ -50,7 +50,6 @@ export interface Deps extends AllStores {
   readonly newId: () => string;
   /** The id of this request in its response and in log lines. */
   readonly requestId: string;
-  readonly startedAtMs: number;
   readonly caches: Caches;
   readonly isolate: Isolate;
   /** Keeps the Worker running until the work has finished, even after the response. */
@@ -86,7 +85,7 @@ export type DepsFor = (env: WorkerEnv, request: RequestScope) => Deps;
 const clock: Clock = () => Date.now();
 const stopwatch: Clock = () => performance.now();
 
-/** The isolate-wide factory: all code that passes the same `env` shares connections, caches and circuit breakers. */
+/** The isolate-wide factory: all code that passes the same `env` shares connections, caches and outage records. */
 export const depsFor: DepsFor = /* @__PURE__ */ createDepsFor();
 
 /**
@@ -133,7 +132,6 @@ class IsolateStores implements AllStores {
 class RequestDeps extends IsolateStores implements Deps {
   readonly requestId: string;
   readonly waitUntil: Deps["waitUntil"];
-  readonly startedAtMs = clock();
   readonly clock = clock;
   readonly random = Math.random;
   readonly newId = newId;

@@ -21,9 +21,12 @@ import {
   UpstreamError,
   type UpstreamFault,
 } from "../../shared/kernel/errors.ts";
-import { breaker } from "../../shared/kernel/store-calls/circuit-breaker.ts";
 import { logProviderError } from "../../shared/kernel/store-calls/provider-errors.ts";
-import { type StoreLink, storeLink } from "../../shared/kernel/store-calls/store-link.ts";
+import {
+  type StoreLink,
+  type StoreLinkOptions,
+  storeLink,
+} from "../../shared/kernel/store-calls/store-link.ts";
 import type { StoreTraffic } from "../../shared/kernel/store-calls/store-traffic.ts";
 import { type After, type Clock, raceTimeout, TimedOut } from "../../shared/kernel/time.ts";
 import { NotConfigured, notBoundMessage } from "../http/problems/not-configured.ts";
@@ -108,8 +111,6 @@ export interface NamedObject<Stub> {
   readonly of: ObjectBinding<Stub>;
   readonly objects: ObjectLookup;
   readonly name: string;
-  /** Sends every call, even while the object is down. */
-  readonly skipsBreaker?: boolean | undefined;
 }
 
 /**
@@ -145,7 +146,7 @@ async function probeObject(stub: unknown): Promise<void> {
     const { availabilityProbe } = asRecord(stub);
     if (typeof availabilityProbe === "function") await availabilityProbe();
   } catch (error) {
-    // The message is undocumented. If recovery depended on it alone, a new wording would keep the breaker open.
+    // The message is undocumented. If recovery depended on it alone, a new wording would make an outage permanent.
     if (!(error instanceof TypeError || isMissingMethod(error))) throw error;
   }
 }
@@ -158,22 +159,20 @@ const links = new WeakMap<ObjectLookup, BoundedCache<StoreLink>>();
 
 const LINK_CACHE_OPTIONS = { entriesMax: 1_000, ttlMs: Number.POSITIVE_INFINITY };
 
-function getLink(
-  { of, objects, name, skipsBreaker }: NamedObject<unknown>,
-  clock?: Clock,
-): StoreLink {
+function getLink({ of, objects, name }: NamedObject<unknown>, clock?: Clock): StoreLink {
   const linkCache = links.get(objects) ?? boundedCache<StoreLink>(LINK_CACHE_OPTIONS);
   links.set(objects, linkCache);
-  const key = `${of.binding} ${!skipsBreaker} ${name}`;
-  const link = linkCache.get(key, 0) ?? newLink(clock, !skipsBreaker);
+  const key = `${of.binding} ${name}`;
+  const link = linkCache.get(key, 0) ?? newLink(clock, { keepAliveFor });
   linkCache.set(key, link, 0);
   return link;
 }
 
-function newLink(clock: Clock = () => Date.now(), hasBreaker = false): StoreLink {
-  // An object that pauses or restarts fails many calls at once, so only a long outage opens its breaker.
-  const guard = hasBreaker && { breaker: breaker(Number.POSITIVE_INFINITY), keepAliveFor };
-  return storeLink({ dependency: "durable-object", clock, ...guard });
+function newLink(
+  clock: Clock = () => Date.now(),
+  options: Pick<StoreLinkOptions, "keepAliveFor"> = {},
+): StoreLink {
+  return storeLink({ dependency: "durable-object", clock, ...options });
 }
 
 export function notBound({ binding }: ObjectBinding<unknown>): NotConfigured {
@@ -195,16 +194,20 @@ export function callObject<Reply>(
 ): Promise<Reply> {
   const { timeoutMs = Number.POSITIVE_INFINITY, timeoutMaxMs = Number.POSITIVE_INFINITY } = options;
   return traffic.run("durable-object", () =>
-    link.request({
-      timeoutMs,
-      timeoutMaxMs: Math.min(timeoutMaxMs, deadline.remainingMs()),
-      failsOpen: options.failsOpen,
-      after,
-      deadlines: [deadline],
-      send: call,
-      probe,
-      toFailure: (error) => toFailure(error, options.outcome),
-    }),
+    link
+      .request({
+        timeoutMs: link.outage.readTimeoutMs(deadline) ?? timeoutMs,
+        timeoutMaxMs: Math.min(timeoutMaxMs, deadline.remainingMs()),
+        failsOpen: options.failsOpen,
+        after,
+        deadlines: [deadline],
+        send: call,
+        probe,
+        toFailure: (error) => toFailure(error, options.outcome),
+      })
+      .catch((error: unknown) => {
+        throw link.outage.explain(error, deadline);
+      }),
   );
 }
 

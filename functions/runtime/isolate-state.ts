@@ -27,7 +27,7 @@ export interface Isolate {
   readonly keyring: Keyring | null;
   /** The main Redis database, or null if it is not configured. */
   readonly redis: RedisDatabase | null;
-  /** Every configured Redis database by its name (`databases.ts`), each with a breaker of its own. */
+  /** Every configured Redis database by its name (`databases.ts`), each with its own outage record. */
   readonly redisByName: ReadonlyMap<string, RedisDatabase>;
   readonly caches: Caches;
   readonly metrics: MetricsRegistry;

@@ -74,7 +74,7 @@ function connect(env: WorkerEnv): AppRedis {
 
 const databases = new WeakMap<WorkerEnv, RedisDatabase>();
 
-/** Middleware and endpoints with the same `env` share this database's client and circuit breaker. */
+/** Middleware and endpoints with the same `env` share this database's client and outage record. */
 export function mainDatabase(env: WorkerEnv, address: UpstashDatabase): RedisDatabase {
   const database = databases.get(env) ?? upstashDatabase(address, PLATFORM.clock, keepAliveFor);
   databases.set(env, database);

@@ -4,6 +4,7 @@
  * that a node does not vote.
  */
 import { storeNodes } from "../../shared/config/databases.ts";
+import type { Deadline } from "../../shared/kernel/deadline.ts";
 import type { Isolate } from "./isolate-state.ts";
 
 /** A key has three replicas, so two that reject all commands leave no majority. */
@@ -30,9 +31,9 @@ export function isMajorityUsedUp({ config, redisByName }: Isolate): boolean {
   return usedUp.length >= FATAL_REJECTION_COUNT;
 }
 
-/** Whether a majority of the voters is down, and already was at `atMs`. */
-export function isMajorityDown({ config, redisByName }: Isolate, atMs: number): boolean {
+/** Whether a majority of the voters was already known to be down when the call began. */
+export function isMajorityDown({ config, redisByName }: Isolate, call: Deadline): boolean {
   const voters = (storeNodes(config) ?? []).filter(({ role }) => role === "voter");
-  const down = voters.filter(({ database }) => redisByName.get(database)?.breaker.isDown(atMs));
+  const down = voters.filter(({ database }) => redisByName.get(database)?.outage.isDownFor(call));
   return down.length >= FATAL_REJECTION_COUNT;
 }

@@ -7,6 +7,7 @@ import { exponentialDelayMs } from "../../shared/kernel/backoff.ts";
 import { jitteredPause } from "../../shared/kernel/batching/jittered-pause.ts";
 import type { BoundedCache } from "../../shared/kernel/bounded-cache.ts";
 import { isObjectOverloaded, UpstreamError } from "../../shared/kernel/errors.ts";
+import type { OutageRule } from "../../shared/kernel/store-calls/outage-rule.ts";
 import { type ShardKeys, shardKeys } from "../../shared/protocols/sharding-replica/keys.ts";
 import {
   MAP_TTL_MS,
@@ -21,6 +22,8 @@ export interface ShardingContext {
   readonly attempts: Attempts;
   /** Returns a database by its name in `redisDatabases`. */
   readonly redisNamed: (name: string) => RedisPort;
+  /** Returns what this isolate knows about a database's outage. */
+  outageOf?(name: string): OutageRule | undefined;
   /** Fetches the current map from the shard directory. */
   readonly fetchMap: () => Promise<ShardMap>;
   /** The isolate's cached map, stored as the single entry `MAP_CACHE_KEY`. */

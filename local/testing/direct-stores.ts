@@ -1,6 +1,6 @@
 /**
  * @module
- * Implements `RedisPort` and `PostgresPort` over direct connections, without HTTP, fault injection, circuit breakers or
+ * Implements `RedisPort` and `PostgresPort` over direct connections, without HTTP, fault injection, outage records or
  * deadlines. For tests that make a hundred thousand calls and simulate failures themselves.
  */
 import { Redis, ReplyError } from "ioredis";

@@ -270,8 +270,9 @@ async function acquireLease(
     const { outcome, status = 0 } = result.error ?? {};
     // A server error says nothing about an earlier request whose outcome is unknown.
     mayBeGranted = outcome === "unknown" || (mayBeGranted && status >= 500);
+    const failsFast = result.error?.storeDown && failures === 1 && !mayBeGranted;
     // A lost response may have granted the lock, so a failed request is retried even after the wait has run out.
-    const retryBudgetMs = leftMs() + (failures && REQUEST_TIMEOUT_MS);
+    const retryBudgetMs = leftMs() + (failures > 0 && !failsFast ? REQUEST_TIMEOUT_MS : 0);
     const isOutOfTime = retryBudgetMs <= (failures && retryAfterMs);
     const shouldGiveUp = isOutOfTime || (limitMs !== undefined && failures >= FAILURES_MAX);
     const isFinished = code === "request_finished";

@@ -7,7 +7,6 @@
  *    once, no matter which copies arrive or when.
  * 2. After an attempt whose response was lost, a later rejection does not mean "not applied".
  * 3. The outcome `unknown` is reported only after the write has expired: from then on no copy can take effect.
- * 4. Only a first attempt reports `STORE_DOWN`, because a call that began earlier keeps its retries.
  *
  * A read has no operation ID or expiry, and makes at most three attempts.
  */
@@ -39,7 +38,7 @@ export const RETRY_TIME_MIN_MS: number = BACKOFF_MAX_MS;
 
 /**
  * Error codes that a retry cannot fix: unknown user or database, missing permission, a read-only or disabled store, an
- * exceeded plan limit, or an overloaded Durable Object.
+ * exceeded plan limit, an overloaded Durable Object, or a known outage.
  */
 const PERMANENT_ERROR_CODES = new Set([
   "NOAUTH",
@@ -64,10 +63,11 @@ const PERMANENT_ERROR_CODES = new Set([
   "FREE_TIER",
   OBJECT_OVERLOADED,
   SUBREQUEST_LIMIT_CODE,
+  STORE_DOWN,
 ]);
 
 /**
- * Rejections that can last for seconds but leave the circuit breaker closed, because the store still serves other
+ * Rejections that can last for seconds but do not count as an outage, because the store still serves other
  * commands. `ERR` includes Upstash's connection limit, and the last code is the ring's.
  */
 const LASTING_ERROR_CODES: ReadonlySet<string | null> = new Set([
@@ -133,10 +133,9 @@ export async function attemptRead<Reply>(
       if (!(error instanceof UpstreamError)) throw error;
       const isLast = attempt + 1 >= READ_ATTEMPTS_MAX || isNonRetryable(error);
       if (isLast || attempts.deadline.remainingMs() <= RETRY_TIME_MIN_MS) {
-        const reported = reportedError(error, attempt);
         throw wasAmbiguous && error.outcome === "not_applied"
-          ? reported.withOutcome("unknown")
-          : reported;
+          ? error.withOutcome("unknown")
+          : error;
       }
       wasAmbiguous ||= error.outcome !== "not_applied";
     }
@@ -184,8 +183,7 @@ export async function attemptWrite<Reply extends { readonly kind: string }>(
       continue;
     } catch (error) {
       if (!(error instanceof UpstreamError)) throw error;
-      if (lastError === null || !isCutShortByDeadline(error, remainingMs))
-        lastError = reportedError(error, attempt);
+      if (lastError === null || !isCutShortByDeadline(error, remainingMs)) lastError = error;
       lastingErrors = mayLast(error) ? lastingErrors + 1 : 0;
       wasAmbiguous ||= error.outcome !== "not_applied";
       // A later attempt could still resolve an unknown outcome, but that does not justify adding to an overload.
@@ -222,14 +220,7 @@ export function isCutShortByDeadline({ fault }: UpstreamError, remainingMs: numb
   return fault === "timeout" && remainingMs < FIRST_TIMEOUT_MS;
 }
 
-function reportedError(error: UpstreamError, attempt: number): UpstreamError {
-  const { dependency, fault, outcome, storeCode } = error;
-  return attempt > 0 && storeCode === STORE_DOWN
-    ? new UpstreamError({ dependency, fault, outcome })
-    : error;
-}
-
-/** Whether no circuit breaker would soon stop the retries. That of a Durable Object opens only once it is down. */
+/** Whether quick retries would be wasted. A Durable Object that throws still responds to probes, so they would go on. */
 function mayLast({ dependency, fault, storeCode }: UpstreamError): boolean {
   return (
     LASTING_ERROR_CODES.has(storeCode) ||

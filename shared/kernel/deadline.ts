@@ -13,6 +13,10 @@ export const STALLED_MS_MAX = 10_000;
 export interface Deadline {
   /** Milliseconds since 1970 UTC, by the Worker's clock. */
   readonly expiresAtMs: number;
+  /** When the call began. Only an outage that was known by then takes away its retries (`outage-rule.ts`). */
+  readonly startedAtMs?: number | undefined;
+  /** Set once the whole call is known to be a read, which may give up early on a hanging store. */
+  isRead?: boolean | undefined;
   /** Never negative. */
   remainingMs(): number;
   /**
@@ -25,11 +29,14 @@ export interface Deadline {
 }
 
 export function deadlineAfter(clock: Clock, ms: number): Deadline {
-  const expiresAtMs = clock() + ms;
+  const startedAtMs = clock();
+  const expiresAtMs = startedAtMs + ms;
   let excludedMs = 0;
   let excludedUntilMs = Number.NEGATIVE_INFINITY;
   return {
+    startedAtMs,
     expiresAtMs,
+    isRead: false,
     remainingMs: () => Math.max(0, expiresAtMs + excludedMs - clock()),
     exclude({ fromMs, toMs }) {
       const newMs = Math.max(0, toMs - Math.max(fromMs, excludedUntilMs));

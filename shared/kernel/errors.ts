@@ -8,7 +8,7 @@ export type Dependency = "redis" | "postgres" | "durable-object";
  * - `timeout`: no response within the attempt's timeout.
  * - `garbage`: a response that violates the store's protocol.
  * - `refused`: the store responded with an error (out of memory, loading, read only, …).
- * - `circuit_open`: not sent, because the store's circuit breaker is open (see `circuit-breaker.ts`).
+ * - `circuit_open`: not sent, because the call has just found the store unavailable (see `outage-rule.ts`).
  */
 export type UpstreamFault = "unreachable" | "timeout" | "garbage" | "refused" | "circuit_open";
 
@@ -78,7 +78,7 @@ export function isObjectOverloaded(error: unknown): boolean {
   return error instanceof UpstreamError && error.storeCode === OBJECT_OVERLOADED;
 }
 
-/** The `storeCode` of a request that was not sent, because its store has been failing for seconds (`outage-gate.ts`). */
+/** The `storeCode` of a call that gives up, because it has failed as others have for seconds (`outage-rule.ts`). */
 export const STORE_DOWN = "STORE_DOWN";
 
 /** Whether `error` is an adapter's `UpstreamError` for the subrequest limit. */

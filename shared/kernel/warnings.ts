@@ -8,23 +8,30 @@ import type { Clock } from "./time.ts";
 
 const WARNING_INTERVAL_MS = 10_000;
 
-/**
- * Returns a function that logs at most one warning per interval. Each logged warning includes the number of skipped
- * warnings.
- */
-export function throttledWarning(clock: Clock): (message: string) => void {
-  let warnedAtMs = Number.NEGATIVE_INFINITY;
-  let skipped = 0;
-  return (message) => {
+/** Calls `log` with the number of lines that were skipped since the last one, or skips this line. */
+export type LogThrottle = (log: (skipped: number) => void) => void;
+
+/** Allows at most `linesMax` lines per interval. */
+export function logThrottle(clock: Clock, linesMax = 1): LogThrottle {
+  let startedAtMs = Number.NEGATIVE_INFINITY;
+  let lines = 0;
+  return (log) => {
     const nowMs = clock();
-    if (nowMs >= warnedAtMs && nowMs - warnedAtMs < WARNING_INTERVAL_MS) {
-      skipped += 1;
-      return;
-    }
-    console.warn(skipped === 0 ? message : `${message} (${skipped} more since the last warning)`);
-    warnedAtMs = nowMs;
-    skipped = 0;
+    const skipped = Math.max(0, lines - linesMax);
+    if (nowMs < startedAtMs || nowMs - startedAtMs >= WARNING_INTERVAL_MS)
+      [startedAtMs, lines] = [nowMs, 0];
+    lines += 1;
+    if (lines <= linesMax) log(skipped);
   };
+}
+
+/** Returns a function that logs at most one warning per interval, with the number of skipped warnings. */
+export function throttledWarning(clock: Clock): (message: string) => void {
+  const throttle = logThrottle(clock);
+  return (message) =>
+    throttle((skipped) =>
+      console.warn(skipped === 0 ? message : `${message} (${skipped} more since the last warning)`),
+    );
 }
 
 /**

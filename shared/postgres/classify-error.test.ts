@@ -23,7 +23,7 @@ async function writeTo(status: number, message: string) {
     return { kind: "done" };
   }).catch((error) => error);
   const requests = stores.http.counters().requests - before;
-  return { said: [fault, outcome, storeCode], requests, breaker: database.breaker.state(0) };
+  return { said: [fault, outcome, storeCode], requests, outage: database.outage.state() };
 }
 
 describe("an error that Neon returns before it sends the statement", () => {
@@ -51,7 +51,7 @@ describe("an error that Neon returns before it sends the statement", () => {
       expect(await writeTo(status, message)).toEqual({
         said: ["refused", "not_applied", storeCode],
         requests: 1,
-        breaker: "closed",
+        outage: "up",
       });
     });
   }

@@ -7,7 +7,7 @@ import { useTestStores } from "../../local/testing/use-test-stores.ts";
 import { inTime } from "../../local/testing/within-deadline.ts";
 import { deadlineAfter } from "../kernel/deadline.ts";
 import { UpstreamError } from "../kernel/errors.ts";
-import { FAILURE_SPAN_MS_MIN, FAILURES_TO_OPEN } from "../kernel/store-calls/circuit-breaker.ts";
+import { GLITCH_MS } from "../kernel/store-calls/outage-rule.ts";
 import { storeTraffic } from "../kernel/store-calls/store-traffic.ts";
 import { neonDatabase } from "./neon.ts";
 import type { PostgresPort } from "./port.ts";
@@ -29,7 +29,7 @@ function connect(options: { readonly url?: string; readonly clock?: () => number
     const port = database.port({ traffic, deadline: deadlineAfter(clock, deadlineMs) });
     return { port, traffic };
   };
-  return { breaker: database.breaker, portFor, port: portFor(10_000).port };
+  return { outage: database.outage, portFor, port: portFor(10_000).port };
 }
 
 function inject(fault: Omit<FaultSpec, "target">): void {
@@ -132,7 +132,7 @@ describe("the Neon adapter", () => {
   it("keeps the SQLSTATE of a rejected statement, with the outcome not_applied", async ({
     expect,
   }) => {
-    const { port, breaker } = connect();
+    const { port, outage } = connect();
     await raise(port, "unique");
     const cases = [
       ["INSERT INTO counters VALUES ('unique', 1)", "23505"],
@@ -147,7 +147,7 @@ describe("the Neon adapter", () => {
         outcome: "not_applied",
       });
     }
-    expect(breaker.state(Date.now())).toBe("closed");
+    expect(outage.state()).toBe("up");
   });
 
   it("reports unknown when the connection broke or the server stopped", async ({ expect }) => {
@@ -237,46 +237,28 @@ describe("the Neon adapter", () => {
     expect(stores.http.counters().requests).toBe(before);
   });
 
-  it("stops calling a database that has failed too often in a row", async ({ expect }) => {
+  it("probes a dead database, and serves the first call after it has returned", async ({ expect }) => {
     let nowMs = 0;
-    const { port, breaker } = connect({ clock: () => nowMs });
-    inject({ kind: "drop-request", count: FAILURES_TO_OPEN });
-    const openAtMs = FAILURES_TO_OPEN * FAILURE_SPAN_MS_MIN;
-    for (; nowMs < openAtMs; nowMs += FAILURE_SPAN_MS_MIN)
-      await catchError(port.query("SELECT 1", []));
-    const before = stores.http.counters().requests;
+    const { port, portFor, outage } = connect({ clock: () => nowMs });
+    inject({ kind: "drop-request", count: 3 });
+    for (nowMs of [0, GLITCH_MS]) await catchError(port.query("SELECT 1", []));
     expect(await catchError(port.query("SELECT 1", []))).toMatchObject({
       fault: "circuit_open",
       outcome: "not_applied",
     });
-    expect(stores.http.counters().requests).toBe(before);
-    nowMs += breaker.retryAfterMs(nowMs);
-    expect(await port.query("SELECT 1 AS one", [])).toEqual([{ one: "1" }]);
-  });
-
-  it("resets the failure count after any response", async ({ expect }) => {
-    let nowMs = 0;
-    const { port, breaker } = connect({ clock: () => nowMs });
-    inject({ kind: "drop-request", count: FAILURES_TO_OPEN - 1 });
-    for (let failures = 1; failures < FAILURES_TO_OPEN; failures += 1) {
-      await catchError(port.query("SELECT 1", []));
-      nowMs += FAILURE_SPAN_MS_MIN;
-    }
-    await port.query("SELECT 1", []);
-    inject({ kind: "drop-request", count: 1 });
-    await catchError(port.query("SELECT 1", []));
-    expect(breaker.state(nowMs)).toBe("closed");
+    expect(await portFor(10_000).port.query("SELECT 1 AS one", [])).toEqual([{ one: "1" }]);
+    expect(outage.state()).toBe("up");
   });
 
   it("keeps calling a database that responds with rejections", async ({ expect }) => {
     let nowMs = 0;
-    const { port, breaker } = connect({ clock: () => nowMs });
-    for (let rejections = 0; rejections <= FAILURES_TO_OPEN; rejections += 1) {
+    const { port, outage } = connect({ clock: () => nowMs });
+    for (let rejections = 0; rejections < 3; rejections += 1) {
       const error = await catchError(port.query("SELECT 1 / 0", []));
       expect(error).toMatchObject({ fault: "refused" });
-      nowMs += FAILURE_SPAN_MS_MIN;
+      nowMs += GLITCH_MS;
     }
-    expect(breaker.state(nowMs)).toBe("closed");
+    expect(outage.state()).toBe("up");
   });
 
   it("never sends a statement twice", async ({ expect }) => {

@@ -5,7 +5,6 @@ import { useTestStores } from "../../local/testing/use-test-stores.ts";
 import { attemptRead } from "../kernel/attempts.ts";
 import { deadlineAfter } from "../kernel/deadline.ts";
 import type { UpstreamError } from "../kernel/errors.ts";
-import { FAILURE_SPAN_MS_MIN } from "../kernel/store-calls/circuit-breaker.ts";
 import { storeTraffic } from "../kernel/store-calls/store-traffic.ts";
 import { type Clock, sleep } from "../kernel/time.ts";
 import { REDUCED_LIMIT_DURATION_MS } from "./pipeline.ts";
@@ -120,15 +119,12 @@ describe("the calls of one tick", () => {
 });
 
 describe("a lost pipeline", () => {
-  it("is one failure for the circuit breaker", async ({ expect }) => {
-    let nowMs = 0;
-    const { port, database } = connect(() => nowMs);
-    inject({ kind: "drop-response", count: 2 });
-    for (; nowMs <= FAILURE_SPAN_MS_MIN; nowMs += FAILURE_SPAN_MS_MIN) {
-      const results = await times(20, (index) => echo(port, index).catch(summary));
-      expect(new Set(results)).toEqual(new Set(["unreachable unknown"]));
-    }
-    expect(database.breaker.state(nowMs)).toBe("closed");
+  it("fails all its calls, but is not an outage", async ({ expect }) => {
+    const { port, database } = connect();
+    inject({ kind: "drop-response", count: 1 });
+    const results = await times(20, (index) => echo(port, index).catch(summary));
+    expect(new Set(results)).toEqual(new Set(["unreachable unknown"]));
+    expect(database.outage.state()).toBe("up");
   });
 
   it.for([{ kind: "drop-response" }, { kind: "delay-response", delayMs: 2_000 }] as const)(

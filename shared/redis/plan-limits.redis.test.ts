@@ -58,7 +58,7 @@ describe("a plan limit", () => {
         storeCode,
       });
       expect(requests() - before).toBe(1);
-      expect(database.breaker.state(0)).toBe("closed");
+      expect(database.outage.state()).toBe("up");
     });
   }
 

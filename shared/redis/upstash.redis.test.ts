@@ -7,7 +7,7 @@ import { useTestStores } from "../../local/testing/use-test-stores.ts";
 import { inTime } from "../../local/testing/within-deadline.ts";
 import { deadlineAfter } from "../kernel/deadline.ts";
 import { UpstreamError } from "../kernel/errors.ts";
-import { FAILURE_SPAN_MS_MIN, FAILURES_TO_OPEN } from "../kernel/store-calls/circuit-breaker.ts";
+import { GLITCH_MS } from "../kernel/store-calls/outage-rule.ts";
 import { storeTraffic } from "../kernel/store-calls/store-traffic.ts";
 import type { RedisPort } from "./port.ts";
 import { list, text } from "./reply.ts";
@@ -33,7 +33,7 @@ function connect({ url, token, isReplica = false, clock = Date.now }: ConnectOpt
     const port = database.port({ traffic, deadline: deadlineAfter(clock, deadlineMs) });
     return { port, traffic };
   };
-  return { breaker: database.breaker, portFor, port: portFor(10_000).port };
+  return { outage: database.outage, portFor, port: portFor(10_000).port };
 }
 
 /** Connects to a server that misbehaves in ways that Redis never does. */
@@ -232,32 +232,16 @@ describe("the Upstash adapter", () => {
     expect(requests()).toBe(before);
   });
 
-  it("stops calling a store that has failed too often in a row, and reports not_applied", async ({
+  it("probes a dead store instead of sending a write, and serves the first call after it has returned", async ({
     expect,
   }) => {
     let nowMs = 0;
-    const { port, breaker } = connect({ clock: () => nowMs });
-    inject({ kind: "drop-request", count: FAILURES_TO_OPEN });
-    const openAtMs = FAILURES_TO_OPEN * FAILURE_SPAN_MS_MIN;
-    for (; nowMs < openAtMs; nowMs += FAILURE_SPAN_MS_MIN) await catchError(incr(port, "k"));
-    const before = requests();
+    const { port, portFor } = connect({ clock: () => nowMs });
+    inject({ kind: "drop-response", count: 3 });
+    for (nowMs of [0, GLITCH_MS]) await catchError(port.command(["PING"]));
     const rejected = { fault: "circuit_open", outcome: "not_applied" };
-    expect(await catchError(incr(port, "k"))).toMatchObject(rejected);
-    expect(requests()).toBe(before);
-    nowMs += breaker.retryAfterMs(nowMs);
-    expect(await port.command(["PING"])).toBe("PONG");
-    expect(breaker.state(nowMs)).toBe("closed");
-  });
-
-  it("does not open the circuit for short timeouts, however many", async ({ expect }) => {
-    const { port, breaker } = connect();
-    inject({ kind: "delay-response", delayMs: 50, count: 2 * FAILURES_TO_OPEN });
-    for (let i = 0; i < 2 * FAILURES_TO_OPEN; i += 1) {
-      expect((await catchError(port.command(["PING"], { timeoutMaxMs: 10 }))).fault).toBe(
-        "timeout",
-      );
-    }
-    expect(breaker.state(Date.now())).toBe("closed");
+    expect(await catchError(incr(port, "probed"))).toMatchObject(rejected);
+    expect(await incr(portFor(10_000).port, "probed")).toBe(1);
   });
 
   it("aborts requests that get no response", async ({ expect }) => {
@@ -275,14 +259,15 @@ describe("the Upstash adapter", () => {
     await expect.poll(() => aborted, { timeout: 20_000 }).toEqual([true, true, true]);
   });
 
-  it("does not count error replies toward the circuit breaker", async ({ expect }) => {
-    const { port, breaker } = connect();
+  it("does not count error replies as an outage", async ({ expect }) => {
+    let nowMs = 0;
+    const { port, outage } = connect({ clock: () => nowMs });
     await direct.set("string", "x");
-    for (let i = 0; i < 2 * FAILURES_TO_OPEN; i += 1) {
+    for (nowMs of [0, GLITCH_MS]) {
       expect((await catchError(port.command(["LPUSH", "string", "y"]))).storeCode).toBe(
         "WRONGTYPE",
       );
     }
-    expect(breaker.state(Date.now())).toBe("closed");
+    expect(outage.state()).toBe("up");
   });
 });

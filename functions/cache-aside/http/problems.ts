@@ -5,7 +5,7 @@ import { IDEMPOTENCY_KEY } from "../../http/request/headers.ts";
 import { isSchemaMissing } from "../postgres/auto-migrate.ts";
 import { UNEXPIRED_WRITES_MAX } from "../postgres/items.ts";
 
-/** After this time the circuit breaker lets a request through to Redis again. */
+/** Long enough for a brief Redis fault to pass. */
 const REDIS_RETRY_AFTER_MS = 1_000;
 
 const INVALIDATION_PENDING_DETAIL =

@@ -92,8 +92,8 @@ export const cacheAsideRoutes = withErrorHandler(explainOutdatedTables, [
   endpoint("GET /stats", STATS, async (call) => {
     const { deps } = call;
     const stats = await readStats(deps, getCacheStores(deps));
-    const breaker = deps.isolate.redis?.breaker.state(deps.clock()) ?? "closed";
-    return json({ ...stats, breaker }, 200);
+    const state = deps.isolate.redis?.outage.state() ?? "up";
+    return json({ ...stats, breaker: state === "up" ? "closed" : "open" }, 200);
   }),
 ]);
 

@@ -265,7 +265,7 @@ export const STATS = {
         }),
         breaker: z.enum(["closed", "open", "half_open"]).meta({
           description:
-            "The state of the Redis circuit breaker in the responding isolate. `open`: Redis is currently not called",
+            "`open` if the responding isolate's recent requests to Redis have all failed. Only older versions report `half_open`",
         }),
       }),
     },

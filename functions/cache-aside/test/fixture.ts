@@ -33,7 +33,7 @@ export interface Prepared {
 export function createFixture(name: string, stores: () => CountingStores) {
   const named = itemsOf(name);
 
-  /** Starts a new isolate, so that no circuit breaker is open from another test. */
+  /** Starts a new isolate, so that it knows nothing of another test's outage. */
   const isolate = (options?: ServiceOptions) => {
     const { redis, postgres } = stores();
     return createService({ redis, databaseUrl: postgres.databaseUrl }, options);

@@ -33,15 +33,13 @@ describe("without Redis", () => {
     expect(seen(await service.read(item, 1_000))).toBe('bypass "v"');
   });
 
-  it("reads stop calling Redis after a few failures", async ({ expect }) => {
-    const { item } = await cached("redis-breaker");
+  it("a read in a known outage only probes Redis", async ({ expect }) => {
+    const { item } = await cached("redis-dead");
     const service = isolate();
     stores.redis.faults.add({ target: "main", kind: "drop-request" });
-    const state = () => service.redis.breaker.state(Date.now());
-    const soon = { timeout: 10_000 };
-    await expect.poll(() => service.read(item).then(state), soon).toBe("open");
-    const open = await asked(service, () => service.read(item));
-    expect(open.inAll).toEqual({ redis: 0, postgres: 1 });
+    service.redis.outage.failed("dead", Date.now() - 5_000);
+    const { inAll } = await asked(service, () => service.read(item));
+    expect(inAll).toEqual({ redis: 1, postgres: 1 });
   });
 
   it("only a limited number of reads go to Postgres at once, and the others are rejected", async ({

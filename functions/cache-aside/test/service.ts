@@ -47,7 +47,7 @@ export interface ServiceOptions {
 
 export type Service = ReturnType<typeof createService>;
 
-/** Starts an isolate with its own circuit breakers and counters. */
+/** Starts an isolate with its own outage records and counters. */
 export function createService(addresses: Addresses, options: ServiceOptions = {}) {
   const isolate = createIsolate(addresses, options);
   const { clock, random, newId, stores, afterReply, readLimit, outboxScheduler, counts } = isolate;

@@ -124,7 +124,7 @@ describe("a write over a faulty network", () => {
     const { item } = await written("never-left");
     const service = isolate();
     stores.postgres.faults.add({ target: "postgres", kind: "drop-request" });
-    // Continue until the database has been silent long enough to open the breaker.
+    // Continue until the database has been dead for so long that calls probe it first.
     const put = () => service.put(item, '"w"', { deadlineMs: 400 }).catch((error) => error);
     while ((await put()).fault !== "circuit_open");
     await expect(service.put(item, '"w"')).rejects.toMatchObject({

@@ -83,17 +83,20 @@ export function createRingClient(call: Call, bytesMax?: number): RingClient {
   const databaseOf = (node: string) => deps.isolate.redisByName.get(databases.get(node) ?? "");
   const timeoutMaxMs = (node: string, ms: number) =>
     nodeTimeoutMaxMs(deps.isolate.redisByName, databases.get(node) ?? "", ms);
+  const map = known.mapFor(createMapSource(deps), clock);
+  const isHanging = (node: string) => databaseOf(node)?.outage.state() === "hanging";
   return {
     nodes: redisNodes({ keysOf, redisOf: redisIn(deps), timeoutMs, timeoutMaxMs }),
-    map: known.mapFor(createMapSource(deps), clock),
+    map: { ...map, isDoubtful: (node) => map.isDoubtful(node) || isHanging(node) },
     attempts,
     afterReply: deps.waitUntil,
     inBackground: (work) =>
       deps.afterReply((stores) => work(redisNodes({ keysOf, redisOf: redisIn(stores) }))),
     subrequestLimit: { isReached: false },
     isUsedUp: (node) => Boolean(databaseOf(node)?.isUsedUp() || databaseOf(node)?.rejectsToken()),
+    isSkippable: (node) => Boolean(databaseOf(node)?.outage.isSkippable()),
     isQuorumDown(configuration) {
-      const isDown = (node: string) => databaseOf(node)?.breaker.isDown(deps.startedAtMs);
+      const isDown = (node: string) => databaseOf(node)?.outage.isDownFor(attempts.deadline);
       // Without a leader, writes reach no other node, so only the coordinator may know that those are down too.
       const isLeaderDown = isDown(configuration.leader);
       const isUp = (node: string) => !isDown(node) && !(isLeaderDown && known.isDeclaredDown(node));

@@ -31,13 +31,7 @@ export function createLockContext(call: SpaceCall): RequestContext {
   const space = { instance, tenant, space: call.params.space };
   const redisNodes = getVoterIds(deps);
   const name = `${instance}/${tenant}/${space.space}`;
-  // A heartbeat that a circuit breaker held back could cost its caller the lease.
-  const object = {
-    of: LOCK_SERVER,
-    objects: deps.isolate.objects,
-    name,
-    skipsBreaker: call.spec.mutates,
-  };
+  const object = { of: LOCK_SERVER, objects: deps.isolate.objects, name };
   const outcome = call.spec.mutates ? "unknown" : "not_applied";
   const callerFor =
     (stores: { readonly attempts: Attempts; readonly traffic: StoreTraffic }): CallSpace =>

@@ -11,7 +11,7 @@ import { mayHaveDisconnected, surviveDisconnect } from "../../http/client-discon
 import { endpoint } from "../../http/endpoint.ts";
 import { staleFence } from "../../http/problems/common-problems.ts";
 import type { ProblemDetails } from "../../http/problems/problem.ts";
-import { STORE_LIMITS } from "../../http/problems/store-limits.ts";
+import { KNOWN_OUTAGE, STORE_LIMITS } from "../../http/problems/store-limits.ts";
 import { empty, json, lateReply } from "../../http/reply.ts";
 import { callNamedObject, objectBinding } from "../../runtime/durable-object-call.ts";
 import {
@@ -41,9 +41,9 @@ function remainingTimes(held: HeldLease, ttlMs: number, elapsedMs: number) {
   return { expiresInMs, heartbeatMs, holdDeadlineInMs: subtractElapsed(held.holdDeadlineInMs) };
 }
 
-/** Returns the problem details if a limit of the databases' plan is the reason why too few nodes responded. */
-function planLimitDetails({ refusal }: TooFewNodes): ProblemDetails {
-  return STORE_LIMITS.get(refusal ?? null) ?? {};
+/** Returns the problem details if a plan's limit or a known outage is the reason why too few nodes responded. */
+function shortageDetails({ refusal, isDown }: TooFewNodes): ProblemDetails {
+  return STORE_LIMITS.get(refusal ?? null) ?? (isDown ? KNOWN_OUTAGE : {});
 }
 
 /** Calls the space's Durable Object with retries. Use this only for calls that are safe to retry. */
@@ -107,7 +107,7 @@ async function acquireAndRespond<KeyFields extends object>(
       // The caller has disconnected, so this response is never read.
       return reject("held", { members: { holder: null, position: 1 }, retryAfterMs: 1 });
     case "too_few_nodes":
-      return reject(result.kind, planLimitDetails(result));
+      return reject(result.kind, shortageDetails(result));
     default:
       return reject(result.kind);
   }
@@ -125,7 +125,7 @@ export const distributedLockRoutes = [
     const { clock } = call.deps;
     const startedMs = clock();
     const renewal = await extendLease(createLockContext(call), name, lease, ttlMs);
-    if (renewal.kind === "too_few_nodes") return reject(renewal.kind, planLimitDetails(renewal));
+    if (renewal.kind === "too_few_nodes") return reject(renewal.kind, shortageDetails(renewal));
     if (renewal.kind !== "kept") return reject(renewal.kind);
     const { expiresInMs, holdDeadlineInMs } = renewal;
     const waitedMs = Math.max(0, clock() - startedMs);
@@ -168,7 +168,7 @@ export const distributedLockRoutes = [
     const forced = await context.callSpace((stub) => stub.force(context.space, name, keyId));
     context.countTrips(forced.trips);
     if (forced.kind === "ended") return empty(204);
-    return reject(forced.kind, { ...planLimitDetails(forced), outcome: forced.outcome });
+    return reject(forced.kind, { ...shortageDetails(forced), outcome: forced.outcome });
   }),
   endpoint("GET /{space}/forced", FORCED, async (call) => {
     const { after, limit } = call.query;

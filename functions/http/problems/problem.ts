@@ -94,7 +94,7 @@ function explainOutage(
     const reason = `${WRONG_TOKEN.detail} Affected nodes: ${nodes.join(", ")}.`;
     return isFatal ? { ...WRONG_TOKEN, detail: reason } : { detail: `${detail} ${reason}` };
   }
-  if (code === "too_few_nodes" && isMajorityDown(deps.isolate, deps.startedAtMs))
+  if (code === "too_few_nodes" && isMajorityDown(deps.isolate, deps.attempts.deadline))
     return KNOWN_OUTAGE;
   const databases = [...deps.isolate.redisByName.values()];
   // A full database may still serve this call, so it is blamed only if too few nodes responded.

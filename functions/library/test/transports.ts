@@ -25,7 +25,7 @@ export function clientOf(own: object = env) {
   return createClient({ url: "http://x", key: inject("apiKey"), fetch, deadlineMs: DEADLINE_MS });
 }
 
-/** An `env` whose requests to Redis name this client. It has a circuit breaker of its own. */
+/** An `env` whose requests to Redis name this client. It has its own outage record. */
 export function envOf(client: string): object {
   const { UPSTASH_REDIS_REST_URL: url } = inject("workerBindings");
   return { ...env, UPSTASH_REDIS_REST_URL: `${url}/~${client}` };

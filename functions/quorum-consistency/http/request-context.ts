@@ -38,6 +38,8 @@ const QUORUM_KEEPER = objectBinding<KeeperStub>("QUORUM_KEEPER");
 /** State that an isolate caches for each configuration. */
 interface QuorumIsolateState {
   readonly makeVoters: MakeVoters;
+  /** The name of each node's database. */
+  readonly databases: ReadonlyMap<string, string>;
   readonly peers: VoterHealth;
   readonly turns: KeyMutex;
 }
@@ -55,7 +57,8 @@ function getIsolateState(config: Config): QuorumIsolateState {
     );
   }
   const makeVoters = createVoterFactory(config.instance, nodes);
-  const state = { makeVoters, peers: new VoterHealth(), turns: new KeyMutex() };
+  const databases = new Map(nodes.map(({ id, database }) => [id, database]));
+  const state = { makeVoters, databases, peers: new VoterHealth(), turns: new KeyMutex() };
   isolateStates.set(config, state);
   return state;
 }
@@ -110,7 +113,7 @@ export function createQuorumWith(
   { timeoutMs = NODE_TIMEOUT_MS, waitUntil = () => {}, readBytesMax }: QuorumOptions = {},
 ): MaintenanceQuorum {
   const { attempts } = stores;
-  const { makeVoters, peers } = getIsolateState(deps.config);
+  const { makeVoters, databases, peers } = getIsolateState(deps.config);
   const firstMs = Math.max(timeoutMs, FIRST_TIMEOUT_FRACTION * attempts.deadline.remainingMs());
   return {
     voters: makeVoters((database) => stores.redisNamed(database), {
@@ -121,6 +124,8 @@ export function createQuorumWith(
     attempts,
     after: hedgeAfter,
     peers,
+    isSkippable: (voter) =>
+      Boolean(deps.isolate.redisByName.get(databases.get(voter) ?? "")?.outage.isSkippable()),
     onDataLost: () => notifyKeeper(deps, "empty"),
     onReturned: () => notifyKeeper(deps, "back"),
     waitUntil,

@@ -34,17 +34,17 @@ describe("more subrequests than the plan allows", () => {
       }
     }
     const stores = [redis, postgres];
-    expect(stores.map(({ breaker }) => breaker.state(nowMs))).toEqual(["closed", "closed"]);
+    expect(stores.map(({ outage }) => outage.state())).toEqual(["up", "up"]);
 
     vi.stubGlobal("fetch", () => Promise.reject(new TypeError("fetch failed")));
     for (let times = 0; times < 10; times += 1) {
       nowMs += 500;
       await expect(calls["redis"]?.()).rejects.toMatchObject({ dependency: "redis" });
     }
-    expect(redis.breaker.state(nowMs)).toBe("open");
-    nowMs += 5_000;
+    expect(redis.outage.state()).toBe("dead");
+    nowMs += 1_000;
     vi.stubGlobal("fetch", refuse);
     await expect(calls["redis"]?.()).rejects.toMatchObject({ storeCode: "SUBREQUESTS" });
-    expect(redis.breaker.state(nowMs)).toBe("open");
+    expect(redis.outage.state()).toBe("dead");
   });
 });

@@ -86,6 +86,8 @@ async function loadSession(
   { candidates }: RequestCookies,
 ) {
   if (candidates.length === 0) return null;
+  // An explicit deadline means "keep trying", even in a known hang.
+  access.attempts.deadline.isRead = exchange.deadlineMs === undefined;
   const result = await runMonitored(exchange, READ_OPERATION, () =>
     traced(READ_OPERATION.operation, async () => {
       tracer.count?.(access.traffic);

@@ -19,7 +19,7 @@ const CONTEXT = {
   props: {},
 } as unknown as ExecutionContext;
 
-/** Starts a new isolate with its own store clients and circuit breakers. */
+/** Starts a new isolate with its own store clients and outage records. */
 export function deployed(redis: { readonly url: string; readonly token: string }): Service {
   const app = createApp(createDepsFor());
   const env = {

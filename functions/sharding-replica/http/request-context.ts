@@ -41,6 +41,10 @@ export class RequestContext implements ShardingContext {
     return this.#deps.caches.named("sharding-replica.loads", LATENCY_CACHE);
   }
 
+  outageOf(name: string) {
+    return this.#deps.isolate.redisByName.get(name)?.outage;
+  }
+
   /** @throws NotConfigured when no Redis database is configured for the shards */
   get directory(): DirectoryScope {
     const { isolate, config } = this.#deps;

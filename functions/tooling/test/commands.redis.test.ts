@@ -82,7 +82,7 @@ describe("a Worker with the tooling mount", () => {
     expect(report).toMatch(/^4 passed, 0 failed$/m);
   });
 
-  // Last, because it leaves the Worker's circuit breaker open.
+  // Last, because the Worker remembers the outage.
   it("is operated from the console without typing a name", { tags: "browser" }, async ({
     expect,
   }) => {

@@ -7,7 +7,7 @@
  * 1. A batch never spans Worker requests (`tick.ts`).
  * 2. Each call has its own result, error and timeout. A request is aborted only when none of its calls is waiting any
  *    more.
- * 3. The circuit breaker and the limit on open connections count requests, not calls.
+ * 3. The limit on open connections counts requests, not calls.
  * 4. The calls of a request settle in one tick, also when they time out, so their next steps share a request again.
  */
 import type { Deadline } from "../deadline.ts";
@@ -74,7 +74,10 @@ export function batcher<Command, Reply>(
     for (const batch of splitIntoBatches(store, calls)) dispatch(store, batch);
   });
   return (command, scope) =>
-    new Promise((resolve, reject) => collect({ command, scope, resolve, reject }));
+    new Promise((resolve, reject) => {
+      const fail = (error: unknown) => reject(store.link.outage.explain(error, scope.deadline));
+      collect({ command, scope, resolve, reject: fail });
+    });
 }
 
 function splitIntoBatches<Command, Reply>(
@@ -138,8 +141,9 @@ async function sendBatch<Command, Reply>(
       call.scope.timeoutMaxMs ?? Number.POSITIVE_INFINITY,
       call.scope.deadline.remainingMs(),
     );
-    const timeoutMs = link.resolveTimeout({ timeoutMs: call.scope.timeoutMs, timeoutMaxMs });
-    const { failsOpen } = call.scope;
+    const { deadline, failsOpen } = call.scope;
+    const baseMs = link.outage.readTimeoutMs(deadline) ?? call.scope.timeoutMs;
+    const timeoutMs = link.resolveTimeout({ timeoutMs: baseMs, timeoutMaxMs });
     if (typeof timeoutMs === "number") calls.push({ call, timeoutMs, timeoutMaxMs, failsOpen });
     else call.reject(timeoutMs);
   }

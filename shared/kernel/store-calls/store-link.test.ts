@@ -3,15 +3,13 @@ import { deadlineAfter, STALLED_MS_MAX } from "../deadline.ts";
 import type { UpstreamError } from "../errors.ts";
 import { failure } from "../test/manual-clock.ts";
 import { virtualTime } from "../test/virtual-time.ts";
-import { breaker } from "./circuit-breaker.ts";
 import { type StoreRequest, storeLink, type Timeouts } from "./store-link.ts";
 
 const NEVER = 1e9;
 
 function setUp() {
   const { clock, after, sleep, advance, stall } = virtualTime();
-  const guard = breaker();
-  const link = storeLink({ dependency: "redis", clock, breaker: guard });
+  const link = storeLink({ dependency: "redis", clock });
   const signals: (AbortSignal | null)[] = [];
   /** Resolves to how the request ended, and after how many milliseconds. */
   const start = async (
@@ -23,7 +21,7 @@ function setUp() {
       .request({
         timeoutMs: 300,
         timeoutMaxMs: 5_000,
-        deadlines: [],
+        deadlines: [deadlineAfter(clock, 5_000)],
         ...timeouts,
         after,
         async send(signal) {
@@ -47,7 +45,7 @@ function setUp() {
     await advance(5_000);
     return await Promise.all(requests);
   };
-  return { guard, signals, start, series, advance, stall, link, clock };
+  return { signals, start, series, advance, stall, link, clock };
 }
 
 describe("a request to a store", () => {
@@ -55,13 +53,10 @@ describe("a request to a store", () => {
     expect(await setUp().series(20, 400, 350)).toEqual(Array(20).fill("ok 350"));
   });
 
-  it("times out quickly on a nearby store, and then stops calling it", async ({ expect }) => {
+  it("times out quickly on a nearby store, however often it has hung", async ({ expect }) => {
     const { series } = setUp();
     await series(3, 10, 2);
-    expect(await series(6, 300, NEVER)).toEqual([
-      ...Array(5).fill("timeout 300"),
-      "circuit_open 0",
-    ]);
+    expect(await series(6, 300, NEVER)).toEqual(Array(6).fill("timeout 300"));
   });
 
   it("learns from a late response that a store has become slower", async ({ expect }) => {
@@ -70,14 +65,10 @@ describe("a request to a store", () => {
     expect(await series(3, 1_000, 900)).toEqual(["timeout 300", "ok 900", "ok 900"]);
   });
 
-  it("does not open the breaker when its caller waits less than the store needs", async ({
-    expect,
-  }) => {
-    const { series } = setUp();
-    await series(3, 1_000, 400);
-    expect(await series(8, 300, NEVER, { timeoutMaxMs: 300 })).toEqual(
-      Array(8).fill("timeout 300"),
-    );
+  it.for([[299, "up"], [300, "hanging"]] as const)("that times out after %i ms leaves the store %s", async ([timeoutMaxMs, state], { expect }) => {
+    const { start, advance, link } = setUp();
+    for (let i = 0; i < 5; i += 1) await Promise.all([start(NEVER, { timeoutMaxMs }), advance(300)]);
+    expect(link.outage.state()).toBe(state);
   });
 
   it("does not count the time in which it waits for a connection", async ({ expect }) => {

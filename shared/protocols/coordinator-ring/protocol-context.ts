@@ -65,6 +65,8 @@ export interface RingClient {
    * invalid. Defaults to false.
    */
   readonly isUsedUp?: (node: string) => boolean;
+  /** Whether the node hangs, so that it gets a write only if the others are not enough. Defaults to false. */
+  readonly isSkippable?: (node: string) => boolean;
   /** Whether too many of these nodes were already down when the call began. Defaults to false. */
   readonly isQuorumDown?: (configuration: Configuration) => boolean;
   /**

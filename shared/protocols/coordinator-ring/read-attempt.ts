@@ -145,6 +145,9 @@ async function queryForAgreement(
     return agreement(replies);
   };
   const followers = nodesOf(configuration).slice(1);
+  // In a known outage, query all nodes at once, so that the waits do not add up.
+  if (!isOfLeader && client.isQuorumDown?.(configuration))
+    return await request([leader, ...followers], true);
   if (!isOfLeader && client.map.isDoubtful(leader)) {
     const agreement = await request(followers, true);
     return agreement.kind === "too_few" ? await request([leader], true) : agreement;

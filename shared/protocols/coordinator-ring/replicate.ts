@@ -5,6 +5,8 @@ import type { RecordsRequest, RingNodes, TrimRequest } from "./node-interface.ts
 import { collectReplies, type RingClient, sendWithSkewRetry } from "./protocol-context.ts";
 import { newestEpoch } from "./read-quorum.ts";
 
+type Replies = ReadonlyMap<string, { readonly kind: string }>;
+
 /**
  * Replicates the leader's records to the other nodes. Returns as soon as a quorum has them, and slower nodes receive
  * them later. After `too_few`, some nodes may have the records, and all of them may still receive them.
@@ -20,24 +22,23 @@ export async function replicate(
 > {
   const { partition, expiresAtMs } = request;
   const [leader, ...others] = nodesOf(configuration);
-  const isHeld = (replies: ReadonlyMap<string, { readonly kind: string }>) =>
+  const isHeld = (replies: Replies) =>
     hasQuorum(configuration, (node) => node === leader || replies.get(node)?.kind === "held");
-  const replies = await collectReplies(
-    client,
-    { partition, nodes: others, failure: "behind" },
-    async (node) => {
-      const reply = await sendWithSkewRetry(client.attempts, expiresAtMs, (expiresAtMs) =>
-        client.nodes.accept(node, {
-          ...request,
-          minEpoch: minEpochOf(configuration, node),
-          expiresAtMs,
-        }),
-      );
-      if (reply.kind === "forked") client.map.reportRollback(partition, configuration);
-      return reply;
-    },
-    (replies) => isHeld(replies) || newestEpoch(replies) > 0,
-  );
+  const isDecided = (replies: Replies) => isHeld(replies) || newestEpoch(replies) > 0;
+  const send = async (node: string) => {
+    const minEpoch = minEpochOf(configuration, node);
+    const reply = await sendWithSkewRetry(client.attempts, expiresAtMs, (expiresAtMs) =>
+      client.nodes.accept(node, { ...request, minEpoch, expiresAtMs }),
+    );
+    if (reply.kind === "forked") client.map.reportRollback(partition, configuration);
+    return reply;
+  };
+  const sendTo = (nodes: readonly string[]) =>
+    collectReplies(client, { partition, nodes, failure: "behind" }, send, isDecided);
+  const skipped = others.filter((node) => client.isSkippable?.(node));
+  let replies = await sendTo(others.filter((node) => !skipped.includes(node)));
+  if (!isDecided(replies)) replies = new Map([...replies, ...(await sendTo(skipped))]);
+  else for (const node of skipped) client.map.reportFailure(partition, node, "behind");
   const epoch = newestEpoch(replies);
   if (epoch > 0) return { kind: "stale", epoch };
   if (!isHeld(replies)) return { kind: "too_few" };

@@ -18,6 +18,8 @@ export interface Quorum {
   readonly attempts: Attempts;
   readonly after: After;
   readonly peers: VoterHealth;
+  /** Whether the voter hangs, so that it is queried only if the others are not enough. Defaults to false. */
+  readonly isSkippable?: (voter: string) => boolean;
   /** Called with the id of a voter that has lost its data. */
   readonly onDataLost: (voter: string) => void;
   /** Called with the id of a voter that responds again after a long outage. */
@@ -72,6 +74,7 @@ class Poll<Result extends { readonly kind: string }, Decision> {
   readonly #resolve: (polled: PollResult<Result, Decision>) => void;
   readonly #reject: (error: unknown) => void;
   readonly #order: readonly Voter[];
+  readonly #firstCount: number;
   readonly #calls: Promise<void>[] = [];
   readonly #replies: VoterReply<Result>[] = [];
   #evaluation: Evaluation<Decision> | null = null;
@@ -90,12 +93,15 @@ class Poll<Result extends { readonly kind: string }, Decision> {
     this.#reject = reject;
     const { voters, peers, attempts } = quorum;
     const { clock, random } = attempts;
-    this.#order = query.first < voters.length ? peers.inOrder(voters, clock(), random) : voters;
+    const order = query.first < voters.length ? peers.inOrder(voters, clock(), random) : voters;
+    const hanging = order.length > 1 && order.find(({ id }) => quorum.isSkippable?.(id));
+    this.#order = hanging ? [...order.filter((voter) => voter !== hanging), hanging] : order;
+    this.#firstCount = hanging ? Math.min(query.first, order.length - 1) : query.first;
   }
 
   begin(): void {
-    for (const voter of this.#order.slice(0, this.#query.first)) this.#send(voter);
-    if (this.#query.first === 1 && this.#nextVoter !== undefined) this.#startHedgeTimer();
+    for (const voter of this.#order.slice(0, this.#firstCount)) this.#send(voter);
+    if (this.#firstCount === 1 && this.#nextVoter !== undefined) this.#startHedgeTimer();
   }
 
   get #nextVoter(): Voter | undefined {

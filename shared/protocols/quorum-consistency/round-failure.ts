@@ -74,7 +74,7 @@ export function toRoundFailure(replies: readonly VoterReply<AnyResult>[]): Round
   let [unavailableCount, timeoutCount, rejected, foreign, expired] = [0, 0, 0, 0, 0];
   for (const { result, error } of replies) {
     if (error !== null && isNonRetryable(error)) rejected += 1;
-    if (error?.fault === "timeout") timeoutCount += 1;
+    if (error?.fault === "timeout" && !isNonRetryable(error)) timeoutCount += 1;
     if (result === null || result.kind === "empty") unavailableCount += 1;
     else if (result.kind === "foreign") foreign += 1;
     else if (result.kind === "expired") expired += 1;

@@ -202,7 +202,9 @@ export async function accept(
     };
   }
   const missed = all.then((replies) =>
-    replies.filter(({ result }) => result?.kind !== "accepted").map(({ voter }) => voter),
+    voters.filter(
+      (voter) => replies.find((reply) => reply.voter === voter)?.result?.kind !== "accepted",
+    ),
   );
   return { ...decision, missed };
 }

@@ -79,26 +79,24 @@ it.for([
 ] as const)("a probe finds that an object is back, given %s", async ([, bindings]) => {
   let nowMs = Date.now();
   const clock = () => nowMs;
-  const scope = {
+  const scope = () => ({
     traffic: storeTraffic(clock),
     deadline: deadlineAfter(clock, 60_000),
     after,
     clock,
-  };
+  });
   const object = {
     of: objectBinding("SSTABLE_STORE"),
     objects: createObjectLookup(bindings),
     name: newName(),
   };
   const call = (invoke: () => Promise<string>) =>
-    callNamedObject(scope, object, { outcome: "unknown", timeoutMs: 500 }, invoke).catch(
+    callNamedObject(scope(), object, { outcome: "unknown", timeoutMs: 500 }, invoke).catch(
       (error) => error.storeCode,
     );
-  for (const pauseMs of [2_000, 2_500, 500]) {
+  for (const pauseMs of [4_000, 1_000]) {
     await call(() => Promise.reject(new Error("Network connection lost.")));
     nowMs += pauseMs;
   }
-  expect(await call(async () => "served")).toBe("STORE_DOWN");
-  nowMs += 1_000;
-  await expect.poll(() => call(async () => "served")).toBe("served");
+  expect(await call(async () => "served")).toBe("served");
 });

@@ -256,7 +256,7 @@ describe("a delivery to consumers()", () => {
   });
 });
 
-// Last, because it opens the circuit breaker.
+// Last, because the isolate remembers the outage.
 describe("while Redis does not respond", () => {
   it("a write has one span for all its attempts, with their combined outcome", async () => {
     await visit("/submit");
