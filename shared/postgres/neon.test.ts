@@ -237,7 +237,9 @@ describe("the Neon adapter", () => {
     expect(stores.http.counters().requests).toBe(before);
   });
 
-  it("probes a dead database, and serves the first call after it has returned", async ({ expect }) => {
+  it("probes a dead database, and serves the first call after it has returned", async ({
+    expect,
+  }) => {
     let nowMs = 0;
     const { port, portFor, outage } = connect({ clock: () => nowMs });
     inject({ kind: "drop-request", count: 3 });

@@ -65,11 +65,18 @@ describe("a request to a store", () => {
     expect(await series(3, 1_000, 900)).toEqual(["timeout 300", "ok 900", "ok 900"]);
   });
 
-  it.for([[299, "up"], [300, "hanging"]] as const)("that times out after %i ms leaves the store %s", async ([timeoutMaxMs, state], { expect }) => {
-    const { start, advance, link } = setUp();
-    for (let i = 0; i < 5; i += 1) await Promise.all([start(NEVER, { timeoutMaxMs }), advance(300)]);
-    expect(link.outage.state()).toBe(state);
-  });
+  it.for([
+    [299, "up"],
+    [300, "hanging"],
+  ] as const)(
+    "that times out after %i ms leaves the store %s",
+    async ([timeoutMaxMs, state], { expect }) => {
+      const { start, advance, link } = setUp();
+      for (let i = 0; i < 5; i += 1)
+        await Promise.all([start(NEVER, { timeoutMaxMs }), advance(300)]);
+      expect(link.outage.state()).toBe(state);
+    },
+  );
 
   it("does not count the time in which it waits for a connection", async ({ expect }) => {
     const { series, start, advance } = setUp();

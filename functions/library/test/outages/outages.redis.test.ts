@@ -6,64 +6,60 @@ import { readFileSync } from "node:fs";
 import { describe, expect, it, vi } from "vitest";
 import { sleep } from "../../../../shared/kernel/time.ts";
 import * as waitUntil from "../../../runtime/wait-until.ts";
+import type { Kv } from "../../index.ts";
 import { POLICY, Site, type State, type Store } from "./site.ts";
 
 type Call = (site: Site) => Promise<unknown>;
 
 const TRANSPORTS = ["library", "HTTP client"] as const;
 const REQUESTS_MAX = 20;
+/** The timeout of a read in a known hang, if the store has never responded. */
+const READ_MS_MAX = 1_200;
 
 const send: Call = ({ kv }) => kv.topic("views").send(1);
 const visit: Call = (site) => site.visit("/session");
 const setItem: Call = ({ kv }) => kv.items.set("a", 1);
+const top: Call = ({ kv }) => kv.leaderboard("a", { mode: "best" }).top();
+const tryLock: Call = ({ kv }) => kv.lock("a", () => {}, { waitMs: 0 });
 const load: Call = ({ kv }) => kv.cached("a", () => 1);
 const checkOrFail: Call = ({ kv }) => {
   const { name, ...policy } = POLICY;
   return kv.rateLimit(name, { ...policy, onError: "closed" }).check("ann");
 };
 
+const valueCalls = (
+  of: (kv: Kv) => Pick<Kv["items"], "get" | "set">,
+): readonly [Call[], Call[]] => [[({ kv }) => of(kv).get("a")], [({ kv }) => of(kv).set("a", 1)]];
+
 /** The calls behind each row of the table in `docs/concepts.md`. */
-const ROWS: readonly (readonly [label: string, store: Store, ...calls: Call[]])[] = [
-  ["`rateLimit()` that fails open", "redis", (site) => site.visit("/limited")],
-  ["`session()`", "redis", visit],
-  ["`kv.cached`", "redis", load],
-  ["`kv.items.get` without Redis", "redis", ({ kv }) => kv.items.get("a")],
-  ["Other reads from Redis", "redis", ({ kv }) => kv.leaderboard("a").top()],
-  ["Writes to Redis", "redis", send, ({ kv }) => kv.forget("a")],
-  ["`kv.items` without Postgres", "postgres", ({ kv }) => kv.items.get("a"), setItem],
-  [
-    "`kv.shards` without the primary",
-    "shard",
-    ({ kv }) => kv.shards.get("a"),
-    ({ kv }) => kv.shards.set("a", 1),
-  ],
+const ROWS: readonly (readonly [label: string, store: Store, reads: Call[], writes: Call[]])[] = [
+  ["`rateLimit()` that fails open", "redis", [(site) => site.visit("/limited")], []],
+  ["`session()`", "redis", [visit], []],
+  ["`kv.cached`", "redis", [load], []],
+  ["`kv.items.get` without Redis", "redis", [({ kv }) => kv.items.get("a")], []],
+  ["Other reads from Redis", "redis", [({ kv }) => kv.leaderboard("a").top()], []],
+  ["Writes to Redis", "redis", [], [send, ({ kv }) => kv.forget("a")]],
+  ["`kv.items` without Postgres", "postgres", ...valueCalls((kv) => kv.items)],
+  ["`kv.shards` without the primary", "shard", ...valueCalls((kv) => kv.shards)],
   [
     "`kv.ring` without its nodes",
     "node",
-    ({ kv }) => kv.ring.get("a"),
-    ({ kv }) => kv.ring.set("a", 1),
-    async ({ kv }) => await kv.ring.list(),
+    [({ kv }) => kv.ring.get("a"), async ({ kv }) => await kv.ring.list()],
+    [({ kv }) => kv.ring.set("a", 1)],
   ],
-  [
-    "`kv.quorum` without its nodes",
-    "node",
-    ({ kv }) => kv.quorum.get("a"),
-    ({ kv }) => kv.quorum.set("a", 1),
-  ],
-  [
-    "`kv.store` without its Durable Object",
-    "object",
-    ({ kv }) => kv.store("a").get("a"),
-    ({ kv }) => kv.store("a").set("a", 1),
-  ],
+  ["`kv.quorum` without its nodes", "node", ...valueCalls((kv) => kv.quorum)],
+  ["`kv.store` without its Durable Object", "object", ...valueCalls((kv) => kv.store("a"))],
 ];
 
 const PAGE = readFileSync(new URL("../../../../docs/concepts.md", import.meta.url), "utf8");
 
-/** Lets the isolate see more than five seconds of failures, and then waits until all its calls have ended. */
-async function learnOfOutage(site: Site, call: Call): Promise<void> {
-  await site.keepCalling(() => call(site), 7_000);
-  await site.measure(() => sleep(12_000));
+/** Repeats the call until the isolate has seen ten seconds of failures, of which `seenMs` have passed. */
+async function learnOfOutage(site: Site, call: Call, seenMs = 0): Promise<void> {
+  for (const endMs = Date.now() + 10_000 - seenMs; ; ) {
+    await site.measure(() => sleep(2_000));
+    if (Date.now() >= endMs) return;
+    await site.measure(() => call(site));
+  }
 }
 
 describe.each(TRANSPORTS)("the %s", (transport) => {
@@ -80,20 +76,27 @@ describe.each(TRANSPORTS)("the %s", (transport) => {
     return site.measure(() => call(site));
   }
 
-  it.for(ROWS)("behaves as documented: %s", async ([label, store, ...calls]) => {
+  it.for(ROWS)("behaves as documented: %s", async ([label, store, reads, writes]) => {
     const row = PAGE.split("\n").find((line) => line.startsWith(`| ${label} |`)) ?? "";
     const [, gets = ""] = row.split(" | ");
     const cells: string[] = [];
     for (const state of ["dead", "hanging"] as const) {
       let [ms, requests] = [0, 0];
-      for (const call of calls) {
+      for (const call of [...reads, ...writes]) {
         const site = await brokenSite(store, state);
         const cold = await site.measure(() => call(site));
         [ms, requests] = [Math.max(ms, cold.ms), Math.max(requests, cold.requests)];
-        await learnOfOutage(site, call);
+        await learnOfOutage(site, call, cold.ms);
         const known = await site.measure(() => call(site));
-        expect.soft(known.ms).toBeLessThanOrEqual(state === "dead" ? 0 : 400);
+        if (state === "hanging" && writes.includes(call)) {
+          expect.soft(known.ms).toBeGreaterThan(8_500);
+          expect.soft(known.error).not.toHaveProperty("problem.storeDown");
+          continue;
+        }
+        expect.soft(known.ms).toBeLessThanOrEqual(state === "dead" ? 0 : READ_MS_MAX);
         expect.soft(known.requests).toBe(1);
+        if (gets.startsWith("`"))
+          expect.soft(known.error).toHaveProperty("problem.storeDown", true);
         if (known.result === "ok") expect.soft(gets).toMatch(/^The /);
         else expect.soft(gets).toContain(known.result);
         expect.soft([known.result, ...(known.error ? ["deadline"] : [])]).toContain(cold.result);
@@ -104,12 +107,44 @@ describe.each(TRANSPORTS)("the %s", (transport) => {
     expect(`| ${label} | ${gets} | ${cells.join(" | ")} |`).toBe(row);
   });
 
-  it("fails a write at once in a known outage, without a request unless a probe is due", async () => {
-    const site = await brokenSite("redis", "hanging");
-    await site.measure(() => send(site));
+  it("fails a write in a known outage as soon as its own probe is dropped", async () => {
+    const site = await brokenSite("redis", "dead");
     await site.measure(() => send(site));
     const error = { retryable: true, outcome: "not_applied", problem: { storeDown: true } };
-    expect(await site.measure(() => send(site))).toMatchObject({ ms: 0, requests: 0, error });
+    for (let n = 0; n < 2; n += 1)
+      expect(await site.measure(() => send(site))).toMatchObject({ ms: 0, requests: 1, error });
+  });
+
+  it("tells a read from a write in a known hang, although they share a request", async () => {
+    const site = await brokenSite("redis", "up");
+    await site.measure(() => Promise.all([top(site), send(site)]));
+    site.states.redis = "hanging";
+    await learnOfOutage(site, send);
+    const sent = send(site);
+    expect(await site.measure(() => top(site))).toMatchObject({ ms: 1_000 });
+    expect(await rideOut(site, () => sent, 4_000)).toMatchObject({ result: "ok" });
+  });
+
+  it.for(["redis", "object"] as const)(
+    "bounds the calls of a lock that does not wait, given a dead %s",
+    async (store) => {
+      const site = await brokenSite(store, "dead");
+      expect((await site.measure(() => tryLock(site))).ms).toBeLessThanOrEqual(10_000);
+      expect(site.lockCalls).toBeLessThanOrEqual(REQUESTS_MAX);
+      site.lockCalls = 0;
+      const { ms, error } = await site.measure(() => tryLock(site));
+      expect(error).toHaveProperty("problem.storeDown", true);
+      expect([ms <= 100, site.lockCalls]).toEqual([true, 1]);
+      site.states[store] = "up";
+      expect(await site.measure(() => tryLock(site))).toMatchObject({ result: "ok" });
+    },
+  );
+
+  it("lets a waiter for a lock ride out a known outage", async () => {
+    const site = await brokenSite("redis", "dead");
+    await learnOfOutage(site, tryLock);
+    const wait: Call = ({ kv }) => kv.lock("a", () => {}, { waitMs: 5_000 });
+    expect(await rideOut(site, wait, 3_000)).toMatchObject({ result: "ok" });
   });
 
   it("fails open at once in a known outage, although the policy is not stored yet", async () => {
@@ -166,11 +201,10 @@ describe.each(TRANSPORTS)("the %s", (transport) => {
     expect(await site.measure(overlapping)).toMatchObject({ result: "ok" });
   });
 
-  it("forgets an outage after a minute, so that a sleeping Postgres has time to wake", async () => {
+  it("gives a sleeping Postgres time to wake after an outage", async () => {
     const site = await brokenSite("postgres", "dead");
     await learnOfOutage(site, setItem);
-    await site.measure(() => sleep(60_000));
-    site.states.postgres = { delayMs: 500 };
+    site.states.postgres = { delayMs: 1_000 };
     expect(await site.measure(() => setItem(site))).toMatchObject({ result: "ok" });
   });
 
@@ -210,7 +244,6 @@ describe("a quiet isolate", () => {
   const path = { space: "main", name: "a" };
 
   it.for<readonly [string, Store, Call]>([
-    ["a limiter that fails closed", "redis", checkOrFail],
     ["ring.get", "node", ({ kv }) => kv.ring.get("a")],
     ["ring.getMany", "node", ({ kv }) => kv.ring.getMany([..."abcdefghijklmnopqrst"])],
     [
@@ -218,14 +251,36 @@ describe("a quiet isolate", () => {
       "object",
       ({ kv }) => kv.request("GET /distributed-lock/{space}/locks/{name}", { path }),
     ],
-  ])("fails fast after one call has hung: %s", async ([, store, call]) => {
+  ])("gives up on a read after one timeout in a known hang: %s", async ([, store, call]) => {
     const site = new Site();
     site.states[store] = "hanging";
     expect((await site.measure(() => call(site))).ms).toBeGreaterThan(5_000);
+    await learnOfOutage(site, call, 5_000);
     for (const pauseMs of [0, 3_000]) {
       await site.measure(() => sleep(pauseMs));
-      expect((await site.measure(() => call(site))).ms).toBeLessThanOrEqual(400);
+      expect((await site.measure(() => call(site))).ms).toBeLessThanOrEqual(READ_MS_MAX);
     }
+  });
+
+  it("lets a limiter that fails closed wait for a slow store after a hang", async () => {
+    const site = new Site();
+    await site.measure(() => checkOrFail(site));
+    site.states.redis = "hanging";
+    await learnOfOutage(site, checkOrFail);
+    site.states.redis = { delayMs: 3_300 };
+    expect(await site.measure(() => checkOrFail(site))).toMatchObject({ result: "ok" });
+  });
+
+  it("learns from a read's late response that a hanging store is only slow", async () => {
+    const site = new Site();
+    await site.measure(() => top(site));
+    site.states.redis = "hanging";
+    await site.measure(() => send(site));
+    site.states.redis = { delayMs: 3_300 };
+    expect(await site.measure(() => top(site))).toMatchObject({ result: "redis_unavailable" });
+    await site.measure(() => sleep(2_500));
+    site.states.redis = { delayMs: 1_500 };
+    expect(await site.measure(() => top(site))).toMatchObject({ result: "ok" });
   });
 
   it("serves the calls that follow one lost request", async () => {
@@ -274,7 +329,8 @@ describe("a store that returns with slow responses", () => {
 
   it.for(ROWS.slice(1))(
     "can respond after the timeout, because the request stays alive: %s",
-    async ([, store, call]) => {
+    async ([, store, reads, writes]) => {
+      const [call] = [...reads, ...writes];
       const site = new Site();
       const keepAliveFor = vi.spyOn(waitUntil, "keepAliveFor");
       await site.signIn();
@@ -303,4 +359,18 @@ it.for<readonly [string, Store, Call]>([
   const keptWork = () => Promise.all(keepAlive.mock.calls.map(([work]) => work));
   const { ms } = await site.measure(() => sleep(1).then(keptWork));
   expect(ms).toBeGreaterThan(2_000);
+});
+
+it.for<readonly [Store, Call]>([
+  ["redis", send],
+  ["node", ({ kv }) => kv.quorum.get("a")],
+])("logs a few lines, and counts the rest, while the %s is dead", async ([store, call]) => {
+  const site = new Site();
+  site.states[store] = "dead";
+  await learnOfOutage(site, call);
+  const log = vi.mocked(console.error).mockClear();
+  for (let n = 0; n < 20; n += 1) await site.measure(() => call(site));
+  expect(log.mock.calls.length).toBeLessThanOrEqual(5);
+  await learnOfOutage(site, call, -2_000);
+  expect(log.mock.calls.join()).toMatch(/"skipped":\d\d/);
 });

@@ -3,21 +3,42 @@
  * An app in a cold isolate, on fake timers, whose connections to its stores can be broken. Requests that get through
  * reach the real Redis and Postgres, and the clock stands still until they return.
  */
+import { AsyncLocalStorage } from "node:async_hooks";
 import { setImmediate } from "node:timers/promises";
 import { Hono } from "hono";
 import { inject, onTestFinished, vi } from "vitest";
+import { objectStores } from "../../../../durable-objects/redis-stores.ts";
+import { memorySql } from "../../../../local/testing/memory-sql.ts";
 import { createClient } from "../../../../shared/client/index.ts";
 import { asRecord } from "../../../../shared/kernel/as-record.ts";
+import { deadlineAfter } from "../../../../shared/kernel/deadline.ts";
+import { once } from "../../../../shared/kernel/once.ts";
+import {
+  type StoreTraffic,
+  storeTraffic,
+} from "../../../../shared/kernel/store-calls/store-traffic.ts";
 import { sleep } from "../../../../shared/kernel/time.ts";
+import { sqlOverHttp } from "../../../../shared/postgres/sql-over-http.ts";
 import { PARTITIONS } from "../../../../shared/protocols/coordinator-ring/partition.ts";
+import { spaceKeys } from "../../../../shared/protocols/distributed-lock/redis-keys.ts";
 import { SLOTS } from "../../../../shared/protocols/sharding-replica/shard-map.ts";
+import type { RedisPort } from "../../../../shared/redis/port.ts";
 import { createApp } from "../../../app.ts";
+import { spaceOn } from "../../../distributed-lock/test/redis-space.ts";
 import { rateLimit } from "../../../rate-limiting/middleware.ts";
 import { depsFor } from "../../../runtime/deps.ts";
+import { findWaitUntil } from "../../../runtime/wait-until.ts";
 import { session, signInOrThrow } from "../../../session-store/index.ts";
 import { type Kv, patterns } from "../../index.ts";
 
-export type Store = "redis" | "postgres" | "node" | "shard" | "object";
+export type Store =
+  | "redis"
+  | "postgres"
+  | "node"
+  | `node-${string}`
+  | "shard"
+  | "replica"
+  | "object";
 export type State =
   | "up"
   | "dead"
@@ -34,6 +55,13 @@ export const POLICY = {
   onError: "open",
 } as const;
 
+// Both import a module on first use, and the fake clock would race ahead in the meantime.
+await findWaitUntil();
+await sqlOverHttp(`${inject("workerBindings")["DATABASE_URL"]}`)(
+  [{ text: "SELECT 1", parameters: [] }],
+  null,
+);
+
 const realFetch = globalThis.fetch;
 const service = createApp(depsFor);
 const CONTEXT = { waitUntil() {}, passThroughOnException() {}, props: {} };
@@ -47,12 +75,22 @@ const SHARD_MAP = {
   since: Array(SLOTS).fill(1),
 };
 
+export const binding = (stub: object) => ({ getByName: () => stub });
+
+/** The six connections of the current request. Outside `inRequest`, there is no limit. */
+const connections = new AsyncLocalStorage<StoreTraffic>();
+
+const whenConnected = <Reply>(send: () => Promise<Reply>) =>
+  connections.getStore()?.run("redis", send) ?? send();
+
 export class Site {
+  /** Calls to the lock's object, whatever its state. */
+  lockCalls = 0;
   readonly states: Partial<Record<Store, State>> = {};
   readonly kv: Kv;
   readonly #requests = new Map<string, number>();
   readonly #inTransit = new Set<Promise<unknown>>();
-  readonly #env = this.#createEnv();
+  readonly #env;
   readonly #app = new Hono()
     .get("/sign-in", session({ optional: true }), async (c) => {
       await signInOrThrow(c, { userId: "ann" });
@@ -62,7 +100,12 @@ export class Site {
     .get("/limited", rateLimit({ policies: [POLICY] }), (c) => c.text("ok"));
   #cookie = "";
 
-  constructor(transport: Transport = "library", options: { deadlineMs?: number } = {}) {
+  constructor(
+    transport: Transport = "library",
+    options: { deadlineMs?: number } = {},
+    bindings: object = {},
+  ) {
+    this.#env = { ...this.#createEnv(), ...bindings };
     // Drops the timers of an earlier site in the same test.
     vi.useRealTimers();
     vi.useFakeTimers({ toFake: ["Date", "performance", "setTimeout", "clearTimeout"] });
@@ -70,7 +113,9 @@ export class Site {
     vi.spyOn(Math, "random").mockReturnValue(0);
     for (const level of ["log", "warn", "error"] as const)
       vi.spyOn(console, level).mockReturnValue();
-    vi.stubGlobal("fetch", (url: string, init: RequestInit) => this.#fetch(new URL(url), init));
+    vi.stubGlobal("fetch", (url: string, init: RequestInit) =>
+      whenConnected(() => this.#fetch(new URL(url), init)),
+    );
     onTestFinished(() => {
       vi.useRealTimers();
       vi.restoreAllMocks();
@@ -99,6 +144,15 @@ export class Site {
     if (!ok) throw Object.assign(new Error("The page failed"), { code: `${status}` });
   }
 
+  inRequest<Result>(work: () => Promise<Result>): Promise<Result> {
+    return connections.run(storeTraffic(Date.now), work);
+  }
+
+  /** A request of the app's own to a slow API. */
+  fetchElsewhere(ms: number): Promise<void> {
+    return whenConnected(() => sleep(ms));
+  }
+
   /** Runs the clock until the call ends. `requests` is the most that any broken database or object has received. */
   async measure(call: () => Promise<unknown>) {
     this.#requests.clear();
@@ -118,7 +172,6 @@ export class Site {
     );
     for (;;) {
       await setImmediate();
-      await vi.dynamicImportSettled();
       if (this.#inTransit.size > 0) await Promise.allSettled(this.#inTransit);
       else if (ended) return ended;
       else vi.advanceTimersToNextTimer();
@@ -136,7 +189,6 @@ export class Site {
   #createEnv() {
     const { url, token } = inject("redis");
     const database = (name: string) => ({ url: `${url}/~${name}`, token });
-    const binding = (stub: object) => ({ getByName: () => stub });
     const unreachable = () => this.#connect("object", "object");
     return {
       ...inject("workerBindings"),
@@ -145,24 +197,53 @@ export class Site {
       REDIS_NODES: JSON.stringify(
         [..."abc"].map((id) => ({ id, role: "voter", ...database(`node-${id}`) })),
       ),
-      REDIS_SHARDS: JSON.stringify([{ id: "s", primary: database("shard"), replicas: [] }]),
+      REDIS_SHARDS: JSON.stringify([
+        { id: "s", primary: database("shard"), replicas: [{ id: "r", ...database("replica") }] },
+      ]),
       RING_COORDINATOR: binding({ map: async () => RING_MAP, complain: async () => {} }),
       SHARD_DIRECTORY: binding({ map: async () => ({ kind: "map", map: SHARD_MAP }) }),
-      LOCK_SERVER: binding(new Proxy({}, { get: () => unreachable })),
+      LOCK_SERVER: binding(this.#createLockServer()),
       SSTABLE_STORE: binding(new Proxy({}, { get: () => unreachable })),
     };
   }
 
-  async #connect(store: Store, name: string): Promise<State> {
-    const state = this.states[store] ?? "up";
+  /** A real lock space, with its own connections to the main Redis. */
+  #createLockServer(): object {
+    const getStub = once((): object => {
+      const { redisNamed } = objectStores(this.#env, Date.now);
+      const redis = () => redisNamed("redis", deadlineAfter(Date.now, 1_200));
+      const port: RedisPort = {
+        command: (...given) => redis().command(...given),
+        script: (...given) => redis().script(...given),
+      };
+      const keys = spaceKeys({ instance: crypto.randomUUID(), tenant: "main", space: "main" });
+      return spaceOn(memorySql(), [{ port, keys }]).stub;
+    });
+    const get =
+      (_: object, method: string) =>
+      (...given: unknown[]) =>
+        whenConnected(async () => {
+          this.lockCalls += 1;
+          await this.#connect("object", "object");
+          return await connections.exit(() => Reflect.get(getStub(), method)(...given));
+        });
+    return new Proxy({}, { get });
+  }
+
+  async #connect(store: string, name: string, signal?: AbortSignal | null): Promise<State> {
+    signal?.throwIfAborted();
+    const state = this.states[name as Store] ?? this.states[store as Store] ?? "up";
     if (state !== "up") this.#requests.set(name, (this.#requests.get(name) ?? 0) + 1);
     if (state === "dead") throw new Error("Network connection lost.");
-    return state === "hanging" ? await new Promise(() => {}) : state;
+    if (state !== "hanging") return state;
+    return await new Promise((_, reject) =>
+      signal?.addEventListener("abort", () => reject(signal.reason)),
+    );
   }
 
   async #fetch(url: URL, { signal, ...init }: RequestInit): Promise<Response> {
-    const [name = "postgres", store = "postgres"] = /~([a-z]+)[-\w]*/.exec(url.pathname) ?? [];
-    const { error, delayMs } = asRecord(await this.#connect(store as Store, name));
+    const [, name = "postgres", store = "postgres"] = /~(([a-z]+)[-\w]*)/.exec(url.pathname) ?? [];
+    const { error, delayMs } = asRecord(await this.#connect(store, name, signal));
     if (error && url.pathname.endsWith("/pipeline"))
       return Response.json(JSON.parse(`${init.body}`).map(() => ({ error })));
     if (error) return Response.json({ error, message: error, code: error }, { status: 400 });
