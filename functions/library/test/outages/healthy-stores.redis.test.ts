@@ -4,7 +4,6 @@
  */
 import { beforeAll, describe, expect, inject, it } from "vitest";
 import { directRedis } from "../../../../local/testing/direct-stores.ts";
-import { sleep } from "../../../../shared/kernel/time.ts";
 import type { Kv } from "../../index.ts";
 import { prepareCluster } from "./cluster.ts";
 import { Site } from "./site.ts";
