@@ -43,7 +43,7 @@ export interface Problem<Code extends string = string> {
   readonly missingSetting?: string;
   /** With status 503: a store has used up a quota of its plan. */
   readonly overQuota?: boolean;
-  /** With status 503: a store had already been failing for five seconds when the request arrived. */
+  /** With status 503: a store had already been failing for at least five seconds when the request arrived. */
   readonly storeDown?: boolean;
 }
 

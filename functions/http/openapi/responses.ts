@@ -27,7 +27,7 @@ export const ProblemSchema = z
     }),
     storeDown: z.boolean().optional().meta({
       description:
-        "With 503: a store had already been failing for five seconds, so a retry is unlikely to help soon",
+        "With 503: a store had already been failing for at least five seconds, so a retry is unlikely to help soon",
     }),
     neverApplied: z.boolean().optional().meta({
       description:

@@ -251,14 +251,16 @@ describe("a quiet isolate", () => {
       "object",
       ({ kv }) => kv.request("GET /distributed-lock/{space}/locks/{name}", { path }),
     ],
-  ])("gives up on a read after one timeout in a known hang: %s", async ([, store, call]) => {
+  ])("gives up on a read after one timeout in a known hang: %s", async ([name, store, call]) => {
+    // `getMany` falls back to a single read, to find out why its keys failed.
+    const msMax = (name === "ring.getMany" ? 2 : 1) * READ_MS_MAX;
     const site = new Site();
     site.states[store] = "hanging";
     expect((await site.measure(() => call(site))).ms).toBeGreaterThan(5_000);
     await learnOfOutage(site, call, 5_000);
     for (const pauseMs of [0, 3_000]) {
       await site.measure(() => sleep(pauseMs));
-      expect((await site.measure(() => call(site))).ms).toBeLessThanOrEqual(READ_MS_MAX);
+      expect((await site.measure(() => call(site))).ms).toBeLessThanOrEqual(msMax);
     }
   });
 
