@@ -327,7 +327,7 @@ export class LsmStore {
   }
 
   /** @param isFresh measures the database, instead of using its size before the latest write */
-  spaceUsage({ isFresh = false } = {}): SpaceUsage {
+  spaceUsage({ isFresh = false }: { isFresh?: boolean } = {}): SpaceUsage {
     return nearestLimit(this.#headroom.usage(isFresh), this.#state.tableBytes, this.#deps.settings);
   }
 
