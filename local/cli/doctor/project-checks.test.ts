@@ -52,6 +52,9 @@ assets.run_worker_first = ["/api/*"]
       "store variables": expect.stringMatching(/^warning: Set LOCK_STORE/),
       Previews: expect.stringMatching(/^missing: .*\+INSTANCE = "preview"/s),
       "mount routing": expect.stringMatching(/^warning: .*\["\/api\/\*", "\/_kv\/\*"\]/s),
+      "tooling mount": expect.stringMatching(
+        /^warning: add distributedLock, bloomSstable, lineStreams .*import/s,
+      ),
       logs: expect.stringMatching(/^warning: .*\+enabled = true/s),
       monitoring: expect.stringMatching(/^warning: .*--with monitoring/),
       "exported classes": expect.stringMatching(/^missing: .*export \{ SstableStore \}/s),

@@ -7,6 +7,7 @@ import { readSavedSecrets } from "../../stack/supervisor/secrets.ts";
 import { findLocalSecrets } from "../deploy/local-secrets.ts";
 import { readSecretsFile } from "../deploy/secrets-file.ts";
 import { listSecrets } from "../deploy/wrangler.ts";
+import { patternImport, toCamelCase } from "../init/project-files.ts";
 import {
   detectUsage,
   hidesHealthRoutes,
@@ -27,6 +28,7 @@ import {
   usesExampleGuard,
 } from "../project/example-routes.ts";
 import { getOption, optionVariables } from "../project/invocation.ts";
+import { findUnmounted } from "../project/mounted-patterns.ts";
 import {
   hasObject,
   type Project,
@@ -92,7 +94,7 @@ export async function checkProject(
   const gaps: (readonly [subject: string, gap: ConfigIssue | null])[] = [
     ...Object.entries(CONFIG_CHECKS).map(([name, check]) => [name, check(project, needs)] as const),
     ["exported classes", checkExports(project, usage)],
-    ["tooling mount", checkMount(usage)],
+    ["tooling mount", checkMount(usage, files)],
     ["monitoring", checkMonitoring(project, sources)],
     ["syntax", checkSyntax(files)],
     ["sign-in example", checkSignInExample(files)],
@@ -156,12 +158,26 @@ function checkExports(project: Project, { patterns, exportedObjects }: Usage): C
   };
 }
 
-function checkMount({ patterns, hasMount }: Usage): ConfigIssue | null {
-  if (hasMount || patterns.length === 0) return null;
+function checkMount(usage: Usage, files: readonly SourceFile[]): ConfigIssue | null {
+  if (usage.hasMount) return checkMountedPatterns(usage, files);
+  if (usage.patterns.length === 0) return null;
   return {
     isError: false,
     problem: "The Worker has no tooling mount, so it cannot be backed up or smoke tested.",
     fix: 'add app.route("/_kv", tooling({ patterns })) or withTooling, from edge-kv-patterns/tooling',
+  };
+}
+
+function checkMountedPatterns(usage: Usage, files: readonly SourceFile[]): ConfigIssue | null {
+  const missing = findUnmounted(files, usage);
+  if (missing.length === 0) return null;
+  return {
+    isError: false,
+    problem: `The code uses patterns that the tooling mount omits, so backups, the console and the smoke test miss them: ${missing.join(", ")}.`,
+    fix: [
+      `add ${missing.map(toCamelCase).join(", ")} to the mount's patterns:`,
+      ...missing.map(patternImport),
+    ].join("\n"),
   };
 }
 

@@ -660,7 +660,7 @@ describe("a project that init has scaffolded", () => {
     expect(init({ patterns: ["coordinator-ring"], appliesEdits: true }).isComplete).toBe(true);
     expect(read("app/src/index.ts")).toContain('app.route("/", coordinatorRing);');
     expect(read("app/src/index.ts")).toContain("export { RingCoordinator }");
-    expect(read("app/src/tooling.ts")).toContain("distributedLock, coordinatorRing]");
+    expect(read("app/src/tooling.ts")).toContain("bloomSstable, coordinatorRing]");
     expect(manifest().scripts.test).toContain("exec --stores-only");
   });
 

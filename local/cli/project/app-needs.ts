@@ -33,7 +33,7 @@ const libraryCall = (name: string) =>
 
 /** Detects the use of each pattern in code that imports all ten through `patterns`. */
 const USAGE_REGEXES: Readonly<Record<PatternId, RegExp>> = {
-  "bloom-sstable": libraryCall("store"),
+  "bloom-sstable": libraryCall("stores?"),
   "cache-aside": new RegExp(`${call("cached|forget").source}|${property("items").source}`),
   "coordinator-ring": property("ring"),
   "distributed-lock": libraryCall("lock"),
