@@ -24,6 +24,7 @@ import { Revocable } from "./revocable.ts";
 import { dropDamagedRows } from "./rows/damaged-rows.ts";
 import { hasTable, NO_DATABASE, objectSql } from "./rows/sql.ts";
 import { warnIfNearlyFull } from "./size-limit.ts";
+import { runSharedCalls, type SharedCall, type SharedResult } from "./shared-calls.ts";
 import { DEFAULT_SIZES, R2_SIZES } from "./size-settings.ts";
 import { SNAPSHOT_IDLE_MS } from "./snapshots.ts";
 import { collectStats, type StoreStats } from "./stats.ts";
@@ -243,6 +244,11 @@ export class SstableStore extends DurableObject<WorkerEnv> {
    */
   listReversed(query: ListQuery): Promise<OrDamaged<ListResult | null>> {
     return this.list({ ...query, isReversed: true });
+  }
+
+  /** Runs independent calls that share a request. Earlier versions of the object do not have this method. */
+  many(calls: readonly SharedCall[]): Promise<readonly SharedResult[]> {
+    return runSharedCalls(this, calls, after);
   }
 
   flush(): Promise<OrDamaged<void>> {

@@ -17,6 +17,7 @@ import {
   objectBinding,
 } from "../runtime/durable-object-call.ts";
 import { TENANT_PAGE_KEYS, type TenantSource } from "../runtime/tenant-source.ts";
+import { sharingStub } from "./sharing-stub.ts";
 
 export type SstableStoreStub = Pick<
   SstableStore,
@@ -33,6 +34,7 @@ export type SstableStoreStub = Pick<
   | "writeBatchIncrementing"
   | "list"
   | "listReversed"
+  | "many"
   | "flush"
   | "compact"
   | "verify"
@@ -75,7 +77,11 @@ export async function callStore<Result>(
   const scope = { traffic, deadline: attempts.deadline, after };
   const name = objectName(config.instance, ref);
   const object = { of: SSTABLE_STORE, objects: isolate.objects, name };
-  const result = await callNamedObject(scope, object, options, send);
+  // A retry travels alone, in case another call made the shared request fail.
+  const isFirstAttempt = traffic.objectTrips() === 0;
+  const result = await callNamedObject(scope, object, options, (stub) =>
+    send(isFirstAttempt ? sharingStub(stub, object) : stub),
+  );
   if (result.kind === "corrupt") throw new CorruptStore(result);
   return result.answer;
 }
