@@ -5,9 +5,14 @@
  * It comes from `cloudflare:workers`, and that import must be hidden from bundlers. Frameworks bundle routes for Node,
  * where webpack and Vite 7 would fail the build, and Turbopack would replace the import with an error. An app's tests
  * in Node cannot load the module either.
+ *
+ * If the Worker has one of our Durable Object classes, that has imported the module already. Otherwise it is imported
+ * dynamically. `process.getBuiltinModule` is the last resort, for bundlers that break dynamic imports, because reading
+ * `process` makes a Worker load Node's modules in the middle of a request.
  */
 
 import { builtinModule } from "../../shared/client/builtin-module.ts";
+import { registeredRuntime } from "../../shared/config/exported-objects.ts";
 import { shareInTick } from "../../shared/kernel/batching/tick.ts";
 import { sleep } from "../../shared/kernel/time.ts";
 import { warnOnce } from "../../shared/kernel/warnings.ts";
@@ -30,13 +35,13 @@ const sharedImport = /* @__PURE__ */ shareInTick<WorkersModule | undefined>();
 let cachedWaitUntil: WaitUntil | undefined;
 
 /**
- * Keeps the current request alive until `work` has ended. The runtime's function is looked up only here, because loading
- * `process` for it takes a quarter of an isolate's first request, and most calls have no such work.
+ * Keeps the current request alive until `work` has ended. The runtime's function is looked up only here, because
+ * most calls have no such work.
  *
  * @returns a promise if the lookup is still running. Await it before the request can end.
  */
 export function keepAlive(work: Promise<unknown>): Promise<void> | undefined {
-  cachedWaitUntil ??= builtinModule<WorkersModule>(WORKERS_MODULE)?.waitUntil;
+  cachedWaitUntil ??= registeredRuntime.waitUntil;
   if (cachedWaitUntil === undefined) return findWaitUntil().then((waitUntil) => waitUntil(work));
   cachedWaitUntil(work);
   return undefined;
@@ -47,14 +52,13 @@ export function keepAlive(work: Promise<unknown>): Promise<void> | undefined {
  * work continues by itself.
  */
 export async function findWaitUntil(): Promise<WaitUntil> {
-  cachedWaitUntil ??=
-    builtinModule<WorkersModule>(WORKERS_MODULE)?.waitUntil ?? (await importWaitUntil());
+  cachedWaitUntil ??= registeredRuntime.waitUntil ?? (await importWaitUntil());
   return cachedWaitUntil;
 }
 
 async function importWaitUntil(): Promise<WaitUntil> {
-  const waitUntil = (await sharedImport(WORKERS_MODULE, () => tryImport(WORKERS_MODULE)))
-    ?.waitUntil;
+  const imported = await sharedImport(WORKERS_MODULE, () => tryImport(WORKERS_MODULE));
+  const waitUntil = imported?.waitUntil ?? builtinModule<WorkersModule>(WORKERS_MODULE)?.waitUntil;
   if (waitUntil === undefined && "WebSocketPair" in globalThis) {
     warnOnce(
       "edge-kv-patterns cannot load waitUntil from cloudflare:workers, so work after the response may be cancelled: consumers start late, and a lock may stay held until it expires. Add the compatibility flag nodejs_compat.",

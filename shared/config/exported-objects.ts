@@ -14,6 +14,10 @@ const registeredClasses = /* @__PURE__ */ isolateWide(
   () => new Map<string, () => unknown>(),
 );
 
+/** The `waitUntil` of `cloudflare:workers`, if a class has imported that module. */
+export const registeredRuntime: { waitUntil?: (work: Promise<unknown>) => void } =
+  /* @__PURE__ */ isolateWide("workers-runtime@1", () => ({}));
+
 /** @param getExport returns the Worker's export named `className` */
 export function registerClass(className: string, getExport: () => unknown): void {
   registeredClasses.set(className, getExport);
