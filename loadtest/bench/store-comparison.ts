@@ -1,7 +1,8 @@
 /**
  * @module
  * `npm run bench -- --store`: compares `kv.store` with a Durable Object that uses its own key-value storage. Each runs in
- * a workerd of its own, whose CPU time includes the calling Worker and all background work.
+ * a workerd of its own, whose CPU time includes the calling Worker and all background work. To tell the object's
+ * share from the caller's, the calls of `kv.store` are repeated without the library.
  */
 import { mkdtemp, readdir, readFile, rm, stat, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
@@ -24,18 +25,29 @@ const READ_PAUSE_MS = 50;
 /** A workerd that uses at most this much CPU in the window has finished its background work. */
 const IDLE_THRESHOLD = { cpuMs: 20, windowMs: 1_000 };
 
-const CALL_TITLES = {
-  read: "Read a key",
-  miss: "Read a missing key",
-  list: "List 20 keys",
-  write: "Write a key",
-};
+/** `width` calls run at a time. Writes come last, because reads expect the loaded values. */
+const CALLS = [
+  { title: "Read a key", call: "read", width: 1 },
+  { title: "Read a missing key", call: "miss", width: 1 },
+  { title: "Each of 20 parallel reads", call: "read", width: 20 },
+  { title: "List 20 keys", call: "list", width: 1 },
+  { title: "Write a key", call: "write", width: 1 },
+  { title: "Each of 20 parallel writes", call: "write", width: 20 },
+];
+
+interface Calls {
+  readonly keys: number;
+  readonly count: number;
+  readonly width?: number;
+  readonly isDirect?: boolean;
+}
 
 export interface StoreComparison {
   /** A multiple of `BATCH_KEYS`. */
   readonly keys: number;
   /** Measured rounds, after one to warm up. */
   readonly rounds: number;
+  /** A multiple of 20. */
   readonly callsPerRound: number;
   readonly log: (line: string) => void;
   readonly signal: AbortSignal;
@@ -44,7 +56,7 @@ export interface StoreComparison {
 export interface Figure {
   readonly title: string;
   readonly unit: string;
-  /** The measured values: first for `kv.store`, then for the plain Durable Object. */
+  /** The measured values: for `kv.store`, for the plain Durable Object and, for a call, for our object by itself. */
   readonly values: readonly number[];
 }
 
@@ -67,12 +79,13 @@ export async function compareStores(options: StoreComparison): Promise<readonly 
 }
 
 export function comparisonTable(figures: readonly Figure[]): string {
-  const rows = figures.map(({ title, unit, values }) => {
-    const [ours = 0, plain = 0] = values;
-    const cells = values.map((value) => `${Math.round(value).toLocaleString("en")} ${unit}`);
-    return [title, ...cells, (ours / plain).toFixed(1)];
+  const rows = figures.map(({ title, unit, values: [ours = 0, plain = 0, object] }) => {
+    const cell = (value: number) => `${Math.round(value).toLocaleString("en")} ${unit}`;
+    const parts = object === undefined ? ["", ""] : [cell(object), cell(ours - object)];
+    return [title, cell(ours), ...parts, cell(plain), (ours / plain).toFixed(1)];
   });
-  return markdownTable(["", "`kv.store`", "Plain object", "Ratio"], rows, (column) => column > 0);
+  const header = ["", "`kv.store`", "In the object", "In the caller", "Plain object", "Ratio"];
+  return markdownTable(header, rows, (column) => column > 0);
 }
 
 async function measure(
@@ -86,13 +99,17 @@ async function measure(
     loads.push(await load(subject, keys));
   }
   const figures: Figure[] = [];
-  for (const [call, title] of Object.entries(CALL_TITLES)) {
+  for (const { title, call, width } of CALLS) {
     log(`Measuring: ${title}`);
-    const samples = subjects.map((subject) => ({ subject, callUs: [] as number[] }));
+    const samples = [...subjects, ...subjects.slice(0, 1)].map((subject, index) => ({
+      subject,
+      isDirect: index === subjects.length,
+      callUs: [] as number[],
+    }));
     for (let round = 0; round <= rounds; round += 1) {
-      for (const { subject, callUs } of samples) {
+      for (const { subject, isDirect, callUs } of samples) {
         const beforeMs = await subject.cpuMs();
-        await subject.send(call, { keys, count: callsPerRound });
+        await subject.send(call, { keys, count: callsPerRound, width, isDirect });
         if (round > 0) callUs.push((1_000 * ((await subject.cpuMs()) - beforeMs)) / callsPerRound);
       }
     }
@@ -148,12 +165,13 @@ class StoreUnderTest {
   }
 
   /** Returns how many milliseconds the request took. */
-  async send(call: string, { keys, count }: { keys: number; count: number }): Promise<number> {
+  async send(call: string, { keys, count, width = 1, isDirect = false }: Calls): Promise<number> {
     throwIfStopped(this.#options.signal);
     const startMs = performance.now();
     // workerd closes idle connections, and a request that reuses one at that moment is lost.
     const init = { headers: { Connection: "close" } };
-    const response = await fetch(`${this.worker.url}/${call}?keys=${keys}&count=${count}`, init);
+    const query = `keys=${keys}&count=${count}&width=${width}&isDirect=${isDirect}`;
+    const response = await fetch(`${this.worker.url}/${call}?${query}`, init);
     const text = await response.text();
     if (!response.ok)
       throw new BenchError(`${this.name} failed to ${call} at ${keys} keys: ${text}`);

@@ -5,11 +5,10 @@
  */
 import { DurableObject } from "cloudflare:workers";
 import { patterns } from "../../../library/index.ts";
+import { type DirectBindings, directCalls } from "./direct-calls.ts";
+import { newValue, PAGE_KEYS, record } from "./records.ts";
 
 export { SstableStore } from "../../../../durable-objects/bloom-sstable/sstable-store.ts";
-
-const VALUE_BYTES = 1_000;
-const PAGE_KEYS = 20;
 
 type Puts = readonly { readonly put: { readonly key: string; readonly value: string } }[];
 
@@ -40,12 +39,6 @@ export class PlainStore extends DurableObject {
   }
 }
 
-/** Multiplying by an odd number scatters the keys, and keeps them distinct. */
-function record(number: number): { key: string; value: string } {
-  const key = (Math.imul(number, 0x85ebca6b) >>> 0).toString(16);
-  return { key, value: key.padEnd(VALUE_BYTES, ".") };
-}
-
 /** Each function resolves to whether its result was correct. */
 const CALLS: Record<string, (store: Subject, number: number) => Promise<boolean>> = {
   read: async (store, number) => (await store.get(record(number).key)) === record(number).value,
@@ -55,32 +48,39 @@ const CALLS: Record<string, (store: Subject, number: number) => Promise<boolean>
     return (await store.list({ start: key, limit: PAGE_KEYS })).items[0]?.key === key;
   },
   async write(store, number) {
-    const { key, value } = record(number);
-    // A new value: SQLite does not write a row that is unchanged.
-    await store.set(key, `${Math.random()}${value}`.slice(0, VALUE_BYTES));
+    await store.set(record(number).key, newValue());
     return true;
   },
 };
 
-interface Bindings {
+interface Bindings extends DirectBindings {
   readonly SUBJECT: string;
   readonly PLAIN_STORE: DurableObjectNamespace<PlainStore>;
 }
 
 export default {
-  /** `/load` writes `count` keys after the first `keys` in one batch. Other paths make `count` calls on those first keys. */
+  /**
+   * `/load` writes `count` keys after the first `keys` in one batch. Other paths make `count` calls on those first keys,
+   * `width` at a time. With `isDirect`, they bypass the library.
+   */
   async fetch(request, env) {
     const { pathname, searchParams } = new URL(request.url);
     const [keys, count] = [Number(searchParams.get("keys")), Number(searchParams.get("count"))];
     const store: Subject =
       env.SUBJECT === "plain" ? env.PLAIN_STORE.getByName("bench") : patterns(env).store("bench");
     const call = CALLS[pathname.slice(1)];
+    const width = Number(searchParams.get("width"));
+    const direct =
+      searchParams.get("isDirect") === "true" ? directCalls(env, pathname.slice(1)) : null;
     try {
       if (call === undefined) {
         await store.batch(Array.from({ length: count }, (_, at) => ({ put: record(keys + at) })));
       }
-      for (let done = 0; call !== undefined && done < count; done += 1) {
-        if (!(await call(store, Math.floor(Math.random() * keys)))) throw new Error("wrong result");
+      for (let done = 0; call !== undefined && done < count; done += width) {
+        const numbers = Array.from({ length: width }, () => Math.floor(Math.random() * keys));
+        const results = await (direct?.(numbers) ??
+          Promise.all(numbers.map((number) => call(store, number))));
+        if (results.includes(false)) throw new Error("wrong result");
       }
       return new Response();
     } catch (error) {
