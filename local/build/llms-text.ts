@@ -79,6 +79,7 @@ The package includes these pages. A running service describes its HTTP API at \`
 - [Frameworks](docs/frameworks.md): SvelteKit, Next.js, Astro, React Router and Nuxt
 - [Tests](docs/testing.md): your Worker under Vitest
 - [Key-value methods](docs/key-value.md): conditions, expiry, bytes and limits
+- [Data modeling](docs/data-modeling.md): compound keys, indexes, pages and transfers in a store
 - [Moving from Workers KV](docs/workers-kv.md): a store as a \`KVNamespace\`
 - [The shop](examples/shop/README.md): a complete app
 `;

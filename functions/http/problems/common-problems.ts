@@ -194,7 +194,7 @@ export function preconditionFailed(
     call.header("If-None-Match") === "*" ? "already exists" : "has a different version";
   return new ErrorReply({
     status: 412,
-    // @error precondition_failed: A condition such as `ifVersion` or `ifAbsent` does not hold. Read the current value,
+    // @error precondition_failed: A condition such as `ifUnchanged` or `ifAbsent` does not hold. Read the current value,
     //   and write again if your change still applies.
     code: "precondition_failed",
     title: "Precondition failed",

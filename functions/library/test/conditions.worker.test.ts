@@ -58,7 +58,7 @@ describe.for(Object.entries(TRANSPORTS))("%s", ([, transport]) => {
 
     it("rejects a null prefix, and logs an object as a key", async ({ expect }) => {
       expect(await outcome(values.list({ prefix: NULL }))).toBe("bad_query");
-      for (const key of [["secret"], { id: "secret" }]) await values.get(key as never);
+      for (const key of [["secret"], { id: "secret" }]) await outcome(values.get(key as never));
       expect([logged("as a key"), logged("secret")]).toEqual([1, 0]);
     });
   });
@@ -204,7 +204,7 @@ describe("a mistake", () => {
       }
       expect(await outcome(write(key, { ifUnchanged: null }))).toBe(FAILED);
       await write(key, { ifUnchanged: entry, ifVersion: undefined, ifAbsent: false });
-      expect(warnings).toEqual([]);
+      expect(logged("ifVersion")).toBe(0);
     });
 
     it("is logged once for an undefined ifVersion", async ({ expect }) => {

@@ -1,0 +1,158 @@
+/** The code of "Data modeling" and of the recipe for live updates, as it stands on their pages, with concurrent callers. */
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { transform } from "esbuild";
+import type { Miniflare } from "miniflare";
+import { afterAll, beforeAll, describe, it } from "vitest";
+import { ROOT } from "../../../local/command-support/install-location.ts";
+import { bundleSource } from "../../../local/testing/bundle-source.ts";
+import { moduleWorker, startMiniflare } from "../../../local/testing/miniflare.ts";
+import { parseExamples } from "../../../local/testing/page-examples.ts";
+
+const readExamples = (page: string) =>
+  parseExamples(readFileSync(join(ROOT, "docs", page), "utf8")).map(({ code }) => code);
+
+let miniflare: Miniflare;
+
+beforeAll(async () => {
+  // Only the declarations are needed here. The manual's own test runs the statements between them.
+  const forum = readExamples("data-modeling.md")
+    .join("\n")
+    .match(/^(?:import|const key) [^\n]*|^(?:async )?function .*?^}/gms);
+  const live = readExamples("recipes.md").find((code) => code.includes("class Viewers"));
+  const source = `${forum?.join("\n")}
+    ${live?.replace("export default", "const app =")}
+    const values = async (db, kind) => (await db.list({ prefix: key(kind) })).items.map(({ value }) => value);
+    const functions = { signUp, addPost, deletePost, postsBy, vote, transfer, addTags, values };
+    export default app.post("/call", async (c) => {
+      const [store, name, ...args] = await c.req.json();
+      const db = patterns(c.env, { deadlineMs: 30_000 }).store(store);
+      const result = await functions[name](db, ...args).catch((error) => error.code ?? error.name);
+      return c.json(result === undefined || result?.version ? "ok" : result);
+    });`
+    .replaceAll("edge-kv-patterns/durable-objects", "../../../durable-objects/index.ts")
+    .replaceAll("edge-kv-patterns", "../index.ts");
+  const { code } = await transform(source, { loader: "ts" });
+  const durableObjects = {
+    SSTABLE_STORE: { className: "SstableStore", useSQLite: true },
+    VIEWERS: { className: "Viewers", useSQLite: true },
+  };
+  const script = await bundleSource(code, { dir: import.meta.dirname });
+  miniflare = startMiniflare([{ ...moduleWorker(script), durableObjects }]);
+});
+
+afterAll(() => miniflare?.dispose());
+
+const inParallel = <Result>(length: number, work: (index: number) => Promise<Result>) =>
+  Promise.all(Array.from({ length }, (_, index) => work(index)));
+
+/** Signs up the users `u0`, `u1`, … in a new store. Each call of the result is a request of its own. */
+async function openForum(userCount: number) {
+  const store = crypto.randomUUID();
+  const call = async <Result = string | null>(name: string, ...args: unknown[]) => {
+    const init = { method: "POST", body: JSON.stringify([store, name, ...args]) };
+    return (await (await miniflare.dispatchFetch("http://app/call", init)).json()) as Result;
+  };
+  await inParallel(userCount, (index) => call("signUp", `u${index}`, `User ${index}`));
+  return call;
+}
+
+describe("the forum", () => {
+  it("gives a name to one of 30 sign-ups", async ({ expect }) => {
+    const call = await openForum(0);
+    const results = await inParallel(30, (index) =>
+      call("signUp", `u${index}`, index % 2 ? "Zoë" : "ZOE\u0308"),
+    );
+    expect(results.filter((result) => result !== null)).toEqual(["ok"]);
+    expect(await call("values", "name")).toEqual([`u${results.indexOf("ok")}`]);
+    expect(await call("values", "credits")).toEqual([100]);
+  });
+
+  it("counts all ten parallel votes of a user, once each", async ({ expect }) => {
+    const call = await openForum(1);
+    const posts = await inParallel(10, () => call("addPost", "u0", "Hello"));
+    const voteForAll = () => inParallel(10, (index) => call("vote", "u0", posts[index]));
+    expect(await voteForAll()).toEqual(Array(10).fill("ok"));
+    expect(await voteForAll()).toEqual(Array(10).fill(null));
+    expect(await call("vote", "u0", "missing")).toBeNull();
+    expect(await call("values", "score")).toEqual(Array(10).fill(1));
+  });
+
+  it("keeps the total through 200 parallel transfers", async ({ expect }) => {
+    const call = await openForum(5);
+    const ledger = Array(5).fill(100);
+    const results = await inParallel(200, async (index) => {
+      const from = index % 5;
+      const to = (from + 1 + (index % 4)) % 5;
+      const amount = index === 100 ? 501 : 1 + ((index * 7) % 60);
+      const result = await call("transfer", {
+        id: `t${index}`,
+        from: `u${from}`,
+        to: `u${to}`,
+        amount,
+      });
+      if (result === "ok") {
+        ledger[from] -= amount;
+        ledger[to] += amount;
+      }
+      return result;
+    });
+    const balances = await call<number[]>("values", "credits");
+    expect(new Set(results)).toEqual(new Set(["ok", "out_of_range"]));
+    expect(balances).toEqual(ledger);
+    expect(balances.reduce((sum, balance) => sum + balance)).toBe(500);
+    expect(Math.min(...balances)).toBeGreaterThanOrEqual(0);
+  });
+
+  it.for<[what: string, fields: object, error: string]>([
+    ["to oneself", { to: "u0" }, "RangeError"],
+    ["to a missing account", { to: "nobody" }, "precondition_failed"],
+    ["from a missing account", { from: "nobody" }, "out_of_range"],
+    ["of a negative amount", { amount: -30 }, "RangeError"],
+  ])("rejects a transfer %s", async ([, fields, error], { expect }) => {
+    const call = await openForum(2);
+    expect(await call("transfer", { id: "t", from: "u0", to: "u1", amount: 30, ...fields })).toBe(
+      error,
+    );
+    expect(await call("values", "credits")).toEqual([100, 100]);
+  });
+
+  it("deletes a post together with its index key", async ({ expect }) => {
+    const call = await openForum(0);
+    const [deleted, kept] = await inParallel(2, () => call("addPost", "ann", "Hello"));
+    await call("deletePost", deleted);
+    expect(await call("values", "post")).toMatchObject([{ id: kept }]);
+    expect(await call("values", "by-author")).toEqual([kept]);
+  });
+
+  it("converts posts, and lists only one author's, newest first", async ({ expect }) => {
+    type Page = { posts: unknown[]; cursor: string | null };
+    const call = await openForum(0);
+    const ids = await inParallel(21, () => call("addPost", "ann", "Hello"));
+    for (const other of ["anna", "ann:secret"]) await call("addPost", other, "Hidden");
+    expect(await call("addTags")).toBeNull();
+    const first = await call<Page>("postsBy", "ann", null);
+    const second = await call<Page>("postsBy", "ann", first.cursor);
+    const newest = ids.toSorted().toReversed();
+    expect([...first.posts, ...second.posts]).toMatchObject(newest.map((id) => ({ id, tags: [] })));
+    expect([first.posts.length, second.cursor]).toEqual([20, null]);
+  });
+});
+
+it("the recipe for live updates notifies each viewer who is still connected", async ({
+  expect,
+}) => {
+  const messages: unknown[] = [];
+  const [leaving] = await inParallel(3, async () => {
+    const { webSocket } = await miniflare.dispatchFetch("http://app/live", {
+      headers: { Upgrade: "websocket" },
+    });
+    webSocket?.addEventListener("message", ({ data }) => void messages.push(data));
+    webSocket?.accept();
+    return webSocket;
+  });
+  leaving?.close();
+  await (await miniflare.dispatchFetch("http://app/likes", { method: "POST" })).text();
+  await expect.poll(() => messages).toEqual(["changed", "changed"]);
+  expect(await (await miniflare.dispatchFetch("http://app/likes")).json()).toBe(1);
+});
