@@ -5,6 +5,7 @@
  * The response waits only briefly for a slow call, such as a read from R2 or a throttled write. In place of that call's
  * result it has a function, which RPC turns into a stub, and through which the caller awaits the result in the same
  * session. An error takes that way too, so that it arrives exactly as that of a single call would.
+ * The platform holds back a deferred result until its write is on disk, like any other response.
  */
 import { type After, raceTimeout } from "../../shared/kernel/time.ts";
 

@@ -83,8 +83,9 @@ describe("a store and a Map", () => {
       const held = model.get(key);
       return held !== undefined && held.untilMs > nowMs ? held : undefined;
     };
-    const reached = { logMerges: 0, wakesFromSnapshot: 0, droppedMemtables: 0 };
+    const reached = { logExtensions: 0, logMerges: 0, wakesFromSnapshot: 0, droppedMemtables: 0 };
     const sql = nodeSql((statement) => {
+      if (statement.includes("wal SET last_sequence")) reached.logExtensions += 1;
       if (statement.startsWith("UPDATE wal")) reached.logMerges += 1;
     });
     const storage = slow(sqliteTables(sql), random);
@@ -152,6 +153,12 @@ describe("a store and a Map", () => {
     for (let step = 0; step < STEPS; step += 1) {
       const at = `step ${step}`;
       nowMs += upTo(STEP_MS_MAX);
+      if (step % 500 === 499) {
+        // Small writes share rows, so it takes a run of larger ones and a large memtable to make the log merge.
+        settings = { ...settings, memtableBytes: 500_000, logBytes: 2_000_000 };
+        store = store.restarted({ settings });
+        for (let done = 0; done < 70; done += 1) await write(anyKey(), at.padEnd(3_000), at);
+      }
       const chance = random();
       if (chance < 0.3)
         await write(anyKey(), `${step} ${"x".repeat(randomSize(random, settings))}`, at);
