@@ -8,6 +8,7 @@ import { attemptRead } from "../shared/kernel/attempts.ts";
 import { parseJson } from "../shared/kernel/json/parse-json.ts";
 import { PLAIN_NAME } from "../shared/kernel/name-rule.ts";
 import { isScanCursor, SCAN_START, scanKeys } from "../shared/redis/scan.ts";
+import { storeTenants } from "./bloom-sstable/store-calls.ts";
 import { type Endpoint, endpoint, type IncomingCall } from "./http/endpoint.ts";
 import { getEndpointSpec } from "./http/hono-routes.ts";
 import { fieldErrors, PARSE_OPTIONS } from "./http/perform.ts";
@@ -32,7 +33,16 @@ const TENANTS = {
   summary: "List the tenants that have an API key, boards, policies, topics, items or stores",
   scope: "operator",
   mutates: false,
-  query: z.strictObject({ cursor: Cursor.default("0") }),
+  query: z.strictObject({
+    cursor: Cursor.default("0"),
+    with: z
+      .literal("stores")
+      .optional()
+      .meta({
+        description:
+          "List only the tenants that have a store, even if a tooling mount does not serve bloom-sstable",
+      }),
+  }),
   replies: {
     200: {
       description:
@@ -65,7 +75,7 @@ const VALIDATE = {
   problems: { 400: ["bad_body"] },
 } as const;
 
-/** The sources that belong to one pattern. They are arguments, so that a Worker without the pattern does not bundle it. */
+/** The sources that belong to one pattern. Each is undefined unless its pattern is served. */
 interface PatternSources {
   readonly stores: TenantSource | undefined;
   readonly items: TenantSource | undefined;
@@ -75,9 +85,12 @@ export const backupRoutes = (
   routes: () => readonly RouterRoute[],
   { stores, items }: PatternSources,
 ): Endpoint[] => [
-  endpoint("GET /tenants", TENANTS, async ({ deps, principal, query: { cursor } }) => {
-    const sources = [...COMMON_SOURCES, stores, items];
-    const at = Number(cursor[0]);
+  endpoint("GET /tenants", TENANTS, async ({ deps, principal, query }) => {
+    const { cursor } = query;
+    const sources = query.with
+      ? [...COMMON_SOURCES, boundStoreTenants]
+      : [...COMMON_SOURCES, stores, items];
+    const at = Math.max(Number(cursor[0]), query.with ? COMMON_SOURCES.length : 0);
     const { names = [], next = null } = (await sources[at]?.(deps, cursor.slice(1))) ?? {};
     const tenants = [...new Set(names)].filter((name) => PLAIN_NAME.test(name));
     const following = at + 1 < sources.length ? `${at + 1}` : null;
@@ -98,6 +111,10 @@ export const backupRoutes = (
     return error ? invalid("bad_body", fieldErrors("body", error)) : empty(204);
   }),
 ];
+
+/** A Worker without the stores' Durable Object has no stores. */
+const boundStoreTenants: TenantSource = async (deps, after) =>
+  deps.isolate.objects({ binding: "SSTABLE_STORE" }) && (await storeTenants(deps, after));
 
 /** Captures the tenant in the `storeKey` of a board, a topic, or a tenant's rate-limit policies. */
 const TENANT_IN_KEY =

@@ -23,6 +23,10 @@ const UNSUPPORTED_ERROR_CODES = {
   listFirstLine: "bad_query",
   /** 0.4.0 does not accept `cache` when reading an item. */
   cacheBypass: "bad_query",
+  /** 0.5.0 does not accept `snapshot` when listing a store. */
+  listSnapshot: "bad_query",
+  /** 0.5.0 does not accept `with` when listing tenants. */
+  tenantsWithStores: "bad_query",
 } as const;
 
 /** Whether a request that used the feature may have failed because the service is too old. If so, retry without it. */

@@ -1,5 +1,8 @@
-import { exports } from "cloudflare:workers";
-import { describe, inject, it } from "vitest";
+import { runInDurableObject } from "cloudflare:test";
+import { env, exports } from "cloudflare:workers";
+import { describe, inject, it, vi } from "vitest";
+import { SstableStore } from "../../../durable-objects/bloom-sstable/sstable-store.ts";
+import { readStores } from "../../../shared/config/redis-stores.ts";
 import { newStore } from "./new-store.ts";
 
 interface Listed {
@@ -14,7 +17,7 @@ const TIMES = ["attic", "cellar"].flatMap((sensor) =>
 );
 
 async function filled() {
-  const { call } = newStore(exports.default, inject("apiKey"));
+  const { call, name } = newStore(exports.default, inject("apiKey"));
   const operations = TIMES.map((key) => ({ put: { key, valueBase64: btoa(key) } }));
   await call("POST", "/batch", { body: { operations } });
   const list = async (query: Readonly<Record<string, string>>) => {
@@ -25,7 +28,7 @@ async function filled() {
     const { items } = await list({ prefix: "cellar/", reverse: "true", ...query });
     return items.map(({ key }: { key: string }) => key.slice(-2));
   };
-  return { list, days };
+  return { call, name, list, days };
 }
 
 describe("a list of measurements", () => {
@@ -122,4 +125,44 @@ describe("a list of measurements", () => {
     const contentType = "application/octet-stream";
     expect(items).toEqual([{ key: TIMES[0], version, contentType, valueBase64: "" }]);
   });
+});
+
+describe("a list with a snapshot", () => {
+  /** Reads the first key from a new snapshot, and deletes the last. `next` reads the remaining keys. */
+  async function started() {
+    const { call, list, name } = await filled();
+    await call("POST", "/flush");
+    const { cursor, snapshot } = await list({ snapshot: "new", limit: "1" });
+    await call("POST", "/batch", { body: { operations: [{ delete: { key: TIMES.at(-1) } }] } });
+    const stub = env.SSTABLE_STORE.getByName(`${readStores({ ...env }).instance}/main/${name}`);
+    return { call, stub, snapshot, next: () => list({ cursor, snapshot }) };
+  }
+
+  it("keeps its tables through a compaction, with an alarm to delete them", async ({ expect }) => {
+    const { call, stub, snapshot, next } = await started();
+    await call("POST", "/compact");
+    const alarmInMs = () =>
+      runInDurableObject(
+        stub,
+        async (_, { storage }) => ((await storage.getAlarm()) ?? 0) - Date.now(),
+      );
+    await expect.poll(alarmInMs).toBeGreaterThan(5_000);
+    expect(await next()).toMatchObject({ items: TIMES.slice(1).map((key) => ({ key })), snapshot });
+  });
+
+  it.for([
+    ["is lost", null],
+    ["is ignored after a rollback", { items: [], next: null }],
+  ] as const)(
+    "fails if the snapshot %s after a page of deleted keys",
+    async ([, answer], { expect, onTestFinished }) => {
+      const { snapshot, next } = await started();
+      const list = vi
+        .spyOn(SstableStore.prototype, "list")
+        .mockResolvedValueOnce({ kind: "answered", answer: { items: [], next: "b", snapshot } })
+        .mockResolvedValueOnce({ kind: "answered", answer });
+      onTestFinished(() => list.mockRestore());
+      expect([await next(), list.mock.calls.length]).toEqual(["bad_cursor", 2]);
+    },
+  );
 });

@@ -233,6 +233,16 @@ describe("the tooling mount", () => {
     for (const route of SERVICE_ROUTES) expect(await statusOf(route), route).toBe(404);
   });
 
+  it("lists the tenants that have stores even if it does not serve them", async ({ expect }) => {
+    await patterns(env, { tenant: "unserved" }).store("notes").set("a", 1);
+    const request = new Request(`${ORIGIN}/_kv/tenants?with=stores`, { headers: bearer("owner") });
+    const worker = new Hono().route("/_kv", tooling({ patterns: [rateLimiting] }));
+    expect(await (await worker.fetch(request, env, CONTEXT)).json()).toMatchObject({
+      tenants: expect.arrayContaining(["unserved"]),
+      cursor: null,
+    });
+  });
+
   it("lets a cookie change its session only with a key that may write that session", async ({
     expect,
   }) => {

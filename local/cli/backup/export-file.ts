@@ -40,6 +40,8 @@ export interface TransferOptions {
 export interface ExportResult {
   readonly records: number;
   readonly isComplete: boolean;
+  /** Set if a store had to be exported without a snapshot. */
+  readonly lacksSnapshot?: boolean;
 }
 
 /** @throws ServiceFailed, or an Error with a user-facing message */
@@ -67,6 +69,7 @@ export async function exportFile<Entry>(
     shouldResume ? progress : null,
     adapter,
   );
+  let warning: string | undefined;
   for (;;) {
     if (signal.aborted) return { records: written.records, isComplete: false };
     const page = await adapter.read(next).catch((error: unknown) => {
@@ -75,7 +78,10 @@ export async function exportFile<Entry>(
       if (next === "") rmSync(partial);
       throw error;
     });
+    warning = page.snapshotWarning;
     if (page.isVoid) {
+      // The saved progress describes the old lines, so a run that is killed now must not resume from it.
+      deleteProgress(file);
       truncateSync(partial, start.bytes);
       written = start;
     }
@@ -101,7 +107,8 @@ export async function exportFile<Entry>(
   }
   renameSync(partial, file);
   deleteProgress(file);
-  return { records: written.records, isComplete: true };
+  if (warning) options.log?.(warning);
+  return { records: written.records, isComplete: true, ...(warning && { lacksSnapshot: true }) };
 }
 
 /**

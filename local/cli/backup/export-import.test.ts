@@ -1,15 +1,26 @@
 import { spawnSync } from "node:child_process";
 import { once } from "node:events";
-import { appendFileSync, existsSync, readFileSync, truncateSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
+import {
+  appendFileSync,
+  existsSync,
+  readdirSync,
+  readFileSync,
+  truncateSync,
+  writeFileSync,
+} from "node:fs";
+import { basename, join } from "node:path";
 import { afterAll, beforeAll, describe, it } from "vitest";
 import { type Client, createClient } from "../../../shared/client/index.ts";
 import { prepareDataDir } from "../../testing/prepared-data.ts";
 import { freeBases, type StartedStack, startStack } from "../../testing/started-stack.ts";
 import { useTempDir } from "../../testing/temp-dir.ts";
+import { type BackupOptions, getFilePath, scanFile, writeIndex } from "./backup-folder.ts";
+import { exportAll } from "./export-all.ts";
 import type { TransferOptions } from "./export-file.ts";
+import { importAll } from "./import-all.ts";
 import { createKeyValueAdapter, KEY_VALUE_NAMES } from "./patterns/key-values.ts";
 import { createTransfer } from "./patterns/patterns.ts";
+import { replaceStores } from "./replace-stores.ts";
 
 const folder = useTempDir();
 const dataDir = join(folder, "data");
@@ -316,5 +327,247 @@ describe("exporting and importing a store", () => {
       1,
       "there.jsonl already exists. Delete it, or choose another file name.",
     ]);
+  });
+});
+
+/** Runs before each request of a command, and may change its URL. */
+type Intercept = (url: URL) => unknown;
+
+/** A tenant of its own, with a store of 600 accounts whose name needs escaping. */
+async function createBank(tenant: string) {
+  const connect = (intercept?: Intercept, as = tenant) =>
+    createClient({
+      ...running.stack,
+      deadlineMs: 50_000,
+      async fetch(address, init) {
+        const url = new URL(address);
+        await intercept?.(url);
+        return await fetch(url, { ...init, headers: { ...init.headers, "Kv-Tenant": as } });
+      },
+    });
+  const kv = connect();
+  const store = kv.store("auth0|1");
+  const keys = Array.from({ length: 600 }, (_, at) => `${1_000 + at}`);
+  await store.batch(keys.map((key) => ({ put: { key, value: 1 } })));
+  const said: string[] = [];
+  const read = (path: string) => readFileSync(fileOf(path), "utf8");
+  return {
+    kv,
+    store,
+    said,
+    transfer: () => store.batch([], { increments: [{ key: "1000", by: -1 }, { key: "1599" }] }),
+    total: async () => sum((await store.list({ limit: 1_000 })).items),
+    backup: (intercept?: Intercept, more: Partial<BackupOptions> = {}): BackupOptions => ({
+      ...copying(tenant, tenant),
+      clientOf: (as) => connect(intercept, as),
+      tenants: [tenant],
+      patterns: ["bloom-sstable"],
+      log: (line) => said.push(line),
+      ...more,
+    }),
+    exported(name = tenant) {
+      const [listed] = JSON.parse(read(`${name}/backup.json`)).files;
+      const lines = read(`${name}/${getFilePath(listed)}`)
+        .split("\n")
+        .filter(Boolean);
+      return { snapshot: listed.snapshot, total: sum(lines.map((line) => JSON.parse(line))) };
+    },
+  };
+}
+
+const sum = (entries: readonly { value: unknown }[]) =>
+  entries.reduce((total, { value }) => total + Number(value), 0);
+
+function stopAfter(recordsMin: number): Pick<BackupOptions, "signal" | "onProgress"> {
+  const stopping = new AbortController();
+  return {
+    signal: stopping.signal,
+    onProgress: (records) => records >= recordsMin && stopping.abort(),
+  };
+}
+
+describe("the backup of a store", () => {
+  it.for([
+    { losses: 0, snapshot: true, total: 600 },
+    { losses: 2, snapshot: true, total: 600 },
+    { losses: 3, snapshot: false, total: 601 },
+  ])(
+    "has snapshot: $snapshot after $losses lost ones",
+    async ({ losses, ...expected }, { expect }) => {
+      const bank = await createBank(`losses-${losses}`);
+      let lost = 0;
+      const intercept: Intercept = async ({ searchParams }) => {
+        await bank.transfer();
+        if (searchParams.get("cursor") && lost++ < losses) searchParams.set("snapshot", "1");
+      };
+      await exportAll(bank.backup(intercept));
+      expect(bank.exported()).toEqual(expected);
+      expect(/auth0\|1 was exported without a snapshot/.test(`${bank.said}`)).toBe(
+        !expected.snapshot,
+      );
+    },
+  );
+
+  it.for<[string, Intercept]>([
+    ["rejects", ({ searchParams: query }) => query.has("snapshot") && query.set("unknown", "1")],
+    ["ignores", ({ searchParams: query }) => query.delete("snapshot")],
+  ])("is marked if an older version %s the snapshot", async ([how, intercept], { expect }) => {
+    const bank = await createBank(how);
+    await exportAll(bank.backup(intercept, stopAfter(600)));
+    await exportAll(bank.backup(undefined, { repeat: "unchecked" }));
+    expect(bank.exported()).toEqual({ snapshot: false, total: 600 });
+    await expect(replaceStores(bank.backup(), async () => false)).rejects.toThrow("Cancelled");
+    expect(`${bank.said}`).toMatch(/older version.*Warning: these .* without a snapshot/);
+  });
+
+  it("resumes in its snapshot", async ({ expect }) => {
+    const bank = await createBank("resumes");
+    for (const more of [stopAfter(500), stopAfter(600), {}]) {
+      await exportAll(bank.backup(bank.transfer, { ...more, repeat: "unchecked" }));
+    }
+    expect(bank.exported()).toEqual({ snapshot: true, total: 600 });
+    expect(readdirSync(fileOf("resumes/resumes/bloom-sstable"))).toHaveLength(1);
+  });
+
+  it("fails, after writing its folder, if the mount leaves out a store", async ({ expect }) => {
+    const bank = await createBank("unmounted");
+    const databases = { redis: true, postgres: true };
+    const mount = { patterns: [], instance: "", version: "", tenant: "", scopes: [], databases };
+    const run = (name: string, more: Partial<BackupOptions>, intercept?: Intercept) =>
+      exportAll(bank.backup(intercept, { file: fileOf(name), mount, patterns: null, ...more }));
+    await expect(run("lacking", {})).rejects.toThrow(/tenant unmounted\. Import bloomSstable/);
+    expect(existsSync(fileOf("lacking/backup.json"))).toBe(true);
+    const asOlder: Intercept = ({ searchParams: query }) =>
+      query.has("with") && query.set("unknown", "1");
+    expect((await run("older", {}, asOlder)).text).toMatch(/Not exported, .*bloom-sstable/);
+    expect((await run("less", { patterns: ["rate-limiting"] })).isComplete).toBe(true);
+  });
+
+  it("is restored in batches, which keep newer writes", async ({ expect }) => {
+    const bank = await createBank("batches");
+    await exportAll(bank.backup());
+    const restore = async (beforeBatch?: (count: number) => unknown) => {
+      const calls: string[] = [];
+      const { text } = await importAll(
+        bank.backup(async ({ pathname }) => {
+          calls.push(basename(pathname));
+          if (calls.at(-1) === "batch") await beforeBatch?.(calls.length);
+        }),
+      );
+      return [
+        /(\d+) records were written, and (\d+)/.exec(text)?.slice(1).join(" "),
+        calls.join(" "),
+      ];
+    };
+    await bank.store.clear();
+    expect(await restore()).toEqual(["600 0", "batch batch batch"]);
+    await bank.store.clear({ prefix: "100" });
+    expect(await restore()).toEqual(["10 590", "batch keys batch keys keys"]);
+    await bank.store.clear({ prefix: "100" });
+    // This writer wins the race against every batch, so the rest is written individually.
+    const [counts] = await restore((count) => bank.store.set(`100${count}`, 2));
+    expect([counts, await bank.total()]).toEqual(["6 594", 604]);
+  });
+
+  it("is restored in batches that fit a request", async ({ expect }) => {
+    const bank = await createBank("large");
+    await bank.store.clear();
+    for (const key of "abcde") await bank.kv.store("large").set(key, key.repeat(200_000));
+    await exportAll(bank.backup());
+    await bank.kv.store("large").clear();
+    const calls: string[] = [];
+    const { text } = await importAll(bank.backup(({ pathname }) => calls.push(basename(pathname))));
+    expect([calls, text]).toEqual([
+      ["batch", "batch"],
+      expect.stringContaining("5 records were written"),
+    ]);
+  });
+
+  it("finds a store by its original name, and names the file after the stored one", async ({
+    expect,
+  }) => {
+    await client.store("a/ü").set("a", 1);
+    expect(command("export", "--store", "a/ü").said).toBe("a=2F=C3=BC.jsonl has 1 records.");
+    await client.store("a/ü").clear();
+    command("import", "--store", "a=2F=C3=BC");
+    expect(await client.store("a/ü").get("a")).toBe(1);
+  });
+});
+
+describe("replacing stores", () => {
+  const agree = async () => true;
+
+  it("restores exactly the backup's stores, and can be undone", async ({ expect }) => {
+    const [bank, other] = [await createBank("exact"), await createBank("other")];
+    await bank.kv.store("empty").delete("a");
+    const tenants = ["exact", "other"];
+    await exportAll(bank.backup(undefined, { tenants }));
+    const stores = [bank.store, bank.kv.store("empty"), bank.kv.store("newer"), other.store];
+    for (const store of stores) await store.set("added", 5);
+    await bank.store.set("1000", 11);
+    const state = () => Promise.all([bank.total(), ...stores.map((store) => store.get("added"))]);
+    await replaceStores(bank.backup(), agree);
+    expect(await state()).toEqual([600, null, null, 5, 5]);
+    expect(`${bank.said}`).toMatch(
+      /stay as they are: newer\..*Pause all writers.*erased customers/,
+    );
+    const undo = ["--all", "--replace", "exact.replaced-1"];
+    expect(command("import", ...undo)).toEqual({
+      status: 2,
+      said: expect.stringContaining("--yes"),
+    });
+    expect(command("import", ...undo, "--yes").status).toBe(0);
+    expect(await state()).toEqual([615, 5, 5, 5, 5]);
+  });
+
+  it("keeps the first copy when it is repeated after an interruption", async ({ expect }) => {
+    const bank = await createBank("twice");
+    await exportAll(bank.backup());
+    await bank.store.set("added", 5);
+    const stopping = new AbortController();
+    const stopAtClear: Intercept = ({ pathname }) =>
+      pathname.endsWith("/batch") && stopping.abort();
+    const stopped = await replaceStores(
+      bank.backup(stopAtClear, { signal: stopping.signal }),
+      agree,
+    );
+    expect([stopped.isComplete, await bank.total()]).toEqual([false, 0]);
+    await bank.store.set("between", 7);
+    for (const _ of ["repeat", "another day"]) await replaceStores(bank.backup(), agree);
+    expect([1, 2, 3].map((copy) => bank.exported(`twice.replaced-${copy}`).total)).toEqual([
+      605, 7, 600,
+    ]);
+    expect(`${bank.said}`.match(/\d(?=\. To undo)/g)).toEqual(["1", "1", "3"]);
+  });
+
+  it("fails if a writer recreates a key in the meantime", async ({ expect }) => {
+    const bank = await createBank("busy");
+    await exportAll(bank.backup());
+    await expect(replaceStores(bank.backup(bank.transfer), agree)).rejects.toThrow(
+      "Pause its writers",
+    );
+  });
+
+  it("changes nothing without consent, a saved copy or a usable backup", async ({ expect }) => {
+    const bank = await createBank("safe");
+    await exportAll(bank.backup());
+    await bank.store.set("added", 5);
+    await expect(replaceStores(bank.backup(), async () => false)).rejects.toThrow("Cancelled");
+    const failExport: Intercept = ({ pathname, searchParams }) =>
+      pathname.endsWith("/keys") && searchParams.set("limit", "0");
+    await expect(replaceStores(bank.backup(failExport), agree)).rejects.toThrow(
+      "could not be saved",
+    );
+    const source = { tenant: "safe", pattern: "bloom-sstable", store: "auth0=7C1" } as const;
+    const file = fileOf(`safe/${getFilePath(source)}`);
+    appendFileSync(file, "{}\n");
+    await expect(replaceStores(bank.backup(), agree)).rejects.toThrow("has changed");
+    writeIndex(fileOf("safe"), [{ ...source, ...(await scanFile(file)) }]);
+    await expect(replaceStores(bank.backup(), agree)).rejects.toThrow("line 601");
+    writeIndex(fileOf("safe"), []);
+    await expect(replaceStores(bank.backup(undefined, { tenants: null }), agree)).rejects.toThrow(
+      "no stores",
+    );
+    expect(await bank.total()).toBe(605);
   });
 });

@@ -27,7 +27,9 @@ import { useTempDir } from "../../testing/temp-dir.ts";
 import { startWorkerProcesses } from "../../testing/worker-processes.ts";
 import { clearApp } from "../dev/app-file.ts";
 import { findService } from "../target/find-service.ts";
-import { type BackupOptions, exportAll, importAll } from "./full-backup.ts";
+import type { BackupOptions } from "./backup-folder.ts";
+import { exportAll } from "./export-all.ts";
+import { importAll } from "./import-all.ts";
 
 const folder = useTempDir();
 const PAGE = readFileSync(join(import.meta.dirname, "../../../docs/backups.md"), "utf8");
@@ -175,6 +177,7 @@ describe("a backup", () => {
     const output: string[] = [];
     const { text } = await importAll(backupIn("backup", { log: (line) => output.push(line) }));
     expect(output.join("\n")).toMatch(/main: Some cache-aside items already exist.*Some keys/s);
+    expect(text).toMatch(/were written, and 6 were left as they were\. 11 were merged/);
     expect(text.match(/(?<=^ {2})\S+(?=: )/gm)).toEqual([
       "Of:item",
       "main",
@@ -287,8 +290,9 @@ describe("a backup", () => {
       scopes: [],
       databases,
     } as const;
-    const { text } = await exportAll(backupIn("mounted", { tenants: ["main"], mount }));
-    expect(readdirSync(join(folder, "mounted", "main"))).toEqual(["rate-limiting.jsonl"]);
+    // Only other tenants have stores.
+    const { text } = await exportAll(backupIn("mounted", { tenants: ["of-policy"], mount }));
+    expect(readdirSync(join(folder, "mounted", "of-policy"))).toEqual(["rate-limiting.jsonl"]);
     expect(text).toMatch(/Not exported, because .* leaderboard/);
     await expect(importAll(backupIn("backup", { mount }))).rejects.toThrow(
       "mount does not list leaderboard",

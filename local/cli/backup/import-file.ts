@@ -19,6 +19,8 @@ export interface ImportResult {
   readonly isComplete: boolean;
 }
 
+type LineReader<Entry> = Pick<PatternAdapter<Entry>, "convertLines" | "parse" | "check">;
+
 interface HashedLine<Entry> extends Line<Entry> {
   /** Hash of all lines up to and including this one. */
   readonly hash: number;
@@ -68,7 +70,7 @@ export async function importFile<Entry>(
  */
 export async function checkFile<Entry>(
   file: string,
-  adapter: PatternAdapter<Entry>,
+  adapter: LineReader<Entry>,
   progress: Progress | null,
 ): Promise<Progress | null> {
   let matchesProgress = false;
@@ -92,7 +94,7 @@ const explainRejection = (file: string, error: unknown, state: string): unknown 
 
 async function* readEntries<Entry>(
   file: string,
-  adapter: PatternAdapter<Entry>,
+  adapter: LineReader<Entry>,
 ): AsyncGenerator<HashedLine<Entry>> {
   let number = 0;
   let hash = 0;

@@ -2,9 +2,11 @@
  * @module
  * `npm run import`: writes the records of a file into a pattern.
  */
+import { createInterface } from "node:readline";
 import { readCommandLine } from "../../command-support/command-line.ts";
 import { commandText } from "../../command-support/install-location.ts";
-import { importAll } from "./full-backup.ts";
+import { importAll } from "./import-all.ts";
+import { replaceStores } from "./replace-stores.ts";
 import { otherTenantsNotice } from "./restore-notices.ts";
 import { COPY_OPTIONS, FILE_OPERAND, runCopy } from "./shared-options.ts";
 
@@ -14,6 +16,11 @@ const { options, operands } = readCommandLine({
     "Imports a file into a pattern, overwriting records with the same name. --all restores a backup and keeps newer writes. Run the command again to resume an interrupted import.",
   options: {
     ...COPY_OPTIONS,
+    replace: {
+      kind: "flag",
+      help: "with --all --pattern bloom-sstable: clear the backup's stores first, which undoes newer writes",
+    },
+    yes: { kind: "flag", help: "with --replace: do not ask for confirmation" },
     board: {
       kind: "text",
       value: "NAME",
@@ -52,13 +59,33 @@ partitions, and groups from "latest" are rewound to the creation of the original
 definition without a revision counts as revision 1.
 
 A repeated import of one file resumes if the service still has the earlier lines, and otherwise
-starts over. With --all it always starts over.`,
+starts over. With --all it always starts over.
+
+Pause all writers before --replace. It touches only the stores that the backup lists, and first
+saves their contents beside the backup, in FILE.replaced-1 or the next free number. Customers who
+were erased after the backup come back.`,
 });
+
+async function confirm(signal: AbortSignal): Promise<boolean> {
+  if (options.yes) return true;
+  const prompt = "Replace these stores? [y/N] ";
+  const terminal = createInterface({
+    input: process.stdin,
+    output: process.stderr,
+    prompt,
+    signal,
+  });
+  terminal.prompt();
+  const { value: answer = "" } = await terminal[Symbol.asyncIterator]().next();
+  terminal.close();
+  return /^y(es)?$/i.test(answer.trim());
+}
 
 await runCopy(
   { options, operands },
   {
-    all: importAll,
+    all: (backup) =>
+      options.replace ? replaceStores(backup, () => confirm(backup.signal)) : importAll(backup),
     async one(adapter, copy, { tenants, keyTenant }) {
       const { records, expired, isComplete } = await adapter.importFrom(copy);
       const expiredNotice =

@@ -47,6 +47,8 @@ export interface AdapterOptions {
   readonly legacyBackupAtMs?: number | undefined;
   /** Notifies the user when the result differs from the file. */
   readonly log?: (sentence: string) => void;
+  /** Called with the number of records that a restore has left as they were. */
+  readonly onKept?: (count: number) => void;
 }
 
 export interface Page {
@@ -58,6 +60,8 @@ export interface Page {
   readonly isStart?: boolean;
   /** If true, the current section is out of date, and must be removed from the file. */
   readonly isVoid?: boolean;
+  /** Set if the pages should have come from one snapshot, but do not. */
+  readonly snapshotWarning?: string | undefined;
 }
 
 export interface Line<Entry> {
@@ -174,11 +178,18 @@ export const REPLACE_HINT = "To replace them, import their file without --all.";
 export function getRejectionUnlessPresent(
   error: ServiceResult["error"],
   records: string,
-  { log }: AdapterOptions,
+  options: AdapterOptions,
 ): string | null {
   if (error?.code !== "precondition_failed") return getRejection(error);
-  log?.(`Some ${records} already exist, and keep their current values. ${REPLACE_HINT}`);
+  reportKept(1, records, options);
   return null;
+}
+
+/** Counts existing records that a restore did not overwrite, and notifies the user. */
+export function reportKept(count: number, records: string, { log, onKept }: AdapterOptions): void {
+  if (count === 0) return;
+  onKept?.(count);
+  log?.(`Some ${records} already exist, and keep their current values. ${REPLACE_HINT}`);
 }
 
 interface HasRevision {

@@ -2,8 +2,9 @@
 import { resolve } from "node:path";
 import { invalidAddress } from "../../../shared/client/client.ts";
 import { type Client, createClient } from "../../../shared/client/index.ts";
+import { storedName } from "../../../shared/client/methods/stored-name.ts";
 import { withCachedBody } from "../../../shared/kernel/json/lossless-numbers.ts";
-import { PLAIN_NAME, PLAIN_NAME_RULE } from "../../../shared/kernel/name-rule.ts";
+import { NAME, PLAIN_NAME, PLAIN_NAME_RULE } from "../../../shared/kernel/name-rule.ts";
 import { EXIT_USAGE } from "../../command-support/command-error.ts";
 import type { Parsed } from "../../command-support/command-line.ts";
 import { commandText } from "../../command-support/install-location.ts";
@@ -18,8 +19,8 @@ import {
   TARGET_OPTIONS,
 } from "../target/find-service.ts";
 import { findTarget, type Target, TargetError } from "../target/find-target.ts";
+import { type BackupOptions, notServedMessage, type TransferResult } from "./backup-folder.ts";
 import type { TransferOptions } from "./export-file.ts";
-import { type BackupOptions, notServedMessage, type TransferResult } from "./full-backup.ts";
 import { isEndpointMissing, ServiceFailed } from "./pattern-adapter.ts";
 import type { Changes, CsvFlags } from "./patterns/board-csv.ts";
 import {
@@ -46,7 +47,11 @@ export const COPY_OPTIONS = {
     value: "NAME",
     help: `${PATTERN_NAMES.join(", ")}. With --all: a comma-separated list`,
   },
-  store: { kind: "text", value: "NAME", help: `the store, for ${PATTERN_WITH_STORES}` },
+  store: {
+    kind: "text",
+    value: "NAME",
+    help: `for ${PATTERN_WITH_STORES}: the name that you pass to kv.store, or its stored form`,
+  },
   tenant: {
     kind: "text",
     value: "NAME",
@@ -56,7 +61,7 @@ export const COPY_OPTIONS = {
   anew: { kind: "flag", help: "after an interruption: start over from the first line" },
   unchecked: {
     kind: "flag",
-    help: "after an interruption: resume without checking the earlier lines against the service",
+    help: "after an interruption: resume without checking the earlier lines against the service. The export of a changed store may still start over",
   },
   data: { kind: "text", value: "DIR", help: `as for ${commandText("start")}` },
 } as const;
@@ -70,6 +75,8 @@ type Options = Parsed<typeof COPY_OPTIONS>["options"] &
   CsvFlags & {
     readonly prefix?: string | null;
     readonly board?: string | null;
+    readonly replace?: boolean;
+    readonly yes?: boolean;
   };
 
 export interface CopyArguments {
@@ -157,7 +164,9 @@ async function runTransfer(
       clientOf: inTenant,
     });
   }
-  const { store, prefix, board } = options;
+  const { prefix } = options;
+  const store = options.store && (await toStoredName(options.store));
+  const board = options.board && (await toStoredName(options.board));
   const commandWith = (changes: Changes) => importCommand(options, changes);
   const selection = { pattern, store: store ?? "", prefix: prefix ?? "" };
   const adapter = createTransfer(createTargetClient({ url, key }, tenants?.[0]), {
@@ -169,6 +178,9 @@ async function runTransfer(
   const copy = buildTransferId(key, url, ...Object.values(selection), ...(tenants ?? []));
   return await handlers.one(adapter, { ...hooks, file, copy, repeat }, { tenants, keyTenant });
 }
+
+/** Accepts both the name that an app uses and the one that is stored. A name that could be either is a stored one. */
+const toStoredName = async (name: string) => (NAME.test(name) ? name : await storedName(name));
 
 /** Leaves the API key out, because the text may end up in a log. */
 function importCommand({ key }: Options, changes: Changes): string {
@@ -194,11 +206,22 @@ function findOptionConflict({
   board,
   anew,
   unchecked,
+  replace,
+  yes,
   ...csv
 }: Options) {
   const rules: readonly (readonly [isBroken: unknown, sentence: string])[] = [
     [anew && unchecked, "--anew and --unchecked cannot be used together."],
     [all && (store ?? prefix ?? board), "--store, --prefix and --board cannot be used with --all."],
+    [
+      replace && !(all && pattern === PATTERN_WITH_STORES),
+      `--replace needs --all --pattern ${PATTERN_WITH_STORES}, because it replaces only stores.`,
+    ],
+    [yes && !replace, "--yes is only for --replace."],
+    [
+      replace && !yes && !(process.stdin.isTTY && process.stderr.isTTY),
+      "--replace deletes data, and there is no terminal to ask for confirmation. Add --yes.",
+    ],
     [
       !all && pattern === null,
       `--pattern is missing. ${PATTERN_CHOICES_HINT} Or use --all for everything.`,

@@ -7,9 +7,8 @@ import type { Client } from "../../../../shared/client/index.ts";
 import { LIMITS } from "../../../../shared/limits.ts";
 import {
   type AdapterOptions,
-  getRejection,
   getRejectionUnlessPresent,
-  isEndpointMissing,
+  type Line,
   type PatternAdapter,
   ServiceFailed,
   type ServiceResult,
@@ -18,10 +17,7 @@ import {
 import { type KeyRecord, parseRecord, serializeRecord } from "./key-record.ts";
 
 /** Each page is one call, which must finish within the deadline. */
-const PAGE_SIZE = 500;
-
-/** Maximum size of the keys and values in one batch, chosen to fit the service's request limit. */
-const BATCH_BYTES_MAX = 500_000;
+export const PAGE_SIZE = 500;
 
 /** The API calls of each key-value pattern. */
 const KEY_VALUE_PATTERNS = {
@@ -48,11 +44,6 @@ const KEY_VALUE_PATTERNS = {
         path: { store, key },
         ...write,
       }),
-    batch: (operations) =>
-      client.request("POST /bloom-sstable/stores/{store}/batch", {
-        path: { store },
-        body: { operations },
-      }),
   }),
 } as const satisfies Readonly<Record<string, (client: Client, store: string) => KeyValueApi>>;
 
@@ -76,33 +67,28 @@ interface Put {
   readonly body: Uint8Array<ArrayBuffer>;
 }
 
+interface ListedItem {
+  readonly key: string;
+  readonly contentType: string;
+  readonly valueBase64?: string;
+  readonly expiresInMs?: number;
+}
+
 interface ListResult extends ServiceResult {
   readonly data?:
-    | {
-        readonly items: readonly {
-          readonly key: string;
-          readonly contentType: string;
-          readonly valueBase64?: string;
-          readonly expiresInMs?: number;
-        }[];
-        readonly cursor: string | null;
-      }
+    | { readonly items: readonly ListedItem[]; readonly cursor: string | null }
     | undefined;
 }
 
 interface KeyValueApi {
   list(query: ListQuery): Promise<ListResult>;
   put(key: string, write: Put): Promise<ServiceResult>;
-  /** Writes the records atomically. */
-  batch?(operations: readonly { readonly put: BatchPut }[]): Promise<ServiceResult>;
 }
 
-interface BatchPut {
-  readonly key: string;
-  readonly contentType: string;
-  readonly valueBase64: string;
-  readonly ttlMs?: number;
-}
+/** Writes lines with distinct keys, and returns those that must be written individually. */
+export type BatchWriter = (
+  lines: readonly Line<KeyRecord>[],
+) => Promise<readonly Line<KeyRecord>[]>;
 
 export interface KeyValueTarget extends AdapterOptions {
   readonly pattern: KeyValuePattern;
@@ -113,6 +99,7 @@ export interface KeyValueTarget extends AdapterOptions {
 export function createKeyValueAdapter(
   client: Client,
   target: KeyValueTarget,
+  writeBatches: BatchWriter = async (lines) => lines,
 ): PatternAdapter<KeyRecord> {
   const { pattern, store, prefix, isBackup } = target;
   const calls: KeyValueApi = KEY_VALUE_PATTERNS[pattern](client, store);
@@ -120,13 +107,7 @@ export function createKeyValueAdapter(
     async read(cursor) {
       const { data, error } = await calls.list({ prefix, cursor, limit: PAGE_SIZE });
       if (data === undefined) throw new ServiceFailed(error);
-      const records = data.items.map(({ key, contentType, valueBase64 = "", expiresInMs }) => ({
-        key,
-        contentType,
-        value: new Uint8Array(Buffer.from(valueBase64, "base64")),
-        expiresAtMs: expiresInMs === undefined ? null : Date.now() + expiresInMs,
-      }));
-      return { lines: records.map(serializeRecord), next: data.cursor };
+      return { lines: data.items.map(serializeItem), next: data.cursor };
     },
     parse: parseRecord,
     identify: ({ key, contentType, value, expiresAtMs }) =>
@@ -136,24 +117,21 @@ export function createKeyValueAdapter(
     async write(lines) {
       const nowMs = Date.now();
       const unexpiredLines = lines.filter(({ entry }) => (entry.expiresAtMs ?? Infinity) > nowMs);
-      const records = new Map(unexpiredLines.map(({ entry }) => [entry.key, entry]));
-      // If the batch is rejected, individual writes identify the bad record. A restore always writes individually,
-      // because batches do not support conditions.
-      if (isBackup || !(await tryWriteBatch(calls, [...records.values()]))) {
-        await writeEach(
-          unexpiredLines,
-          ({ key }) => key,
-          async ({ key, contentType, value, expiresAtMs }) => {
-            const query = toTtl(expiresAtMs);
-            const headers = {
-              ...typeHeaders(contentType),
-              ...(isBackup && { "If-None-Match": "*" as const }),
-            };
-            const { error } = await calls.put(key, { query, headers, body: value });
-            return getRejectionUnlessPresent(error, `keys of ${pattern}`, target);
-          },
-        );
-      }
+      const byKey = new Map(unexpiredLines.map((line) => [line.entry.key, line]));
+      // If a batch is rejected, individual writes identify the bad record.
+      await writeEach(
+        await writeBatches([...byKey.values()]),
+        ({ key }) => key,
+        async ({ key, contentType, value, expiresAtMs }) => {
+          const query = toTtl(expiresAtMs);
+          const headers = {
+            ...typeHeaders(contentType),
+            ...(isBackup && { "If-None-Match": "*" as const }),
+          };
+          const { error } = await calls.put(key, { query, headers, body: value });
+          return getRejectionUnlessPresent(error, `keys of ${pattern}`, target);
+        },
+      );
       return lines.length - unexpiredLines.length;
     },
   };
@@ -169,63 +147,21 @@ function typeHeaders(type: string): Put["headers"] {
   };
 }
 
-async function tryWriteBatch(
-  { batch }: KeyValueApi,
-  records: readonly KeyRecord[],
-): Promise<boolean> {
-  const bytes = records.reduce((sum, { key, value }) => sum + key.length + value.length, 0);
-  if (batch === undefined || bytes > BATCH_BYTES_MAX) return false;
-  const { error } = await batch(records.map(toBatchPut));
-  return getRejection(error) === null;
+export function serializeItem({
+  key,
+  contentType,
+  valueBase64 = "",
+  expiresInMs,
+}: ListedItem): string {
+  return serializeRecord({
+    key,
+    contentType,
+    value: new Uint8Array(Buffer.from(valueBase64, "base64")),
+    expiresAtMs: expiresInMs === undefined ? null : Date.now() + expiresInMs,
+  });
 }
 
-function toBatchPut({ key, contentType, value, expiresAtMs }: KeyRecord) {
-  const valueBase64 = Buffer.from(value).toString("base64");
-  return { put: { key, contentType, valueBase64, ...toTtl(expiresAtMs) } };
-}
-
-const toTtl = (expiresAtMs: number | null): { readonly ttlMs?: number } =>
+export const toTtl = (expiresAtMs: number | null): { readonly ttlMs?: number } =>
   expiresAtMs === null
     ? {}
     : { ttlMs: Math.min(LIMITS.ttlMs, Math.max(1, expiresAtMs - Date.now())) };
-
-/** The names of the stores of bloom-sstable. @throws ServiceFailed */
-export async function listStores(client: Client): Promise<string[]> {
-  const stores: string[] = [];
-  for (let cursor: string | null = ""; cursor !== null; ) {
-    const query: { cursor: string; limit: number } = { cursor, limit: PAGE_SIZE };
-    const { data, error } = await client.request("GET /bloom-sstable/stores", { query });
-    if (data === undefined) throw new ServiceFailed(error);
-    stores.push(...data.stores.map(({ store }) => store));
-    cursor = data.cursor;
-  }
-  return stores;
-}
-
-const LISTED_STORES_MAX = 20;
-
-/** Throws an error with a user-facing message if the store has never been written to. */
-export async function assertStoreExists(client: Client, store: string): Promise<void> {
-  // A store created by an earlier version appears in the store list only after a call such as this one.
-  const first = await KEY_VALUE_PATTERNS["bloom-sstable"](client, store).list({
-    prefix: "",
-    cursor: "",
-    limit: 1,
-  });
-  if (first.data === undefined) throw new ServiceFailed(first.error);
-  if (first.data.items.length > 0 || first.data.cursor !== null) return;
-  const stores = await listStores(client).catch((error: unknown) => {
-    if (error instanceof ServiceFailed && isEndpointMissing(error)) return [] as string[];
-    throw error;
-  });
-  if (stores.includes(store)) return;
-  const listedStores = [
-    ...stores.slice(0, LISTED_STORES_MAX),
-    ...(stores.length > LISTED_STORES_MAX ? ["…"] : []),
-  ];
-  const hint =
-    stores.length > 0
-      ? `Its stores: ${listedStores.join(", ")}.`
-      : "Check that this is the right API key.";
-  throw new Error(`This tenant has no store ${store}. ${hint}`);
-}

@@ -7,12 +7,15 @@ import { type CsvOptions, csvLines } from "./board-csv.ts";
 import { createBoardsAdapter } from "./boards.ts";
 import { createItemsAdapter } from "./items.ts";
 import {
-  assertStoreExists,
   createKeyValueAdapter,
   KEY_VALUE_NAMES,
   type KeyValuePattern,
+  type KeyValueTarget,
 } from "./key-values.ts";
 import { createPoliciesAdapter } from "./policies.ts";
+import { createBatchWriter } from "./store-batches.ts";
+import { createSnapshotReader } from "./store-pages.ts";
+import { assertStoreExists } from "./stores.ts";
 import { createTopicsAdapter } from "./topic-definitions.ts";
 
 export interface FileTransfer {
@@ -61,16 +64,24 @@ export interface CopyTarget extends AdapterOptions {
 }
 
 export function createTransfer(client: Client, target: CopyTarget): FileTransfer {
-  const { pattern, store } = target;
+  const { pattern } = target;
   if (pattern in NON_KEY_VALUE_TRANSFERS)
     return NON_KEY_VALUE_TRANSFERS[pattern as NonKeyValuePattern](client, target);
-  const keys = toFileTransfer(() =>
+  if (pattern === "bloom-sstable") return createStoreTransfer(client, { ...target, pattern });
+  return toFileTransfer(() =>
     createKeyValueAdapter(client, { ...target, pattern: pattern as KeyValuePattern }),
   );
-  if (store === "" || target.isBackup) return keys;
+}
+
+function createStoreTransfer(client: Client, target: KeyValueTarget): FileTransfer {
+  const adapter = createKeyValueAdapter(client, target, createBatchWriter(client, target));
   return {
-    ...keys,
-    exportTo: (copy) => assertStoreExists(client, store).then(() => keys.exportTo(copy)),
+    async exportTo(copy) {
+      if (!target.isBackup) await assertStoreExists(client, target.store);
+      const withSnapshot = () => ({ ...adapter, read: createSnapshotReader(client, target) });
+      return await exportFile(copy, withSnapshot);
+    },
+    importFrom: (copy) => importFile(copy, adapter),
   };
 }
 

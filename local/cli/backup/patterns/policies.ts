@@ -95,7 +95,10 @@ export function createPoliciesAdapter(
         lines,
         ({ policy }) => policy,
         async (line) => {
-          if (isBackup && (await isOutdated(line))) return null;
+          if (isBackup && (await isOutdated(line))) {
+            adapterOptions.onKept?.(1);
+            return null;
+          }
           const { policy, definitionRevision: revision, ...definition } = line;
           const put = { path: { policy }, body: definition as unknown as Body };
           return await putDefinition(revision, (query) =>

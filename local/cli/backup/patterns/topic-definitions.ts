@@ -133,6 +133,7 @@ async function putTopic(client: Client, line: DefinitionLine, adapterOptions: Ad
   );
   if (isBackup && hasNewerRevision(stored, line)) {
     log?.(`The topic ${topic} has a higher revision than in the backup, and keeps its settings.`);
+    adapterOptions.onKept?.(1);
     return null;
   }
   // A publish may have created the topic already. Changing its partition count would reorder its messages.
@@ -169,10 +170,12 @@ async function putGroup(client: Client, line: DefinitionLine, adapterOptions: Ad
   const conflict = findConflict(stored, line);
   if (conflict !== null) log?.(conflict);
   const isNewer = isBackup && hasNewerRevision(stored, line);
-  if (isNewer)
+  if (isNewer) {
+    adapterOptions.onKept?.(1);
     log?.(
       `The group ${line.topic}/${line.group} has a higher revision than in the backup, and keeps its settings.`,
     );
+  }
   const {
     topic,
     group = "",

@@ -1,0 +1,98 @@
+/**
+ * @module
+ * Imports records into a store in batches.
+ *
+ * A restore must not overwrite newer writes, so each of its puts has `ifAbsent`, and one existing key fails the whole
+ * batch. After the first such failure, each batch therefore starts by listing its keys, and leaves out those that exist.
+ */
+import type { Client } from "../../../../shared/client/index.ts";
+import { getRejection, type Line, reportKept } from "../pattern-adapter.ts";
+import type { KeyRecord } from "./key-record.ts";
+import { type BatchWriter, type KeyValueTarget, toTtl } from "./key-values.ts";
+
+/** The size of a batch's operations as JSON. A request holds 1 MiB. */
+const BATCH_BYTES_MAX = 1_000_000;
+/** How often a batch is sent while other writers keep creating its keys. */
+const ATTEMPTS_MAX = 4;
+const LISTED_KEYS_MAX = 1_000;
+/** A batch accepts fewer content types than a single write. */
+const BATCH_CONTENT_TYPE = /^[ -~]+$/;
+
+type Lines = readonly Line<KeyRecord>[];
+
+export function createBatchWriter(client: Client, target: KeyValueTarget): BatchWriter {
+  const { store, isBackup } = target;
+  let hasMetExistingKey = false;
+
+  const toOperation = ({ entry: { key, contentType, value, expiresAtMs } }: Line<KeyRecord>) => {
+    const valueBase64 = Buffer.from(value).toString("base64");
+    const condition = isBackup && { ifAbsent: true };
+    return { put: { key, contentType, valueBase64, ...toTtl(expiresAtMs), ...condition } };
+  };
+
+  /** Returns the lines that remain to be written. */
+  const writeBatch = async (batch: Lines): Promise<Lines> => {
+    let pending = batch;
+    for (let attempts = 0; attempts < ATTEMPTS_MAX; attempts += 1) {
+      const missing = hasMetExistingKey ? await findMissing(client, store, pending) : pending;
+      reportKept(pending.length - missing.length, "keys of bloom-sstable", target);
+      pending = missing;
+      if (pending.length === 0) break;
+      const { error } = await client.request("POST /bloom-sstable/stores/{store}/batch", {
+        path: { store },
+        body: { operations: pending.map(toOperation) },
+      });
+      const hasFailedCondition =
+        error?.code === "precondition_failed" || error?.code === "ambiguous";
+      if (!(isBackup && hasFailedCondition)) return getRejection(error) === null ? [] : pending;
+      hasMetExistingKey = true;
+    }
+    return pending;
+  };
+
+  return async (lines) => {
+    const fitsBatch = ({ entry }: Line<KeyRecord>) => BATCH_CONTENT_TYPE.test(entry.contentType);
+    const sizeOf = (line: Line<KeyRecord>) => Buffer.byteLength(JSON.stringify(toOperation(line)));
+    const rest = lines.filter((line) => !fitsBatch(line));
+    for (const batch of splitBySize(lines.filter(fitsBatch), sizeOf)) {
+      rest.push(...(await writeBatch(batch)));
+    }
+    return rest;
+  };
+}
+
+function* splitBySize(lines: Lines, sizeOf: (line: Line<KeyRecord>) => number): Generator<Lines> {
+  let [start, bytes] = [0, 0];
+  for (const [at, lineBytes] of lines.map(sizeOf).entries()) {
+    if (bytes + lineBytes > BATCH_BYTES_MAX) {
+      yield lines.slice(start, at);
+      [start, bytes] = [at, 0];
+    }
+    bytes += lineBytes;
+  }
+  yield lines.slice(start);
+}
+
+/**
+ * Drops the lines whose keys are known to exist. A backup is sorted like its store, so one listing usually covers them all.
+ * If the listing fails, as for an API key that cannot read, the lines stay, and their conditions decide.
+ */
+async function findMissing(client: Client, store: string, lines: Lines): Promise<Lines> {
+  const missing = new Map(lines.map((line) => [line.entry.key, line]));
+  let unseen = [...missing.keys()];
+  const range = { end: `${unseen.at(-1)}\0`, values: "false", limit: LISTED_KEYS_MAX } as const;
+  for (let cursor: string | null = ""; cursor !== null && unseen.length > 0; ) {
+    // Moving `start` skips the keys that have been added in between, of which there may be millions.
+    const position: { cursor: string; start: string | undefined } = { cursor, start: unseen[0] };
+    const { data } = await client.request("GET /bloom-sstable/stores/{store}/keys", {
+      path: { store },
+      query: { ...range, ...position },
+    });
+    if (data === undefined) break;
+    for (const { key } of data.items) missing.delete(key);
+    const lastListed = Buffer.from(data.items.at(-1)?.key ?? "");
+    unseen = unseen.filter((key) => lastListed.compare(Buffer.from(key)) < 0);
+    cursor = data.cursor;
+  }
+  return [...missing.values()];
+}

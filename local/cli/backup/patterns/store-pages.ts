@@ -1,0 +1,67 @@
+/**
+ * @module
+ * Reads a store's pages from one snapshot, so that an export never holds part of an atomic batch. If the snapshot is lost,
+ * the export starts over. If none can be had, the pages are read without one, because that is better than no backup.
+ */
+import * as z from "zod";
+import type { Client } from "../../../../shared/client/index.ts";
+import { mayBeUnsupported } from "../../../../shared/client/older-services.ts";
+import { parseJson } from "../../../../shared/kernel/json/parse-json.ts";
+import { type Page, ServiceFailed } from "../pattern-adapter.ts";
+import { PAGE_SIZE, serializeItem } from "./key-values.ts";
+import { displayName } from "./stores.ts";
+
+const LOST_SNAPSHOTS_MAX = 3;
+
+const OUTDATED = "the Worker runs an older version. Upgrade it";
+const LOST = `it lost ${LOST_SNAPSHOTS_MAX} snapshots, to restarts, other exports, or a shortage of space or memory. Export it again`;
+
+/** Where the next page starts. The progress file has it as JSON, so a resumed export continues in the same snapshot. */
+const Position = z.object({
+  cursor: z.string(),
+  snapshot: z.string().optional(),
+  /** Why there is no `snapshot`. */
+  reason: z.string().optional(),
+});
+type Position = z.infer<typeof Position>;
+
+const START: Position = { cursor: "", snapshot: "new" };
+
+export function createSnapshotReader(
+  client: Client,
+  { store, prefix }: { readonly store: string; readonly prefix: string },
+): (position: string) => Promise<Page> {
+  let lostSnapshots = 0;
+  const startOver = async (start: Position) => ({ ...(await read(start)), isVoid: true });
+  const read = async ({ cursor, snapshot, reason = OUTDATED }: Position): Promise<Page> => {
+    const { data, error } = await client.request("GET /bloom-sstable/stores/{store}/keys", {
+      path: { store },
+      query: { prefix, cursor, snapshot, limit: PAGE_SIZE },
+    });
+    if (snapshot !== undefined && mayBeUnsupported("listSnapshot", error)) {
+      return await startOver({ cursor: "", reason: OUTDATED });
+    }
+    if (snapshot !== undefined && error?.code === "bad_cursor") {
+      lostSnapshots += 1;
+      return await startOver(
+        lostSnapshots < LOST_SNAPSHOTS_MAX ? START : { cursor: "", reason: LOST },
+      );
+    }
+    if (data === undefined) throw new ServiceFailed(error);
+    const source = data.snapshot === undefined ? { reason } : { snapshot: data.snapshot };
+    return {
+      lines: data.items.map(serializeItem),
+      next: data.cursor && JSON.stringify({ cursor: data.cursor, ...source }),
+      snapshotWarning:
+        source.reason &&
+        `Warning: the store ${displayName(store)} was exported without a snapshot, because ${reason}, or a restore may bring back only part of a batch.`,
+    };
+  };
+  return (text) => {
+    if (text === "") return read(START);
+    const json = parseJson(text);
+    const position = Position.safeParse(json.kind === "json" && json.value);
+    // An earlier version saved a plain cursor, and its lines are not from a snapshot.
+    return position.success ? read(position.data) : startOver(START);
+  };
+}

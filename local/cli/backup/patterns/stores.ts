@@ -1,0 +1,87 @@
+/**
+ * @module
+ * Lists, names and clears the stores of bloom-sstable. All names here are stored names, so nothing may go through
+ * `client.store()`, which would escape them a second time.
+ */
+import type { Client } from "../../../../shared/client/index.ts";
+import { originalName } from "../../../../shared/client/methods/stored-name.ts";
+import { clearKeys } from "../../../../shared/client/patterns/clear-keys.ts";
+import { NAME } from "../../../../shared/kernel/name-rule.ts";
+import { isEndpointMissing, ServiceFailed } from "../pattern-adapter.ts";
+import { PAGE_SIZE } from "./key-values.ts";
+
+/** The names of the stores of bloom-sstable. @throws ServiceFailed */
+export async function listStores(client: Client): Promise<string[]> {
+  const stores: string[] = [];
+  for (let cursor: string | null = ""; cursor !== null; ) {
+    const query: { cursor: string; limit: number } = { cursor, limit: PAGE_SIZE };
+    const { data, error } = await client.request("GET /bloom-sstable/stores", { query });
+    if (data === undefined) throw new ServiceFailed(error);
+    stores.push(...data.stores.map(({ store }) => store));
+    cursor = data.cursor;
+  }
+  return stores;
+}
+
+/** Returns the name that the app uses, unless it is unknown, unsafe to print, or would mean another store to `--store`. */
+export function displayName(store: string): string {
+  const name = originalName(store);
+  return name === null || /\p{C}/u.test(name) || NAME.test(name) ? store : name;
+}
+
+const LISTED_STORES_MAX = 20;
+
+export function formatStoreNames(stores: readonly string[]): string {
+  const names = stores.slice(0, LISTED_STORES_MAX).map(displayName).join(", ");
+  const omitted = stores.length - LISTED_STORES_MAX;
+  return omitted > 0 ? `${names} and ${omitted.toLocaleString("en-US")} more` : names;
+}
+
+/** Throws an error with a user-facing message if the store has never been written to. */
+export async function assertStoreExists(client: Client, store: string): Promise<void> {
+  // A store created by an earlier version appears in the store list only after a call such as this one.
+  const first = await client.request("GET /bloom-sstable/stores/{store}/keys", {
+    path: { store },
+    query: { limit: 1 },
+  });
+  if (first.data === undefined) throw new ServiceFailed(first.error);
+  if (first.data.items.length > 0 || first.data.cursor !== null) return;
+  const stores = await listStores(client).catch((error: unknown) => {
+    if (error instanceof ServiceFailed && isEndpointMissing(error)) return [] as string[];
+    throw error;
+  });
+  if (stores.includes(store)) return;
+  const hint =
+    stores.length > 0
+      ? `Its stores: ${formatStoreNames(stores)}.`
+      : "Check that this is the right API key.";
+  throw new Error(`This tenant has no store ${displayName(store)}. ${hint}`);
+}
+
+/** Deletes all keys of a store, or stops early if the signal aborts. @throws ServiceFailed */
+export async function clearStore(
+  client: Client,
+  store: string,
+  signal: AbortSignal,
+): Promise<void> {
+  const path = { store };
+  await clearKeys({
+    async list({ cursor, limit }) {
+      if (signal.aborted) return { items: [], cursor: null };
+      const query = { cursor: cursor ?? "", limit, values: "false" } as const;
+      const { data, error } = await client.request("GET /bloom-sstable/stores/{store}/keys", {
+        path,
+        query,
+      });
+      if (data === undefined) throw new ServiceFailed(error);
+      return { items: data.items.map((item) => ({ ...item, value: null })), cursor: data.cursor };
+    },
+    async batch(operations) {
+      const { error } = await client.request("POST /bloom-sstable/stores/{store}/batch", {
+        path,
+        body: { operations },
+      });
+      if (error !== undefined) throw new ServiceFailed(error);
+    },
+  });
+}
