@@ -2,7 +2,6 @@ import { runInDurableObject } from "cloudflare:test";
 import { env, exports } from "cloudflare:workers";
 import { describe, inject, it, vi } from "vitest";
 import { SstableStore } from "../../../durable-objects/bloom-sstable/sstable-store.ts";
-import { readStores } from "../../../shared/config/redis-stores.ts";
 import { newStore } from "./new-store.ts";
 
 interface Listed {
@@ -134,7 +133,7 @@ describe("a list with a snapshot", () => {
     await call("POST", "/flush");
     const { cursor, snapshot } = await list({ snapshot: "new", limit: "1" });
     await call("POST", "/batch", { body: { operations: [{ delete: { key: TIMES.at(-1) } }] } });
-    const stub = env.SSTABLE_STORE.getByName(`${readStores({ ...env }).instance}/main/${name}`);
+    const stub = env.SSTABLE_STORE.getByName(`${env.INSTANCE}/test/${name}`);
     return { call, stub, snapshot, next: () => list({ cursor, snapshot }) };
   }
 
