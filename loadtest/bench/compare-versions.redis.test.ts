@@ -50,6 +50,6 @@ it("runs every operation successfully on two Workers that share their stores", a
   );
   // Scripts pass these IDs to --only.
   const released =
-    "cache-hit leaderboard-submit leaderboard-top lock-turn lsm-group lsm-read lsm-write quorum-read quorum-write rate-check ring-read ring-write session-patch session-read shard-get shard-mget shard-put stream-poll-ack stream-produce";
+    "cache-hit leaderboard-submit leaderboard-top lock-turn lsm-group lsm-inserts lsm-read lsm-write quorum-read quorum-write rate-check ring-read ring-write session-patch session-read shard-get shard-mget shard-put stream-poll-ack stream-produce";
   expect([...results.keys()]).toEqual(expect.arrayContaining(released.split(" ")));
 });

@@ -45,6 +45,8 @@ const BATCH_SIZE = 100;
  * The number of writes to one key before moving to the next, because continuous writes to a single key are rejected.
  */
 const WRITES_PER_KEY = 50;
+/** About this many writes share a row of a sorted store's log, so their price includes deleting one row. */
+const WRITES_PER_LOG_ROW = 10;
 const VALUE = { text: "x".repeat(240) };
 
 /**
@@ -78,8 +80,18 @@ export const OPERATIONS: Readonly<
 
   "bloom-sstable"(send, uniqueName) {
     const write = (index: number) => send(storeKeyCalls(uniqueName, `key-${index}`).put(VALUE));
+    const [read, { id, run }] = readAndWrite(send, (key) => storeKeyCalls(uniqueName, key), [
+      "lsm-read",
+      "lsm-write",
+    ]);
+    let inserts = 0;
+    const insertInTurn = async () => {
+      for (let done = 0; done < WRITES_PER_LOG_ROW; done += 1) await write(inserts++);
+    };
     return [
-      ...readAndWrite(send, (key) => storeKeyCalls(uniqueName, key), ["lsm-read", "lsm-write"]),
+      read,
+      { id, run },
+      { id: "lsm-inserts", name: "write", run: insertInTurn, atOnce: WRITES_PER_LOG_ROW },
       // Concurrent writes share one disk flush.
       { id: "lsm-group", run: () => Promise.all(times(32, write)) },
     ];
@@ -178,7 +190,7 @@ function readAndWrite(
   send: Send,
   callsForKey: (key: string) => ValueCalls,
   [readId, writeId]: [string, string],
-) {
+): [Operation, Operation] {
   const key = callsForKey("color");
   let writes = 0;
   const write = () => send(callsForKey(`size-${Math.floor(writes++ / WRITES_PER_KEY)}`).put(VALUE));

@@ -54,7 +54,7 @@ describe("the Upstash plan", () => {
 
 describe("the monthly bill", () => {
   it("for Cloudflare is the base price plus usage beyond the allowances", ({ expect }) => {
-    const bill = computeBill(app(11_000_000, ["bloom-sstable"], { writesPercent: 10 }), COUNTS);
+    const bill = computeBill(app(11_000_000, ["bloom-sstable"], { writesPercent: 20 }), COUNTS);
     const charged = bill.accounts[0]?.chosen.lines.filter(({ cents }) => cents > 0);
     expect(charged?.map(({ meter, amount, cents }) => [meter, amount, cents])).toEqual([
       ["workerRequests", 330e6, 320 * 30],
@@ -62,9 +62,9 @@ describe("the monthly bill", () => {
       ["objectRequests", 330e6, 329 * 15],
       // An excess of 22,400 is billed as a million.
       ["objectGbSeconds", 422_400, 1_250],
-      ["rowsWritten", 66e6, 16 * 100],
+      ["rowsWritten", 72.6e6, 2_260],
     ]);
-    expect(plans(bill)).toEqual({ Cloudflare: ["Workers Paid", 196.73] });
+    expect(plans(bill)).toEqual({ Cloudflare: ["Workers Paid", 203.33] });
   });
 
   it("has the commands of cold isolates for a quiet site", ({ expect }) => {
@@ -80,15 +80,15 @@ describe("the monthly bill", () => {
       );
     expect(rows(1_000_000, 1)).toEqual([
       [1, 0],
-      [2.1, 2.1],
+      [4.8, 1.4],
     ]);
     expect(rows(1_000_000, 100)).toEqual([
       [2, 0],
-      [15, 14],
+      [17.7, 14],
     ]);
     expect(rows(1, 1)).toEqual([
       [101, 0],
-      [102.1, 2.1],
+      [104.8, 1.4],
     ]);
   });
 

@@ -64,6 +64,9 @@ export const ASSUMPTIONS = {
   storeRowKb: 64,
   /** The rows that flushes and compactions write and later delete for each KB, in a sorted store of 60 MB. */
   storeRowsPerKb: 0.12,
+  /** Writes share a row of a sorted store's log up to this size. Each adds `storeWriteKb` to that of its value. */
+  storeLogRowKb: 6,
+  storeWriteKb: 0.33,
   /** An isolate sends its counters to the metrics hub at most once every 5 s. */
   hubCallsPerDayMax: 17_280,
 } as const;
@@ -181,6 +184,10 @@ function withStoreRows(
   const { objectIdleSeconds, storeWakeRows, storeRowKb, storeRowsPerKb } = ASSUMPTIONS;
   const wakeShare = shareAfterPause({ perDay, seconds: objectIdleSeconds });
   const tableRows = rowsWritten > 0 ? storeRowsPerKb * valueKb : 0;
+  const { storeLogRowKb, storeWriteKb } = ASSUMPTIONS;
+  const writesPerLogRow = Math.max(1, Math.floor(storeLogRowKb / (valueKb + storeWriteKb)));
+  // Each write changes a row of the log, and pays its share of deleting that row.
+  const logRows = rowsWritten > 0 ? Math.max(rowsWritten, 1 + 1 / writesPerLogRow) : 0;
   const round = (rows: number) => Math.round(rows * 10) / 10;
   return {
     ...takes,
@@ -188,7 +195,7 @@ function withStoreRows(
     rowsRead: round(
       rowsRead + wakeShare * storeWakeRows + Math.ceil(valueKb / storeRowKb) + tableRows,
     ),
-    rowsWritten: round(rowsWritten + tableRows),
+    rowsWritten: round(logRows + tableRows),
   };
 }
 
