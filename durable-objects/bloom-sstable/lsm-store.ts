@@ -58,8 +58,8 @@ import type { MemoryAccount } from "./write/isolate-memory.ts";
 import { SpaceGuard } from "./write/space-guard.ts";
 import { WriteGroup } from "./write/write-group.ts";
 import type {
-  BatchIncrement,
   BatchCheck,
+  BatchIncrement,
   StoreBatch,
   StoreIncrement,
   StoreWrite,

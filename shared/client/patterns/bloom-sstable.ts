@@ -14,8 +14,8 @@ import { type PageOptions, type Pages, paginate } from "../methods/pages.ts";
 import { originalName, STORED_PREFIX_LENGTH_MAX, storedPrefix } from "../methods/stored-name.ts";
 import { badOption, checkOptions, rejectConditions } from "../methods/unknown-options.ts";
 import { type ClearApi, clearKeys } from "./clear-keys.ts";
-import { type DestroyApi, destroyOptions } from "./destroy-store.ts";
 import { checkRepeatedKeys, resolveCondition } from "./conditions.ts";
+import { type DestroyApi, destroyOptions } from "./destroy-store.ts";
 import {
   createValues,
   fenceHeader,
