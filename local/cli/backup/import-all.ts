@@ -72,6 +72,7 @@ export async function restoreFiles(
   const notices = [exclusions, ...otherTenantsNotice(tenants, backup.keyTenant)];
   if (failures.length > 0) {
     for (const notice of notices) backup.log(notice);
+    backup.log(`From the files that were restored, ${formatCounts(counts)}`);
     const patterns = new Set(failures.map(({ pattern }) => pattern));
     const rest = backup.isReplacing
       ? "Some stores may be empty or incomplete. Keep writers paused, fix the cause, then run the command again."
