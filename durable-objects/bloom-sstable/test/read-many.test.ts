@@ -3,7 +3,7 @@ import { nodeSql } from "../../../local/testing/node-sql.ts";
 import { Corrupt } from "../corruption.ts";
 import { r2Tables } from "../storage/r2-tables.ts";
 import { sqliteTables } from "../storage/sqlite-tables.ts";
-import { damage } from "./filled-store.ts";
+import { damage, fullRow } from "./filled-store.ts";
 import { TestStore } from "./store.ts";
 
 const MIB = 1_024 * 1_024;
@@ -67,7 +67,8 @@ describe("several keys", () => {
 
   it("fail together if one of them is damaged", async ({ expect }) => {
     const first = new TestStore({ sql: nodeSql() });
-    for (const key of ["a", "b"]) await first.put(key, "1");
+    await first.put("a", fullRow("1"));
+    await first.put("b", "1");
     damage(first.sql, "wal", "bytes", 0);
     const store = first.restarted();
     expect(await read(store, ["b"])).toEqual(["1"]);

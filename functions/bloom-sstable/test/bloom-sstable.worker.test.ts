@@ -268,7 +268,9 @@ describe("an operator", () => {
 
   it("reopens a store that damage has closed", async ({ expect }) => {
     const { call, stub } = newStore();
-    for (const key of ["a", "b"]) await call("PUT", `/keys/${key}`, { body: key });
+    // Too large to share a row of the log.
+    const body = "x".repeat(10_000);
+    for (const key of ["a", "b"]) await call("PUT", `/keys/${key}`, { body });
     await runInDurableObject(stub, (_, { storage }) => {
       const damaged = "bytes = zeroblob(9), keys = zeroblob(9)";
       storage.sql.exec(

@@ -286,9 +286,11 @@ describe("parallel writes of bloom-sstable, which share a commit and never reach
       const storeOn = (object: object) => libraryOn("SSTABLE_STORE", object).store("s");
       const object = new SstableStore(state, bindings);
       await storeOn(object).set(existing ?? "first", "old");
-      const logRows = () => state.storage.sql.exec("SELECT * FROM wal").toArray().length;
-      const rowsBefore = logRows();
+      const changedRows = () =>
+        Number(state.storage.sql.exec("SELECT total_changes() AS n").one()["n"]);
+      const rowsBefore = changedRows();
       const store = storeOn({
+        many: object.many,
         write: (write: StoreWrite) => rpc(() => object.write(write), write.key),
       });
       const results = await Promise.all(
@@ -296,7 +298,7 @@ describe("parallel writes of bloom-sstable, which share a commit and never reach
           store.set(key, key, { ifAbsent: true }).then(({ version }) => version, failureOf),
         ),
       );
-      const commits = logRows() - rowsBefore;
+      const commits = changedRows() - rowsBefore;
       const restarted = storeOn(new SstableStore(state, bindings));
       const entries = await Promise.all(NAMES.map((key) => restarted.entry(key)));
       const versions = entries.map((entry) => entry?.version);
