@@ -119,8 +119,9 @@ export class Destruction {
       storage.kv.put(MARKER_KEY, this.#marker);
       await storage.setAlarm(this.#dueMs);
     } else {
-      // Before the compatibility date 2026-02-24, `deleteAll` leaves the alarm.
+      // Before the compatibility date 2026-02-24, `deleteAll` leaves the alarm, in a table that would be billed forever.
       await storage.deleteAlarm();
+      await storage.deleteAll();
       this.#marker = undefined;
     }
   }

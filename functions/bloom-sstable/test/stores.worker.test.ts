@@ -55,6 +55,7 @@ describe.for(Object.entries(TRANSPORTS))("one store per customer, %s", ([, conne
       store.set("b", 1, { ttlMs: 1_000 }),
       store.delete("c"),
       store.increment("d"),
+      store.batch([{ delete: { key: "a" } }], { checks: [{ key: "b", ifAbsent: true }] }),
       store.update("e", () => 1),
     ]);
     const reason = { code: "store_destroyed", outcome: "not_applied", retryable: false };

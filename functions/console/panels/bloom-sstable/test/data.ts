@@ -4,7 +4,7 @@ import { choose, press, search, useKeys } from "../../../test/data-steps.ts";
 import { unwrap } from "../../../view/unwrap.ts";
 
 export async function prepare(kv: Client): Promise<void> {
-  for (const store of ["codes", "colours"]) {
+  for (const store of ["codes", "colours", "auth0=7C62c1"]) {
     const input = { path: { store, key: "a" }, body: Uint8Array.of(0xff, 1) };
     await unwrap(kv.request("PUT /bloom-sstable/stores/{store}/keys/{key}", input));
   }
@@ -12,6 +12,9 @@ export async function prepare(kv: Client): Promise<void> {
 
 export async function useData(page: Page, kv: Client): Promise<void> {
   await page.getByRole("link", { name: "colours" }).waitFor();
+  await search(page, "Stores", "auth0|");
+  await page.getByText("1 begins with “auth0|”.").waitFor();
+  await page.getByRole("link", { name: "auth0|62c1" }).waitFor();
   await search(page, "Stores", "col");
   await page.getByText("1 begins with “col”.").waitFor();
   await choose(page, "Stores", "codes");
