@@ -197,6 +197,8 @@ describe.for(STEPS.map((step, seed) => ({ step, seed })))("a crash $step", ({ st
       store.nowMs += QUARANTINE_MS;
       store.restart();
       await store.runAlarm();
+      // Otherwise, the memtable would hide the loss of the log.
+      store.restart();
       expect(await store.keys()).toEqual(["new"]);
       expect(await store.remains()).toMatchObject({ files: 0, isListed: true });
     }));
