@@ -29,6 +29,7 @@ import { exponentialDelayMs } from "../../shared/kernel/backoff.ts";
 import { isObjectOverloaded, UpstreamError } from "../../shared/kernel/errors.ts";
 import type { Random } from "../../shared/kernel/time.ts";
 import type { SpaceRef } from "../../shared/protocols/distributed-lock/redis-keys.ts";
+import type { ObjectCallOptions } from "../runtime/durable-object-call.ts";
 
 export type LockServerStub = Pick<
   LockServer,
@@ -52,7 +53,7 @@ export type LockServerStub = Pick<
  */
 export type CallSpace = <Result>(
   call: (stub: LockServerStub) => Promise<Result>,
-  options?: { readonly timeoutMs?: number },
+  options?: Pick<ObjectCallOptions, "timeoutMs" | "isImmediate">,
 ) => Promise<Result>;
 
 export interface LockContext {
@@ -121,8 +122,6 @@ function prepareRequest(
   const request = isMultiLock ? [...locks, id].join() : id;
   const args = { ...params, lock, request, call, isRemembered: requestId !== null };
   const ref: CallRef = { lock, owner: params.owner, request, call };
-  // Only a call that does not wait reveals the object's health, and `callSpace` records that only if it has a timeout.
-  const timeout = params.waitMs === 0 ? { timeoutMs: Number.POSITIVE_INFINITY } : {};
   return {
     send: (waitedMs: number) =>
       context.callSpace(
@@ -130,7 +129,7 @@ function prepareRequest(
           isMultiLock
             ? stub.acquireAll(space, { ...args, locks, waitedMs })
             : stub.acquire(space, { ...args, waitedMs }),
-        timeout,
+        { isImmediate: params.waitMs === 0 },
       ),
     leave: (retries = LEAVE_RETRIES) =>
       context.afterReply(async ({ callSpace }) => {

@@ -46,6 +46,8 @@ export interface ObjectCallOptions {
    * a long poll: that call can take until the deadline, and its duration is not recorded as a round trip.
    */
   readonly timeoutMs?: number;
+  /** Marks a call without `timeoutMs` that does not wait on purpose, so that the rule for outages applies to it. */
+  readonly isImmediate?: boolean;
   /** The longest wait, however far away the object is. The deadline always applies as well. */
   readonly timeoutMaxMs?: number;
   /** Whether the caller fails open, that is, lets its request through if this call times out (`store-link.ts`). */
@@ -126,8 +128,8 @@ export async function callNamedObject<Stub, Reply>(
 ): Promise<Reply> {
   const stubs = object.objects(object.of);
   if (stubs === null) throw notBound(object.of);
-  const link =
-    options.timeoutMs === undefined ? newLink(scope.clock) : getLink(object, scope.clock);
+  const waits = options.timeoutMs === undefined && !options.isImmediate;
+  const link = waits ? newLink(scope.clock) : getLink(object, scope.clock);
   // Created outside `callObject`, so that a configuration error is not reported as an outage.
   const stub = stubs(object.name);
   return await callObject(

@@ -242,12 +242,13 @@ describe("the Neon adapter", () => {
   }) => {
     let nowMs = 0;
     const { port, portFor, outage } = connect({ clock: () => nowMs });
-    inject({ kind: "drop-request", count: 3 });
+    inject({ kind: "drop-request" });
     for (nowMs of [0, GLITCH_MS]) await catchError(port.query("SELECT 1", []));
     expect(await catchError(port.query("SELECT 1", []))).toMatchObject({
       fault: "circuit_open",
       outcome: "not_applied",
     });
+    stores.faults.clear();
     expect(await portFor(10_000).port.query("SELECT 1 AS one", [])).toEqual([{ one: "1" }]);
     expect(outage.state()).toBe("up");
   });

@@ -42,7 +42,16 @@ export async function listKeys(client: RingClient, range: KeyRange): Promise<Key
     const byNode = await chooseNodes(client, range, failures);
     const listOn = ([node, nodePartitions]: readonly [string, readonly NodePartition[]]) =>
       listNode(client, range, failures, { node, own: nodePartitions });
-    const lists = await Promise.all([...byNode].map(listOn));
+    const pending = [...byNode].map(listOn);
+    const lists = await Promise.all(pending).catch(async (error: unknown) => {
+      const configurations = [...byNode.values()].flat().map(({ configuration }) => configuration);
+      const down = configurations.find((configuration) => client.isQuorumDown?.(configuration));
+      if (down === undefined || isUpstreamSubrequestLimit(error)) throw error;
+      // The other nodes may be back, so give up only if this call's own failures leave no quorum.
+      await Promise.allSettled(pending);
+      if (hasQuorum(down, (node) => !failures.failed.has(node))) throw error;
+      throw noQuorumError(client, down, { storeCode: "TOO_FEW_REPLICAS", outcome: "not_applied" });
+    });
     return { kind: "listed" as const, ...mergeLists(lists, range.limit) };
   });
   return reply;
@@ -72,10 +81,10 @@ async function chooseNodes(
   for (let partition = first; partition < PARTITIONS; partition += 1) {
     const staleEpoch = outdated.get(partition) ?? 0;
     const configuration = await client.map.configurationOf(partition, staleEpoch);
-    const isDoubtful = (node: string) => Number(failed.has(node) || client.map.isDoubtful(node));
+    const cost = (node: string) => (failed.has(node) ? 2 : Number(client.map.isDoubtful(node)));
     const chosen = new Set<string>();
     const isEnough = () => hasQuorum(configuration, (node) => chosen.has(node));
-    for (const node of nodesOf(configuration).toSorted((a, b) => isDoubtful(a) - isDoubtful(b))) {
+    for (const node of nodesOf(configuration).toSorted((a, b) => cost(a) - cost(b))) {
       if (!isEnough()) chosen.add(node);
     }
     if (!isEnough()) {
@@ -108,11 +117,7 @@ async function listNode(
   const fail = (partition: number, failure: "silent" | "absent") => {
     failed.add(node);
     map.reportFailure(partition, node, failure);
-    const down = nodePartitions.find(({ configuration }) => client.isQuorumDown?.(configuration));
-    const [storeCode, outcome] = ["TOO_FEW_REPLICAS", "not_applied"] as const;
-    return down
-      ? noQuorumError(client, down.configuration, { storeCode, outcome })
-      : ringError(storeCode, outcome);
+    return ringError("TOO_FEW_REPLICAS", "not_applied");
   };
   const replies = await nodes
     .range(node, buildRangeRequest(range, node, nodePartitions))

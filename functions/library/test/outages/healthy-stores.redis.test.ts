@@ -121,3 +121,18 @@ describe.for([
     expect(ms).toBeLessThan(pattern === "shards" ? 2_500 : 100);
   });
 });
+
+it.for(["ring", "quorum"] as const)(
+  "%s serves the first reads after two of three dead nodes are back",
+  async (pattern) => {
+    const site = await warmSite(CALLS[pattern]);
+    const get = () => site.kv[pattern].get("a");
+    for (const read of [get, async () => await site.kv[pattern].list({ prefix: "none" })]) {
+      site.states.node = "dead";
+      await site.measure(get);
+      expect((await site.measure(get)).error).toHaveProperty("problem.storeDown", true);
+      Object.assign(site.states, { node: "up", "node-a": "dead" });
+      expect(await site.measure(read)).toMatchObject({ result: "ok" });
+    }
+  },
+);
