@@ -86,7 +86,11 @@ class Fixture {
   /** Starts `work`, and replaces the object at the step, so that the rest never runs. */
   async crashAt(step: string, work: () => Promise<unknown>): Promise<void> {
     const paused = this.pauseAt(step);
+    const timers = vi.spyOn(globalThis, "setTimeout");
     expect(await Promise.race([paused, work()])).toBeTypeOf("function");
+    // Otherwise, the timeout of an R2 call would revive the crashed instance during a later test.
+    if (step.includes("R2")) for (const { value } of timers.mock.results) clearTimeout(value);
+    timers.mockRestore();
     this.restart();
   }
 
@@ -269,10 +273,11 @@ describe("destroy", () => {
         return stats.kind === "answered" ? stats.answer.ledgerBytes : Number.NaN;
       };
       const before = await memoryBytes();
-      const paused = store.pauseAt("before R2.list");
-      void store.destroy();
-      await paused;
+      // Measured before the registry's write, which takes memory in the same isolate.
+      const [paused, destroying] = [store.pauseAt("before R2.list"), store.destroy()];
+      const resume = await paused;
       expect(await memoryBytes()).toBeLessThan(before);
+      await Promise.all([resume(), destroying]);
       expect(await store.object.list({ ...ALL, snapshot })).toMatchObject({ answer: null });
     }));
 
