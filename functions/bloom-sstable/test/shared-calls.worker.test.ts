@@ -95,9 +95,12 @@ describe("parallel calls to a store", () => {
 
   it("do not wait for a slow one, and outlive one that is aborted", async ({ expect }) => {
     const stop = new AbortController();
-    const { store, requests } = await open((method, send) => {
-      if (method === "many") stop.abort("left");
-      return send(method);
+    let sharedResponse: unknown;
+    const { store, requests } = await open(async (method, send) => {
+      if (method !== "many") return await send(method);
+      stop.abort("left");
+      sharedResponse = await send(method);
+      return sharedResponse;
     });
     let isHeld = true;
     beforeOddWrite(async () => {
@@ -108,6 +111,7 @@ describe("parallel calls to a store", () => {
       caught(store.set("b", 1, { signal: stop.signal })),
       caught(store.set("a", 2, { ifAbsent: true })),
     ]);
+    await expect.poll(() => sharedResponse).toBeDefined();
     isHeld = false;
     expect(others).toMatchObject(["left", { code: "precondition_failed" }]);
     expect([await slow, requests[0]]).toEqual([1, "many 3"]);
