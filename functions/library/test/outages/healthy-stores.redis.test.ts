@@ -77,7 +77,7 @@ it.for(Object.entries(CALLS))(
       return calls[1](site.kv, newKey());
     };
     expect((await site.measure(() => site.inRequest(blocked))).error).toBeDefined();
-    const others = () => Promise.all(calls.map((call) => call(site.kv, newKey())));
+    const others = () => calls[1](site.kv, newKey()).then(() => calls[0](site.kv, newKey()));
     expect(await site.measure(others)).toMatchObject({ result: "ok" });
   },
 );
