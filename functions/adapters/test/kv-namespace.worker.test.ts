@@ -47,6 +47,11 @@ describe("kvNamespace", () => {
     expect([await namespace.get("a"), isCanceled]).toEqual([largest, true]);
   });
 
+  it("rejects a condition that it would ignore", async ({ expect }) => {
+    const options: object = { ifUnchanged: null };
+    await expect(kvNamespace(newStore()).put("a", "", options)).rejects.toThrow("ifUnchanged");
+  });
+
   it("lists metadata without transferring values, and joins the store's pages", {
     timeout: 120_000,
   }, async ({ expect }) => {

@@ -39,6 +39,13 @@ describe.for(Object.entries(TRANSPORTS))("the unstorage driver %s", ([, transpor
     expect(results[0]?.[0]).toContainEqual({ a: ["é"] });
   });
 
+  it("rejects a condition that it would ignore", async ({ expect }) => {
+    const storage = createStorage({ driver: storeDriver({ store: newStore() }) });
+    const options = { ifUnchanged: null };
+    await expect(storage.setItem("a", 1, options)).rejects.toThrow("no option ifUnchanged");
+    await expect(storage.removeItem("a", options)).rejects.toThrow("no option ifUnchanged");
+  });
+
   it("stores raw bytes, and rejects other raw values", async ({ expect }) => {
     const store = newStore();
     const storage = createStorage({ driver: storeDriver({ store }) });

@@ -119,7 +119,10 @@ export default function storeDriver(options: StoreDriverOptions): StoreDriver {
     },
     setItem: write,
     setItemRaw: write,
-    removeItem: async (key) => await store().delete(key),
+    async removeItem(key, itemOptions?: unknown) {
+      rejectConditions("The unstorage driver's removeItem", itemOptions);
+      await store().delete(key);
+    },
     async getKeys(prefix = "") {
       const keys: string[] = [];
       for await (const { key } of raw().list({ prefix, limit: KEYS_PER_PAGE, values: false })) {

@@ -95,8 +95,10 @@ function withFence<Write extends Omit<BatchOperation, "content">>(
   return { ...write, condition: { kind: "none", ...write.condition, fence } };
 }
 
-/** As in a single increment, a counter's `ttlMs` may differ on retry. A batch without checks has the same fingerprint as in
- * earlier versions. */
+/**
+ * As in a single increment, a counter's `ttlMs` may differ on retry. A batch without checks has the same fingerprint as
+ * in earlier versions.
+ */
 function fingerprint({ operations, increments, checks = [] }: Batch): Promise<string> {
   const batch = {
     operations,

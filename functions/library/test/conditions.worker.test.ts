@@ -204,7 +204,7 @@ describe("a mistake", () => {
       }
       expect(await outcome(write(key, { ifUnchanged: null }))).toBe(FAILED);
       await write(key, { ifUnchanged: entry, ifVersion: undefined, ifAbsent: false });
-      expect(logged("ifVersion")).toBe(0);
+      expect(warnings).toEqual([]);
     });
 
     it("is logged once for an undefined ifVersion", async ({ expect }) => {

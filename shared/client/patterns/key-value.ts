@@ -347,7 +347,12 @@ export function createValues(
       return await update(key, change, options ?? {});
     },
     async delete(key: string, options?: AnyOptions) {
-      checkOptions("delete", options, DELETE_OPTIONS);
+      // `ifAbsent` applies, but listing it would also reject the options of other stores that only `set` needs, such as `nx`.
+      checkOptions(
+        "delete",
+        options?.ifAbsent ? { ...options, ifAbsent: false } : options,
+        DELETE_OPTIONS,
+      );
       return unwrap(await call("DELETE", key, resolveCondition(options)));
     },
   } as Values<KeyOptions, ReplicaOptions>;
