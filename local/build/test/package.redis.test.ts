@@ -86,6 +86,7 @@ describe("the installed package", () => {
     expect(new Set([...imported, ...PROJECT_PARSERS])).toEqual(
       new Set(Object.keys({ ...dependencies, ...peerDependencies })),
     );
+    expect(PROJECT_PARSERS.filter((name) => imported.includes(name))).toEqual([]);
     // Wrangler is optional, so only `edge-kv-patterns/testing` may need it.
     const needWrangler = files.filter((_, index) => texts[index]?.includes('from "wrangler"'));
     expect(needWrangler.filter((file) => !file.startsWith("dist/local/cli/harness/"))).toEqual([]);

@@ -13,9 +13,9 @@ import { addDevVars, removeDevVars } from "../../stack/supervisor/worker/dev-var
 import { devVarsFile, workerBindings } from "../../stack/supervisor/worker/worker-bindings.ts";
 import { STORES, type Store } from "../project/app-needs.ts";
 import { asList } from "../project/config-file.ts";
-import { EXAMPLES_VARIABLE, examplesValue, usesExampleGuard } from "../project/example-routes.ts";
+import { examplesValue, usesExampleGuard } from "../project/example-routes.ts";
 import { type Project, projectFiles, setting, variable } from "../project/project.ts";
-import { STORE_VARIABLES } from "../project/store-variables.ts";
+import { EXAMPLES_VARIABLE, STORE_VARIABLES } from "../project/store-variables.ts";
 import { type StoresOptions, startStores } from "./app-stores.ts";
 import {
   appVariables,

@@ -21,12 +21,7 @@ import {
 import { cfLines } from "../project/cf-config.ts";
 import { CONFIG_CHECKS, type ConfigIssue, type Requirements } from "../project/config-checks.ts";
 import { describeEdit, diffLines, editConfig } from "../project/config-edit.ts";
-import {
-  EXAMPLES_VARIABLE,
-  findOpenExamples,
-  findOpenSignIn,
-  usesExampleGuard,
-} from "../project/example-routes.ts";
+import { findOpenExamples, findOpenSignIn, usesExampleGuard } from "../project/example-routes.ts";
 import { getOption, optionVariables } from "../project/invocation.ts";
 import { findUnmounted } from "../project/mounted-patterns.ts";
 import {
@@ -38,6 +33,7 @@ import {
   variable,
 } from "../project/project.ts";
 import { findUnparsed, type SourceFile } from "../project/sources.ts";
+import { EXAMPLES_VARIABLE } from "../project/store-variables.ts";
 import type { Finding } from "./checks.ts";
 
 const GENERATED_SECRETS: Readonly<Record<string, string>> = {

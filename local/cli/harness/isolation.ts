@@ -10,8 +10,11 @@ import { join } from "node:path";
 import { partNames, SPLITTABLE_LISTS } from "../../../shared/config/split-variables.ts";
 import { DATA_DIR_NAME } from "../../command-support/install-location.ts";
 import { keyHash, readSavedSecrets } from "../../stack/supervisor/secrets.ts";
-import { EXAMPLES_VARIABLE } from "../project/example-routes.ts";
-import { pickStoreVariables, RUN_STORES_VARIABLE } from "../project/store-variables.ts";
+import {
+  EXAMPLES_VARIABLE,
+  pickStoreVariables,
+  RUN_STORES_VARIABLE,
+} from "../project/store-variables.ts";
 
 /** Matches Upstash and Neon hosts, except QStash, which stores none of the app's data. */
 const HOSTED_STORE = /(?<!qstash[\w-]*)\.upstash\.io\b|\.neon\.tech\b/i;

@@ -6,6 +6,7 @@
 import type { Node, Statement } from "@babel/types";
 import { findRegistrations } from "../project/hono-routes.ts";
 import {
+  declares,
   findDeclared,
   findNodes,
   nameOf,
@@ -62,15 +63,6 @@ export function addExports(code: string, lines: readonly string[]): string {
   return addAfterLast(code, isReExport, lines) ?? addAtEnd(code, lines);
 }
 
-/** Returns the variables, functions and classes that a statement declares. */
-function declarationsIn(statement: Statement): Node[] {
-  const node = statement.type === "ExportNamedDeclaration" ? statement.declaration : statement;
-  return node?.type === "VariableDeclaration" ? node.declarations : node ? [node] : [];
-}
-
-const declares = (statement: Statement, name: string) =>
-  declarationsIn(statement).some((node) => "id" in node && nameOf(node.id) === name);
-
 /** Returns the variable that holds a new Hono app: `app`, or else the module's only app. Empty if there is none. */
 function findApp(code: string): string {
   const isHono = (node?: Node) => node?.type === "NewExpression" && nameOf(node.callee) === "Hono";
@@ -126,7 +118,7 @@ export function mountsAtRoot(code: string, path: string): boolean {
   const names = findNodes(code, "ImportDeclaration")
     .flatMap(({ source, specifiers }) => (isPath(source, path) ? specifiers : []))
     .map(({ local }) => local.name);
-  return findRegistrations({ path: "", text: code }).some(
+  return findRegistrations({ path: "", text: code }, []).some(
     (one) =>
       one.method === "route" && one.path === "/" && names.includes(nameOf(one.handlers[0]) ?? ""),
   );

@@ -6,7 +6,6 @@
 import { STORE_SETTINGS } from "./app-needs.ts";
 import type { ConfigEdit } from "./config-edit.ts";
 import { asList, asText, isTable, valueAt } from "./config-file.ts";
-import { EXAMPLES_VARIABLE } from "./example-routes.ts";
 import {
   bindingName,
   getStorageType,
@@ -18,6 +17,7 @@ import {
   usesCf,
   variable,
 } from "./project.ts";
+import { EXAMPLES_VARIABLE } from "./store-variables.ts";
 
 export interface Requirements {
   /** The Durable Object classes to declare. */

@@ -2,7 +2,7 @@
 import { dirname, join } from "node:path";
 import type { Node } from "@babel/types";
 import type { SourceFile } from "./sources.ts";
-import { findDeclared, findNodes, nameOf, withoutTypes } from "./syntax.ts";
+import { declares, findDeclared, findNodes, nameOf, withoutTypes } from "./syntax.ts";
 
 /** Code in the project, or the export of a package. A name that cannot be followed any further has only `name`. */
 export interface Definition {
@@ -15,6 +15,9 @@ export interface Definition {
 
 /** Ends a cycle of re-exports. */
 const STEPS_MAX = 20;
+
+/** Any other import path may be an alias for a file in the project. */
+const KNOWN_PACKAGE = /^(?:edge-kv-patterns|hono)(?:\/|$)/;
 
 export function findDefinition(
   expression: Node | undefined,
@@ -48,23 +51,37 @@ function followName({ file, name = "" }: Definition): Definition | undefined {
 
 function followImport(imported: Definition, files: readonly SourceFile[]): Definition | undefined {
   const { name = "", from = "" } = imported;
-  const file = files.find(isImportedAs(from, imported.file));
-  if (file === undefined) return undefined;
-  for (const { specifiers, source } of findNodes(file.text, "ExportNamedDeclaration")) {
+  if (KNOWN_PACKAGE.test(from)) return undefined;
+  // `@routes/auth` is more likely to be `routes/auth.ts` than any other `auth.ts`.
+  const paths = [from.replace(/^[@#$~]?(?=\w)/, "@/"), from];
+  const modules = new Set(paths.flatMap((path) => files.filter(isImportedAs(path, imported.file))));
+  for (const file of modules) {
+    const found = findExport(file, name);
+    if (found) return found;
+    for (const { source } of findNodes(file.text, "ExportAllDeclaration"))
+      for (const next of files.filter(isImportedAs(source.value, file))) modules.add(next);
+  }
+  return undefined;
+}
+
+function findExport(file: SourceFile, name: string): Definition | undefined {
+  for (const statement of findNodes(file.text, "ExportNamedDeclaration")) {
+    if (declares(statement, name)) return { file, name };
+    const { specifiers, source } = statement;
     const found = specifiers.find(({ exported }) => nameOf(exported) === name);
     if (found?.type === "ExportSpecifier")
       return { file, name: found.local.name, ...(source && { from: source.value }) };
   }
   const [main] = name === "default" ? findNodes(file.text, "ExportDefaultDeclaration") : [];
-  return main ? describe(main.declaration, file) : { file, name };
+  return main && describe(main.declaration, file);
 }
 
 /** Tests whether an import path refers to a file. An alias such as `@/auth` or `$lib/auth` matches in any folder. */
 export function isImportedAs(from: string, importer: SourceFile): (file: SourceFile) => boolean {
-  if (!/^\.|\//.test(from) || /^(?:edge-kv-patterns|hono)\//.test(from)) return () => false;
+  if (from === "" || KNOWN_PACKAGE.test(from)) return () => false;
   const stem = (path: string) => path.replace(/(?:\/index)?(?:\.[cm]?[jt]sx?)?$/, "");
   const target = from.startsWith(".")
     ? join(dirname(importer.path), from)
-    : from.slice(from.indexOf("/"));
+    : `/${from.slice(from.indexOf("/") + 1)}`;
   return ({ path }) => stem(path).endsWith(stem(target) || target);
 }

@@ -5,10 +5,16 @@ import { PATTERNS, type PatternId } from "../../../shared/patterns.ts";
 import { findDefinition, isImportedAs } from "./definitions.ts";
 import { findRegistrations, mayBeGuarded, type Registration } from "./hono-routes.ts";
 import { findUnparsed, type SourceFile } from "./sources.ts";
-import { findNodes, nameOf, nodesIn, parseModule, stringOf, withoutTypes } from "./syntax.ts";
-
-/** The variable that turns on the routes behind `exampleOnly`. */
-export const EXAMPLES_VARIABLE = "KV_EXAMPLES";
+import { EXAMPLES_VARIABLE } from "./store-variables.ts";
+import {
+  findNodes,
+  nameOf,
+  nodesIn,
+  parseModule,
+  propertyOf,
+  stringOf,
+  withoutTypes,
+} from "./syntax.ts";
 
 /** The patterns of a new Worker, and of an existing one without `--with`. */
 export const DEFAULT_PATTERNS: readonly PatternId[] = ["rate-limiting", "distributed-lock"];
@@ -35,7 +41,7 @@ export function usesExampleGuard(files: readonly SourceFile[]): boolean {
       (file) =>
         // `dev` sets the variable once, and the user may fix a syntax error afterwards.
         !parseModule(file.text).isParsed ||
-        findRegistrations(file).some((route) => isExampleOnly(route, files)),
+        findRegistrations(file, files).some((route) => isExampleOnly(route, files)),
     );
 }
 
@@ -67,7 +73,7 @@ export function findOpenSignIn(
   const hasUnknownMounts = findUnparsed(files).some(({ text }) => text.includes(".route("));
   const found = files
     .filter((file) => file.text.includes("signIn") && isServed(file, files))
-    .flatMap(findRegistrations)
+    .flatMap((file) => findRegistrations(file, files))
     .filter(
       (route) =>
         route.method !== "get" && signsInUnchecked(route, files) && !isExampleOnly(route, files),
@@ -95,11 +101,16 @@ function signsInUnchecked(route: Registration, files: readonly SourceFile[]): bo
   const [read, awaited] = [withoutTypes(user?.init), withoutTypes(second.expression)];
   const signIn = awaited?.type === "AwaitExpression" ? withoutTypes(awaited.argument) : undefined;
   if (other || read?.type !== "CallExpression" || signIn?.type !== "CallExpression") return false;
+  const userId = propertyOf(signIn.arguments[1], "userId") ?? signIn;
+  // Code that awaits the user ID may be checking a password, and code that derives it from another parameter, a token.
+  const isUnchecked =
+    stringOf(read.arguments[0]) === "name"
+      ? !nodesIn(userId).some(({ type }) => type === "AwaitExpression")
+      : /(?:sign|log)-?in/i.test(route.path) && nameOf(userId) === nameOf(user?.id);
   return (
     nameOf(read.callee) === `${nameOf(node.params[0])}.req.param` &&
     ["signIn", "signInOrThrow"].includes(findDefinition(signIn.callee, file, files).name ?? "") &&
-    // An argument that awaits something may be checking the password.
-    !nodesIn(signIn).some(({ type }) => type === "AwaitExpression")
+    isUnchecked
   );
 }
 
@@ -112,7 +123,9 @@ export function findOpenExamples(files: readonly SourceFile[]): string[] {
       path.split("/")[1] === SAMPLE_REQUESTS[id].split("/")[1] &&
       handlers.length === 1;
     return files
-      .filter((file) => file.path.endsWith(`/${id}.ts`) && findRegistrations(file).some(isOpen))
+      .filter(
+        (file) => file.path.endsWith(`/${id}.ts`) && findRegistrations(file, files).some(isOpen),
+      )
       .filter((file) => isServed(file, files))
       .map(({ path }) => path);
   });
@@ -146,7 +159,7 @@ function usesModule(user: SourceFile, module: SourceFile): boolean {
       return node.specifiers.length === 0 || node.specifiers.some(isUsed);
     return (
       node.type !== "ExportNamedDeclaration" ||
-      node.specifiers.some(({ exported }) => !/^[A-Z]/.test(nameOf(exported) ?? ""))
+      node.specifiers.some((one) => !("local" in one && /^[A-Z]/.test(one.local.name)))
     );
   });
 }

@@ -4,7 +4,7 @@
  * is registered in a less direct way.
  */
 import type { Node } from "@babel/types";
-import { findDefinition } from "./definitions.ts";
+import { type Definition, findDefinition } from "./definitions.ts";
 import type { SourceFile } from "./sources.ts";
 import { findDeclared, findNodes, nameOf, rangeOf, stringOf, withoutTypes } from "./syntax.ts";
 
@@ -15,45 +15,68 @@ export interface Registration {
   /** The app's variable, or undefined if it is not known. */
   readonly app: string | undefined;
   readonly method: string;
-  /** Empty if it is computed. */
+  /** If it is computed at run time, `*` for middleware and otherwise empty. */
   readonly path: string;
   readonly handlers: readonly Node[];
 }
 
 const METHODS = ["use", "all", "get", "post", "route"];
+/** Unlike an app's other methods, these return a different app. */
+const CREATING_METHODS = ["basePath", "createApp"];
 const NESTING_MAX = 5;
 
 /** The modules whose middleware checks no password: ours, and Hono's except for these. */
 const HARMLESS_MODULE =
   /^edge-kv-patterns\b|^hono\/(?!.*auth|jw[tk]|ip-restriction|combine|factory|validator)/;
 
-export function findRegistrations(file: SourceFile): Registration[] {
+export function findRegistrations(file: SourceFile, files: readonly SourceFile[]): Registration[] {
   return findNodes(file.text, "CallExpression").flatMap((call) => {
     const { callee, arguments: args } = call;
     const method = callee.type === "MemberExpression" ? nameOf(callee.property) : undefined;
     if (method === undefined || !METHODS.includes(method)) return [];
-    const path = stringOf(args[0]) ?? stringOf(findDeclared(file.text, nameOf(args[0])));
-    const isAppWide = method === "use" && path === undefined;
-    const route = isAppWide
-      ? { path: "*", handlers: args }
-      : { path: path ?? "", handlers: args.slice(1) };
-    return { file, offset: rangeOf(call).end, app: findApp(call, file), method, ...route };
+    const path = findPath(args[0], file, files);
+    const hasPath = method !== "use" || path !== undefined || args[0]?.type === "TemplateLiteral";
+    return {
+      file,
+      offset: rangeOf(call).end,
+      app: findApp(call, file),
+      method,
+      path: path ?? (method === "use" ? "*" : ""),
+      handlers: hasPath ? args.slice(1) : args,
+    };
   });
 }
 
-/** Returns the variable with which a chain of calls starts, or to which its `new Hono()` is assigned. */
-function findApp(call: Node, { text }: SourceFile): string | undefined {
-  const start = chainStart(call);
-  const owner = findNodes(text, "VariableDeclarator").find(
-    ({ init }) => chainStart(init) === start,
-  );
-  return nameOf(start) ?? nameOf(owner?.id);
+/** Returns the value of a string, a constant, or a template of constants. */
+function findPath(
+  expression: Node | undefined,
+  origin: SourceFile,
+  files: readonly SourceFile[],
+): string | undefined {
+  const { node, file } = findDefinition(expression, origin, files);
+  if (node?.type !== "TemplateLiteral") return stringOf(node);
+  const parts = node.expressions.map((part) => stringOf(findDefinition(part, file, files).node));
+  if (parts.includes(undefined)) return undefined;
+  return node.quasis.map(({ value }, index) => value.raw + (parts[index] ?? "")).join("");
 }
 
-function chainStart(expression: Node | null | undefined): Node | undefined {
+/** Returns the first variable that holds the app of a chain of calls. After `api = app.use(…)`, `api` is `app`. */
+function findApp(expression: Node | undefined, file: SourceFile, depth = 0): string | undefined {
+  const start = chainStart(expression);
+  const name = nameOf(start);
+  if (name === undefined) {
+    const variables = findNodes(file.text, "VariableDeclarator");
+    return nameOf(variables.find(({ init }) => init && chainStart(init) === start)?.id);
+  }
+  const value = chainStart(findDeclared(file.text, name));
+  return nameOf(value) && depth < NESTING_MAX ? findApp(value, file, depth + 1) : name;
+}
+
+function chainStart(expression: Node | undefined): Node | undefined {
   const node = withoutTypes(expression);
   if (node?.type !== "CallExpression" || node.callee.type !== "MemberExpression") return node;
-  return chainStart(node.callee.object);
+  const { object, property } = node.callee;
+  return CREATING_METHODS.includes(nameOf(property) ?? "") ? node : chainStart(object);
 }
 
 /** Whether every POST to this route first passes middleware that might check credentials. */
@@ -63,24 +86,58 @@ export function mayBeGuarded(
   depth = 0,
 ): boolean {
   const { file, app, path } = route;
-  const earlier = findRegistrations(file)
-    .filter((one) => one.offset < route.offset && !["route", "get"].includes(one.method))
-    .filter((one) => (!app || !one.app || one.app === app) && covers(one, path));
-  const middleware = [
-    ...earlier.flatMap(({ handlers }) => handlers),
-    ...route.handlers.slice(0, -1),
-  ];
-  if (middleware.some((node) => !isHarmless(node, file, files))) return true;
+  if (depth > NESTING_MAX) return false;
+  const earlier = findRegistrations(file, files).filter(
+    (one) => one.offset < route.offset && (!app || !one.app || one.app === app),
+  );
+  if (earlier.some((one) => mayGuard(one, path, files))) return true;
+  if (route.handlers.slice(0, -1).some((node) => !isHarmless(node, file, files))) return true;
+  if (mayInheritGuard(route, files, depth)) return true;
   const mounts = files
-    .filter(({ text }) => depth < NESTING_MAX && text.includes("route"))
-    .flatMap(findRegistrations)
-    .filter((one) => isMountOf(one, route, files));
+    .filter(({ text }) => /\.\s*(?:route|use)\b/.test(text))
+    .flatMap((parent) => findMounts(route, parent, files));
   return (
     mounts.length > 0 &&
     mounts.every((mount) =>
-      mayBeGuarded({ ...mount, path: mount.path.replace(/\/$/, "") + path }, files, depth + 1),
+      mayBeGuarded({ ...mount, path: joinPaths(mount.path, path) }, files, depth + 1),
     )
   );
+}
+
+const joinPaths = (...paths: string[]) => paths.join("").replaceAll("//", "/");
+
+function mayGuard(earlier: Registration, path: string, files: readonly SourceFile[]): boolean {
+  if (["route", "get"].includes(earlier.method) || !covers(earlier, path)) return false;
+  return earlier.handlers.some((node) => !isHarmless(node, earlier.file, files));
+}
+
+/** An app from `parent.basePath(…)`, or from one of the project's functions, may already have middleware. */
+function mayInheritGuard(
+  route: Registration,
+  files: readonly SourceFile[],
+  depth: number,
+): boolean {
+  const { file, app, path } = route;
+  const origin = chainStart(findDeclared(file.text, app));
+  if (origin?.type !== "CallExpression") return false;
+  const { callee, arguments: args } = origin;
+  if (callee.type === "MemberExpression") {
+    const parent = findApp(callee.object, file);
+    const fullPath = joinPaths(findPath(args[0], file, files) ?? "", path);
+    return (
+      parent !== undefined &&
+      mayBeGuarded({ ...route, app: parent, path: fullPath }, files, depth + 1)
+    );
+  }
+  const factory = findDefinition(callee, file, files);
+  return findRegistrations(factory.file, files).some(
+    (one) => contains(factory, one) && mayGuard(one, path, files),
+  );
+}
+
+function contains({ file, node }: Definition, { file: other, offset }: Registration): boolean {
+  if (node === undefined || file !== other) return false;
+  return rangeOf(node).start < offset && offset <= rangeOf(node).end;
 }
 
 function covers(middleware: Registration, path: string): boolean {
@@ -91,15 +148,29 @@ function covers(middleware: Registration, path: string): boolean {
   return new RegExp(`^/?${pattern}$`).test(path);
 }
 
-function isMountOf(
-  mount: Registration,
+/** Finds where a file adds a route to an app: `app.route(path, routes)`, also with `createRoutes()`, or `addRoutes(app)`. */
+function findMounts(
   route: Registration,
+  file: SourceFile,
   files: readonly SourceFile[],
-): boolean {
-  const [mounted] = mount.handlers;
-  if (mount.method !== "route") return false;
-  if (mount.file === route.file) return nameOf(mounted) === route.app;
-  return findDefinition(mounted, mount.file, files).file === route.file;
+): Registration[] {
+  const createsRoute = ({ node, file: caller }: Definition) =>
+    node?.type === "CallExpression" && contains(findDefinition(node.callee, caller, files), route);
+  const mounts = findRegistrations(file, files).filter(({ method, handlers: [mounted] }) => {
+    if (method !== "route") return false;
+    const found = findDefinition(mounted, file, files);
+    if (createsRoute(found) || contains(found, route)) return true;
+    if (file !== route.file) return found.file === route.file;
+    return route.app !== undefined && findApp(mounted, file) === route.app;
+  });
+  const calls = findNodes(file.text, "CallExpression").flatMap((call) => {
+    const found = findDefinition(call.callee, file, files);
+    if (!contains(found, route) || !found.node || !("params" in found.node)) return [];
+    const app = call.arguments[found.node.params.findIndex((one) => nameOf(one) === route.app)];
+    const mount = { file, offset: rangeOf(call).end, method: "route", path: "", handlers: [] };
+    return app && route.app ? { ...mount, app: findApp(app, file) } : [];
+  });
+  return [...mounts, ...calls];
 }
 
 /** Recognizes `cors(…)`, and `limit` after `const limit = rateLimit(…)`, also in another of the project's files. */

@@ -1,4 +1,8 @@
-/** @module The variables that point a Worker at its stores, and how `exec` hands them to `edge-kv-patterns/testing`. */
+/**
+ * @module
+ * The variables that the commands share with `edge-kv-patterns/testing`, which must not load their parsers. Most of them
+ * point a Worker at its stores.
+ */
 import type { Store } from "./app-needs.ts";
 
 export const STORE_VARIABLES: Readonly<Record<Store, readonly string[]>> = {
@@ -12,6 +16,9 @@ export const STORE_VARIABLES: Readonly<Record<Store, readonly string[]>> = {
  * them for a deployment, and a test setup that loads `.env` may replace them.
  */
 export const RUN_STORES_VARIABLE = "EDGE_KV_PATTERNS_STORES";
+
+/** The variable that turns on the routes behind `exampleOnly`. */
+export const EXAMPLES_VARIABLE = "KV_EXAMPLES";
 
 /** Returns every store variable. The variables of a missing store are empty, which the library treats as unset. */
 export function pickStoreVariables(from: Readonly<Record<string, string>>): Record<string, string> {

@@ -105,6 +105,16 @@ export function propertyOf(expression: Node | undefined, name: string): Node | u
   return withoutTypes(properties.find(({ key }) => (nameOf(key) ?? stringOf(key)) === name)?.value);
 }
 
+/** Returns the variables, functions and classes that a statement declares. */
+function declarationsIn(statement: Statement): Node[] {
+  const node = statement.type === "ExportNamedDeclaration" ? statement.declaration : statement;
+  return node?.type === "VariableDeclaration" ? node.declarations : node ? [node] : [];
+}
+
+export function declares(statement: Statement, name: string): boolean {
+  return declarationsIn(statement).some((node) => "id" in node && nameOf(node.id) === name);
+}
+
 /** Returns the function, class or initial value with this name. Scopes are ignored, so the outermost one wins. */
 export function findDeclared(code: string, name: string | undefined): Node | undefined {
   const found = parseModule(code).nodes.find(
