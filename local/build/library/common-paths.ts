@@ -1,8 +1,8 @@
 /**
  * @module
- * The modules that typical first requests run: a rate limit, a session, a cached value, a score. `eager-compile.ts` compiles
- * them during start-up. A module belongs here if such a request runs about half of it or more, as V8's coverage shows. A
- * missing or outdated entry only costs time.
+ * The modules that typical first requests run: a rate limit, a session, a cached value, a score, a store's key, a lock.
+ * `eager-compile.ts` compiles them during start-up. A module belongs here if such a request runs about half of it or more,
+ * as V8's coverage shows. A missing or outdated entry only costs time.
  */
 
 /** For each folder, the prefixes of the paths in it. */
@@ -13,11 +13,14 @@ const COMMON_PATHS: Readonly<Record<string, string>> = {
   "shared/config":
     "config.ts databases exported-objects location-hint main-redis read-binding redis-stores session-settings signatures split-variables store-choice",
   "shared/client":
-    "cache/ call.ts header-check json-of methods/ new-id patterns/cache-aside patterns/leaderboard request.ts routes",
+    "abortable cache/ call.ts event-loop-lag header-check json-of methods/ new-id patterns/bloom-sstable patterns/cache-aside patterns/distributed-lock patterns/key-value patterns/leaderboard patterns/value-codec request.ts routes with-lock",
   "functions/library": "call-endpoint patterns",
-  "functions/runtime": "assert-env deps isolate-state main-redis new-id",
+  "functions/runtime":
+    "assert-env deps durable-object-call isolate-state main-redis new-id wait-until",
   "functions/http":
-    "definition-revision endpoint hono/ metrics/failure-cause metrics/registry perform reply request/headers request/json-depth request/memory-limit request/names request/principal request/utf8-text",
+    "client-disconnect definition-revision endpoint hono/ key-value/content- key-value/routes key-value/schema metrics/failure-cause metrics/registry perform reply request/headers request/idempotency-key request/json-depth request/memory-limit request/names request/precondition request/principal request/reply-memory request/utf8-text",
+  "functions/bloom-sstable": "http/call-store http/routes sharing-stub store-calls",
+  "functions/distributed-lock": "http/request-context http/routes http/schema lock-calls",
   "functions/cache-aside":
     "custom-loader entry freshness http/custom-loader-routes http/request-context lookup redis/",
   "functions/leaderboard":
