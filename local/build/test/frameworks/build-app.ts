@@ -37,7 +37,6 @@ export async function buildApp(app: App, folder: string): Promise<void> {
     "wrangler.json": JSON.stringify({
       name: app.name,
       compatibility_date: "2026-10-23",
-      compatibility_flags: ["nodejs_compat"],
       ...app.wrangler,
     }),
     ...app.files(parseAppFiles(await readFile(join(ROOT, "docs/frameworks.md"), "utf8"), app.name)),
@@ -57,12 +56,13 @@ export async function buildApp(app: App, folder: string): Promise<void> {
   await writeFile(stamp, "");
 }
 
-async function run(command: string, cwd: string): Promise<void> {
+/** The environment for a framework's commands. */
+export function frameworkEnv(): NodeJS.ProcessEnv {
   // The variables that Vitest sets would make this a development or test build.
   const inherited = Object.entries(process.env).filter(
     ([name]) => !/^(?:NODE_ENV|TEST|VITEST.*|MODE|DEV|PROD|SSR|BASE_URL)$/.test(name),
   );
-  const env = {
+  return {
     ...Object.fromEntries(inherited),
     ...QUIET_WRANGLER_ENV,
     // An app without a TypeScript compiler of its own uses ours.
@@ -72,7 +72,10 @@ async function run(command: string, cwd: string): Promise<void> {
     NEXT_TELEMETRY_DISABLED: "1",
     NUXT_TELEMETRY_DISABLED: "1",
   };
-  await promisify(exec)(command, { cwd, env }).catch(({ stdout, stderr }) => {
+}
+
+async function run(command: string, cwd: string): Promise<void> {
+  await promisify(exec)(command, { cwd, env: frameworkEnv() }).catch(({ stdout, stderr }) => {
     throw new Error(`The build in ${cwd} failed.\n${stdout}\n${stderr}`);
   });
 }

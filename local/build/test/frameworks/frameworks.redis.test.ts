@@ -3,47 +3,53 @@ import { once } from "node:events";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { resolve } from "node:path";
-import { afterAll, beforeAll, beforeEach, describe, inject, it } from "vitest";
-import { createTestHarness } from "wrangler";
+import { beforeAll, beforeEach, describe, inject, it, vi } from "vitest";
 import { launchBrowser } from "../../../testing/browser.ts";
 import { useTempDir } from "../../../testing/temp-dir.ts";
-import { APPS } from "./apps.ts";
+import { useTestStores } from "../../../testing/use-test-stores.ts";
+import { APPS, PRIVATE_TEXT } from "./apps.ts";
 import { buildApp } from "./build-app.ts";
+import { type AppServer, serveBuild, serveNuxtDev } from "./serve-app.ts";
 
 const BUILD_TIMEOUT_MS = 30 * 60_000;
-/** The Worker sees this host, and therefore uses the cookie of a deployment. */
-const SITE = "https://shop.test";
 const SIBLING = { Origin: "https://blog.shop.test", "Sec-Fetch-Site": "same-site" };
 const COOKIE = "__Host-sid";
 const WELCOME = /Welcome back.*user-ann/s;
+
+function summarize(problem: { status: number; text: string; headers: Pick<Headers, "get"> }) {
+  return [problem.status, JSON.parse(problem.text).code, problem.headers.get("Location")];
+}
 
 const { FRAMEWORKS = "all", FRAMEWORK_APPS } = process.env;
 const selected = APPS.filter(
   ({ name }) => FRAMEWORKS === "all" || FRAMEWORKS.split(",").includes(name),
 );
+const runs = selected.flatMap((app) => {
+  const id = app.variant ? `${app.name}-${app.variant}` : app.name;
+  const built = { app, id, title: id, isDev: false };
+  return app.name === "nuxt" ? [built, { ...built, title: "nuxt dev", isDev: true }] : built;
+});
 const scratch = useTempDir();
+const { redis } = useTestStores("redis");
 
-describe.for(selected)("$name", (app) => {
-  const server = createTestHarness();
-  const log = () =>
-    server
-      .getLogs()
-      .map(({ message }) => message)
-      .join("\n");
+describe.for(runs)("$title", ({ app, id, isDev }) => {
+  let server: AppServer;
+  const log = () => server.log();
 
   beforeAll(async () => {
-    const root = resolve(FRAMEWORK_APPS ?? scratch, `edge-kv-${app.name}`);
+    const root = resolve(FRAMEWORK_APPS ?? scratch, `edge-kv-${id}`);
     await buildApp(app, root);
-    const secrets = { ...inject("workerBindings"), INSTANCE: crypto.randomUUID() };
-    await server.update({
-      root,
-      workers: [{ configPath: app.builtConfig ?? "wrangler.json", secrets }],
-    });
-    await server.listen();
+    const secrets = {
+      ...inject("workerBindings"),
+      INSTANCE: crypto.randomUUID(),
+      UPSTASH_REDIS_REST_URL: redis.url,
+      UPSTASH_REDIS_REST_TOKEN: redis.token,
+    };
+    server = await (isDev ? serveNuxtDev(root, secrets) : serveBuild(root, secrets, app));
+    return () => server.close();
   }, BUILD_TIMEOUT_MS);
-  afterAll(() => server.close());
   beforeEach(({ onTestFailed }) => {
-    server.clearLogs();
+    server.clearLog();
     onTestFailed(() => console.error(log()));
   });
 
@@ -52,12 +58,12 @@ describe.for(selected)("$name", (app) => {
     async function send(path: string, form?: FormData, more: Record<string, string> = {}) {
       const Cookie = [...jar].map((pair) => pair.join("=")).join("; ");
       const encoded = new Response(form);
-      const response = await server.fetch(SITE + path, {
+      const response = await server.fetch(server.origin + path, {
         ...(form && { method: "POST", body: await encoded.text() }),
         headers: {
           Accept: "text/html",
           Cookie,
-          ...(form && { Origin: SITE, "Sec-Fetch-Site": "same-origin" }),
+          ...(form && { Origin: server.origin, "Sec-Fetch-Site": "same-origin" }),
           ...Object.fromEntries(encoded.headers),
           ...more,
         },
@@ -88,7 +94,11 @@ describe.for(selected)("$name", (app) => {
     const signIn = await submit("signIn");
     expect([signIn.status, signIn.headers.get("Location")]).toEqual([303, "/"]);
     expect(signIn.cookies).toHaveLength(1);
-    for (const part of [/^__Host-sid=/, /; HttpOnly/, /; Secure/, /; SameSite=Lax/i])
+    for (const part of [
+      isDev ? /^sid=/ : /^__Host-sid=.*; Secure/,
+      /; HttpOnly/,
+      /; SameSite=Lax/i,
+    ])
       expect(signIn.cookies[0]).toMatch(part);
     const [first, second] = [await send("/"), await send("/")];
     expect(first.text).toMatch(WELCOME);
@@ -125,7 +135,52 @@ describe.for(selected)("$name", (app) => {
       expect(status).toBeLessThan(400);
       expect(text).not.toContain("user-ann");
     }
-    expect(jar.has(COOKIE)).toBe(false);
+    expect(jar.size).toBe(0);
+  });
+
+  const guarded = app.name === "next" ? ["/private", "/streamed"] : ["/private"];
+  /** Whether the status is sent before the guard has run, as it always is with `cacheComponents`. */
+  const isStreamed = (path: string) => path === "/streamed" || id === "next";
+
+  it.for(app.name === "next" ? [...guarded, "/ignored-result"] : guarded)(
+    "signs a banned user out of %s, and redirects",
+    async (path, { expect }) => {
+      const { jar, send, submit } = newClient();
+      await submit("signIn");
+      const copy = newClient(new Map(jar));
+      expect((await send(path)).text).toContain(PRIVATE_TEXT);
+      for (const { headers, text } of [await send(`${path}?banned`), await copy.send(path)]) {
+        expect(text).not.toContain(PRIVATE_TEXT);
+        if (isStreamed(path)) expect(text).toContain("NEXT_REDIRECT;replace;/;");
+        else expect(headers.get("Location")).toBe("/");
+      }
+    },
+  );
+
+  /** Runs `work` while Redis fails every request after the first `skip`, and waits until the app has recovered. */
+  async function duringOutage<Result>(skip: number, work: () => Promise<Result>) {
+    const witness = newClient();
+    await witness.submit("signIn");
+    redis.faults.add({ target: "main", kind: "error", status: 503, skip });
+    const result = await work();
+    redis.faults.clear();
+    await vi.waitUntil(async () => (await witness.send("/")).text.includes("user-ann"), 30_000);
+    return result;
+  }
+
+  describe.for([
+    ["the read", 0],
+    ["the sign-out", 1],
+  ] as const)("if Redis fails at %s", ([, skip]) => {
+    it.for(guarded)("never shows %s", async (path, { expect }) => {
+      const { send, submit } = newClient();
+      await submit("signIn");
+      const { status, text } = await duringOutage(skip, () => send(`${path}?banned`));
+      expect(text).not.toContain(PRIVATE_TEXT);
+      if (!isStreamed(path)) expect(status).toBeGreaterThanOrEqual(500);
+      // The session is still open, so only the failure has hidden the page.
+      expect((await send(path)).text).toContain(PRIVATE_TEXT);
+    });
   });
 
   if (["sveltekit", "astro"].includes(app.name)) {
@@ -158,7 +213,72 @@ describe.for(selected)("$name", (app) => {
     });
   }
 
+  if (app.name === "nuxt") {
+    describe.for([
+      ["sendRedirect", 302],
+      ["object", 200],
+      ["Response", 201],
+      ["null", 204],
+      ["sendNoContent", 204],
+      ["createError", 409],
+    ] as const)("with a handler that ends in %s", ([reply, status]) => {
+      const saves = reply !== "createError";
+      async function signedIn() {
+        const { jar, send, submit } = newClient();
+        await submit("signIn");
+        const change = (step: string) =>
+          send(`/api/change?step=${step}&reply=${reply}`, new FormData());
+        return { jar, send, change };
+      }
+
+      it("rotates and signs out", async ({ expect }) => {
+        const { jar, send, change } = await signedIn();
+        const copy = newClient(new Map(jar));
+        const rotated = await change("rotate");
+        expect(rotated.status).toBe(status);
+        // sendNoContent has sent its headers before the wrapper saves.
+        if (reply !== "sendNoContent") {
+          expect(rotated.headers.get("Cache-Control")).not.toContain("public");
+          expect((await send("/")).text).toMatch(saves ? /Changed.*user-ann/ : WELCOME);
+        }
+        expect((await copy.send("/")).text).not.toContain("user-ann");
+        expect([(await change("end")).status, jar.size]).toEqual([status, 0]);
+        expect(log()).not.toContain("after they are sent");
+      });
+
+      if (saves && !(isDev && reply === "sendNoContent")) {
+        it("responds with the error of a failed save", async ({ expect }) => {
+          const { change } = await signedIn();
+          const failures = [await change("overfill"), await duringOutage(1, () => change("set"))];
+          expect(failures.map(summarize)).toEqual([
+            [413, "too_large", null],
+            [503, "store_unavailable", null],
+          ]);
+        });
+      }
+    });
+
+    it("responds to a rejected sign-in with 403 or 503", async ({ expect }) => {
+      const { jar, submit } = newClient();
+      const failures = [
+        await submit("signIn", SIBLING),
+        await duringOutage(0, () => submit("signIn")),
+      ];
+      expect(failures.map(summarize)).toEqual([
+        [403, "bad_origin", null],
+        [503, "store_unavailable", null],
+      ]);
+      expect(jar.size).toBe(0);
+    });
+  }
+
   if (app.name === "next") {
+    it("signs in from middleware", async ({ expect }) => {
+      const { send } = newClient();
+      expect((await send("/link")).status).toBe(307);
+      expect((await send("/")).text).toContain("user-ann");
+    });
+
     it.for(["withSession", "withVisitor"])(
       "signs in and calls redirect() within %s",
       async (api, { expect }) => {
@@ -188,7 +308,7 @@ describe.for(selected)("$name", (app) => {
     }) => {
       const browser = await launchBrowser();
       onTestFinished(() => browser.close());
-      const { url } = await server.listen();
+      const { url } = server;
       const page = await browser.newPage();
       const posts: string[] = [];
       page.on(
@@ -204,7 +324,7 @@ describe.for(selected)("$name", (app) => {
       await expect.poll(shown).toMatch(WELCOME);
       expect(await page.context().cookies()).toMatchObject([{ name: "sid", httpOnly: true }]);
       await load();
-      expect(await shown()).toMatch(/^\s*user-ann/);
+      await expect.poll(shown).toMatch(/^\s*user-ann/);
 
       // Another port is another origin of the same site, so the browser sends the cookie.
       const form = (await page.locator("form").evaluate((element) => element.outerHTML)).replace(
@@ -220,7 +340,7 @@ describe.for(selected)("$name", (app) => {
       const [rejected] = await Promise.all([page.waitForNavigation(), page.click("button")]);
       expect(rejected?.status()).toBeGreaterThanOrEqual(400);
       await load();
-      expect(await shown()).toContain("user-ann");
+      await expect.poll(shown).toContain("user-ann");
 
       await page.click("button");
       await expect.poll(shown).toMatch(/^\s*Sign in/);
