@@ -66,6 +66,30 @@ describe("`update`", () => {
     expect(await writesOfTwoUpdates(difference)).toBe(2);
   });
 
+  it("retries a resent write after contention, under the same idempotency key", async ({
+    expect,
+  }) => {
+    const failures = [
+      { code: "subrequests", status: 503, outcome: "unknown" },
+      { code: "contended", status: 409, outcome: "not_applied" },
+    ] as const;
+    const sent: unknown[] = [];
+    const service: Service = {
+      ...recordingService().service,
+      isFinal: ({ code }) => code === "subrequests",
+      async perform({ method, idempotencyKey }) {
+        if (method === "GET")
+          return { error: { code: "not_found", status: 404, retryable: false, detail: "" } };
+        const failure = failures[sent.push(idempotencyKey) - 1];
+        return failure ? { error: { ...failure, retryable: true, detail: "" } } : {};
+      },
+    };
+    const keys = createValues(service, "/quorum-consistency/keys/{key}");
+    const updates = [1, 2].map((n) => keys.update("a", () => n).catch(({ outcome }) => outcome));
+    expect(await Promise.all(updates)).toEqual([1, "unknown"]);
+    expect(sent).toEqual(Array(3).fill(`${sent[0]}`));
+  });
+
   it("outlives its request", async ({ expect }) => {
     const keepAlive = vi.fn((work) => work);
     const service = { ...recordingService().service, keepAlive };

@@ -225,10 +225,12 @@ describe("the other updates succeed when one", () => {
         if (isApplied) apply();
         throw outOfSubrequests("unknown");
       };
-      const results = await key.results([...adds(2), add({ onWrite })]);
-      expect(results).toMatchObject([1, 2, { outcome: "unknown" }]);
-      expect([key.value, key.counts.writes]).toEqual([3, 2]);
+      const others = adds(2);
+      const failed = add({ onWrite }).catch(({ outcome }) => ({ outcome, thenReads: key.value }));
+      expect(await key.results(others)).toEqual([1, 2]);
       expect(key.world.clock() - startedAtMs).toBeLessThan(400);
+      expect(await key.results([failed])).toEqual([{ outcome: "unknown", thenReads: 3 }]);
+      expect([key.value, key.counts.writes]).toEqual([3, 2]);
     },
   );
 

@@ -8,6 +8,7 @@
 import { asRecord } from "../../kernel/as-record.ts";
 import { boundedCache } from "../../kernel/bounded-cache.ts";
 import { KEYS_MAX } from "../../kernel/wait-queue.ts";
+import { UPDATE_RESEND_MS_MAX } from "../limits.ts";
 import type { Content } from "../patterns/value-codec.ts";
 import { KvError } from "../problem.ts";
 import type { Caller, ConditionalWrite, Result, Round, StoredEntry } from "./round.ts";
@@ -94,6 +95,13 @@ export async function updateValue(runtime: UpdateRuntime, update: Update): Promi
     });
   }
 
+  /** After `unknown`, a caller reads the key to learn the outcome, so its change must not be sent after that. */
+  async function waitForResend(round: Round) {
+    const endsAtMs = round.sinceMs + UPDATE_RESEND_MS_MAX + waitMsMax;
+    while (round.step === "writing" && clock() < endsAtMs && !signal?.aborted)
+      await runtime.pause(queue.gatherMs, signal);
+  }
+
   try {
     while (!me.result) {
       signal?.throwIfAborted();
@@ -107,6 +115,8 @@ export async function updateValue(runtime: UpdateRuntime, update: Update): Promi
   } finally {
     queue.leave(me);
   }
-  if ("error" in me.result) throw me.result.error;
-  return me.result.value;
+  const { result, round } = me;
+  if (round?.step === "writing") await waitForResend(round);
+  if ("error" in result) throw result.error;
+  return result.value;
 }
