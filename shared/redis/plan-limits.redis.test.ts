@@ -62,7 +62,22 @@ describe("a plan limit", () => {
     });
   }
 
-  it("on commands is probed once a second, across all callers", async ({ expect }) => {
+  it("that has been lifted does not fail the next call", async ({ expect }) => {
+    const { database, port } = connect();
+    stores.faults.add({
+      target: "main",
+      kind: "error",
+      status: 400,
+      message: RATE_LIMITED,
+      count: 1,
+    });
+    await expect(port.command(["PING"])).rejects.toMatchObject({ storeCode: "RATE_LIMITED" });
+    const clock = () => 0;
+    const next = { traffic: storeTraffic(clock), deadline: deadlineAfter(clock, 10_000) };
+    expect(await database.port(next).command(["PING"])).toBe("PONG");
+  });
+
+  it("on commands is probed once a second by a call that has met it", async ({ expect }) => {
     const { database, port, pass, write } = connect();
     stores.faults.add({ target: "main", kind: "error", status: 400, message: USED_UP, count: 1 });
     const before = requests();
