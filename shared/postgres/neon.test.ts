@@ -256,6 +256,7 @@ describe("the Neon adapter", () => {
   it("keeps calling a database that responds with rejections", async ({ expect }) => {
     let nowMs = 0;
     const { port, outage } = connect({ clock: () => nowMs });
+    outage.failed("hanging", -GLITCH_MS);
     for (let rejections = 0; rejections < 3; rejections += 1) {
       const error = await catchError(port.query("SELECT 1 / 0", []));
       expect(error).toMatchObject({ fault: "refused" });

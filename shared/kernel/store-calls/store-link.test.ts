@@ -78,6 +78,15 @@ describe("a request to a store", () => {
     },
   );
 
+  it("causes no outage when its caller waits less than the store needs", async ({ expect }) => {
+    const { start, advance, link, clock } = setUp();
+    for (let i = 0; i < 40; i += 1) {
+      const [ended] = await Promise.all([start(400, { timeoutMaxMs: 300 }), advance(300)]);
+      const read = { ...deadlineAfter(clock, 5_000), isRead: true };
+      expect([ended, link.outage.isDownFor(read)]).toEqual(["timeout 300", false]);
+    }
+  });
+
   it("does not count the time in which it waits for a connection", async ({ expect }) => {
     const { series, start, advance } = setUp();
     await series(3, 200, 100);

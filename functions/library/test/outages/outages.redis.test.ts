@@ -91,6 +91,7 @@ describe.each(TRANSPORTS)("the %s", (transport) => {
         if (state === "hanging" && writes.includes(call)) {
           expect.soft(known.ms).toBeGreaterThan(8_500);
           expect.soft(known.error).not.toHaveProperty("problem.storeDown");
+          for (const { result } of [cold, known]) expect.soft(`${gets} deadline`).toContain(result);
           continue;
         }
         expect.soft(known.ms).toBeLessThanOrEqual(state === "dead" ? 0 : READ_MS_MAX);

@@ -1,6 +1,7 @@
 import { runDurableObjectAlarm, runInDurableObject } from "cloudflare:test";
 import { afterEach, beforeEach, describe, it, vi } from "vitest";
 import { CrashIsolation } from "../../consumers/crash-isolation.ts";
+import { messageId } from "../../message-id.ts";
 import type { Delivery } from "../../poll.ts";
 import { partitionOfKey } from "../../topic-config.ts";
 import { consumed, redis, until } from "./fixture.ts";
@@ -77,6 +78,24 @@ describe("crash isolation", () => {
       expect(await admit(first)).toEqual([first]);
       isolation.release(first);
       expect(get).not.toHaveBeenCalled();
+    }));
+
+  it("commits the IDs of redeliveries before they start, also on the state of 0.5.0 (format 12)", ({
+    expect,
+  }) =>
+    withStorage(async (storage) => {
+      const of = { tenant: "test", topic: "t", group: "g" };
+      const consumed = { of, expectedUntilMs: 0, failures: 0 };
+      storage.kv.put("consumed", consumed);
+      let committed: unknown;
+      const sync = async () => {
+        const written = Object.fromEntries(storage.kv.list());
+        await storage.sync();
+        committed = written;
+      };
+      const fetched = [delivery(1, 2), delivery(2, 3)];
+      expect(await start(Object({ kv: storage.kv, sync })).admit(...fetched)).toEqual(fetched);
+      expect(committed).toEqual({ consumed, redeliveries: fetched.map(messageId) });
     }));
 
   it("does not suspect redeliveries that have ended", ({ expect }) =>
