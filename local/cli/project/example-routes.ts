@@ -34,7 +34,8 @@ export const SAMPLE_REQUESTS: Readonly<Record<PatternId, `${"GET" | "POST"} /${s
 };
 
 export function usesExampleGuard(files: readonly SourceFile[]): boolean {
-  if (!files.some(({ text }) => text.includes(EXAMPLES_VARIABLE))) return false;
+  const names = [EXAMPLES_VARIABLE, "exampleOnly"];
+  if (!files.some(({ text }) => names.some((name) => text.includes(name)))) return false;
   return files
     .filter(({ text }) => /hono|exampleOnly/i.test(text))
     .some(
