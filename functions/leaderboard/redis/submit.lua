@@ -106,6 +106,7 @@ if replayed then
 end
 
 -- 2. Check what the Worker assumed: the board's config, the deadline, and the day for which it chose the windows.
+-- A Worker that has not cached the config sends a guess, which adopt_board replaces with the stored one.
 if board ~= submit.cached_board and not adopt_board(submit, board) then
   return { 'stale', board }
 end
@@ -117,7 +118,7 @@ if now < submit.day_from_ms or now >= submit.day_until_ms then
   return { 'day', now }
 end
 
-local members, places = read_members(submit, sequence)
+local members, places = read_members(submit, sequence) -- places are the sequence numbers that break ties
 return all_or_nothing(submit, function()
   -- 3. Combine each score with the member's old ones, move the member in every ranking, and read its all-time rank.
   local all_time = submit.rankings[1]

@@ -207,7 +207,7 @@ end
 call.now = now_ms()
 local has_waiter = tonumber(waiting_until_ms or 0) > call.now and 1 or 0
 
--- 2. Check the receipts. Only that of a message's latest delivery is valid. A retry gets its original result.
+-- 2. Check the receipts. Only a message's latest receipt is valid. A retry gets its original result.
 read_deliveries(call)
 local statuses, count_by_holder = check_receipts(call)
 local stored_statuses = read_stored_result(call, statuses)
@@ -218,7 +218,8 @@ if call.now > call.expires_at_ms then
   return { 'expired', call.now }
 end
 
--- 3. Apply the action to the messages with valid receipts. One that invalidates them stores its result first.
+-- 3. Apply the action to the messages with valid receipts. Every action except `extend` invalidates them, so it
+-- stores its result first: a retry could not work it out again.
 if call.action ~= 'extend' then
   store_result(call, statuses)
 end

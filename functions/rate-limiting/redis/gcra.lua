@@ -68,7 +68,7 @@ local is_stale = false
 local is_allowed = true
 for i, check in ipairs(checks) do
   check.state = read_level(levels[i], now, check.policy)
-  if not check.state.level then
+  if not check.state.level then -- the Worker sent a quota's periods, but not the current one
     return with_policy({ 'clock', now })
   end
   check.wait_ms = compute_wait_ms(check.state, check.cost, hold_id)

@@ -158,7 +158,7 @@ local function apply_write(write)
   end
 
   -- 2. Check the write against the key's version and its recent operations. A retry, an expired call or a stale fencing
-  -- token leaves nothing to store.
+  -- token leaves nothing to store. All writes share one condition and operation id, taken from ARGV.
   local time = stripe_time(last_sequence, now)
   local record = read_record(write, time)
   local reply, ops = evaluate_write(record.version, record.ops)

@@ -87,7 +87,7 @@ local function decode_poll()
     letters_max = tonumber(ARGV[14]),
     group_name = ARGV[15],
     wait_ms_max = tonumber(ARGV[16]),
-    new_letters = {},
+    new_letters = {}, -- the ids of the dead letters that this poll creates
   }
 end
 
@@ -133,7 +133,7 @@ store_deliveries(poll, batch)
 if #batch.messages == 0 and batch.failure then
   return batch.failure
 end
-if #batch.messages == 0 and batch.capacity <= 0 then
+if #batch.messages == 0 and batch.capacity <= 0 then -- the consumer already holds as many messages as it may
   local stored = read_stored_result(poll)
   return stored and encode_reply(poll, group, stored) or { 'too_many_pending', poll.new_letters }
 end
