@@ -8,12 +8,16 @@ import {
 } from "../local/testing/house-rules.ts";
 
 const isPage = ({ path }: SourceFile) => path.endsWith(".md");
+const isSource = (path: string) => /\.(?:tsx?|lua)$/.test(path);
 
-/** Finds a page's links to files in this repository, each with its anchor. */
+/** Finds a page's links to files in this repository, each with its anchor, and its label if that is a name in backticks. */
 const findLinks = ({ path, text }: SourceFile) =>
   [
-    ...text.replace(/^```[\s\S]*?^```/gm, "").matchAll(/\]\((?!\w+:)([^)#\s]*)(?:#([^)\s]*))?\)/g),
-  ].map(([, target = "", heading = ""]) => ({
+    ...text
+      .replace(/^```[\s\S]*?^```/gm, "")
+      .matchAll(/(`\w+`)?\]\((?!\w+:)([^)#\s]*)(?:#([^)\s]*))?\)/g),
+  ].map(([, label = "", target = "", heading = ""]) => ({
+    label,
     path: target === "" ? path : normalize(join(dirname(path), target)).replace(/\/$/, ""),
     heading,
   }));
@@ -26,6 +30,13 @@ const findAnchors = (page: SourceFile | undefined) =>
       .replace(/[^\p{L}\p{N}\s_-]/gu, "")
       .replaceAll(" ", "-"),
   );
+
+/** Returns the anchors, such as `L12`, of the lines that declare a function or method. */
+const findDeclarations = (source: SourceFile | undefined, name: string) =>
+  (source?.text ?? "").split("\n").flatMap((line, index) => {
+    const declared = /^(?:(?:\w+ )*function\*? | {2}(?:async )?(?!.*;$))(\w+)[(<]/.exec(line)?.[1];
+    return declared === name ? [`L${index + 1}`] : [];
+  });
 
 /** Whether npm includes a file in the package, according to `files` in package.json. */
 function isPacked(path: string, files: readonly SourceFile[]): boolean {
@@ -67,7 +78,7 @@ const RULES: readonly Rule[] = [
               return true;
             }
             const target = files.find((file) => file.path === path);
-            return heading !== "" && !findAnchors(target).includes(heading);
+            return heading !== "" && !isSource(path) && !findAnchors(target).includes(heading);
           })
           .map(({ path, heading }) => `${page.path}: ${path}${heading && `#${heading}`}`),
       );
@@ -75,7 +86,28 @@ const RULES: readonly Rule[] = [
     example: [{ path: "docs/x.md", text: "# x\n[a](../x.ts)\n[b](#y)" }],
   },
   {
-    name: "a packaged page links only to packaged files",
+    name: "a link to a line of source code names the function that is declared there",
+    reason: "the function has moved or was renamed: update the link",
+    broken: (files) =>
+      files.filter(isPage).flatMap((page) =>
+        findLinks(page)
+          .filter(({ path, heading }) => isSource(path) && heading !== "")
+          .flatMap(({ label, path, heading }) => {
+            const source = files.find((file) => file.path === path);
+            const anchors = findDeclarations(source, label.replaceAll("`", ""));
+            if (anchors.includes(heading)) return [];
+            return [
+              `${page.path}: ${label} links to #${heading}, but is ${anchors[0] ? `at #${anchors[0]}` : `not in ${path}`}`,
+            ];
+          }),
+      ),
+    example: [
+      { path: "x.md", text: "[`decide`](x.ts#L1)" },
+      { path: "x.ts", text: "  decide();\nexport function decide() {}" },
+    ],
+  },
+  {
+    name: "a packaged page links only to packaged files and to source code",
     reason:
       "the page is also read in node_modules: add the file to `files` in package.json, or remove the link",
     broken: (files) =>
@@ -83,12 +115,12 @@ const RULES: readonly Rule[] = [
         .filter((file) => isPage(file) && isPacked(file.path, files))
         .flatMap((page) =>
           findLinks(page)
-            .filter(({ path }) => !isPacked(path, files))
+            .filter(({ path }) => !isSource(path) && !isPacked(path, files))
             .map(({ path }) => `${page.path}: ${path}`),
         ),
     example: [
-      { path: "package.json", text: '{"files":["docs","!docs/*.ts"]}' },
-      { path: "docs/x.md", text: "[a](x.ts)" },
+      { path: "package.json", text: '{"files":["docs","!docs/*.png"]}' },
+      { path: "docs/x.md", text: "[a](x.png)" },
     ],
   },
   {

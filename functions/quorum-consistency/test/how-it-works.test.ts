@@ -1,0 +1,57 @@
+/**
+ * @module
+ * Plays through the example under "How it works" in `../README.md`, with the same steps and values.
+ */
+import { it } from "vitest";
+import type { Quorum } from "../../../shared/protocols/quorum-consistency/query-voters.ts";
+import { Cluster } from "../../../shared/protocols/quorum-consistency/test/cluster.ts";
+import type { Voter } from "../../../shared/protocols/quorum-consistency/voter.ts";
+import { write } from "../../../shared/protocols/quorum-consistency/write.ts";
+import { RELIABLE_NETWORK } from "../../../shared/testing/simulation/network.ts";
+import { Simulation } from "../../../shared/testing/simulation/simulation.ts";
+
+async function book(quorum: Quorum, name: string) {
+  const content = { valueBase64: btoa(name), contentType: "text/plain" };
+  const op = { id: name, body: "", nonce: "" };
+  return (await write(quorum, "seat-12a", { content, op, condition: { kind: "absent" } })).result;
+}
+
+it("sells a seat once, although two buyers have found it free", ({ expect }) => {
+  const world = new Simulation(1, setImmediate);
+  const cluster = new Cluster(world);
+  const { network } = cluster;
+  network.conditions = RELIABLE_NETWORK;
+  const quorumOf = (name: string) => cluster.quorum(cluster.process(name), 5_000);
+  const annIsReady = Promise.withResolvers<void>();
+  const bobIsDone = Promise.withResolvers<void>();
+  const repliesToAnn: Record<string, string> = {};
+  const withDelayedAccept = (voter: Voter): Voter => ({
+    ...voter,
+    async accept(...request) {
+      annIsReady.resolve();
+      await bobIsDone.promise;
+      const reply = await voter.accept(...request);
+      repliesToAnn[voter.id] ??= reply.kind;
+      return reply;
+    },
+  });
+
+  const scenario = async () => {
+    // 1. A and B promise Ann's ballot.
+    network.cut("ann", "c");
+    const ann = quorumOf("ann");
+    const annsBooking = book({ ...ann, voters: ann.voters.map(withDelayedAccept) }, "ann");
+    await annIsReady.promise;
+    network.heal("ann", "c");
+
+    // 2 and 3. B and C promise Bob's higher ballot, and accept his write.
+    network.cut("bob", "a");
+    expect(await book(quorumOf("bob"), "bob")).toMatchObject({ kind: "written" });
+
+    // 4 and 5. Only A accepts Ann's write, and she learns that the seat is taken.
+    bobIsDone.resolve();
+    expect(await annsBooking).toMatchObject({ kind: "refused" });
+    expect(repliesToAnn).toEqual({ a: "accepted", b: "preempted", c: "preempted" });
+  };
+  return world.run(scenario());
+});
