@@ -22,14 +22,15 @@ it("sells a seat once, although two buyers have found it free", ({ expect }) => 
   const { network } = cluster;
   network.conditions = RELIABLE_NETWORK;
   const quorumOf = (name: string) => cluster.quorum(cluster.process(name), 5_000);
-  const annIsReady = Promise.withResolvers<void>();
-  const bobIsDone = Promise.withResolvers<void>();
+  let bobsBooking: ReturnType<typeof book> | undefined;
   const repliesToAnn: Record<string, string> = {};
   const withDelayedAccept = (voter: Voter): Voter => ({
     ...voter,
     async accept(...request) {
-      annIsReady.resolve();
-      await bobIsDone.promise;
+      // 2 and 3. Before Ann's write arrives, B and C promise Bob's higher ballot, and accept his write.
+      bobsBooking ??= book(quorumOf("bob"), "bob");
+      await bobsBooking;
+      network.heal("ann", "c");
       const reply = await voter.accept(...request);
       repliesToAnn[voter.id] ??= reply.kind;
       return reply;
@@ -39,18 +40,13 @@ it("sells a seat once, although two buyers have found it free", ({ expect }) => 
   const scenario = async () => {
     // 1. A and B promise Ann's ballot.
     network.cut("ann", "c");
+    network.cut("bob", "a");
     const ann = quorumOf("ann");
     const annsBooking = book({ ...ann, voters: ann.voters.map(withDelayedAccept) }, "ann");
-    await annIsReady.promise;
-    network.heal("ann", "c");
-
-    // 2 and 3. B and C promise Bob's higher ballot, and accept his write.
-    network.cut("bob", "a");
-    expect(await book(quorumOf("bob"), "bob")).toMatchObject({ kind: "written" });
 
     // 4 and 5. Only A accepts Ann's write, and she learns that the seat is taken.
-    bobIsDone.resolve();
     expect(await annsBooking).toMatchObject({ kind: "refused" });
+    expect(await bobsBooking).toMatchObject({ kind: "written" });
     expect(repliesToAnn).toEqual({ a: "accepted", b: "preempted", c: "preempted" });
   };
   return world.run(scenario());
