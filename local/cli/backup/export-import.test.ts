@@ -5,6 +5,7 @@ import {
   existsSync,
   readdirSync,
   readFileSync,
+  rmSync,
   truncateSync,
   writeFileSync,
 } from "node:fs";
@@ -59,10 +60,14 @@ const copying = (
   ...more,
 });
 
-const command = (name: "export" | "import", ...args: string[]) => {
+const spawnCommand = (name: "export" | "import", ...args: string[]) => {
   const script = join(import.meta.dirname, `${name}.ts`);
   const all = [script, "--pattern", "bloom-sstable", "--data", dataDir, ...args];
-  const { status, stderr } = spawnSync(process.execPath, all, { encoding: "utf8", cwd: folder });
+  return spawnSync(process.execPath, all, { encoding: "utf8", cwd: folder });
+};
+
+const command = (...args: Parameters<typeof spawnCommand>) => {
+  const { status, stderr } = spawnCommand(...args);
   const said = stderr.replaceAll(`${folder}/`, "").trimEnd().split("\n").at(-1);
   return { status, said };
 };
@@ -489,7 +494,8 @@ describe("the backup of a store", () => {
     await client.store("a/ü").set("a", 1);
     expect(command("export", "--store", "a/ü").said).toBe("a=2F=C3=BC.jsonl has 1 records.");
     await client.store("a/ü").clear();
-    command("import", "--store", "a=2F=C3=BC");
+    const { stderr } = spawnCommand("import", "--store", "a=2F=C3=BC");
+    expect(stderr).toContain("use --store a=3D2F=3DC3=3DBC");
     expect(await client.store("a/ü").get("a")).toBe(1);
   });
 });
@@ -538,6 +544,22 @@ describe("replacing stores", () => {
       605, 7, 600,
     ]);
     expect(`${bank.said}`.match(/\d(?=\. To undo)/g)).toEqual(["1", "1", "3"]);
+  });
+
+  it("names the right copy after one is deleted, and for a newer backup", async ({ expect }) => {
+    const bank = await createBank("reused");
+    const failClear: Intercept = ({ pathname, searchParams }) =>
+      pathname.endsWith("/batch") && searchParams.set("unknown", "1");
+    const failToReplace = () =>
+      expect(replaceStores(bank.backup(failClear), agree)).rejects.toThrow("Keep writers paused");
+    await exportAll(bank.backup());
+    await failToReplace();
+    rmSync(fileOf("reused"), { recursive: true });
+    await exportAll(bank.backup());
+    await failToReplace();
+    rmSync(fileOf("reused.replaced-1"), { recursive: true });
+    await failToReplace();
+    expect(`${bank.said}`.match(/\d(?=\. To undo)/g)).toEqual(["1", "2", "2"]);
   });
 
   it("fails if a writer recreates a key in the meantime", async ({ expect }) => {

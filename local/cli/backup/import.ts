@@ -62,7 +62,7 @@ A repeated import of one file resumes if the service still has the earlier lines
 starts over. With --all it always starts over.
 
 Pause all writers before --replace. It touches only the stores that the backup lists, and first
-saves their contents beside the backup, in FILE.replaced-1 or the next free number. Customers who
+saves their contents beside the backup, in FILE.replaced-1 or a higher number. Customers who
 were erased after the backup come back.`,
 });
 

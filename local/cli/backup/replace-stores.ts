@@ -5,14 +5,14 @@
  * Nothing changes until the backup is verified, the user has agreed, and the current contents are saved as a backup of
  * their own. Every run saves a new copy, so a repeat loses neither the original data nor what was written in between.
  */
-import { existsSync } from "node:fs";
-import { join } from "node:path";
+import { readdirSync } from "node:fs";
+import { basename, dirname, join } from "node:path";
 import {
+  type BackupIndex,
   type BackupOptions,
   getFilePath,
   type IndexedFile,
   readBackup,
-  type Source,
   type TransferResult,
 } from "./backup-folder.ts";
 import { exportAll } from "./export-all.ts";
@@ -46,7 +46,7 @@ export async function replaceStores(
   await describePlan(backup, files);
   if (!(await confirm())) throw new Error(`Cancelled. ${NOTHING_CHANGED}`);
 
-  const copies = await saveCopy(backup, files);
+  const copies = await saveCopy(backup, index);
   if (copies === null) return { isComplete: false, text: NOTHING_CHANGED };
   const [original, ...later] = copies;
   if (later.length > 0)
@@ -90,17 +90,17 @@ async function describePlan({ clientOf, log }: BackupOptions, files: readonly In
 
 /**
  * Exports the stores to a new folder beside the backup. A progress file marks the folder until its stores are replaced.
- * Returns the marked folders of this target and these tenants, oldest first, or null if the export was interrupted.
+ * Returns the marked folders of the same backup, target and tenants, oldest first, or null if the export was interrupted.
  */
 async function saveCopy(
   backup: BackupOptions,
-  stores: readonly Source[],
+  { createdAt, files }: BackupIndex,
 ): Promise<string[] | null> {
-  const getFolder = (number: number) => `${backup.file}.replaced-${number}`;
-  const earlier: string[] = [];
-  while (existsSync(getFolder(earlier.length + 1))) earlier.push(getFolder(earlier.length + 1));
-  const file = getFolder(earlier.length + 1);
-  const saved = await exportAll({ ...backup, file, repeat: "anew" }, stores).catch(
+  const prefix = `${backup.file}.replaced-`;
+  const numbers = listCopyNumbers(prefix);
+  const earlier = numbers.map((number) => prefix + number);
+  const file = prefix + ((numbers.at(-1) ?? 0) + 1);
+  const saved = await exportAll({ ...backup, file, repeat: "anew" }, files).catch(
     (error: Error) => {
       throw new Error(
         `The current contents could not be saved in ${file}. ${error.message} ${NOTHING_CHANGED}`,
@@ -108,7 +108,17 @@ async function saveCopy(
     },
   );
   if (!saved.isComplete) return null;
-  const transferId = `${backup.copy} ${backup.tenants}`;
+  const transferId = `${backup.copy} ${backup.tenants} ${createdAt}`;
   writeProgress(file, { copy: transferId, records: 0, bytes: 0, next: "" });
   return [...earlier.filter((folder) => readProgress(folder, transferId) !== null), file];
+}
+
+/** Returns the numbers that follow a path prefix, in ascending order. Deleted copies leave gaps. */
+function listCopyNumbers(prefix: string): number[] {
+  const start = basename(prefix);
+  return readdirSync(dirname(prefix))
+    .filter((name) => name.startsWith(start))
+    .map((name) => Number(name.slice(start.length)))
+    .filter(Number.isSafeInteger)
+    .sort((one, other) => one - other);
 }

@@ -165,8 +165,8 @@ async function runTransfer(
     });
   }
   const { prefix } = options;
-  const store = options.store && (await toStoredName(options.store));
-  const board = options.board && (await toStoredName(options.board));
+  const store = await readStoredName(options, "store", hooks.log);
+  const board = await readStoredName(options, "board", hooks.log);
   const commandWith = (changes: Changes) => importCommand(options, changes);
   const selection = { pattern, store: store ?? "", prefix: prefix ?? "" };
   const adapter = createTransfer(createTargetClient({ url, key }, tenants?.[0]), {
@@ -180,7 +180,22 @@ async function runTransfer(
 }
 
 /** Accepts both the name that an app uses and the one that is stored. A name that could be either is a stored one. */
-const toStoredName = async (name: string) => (NAME.test(name) ? name : await storedName(name));
+async function readStoredName(
+  options: Options,
+  flag: "store" | "board",
+  log: BackupOptions["log"],
+) {
+  const name = options[flag];
+  if (!name) return name;
+  const escaped = await storedName(name);
+  if (!NAME.test(name)) return escaped;
+  if (escaped !== name) {
+    log(
+      `Treating ${name} as already escaped. If it is the name in your code, use --${flag} ${escaped}.`,
+    );
+  }
+  return name;
+}
 
 /** Leaves the API key out, because the text may end up in a log. */
 function importCommand({ key }: Options, changes: Changes): string {
