@@ -5,6 +5,7 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { assert, describe, it } from "vitest";
+import { dollarsPerMillion } from "../../local/cli/costs/docs-table.ts";
 import { FIXED_PLANS, PRICES } from "../../local/cli/costs/prices.ts";
 import { readRecordedCounts } from "../../local/cli/costs/recorded-counts.ts";
 import { ROOT } from "../../local/command-support/install-location.ts";
@@ -65,6 +66,11 @@ function freePerDay(id: PatternId, operation: string) {
   return twoDigits(Math.min(...PRICES.map((one) => one.freePerDay / counts[one.count])));
 }
 
+function listPrice(id: PatternId, ...operations: string[]) {
+  const counts = operations.map((operation) => defined(readRecordedCounts()[id]?.[operation]));
+  return `$${sumBy(counts, dollarsPerMillion).toFixed(2)}`;
+}
+
 const survivors = KEY_VALUE_PATTERNS.filter((id) => {
   const worst = summarizeOutages(results, id);
   const wasWiped = defaultPasses(results, id).some(({ fault }) => fault === "wipe");
@@ -95,7 +101,11 @@ const commandUsd = defined(PRICES.find(({ count }) => count === "redisCommands")
 /** The holder's read and write, and the handover to the next holder. */
 const LOCKED_ROUND_TRIPS = 3;
 
+/** The release that the published run measured. */
+const RELEASE = "0.5.0";
+
 const FINDINGS = [
+  `measured with version ${RELEASE}`,
   `Start with ${cheapest} (\`kv.store\`)`,
   onlyIf(
     cheapest === fastest,
@@ -103,7 +113,7 @@ const FINDINGS = [
   ),
   onlyIf(
     incrementRate > Math.max(...KEY_VALUE_PATTERNS.flatMap(updateRates)),
-    `flash sale, use \`kv.store().increment\`. It handled ${twoDigits(incrementRate)} writes a second on a busy key`,
+    `flash sale, use \`kv.store().increment\`. It handled ${twoDigits(incrementRate)} writes a second on one key from ${lock.callers} callers ${lock.delayMs} ms away, who could send at most about ${twoDigits((lock.callers * 1_000) / lock.delayMs)}`,
   ),
   `the same store managed only ${range(updateRates(madeFor("counters")))}`,
   `must stay available, use ${steadiest}`,
@@ -119,6 +129,8 @@ const DETAILS = [
   `stores are ${lock.delayMs} ms away. The busy key has ${lock.callers} callers`,
   `the higher with ${lock.isolates} isolates`,
   `for ${percentText(readShare)} reads`,
+  `The lock's price is for three Redis nodes. It is ${listPrice("distributed-lock", "kv.lock")} with one, and ${listPrice("distributed-lock", "kv.lock, without Redis")} with none`,
+  `costs ${listPrice("line-streams", "send a message", "deliver to consumers(), in a backlog")} in a backlog, and ${listPrice("line-streams", "send a message", "deliver to consumers(), after a pause")} after a pause`,
   `Above ${FIXED_PLANS[0].usd / commandUsd} million Redis commands a month`,
   `two round trips of the holder's own work. With the handover, that allows at most ${twoDigits(1_000 / (LOCKED_ROUND_TRIPS * lock.delayMs))} turns a second`,
   `took ${ourLimiter} per check, and \`@upstash/ratelimit\` ${sdk}`,

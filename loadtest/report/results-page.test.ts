@@ -7,6 +7,7 @@ import { replaceBlocks } from "../../shared/testing/program-edits.ts";
 import { readRun } from "../run-file/store.ts";
 import { computeResults } from "../statistics/results.ts";
 import { syntheticRun } from "../test/synthetic-run.ts";
+import { keyValueChart } from "./charts/scenario-charts.ts";
 import { labPageBlocks, resultsPageBlocks } from "./results-page.ts";
 
 const example = computeResults(readRun(join(ROOT, "loadtest/results/example/run.json.gz")));
@@ -19,6 +20,14 @@ describe("the example run", () => {
     const path = join(ROOT, page);
     await expect(replaceBlocks(readFileSync(path, "utf8"), blocks(example))).toMatchFileSnapshot(
       path,
+    );
+  });
+
+  it("charts both ends of the busy key's range", ({ expect }) => {
+    const table = resultsPageBlocks(example)["key-value"] ?? "";
+    const [, spread, shared] = /quorum-consistency.* ([\d.]+)–([\d.]+)\/s/.exec(table) ?? [];
+    expect(keyValueChart(example)?.alternative.match(/quorum-consistency: \S+\/s/g)).toEqual(
+      [shared, spread].map((rate) => `quorum-consistency: ${rate}/s`),
     );
   });
 

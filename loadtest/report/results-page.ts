@@ -3,11 +3,14 @@
  * The tables of the results page, `loadtest/README.md`, and of `docs/lab.md`. They come from the published run. The
  * advice around them is written by hand, and `published-advice.test.ts` checks it against the same run.
  */
+import { dollarsPerMillion } from "../../local/cli/costs/docs-table.ts";
+import { readRecordedCounts } from "../../local/cli/costs/recorded-counts.ts";
 import type { PatternId } from "../../shared/patterns.ts";
 import { scenarioTables } from "../recommendations/scenario-tables.ts";
 import { KEY_VALUE_PATTERNS } from "../recommendations/use-cases.ts";
 import { type HotKeyResult, withVariants } from "../scenarios/hot-key/results.ts";
 import { percent, roughRateText, roughTimeText, twoDigits } from "../statistics/format.ts";
+import { sumBy } from "../statistics/load-numbers.ts";
 import type { PatternResult, Results } from "../statistics/results.ts";
 import { correctedMeanMs, correctedPerSecond } from "./drift.ts";
 import { markdownTable } from "./markdown-table.ts";
@@ -52,18 +55,37 @@ function busyKeyCell(result: HotKeyResult | undefined): string {
 const trendCell = (values: readonly number[]): string =>
   values.map(twoDigits).join("&nbsp;→&nbsp;");
 
+/** What users of a pattern count, and the operations in `docs/costs.md` that add up to one of them. */
+const PRICED_UNITS: Partial<Record<PatternId, readonly [unit: string, ...operations: string[]]>> = {
+  "distributed-lock": ["locks taken and released", "kv.lock, three nodes"],
+  "rate-limiting": ["checks", "check"],
+  "session-store": ["session reads", "read"],
+  leaderboard: ["scores submitted", "submit a score"],
+  "line-streams": ["messages sent and handled", "send a message", "receive and acknowledge one"],
+};
+
+function priceCell(id: PatternId, usdPerMillionCalls: number): string {
+  const [unit, ...operations] = PRICED_UNITS[id] ?? [];
+  if (unit === undefined) {
+    const usd = Number(usdPerMillionCalls.toPrecision(2));
+    return `$${usd.toFixed(usd < 10 ? 2 : 0)}${id === "cache-aside" ? " + Postgres" : ""}`;
+  }
+  const counts = readRecordedCounts()[id];
+  const usd = sumBy(operations, (name) => dollarsPerMillion(required(counts?.[name], name)));
+  return `${unit}: $${usd.toFixed(2)}`;
+}
+
 function overviewTable(ids: readonly PatternId[], { scenarios }: Results): string {
   const rows = ids.map((id) => {
     const { far, usdPerMillion } = required(
       scenarios.distance.find(({ pattern }) => pattern === id),
       "distance scenario",
     );
-    const usd = Number(required(usdPerMillion, "prices").toPrecision(2));
     return [
       `[${id}](../functions/${id}/README.md)`,
       roughTimeText(far.meanMs.value),
       busyKeyCell(scenarios.hotKey.find(({ pattern }) => pattern === id)),
-      `$${usd.toFixed(usd < 10 ? 2 : 0)}${id === "cache-aside" ? " + Postgres" : ""}`,
+      priceCell(id, required(usdPerMillion, "prices")),
     ];
   });
   return markdownTable(["Pattern", "Mean time", "Busy key", "Price per million"], rows, isFigure);

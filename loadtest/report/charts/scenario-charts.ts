@@ -18,17 +18,13 @@ import { estimateRow, type Row, rowsChart } from "./rows.ts";
 
 const HEADING_PX = 30;
 
-/** Stacks one bar chart for each scenario. Returns `null` unless there are two key-value patterns to compare. */
+/** Stacks the scenarios' bar charts. Returns `null` unless there are two key-value patterns to compare. */
 export function keyValueChart(results: Results): Chart | null {
   const { distance, hotKey } = results.scenarios;
   const ids = KEY_VALUE_PATTERNS.filter((id) =>
     results.patterns.some((one) => one.pattern.id === id),
   );
   const rateRow = ({ perSecond }: HotKeyResult) => estimateRow(perSecond, roughRateText);
-  const increments = hotKey
-    .flatMap(withVariants)
-    .filter(({ method, isSpread }) => method === "increment" && !isSpread)
-    .map((one) => ({ name: "kv.store().increment", ...rateRow(one) }));
   const part = (
     heading: string,
     rowOf: (id: PatternId) => Omit<Row, "name"> | undefined,
@@ -39,6 +35,19 @@ export function keyValueChart(results: Results): Chart | null {
       ? []
       : { heading, ...rowsChart([...rows, ...extraRows]) };
   };
+  const busyKeyPart = (placement: string, passes: readonly HotKeyResult[]) =>
+    part(
+      `One key, ${hotKey[0]?.callers} callers ${placement}: updates/s`,
+      (id) => {
+        const one = passes.find(({ pattern, method }) => pattern === id && !method);
+        return one && rateRow(one);
+      },
+      passes
+        .filter(({ method }) => method === "increment")
+        .map((one) => ({ name: "kv.store().increment", ...rateRow(one) })),
+    );
+  const shared = hotKey.flatMap(withVariants).filter(({ isSpread }) => !isSpread);
+  const spread = hotKey.flatMap(withVariants).filter(({ isSpread }) => isSpread);
   const parts = [
     part("A database is down: longest outage, in seconds", (id) => {
       const passes = defaultPasses(results, id).filter(({ fault }) => fault !== "wipe");
@@ -53,14 +62,8 @@ export function keyValueChart(results: Results): Chart | null {
         label: `${outageLengthText(outage)}, ${effect}`,
       };
     }),
-    part(
-      `${hotKey[0]?.callers} callers on one key: updates per second`,
-      (id) => {
-        const one = hotKey.find(({ pattern }) => pattern === id);
-        return one && rateRow(one);
-      },
-      increments,
-    ),
+    busyKeyPart("sharing isolates", shared),
+    busyKeyPart("in an isolate each", spread),
     part(`Stores ${distance[0]?.delayMs} ms away: mean response time, in ms`, (id) => {
       const one = distance.find(({ pattern, isMachineBusy }) => pattern === id && !isMachineBusy);
       return one && estimateRow(one.far.meanMs, timeText);
