@@ -151,7 +151,7 @@ async function probeCoordinator(
     lostCount = await callObject({ ...scope, after }, options, () => stub.lost());
   });
   if (lostCount === 0) return state;
-  const detail = `${describeLoss(lostCount)}. Follow "Lost nodes" in docs/on-call.md`;
+  const detail = `${describeLoss(lostCount)}. Follow "Lost nodes" in docs/recovery.md`;
   return { ...state, state: "down", detail };
 }
 

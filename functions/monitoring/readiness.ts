@@ -188,10 +188,10 @@ function listMissingGuarantees({ config, isolate }: Deps): string[] {
   // A malformed list does not fall back to the main database. `configuration` reports it.
   const singleDatabaseWarnings = [
     replicated.length > 0 && redisNodes === null && faults.redisNodes === null
-      ? `${replicated.join(", ")}: all nodes are in one Redis database. They are consistent, but they do not survive the loss of that database. To change that, set REDIS_NODES: see docs/deploying.md.`
+      ? `${replicated.join(", ")}: all nodes are in one Redis database. They are consistent, but they do not survive the loss of that database. To change that, set REDIS_NODES: see docs/databases.md.`
       : null,
     has("SHARD_DIRECTORY") && redisShards === null && faults.redisShards === null
-      ? "sharding-replica has all its shards in one Redis database. It does not spread the load, and it has no replicas. To change that, set REDIS_SHARDS: see docs/deploying.md."
+      ? "sharding-replica has all its shards in one Redis database. It does not spread the load, and it has no replicas. To change that, set REDIS_SHARDS: see docs/databases.md."
       : null,
   ];
   return [

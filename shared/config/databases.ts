@@ -116,11 +116,11 @@ export function duplicateDatabaseWarnings({ redisNodes, redisShards }: StoresCon
   return [
     ...findDuplicateIds(redisNodes ?? []).map(
       (ids) =>
-        `REDIS_NODES lists the same database for ${ids}. coordinator-ring, quorum-consistency and distributed-lock may not survive the loss of that database. Give each node its own: see docs/deploying.md.`,
+        `REDIS_NODES lists the same database for ${ids}. coordinator-ring, quorum-consistency and distributed-lock may not survive the loss of that database. Give each node its own: see docs/databases.md.`,
     ),
     ...findDuplicateIds(servers).map(
       (ids) =>
-        `REDIS_SHARDS lists the same database for ${ids}. They share its capacity, and are lost with it. Give each its own: see docs/deploying.md.`,
+        `REDIS_SHARDS lists the same database for ${ids}. They share its capacity, and are lost with it. Give each its own: see docs/databases.md.`,
     ),
   ];
 }

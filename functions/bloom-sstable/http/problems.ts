@@ -13,7 +13,7 @@ export const reject = defineProblems({
     errors: [{ at: "query.cursor", message: "is not a cursor of this list" }],
   },
   // @error corrupt: The store's data is damaged, or this deployment cannot read it.
-  //   [Verify and repair the store](docs/on-call.md#damaged-tables).
+  //   [Verify and repair the store](docs/recovery.md#damaged-tables).
   corrupt: {
     status: 500,
     title: "Stored data is damaged",
@@ -57,7 +57,7 @@ export const reject = defineProblems({
       "The condition for `key` does not hold, so no part of the batch was applied. Read the keys again, and retry with their current versions.",
   },
   // @error stalled: The store cannot compact writes as fast as they arrive. Retry later, spread the keys over more
-  //   stores, or [repair the store](docs/on-call.md#damaged-tables) if `detail` reports damage.
+  //   stores, or [repair the store](docs/recovery.md#damaged-tables) if `detail` reports damage.
   stalled: {
     status: 503,
     title: "The store cannot keep up",

@@ -31,7 +31,7 @@ export const problem = defineProblems({
     retryable: true,
   },
   // @error other_members: The voters in `REDIS_NODES` are not the nodes that the data was written with. Restore the
-  //   previous ids, or [delete all keys and start over](docs/on-call.md#bootstrap).
+  //   previous ids, or [delete all keys and start over](docs/recovery.md#bootstrap).
   other_members: {
     status: 503,
     title: "Voters do not match the stored data",

@@ -63,7 +63,7 @@ export const problem = defineProblems({
     outcome: "not_applied",
   },
   // @error no_candidate: No replica of the shard is reachable, writable and up to date enough to be promoted. Check the
-  //   replicas, then [promote one](docs/on-call.md#promote-a-replica) again.
+  //   replicas, then [promote one](docs/recovery.md#promote-a-replica) again.
   no_candidate: {
     status: 422,
     title: "No replica can take over",
@@ -79,7 +79,7 @@ export const problem = defineProblems({
     retryable: true,
   },
   // @error data_lost: A shard's database has lost its data, or its address in `REDIS_SHARDS` is wrong. Correct the
-  //   address, or [restore the data or accept the loss](docs/on-call.md#shards-that-lost-data).
+  //   address, or [restore the data or accept the loss](docs/recovery.md#shards-that-lost-data).
   data_lost: {
     status: 503,
     title: "Shards have lost data",

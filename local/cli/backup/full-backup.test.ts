@@ -1,7 +1,7 @@
 /**
  * @module
- * Runs the commands of docs/backups.md on a local stack, including the drill in which the main Redis is emptied under
- * traffic.
+ * Runs the commands of docs/backups.md on a local stack, and the drill of docs/recovery.md, in which the main Redis is
+ * emptied under traffic.
  */
 
 import { execFile } from "node:child_process";
@@ -32,7 +32,9 @@ import { exportAll } from "./export-all.ts";
 import { importAll } from "./import-all.ts";
 
 const folder = useTempDir();
-const PAGE = readFileSync(join(import.meta.dirname, "../../../docs/backups.md"), "utf8");
+const PAGES = ["backups.md", "recovery.md"]
+  .map((page) => readFileSync(join(import.meta.dirname, "../../../docs", page), "utf8"))
+  .join("\n");
 let running: StartedStack;
 
 beforeAll(async () => {
@@ -73,9 +75,9 @@ const clientOf = (tenant = "main", refused?: Refused): Client =>
     },
   });
 
-/** Runs the first command below a heading of the page, and returns its output. */
+/** Runs the first command below a heading of the pages, and returns its output. */
 async function follow(heading: string): Promise<string> {
-  const section = PAGE.slice(PAGE.indexOf(`## ${heading}`));
+  const section = PAGES.slice(PAGES.indexOf(`## ${heading}`));
   const [, name, line = ""] = /npx edge-kv-patterns (\w+) (.*)/.exec(section) ?? [];
   const { url, key } = running.stack;
   const args = line.replace("https://app.example.com", url).split(" ");

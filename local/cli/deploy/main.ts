@@ -297,6 +297,6 @@ You generate two more secrets yourself:
    ${commandText("make-secret")} API_KEYS
    ${commandText("make-secret")} SESSION_SECRETS
 
-The steps are in ${pagePath("docs/deploying.md")}. To estimate your monthly cost: ${commandText("costs")}
+The steps are in ${pagePath("docs/service.md")}, "Deploy the service". To estimate your monthly cost: ${commandText("costs")}
 `;
 }
