@@ -90,6 +90,24 @@ type InferredEnv<E extends Env, Variables extends object> = 0 extends 1 & E
  * Field names, user IDs and SKUs cannot be `.` or `..`. None of them, nor `device`, can contain control characters. At
  * most 8 rotated cookies of a session are valid at once; beyond that, the oldest ends.
  *
+ * `SESSION_COOKIE_DOMAIN` shares the cookie between subdomains. You can turn the setting on, change it or roll it back
+ * at any time. A browser may then hold the cookies of several sessions:
+ *
+ * - **With the setting, the latest sign-in wins,** even a guest's, and the browser's other sessions end. This costs up
+ *   to two extra round trips, usually only once.
+ * - **Without it, only `__Host-sid` signs anyone in.** Users who have only the shared cookie appear signed out. Their
+ *   session stays open in case the setting returns, until the middleware gets a request from them other than GET, HEAD
+ *   or OPTIONS, which may be a sign-out.
+ * - **Either way, signing in or out ends the session of every valid cookie in the request.** There is one exception:
+ *   without the setting, a request that signs in to a different `tenant` spares the shared session. Any other POST
+ *   without a session still ends it, even a failed sign-in, so give an unrelated app its own `INSTANCE`.
+ *
+ * Existing sessions survive turning it on, but **deploy the change to all traffic at once.** During a gradual
+ * deployment, a user who signs in on the new version appears signed out on the old one, where their next POST ends the
+ * session. Existing users get the shared cookie on their next visit to the host where they signed in. Until then,
+ * signing in or out on another subdomain does not end that session. After a change to a wider domain, a session reaches
+ * the new subdomains with its next sign-in or rotation.
+ *
  * @example
  * const app = new Hono()
  *   .post("/sign-in", session({ optional: true }), async (c) => {

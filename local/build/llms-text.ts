@@ -9,11 +9,15 @@ import type { PATTERNS } from "../../shared/patterns.ts";
 import { ROOT } from "../command-support/install-location.ts";
 
 /** Each pattern, with the files in `shared/client` that declare its types. */
-const TYPE_FILES: Readonly<Record<(typeof PATTERNS)[number]["id"], readonly string[]>> = {
+export const TYPE_FILES: Readonly<Record<(typeof PATTERNS)[number]["id"], readonly string[]>> = {
   "rate-limiting": ["patterns/rate-limiting.ts"],
   "distributed-lock": ["patterns/distributed-lock.ts", "with-lock.ts", "methods/lock-errors.ts"],
   "session-store": ["patterns/session-store.ts"],
-  "line-streams": ["patterns/line-streams.ts", "consumer/consume.ts"],
+  "line-streams": [
+    "patterns/line-streams.ts",
+    "patterns/topic-definition.ts",
+    "consumer/consume.ts",
+  ],
   leaderboard: ["patterns/leaderboard.ts"],
   "cache-aside": ["patterns/cache-aside.ts", "cache/cached.ts"],
   "coordinator-ring": [
@@ -25,7 +29,11 @@ const TYPE_FILES: Readonly<Record<(typeof PATTERNS)[number]["id"], readonly stri
   ],
   "quorum-consistency": [],
   "sharding-replica": [],
-  "bloom-sstable": ["patterns/bloom-sstable.ts", "patterns/clear-keys.ts"],
+  "bloom-sstable": [
+    "patterns/bloom-sstable.ts",
+    "patterns/clear-keys.ts",
+    "patterns/destroy-store.ts",
+  ],
 };
 
 const CONCEPTS = "docs/concepts.md";
@@ -36,15 +44,16 @@ const CONCEPT_SECTIONS = [
   "Definitions",
 ];
 
-const COMMON_FILES = [
+export const COMMON_FILES = [
   "patterns/create-kv.ts",
   "call-types.ts",
   "methods/options.ts",
   "methods/pages.ts",
 ];
 
+export const read = (path: string) => readFileSync(join(ROOT, path), "utf8");
+
 export function llmsText(): string {
-  const read = (path: string) => readFileSync(join(ROOT, path), "utf8");
   const exported = new Set(read("shared/client/patterns/public-exports.ts").match(/\w+/g));
   const types = (files: readonly string[]) => {
     if (files.length === 0) return "Its methods are declared under coordinator-ring.";
@@ -75,6 +84,7 @@ The package includes these pages. A running service describes its HTTP API at \`
 
 - [Getting started](docs/getting-started.md): installation, secrets and Durable Objects
 - [Concepts](${CONCEPTS}): failures, batching, tenants, names and lists
+- [API reference](docs/api.md): every method, with its corner cases
 - [Recipes](docs/recipes.md): logins, plans and cron jobs
 - [Frameworks](docs/frameworks.md): SvelteKit, Next.js, Astro, React Router and Nuxt
 - [Tests](docs/testing.md): your Worker under Vitest

@@ -3,11 +3,13 @@ import { join } from "node:path";
 import { describe, it } from "vitest";
 import { createApp } from "../../functions/app.ts";
 import { createDepsFor } from "../../functions/runtime/deps.ts";
+import { apiReference } from "../../local/build/api-reference.ts";
 import { errorCodeTable, readErrorSources } from "../../local/build/error-code-table.ts";
 import { type ApiDocument, clientTypes } from "../../local/build/generate-client-types.ts";
 import { llmsText } from "../../local/build/llms-text.ts";
 import { ROOT } from "../../local/command-support/install-location.ts";
 import { replaceBlocks } from "../testing/program-edits.ts";
+import { createClient } from "./index.ts";
 import { isRaw, isRead, isSafeToRetry, isStream, takesIdempotencyKey } from "./routes.ts";
 
 const RENEW = "npx vitest run shared/client/api.test.ts --update";
@@ -48,6 +50,33 @@ describe("the client's description of the service", () => {
     const text = llmsText();
     await expect(text, `llms.txt is outdated. Run: ${RENEW}`).toMatchFileSnapshot("../../llms.txt");
     expect(text.length).toBeLessThan(48_000);
+  });
+
+  it("has the current docstrings in docs/api.md", async ({ expect }) => {
+    await expect(apiReference(), `api.md is outdated. Run: ${RENEW}`).toMatchFileSnapshot(
+      "../../docs/api.md",
+    );
+  });
+
+  it("has a heading in docs/api.md for every method of the patterns", ({ expect }) => {
+    const kv = createClient({ url: "http://localhost", key: "unused" });
+    const handles = {
+      "Store|Values": kv.store("a"),
+      "ReplicatedKeys|Values|Watching": kv.ring,
+      "Items|Values": kv.items,
+      Leaderboard: kv.leaderboard("a"),
+      RateLimit: kv.rateLimit("a"),
+      Sessions: kv.sessions("a"),
+      Topic: kv.topic("a"),
+      Group: kv.topic("a").group("b"),
+    };
+    const page = apiReference();
+    const headings = Object.entries(handles).flatMap(([owner, handle]) =>
+      Object.keys(handle).map((method) => `### \`(${owner})\\.${method}\``),
+    );
+    expect(headings.length).toBeGreaterThan(40);
+    expect(headings.filter((heading) => !new RegExp(heading).test(page))).toEqual([]);
+    expect(page, "internal functions").not.toMatch(/^### `(consume|cached|leaderboard)`/m);
   });
 
   it("explains every error code in docs/errors.md", async ({ expect }) => {

@@ -55,8 +55,9 @@ export type { ConsumedDeadLetter, ConsumedMessage, HandlerOptions, Handlers } fr
  * @throws TypeError if a name or setting is invalid
  *
  * @example
- * export const StreamMonitor = consumers({ orders: { retentionMs: 86_400_000, mails: (message) =>
- * sendMail(message.payload) } });
+ * export const StreamMonitor = consumers({
+ *   orders: { retentionMs: 86_400_000, mails: (message) => sendMail(message.payload) },
+ * });
  */
 export function consumers<Env = object>(handlers: Handlers<Env>): typeof StreamMonitor {
   registerConsumers(handlers);

@@ -38,8 +38,21 @@ interface HandlerFunctions<Env> {
    */
   onError?(error: unknown, message: ConsumedMessage): void;
   /**
-   * Called after a message has become a dead letter, even if crashes used up its deliveries. Make it idempotent: it is
-   * attempted up to ten times if it throws, times out or is interrupted. The line-streams page lists when it is missed.
+   * Called after a message has become a dead letter, even if crashes used up its deliveries.
+   *
+   * **It can be repeated,** so make it idempotent:
+   *
+   * - If it throws, exceeds `timeoutMs` (30 s if unset) or is interrupted by a crash or deployment, it gets up to ten
+   *   attempts over about nine minutes. A Redis outage can use up all but the last.
+   * - It runs again if a handler that had lost the message fails afterwards, or if a redriven message fails again,
+   *   under its new ID.
+   *
+   * **It is missed** if:
+   *
+   * - the dead letter is redriven, discarded or deleted first
+   * - the dead letter is older than the hook, or was created by a `consume` loop or an HTTP consumer of the same group
+   * - two faults coincide: the last delivery ends without a result, as in a crash, and then the poll that creates the
+   *   dead letter crashes too or loses its response
    *
    * @param signal aborted after `timeoutMs`, or after 30 s if the group has none
    */

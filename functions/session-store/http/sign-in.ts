@@ -51,6 +51,9 @@ export type SignInArguments = readonly [SignIn] | readonly [SessionAccess, Parse
  * The route needs a middleware in front of it: `session({ optional: true })`, or any other. Without one, Hono drops the cookie
  * when a route returns a `Response` of its own, such as `Response.redirect()`.
  *
+ * Importing the deprecated `signIn` instead adds an empty first middleware to every Hono app, which shifts `routeIndex`
+ * by one.
+ *
  * @throws HTTPException with the status and `code` of `POST /session-store/sessions`: 400 `bad_name` for `userId`, 400
  * `bad_body` for `device`, 403 `bad_origin` if the page that sent the request may not `adopt`, 409 `too_many_fields`, 413
  * `too_large`. While Redis is unavailable, an error that Hono turns into a 503

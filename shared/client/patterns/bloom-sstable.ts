@@ -96,8 +96,10 @@ export interface Store<Stored = unknown>
   increment(key: string, options?: IncrementOptions): Promise<number>;
   /**
    * Writes, deletes and increments up to 1,000 keys atomically. Throws `precondition_failed` if a condition does not hold, or
-   * else the error of a failed increment. An empty batch does nothing, and its `version` is empty. A key that
-   * `ifUnchanged` guards may be written only once.
+   * else the error of a failed increment. An empty batch does nothing, and its `version` is empty.
+   *
+   * A batch throws `bad_body` if it writes a key twice and guards it with `ifUnchanged`, as a transfer to oneself
+   * would. Otherwise the last write wins, and two conditional puts of one key log a warning.
    *
    * @example
    * await stock.batch([{ put: { key: "shop", value: 3, ifAbsent: true } }, { delete: { key: "van" } }]);

@@ -19,6 +19,13 @@ export interface CacheAsideApi {
    * Callers that wait for a load receive its result even if it took longer than `ttlMs`. A loader that blocks the event
    * loop for more than 3 s cannot renew its lease, so another caller may load too.
    *
+   * If `load` throws, its caller gets the error and a waiting caller loads. After a second failure, the others all run
+   * their own loaders. A client whose API key is read-only cannot fill the cache, so it loads on every miss.
+   *
+   * A loader may call `kv.cached` for other IDs. A call for its own ID skips the cache and logs a warning. Detecting
+   * that after the loader's first `await` needs Node.js or `nodejs_compat`; without them, the call waits until its
+   * `deadlineMs` and logs a warning after 3 seconds.
+   *
    * @example
    * const user = await kv.cached(`user:${id}`, () => db.findUser(id), { ttlMs: 300_000 });
    * const profile = await kv.cached(name, () => db.findProfile(name), { ttlMs: (found) => (found ? 3_600_000 : 0) });

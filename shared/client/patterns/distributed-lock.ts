@@ -15,6 +15,10 @@ export interface DistributedLockApi {
    * When a holder dies and `ttlMs` is a second or more, the next caller waits an extra tenth of `ttlMs` after the lease
    * has expired, at most 5 s.
    *
+   * A call that waits for several locks reserves nothing at first, so that one long-held lock does not block the rest,
+   * and other callers can overtake it. Once it has seen each of its locks become free, it reserves them in turn until
+   * it has them all. Allow a `waitMs` of several times the usual hold time.
+   *
    * @example
    * await kv.lock(`checkout:${user.id}`, async (held) => {
    *   await charge(cart, { signal: held.signal });

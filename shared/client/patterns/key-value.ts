@@ -106,6 +106,13 @@ export interface Values<Options = KeyOptions, ReadOptions = object, Stored = unk
    * If the error's `outcome` is `unknown`, read the key instead of retrying. If `change` returns `NaN`, it throws a
    * `TypeError` and writes nothing.
    *
+   * - Updates share only if they have the same `env`, tenant and options, apart from `signal`. An update with `held`,
+   *   or with a value of over 80,000 characters or bytes, gets its own write.
+   * - A group waits about 250 ms for a slow `change`, which then runs again on its own. Later updates skip a stalled
+   *   one after 0.5 to 2.5 seconds, and wait at most `deadlineMs` for their turn.
+   * - Once the runs of a slow `change` add up to 2.5 seconds, other updates no longer wait for it. On a busy key, it
+   *   can then lose all its attempts, so do slow work before the `update` or under a lock.
+   *
    * @example
    * const visits = await kv.ring.update<number>("visits", (count) => (count ?? 0) + 1);
    */
