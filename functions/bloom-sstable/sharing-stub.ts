@@ -125,6 +125,8 @@ async function settle(
     else if (result?.kind === "deferred") resolve(await result.wait());
     else resolve(await stub[call.method](...call.args));
   } catch (error) {
+    // A deferred call has started. Without `remote`, an overloaded object would seem to have rejected it unprocessed.
+    if (result?.kind === "deferred" && error instanceof Error) Reflect.set(error, "remote", true);
     reject(error);
   }
 }
