@@ -35,7 +35,8 @@ const CALLS = {
     (kv, key) => kv.shards.set(key, 1),
     (kv, key) => kv.shards.get(key, { read: "replica" }),
   ],
-  "Durable Object": [
+  "kv.store": [(kv, key) => kv.store("a").set(key, 1), (kv, key) => kv.store("a").get(key)],
+  lock: [
     (kv, key) => kv.lock(key, () => {}, { waitMs: 0 }),
     (kv) =>
       kv

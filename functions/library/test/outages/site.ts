@@ -7,8 +7,12 @@ import { AsyncLocalStorage } from "node:async_hooks";
 import { setImmediate } from "node:timers/promises";
 import { Hono } from "hono";
 import { inject, onTestFinished, vi } from "vitest";
+import { storedValue } from "../../../../durable-objects/bloom-sstable/stored-value.ts";
+import { TestStore } from "../../../../durable-objects/bloom-sstable/test/store.ts";
+import type { StoreWrite } from "../../../../durable-objects/bloom-sstable/write-types.ts";
 import { objectStores } from "../../../../durable-objects/redis-stores.ts";
 import { memorySql } from "../../../../local/testing/memory-sql.ts";
+import { nodeSql } from "../../../../local/testing/node-sql.ts";
 import { createClient } from "../../../../shared/client/index.ts";
 import { asRecord } from "../../../../shared/kernel/as-record.ts";
 import { deadlineAfter } from "../../../../shared/kernel/deadline.ts";
@@ -189,7 +193,6 @@ export class Site {
   #createEnv() {
     const { url, token } = inject("redis");
     const database = (name: string) => ({ url: `${url}/~${name}`, token });
-    const unreachable = () => this.#connect("object", "object");
     return {
       ...inject("workerBindings"),
       INSTANCE: `outage-${crypto.randomUUID().slice(0, 8)}`,
@@ -203,7 +206,7 @@ export class Site {
       RING_COORDINATOR: binding({ map: async () => RING_MAP, complain: async () => {} }),
       SHARD_DIRECTORY: binding({ map: async () => ({ kind: "map", map: SHARD_MAP }) }),
       LOCK_SERVER: binding(this.#createLockServer()),
-      SSTABLE_STORE: binding(new Proxy({}, { get: () => unreachable })),
+      SSTABLE_STORE: binding(this.#createStore()),
     };
   }
 
@@ -230,6 +233,30 @@ export class Site {
     return new Proxy({}, { get });
   }
 
+  /** A real storage engine. Its object needs the Workers runtime, so only reads and writes of one key can succeed. */
+  #createStore(): object {
+    const getEngine = once(() => new TestStore({ sql: nodeSql() }).lsm);
+    const methods = {
+      write: (write: StoreWrite) => getEngine().write(write),
+      async get(key: string) {
+        const entry = await getEngine().get(key);
+        return entry && storedValue(entry, Date.now());
+      },
+    };
+    const get = (_: object, method: string) => (argument: unknown) =>
+      whenConnected(async () => {
+        await this.#connect("object", "object");
+        const answer = await this.#holdClock(Reflect.get(methods, method)(argument));
+        return { kind: "answered", answer };
+      });
+    return new Proxy({}, { get });
+  }
+
+  #holdClock<Reply>(transit: Promise<Reply>): Promise<Reply> {
+    this.#inTransit.add(transit);
+    return transit.finally(() => this.#inTransit.delete(transit));
+  }
+
   async #connect(store: string, name: string, signal?: AbortSignal | null): Promise<State> {
     signal?.throwIfAborted();
     const state = this.states[name as Store] ?? this.states[store as Store] ?? "up";
@@ -250,8 +277,7 @@ export class Site {
     const transit = realFetch(url, init).then(
       async (reply) => new Response(await reply.text(), reply),
     );
-    this.#inTransit.add(transit);
-    const response = await transit.finally(() => this.#inTransit.delete(transit));
+    const response = await this.#holdClock(transit);
     if (delayMs) await sleep(Number(delayMs));
     signal?.throwIfAborted();
     return response;
