@@ -1,4 +1,5 @@
 import { afterEach, beforeEach, describe, it, vi } from "vitest";
+import { sleep } from "../../kernel/time.ts";
 import type { TypedCall } from "../call-types.ts";
 import { KvError } from "../problem.ts";
 import { consume } from "./consume.ts";
@@ -93,6 +94,28 @@ describe("`consume`", () => {
       expect(asked.slice(2)).toEqual(isPaused ? ["nack"] : ["nack", "poll"]);
       stop.abort();
       if (!isPaused) await vi.runAllTimersAsync();
+      await consumed;
+    },
+  );
+
+  it.for([6_000, 10_000])(
+    "shortens that pause by the %i ms that the handler took",
+    async (handlerMs, { expect }) => {
+      vi.spyOn(console, "warn").mockReturnValue();
+      const { service, asked } = groupWith(1);
+      const stop = new AbortController();
+      const options = { ...GROUP, signal: stop.signal, onError: () => {} };
+      const consumed = consume(service, options, async () => {
+        await sleep(handlerMs);
+        throw new KvError({ ...AWAY.error, storeDown: true });
+      });
+      const pollsAfter = async (ms: number) => {
+        await vi.advanceTimersByTimeAsync(ms);
+        return asked.filter((verb) => verb === "poll").length;
+      };
+      expect([await pollsAfter(9_999), await pollsAfter(1)]).toEqual([1, 2]);
+      stop.abort();
+      await vi.runAllTimersAsync();
       await consumed;
     },
   );

@@ -199,12 +199,14 @@ export class Consumer {
     const { work, onError, retry } = this.#options;
     const signal = this.#heldMessages.get(message.receipt)?.lost.signal;
     if (!signal || signal.aborted) return false;
+    const startedAtMs = this.#group.clock();
     try {
       await traced("line-streams.deliver", async () => void (await work(message, signal)));
     } catch (error) {
       await (retry ? retry(message, error) : this.#nack(message, error));
-      const outageMs = skippedRetriesMs(error);
-      if (outageMs > 0) await this.#pauseSlot(message, outageMs);
+      // The handler may have spent the time on retries already. A clock that was set back must not add to it.
+      const pauseMs = skippedRetriesMs(error) - Math.max(0, this.#group.clock() - startedAtMs);
+      if (pauseMs > 0) await this.#pauseSlot(message, pauseMs);
       return false;
     }
     const failure = await this.#acknowledge(message.receipt);
