@@ -35,13 +35,10 @@ const TENANTS = {
   mutates: false,
   query: z.strictObject({
     cursor: Cursor.default("0"),
-    with: z
-      .literal("stores")
-      .optional()
-      .meta({
-        description:
-          "List only the tenants that have a store, even if a tooling mount does not serve bloom-sstable",
-      }),
+    with: z.literal("stores").optional().meta({
+      description:
+        "List only the tenants that have a store, even if a tooling mount does not serve bloom-sstable",
+    }),
   }),
   replies: {
     200: {

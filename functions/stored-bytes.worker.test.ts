@@ -3,9 +3,9 @@ import { Hono } from "hono";
 import { secureHeaders } from "hono/secure-headers";
 import { describe, inject, it } from "vitest";
 import { bloomSstable } from "./bloom-sstable/index.ts";
-import { startShell } from "./http/test/app-fixture.ts";
+import { createTestService } from "./http/test/app-fixture.ts";
 
-const { call } = startShell({ env, key: inject("apiKey") });
+const { call } = createTestService({ env, key: inject("apiKey") });
 
 const PAGE = "<script>alert(1)</script>";
 const STORE = "/bloom-sstable/stores/stored-bytes";

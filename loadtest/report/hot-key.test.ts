@@ -4,16 +4,16 @@ import { scenarioTables } from "../recommendations/scenario-tables.ts";
 import type { HotKeyResult } from "../scenarios/hot-key/results.ts";
 import { computeResults } from "../statistics/results.ts";
 import { syntheticRun } from "../test/synthetic-run.ts";
-import { around, syntheticScenarios } from "../test/synthetic-scenarios.ts";
+import { syntheticScenarios, withNarrowInterval } from "../test/synthetic-scenarios.ts";
 import { keyValueChart } from "./charts/scenario-charts.ts";
 
 const loads = computeResults(
   syntheticRun({ patterns: ["coordinator-ring", "bloom-sstable"], plannedMs: 50 }),
 );
 const STORE_VARIANTS: readonly Partial<HotKeyResult>[] = [
-  { isSpread: true, perSecond: around(9) },
-  { method: "increment", perSecond: around(400) },
-  { method: "increment", isSpread: true, perSecond: around(300) },
+  { isSpread: true, perSecond: withNarrowInterval(9) },
+  { method: "increment", perSecond: withNarrowInterval(400) },
+  { method: "increment", isSpread: true, perSecond: withNarrowInterval(300) },
 ];
 const hotKey = syntheticScenarios(loads).hotKey.map((one) =>
   one.pattern === "bloom-sstable"

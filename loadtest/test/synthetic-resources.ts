@@ -6,7 +6,7 @@ const CPUS = 2;
 export const isServiceRole = (role: Role): boolean =>
   role === "worker" || role === "gateway" || role === "redis" || role === "postgres";
 
-export interface Use {
+export interface ResourceUsage {
   /** Worker CPU time per request. */
   readonly workerMs: number;
   /** Fraction of the machine's CPU time that other programs use. */
@@ -19,7 +19,7 @@ export interface Use {
  */
 export function syntheticResources(
   loads: readonly Load[],
-  { workerMs, otherProgramsShare, repeat }: Use,
+  { workerMs, otherProgramsShare, repeat }: ResourceUsage,
 ): Resources {
   const spans = loads.map(({ startMs, requests }) => {
     const spanMs = requests.endStepMs.reduce((sum, step) => sum + step, 0);

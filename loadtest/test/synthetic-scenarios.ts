@@ -4,7 +4,11 @@ import { KEY_VALUE_PATTERNS } from "../recommendations/use-cases.ts";
 import type { OutageResult } from "../scenarios/outage/results.ts";
 import type { Results } from "../statistics/results.ts";
 
-export const around = (value: number) => ({ value, low: value * 0.99, high: value * 1.01 });
+export const withNarrowInterval = (value: number) => ({
+  value,
+  low: value * 0.99,
+  high: value * 1.01,
+});
 
 /** The quorum is unaffected by a fault, the ring pauses for 3 s, and the others fail. */
 function outage(pattern: PatternId, fault: OutageResult["fault"]): OutageResult {
@@ -40,9 +44,9 @@ function outage(pattern: PatternId, fault: OutageResult["fault"]): OutageResult 
 export function syntheticScenarios({ patterns }: Results): Results["scenarios"] {
   const ids = patterns.map(({ pattern }) => pattern.id);
   const times = (ms: number) => ({
-    readMs: around(ms),
-    writeMs: around(2 * ms),
-    meanMs: around(ms),
+    readMs: withNarrowInterval(ms),
+    writeMs: withNarrowInterval(2 * ms),
+    meanMs: withNarrowInterval(ms),
   });
   return {
     outage: ids
@@ -64,7 +68,7 @@ export function syntheticScenarios({ patterns }: Results): Results["scenarios"] 
       callers: 16,
       isolates: 3,
       delayMs: 30,
-      perSecond: around(20 - index),
+      perSecond: withNarrowInterval(20 - index),
       longestWaitMs: 900,
       updates: 100,
       failedCalls: 0,

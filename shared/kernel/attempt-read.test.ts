@@ -1,6 +1,6 @@
 import { describe, it } from "vitest";
 import { attemptRead, READ_ATTEMPTS_MAX } from "./attempts.ts";
-import { failure, slowWorld, thrownBy } from "./test/manual-clock.ts";
+import { createManualClock, failure, thrownBy } from "./test/manual-clock.ts";
 
 const LOST = failure("unreachable", "unknown");
 const OPEN = failure("circuit_open", "not_applied");
@@ -18,14 +18,14 @@ describe("a read", () => {
   };
 
   it("is retried after a lost response, with a longer timeout", async ({ expect }) => {
-    const { attempts } = slowWorld();
+    const { attempts } = createManualClock();
     const { send, timeouts } = reading(LOST, "value");
     expect(await attemptRead(attempts, send)).toBe("value");
     expect(timeouts).toEqual([500, 1_000]);
   });
 
   it("is sent a limited number of times", async ({ expect }) => {
-    const { attempts } = slowWorld();
+    const { attempts } = createManualClock();
     const { send, timeouts } = reading(LOST);
     expect(await thrownBy(attemptRead(attempts, send))).toBe(LOST);
     expect(timeouts.length).toBe(READ_ATTEMPTS_MAX);
@@ -44,7 +44,7 @@ describe("a read", () => {
     ];
     const finals = rejections.map((code) => failure("refused", "not_applied", code));
     for (const final of [OPEN, ...finals]) {
-      const { attempts } = slowWorld();
+      const { attempts } = createManualClock();
       const { send, timeouts } = reading(final);
       expect(await thrownBy(attemptRead(attempts, send))).toBe(final);
       expect(timeouts.length).toBe(1);
@@ -53,7 +53,7 @@ describe("a read", () => {
 
   it("has an unknown outcome if any of its attempts had one", async ({ expect }) => {
     for (const final of [OPEN, failure("refused", "not_applied", "NOAUTH")]) {
-      const { attempts } = slowWorld();
+      const { attempts } = createManualClock();
       const { send } = reading(LOST, final);
       const error = await thrownBy(attemptRead(attempts, send));
       expect([error.fault, error.storeCode]).toEqual([final.fault, final.storeCode]);
@@ -62,7 +62,7 @@ describe("a read", () => {
   });
 
   it("is not retried when the deadline leaves no time", async ({ expect }) => {
-    const { attempts, pass } = slowWorld({ deadlineMs: 700 });
+    const { attempts, pass } = createManualClock({ deadlineMs: 700 });
     const { send, timeouts } = reading(LOST);
     const slow = async (timeoutMs: number) => {
       pass(500);
@@ -73,7 +73,7 @@ describe("a read", () => {
   });
 
   it("does not retry after a bug", async ({ expect }) => {
-    const { attempts } = slowWorld();
+    const { attempts } = createManualClock();
     const { send, timeouts } = reading(new TypeError("bug"));
     await expect(attemptRead(attempts, send)).rejects.toThrow(TypeError);
     expect(timeouts.length).toBe(1);

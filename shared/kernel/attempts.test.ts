@@ -9,7 +9,13 @@ import {
 } from "./attempts.ts";
 import { WRITE_EXPIRY_MARGIN_MS } from "./deadline.ts";
 import { UpstreamError } from "./errors.ts";
-import { DEADLINE_MS, failure, START_MS, slowWorld, thrownBy } from "./test/manual-clock.ts";
+import {
+  createManualClock,
+  DEADLINE_MS,
+  failure,
+  START_MS,
+  thrownBy,
+} from "./test/manual-clock.ts";
 
 const EXPIRY_MS = START_MS + DEADLINE_MS - WRITE_EXPIRY_MARGIN_MS;
 
@@ -34,7 +40,7 @@ function store(...script: readonly (Reply | Expired | Error)[]) {
 
 describe("a write", () => {
   it("returns the first definite reply", async ({ expect }) => {
-    const { attempts, slept } = slowWorld();
+    const { attempts, slept } = createManualClock();
     const { send, sent } = store(DONE);
     const written = await attemptWrite("redis", attempts, send);
     expect(written).toEqual({ reply: DONE, wasAmbiguous: false });
@@ -43,7 +49,7 @@ describe("a write", () => {
   });
 
   it("marks a reply after a lost response as ambiguous", async ({ expect }) => {
-    const { attempts } = slowWorld();
+    const { attempts } = createManualClock();
     const { send, sent } = store(LOST, { kind: "refused" });
     const written = await attemptWrite("redis", attempts, send);
     expect(written).toEqual({ reply: { kind: "refused" }, wasAmbiguous: true });
@@ -51,7 +57,7 @@ describe("a write", () => {
   });
 
   it("stays unambiguous after rejections that cannot have changed anything", async ({ expect }) => {
-    const { attempts } = slowWorld();
+    const { attempts } = createManualClock();
     const { send } = store(LOADING, LOADING, DONE);
     const written = await attemptWrite("redis", attempts, send);
     expect(written).toEqual({ reply: DONE, wasAmbiguous: false });
@@ -64,7 +70,7 @@ describe("a write", () => {
       [failure("refused", "unknown", "OVERLOADED")],
       [LOST, failure("refused", "not_applied", "OVERLOADED")],
     ]) {
-      const { attempts } = slowWorld();
+      const { attempts } = createManualClock();
       const { send, sent } = store(...script);
       const error = await thrownBy(attemptWrite("durable-object", attempts, send));
       expect(error).toMatchObject({ storeCode: "OVERLOADED", outcome: "unknown" });
@@ -73,7 +79,7 @@ describe("a write", () => {
   });
 
   it("doubles the timeout with each attempt, up to the expiry", async ({ expect }) => {
-    const { attempts, pass } = slowWorld();
+    const { attempts, pass } = createManualClock();
     const timeouts: number[] = [];
     const slow = async ({ timeoutMs }: WriteAttempt): Promise<Reply> => {
       timeouts.push(timeoutMs);
@@ -89,7 +95,7 @@ describe("a write", () => {
   it("reports the store's rejection, not the last attempt's truncated timeout", async ({
     expect,
   }) => {
-    const { attempts, pass } = slowWorld();
+    const { attempts, pass } = createManualClock();
     const rejecting = async ({ timeoutMs }: WriteAttempt): Promise<Reply> => {
       if (timeoutMs >= 500) throw LOADING;
       pass(timeoutMs);
@@ -100,14 +106,14 @@ describe("a write", () => {
   });
 
   it("does not retry when a retry cannot help", async ({ expect }) => {
-    const { attempts } = slowWorld();
+    const { attempts } = createManualClock();
     const { send, sent } = store(failure("refused", "not_applied", "NOPERM"));
     const error = await thrownBy(attemptWrite("redis", attempts, send));
     expect([error.storeCode, error.outcome, sent.length]).toEqual(["NOPERM", "not_applied", 1]);
   });
 
   it("does not call a store whose circuit is open", async ({ expect }) => {
-    const { attempts, clock } = slowWorld();
+    const { attempts, clock } = createManualClock();
     const { send, sent } = store(OPEN);
     const error = await thrownBy(attemptWrite("redis", attempts, send));
     expect([error.fault, error.outcome, sent.length]).toEqual(["circuit_open", "not_applied", 1]);
@@ -117,7 +123,7 @@ describe("a write", () => {
   it("retries even with an open circuit once an attempt may have been applied", async ({
     expect,
   }) => {
-    const { attempts } = slowWorld();
+    const { attempts } = createManualClock();
     const { send } = store(LOST, OPEN, OPEN, DONE);
     expect(await attemptWrite("redis", attempts, send)).toEqual({
       reply: DONE,
@@ -128,7 +134,7 @@ describe("a write", () => {
   it("reports unknown only after the write has expired, and before the deadline", async ({
     expect,
   }) => {
-    const { attempts, clock } = slowWorld();
+    const { attempts, clock } = createManualClock();
     const { send } = store(LOST, OPEN);
     const error = await thrownBy(attemptWrite("redis", attempts, send));
     expect(error.outcome).toBe("unknown");
@@ -137,7 +143,7 @@ describe("a write", () => {
   });
 
   it("reports not_applied at once when no attempt can have been applied", async ({ expect }) => {
-    const { attempts, clock } = slowWorld();
+    const { attempts, clock } = createManualClock();
     const { send, sent } = store(LOADING);
     const error = await thrownBy(attemptWrite("redis", attempts, send));
     expect([error.outcome, error.storeCode]).toEqual(["not_applied", "LOADING"]);
@@ -148,7 +154,7 @@ describe("a write", () => {
   it("sends once more with an expiry by the store's clock when that clock is ahead", async ({
     expect,
   }) => {
-    const { attempts } = slowWorld();
+    const { attempts } = createManualClock();
     const ahead = START_MS + 5_000;
     const { send, sent } = store({ kind: "expired", storeNowMs: ahead }, DONE);
     expect(await attemptWrite("redis", attempts, send)).toEqual({
@@ -159,7 +165,7 @@ describe("a write", () => {
   });
 
   it("does not extend the expiry once an attempt may have been applied", async ({ expect }) => {
-    const { attempts } = slowWorld();
+    const { attempts } = createManualClock();
     const { send, sent } = store(LOST, { kind: "expired", storeNowMs: START_MS + 5_000 }, DONE);
     const error = await thrownBy(attemptWrite("redis", attempts, send));
     expect(error.outcome).toBe("unknown");
@@ -167,14 +173,14 @@ describe("a write", () => {
   });
 
   it("gives up when the store also rejects the second attempt as expired", async ({ expect }) => {
-    const { attempts } = slowWorld();
+    const { attempts } = createManualClock();
     const { send, sent } = store({ kind: "expired", storeNowMs: START_MS });
     const error = await thrownBy(attemptWrite("redis", attempts, send));
     expect([error.fault, error.outcome, sent.length]).toEqual(["timeout", "not_applied", 2]);
   });
 
   it("reports unknown when an earlier copy may have been applied", async ({ expect }) => {
-    const { attempts, clock } = slowWorld();
+    const { attempts, clock } = createManualClock();
     const { send } = store(LOST, { kind: "expired", storeNowMs: START_MS });
     const error = await thrownBy(attemptWrite("redis", attempts, send));
     expect(error.outcome).toBe("unknown");
@@ -182,7 +188,7 @@ describe("a write", () => {
   });
 
   it("is not sent at all when its deadline leaves no time", async ({ expect }) => {
-    const { attempts } = slowWorld({ deadlineMs: WRITE_EXPIRY_MARGIN_MS });
+    const { attempts } = createManualClock({ deadlineMs: WRITE_EXPIRY_MARGIN_MS });
     const { send, sent } = store(DONE);
     const error = await thrownBy(attemptWrite("postgres", attempts, send));
     expect([error.dependency, error.fault, error.outcome]).toEqual([
@@ -194,14 +200,14 @@ describe("a write", () => {
   });
 
   it("does not retry after a bug", async ({ expect }) => {
-    const { attempts } = slowWorld();
+    const { attempts } = createManualClock();
     const { send, sent } = store(new TypeError("bug"));
     await expect(attemptWrite("redis", attempts, send)).rejects.toThrow(TypeError);
     expect(sent.length).toBe(1);
   });
 
   it("is sent a limited number of times, however fast it fails", async ({ expect }) => {
-    const { attempts } = slowWorld();
+    const { attempts } = createManualClock();
     const { send, sent } = store(LOADING);
     const still: Attempts = { ...attempts, sleep: async () => undefined };
     await thrownBy(attemptWrite("redis", still, send));
@@ -210,7 +216,7 @@ describe("a write", () => {
 
   it("pauses between 5 and 250 ms, longer each time", async ({ expect }) => {
     for (const random of [0, 0.999]) {
-      const { attempts, slept } = slowWorld({ random, deadlineMs: 10_000 });
+      const { attempts, slept } = createManualClock({ random, deadlineMs: 10_000 });
       const { send } = store(LOADING);
       await thrownBy(attemptWrite("redis", attempts, send));
       const full = slept.slice(0, -1);
@@ -229,7 +235,7 @@ describe("a write", () => {
     );
     await fc.assert(
       fc.asyncProperty(fc.array(step, { minLength: 1, maxLength: 8 }), async (script) => {
-        const { attempts, clock } = slowWorld();
+        const { attempts, clock } = createManualClock();
         const { send, sent } = store(...script);
         const result = await attemptWrite("redis", attempts, send).catch((error: unknown) => error);
         const steps = sent.map((_, i) => script[Math.min(i, script.length - 1)]);

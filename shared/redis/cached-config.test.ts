@@ -1,6 +1,6 @@
 import { describe, it } from "vitest";
 import { boundedCache } from "../kernel/bounded-cache.ts";
-import { slowWorld } from "../kernel/test/manual-clock.ts";
+import { createManualClock } from "../kernel/test/manual-clock.ts";
 import { type CachedConfig, withConfig } from "./cached-config.ts";
 import type { RedisPort } from "./port.ts";
 import { MalformedReply } from "./reply.ts";
@@ -14,7 +14,7 @@ function parse(text: string): number {
 
 /** A store with one configuration, and an isolate that has cached a different one. */
 function cachedOver(stored: string | null, cachedConfig: number) {
-  const { attempts } = slowWorld({ deadlineMs: 1_000 });
+  const { attempts } = createManualClock({ deadlineMs: 1_000 });
   const cache = boundedCache<number>({ entriesMax: 10, ttlMs: 60_000 });
   cache.set("k", cachedConfig, attempts.clock());
   const cached: CachedConfig<number> = { cache, key: "k", command: ["GET", "k"], parse };

@@ -7,7 +7,13 @@ import type { Sql } from "../rows/sql.ts";
 import { DEFAULT_SIZES } from "../size-settings.ts";
 import { ByteWriter } from "../table/byte-writer.ts";
 import { crc32c, stripValidChecksum, withChecksum } from "../table/checksum.ts";
-import { damage, filled, LOGGED, listCells, readResult } from "./filled-store.ts";
+import {
+  createFilledStore,
+  damage,
+  KEYS_BY_LOG_ROW,
+  listCells,
+  readResult,
+} from "./filled-store.ts";
 import { TestStore } from "./store.ts";
 
 const encoder = new TextEncoder();
@@ -21,7 +27,7 @@ function withoutDamage(store: TestStore): TestStore {
 
 describe("a damaged ID or level column in the manifest", () => {
   it("has no effect, because the row's checksummed text takes precedence", async ({ expect }) => {
-    const { store, model } = await filled(nodeSql());
+    const { store, model } = await createFilledStore(nodeSql());
     const levels = store.lsm.internals.state.levels;
     damage(store.sql, "manifest", "table_id", 0);
     store.sql.run("UPDATE manifest SET level = 3");
@@ -56,19 +62,19 @@ describe("a table whose id column is damaged while the store runs", () => {
 
 describe("a store that damage has closed", () => {
   it("reopens without the writes of a damaged log row", async ({ expect }) => {
-    const { store } = await filled(nodeSql());
+    const { store } = await createFilledStore(nodeSql());
     damage(store.sql, "wal", "bytes", 1);
     damage(store.sql, "wal", "keys", 1);
     expect(() => store.restarted()).toThrow(Corrupt);
     const next = withoutDamage(store);
-    const found = LOGGED.flat().map((key) => readResult(next, key));
+    const found = KEYS_BY_LOG_ROW.flat().map((key) => readResult(next, key));
     expect(await Promise.all(found)).toEqual(["1", "2", "1", "1"]);
     await next.put("after", "1");
     expect(await next.restarted().get("after")).toBe("1");
   });
 
   it("never reuses the versions of its damaged last writes", async ({ expect }) => {
-    const { store } = await filled(nodeSql());
+    const { store } = await createFilledStore(nodeSql());
     for (const column of ["bytes", "keys"]) damage(store.sql, "wal", column, 2);
     const next = withoutDamage(store);
     expect(await next.put("new", "2")).toMatchObject({ version: "10" });
@@ -76,24 +82,24 @@ describe("a store that damage has closed", () => {
   });
 
   it("reopens without the writes of a log row with a damaged number", async ({ expect }) => {
-    const { store } = await filled(nodeSql());
+    const { store } = await createFilledStore(nodeSql());
     for (const column of ["bytes", "keys"]) damage(store.sql, "wal", column, 0);
     store.sql.run("UPDATE wal SET last_sequence = 20 WHERE last_sequence = 7");
-    const found = LOGGED.flat().map((key) => readResult(withoutDamage(store), key));
+    const found = KEYS_BY_LOG_ROW.flat().map((key) => readResult(withoutDamage(store), key));
     expect(await Promise.all(found)).toEqual([null, "1", null, "1"]);
   });
 
   it("reopens with the remaining rows if log rows are missing", async ({ expect }) => {
-    const { store } = await filled(nodeSql());
+    const { store } = await createFilledStore(nodeSql());
     store.sql.run("DELETE FROM wal WHERE last_sequence = 8");
     expect(() => store.restarted()).toThrow(Corrupt);
     const next = withoutDamage(store);
-    const found = LOGGED.flat().map((key) => readResult(next, key));
+    const found = KEYS_BY_LOG_ROW.flat().map((key) => readResult(next, key));
     expect(await Promise.all(found)).toEqual(["1", "2", "1", "1"]);
   });
 
   it("reopens without the table of a damaged manifest row", async ({ expect }) => {
-    const { store } = await filled(nodeSql());
+    const { store } = await createFilledStore(nodeSql());
     const [newest] = store.lsm.tables();
     const cells = listCells(store.sql, "manifest", "meta");
     const cell = cells.find(({ bytes }) => decoder.decode(bytes).includes(newest?.id ?? "?"));
@@ -105,7 +111,7 @@ describe("a store that damage has closed", () => {
   });
 
   it("reopens with all its data if its metadata is damaged", async ({ expect }) => {
-    const { store, model } = await filled(nodeSql());
+    const { store, model } = await createFilledStore(nodeSql());
     damage(store.sql, "facts", "facts", 0);
     expect(() => store.restarted()).toThrow(Corrupt);
     const next = withoutDamage(store);
@@ -121,7 +127,7 @@ describe("a store that damage has closed", () => {
 
   it("reopens in the middle of a compaction if its metadata is damaged", async ({ expect }) => {
     const settings = { ...DEFAULT_SIZES, blockBytes: 40, tableBytes: 120 };
-    const { store, model } = await filled(nodeSql(), settings);
+    const { store, model } = await createFilledStore(nodeSql(), settings);
     await store.lsm.flush();
     store.lsm.compactAll({ dropsDamage: false });
     await store.lsm.work();
@@ -137,7 +143,7 @@ describe("a store that damage has closed", () => {
   it.for(["bytes", "keys"])(
     "keeps every row if a later version wrote a row's %s",
     async (column, { expect }) => {
-      const { store } = await filled(nodeSql());
+      const { store } = await createFilledStore(nodeSql());
       const writer = new ByteWriter();
       writer.bytes(Uint8Array.of(99, 1, 1, 1));
       listCells(store.sql, "wal", column)[2]?.write(withChecksum(writer));
@@ -179,7 +185,7 @@ describe("a store of an earlier version", () => {
   }
 
   it("opens with all its data, and accepts writes", async ({ expect }) => {
-    const { store, model } = await filled(nodeSql());
+    const { store, model } = await createFilledStore(nodeSql());
     store.lsm.compactAll({ dropsDamage: false });
     await store.rest();
     makeEarlier(store.sql);

@@ -3,7 +3,7 @@ import { nodeSql } from "../../../local/testing/node-sql.ts";
 import type { Sql } from "../rows/sql.ts";
 import { sqliteTables } from "../storage/sqlite-tables.ts";
 import type { TableStorage } from "../storage/table-storage.ts";
-import { filled, readResult } from "./filled-store.ts";
+import { createFilledStore, readResult } from "./filled-store.ts";
 import { TestStore } from "./store.ts";
 
 /** Columns whose value is also inside the row, or in a second row. */
@@ -33,7 +33,7 @@ describe("a flipped bit", () => {
       for (const row of [0, 1, 2]) {
         for (const bit of BITS) {
           const place = `row ${row}, bit ${bit}`;
-          const { store, model } = await filled(nodeSql());
+          const { store, model } = await createFilledStore(nodeSql());
           const { sequence } = store.lsm.internals.state;
           flip(store.sql, column, row, bit);
           const next = store.restarted();
@@ -51,7 +51,7 @@ describe("a row whose number is too large for JavaScript", () => {
     ["wal", "last_sequence"],
     ["ops", "place"],
   ] as const)("does not close the store (%s.%s)", async (column, { expect }) => {
-    const { store, model } = await filled(nodeSql());
+    const { store, model } = await createFilledStore(nodeSql());
     flip(store.sql, column, 0, 60);
     const next = store.restarted();
     for (const [key, value] of model) expect(await readResult(next, key)).toBe(value);
@@ -65,7 +65,7 @@ describe("a log row that has the number of another row", () => {
     [9, 1],
     [9, 10],
   ] as const)("is reported, and writes continue (%i -> %i)", async ([from, to], { expect }) => {
-    const { store, model } = await filled(nodeSql());
+    const { store, model } = await createFilledStore(nodeSql());
     store.sql.run("UPDATE wal SET last_sequence = ? WHERE last_sequence = ?", to, from);
     const { corrupt } = await store.lsm.verify("");
     expect(corrupt).toEqual([expect.objectContaining({ table: "wal", block: to })]);

@@ -1,7 +1,14 @@
 import { describe, it } from "vitest";
 import { nodeSql } from "../../../local/testing/node-sql.ts";
 import { Corrupt } from "../corruption.ts";
-import { damage, filled, inNewRow, LOGGED, listCells, readResult } from "./filled-store.ts";
+import {
+  createFilledStore,
+  damage,
+  inNewRow,
+  KEYS_BY_LOG_ROW,
+  listCells,
+  readResult,
+} from "./filled-store.ts";
 import { TestStore } from "./store.ts";
 
 /** All columns with bytes or text in these rows. */
@@ -17,14 +24,14 @@ describe("a corrupted byte", () => {
   it("anywhere in the log, the manifest or the metadata never closes the store or returns wrong data", async ({
     expect,
   }) => {
-    const { store: first, model } = await filled(nodeSql());
+    const { store: first, model } = await createFilledStore(nodeSql());
     const { sql } = first;
     let store = first;
     for (const [table, column] of COLUMNS) {
       const cells = listCells(sql, table, column);
       expect(cells.length).toBeGreaterThan(0);
       for (const [row, { bytes, write }] of cells.entries()) {
-        const lost = column === "bytes" ? LOGGED[row] : [];
+        const lost = column === "bytes" ? KEYS_BY_LOG_ROW[row] : [];
         for (const at of bytes.keys()) {
           const place = `${table}.${column}, row ${row}, byte ${at}`;
           write(bytes.with(at, (bytes[at] ?? 0) ^ 0x80));
@@ -51,7 +58,7 @@ describe("a corrupted byte", () => {
 describe("a key whose last write was damaged in the log", () => {
   /** The last writes of `also` and `both` are lost. `both` has an older value in a table. */
   async function withLostKeys() {
-    const { store } = await filled(nodeSql());
+    const { store } = await createFilledStore(nodeSql());
     damage(store.sql, "wal", "bytes", 0);
     return store.restarted();
   }

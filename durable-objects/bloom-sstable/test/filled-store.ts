@@ -41,7 +41,7 @@ export const readResult = (store: TestStore, key: string) =>
 export const fullRow = (text: string) => text.padEnd(LOG_TAIL_BYTES);
 
 /** The keys of the log's rows in a `filled` store. */
-export const LOGGED = [["also", "both"], ["gone"], ["new"]];
+export const KEYS_BY_LOG_ROW = [["also", "both"], ["gone"], ["new"]];
 
 /**
  * Makes a small write start a new log row, so that a test can damage every byte of several rows quickly. Meanwhile the
@@ -57,7 +57,7 @@ export async function inNewRow({ sql }: TestStore, write: () => Promise<unknown>
  * A store with two tables and three rows in the log, of which the first was extended.
  * `both` and `gone` have an older value in the tables.
  */
-export async function filled(sql: Sql, settings: SizeSettings = DEFAULT_SIZES) {
+export async function createFilledStore(sql: Sql, settings: SizeSettings = DEFAULT_SIZES) {
   const store = new TestStore({ sql, settings });
   const model = new Map<string, string | null>();
   const put = async (key: string, value: string | null) => {

@@ -18,9 +18,9 @@ import { NodeModel } from "../../../shared/protocols/coordinator-ring/test/node-
 import { writeRecord } from "../../../shared/protocols/coordinator-ring/write.ts";
 import { Network, type NetworkConditions } from "../../../shared/testing/simulation/network.ts";
 import { Simulation } from "../../../shared/testing/simulation/simulation.ts";
-import type { Planted } from "./injected-bugs.ts";
-import { Repeats } from "./retried-writes.ts";
-import { type Ran, type RingHistory, settled } from "./ring-history.ts";
+import type { FaultyParts } from "./injected-bugs.ts";
+import { RetriedWrites } from "./retried-writes.ts";
+import { type FinishedSimulation, type RingHistory, recordWriteResult } from "./ring-history.ts";
 import { SimulatedCoordinator } from "./simulated-coordinator.ts";
 import { SimulatedMap } from "./simulated-map.ts";
 import { saveState } from "./simulated-rollback.ts";
@@ -64,9 +64,9 @@ export interface ChaosOptions {
 export async function runChaos(
   seed: number,
   atRest: (run: () => void) => unknown,
-  planted: Planted = {},
+  planted: FaultyParts = {},
   options: ChaosOptions = {},
-): Promise<Ran> {
+): Promise<FinishedSimulation> {
   const ring = new ChaosRing(seed, atRest, planted, options);
   return await ring.run();
 }
@@ -78,10 +78,10 @@ class ChaosRing {
   readonly #clockOffsets = new Map<string, number>();
   readonly #maps = new Map<string, SimulatedMap>();
   readonly #coordinator: SimulatedCoordinator;
-  readonly #planted: Planted;
+  readonly #planted: FaultyParts;
   readonly #history: RingHistory;
   /** Null when no write has an `Idempotency-Key`. */
-  readonly #repeats: Repeats | null;
+  readonly #repeats: RetriedWrites | null;
   readonly #hasExpiry: boolean;
   readonly #hasMoves: boolean;
   readonly #hasRollbacks: boolean;
@@ -93,13 +93,13 @@ class ChaosRing {
   constructor(
     seed: number,
     atRest: (run: () => void) => unknown,
-    planted: Planted,
+    planted: FaultyParts,
     { hasRepeats = false, hasExpiry = false, hasMoves = false, hasRollbacks = false }: ChaosOptions,
   ) {
     this.#world = new Simulation(seed, atRest);
     this.#network = new Network(this.#world);
     this.#planted = planted;
-    this.#repeats = hasRepeats ? new Repeats(this.#world) : null;
+    this.#repeats = hasRepeats ? new RetriedWrites(this.#world) : null;
     this.#hasExpiry = hasExpiry;
     this.#hasMoves = hasMoves;
     this.#hasRollbacks = hasRollbacks;
@@ -122,7 +122,7 @@ class ChaosRing {
     });
   }
 
-  async run(): Promise<Ran> {
+  async run(): Promise<FinishedSimulation> {
     const world = this.#world;
     await world.run(this.#coordinator.bootstrap());
     this.#network.conditions = STORM;
@@ -244,7 +244,7 @@ class ChaosRing {
       const ttlMs = call.kind === "write" ? call.ttlMs : undefined;
       const write = { ...at, content, ttlMs, op, condition };
       const { written } = await writeRecord(client, write);
-      const version = settled(pending, written);
+      const version = recordWriteResult(pending, written);
       await this.#repeats?.maybeRepeat(() => this.#ringClient(name, "writer"), write, written);
       return version;
     } catch (error) {

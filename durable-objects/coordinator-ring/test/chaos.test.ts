@@ -12,14 +12,14 @@ import { checkLinearizable } from "../../../shared/histories/linearizability.ts"
 import { registerModel } from "../../../shared/histories/register-model.ts";
 import { type ChaosOptions, CLOCK_STEP_MS, runChaos } from "./chaos-ring.ts";
 import {
+  type DetectableBug,
   FAR_CLOCKS,
+  type FaultyParts,
   FORGETS_REJECTIONS,
-  type Known,
   PLANTED,
   PLANTED_EXPIRY,
   PLANTED_MOVES,
   PLANTED_ROLLBACKS,
-  type Planted,
   STEPPING_CLOCKS,
 } from "./injected-bugs.ts";
 
@@ -34,12 +34,12 @@ function seedsOf(count: number, known: readonly number[]): readonly number[] {
   return [...new Set([...first, ...known])];
 }
 
-const seedsIn = (planted: Readonly<Record<string, Known>>) =>
+const seedsIn = (planted: Readonly<Record<string, DetectableBug>>) =>
   Object.values(planted).map(({ seed }) => seed);
 
 const SEEDS = seedsOf(RUNS, seedsIn(PLANTED));
 
-async function judged(seed: number, planted: Planted = {}, options?: ChaosOptions) {
+async function judged(seed: number, planted: FaultyParts = {}, options?: ChaosOptions) {
   // Two clocks may differ in opposite directions.
   const apartMs = 2 * (planted.clockStepMs ?? CLOCK_STEP_MS) + 1;
   const ran = await runChaos(seed, setImmediate, planted, options);
@@ -155,7 +155,7 @@ describe("a simulated ring with many failures", () => {
     [PLANTED_MOVES, { hasMoves: true }],
     [PLANTED_ROLLBACKS, { hasRollbacks: true }],
   ] as const) {
-    for (const [name, { seed, planted, stalls = false }] of Object.entries<Known>(all)) {
+    for (const [name, { seed, planted, stalls = false }] of Object.entries<DetectableBug>(all)) {
       it(`finds a planted bug: ${name}`, { timeout: LONG_RUN_MS }, async ({ expect }) => {
         const shows = async (storm: number) => {
           const { verdict: result, late, isSettled } = await judged(storm, planted, options);

@@ -15,7 +15,7 @@ import {
 } from "../../../shared/protocols/coordinator-ring/test/node-model.ts";
 
 /** The parts that a test replaces with faulty ones. */
-export interface Planted {
+export interface FaultyParts {
   /** A node that behaves differently. */
   readonly node?: (clock: () => number) => NodeModel;
   /** Wraps a reading Worker's calls to the nodes. */
@@ -129,21 +129,21 @@ function withoutLineages(nodes: RingMaintenance): RingMaintenance {
   };
 }
 
-const nodeOf = (Model: typeof NodeModel): Planted => ({ node: (clock) => new Model(clock) });
+const nodeOf = (Model: typeof NodeModel): FaultyParts => ({ node: (clock) => new Model(clock) });
 
 /** Only a retry of a rejected write exposes this bug. */
 export const FORGETS_REJECTIONS = nodeOf(ForgetsRejections);
 
 /** Clocks that differ by more than a deadline: a write may have expired on one node and not on another. */
-export const FAR_CLOCKS: Planted = { clockStepMs: 3_000, collectAfterMs: 30_000 };
+export const FAR_CLOCKS: FaultyParts = { clockStepMs: 3_000, collectAfterMs: 30_000 };
 
 /** Clocks that differ by about as much as a value lives: it may have expired on one node long before another. */
-export const STEPPING_CLOCKS: Planted = { clockStepMs: 400, collectAfterMs: 30_000 };
+export const STEPPING_CLOCKS: FaultyParts = { clockStepMs: 400, collectAfterMs: 30_000 };
 
-export interface Known {
+export interface DetectableBug {
   /** A seed that finds the bug. A change to the protocol or the simulation may require a new seed. */
   readonly seed: number;
-  readonly planted: Planted;
+  readonly planted: FaultyParts;
   /** The coordinator takes the bug for a rollback, so the ring stays correct but never finishes its repair. */
   readonly stalls?: true;
 }
@@ -167,7 +167,7 @@ function withoutPromises(nodes: RingMaintenance): RingMaintenance {
   };
 }
 
-export const PLANTED: Readonly<Record<string, Known>> = {
+export const PLANTED: Readonly<Record<string, DetectableBug>> = {
   "an election without promises of the nodes": {
     seed: 23,
     // The checks for replaced databases would notice the missing promises, so they are turned off too.
@@ -257,7 +257,7 @@ export const PLANTED: Readonly<Record<string, Known>> = {
 };
 
 /** Bugs that only show when a node moves to another database. */
-export const PLANTED_MOVES: Readonly<Record<string, Known>> = {
+export const PLANTED_MOVES: Readonly<Record<string, DetectableBug>> = {
   "a replaced database that still acts as its node": {
     seed: 170,
     planted: nodeOf(IgnoresMinEpoch),
@@ -265,7 +265,7 @@ export const PLANTED_MOVES: Readonly<Record<string, Known>> = {
 };
 
 /** Bugs that only show when a node loses its last writes. */
-export const PLANTED_ROLLBACKS: Readonly<Record<string, Known>> = {
+export const PLANTED_ROLLBACKS: Readonly<Record<string, DetectableBug>> = {
   "a leader that issues a lost ballot again": { seed: 1, planted: nodeOf(ReusesBallots) },
   "a follower that accepts a record which skips its own": {
     seed: 1,
@@ -296,7 +296,7 @@ export const PLANTED_ROLLBACKS: Readonly<Record<string, Known>> = {
 };
 
 /** Bugs that only show with expiring values. */
-export const PLANTED_EXPIRY: Readonly<Record<string, Known>> = {
+export const PLANTED_EXPIRY: Readonly<Record<string, DetectableBug>> = {
   "readers that each judge by a node's clock, and store nothing": {
     seed: 28,
     planted: {

@@ -11,7 +11,7 @@ const RETRIED_SHARE = 0.5;
 const PAUSE_MS_MAX = 600;
 
 /** Retries some writes with the same `Idempotency-Key`. A retry must change nothing, and return the original result. */
-export class Repeats {
+export class RetriedWrites {
   /** Retries that returned a different result. */
   readonly contradictions: string[] = [];
   readonly #world: Simulation;

@@ -5,7 +5,7 @@ import type { RingWriteResult } from "../../../shared/protocols/coordinator-ring
 export type RingHistory = History<KeyValueCall, KeyValueResult>;
 
 /** A simulation that has ended. */
-export interface Ran {
+export interface FinishedSimulation {
   readonly history: RingHistory;
   readonly epochs: number;
   /** How often a node went back in time, and how often the coordinator learned of it. */
@@ -17,7 +17,7 @@ export interface Ran {
 }
 
 /** Adds a write's result to the history. Returns the version in that result, if there is one. */
-export function settled(
+export function recordWriteResult(
   pending: ReturnType<RingHistory["begin"]>,
   written: RingWriteResult["written"],
 ): string | null {

@@ -15,7 +15,7 @@ import { positionOf, type Value } from "./key-history.ts";
 export const KEYS = 3;
 
 /** Calls back after pending events were handled: `setImmediate`. */
-export type Later = (next: () => void) => unknown;
+export type Defer = (next: () => void) => unknown;
 
 interface Caller {
   readonly isolate: Isolate;
@@ -28,7 +28,7 @@ const TTLS_MS = [1, 20, 60_000];
 export class Callers {
   readonly #callers: readonly Caller[];
   readonly #fixture: Fixture;
-  readonly #later: Later;
+  readonly #later: Defer;
   readonly #sleepers: (() => void)[] = [];
   #random: () => number = () => 0;
   #sessions = new Map<Caller, ReturnType<typeof newSession>>();
@@ -39,7 +39,7 @@ export class Callers {
   #wrong: string | null = null;
   #written = 0;
 
-  constructor(fixture: Fixture, later: Later) {
+  constructor(fixture: Fixture, later: Defer) {
     this.#fixture = fixture;
     this.#later = later;
     this.#callers = Array.from({ length: KEYS }, () => ({

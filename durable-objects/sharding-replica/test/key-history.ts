@@ -14,7 +14,7 @@ export interface Value {
   writtenAtMs: number;
 }
 
-export interface Shown {
+export interface ObservedValue {
   readonly text: string | null;
   readonly startedAtMs: number;
   readonly endedAtMs: number;
@@ -26,7 +26,7 @@ export interface Shown {
 export function positionOf(
   values: readonly Value[],
   floor: number,
-  { text, startedAtMs, endedAtMs }: Shown,
+  { text, startedAtMs, endedAtMs }: ObservedValue,
 ): number | null {
   for (const [at, value] of values.entries()) {
     const { ttlMs } = value;

@@ -4,7 +4,7 @@ import { useDirectRedis } from "../../../local/testing/use-test-stores.ts";
 import { seededRandom } from "../../../shared/kernel/seeded-random.ts";
 import { SLOTS } from "../../../shared/protocols/sharding-replica/shard-map.ts";
 import type { Script } from "../../../shared/redis/port.ts";
-import { MovingSlots, type Plant } from "./moving-slots.ts";
+import { type InjectBug, MovingSlots } from "./moving-slots.ts";
 
 const SEEDS = Number(process.env["SEEDS"] ?? 60);
 /** Each planted bug must be found within this many seeds. */
@@ -14,7 +14,7 @@ const redis = useDirectRedis();
 
 async function firstFault(
   seeds: number,
-  plant: Plant = (script) => script,
+  plant: InjectBug = (script) => script,
 ): Promise<string | null> {
   const slots = new MovingSlots({ redis, sql: memorySql(), later: setImmediate, plant });
   for (let seed = 1; seed <= seeds; seed += 1) {
@@ -28,7 +28,7 @@ async function firstFault(
 }
 
 /** Replaces a fragment in the script that contains it. Every other script is unchanged. */
-function changed(part: string | RegExp, by: string): Plant {
+function changed(part: string | RegExp, by: string): InjectBug {
   const changes = new Map<string, Script>();
   return (script) => {
     const known = changes.get(script.sha1);
@@ -41,7 +41,7 @@ function changed(part: string | RegExp, by: string): Plant {
 }
 
 /** Also makes all digests equal. The directory then cannot notice the bug itself, so the callers must detect it. */
-const BLIND = (plant: Plant): Plant => {
+const BLIND = (plant: InjectBug): InjectBug => {
   const blind = changed("string.format('%.0f %.0f', count, hash)", "''");
   return (script, args) => {
     const planted = plant(script, args);
@@ -55,7 +55,7 @@ const EMPTIES_WHEN_FENCED = `
 if state == 'fenced' then redis.call('DEL', (string.gsub(stripe, 'stripe:%d+$', 'live:' .. slot))) end
 if tonumber(old_epoch) < epoch`;
 
-const BUGS: readonly [name: string, plant: Plant][] = [
+const BUGS: readonly [name: string, plant: InjectBug][] = [
   [
     "a copied record replaced a newer one",
     BLIND(changed("elseif is_newer(change, old_change or '0.0.0') then", "else")),

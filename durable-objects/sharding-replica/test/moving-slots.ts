@@ -12,13 +12,13 @@ import type { RedisPort, Script } from "../../../shared/redis/port.ts";
 import type { Sql } from "../../sql.ts";
 import { ROLLBACK_MS } from "../migrate.ts";
 import { DirectoryRows } from "../rows.ts";
-import { Callers, KEYS, type Later } from "./callers.ts";
+import { Callers, type Defer, KEYS } from "./callers.ts";
 
 /** The directory crashes here. Its successor keeps its rows. */
 class Died extends Error {}
 
 /** Plants a bug: changes a script before it runs, or leaves the call out. */
-export type Plant = (script: Script, args: readonly (string | number)[]) => Script | "left_out";
+export type InjectBug = (script: Script, args: readonly (string | number)[]) => Script | "left_out";
 
 const FATES: readonly Fate[] = ["die_before", "die_after", "lost", "unheard"];
 const SHARDS = ["a", "b"].map((id) => ({ id, primary: "main", replicas: [] }));
@@ -30,7 +30,7 @@ const LATE_SHARE = 0.8;
 
 type Fate = "go_on" | "die_before" | "die_after" | "lost" | "unheard";
 
-export interface Course {
+export interface MigrationScenario {
   readonly random: () => number;
   /** The two slots that move. */
   readonly slots: readonly number[];
@@ -39,8 +39,8 @@ export interface Course {
 export interface MovingSlotsDeps {
   readonly redis: RedisPort;
   readonly sql: Sql;
-  readonly later: Later;
-  readonly plant?: Plant;
+  readonly later: Defer;
+  readonly plant?: InjectBug;
 }
 
 export class MovingSlots {
@@ -67,7 +67,7 @@ export class MovingSlots {
   }
 
   /** Moves each slot to the other shard, or back. Returns the first error; null when there was none. */
-  async run({ random, slots }: Course): Promise<string | null> {
+  async run({ random, slots }: MigrationScenario): Promise<string | null> {
     const reply = await this.#fixture.directory.map();
     if (reply.kind !== "map") return reply.kind;
     const { map } = reply;
@@ -149,7 +149,7 @@ function noResponseError(outcome: "not_applied" | "unknown"): UpstreamError {
   return new UpstreamError({ dependency: "redis", fault: "timeout", outcome });
 }
 
-function plantedIn(redis: RedisPort, plant: Plant): RedisPort {
+function plantedIn(redis: RedisPort, plant: InjectBug): RedisPort {
   return {
     command: redis.command,
     async script(script, keys, args, options) {

@@ -20,7 +20,7 @@ interface CountingStores {
   };
 }
 
-export interface Prepared {
+export interface PreparedItem {
   readonly item: ItemRef;
   /** The isolate that prepared the item. */
   readonly service: Service;
@@ -39,7 +39,7 @@ export function createFixture(name: string, stores: () => CountingStores) {
     return createService({ redis, databaseUrl: postgres.databaseUrl }, options);
   };
 
-  const written = async (id: string, value = '"v"'): Promise<Prepared> => {
+  const written = async (id: string, value = '"v"'): Promise<PreparedItem> => {
     const item = named(id);
     const service = isolate();
     await service.put(item, value);
@@ -47,7 +47,7 @@ export function createFixture(name: string, stores: () => CountingStores) {
     return { item, service };
   };
 
-  const cached = async (id: string): Promise<Prepared> => {
+  const cached = async (id: string): Promise<PreparedItem> => {
     const { item, service } = await written(id);
     await service.read(item);
     await service.settled();
@@ -83,7 +83,7 @@ export function createFixture(name: string, stores: () => CountingStores) {
  * A Redis port for many concurrent reads. Reads do not time out while this process sends the others, and a grant keeps
  * them waiting however slow the machine is.
  */
-export function patient(direct: RedisPort): RedisPort {
+export function withLongTimeouts(direct: RedisPort): RedisPort {
   return {
     command: direct.command,
     script: (script, keys, args) =>
@@ -96,7 +96,7 @@ export function patient(direct: RedisPort): RedisPort {
 }
 
 /** Fills the item's list of unexpired write records. */
-export async function crowdWithOps(postgres: PostgresPort, item: ItemRef): Promise<void> {
+export async function fillOperationRecords(postgres: PostgresPort, item: ItemRef): Promise<void> {
   const op = "jsonb_build_object('u', $4::bigint, 'b', '', 'k', 'written', 'v', 1, 'c', false)";
   await postgres.query(
     `UPDATE edge_kv_items SET ops = (SELECT jsonb_object_agg('op ' || n, ${op}) FROM generate_series(1, $5::int) n)
@@ -106,7 +106,7 @@ export async function crowdWithOps(postgres: PostgresPort, item: ItemRef): Promi
 }
 
 /** The source and the value of a read, such as `hit "v"`, or why there is no value. */
-export function seen(found: BatchItemResult | undefined): string {
+export function formatRead(found: BatchItemResult | undefined): string {
   if (found === undefined) return "nothing";
 
   return found.kind === "item" ? `${found.source} ${found.entry.value}` : found.kind;

@@ -5,7 +5,7 @@ import { buildOp } from "../../http/request/idempotency-key.ts";
 import { countPending, drainOutbox } from "../outbox.ts";
 import { writeItem } from "../postgres/items.ts";
 import type { ItemRef } from "../redis/keys.ts";
-import { createFixture, seen } from "./fixture.ts";
+import { createFixture, formatRead } from "./fixture.ts";
 import type { Service } from "./service.ts";
 
 const stores = useTestStores("redis", "postgres");
@@ -27,7 +27,7 @@ describe("a write whose invalidation Redis does not confirm", () => {
     stores.redis.faults.clear();
     await service.settled();
     expect(await pending(service, item)).toBe(0);
-    expect(seen(await isolate().read(item))).toBe('miss "w"');
+    expect(formatRead(await isolate().read(item))).toBe('miss "w"');
   });
 
   it("is invalidated by a retry before the retry gets its 2xx", async ({ expect }) => {
@@ -40,7 +40,7 @@ describe("a write whose invalidation Redis does not confirm", () => {
     stores.redis.faults.clear();
     const second = await isolate().put(item, '"w"', put);
     expect(second).toMatchObject({ kind: "written", isReplayed: true, invalidation: "confirmed" });
-    expect(seen(await isolate().read(item))).toBe('miss "w"');
+    expect(formatRead(await isolate().read(item))).toBe('miss "w"');
     await service.settled();
   });
 
@@ -62,7 +62,7 @@ describe("a write whose invalidation Redis does not confirm", () => {
     await service.put({ ...item, id: "another" }, "1");
     await service.settled();
     expect(await pending(service, item)).toBe(0);
-    expect(seen(await service.read(item))).toBe('miss "w"');
+    expect(formatRead(await service.read(item))).toBe('miss "w"');
   });
 
   it("is invalidated by the next read of another item that queries Postgres", async ({
@@ -73,11 +73,11 @@ describe("a write whose invalidation Redis does not confirm", () => {
     await service.put({ ...item, id: "another" }, "1");
     await service.settled();
     await leaveInOutbox(item);
-    expect(seen(await service.read(item))).toBe('hit "v"');
+    expect(formatRead(await service.read(item))).toBe('hit "v"');
     await service.read({ ...item, id: "another" });
     await service.settled();
     expect(await pending(service, item)).toBe(0);
-    expect(seen(await service.read(item))).toBe('miss "w"');
+    expect(formatRead(await service.read(item))).toBe('miss "w"');
   });
 
   it("is left for later requests if Redis is still down, and few of them retry it", async ({
@@ -89,7 +89,7 @@ describe("a write whose invalidation Redis does not confirm", () => {
     const service = isolate({ clock: () => nowMs });
     stores.redis.faults.add({ target: "main", kind: "refuse" });
     for (let n = 0; n < 5; n += 1) {
-      expect(seen(await service.read(item))).toBe('bypass "w"');
+      expect(formatRead(await service.read(item))).toBe('bypass "w"');
       await service.settled();
     }
     expect(service.failures).toHaveLength(1);

@@ -5,7 +5,7 @@ import { inTime } from "../../../local/testing/within-deadline.ts";
 import { FRESH_MS, REVALIDATE_MS } from "../freshness.ts";
 import { readItems } from "../read-many.ts";
 import { dataKey, type ItemRef } from "../redis/keys.ts";
-import { createFixture, patient, seen } from "./fixture.ts";
+import { createFixture, formatRead, withLongTimeouts } from "./fixture.ts";
 import type { Service } from "./service.ts";
 
 const stores = useTestStores("redis", "postgres");
@@ -24,7 +24,7 @@ async function prepared(name: string, count: number) {
 
 async function seenBy(service: Service, items: readonly ItemRef[], deadlineMs?: number) {
   const found = await service.readMany(items, deadlineMs);
-  return items.map(({ id }) => seen(found.get(id)));
+  return items.map(({ id }) => formatRead(found.get(id)));
 }
 
 const old = FRESH_MS + REVALIDATE_MS + 1_000;
@@ -69,7 +69,7 @@ describe("a read of many items", () => {
 
   it("loads each item once, however many concurrent reads need it", async ({ expect }) => {
     const { items } = await prepared("herd", 12);
-    const service = isolate({ redis: patient(direct) });
+    const service = isolate({ redis: withLongTimeouts(direct) });
     const reads = Array.from({ length: 60 }, (_, n) => {
       const some = items.filter((_, place) => (place + n) % 3 !== 0);
       return n % 5 === 0 ? items.slice(n % 12, (n % 12) + 1) : some;
@@ -85,7 +85,7 @@ describe("a read of many items", () => {
 
   it("is not held up by an item that another read is loading", async ({ expect }) => {
     const { items } = await prepared("held", 3);
-    const service = isolate({ redis: patient(direct) });
+    const service = isolate({ redis: withLongTimeouts(direct) });
     const [first = named("-"), ...rest] = items;
     const held = service.holdNextQuery();
     const slow = service.read(first, 60_000);
@@ -93,15 +93,19 @@ describe("a read of many items", () => {
     // No background work is needed, because loaded items are cached before the read starts waiting.
     const context = { ...service, afterReply: () => {}, count: () => {} };
     const found = await readItems({ ...context, ...service.stores(2_000) }, items);
-    const waited = items.map(({ id }) => seen(found.get(id)));
+    const waited = items.map(({ id }) => formatRead(found.get(id)));
     expect(waited).toEqual(["waited", "miss 1", "miss 2"]);
     expect(await seenBy(service, rest)).toEqual(["hit 1", "hit 2"]);
     // The load ends once the next read has waited for it.
     const { attempts, ...ports } = service.stores();
     const sleep = (ms: number) => attempts.sleep(ms).then(release);
     const last = await readItems({ ...context, ...ports, attempts: { ...attempts, sleep } }, items);
-    expect(items.map(({ id }) => seen(last.get(id)))).toEqual(["collapsed 0", "hit 1", "hit 2"]);
-    expect(seen(await slow)).toBe("miss 0");
+    expect(items.map(({ id }) => formatRead(last.get(id)))).toEqual([
+      "collapsed 0",
+      "hit 1",
+      "hit 2",
+    ]);
+    expect(formatRead(await slow)).toBe("miss 0");
   });
 
   it("refreshes stale items in the background, with one query", async ({ expect }) => {

@@ -2,7 +2,7 @@ import { describe, it } from "vitest";
 import { spyOnWarnings } from "../../../local/testing/spy-on-warnings.ts";
 import { useTestStores } from "../../../local/testing/use-test-stores.ts";
 import { createReadLimit } from "../postgres-read-limit.ts";
-import { createFixture, seen } from "./fixture.ts";
+import { createFixture, formatRead } from "./fixture.ts";
 
 const stores = useTestStores("redis", "postgres");
 
@@ -22,7 +22,8 @@ describe("without Redis", () => {
       const { item } = await cached(`redis-${kind}`);
       const service = isolate();
       stores.redis.faults.add({ target: "main", kind });
-      for (let n = 0; n < 8; n += 1) expect(seen(await service.read(item))).toBe('bypass "v"');
+      for (let n = 0; n < 8; n += 1)
+        expect(formatRead(await service.read(item))).toBe('bypass "v"');
     });
   }
 
@@ -30,7 +31,7 @@ describe("without Redis", () => {
     const { item } = await cached("redis-slow");
     const service = isolate();
     stores.redis.faults.add({ target: "main", kind: "delay", delayMs: 5_000 });
-    expect(seen(await service.read(item, 1_000))).toBe('bypass "v"');
+    expect(formatRead(await service.read(item, 1_000))).toBe('bypass "v"');
   });
 
   it("a read in a known outage only probes Redis", async ({ expect }) => {
@@ -51,7 +52,7 @@ describe("without Redis", () => {
     stores.postgres.faults.add({ target: "postgres", kind: "delay", delayMs: 1_500 });
     stores.postgres.http.resetCounters();
     const found = await Promise.all(Array.from({ length: 10 }, () => service.read(item, 3_000)));
-    const sources = found.map(seen);
+    const sources = found.map(formatRead);
     expect(sources.filter((source) => source === 'bypass "v"')).toHaveLength(3);
     expect(sources.filter((source) => source === "overloaded")).toHaveLength(7);
     expect(stores.postgres.http.counters().statements).toBe(3);
@@ -66,7 +67,7 @@ describe("without Redis", () => {
     await service.read(item);
     await isolate().put(item, '"v"');
     stores.redis.faults.add({ target: "main", kind: "drop-request", skip: 1 });
-    expect(seen(await service.read(item))).toBe('bypass "v"');
+    expect(formatRead(await service.read(item))).toBe('bypass "v"');
   });
 });
 
@@ -77,7 +78,7 @@ describe("without Postgres", () => {
     const { item } = await cached("postgres-dead");
     const service = isolate();
     stores.postgres.faults.add({ target: "postgres", kind: "refuse" });
-    expect(seen(await service.read(item))).toBe('hit "v"');
+    expect(formatRead(await service.read(item))).toBe('hit "v"');
     await expect(service.read(named("not-cached"))).rejects.toMatchObject({
       dependency: "postgres",
       fault: "unreachable",
@@ -90,6 +91,6 @@ describe("without Postgres", () => {
     stores.postgres.faults.add({ target: "postgres", kind: "garbage", count: 3 });
     await expect(service.read(item)).rejects.toMatchObject({ fault: "garbage" });
     await service.settled();
-    expect(seen(await service.read(item))).toBe('miss "v"');
+    expect(formatRead(await service.read(item))).toBe('miss "v"');
   });
 });

@@ -5,7 +5,7 @@ import { inTime } from "../../../local/testing/within-deadline.ts";
 import { encodeEntry } from "../entry.ts";
 import { FRESH_MS, REVALIDATE_MS, STALE_IF_ERROR_MS } from "../freshness.ts";
 import { dataKey, type ItemRef, leaseKey } from "../redis/keys.ts";
-import { createFixture, patient, seen } from "./fixture.ts";
+import { createFixture, formatRead, withLongTimeouts } from "./fixture.ts";
 
 const stores = useTestStores("redis", "postgres");
 const direct = useDirectRedis(stores.redis);
@@ -15,9 +15,9 @@ const { named, isolate, written, cached, asked } = createFixture("read", () => s
 describe("a read", () => {
   it("is a miss that fills the cache, and then a hit", async ({ expect }) => {
     const { item, service } = await written("miss-then-hit", '{"a": 1}');
-    expect(seen(await service.read(item))).toBe('miss {"a": 1}');
+    expect(formatRead(await service.read(item))).toBe('miss {"a": 1}');
     await service.settled();
-    expect(seen(await service.read(item))).toBe('hit {"a": 1}');
+    expect(formatRead(await service.read(item))).toBe('hit {"a": 1}');
     expect(service.counts).toMatchObject({ misses: 1, hits: 1, fills: 1, databaseQueries: 1 });
   });
 
@@ -40,23 +40,23 @@ describe("a read", () => {
   it("caches that an item does not exist, until it is created", async ({ expect }) => {
     const item = named("absent");
     const service = isolate();
-    expect(seen(await service.read(item))).toBe("miss ");
+    expect(formatRead(await service.read(item))).toBe("miss ");
     await service.settled();
     const second = await asked(service, async () => {
       expect(await service.read(item)).toMatchObject({ source: "hit", entry: { version: null } });
     });
     expect(second.inAll.postgres).toBe(0);
     await service.put(item, "1");
-    expect(seen(await service.read(item))).toBe("miss 1");
+    expect(formatRead(await service.read(item))).toBe("miss 1");
   });
 
   it("replaces an entry in an unknown format", async ({ expect }) => {
     const { item, service } = await cached("foreign");
     const data = dataKey(item);
     await service.stores().redis.command(["SET", data, "9 something", "PX", 60_000]);
-    expect(seen(await service.read(item))).toBe('miss "v"');
+    expect(formatRead(await service.read(item))).toBe('miss "v"');
     await service.settled();
-    expect(seen(await service.read(item))).toBe('hit "v"');
+    expect(formatRead(await service.read(item))).toBe('hit "v"');
   });
 
   it("returns the right value if the key has another type", async ({ expect }) => {
@@ -64,17 +64,17 @@ describe("a read", () => {
     const data = dataKey(item);
     await service.stores().redis.command(["DEL", data]);
     await service.stores().redis.command(["RPUSH", data, "x"]);
-    expect(seen(await service.read(item))).toBe('bypass "v"');
+    expect(formatRead(await service.read(item))).toBe('bypass "v"');
     await service.put(item, '"w"');
     await service.settled();
-    expect(seen(await service.read(item))).toBe('miss "w"');
+    expect(formatRead(await service.read(item))).toBe('miss "w"');
   });
 });
 
 describe("many reads at once", () => {
   it("make one query for 500 misses", async ({ expect }) => {
     const { item } = await written("herd");
-    const service = isolate({ redis: patient(direct) });
+    const service = isolate({ redis: withLongTimeouts(direct) });
     stores.postgres.http.resetCounters();
     const reads = Array.from({ length: 500 }, () => service.read(item, 10_000));
     const found = await Promise.all(reads);
@@ -88,13 +88,13 @@ describe("many reads at once", () => {
 
   it("wait for a slow query instead of making more", async ({ expect }) => {
     const { item } = await written("slow-herd");
-    const service = isolate({ redis: patient(direct) });
+    const service = isolate({ redis: withLongTimeouts(direct) });
     stores.postgres.faults.add({ target: "postgres", kind: "delay", delayMs: 700 });
     stores.postgres.http.resetCounters();
     const found = await Promise.all(Array.from({ length: 50 }, () => service.read(item)));
     await service.settled();
     expect(stores.postgres.http.counters().requests).toBe(1);
-    expect(found.map(seen).sort()).toEqual([...Array(49).fill('collapsed "v"'), 'miss "v"']);
+    expect(found.map(formatRead).sort()).toEqual([...Array(49).fill('collapsed "v"'), 'miss "v"']);
   });
 
   it("load the item again if the first read never stores it", async ({ expect }) => {
@@ -104,27 +104,27 @@ describe("many reads at once", () => {
     const newest = Number(time) * 1_000_000 - 700_000;
     await port.command(["SET", leaseKey(item), `${newest} somebody ${newest}`, "PX", 60_000]);
     const found = await service.read(item, 10_000);
-    expect(seen(found)).toBe('miss "v"');
+    expect(formatRead(found)).toBe('miss "v"');
   });
 
   it("are rejected if the load takes longer than they can wait", async ({ expect }) => {
     const { item } = await written("waits-too-long");
-    const service = isolate({ redis: patient(direct) });
+    const service = isolate({ redis: withLongTimeouts(direct) });
     const held = service.holdNextQuery();
     const first = service.read(item, 60_000);
     const release = await held;
-    expect(seen(await service.read(item, 600))).toBe("waited");
+    expect(formatRead(await service.read(item, 600))).toBe("waited");
     release();
-    expect(seen(await first)).toBe('miss "v"');
+    expect(formatRead(await first)).toBe('miss "v"');
   });
 
   it("do not wait for a read whose query has failed", async ({ expect }) => {
     const { item } = await written("query-fails");
-    const service = isolate({ redis: patient(direct) });
+    const service = isolate({ redis: withLongTimeouts(direct) });
     stores.postgres.faults.add({ target: "postgres", kind: "error", status: 500, count: 3 });
     await expect(service.read(item)).rejects.toMatchObject({ dependency: "postgres" });
     await service.settled();
-    expect(seen(await service.read(item))).toBe('miss "v"');
+    expect(formatRead(await service.read(item))).toBe('miss "v"');
   });
 });
 
@@ -133,12 +133,12 @@ describe("a stale entry", () => {
     const { item, service } = await cached("revalidate");
     service.setAhead(FRESH_MS + 1_000);
     const first = await asked(service, async () => {
-      expect((await Promise.all([1, 2, 3].map(() => service.read(item)))).map(seen)).toEqual(
+      expect((await Promise.all([1, 2, 3].map(() => service.read(item)))).map(formatRead)).toEqual(
         Array(3).fill('stale "v"'),
       );
     });
     expect(first.inAll.postgres).toBe(1);
-    expect(seen(await service.read(item))).toBe('hit "v"');
+    expect(formatRead(await service.read(item))).toBe('hit "v"');
     expect(service.counts).toMatchObject({ stale: 3, fills: 2 });
   });
 
@@ -150,7 +150,7 @@ describe("a stale entry", () => {
     const entry = encodeEntry({ version: "1", value: '"v"', ...times });
     await service.stores().redis.command(["SET", dataKey(item), entry, "PX", 60_000]);
     const early = await asked(service, async () => {
-      expect(seen(await service.read(item))).toBe('hit "v"');
+      expect(formatRead(await service.read(item))).toBe('hit "v"');
     });
     expect(early.inAll.postgres).toBe(1);
   });
@@ -158,7 +158,7 @@ describe("a stale entry", () => {
   it("is refreshed before responding if it is older", async ({ expect }) => {
     const { item, service } = await cached("renew-now");
     service.setAhead(FRESH_MS + REVALIDATE_MS + 1_000);
-    expect(seen(await service.read(item))).toBe('miss "v"');
+    expect(formatRead(await service.read(item))).toBe('miss "v"');
   });
 
   it("is served stale if Postgres is down, and the next reads do not try to load it", async ({
@@ -168,9 +168,9 @@ describe("a stale entry", () => {
     const warn = spyOnWarnings();
     service.setAhead(FRESH_MS + REVALIDATE_MS + 1_000);
     stores.postgres.faults.add({ target: "postgres", kind: "refuse" });
-    expect(seen(await service.read(item))).toBe('stale "v"');
+    expect(formatRead(await service.read(item))).toBe('stale "v"');
     const second = await asked(service, async () => {
-      expect(seen(await service.read(item))).toBe('stale "v"');
+      expect(formatRead(await service.read(item))).toBe('stale "v"');
     });
     expect(second.inAll).toEqual({ redis: 2, postgres: 0 });
     expect(warn).toHaveBeenCalledWith(
@@ -182,7 +182,7 @@ describe("a stale entry", () => {
     const { item, service } = await cached("stale-if-slow");
     service.setAhead(FRESH_MS + REVALIDATE_MS + 1_000);
     stores.postgres.faults.add({ target: "postgres", kind: "delay", delayMs: 5_000, count: 1 });
-    expect(seen(await inTime(1_700, service.read(item, 2_000)))).toBe('stale "v"');
+    expect(formatRead(await inTime(1_700, service.read(item, 2_000)))).toBe('stale "v"');
   });
 
   it("is not served if it is too old", async ({ expect }) => {

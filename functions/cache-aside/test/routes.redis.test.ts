@@ -2,7 +2,7 @@ import { describe, it } from "vitest";
 import { useDirectRedis, useTestStores } from "../../../local/testing/use-test-stores.ts";
 import { cacheAside } from "../index.ts";
 import { LEASE_MS } from "../redis/cache.ts";
-import { crowdWithOps, patient, seen } from "./fixture.ts";
+import { fillOperationRecords, formatRead, withLongTimeouts } from "./fixture.ts";
 import { createService } from "./service.ts";
 import { createWholeWorker, envOf } from "./whole-worker.ts";
 
@@ -186,7 +186,7 @@ describe("a slow database", () => {
   }) => {
     const { put, get } = isolate();
     await put("slow", '"v"', PATIENT);
-    const loader = createService(addresses(), { redis: patient(direct) });
+    const loader = createService(addresses(), { redis: withLongTimeouts(direct) });
     const held = loader.holdNextQuery();
     const first = loader.read({ instance: "routes", tenant: "test", id: "slow" }, 60_000);
     const release = await held;
@@ -195,7 +195,7 @@ describe("a slow database", () => {
       code: "deadline",
     });
     release();
-    expect(seen(await first)).toBe('miss "v"');
+    expect(formatRead(await first)).toBe('miss "v"');
     await loader.settled();
     expect((await get("slow", PATIENT)).status).toBe(200);
   });
@@ -205,7 +205,7 @@ describe("an item with too many writes", () => {
   it("responds with 503 and the reason after the deadline", async ({ expect }) => {
     const { put } = isolate();
     await put("hot", "1");
-    await crowdWithOps(directly(), { instance: "routes", tenant: "test", id: "hot" });
+    await fillOperationRecords(directly(), { instance: "routes", tenant: "test", id: "hot" });
     expect(problemOf(await put("hot", "2", { "Kv-Deadline-Ms": "1000" }))).toEqual({
       status: 503,
       code: "too_many_ops",
@@ -217,7 +217,11 @@ describe("an item with too many writes", () => {
   it("reports the outcome as unknown if an attempt got no response", async ({ expect }) => {
     const { put } = isolate();
     await put("hot-and-lost", "1");
-    await crowdWithOps(directly(), { instance: "routes", tenant: "test", id: "hot-and-lost" });
+    await fillOperationRecords(directly(), {
+      instance: "routes",
+      tenant: "test",
+      id: "hot-and-lost",
+    });
     stores.postgres.faults.add({ target: "postgres", kind: "drop-request", count: 1 });
     const refused = await put("hot-and-lost", "2", { "Kv-Deadline-Ms": "1000" });
     expect(problemOf(refused)).toMatchObject({ code: "too_many_ops", outcome: "unknown" });

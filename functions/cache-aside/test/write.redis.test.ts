@@ -2,7 +2,7 @@ import { describe, it } from "vitest";
 import { useTestStores } from "../../../local/testing/use-test-stores.ts";
 import { countPending } from "../outbox.ts";
 import { TOO_MANY_OPS } from "../postgres/items.ts";
-import { createFixture, crowdWithOps, seen } from "./fixture.ts";
+import { createFixture, fillOperationRecords, formatRead } from "./fixture.ts";
 import type { Service } from "./service.ts";
 
 const stores = useTestStores("redis", "postgres");
@@ -21,7 +21,7 @@ describe("a write", () => {
       isReplayed: false,
       invalidation: "confirmed",
     });
-    expect(seen(await service.read(item))).toBe('miss "w"');
+    expect(formatRead(await service.read(item))).toBe('miss "w"');
     await service.remove(item);
     expect(await service.read(item)).toMatchObject({ entry: { version: null } });
   });
@@ -52,7 +52,7 @@ describe("a write", () => {
       expect(await service.put(item, '"w"', { condition })).toMatchObject({ kind: "refused" });
     });
     expect(refused.inAll).toEqual({ redis: 0, postgres: 1 });
-    expect(seen(await service.read(item))).toBe('hit "v"');
+    expect(formatRead(await service.read(item))).toBe('hit "v"');
   });
 
   it("shares its background round trip with concurrent writes", async ({ expect }) => {
@@ -73,7 +73,7 @@ describe("a write", () => {
       expect(outcome).toMatchObject({ kind: "written", invalidation: "pending" });
     });
     expect(put.inAll).toEqual({ redis: 1, postgres: 2 });
-    expect(seen(await service.read(item))).toBe('miss "w"');
+    expect(formatRead(await service.read(item))).toBe('miss "w"');
   });
 });
 
@@ -102,7 +102,7 @@ describe("a write over a faulty network", () => {
     });
     stores.postgres.faults.add({ target: "postgres", kind: "drop-response", count: 1 });
     expect((await service.put(item, "2", { condition })).kind).toBe("refused");
-    expect(seen(await service.read(item))).toBe("miss 1");
+    expect(formatRead(await service.read(item))).toBe("miss 1");
   });
 
   it("does not undo a newer write if a second copy of it arrives late", async ({ expect }) => {
@@ -117,7 +117,7 @@ describe("a write over a faulty network", () => {
     await service.put(item, '"older"');
     await service.put(item, '"newer"');
     await new Promise((resolve) => setTimeout(resolve, 500));
-    expect(seen(await service.read(item))).toBe('miss "newer"');
+    expect(formatRead(await service.read(item))).toBe('miss "newer"');
   });
 
   it("is reported as not applied if it was never sent", async ({ expect }) => {
@@ -138,7 +138,7 @@ describe("a write over a faulty network", () => {
     for (const offMs of [3_600_000, -3_600_000]) {
       const service = isolate({ clock: () => Date.now() + offMs });
       expect(await service.put(item, String(offMs))).toMatchObject({ kind: "written" });
-      expect(seen(await service.read(item))).toBe(`miss ${offMs}`);
+      expect(formatRead(await service.read(item))).toBe(`miss ${offMs}`);
       await service.settled();
     }
   });
@@ -147,7 +147,7 @@ describe("a write over a faulty network", () => {
     expect,
   }) => {
     const { item, service } = await written("too-many");
-    await crowdWithOps(service.stores().postgres, item);
+    await fillOperationRecords(service.stores().postgres, item);
     await expect(service.put(item, "64", { deadlineMs: 1_000 })).rejects.toMatchObject({
       storeCode: TOO_MANY_OPS,
       outcome: "not_applied",

@@ -41,7 +41,7 @@ export async function command(
 }
 
 /** Waits for the dialog to show an error, and closes it. */
-export async function seeRefusal(page: Page, text: string): Promise<void> {
+export async function dismissErrorDialog(page: Page, text: string): Promise<void> {
   await page.getByRole("dialog").getByRole("alert").getByText(text).waitFor();
   await page.keyboard.press("Escape");
 }
@@ -73,7 +73,7 @@ export async function useKeys(page: Page, kv: Client, of: Keys, placement: RegEx
 
   await put('{"pin":2}');
   await command(page, "Edit", { Value: '{"pin":3}' });
-  await seeRefusal(page, "Someone else has changed or deleted this value");
+  await dismissErrorDialog(page, "Someone else has changed or deleted this value");
   await page.getByText('{ "pin": 2 }').waitFor();
   await command(page, "Edit", { Value: '{ "pin": 12345678901234567890 }' });
   await page.getByText("code/7 is saved.").waitFor();
@@ -86,7 +86,7 @@ export async function useKeys(page: Page, kv: Client, of: Keys, placement: RegEx
 
   // A concurrent change must not be overwritten by mistake.
   await command(page, "New key", { Key: path.key, Value: "1" });
-  await seeRefusal(page, "code/7 already exists and was not changed.");
+  await dismissErrorDialog(page, "code/7 already exists and was not changed.");
   await command(page, "Delete");
   await page.getByText("None begins with “code/”.").waitFor();
   await command(page, "New key", { Key: "code/8", Value: "red", Seconds: "180" });

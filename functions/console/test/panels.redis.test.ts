@@ -26,7 +26,7 @@ const TOGETHER: readonly (readonly PatternId[])[] = [
 
 interface PromiseModule {
   /** Presses the main button of an open panel, and waits for its claim to appear. */
-  readonly seePromise: (page: Page) => Promise<void>;
+  readonly checkGuarantee: (page: Page) => Promise<void>;
 }
 
 interface DataModule {
@@ -58,10 +58,10 @@ describe("the console", { tags: "browser" }, () => {
           const page = await open(id, ids.indexOf(id));
           const errors: string[] = [];
           page.on("pageerror", ({ message }) => errors.push(message));
-          const { seePromise }: PromiseModule = await import(
+          const { checkGuarantee }: PromiseModule = await import(
             join(PANELS, id, "test", "guarantee.ts")
           );
-          await seePromise(page);
+          await checkGuarantee(page);
           expect(await page.evaluate("document.activeElement.tagName")).toBe("BUTTON");
           expect(await violations(page)).toEqual([]);
           const data = await dataModuleOf(id);

@@ -22,7 +22,7 @@ function namesBeside(key: string): () => string {
 beforeEach(async () => {
   ring = new InMemoryRing(memorySql());
   await ring.put("stays", "1");
-  await ring.pass(MINUTE_MS);
+  await ring.advanceTime(MINUTE_MS);
   ring.reset();
 });
 
@@ -35,9 +35,9 @@ describe("a value that expires", () => {
     const leader = ring.leaderOf("key");
     ring.aheadMs.set(leader, 5_000);
     await ring.put("key", "1", MINUTE_MS);
-    await ring.pass(MINUTE_MS - 1_000);
+    await ring.advanceTime(MINUTE_MS - 1_000);
     expect(await ring.get("key")).toBe("1");
-    await ring.pass(1_000);
+    await ring.advanceTime(1_000);
     expect(await ring.get("key")).toBeUndefined();
     ring.down.add(leader);
     expect(await ring.get("key")).toBeUndefined();
@@ -52,10 +52,10 @@ describe("a value that expires", () => {
     const leader = ring.leaderOf("key");
     ring.aheadMs.set(leader, 5_000);
     await ring.put("key", "1", MINUTE_MS);
-    await ring.pass(MINUTE_MS + 1_000);
+    await ring.advanceTime(MINUTE_MS + 1_000);
     ring.down.add(leader);
     expect(await ring.get("key")).toBe("1");
-    await ring.pass(5_000);
+    await ring.advanceTime(5_000);
     expect(await ring.get("key")).toBeUndefined();
   });
 
@@ -63,7 +63,7 @@ describe("a value that expires", () => {
     expect,
   }) => {
     await ring.put("key", "1", MINUTE_MS);
-    await ring.pass(MINUTE_MS);
+    await ring.advanceTime(MINUTE_MS);
     ring.reset();
     expect(await ring.get("key")).toBeUndefined();
     expect(ring.calls).toBe(5);
@@ -71,7 +71,7 @@ describe("a value that expires", () => {
     expect(await ring.get("key")).toBeUndefined();
     expect(ring.calls).toBe(2);
     await ring.put("key", "2", MINUTE_MS);
-    await ring.pass(MINUTE_MS + 10_000);
+    await ring.advanceTime(MINUTE_MS + 10_000);
     ring.reset();
     expect(await ring.get("key")).toBeUndefined();
     expect(ring.calls).toBe(2);
@@ -85,16 +85,16 @@ describe("a value that expires", () => {
     expect(spent()).toEqual({ calls: 3, rows: 1, alarms: 0 });
     ring.evict();
     ring.reset();
-    await ring.pass(DAY_MS);
+    await ring.advanceTime(DAY_MS);
     expect(ring.records()).toBe(before + NODES.length);
     // One sweep, and a second round that finds nothing to do.
     expect(ring.alarms).toBeLessThanOrEqual(2);
-    await ring.pass(DAY_MS / 8);
+    await ring.advanceTime(DAY_MS / 8);
     expect(ring.records()).toBe(before);
     expect(ring.alarms).toBeLessThanOrEqual(4);
     expect(ring.calls).toBeLessThan(40);
     ring.reset();
-    await ring.pass(100 * DAY_MS);
+    await ring.advanceTime(100 * DAY_MS);
     expect(spent()).toEqual({ calls: 0, rows: 0, alarms: 0 });
   });
 
@@ -104,12 +104,12 @@ describe("a value that expires", () => {
     const nextKey = namesBeside("key");
     for (let at = 0; at < 3 * DAY_MS; at += 10 * MINUTE_MS) {
       await ring.put(nextKey(), "1", 10 * 60 * MINUTE_MS);
-      await ring.pass(10 * MINUTE_MS);
+      await ring.advanceTime(10 * MINUTE_MS);
     }
     // One sweep per hour, which is a tenth of a value's lifetime.
     expect(ring.alarms).toBeLessThan(3 * 24 * 2);
     expect(ring.records()).toBeLessThan(NODES.length * 6 * 13);
-    await ring.pass(DAY_MS);
+    await ring.advanceTime(DAY_MS);
     expect(ring.records()).toBe(NODES.length);
   });
 
@@ -127,12 +127,12 @@ describe("a value that expires", () => {
       // The value has only just expired, so the first reader stores a tombstone.
       const missed = keys[minute - HOURS * 60];
       if (missed !== undefined) expect(await ring.get(missed)).toBeUndefined();
-      await ring.pass(MINUTE_MS);
+      await ring.advanceTime(MINUTE_MS);
     }
     // Less than one sweep per half hour, each with a second round that finds nothing to do.
     expect(ring.alarms).toBeLessThan(HOURS * 2 * 2);
     expect(ring.records()).toBeLessThan(NODES.length * (HOURS + 2) * 60);
-    await ring.pass(DAY_MS);
+    await ring.advanceTime(DAY_MS);
     expect(ring.records()).toBe(NODES.length);
   });
 
@@ -143,10 +143,10 @@ describe("a value that expires", () => {
     ring.isReportLost = true;
     await ring.put("key", "1", DAY_MS);
     ring.isReportLost = false;
-    await ring.pass(DAY_MS);
+    await ring.advanceTime(DAY_MS);
     expect(await ring.get("key")).toBeUndefined();
     expect(ring.records()).toBe(before + NODES.length);
-    await ring.pass(DAY_MS / 8);
+    await ring.advanceTime(DAY_MS / 8);
     expect(ring.records()).toBe(before);
   });
 });

@@ -9,7 +9,7 @@ let ring: InMemoryRing;
 beforeEach(async () => {
   ring = new InMemoryRing(memorySql());
   for (let at = 0; at < 20; at += 1) await ring.put(`key-${at}`, "1");
-  await ring.pass(60_000);
+  await ring.advanceTime(60_000);
   ring.reset();
 });
 
@@ -18,7 +18,7 @@ const spent = () => ({ calls: ring.calls, rows: ring.rows, alarms: ring.alarms }
 describe("a ring with data", () => {
   it("costs nothing while it is unused", async ({ expect }) => {
     ring.evict();
-    await ring.pass(24 * HOUR_MS);
+    await ring.advanceTime(24 * HOUR_MS);
     expect(spent()).toEqual({ calls: 0, rows: 0, alarms: 0 });
   });
 
@@ -27,7 +27,7 @@ describe("a ring with data", () => {
     for (let read = 0; read < reads; read += 1) {
       ring.evict();
       expect(await ring.get("key-1")).toBe("1");
-      await ring.pass(25_000);
+      await ring.advanceTime(25_000);
     }
     expect(spent()).toEqual({ calls: 2 * reads, rows: 0, alarms: 0 });
   });
@@ -37,13 +37,13 @@ describe("a ring with data", () => {
     expect(spent()).toEqual({ calls: 3, rows: 1, alarms: 0 });
     ring.evict();
     const before = ring.records();
-    await ring.pass(15 * 60_000);
+    await ring.advanceTime(15 * 60_000);
     expect(ring.records()).toBe(before - NODES.length);
     // The second round finds nothing to do.
     expect(ring.alarms).toBe(2);
     expect(ring.calls).toBeLessThan(20);
     ring.reset();
-    await ring.pass(24 * HOUR_MS);
+    await ring.advanceTime(24 * HOUR_MS);
     expect(spent()).toEqual({ calls: 0, rows: 0, alarms: 0 });
   });
 });
@@ -63,21 +63,21 @@ describe("a node that fails", () => {
     const node = ring.leaderOf("key-1");
     ring.down.add(node);
     await ring.put("key-1", "2");
-    await ring.pass(2 * HOUR_MS);
+    await ring.advanceTime(2 * HOUR_MS);
     ring.reset();
     for (let minute = 0; minute < 60; minute += 1) {
       ring.evict();
       await ring.get("key-1");
-      await ring.pass(60_000);
+      await ring.advanceTime(60_000);
     }
     expect(ring.alarms).toBeGreaterThan(3);
     expect(ring.alarms).toBeLessThan(8);
     ring.down.delete(node);
     await ring.put("key-1", "3");
-    await ring.pass(10_000);
+    await ring.advanceTime(10_000);
     expect(ring.leaderOf("key-1")).toBe(node);
     ring.reset();
-    await ring.pass(24 * HOUR_MS);
+    await ring.advanceTime(24 * HOUR_MS);
     expect(spent()).toEqual({ calls: 0, rows: 0, alarms: 0 });
   });
 
@@ -89,7 +89,7 @@ describe("a node that fails", () => {
     ring.down.add(node);
     await ring.put("key-1", "2");
     ring.down.delete(node);
-    await ring.pass(1_000);
+    await ring.advanceTime(1_000);
     expect(ring.isAlike("key-1")).toBe(true);
   });
 });
@@ -100,15 +100,15 @@ describe("nodes that never return", () => {
     async (away, { expect }) => {
       for (const node of NODES.slice(0, away)) ring.down.add(node);
       await ring.put("key-1", "2").catch(() => {});
-      await ring.pass(3 * HOUR_MS);
+      await ring.advanceTime(3 * HOUR_MS);
       expect(ring.alarms).toBeLessThan(100);
       ring.reset();
       ring.evict();
-      await ring.pass(24 * HOUR_MS);
+      await ring.advanceTime(24 * HOUR_MS);
       expect(spent()).toEqual({ calls: 0, rows: 0, alarms: 0 });
       ring.down.clear();
       await ring.put("key-1", "3");
-      await ring.pass(HOUR_MS);
+      await ring.advanceTime(HOUR_MS);
       expect([await ring.get("key-1"), ring.isAlike("key-1")]).toEqual(["3", true]);
     },
   );

@@ -31,7 +31,7 @@ export class InMemoryRing {
   nowMs = 1_700_000_000_000;
   readonly down = new Set<string>();
   /** Whether the next call to a node gets lost. */
-  isLost = () => false;
+  shouldDropCall = () => false;
   /** Whether reports of Workers do not reach the coordinator. */
   isReportLost = false;
   calls = 0;
@@ -81,7 +81,7 @@ export class InMemoryRing {
     return modelPort(async (node, happen) => {
       this.calls += 1;
       this.nowMs += 1;
-      if (this.down.has(node) || this.isLost()) throw LOST;
+      if (this.down.has(node) || this.shouldDropCall()) throw LOST;
       if (urls[node] === undefined) return happen(this.models.get(node) as NodeModel);
       const name = `${node} ${urls[node]}`;
       const model = this.elsewhere.get(name) ?? new NodeModel(this.#clock);
@@ -120,7 +120,7 @@ export class InMemoryRing {
   }
 
   /** Lets time pass, with all alarms that come due. */
-  async pass(ms: number): Promise<void> {
+  async advanceTime(ms: number): Promise<void> {
     const untilMs = this.nowMs + ms;
     while (this.#alarmAtMs !== null && this.#alarmAtMs <= untilMs) {
       this.nowMs = Math.max(this.nowMs, this.#alarmAtMs);
@@ -208,7 +208,7 @@ export class InMemoryRing {
         deadline: deadlineAfter(this.#clock, 5_000),
         clock: this.#clock,
         random: () => 0.5,
-        sleep: (ms) => this.pass(ms),
+        sleep: (ms) => this.advanceTime(ms),
       },
       afterReply: () => {},
     };

@@ -12,7 +12,7 @@ let ring: InMemoryRing;
 beforeEach(async () => {
   ring = new InMemoryRing(memorySql());
   await writeAll("first");
-  await ring.pass(MINUTE_MS);
+  await ring.advanceTime(MINUTE_MS);
 });
 
 async function writeAll(text: string, isolate?: Isolate): Promise<void> {
@@ -45,7 +45,7 @@ function copyOf({ partitions, records, nodeIdentity }: NodeModel): NodeModel {
 describe("a node that moves to an empty database", () => {
   it("lets old and new isolates write, and see each other's writes", async ({ expect }) => {
     const old = ring.deploy(MOVED);
-    await ring.pass(MINUTE_MS);
+    await ring.advanceTime(MINUTE_MS);
     const untouched = structuredClone(first("node-1").records);
     await writeAll("new");
     expect(await values(old)).toEqual(["new"]);
@@ -56,13 +56,13 @@ describe("a node that moves to an empty database", () => {
 
   it("gets the writes of old isolates, and leads again once they are gone", async ({ expect }) => {
     const old = ring.deploy(MOVED);
-    await ring.pass(MINUTE_MS);
+    await ring.advanceTime(MINUTE_MS);
     await writeAll("old", old);
-    await ring.pass(MINUTE_MS);
+    await ring.advanceTime(MINUTE_MS);
     expect(ring.elsewhere.get("node-1 new")?.records).toEqual(first("node-2").records);
     const leaders = () => KEYS.map((key) => ring.leaderOf(key));
     expect(leaders()).not.toContain("node-1");
-    await ring.pass(10 * MINUTE_MS);
+    await ring.advanceTime(10 * MINUTE_MS);
     expect(leaders()).toContain("node-1");
   });
 
@@ -70,7 +70,7 @@ describe("a node that moves to an empty database", () => {
     expect,
   }) => {
     ring.deploy(MOVED);
-    await ring.pass(MINUTE_MS);
+    await ring.advanceTime(MINUTE_MS);
     // Only the new database and node-3 get these writes.
     ring.down.add("node-2");
     await writeAll("second");
@@ -79,16 +79,16 @@ describe("a node that moves to an empty database", () => {
     ring.deploy({});
     await expect(ring.get("key-0")).rejects.toMatchObject({ fault: "refused" });
     ring.down.clear();
-    await ring.pass(MINUTE_MS);
+    await ring.advanceTime(MINUTE_MS);
     await ring.look();
-    await ring.pass(MINUTE_MS);
+    await ring.advanceTime(MINUTE_MS);
     ring.down.add("node-3");
     expect(await values()).toEqual(["second"]);
   });
 
   it("keeps every partition open while the stale records are deleted", async ({ expect }) => {
     ring.deploy(MOVED);
-    await ring.pass(MINUTE_MS);
+    await ring.advanceTime(MINUTE_MS);
     const stale = first("node-1");
     const forget = stale.forget.bind(stale);
     const isOpen: boolean[] = [];
@@ -98,7 +98,7 @@ describe("a node that moves to an empty database", () => {
       return forget(request);
     };
     ring.deploy({});
-    await ring.pass(MINUTE_MS);
+    await ring.advanceTime(MINUTE_MS);
     expect(isOpen).toEqual(Array(256).fill(true));
   });
 });
@@ -108,7 +108,7 @@ describe("a new address for the same data", () => {
     forbidDeleting();
     for (const node of NODES) ring.elsewhere.set(`${node} alias`, first(node));
     const old = ring.deploy(Object.fromEntries(NODES.map((node) => [node, "alias"])));
-    await ring.pass(MINUTE_MS);
+    await ring.advanceTime(MINUTE_MS);
     await writeAll("old", old);
     expect(await values()).toEqual(["old"]);
   });
@@ -116,7 +116,7 @@ describe("a new address for the same data", () => {
   it("excludes the original if it is a copy", async ({ expect }) => {
     ring.elsewhere.set("node-1 new", copyOf(first("node-1")));
     const old = ring.deploy(MOVED);
-    await ring.pass(MINUTE_MS);
+    await ring.advanceTime(MINUTE_MS);
     ring.down.add("node-2");
     await writeAll("new");
     await expect(ring.put("key-0", "old", undefined, old)).rejects.toThrow();
@@ -129,16 +129,16 @@ describe("wrong addresses", () => {
     async (count, { expect }) => {
       forbidDeleting();
       ring.deploy(Object.fromEntries(NODES.slice(0, count).map((node) => [node, "wrong"])));
-      await ring.pass(60 * MINUTE_MS);
+      await ring.advanceTime(60 * MINUTE_MS);
       expect(ring.lost()).toBe(256);
       ring.deploy({ "node-1": "still wrong", "node-2": "wrong" });
-      await ring.pass(MINUTE_MS);
+      await ring.advanceTime(MINUTE_MS);
       ring.deploy({});
-      await ring.pass(1_000);
+      await ring.advanceTime(1_000);
       expect(ring.lost()).toBe(0);
       expect(await values()).toEqual(["first"]);
       await writeAll("second");
-      await ring.pass(MINUTE_MS);
+      await ring.advanceTime(MINUTE_MS);
       expect(KEYS.every((key) => ring.isAlike(key))).toBe(true);
     },
   );
@@ -147,12 +147,12 @@ describe("wrong addresses", () => {
     const backups = ["node-1", "node-2"].map((node) => [node, copyOf(first(node))] as const);
     for (const [node] of backups) first(node).empty();
     await ring.look();
-    await ring.pass(MINUTE_MS);
+    await ring.advanceTime(MINUTE_MS);
     ring.deploy({ "node-1": "wrong", "node-2": "wrong" });
-    await ring.pass(MINUTE_MS);
+    await ring.advanceTime(MINUTE_MS);
     for (const [node, backup] of backups) ring.models.set(node, backup);
     ring.deploy({});
-    await ring.pass(MINUTE_MS);
+    await ring.advanceTime(MINUTE_MS);
     expect(ring.lost()).toBe(256);
   });
 });

@@ -42,19 +42,19 @@ class BrokenRing extends InMemoryRing {
   }
 
   async write(count: number, missed: number): Promise<void> {
-    this.isLost = () => this.random() < missed;
+    this.shouldDropCall = () => this.random() < missed;
     for (let at = 0; at < count; at += 1) {
       const key = KEYS[Math.floor(this.random() * KEYS.length)] as string;
       await this.put(key, this.random() < 0.2 ? null : `${at}`).catch(() => {});
     }
-    this.isLost = () => false;
+    this.shouldDropCall = () => false;
   }
 
   async lose(): Promise<void> {
     for (const node of this.lostNodes) node.empty();
     this.nowMs += MINUTE_MS;
     await this.look();
-    await this.pass(MINUTE_MS);
+    await this.advanceTime(MINUTE_MS);
   }
 
   async serves(key: string): Promise<boolean> {
@@ -97,15 +97,15 @@ describe("a ring in which two nodes have lost their data", () => {
       // Of two backups, one is used.
       const sources = restored.length === 0 ? [[survivor]] : restored.map((one) => [survivor, one]);
       const allowed = KEYS.map((key) => sources.map((nodes) => newestOf(nodes, key)));
-      ring.isLost = () => ring.random() < 0.1;
+      ring.shouldDropCall = () => ring.random() < 0.1;
       for (let call = 0; call < 50 && ring.lost() > 0; call += 1) await ring.coordinator.recover();
-      ring.isLost = () => false;
+      ring.shouldDropCall = () => false;
       expect(ring.lost(), `seed ${seed}`).toBe(0);
       for (const [at, key] of KEYS.entries()) {
         expect(allowed[at], `seed ${seed} ${key}`).toContain(await ring.get(key));
       }
       await ring.look();
-      await ring.pass(30 * MINUTE_MS);
+      await ring.advanceTime(30 * MINUTE_MS);
       for (const key of KEYS) {
         expect(ring.isAlike(key), `seed ${seed} ${key}`).toBe(true);
         await ring.put(key, "new");
@@ -127,7 +127,7 @@ describe("a ring in which two nodes have lost their data", () => {
         expect(ring.lost()).toBe(256);
         const atCall = ring.calls + begun;
         const others: Promise<unknown>[] = [];
-        ring.isLost = () => {
+        ring.shouldDropCall = () => {
           if (ring.calls === atCall) others.push(ring.coordinator[second]());
           return false;
         };

@@ -31,7 +31,7 @@ beforeEach(async () => {
   sql = memorySql();
   ring = new InMemoryRing(sql);
   await ring.put(KEY, "100");
-  await ring.pass(MINUTE_MS);
+  await ring.advanceTime(MINUTE_MS);
   leader = ring.leaderOf(KEY);
   const [first = "", second = ""] = NODES.filter((node) => node !== leader);
   followers = [first, second];
@@ -77,7 +77,7 @@ describe("a leader that has lost a write which both followers hold", () => {
   ] as const)("does not hide %s, and gets it back", async ([, text], { expect }) => {
     await undoOnLeader(() => ring.put(KEY, text));
     expect(await ring.get(KEY)).toBe(text ?? undefined);
-    await ring.pass(MINUTE_MS);
+    await ring.advanceTime(MINUTE_MS);
     expect(ring.isAlike(KEY)).toBe(true);
     expect(await ring.get(KEY)).toBe(text ?? undefined);
     expect(rollbackEvents()).toMatchObject([{ node: leader, partition: AT.partition }]);
@@ -90,7 +90,7 @@ describe("a leader that has lost a write which both followers hold", () => {
     });
     expect(keys.filter((key) => ring.isAlike(key))).toEqual([]);
     await ring.get(KEY);
-    await ring.pass(MINUTE_MS);
+    await ring.advanceTime(MINUTE_MS);
     expect(keys.filter((key) => ring.isAlike(key))).toEqual(keys);
     for (const key of keys) expect(await ring.get(key)).toBe("70");
   });
@@ -109,7 +109,7 @@ describe("a leader that has lost a write which both followers hold", () => {
     orderOnLeader(LINEAGE_LENGTH_MAX + 1);
     expect(recordOn(leader)?.lineage?.counters).toHaveLength(LINEAGE_LENGTH_MAX);
     expect(await ring.get(KEY)).toBe("70");
-    await ring.pass(MINUTE_MS);
+    await ring.advanceTime(MINUTE_MS);
     expect(recordOn(leader)?.value?.valueBase64).toBe("70");
   });
 
@@ -130,7 +130,7 @@ describe("a leader that has lost a write which both followers hold", () => {
     await undoOnLeader(() => ring.put(KEY, "70"));
     ring.coordinator.reported(AT.partition, followers[0], "behind");
     await ring.look();
-    await ring.pass(MINUTE_MS);
+    await ring.advanceTime(MINUTE_MS);
     expect(recordOn(leader)?.value?.valueBase64).toBe("70");
   });
 });
@@ -159,7 +159,7 @@ describe("a new leader that loses a write it has just recovered, before the copy
     for (const node of down) ring.down.add(node);
     ring.coordinator.reported(AT.partition, leader, "rollback", { epoch: epoch() });
     await ring.look();
-    await ring.pass(10_000);
+    await ring.advanceTime(10_000);
     assert(ring.leaderOf(KEY) === leader, "the same node is elected");
     assert((await recovered) === "70", "the copy recovers the write");
     assert(recordOn(leader)?.value?.valueBase64 === "100", "the leader loses it again");
@@ -181,7 +181,7 @@ describe("a new leader that loses a write it has just recovered, before the copy
     await ring.replace(KEY, version, "99");
     ring.down.clear();
     await ring.look();
-    await ring.pass(MINUTE_MS);
+    await ring.advanceTime(MINUTE_MS);
     expect(await ring.get(KEY)).toBe("99");
   });
 });
@@ -213,7 +213,7 @@ describe("a leader that has lost nothing", () => {
         ring.down.add(followers[at]);
         throw new UpstreamError({ dependency: "redis", fault: "timeout", outcome: "unknown" });
       });
-      await ring.pass(20 * MINUTE_MS);
+      await ring.advanceTime(20 * MINUTE_MS);
       expect([...ring.down]).toEqual([followers[at]]);
       // In Redis, whatever a removed record leaves behind has expired by now.
       for (const node of NODES) {

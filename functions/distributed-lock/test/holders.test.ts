@@ -1,7 +1,7 @@
 import { describe, it } from "vitest";
 import { memorySql } from "../../../local/testing/memory-sql.ts";
-import { FORMS, NODES } from "./simulated-space.ts";
-import { SPACE, type Space, storiesIn, TTL_MS } from "./space-fixture.ts";
+import { NODES, STORE_MODES } from "./simulated-space.ts";
+import { createScenarioRunner, SPACE, type Space, TTL_MS } from "./space-fixture.ts";
 
 const TWO = { holders: 2 };
 const WAIT = { waitMs: 15_000 };
@@ -15,8 +15,8 @@ async function holdersOf({ space }: Space): Promise<readonly string[]> {
   return locks.map(({ holder }) => holder).toSorted();
 }
 
-describe.for(FORMS)("%s, a lock with several holders", (form) => {
-  const tell = storiesIn(memorySql, form);
+describe.for(STORE_MODES)("%s, a lock with several holders", (form) => {
+  const tell = createScenarioRunner(memorySql, form);
 
   it("is granted up to its limit, even to simultaneous requests that do not wait", ({ expect }) =>
     tell(async ({ take }) => {
@@ -142,7 +142,7 @@ const ROWS_OF_FORMAT_5 = `
 it("a lease from an earlier version stays valid, and is exclusive", ({ expect }) => {
   const sql = memorySql();
   sql.exec(ROWS_OF_FORMAT_5);
-  return storiesIn(
+  return createScenarioRunner(
     () => sql,
     "without Redis",
   )(async (told) => {
@@ -158,7 +158,7 @@ it("a lease from an earlier version stays valid, and is exclusive", ({ expect })
 });
 
 it("a lock with room rejects non-waiting requests while its nodes are down", ({ expect }) =>
-  storiesIn(
+  createScenarioRunner(
     memorySql,
     "with Redis",
   )(async ({ world, network, take, granted }) => {

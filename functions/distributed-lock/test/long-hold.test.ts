@@ -1,13 +1,13 @@
 import { describe, it } from "vitest";
 import { memorySql } from "../../../local/testing/memory-sql.ts";
-import { FORMS, NODES } from "./simulated-space.ts";
+import { NODES, STORE_MODES } from "./simulated-space.ts";
 import { newSpace, TTL_MS } from "./space-fixture.ts";
 
 const DAY_MS = 86_400_000;
 const BEAT_MS = 100_000;
 const LONG_TTL_MS = 300_000;
 
-describe.for(FORMS)("%s, a lock held for a day", (form) => {
+describe.for(STORE_MODES)("%s, a lock held for a day", (form) => {
   it("is renewed by heartbeats until its maxHoldMs elapses, and then goes to the next waiter", async ({
     expect,
   }) => {

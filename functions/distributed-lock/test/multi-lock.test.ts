@@ -1,7 +1,7 @@
 import { describe, it } from "vitest";
 import { memorySql } from "../../../local/testing/memory-sql.ts";
-import { FORMS, NODES } from "./simulated-space.ts";
-import { SPACE, type Space, storiesIn, TTL_MS } from "./space-fixture.ts";
+import { NODES, STORE_MODES } from "./simulated-space.ts";
+import { createScenarioRunner, SPACE, type Space, TTL_MS } from "./space-fixture.ts";
 
 const AB = { locks: ["a", "b"] };
 const WAIT = { waitMs: 15_000 };
@@ -11,8 +11,8 @@ const TRAVEL_MS = 40;
 const getState = ({ space }: Space, lock: string) =>
   space.callSpace((stub) => stub.state(SPACE, lock));
 
-describe.for(FORMS)("%s, several locks", (form) => {
-  const tell = storiesIn(memorySql, form);
+describe.for(STORE_MODES)("%s, several locks", (form) => {
+  const tell = createScenarioRunner(memorySql, form);
 
   it("have one lease and one fencing token, which one call extends or releases", ({ expect }) =>
     tell(async (told) => {
@@ -110,8 +110,8 @@ describe.for(FORMS)("%s, several locks", (form) => {
     }));
 });
 
-describe.for(FORMS)("%s, a request that waits for several locks", (form) => {
-  const tell = storiesIn(memorySql, form);
+describe.for(STORE_MODES)("%s, a request that waits for several locks", (form) => {
+  const tell = createScenarioRunner(memorySql, form);
 
   it("leaves the free locks to others while one lock is held for a long time", ({ expect }) =>
     tell(async ({ world, take, granted, give }) => {
@@ -197,7 +197,7 @@ describe.for(FORMS)("%s, a request that waits for several locks", (form) => {
 });
 
 describe("on the nodes, a request for several locks", () => {
-  const tell = storiesIn(memorySql, "with Redis");
+  const tell = createScenarioRunner(memorySql, "with Redis");
 
   it("acquires none of them when another Redlock client holds one", ({ expect }) =>
     tell(async ({ world, take, granted, give, foreign }) => {

@@ -21,7 +21,7 @@ export interface RedisNode {
 }
 
 /** Runs a lock space in this process, on real Redis nodes and the real clock. */
-export function spaceOn(sql: Sql, nodes: readonly RedisNode[]) {
+export function createRedisSpace(sql: Sql, nodes: readonly RedisNode[]) {
   const rows = new LockRows(sql, () => "us");
   const gate = new BatchScheduler(after);
   const turn = new GroupCommit(after, new GroupCommitWindow());

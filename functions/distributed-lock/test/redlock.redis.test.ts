@@ -6,7 +6,7 @@ import type { AcquireRequest } from "../../../durable-objects/distributed-lock/q
 import { memorySql } from "../../../local/testing/memory-sql.ts";
 import { useBareRedis } from "../../../local/testing/use-test-stores.ts";
 import { spaceKeys } from "../../../shared/protocols/distributed-lock/redis-keys.ts";
-import { spaceOn } from "./redis-space.ts";
+import { createRedisSpace } from "./redis-space.ts";
 
 interface RedlockClient {
   acquire(
@@ -26,7 +26,7 @@ let space: LockSpace;
 let redlock: RedlockClient;
 
 beforeAll(() => {
-  ({ space } = spaceOn(
+  ({ space } = createRedisSpace(
     memorySql(),
     nodes.map(({ port }) => ({ port, keys })),
   ));

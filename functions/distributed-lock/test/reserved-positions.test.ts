@@ -1,8 +1,8 @@
 import { describe, it } from "vitest";
 import { memorySql } from "../../../local/testing/memory-sql.ts";
 import { QUEUE_POSITION_TTL_MS } from "../../../shared/protocols/distributed-lock/limits.ts";
-import { FORMS } from "./simulated-space.ts";
-import { SPACE, type Space, storiesIn } from "./space-fixture.ts";
+import { STORE_MODES } from "./simulated-space.ts";
+import { createScenarioRunner, SPACE, type Space } from "./space-fixture.ts";
 
 /** How long a free lock is held back for a request whose wait has just ended. */
 const EXPECTED_MS = 250;
@@ -26,8 +26,8 @@ async function waitersOf({ space }: Space): Promise<readonly string[]> {
   return (state?.waiters ?? []).map(({ owner }) => owner);
 }
 
-describe.for(FORMS)("%s, a request whose wait has ended", (form) => {
-  const tell = storiesIn(memorySql, form);
+describe.for(STORE_MODES)("%s, a request whose wait has ended", (form) => {
+  const tell = createScenarioRunner(memorySql, form);
 
   it("gets its position back when it is retried immediately", ({ expect }) =>
     tell(async (space) => {

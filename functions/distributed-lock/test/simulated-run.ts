@@ -23,7 +23,12 @@ import {
 } from "../lock-calls.ts";
 import { InvariantChecker } from "./invariant-checker.ts";
 import { MultiLockChecker } from "./multi-lock-checker.ts";
-import { type Form, NODES, SimulatedSpace, type SimulatedSpaceOptions } from "./simulated-space.ts";
+import {
+  NODES,
+  SimulatedSpace,
+  type SimulatedSpaceOptions,
+  type StoreMode,
+} from "./simulated-space.ts";
 
 const OWNERS = ["ann", "bob", "cid", "dan", "eve"] as const;
 const LOCKS = ["a", "b"] as const;
@@ -40,12 +45,15 @@ export interface SimulationReport {
   readonly answers: readonly string[];
 }
 
-export interface StoryOptions extends SimulatedSpaceOptions {
+export interface SimulatedRunOptions extends SimulatedSpaceOptions {
   /** Whether locks have several holders. Default: false. */
   readonly isShared?: boolean;
 }
 
-export async function simulatedRun(seed: number, options: StoryOptions): Promise<SimulationReport> {
+export async function simulatedRun(
+  seed: number,
+  options: SimulatedRunOptions,
+): Promise<SimulationReport> {
   const world = new Simulation(seed, setImmediate);
   const scenario = new LockStory(world, options, {
     areClocksTrue: seed % 3 !== 0,
@@ -68,11 +76,11 @@ class LockStory {
   readonly #space: SimulatedSpace;
   readonly #kept: Promises;
   readonly #several: MultiLockChecker;
-  readonly #form: Form;
+  readonly #form: StoreMode;
   readonly #isShared: boolean;
   #isOver = false;
 
-  constructor(world: Simulation, options: StoryOptions, kept: Promises) {
+  constructor(world: Simulation, options: SimulatedRunOptions, kept: Promises) {
     this.#world = world;
     this.#kept = kept;
     this.#form = options.form ?? "with Redis";

@@ -27,9 +27,9 @@ import type { CallSpace, LockServerStub } from "../lock-calls.ts";
 
 export const NODES = ["n1", "n2", "n3"] as const;
 
-export const FORMS = ["with Redis", "without Redis"] as const;
+export const STORE_MODES = ["with Redis", "without Redis"] as const;
 /** The last mode starts without Redis, and each restart adds or removes Redis. */
-export type Form = (typeof FORMS)[number] | "while Redis is added and removed";
+export type StoreMode = (typeof STORE_MODES)[number] | "while Redis is added and removed";
 
 interface Life {
   isOver: boolean;
@@ -44,7 +44,7 @@ export interface SimulatedSpaceOptions {
   /** Survives restarts. */
   readonly sql: Sql;
   /** Default: with Redis. */
-  readonly form?: Form;
+  readonly form?: StoreMode;
   /** Wraps the object that callers reach, to inject a bug. */
   readonly disguise?: (stub: LockServerStub, space: LockSpace) => LockServerStub;
   readonly rowsOf?: (sql: Sql, newId: () => string) => LockRows;

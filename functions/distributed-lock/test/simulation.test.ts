@@ -4,7 +4,7 @@ import { findDetectingSeeds } from "../../../local/testing/bug-detection-rate.ts
 import { memorySql } from "../../../local/testing/memory-sql.ts";
 import type { LockServerStub } from "../lock-calls.ts";
 import { simulatedRun } from "./simulated-run.ts";
-import { FORMS, type Form, type SimulatedSpaceOptions } from "./simulated-space.ts";
+import { type SimulatedSpaceOptions, STORE_MODES, type StoreMode } from "./simulated-space.ts";
 
 /** Simulated runs. Set `SEEDS=1000` for a long run. */
 const SEEDS = Number(process.env["SEEDS"] ?? 100);
@@ -26,7 +26,7 @@ const ANSWERS = [
   "stale_fence",
   "released",
 ];
-const ANSWERS_OF_NODES: readonly (readonly [Form, readonly string[]])[] = [
+const ANSWERS_OF_NODES: readonly (readonly [StoreMode, readonly string[]])[] = [
   ["with Redis", ["too_few_nodes", "foreign"]],
   ["without Redis", []],
   ["while Redis is added and removed", []],
@@ -183,7 +183,7 @@ const PLANTED: readonly (readonly [
   ],
 ];
 
-describe.for(FORMS)("%s, the simulation finds", (form) => {
+describe.for(STORE_MODES)("%s, the simulation finds", (form) => {
   for (const [name, says, options] of PLANTED) {
     it(name, { timeout: LONG_MS }, async ({ expect }) => {
       const found = await findDetectingSeeds(`${name}, ${form}`, async (seed) => {
@@ -233,7 +233,7 @@ const PLANTED_IN_SHARED: typeof PLANTED = [
   ],
 ];
 
-describe.for(FORMS)("%s, simulated locks with several holders", (form) => {
+describe.for(STORE_MODES)("%s, simulated locks with several holders", (form) => {
   it("never exceed any holder's limit, and keep all other guarantees", {
     timeout: LONG_MS,
   }, async ({ expect }) => {

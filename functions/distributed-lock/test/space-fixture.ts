@@ -9,13 +9,13 @@ import {
   type LockContext,
   release,
 } from "../lock-calls.ts";
-import { type Form, NODES, SimulatedSpace } from "./simulated-space.ts";
+import { NODES, SimulatedSpace, type StoreMode } from "./simulated-space.ts";
 
 export const SPACE = { instance: "i", tenant: "t", space: "s" };
 export const TTL_MS = 20_000;
 
 /** A restartable space, with helpers for calls on its lock `a`. */
-export function newSpace(newRows: () => Sql, form: Form = "with Redis") {
+export function newSpace(newRows: () => Sql, form: StoreMode = "with Redis") {
   const world = new Simulation(1, setImmediate);
   let rows = newRows();
   const sql = { exec: (...query: Parameters<typeof rows.exec>) => rows.exec(...query) };
@@ -62,7 +62,7 @@ export function newSpace(newRows: () => Sql, form: Form = "with Redis") {
 export type Space = ReturnType<typeof newSpace>;
 
 /** Runs scenarios, each in a new space with this mode. */
-export function storiesIn(newRows: () => Sql, form: Form) {
+export function createScenarioRunner(newRows: () => Sql, form: StoreMode) {
   return (scenario: (space: Space) => Promise<void>): Promise<void> => {
     const space = newSpace(newRows, form);
     return space.world.run(scenario(space));

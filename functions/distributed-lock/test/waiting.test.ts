@@ -2,10 +2,10 @@ import { describe, it } from "vitest";
 import { memorySql } from "../../../local/testing/memory-sql.ts";
 import { failure } from "../../../shared/kernel/test/manual-clock.ts";
 import { acquire } from "../lock-calls.ts";
-import { FORMS, NODES } from "./simulated-space.ts";
-import { newSpace, SPACE, storiesIn, TTL_MS } from "./space-fixture.ts";
+import { NODES, STORE_MODES } from "./simulated-space.ts";
+import { createScenarioRunner, newSpace, SPACE, TTL_MS } from "./space-fixture.ts";
 
-describe.for(FORMS)("%s, waiting for a lock", (form) => {
+describe.for(STORE_MODES)("%s, waiting for a lock", (form) => {
   it("is counted exactly, even when only the first thousand waiters are listed", async ({
     expect,
   }) => {
@@ -58,7 +58,7 @@ it("a space accepts 10,000 waiters, and then only calls that do not wait", async
   await world.run(scenario());
 });
 
-describe.for(FORMS)("%s, a lock whose lease is over", (form) => {
+describe.for(STORE_MODES)("%s, a lock whose lease is over", (form) => {
   it("stays unavailable briefly after the lease expires, but not after a release", async ({
     expect,
   }) => {
@@ -78,7 +78,7 @@ describe.for(FORMS)("%s, a lock whose lease is over", (form) => {
   });
 });
 
-describe.for(FORMS)("%s, a lease", (form) => {
+describe.for(STORE_MODES)("%s, a lease", (form) => {
   it("does not end when only a retry of its request disconnects", async ({ expect }) => {
     const { world, take, granted, beat } = newSpace(memorySql, form);
     const scenario = async () => {
@@ -304,8 +304,8 @@ describe("nodes that fail with a permanent error", () => {
   });
 });
 
-describe.for(FORMS)("%s, after a restart", (form) => {
-  const tell = storiesIn(memorySql, form);
+describe.for(STORE_MODES)("%s, after a restart", (form) => {
+  const tell = createScenarioRunner(memorySql, form);
   const waiting = { waitMs: 30_000 };
 
   it("a free lock is granted at once if nobody was waiting", ({ expect }) =>

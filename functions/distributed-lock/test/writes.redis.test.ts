@@ -4,7 +4,7 @@ import { memorySql } from "../../../local/testing/memory-sql.ts";
 import { describeWrites } from "../../../local/testing/write-contract.ts";
 import { spaceKeys } from "../../../shared/protocols/distributed-lock/redis-keys.ts";
 import { acquire, type CallSpace, type LockContext } from "../lock-calls.ts";
-import { spaceOn } from "./redis-space.ts";
+import { createRedisSpace } from "./redis-space.ts";
 import { SPACE } from "./space-fixture.ts";
 
 const OPTIONS = { owner: "ann", ttlMs: 600_000, waitMs: 0, maxHoldMs: 600_000, requestId: null };
@@ -17,7 +17,7 @@ describeWrites("an acquisition of a lock", {
   async open(link, redis) {
     // One Redis serves as all three nodes, each with its own keys.
     const keysOfNode = () => spaceKeys({ ...SPACE, instance: crypto.randomUUID() });
-    const { space, stub } = spaceOn(
+    const { space, stub } = createRedisSpace(
       memorySql(),
       [1, 2, 3].map(() => ({ port: redis, keys: keysOfNode() })),
     );

@@ -2,11 +2,11 @@ import { env } from "cloudflare:workers";
 import { describe, inject, it } from "vitest";
 import { fromBase64, toBase64 } from "../../../shared/kernel/encoding/base64.ts";
 import { VALUE_BYTES_MAX } from "../request/body.ts";
-import { startShell } from "../test/app-fixture.ts";
+import { createTestService } from "../test/app-fixture.ts";
 import { KEY_BYTES_MAX } from "./schema.ts";
 import { registerRoutes } from "./test/register.ts";
 
-const { call } = startShell({ env, key: inject("apiKey"), routes: registerRoutes() });
+const { call } = createTestService({ env, key: inject("apiKey"), routes: registerRoutes() });
 
 let keys = 0;
 const newKey = () => `/t/keys/key-${++keys}`;

@@ -1,10 +1,10 @@
 import { describe, it } from "vitest";
-import { DEADLINE_MS, slowWorld } from "../../../shared/kernel/test/manual-clock.ts";
+import { createManualClock, DEADLINE_MS } from "../../../shared/kernel/test/manual-clock.ts";
 import { listLiveKeys, type NamesQuery, skipEmptyPages } from "./skip-empty-pages.ts";
 
 /** A list with one entry at `place`. Each scan takes `lookMs`. */
 function listWith({ place = 0, end = 1_000, lookMs = 100 }) {
-  const { attempts, pass } = slowWorld();
+  const { attempts, pass } = createManualClock();
   const looks: number[] = [];
   const look = async (from: number | null) => {
     const at = from ?? 0;
@@ -56,7 +56,7 @@ describe("a list of names, most of which are deleted", () => {
   it("fetches many names after an empty scan, but returns only the requested number of keys", async ({
     expect,
   }) => {
-    const { deadline } = slowWorld().attempts;
+    const { deadline } = createManualClock().attempts;
     const asked: NamesQuery[] = [];
     const look = async (names: NamesQuery) => {
       asked.push(names);

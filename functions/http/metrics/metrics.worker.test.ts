@@ -9,7 +9,7 @@ import {
 } from "../../../shared/protocols/metrics/totals.ts";
 import { endpoint } from "../endpoint.ts";
 import { json } from "../reply.ts";
-import { startShell } from "../test/app-fixture.ts";
+import { createTestService } from "../test/app-fixture.ts";
 
 const spec = { summary: "", scope: null, mutates: false, replies: {} } as const;
 
@@ -33,7 +33,7 @@ function shellFor(pattern: string) {
       return json({}, 200);
     }),
   ];
-  return startShell({ env, key: inject("apiKey"), routes });
+  return createTestService({ env, key: inject("apiKey"), routes });
 }
 
 async function metricsOf(pattern: string, call: ReturnType<typeof shellFor>["call"]) {
@@ -136,7 +136,7 @@ describe("/metrics", () => {
   it("reports that the hub is not bound", async ({ expect }) => {
     vi.spyOn(console, "error").mockImplementation(() => undefined);
     const { METRICS_HUB: _, ...unbound } = env;
-    const { call } = startShell({ env: unbound as Env, key: inject("apiKey") });
+    const { call } = createTestService({ env: unbound as Env, key: inject("apiKey") });
     const answer = await call("/metrics");
     expect([answer.code, answer.text.includes("METRICS_HUB is not bound")]).toEqual([
       "not_configured",

@@ -1,6 +1,6 @@
 import { env, exports } from "cloudflare:workers";
 import { describe, inject, it } from "vitest";
-import { startShell, withOwnHub } from "../test/app-fixture.ts";
+import { createTestService, withOwnHub } from "../test/app-fixture.ts";
 import { tryExamples } from "../test/examples.ts";
 
 /** Operations that would change the deployment or delete all tenants' data, and those that depend on them. */
@@ -42,9 +42,10 @@ describe("the examples of the OpenAPI document", () => {
       async fetch(url, init) {
         await prepare(url, init);
         if (!url.endsWith("/health/ready")) return exports.default.fetch(url, init);
-        const { text, status, headers } = await startShell({ env: withOwnHub(env), key: "" }).call(
-          url,
-        );
+        const { text, status, headers } = await createTestService({
+          env: withOwnHub(env),
+          key: "",
+        }).call(url);
         return new Response(text, { status, headers });
       },
       key: inject("apiKey"),

@@ -12,7 +12,7 @@ import { ProblemSchema } from "../openapi/responses.ts";
 /** Shortened, so that tests need not wait long until counts are delivered and stored. */
 const briefSleep: Sleep = (ms) => sleep(ms / 20);
 
-export interface Answer {
+export interface TestResponse {
   readonly status: number;
   readonly headers: Headers;
   readonly text: string;
@@ -21,14 +21,17 @@ export interface Answer {
   json(): unknown;
 }
 
-export interface Shell {
+export interface TestService {
   /** `path` may be a whole URL. Sends the API key, unless `headers` has its own Authorization, which may be empty. */
-  call(path: string, init?: RequestInit & { readonly headers?: HeadersInit }): Promise<Answer>;
+  call(
+    path: string,
+    init?: RequestInit & { readonly headers?: HeadersInit },
+  ): Promise<TestResponse>;
   /** What the handlers gave to `waitUntil`. */
   readonly works: Promise<unknown>[];
 }
 
-export interface ShellOptions {
+export interface TestServiceOptions {
   readonly env: Env;
   readonly key: string;
   readonly routes?: readonly Endpoint[];
@@ -37,7 +40,12 @@ export interface ShellOptions {
 }
 
 /** `routes` are mounted at `/t`. */
-export function startShell({ env, key, routes, bindings = {} }: ShellOptions): Shell {
+export function createTestService({
+  env,
+  key,
+  routes,
+  bindings = {},
+}: TestServiceOptions): TestService {
   const app = createApp(createDepsFor(briefSleep));
   if (routes !== undefined) app.route("/t", toHono(routes));
   const bound: Env = { ...env, ...bindings };
@@ -65,7 +73,7 @@ export function withOwnHub(env: Env, name: string = crypto.randomUUID()): Env {
   return { ...env, METRICS_HUB } as unknown as Env;
 }
 
-async function answerOf(response: Response): Promise<Answer> {
+async function answerOf(response: Response): Promise<TestResponse> {
   const text = await response.text();
   const json = () => JSON.parse(text) as unknown;
   return {

@@ -1,10 +1,10 @@
 import { env } from "cloudflare:workers";
 import { describe, inject, it } from "vitest";
-import { type ShellOptions, startShell } from "./app-fixture.ts";
+import { createTestService, type TestServiceOptions } from "./app-fixture.ts";
 import { failingRoutes } from "./failing-routes.ts";
 
-const shell = (options: Partial<ShellOptions> = {}) =>
-  startShell({ env, key: inject("apiKey"), routes: failingRoutes, ...options });
+const shell = (options: Partial<TestServiceOptions> = {}) =>
+  createTestService({ env, key: inject("apiKey"), routes: failingRoutes, ...options });
 
 async function sha256Of(key: string): Promise<string> {
   const digest = await crypto.subtle.digest("SHA-256", new TextEncoder().encode(key));
@@ -43,7 +43,7 @@ describe("every response", () => {
       REDIS_NODES: JSON.stringify([{ id: "n", role: "voter", ...database }]),
       REDIS_SHARDS: JSON.stringify([{ id: "s", primary: database, replicas: [] }]),
     };
-    const durability = async (options: Partial<ShellOptions>) =>
+    const durability = async (options: Partial<TestServiceOptions>) =>
       (await shell(options).call("/nowhere")).headers.get("Kv-Durability");
     expect(await durability({})).toBe("single-database");
     expect(await durability({ bindings: { REDIS_NODES: bindings.REDIS_NODES } })).toBe(

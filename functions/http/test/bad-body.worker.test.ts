@@ -1,10 +1,10 @@
 import { env } from "cloudflare:workers";
 import { describe, inject, it } from "vitest";
 import { JSON_DEPTH_MAX } from "../request/json-depth.ts";
-import { startShell } from "./app-fixture.ts";
+import { createTestService } from "./app-fixture.ts";
 import { BODY_BYTES_MAX, inputRoutes } from "./input-routes.ts";
 
-const { call } = startShell({ env, key: inject("apiKey"), routes: inputRoutes });
+const { call } = createTestService({ env, key: inject("apiKey"), routes: inputRoutes });
 
 const JSON_HEADERS = { "Content-Type": "application/json" };
 

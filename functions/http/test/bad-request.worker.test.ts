@@ -2,10 +2,10 @@ import { env } from "cloudflare:workers";
 import fc from "fast-check";
 import { describe, inject, it } from "vitest";
 import { DEADLINE_MS_MAX } from "../request/headers.ts";
-import { startShell } from "./app-fixture.ts";
+import { createTestService } from "./app-fixture.ts";
 import { inputRoutes } from "./input-routes.ts";
 
-const { call } = startShell({ env, key: inject("apiKey"), routes: inputRoutes });
+const { call } = createTestService({ env, key: inject("apiKey"), routes: inputRoutes });
 
 const JSON_HEADERS = { "Content-Type": "application/json" };
 

@@ -2,7 +2,7 @@ import * as z from "zod";
 import type { Endpoint, EndpointSpec } from "../endpoint.ts";
 import { problemCodes } from "../openapi/responses.ts";
 
-export type Declared = Pick<Endpoint, "method" | "path" | "spec">;
+export type DeclaredEndpoint = Pick<Endpoint, "method" | "path" | "spec">;
 
 interface Exchange {
   readonly method: string;
@@ -13,7 +13,7 @@ interface Exchange {
 }
 
 /** Throws if a response is not one that the endpoint declares. */
-export function checkDeclared(routes: readonly Declared[], exchange: Exchange): void {
+export function checkDeclared(routes: readonly DeclaredEndpoint[], exchange: Exchange): void {
   const { method, path, status, body } = exchange;
   const spec = specOf(routes, method, path.replace(/\?.*/, ""));
   const reply = spec.replies[status];
@@ -28,7 +28,7 @@ export function checkDeclared(routes: readonly Declared[], exchange: Exchange): 
   }
 }
 
-function specOf(routes: readonly Declared[], method: string, path: string): EndpointSpec {
+function specOf(routes: readonly DeclaredEndpoint[], method: string, path: string): EndpointSpec {
   for (const route of routes) {
     const pattern = new RegExp(`^${route.path.replace(/\{\w+\}/g, "[^/]+")}$`);
     if (route.method === method && pattern.test(path)) return route.spec;

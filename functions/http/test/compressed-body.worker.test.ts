@@ -3,10 +3,10 @@ import { describe, inject, it } from "vitest";
 import { concatBytes } from "../../../shared/kernel/encoding/concat-bytes.ts";
 import { registerRoutes } from "../key-value/test/register.ts";
 import { decodedRequest } from "../request/content-encoding.ts";
-import { startShell } from "./app-fixture.ts";
+import { createTestService } from "./app-fixture.ts";
 import { BODY_BYTES_MAX, inputRoutes } from "./input-routes.ts";
 
-const { call } = startShell({ env, key: inject("apiKey"), routes: inputRoutes });
+const { call } = createTestService({ env, key: inject("apiKey"), routes: inputRoutes });
 
 const post = (body: BodyInit, encoding: string) =>
   call("/t/bodies", {
@@ -40,7 +40,7 @@ describe("a compressed body", () => {
   });
 
   it("is stored decoded, and is the same operation as the body itself", async ({ expect }) => {
-    const store = startShell({ env, key: inject("apiKey"), routes: registerRoutes() });
+    const store = createTestService({ env, key: inject("apiKey"), routes: registerRoutes() });
     const put = (body: BodyInit, headers: HeadersInit) =>
       store.call("/t/keys/a", {
         method: "PUT",

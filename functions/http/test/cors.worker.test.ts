@@ -1,10 +1,10 @@
 import { env } from "cloudflare:workers";
 import { afterEach, beforeEach, describe, inject, it, vi } from "vitest";
-import { type ShellOptions, startShell } from "./app-fixture.ts";
+import { createTestService, type TestServiceOptions } from "./app-fixture.ts";
 import { failingRoutes } from "./failing-routes.ts";
 
-const shell = (options: Partial<ShellOptions> = {}) =>
-  startShell({ env, key: inject("apiKey"), routes: failingRoutes, ...options });
+const shell = (options: Partial<TestServiceOptions> = {}) =>
+  createTestService({ env, key: inject("apiKey"), routes: failingRoutes, ...options });
 
 beforeEach(() => {
   vi.spyOn(console, "error").mockImplementation(() => undefined);

@@ -1,11 +1,11 @@
 import { env } from "cloudflare:workers";
 import { afterEach, beforeEach, describe, inject, it, type MockInstance, vi } from "vitest";
 import { RETRY_TIME_MIN_MS } from "../../../shared/kernel/attempts.ts";
-import { type ShellOptions, startShell } from "./app-fixture.ts";
+import { createTestService, type TestServiceOptions } from "./app-fixture.ts";
 import { CANARY, failingRoutes } from "./failing-routes.ts";
 
-const shell = (options: Partial<ShellOptions> = {}) =>
-  startShell({ env, key: inject("apiKey"), routes: failingRoutes, ...options });
+const shell = (options: Partial<TestServiceOptions> = {}) =>
+  createTestService({ env, key: inject("apiKey"), routes: failingRoutes, ...options });
 
 let logged: MockInstance<typeof console.error>;
 

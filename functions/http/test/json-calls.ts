@@ -2,7 +2,7 @@
  * @module
  * Calls the routes of a pattern with JSON, and checks that each response is declared by its endpoint.
  */
-import { checkDeclared, type Declared } from "./check-declared.ts";
+import { checkDeclared, type DeclaredEndpoint } from "./check-declared.ts";
 
 export interface CallOptions {
   /** A string is sent as it is, and anything else as JSON. */
@@ -19,7 +19,7 @@ export interface CalledRoutes {
   readonly key: string;
   /** Id of the pattern. */
   readonly pattern: string;
-  readonly routes: readonly Declared[];
+  readonly routes: readonly DeclaredEndpoint[];
 }
 
 /** `path` is relative to the pattern. */

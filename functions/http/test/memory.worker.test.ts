@@ -5,7 +5,7 @@ import { ValueTooLarge } from "../../../shared/protocols/records/write-types.ts"
 import { endpoint } from "../endpoint.ts";
 import { json } from "../reply.ts";
 import { withReplyMemory } from "../request/reply-memory.ts";
-import { type Answer, startShell } from "./app-fixture.ts";
+import { createTestService, type TestResponse } from "./app-fixture.ts";
 
 const spec = { summary: "", replies: {} } as const;
 
@@ -64,12 +64,12 @@ const routes = [
   ),
 ];
 
-const { call, works } = startShell({ env, key: inject("apiKey"), routes });
+const { call, works } = createTestService({ env, key: inject("apiKey"), routes });
 
 /** The default bound is 4 MiB. */
 const LARGE = 4_000_000;
 
-function post(body: BodyInit): Promise<Answer> {
+function post(body: BodyInit): Promise<TestResponse> {
   const headers = { "Content-Type": "application/json" };
   return call("/t/texts", { method: "POST", headers, body });
 }
@@ -80,7 +80,7 @@ const bodyOf = (characters: number) => JSON.stringify({ text: "x".repeat(charact
 async function held(characters: number) {
   const bytes = new TextEncoder().encode(bodyOf(characters));
   let controller: ReadableStreamDefaultController<Uint8Array> | undefined;
-  let answer = Promise.resolve<Answer | null>(null);
+  let answer = Promise.resolve<TestResponse | null>(null);
   await new Promise<unknown>((isRead) => {
     const pull = (one: ReadableStreamDefaultController<Uint8Array>) => {
       if (controller !== undefined) return isRead(null);

@@ -1,8 +1,8 @@
 import { env } from "cloudflare:workers";
 import { describe, inject, it } from "vitest";
-import { startShell } from "./app-fixture.ts";
+import { createTestService } from "./app-fixture.ts";
 
-const { call } = startShell({ env, key: inject("apiKey") });
+const { call } = createTestService({ env, key: inject("apiKey") });
 
 const detailOf = async (path: string, method = "GET") => {
   const answer = await call(path, { method });

@@ -59,6 +59,9 @@ export function createCalls(fixture: Fixture) {
   };
 }
 
-export function caller(idempotencyKey: string, scope = "scores"): { caller: CallerOperation } {
+export function withIdempotencyKey(
+  idempotencyKey: string,
+  scope = "scores",
+): { caller: CallerOperation } {
   return { caller: { idempotencyKey, scope } };
 }

@@ -7,7 +7,7 @@ import { removeMember, setMetadata } from "../members.ts";
 import { rankAmong, readAround, readRange, readRank, readRanks, readTop } from "../read-ranking.ts";
 import { restoreScores } from "../restore-scores.ts";
 import { getPeriod, toDay, WINDOWS } from "../time-windows.ts";
-import { ALL_TIME, caller, createCalls, windowed } from "./calls.ts";
+import { ALL_TIME, createCalls, windowed, withIdempotencyKey } from "./calls.ts";
 import { createFixture, definitionOf, type Fixture } from "./fixture.ts";
 import { storedKeys } from "./stored-keys.ts";
 
@@ -39,7 +39,8 @@ describe("with a cached board, one round trip is enough for:", () => {
   };
   const all = {
     submit: (board: string) => calls().submit(board, [["ann", 3]]),
-    "submit with a key": (board: string) => calls().submit(board, [["ann", 3]], caller("k")),
+    "submit with a key": (board: string) =>
+      calls().submit(board, [["ann", 3]], withIdempotencyKey("k")),
     batch: (board: string) =>
       calls().submit(
         board,
@@ -86,7 +87,7 @@ describe("a submit with three windows", () => {
     for (const tie of TIES) {
       const board = await calls().newBoard({ windows: [...WINDOWS], tie, rankMode: "competition" });
       for (const score of submits) {
-        const options = { ...caller(`k${score}`), metadata: '{"x":1}' };
+        const options = { ...withIdempotencyKey(`k${score}`), metadata: '{"x":1}' };
         const spent = await commands(() => calls().submit(board, [["ann", score]], options));
         expect(spent, `${tie} ${score}`).toBeLessThanOrEqual(18);
       }
@@ -101,10 +102,10 @@ describe("a submit with three windows", () => {
 describe("the number of commands that Redis runs", () => {
   it("matches docs/costs.md", async ({ expect }) => {
     const all = {
-      submit: (board: string) => calls().submit(board, [["ann", 5]], caller("k")),
+      submit: (board: string) => calls().submit(board, [["ann", 5]], withIdempotencyKey("k")),
       "submit of the same score": (board: string) => calls().submit(board, [["ann", 1]]),
       "submit of a repeated request": (board: string) =>
-        calls().submit(board, [["bob", 2]], caller("first")),
+        calls().submit(board, [["bob", 2]], withIdempotencyKey("first")),
       "batch of two": (board: string) =>
         calls().submit(board, [
           ["ann", 5],
@@ -134,7 +135,7 @@ describe("the number of commands that Redis runs", () => {
       for (const tie of ["member", "earliest"] as const) {
         const board = await calls().newBoard({ tie });
         await calls().submit(board, [["ann", 1]]);
-        await calls().submit(board, [["bob", 2]], caller("first"));
+        await calls().submit(board, [["bob", 2]], withIdempotencyKey("first"));
         spent[name] = [...(spent[name] ?? []), await commands(() => call(board))];
       }
     }
@@ -191,7 +192,7 @@ describe("the store retains", () => {
       const definition = definitionOf({ windows: [...WINDOWS], tie });
       await createBoard(fixture.request({ deadlineMs }), board, definition);
       await calls().submit(board, [["ann", 1]], { metadata: "1", deadlineMs });
-      await calls().submit(board, [["ann", 2]], { ...caller("k"), deadlineMs });
+      await calls().submit(board, [["ann", 2]], { ...withIdempotencyKey("k"), deadlineMs });
       await removeMember(fixture.request({ deadlineMs }), board, "nobody");
       const ttls = await storedKeys(fixture);
       const expected = new Map<string, number>(

@@ -4,7 +4,7 @@
  */
 import { inject, it } from "vitest";
 import { ALL_TIME } from "../redis/keys.ts";
-import { caller, createCalls } from "./calls.ts";
+import { createCalls, withIdempotencyKey } from "./calls.ts";
 import { createFixture } from "./fixture.ts";
 
 it("ranks the first to reach a score higher, and counts a retry once", async ({ expect }) => {
@@ -20,7 +20,7 @@ it("ranks the first to reach a score higher, and counts a retry once", async ({ 
   expect(await standings(board)).toEqual(["bob 50", "ann 30"]);
 
   // 3. Ann ties with him, and stays second.
-  const addTwenty = () => submit(board, [["ann", 20]], caller("match-3"));
+  const addTwenty = () => submit(board, [["ann", 20]], withIdempotencyKey("match-3"));
   const results = [{ score: 50, rank: 2 }];
   expect(await addTwenty()).toMatchObject({ results, isReplay: false });
 

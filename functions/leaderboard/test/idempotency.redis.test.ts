@@ -2,7 +2,7 @@ import { describe, inject, it } from "vitest";
 import { createTap } from "../../../local/testing/redis-interceptor.ts";
 import { createBoard, deleteBoard, resetBoard } from "../board-lifecycle.ts";
 import { WINDOWS } from "../time-windows.ts";
-import { caller, createCalls, windowed } from "./calls.ts";
+import { createCalls, windowed, withIdempotencyKey } from "./calls.ts";
 import { createFixture, definitionOf } from "./fixture.ts";
 
 const tap = createTap(() => createFixture(inject("redis")).request().redis);
@@ -12,21 +12,28 @@ const { newBoard, submit, standings } = createCalls(fixture);
 describe("an idempotency key", () => {
   it("returns the first result again, and nothing counts twice", async ({ expect }) => {
     const board = await newBoard({ mode: "increment" });
-    const first = await submit(board, [["ann", 5]], caller("k"));
+    const first = await submit(board, [["ann", 5]], withIdempotencyKey("k"));
     await submit(board, [["bob", 9]]);
-    expect(await submit(board, [["ann", 5]], caller("k"))).toEqual({ ...first, isReplay: true });
+    expect(await submit(board, [["ann", 5]], withIdempotencyKey("k"))).toEqual({
+      ...first,
+      isReplay: true,
+    });
     expect(await standings(board)).toEqual(["bob 9", "ann 5"]);
   });
 
   it("is rejected with a different body, and is scoped to one path", async ({ expect }) => {
     const board = await newBoard({ mode: "increment" });
-    await submit(board, [["ann", 5]], caller("k"));
+    await submit(board, [["ann", 5]], withIdempotencyKey("k"));
     for (const other of [[["ann", 6]], [["bob", 5]]] as const) {
-      expect(await submit(board, other, caller("k"))).toEqual({ kind: "idempotency_mismatch" });
+      expect(await submit(board, other, withIdempotencyKey("k"))).toEqual({
+        kind: "idempotency_mismatch",
+      });
     }
-    const withMetadata = { ...caller("k"), metadata: "1" };
+    const withMetadata = { ...withIdempotencyKey("k"), metadata: "1" };
     expect((await submit(board, [["ann", 5]], withMetadata)).kind).toBe("idempotency_mismatch");
-    expect((await submit(board, [["ann", 5]], caller("k", "scores/batch"))).kind).toBe("done");
+    expect((await submit(board, [["ann", 5]], withIdempotencyKey("k", "scores/batch"))).kind).toBe(
+      "done",
+    );
     expect(await standings(board)).toEqual(["ann 10"]);
   });
 
@@ -34,7 +41,7 @@ describe("an idempotency key", () => {
     expect,
   }) => {
     const board = await newBoard();
-    await submit(board, [["ann", 5]], caller("k"));
+    await submit(board, [["ann", 5]], withIdempotencyKey("k"));
     expect(await tap.again()).toEqual(["result", "done desc 1 n -5 1 1", 0]);
   });
 });
@@ -57,17 +64,20 @@ describe("an idempotency key of a board that has since been cleared", () => {
     it(`is forgotten ${way}: the submit counts exactly once more`, async ({ expect }) => {
       const board = await newBoard(everyWindow);
       await submit(board, [["bob", 9]]);
-      await submit(board, [["ann", 5]], caller("k"));
+      await submit(board, [["ann", 5]], withIdempotencyKey("k"));
       await empty(board);
       const answer = {
         kind: "done",
         results: [{ applied: true, previous: null, score: 5, rank: 1, total: 1 }],
       };
-      expect(await submit(board, [["ann", 5]], caller("k"))).toEqual({
+      expect(await submit(board, [["ann", 5]], withIdempotencyKey("k"))).toEqual({
         ...answer,
         isReplay: false,
       });
-      expect(await submit(board, [["ann", 5]], caller("k"))).toEqual({ ...answer, isReplay: true });
+      expect(await submit(board, [["ann", 5]], withIdempotencyKey("k"))).toEqual({
+        ...answer,
+        isReplay: true,
+      });
       for (const window of [undefined, ...WINDOWS]) {
         expect(await standings(board, windowed(window))).toEqual(["ann 5"]);
       }
@@ -76,19 +86,21 @@ describe("an idempotency key of a board that has since been cleared", () => {
 
   it("may be reused with different scores", async ({ expect }) => {
     const board = await newBoard();
-    await submit(board, [["ann", 5]], caller("k"));
+    await submit(board, [["ann", 5]], withIdempotencyKey("k"));
     await resetBoard(fixture.request(), board);
-    expect((await submit(board, [["bob", 7]], caller("k"))).kind).toBe("done");
-    expect((await submit(board, [["ann", 5]], caller("k"))).kind).toBe("idempotency_mismatch");
+    expect((await submit(board, [["bob", 7]], withIdempotencyKey("k"))).kind).toBe("done");
+    expect((await submit(board, [["ann", 5]], withIdempotencyKey("k"))).kind).toBe(
+      "idempotency_mismatch",
+    );
     expect(await standings(board)).toEqual(["bob 7"]);
   });
 
   it("still protects the original request, whose late copy changes nothing", async ({ expect }) => {
     const board = await newBoard({ mode: "increment" });
-    await submit(board, [["ann", 5]], caller("k"));
+    await submit(board, [["ann", 5]], withIdempotencyKey("k"));
     await resetBoard(fixture.request(), board);
     expect(await tap.again(1)).toEqual(["result", "done desc 1 n -5 1 1", 0]);
-    await submit(board, [["ann", 5]], caller("k"));
+    await submit(board, [["ann", 5]], withIdempotencyKey("k"));
     expect(await tap.again(2)).toEqual(["result", "done desc 1 n -5 1 1", 1]);
     expect(await standings(board)).toEqual(["ann 5"]);
   });
@@ -117,9 +129,11 @@ describe("a result stored by version 543c6cd", () => {
     const text = `yUTO1FmfmCuGRnZsylNu-7 ${Date.now() - DAY_MS} 1 desc increment member - ordinal`;
     await fixture.request().redis.command(["SET", fixture.keys(board).board, text]);
     await storeAnswer(board, HOUR_MS);
-    const send = () => submit(board, [["ann", 5]], caller("k"));
+    const send = () => submit(board, [["ann", 5]], withIdempotencyKey("k"));
     expect(await send()).toMatchObject({ isReplay: true, results: [stored] });
-    expect((await submit(board, [["ann", 6]], caller("k"))).kind).toBe("idempotency_mismatch");
+    expect((await submit(board, [["ann", 6]], withIdempotencyKey("k"))).kind).toBe(
+      "idempotency_mismatch",
+    );
     await resetBoard(fixture.request(), board);
     expect(await send()).toMatchObject({ isReplay: false, results: [fresh] });
   });
@@ -128,7 +142,7 @@ describe("a result stored by version 543c6cd", () => {
     const board = await newBoard({ mode: "increment" });
     await resetBoard(fixture.request(), board);
     await storeAnswer(board, 0);
-    const replay = await submit(board, [["ann", 5]], caller("k"));
+    const replay = await submit(board, [["ann", 5]], withIdempotencyKey("k"));
     expect(replay).toMatchObject({ isReplay: true, results: [stored] });
   });
 
@@ -136,7 +150,7 @@ describe("a result stored by version 543c6cd", () => {
     expect,
   }) => {
     const board = await newBoard();
-    await submit(board, [["ann", 5]], caller("k"));
+    await submit(board, [["ann", 5]], withIdempotencyKey("k"));
     const key = fixture.keys(board).operation("caller-scores-k");
     const text = String(await fixture.request().redis.command(["GET", key]));
     const [, mark, , answer] = /^(\S+) (\S+) (.*)$/.exec(text) ?? [];

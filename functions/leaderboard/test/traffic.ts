@@ -7,14 +7,14 @@ import type { RedisPort } from "../../../shared/redis/port.ts";
 import { SCORE_MAX } from "../score-encoding.ts";
 import type { Submission } from "../submission.ts";
 
-export interface LatenessOptions {
+export interface DelayedNetworkOptions {
   readonly random: Random;
   /** Probability that a script is delivered again, up to `lateMax` calls later. */
   readonly repeated: number;
   readonly lateMax: number;
 }
 
-export interface Lateness {
+export interface DelayedNetwork {
   wrap(port: RedisPort): RedisPort;
   /** Delivers all copies that have not arrived yet. */
   settle(): Promise<void>;
@@ -22,7 +22,11 @@ export interface Lateness {
 }
 
 /** Late copies arrive just before a later call rather than on a timer, so a run with one caller is reproducible. */
-export function createDelayedNetwork({ random, repeated, lateMax }: LatenessOptions): Lateness {
+export function createDelayedNetwork({
+  random,
+  repeated,
+  lateMax,
+}: DelayedNetworkOptions): DelayedNetwork {
   let copies: { readonly due: number; readonly send: () => Promise<unknown> }[] = [];
   let [calls, repeats] = [0, 0];
 

@@ -1,7 +1,7 @@
 import { expect } from "vitest";
 import { describeWrites } from "../../../local/testing/write-contract.ts";
 import { readRanks } from "../read-ranking.ts";
-import { ALL_TIME, caller, createCalls } from "./calls.ts";
+import { ALL_TIME, createCalls, withIdempotencyKey } from "./calls.ts";
 import { createFixture } from "./fixture.ts";
 
 for (const hasKey of [false, true]) {
@@ -20,7 +20,7 @@ for (const hasKey of [false, true]) {
         await submit(board, [[member, previous]]);
         return {
           async send(deadlineMs: number) {
-            const options = { deadlineMs, ...(hasKey ? caller(member) : {}) };
+            const options = { deadlineMs, ...(hasKey ? withIdempotencyKey(member) : {}) };
             expect(await submit(board, [[member, 1]], options)).toMatchObject({
               results: [{ previous, score: previous + 1, rank: 1, total }],
               isReplay: false,

@@ -17,7 +17,7 @@ import type { Fixture } from "./fixture.ts";
 export const GROUP = "group";
 
 /** Longer than the visibility timeout of a test's group. */
-export const LAPSE_MS = 2_000;
+export const PAST_VISIBILITY_MS = 2_000;
 
 export interface PollOptions {
   readonly consumer?: string;
@@ -29,7 +29,7 @@ export interface PollOptions {
 }
 
 /** A payload, optionally with a key: `"a"` or `["key", "a"]`. */
-export type Short = string | readonly [key: string, payload: string];
+export type MessageShorthand = string | readonly [key: string, payload: string];
 
 export function createCalls(fixture: Fixture) {
   const poll = (topic: string, options: PollOptions = {}): Promise<ConsumeResult> => {
@@ -62,7 +62,7 @@ export function createCalls(fixture: Fixture) {
 
     produce(
       topic: string,
-      messages: readonly Short[],
+      messages: readonly MessageShorthand[],
       { key = null, deadlineMs = 5_000 }: { key?: string | null; deadlineMs?: number } = {},
     ): Promise<ProduceResult> {
       return produce(fixture.request({ deadlineMs }), topic, messages.map(messageOf), key);
@@ -90,13 +90,13 @@ export function createCalls(fixture: Fixture) {
 
 export type Calls = ReturnType<typeof createCalls>;
 
-function messageOf(short: Short): NewMessage {
+function messageOf(short: MessageShorthand): NewMessage {
   const [key, text] = typeof short === "string" ? [null, short] : short;
   return { key, payload: JSON.stringify(text) };
 }
 
 /** Formats each message as `payload deliveries`. */
-export function told(messages: readonly Delivery[]): string[] {
+export function formatDeliveries(messages: readonly Delivery[]): string[] {
   return messages.map(({ payload, deliveries }) => `${JSON.parse(payload)} ${deliveries}`);
 }
 

@@ -5,7 +5,7 @@ import { FAULTS, withFault } from "../../../local/testing/write-contract.ts";
 import { deleteGroup } from "../delete.ts";
 import type { GroupDefinition } from "../group-config.ts";
 import { putGroup, readGroup } from "../groups.ts";
-import { ACK, createCalls, GROUP, told } from "./calls.ts";
+import { ACK, createCalls, formatDeliveries, GROUP } from "./calls.ts";
 import { createFixture, type Fixture } from "./fixture.ts";
 
 const port = useDirectRedis(inject("redis"));
@@ -117,6 +117,6 @@ describe("a group of an earlier version", () => {
     expect(await put({}, 1)).toMatchObject({ kind: "unchanged" });
     expect(await read()).toEqual({ ...before, definitionRevision: 1 });
     expect(await calls.settle(topic, held, ACK)).toEqual(["ok"]);
-    expect(told(await calls.take(topic))).toEqual(["b 1"]);
+    expect(formatDeliveries(await calls.take(topic))).toEqual(["b 1"]);
   });
 });

@@ -1,7 +1,7 @@
 import { env } from "cloudflare:workers";
 import { afterEach, beforeEach, describe, it, vi } from "vitest";
 import { patterns } from "../../library/patterns.ts";
-import { call, consumed } from "./consumers/fixture.ts";
+import { call, createConsumedTopic } from "./consumers/fixture.ts";
 
 const DAY_MS = 86_400_000;
 const kv = patterns(env, { tenant: "test" });
@@ -28,7 +28,7 @@ describe("the definition of a topic", () => {
   });
 
   it("is stored before its consumer creates the topic", async ({ expect }) => {
-    const { name: consumedName } = consumed({});
+    const { name: consumedName } = createConsumedTopic({});
     await kv.topic(consumedName, { partitions: 8 }).send(1);
     expect(await stored(consumedName)).toMatchObject({ partitions: 8 });
   });

@@ -6,13 +6,13 @@ import {
   type Calls,
   createCalls,
   extend,
+  formatDeliveries,
   GROUP,
-  LAPSE_MS,
   nack,
+  PAST_VISIBILITY_MS,
   payloadsOf,
-  told,
 } from "./calls.ts";
-import { createFixture, type Fixture, NEVER } from "./fixture.ts";
+import { createFixture, type Fixture, TIMERS_THAT_NEVER_FIRE } from "./fixture.ts";
 
 let fixture: Fixture;
 let calls: Calls;
@@ -22,7 +22,7 @@ let aheadMs = 0;
 beforeEach(() => {
   aheadMs = 0;
   fixture = createFixture(inject("redis"), {
-    after: NEVER,
+    after: TIMERS_THAT_NEVER_FIRE,
     clock: () => Date.now() + aheadMs,
     wrap: (port) => withStoreClock(port, () => aheadMs),
   });
@@ -57,7 +57,7 @@ describe("a message", () => {
     const topic = await topicOf(["a"]);
     const messages = await calls.take(topic);
     expect(await calls.settle(topic, messages, ACK)).toEqual(["ok"]);
-    aheadMs += LAPSE_MS;
+    aheadMs += PAST_VISIBILITY_MS;
     expect(await calls.take(topic)).toEqual([]);
     expect(await calls.settle(topic, messages, nack())).toEqual(["gone"]);
   });
@@ -67,9 +67,9 @@ describe("a message", () => {
   }) => {
     const topic = await topicOf(["a"]);
     const first = await calls.take(topic);
-    aheadMs += LAPSE_MS;
+    aheadMs += PAST_VISIBILITY_MS;
     const second = await calls.take(topic, { consumer: "bob" });
-    expect(told(second)).toEqual(["a 2"]);
+    expect(formatDeliveries(second)).toEqual(["a 2"]);
     for (const settlement of [ACK, nack(), extend(5_000)]) {
       expect(await calls.settle(topic, first, settlement)).toEqual(["stale"]);
     }
@@ -81,7 +81,7 @@ describe("a message", () => {
   }) => {
     const topic = await topicOf(["a"]);
     const messages = await calls.take(topic);
-    aheadMs += LAPSE_MS;
+    aheadMs += PAST_VISIBILITY_MS;
     expect(await calls.settle(topic, messages, ACK)).toEqual(["ok"]);
   });
 
@@ -91,18 +91,18 @@ describe("a message", () => {
     expect(await calls.settle(topic, first, nack())).toEqual(["ok"]);
     expect(await calls.settle(topic, first, ACK)).toEqual(["stale"]);
     const second = await calls.take(topic);
-    expect(told(second)).toEqual(["a 2"]);
+    expect(formatDeliveries(second)).toEqual(["a 2"]);
     expect(await calls.settle(topic, second, nack(300))).toEqual(["ok"]);
     expect(await calls.take(topic)).toEqual([]);
     aheadMs += 1_000;
-    expect(told(await calls.take(topic))).toEqual(["a 3"]);
+    expect(formatDeliveries(await calls.take(topic))).toEqual(["a 3"]);
   });
 
   it("stays with its consumer after an extend, with the same receipt", async ({ expect }) => {
     const topic = await topicOf(["a"]);
     const messages = await calls.take(topic);
     expect(await calls.settle(topic, messages, extend(3_000))).toEqual(["ok"]);
-    aheadMs += LAPSE_MS;
+    aheadMs += PAST_VISIBILITY_MS;
     expect(await calls.take(topic, { consumer: "bob" })).toEqual([]);
     expect(await calls.settle(topic, messages, ACK)).toEqual(["ok"]);
   });
@@ -114,8 +114,8 @@ describe("a message", () => {
     const messages = await calls.take(topic);
     expect(await calls.take(topic, { consumer: "bob" })).toEqual([]);
     expect(await calls.settle(topic, messages, extend(1_000))).toEqual(["ok"]);
-    aheadMs += LAPSE_MS;
-    expect(told(await calls.take(topic, { consumer: "bob" }))).toEqual(["a 2"]);
+    aheadMs += PAST_VISIBILITY_MS;
+    expect(formatDeliveries(await calls.take(topic, { consumer: "bob" }))).toEqual(["a 2"]);
   });
 
   it("goes to every group", async ({ expect }) => {
@@ -124,14 +124,14 @@ describe("a message", () => {
     await calls.produce(topic, ["a"]);
     const messages = await calls.take(topic);
     await calls.settle(topic, messages, ACK);
-    expect(told(await calls.take(topic, { group: "other" }))).toEqual(["a 1"]);
+    expect(formatDeliveries(await calls.take(topic, { group: "other" }))).toEqual(["a 1"]);
   });
 
   it("becomes a dead letter when it has no deliveries left", async ({ expect }) => {
     const topic = await topicOf(["a", "b"], { maxDeliveries: 2 });
     for (const round of [1, 2]) {
       const messages = await calls.take(topic);
-      expect(told(messages)).toEqual([`a ${round}`, `b ${round}`]);
+      expect(formatDeliveries(messages)).toEqual([`a ${round}`, `b ${round}`]);
       await calls.settle(topic, messages.slice(0, 1), nack());
       await calls.settle(topic, messages.slice(1), round === 1 ? nack() : ACK);
     }
@@ -187,21 +187,21 @@ describe("an ordered group", () => {
     expect(await calls.settle(topic, first.slice(0, 1), ACK)).toEqual(["ok"]);
     expect(await calls.take(topic)).toEqual([]);
     aheadMs += 1_000;
-    expect(told(await calls.take(topic))).toEqual(["b 2", "c 2"]);
+    expect(formatDeliveries(await calls.take(topic))).toEqual(["b 2", "c 2"]);
   });
 
   it("retries a poison message alone before it becomes a dead letter", async ({ expect }) => {
     const topic = await topicOf(["a", "b", "c"], { ordered: true, maxDeliveries: 2 });
     const first = await calls.take(topic);
-    expect(told(first)).toEqual(["a 1", "b 1", "c 1"]);
+    expect(formatDeliveries(first)).toEqual(["a 1", "b 1", "c 1"]);
     await calls.settle(topic, first.slice(0, 1), nack());
     const last = await calls.take(topic);
-    expect(told(last)).toEqual(["a 2"]);
+    expect(formatDeliveries(last)).toEqual(["a 2"]);
     await calls.settle(topic, last, nack());
     const next = await calls.take(topic);
-    expect(told(next)).toEqual(["b 2"]);
+    expect(formatDeliveries(next)).toEqual(["b 2"]);
     await calls.settle(topic, next, ACK);
-    expect(told(await calls.take(topic))).toEqual(["c 2"]);
+    expect(formatDeliveries(await calls.take(topic))).toEqual(["c 2"]);
   });
 });
 
@@ -215,9 +215,9 @@ describe("the changed settings of a group", () => {
     const other = createCalls(fixture.another());
     const [held] = await other.take(topic, { max: 1 });
     expect([await change(topic, {}), await change(topic, {})]).toEqual(["changed", "unchanged"]);
-    expect(told(await other.take(topic))).toEqual(["b 1"]);
-    aheadMs += LAPSE_MS;
-    expect(told(await other.take(topic))).toEqual(["b 2"]);
+    expect(formatDeliveries(await other.take(topic))).toEqual(["b 1"]);
+    aheadMs += PAST_VISIBILITY_MS;
+    expect(formatDeliveries(await other.take(topic))).toEqual(["b 2"]);
     expect(await other.settle(topic, held === undefined ? [] : [held], ACK)).toEqual(["ok"]);
   });
 
@@ -225,8 +225,8 @@ describe("the changed settings of a group", () => {
     const topic = await topicOf(["a"], { maxDeliveries: 1 });
     await calls.take(topic);
     await change(topic, { maxDeliveries: 2 });
-    aheadMs += LAPSE_MS;
-    expect(told(await calls.take(topic))).toEqual(["a 2"]);
+    aheadMs += PAST_VISIBILITY_MS;
+    expect(formatDeliveries(await calls.take(topic))).toEqual(["a 2"]);
   });
 
   it("give a waiting poll the messages that ordering had held back", async ({ expect }) => {
@@ -235,14 +235,14 @@ describe("the changed settings of a group", () => {
     const waiting = calls.take(topic, { consumer: "bob", waitMs: 5_000 });
     await new Promise((resolve) => setTimeout(resolve, 300));
     expect(await change(topic, { visibilityMs: 60_000 })).toBe("changed");
-    expect(told(await waiting)).toEqual(["b 1"]);
+    expect(formatDeliveries(await waiting)).toEqual(["b 1"]);
   });
 
   it("never include its start position", async ({ expect }) => {
     const topic = await topicOf(["a"], { visibilityMs: 60_000 });
     expect(await change(topic, { from: "latest" })).toBe("differs");
     await calls.take(topic);
-    aheadMs += LAPSE_MS;
+    aheadMs += PAST_VISIBILITY_MS;
     expect(await calls.take(topic)).toEqual([]);
   });
 });

@@ -3,7 +3,7 @@ import type { Settlement } from "../acknowledge.ts";
 import { readLetters, redriveAll } from "../dead-letters.ts";
 import { messageId } from "../message-id.ts";
 import { readStats } from "../stats.ts";
-import { ACK, type Calls, createCalls, GROUP, nack, told } from "./calls.ts";
+import { ACK, type Calls, createCalls, formatDeliveries, GROUP, nack } from "./calls.ts";
 import { createFixture, type Fixture } from "./fixture.ts";
 
 const HOUR_MS = 3_600_000;
@@ -102,10 +102,10 @@ describe("a failed message", () => {
     await calls.settle(topic, taken.slice(0, 1), failed("no such user", HOUR_MS, true));
     expect(await letters()).toMatchObject([{ payload: '"a"', deliveries: 1, isPermanent: true }]);
     const behind = await calls.take(topic);
-    expect(told(behind)).toEqual(["b 2"]);
+    expect(formatDeliveries(behind)).toEqual(["b 2"]);
     await calls.settle(topic, behind, ACK);
     await redriveAll(fixture.request(), { topic, group: GROUP });
-    expect(told(await calls.take(topic))).toEqual(["a 1"]);
+    expect(formatDeliveries(await calls.take(topic))).toEqual(["a 1"]);
   });
 });
 

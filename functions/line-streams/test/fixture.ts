@@ -43,7 +43,7 @@ export interface FixtureOptions extends IsolateOptions {
 }
 
 /** Timers for waiting polls that never fire: such a poll ends by a wake-up, or not at all. */
-export const NEVER: After = () => ({ cancel: () => {} });
+export const TIMERS_THAT_NEVER_FIRE: After = () => ({ cancel: () => {} });
 
 export function createFixture(database: IsolateDatabase, options: FixtureOptions = {}): Fixture {
   const { rooms = createRooms(options), random = Math.random, registersLate = false } = options;

@@ -9,7 +9,7 @@ import { createCalls } from "./calls.ts";
 import { createFixture } from "./fixture.ts";
 import { type HistoryEvent, violations } from "./history.ts";
 import { type PlantedBug, withBug } from "./injected-bugs.ts";
-import { runWorkload, seenOf, type WorkloadOptions } from "./workload.ts";
+import { runWorkload, toSeenMessage, type WorkloadOptions } from "./workload.ts";
 
 const redis = useDirectRedis();
 
@@ -178,7 +178,7 @@ async function producedBetween({ registersLate }: { readonly registersLate: bool
   const startMs = performance.now();
   const messages = await calls.take(topic, { waitMs: 3_000 });
   const span = { startMs, endMs: performance.now() };
-  const seen = messages.map(seenOf);
+  const seen = messages.map(toSeenMessage);
   events.push({ kind: "delivered", consumer: "ann", hasWaited: true, messages: seen, ...span });
   const end = { stored: ["m1"], letters: [], isQuiet: false };
   return { events, isOrdered: false, maxDeliveries: 3, ...end };

@@ -37,7 +37,7 @@ export function withScripts(port: RedisPort, change: (source: string) => string)
 }
 
 /** A store that rejects a command when `isRefused` holds, which is a Lua condition on its `name` and `key`. */
-export function withRefusals(port: RedisPort, isRefused: string): RedisPort {
+export function withRejectedCommands(port: RedisPort, isRefused: string): RedisPort {
   const front = `local store = redis local redis = setmetatable({}, { __index = store })
     local function refuse(name, key) if ${isRefused} then return { err = 'ERR DB capacity quota exceeded' } end end
     redis.call = function(...) if refuse(...) then error(refuse(...)) end return store.call(...) end

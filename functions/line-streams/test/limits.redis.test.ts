@@ -13,7 +13,7 @@ import { reassign, removeConsumer } from "../reassignments.ts";
 import { readStats } from "../stats.ts";
 import { TOPICS_MAX } from "../topic-config.ts";
 import { putTopic } from "../topics.ts";
-import { ACK, type Calls, createCalls, LAPSE_MS, told } from "./calls.ts";
+import { ACK, type Calls, createCalls, formatDeliveries, PAST_VISIBILITY_MS } from "./calls.ts";
 import { createFixture, type Fixture } from "./fixture.ts";
 
 let fixture: Fixture;
@@ -130,7 +130,7 @@ describe("the limit", () => {
     await redis.command(["HINCRBY", group, "c ann", PENDING_MAX - 200]);
     await produceMany(topic, 100);
     expect(await calls.poll(topic)).toEqual({ kind: "too_many_pending" });
-    aheadMs += LAPSE_MS;
+    aheadMs += PAST_VISIBILITY_MS;
     const again: Delivery[] = [];
     while (again.length < 200) again.push(...(await calls.take(topic)));
     expect(again.every(({ deliveries }) => deliveries === 2)).toBe(true);
@@ -150,9 +150,13 @@ describe("the limit", () => {
     await calls.take(topic);
     const { group } = fixture.keys(topic).group("group");
     await fixture.request().redis.command(["HSET", group, "c ann", PENDING_MAX]);
-    aheadMs += LAPSE_MS;
-    expect(told(await calls.take(topic, { max: 2 }))).toEqual(["d 2"]);
-    expect(told(await calls.take(topic, { consumer: "bob" }))).toEqual(["a 2", "b 2", "c 2"]);
+    aheadMs += PAST_VISIBILITY_MS;
+    expect(formatDeliveries(await calls.take(topic, { max: 2 }))).toEqual(["d 2"]);
+    expect(formatDeliveries(await calls.take(topic, { consumer: "bob" }))).toEqual([
+      "a 2",
+      "b 2",
+      "c 2",
+    ]);
   });
 
   it("on consumers also counts consumers that were only reassigned messages", async ({
@@ -189,8 +193,8 @@ describe("the limit", () => {
     await redis.command(["EVAL", fill, 1, keys.letters, DEAD_LETTERS_MAX - 1], {
       timeoutMs: 10_000,
     });
-    expect(told(await calls.take(topic))).toEqual(["a 1", "b 1"]);
-    aheadMs += LAPSE_MS;
+    expect(formatDeliveries(await calls.take(topic))).toEqual(["a 1", "b 1"]);
+    aheadMs += PAST_VISIBILITY_MS;
     expect(await calls.take(topic)).toEqual([]);
     expect(await redis.command(["HLEN", keys.letters])).toBe(DEAD_LETTERS_MAX);
     expect(await redis.command(["ZCARD", keys.due(0)])).toBe(1);
@@ -269,7 +273,7 @@ describe("a consumer's pending entries in one partition", () => {
     await redis.command(["HSET", keys.group, "c ann", 0]);
     const last = await calls.take(topic);
     await calls.settle(topic, last.slice(0, 1), { kind: "nack", delayMs: 0 });
-    expect(told(await calls.take(topic))).toEqual(["x 2"]);
+    expect(formatDeliveries(await calls.take(topic))).toEqual(["x 2"]);
     expect(await calls.poll(topic)).toEqual({ kind: "too_many_pending" });
     expect(await redis.command(["ZCARD", keys.due(0)])).toBe(1_000);
   });

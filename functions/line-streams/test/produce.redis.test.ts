@@ -8,7 +8,7 @@ import { list } from "../../../shared/redis/reply.ts";
 import type { StreamsContext } from "../context.ts";
 import { produce } from "../produce.ts";
 import { putTopic } from "../topics.ts";
-import { ACK, type Calls, createCalls, LAPSE_MS, payloadsOf } from "./calls.ts";
+import { ACK, type Calls, createCalls, PAST_VISIBILITY_MS, payloadsOf } from "./calls.ts";
 import { createFixture, type Fixture } from "./fixture.ts";
 
 // One test reads the statistics of the whole database.
@@ -157,7 +157,7 @@ describe("a topic with maxLength", () => {
     );
     expect(await calls.produce(topic, ["x"])).toMatchObject({ kind: "appended" });
     expect(await calls.produce(topic, ["y"])).toEqual({ kind: "backlog_full" });
-    aheadMs += LAPSE_MS;
+    aheadMs += PAST_VISIBILITY_MS;
     expect(payloadsOf(await calls.take(topic, { group: "slow" }))).toEqual(["1", "3", "x"]);
   });
 
@@ -169,7 +169,7 @@ describe("a topic with maxLength", () => {
     await calls.settle(topic, messages.slice(0, 1), ACK);
     expect(await calls.produce(topic, ["x", "y"])).toEqual({ kind: "backlog_full" });
     expect(await lengthOf(topic)).toBe(3);
-    aheadMs += LAPSE_MS;
+    aheadMs += PAST_VISIBILITY_MS;
     expect(payloadsOf(await calls.take(topic))).toEqual(["1", "2", "3"]);
   });
 

@@ -7,7 +7,15 @@ import { streamEvents } from "../http/subscribe.ts";
 import { decodeCursor } from "../identifiers/cursor.ts";
 import { encodeReceipt } from "../identifiers/receipt.ts";
 import { readPending } from "../pending.ts";
-import { ACK, type Calls, createCalls, GROUP, LAPSE_MS, payloadsOf, told } from "./calls.ts";
+import {
+  ACK,
+  type Calls,
+  createCalls,
+  formatDeliveries,
+  GROUP,
+  PAST_VISIBILITY_MS,
+  payloadsOf,
+} from "./calls.ts";
 import { createFixture, type Fixture } from "./fixture.ts";
 
 let fixture: Fixture;
@@ -70,7 +78,7 @@ describe("a group that is recreated under the name of a deleted one", () => {
     await calls.newGroup(topic, { maxDeliveries: 1 });
     await calls.produce(topic, payloads);
     await calls.take(topic);
-    aheadMs += LAPSE_MS;
+    aheadMs += PAST_VISIBILITY_MS;
     await calls.take(topic);
     return topic;
   }
@@ -80,7 +88,7 @@ describe("a group that is recreated under the name of a deleted one", () => {
     await redriveAll(fixture.request(), { ...OF, topic });
     await deleteGroup(fixture.request(), topic, GROUP);
     await calls.newGroup(topic);
-    expect(told(await calls.take(topic))).toEqual(["a 1", "b 1"]);
+    expect(formatDeliveries(await calls.take(topic))).toEqual(["a 1", "b 1"]);
   });
 
   it("accepts no receipt of the old one, even if it was acknowledged there", async ({ expect }) => {
@@ -96,7 +104,7 @@ describe("a group that is recreated under the name of a deleted one", () => {
       await calls.newGroup(topic);
       expect(new Set(await calls.settle(topic, some, ACK))).toEqual(new Set(["gone"]));
     }
-    expect(told(await calls.take(topic))).toEqual(["a 1", "b 1"]);
+    expect(formatDeliveries(await calls.take(topic))).toEqual(["a 1", "b 1"]);
   });
 
   it("still has the results that the first version stored", async ({ expect }) => {
@@ -120,7 +128,7 @@ describe("a group that is recreated under the name of a deleted one", () => {
     const { redis } = fixture.request();
     const entry = ["p", '"a"', "k", "", "g", GROUP];
     await redis.command(["XADD", fixture.keys(topic).stream(0), "*", ...entry]);
-    expect(told(await calls.take(topic))).toEqual(["a 1"]);
+    expect(formatDeliveries(await calls.take(topic))).toEqual(["a 1"]);
   });
 
   it("rejects the cursors of the old one, and accepts those of the first version", async ({
@@ -167,7 +175,7 @@ describe("a group that is recreated under the name of a deleted one", () => {
     await calls.newGroup(topic);
     await calls.produce(topic, ["a"]);
     expect((await next).done).toBe(true);
-    expect(told(await calls.take(topic, { consumer: "bob" }))).toEqual(["a 1"]);
+    expect(formatDeliveries(await calls.take(topic, { consumer: "bob" }))).toEqual(["a 1"]);
   });
 
   async function groupOf(topic: string) {

@@ -116,7 +116,7 @@ async function consumeAll(run: Run, name: string): Promise<boolean> {
     const polled = await answerOf(calls.poll(topic, { consumer, max: POLL, waitMs }));
     const messages = polled?.kind === "messages" ? polled.messages : [];
     if (polled !== null) {
-      const seen = messages.map(seenOf);
+      const seen = messages.map(toSeenMessage);
       const hasWaited = waitMs > 0;
       events.push({
         kind: "delivered",
@@ -170,7 +170,7 @@ function settledOf(
   return { kind: "settled", what, payload, receipt: encodeReceipt(message), status, ...span };
 }
 
-export function seenOf(message: Delivery) {
+export function toSeenMessage(message: Delivery) {
   return {
     id: messageId(message),
     payload: String(JSON.parse(message.payload)),

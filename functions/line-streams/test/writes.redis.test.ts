@@ -2,7 +2,7 @@ import { describe, expect, it } from "vitest";
 import { FaultyLink } from "../../../local/testing/faulty-link.ts";
 import { useDirectRedis } from "../../../local/testing/use-test-stores.ts";
 import { describeWrites, FAULTS, withFault } from "../../../local/testing/write-contract.ts";
-import { ACK, createCalls, nack, told } from "./calls.ts";
+import { ACK, createCalls, formatDeliveries, nack } from "./calls.ts";
 import { createFixture } from "./fixture.ts";
 
 describeWrites("an append to a topic", {
@@ -24,7 +24,7 @@ describeWrites("an append to a topic", {
         },
         async timesApplied() {
           for (let got = await take(topic); got.length > 0; got = await take(topic)) {
-            received.push(...told(got));
+            received.push(...formatDeliveries(got));
           }
           return received.filter((message) => message === `${payload} 1`).length;
         },
@@ -50,9 +50,9 @@ describe("a consumer", () => {
     it(`receives the same messages, and no others, when the first attempt ${what}`, async () => {
       const { link, topic, take, settle } = await open("a", "b", "c");
       const first = await withFault(link, fault, () => take(topic, { max: 2 }));
-      expect(told(first)).toEqual(["a 1", "b 1"]);
+      expect(formatDeliveries(first)).toEqual(["a 1", "b 1"]);
       await link.deliverLate();
-      expect(told(await take(topic))).toEqual(["c 1"]);
+      expect(formatDeliveries(await take(topic))).toEqual(["c 1"]);
       expect(await settle(topic, first, ACK)).toEqual(["ok", "ok"]);
     });
 
@@ -64,7 +64,7 @@ describe("a consumer", () => {
       await link.deliverLate();
       expect(await withFault(link, fault, () => settle(topic, [b], nack()))).toEqual(["ok"]);
       await link.deliverLate();
-      expect(told(await take(topic))).toEqual(["b 2"]);
+      expect(formatDeliveries(await take(topic))).toEqual(["b 2"]);
     });
   }
 });

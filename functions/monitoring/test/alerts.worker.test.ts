@@ -1,7 +1,7 @@
 import { env } from "cloudflare:workers";
 import { Hono } from "hono";
 import { afterEach, beforeAll, beforeEach, describe, expect, inject, it, vi } from "vitest";
-import { startShell, withOwnHub } from "../../http/test/app-fixture.ts";
+import { createTestService, withOwnHub } from "../../http/test/app-fixture.ts";
 import { patterns } from "../../library/index.ts";
 import { rateLimit } from "../../rate-limiting/index.ts";
 import { session, signIn } from "../../session-store/index.ts";
@@ -40,7 +40,7 @@ function envOf(name: string): Env {
 }
 
 function isolateOf(name: string, bindings: Readonly<Record<string, string>> = {}) {
-  const { call, works } = startShell({ env: envOf(name), key: inject("apiKey"), bindings });
+  const { call, works } = createTestService({ env: envOf(name), key: inject("apiKey"), bindings });
   const headers = { "Content-Type": "application/json", "Kv-Deadline-Ms": "10000" };
   const lines = async (start: string) =>
     (await call("/metrics", { headers })).text.split("\n").filter((one) => one.startsWith(start));

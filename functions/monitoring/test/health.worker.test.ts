@@ -11,12 +11,12 @@ import {
 } from "vitest";
 import { inTime } from "../../../local/testing/within-deadline.ts";
 import { VERSION } from "../../../shared/version.ts";
-import { startShell, withOwnHub } from "../../http/test/app-fixture.ts";
+import { createTestService, withOwnHub } from "../../http/test/app-fixture.ts";
 import { PROBE_TIMEOUT_MS } from "../probe.ts";
 import type { Readiness } from "../readiness.ts";
 
 const shell = (bindings: Readonly<Record<string, string>> = {}) =>
-  startShell({ env: withOwnHub(env), key: "nobody", bindings });
+  createTestService({ env: withOwnHub(env), key: "nobody", bindings });
 
 const bindings = inject("workerBindings");
 const url = bindings["UPSTASH_REDIS_REST_URL"] ?? "";

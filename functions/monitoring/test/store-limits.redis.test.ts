@@ -2,7 +2,7 @@ import { describe, it, onTestFinished, vi } from "vitest";
 import { useTestStores } from "../../../local/testing/use-test-stores.ts";
 import { endpoint } from "../../http/endpoint.ts";
 import { ErrorReply } from "../../http/problems/problem.ts";
-import { startShell } from "../../http/test/app-fixture.ts";
+import { createTestService } from "../../http/test/app-fixture.ts";
 import type { Readiness } from "../readiness.ts";
 
 const { redis, direct } = useTestStores("redis");
@@ -19,7 +19,7 @@ function newIsolate() {
   const bindings = { UPSTASH_REDIS_REST_URL: redis.url, UPSTASH_REDIS_REST_TOKEN: redis.token };
   const logged = vi.spyOn(console, "error").mockImplementation(() => {});
   onTestFinished(() => logged.mockRestore());
-  return startShell({ env: {} as Env, bindings, key: "", routes: [withoutMajority] });
+  return createTestService({ env: {} as Env, bindings, key: "", routes: [withoutMajority] });
 }
 
 describe("/health/ready", () => {

@@ -1,8 +1,8 @@
 import { env } from "cloudflare:workers";
 import { describe, inject, it } from "vitest";
-import { startShell } from "../../http/test/app-fixture.ts";
+import { createTestService } from "../../http/test/app-fixture.ts";
 
-const { call } = startShell({ env, key: inject("apiKey") });
+const { call } = createTestService({ env, key: inject("apiKey") });
 
 const PATTERN = "/quorum-consistency";
 const put = (key: string, body: string) =>

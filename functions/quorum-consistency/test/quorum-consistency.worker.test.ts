@@ -1,9 +1,9 @@
 import { runInDurableObject } from "cloudflare:test";
 import { env } from "cloudflare:workers";
 import { describe, inject, it } from "vitest";
-import { startShell } from "../../http/test/app-fixture.ts";
+import { createTestService } from "../../http/test/app-fixture.ts";
 
-const { call, works } = startShell({ env, key: inject("apiKey") });
+const { call, works } = createTestService({ env, key: inject("apiKey") });
 
 const PATTERN = "/quorum-consistency";
 const K = `${PATTERN}/keys`;

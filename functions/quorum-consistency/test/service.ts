@@ -4,7 +4,7 @@
  */
 import { sleep } from "../../../shared/kernel/time.ts";
 
-export interface Answer {
+export interface TestResponse {
   readonly status: number;
   readonly text: string;
   /** How many nodes a read brought up to date. */
@@ -21,7 +21,12 @@ export class Service {
     this.#at = at;
   }
 
-  async call(method: string, path: string, body?: string, deadlineMs = 2_000): Promise<Answer> {
+  async call(
+    method: string,
+    path: string,
+    body?: string,
+    deadlineMs = 2_000,
+  ): Promise<TestResponse> {
     const { url, key } = this.#at;
     const reply = await fetch(`${url}/quorum-consistency${path}`, {
       method,
@@ -39,11 +44,11 @@ export class Service {
     return { status: reply.status, text, repaired, code, outcome };
   }
 
-  put(key: string, body: string, deadlineMs?: number): Promise<Answer> {
+  put(key: string, body: string, deadlineMs?: number): Promise<TestResponse> {
     return this.call("PUT", `/keys/${key}`, body, deadlineMs);
   }
 
-  get(key: string, deadlineMs?: number): Promise<Answer> {
+  get(key: string, deadlineMs?: number): Promise<TestResponse> {
     return this.call("GET", `/keys/${key}`, undefined, deadlineMs);
   }
 

@@ -9,7 +9,7 @@ import { ALGORITHMS } from "../policy.ts";
 import { readUsage, resetUsage } from "../usage.ts";
 import { createCalls } from "./calls.ts";
 import { createFixture, type Fixture, MONTH_MS } from "./fixture.ts";
-import { itOnBoth, roundTrips } from "./stores/both-stores.ts";
+import { itOnBothStores, roundTrips } from "./stores/both-stores.ts";
 
 const HOUR_MS = 3_600_000;
 
@@ -37,16 +37,19 @@ async function usage(policy: string, key = "ann") {
 }
 
 describe("a decision", () => {
-  itOnBoth("takes one round trip with cached policies, and two without", async ({ expect }) => {
-    const [a, b] = [await calls.newPolicy(), await calls.newPolicy()];
-    await ask([a, b]);
-    expect(await trips(() => ask([a]))).toBe(1);
-    expect(await trips(() => ask([a, b]))).toBe(1);
-    fixture = fixture.another();
-    expect(await trips(() => ask([a, b]))).toBe(2);
-  });
+  itOnBothStores(
+    "takes one round trip with cached policies, and two without",
+    async ({ expect }) => {
+      const [a, b] = [await calls.newPolicy(), await calls.newPolicy()];
+      await ask([a, b]);
+      expect(await trips(() => ask([a]))).toBe(1);
+      expect(await trips(() => ask([a, b]))).toBe(1);
+      fixture = fixture.another();
+      expect(await trips(() => ask([a, b]))).toBe(2);
+    },
+  );
 
-  itOnBoth(
+  itOnBothStores(
     "is rejected when a policy is missing, when algorithms do not combine, and when the cost can never pass",
     async ({ expect }) => {
       const gcra = await calls.newPolicy({ limit: 10, burst: 5 });
@@ -67,7 +70,7 @@ describe("a decision", () => {
 });
 
 describe("a rejected check", () => {
-  itOnBoth(
+  itOnBothStores(
     "is rejected again without a round trip, with the remaining delay",
     async ({ expect }) => {
       const policy = await calls.newPolicy({ limit: 2, windowMs: HOUR_MS });
@@ -91,23 +94,26 @@ describe("a rejected check", () => {
     },
   );
 
-  itOnBoth("calls the store again for a lower cost, and at the retry time", async ({ expect }) => {
-    const policy = await calls.newPolicy({ limit: 10, windowMs: 2_000 });
-    await calls.check(policy, "ann", 9);
-    expect(await calls.check(policy, "ann", 3)).toMatchObject({ allowed: false });
-    expect(await trips(() => calls.check(policy, "ann", 4))).toBe(0);
-    let cheaper = { allowed: false };
-    expect(
-      await trips(async () => {
-        cheaper = await calls.check(policy, "ann", 1);
-      }),
-    ).toBe(1);
-    expect(cheaper.allowed).toBe(true);
-    fixture.setAhead(700);
-    expect(await trips(() => calls.check(policy, "ann", 3))).toBe(1);
-  });
+  itOnBothStores(
+    "calls the store again for a lower cost, and at the retry time",
+    async ({ expect }) => {
+      const policy = await calls.newPolicy({ limit: 10, windowMs: 2_000 });
+      await calls.check(policy, "ann", 9);
+      expect(await calls.check(policy, "ann", 3)).toMatchObject({ allowed: false });
+      expect(await trips(() => calls.check(policy, "ann", 4))).toBe(0);
+      let cheaper = { allowed: false };
+      expect(
+        await trips(async () => {
+          cheaper = await calls.check(policy, "ann", 1);
+        }),
+      ).toBe(1);
+      expect(cheaper.allowed).toBe(true);
+      fixture.setAhead(700);
+      expect(await trips(() => calls.check(policy, "ann", 3))).toBe(1);
+    },
+  );
 
-  itOnBoth("is cached only for the same policies and key", async ({ expect }) => {
+  itOnBothStores("is cached only for the same policies and key", async ({ expect }) => {
     const wide = await calls.newPolicy({ limit: 100, windowMs: HOUR_MS });
     const narrow = await calls.newPolicy({ limit: 1, windowMs: HOUR_MS });
     await ask([wide, narrow]);
@@ -117,7 +123,7 @@ describe("a rejected check", () => {
     expect(await trips(() => ask([wide, narrow], "bob"))).toBe(1);
   });
 
-  itOnBoth("is rejected from memory with every algorithm", async ({ expect }) => {
+  itOnBothStores("is rejected from memory with every algorithm", async ({ expect }) => {
     for (const algorithm of ALGORITHMS) {
       const policy = await calls.newPolicy({ algorithm, limit: 2, windowMs: MONTH_MS });
       await calls.check(policy, "ann", 2);
@@ -143,7 +149,7 @@ describe("a rejected check", () => {
     expect(again.resetMs).toBeGreaterThanOrEqual(retryAfterMs);
   });
 
-  itOnBoth(
+  itOnBothStores(
     "is allowed immediately in this isolate when the limit is raised",
     async ({ expect }) => {
       const policy = await calls.newPolicy({ limit: 1, windowMs: HOUR_MS });
@@ -157,7 +163,7 @@ describe("a rejected check", () => {
     },
   );
 
-  itOnBoth("is allowed immediately in this isolate after a reset", async ({ expect }) => {
+  itOnBothStores("is allowed immediately in this isolate after a reset", async ({ expect }) => {
     for (const algorithm of ["gcra", "fixed-window", "sliding-window", "token-bucket"] as const) {
       const policy = await calls.newPolicy({ algorithm, limit: 2, windowMs: HOUR_MS });
       expect(await calls.passes(policy, 3)).toBe(2);

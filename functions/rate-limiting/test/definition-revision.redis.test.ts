@@ -6,7 +6,7 @@ import { deletePolicy, listPolicies, putPolicy, readPolicy } from "../policies.t
 import { type PolicyDefinition, toQuotaDefinition } from "../policy.ts";
 import { createCalls } from "./calls.ts";
 import { createFixture, definitionOf, type Fixture, MONTH_MS } from "./fixture.ts";
-import { itOnBoth } from "./stores/both-stores.ts";
+import { itOnBothStores } from "./stores/both-stores.ts";
 
 const { redis, direct } = useTestStores("redis");
 const port = useDirectRedis(redis);
@@ -32,7 +32,7 @@ const ORDERS = [
 ];
 
 describe("definitions of a policy with revisions", () => {
-  itOnBoth("keep the highest revision, in any order", async ({ expect }) => {
+  itOnBothStores("keep the highest revision, in any order", async ({ expect }) => {
     for (const order of ORDERS) {
       const name = order.join("-");
       let highest = 0;
@@ -47,7 +47,7 @@ describe("definitions of a policy with revisions", () => {
     }
   });
 
-  itOnBoth("keep the highest revision when they arrive concurrently", async ({ expect }) => {
+  itOnBothStores("keep the highest revision when they arrive concurrently", async ({ expect }) => {
     const puts = await Promise.all(ORDERS.flat().map((n) => put({ limit: n }, n)));
     expect(puts.filter(({ kind }) => kind === "created")).toHaveLength(1);
     expect(puts.filter(({ kind }) => kind === "same_revision")).toEqual([]);
@@ -56,7 +56,7 @@ describe("definitions of a policy with revisions", () => {
     ]);
   });
 
-  itOnBoth("change nothing with the stored revision", async ({ expect }) => {
+  itOnBothStores("change nothing with the stored revision", async ({ expect }) => {
     await put({ limit: 5 }, 2);
     const policy = await read();
     expect(await put({ limit: 5 }, 2)).toEqual({ kind: "unchanged", policy });
@@ -64,16 +64,19 @@ describe("definitions of a policy with revisions", () => {
     expect(await read()).toEqual(policy);
   });
 
-  itOnBoth("are rejected for another algorithm, unless they are older", async ({ expect }) => {
-    await put({}, 2);
-    const [policy, other] = [await read(), { algorithm: "fixed-window" } as const];
-    expect(await put(other, 1)).toEqual({ kind: "unchanged", policy });
-    expect(await put(other, 2)).toEqual({ kind: "differs", policy });
-    expect(await put(other, 3)).toEqual({ kind: "differs", policy });
-    expect(await read()).toEqual(policy);
-  });
+  itOnBothStores(
+    "are rejected for another algorithm, unless they are older",
+    async ({ expect }) => {
+      await put({}, 2);
+      const [policy, other] = [await read(), { algorithm: "fixed-window" } as const];
+      expect(await put(other, 1)).toEqual({ kind: "unchanged", policy });
+      expect(await put(other, 2)).toEqual({ kind: "differs", policy });
+      expect(await put(other, 3)).toEqual({ kind: "differs", policy });
+      expect(await read()).toEqual(policy);
+    },
+  );
 
-  itOnBoth("do not undo a change that was made without a revision", async ({ expect }) => {
+  itOnBothStores("do not undo a change that was made without a revision", async ({ expect }) => {
     await put({ limit: 5 }, 2);
     const policy = { limit: 1, definitionRevision: 2 };
     expect(await put({ limit: 1 })).toMatchObject({ kind: "changed", policy });
@@ -81,7 +84,7 @@ describe("definitions of a policy with revisions", () => {
     expect(await put({ limit: 5 }, 3)).toMatchObject({ kind: "changed" });
   });
 
-  itOnBoth("keep what callers have used", async ({ expect }) => {
+  itOnBothStores("keep what callers have used", async ({ expect }) => {
     const definition = { limit: 10, windowMs: MONTH_MS };
     const { check } = createCalls(fixture);
     await put(definition, 1);
@@ -91,14 +94,14 @@ describe("definitions of a policy with revisions", () => {
     expect(await check("api")).toMatchObject({ remaining: 6 });
   });
 
-  itOnBoth("start over after the policy was deleted", async ({ expect }) => {
+  itOnBothStores("start over after the policy was deleted", async ({ expect }) => {
     await put({}, 5);
     await deletePolicy(fixture.request(), "api");
     expect(await direct.exists(fixture.keys.defined)).toBe(0);
     expect(await put({}, 1)).toMatchObject({ kind: "created", policy: { definitionRevision: 1 } });
   });
 
-  itOnBoth(
+  itOnBothStores(
     "get the first result when they are retried, and undo nothing when they are late",
     async ({ expect }) => {
       const link = new FaultyLink();

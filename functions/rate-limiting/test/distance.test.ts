@@ -12,7 +12,7 @@ import { rateLimit } from "../middleware.ts";
 import { putPolicy } from "../policies.ts";
 import { ALGORITHMS, type Policy, type PolicyDefinition } from "../policy.ts";
 import { resetUsage } from "../usage.ts";
-import { createFixture, definitionOf, MONTH_MS, type Way } from "./fixture.ts";
+import { type ConnectionOptions, createFixture, definitionOf, MONTH_MS } from "./fixture.ts";
 import { TestObjects } from "./stores/both-stores.ts";
 
 const NEVER = 1e9;
@@ -23,7 +23,7 @@ function setUp(definition: Partial<PolicyDefinition>, roundTripMs: number) {
   // In the future, because rows expire by the clock of the machine.
   const { clock, after, sleep, advance } = virtualTime(Date.UTC(2100, 0, 1));
   const network = { roundTripMs };
-  const carry: Way["carry"] = async (_, send) => {
+  const carry: ConnectionOptions["carry"] = async (_, send) => {
     const oneWayMs = network.roundTripMs / 2;
     await sleep(oneWayMs);
     const reply = await send();

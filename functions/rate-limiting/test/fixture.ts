@@ -29,7 +29,7 @@ export interface Fixture extends Isolate<LimiterContext & IsolateRequest> {
   another(): Fixture;
 }
 
-export interface Way {
+export interface ConnectionOptions {
   /** Sets the store's clock. Keys still expire by the machine's clock. */
   readonly storeClock?: Clock;
   /** The URL of a `FaultyLink`. */
@@ -43,13 +43,13 @@ export interface Way {
 /** See `stores/both-stores.ts`. */
 interface Objects {
   readonly spent: { readonly calls: number };
-  lookup(way: Way): ObjectLookup;
+  lookup(way: ConnectionOptions): ObjectLookup;
 }
 
 /** While a test sets this, every fixture counts in these objects instead of Redis. */
-export const present: { objects: Objects | null } = { objects: null };
+export const storeOverride: { objects: Objects | null } = { objects: null };
 
-export interface FixtureOptions extends IsolateOptions, Way {
+export interface FixtureOptions extends IsolateOptions, ConnectionOptions {
   readonly after?: After;
   /** Counts in these objects instead of the database. */
   readonly objects?: Objects | undefined;
@@ -59,7 +59,7 @@ export function createFixture(database: IsolateDatabase, options: FixtureOptions
   const isolate = createIsolate(database, { isReplica: false, ...options });
   const storeOf = ({ redis, attempts, newId, space }: IsolateRequest) => {
     const { storeClock } = options;
-    const objects = (options.objects ?? present.objects)?.lookup(options);
+    const objects = (options.objects ?? storeOverride.objects)?.lookup(options);
     if (!objects) return redisStore(storeClock ? withFrozenClock(redis, storeClock) : redis, space);
     const traffic = storeTraffic(attempts.clock);
     return objectStore({ objects, traffic, attempts, newId, after: options.after ?? after }, space);

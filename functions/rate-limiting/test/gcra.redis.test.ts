@@ -7,7 +7,7 @@ import { evaluateLevels } from "../gcra.ts";
 import { readUsage } from "../usage.ts";
 import { createCalls } from "./calls.ts";
 import { createFixture, type Fixture } from "./fixture.ts";
-import { itOnBoth } from "./stores/both-stores.ts";
+import { itOnBothStores } from "./stores/both-stores.ts";
 
 const HOUR_MS = 3_600_000;
 const NOW_MS = 1_800_000_000_000;
@@ -49,7 +49,7 @@ const rate = (revision: number, limit: number, windowMs: number, burst = limit):
 });
 
 describe("a limit of 100 in an hour", () => {
-  itOnBoth(
+  itOnBothStores(
     "lets exactly 100 of 200 concurrent checks pass, five times in a row",
     async ({ expect }) => {
       const passed: number[] = [];
@@ -61,25 +61,28 @@ describe("a limit of 100 in an hour", () => {
     },
   );
 
-  itOnBoth("is one limit for isolates whose clocks are five seconds apart", async ({ expect }) => {
-    const other = fixture.another();
-    fixture.setAhead(5_000);
-    other.setAhead(-5_000);
-    const policy = await calls.newPolicy({ limit: 100, windowMs: 1_000, burst: 100 });
-    const started = Date.now();
-    const both = await Promise.all([
-      calls.passes(policy, 150),
-      createCalls(other).passes(policy, 150),
-    ]);
-    const tookMs = Date.now() - started;
-    const passed = both[0] + both[1];
-    expect(passed).toBeGreaterThanOrEqual(100);
-    expect(passed).toBeLessThanOrEqual(101 + tookMs / 10);
-  });
+  itOnBothStores(
+    "is one limit for isolates whose clocks are five seconds apart",
+    async ({ expect }) => {
+      const other = fixture.another();
+      fixture.setAhead(5_000);
+      other.setAhead(-5_000);
+      const policy = await calls.newPolicy({ limit: 100, windowMs: 1_000, burst: 100 });
+      const started = Date.now();
+      const both = await Promise.all([
+        calls.passes(policy, 150),
+        createCalls(other).passes(policy, 150),
+      ]);
+      const tookMs = Date.now() - started;
+      const passed = both[0] + both[1];
+      expect(passed).toBeGreaterThanOrEqual(100);
+      expect(passed).toBeLessThanOrEqual(101 + tookMs / 10);
+    },
+  );
 });
 
 describe("a check", () => {
-  itOnBoth(
+  itOnBothStores(
     "is allowed exactly at the reported retry time, and not a millisecond earlier",
     async ({ expect }) => {
       const level = frozenLevel();
@@ -98,7 +101,7 @@ describe("a check", () => {
     },
   );
 
-  itOnBoth("that is rejected consumes nothing, whatever it costs", async ({ expect }) => {
+  itOnBothStores("that is rejected consumes nothing, whatever it costs", async ({ expect }) => {
     const level = frozenLevel();
     const ten = rate(1, 10, 1_000);
     await level.check(ten, 9);
@@ -108,7 +111,7 @@ describe("a check", () => {
     expect(await level.check(ten, 1)).toMatchObject({ allowed: true, remaining: 0 });
   });
 
-  itOnBoth(
+  itOnBothStores(
     "gains nothing when the clock of the store steps back, and loses at most one window",
     async ({ expect }) => {
       const level = frozenLevel();
@@ -149,7 +152,7 @@ describe("a check", () => {
     },
   );
 
-  itOnBoth(
+  itOnBothStores(
     "of cost 1 gets the same result as reading the usage, and reading changes nothing",
     async ({ expect }) => {
       const policy = await calls.newPolicy({ limit: 2, windowMs: HOUR_MS });
@@ -186,7 +189,7 @@ const definition = (limit: number) => ({
 });
 
 describe("checks by several policies", () => {
-  itOnBoth("are all charged or none, and each has its own result", async ({ expect }) => {
+  itOnBothStores("are all charged or none, and each has its own result", async ({ expect }) => {
     const wide = await calls.newPolicy({ limit: 100, windowMs: HOUR_MS });
     const narrow = await calls.newPolicy({ limit: 2, windowMs: HOUR_MS });
     const both = () =>
@@ -213,7 +216,7 @@ describe("checks by several policies", () => {
 });
 
 describe("a policy that changes", () => {
-  itOnBoth("preserves usage, even with another window", async ({ expect }) => {
+  itOnBothStores("preserves usage, even with another window", async ({ expect }) => {
     const level = frozenLevel();
     await level.check(rate(1, 100, 1_000), 60);
     expect(await level.check(rate(2, 100, HOUR_MS), 40)).toMatchObject({
@@ -227,17 +230,20 @@ describe("a policy that changes", () => {
     expect(await level.check(rate(4, 10, HOUR_MS))).toMatchObject({ allowed: false, remaining: 0 });
   });
 
-  itOnBoth("applies to older isolates as soon as one check has used it", async ({ expect }) => {
-    for (const limit of [5, 1]) {
-      const level = frozenLevel();
-      await level.check(rate(1, 10, HOUR_MS), 3);
-      await level.check(rate(2, limit, HOUR_MS));
-      const late = await level.check(rate(1, 10, HOUR_MS), 4);
-      expect(late).toMatchObject({ allowed: false, limit, wasStale: true });
-    }
-  });
+  itOnBothStores(
+    "applies to older isolates as soon as one check has used it",
+    async ({ expect }) => {
+      for (const limit of [5, 1]) {
+        const level = frozenLevel();
+        await level.check(rate(1, 10, HOUR_MS), 3);
+        await level.check(rate(2, limit, HOUR_MS));
+        const late = await level.check(rate(1, 10, HOUR_MS), 4);
+        expect(late).toMatchObject({ allowed: false, limit, wasStale: true });
+      }
+    },
+  );
 
-  itOnBoth(
+  itOnBothStores(
     "never lets more pass than the larger burst and the faster rate allow, in any order of checks",
     async ({ expect }) => {
       for (let seed = 0; seed < 15; seed += 1) {

@@ -5,7 +5,7 @@ import type { CarriedPolicy } from "../guess-policy.ts";
 import { deletePolicy, putPolicy } from "../policies.ts";
 import { ALGORITHMS, type PolicyDefinition, toQuotaDefinition } from "../policy.ts";
 import { createFixture, definitionOf, type Fixture, MONTH_MS } from "./fixture.ts";
-import { itOnBoth } from "./stores/both-stores.ts";
+import { itOnBothStores } from "./stores/both-stores.ts";
 
 const GCRA = definitionOf({ windowMs: MONTH_MS });
 
@@ -54,20 +54,23 @@ async function deployment(definition: PolicyDefinition) {
 }
 
 describe("a check against a policy that the isolate has not cached", () => {
-  itOnBoth("takes one call, cold and after idling, and shares its count", async ({ expect }) => {
-    for (const definition of DEFINITIONS) {
-      const warm = await deployment(definition);
-      const cold = warm.another();
-      expect(await check(warm)).toEqual([9, 1]);
-      expect(await check(cold, { definition, isStored: false })).toEqual([8, 1]);
-      expect(await check(cold)).toEqual([7, 1]);
-      cold.setAhead(6_000);
-      expect(await check(cold)).toEqual([6, 1]);
-      expect(await check(warm)).toEqual([5, 1]);
-    }
-  });
+  itOnBothStores(
+    "takes one call, cold and after idling, and shares its count",
+    async ({ expect }) => {
+      for (const definition of DEFINITIONS) {
+        const warm = await deployment(definition);
+        const cold = warm.another();
+        expect(await check(warm)).toEqual([9, 1]);
+        expect(await check(cold, { definition, isStored: false })).toEqual([8, 1]);
+        expect(await check(cold)).toEqual([7, 1]);
+        cold.setAhead(6_000);
+        expect(await check(cold)).toEqual([6, 1]);
+        expect(await check(warm)).toEqual([5, 1]);
+      }
+    },
+  );
 
-  itOnBoth(
+  itOnBothStores(
     "counts nothing while a definition that differs has yet to be stored",
     async ({ expect }) => {
       const warm = await deployment(GCRA);
@@ -78,7 +81,7 @@ describe("a check against a policy that the isolate has not cached", () => {
     },
   );
 
-  itOnBoth(
+  itOnBothStores(
     "follows a policy that was changed, also for a cost above the old burst",
     async ({ expect }) => {
       const [idle, carried] = [await deployment(GCRA), { definition: GCRA, isStored: true }];
@@ -89,7 +92,7 @@ describe("a check against a policy that the isolate has not cached", () => {
     },
   );
 
-  itOnBoth(
+  itOnBothStores(
     "notices that the policy was deleted, and starts over with its successor",
     async ({ expect }) => {
       for (const definition of DEFINITIONS) {

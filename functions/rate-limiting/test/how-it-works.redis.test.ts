@@ -5,12 +5,12 @@
 import { inject } from "vitest";
 import { evaluateLevels } from "../gcra.ts";
 import { createFixture } from "./fixture.ts";
-import { itOnBoth } from "./stores/both-stores.ts";
+import { itOnBothStores } from "./stores/both-stores.ts";
 
 const NOON_MS = Date.UTC(2030, 0, 1, 12);
 const rate = { revision: 1, limit: 5, windowMs: 60_000, burst: 5 };
 
-itOnBoth("restores capacity gradually, and not when a minute begins", async ({ expect }) => {
+itOnBothStores("restores capacity gradually, and not when a minute begins", async ({ expect }) => {
   let nowMs = NOON_MS;
   const fixture = createFixture(inject("redis"), { storeClock: () => nowMs });
   const check = { key: "ann", level: fixture.keys.level("api", "ann"), rate, cost: 1 };

@@ -3,7 +3,7 @@ import { useTestStores } from "../../../local/testing/use-test-stores.ts";
 import { checkByName } from "../check.ts";
 import { createCalls } from "./calls.ts";
 import { createFixture } from "./fixture.ts";
-import { itOnBoth, roundTrips } from "./stores/both-stores.ts";
+import { itOnBothStores, roundTrips } from "./stores/both-stores.ts";
 
 const HOUR_MS = 3_600_000;
 
@@ -26,7 +26,7 @@ describe("a decision when the store has a newer policy", () => {
     return { policy, stale, ask };
   }
 
-  itOnBoth("reports the newer policy, even in a cached rejection", async ({ expect }) => {
+  itOnBothStores("reports the newer policy, even in a cached rejection", async ({ expect }) => {
     const { policy, ask } = await staleIsolate();
     const named = { name: policy, limit: 5, windowMs: 2 * HOUR_MS };
     const rejected = { allowed: false, results: [{ policy: named, verdict: { limit: 5 } }] };
@@ -35,7 +35,7 @@ describe("a decision when the store has a newer policy", () => {
     expect([await roundTrips(redis, again), await roundTrips(redis, again)]).toEqual([1, 0]);
   });
 
-  itOnBoth("rejects a cost that the newer policy can never allow", async ({ expect }) => {
+  itOnBothStores("rejects a cost that the newer policy can never allow", async ({ expect }) => {
     const { ask } = await staleIsolate();
     const never = { kind: "cost_too_high", checkIndex: 0, costMax: 5 };
     expect(await ask("ann", 6)).toEqual(never);

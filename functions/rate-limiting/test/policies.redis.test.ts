@@ -7,7 +7,7 @@ import { checkByName } from "../check.ts";
 import { deletePolicy, listPolicies, POLICIES_MAX, putPolicy, readPolicy } from "../policies.ts";
 import { createCalls } from "./calls.ts";
 import { createFixture, definitionOf, type Fixture } from "./fixture.ts";
-import { itOnBoth } from "./stores/both-stores.ts";
+import { itOnBothStores } from "./stores/both-stores.ts";
 
 const { redis, direct } = useTestStores("redis");
 const port = useDirectRedis(redis);
@@ -21,7 +21,7 @@ const put = (name: string, definition = {}) =>
   putPolicy(fixture.request(), name, definitionOf(definition));
 
 describe("a policy", () => {
-  itOnBoth(
+  itOnBothStores(
     "gets a new revision when it is created or changed, and only then",
     async ({ expect }) => {
       expect(await put("a")).toMatchObject({ kind: "created", policy: { name: "a", revision: 1 } });
@@ -49,41 +49,47 @@ describe("a policy", () => {
     expect(await listPolicies(world.request())).toHaveLength(1);
   });
 
-  itOnBoth("has a higher revision after it was deleted and created again", async ({ expect }) => {
-    await put("a");
-    await put("a", { limit: 3 });
-    await deletePolicy(fixture.request(), "a");
-    await deletePolicy(fixture.request(), "a");
-    expect(await readPolicy(fixture.request(), "a")).toBeNull();
-    expect(await put("a")).toMatchObject({ kind: "created", policy: { revision: 3 } });
-  });
+  itOnBothStores(
+    "has a higher revision after it was deleted and created again",
+    async ({ expect }) => {
+      await put("a");
+      await put("a", { limit: 3 });
+      await deletePolicy(fixture.request(), "a");
+      await deletePolicy(fixture.request(), "a");
+      expect(await readPolicy(fixture.request(), "a")).toBeNull();
+      expect(await put("a")).toMatchObject({ kind: "created", policy: { revision: 3 } });
+    },
+  );
 
-  itOnBoth("cannot change its algorithm, nor what its counters depend on", async ({ expect }) => {
-    await put("exact", { windowMs: 1_000 });
-    expect(await put("exact", { windowMs: 2_000 })).toMatchObject({ kind: "changed" });
-    expect(await put("exact", { algorithm: "token-bucket" })).toMatchObject({
-      kind: "differs",
-      policy: { algorithm: "gcra", revision: 2 },
-    });
-    const counted = { algorithm: "fixed-window", windowMs: 1_000 } as const;
-    await put("counted", counted);
-    expect(await put("counted", { ...counted, limit: 3, burst: 3 })).toMatchObject({
-      kind: "changed",
-    });
-    expect(await put("counted", { ...counted, windowMs: 2_000 })).toMatchObject({
-      kind: "differs",
-      policy: { windowMs: 1_000, limit: 3 },
-    });
-    const bucket = { algorithm: "token-bucket", limit: 3, windowMs: 1_000, burst: 9 } as const;
-    await put("bucket", bucket);
-    expect(await put("bucket", { ...bucket, limit: 4 })).toMatchObject({ kind: "changed" });
-    for (const other of [{ burst: 8 }, { burst: 10 }, { windowMs: 2_000 }]) {
-      expect(await put("bucket", { ...bucket, ...other })).toMatchObject({
+  itOnBothStores(
+    "cannot change its algorithm, nor what its counters depend on",
+    async ({ expect }) => {
+      await put("exact", { windowMs: 1_000 });
+      expect(await put("exact", { windowMs: 2_000 })).toMatchObject({ kind: "changed" });
+      expect(await put("exact", { algorithm: "token-bucket" })).toMatchObject({
         kind: "differs",
-        policy: { limit: 4, burst: 9 },
+        policy: { algorithm: "gcra", revision: 2 },
       });
-    }
-  });
+      const counted = { algorithm: "fixed-window", windowMs: 1_000 } as const;
+      await put("counted", counted);
+      expect(await put("counted", { ...counted, limit: 3, burst: 3 })).toMatchObject({
+        kind: "changed",
+      });
+      expect(await put("counted", { ...counted, windowMs: 2_000 })).toMatchObject({
+        kind: "differs",
+        policy: { windowMs: 1_000, limit: 3 },
+      });
+      const bucket = { algorithm: "token-bucket", limit: 3, windowMs: 1_000, burst: 9 } as const;
+      await put("bucket", bucket);
+      expect(await put("bucket", { ...bucket, limit: 4 })).toMatchObject({ kind: "changed" });
+      for (const other of [{ burst: 8 }, { burst: 10 }, { windowMs: 2_000 }]) {
+        expect(await put("bucket", { ...bucket, ...other })).toMatchObject({
+          kind: "differs",
+          policy: { limit: 4, burst: 9 },
+        });
+      }
+    },
+  );
 
   it("is one of at most a thousand, which are listed by name", async ({ expect }) => {
     await put("a");
@@ -118,7 +124,7 @@ describe("a change of a policy under faults", () => {
   });
 
   for (const [what, fault] of Object.entries(FAULTS)) {
-    itOnBoth(`takes effect once when its first attempt ${what}`, async ({ expect }) => {
+    itOnBothStores(`takes effect once when its first attempt ${what}`, async ({ expect }) => {
       await put("a");
       const changed = await withFault(link, fault, () => put("a", { limit: 3 }));
       expect(changed).toMatchObject({ kind: "changed", policy: { revision: 2, limit: 3 } });
@@ -128,7 +134,7 @@ describe("a change of a policy under faults", () => {
     });
   }
 
-  itOnBoth("does not undo a newer one when it arrives late", async ({ expect }) => {
+  itOnBothStores("does not undo a newer one when it arrives late", async ({ expect }) => {
     await put("a", { limit: 1 });
     const changed = await withFault(link, LATE, () => put("a", { limit: 2 }));
     expect(changed).toMatchObject({ kind: "changed" });
@@ -137,7 +143,7 @@ describe("a change of a policy under faults", () => {
     expect(await readPolicy(fixture.request(), "a")).toMatchObject({ limit: 3 });
   });
 
-  itOnBoth(
+  itOnBothStores(
     "does not delete a newer policy when a deletion arrives again late",
     async ({ expect }) => {
       await put("a");
@@ -148,7 +154,7 @@ describe("a change of a policy under faults", () => {
     },
   );
 
-  itOnBoth("has no effect when it arrives after its deadline", async ({ expect }) => {
+  itOnBothStores("has no effect when it arrives after its deadline", async ({ expect }) => {
     await put("a");
     link.faults.add({ target: "*", ...LATE });
     const late = () => fixture.request({ deadlineMs: 400 });
@@ -176,7 +182,7 @@ describe("a change of a policy", () => {
 });
 
 describe("an isolate", () => {
-  itOnBoth(
+  itOnBothStores(
     "uses its cached policy until a key has been checked against a newer one",
     async ({ expect }) => {
       const calls = createCalls(fixture);
@@ -217,7 +223,7 @@ describe("an isolate", () => {
     expect(await limit()).toBe(7);
   });
 
-  itOnBoth("caches a policy for five seconds", async ({ expect }) => {
+  itOnBothStores("caches a policy for five seconds", async ({ expect }) => {
     const calls = createCalls(fixture);
     const other = fixture.another();
     const policy = await calls.newPolicy({ limit: 10 });

@@ -8,7 +8,7 @@ import { type PolicyDefinition, type QuotaDefinition, toQuotaDefinition } from "
 import { readUsage, resetUsage } from "../usage.ts";
 import { createCalls } from "./calls.ts";
 import { createFixture, definitionOf } from "./fixture.ts";
-import { itOnBoth } from "./stores/both-stores.ts";
+import { itOnBothStores } from "./stores/both-stores.ts";
 
 const HOUR_MS = 3_600_000;
 const DAY_MS = 24 * HOUR_MS;
@@ -53,25 +53,28 @@ function frozen() {
 }
 
 describe("a quota", () => {
-  itOnBoth("resets at midnight in its time zone, even on a day of 23 hours", async ({ expect }) => {
-    const { at, newPolicy, check } = frozen();
-    at(-1_000);
-    const policy = await newPolicy(quota());
-    expect(await check(policy, 3)).toMatchObject({ allowed: true, resetMs: 1_000 });
-    const used = { allowed: false, limit: 3, remaining: 0 };
-    expect(await check(policy)).toEqual({ ...used, resetMs: 1_000, retryAfterMs: 1_000 });
-    at(-1);
-    expect(await check(policy)).toEqual({ ...used, resetMs: 1, retryAfterMs: 1 });
-    at(0);
-    const first = { allowed: true, remaining: 2, resetMs: 23 * HOUR_MS };
-    expect(await check(policy)).toMatchObject(first);
-    at(23 * HOUR_MS - 1);
-    expect(await check(policy, 3)).toMatchObject({ allowed: false, remaining: 2 });
-    at(23 * HOUR_MS);
-    expect(await check(policy, 3)).toMatchObject({ allowed: true, resetMs: DAY_MS });
-  });
+  itOnBothStores(
+    "resets at midnight in its time zone, even on a day of 23 hours",
+    async ({ expect }) => {
+      const { at, newPolicy, check } = frozen();
+      at(-1_000);
+      const policy = await newPolicy(quota());
+      expect(await check(policy, 3)).toMatchObject({ allowed: true, resetMs: 1_000 });
+      const used = { allowed: false, limit: 3, remaining: 0 };
+      expect(await check(policy)).toEqual({ ...used, resetMs: 1_000, retryAfterMs: 1_000 });
+      at(-1);
+      expect(await check(policy)).toEqual({ ...used, resetMs: 1, retryAfterMs: 1 });
+      at(0);
+      const first = { allowed: true, remaining: 2, resetMs: 23 * HOUR_MS };
+      expect(await check(policy)).toMatchObject(first);
+      at(23 * HOUR_MS - 1);
+      expect(await check(policy, 3)).toMatchObject({ allowed: false, remaining: 2 });
+      at(23 * HOUR_MS);
+      expect(await check(policy, 3)).toMatchObject({ allowed: true, resetMs: DAY_MS });
+    },
+  );
 
-  itOnBoth("can be one of a week or of a month", async ({ expect }) => {
+  itOnBothStores("can be one of a week or of a month", async ({ expect }) => {
     const { at, newPolicy, check } = frozen();
     const week = await newPolicy(quota({ period: "week" }));
     const month = await newPolicy(quota({ period: "month" }));
@@ -87,7 +90,7 @@ describe("a quota", () => {
     expect(await check(month)).toMatchObject({ allowed: false, retryAfterMs: DAY_MS });
   });
 
-  itOnBoth("follows the store's clock, regardless of the Worker's", async ({ expect }) => {
+  itOnBothStores("follows the store's clock, regardless of the Worker's", async ({ expect }) => {
     const { at, newPolicy, check } = frozen();
     const policy = await newPolicy(quota());
     for (const aheadMs of [60_000, -60_000, 3 * DAY_MS, -40 * DAY_MS]) {
@@ -101,7 +104,7 @@ describe("a quota", () => {
     }
   });
 
-  itOnBoth(
+  itOnBothStores(
     "begins each period once, though the clock of the store steps back",
     async ({ expect }) => {
       const { at, newPolicy, check } = frozen();
@@ -122,7 +125,7 @@ describe("a quota", () => {
     },
   );
 
-  itOnBoth(
+  itOnBothStores(
     "begins once, though two Workers know different rules of its time zone",
     async ({ expect }) => {
       const { at, keys, isolate } = frozen();
@@ -151,7 +154,7 @@ describe("a quota", () => {
     },
   );
 
-  itOnBoth("and gcra are one decision: both count a check, or none", async ({ expect }) => {
+  itOnBothStores("and gcra are one decision: both count a check, or none", async ({ expect }) => {
     const { at, isolate, newPolicy, check } = frozen();
     at(0);
     const day = await newPolicy(quota({ limit: 10 }));
@@ -179,7 +182,7 @@ describe("a quota", () => {
     expect(await check(burst, 1, "bob")).toMatchObject({ allowed: true });
   });
 
-  itOnBoth(
+  itOnBothStores(
     "can be read, settled and reset, and owes nothing in the next period",
     async ({ expect }) => {
       const { at, isolate, newPolicy, check, settle } = frozen();
@@ -216,7 +219,7 @@ describe("a quota", () => {
 });
 
 describe("the policy of a quota", () => {
-  itOnBoth(
+  itOnBothStores(
     "can change its limit and keeps what is used, but not its period or time zone",
     async ({ expect }) => {
       const { at, isolate, newPolicy, check } = frozen();

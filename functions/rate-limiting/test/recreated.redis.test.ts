@@ -4,7 +4,7 @@ import { deletePolicy, putPolicy, readPolicy } from "../policies.ts";
 import { ALGORITHMS, definitionText, type PolicyDefinition } from "../policy.ts";
 import { createCalls } from "./calls.ts";
 import { createFixture, definitionOf, MONTH_MS } from "./fixture.ts";
-import { itOnBoth } from "./stores/both-stores.ts";
+import { itOnBothStores } from "./stores/both-stores.ts";
 
 /** Windows follow the real clock, so a shorter one would end during some runs. */
 const HOURLY = { limit: 3, windowMs: MONTH_MS } as const;
@@ -22,7 +22,7 @@ function limiter() {
 
 describe("a policy that is deleted and created again", () => {
   for (const algorithm of ALGORITHMS) {
-    itOnBoth(`starts with no usage, each time (${algorithm})`, async ({ expect }) => {
+    itOnBothStores(`starts with no usage, each time (${algorithm})`, async ({ expect }) => {
       const { fixture, calls, put, remove } = limiter();
       await put("p", { algorithm });
       for (let time = 0; time < 3; time += 1) {
@@ -37,7 +37,7 @@ describe("a policy that is deleted and created again", () => {
     });
   }
 
-  itOnBoth(
+  itOnBothStores(
     "starts with no usage when another algorithm had the name in between",
     async ({ expect }) => {
       const { calls, put, remove } = limiter();

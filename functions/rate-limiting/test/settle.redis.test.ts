@@ -2,8 +2,8 @@ import { afterEach, beforeEach, describe, it, vi } from "vitest";
 import { useTestStores } from "../../../local/testing/use-test-stores.ts";
 import { ALGORITHMS } from "../policy.ts";
 import { createCalls } from "./calls.ts";
-import { createFixture, type Fixture, MONTH_MS, present } from "./fixture.ts";
-import { itOnBoth, roundTrips } from "./stores/both-stores.ts";
+import { createFixture, type Fixture, MONTH_MS, storeOverride } from "./fixture.ts";
+import { itOnBothStores, roundTrips } from "./stores/both-stores.ts";
 
 const HOUR_MS = 3_600_000;
 /** Windows follow the real clock, so a shorter one would end during some runs. */
@@ -24,7 +24,7 @@ afterEach(() => {
 
 for (const algorithm of ALGORITHMS) {
   describe(`a key that settles what it has used (${algorithm})`, () => {
-    itOnBoth("is refunded unused units, and charged for extra ones", async ({ expect }) => {
+    itOnBothStores("is refunded unused units, and charged for extra ones", async ({ expect }) => {
       const policy = await calls.newPolicy({ ...TEN, algorithm });
       await calls.check(policy, "ann", 8);
       expect(await calls.settle(policy, -5)).toMatchObject({
@@ -51,7 +51,7 @@ for (const algorithm of ALGORITHMS) {
       expect(await calls.check(policy, "bob", 10)).toMatchObject({ allowed: true });
     });
 
-    itOnBoth("is never refunded more than it has used", async ({ expect }) => {
+    itOnBothStores("is never refunded more than it has used", async ({ expect }) => {
       const policy = await calls.newPolicy({ ...TEN, algorithm });
       expect(await calls.settle(policy, -5)).toMatchObject({ units: 0, facts: { remaining: 10 } });
       await calls.check(policy, "ann", 3);
@@ -59,7 +59,7 @@ for (const algorithm of ALGORITHMS) {
       expect(await calls.passes(policy, 12)).toBe(10);
     });
 
-    itOnBoth("owes at most the limit", async ({ expect }) => {
+    itOnBothStores("owes at most the limit", async ({ expect }) => {
       const policy = await calls.newPolicy({ ...TEN, algorithm });
       expect(await calls.settle(policy, 4)).toMatchObject({ units: 4, facts: { remaining: 6 } });
       expect(await calls.settle(policy, 1_000_000)).toMatchObject({ units: 16 });
@@ -79,7 +79,7 @@ for (const algorithm of ALGORITHMS) {
       expect(await calls.settle(policy, -3)).toMatchObject(settled);
     });
 
-    itOnBoth(
+    itOnBothStores(
       "gets the first result again when it reuses its idempotency key",
       async ({ expect }) => {
         const policy = await calls.newPolicy({ ...TEN, algorithm });
@@ -91,7 +91,7 @@ for (const algorithm of ALGORITHMS) {
         const mismatch = { kind: "idempotency_mismatch" };
         expect(await calls.settle(policy, -4, again)).toEqual(mismatch);
         // Another key may be in another Durable Object, which has its own idempotency keys.
-        const ofBob = present.objects ? { units: 0, isReplay: false } : mismatch;
+        const ofBob = storeOverride.objects ? { units: 0, isReplay: false } : mismatch;
         expect(await calls.settle(policy, -3, { ...again, key: "bob" })).toMatchObject(ofBob);
         expect(await calls.check(policy)).toMatchObject({ allowed: false });
       },
@@ -113,7 +113,7 @@ for (const algorithm of ALGORITHMS) {
 }
 
 describe("a settlement", () => {
-  itOnBoth("counts exactly, however many arrive at once", async ({ expect }) => {
+  itOnBothStores("counts exactly, however many arrive at once", async ({ expect }) => {
     for (const algorithm of ALGORITHMS) {
       const policy = await calls.newPolicy({ ...TEN, limit: 100, algorithm });
       const job = async () => {
@@ -129,7 +129,7 @@ describe("a settlement", () => {
     }
   });
 
-  itOnBoth(
+  itOnBothStores(
     "allows checks immediately in this isolate, even after a rejection",
     async ({ expect }) => {
       for (const algorithm of ["gcra", "fixed-window"] as const) {
@@ -141,16 +141,19 @@ describe("a settlement", () => {
     },
   );
 
-  itOnBoth("applies the newest policy that the key was checked against", async ({ expect }) => {
-    const policy = await calls.newPolicy(TEN);
-    const stale = createCalls(fixture.another());
-    await stale.check(policy, "ann", 5);
-    await calls.change(policy, { ...TEN, limit: 20 });
-    await calls.check(policy);
-    expect(await stale.settle(policy, -2)).toMatchObject({ facts: { limit: 20, remaining: 16 } });
-  });
+  itOnBothStores(
+    "applies the newest policy that the key was checked against",
+    async ({ expect }) => {
+      const policy = await calls.newPolicy(TEN);
+      const stale = createCalls(fixture.another());
+      await stale.check(policy, "ann", 5);
+      await calls.change(policy, { ...TEN, limit: 20 });
+      await calls.check(policy);
+      expect(await stale.settle(policy, -2)).toMatchObject({ facts: { limit: 20, remaining: 16 } });
+    },
+  );
 
-  itOnBoth("keeps a key waiting for at most one more window", async ({ expect }) => {
+  itOnBothStores("keeps a key waiting for at most one more window", async ({ expect }) => {
     vi.useFakeTimers({ toFake: ["Date"] });
     const startMs = Math.ceil(Date.now() / HOUR_MS) * HOUR_MS;
     for (const algorithm of ["fixed-window", "sliding-window", "token-bucket"] as const) {
@@ -166,23 +169,26 @@ describe("a settlement", () => {
     }
   });
 
-  itOnBoth("refunds the usage that still counts from the previous window", async ({ expect }) => {
-    vi.useFakeTimers({ toFake: ["Date"] });
-    const startMs = Math.ceil(Date.now() / HOUR_MS) * HOUR_MS;
-    const left = async (algorithm: (typeof ALGORITHMS)[number]) => {
-      vi.setSystemTime(startMs - 1_000);
-      const policy = await calls.newPolicy({ algorithm, limit: 10, windowMs: HOUR_MS });
-      await calls.check(policy, "ann", 10);
-      vi.setSystemTime(startMs + HOUR_MS / 2);
-      const { remaining } = await calls.check(policy, "ann", 2);
-      const settled = await calls.settle(policy, -6);
-      return [remaining, settled.kind === "settled" && [settled.units, settled.facts.remaining]];
-    };
-    expect(await left("sliding-window")).toEqual([3, [-6, 7]]);
-    expect(await left("fixed-window")).toEqual([8, [-2, 10]]);
-  });
+  itOnBothStores(
+    "refunds the usage that still counts from the previous window",
+    async ({ expect }) => {
+      vi.useFakeTimers({ toFake: ["Date"] });
+      const startMs = Math.ceil(Date.now() / HOUR_MS) * HOUR_MS;
+      const left = async (algorithm: (typeof ALGORITHMS)[number]) => {
+        vi.setSystemTime(startMs - 1_000);
+        const policy = await calls.newPolicy({ algorithm, limit: 10, windowMs: HOUR_MS });
+        await calls.check(policy, "ann", 10);
+        vi.setSystemTime(startMs + HOUR_MS / 2);
+        const { remaining } = await calls.check(policy, "ann", 2);
+        const settled = await calls.settle(policy, -6);
+        return [remaining, settled.kind === "settled" && [settled.units, settled.facts.remaining]];
+      };
+      expect(await left("sliding-window")).toEqual([3, [-6, 7]]);
+      expect(await left("fixed-window")).toEqual([8, [-2, 10]]);
+    },
+  );
 
-  itOnBoth("takes one round trip", async ({ expect }) => {
+  itOnBothStores("takes one round trip", async ({ expect }) => {
     for (const algorithm of ALGORITHMS) {
       const policy = await calls.newPolicy({ ...TEN, algorithm });
       await calls.settle(policy, 1);

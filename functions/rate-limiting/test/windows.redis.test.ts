@@ -6,7 +6,7 @@ import { deletePolicy, putPolicy, readPolicy } from "../policies.ts";
 import { readUsage } from "../usage.ts";
 import { createCalls } from "./calls.ts";
 import { createFixture, definitionOf, type Fixture, MONTH_MS } from "./fixture.ts";
-import { itOnBoth } from "./stores/both-stores.ts";
+import { itOnBothStores } from "./stores/both-stores.ts";
 
 const HOUR_MS = 3_600_000;
 const ALGORITHMS = ["fixed-window", "sliding-window", "token-bucket"] as const;
@@ -39,7 +39,7 @@ async function look(policy: string, key: string) {
 
 describe("the SDK's algorithms", () => {
   for (const algorithm of ALGORITHMS) {
-    itOnBoth(
+    itOnBothStores(
       `count (${algorithm}), report what is left, and can be read without counting`,
       async ({ expect }) => {
         const policy = await calls.newPolicy({ algorithm, limit: 3, windowMs: HOUR_MS });
@@ -55,7 +55,7 @@ describe("the SDK's algorithms", () => {
       },
     );
 
-    itOnBoth(
+    itOnBothStores(
       `keep callers apart, whatever characters their keys have (${algorithm})`,
       async ({ expect }) => {
         const policy = await calls.newPolicy({ algorithm, limit: 1, windowMs: HOUR_MS });
@@ -65,7 +65,7 @@ describe("the SDK's algorithms", () => {
       },
     );
 
-    itOnBoth(
+    itOnBothStores(
       `consume nothing for a rejected check, so that a raised limit helps at once (${algorithm})`,
       async ({ expect }) => {
         const definition = { algorithm, limit: 10, windowMs: MONTH_MS, burst: 10 } as const;
@@ -114,7 +114,7 @@ describe("the SDK's algorithms", () => {
     });
   }
 
-  itOnBoth(
+  itOnBothStores(
     "let exactly 100 of 200 concurrent checks pass by a fixed window, five times in a row",
     async ({ expect }) => {
       const passed: number[] = [];
@@ -131,7 +131,7 @@ describe("the SDK's algorithms", () => {
     },
   );
 
-  itOnBoth(
+  itOnBothStores(
     "start a new token bucket when its policy is created again with a smaller burst",
     async ({ expect }) => {
       const bucket = { algorithm: "token-bucket", limit: 1, windowMs: HOUR_MS, burst: 50 } as const;
@@ -143,7 +143,7 @@ describe("the SDK's algorithms", () => {
     },
   );
 
-  itOnBoth(
+  itOnBothStores(
     "report a token bucket with what was refilled since the last check",
     async ({ expect }) => {
       const policy = await calls.newPolicy({
@@ -170,7 +170,7 @@ describe("the SDK's algorithms", () => {
     },
   );
 
-  itOnBoth("report a retry time at which the check is allowed", async ({ expect }) => {
+  itOnBothStores("report a retry time at which the check is allowed", async ({ expect }) => {
     vi.useFakeTimers({ toFake: ["Date"] });
     const startMs = Math.ceil(Date.now() / HOUR_MS) * HOUR_MS;
     for (const algorithm of ALGORITHMS) {
@@ -190,7 +190,7 @@ describe("the SDK's algorithms", () => {
     }
   });
 
-  itOnBoth("accept a burst above the limit with a token bucket", async ({ expect }) => {
+  itOnBothStores("accept a burst above the limit with a token bucket", async ({ expect }) => {
     const policy = await calls.newPolicy({
       algorithm: "token-bucket",
       limit: 1,

@@ -1,4 +1,4 @@
 import { inject } from "vitest";
-import { describeBesideOthers } from "./with-other-middleware.ts";
+import { describeWithOtherMiddleware } from "./with-other-middleware.ts";
 
-describeBesideOthers("Node", inject("redis"));
+describeWithOtherMiddleware("Node", inject("redis"));

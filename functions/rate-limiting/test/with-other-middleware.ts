@@ -86,7 +86,7 @@ async function policyAlone(limiter: MiddlewareHandler): Promise<string | null> {
   return (await app.request("/")).headers.get("RateLimit-Policy");
 }
 
-export function describeBesideOthers(where: string, database: Database): void {
+export function describeWithOtherMiddleware(where: string, database: Database): void {
   const outer = [PAGE, "SAMEORIGIN", "set before"];
   const policy = '"api";q=1;w=3600';
 

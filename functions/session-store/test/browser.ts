@@ -18,7 +18,7 @@ export interface CallOptions {
   readonly headers?: Readonly<Record<string, string>>;
 }
 
-export interface Answer {
+export interface TestResponse {
   readonly status: number;
   readonly body: Readonly<Record<string, unknown>>;
   readonly headers: Headers;
@@ -28,9 +28,9 @@ export interface Browser {
   /** `name=value`, or empty. */
   cookie: string;
   /** Sends a request, and checks that the endpoint declares its response. */
-  call(method: string, path: string, options?: CallOptions): Promise<Answer>;
+  call(method: string, path: string, options?: CallOptions): Promise<TestResponse>;
   /** Creates a session as a backend does, and stores its cookie. */
-  signIn(userId: string, more?: object, headers?: Record<string, string>): Promise<Answer>;
+  signIn(userId: string, more?: object, headers?: Record<string, string>): Promise<TestResponse>;
 }
 
 export function openBrowser({ fetch, origin, key }: Service): Browser {

@@ -15,7 +15,7 @@ import { type UpdateOptions, updateSession } from "../update.ts";
 import { endUserSession, endUserSessions, listUserSessions } from "../user-sessions.ts";
 import { type Fixture, NEW_SECRET, OLD_SECRET } from "./fixture.ts";
 
-export interface BeginOptions extends SessionTimeouts {
+export interface NewSessionOptions extends SessionTimeouts {
   readonly userId?: string;
   readonly data?: Fields;
   readonly device?: string | null;
@@ -48,7 +48,7 @@ export function createCalls(fixture: Fixture) {
     deadlineMs,
     adopts,
     ...choices
-  }: BeginOptions & Timed = {}) =>
+  }: NewSessionOptions & Timed = {}) =>
     createSession(fixture.request(deadlineMs === undefined ? {} : { deadlineMs }), {
       tenant: "test",
       userId,
@@ -65,7 +65,7 @@ export function createCalls(fixture: Fixture) {
     create,
     update,
     /** The cookie of a new session. */
-    async begin(options: BeginOptions = {}): Promise<string> {
+    async begin(options: NewSessionOptions = {}): Promise<string> {
       const created = await create(options);
       if (created.kind !== "created") throw new Error(`the session is ${created.kind}`);
       return created.cookie;

@@ -1,12 +1,12 @@
 import { env } from "cloudflare:workers";
 import { afterEach, beforeEach, describe, inject, it, vi } from "vitest";
-import { startShell } from "../../http/test/app-fixture.ts";
+import { createTestService } from "../../http/test/app-fixture.ts";
 
 const APP = "https://app.example";
 const HERE = "https://worker.test/session-store";
 
 const shell = (bindings: Readonly<Record<string, string>> = {}) =>
-  startShell({ env, key: inject("apiKey"), bindings });
+  createTestService({ env, key: inject("apiKey"), bindings });
 
 beforeEach(() => {
   vi.spyOn(console, "error").mockImplementation(() => undefined);

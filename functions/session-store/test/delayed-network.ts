@@ -5,7 +5,7 @@
 import type { Random } from "../../../shared/kernel/time.ts";
 import type { RedisPort } from "../../../shared/redis/port.ts";
 
-export interface LatenessOptions {
+export interface DelayedNetworkOptions {
   readonly random: Random;
   /** The probability that a script arrives again, up to `lateMax` calls later. */
   readonly repeated: number;
@@ -14,7 +14,7 @@ export interface LatenessOptions {
   readonly direct: () => RedisPort;
 }
 
-export interface Lateness {
+export interface DelayedNetwork {
   wrap(port: RedisPort): RedisPort;
   readonly repeats: number;
 }
@@ -25,7 +25,7 @@ export function createDelayedNetwork({
   repeated,
   lateMax,
   direct,
-}: LatenessOptions): Lateness {
+}: DelayedNetworkOptions): DelayedNetwork {
   let copies: { readonly due: number; readonly send: () => Promise<unknown> }[] = [];
   let [calls, repeats] = [0, 0];
   return {

@@ -20,7 +20,7 @@ const CONTEXT = {
 } as unknown as ExecutionContext;
 
 /** Starts a new isolate with its own store clients and outage records. */
-export function deployed(redis: { readonly url: string; readonly token: string }): Service {
+export function startIsolate(redis: { readonly url: string; readonly token: string }): Service {
   const app = createApp(createDepsFor());
   const env = {
     INSTANCE,

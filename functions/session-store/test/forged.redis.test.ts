@@ -3,13 +3,13 @@ import { countRoundTrips } from "../../../local/testing/store-costs.ts";
 import { useTestStores } from "../../../local/testing/use-test-stores.ts";
 import { encodeSignedCookie, type SessionCookie, verifyCookie } from "../cookie.ts";
 import { openBrowser, openSignedIn, type Service } from "./browser.ts";
-import { deployed, INSTANCE, SECRET } from "./deployment.ts";
+import { INSTANCE, SECRET, startIsolate } from "./deployment.ts";
 
 const { redis } = useTestStores("redis");
 let service: Service;
 
 beforeAll(async () => {
-  service = deployed(redis);
+  service = startIsolate(redis);
 });
 
 /** `COOKIES=10000 npx vitest run functions/session-store/test/forged` for the long run. */

@@ -32,7 +32,7 @@ const app = new Hono()
     sessionStore({ caller: (c) => ({ tenant: c.req.header("Tenant") ?? "main" }) }),
   );
 
-export interface Sent {
+export interface SendOptions {
   readonly body?: object;
   readonly cookie?: string;
   /** Null omits the header. */
@@ -51,7 +51,7 @@ export function ownApp(redis: Pick<UpstashDatabase, "url" | "token">, bindings: 
   };
   async function send(
     route: string,
-    { body, cookie = "", origin = ORIGIN, tenant = "main" }: Sent = {},
+    { body, cookie = "", origin = ORIGIN, tenant = "main" }: SendOptions = {},
   ) {
     const [method = "", path] = route.split(" ");
     const headers = {

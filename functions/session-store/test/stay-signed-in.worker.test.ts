@@ -1,6 +1,6 @@
 import { exports } from "cloudflare:workers";
 import { describe, inject, it } from "vitest";
-import { type Answer, newUser, openBrowser, openSignedIn } from "./browser.ts";
+import { newUser, openBrowser, openSignedIn, type TestResponse } from "./browser.ts";
 
 const service = {
   fetch: (url: string, init: RequestInit) => exports.default.fetch(url, init),
@@ -11,7 +11,7 @@ const service = {
 const DAY_MS = 86_400_000;
 const MONTHS = { idleMs: 30 * DAY_MS, absoluteMs: 365 * DAY_MS };
 
-const maxAgeOf = ({ headers }: Answer) =>
+const maxAgeOf = ({ headers }: TestResponse) =>
   Number(/; Max-Age=(\d+);/.exec(headers.getSetCookie()[0] ?? "")?.[1]);
 
 describe("a user who wants to stay signed in", () => {

@@ -1,6 +1,6 @@
 import { exports } from "cloudflare:workers";
 import { describe, inject, it } from "vitest";
-import { type Answer, openSignedIn } from "./browser.ts";
+import { openSignedIn, type TestResponse } from "./browser.ts";
 
 const service = {
   fetch: (url: string, init: RequestInit) => exports.default.fetch(url, init),
@@ -9,7 +9,7 @@ const service = {
 };
 
 const signedIn = (more?: object) => openSignedIn(service, more);
-const tagOf = ({ headers }: Answer) => headers.get("ETag") ?? "";
+const tagOf = ({ headers }: TestResponse) => headers.get("ETag") ?? "";
 
 describe("a session", () => {
   it("is changed only if it has the version in If-Match", async ({ expect }) => {

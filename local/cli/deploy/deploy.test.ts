@@ -1,10 +1,10 @@
 import { existsSync } from "node:fs";
 import { describe, it } from "vitest";
-import { deploy, listing, REQUIRED_SECRETS, secretsFile } from "./test/fixture.ts";
+import { deploy, REQUIRED_SECRETS, secretListCommand, secretsFile } from "./test/fixture.ts";
 
 /** Never contacted, because there is no network. */
 const DATABASE_URL = "postgres://owner:hush@db.example.invalid/app";
-const ALL_SET = listing(REQUIRED_SECRETS);
+const ALL_SET = secretListCommand(REQUIRED_SECRETS);
 
 describe("npm run deploy", () => {
   it("uploads when every secret is set, and passes arguments on to wrangler", async ({
@@ -35,7 +35,7 @@ describe("npm run deploy", () => {
     expect,
   }) => {
     const { code, output, calls } = await deploy({
-      secretList: listing(["REDIS_NODES", ...REQUIRED_SECRETS.slice(2)]),
+      secretList: secretListCommand(["REDIS_NODES", ...REQUIRED_SECRETS.slice(2)]),
     });
     expect(code).toBe(1);
     expect(calls).toEqual(["secret list --format json"]);
@@ -57,7 +57,7 @@ describe("npm run deploy", () => {
 
   it("uploads without Redis and Postgres, and lists what will not work", async ({ expect }) => {
     const { code, output, calls } = await deploy({
-      secretList: listing(["API_KEYS"]),
+      secretList: secretListCommand(["API_KEYS"]),
       argv: ["--secrets-file", secretsFile("DATABASE_URL=\nLOCK_STORE=durable-objects")],
     });
     expect(output).toContain("only distributed-lock, rate-limiting and bloom-sstable work");
@@ -124,7 +124,7 @@ describe("npm run deploy", () => {
       "UPSTASH_REDIS_REST_URL=http://localhost:1\nUPSTASH_REDIS_REST_TOKEN=hush\nDATABASE_URL=postgres://hush\nAPI_KEYS=[{]\nSESSION_SECRETS={}\nSESSION_ORIGINS=*\nLOCATION_HINT=europe\nLOCK_STORE=objects\nRATE_LIMIT_STORE=objects\n",
     );
     const { code, output, calls } = await deploy({
-      secretList: listing([]),
+      secretList: secretListCommand([]),
       argv: ["--secrets-file", secrets],
     });
     expect(code).toBe(1);

@@ -1,6 +1,6 @@
 import { describe, it } from "vitest";
 import { readSecretsFile } from "./secrets-file.ts";
-import { deploy, listing, REQUIRED_SECRETS, secretsFile } from "./test/fixture.ts";
+import { deploy, REQUIRED_SECRETS, secretListCommand, secretsFile } from "./test/fixture.ts";
 
 const SHA256 = "26ecdbf1331f4456e7aaf5c28a1917234a6c7745e447196c7147b1322a5a6702";
 const SECRETS = {
@@ -23,7 +23,7 @@ const deployFile = (
   environment: Readonly<Record<string, string>> = {},
 ) =>
   deploy({
-    secretList: listing(REQUIRED_SECRETS),
+    secretList: secretListCommand(REQUIRED_SECRETS),
     argv: ["--secrets-file", secretsFile(content)],
     environment,
     network: "databases answer",
@@ -164,7 +164,7 @@ describe("npm run deploy -- --secrets-file", () => {
   }) => {
     const secrets = { ...SECRETS, SENTRY_DSN: "a", SESSION_SECRET: "b", WEBHOOK: "c" };
     const { output, uploaded } = await deploy({
-      secretList: listing(["WEBHOOK"]),
+      secretList: secretListCommand(["WEBHOOK"]),
       argv: ["--secrets-file", secretsFile(JSON.stringify(secrets))],
       network: "databases answer",
     });

@@ -9,7 +9,7 @@ import { planStack } from "../../stack/supervisor/stack-plan.ts";
 import { addDevVars } from "../../stack/supervisor/worker/dev-vars.ts";
 import { workerBindings } from "../../stack/supervisor/worker/worker-bindings.ts";
 import { freeBases } from "../../testing/started-stack.ts";
-import { listing } from "../deploy/test/fixture.ts";
+import { secretListCommand } from "../deploy/test/fixture.ts";
 import { withoutGuard } from "../init/project-files.ts";
 import { writeProject } from "../init/write-project.ts";
 import { DEFAULT_PATTERNS } from "../project/example-routes.ts";
@@ -65,7 +65,7 @@ assets.run_worker_first = ["/api/*"]
     const { dir, write, read } = projectFolder({ "bin/calls": "" });
     const init = { folder: dir, packageDir: ROOT, nodeVersion: "24.0.0", appliesEdits: false };
     writeProject({ ...init, patterns: ["leaderboard"], addsMonitoring: true });
-    const script = `#!/bin/sh\nif [ "$1" = secret ]; then ${listing(secrets)}; else echo "$*" >> bin/calls; fi\n`;
+    const script = `#!/bin/sh\nif [ "$1" = secret ]; then ${secretListCommand(secrets)}; else echo "$*" >> bin/calls; fi\n`;
     write("bin/wrangler", script);
     chmodSync(join(dir, "bin/wrangler"), 0o755);
     const deploy = (...more: readonly string[]) => {

@@ -9,7 +9,7 @@ import { type Outcome, UpstreamError, type UpstreamFault } from "../errors.ts";
 export const START_MS = 1_000_000;
 export const DEADLINE_MS = 2_000;
 
-export function slowWorld(
+export function createManualClock(
   options: { readonly deadlineMs?: number; readonly random?: number } = {},
 ) {
   let nowMs = START_MS;

@@ -4,8 +4,8 @@ import {
   ACK,
   type Calls,
   createCalls,
+  formatDeliveries,
   nack,
-  told,
 } from "../../../functions/line-streams/test/calls.ts";
 import { createFixture, type Fixture } from "../../../functions/line-streams/test/fixture.ts";
 import { storedKeys } from "../../../functions/line-streams/test/stored-keys.ts";
@@ -76,7 +76,7 @@ describe("a consumer's removal", () => {
       expect(JSON.stringify(consumers)).not.toContain('"ann"');
     }
     expect(await redis.command(["HGET", keys.group("group").group, "consumers"])).toBe("0");
-    expect(told(await calls.take(topic)).length).toBe(5);
+    expect(formatDeliveries(await calls.take(topic)).length).toBe(5);
     expect(await redis.command(["HGET", keys.group("group").group, "c (nobody)"])).toBe("0");
   });
 
@@ -90,8 +90,8 @@ describe("a consumer's removal", () => {
     await calls.produce(topic, ["held"]);
     await calls.take(topic);
     await removeConsumer(fixture.request(), { ...GROUP, topic }, "ann");
-    expect(told(await calls.take(topic, { consumer: "bob" }))).toEqual(["held 2"]);
-    expect(told(await calls.take(topic, { consumer: "bob", waitMs: 3_000 }))).toEqual([
+    expect(formatDeliveries(await calls.take(topic, { consumer: "bob" }))).toEqual(["held 2"]);
+    expect(formatDeliveries(await calls.take(topic, { consumer: "bob", waitMs: 3_000 }))).toEqual([
       "returned 2",
     ]);
   });
@@ -106,8 +106,11 @@ describe("a consumer's removal", () => {
     await calls.produce(topic, ["on its way", "too"]);
     await calls.take(topic);
     await removeConsumer(fixture.request(), { ...GROUP, topic }, "ann", "leave");
-    expect(told(await calls.take(topic, { consumer: "bob" }))).toEqual(["on its way 1", "too 1"]);
-    expect(told(await calls.take(topic, { consumer: "bob", waitMs: 3_000 }))).toEqual([
+    expect(formatDeliveries(await calls.take(topic, { consumer: "bob" }))).toEqual([
+      "on its way 1",
+      "too 1",
+    ]);
+    expect(formatDeliveries(await calls.take(topic, { consumer: "bob", waitMs: 3_000 }))).toEqual([
       "returned 2",
     ]);
   });

@@ -1,6 +1,6 @@
 import { describe, it } from "vitest";
 import { explore, type Run } from "./explore.ts";
-import { createSchedule, type Fate, type ScheduleOptions } from "./schedule.ts";
+import { type CallOutcome, createSchedule, type ScheduleOptions } from "./schedule.ts";
 
 interface Cell {
   value: number;
@@ -70,7 +70,7 @@ describe("exploration", () => {
 });
 
 describe("the fate of a call", () => {
-  const outcomes = async (fate: Fate) => {
+  const outcomes = async (fate: CallOutcome) => {
     const seen: string[] = [];
     const schedule = scheduleOf({ faultsOf: () => [fate], faultsMax: 1 });
     schedule.spawn("a", async () => {

@@ -17,13 +17,13 @@ import { write } from "../../write.ts";
 import { violations, type Write } from "../histories/history.ts";
 import { ageLease } from "../lease-age.ts";
 import type { Run } from "./explore.ts";
-import { type Choice, createSchedule, type Fate, type Schedule } from "./schedule.ts";
+import { type CallOutcome, type Choice, createSchedule, type Schedule } from "./schedule.ts";
 import {
   errorOf,
+  GRANT_TTL_MS,
   type RealStores,
-  type Stepping,
+  type SteppingOptions,
   steppingStores,
-  YOUNG_MS,
 } from "./stepping-stores.ts";
 import {
   cachedKeys,
@@ -48,7 +48,7 @@ export interface Scenario {
   /** The value that each writer writes, as JSON, or null for a delete. */
   readonly writers: readonly (string | null)[];
   readonly events?: readonly Event[];
-  readonly faultsOf?: (actor: string, label: string) => readonly Fate[];
+  readonly faultsOf?: (actor: string, label: string) => readonly CallOutcome[];
 }
 
 interface World {
@@ -204,7 +204,7 @@ function requestOf(world: World, actor: string, value: string | null, onFirst = 
   };
 }
 
-function eventStepping(world: World): Stepping {
+function eventStepping(world: World): SteppingOptions {
   const { real, schedule } = world;
   const onCall = (label: string) => noteCall(world, label);
   return { real, schedule, onCall, onWrite: () => {}, onGrant: () => {} };
@@ -271,7 +271,7 @@ function spawnEvent(world: World, event: Event): void {
   const happen = async () => {
     if (event === "expire") await real.redis.command(["DEL", data]);
     else if (event === "ungrant") await real.redis.command(["DEL", lease]);
-    else await ageLease(real.redis, item, YOUNG_MS);
+    else await ageLease(real.redis, item, GRANT_TTL_MS);
   };
   schedule.spawn(event, () => schedule.step(event, event, happen));
 }

@@ -9,7 +9,7 @@ import schema from "../../postgres/schema.sql";
 import fillSource from "../../redis/fill.lua";
 import { explore } from "./explore.ts";
 import { beginRun, type Scenario } from "./interleaving.ts";
-import type { Fate } from "./schedule.ts";
+import type { CallOutcome } from "./schedule.ts";
 import type { RealStores } from "./stepping-stores.ts";
 
 const STATES_MAX = 5_000;
@@ -37,8 +37,8 @@ const allOrders = (scenario: Scenario, stores: Partial<RealStores> = {}) =>
 const old = '"old"';
 
 const failing =
-  (actor: RegExp, label: string, fates: readonly Fate[]) =>
-  (whose: string, what: string): readonly Fate[] =>
+  (actor: RegExp, label: string, fates: readonly CallOutcome[]) =>
+  (whose: string, what: string): readonly CallOutcome[] =>
     what === label && actor.test(whose) ? fates : [];
 
 const SCENARIOS: Readonly<Record<string, Scenario>> = {

@@ -18,26 +18,26 @@ import { assert } from "../../../../shared/kernel/assert.ts";
  * - `late`: the caller sees it fail, and it arrives at any later time.
  * - `crash`: the caller dies before it.
  */
-export type Fate = "applied" | "duplicate" | "lost" | "answer_lost" | "late" | "crash";
+export type CallOutcome = "applied" | "duplicate" | "lost" | "answer_lost" | "late" | "crash";
 
 export interface Choice {
   readonly actor: string;
   readonly label: string;
-  readonly fate: Fate;
+  readonly fate: CallOutcome;
 }
 
 interface Parked {
   readonly label: string;
-  readonly proceed: (fate: Fate) => Promise<void>;
+  readonly proceed: (fate: CallOutcome) => Promise<void>;
 }
 
 export interface ScheduleOptions {
   /** The possible faults of a call. */
-  readonly faultsOf: (actor: string, label: string) => readonly Fate[];
+  readonly faultsOf: (actor: string, label: string) => readonly CallOutcome[];
   /** Maximum number of faults per run. */
   readonly faultsMax: number;
   /** The error that an actor gets when its call fails. */
-  readonly errorOf: (label: string, fate: Fate) => Error;
+  readonly errorOf: (label: string, fate: CallOutcome) => Error;
   /** The part of a result that decides how an actor continues. */
   readonly digest: (result: unknown) => string;
 }
@@ -45,8 +45,8 @@ export interface ScheduleOptions {
 /** A late copy arrives as a separate actor. */
 const COPY = "~";
 
-const COPIED: ReadonlySet<Fate> = new Set<Fate>(["late", "duplicate"]);
-const ANSWERED: ReadonlySet<Fate> = new Set<Fate>(["applied", "duplicate"]);
+const COPIED: ReadonlySet<CallOutcome> = new Set<CallOutcome>(["late", "duplicate"]);
+const ANSWERED: ReadonlySet<CallOutcome> = new Set<CallOutcome>(["applied", "duplicate"]);
 
 export type Schedule = ReturnType<typeof createSchedule>;
 
@@ -72,7 +72,7 @@ export function createSchedule({ faultsOf, faultsMax, errorOf, digest }: Schedul
 
   const step = <Result>(actor: string, label: string, call: () => Promise<Result>) =>
     new Promise<Result>((resolve, reject) => {
-      const proceed = async (fate: Fate) => {
+      const proceed = async (fate: CallOutcome) => {
         if (fate === "crash") {
           traces.delete(actor);
           return halt();

@@ -6,7 +6,7 @@ import { stripLua } from "../../../../shared/redis/strip-lua.ts";
 import fillSource from "../../redis/fill.lua";
 import leaseSource from "../../redis/lease.lua";
 import type { CacheStores } from "../../stores.ts";
-import type { Fate, Schedule } from "./schedule.ts";
+import type { CallOutcome, Schedule } from "./schedule.ts";
 
 const LEASE_SCRIPT = stripLua(leaseSource);
 const FILL_SCRIPT = stripLua(fillSource);
@@ -17,12 +17,12 @@ export interface RealStores {
 }
 
 /** Grants never expire by the Redis clock during a run. Only the `age` event ages them. */
-export const YOUNG_MS = 3_600_000;
+export const GRANT_TTL_MS = 3_600_000;
 
 /** The deadline of writes, by the real clock. A run takes milliseconds. */
 const DEADLINE_MS = 10_000;
 
-export interface Stepping {
+export interface SteppingOptions {
   readonly real: RealStores;
   readonly schedule: Schedule;
   /** Called for every call to a store. */
@@ -35,7 +35,7 @@ export interface Stepping {
 
 /** The stores for one actor: each call is a step of the schedule. */
 export function steppingStores(
-  { real, schedule, onCall, onWrite, onGrant }: Stepping,
+  { real, schedule, onCall, onWrite, onGrant }: SteppingOptions,
   actor: string,
 ): CacheStores {
   const startedMs = Date.now();
@@ -87,14 +87,14 @@ function labelOf(statement: string): string {
 
 /** Replaces the times in the arguments of `lease.lua`, so that a grant ages only through the `age` event. */
 function withoutTime([token = "", , , mode = ""]: readonly RedisArgument[]): RedisArgument[] {
-  return [token, YOUNG_MS, YOUNG_MS, mode];
+  return [token, GRANT_TTL_MS, GRANT_TTL_MS, mode];
 }
 
 /**
  * The error that an actor receives. It makes the actor retry a write or a lease request, and abandon any other Redis
  * call.
  */
-export function errorOf(label: string, fate: Fate): UpstreamError {
+export function errorOf(label: string, fate: CallOutcome): UpstreamError {
   if (label === "write") {
     return new UpstreamError({ dependency: "postgres", fault: "timeout", outcome: "unknown" });
   }

@@ -1,6 +1,6 @@
 import { decodeEntry } from "../../entry.ts";
 import { dataKey, type ItemRef, leaseKey } from "../../redis/keys.ts";
-import { type RealStores, YOUNG_MS } from "./stepping-stores.ts";
+import { GRANT_TTL_MS, type RealStores } from "./stepping-stores.ts";
 
 /** Upper bound on the number of versions that a run creates. */
 const VERSIONS_MAX = 100;
@@ -42,7 +42,7 @@ export async function cachedKeys(
   ]);
   const [newest = "", ...grants] = typeof stored === "string" ? stored.split(" ") : [];
   const nowUs = Date.now() * 1_000;
-  const isYoung = (grant: string) => Math.abs(nowUs - Number(grant)) < YOUNG_MS * 500;
+  const isYoung = (grant: string) => Math.abs(nowUs - Number(grant)) < GRANT_TTL_MS * 500;
   return [
     entry,
     newest === "" ? null : isYoung(newest),

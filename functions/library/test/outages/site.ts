@@ -28,7 +28,7 @@ import { spaceKeys } from "../../../../shared/protocols/distributed-lock/redis-k
 import { SLOTS } from "../../../../shared/protocols/sharding-replica/shard-map.ts";
 import type { RedisPort } from "../../../../shared/redis/port.ts";
 import { createApp } from "../../../app.ts";
-import { spaceOn } from "../../../distributed-lock/test/redis-space.ts";
+import { createRedisSpace } from "../../../distributed-lock/test/redis-space.ts";
 import { rateLimit } from "../../../rate-limiting/middleware.ts";
 import { depsFor } from "../../../runtime/deps.ts";
 import { findWaitUntil } from "../../../runtime/wait-until.ts";
@@ -220,7 +220,7 @@ export class Site {
         script: (...given) => redis().script(...given),
       };
       const keys = spaceKeys({ instance: crypto.randomUUID(), tenant: "main", space: "main" });
-      return spaceOn(memorySql(), [{ port, keys }]).stub;
+      return createRedisSpace(memorySql(), [{ port, keys }]).stub;
     });
     const get =
       (_: object, method: string) =>

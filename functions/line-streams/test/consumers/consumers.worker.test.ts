@@ -7,7 +7,7 @@ import { consumers } from "../../consumers/index.ts";
 import type { ConsumerObject } from "../../consumers/schedule-wakeup.ts";
 import { GROUPS_MAX } from "../../group-config.ts";
 import { TOPICS_MAX } from "../../topic-config.ts";
-import { call, consumed, gate, redis, until } from "./fixture.ts";
+import { call, createConsumedTopic, gate, redis, until } from "./fixture.ts";
 
 const logged: unknown[] = [];
 beforeEach(() => void vi.spyOn(console, "error").mockImplementation((line) => logged.push(line)));
@@ -27,7 +27,7 @@ describe("a consumer in the Worker", () => {
   it("gets the first message, from the library and from the routes, and acknowledges it", async ({
     expect,
   }) => {
-    const { name, topic, seen, stats } = consumed({ from: "latest" });
+    const { name, topic, seen, stats } = createConsumedTopic({ from: "latest" });
     const { id } = await topic.send({ order: 1 }, { key: "ada" });
     await until(() => seen.length === 1);
     await call("POST", `${name}/messages`, { body: { payload: 2 } });
@@ -40,7 +40,7 @@ describe("a consumer in the Worker", () => {
 
   it("gets a message redelivered when it throws, until it is a dead letter", async ({ expect }) => {
     const handle = () => Promise.reject(new Error("no"));
-    const { topic, seen, stats } = consumed({ maxDeliveries: 3, retryMs: 20, handle });
+    const { topic, seen, stats } = createConsumedTopic({ maxDeliveries: 3, retryMs: 20, handle });
     await topic.send(1);
     await until(async () => (await stats()).dead === 1);
     expect(seen.map(({ deliveries }) => deliveries)).toEqual([1, 2, 3]);
@@ -48,7 +48,10 @@ describe("a consumer in the Worker", () => {
 
   it("gets a dead letter that is redriven while it sleeps", async () => {
     const handle = () => Promise.reject(new Error("no"));
-    const { topic, seen, stats, alarm, endAnnouncement } = consumed({ maxDeliveries: 1, handle });
+    const { topic, seen, stats, alarm, endAnnouncement } = createConsumedTopic({
+      maxDeliveries: 1,
+      handle,
+    });
     await topic.send(1);
     await until(async () => (await stats()).dead === 1);
     await endAnnouncement();
@@ -58,7 +61,7 @@ describe("a consumer in the Worker", () => {
   });
 
   it("leaves no alarm when all is done", async () => {
-    const { topic, seen, alarm, endAnnouncement } = consumed();
+    const { topic, seen, alarm, endAnnouncement } = createConsumedTopic();
     await topic.send(1);
     await until(() => seen.length === 1);
     await endAnnouncement();
@@ -66,7 +69,7 @@ describe("a consumer in the Worker", () => {
   });
 
   it("sleeps until a delayed message is due, however late that is", async ({ expect }) => {
-    const { topic, payloads, alarm, endAnnouncement } = consumed();
+    const { topic, payloads, alarm, endAnnouncement } = createConsumedTopic();
     const { deliverAt = 0 } = await topic.send("late", { delayMs: 86_400_000 });
     await topic.send("soon", { delayMs: 100 });
     await until(() => payloads().length === 1);
@@ -76,7 +79,7 @@ describe("a consumer in the Worker", () => {
   });
 
   it("gets a message whose wake-up was lost, even after an eviction", async ({ expect }) => {
-    const { topicIn, seen, object } = consumed();
+    const { topicIn, seen, object } = createConsumedTopic();
     await topicIn(losing("wake")).send(1);
     await evictDurableObject(object());
     expect(await runDurableObjectAlarm(object())).toBe(true);
@@ -84,7 +87,7 @@ describe("a consumer in the Worker", () => {
   });
 
   it("keeps an alarm for as long as announced messages may still be appended", async () => {
-    const { topic, seen, alarm, stats } = consumed();
+    const { topic, seen, alarm, stats } = createConsumedTopic();
     const sentAtMs = Date.now();
     await topic.send(1);
     await until(async () => seen.length === 1 && (await stats()).pending === 0);
@@ -92,7 +95,7 @@ describe("a consumer in the Worker", () => {
   });
 
   it("causes a send to be rejected if it cannot be notified", async ({ expect }) => {
-    const { name, topicIn } = consumed();
+    const { name, topicIn } = createConsumedTopic();
     await expect(topicIn(losing("expect")).send(1, { deadlineMs: 300 })).rejects.toMatchObject({
       outcome: "not_applied",
     });
@@ -103,7 +106,7 @@ describe("a consumer in the Worker", () => {
     expect,
   }) => {
     const { open, pass } = gate();
-    const { name, topic, seen, stats } = consumed({
+    const { name, topic, seen, stats } = createConsumedTopic({
       parallel: 2,
       visibilityMs: 6_000,
       handle: pass,
@@ -124,7 +127,9 @@ describe("a consumer in the Worker", () => {
 
   it("gets new messages while a call is slow", async () => {
     const { open, pass } = gate();
-    const { topic, seen } = consumed({ handle: ({ payload }) => payload === "slow" && pass() });
+    const { topic, seen } = createConsumedTopic({
+      handle: ({ payload }) => payload === "slow" && pass(),
+    });
     await topic.send("slow");
     await until(() => seen.length === 1);
     await topic.send("fast");
@@ -136,7 +141,11 @@ describe("a consumer in the Worker", () => {
     expect,
   }) => {
     const { open, pass } = gate();
-    const { name, topic, seen, payloads } = consumed({ ordered: true, parallel: 2, handle: pass });
+    const { name, topic, seen, payloads } = createConsumedTopic({
+      ordered: true,
+      parallel: 2,
+      handle: pass,
+    });
     await call("PUT", name, { body: { partitions: 2 } });
     await topic.sendAll([1, 2].map((payload) => ({ key: "a", payload })));
     await until(() => seen.length === 1);
@@ -152,7 +161,11 @@ describe("a consumer in the Worker", () => {
     expect,
   }) => {
     const handle = () => Promise.reject(new Error("no"));
-    const { topic, payloads, stats } = consumed({ ordered: true, maxDeliveries: 2, handle });
+    const { topic, payloads, stats } = createConsumedTopic({
+      ordered: true,
+      maxDeliveries: 2,
+      handle,
+    });
     await topic.sendAll([1, 2].map((payload) => ({ key: "ada", payload })));
     await until(async () => (await stats()).dead === 2);
     expect(payloads()).toEqual([1, 1, 2, 2]);
@@ -163,7 +176,7 @@ describe("a consumer in the Worker", () => {
   }) => {
     const { open, pass } = gate();
     let [calls, callsMax] = [0, 0];
-    const { name, topic, seen, payloads } = consumed({
+    const { name, topic, seen, payloads } = createConsumedTopic({
       perKey: 2,
       async handle({ key }) {
         if (key !== "busy") return;
@@ -188,7 +201,7 @@ describe("a consumer in the Worker", () => {
   });
 
   it("retries by itself after Redis has failed, and recreates a deleted group", async () => {
-    const { name, topic, seen, alarm, endAnnouncement } = consumed();
+    const { name, topic, seen, alarm, endAnnouncement } = createConsumedTopic();
     await topic.send(1);
     await until(() => seen.length === 1);
     await endAnnouncement();
@@ -203,7 +216,7 @@ describe("a consumer in the Worker", () => {
   });
 
   it("backs off for at most five minutes", async ({ expect }) => {
-    const { name, topic, seen, alarm, object, endAnnouncement } = consumed();
+    const { name, topic, seen, alarm, object, endAnnouncement } = createConsumedTopic();
     await topic.send(1);
     await until(() => seen.length === 1);
     await endAnnouncement();
@@ -224,7 +237,9 @@ describe("a consumer in the Worker", () => {
   });
 
   it("gets the first message after its topic was deleted, even from `latest`", async () => {
-    const { name, topic, topicIn, seen, alarm, endAnnouncement } = consumed({ from: "latest" });
+    const { name, topic, topicIn, seen, alarm, endAnnouncement } = createConsumedTopic({
+      from: "latest",
+    });
     await topic.send(1);
     await until(() => seen.length === 1);
     await endAnnouncement();
@@ -238,7 +253,7 @@ describe("a consumer in the Worker", () => {
   it("takes over the pending and delayed messages of a group that format 9 left", async ({
     expect,
   }) => {
-    const { name, topicIn, object, payloads, stats } = consumed({ visibilityMs: 1_000 });
+    const { name, topicIn, object, payloads, stats } = createConsumedTopic({ visibilityMs: 1_000 });
     const unheard = topicIn(losing("wake"));
     await unheard.send("pending");
     const body = { consumer: "worker", max: 1, waitMs: 0 };
@@ -256,7 +271,7 @@ describe("a consumer in the Worker", () => {
     ["changed", "PUT"],
     ["deleted", "DELETE"],
   ] as const)("notices after an eviction that its group was %s", async ([, method], { expect }) => {
-    const { name, topic, payloads, object, alarm, endAnnouncement } = consumed();
+    const { name, topic, payloads, object, alarm, endAnnouncement } = createConsumedTopic();
     await topic.send(1);
     await until(() => payloads().length === 1);
     await endAnnouncement();
@@ -274,7 +289,7 @@ describe("a consumer in the Worker", () => {
   });
 
   it("stores its definition again when the code declares a different one", async ({ expect }) => {
-    const { name, topic, topicIn, seen, object, alarm, endAnnouncement } = consumed();
+    const { name, topic, topicIn, seen, object, alarm, endAnnouncement } = createConsumedTopic();
     await topic.send(1);
     await until(() => seen.length === 1);
     await endAnnouncement();
@@ -286,7 +301,7 @@ describe("a consumer in the Worker", () => {
   });
 
   it("gets a message from a sender that was deployed before the object", async ({ expect }) => {
-    const { name, topic, seen, object } = consumed();
+    const { name, topic, seen, object } = createConsumedTopic();
     consumers({ [name]: {} });
     const stub: ConsumerObject = Object(object());
     await stub.expect({ tenant: "test", topic: name, group: "g" }, 600_000);
@@ -298,7 +313,7 @@ describe("a consumer in the Worker", () => {
   });
 
   it("leaves no alarm, and logs why, when its group cannot be created", async ({ expect }) => {
-    const { name, alarm } = consumed();
+    const { name, alarm } = createConsumedTopic();
     const body = { from: "earliest", visibilityMs: 1_000, maxDeliveries: 1 };
     for (let n = 0; n < GROUPS_MAX; n += 1) await call("PUT", `${name}/groups/g${n}`, { body });
     expect((await call("POST", `${name}/messages`, { body: { payload: 1 } })).status).toBe(503);
@@ -309,7 +324,7 @@ describe("a consumer in the Worker", () => {
   it("causes a send to be rejected with `too_many_topics` when its topic cannot be created", async ({
     expect,
   }) => {
-    const { name } = consumed();
+    const { name } = createConsumedTopic();
     const { url, token } = inject("redis");
     const { topics } = topicKeys({ instance: env.INSTANCE, tenant: name }, name);
     const body = JSON.stringify(["SADD", topics, ...Array(TOPICS_MAX).keys()]);
@@ -321,7 +336,7 @@ describe("a consumer in the Worker", () => {
   });
 
   it("does not bring back a deleted topic", async ({ expect }) => {
-    const { name, topic, seen, object, alarm, endAnnouncement } = consumed();
+    const { name, topic, seen, object, alarm, endAnnouncement } = createConsumedTopic();
     await topic.send(1, { delayMs: 86_400_000 });
     await topic.send(2);
     await until(() => seen.length === 1);
@@ -336,7 +351,7 @@ describe("a consumer in the Worker", () => {
   it.for(["WEBHOOKS", "UPSTASH_REDIS_REST_URL"])(
     "causes sends to be rejected while %s is malformed",
     async (setting, { expect }) => {
-      const { name, topicIn } = consumed();
+      const { name, topicIn } = createConsumedTopic();
       const topic = topicIn({ ...env, [setting]: "[{}]" });
       await expect(topic.send(1)).rejects.toMatchObject({ code: "not_configured" });
       expect((await call("GET", name)).status).toBe(404);
@@ -347,7 +362,7 @@ describe("a consumer in the Worker", () => {
     expect,
   }) => {
     const warn = vi.spyOn(console, "warn").mockImplementation(() => {});
-    const { name, topic } = consumed();
+    const { name, topic } = createConsumedTopic();
     const body = { from: "earliest", visibilityMs: 30_000, maxDeliveries: 3 };
     await call("PUT", `${name}/groups/g?revision=2`, { body });
     await topic.send(1);

@@ -4,7 +4,7 @@ import { CrashIsolation } from "../../consumers/crash-isolation.ts";
 import { messageId } from "../../message-id.ts";
 import type { Delivery } from "../../poll.ts";
 import { partitionOfKey } from "../../topic-config.ts";
-import { consumed, redis, until } from "./fixture.ts";
+import { createConsumedTopic, redis, until } from "./fixture.ts";
 
 beforeEach(() => void vi.spyOn(console, "warn").mockImplementation(() => {}));
 afterEach(() => void vi.restoreAllMocks());
@@ -20,7 +20,7 @@ describe("messages that crash the object", () => {
   it.for([{}, { perKey: 1 }, { ordered: true }])(
     "are the only dead letters: %j",
     async (settings, { expect }) => {
-      const { groupKeys, topic, seen, object, stats } = consumed({
+      const { groupKeys, topic, seen, object, stats } = createConsumedTopic({
         ...settings,
         maxDeliveries: 3,
         handle: ({ payload, deliveries }) => (payload === "poison" || deliveries < 3) && hang(),
@@ -59,7 +59,7 @@ describe("crash isolation", () => {
     return { partition: 0, streamId: `${id}-0`, deliveries, key: null, payload: "1", nonce: "n" };
   };
   const withStorage = (test: (storage: DurableObjectStorage) => Promise<void>) =>
-    runInDurableObject(consumed().object(), (_, { storage }) => test(storage));
+    runInDurableObject(createConsumedTopic().object(), (_, { storage }) => test(storage));
 
   /** Starts a new instance of the object. */
   function start(storage: DurableObjectStorage, clock = () => 0) {

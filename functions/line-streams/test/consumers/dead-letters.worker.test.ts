@@ -4,7 +4,7 @@ import { afterEach, beforeEach, describe, it, vi } from "vitest";
 import { monitoring } from "../../../monitoring/index.ts";
 import { type ConsumedDeadLetter, consumers, PermanentError } from "../../consumers/index.ts";
 import type { HandlerOptions } from "../../consumers/registry.ts";
-import { call, consumed, gate, until } from "./fixture.ts";
+import { call, createConsumedTopic, gate, until } from "./fixture.ts";
 
 let logged: string[];
 beforeEach(() => {
@@ -21,7 +21,7 @@ const fail = () => Promise.reject(new Error("no stock"));
 /** A group whose messages fail for good, and the calls of its hook. */
 function failing({ onDeadLetter, ...options }: Partial<HandlerOptions<object>> = {}) {
   const letters: ConsumedDeadLetter[] = [];
-  const group = consumed({
+  const group = createConsumedTopic({
     maxDeliveries: 1,
     handle: fail,
     ...options,
@@ -188,7 +188,11 @@ describe("onDeadLetter", () => {
 describe("alertOnDeadLetters", () => {
   it.for(["discard", "redrive", "delete"])("fires until a %s", async (action, { expect }) => {
     const handle = vi.fn().mockImplementationOnce(fail);
-    const { name, topic } = consumed({ maxDeliveries: 1, alertOnDeadLetters: true, handle });
+    const { name, topic } = createConsumedTopic({
+      maxDeliveries: 1,
+      alertOnDeadLetters: true,
+      handle,
+    });
     const other = failing();
     await other.topic.send(1);
     await until(() => other.letters.length > 0);

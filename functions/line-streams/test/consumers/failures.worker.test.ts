@@ -3,7 +3,7 @@ import { afterEach, beforeEach, describe, it, vi } from "vitest";
 import { KvError } from "../../../../shared/client/problem.ts";
 import { patterns } from "../../../library/patterns.ts";
 import { consumers, PermanentError } from "../../consumers/index.ts";
-import { call, consumed, gate, redis, until } from "./fixture.ts";
+import { call, createConsumedTopic, gate, redis, until } from "./fixture.ts";
 
 let logged: string[];
 beforeEach(() => {
@@ -18,7 +18,7 @@ describe("a handler in `consumers`", () => {
   it("leaves its error in the dead letter, and in the log", async ({ expect }) => {
     const cause = new TypeError("no mailbox\n    at secret");
     const handle = () => Promise.reject(new PermanentError("secret", { cause }));
-    const { topic, seen, stats } = consumed({ handle });
+    const { topic, seen, stats } = createConsumedTopic({ handle });
     await topic.send(1);
     await until(async () => (await stats()).dead === 1 && logged.length === 2);
     expect((await topic.group("g").deadLetters()).deadLetters).toMatchObject([
@@ -31,7 +31,7 @@ describe("a handler in `consumers`", () => {
   it("is aborted after `timeoutMs`, which frees its slot and its key", async ({ expect }) => {
     const signals: AbortSignal[] = [];
     const errors: unknown[] = [];
-    const { topic, stats } = consumed({
+    const { topic, stats } = createConsumedTopic({
       timeoutMs: 20.5,
       parallel: 1,
       perKey: 1,
@@ -52,7 +52,7 @@ describe("a handler in `consumers`", () => {
     const cause = new KvError({ ...problem, storeDown: true });
     const onError = vi.fn();
     const handle = () => Promise.reject(new Error("Cannot save", { cause }));
-    const { topic, groupKeys } = consumed({ maxDeliveries: 2, handle, onError });
+    const { topic, groupKeys } = createConsumedTopic({ maxDeliveries: 2, handle, onError });
     const sentAtMs = Date.now();
     const { partition } = await topic.send(1);
     await until(() => onError.mock.calls.length > 0);
@@ -63,7 +63,7 @@ describe("a handler in `consumers`", () => {
 
   it("that hangs without `timeoutMs` is logged", async () => {
     const { open, pass } = gate();
-    const { topic } = consumed({ visibilityMs: 1_000, handle: pass });
+    const { topic } = createConsumedTopic({ visibilityMs: 1_000, handle: pass });
     await topic.send(1);
     await until(() => logged.join().includes("may be hanging"));
     open();

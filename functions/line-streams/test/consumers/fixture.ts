@@ -18,7 +18,10 @@ const PATIENT = { timeout: 18_000, interval: 10 };
 export const until = (isSo: () => unknown) => vi.waitUntil(isSo, PATIENT);
 
 /** A new topic with the consumer `g`. */
-export function consumed({ handle = () => {}, ...settings }: Partial<HandlerOptions<object>> = {}) {
+export function createConsumedTopic({
+  handle = () => {},
+  ...settings
+}: Partial<HandlerOptions<object>> = {}) {
   const name = http.newName();
   const seen: ConsumedMessage[] = [];
   const g: HandlerOptions<object> = {

@@ -4,7 +4,7 @@ import { afterEach, beforeEach, describe, inject, it, vi } from "vitest";
 import { topicKeys } from "../../../../shared/protocols/line-streams/keys.ts";
 import { PARTITION_PENDING_MAX } from "../../../../shared/protocols/line-streams/limits.ts";
 import { PushConsumer } from "../../consumers/push-consumer.ts";
-import { call, consumed, gate, redis, until } from "./fixture.ts";
+import { call, createConsumedTopic, gate, redis, until } from "./fixture.ts";
 
 let logged: unknown[] = [];
 beforeEach(() => {
@@ -50,7 +50,7 @@ describe("a backlog on the Free plan", () => {
   it("interrupts no handler that makes six requests", async ({ expect }) => {
     const { counts } = onFreePlan();
     let done = 0;
-    const { topic } = consumed({
+    const { topic } = createConsumedTopic({
       async handle() {
         await makeRequests(6);
         done += 1;
@@ -69,7 +69,7 @@ describe("a backlog on the Free plan", () => {
     async ([, wrap], { expect }) => {
       const { counts, end } = onFreePlan();
       const done = new Set<unknown>();
-      const { topic, seen, stats } = consumed({
+      const { topic, seen, stats } = createConsumedTopic({
         maxDeliveries: 1,
         async handle({ payload }) {
           await makeRequests(20).catch((error) => Promise.reject(wrap(error)));
@@ -90,7 +90,10 @@ describe("a backlog on the Free plan", () => {
     expect,
   }) => {
     const { end } = onFreePlan();
-    const { topic, seen, stats } = consumed({ maxDeliveries: 1, handle: () => makeRequests(51) });
+    const { topic, seen, stats } = createConsumedTopic({
+      maxDeliveries: 1,
+      handle: () => makeRequests(51),
+    });
     await topic.send(1);
     await until(() => logged.join().includes("needs more subrequests than the Workers plan"));
     end();
@@ -112,7 +115,7 @@ describe("a handler that sends to its own topic", () => {
       deepest = Math.max(deepest, depth);
     });
     const { open, pass } = gate();
-    const { topic, seen } = consumed({
+    const { topic, seen } = createConsumedTopic({
       // The slow call keeps the run going, so no alarm is needed to start another one.
       parallel: 100,
       async handle({ payload }) {
@@ -130,7 +133,7 @@ describe("a handler that sends to its own topic", () => {
 describe("more waiting messages than one consumer may hold", () => {
   it("hold up no other key, and all keep their redelivery time", async ({ expect }) => {
     const { open, pass } = gate();
-    const { name, topic, payloads } = consumed({
+    const { name, topic, payloads } = createConsumedTopic({
       perKey: 1,
       handle: ({ key }) => key === "busy" && pass(),
     });

@@ -7,7 +7,7 @@ import { deleteTopic } from "../../delete.ts";
 import { cancel, DELAYED_MS_MAX, produce } from "../../produce.ts";
 import { type Calls, createCalls, payloadsOf } from "../calls.ts";
 import { createFixture, type Fixture } from "../fixture.ts";
-import { withRefusals } from "../injected-bugs.ts";
+import { withRejectedCommands } from "../injected-bugs.ts";
 
 const MINUTE_MS = 60_000;
 const UNKNOWN = { kind: "no_such_message" };
@@ -36,7 +36,8 @@ const through = (wrap: (port: RedisPort) => RedisPort) =>
     clock,
     wrap: (port) => wrap(withClock(port)),
   });
-const refusing = (name: string) => through((port) => withRefusals(port, `name == '${name}'`));
+const refusing = (name: string) =>
+  through((port) => withRejectedCommands(port, `name == '${name}'`));
 
 /** Sends texts, each with its delay. */
 function send(idempotencyKey: string, texts: Readonly<Record<string, number>>) {

@@ -8,7 +8,7 @@ import { readStats } from "../../stats.ts";
 import { readTopic } from "../../topics.ts";
 import { type Calls, createCalls, payloadsOf } from "../calls.ts";
 import { createFixture, type Fixture } from "../fixture.ts";
-import { withRefusals } from "../injected-bugs.ts";
+import { withRejectedCommands } from "../injected-bugs.ts";
 import { storedKeys } from "../stored-keys.ts";
 
 let fixture: Fixture;
@@ -217,7 +217,7 @@ describe("a store that is full", () => {
     createFixture(inject("redis"), {
       instance: fixture.instance,
       clock: () => Date.now() + storeAheadMs,
-      wrap: (port) => withRefusals(withClock(port), `name == '${name}'`),
+      wrap: (port) => withRejectedCommands(withClock(port), `name == '${name}'`),
     });
 
   it("keeps a delayed message until there is room, and then appends it once", async ({

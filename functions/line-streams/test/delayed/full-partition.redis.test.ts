@@ -6,7 +6,7 @@ import { readStats } from "../../stats.ts";
 import { partitionOfKey } from "../../topic-config.ts";
 import { type Calls, createCalls, payloadsOf } from "../calls.ts";
 import { createFixture, type Fixture } from "../fixture.ts";
-import { withRefusals } from "../injected-bugs.ts";
+import { withRejectedCommands } from "../injected-bugs.ts";
 
 const MINUTE_MS = 60_000;
 const BATCH = 100;
@@ -37,7 +37,7 @@ function fullIn(topic: string, partitions: readonly number[]): Fixture {
   const isRefused = `name == 'XADD' and (${keys.join(" or ")})`;
   return createFixture(inject("redis"), {
     instance: fixture.instance,
-    wrap: (port) => withRefusals(withClock(port), isRefused),
+    wrap: (port) => withRejectedCommands(withClock(port), isRefused),
     random: () => 0,
   });
 }

@@ -6,7 +6,7 @@ import { inTime } from "../../../../local/testing/within-deadline.ts";
 import { UpstreamError } from "../../../../shared/kernel/errors.ts";
 import { redriveAll } from "../../dead-letters.ts";
 import { reassign } from "../../reassignments.ts";
-import { ACK, type Calls, createCalls, nack, told } from "../calls.ts";
+import { ACK, type Calls, createCalls, formatDeliveries, nack } from "../calls.ts";
 import { createFixture, type Fixture } from "../fixture.ts";
 
 const { redis } = useTestStores("redis");
@@ -48,7 +48,7 @@ describe("a late copy of a poll", () => {
     const again = copies.at(-1);
     await produce(topic, ["a"]);
     await again?.();
-    expect(told(await take(topic, { consumer: "bob" }))).toEqual(["a 1"]);
+    expect(formatDeliveries(await take(topic, { consumer: "bob" }))).toEqual(["a 1"]);
   });
 });
 
@@ -62,7 +62,7 @@ describe("an acknowledgement that is retried because its response was lost", () 
       expect(await calls.settle(topic, [b], nack())).toEqual(["ok"]);
     }
     const again = await calls.take(topic);
-    expect(told(again)).toEqual(["b 2"]);
+    expect(formatDeliveries(again)).toEqual(["b 2"]);
     expect(await calls.settle(topic, [b], nack())).toEqual(["ok"]);
     expect(await calls.settle(topic, again, ACK)).toEqual(["ok"]);
   });
@@ -82,7 +82,7 @@ describe("a reassignment and a redrive whose responses are lost", () => {
     await calls.take(topic);
     redis.faults.add({ ...WRITES, kind: "drop-response", count: 1 });
     expect(await redriveAll(fixture.request(), of)).toEqual({ kind: "redriven", redriven: 1 });
-    expect(told(await calls.take(topic))).toEqual(["a 1"]);
+    expect(formatDeliveries(await calls.take(topic))).toEqual(["a 1"]);
   });
 });
 

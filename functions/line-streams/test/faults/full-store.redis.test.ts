@@ -10,7 +10,15 @@ import { putGroup } from "../../groups.ts";
 import { reassign } from "../../reassignments.ts";
 import { readStats } from "../../stats.ts";
 import { putTopic } from "../../topics.ts";
-import { ACK, type Calls, createCalls, extend, nack, payloadsOf, told } from "../calls.ts";
+import {
+  ACK,
+  type Calls,
+  createCalls,
+  extend,
+  formatDeliveries,
+  nack,
+  payloadsOf,
+} from "../calls.ts";
 import { createFixture, type Fixture } from "../fixture.ts";
 import { withScripts } from "../injected-bugs.ts";
 
@@ -112,7 +120,7 @@ describe("a call that a full store rejects at any point in its script, and that 
         got.push(...(await calls.take(topic)));
         if (got.length < 2) await sleep(100);
       }
-      expect(told(got).sort()).toEqual(["a 2", "b 1"]);
+      expect(formatDeliveries(got).sort()).toEqual(["a 2", "b 1"]);
       expect(await calls.settle(topic, got, ACK)).toEqual(["ok", "ok"]);
     });
 
@@ -125,10 +133,10 @@ describe("a call that a full store rejects at any point in its script, and that 
       const full = createCalls(fullFrom(write));
       const first = await tried(full.take(topic, { deadlineMs: DEADLINE_MS }));
       const got = first ?? (await calls.take(topic));
-      expect(told(got)).toEqual(["a 1", "b 1", "c 1"]);
+      expect(formatDeliveries(got)).toEqual(["a 1", "b 1", "c 1"]);
       expect(await calls.settle(topic, got, ACK)).toEqual(["ok", "ok", "ok"]);
       await calls.produce(topic, ["d"]);
-      expect(told(await calls.take(topic))).toEqual(["d 1"]);
+      expect(formatDeliveries(await calls.take(topic))).toEqual(["d 1"]);
     });
 
     it(`uses up no delivery of a message that was never received, ${from}`, async ({ expect }) => {
@@ -202,7 +210,7 @@ describe("a call that a full store rejects at any point in its script, and that 
       expect(await calls.take(topic)).toEqual([]);
       await tried(redriveAll(short(fullFrom(write)), of));
       await redriveAll(fixture.request(), of);
-      expect(told(await calls.take(topic))).toEqual(["a 1", "b 1"]);
+      expect(formatDeliveries(await calls.take(topic))).toEqual(["a 1", "b 1"]);
     });
 
     it(`creates a topic and a group that work, ${from}`, async ({ expect }) => {
@@ -250,7 +258,7 @@ describe("a record that is full", () => {
     const redrive = (write: number) => redriveAll(fullFrom(write, RECORD, APPENDING).request(), of);
     expect(await redrive(1)).toEqual({ kind: "partition_full" });
     expect(await redrive(2)).toEqual({ kind: "redriven", redriven: 1 });
-    expect(told(await calls.take(topic))).toEqual(["a 1"]);
+    expect(formatDeliveries(await calls.take(topic))).toEqual(["a 1"]);
   });
 
   it("makes room when dead letters are discarded", async ({ expect }) => {

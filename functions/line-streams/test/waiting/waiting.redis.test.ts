@@ -6,7 +6,7 @@ import { type ConsumeResult, consume } from "../../consume.ts";
 import type { StreamsContext } from "../../context.ts";
 import { produce } from "../../produce.ts";
 import { type Calls, createCalls, GROUP, payloadsOf } from "../calls.ts";
-import { createFixture, type Fixture, NEVER } from "../fixture.ts";
+import { createFixture, type Fixture, TIMERS_THAT_NEVER_FIRE } from "../fixture.ts";
 
 let fixture: Fixture;
 let calls: Calls;
@@ -30,7 +30,7 @@ async function newTopic(): Promise<string> {
 
 /** A poll with a monitor supplied by the test. A message is produced when the poll waits for the second time. */
 async function pollWith(change: (monitor: Monitor) => Partial<Monitor>) {
-  fixture = createFixture(inject("redis"), { after: NEVER });
+  fixture = createFixture(inject("redis"), { after: TIMERS_THAT_NEVER_FIRE });
   calls = createCalls(fixture);
   const topic = await newTopic();
   const context = fixture.request({ deadlineMs: 30_000 });
@@ -126,7 +126,7 @@ describe("a produce", () => {
 
 describe("a topic of many partitions", () => {
   it("is polled in parts, and a poll waits for all of them", async ({ expect }) => {
-    calls = createCalls(createFixture(inject("redis"), { after: NEVER }));
+    calls = createCalls(createFixture(inject("redis"), { after: TIMERS_THAT_NEVER_FIRE }));
     const topic = await calls.newTopic({ partitions: 64 });
     await calls.newGroup(topic, { visibilityMs: 60_000 });
     const keys = Array.from({ length: 100 }, (_, i) => [`key-${i}`, `${i}`] as const);

@@ -3,7 +3,7 @@ import { describe } from "vitest";
 import { useTestStores } from "../../../../local/testing/use-test-stores.ts";
 import { type RateLimitOptions, rateLimit } from "../../middleware.ts";
 import { createFixture } from "../fixture.ts";
-import { itOnBoth } from "../stores/both-stores.ts";
+import { itOnBothStores } from "../stores/both-stores.ts";
 
 const { redis } = useTestStores("redis");
 
@@ -18,7 +18,7 @@ function appOf(options: Partial<RateLimitOptions<object>>) {
 }
 
 describe("the caller whom the middleware counts", () => {
-  itOnBoth(
+  itOnBothStores(
     "counts the key, else the user, else the address that Cloudflare saw, and never X-Forwarded-For",
     async ({ expect }) => {
       const app = appOf({
@@ -38,7 +38,7 @@ describe("the caller whom the middleware counts", () => {
     },
   );
 
-  itOnBoth(
+  itOnBothStores(
     "counts an anonymous caller by address, and awaits an async identity",
     async ({ expect }) => {
       const ids: readonly unknown[] = [null, "", undefined, Promise.resolve("ann"), 7];
@@ -57,7 +57,7 @@ describe("the caller whom the middleware counts", () => {
     },
   );
 
-  itOnBoth(
+  itOnBothStores(
     "uses the address that the app returns, and IPv6 by its first 64 bits",
     async ({ expect }) => {
       const app = appOf({ address: (c) => c.req.header("X-Proxy") });

@@ -5,7 +5,7 @@ import type { InlinePolicies } from "../../inline/inline-policies.ts";
 import { rateLimit } from "../../middleware.ts";
 import { ALGORITHMS } from "../../policy.ts";
 import { createFixture, MONTH_MS } from "../fixture.ts";
-import { itOnBoth } from "../stores/both-stores.ts";
+import { itOnBothStores } from "../stores/both-stores.ts";
 
 const LOGIN = { name: "login", algorithm: "gcra", limit: 3, windowMs: MONTH_MS } as const;
 
@@ -43,7 +43,7 @@ function site({ policies = [LOGIN] as InlinePolicies, addressLimit = 1_000 } = {
 }
 
 describe("a login limiter", () => {
-  itOnBoth(
+  itOnBothStores(
     "lets only as many of 100 guesses at once reach the route as it allows",
     async ({ expect }) => {
       const { login } = site();
@@ -67,7 +67,7 @@ describe("a login limiter", () => {
     },
   );
 
-  itOnBoth("keeps the failures of other accounts and of the address", async ({ expect }) => {
+  itOnBothStores("keeps the failures of other accounts and of the address", async ({ expect }) => {
     const { login, guesses } = site({ addressLimit: 6 });
     expect(await guesses("ann")).toBe(3);
     for (let n = 0; n < 3; n += 1) expect((await login("eve", "right")).status).toBe(200);
@@ -76,12 +76,15 @@ describe("a login limiter", () => {
     expect(await guesses("bob")).toBe(1);
   });
 
-  itOnBoth("keeps the failures of an API key, which many accounts share", async ({ expect }) => {
-    const { login, guesses } = site();
-    await login("ann", "wrong", "/?key=app");
-    await login("eve", "right", "/?key=app");
-    expect(await guesses("ann", "/?key=app")).toBe(2);
-  });
+  itOnBothStores(
+    "keeps the failures of an API key, which many accounts share",
+    async ({ expect }) => {
+      const { login, guesses } = site();
+      await login("ann", "wrong", "/?key=app");
+      await login("eve", "right", "/?key=app");
+      expect(await guesses("ann", "/?key=app")).toBe(2);
+    },
+  );
 
   it("does not clear newer failures when a duplicate of the reset arrives late", async ({
     expect,

@@ -10,7 +10,7 @@ import { createLimiter } from "../../limiter.ts";
 import { type RateLimitOptions, rateLimit } from "../../middleware.ts";
 import { putPolicy } from "../../policies.ts";
 import { createFixture, definitionOf, type Fixture, MONTH_MS } from "../fixture.ts";
-import { itOnBoth } from "../stores/both-stores.ts";
+import { itOnBothStores } from "../stores/both-stores.ts";
 
 const HOUR_MS = 3_600_000;
 
@@ -54,7 +54,7 @@ function appOf(
 }
 
 describe("the middleware", () => {
-  itOnBoth(
+  itOnBothStores(
     "allows requests, then responds with 429 without running the route",
     async ({ expect }) => {
       const app = appOf([policy()]);
@@ -78,7 +78,7 @@ describe("the middleware", () => {
     }
   });
 
-  itOnBoth(
+  itOnBothStores(
     "lists a policy once, even if a limiter behind it has one of that name",
     async ({ expect }) => {
       const limit = (limit: number) =>
@@ -90,7 +90,7 @@ describe("the middleware", () => {
     },
   );
 
-  itOnBoth("charges the cost of a request to all policies or to none", async ({ expect }) => {
+  itOnBothStores("charges the cost of a request to all policies or to none", async ({ expect }) => {
     const wide = policy({ name: "wide", limit: 100 });
     const app = appOf([wide, policy({ limit: 10 })], { cost: () => 6 });
     expect((await app.get()).status).toBe(200);
@@ -99,7 +99,7 @@ describe("the middleware", () => {
     expect(rejected.headers.get("RateLimit")).toMatch(/^"wide";r=94;[^,]+, "api";r=4;[^,]+$/);
   });
 
-  itOnBoth("corrects the cost of a request when the route knows it", async ({ expect }) => {
+  itOnBothStores("corrects the cost of a request when the route knows it", async ({ expect }) => {
     const slow = { windowMs: MONTH_MS };
     const policies = [
       policy({ ...slow, limit: 1_000 }),
@@ -127,7 +127,7 @@ describe("the middleware", () => {
     expect((await app.request("/-1", caller)).status).toBe(500);
   });
 
-  itOnBoth("allows a request of cost 0, with every algorithm", async ({ expect }) => {
+  itOnBothStores("allows a request of cost 0, with every algorithm", async ({ expect }) => {
     for (const algorithm of ["gcra", "fixed-window", "sliding-window", "token-bucket"] as const) {
       const cost = (c: Context) => (c.req.header("X-Free") ? 0 : 1);
       const app = appOf([policy({ algorithm, name: algorithm, limit: 1, burst: 1 })], { cost });
@@ -138,7 +138,7 @@ describe("the middleware", () => {
     }
   });
 
-  itOnBoth(
+  itOnBothStores(
     "counts a request once, even if the same limiter is registered for the app and the route",
     async ({ expect }) => {
       const limit = rateLimit({ access: () => fixture.request(), policies: [policy()] });
@@ -148,7 +148,7 @@ describe("the middleware", () => {
     },
   );
 
-  itOnBoth("counts a quota together with a burst", async ({ expect }) => {
+  itOnBothStores("counts a quota together with a burst", async ({ expect }) => {
     const daily = { name: "day", algorithm: "quota", limit: 2, period: "day" } as const;
     const app = appOf([policy({ limit: 5 }), { ...daily, onError: "closed" }]);
     expect((await app.get()).headers.get("RateLimit")).toMatch(
@@ -179,7 +179,7 @@ describe("the middleware", () => {
     expect(await unanswered.json()).toBe(false);
   });
 
-  itOnBoth("sends the app's own response if there is one", async ({ expect }) => {
+  itOnBothStores("sends the app's own response if there is one", async ({ expect }) => {
     const app = appOf([policy({ limit: 1 })], {
       onLimited: (c, retryAfterMs) => c.text(`wait ${retryAfterMs > 0}`, 429),
     });
@@ -200,15 +200,18 @@ describe("the middleware", () => {
     expect(reply.headers.get("RateLimit")).toBe('"api";r=1;t=1800;a=1;w=1800');
   });
 
-  itOnBoth("does not share counts with stored policies of the same name", async ({ expect }) => {
-    const app = appOf([policy({ limit: 1 })], { user: () => "ann" });
-    await putPolicy(fixture.request(), "other", definitionOf());
-    await putPolicy(fixture.request(), "api", definitionOf({ limit: 1_000 }));
-    const named = [{ policy: "api", key: "user:ann", cost: 1 }];
-    expect(await checkByName(fixture.request(), named)).toMatchObject({ allowed: true });
-    expect((await app.get()).headers.get("RateLimit")).toBe('"api";r=0;t=3600;a=0;w=3600');
-    expect((await app.get()).status).toBe(429);
-  });
+  itOnBothStores(
+    "does not share counts with stored policies of the same name",
+    async ({ expect }) => {
+      const app = appOf([policy({ limit: 1 })], { user: () => "ann" });
+      await putPolicy(fixture.request(), "other", definitionOf());
+      await putPolicy(fixture.request(), "api", definitionOf({ limit: 1_000 }));
+      const named = [{ policy: "api", key: "user:ann", cost: 1 }];
+      expect(await checkByName(fixture.request(), named)).toMatchObject({ allowed: true });
+      expect((await app.get()).headers.get("RateLimit")).toBe('"api";r=0;t=3600;a=0;w=3600');
+      expect((await app.get()).status).toBe(429);
+    },
+  );
 
   it("follows onError while the store is unavailable", async ({ expect }) => {
     redis.faults.add({ target: "main", kind: "refuse" });
@@ -266,7 +269,7 @@ describe("the middleware", () => {
     expect((await app.get()).status).toBe(200);
   });
 
-  itOnBoth(
+  itOnBothStores(
     "rejects policies that cannot be combined, and a cost that can never pass",
     async ({ expect }) => {
       const fixed = policy({ name: "fixed", algorithm: "fixed-window" });

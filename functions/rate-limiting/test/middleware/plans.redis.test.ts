@@ -8,7 +8,7 @@ import { createTap } from "../../../../local/testing/redis-interceptor.ts";
 import type { InlinePolicy, InlineQuota } from "../../inline/inline-policies.ts";
 import { rateLimit } from "../../middleware.ts";
 import { createFixture } from "../fixture.ts";
-import { itOnBoth } from "../stores/both-stores.ts";
+import { itOnBothStores } from "../stores/both-stores.ts";
 
 const HOUR_MS = 3_600_000;
 const HOURLY = { name: "plan", algorithm: "gcra", limit: 2, windowMs: HOUR_MS } as const;
@@ -61,7 +61,7 @@ describe("policies that a function chooses", () => {
     expect(await passes({ ...free, limit: 6 })).toBe(2);
   });
 
-  itOnBoth("keep the count of gcra under another burst and window", async ({ expect }) => {
+  itOnBothStores("keep the count of gcra under another burst and window", async ({ expect }) => {
     const { passes } = service();
     expect(await passes(HOURLY)).toBe(2);
     expect(await passes({ ...HOURLY, burst: 3 })).toBe(1);
@@ -84,7 +84,7 @@ describe("policies that a function chooses", () => {
     expect(await passes(plan)).toBe(1);
   });
 
-  itOnBoth(
+  itOnBothStores(
     "keep a quota in another time zone, and count each period separately",
     async ({ expect }) => {
       const { passes } = service();
@@ -95,13 +95,13 @@ describe("policies that a function chooses", () => {
     },
   );
 
-  itOnBoth("leave a plan that had a higher revision", async ({ expect }) => {
+  itOnBothStores("leave a plan that had a higher revision", async ({ expect }) => {
     const { call, passes } = service();
     await call({ ...HOURLY, limit: 10, revision: 2 });
     expect(await passes(HOURLY)).toBe(1);
   });
 
-  itOnBoth("share no count with a list that has the same name", async ({ expect }) => {
+  itOnBothStores("share no count with a list that has the same name", async ({ expect }) => {
     const { app, passes } = service();
     expect(await passes(HOURLY)).toBe(2);
     expect((await app.request("/list")).headers.get("RateLimit")).toContain("r=1");
@@ -113,16 +113,19 @@ describe("policies that a function chooses", () => {
     expect(tap.sent).toBe(3);
   });
 
-  itOnBoth("look a time zone up once, not for each request", async ({ expect, onTestFinished }) => {
-    const { call } = service();
-    await call({ ...DAILY, timeZone: "Asia/Tokyo" });
-    const formats = vi.spyOn(Intl, "DateTimeFormat");
-    onTestFinished(() => formats.mockRestore());
-    await call({ ...DAILY, timeZone: "Asia/Tokyo" });
-    expect(formats).not.toHaveBeenCalled();
-  });
+  itOnBothStores(
+    "look a time zone up once, not for each request",
+    async ({ expect, onTestFinished }) => {
+      const { call } = service();
+      await call({ ...DAILY, timeZone: "Asia/Tokyo" });
+      const formats = vi.spyOn(Intl, "DateTimeFormat");
+      onTestFinished(() => formats.mockRestore());
+      await call({ ...DAILY, timeZone: "Asia/Tokyo" });
+      expect(formats).not.toHaveBeenCalled();
+    },
+  );
 
-  itOnBoth("fail the request when they are wrong", async ({ expect }) => {
+  itOnBothStores("fail the request when they are wrong", async ({ expect }) => {
     const { call } = service();
     const reply = await call({ ...HOURLY, limit: -1 });
     expect(reply.status).toBe(500);

@@ -9,7 +9,7 @@ import { resetIsolate } from "../../../../local/testing/reset-isolate.ts";
 import { useTestStores } from "../../../../local/testing/use-test-stores.ts";
 import type { InlinePolicy } from "../../inline/inline-policies.ts";
 import { createFixture, type Fixture } from "../fixture.ts";
-import { itOnBoth } from "../stores/both-stores.ts";
+import { itOnBothStores } from "../stores/both-stores.ts";
 
 const HOUR_MS = 3_600_000;
 const API = { limit: 100, windowMs: HOUR_MS, burst: 4 };
@@ -44,7 +44,7 @@ async function deployed(...limiters: readonly Numbers[]) {
 }
 
 describe("two limiters with one name", () => {
-  itOnBoth(
+  itOnBothStores(
     "count separately if their numbers differ, in any order of requests",
     async ({ expect }) => {
       const call = await deployed(API, SIGN_IN, API);
@@ -61,7 +61,7 @@ describe("two limiters with one name", () => {
     },
   );
 
-  itOnBoth("count separately with every algorithm", async ({ expect }) => {
+  itOnBothStores("count separately with every algorithm", async ({ expect }) => {
     for (const algorithm of ["fixed-window", "sliding-window", "token-bucket"] as const) {
       fixture = createFixture(redis);
       const day = { algorithm, windowMs: 24 * HOUR_MS };
@@ -88,7 +88,7 @@ describe("two limiters with one name", () => {
 });
 
 describe("a limiter that changes with a deployment", () => {
-  itOnBoth("keeps what callers have used", async ({ expect }) => {
+  itOnBothStores("keeps what callers have used", async ({ expect }) => {
     const first = await deployed({ ...API, burst: 10 }, SIGN_IN);
     for (let n = 0; n < 3; n += 1) await first(0);
     const second = await deployed(API, SIGN_IN);
@@ -96,18 +96,21 @@ describe("a limiter that changes with a deployment", () => {
     expect(await second(0)).toEqual([429, 0]);
   });
 
-  itOnBoth("starts from zero when it replaces another limiter as the first", async ({ expect }) => {
-    const alone = await deployed(API);
-    for (let n = 0; n < 4; n += 1) await alone(0);
-    expect(await alone(0)).toEqual([429, 0]);
-    const both = await deployed(SIGN_IN, API);
-    expect(await both(0)).toEqual([200, 1]);
-    expect(await both(0)).toEqual([200, 0]);
-    expect(await both(0)).toEqual([429, 0]);
-    expect(await both(1)).toEqual([200, 3]);
-  });
+  itOnBothStores(
+    "starts from zero when it replaces another limiter as the first",
+    async ({ expect }) => {
+      const alone = await deployed(API);
+      for (let n = 0; n < 4; n += 1) await alone(0);
+      expect(await alone(0)).toEqual([429, 0]);
+      const both = await deployed(SIGN_IN, API);
+      expect(await both(0)).toEqual([200, 1]);
+      expect(await both(0)).toEqual([200, 0]);
+      expect(await both(0)).toEqual([429, 0]);
+      expect(await both(1)).toEqual([200, 3]);
+    },
+  );
 
-  itOnBoth("applies the higher revision while both versions run", async ({ expect }) => {
+  itOnBothStores("applies the higher revision while both versions run", async ({ expect }) => {
     const old = await deployed({ limit: 10, windowMs: HOUR_MS });
     const fresh = await deployed({ limit: 1, windowMs: HOUR_MS, revision: 2 });
     expect((await old(0))[0]).toBe(200);
@@ -115,7 +118,7 @@ describe("a limiter that changes with a deployment", () => {
     expect((await old(0))[0]).toBe(429);
   });
 
-  itOnBoth("logs once that the newer limit outlasts a rollback", async ({ expect }) => {
+  itOnBothStores("logs once that the newer limit outlasts a rollback", async ({ expect }) => {
     const newer = await deployed({ limit: 100, windowMs: HOUR_MS, revision: 2 });
     await newer(0);
     expect(console.warn).not.toHaveBeenCalled();

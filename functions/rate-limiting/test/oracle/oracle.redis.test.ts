@@ -2,8 +2,8 @@ import { describe } from "vitest";
 import { useDirectRedis } from "../../../../local/testing/use-test-stores.ts";
 import { seededRandom } from "../../../../shared/kernel/seeded-random.ts";
 import { evaluateLevels } from "../../gcra.ts";
-import { createFixture, present } from "../fixture.ts";
-import { itOnBoth } from "../stores/both-stores.ts";
+import { createFixture, storeOverride } from "../fixture.ts";
+import { itOnBothStores } from "../stores/both-stores.ts";
 import { createOracle, type OracleCheck } from "./oracle.ts";
 
 /** `STEPS=100000 npx vitest run functions/rate-limiting/test/oracle` for the long run. */
@@ -69,10 +69,10 @@ async function runLane(
 }
 
 describe("the generic cell rate algorithm", () => {
-  itOnBoth(
+  itOnBothStores(
     "equals the textbook version in exact integers over random checks, some of several policies",
     async ({ expect }) => {
-      const checks = present.objects ? CHECKS / 5 : CHECKS;
+      const checks = storeOverride.objects ? CHECKS / 5 : CHECKS;
       const lanes = await Promise.all(
         Array.from({ length: LANES }, (_, lane) => runLane(lane, checks / LANES)),
       );

@@ -14,15 +14,15 @@ import { countRoundTrips } from "../../../../local/testing/store-costs.ts";
 import type { TestRedis } from "../../../../local/testing/stores.ts";
 import { createObjectLookup, type ObjectLookup } from "../../../runtime/durable-object-call.ts";
 import type { LimitCounterStub } from "../../durable-object/object-store.ts";
-import { present, type Way } from "../fixture.ts";
+import { type ConnectionOptions, storeOverride } from "../fixture.ts";
 
 /** Defines one test that runs on Redis and on Durable Objects. */
-export function itOnBoth(name: string, test: (context: TestContext) => Promise<void>): void {
+export function itOnBothStores(name: string, test: (context: TestContext) => Promise<void>): void {
   it(`${name} (Redis)`, (context) => test(context));
   it(`${name} (objects)`, async (context) => {
-    present.objects = new TestObjects();
+    storeOverride.objects = new TestObjects();
     context.onTestFinished(() => {
-      present.objects = null;
+      storeOverride.objects = null;
     });
     await test(context);
   });
@@ -30,7 +30,7 @@ export function itOnBoth(name: string, test: (context: TestContext) => Promise<v
 
 /** The number of requests that have reached the current test's store. */
 export async function roundTrips(redis: TestRedis, work: () => Promise<unknown>): Promise<number> {
-  const spent = present.objects?.spent;
+  const spent = storeOverride.objects?.spent;
   if (spent === undefined) return await countRoundTrips(redis, work);
   const before = spent.calls;
   await work();
@@ -44,12 +44,12 @@ export class TestObjects {
   isFull = false;
   readonly #storage = new Map<string, MemorySql>();
 
-  lookup(way: Way): ObjectLookup {
+  lookup(way: ConnectionOptions): ObjectLookup {
     return createObjectLookup(this.bindings(way));
   }
 
   /** For the `env` of a Worker. */
-  bindings(way: Way = {}): object {
+  bindings(way: ConnectionOptions = {}): object {
     const runIn =
       (name: string): RunStep =>
       async (step, call) => {

@@ -12,7 +12,7 @@ import { type Policy, type PolicyDefinition, toQuotaDefinition } from "../../pol
 import { type LimitedKey, listLimited } from "../../usage.ts";
 import { createCalls } from "../calls.ts";
 import { createFixture, definitionOf, type Fixture } from "../fixture.ts";
-import { itOnBoth, roundTrips } from "./both-stores.ts";
+import { itOnBothStores, roundTrips } from "./both-stores.ts";
 
 const { redis } = useTestStores("redis");
 
@@ -49,7 +49,7 @@ const keysIn = (pages: (readonly LimitedKey[])[]) =>
 
 describe("the list of limited keys", () => {
   for (const definition of [HOURLY, DAILY]) {
-    itOnBoth(
+    itOnBothStores(
       `lists the keys that have used up this ${definition.algorithm}, until units refill`,
       async ({ expect }) => {
         let nowMs = Math.floor(Date.now() / (24 * HOUR_MS)) * 24 * HOUR_MS;
@@ -73,7 +73,7 @@ describe("the list of limited keys", () => {
     );
   }
 
-  itOnBoth("lists all of many keys, in bounded pages", async ({ expect }) => {
+  itOnBothStores("lists all of many keys, in bounded pages", async ({ expect }) => {
     const fixture = createFixture(redis);
     const policy = await stored(fixture, "api", HOURLY);
     const names = Array.from({ length: 50_000 }, (_, i) => `k.${i}`);

@@ -11,7 +11,7 @@ import { POLICIES_MAX, putPolicy } from "../../policies.ts";
 import { ALGORITHMS } from "../../policy.ts";
 import { createCalls } from "../calls.ts";
 import { createFixture, definitionOf, type Fixture, MONTH_MS } from "../fixture.ts";
-import { itOnBoth, TestObjects } from "./both-stores.ts";
+import { itOnBothStores, TestObjects } from "./both-stores.ts";
 
 const TEN = { limit: 10, windowMs: MONTH_MS } as const;
 
@@ -74,7 +74,7 @@ describe("a check in Durable Objects", () => {
 });
 
 describe("a check of several keys", () => {
-  itOnBoth("counts for all or for none, however many arrive at once", async ({ expect }) => {
+  itOnBothStores("counts for all or for none, however many arrive at once", async ({ expect }) => {
     fixture = createFixture(redis);
     calls = createCalls(fixture);
     const [user, team] = [await calls.newPolicy(TEN), await calls.newPolicy(TEN)];
@@ -85,17 +85,20 @@ describe("a check of several keys", () => {
     expect([await left(user, "ann"), await left(team, "acme")]).toEqual([5, 0]);
   });
 
-  itOnBoth("applies the newest policy that one of its keys has recorded", async ({ expect }) => {
-    fixture = createFixture(redis);
-    const newer = createCalls(fixture.another());
-    const [user, team] = [await newer.newPolicy(TEN), await newer.newPolicy(TEN)];
-    await checkByName(fixture.request(), ofBoth(user, team));
-    await newer.change(team, { ...TEN, limit: 20 });
-    await newer.check(team, "acme");
-    expect(await checkByName(fixture.request(), ofBoth(user, team))).toMatchObject({
-      results: [{ verdict: { remaining: 8 } }, { verdict: { limit: 20, remaining: 15 } }],
-    });
-  });
+  itOnBothStores(
+    "applies the newest policy that one of its keys has recorded",
+    async ({ expect }) => {
+      fixture = createFixture(redis);
+      const newer = createCalls(fixture.another());
+      const [user, team] = [await newer.newPolicy(TEN), await newer.newPolicy(TEN)];
+      await checkByName(fixture.request(), ofBoth(user, team));
+      await newer.change(team, { ...TEN, limit: 20 });
+      await newer.check(team, "acme");
+      expect(await checkByName(fixture.request(), ofBoth(user, team))).toMatchObject({
+        results: [{ verdict: { remaining: 8 } }, { verdict: { limit: 20, remaining: 15 } }],
+      });
+    },
+  );
 
   it("takes two round trips in Durable Objects", async ({ expect }) => {
     const both = ofBoth(await calls.newPolicy(TEN), await calls.newPolicy(TEN));

@@ -13,7 +13,7 @@ import { settleUsage } from "../../settle-usage.ts";
 import { readUsage } from "../../usage.ts";
 import { createCalls } from "../calls.ts";
 import { createFixture, definitionOf } from "../fixture.ts";
-import { itOnBoth } from "./both-stores.ts";
+import { itOnBothStores } from "./both-stores.ts";
 
 const MINUTE_MS = 60_000;
 const DAY_MS = 86_400_000;
@@ -53,7 +53,7 @@ async function budgetOf(definition: PolicyDefinition, { isOneIsolate = false } =
 }
 
 describe.for([DAILY, SLOW])("a reservation by $algorithm", (definition) => {
-  itOnBoth("leaves nothing to parallel calls, until it is settled", async ({ expect }) => {
+  itOnBothStores("leaves nothing to parallel calls, until it is settled", async ({ expect }) => {
     const { reserve, settle, check } = await budgetOf(definition);
     const verdicts = await Promise.all([..."abcdefgh"].map((id) => reserve(id, 4_000)));
     const held = [..."abcdefgh"].filter((_, i) => Object(verdicts[i]).allowed);
@@ -65,21 +65,24 @@ describe.for([DAILY, SLOW])("a reservation by $algorithm", (definition) => {
     expect(await check(9_700)).toMatchObject({ allowed: true, remaining: 0 });
   });
 
-  itOnBoth("expires exactly at the retry time reported to a rejected call", async ({ expect }) => {
-    const { time, reserve, left } = await budgetOf(definition);
-    await reserve("long", 4_000, 2 * MINUTE_MS);
-    await reserve("short", 4_000);
-    expect(await reserve("a", 9_000)).toMatchObject({ retryAfterMs: 2 * MINUTE_MS });
-    expect(await reserve("a", 4_000)).toMatchObject({ retryAfterMs: MINUTE_MS });
-    time.nowMs += MINUTE_MS - 1;
-    expect(await left()).toBe(2_000);
-    time.nowMs += 1;
-    expect(await left()).toBe(6_000);
-    time.nowMs += MINUTE_MS;
-    expect(await left()).toBe(10_000);
-  });
+  itOnBothStores(
+    "expires exactly at the retry time reported to a rejected call",
+    async ({ expect }) => {
+      const { time, reserve, left } = await budgetOf(definition);
+      await reserve("long", 4_000, 2 * MINUTE_MS);
+      await reserve("short", 4_000);
+      expect(await reserve("a", 9_000)).toMatchObject({ retryAfterMs: 2 * MINUTE_MS });
+      expect(await reserve("a", 4_000)).toMatchObject({ retryAfterMs: MINUTE_MS });
+      time.nowMs += MINUTE_MS - 1;
+      expect(await left()).toBe(2_000);
+      time.nowMs += 1;
+      expect(await left()).toBe(6_000);
+      time.nowMs += MINUTE_MS;
+      expect(await left()).toBe(10_000);
+    },
+  );
 
-  itOnBoth(
+  itOnBothStores(
     "reports the retry delay of a higher cost, even in an isolate with a cached rejection",
     async ({ expect }) => {
       const { reserve } = await budgetOf(definition, { isOneIsolate: true });
@@ -90,7 +93,7 @@ describe.for([DAILY, SLOW])("a reservation by $algorithm", (definition) => {
     },
   );
 
-  itOnBoth("counts once when its settlement comes twice, or late", async ({ expect }) => {
+  itOnBothStores("counts once when its settlement comes twice, or late", async ({ expect }) => {
     const { time, reserve, settle, left } = await budgetOf(definition);
     await reserve("twice", 4_000);
     await reserve("late", 4_000);
@@ -105,7 +108,7 @@ describe.for([DAILY, SLOW])("a reservation by $algorithm", (definition) => {
 });
 
 describe("a reservation", () => {
-  itOnBoth("does not drain, and does not refund the usage of others", async ({ expect }) => {
+  itOnBothStores("does not drain, and does not refund the usage of others", async ({ expect }) => {
     const { time, reserve, settle, check, left } = await budgetOf(
       definitionOf({ windowMs: 1_000 }),
       { isOneIsolate: true },
@@ -119,7 +122,7 @@ describe("a reservation", () => {
     expect(await left()).toBe(6);
   });
 
-  itOnBoth(
+  itOnBothStores(
     "continues into the next period of a quota, and is charged there",
     async ({ expect }) => {
       const { time, reserve, settle, check, left } = await budgetOf(DAILY);
@@ -132,7 +135,7 @@ describe("a reservation", () => {
     },
   );
 
-  itOnBoth("is one of at most a thousand of its key", async ({ expect }) => {
+  itOnBothStores("is one of at most a thousand of its key", async ({ expect }) => {
     const { reserve, check } = await budgetOf(DAILY, { isOneIsolate: true });
     await Promise.all(Array.from({ length: HOLDS_MAX - 1 }, (_, n) => reserve(`${n}`, 1)));
     expect(await reserve("last", 1)).toMatchObject({ allowed: true });

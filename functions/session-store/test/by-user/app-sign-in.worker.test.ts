@@ -3,7 +3,7 @@ import { sha256 } from "@noble/hashes/sha2.js";
 import { bytesToHex, utf8ToBytes } from "@noble/hashes/utils.js";
 import { Hono } from "hono";
 import { describe, it } from "vitest";
-import { startShell } from "../../../http/test/app-fixture.ts";
+import { createTestService } from "../../../http/test/app-fixture.ts";
 import { type SessionVariables, session, signIn } from "../../index.ts";
 import { newUser } from "../browser.ts";
 
@@ -38,7 +38,7 @@ async function signedIn() {
 
 function backendWith(...tenants: readonly [string, ...string[]]) {
   const API_KEYS = JSON.stringify(tenants.map(keyOf));
-  const { call } = startShell({ env, key: tenants[0], bindings: { API_KEYS } });
+  const { call } = createTestService({ env, key: tenants[0], bindings: { API_KEYS } });
   return async (method: string, path: string) => {
     const { text } = await call(path, { method });
     return text === "" ? null : JSON.parse(text);

@@ -2,7 +2,7 @@ import { env } from "cloudflare:workers";
 import { sha256 } from "@noble/hashes/sha2.js";
 import { bytesToHex, utf8ToBytes } from "@noble/hashes/utils.js";
 import { describe, it } from "vitest";
-import { startShell } from "../../../http/test/app-fixture.ts";
+import { createTestService } from "../../../http/test/app-fixture.ts";
 import { newUser, openBrowser, type Service } from "../browser.ts";
 
 const hashOf = (key: string) => bytesToHex(sha256(utf8ToBytes(key)));
@@ -12,7 +12,7 @@ const KEYS = [
   { id: "c", sha256: hashOf("reader"), tenant: "acme", scopes: ["read"] },
   { id: "d", sha256: hashOf("writer"), tenant: "acme", scopes: ["write"] },
 ];
-const shell = startShell({ env, key: "", bindings: { API_KEYS: JSON.stringify(KEYS) } });
+const shell = createTestService({ env, key: "", bindings: { API_KEYS: JSON.stringify(KEYS) } });
 
 /** The service for a backend with this key, which sends no cookie. */
 function backend(key: string) {

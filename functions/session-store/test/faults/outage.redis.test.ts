@@ -2,7 +2,7 @@ import { afterEach, beforeEach, describe, it, vi } from "vitest";
 import { startTestRedis } from "../../../../local/testing/stores.ts";
 import { useTestStores } from "../../../../local/testing/use-test-stores.ts";
 import { openBrowser } from "../browser.ts";
-import { deployed } from "../deployment.ts";
+import { startIsolate } from "../deployment.ts";
 
 beforeEach(() => {
   vi.spyOn(console, "error").mockImplementation(() => undefined);
@@ -31,7 +31,7 @@ describe("a Redis that is dead", () => {
   }) => {
     const redis = await startTestRedis();
     onTestFinished(() => redis.stop());
-    const service = deployed(redis);
+    const service = startIsolate(redis);
     const browser = openBrowser(service);
     await browser.signIn("ann");
     const { cookie } = browser;
@@ -50,7 +50,7 @@ describe("a Redis that is dead", () => {
     }
     // An isolate's first call is slow.
     const patient = { "Kv-Deadline-Ms": "1500" };
-    const begun = await openBrowser(deployed(redis)).signIn("bob", {}, patient);
+    const begun = await openBrowser(startIsolate(redis)).signIn("bob", {}, patient);
     expect(begun).toMatchObject({ status: 503, body: { code: "redis_unavailable" } });
   });
 });
@@ -59,7 +59,7 @@ describe("a rotation whose response is lost, followed by a sign-out", () => {
   const { redis } = useTestStores("redis");
 
   it("gets 401 with the outcome unknown", async ({ expect }) => {
-    const service = deployed(redis);
+    const service = startIsolate(redis);
     const [slow, quick] = [openBrowser(service), openBrowser(service)];
     await slow.signIn("ann");
     quick.cookie = slow.cookie;

@@ -1,4 +1,4 @@
 import { inject } from "vitest";
-import { describeBeside } from "./with-other-middleware.ts";
+import { describeWithOtherMiddleware } from "./with-other-middleware.ts";
 
-describeBeside("Node", inject("redis"));
+describeWithOtherMiddleware("Node", inject("redis"));

@@ -120,7 +120,7 @@ function lacking({ headers }: Response): string[] {
 }
 
 /** @param database the Redis of the test run */
-export function describeBeside(
+export function describeWithOtherMiddleware(
   runtime: string,
   database: { readonly url: string; readonly token: string },
 ): void {

@@ -3,9 +3,9 @@ import { describe, inject, it } from "vitest";
 import { type SessionVariables, session } from "../../middleware.ts";
 import { createCalls } from "../calls.ts";
 import { createFixture } from "../fixture.ts";
-import { describeBeside } from "./with-other-middleware.ts";
+import { describeWithOtherMiddleware } from "./with-other-middleware.ts";
 
-describeBeside("workerd", inject("redis"));
+describeWithOtherMiddleware("workerd", inject("redis"));
 
 describe("a WebSocket behind the session middleware", () => {
   it("is opened", async ({ expect }) => {

@@ -13,7 +13,7 @@ export interface DeployRun {
   readonly replaced: string;
 }
 
-export interface DeployRan {
+export interface DeployOutput {
   readonly code: number;
   readonly output: string;
 }
@@ -39,5 +39,5 @@ process.on("message", async ({ argv, env, replaced }: DeployRun) => {
   await import(`../main.ts?run=${runs}`);
   // Wait a tick for any output that is still pending.
   await sleep(0);
-  process.send?.({ code: Number(process.exitCode), output } satisfies DeployRan);
+  process.send?.({ code: Number(process.exitCode), output } satisfies DeployOutput);
 });

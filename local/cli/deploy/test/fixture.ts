@@ -16,7 +16,7 @@ import {
 import { delimiter, join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { createTempDir } from "../../../testing/temp-dir.ts";
-import type { DeployRan, DeployRun } from "./deploy-again.ts";
+import type { DeployOutput, DeployRun } from "./deploy-again.ts";
 
 const DEPLOY = join(import.meta.dirname, "../main.ts");
 const DEPLOY_AGAIN = join(import.meta.dirname, "deploy-again.ts");
@@ -30,7 +30,7 @@ export const REQUIRED_SECRETS = [
 ];
 
 /** Builds a `secretList` that reports these secrets as set at Cloudflare. */
-export const listing = (names: readonly string[]) =>
+export const secretListCommand = (names: readonly string[]) =>
   `echo '${JSON.stringify(names.map((name) => ({ name, type: "secret_text" })))}'`;
 
 /** The behavior of `fetch`. The databases accept every PING and every statement. */
@@ -101,7 +101,7 @@ export async function deploy({
 }
 
 /** Runs the command in its own process, as a user would. */
-function runAlone({ argv, env, replaced }: DeployRun): Promise<DeployRan> {
+function runAlone({ argv, env, replaced }: DeployRun): Promise<DeployOutput> {
   const options = { env: { ...env, NODE_OPTIONS: `--import=${replaced}` } };
   return new Promise((resolve) => {
     execFile(process.execPath, [DEPLOY, ...argv], options, (error, stdout, stderr) => {
@@ -114,9 +114,9 @@ function runAlone({ argv, env, replaced }: DeployRun): Promise<DeployRan> {
 /** The child exits with this process. */
 let again: { readonly child: ChildProcess; readonly ended: Promise<never> } | null = null;
 
-async function runAgain(run: DeployRun): Promise<DeployRan> {
+async function runAgain(run: DeployRun): Promise<DeployOutput> {
   again ??= startAgain();
-  const result = once(again.child, "message").then(([ran]) => ran as DeployRan);
+  const result = once(again.child, "message").then(([ran]) => ran as DeployOutput);
   again.child.send(run);
   return Promise.race([result, again.ended]);
 }

@@ -14,11 +14,11 @@ export interface TestEndpoint {
   readonly connectionString: string;
   readonly sql: NeonQueryFunction<false, false>;
   /** Posts a raw body, with a valid connection header unless `headers` overrides it. */
-  post(body: string, headers?: Record<string, string>): Promise<Posted>;
+  post(body: string, headers?: Record<string, string>): Promise<SqlResponse>;
   dispose(): Promise<void>;
 }
 
-export interface Posted {
+export interface SqlResponse {
   readonly status: number;
   readonly headers: Headers;
   /** The parsed body. Every response of neon-http is JSON. */

@@ -58,7 +58,7 @@ const SCRIPT = "return {KEYS[1], ARGV[1], redis.call('GET', KEYS[1])}";
 const ONE_SHA = "e0e1f9fabfc9d4800c877a703b823ac0578ff8db";
 const NO_SHA = "ffffffffffffffffffffffffffffffffffffffff";
 
-export const WORKING: readonly Row<unknown>[] = [
+export const SUPPORTED_CALLS: readonly Row<unknown>[] = [
   // Strings
   ["append", (r) => r.append("text", "!"), 6],
   ["decr", (r) => r.decr("n"), 9],
@@ -366,7 +366,7 @@ const unknown = (command: string) =>
   `ERR unknown command '${command.toUpperCase()}': Upstash has it, but the Redis on this machine does not`;
 
 /** Calls that fail with Redis 7.0, and the error. Their arguments are valid where the command exists. */
-export const MISSING: readonly Row<string>[] = [
+export const UNSUPPORTED_CALLS: readonly Row<string>[] = [
   // Since Redis 7.2
   [
     "clientSetinfo",

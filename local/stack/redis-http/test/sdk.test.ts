@@ -1,7 +1,7 @@
 import { Redis } from "@upstash/redis";
 import { afterAll, beforeAll, describe, it } from "vitest";
 import { type Fixture, startFixture, TOKEN } from "./fixture.ts";
-import { MISSING, SEED, WORKING } from "./sdk-calls.ts";
+import { SEED, SUPPORTED_CALLS, UNSUPPORTED_CALLS } from "./sdk-calls.ts";
 
 /** Pipelines do not have these methods. */
 const OF_CLIENTS_ONLY = /^(createScript|exec|p?subscribe|search|vector)\b/;
@@ -48,33 +48,38 @@ beforeAll(async () => {
 afterAll(() => fixture.stop());
 
 describe("@upstash/redis, alone, auto-pipelined, in a pipeline and in a transaction", () => {
-  it.for(WORKING)("%s works", async ([name, call, response], { expect }) => {
+  it.for(SUPPORTED_CALLS)("%s works", async ([name, call, response], { expect }) => {
     for (const form of formsOf(name)) {
       await seed();
       expect(await send(call, form), form).toEqual(response);
     }
   });
 
-  it.for(MISSING)("%s fails with the expected error", async ([name, call, error], { expect }) => {
-    await seed();
-    if (!isRedis70) {
-      // A newer Redis may have the command.
-      await send(call, "alone").catch((thrown) => expect(String(thrown)).toContain(error));
-      return;
-    }
-    const errors = {
-      alone: error,
-      "auto-pipelined": DECODED_IN_SPITE_OF_ERROR.includes(name) ? TypeError : error,
-      pipeline: error,
-      multi: error.startsWith("ERR unknown subcommand") ? "EXECABORT Transaction discarded" : error,
-    };
-    for (const form of formsOf(name)) {
-      await expect(send(call, form), form).rejects.toThrow(errors[form]);
-    }
-  });
+  it.for(UNSUPPORTED_CALLS)(
+    "%s fails with the expected error",
+    async ([name, call, error], { expect }) => {
+      await seed();
+      if (!isRedis70) {
+        // A newer Redis may have the command.
+        await send(call, "alone").catch((thrown) => expect(String(thrown)).toContain(error));
+        return;
+      }
+      const errors = {
+        alone: error,
+        "auto-pipelined": DECODED_IN_SPITE_OF_ERROR.includes(name) ? TypeError : error,
+        pipeline: error,
+        multi: error.startsWith("ERR unknown subcommand")
+          ? "EXECABORT Transaction discarded"
+          : error,
+      };
+      for (const form of formsOf(name)) {
+        await expect(send(call, form), form).rejects.toThrow(errors[form]);
+      }
+    },
+  );
 
   it("has no method without a call in the tables", ({ expect }) => {
-    const called = [...WORKING, ...MISSING].map(([name]) => name.split(" ")[0]);
+    const called = [...SUPPORTED_CALLS, ...UNSUPPORTED_CALLS].map(([name]) => name.split(" ")[0]);
     const ofPipelines = methodsOf(alone.pipeline());
     const methods = [...methodsOf(alone), ...ofPipelines];
     expect(methods.filter((name) => !called.includes(name))).toEqual([]);

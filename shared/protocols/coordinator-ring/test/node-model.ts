@@ -27,7 +27,7 @@ import type {
   WriteRequest,
 } from "../node-interface.ts";
 import { indexMember, keyOfMember } from "../partition.ts";
-import { brief, expiring, expiryOf, whole } from "./record-model.ts";
+import { briefRecord, expiringLineage, expiryOf, fullRecord } from "./record-model.ts";
 
 /** Keys that one call of `forget` removes. */
 const FORGET_MAX = 100;
@@ -77,7 +77,7 @@ export class NodeModel {
     if (decision.kind === "refused") {
       const isEnding = isOver && this.isEndStored();
       const value = isEnding ? null : record.value;
-      const entry = value && endsAtMs !== null ? expiring(value.version, endsAtMs) : "";
+      const entry = value && endsAtMs !== null ? expiringLineage(value.version, endsAtMs) : "";
       const ordered =
         isEnding || this.isKeptByAll(request)
           ? { ...this.nextBallot(meta, request.epoch, record), atMs: this.#clock() }
@@ -96,7 +96,7 @@ export class NodeModel {
     const entry =
       request.ttlMs === undefined
         ? ""
-        : expiring(value?.version ?? "", Math.floor(this.#clock()) + request.ttlMs);
+        : expiringLineage(value?.version ?? "", Math.floor(this.#clock()) + request.ttlMs);
     const next = { ballot, lineage, value, ops: entry + remembered, atMs: this.#clock() };
     this.put(request.partition, request.key, next);
     return { kind: "applied", record: next, isCreated: effect === "created" };
@@ -155,7 +155,7 @@ export class NodeModel {
     if (epoch < meta.promised) return { kind: "stale", epoch: meta.promised };
     const records = keys.map((key) => {
       const record = this.recordOf(partition, key);
-      return withValues ? whole(record, this.#clock()) : brief(record);
+      return withValues ? fullRecord(record, this.#clock()) : briefRecord(record);
     });
     return {
       kind: "read",
@@ -217,7 +217,9 @@ export class NodeModel {
     const records = this.records.get(partition);
     const members = this.#index(partition).filter((member) => member > after);
     const entries = members.slice(0, limit).map((member) => {
-      const { ballot, lineage, value, atMs, endsAtMs } = brief(records?.get(member) ?? NOTHING);
+      const { ballot, lineage, value, atMs, endsAtMs } = briefRecord(
+        records?.get(member) ?? NOTHING,
+      );
       return {
         key: keyOfMember(member),
         ballot,

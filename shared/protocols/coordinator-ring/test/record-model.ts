@@ -8,7 +8,7 @@ import type { RingRecord } from "../node-interface.ts";
 /** As in `expiry.lua`. */
 const ENTRY = /^\/([^,]*),,,9007199254740991,expires,(\d+);/;
 
-export const expiring = (version: string, endsAtMs: number): string =>
+export const expiringLineage = (version: string, endsAtMs: number): string =>
   `/${version},,,9007199254740991,expires,${endsAtMs};`;
 
 /** Returns the expiry time of this version's value, or null if it has none, and the record's remembered writes. */
@@ -17,7 +17,7 @@ export function expiryOf({ ops, value }: RingRecord, of = value?.version ?? null
   return { endsAtMs: version === of ? Number(endsAtMs) : null, ops: ops.slice(entry.length) };
 }
 
-export function whole(record: RingRecord, nowMs: number): RingRecord {
+export function fullRecord(record: RingRecord, nowMs: number): RingRecord {
   const { ballot, lineage, value, ops, atMs } = record;
   if (value === null) return { ballot, lineage, value, ops, atMs };
   const { version, valueBase64, contentType } = value;
@@ -26,7 +26,7 @@ export function whole(record: RingRecord, nowMs: number): RingRecord {
   return { ballot, lineage, value: { version, valueBase64, contentType, ...left }, ops, atMs };
 }
 
-export function brief(record: RingRecord): RingRecord {
+export function briefRecord(record: RingRecord): RingRecord {
   const { ballot, lineage, value, atMs } = record;
   const { endsAtMs, ops } = expiryOf(record, value?.version ?? "");
   const isKept = ballot.epoch > 0 && (value === null || endsAtMs !== null);

@@ -19,10 +19,10 @@ import { NoAgreement } from "../round-failure.ts";
 import { Cluster, NODES } from "./cluster.ts";
 import type { ModelNode } from "./model-node.ts";
 import type { Process } from "./process.ts";
-import { type Notes, recover } from "./recovering.ts";
+import { recover, type SavedRecovery } from "./recovering.ts";
 import { type Register, register, runClient } from "./workload.ts";
 
-export interface Subject {
+export interface SystemUnderTest {
   readonly register?: Register;
   readonly makeNode?: (id: string) => ModelNode;
   /** Default: no value expires. */
@@ -38,7 +38,9 @@ const APART_MS = 402;
 export async function chaosRun(
   seed: number,
   atRest: OnIdle,
-  { register: subject = register, makeNode, mayExpire = false }: Subject = { mayExpire: true },
+  { register: subject = register, makeNode, mayExpire = false }: SystemUnderTest = {
+    mayExpire: true,
+  },
 ) {
   const world = new Simulation(seed, atRest);
   const cluster = new Cluster(world, makeNode);
@@ -171,7 +173,7 @@ function loseData(cluster: Cluster, id: string): void {
 /** Keepers repair the node. Each may die midway, and the next may start before that. */
 async function keep(cluster: Cluster, id: string): Promise<void> {
   const { world, nodes } = cluster;
-  const notes: Notes = { recovery: null };
+  const notes: SavedRecovery = { recovery: null };
   for (let keeper = 0; nodes.get(id)?.marks.size === 0; keeper += 1) {
     const process = cluster.process(`keeper-${id}-${keeper}`);
     if (world.chance(0.3)) world.after(world.between(0, 100), () => process.die());

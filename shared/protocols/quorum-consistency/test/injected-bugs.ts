@@ -20,7 +20,7 @@ import type {
   Voter,
 } from "../voter.ts";
 import { applyWrite, write } from "../write.ts";
-import type { Subject } from "./chaos-run.ts";
+import type { SystemUnderTest } from "./chaos-run.ts";
 import { FIRST_EPOCH } from "./cluster.ts";
 import { ModelNode } from "./model-node.ts";
 import { type Register, register } from "./workload.ts";
@@ -160,7 +160,7 @@ class Forgetful extends ModelNode {
 }
 
 /** Ignores epochs. Only one run in a thousand finds this, so `lost-promise.test.ts` tests it directly. */
-export class Timeless extends ModelNode {
+export class NodeIgnoringEpochs extends ModelNode {
   override accept(members: string, name: string, request: Accept, nowMs: number): AcceptResult {
     const held = this.read(members, name, nowMs);
     const epoch = held.kind === "holds" ? held.epoch : request.epoch;
@@ -168,7 +168,7 @@ export class Timeless extends ModelNode {
   }
 }
 
-export const WRONG = {
+export const INJECTED_BUGS = {
   "a quorum without consensus: R + W > N, and the highest version wins": {
     register: { read: readNewest, write: writeUnpromised(true) },
   },
@@ -198,4 +198,4 @@ export const WRONG = {
     mayExpire: true,
   },
   "a node that votes after it has lost its data": { makeNode: (id: string) => new Amnesiac(id) },
-} as const satisfies Readonly<Record<string, Subject>>;
+} as const satisfies Readonly<Record<string, SystemUnderTest>>;

@@ -4,7 +4,7 @@ import { Simulation } from "../../../testing/simulation/simulation.ts";
 import type { RecordWritten } from "../../records/write-types.ts";
 import { write } from "../write.ts";
 import { Cluster } from "./cluster.ts";
-import { Timeless } from "./injected-bugs.ts";
+import { NodeIgnoringEpochs } from "./injected-bugs.ts";
 import type { ModelNode } from "./model-node.ts";
 import type { Process } from "./process.ts";
 import { recover } from "./recovering.ts";
@@ -64,7 +64,7 @@ describe("a promise that a node has lost", () => {
   it("would let two callers create the same key if accepts counted in every epoch", async ({
     expect,
   }) => {
-    const kinds = (await twoCreations((id) => new Timeless(id))).map(({ kind }) => kind);
+    const kinds = (await twoCreations((id) => new NodeIgnoringEpochs(id))).map(({ kind }) => kind);
     expect(kinds).toEqual(["written", "written"]);
   });
 });

@@ -7,7 +7,7 @@ import {
 } from "../recover-node.ts";
 
 /** What a keeper has stored, so that the next one can continue. */
-export interface Notes {
+export interface SavedRecovery {
   recovery: Recovery | null;
 }
 
@@ -16,7 +16,7 @@ export async function recover(
   quorum: MaintenanceQuorum,
   lost: Node,
   nonce: string,
-  notes: Notes = { recovery: null },
+  notes: SavedRecovery = { recovery: null },
 ): Promise<void> {
   let step = notes.recovery ?? (await beginRecovery(quorum, lost, nonce));
   while (typeof step !== "string") {

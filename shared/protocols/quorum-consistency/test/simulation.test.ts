@@ -1,7 +1,7 @@
 import { describe, it } from "vitest";
 import { findDetectingSeeds, RUNS } from "../../../../local/testing/bug-detection-rate.ts";
 import { chaosRun } from "./chaos-run.ts";
-import { WRONG } from "./injected-bugs.ts";
+import { INJECTED_BUGS } from "./injected-bugs.ts";
 
 const LONG_RUN_MS = 4 * 3_600_000;
 
@@ -18,7 +18,7 @@ describe("the register", () => {
 });
 
 describe("the simulation finds", () => {
-  for (const [name, subject] of Object.entries(WRONG)) {
+  for (const [name, subject] of Object.entries(INJECTED_BUGS)) {
     it(name, { timeout: LONG_RUN_MS }, async ({ expect }) => {
       const found = await findDetectingSeeds(name, async (seed) => {
         return (await chaosRun(seed, setImmediate, subject)).kind === "violation";

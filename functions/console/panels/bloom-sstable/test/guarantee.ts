@@ -1,6 +1,6 @@
 import type { Page } from "playwright-core";
 
-export async function seePromise(page: Page): Promise<void> {
+export async function checkGuarantee(page: Page): Promise<void> {
   await page.getByRole("button", { name: "Kill the Worker" }).click();
   // The time that the Worker took to restart.
   await page.locator("dd", { hasText: /^[0-9.]+ s$/ }).waitFor();

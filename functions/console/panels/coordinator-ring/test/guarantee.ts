@@ -1,6 +1,6 @@
 import type { Page } from "playwright-core";
 
-export async function seePromise(page: Page): Promise<void> {
+export async function checkGuarantee(page: Page): Promise<void> {
   await page.getByRole("button", { name: "Kill a database" }).click();
   await page.getByText(/^node-\d is dead\. [\d,]+ confirmed writes, 0\slost\.$/).waitFor();
   await page.getByRole("button", { name: /^Repair node-/ }).click();

@@ -1,6 +1,6 @@
 import type { Page } from "playwright-core";
 
-export async function seePromise(page: Page): Promise<void> {
+export async function checkGuarantee(page: Page): Promise<void> {
   await page.getByRole("button", { name: "Freeze the holder" }).click();
   await page.getByText(/^The late write of \w+ was rejected$/).waitFor();
   await page.getByRole("button", { name: "Cause a deadlock" }).click();

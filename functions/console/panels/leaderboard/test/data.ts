@@ -1,6 +1,6 @@
 import type { Page } from "playwright-core";
 import type { Client } from "../../../../../shared/client/index.ts";
-import { choose, command, press, search, seeRefusal } from "../../../test/data-steps.ts";
+import { choose, command, dismissErrorDialog, press, search } from "../../../test/data-steps.ts";
 import { unwrap } from "../../../view/unwrap.ts";
 
 export async function prepare(kv: Client): Promise<void> {
@@ -34,7 +34,7 @@ export async function useData(page: Page): Promise<void> {
 
   await choose(page, "Members", "bob");
   await command(page, "Change the metadata", { Metadata: "red" });
-  await seeRefusal(page, "This is not valid JSON.");
+  await dismissErrorDialog(page, "This is not valid JSON.");
   await command(page, "Change the metadata", { Metadata: '{"car":"red"}' });
   // Among the friends and the neighbours.
   await page.getByRole("row", { name: 'bob 129 {"car":"red"}' }).nth(1).waitFor();

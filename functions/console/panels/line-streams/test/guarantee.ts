@@ -1,6 +1,6 @@
 import type { Page } from "playwright-core";
 
-export async function seePromise(page: Page): Promise<void> {
+export async function checkGuarantee(page: Page): Promise<void> {
   // The order matters: a worker that is killed during the poison message's last delivery has nothing to hand over.
   await page.getByRole("button", { name: "Kill a worker" }).click();
   await page.getByText(/^\w+ was killed$/).waitFor();

@@ -1,6 +1,6 @@
 import type { Page } from "playwright-core";
 
-export async function seePromise(page: Page): Promise<void> {
+export async function checkGuarantee(page: Page): Promise<void> {
   await page.getByRole("button", { name: /^Kill node-/ }).click();
   await page.getByText("Writes continue:").waitFor();
   await page.getByRole("button", { name: /^Repair node-/ }).click();

@@ -1,6 +1,6 @@
 import type { Page } from "playwright-core";
 
-export async function seePromise(page: Page): Promise<void> {
+export async function checkGuarantee(page: Page): Promise<void> {
   await page.getByText("may send 100 requests at once, and then one more every").waitFor();
   await page.getByRole("button", { name: /send 200 requests$/ }).click();
   // On a busy machine, the burst takes long enough for more requests to be allowed.

@@ -1,6 +1,6 @@
 import type { Page } from "playwright-core";
 
-export async function seePromise(page: Page): Promise<void> {
+export async function checkGuarantee(page: Page): Promise<void> {
   await page.getByText("Ann shops on her phone").waitFor();
   await page.locator("dd", { hasText: "30 minutes" }).waitFor();
   await page.getByRole("button", { name: "Fill a cart, and then sign in" }).click();

@@ -1,6 +1,6 @@
 import type { Page } from "playwright-core";
 
-export async function seePromise(page: Page): Promise<void> {
+export async function checkGuarantee(page: Page): Promise<void> {
   await page.getByRole("button", { name: "Let the replicas lag by 3 seconds" }).click();
   await page.getByText("Others see stale carts").waitFor();
   await page.getByRole("button", { name: /^(Add|Remove) shard-4$/ }).click();
