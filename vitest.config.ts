@@ -29,6 +29,8 @@ const WITH_STORES = "**/*.redis.test.ts";
 const ALONE = [
   // Drizzle changes how the Postgres driver parses dates for the whole process.
   "**/drizzle.test.ts",
+  // Its full garbage collections take seconds in a process that has run other files.
+  "durable-objects/bloom-sstable/write/memtable-size.test.ts",
   // These tests measure what their process does while idle.
   "functions/line-streams/test/cost.redis.test.ts",
   "functions/cache-aside/test/idle.redis.test.ts",
@@ -71,6 +73,21 @@ const COMMON = {
   tags: REQUIREMENTS.map(({ tag, isMet }) => ({ name: tag, skip: !isMet })),
 };
 
+/**
+ * Most test code runs too briefly to repay V8's top compiler tier or its parallel garbage collector, which take CPU time
+ * from the other workers.
+ */
+const IN_NODE = {
+  ...COMMON,
+  execArgv: ["--no-turbofan", "--single-threaded-gc", "--min-semi-space-size=32"],
+};
+
+/** These projects mostly wait for stores and alarms, so they run last, with more workers. */
+const MOSTLY_WAITING = {
+  maxWorkers: Math.max(6, availableParallelism()),
+  sequence: { groupOrder: 1 },
+};
+
 const inWorkerd = () =>
   cloudflareTest(({ inject }) => ({
     wrangler: { configPath: "./wrangler.toml" },
@@ -101,7 +118,7 @@ export default defineConfig({
     projects: [
       {
         test: {
-          ...COMMON,
+          ...IN_NODE,
           name: "node",
           include: ["**/*.test.ts"],
           exclude: [...EXCLUDED, ...ALONE, ...END_TO_END, WITH_STORES, IN_WORKERD],
@@ -110,7 +127,8 @@ export default defineConfig({
       },
       {
         test: {
-          ...COMMON,
+          ...IN_NODE,
+          ...MOSTLY_WAITING,
           name: "stores",
           include: [WITH_STORES],
           exclude: [...EXCLUDED, ...ALONE, ...END_TO_END],
@@ -133,6 +151,7 @@ export default defineConfig({
         plugins: [inWorkerd()],
         test: {
           ...COMMON,
+          ...MOSTLY_WAITING,
           name: "workerd",
           include: [IN_WORKERD],
           setupFiles: ["./functions/http/test/load-worker.ts"],

@@ -28,27 +28,30 @@ const DEPLOYMENTS: readonly { databases: number; suffix: string; patterns: Patte
 
 export async function measureOperations(): Promise<CountsByPattern> {
   const measured: Record<string, CountsByPattern[string]> = {};
-  for (const { databases, suffix, patterns } of DEPLOYMENTS) {
-    const worker = await startMeteredWorker(databases);
-    try {
-      const warm = new Map<PatternId, Record<string, OperationCounts>>();
-      for (const id of patterns) warm.set(id, await measurePattern(worker, id, "warm"));
-      // Cold isolates come last, because each one later sends its metrics to a Durable Object.
-      for (const [id, operations] of warm) {
-        const cold = await measurePattern(worker, id, "cold");
-        for (const [name, counts] of Object.entries(operations)) {
-          const coldRedisCommands = cold[name]?.redisCommands;
-          measured[id] = {
-            ...measured[id],
-            [`${name}${suffix}`]: { ...counts, coldRedisCommands },
-          };
-        }
-      }
-    } finally {
-      await worker.stop();
-    }
-  }
+  // Each deployment has its own stores, and spends most of its time waiting for the counts to settle.
+  for (const { id, name, counts } of (await Promise.all(DEPLOYMENTS.map(measureDeployment))).flat())
+    measured[id] = { ...measured[id], [name]: counts };
   return measured;
+}
+
+async function measureDeployment({ databases, suffix, patterns }: (typeof DEPLOYMENTS)[number]) {
+  const worker = await startMeteredWorker(databases);
+  try {
+    const warm = new Map<PatternId, Record<string, OperationCounts>>();
+    for (const id of patterns) warm.set(id, await measurePattern(worker, id, "warm"));
+    const rows = [];
+    // Cold isolates come last, because each one later sends its metrics to a Durable Object.
+    for (const [id, operations] of warm) {
+      const cold = await measurePattern(worker, id, "cold");
+      for (const [name, counts] of Object.entries(operations)) {
+        const coldRedisCommands = cold[name]?.redisCommands;
+        rows.push({ id, name: `${name}${suffix}`, counts: { ...counts, coldRedisCommands } });
+      }
+    }
+    return rows;
+  } finally {
+    await worker.stop();
+  }
 }
 
 /** Methods of the library that do more than the plain requests of `operations.ts`. */
