@@ -113,6 +113,10 @@ function readIndex(folder: string) {
   }
 }
 
+export function describeAge({ createdAt }: BackupIndex): string {
+  return `The backup was created at ${createdAt}, when its export ended. It may lack any write made after the export began.`;
+}
+
 export function writeIndex(folder: string, files: readonly IndexedFile[]): void {
   const index = { format: 1, createdAt: new Date().toISOString(), recordsResets: true, files };
   writeFileSync(join(folder, INDEX_FILE), `${JSON.stringify(index, null, 2)}\n`);

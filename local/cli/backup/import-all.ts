@@ -6,6 +6,7 @@ import {
   createFileTransfer,
   formatFailure,
   formatSummary,
+  describeAge,
   getFilePath,
   missingDatabaseSetting,
   notServedMessage,
@@ -25,7 +26,7 @@ type Counts = Record<"written" | "kept" | "merged" | "expired", number>;
 /** @throws Error with a user-facing message */
 export async function importAll(backup: BackupOptions): Promise<TransferResult> {
   const index = await readBackup(backup);
-  backup.log(`The backup was created at ${index.createdAt}.`);
+  backup.log(describeAge(index));
   return await restoreFiles(backup, index);
 }
 

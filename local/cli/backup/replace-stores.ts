@@ -10,6 +10,7 @@ import { basename, dirname, join } from "node:path";
 import {
   type BackupIndex,
   type BackupOptions,
+  describeAge,
   getFilePath,
   type IndexedFile,
   readBackup,
@@ -32,7 +33,7 @@ export async function replaceStores(
   const backup = { ...options, isReplacing: true };
   const { file: folder, tenants, log } = backup;
   const index = await readBackup(backup);
-  const { createdAt, files } = index;
+  const { files } = index;
   if (files.length === 0) {
     const owners = tenants === null ? "" : ` of ${tenants.join(", ")}`;
     throw new Error(
@@ -42,7 +43,7 @@ export async function replaceStores(
   for (const source of files) {
     await checkFile(join(folder, getFilePath(source)), { parse: parseRecord }, null);
   }
-  log(`The backup was created at ${createdAt}.`);
+  log(describeAge(index));
   await describePlan(backup, files);
   if (!(await confirm())) throw new Error(`Cancelled. ${NOTHING_CHANGED}`);
 

@@ -31,8 +31,10 @@ export function displayName(store: string): string {
 
 const LISTED_STORES_MAX = 20;
 
+const quoteIfUnclear = (name: string) => (/[\s,]/.test(name) ? JSON.stringify(name) : name);
+
 export function formatStoreNames(stores: readonly string[]): string {
-  const names = stores.slice(0, LISTED_STORES_MAX).map(displayName).join(", ");
+  const names = stores.slice(0, LISTED_STORES_MAX).map(displayName).map(quoteIfUnclear).join(", ");
   const omitted = stores.length - LISTED_STORES_MAX;
   return omitted > 0 ? `${names} and ${omitted.toLocaleString("en-US")} more` : names;
 }
