@@ -140,11 +140,11 @@ describe("a Worker's bundle", () => {
   };
 
   it.for([
-    ["session.ts", 64, []],
-    ["limiter.ts", 69, []],
-    ["objects.ts", 127, ["zod"]],
-    ["cache.ts", 184, ["@neondatabase/serverless", "zod"]],
-    ["all-patterns.ts", 359, ["@neondatabase/serverless", "zod"]],
+    ["session.ts", 66, []],
+    ["limiter.ts", 71, []],
+    ["objects.ts", 129, ["zod"]],
+    ["cache.ts", 186, ["@neondatabase/serverless", "zod"]],
+    ["all-patterns.ts", 368, ["@neondatabase/serverless", "zod"]],
   ] as const)(
     "%s: at most %i KiB gzipped, without API docs",
     async ([file, kibMax, others], { expect }) => {

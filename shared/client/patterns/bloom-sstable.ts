@@ -39,7 +39,7 @@ export interface BloomSstableApi extends Callable<StoresApi> {
   store<Stored = unknown>(store: string): Store<Stored>;
 }
 
-interface StoresApi {
+export interface StoresApi {
   /**
    * Lists the stores that have been written to. `await` it for one page, or use `for await` for all stores.
    *

@@ -41,7 +41,7 @@ type Foreign =
 
 /** The options that reject `undefined`, across the functions of a module or an object. */
 type OptionsOf<Functions> = {
-  [Name in keyof Functions]: Functions[Name] extends (...args: infer Args) => unknown
+  [Name in keyof Functions]-?: NonNullable<Functions[Name]> extends (...args: infer Args) => unknown
     ? Refusing<Args[number]>
     : never;
 }[keyof Functions];

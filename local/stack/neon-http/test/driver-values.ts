@@ -175,11 +175,8 @@ export const PARAMETERS: readonly (readonly [value: unknown, type: string, Recei
   ["", "text", ""],
   ["é😀", "text", "é😀"],
   ["a\0b", "text", new Error('invalid byte sequence for encoding "UTF8": 0x00')],
-  [
-    "a\ud800b",
-    "text",
-    new Error("could not parse the HTTP request body: lone leading surrogate in hex escape"),
-  ],
+  // The driver replaces a lone surrogate, which the server would reject.
+  ["a\ud800b", "text", "a\ufffdb"],
   [{ a: [1, null, "x"] }, "jsonb", '{"a": [1, null, "x"]}'],
   ["[1,2]", "jsonb", "[1, 2]"],
   [[1, 2], "jsonb", new Error("invalid input syntax for type json")],
