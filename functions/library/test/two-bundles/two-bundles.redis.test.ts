@@ -4,6 +4,7 @@ import { type BuildOptions, build } from "esbuild";
 import { beforeAll, describe, it } from "vitest";
 import { startMiniflare } from "../../../../local/testing/miniflare.ts";
 import { startTestRedis, type TestRedis } from "../../../../local/testing/stores.ts";
+import { replaceOrThrow } from "../../../../shared/testing/program-edits.ts";
 
 const SESSION_SECRETS = JSON.stringify({ k1: "s".repeat(43) });
 const POLL = { timeout: 30_000 };
@@ -47,15 +48,20 @@ interface WorkerOptions {
   /** From 2026-08-04 on, Node.js compatibility is the default. */
   readonly compatibilityDate: string;
   readonly bindings?: Readonly<Record<string, string>>;
+  /** By default the site must find `waitUntil` itself, as in a Worker without our Durable Object classes. */
+  readonly sharesWaitUntil?: boolean;
 }
 
-function startWorker({ site, compatibilityDate, bindings }: WorkerOptions) {
+function startWorker({ site, compatibilityDate, bindings, sharesWaitUntil }: WorkerOptions) {
+  const contents = sharesWaitUntil
+    ? entry
+    : replaceOrThrow(entry, /registeredRuntime\.waitUntil = .*/, "");
   const logs: string[] = [];
   const worker = {
     name: "app",
     compatibilityDate,
     modules: [
-      { type: "ESModule" as const, path: "index.js", contents: entry },
+      { type: "ESModule" as const, path: "index.js", contents },
       { type: "ESModule" as const, path: "site.ts", contents: site },
     ],
     bindings: {
@@ -179,7 +185,25 @@ describe("two copies without Node.js compatibility", () => {
     expect(await worker.text("/metrics")).toMatch(/"middleware-read",code="not_configured"} 1/);
   });
 
-  it("warn once if the bundler has removed that import", async ({ expect, onTestFinished }) => {
+  it("get waitUntil from the Durable Object classes of the other", async ({
+    expect,
+    onTestFinished,
+  }) => {
+    const stripped = startWorker({
+      site: siteWithoutImport,
+      compatibilityDate,
+      sharesWaitUntil: true,
+    });
+    onTestFinished(stripped.stop);
+    await stripped.text("/lock-after-response");
+    await expect.poll(() => stripped.json("/events"), POLL).toContain("outlived");
+    expect(stripped.logged("cannot load waitUntil")).toBe(0);
+  });
+
+  it("warn once if the bundler has removed the import of waitUntil", async ({
+    expect,
+    onTestFinished,
+  }) => {
     const stripped = startWorker({ site: siteWithoutImport, compatibilityDate });
     onTestFinished(stripped.stop);
     expect([await stripped.text("/lock"), await stripped.text("/lock")]).toEqual([
