@@ -102,7 +102,7 @@ const commandUsd = defined(PRICES.find(({ count }) => count === "redisCommands")
 const LOCKED_ROUND_TRIPS = 3;
 
 /** The release that the published run measured. */
-const RELEASE = "0.5.0";
+const RELEASE = "0.6.0";
 
 const FINDINGS = [
   `measured with version ${RELEASE}`,
