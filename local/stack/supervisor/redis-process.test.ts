@@ -1,5 +1,13 @@
 import { once } from "node:events";
-import { existsSync, mkdtempSync, readFileSync, rmSync, statSync } from "node:fs";
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+} from "node:fs";
 import { type AddressInfo, createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -111,6 +119,19 @@ describe("a redis-server of the stack", () => {
     expect([await original.get("k"), await copy.get("k")]).toEqual([null, "before"]);
     await second.wipe();
     await expectCopied("after");
+  });
+
+  it("can be wiped while its replica is being wiped", async ({ expect }) => {
+    const redisDir = folder();
+    const { primary, replica } = await pair();
+    const wipe = (one: RedisNode) =>
+      redisPlan({ node: one, redisDir, password: "secret", primaryPassword: "secret" }).wipe?.();
+    // Deleting a deep folder takes more steps than the replica's whole wipe.
+    const dataDir = join(redisDir, "p", "data");
+    mkdirSync(join(dataDir, "d/".repeat(50)), { recursive: true });
+    mkdirSync(join(redisDir, "r", "data", "d/".repeat(5)), { recursive: true });
+    await Promise.all([wipe(primary), wipe(replica)]);
+    expect(readdirSync(dataDir)).toEqual(["replicas.conf"]);
   });
 
   it("follows its primary, until it is promoted, and again when it is wiped", async ({

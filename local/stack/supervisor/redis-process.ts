@@ -10,7 +10,6 @@
  *    a primary that comes back empty, until a replica is wiped too.
  */
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { rm } from "node:fs/promises";
 import { connect } from "node:net";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -56,9 +55,10 @@ export function redisPlan(settings: RedisSettings): ProcessPlan {
       };
     },
     wipe: async () => {
-      await rm(dataDir, { recursive: true, force: true });
+      // Synchronous, because wiping a replica writes to its primary's folder, and must not do so halfway through.
+      rmSync(dataDir, { recursive: true, force: true });
       if (node.replication === null) return;
-      await rm(configFile, { force: true });
+      rmSync(configFile, { force: true });
       await restoreReplicaLogin(node.replication, settings);
     },
   };
