@@ -12,7 +12,7 @@ import { ROOT } from "../../../command-support/install-location.ts";
 import { QUIET_WRANGLER_ENV } from "../../../command-support/shell-environment.ts";
 import { parseAppFiles } from "../../../testing/page-examples.ts";
 import { sharedTarball } from "../installed-package.ts";
-import type { App } from "./apps.ts";
+import { type App, appId } from "./apps/app.ts";
 
 const INSTALLATION = ["node_modules", "package-lock.json"];
 
@@ -27,19 +27,17 @@ export async function buildApp(app: App, folder: string): Promise<void> {
     ...Object.fromEntries(shared),
     "edge-kv-patterns": `file:${tarballName}`,
   };
+  const page = await readFile(join(ROOT, "docs/frameworks.md"), "utf8");
   const files = {
     "package.json": JSON.stringify({
       private: true,
-      type: "module",
+      ...(app.manifest ?? { type: "module" }),
       scripts: app.scripts,
       dependencies,
     }),
-    "wrangler.json": JSON.stringify({
-      name: app.name,
-      compatibility_date: "2026-10-23",
-      ...app.wrangler,
-    }),
-    ...app.files(parseAppFiles(await readFile(join(ROOT, "docs/frameworks.md"), "utf8"), app.name)),
+    "tsconfig.json": JSON.stringify(app.tsconfig),
+    ...(app.wrangler && { "wrangler.json": JSON.stringify({ name: app.name, ...app.wrangler }) }),
+    ...app.files({ ...parseAppFiles(page, app.name), ...parseAppFiles(page, appId(app)) }),
   };
   const stamp = join(folder, `${hash("sha1", JSON.stringify(files))}.built`);
   if (existsSync(stamp)) return;
@@ -65,9 +63,10 @@ export function frameworkEnv(): NodeJS.ProcessEnv {
   return {
     ...Object.fromEntries(inherited),
     ...QUIET_WRANGLER_ENV,
-    // An app without a TypeScript compiler of its own uses ours.
+    // The frameworks need our version of Node.js.
     PATH: [join(ROOT, "node_modules/.bin"), process.env["PATH"]].join(delimiter),
     CI: "1",
+    DO_NOT_TRACK: "1",
     ASTRO_TELEMETRY_DISABLED: "1",
     NEXT_TELEMETRY_DISABLED: "1",
     NUXT_TELEMETRY_DISABLED: "1",

@@ -1,19 +1,37 @@
 /** The apps of docs/frameworks.md, built by the real frameworks and served in workerd. */
 import { once } from "node:events";
+import { globSync, readFileSync } from "node:fs";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
-import { resolve } from "node:path";
+import { dirname, resolve } from "node:path";
+import type { Browser } from "playwright-core";
 import { beforeAll, beforeEach, describe, inject, it, vi } from "vitest";
 import { launchBrowser } from "../../../testing/browser.ts";
 import { useTempDir } from "../../../testing/temp-dir.ts";
 import { useTestStores } from "../../../testing/use-test-stores.ts";
-import { APPS, PRIVATE_TEXT } from "./apps.ts";
+import { appId, PRIVATE_TEXT } from "./apps/app.ts";
+import { astro, astroWithWrangler } from "./apps/astro.ts";
+import { next } from "./apps/next.ts";
+import { nuxt } from "./apps/nuxt.ts";
+import { reactRouter } from "./apps/react-router.ts";
+import { sveltekit, sveltekit2 } from "./apps/sveltekit.ts";
 import { buildApp } from "./build-app.ts";
 import { type AppServer, serveBuild, serveNuxtDev } from "./serve-app.ts";
 
+const APPS = [
+  sveltekit,
+  sveltekit2,
+  next({ cacheComponents: true }),
+  next({ cacheComponents: false }),
+  astro,
+  astroWithWrangler,
+  reactRouter,
+  nuxt,
+];
 const BUILD_TIMEOUT_MS = 30 * 60_000;
 const SIBLING = { Origin: "https://blog.shop.test", "Sec-Fetch-Site": "same-site" };
 const COOKIE = "__Host-sid";
+const ERROR_PAGE = /503|error/i;
 const WELCOME = /Welcome back.*user-ann/s;
 
 function summarize(problem: { status: number; text: string; headers: Pick<Headers, "get"> }) {
@@ -25,7 +43,7 @@ const selected = APPS.filter(
   ({ name }) => FRAMEWORKS === "all" || FRAMEWORKS.split(",").includes(name),
 );
 const runs = selected.flatMap((app) => {
-  const id = app.variant ? `${app.name}-${app.variant}` : app.name;
+  const id = appId(app);
   const built = { app, id, title: id, isDev: false };
   return app.name === "nuxt" ? [built, { ...built, title: "nuxt dev", isDev: true }] : built;
 });
@@ -33,11 +51,11 @@ const scratch = useTempDir();
 const { redis } = useTestStores("redis");
 
 describe.for(runs)("$title", ({ app, id, isDev }) => {
+  const root = resolve(FRAMEWORK_APPS ?? scratch, `edge-kv-${id}`);
   let server: AppServer;
   const log = () => server.log();
 
   beforeAll(async () => {
-    const root = resolve(FRAMEWORK_APPS ?? scratch, `edge-kv-${id}`);
     await buildApp(app, root);
     const secrets = {
       ...inject("workerBindings"),
@@ -162,8 +180,7 @@ describe.for(runs)("$title", ({ app, id, isDev }) => {
     const witness = newClient();
     await witness.submit("signIn");
     redis.faults.add({ target: "main", kind: "error", status: 503, skip });
-    const result = await work();
-    redis.faults.clear();
+    const result = await work().finally(() => redis.faults.clear());
     await vi.waitUntil(async () => (await witness.send("/")).text.includes("user-ann"), 30_000);
     return result;
   }
@@ -180,6 +197,78 @@ describe.for(runs)("$title", ({ app, id, isDev }) => {
       if (!isStreamed(path)) expect(status).toBeGreaterThanOrEqual(500);
       // The session is still open, so only the failure has hidden the page.
       expect((await send(path)).text).toContain(PRIVATE_TEXT);
+    });
+  });
+
+  if (!isDev) {
+    it("keeps the private content out of its public files", ({ expect }) => {
+      const config = resolve(root, app.builtConfig ?? "wrangler.json");
+      const cwd = resolve(
+        dirname(config),
+        JSON.parse(readFileSync(config, "utf8")).assets.directory,
+      );
+      const files = globSync("**/*.{html,js,json}", { cwd });
+      expect(files).not.toEqual([]);
+      expect(
+        files.filter((file) => readFileSync(resolve(cwd, file)).includes(PRIVATE_TEXT)),
+      ).toEqual([]);
+    });
+  }
+
+  describe("when Chromium follows a link to /private", { tags: ["browser"] }, () => {
+    let browser: Browser;
+    beforeAll(async () => {
+      browser = await launchBrowser();
+      return () => browser.close();
+    });
+
+    /** Opens `/links` with the session in `jar`, and returns a function that follows one of its links. */
+    async function openLinks(jar: Map<string, string>) {
+      const page = await browser.newPage();
+      const url = server.url.href;
+      await page
+        .context()
+        .addCookies([...jar.values()].map((value) => ({ name: "sid", value, url })));
+      await page.goto(`${url}links`);
+      await page.waitForSelector(".hydrated");
+      return async (name: "Member" | "Banned") => {
+        const link = page.getByRole("link", { name });
+        await link.click();
+        await link.waitFor({ state: "hidden" });
+        return page;
+      };
+    }
+
+    it("shows the page to a member", async ({ expect }) => {
+      const { jar, submit } = newClient();
+      await submit("signIn");
+      const page = await (await openLinks(jar))("Member");
+      await expect.poll(() => page.innerText("body")).toContain(PRIVATE_TEXT);
+      // Only Astro loads a new document.
+      const loaded = await page.evaluate("performance.getEntriesByType('navigation')[0].name");
+      expect(loaded).toMatch(app.name === "astro" ? /private$/ : /links$/);
+    });
+
+    it("signs a banned user out, and redirects both of their tabs", async ({ expect }) => {
+      const { jar, submit } = newClient();
+      await submit("signIn");
+      const [first, second] = [await openLinks(jar), await openLinks(jar)];
+      for (const follow of [() => first("Banned"), () => second("Member")]) {
+        const page = await follow();
+        await expect.poll(() => page.url()).toBe(server.url.href);
+        expect(await page.content()).not.toContain(PRIVATE_TEXT);
+      }
+    });
+
+    it("shows an error if Redis is down", async ({ expect }) => {
+      const { jar, submit } = newClient();
+      await submit("signIn");
+      const follow = await openLinks(jar);
+      await duringOutage(0, async () => {
+        const page = await follow("Member");
+        await expect.poll(() => page.innerText("body")).toMatch(ERROR_PAGE);
+        expect(await page.content()).not.toContain(PRIVATE_TEXT);
+      });
     });
   });
 
@@ -301,7 +390,7 @@ describe.for(runs)("$title", ({ app, id, isDev }) => {
     });
   }
 
-  if (["sveltekit", "next"].includes(app.name)) {
+  if (["sveltekit", "next", "react-router"].includes(app.name)) {
     it("works in Chromium, with forms that JavaScript submits", { tags: ["browser"] }, async ({
       expect,
       onTestFinished,
@@ -328,7 +417,7 @@ describe.for(runs)("$title", ({ app, id, isDev }) => {
 
       // Another port is another origin of the same site, so the browser sends the cookie.
       const form = (await page.locator("form").evaluate((element) => element.outerHTML)).replace(
-        'action="',
+        /action="\/?/,
         `action="${url}`,
       );
       const other = createServer((_, response) =>
@@ -342,10 +431,16 @@ describe.for(runs)("$title", ({ app, id, isDev }) => {
       await load();
       await expect.poll(shown).toContain("user-ann");
 
+      await duringOutage(0, async () => {
+        await page.click("button");
+        await expect.poll(shown).toMatch(ERROR_PAGE);
+      });
+      await load();
+
       await page.click("button");
       await expect.poll(shown).toMatch(/^\s*Sign in/);
       expect(await page.context().cookies()).toEqual([]);
-      expect(posts).toEqual(["fetch", "document", "fetch"]);
+      expect(posts).toEqual(["fetch", "document", "fetch", "fetch"]);
     });
   }
 });

@@ -11,7 +11,7 @@ import { vi } from "vitest";
 import { createTestHarness } from "wrangler";
 import { exitWithThisProcess } from "../../../stack/supervisor/processes/exit-with-parent.ts";
 import { freeBases } from "../../../testing/started-stack.ts";
-import type { App } from "./apps.ts";
+import type { App } from "./apps/app.ts";
 import { frameworkEnv } from "./build-app.ts";
 
 const START_TIMEOUT_MS = 10 * 60_000;
