@@ -50,7 +50,7 @@ export async function buildApp(app: App, folder: string): Promise<void> {
     await writeFile(join(folder, path), text);
   }
   await cp(tarball, join(folder, tarballName));
-  await run("npm install --prefer-offline --no-audit --no-fund && npm run worker", folder);
+  await run("npm install --no-audit --no-fund && npm run worker", folder);
   await writeFile(stamp, "");
 }
 
