@@ -3,7 +3,7 @@ import { defineProblems, type ErrorReply } from "../../http/problems/problem.ts"
 import { WRONG_TOKEN } from "../../http/problems/store-limits.ts";
 import { IDEMPOTENCY_KEY } from "../../http/request/headers.ts";
 import { isSchemaMissing } from "../postgres/auto-migrate.ts";
-import { UNEXPIRED_WRITES_MAX } from "../postgres/items.ts";
+import { UNEXPIRED_REJECTIONS_MAX, UNEXPIRED_WRITES_MAX } from "../postgres/items.ts";
 
 /** Long enough for a brief Redis fault to pass. */
 const REDIS_RETRY_AFTER_MS = 1_000;
@@ -30,7 +30,7 @@ export const reject = defineProblems({
   too_many_ops: {
     status: 503,
     title: "Too many writes to one item",
-    detail: `An item can have at most ${UNEXPIRED_WRITES_MAX} writes whose deadline has not passed. Spread the writes over more items, or send a shorter Kv-Deadline-Ms.`,
+    detail: `An item can have at most ${UNEXPIRED_WRITES_MAX} writes and ${UNEXPIRED_REJECTIONS_MAX} rejected writes whose deadline has not passed. Spread the writes over more items, or send a shorter Kv-Deadline-Ms.`,
   },
   postgres_unavailable: {
     status: 503,

@@ -11,19 +11,29 @@
  * 3. One request per isolate applies the schema while the others wait. After a failure, no request tries again for
  *    `MIGRATION_BACKOFF_MS`.
  * 4. If the tables of an earlier version cannot be migrated, the operations that they support keep working
- *    (`loadItem`).
+ *    (`loadItem`). Writes use the previous function, which the current schema forwards to the new one.
+ * 5. The items count as lost only if the catalog confirms it. A dropped sequence, or a pooled connection with another
+ *    client's search path, causes the same errors.
  */
 import type { Attempts } from "../../../shared/kernel/attempts.ts";
 import { jitteredPause } from "../../../shared/kernel/batching/jittered-pause.ts";
 import { type BoundedCache, boundedCache } from "../../../shared/kernel/bounded-cache.ts";
 import { UpstreamError } from "../../../shared/kernel/errors.ts";
 import type { PostgresPort } from "../../../shared/postgres/port.ts";
+import { warnOfFailure } from "../../http/log.ts";
 import SCHEMA from "./schema.sql";
+import { findItemsTable } from "./table-status.ts";
 
 const MIGRATION_BACKOFF_MS = 10_000;
 
 const POLL_INTERVAL_MS = 100;
 const ATTEMPTS_MAX = 50;
+
+/** How often a statement is sent in the hope of a connection that can see the table. */
+const CONNECTION_ATTEMPTS_MAX = 4;
+
+/** After a failed migration, writes go straight to the previous function for this long, so they take one request. */
+export const WRITE_FALLBACK_MS = 60_000;
 
 /** `undefined_table`, `undefined_function` and `undefined_column` (PostgreSQL docs, appendix A). */
 const UNDEFINED_OBJECT_CODES = new Set(["42P01", "42883", "42703"]);
@@ -48,22 +58,24 @@ export interface MigrationState {
   /** Whether a migration is running or has failed. Expires after `MIGRATION_BACKOFF_MS`. */
   readonly progress: BoundedCache<"running" | "failed">;
   hasLegacyNames: boolean;
-  /** Statements that have succeeded before. The set is bounded, because all statements are constants. */
-  readonly succeeded: Set<string>;
+  writeFallbackUntilMs: number;
+  /** Whether a statement has succeeded since the last check for a lost table. */
+  hasSeenTable: boolean;
 }
 
 export function createMigrationState(): MigrationState {
   return {
     progress: boundedCache({ entriesMax: 1, ttlMs: MIGRATION_BACKOFF_MS }),
     hasLegacyNames: false,
-    succeeded: new Set(),
+    writeFallbackUntilMs: 0,
+    hasSeenTable: false,
   };
 }
 
 /**
  * Wraps a Postgres port so that it applies the schema when it is missing.
  *
- * @param onTablesLost called when tables that existed before have disappeared
+ * @param onTablesLost called when the items table existed before and has disappeared
  */
 export function withAutoMigration(
   postgres: PostgresPort,
@@ -80,7 +92,17 @@ export function withAutoMigration(
     } catch (error) {
       if (!(error instanceof UpstreamError)) throw error;
       progress.set(PROGRESS_KEY, "failed", clock());
+      state.writeFallbackUntilMs = clock() + WRITE_FALLBACK_MS;
+      warnOfFailure("cache-aside: could not apply schema.sql to Postgres", error);
     }
+  };
+  /** Reports a lost table, before a migration hides the loss. Returns false if this connection cannot tell. */
+  const checkForLoss = async () => {
+    const status = await findItemsTable(postgres);
+    if (status === "unknown") return false;
+    if (status === "lost" && state.hasSeenTable) onTablesLost();
+    state.hasSeenTable = false;
+    return true;
   };
   const queryWithFallback: PostgresPort["query"] = async (text, ...rest) => {
     const { hasLegacyNames } = state;
@@ -97,22 +119,34 @@ export function withAutoMigration(
   };
   return {
     async query(text, parameters, options) {
+      let statement = clock() < state.writeFallbackUntilMs ? withPreviousFunction(text) : text;
       for (let attempt = 1; ; attempt += 1) {
         try {
-          const rows = await queryWithFallback(text, parameters, options);
-          state.succeeded.add(text);
+          const rows = await queryWithFallback(statement, parameters, options);
+          state.hasSeenTable = true;
           return rows;
         } catch (error) {
           if (!isUndefinedObjectError(error)) throw error;
-          if (state.succeeded.delete(text)) onTablesLost();
-          const isFailed = progress.get(PROGRESS_KEY, clock()) === "failed";
-          if (isFailed || attempt === ATTEMPTS_MAX) throw schemaMissingError();
         }
+        if (state.hasSeenTable && !(await checkForLoss())) {
+          if (attempt >= CONNECTION_ATTEMPTS_MAX) throw schemaMissingError();
+          continue;
+        }
+        const fallback = withPreviousFunction(text);
+        const isFailed = progress.get(PROGRESS_KEY, clock()) === "failed";
+        if ((isFailed && statement === fallback) || attempt === ATTEMPTS_MAX)
+          throw schemaMissingError();
+        statement = fallback;
         if (progress.get(PROGRESS_KEY, clock()) === undefined) await migrate();
         else await jitteredPause(attempts, { minMs: POLL_INTERVAL_MS, maxMs: POLL_INTERVAL_MS });
       }
     },
   };
+}
+
+/** Returns a write that works before and after the migration. Other statements are unchanged. */
+function withPreviousFunction(text: string): string {
+  return text.replace("items_write_v4(", "items_write_v3(");
 }
 
 function schemaMissingError(): UpstreamError {

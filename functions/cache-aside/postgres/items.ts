@@ -1,6 +1,6 @@
 /**
  * @module
- * Reads and writes items in Postgres, with one statement each. `schema.sql` has the tables and `edge_kv_items_write_v3`.
+ * Reads and writes items in Postgres, with one statement each. `schema.sql` has the tables and `edge_kv_items_write_v4`.
  */
 import { UpstreamError } from "../../../shared/kernel/errors.ts";
 import type {
@@ -35,20 +35,20 @@ export type ItemWriteResult =
   | { readonly kind: "mismatch" }
   | { readonly kind: "expired"; readonly storeNowMs: number };
 
-/**
- * Error code that `edge_kv_items_write_v3` raises when an item already has `UNEXPIRED_WRITES_MAX` unexpired writes and cannot record
- * another.
- */
+/** Error code that `edge_kv_items_write_v4` raises when an item cannot record another write or rejection. */
 export const TOO_MANY_OPS = "KV001";
 
-/** Maximum number of unexpired writes that an item records for deduplication. */
+/** Maximum number of unexpired applied writes that an item records for deduplication. */
 export const UNEXPIRED_WRITES_MAX = 64;
+
+/** The same for writes whose condition did not hold, which are counted separately. */
+export const UNEXPIRED_REJECTIONS_MAX = 256;
 
 /** How long an item retains the record of a write with an idempotency key after the write has expired. */
 export const IDEMPOTENCY_TTL_MS = 60_000;
 
 const WRITE_SQL =
-  "SELECT kind, at_version, created, replayed, now_ms FROM edge_kv_items_write_v3($1, $2, $3, $4::json, $5, $6, $7, $8, $9, $10)";
+  "SELECT kind, at_version, created, replayed, now_ms FROM edge_kv_items_write_v4($1, $2, $3, $4::json, $5, $6, $7, $8, $9, $10)";
 
 /** Sends one attempt of a write. A retry with the same operation ID changes nothing and returns the first result. */
 export async function writeItem(
@@ -81,16 +81,19 @@ export const DISK_FULL = "53100";
 /**
  * Keeps a row that still has unexpired write records, because without them a duplicate write would resurrect the item.
  * This also prevents a late duplicate of this statement from deleting a newer value. References the outbox for the same
- * reason as `LISTED` in `item-list.ts`.
+ * reason as `LIST_FILTER_SQL` in `item-list.ts`.
+ *
+ * A full database may be impossible to migrate. If the table has no column `rejections`, the name resolves to the empty
+ * one in `defaults`.
  */
 const PURGE_SQL = `WITH clock AS (
   SELECT floor(extract(epoch FROM clock_timestamp()) * 1000) AS now_ms
 ), purged AS (
-  DELETE FROM edge_kv_items i USING clock
+  DELETE FROM edge_kv_items i USING clock, (SELECT '{}'::jsonb AS rejections) defaults
   WHERE i.instance = $1 AND i.tenant = $2 AND i.id = $3 AND now_ms < $4
     AND NOT EXISTS (SELECT queued_at FROM edge_kv_items_outbox WHERE false)
     AND NOT EXISTS (
-      SELECT FROM jsonb_each(i.ops) op
+      SELECT FROM (SELECT i.*) item, unnest(ARRAY[ops, rejections]) records, jsonb_each(records) op
       WHERE (op.value ->> 'u')::bigint + CASE op.value ->> 'b' WHEN '' THEN 0 ELSE ${IDEMPOTENCY_TTL_MS} END > now_ms
     )
   RETURNING 1

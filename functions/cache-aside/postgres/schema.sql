@@ -11,6 +11,7 @@ DO $schema$
 DECLARE
   -- Whether the legacy `items` table is visible in the search path; null if there is no such table.
   is_visible boolean;
+  original_path CONSTANT text := current_setting('search_path');
 BEGIN
   -- Requests wait for this statement, so fail fast if another transaction has locked the tables. It is retried later.
   PERFORM set_config('lock_timeout', '500ms', true);
@@ -30,8 +31,23 @@ BEGIN
       USING HINT = 'Rename it: see "Names in Postgres" in docs/upgrades.md.';
   END IF;
 
+  -- Work in the schema of an existing table. Otherwise, an empty table in an earlier schema of the path would hide it.
+  PERFORM set_config('search_path', relnamespace::regnamespace::text, true)
+    FROM pg_class WHERE oid = to_regclass(CASE WHEN is_visible THEN 'items' ELSE 'edge_kv_items' END);
+
   EXECUTE replace($tables$
-  CREATE SEQUENCE IF NOT EXISTS edge_kv_items_version;
+  -- A schema-diffing tool may have dropped the sequence. Versions must never repeat, including those of deleted rows, so
+  -- its replacement starts at the clock in microseconds, which advances faster than any sequence is used.
+  DO $sequence$ BEGIN
+    IF to_regclass('edge_kv_items_version') IS NULL THEN
+      CREATE SEQUENCE edge_kv_items_version;
+      IF to_regclass('edge_kv_items') IS NOT NULL THEN
+        PERFORM setval('edge_kv_items_version',
+            greatest(max(version) + 1, (extract(epoch FROM clock_timestamp()) * 1000000)::bigint), false)
+          FROM edge_kv_items;
+      END IF;
+    END IF;
+  END $sequence$;
 
   -- value       the JSON text exactly as it was sent (json, because jsonb rewrites numbers and rejects \u0000);
   --             null for a tombstone, which records the writes to an item that does not exist
@@ -52,6 +68,14 @@ BEGIN
     PRIMARY KEY (instance, tenant, id),
     CHECK ((value IS NULL) = (deleted_at IS NOT NULL))
   );
+
+  -- Recent writes whose condition did not hold, in the format of `ops`. They have their own column because the write
+  -- function of 0.6.0 trims `ops` by age alone. ALTER TABLE blocks reads even with IF NOT EXISTS, so check first.
+  DO $column$ BEGIN
+    IF NOT EXISTS (SELECT FROM pg_attribute WHERE attrelid = 'edge_kv_items'::regclass AND attname = 'rejections') THEN
+      ALTER TABLE edge_kv_items ADD COLUMN IF NOT EXISTS rejections jsonb NOT NULL DEFAULT '{}';
+    END IF;
+  END $column$;
 
   -- Assigns a new version when another program writes a value, so that a version always identifies one value. This
   -- service sets value and version together. The other program may have a different search_path, or lack the privilege
@@ -91,7 +115,7 @@ BEGIN
   --
   -- p_op             the operation ID. The item records it with its result until the latest expiry of its copies. A
   --                  write with an idempotency key is retained a minute longer, because its caller may retry it,
-  --                  unless the item has more than 128 operations
+  --                  unless 128 later ones need the space. Applied and rejected writes are counted separately
   -- p_body           hash of the body, or '' for a write without an idempotency key
   -- p_nonce          identifies the request: a copy of the same request is not a replay
   -- p_expires_at_ms  the write is rejected from this time on, by this server's clock, checked after the row is locked
@@ -101,29 +125,31 @@ BEGIN
   --                used with another body) | 'expired' (also if the expiry is further ahead than clock skew allows)
   -- at_version     the version of the write; for 'refused', the item's version; null if there is no item
   -- replayed       whether this is the stored result of an earlier request
-  -- Raises KV001 if the item has 64 unexpired operations. In that case, nothing was applied or recorded.
-  CREATE OR REPLACE FUNCTION edge_kv_items_write_v3(
+  -- Raises KV001 instead of recording a 65th unexpired applied write, or a 257th unexpired rejection. In that case,
+  -- nothing was applied or recorded.
+  CREATE OR REPLACE FUNCTION edge_kv_items_write_v4(
     p_instance text, p_tenant text, p_id text, p_value json, p_op text, p_body text, p_nonce text,
     p_expires_at_ms bigint, p_only_if text, p_only_version text,
     OUT kind text, OUT at_version bigint, OUT created boolean, OUT replayed boolean, OUT now_ms bigint
   ) LANGUAGE plpgsql AS $write$
   DECLARE
     ops_max         CONSTANT int    := 64;
+    rejections_max  CONSTANT int    := 256;
     known_max       CONSTANT int    := 128;
     repeats_kept_ms CONSTANT bigint := 60000;
     -- The longest deadline (10 s), and the time by which two clocks may differ (4 s).
     ahead_max_ms    CONSTANT bigint := 14000;
     item            record;
     known           jsonb;
-    known_until_ms  bigint;
     still_known     jsonb;
     unexpired_count int;
     is_present      boolean;
+    is_rejected     boolean;
   BEGIN
     -- An item that does not exist gets a tombstone, so that there is a row to lock. Another request may
     -- delete it between the two statements, if it is old.
     FOR round IN 1..3 LOOP
-      SELECT i.version, i.deleted_at, i.ops INTO item FROM edge_kv_items i
+      SELECT i.version, i.deleted_at, i.ops, i.rejections INTO item FROM edge_kv_items i
         WHERE i.instance = p_instance AND i.tenant = p_tenant AND i.id = p_id FOR UPDATE;
       EXIT WHEN item.version IS NOT NULL;
       INSERT INTO edge_kv_items (instance, tenant, id, version, deleted_at, updated_at)
@@ -143,13 +169,17 @@ BEGIN
       RETURN;
     END IF;
 
-    known := item.ops -> p_op;
-    known_until_ms := (known ->> 'u')::bigint + CASE known ->> 'b' WHEN '' THEN 0 ELSE repeats_kept_ms END;
-    IF known_until_ms > now_ms THEN
+    SELECT r INTO known FROM unnest(ARRAY[item.ops -> p_op, item.rejections -> p_op]) r
+      WHERE (r ->> 'u')::bigint + CASE r ->> 'b' WHEN '' THEN 0 ELSE repeats_kept_ms END > now_ms;
+    IF FOUND THEN
       -- This copy, too, must be remembered for as long as it could arrive again.
       IF p_expires_at_ms > (known ->> 'u')::bigint THEN
         UPDATE edge_kv_items i
-          SET ops = jsonb_set(i.ops, ARRAY[p_op, 'u'], to_jsonb(p_expires_at_ms)), updated_at = clock_timestamp()
+          SET ops = CASE WHEN i.ops -> p_op = known
+                THEN jsonb_set(i.ops, ARRAY[p_op, 'u'], to_jsonb(p_expires_at_ms)) ELSE i.ops END,
+              rejections = CASE WHEN i.rejections -> p_op = known
+                THEN jsonb_set(i.rejections, ARRAY[p_op, 'u'], to_jsonb(p_expires_at_ms)) ELSE i.rejections END,
+              updated_at = clock_timestamp()
           WHERE i.instance = p_instance AND i.tenant = p_tenant AND i.id = p_id;
       END IF;
       IF known ->> 'b' <> p_body THEN
@@ -163,22 +193,32 @@ BEGIN
       RETURN;
     END IF;
 
-    -- Keeps the ops that expire last, so that expired ones are forgotten first.
-    SELECT coalesce(jsonb_object_agg(o.key, o.value), '{}'), count(*) FILTER (WHERE o.until_ms > now_ms)
+    is_rejected := (p_only_if = 'exists' AND NOT is_present)
+      OR (p_only_if = 'absent' AND is_present)
+      OR (p_only_if = 'version' AND NOT (is_present AND item.version::text = p_only_version));
+
+    -- Trims the list that this write joins. Unexpired records always stay, and the oldest of the others go first.
+    -- Rejections that 0.6.0 left in `ops` do not count against applied writes.
+    still_known := CASE WHEN is_rejected THEN item.rejections ELSE item.ops END;
+    SELECT still_known - coalesce(array_agg(o.key) FILTER (
+          WHERE o.until_ms + CASE WHEN o.has_key AND o.place < known_max THEN repeats_kept_ms ELSE 0 END <= now_ms
+        ), '{}'),
+        count(*) FILTER (WHERE o.until_ms > now_ms AND o.was_rejected = is_rejected)
       INTO still_known, unexpired_count
       FROM (
-        SELECT e.key, e.value, (e.value ->> 'u')::bigint AS until_ms FROM jsonb_each(item.ops) e
-          WHERE (e.value ->> 'u')::bigint + CASE e.value ->> 'b' WHEN '' THEN 0 ELSE repeats_kept_ms END > now_ms
-          ORDER BY until_ms DESC LIMIT known_max - 1
+        SELECT r.*, row_number() OVER (
+            PARTITION BY r.was_rejected, r.has_key OR r.until_ms > now_ms ORDER BY r.until_ms DESC) AS place
+          FROM (
+            SELECT e.key, (e.value ->> 'u')::bigint AS until_ms, e.value ->> 'b' <> '' AS has_key,
+                e.value ->> 'k' = 'refused' AS was_rejected
+              FROM jsonb_each(still_known) e
+          ) r
       ) o;
-    IF unexpired_count >= ops_max THEN
+    IF unexpired_count >= (CASE WHEN is_rejected THEN rejections_max ELSE ops_max END) THEN
       RAISE EXCEPTION 'too many writes of one item' USING ERRCODE = 'KV001';
     END IF;
 
-    IF (p_only_if = 'exists' AND NOT is_present)
-      OR (p_only_if = 'absent' AND is_present)
-      OR (p_only_if = 'version' AND NOT (is_present AND item.version::text = p_only_version))
-    THEN
+    IF is_rejected THEN
       kind := 'refused';
       at_version := CASE WHEN is_present THEN item.version END;
     ELSIF p_value IS NULL THEN
@@ -192,7 +232,11 @@ BEGIN
 
     still_known := still_known || jsonb_build_object(p_op, jsonb_build_object(
       'u', p_expires_at_ms, 'b', p_body, 'n', p_nonce, 'k', kind, 'v', at_version, 'c', created));
-    IF kind = 'refused' OR at_version IS NULL THEN
+    IF is_rejected THEN
+      UPDATE edge_kv_items i SET rejections = still_known, updated_at = clock_timestamp()
+        WHERE i.instance = p_instance AND i.tenant = p_tenant AND i.id = p_id;
+      RETURN;
+    ELSIF at_version IS NULL THEN
       UPDATE edge_kv_items i SET ops = still_known, updated_at = clock_timestamp()
         WHERE i.instance = p_instance AND i.tenant = p_tenant AND i.id = p_id;
       RETURN;
@@ -200,13 +244,25 @@ BEGIN
 
     UPDATE edge_kv_items i
       SET value = p_value, version = at_version, ops = still_known, updated_at = clock_timestamp(),
-          deleted_at = CASE WHEN p_value IS NULL THEN clock_timestamp() END
+          deleted_at = CASE WHEN p_value IS NULL THEN clock_timestamp() END,
+          -- Frees the space of a race that is long over.
+          rejections = CASE WHEN EXISTS (
+            SELECT FROM jsonb_each(i.rejections) e WHERE (e.value ->> 'u')::bigint + repeats_kept_ms > now_ms
+          ) THEN i.rejections ELSE '{}' END
       WHERE i.instance = p_instance AND i.tenant = p_tenant AND i.id = p_id;
     INSERT INTO edge_kv_items_outbox AS o (instance, tenant, id, version, queued_at)
       VALUES (p_instance, p_tenant, p_id, at_version, clock_timestamp())
       ON CONFLICT (instance, tenant, id) DO UPDATE SET version = EXCLUDED.version;
   END
   $write$;
+
+  -- The name that older Workers call. Its contract is unchanged, and forwarding lets them replay the rejections of
+  -- newer Workers. An older Worker that applies its own schema restores its own function, which ignores `rejections`.
+  CREATE OR REPLACE FUNCTION edge_kv_items_write_v3(
+    p_instance text, p_tenant text, p_id text, p_value json, p_op text, p_body text, p_nonce text,
+    p_expires_at_ms bigint, p_only_if text, p_only_version text,
+    OUT kind text, OUT at_version bigint, OUT created boolean, OUT replayed boolean, OUT now_ms bigint
+  ) LANGUAGE sql AS 'SELECT * FROM edge_kv_items_write_v4($1, $2, $3, $4, $5, $6, $7, $8, $9, $10)';
   $tables$, 'edge_kv_', CASE WHEN is_visible THEN '' ELSE 'edge_kv_' END);
 
   -- Stops older Workers from creating unprefixed tables, whose items would later be unreachable. Their schema would have
@@ -218,5 +274,6 @@ BEGIN
     CREATE FUNCTION items_write_v2(text, text, text, json, text, text, text, bigint, text, text) RETURNS void
       LANGUAGE sql AS '';
   END IF;
+  PERFORM set_config('search_path', original_path, true);
 END
 $schema$;

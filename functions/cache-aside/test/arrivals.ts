@@ -55,11 +55,11 @@ export function createArrivals(addresses: Addresses) {
 
   /** Ages each of the item's write records by `ms`. */
   async function setBack(item: ItemRef, ms: number): Promise<void> {
+    const age = (column: string) => `${column} = (
+      SELECT coalesce(jsonb_object_agg(key, jsonb_set(value, '{u}', to_jsonb((value ->> 'u')::bigint - $3))), '{}')
+      FROM jsonb_each(${column}))`;
     await postgres.query(
-      `UPDATE edge_kv_items SET ops = (
-         SELECT jsonb_object_agg(key, jsonb_set(value, '{u}', to_jsonb((value ->> 'u')::bigint - $3)))
-         FROM jsonb_each(ops)
-       ) WHERE instance = $1 AND id = $2`,
+      `UPDATE edge_kv_items SET ${age("ops")}, ${age("rejections")} WHERE instance = $1 AND id = $2`,
       [item.instance, item.id, ms],
     );
   }
@@ -67,7 +67,7 @@ export function createArrivals(addresses: Addresses) {
   /** Counts the item's write records. */
   async function opsOf(item: ItemRef): Promise<number> {
     const [row] = await postgres.query(
-      "SELECT (SELECT count(*) FROM jsonb_object_keys(ops)) AS ops FROM edge_kv_items WHERE instance = $1 AND id = $2",
+      "SELECT (SELECT count(*) FROM jsonb_object_keys(ops || rejections)) AS ops FROM edge_kv_items WHERE instance = $1 AND id = $2",
       [item.instance, item.id],
     );
     return Number(row?.["ops"]);

@@ -18,7 +18,7 @@ export function digestFrom(firstVersion: number): (result: unknown) => string {
 }
 
 const STORED = `SELECT i.value, i.version, o.version AS pending,
-  (SELECT array_agg(op ORDER BY op) FROM jsonb_object_keys(i.ops) op) AS ops
+  (SELECT array_agg(op ORDER BY op) FROM jsonb_object_keys(i.ops || i.rejections) op) AS ops
 FROM edge_kv_items i LEFT JOIN edge_kv_items_outbox o USING (instance, tenant, id) WHERE i.instance = $1`;
 
 /** An item's complete state in Postgres. */

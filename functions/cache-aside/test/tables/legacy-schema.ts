@@ -1,5 +1,5 @@
 import { replaceOrThrow } from "../../../../shared/testing/program-edits.ts";
-import schema from "../../postgres/schema.sql";
+import schema from "./schema-0.6.0.sql";
 
 /** The schema that versions before format 5 applied: the same tables, with unprefixed names. */
 export const EARLIER_SCHEMA = `DO $schema$ BEGIN

@@ -1,0 +1,221 @@
+import { readFile } from "node:fs/promises";
+import { beforeEach, describe, expect, it, vi } from "vitest";
+import { WRITE_FALLBACK_MS } from "../../postgres/auto-migrate.ts";
+import {
+  purgeItem,
+  TOO_MANY_OPS,
+  UNEXPIRED_REJECTIONS_MAX,
+  UNEXPIRED_WRITES_MAX,
+} from "../../postgres/items.ts";
+import schema from "../../postgres/schema.sql";
+import { EARLIER_SCHEMA } from "./legacy-schema.ts";
+import schemaOf060 from "./schema-0.6.0.sql";
+import { ITEM, newAttempt, useDatabase } from "./use-database.ts";
+
+const { postgres, sql, run, startIsolate } = useDatabase();
+
+const ABSENT = { kind: "absent" } as const;
+const REPLAYED_REJECTION = { kind: "refused", isReplayed: true };
+const NOW_MS = "(extract(epoch FROM clock_timestamp()) * 1000)::bigint";
+
+/** Writes as a Worker of 0.6.0 does, with the operation IDs `<name>1` to `<name><count>`. */
+const writeAs060 = (name: string, { count = 1, onlyIf = "any" } = {}) =>
+  sql(`SELECT kind, replayed FROM generate_series(1, ${count}) n, edge_kv_items_write_v3(
+    'test', 'app', 'stock', '1', '${name}' || n, 'hash', 'old', ${NOW_MS} + 13000, '${onlyIf}', NULL)`);
+
+/** Sets the expiry of all the records in a column, relative to now. */
+const expireIn = (column: "ops" | "rejections", ms: number) =>
+  sql(`UPDATE edge_kv_items SET ${column} = (
+    SELECT jsonb_object_agg(key, jsonb_set(value, '{u}', to_jsonb(${NOW_MS} + ${ms}))) FROM jsonb_each(${column}))`);
+
+const number = async (query: string) => Number((await sql(`SELECT (${query}) AS n`))[0]?.["n"]);
+const rejections = () => number("SELECT count(*) FROM edge_kv_items, jsonb_each(rejections)");
+const version = () => number("SELECT version FROM edge_kv_items");
+
+describe("rejected writes", () => {
+  let write: ReturnType<typeof startIsolate>["write"];
+  beforeEach(async () => {
+    ({ write } = startIsolate());
+    await write("first");
+    await write("lost1", ABSENT);
+  });
+
+  it("have their own limit, and leave room for valid writes", async () => {
+    await sql(`UPDATE edge_kv_items SET rejections = (SELECT jsonb_object_agg('lost' || n, rejections -> 'lost1')
+      FROM generate_series(1, ${UNEXPIRED_REJECTIONS_MAX - 1}) n)`);
+    await expireIn("rejections", 600_000);
+    expect(await write("last", ABSENT)).toMatchObject({ kind: "refused" });
+    await expect(write("more", ABSENT)).rejects.toMatchObject({ storeCode: TOO_MANY_OPS });
+    expect(await write("valid")).toMatchObject({ kind: "written" });
+    expect(await write("lost1", ABSENT)).toMatchObject(REPLAYED_REJECTION);
+    await expireIn("rejections", -1);
+    await write("more", ABSENT);
+    expect(await rejections()).toBe(128);
+  });
+
+  it("stay rejected once their condition holds, also through an older Worker", async () => {
+    await sql("UPDATE edge_kv_items SET value = NULL, deleted_at = now()");
+    await expireIn("rejections", -30_000);
+    expect(await write("lost1", ABSENT)).toMatchObject(REPLAYED_REJECTION);
+    const expiry = await number("SELECT rejections -> 'lost1' ->> 'u' FROM edge_kv_items");
+    expect(expiry).toBeGreaterThan(Date.now() - 30_000);
+    expect(await writeAs060("lost", { onlyIf: "absent" })).toEqual([
+      { kind: "refused", replayed: "t" },
+    ]);
+  });
+
+  it("are replayed even if an outdated record has the same ID", async () => {
+    await expireIn("ops", -60_001);
+    await write("first", ABSENT);
+    expect(await write("first", ABSENT)).toMatchObject(REPLAYED_REJECTION);
+  });
+
+  it("never evict an applied write, even when the function of 0.6.0 trims the row", async () => {
+    await writeAs060("race", { count: 130, onlyIf: "absent" });
+    await expireIn("ops", -2_000);
+    await expireIn("rejections", -1);
+    await sql(schemaOf060);
+    expect(await writeAs060("old")).toEqual([{ kind: "written", replayed: "f" }]);
+    expect(await write("first")).toMatchObject({ kind: "written", isReplayed: true });
+    expect(await write("race1", ABSENT)).toMatchObject(REPLAYED_REJECTION);
+  });
+
+  it("are dropped by an applied write once none can be retried", async () => {
+    await expireIn("rejections", -60_001);
+    await write("later");
+    expect(await rejections()).toBe(0);
+  });
+
+  it("keep their item from being purged", async () => {
+    await expireIn("ops", -60_001);
+    expect(await purgeItem(postgres, ITEM, newAttempt())).toBeNull();
+  });
+});
+
+describe("the database of 0.6.0", () => {
+  beforeEach(async () => {
+    await sql(schemaOf060);
+    await writeAs060("won");
+  });
+
+  it("keeps its records and sequence, and its rejections no longer block writes", async () => {
+    await writeAs060("lost", { count: UNEXPIRED_WRITES_MAX - 1, onlyIf: "absent" });
+    await expireIn("ops", 600_000);
+    const { write } = startIsolate();
+    expect(await write("valid")).toMatchObject({ kind: "written", version: "2" });
+    expect(await write("won1")).toMatchObject({ version: "1", isReplayed: true });
+    expect(await write("lost1", ABSENT)).toMatchObject(REPLAYED_REJECTION);
+  });
+
+  it("serves a role that cannot migrate it, and is migrated once that is possible", async ({
+    onTestFinished,
+  }) => {
+    const warn = vi.spyOn(console, "warn").mockImplementation(() => {});
+    onTestFinished(() => warn.mockRestore());
+    await run(`CREATE ROLE worker; GRANT USAGE ON SCHEMA public TO worker;
+      GRANT SELECT, INSERT, UPDATE, DELETE ON ALL TABLES IN SCHEMA public TO worker;
+      GRANT USAGE ON edge_kv_items_version TO worker; SET ROLE worker`);
+    const { write, query, time, onLost } = startIsolate();
+    expect(await Promise.all([write("a"), write("b", ABSENT)])).toMatchObject([
+      { kind: "written" },
+      { kind: "refused" },
+    ]);
+    expect(String(warn.mock.calls)).toMatch(/could not apply schema\.sql.*42501/);
+    query.mockClear();
+    expect(await write("a")).toMatchObject({ isReplayed: true });
+    expect(query).toHaveBeenCalledOnce();
+
+    await sql("RESET ROLE");
+    time.nowMs += WRITE_FALLBACK_MS;
+    await write("c", ABSENT);
+    expect(await rejections()).toBe(1);
+    expect(onLost).not.toHaveBeenCalled();
+  });
+
+  it("can be purged without a migration", async () => {
+    expect(await purgeItem(postgres, ITEM, newAttempt())).toBeNull();
+    await expireIn("ops", -60_001);
+    expect(await purgeItem(postgres, ITEM, newAttempt())).toMatchObject({ kind: "deleted" });
+  });
+
+  it("is migrated in place when another schema comes first in the search path", async () => {
+    await sql("SET search_path = other, public");
+    expect(await startIsolate().write("a")).toMatchObject({ version: "2", isCreated: false });
+  });
+});
+
+describe("a dropped sequence", () => {
+  it.each([
+    ["edge_kv_items", schema],
+    ["items", EARLIER_SCHEMA],
+  ])(
+    "of %s restarts above the versions of deleted rows, without an alert",
+    async (table, tables) => {
+      await sql(tables);
+      const { write, onLost, time } = startIsolate();
+      await write("a");
+      time.nowMs += 60_000;
+      await run(`DELETE FROM ${table}; DROP SEQUENCE ${table}_version`);
+      const nowMicros = Date.now() * 1_000;
+      await write("b");
+      expect(await number(`SELECT version FROM ${table}`)).toBeGreaterThanOrEqual(nowMicros);
+      expect(onLost).not.toHaveBeenCalled();
+    },
+  );
+
+  it("restarts above a stored version that is ahead of the clock", async () => {
+    await startIsolate().write("a");
+    await run("UPDATE edge_kv_items SET version = 9e15; DROP SEQUENCE edge_kv_items_version");
+    await startIsolate().write("b");
+    expect(await version()).toBe(9e15 + 1);
+  });
+
+  it("that 0.6.0 restarted at 1 can be fixed as documented", async () => {
+    await startIsolate().write("a");
+    await sql("DROP SEQUENCE edge_kv_items_version");
+    await sql(schemaOf060);
+    const page = await readFile(new URL("../../../../docs/upgrades.md", import.meta.url), "utf8");
+    await sql(/SELECT setval[^;]*/.exec(page)?.[0] ?? "");
+    await writeAs060("b");
+    expect(await version()).toBeGreaterThan(1e15);
+  });
+});
+
+describe("the items table", () => {
+  beforeEach(() => sql(schema));
+
+  it.each([
+    ["''", 2],
+    ["''", 5],
+    ["other", 6],
+  ])(
+    "is neither lost nor recreated when the search path is %s for %i statements",
+    async (path, count) => {
+      let spoiled = 0;
+      const { write, onLost } = startIsolate(() =>
+        sql(`SET search_path = ${spoiled-- > 0 ? path : "DEFAULT"}`),
+      );
+      await write("a");
+      spoiled = count;
+      expect(await write("b")).toMatchObject({ version: "2" });
+      spoiled = Number.POSITIVE_INFINITY;
+      await expect(write("c")).rejects.toMatchObject({ outcome: "not_applied" });
+      spoiled = 0;
+      expect(await write("c")).toMatchObject({ version: "3" });
+      expect(onLost).not.toHaveBeenCalled();
+    },
+  );
+
+  it.each([
+    [0, "DROP TABLE edge_kv_items_outbox"],
+    [0, "DROP FUNCTION edge_kv_items_write_v4"],
+    [1, "DROP TABLE edge_kv_items; CREATE TABLE items (id int)"],
+    [1, "CREATE TABLE other.edge_kv_items (LIKE edge_kv_items); DROP TABLE edge_kv_items"],
+  ])("raises %i alerts after %s", async (alerts, statements) => {
+    const { write, onLost } = startIsolate();
+    await write("a");
+    await run(statements);
+    await Promise.all([write("b"), write("c")]);
+    expect(onLost).toHaveBeenCalledTimes(alerts);
+  });
+});
