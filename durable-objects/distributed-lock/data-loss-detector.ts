@@ -32,9 +32,9 @@ export function withDataLossDetection(
     let highestStoredFence = isNewSpace ? 0 : 1;
     return {
       id,
-      async runStep(step, endsAtMs) {
+      async runStep(step) {
         const expectedFence = highestStoredFence;
-        const result = await runStep(step, endsAtMs);
+        const result = await runStep(step);
         if (result.highest < expectedFence && !isQuarantined(id)) {
           quarantinedUntilMs.set(id, clock() + TTL_MS_MAX);
         }

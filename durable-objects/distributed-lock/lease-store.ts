@@ -9,13 +9,15 @@
  *
  * The fencing token is what locks out a paused holder (Kleppmann, "How to do distributed locking", 2016).
  */
-import type { Clock } from "../../shared/kernel/time.ts";
+import { exponentialDelayMs } from "../../shared/kernel/backoff.ts";
+import type { After, Clock } from "../../shared/kernel/time.ts";
 import { REQUEST_DEDUP_WINDOW_MS } from "../../shared/protocols/distributed-lock/limits.ts";
 import { withDataLossDetection } from "./data-loss-detector.ts";
 import { type Lease, leaseLocks, remainingLeaseMs, unavailableForMs, validityMs } from "./lease.ts";
-import { type LockNode, NODE_TIMEOUT_MS, type Step } from "./lock-node.ts";
+import type { LockNode, Step } from "./lock-node.ts";
 import type { LockRows } from "./lock-rows.ts";
 import {
+  isTransient,
   type NodeResults,
   queryAll,
   type TooFewNodes,
@@ -30,6 +32,7 @@ export interface LeaseStoreDeps {
   readonly rows: LockRows;
   readonly nodes: readonly LockNode[];
   readonly clock: Clock;
+  readonly after: After;
   readonly newId: () => string;
   /**
    * Resolves when a lease should be stored, so that several leases share a disk write (see `group-commit.ts`). Default:
@@ -59,10 +62,16 @@ export type LeaseRenewal = { readonly trips: number } & (
 
 const TOO_FEW_NODES: VoteOutcome = { kind: "too_few_nodes" };
 
+/** A release that too few nodes confirm is retried for about ten seconds. After that, the keys are left to expire. */
+const RELEASE_RETRIES = 9;
+const RELEASE_BACKOFF = { firstMs: 100, maxMs: 2_000 };
+
 export class LeaseStore {
   readonly #deps: LeaseStoreDeps;
   /** For each lock, the in-flight node requests that may still set it. */
   readonly #inFlight = new Map<string, Promise<unknown>>();
+  /** For each lock, the highest fencing token that is being released. Its release covers the lower ones. */
+  readonly #releasing = new Map<string, number>();
   #loadingFence: Promise<TooFewNodes | null> | null = null;
 
   constructor(deps: LeaseStoreDeps) {
@@ -133,11 +142,7 @@ export class LeaseStore {
    * Acquires the request's locks on the nodes, under one lease. The caller must ensure that no lease of this space
    * holds any of these locks, and that no other `acquire` is in progress for them.
    */
-  async acquire(
-    params: AcquireRequest,
-    nodeTimeoutMs: number,
-    call: () => string | null,
-  ): Promise<LeaseAcquisition> {
+  async acquire(params: AcquireRequest, call: () => string | null): Promise<LeaseAcquisition> {
     const { rows, clock } = this.#deps;
     const { lock } = params;
     const isNewSpace = rows.fence === null;
@@ -146,8 +151,7 @@ export class LeaseStore {
     const trips = isNewSpace ? 2 : 1;
     const startedMs = clock();
     const proposedLease = this.#newLease(params, startedMs);
-    const endsAtMs = startedMs + Math.min(nodeTimeoutMs, proposedLease.ttlMs);
-    const result = await this.#voteOn("acquire", lock, proposedLease, endsAtMs);
+    const result = await this.#voteOn("acquire", lock, proposedLease);
     const nowMs = clock();
     const isInTime = nowMs >= startedMs && nowMs < proposedLease.endsAtMs;
     const isDone = result.decision.kind === "done";
@@ -171,7 +175,7 @@ export class LeaseStore {
     const endsAtMs = startedMs + validityMs(ttlMs);
     if (endsAtMs <= lease.endsAtMs) return { kind: "kept", trips: 0 };
     const params = { ...lease, ttlMs };
-    const { decision } = await this.#voteOn("extend", lock, params, startedMs + NODE_TIMEOUT_MS);
+    const { decision } = await this.#voteOn("extend", lock, params);
     const trips = 1;
     const current = this.getLease(lock);
     const nowMs = clock();
@@ -206,27 +210,39 @@ export class LeaseStore {
 
   /** Removes leases up to this fencing token from the nodes. Newer leases are unaffected. */
   async clean(lock: string, fence: number): Promise<void> {
+    this.#releasing.set(lock, Math.max(fence, this.#releasing.get(lock) ?? 0));
+    const isLatest = () => this.#releasing.get(lock) === fence;
+    for (let retry = 0; ; retry += 1) {
+      const outcome = await this.#release(lock, fence);
+      if (!isTransient(outcome) || retry === RELEASE_RETRIES) break;
+      const delayMs = exponentialDelayMs(retry, RELEASE_BACKOFF);
+      await new Promise<void>((resolve) => this.#deps.after(delayMs, resolve));
+      if (!isLatest()) break;
+    }
+    if (isLatest()) this.#releasing.delete(lock);
+  }
+
+  async #release(lock: string, fence: number): Promise<VoteOutcome> {
     // Wait for in-flight requests, which could otherwise set the lock again after it is freed.
     await this.#inFlight.get(lock);
-    const { rows, nodes, clock } = this.#deps;
+    const { rows, nodes } = this.#deps;
     const latestLease = rows.lease(lock);
-    if (latestLease?.state === "held" && latestLease.fence > fence) return;
-    const step: Step = { verb: "release", lock, fence, value: "", ttlMs: 0 };
-    await vote(nodes, step, clock() + NODE_TIMEOUT_MS).settled;
+    if (latestLease?.state === "held" && latestLease.fence > fence) return { kind: "done" };
+    return await vote(nodes, { verb: "release", lock, fence, value: "", ttlMs: 0 }).decision;
   }
 
   /** Removes another Redlock client's lock from the nodes. Returns false if too few nodes respond. */
   async evict(lock: string): Promise<boolean> {
-    const { nodes, clock } = this.#deps;
+    const { nodes } = this.#deps;
     const step: Step = { verb: "evict", lock, fence: 0, value: "", ttlMs: 0 };
-    return (await vote(nodes, step, clock() + NODE_TIMEOUT_MS).decision).kind === "done";
+    return (await vote(nodes, step).decision).kind === "done";
   }
 
   /** Queries the nodes for the state of a lock. */
   probe(lock: string): Promise<NodeResults | TooFewNodes> {
-    const { nodes, clock } = this.#deps;
+    const { nodes } = this.#deps;
     const step: Step = { verb: "probe", lock, fence: 0, value: "", ttlMs: 0 };
-    return queryAll(nodes, step, clock() + NODE_TIMEOUT_MS);
+    return queryAll(nodes, step);
   }
 
   /** Updates a lease in the rows of all its locks. */
@@ -243,14 +259,9 @@ export class LeaseStore {
    * when the lease should be stored. `clean` also waits for that moment, because it checks whether a newer lease
    * exists.
    */
-  #voteOn(
-    verb: "acquire" | "extend",
-    lock: string,
-    lease: Lease,
-    endsAtMs: number,
-  ): Promise<LockVote> {
+  #voteOn(verb: "acquire" | "extend", lock: string, lease: Lease): Promise<LockVote> {
     const rounds = leaseLocks(lock, lease).map((name) => {
-      return { lock: name, ...vote(this.#deps.nodes, buildStep(verb, name, lease), endsAtMs) };
+      return { lock: name, ...vote(this.#deps.nodes, buildStep(verb, name, lease)) };
     });
     const result = this.#combineVotes(lock, rounds);
     for (const { lock: name, settled } of rounds) {

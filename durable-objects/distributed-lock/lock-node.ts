@@ -3,13 +3,13 @@
  * The interface of a Redis node, as the lock server uses it.
  */
 
-/** Timeout of a request to a node. */
+/** Timeout of a request to a nearby node. It is extended for a distant or slow one (`store-link.ts`). */
 export const NODE_TIMEOUT_MS = 300;
 /**
  * The timeout of requests that follow a node timeout. It is longer because retrying too early adds to a busy node's
  * load.
  */
-export const NODE_TIMEOUT_MS_MAX = 600;
+export const NODE_RETRY_TIMEOUT_MS = 600;
 
 /**
  * An operation that a node performs on a lock. An "own" lock was set by this lock server, and a "foreign" lock by
@@ -50,11 +50,11 @@ export type SendSteps = (
 export interface LockNode {
   readonly id: string;
   /**
-   * Runs a step on the node. A step that is still queued at `endsAtMs` is not sent.
+   * Runs a step on the node.
    *
    * @throws UpstreamError
    */
-  readonly runStep: (step: Step, endsAtMs: number) => Promise<StepResult>;
+  readonly runStep: (step: Step) => Promise<StepResult>;
 }
 
 /**

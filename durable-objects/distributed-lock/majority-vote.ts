@@ -14,6 +14,11 @@ export interface TooFewNodes {
   readonly isDown?: boolean;
 }
 
+/** Whether too few nodes responded, for a reason that a retry may fix. */
+export function isTransient(result: { readonly kind: string; readonly refusal?: string }): boolean {
+  return result.kind === "too_few_nodes" && result.refusal === undefined;
+}
+
 export type VoteOutcome =
   | { readonly kind: "done" }
   /** Another client holds the lock for at least `leftMs`, which is null if unknown. */
@@ -29,9 +34,9 @@ export interface Vote {
 
 const majoritySize = (nodes: readonly LockNode[]) => Math.floor(nodes.length / 2) + 1;
 
-export function vote(nodes: readonly LockNode[], step: Step, endsAtMs: number): Vote {
+export function vote(nodes: readonly LockNode[], step: Step): Vote {
   const majority = majoritySize(nodes);
-  const replies = nodes.map((node) => tryStep(node, step, endsAtMs));
+  const replies = nodes.map((node) => tryStep(node, step));
   let acceptCount = 0;
   let rejectCount = 0;
   let leftMs: number | null = null;
@@ -67,10 +72,9 @@ export interface NodeResults {
 export async function queryAll(
   nodes: readonly LockNode[],
   step: Step,
-  endsAtMs: number,
 ): Promise<NodeResults | TooFewNodes> {
   const majority = majoritySize(nodes);
-  const results = await Promise.all(nodes.map((node) => tryStep(node, step, endsAtMs)));
+  const results = await Promise.all(nodes.map((node) => tryStep(node, step)));
   const errors = results.filter((reply) => reply instanceof UpstreamError);
   const replies = results.filter((reply): reply is StepResult => !(reply instanceof UpstreamError));
   if (replies.length < majority) return tooFewNodesResult(nodes, errors);
@@ -97,13 +101,9 @@ function tooFewNodesResult(
   return { kind: "too_few_nodes", ...(refusal === undefined || canRetry ? {} : { refusal }) };
 }
 
-async function tryStep(
-  node: LockNode,
-  step: Step,
-  endsAtMs: number,
-): Promise<StepResult | UpstreamError> {
+async function tryStep(node: LockNode, step: Step): Promise<StepResult | UpstreamError> {
   try {
-    return await node.runStep(step, endsAtMs);
+    return await node.runStep(step);
   } catch (error) {
     if (error instanceof UpstreamError) return error;
     throw error;

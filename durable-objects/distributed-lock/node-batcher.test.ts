@@ -24,7 +24,7 @@ function threeNodes() {
   });
   const runStep = (lock: string, verb: Step["verb"] = "acquire") => {
     const step: Step = { verb, lock, fence: 1, value: "", ttlMs: 1 };
-    for (const queue of queues) void queue.runStep(step, 1_000);
+    for (const queue of queues) void queue.runStep(step);
   };
   const rest = () => new Promise((resolve) => setImmediate(resolve));
   const sentAfter = async (action: () => void) => {

@@ -5,11 +5,13 @@
  */
 
 import { UpstreamError } from "../../shared/kernel/errors.ts";
+import { TIMEOUT_MAX_MS } from "../../shared/kernel/store-calls/round-trip-time.ts";
 import type { After, Clock } from "../../shared/kernel/time.ts";
 import { fullError } from "../../shared/redis/even-if-full.ts";
 import {
   type LockNode,
-  NODE_TIMEOUT_MS_MAX,
+  NODE_RETRY_TIMEOUT_MS,
+  NODE_TIMEOUT_MS,
   type SendSteps,
   type Step,
   type StepResult,
@@ -79,7 +81,7 @@ const STEPS_WAITING_MAX = 20_000;
 
 interface PendingStep {
   readonly step: Step;
-  readonly endsAtMs: number;
+  readonly queuedAtMs: number;
   readonly resolve: (stepResults: StepResult) => void;
   readonly reject: (error: unknown) => void;
 }
@@ -93,6 +95,7 @@ export class NodeBatcher implements LockNode {
   #openRequestCount = 0;
   /** Whether steps are overdue because too many requests were in flight when their batch was due. */
   #isBehind = false;
+  #hasFailed = false;
 
   /** @param scheduler shared by all nodes of a space. If null, steps are sent immediately */
   constructor(id: string, clock: Clock, send: SendSteps, scheduler: BatchScheduler | null = null) {
@@ -103,10 +106,10 @@ export class NodeBatcher implements LockNode {
     scheduler?.join(() => this.#sendPending());
   }
 
-  readonly runStep = (step: Step, endsAtMs: number): Promise<StepResult> =>
+  readonly runStep = (step: Step): Promise<StepResult> =>
     new Promise((resolve, reject) => {
       if (this.#waiting.length >= STEPS_WAITING_MAX) return reject(notSentError());
-      this.#waiting.push({ step, endsAtMs, resolve, reject });
+      this.#waiting.push({ step, queuedAtMs: this.#clock(), resolve, reject });
       if (this.#scheduler === null) this.#sendPending();
       else this.#scheduler.wait(step.verb !== "release");
     });
@@ -115,32 +118,43 @@ export class NodeBatcher implements LockNode {
     while (this.#openRequestCount < REQUEST_CONCURRENCY && this.#waiting.length > 0) {
       const batch = this.#waiting.slice(0, STEPS_PER_REQUEST_MAX);
       this.#waiting = this.#waiting.slice(STEPS_PER_REQUEST_MAX);
-      const nowMs = this.#clock();
-      const unexpiredSteps = batch.filter(({ endsAtMs }) => endsAtMs > nowMs);
-      for (const pending of batch) if (pending.endsAtMs <= nowMs) pending.reject(notSentError());
-      if (unexpiredSteps.length > 0) void this.#request(unexpiredSteps, nowMs);
+      void this.#request(batch);
     }
     this.#isBehind = this.#waiting.length > 0;
   }
 
-  async #request(batch: readonly PendingStep[], nowMs: number): Promise<void> {
+  /**
+   * Fails the steps that have waited too long for a connection, so that a hanging or overloaded node builds up no
+   * backlog. Age alone is no reason to drop a step, because the delay may be a stall of this machine.
+   */
+  #shedBacklog(): void {
+    const cutoffMs = this.#clock() - (this.#hasFailed ? NODE_TIMEOUT_MS : TIMEOUT_MAX_MS);
+    const count = this.#waiting.findLastIndex(({ queuedAtMs }) => queuedAtMs <= cutoffMs) + 1;
+    for (const { reject } of this.#waiting.splice(0, count)) reject(notSentError());
+  }
+
+  async #request(batch: readonly PendingStep[]): Promise<void> {
     this.#openRequestCount += 1;
     this.#scheduler?.began();
-    const leftMs = Math.max(...batch.map(({ endsAtMs }) => endsAtMs)) - nowMs;
-    const timeoutMs = Math.min(NODE_TIMEOUT_MS_MAX, leftMs);
+    const timeoutMs = this.#hasFailed ? NODE_RETRY_TIMEOUT_MS : NODE_TIMEOUT_MS;
     try {
       const steps = batch.map(({ step }) => step);
       const stepResults = await this.#send(steps, timeoutMs);
+      this.#hasFailed = false;
       batch.forEach(({ resolve, reject }, index) => {
         const result = stepResults[index];
         if (result) resolve(result);
         else reject(fullError("unknown"));
       });
     } catch (error) {
+      this.#hasFailed = true;
       for (const { reject } of batch) reject(error);
     } finally {
       this.#openRequestCount -= 1;
-      if (this.#scheduler === null || this.#isBehind) this.#sendPending();
+      if (this.#isBehind) {
+        this.#shedBacklog();
+        this.#sendPending();
+      }
       this.#scheduler?.ended();
     }
   }

@@ -18,11 +18,11 @@
  */
 
 import { exponentialDelayMs } from "../../../shared/kernel/backoff.ts";
-import type { After, Random, Timer } from "../../../shared/kernel/time.ts";
+import type { Random, Timer } from "../../../shared/kernel/time.ts";
 import { WAITERS_MAX } from "../../../shared/protocols/distributed-lock/limits.ts";
 import { type Lease, leaseLocks, remainingLeaseMs, unavailableForMs } from "../lease.ts";
 import type { LeaseStore, LeaseStoreDeps } from "../lease-store.ts";
-import { NODE_TIMEOUT_MS, NODE_TIMEOUT_MS_MAX } from "../lock-node.ts";
+import { NODE_RETRY_TIMEOUT_MS } from "../lock-node.ts";
 import type { VoteOutcome } from "../majority-vote.ts";
 import { mayShare, slotToLock } from "../semaphore-slots.ts";
 import type { CycleLink } from "./deadlock-detector.ts";
@@ -49,7 +49,6 @@ const PROBE_MS_MAX = 1_000;
 
 export interface LockSchedulerDeps extends LeaseStoreDeps {
   readonly random: Random;
-  readonly after: After;
 }
 
 export class LockScheduler {
@@ -326,12 +325,9 @@ export class LockScheduler {
 
   async #serve(queue: LockQueue, first: Waiter): Promise<void> {
     const { lock, owner } = first.params;
-    const nodeTimeoutMs =
-      queue.obstacle?.reason.kind === "too_few_nodes" ? NODE_TIMEOUT_MS_MAX : NODE_TIMEOUT_MS;
     const slot = this.#leases.freeSlot(lock);
     const acquisition = await this.#leases.acquire(
       { ...first.params, lock: slot },
-      nodeTimeoutMs,
       () => first.onlyCall,
     );
     const { decision, lease } = acquisition;
@@ -355,7 +351,7 @@ export class LockScheduler {
     if (!first.isOver) this.#recordWait(first);
     else if (!getsOneRetry) this.#rejectWaiter(first);
     // A request with an earlier position may be retried and served first, so this waiter needs a new timeout.
-    else first.timer = this.#deps.after(NODE_TIMEOUT_MS_MAX, () => this.#endWait(first));
+    else first.timer = this.#deps.after(NODE_RETRY_TIMEOUT_MS, () => this.#endWait(first));
   }
 
   #recordGrant(queue: LockQueue, owner: string, lock: string): void {

@@ -14,7 +14,6 @@
  */
 
 import type { LeaseStore } from "../lease-store.ts";
-import { NODE_TIMEOUT_MS, NODE_TIMEOUT_MS_MAX } from "../lock-node.ts";
 import {
   type AcquireOutcome,
   type AcquireRequest,
@@ -43,7 +42,6 @@ interface PendingRequest {
   readonly seen: Set<string>;
   /** The lock in whose queue the request is currently waiting. */
   waitsFor: string | null;
-  nodeMs: number;
 }
 
 export class MultiLock {
@@ -64,7 +62,7 @@ export class MultiLock {
     if (existing !== undefined) return existing.callers.addCall(params.call);
     const startedAtMs = this.#deps.clock() - params.waitedMs;
     const callers = new Waiter(params, startedAtMs);
-    const pending = { params, startedAtMs, callers, waitsFor: null, nodeMs: NODE_TIMEOUT_MS };
+    const pending = { params, startedAtMs, callers, waitsFor: null };
     const result = callers.addCall(params.call);
     void this.#runRequest({ ...pending, reserved: new Map(), seen: new Set() });
     return result;
@@ -169,18 +167,16 @@ export class MultiLock {
 
   /** Acquires all the reserved locks on the nodes. If the nodes do not grant one of them, returns that lock's name. */
   async #acquireOnNodes(pending: PendingRequest): Promise<AcquireOutcome | string> {
-    const { params, callers, reserved, nodeMs, seen } = pending;
+    const { params, callers, reserved, seen } = pending;
     for (const waiter of reserved.values()) waiter.isReserved = false;
-    const acquisition = await this.#leases.acquire(params, nodeMs, () => callers.onlyCall);
+    const acquisition = await this.#leases.acquire(params, () => callers.onlyCall);
     const { decision, lease, lock } = acquisition;
     callers.trips += acquisition.trips;
     if (lease === null) {
-      const hasTooFewNodes = decision.kind === "too_few_nodes";
-      if (hasTooFewNodes && decision.refusal !== undefined) return decision;
+      if (decision.kind === "too_few_nodes" && decision.refusal !== undefined) return decision;
       const failedReservation = reserved.get(lock);
       if (failedReservation !== undefined)
         this.#scheduler.endReservation(failedReservation, decision);
-      if (hasTooFewNodes) pending.nodeMs = NODE_TIMEOUT_MS_MAX;
       seen.delete(lock);
       return lock;
     }

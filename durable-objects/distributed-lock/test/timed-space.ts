@@ -65,6 +65,11 @@ export class TimedSpace {
     return result.lease;
   }
 
+  /** Advances the clock without firing timers, as when the machine freezes. They fire late, in the next `pass`. */
+  stall(ms: number): void {
+    this.#nowMs += ms;
+  }
+
   /** Advances the clock, and waits for all work that starts in that time. */
   async pass(ms: number): Promise<void> {
     const untilMs = this.#nowMs + ms;
@@ -73,7 +78,7 @@ export class TimedSpace {
       const [next] = this.#planned.filter(({ atMs }) => atMs <= untilMs).sort(byTime);
       if (next === undefined) break;
       this.#planned = this.#planned.filter((other) => other !== next);
-      this.#nowMs = next.atMs;
+      this.#nowMs = Math.max(this.#nowMs, next.atMs);
       next.work();
       await this.#rest();
     }

@@ -270,12 +270,14 @@ class LockStory {
       const node = world.pick(NODES);
       // Without nodes that could fail, the object is restarted more often.
       switch (world.between(this.#form === "without Redis" ? 2 : 0, 3)) {
-        case 0:
-          this.#network.stop(node);
+        case 0: {
+          const stopped = world.chance(0.1) ? NODES : [node];
+          for (const id of stopped) this.#network.stop(id);
           await world.sleep(world.between(50, 1_500));
           if (!this.#kept.isDataKept) this.#space.nodes.get(node)?.empty();
-          this.#network.start(node);
+          for (const id of stopped) this.#network.start(id);
           break;
+        }
         case 1:
           this.#network.slow(node, world.between(50, 500));
           await world.sleep(world.between(50, 1_500));
