@@ -3,7 +3,7 @@
  * Counts passed, failed and skipped tests. Any error that prevents a test from running counts as a failure.
  */
 
-/** The fields of vitest's JSON report that are used here. */
+/** What `result-reporter.ts` writes. */
 export interface VitestReport {
   readonly numPassedTests: number;
   readonly numFailedTests: number;

@@ -83,8 +83,7 @@ function runVitest(reportFile: string): Promise<number> {
       join(ROOT, "node_modules", "vitest", "vitest.mjs"),
       "run",
       `--reporter=${join(ROOT, "local", "testing", "progress-reporter.ts")}`,
-      "--reporter=json",
-      `--outputFile.json=${reportFile}`,
+      `--reporter=${join(ROOT, "local", "testing", "result-reporter.ts")}`,
       ...(omitsEndToEnd ? ["--project", "!end-to-end", "--project", "!package"] : []),
       ...(project === null ? [] : ["--project", project]),
       ...(testName === null ? [] : ["--testNamePattern", testName]),
@@ -99,6 +98,7 @@ function runVitest(reportFile: string): Promise<number> {
         ...process.env,
         ...CLOUD_LOCALE_ENV,
         ...QUIET_WRANGLER_ENV,
+        TEST_REPORT_FILE: reportFile,
       },
     },
   );
