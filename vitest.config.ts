@@ -90,6 +90,7 @@ const MOSTLY_WAITING = {
 
 const inWorkerd = () =>
   cloudflareTest(({ inject }) => ({
+    main: "./functions/http/test/main.ts",
     wrangler: { configPath: "./wrangler.toml" },
     // Otherwise workerd logs a native stack trace for every fault that a test injects.
     verbose: false,
@@ -145,7 +146,13 @@ export default defineConfig({
         },
       },
       {
-        test: { ...COMMON, name: "alone", include: ALONE, exclude: EXCLUDED },
+        test: {
+          ...COMMON,
+          name: "alone",
+          include: ALONE,
+          exclude: EXCLUDED,
+          execArgv: ["--expose-gc"],
+        },
       },
       {
         plugins: [inWorkerd()],

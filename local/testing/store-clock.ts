@@ -26,11 +26,25 @@ export function withStoreClock(port: RedisPort, aheadMs: () => number): RedisPor
 
 /** Freezes the clock that scripts read, so that everything happens within one millisecond. */
 export function withStoppedClock(port: RedisPort): RedisPort {
-  const time = `{ '${Math.floor(Date.now() / 1_000)}', '0' }`;
+  const stoppedAtMs = 1_000 * Math.floor(Date.now() / 1_000);
+  return clockedRedis(port, () => stoppedAtMs);
+}
+
+/** Advances the clock that scripts read by one millisecond per script, however long the machine takes. */
+export function withTickingClock(port: RedisPort): RedisPort {
+  let nowMs = Date.now();
+  return clockedRedis(port, () => ++nowMs);
+}
+
+/** Makes scripts read `clock`. */
+export function clockedRedis(port: RedisPort, clock: () => number): RedisPort {
   return {
     command: (args, options) => port.command(args, options),
-    script: (script, keys, args, options) =>
-      port.script(withTime(script, time), keys, args, options),
+    script(script, keys, args, options) {
+      const nowMs = clock();
+      const time = `{ '${Math.floor(nowMs / 1_000)}', '${(nowMs % 1_000) * 1_000}' }`;
+      return port.script(withTime(script, time), keys, args, options);
+    },
   };
 }
 

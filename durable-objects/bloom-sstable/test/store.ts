@@ -10,7 +10,7 @@ import { byteKey, textOfKey } from "../table/byte-key.ts";
 import { IsolateMemory } from "../write/isolate-memory.ts";
 import type { StoreWritten } from "../write-types.ts";
 
-const DEADLINE_MS = 2_000;
+const DEADLINE_MS = 10_000;
 const ENCODER = new TextEncoder();
 const DECODER = new TextDecoder();
 

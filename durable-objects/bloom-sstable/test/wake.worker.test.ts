@@ -87,7 +87,8 @@ describe("waking a store with many tables and a long history", () => {
     { timeout: 120_000 },
     ([, write], { expect }) =>
       inObject(async (state) => {
-        const clock = () => Date.now() - HOUR_MS;
+        const writtenAtMs = Date.now() - HOUR_MS;
+        const clock = () => writtenAtMs;
         const filled = new TestStore({ sql: objectSql(state.storage), settings: SMALL, clock });
         await fillTables(filled);
         await filled.rest();

@@ -1,10 +1,9 @@
-import { queryObjects } from "node:v8";
 import { it } from "vitest";
 import { Memtable } from "./memtable.ts";
 
 function liveHeapBytes(): number {
-  // Runs a full garbage collection.
-  queryObjects(Memtable);
+  if (gc === undefined) throw new Error("This test needs --expose-gc.");
+  gc();
   return process.memoryUsage().heapUsed;
 }
 

@@ -73,13 +73,5 @@ export function createArrivals(addresses: Addresses) {
     return Number(row?.["ops"]);
   }
 
-  /** Waits until a write that was just sent with this expiry has expired by the store's clock. */
-  async function expiryOf(item: ItemRef, expiresInMs: number): Promise<void> {
-    await postgres.query("SELECT pg_sleep($1::float8 / 1000), $2::text", [
-      expiresInMs + 50,
-      item.id,
-    ]);
-  }
-
-  return { stores, postgres, arrive, written, storedValue, setBack, opsOf, expiryOf };
+  return { stores, postgres, arrive, written, storedValue, setBack, opsOf };
 }

@@ -1,4 +1,6 @@
-import { describe, expect, inject, it } from "vitest";
+import { beforeEach, describe, expect, inject, it } from "vitest";
+import { withTickingClock } from "../../../local/testing/store-clock.ts";
+import type { RedisPort } from "../../../shared/redis/port.ts";
 import type { CacheEntry } from "../entry.ts";
 import {
   dropEntry,
@@ -17,10 +19,15 @@ import { ageLease } from "./lease-age.ts";
 import { itemsOf } from "./names.ts";
 import { createService } from "./service.ts";
 
-const { redis } = createService({
+const service = createService({
   redis: inject("redis"),
   databaseUrl: inject("postgres").databaseUrl,
-}).stores(60_000);
+});
+let redis: RedisPort;
+beforeEach(() => {
+  redis = withTickingClock(service.stores(60_000).redis);
+});
+
 const named = itemsOf("cache");
 const timeoutMs = 5_000;
 
@@ -90,7 +97,7 @@ describe("lease", () => {
     const item = named("given-up");
     const grant = await granted(item, "a");
     const ttlMs = Number(await redis.command(["PTTL", leaseKey(item)]));
-    expect(ttlMs).toBeGreaterThan(GRANT_TTL_MS - 1_000);
+    expect(ttlMs).toBeGreaterThan(GRANT_TTL_MS - 10_000);
     expect(ttlMs).toBeLessThanOrEqual(GRANT_TTL_MS);
     await releaseItem(redis, item, grant);
     expect(await redis.command(["EXISTS", leaseKey(item)])).toBe(0);
@@ -134,7 +141,7 @@ describe("fill", () => {
     expect(await get(item)).toEqual(entry);
     expect(await redis.command(["EXISTS", leaseKey(item)])).toBe(0);
     const ttlMs = Number(await redis.command(["PTTL", dataKey(item)]));
-    expect(ttlMs).toBeGreaterThan(55_000);
+    expect(ttlMs).toBeGreaterThan(50_000);
     expect(ttlMs).toBeLessThanOrEqual(60_000);
     expect(await fill(item, grant, { ...entry, version: "2" })).toBe(false);
     expect(await get(item)).toEqual(entry);

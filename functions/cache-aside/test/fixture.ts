@@ -39,16 +39,20 @@ export function createFixture(name: string, stores: () => CountingStores) {
     return createService({ redis, databaseUrl: postgres.databaseUrl }, options);
   };
 
-  const written = async (id: string, value = '"v"'): Promise<PreparedItem> => {
+  const written = async (
+    id: string,
+    value = '"v"',
+    options?: ServiceOptions,
+  ): Promise<PreparedItem> => {
     const item = named(id);
-    const service = isolate();
+    const service = isolate(options);
     await service.put(item, value);
     await service.settled();
     return { item, service };
   };
 
-  const cached = async (id: string): Promise<PreparedItem> => {
-    const { item, service } = await written(id);
+  const cached = async (id: string, options?: ServiceOptions): Promise<PreparedItem> => {
+    const { item, service } = await written(id, '"v"', options);
     await service.read(item);
     await service.settled();
     return { item, service };

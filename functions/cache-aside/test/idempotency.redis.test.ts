@@ -5,20 +5,17 @@ import { createArrivals } from "./arrivals.ts";
 import { itemsOf } from "./names.ts";
 
 const addresses = { redis: inject("redis"), databaseUrl: inject("postgres").databaseUrl };
-const { arrive, written, storedValue, setBack, opsOf, expiryOf } = createArrivals(addresses);
+const { arrive, written, storedValue, setBack, opsOf } = createArrivals(addresses);
 const named = itemsOf("ops");
-
-/** Long enough for a slow machine, and short enough to wait for. */
-const SHORT_MS = 1_000;
 
 describe("the operation ID of a write", () => {
   it("is retained until the latest expiry of its copies", async ({ expect }) => {
     const item = named("stays-known");
-    await written(item, { value: "1", key: "k", expiresInMs: SHORT_MS });
-    await arrive(item, { value: "1", key: "k", expiresInMs: 10_000 });
-    await arrive(item, { value: "3", key: "l", expiresInMs: SHORT_MS });
-    await arrive(item, { value: "4", key: "l", expiresInMs: 10_000 });
-    await expiryOf(item, SHORT_MS);
+    await written(item, { value: "1", key: "k" });
+    await arrive(item, { value: "1", key: "k", expiresInMs: 13_000 });
+    await arrive(item, { value: "3", key: "l" });
+    await arrive(item, { value: "4", key: "l", expiresInMs: 13_000 });
+    await setBack(item, 5_000 + IDEMPOTENCY_TTL_MS);
     await written(item, { value: "2" });
     expect(await arrive(item, { value: "1", key: "k" })).toMatchObject({ isReplayed: true });
     expect(await arrive(item, { value: "4", key: "l" })).toEqual({ kind: "mismatch" });
@@ -31,7 +28,7 @@ describe("the operation ID of a write", () => {
     const item = named("known-on");
     const condition = { kind: "absent" } as const;
     const first = await written(item, { key: "k", condition });
-    await setBack(item, 5_000 + IDEMPOTENCY_TTL_MS - 2_000);
+    await setBack(item, IDEMPOTENCY_TTL_MS);
     await written(item, { value: "2" });
     const again = await arrive(item, { key: "k", condition });
     expect(again).toEqual({ ...first, isReplayed: true });

@@ -1,4 +1,5 @@
 import { describe, it } from "vitest";
+import { ignoreStalls } from "../../../local/testing/ignore-stalls.ts";
 import { spyOnWarnings } from "../../../local/testing/spy-on-warnings.ts";
 import { useDirectRedis, useTestStores } from "../../../local/testing/use-test-stores.ts";
 import { inTime } from "../../../local/testing/within-deadline.ts";
@@ -84,6 +85,7 @@ describe("a read of many items", () => {
   });
 
   it("is not held up by an item that another read is loading", async ({ expect }) => {
+    ignoreStalls();
     const { items } = await prepared("held", 3);
     const service = isolate({ redis: withLongTimeouts(direct) });
     const [first = named("-"), ...rest] = items;
@@ -168,11 +170,12 @@ describe("a read of many items while a store is unavailable", () => {
   });
 
   it("responds before its deadline when Postgres is slow", async ({ expect }) => {
+    ignoreStalls();
     const { items, service } = await prepared("slow", 2);
     const [first = named("-")] = items;
     await service.read(first);
     await service.settled();
-    stores.postgres.faults.add({ target: "postgres", kind: "delay", delayMs: 5_000 });
+    stores.postgres.faults.add({ target: "postgres", kind: "hang" });
     expect(await inTime(1_000, seenBy(service, items, 1_000))).toEqual(["hit 0", "failed"]);
   });
 });

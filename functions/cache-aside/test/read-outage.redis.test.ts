@@ -1,4 +1,5 @@
 import { describe, it } from "vitest";
+import { ignoreStalls } from "../../../local/testing/ignore-stalls.ts";
 import { spyOnWarnings } from "../../../local/testing/spy-on-warnings.ts";
 import { useTestStores } from "../../../local/testing/use-test-stores.ts";
 import { createReadLimit } from "../postgres-read-limit.ts";
@@ -28,13 +29,15 @@ describe("without Redis", () => {
   }
 
   it("reads respond before their deadline if Redis is slow", async ({ expect }) => {
+    ignoreStalls();
     const { item } = await cached("redis-slow");
     const service = isolate();
-    stores.redis.faults.add({ target: "main", kind: "delay", delayMs: 5_000 });
+    stores.redis.faults.add({ target: "main", kind: "hang" });
     expect(formatRead(await service.read(item, 1_000))).toBe('bypass "v"');
   });
 
   it("a read in a known outage only probes Redis", async ({ expect }) => {
+    ignoreStalls();
     const { item } = await cached("redis-dead");
     const service = isolate();
     stores.redis.faults.add({ target: "main", kind: "drop-request" });

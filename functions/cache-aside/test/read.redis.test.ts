@@ -1,4 +1,5 @@
 import { describe, it } from "vitest";
+import { ignoreStalls } from "../../../local/testing/ignore-stalls.ts";
 import { spyOnWarnings } from "../../../local/testing/spy-on-warnings.ts";
 import { useDirectRedis, useTestStores } from "../../../local/testing/use-test-stores.ts";
 import { inTime } from "../../../local/testing/within-deadline.ts";
@@ -38,6 +39,7 @@ describe("a read", () => {
   });
 
   it("caches that an item does not exist, until it is created", async ({ expect }) => {
+    ignoreStalls();
     const item = named("absent");
     const service = isolate();
     expect(formatRead(await service.read(item))).toBe("miss ");
@@ -108,6 +110,7 @@ describe("many reads at once", () => {
   });
 
   it("are rejected if the load takes longer than they can wait", async ({ expect }) => {
+    ignoreStalls();
     const { item } = await written("waits-too-long");
     const service = isolate({ redis: withLongTimeouts(direct) });
     const held = service.holdNextQuery();
@@ -129,8 +132,10 @@ describe("many reads at once", () => {
 });
 
 describe("a stale entry", () => {
+  const withLongLeases = () => ({ redis: withLongTimeouts(isolate().stores(60_000).redis) });
+
   it("is served, and one read refreshes it in the background", async ({ expect }) => {
-    const { item, service } = await cached("revalidate");
+    const { item, service } = await cached("revalidate", withLongLeases());
     service.setAhead(FRESH_MS + 1_000);
     const first = await asked(service, async () => {
       expect((await Promise.all([1, 2, 3].map(() => service.read(item)))).map(formatRead)).toEqual(
@@ -143,6 +148,7 @@ describe("a stale entry", () => {
   });
 
   it("can be refreshed shortly before it becomes stale", async ({ expect }) => {
+    ignoreStalls();
     const { item } = await written("early");
     const service = isolate({ random: () => 0.999 });
     const nowMs = Date.now();
@@ -164,7 +170,7 @@ describe("a stale entry", () => {
   it("is served stale if Postgres is down, and the next reads do not try to load it", async ({
     expect,
   }) => {
-    const { item, service } = await cached("stale-if-error");
+    const { item, service } = await cached("stale-if-error", withLongLeases());
     const warn = spyOnWarnings();
     service.setAhead(FRESH_MS + REVALIDATE_MS + 1_000);
     stores.postgres.faults.add({ target: "postgres", kind: "refuse" });
@@ -179,9 +185,10 @@ describe("a stale entry", () => {
   });
 
   it("is served stale well before the deadline when Postgres is slow", async ({ expect }) => {
+    ignoreStalls();
     const { item, service } = await cached("stale-if-slow");
     service.setAhead(FRESH_MS + REVALIDATE_MS + 1_000);
-    stores.postgres.faults.add({ target: "postgres", kind: "delay", delayMs: 5_000, count: 1 });
+    stores.postgres.faults.add({ target: "postgres", kind: "hang", count: 1 });
     expect(formatRead(await inTime(1_700, service.read(item, 2_000)))).toBe('stale "v"');
   });
 

@@ -1,12 +1,12 @@
 import { describe, it } from "vitest";
+import { ignoreStalls } from "../../../local/testing/ignore-stalls.ts";
 import { useDirectRedis, useTestStores } from "../../../local/testing/use-test-stores.ts";
+import { withLongDeadline } from "../../http/test/long-deadline.ts";
 import { cacheAside } from "../index.ts";
 import { LEASE_MS } from "../redis/cache.ts";
 import { fillOperationRecords, formatRead, withLongTimeouts } from "./fixture.ts";
 import { createService } from "./service.ts";
 import { createWholeWorker, envOf } from "./whole-worker.ts";
-
-const PATIENT = { "Kv-Deadline-Ms": "10000" };
 
 const stores = useTestStores("redis", "postgres");
 const direct = useDirectRedis(stores.redis);
@@ -29,8 +29,8 @@ describe("a fresh database", () => {
     const { put, get } = isolate();
     const ids = Array.from({ length: 10 }, (_, n) => `first-${n}`);
     const [reads, writes] = await Promise.all([
-      Promise.all(ids.map((id) => get(`none-${id}`, PATIENT))),
-      Promise.all(ids.map((id) => put(id, "1", PATIENT))),
+      Promise.all(ids.map((id) => get(`none-${id}`))),
+      Promise.all(ids.map((id) => put(id, "1"))),
     ]);
     expect(reads.map(({ status }) => status)).toEqual(ids.map(() => 404));
     expect(writes.map(({ status }) => status)).toEqual(ids.map(() => 201));
@@ -43,7 +43,7 @@ describe("an app with two instances", () => {
     const works: Promise<unknown>[] = [];
     const context = { waitUntil: (work: Promise<unknown>) => works.push(work) };
     const instances = ["one", "two"].map((INSTANCE) => ({ ...envOf(stores), INSTANCE }));
-    const headers = { ...PATIENT, "Content-Type": "application/json" };
+    const headers = withLongDeadline({ "Content-Type": "application/json" });
     const put = (at: number) => {
       const init = { method: "PUT", body: "1", headers };
       return app.request(`/items/item-${at}`, init, instances[at % 2], context as never);
@@ -63,7 +63,7 @@ describe("many misses at once through the whole Worker", () => {
     stores.postgres.http.resetCounters();
     const startedMs = performance.now();
     // With more reads, this process could not handle the Redis replies in time, and reads would go to Postgres.
-    const replies = await Promise.all(Array.from({ length: 50 }, () => get("herd", PATIENT)));
+    const replies = await Promise.all(Array.from({ length: 50 }, () => get("herd")));
     // On a busy machine the first read may take longer than its lease. Then the next one loads the item too.
     const leases = 1 + Math.floor((performance.now() - startedMs) / LEASE_MS);
     expect(stores.postgres.http.counters().requests).toBeGreaterThan(0);
@@ -117,6 +117,7 @@ describe("while Redis is down", () => {
   });
 
   it("a retry with the same Idempotency-Key does not write again", async ({ expect }) => {
+    ignoreStalls();
     const { put } = isolate();
     stores.redis.faults.add({ target: "main", kind: "delay", delayMs: 1_500 });
     const headers = { "Idempotency-Key": "create", "If-None-Match": "*", "Kv-Deadline-Ms": "600" };
@@ -147,7 +148,7 @@ describe("while Redis is down", () => {
     await put("crowd", '"v"');
     stores.redis.faults.add({ target: "main", kind: "refuse" });
     stores.postgres.faults.add({ target: "postgres", kind: "delay", delayMs: 2_000 });
-    const replies = await Promise.all(Array.from({ length: 40 }, () => get("crowd", PATIENT)));
+    const replies = await Promise.all(Array.from({ length: 40 }, () => get("crowd")));
     const refused = replies.filter(({ status }) => status === 503);
     expect(replies.filter(({ status }) => status === 200)).toHaveLength(32);
     expect(refused.map(problemOf)).toEqual(
@@ -161,6 +162,7 @@ describe("while Postgres is down", () => {
   it("reads of cached items work, others get 503, and writes report their outcome", async ({
     expect,
   }) => {
+    ignoreStalls();
     const { put, get } = isolate();
     await put("cached", '"v"');
     await get("cached");
@@ -184,8 +186,9 @@ describe("a slow database", () => {
   it("returns 504 to reads that are waiting for another read to load the item", async ({
     expect,
   }) => {
+    ignoreStalls();
     const { put, get } = isolate();
-    await put("slow", '"v"', PATIENT);
+    await put("slow", '"v"');
     const loader = createService(addresses(), { redis: withLongTimeouts(direct) });
     const held = loader.holdNextQuery();
     const first = loader.read({ instance: "routes", tenant: "test", id: "slow" }, 60_000);
@@ -197,12 +200,13 @@ describe("a slow database", () => {
     release();
     expect(formatRead(await first)).toBe('miss "v"');
     await loader.settled();
-    expect((await get("slow", PATIENT)).status).toBe(200);
+    expect((await get("slow")).status).toBe(200);
   });
 });
 
 describe("an item with too many writes", () => {
   it("responds with 503 and the reason after the deadline", async ({ expect }) => {
+    ignoreStalls({ aheadMs: 3_000 });
     const { put } = isolate();
     await put("hot", "1");
     await fillOperationRecords(directly(), { instance: "routes", tenant: "test", id: "hot" });
@@ -215,6 +219,7 @@ describe("an item with too many writes", () => {
   });
 
   it("reports the outcome as unknown if an attempt got no response", async ({ expect }) => {
+    ignoreStalls({ aheadMs: 3_000 });
     const { put } = isolate();
     await put("hot-and-lost", "1");
     await fillOperationRecords(directly(), {

@@ -5,10 +5,12 @@
  */
 import { setImmediate } from "node:timers/promises";
 import { afterEach, beforeEach, describe, it, vi } from "vitest";
+import { withTickingClock } from "../../../local/testing/store-clock.ts";
 import { useDirectRedis, useTestStores } from "../../../local/testing/use-test-stores.ts";
 import type { CachedOptions } from "../../../shared/client/cache/cached.ts";
 import { createClient } from "../../../shared/client/index.ts";
 import { storedCacheId, storedName } from "../../../shared/client/methods/stored-name.ts";
+import type { RedisPort } from "../../../shared/redis/port.ts";
 import { createApp } from "../../app.ts";
 import { createDepsFor } from "../../runtime/deps.ts";
 import { dataKey } from "../redis/keys.ts";
@@ -17,7 +19,12 @@ import { envOf, KEY } from "./whole-worker.ts";
 
 const { redis } = useTestStores("redis");
 const port = useDirectRedis(redis);
-const app = createApp(createDepsFor());
+const depsFor = createDepsFor();
+/** Leases age only by the fake time, through `ageLease`. */
+let ticking: RedisPort;
+const app = createApp((...request) =>
+  Object.defineProperty(depsFor(...request), "redis", { value: ticking }),
+);
 
 type Fault = "lose request" | "lose response" | "older service" | undefined;
 
@@ -28,6 +35,7 @@ let queue: Promise<unknown>;
 let inFlight = 0;
 
 beforeEach(() => {
+  ticking = withTickingClock(port);
   vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout", "performance"] });
   [id, loads, agedAtMs, queue] = [crypto.randomUUID(), 0, performance.now(), Promise.resolve()];
 });

@@ -2,6 +2,7 @@
 import { sha256 } from "@noble/hashes/sha2.js";
 import { bytesToHex, utf8ToBytes } from "@noble/hashes/utils.js";
 import { createApp } from "../../app.ts";
+import { withLongDeadline } from "../../http/test/long-deadline.ts";
 import { createDepsFor } from "../../runtime/deps.ts";
 
 export const KEY = "key-of-this-test";
@@ -32,7 +33,7 @@ export function createWholeWorker(stores: StoreAddresses, onAfter: () => void = 
     const json = body === undefined ? {} : { "Content-Type": "application/json" };
     const init = {
       method,
-      headers: { Authorization: `Bearer ${KEY}`, ...json, ...headers },
+      headers: withLongDeadline({ Authorization: `Bearer ${KEY}`, ...json, ...headers }),
       ...(body === undefined ? {} : { body }),
     };
     const reply = await app.request(`/cache-aside/${path}`, init, env, { waitUntil } as never);

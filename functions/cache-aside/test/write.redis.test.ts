@@ -1,4 +1,5 @@
 import { describe, it } from "vitest";
+import { ignoreStalls } from "../../../local/testing/ignore-stalls.ts";
 import { useTestStores } from "../../../local/testing/use-test-stores.ts";
 import { countPending } from "../outbox.ts";
 import { TOO_MANY_OPS } from "../postgres/items.ts";
@@ -121,6 +122,7 @@ describe("a write over a faulty network", () => {
   });
 
   it("is reported as not applied if it was never sent", async ({ expect }) => {
+    ignoreStalls();
     const { item } = await written("never-left");
     const service = isolate();
     stores.postgres.faults.add({ target: "postgres", kind: "drop-request" });
@@ -146,6 +148,7 @@ describe("a write over a faulty network", () => {
   it("waits if the item has too many unexpired writes, and fails at its deadline", async ({
     expect,
   }) => {
+    ignoreStalls({ aheadMs: 3_000 });
     const { item, service } = await written("too-many");
     await fillOperationRecords(service.stores().postgres, item);
     await expect(service.put(item, "64", { deadlineMs: 1_000 })).rejects.toMatchObject({

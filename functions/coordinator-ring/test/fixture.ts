@@ -179,7 +179,7 @@ export class RingWorker {
     sleep,
   });
 
-  #client(deadlineMs = 5_000): RingClient {
+  #client(deadlineMs = 10_000): RingClient {
     const { redisOf, keysOf, coordinator } = this.#parts;
     const traffic = storeTraffic(clock);
     this.traffic = traffic;

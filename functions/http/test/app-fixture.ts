@@ -8,6 +8,7 @@ import { createDepsFor } from "../../runtime/deps.ts";
 import type { Endpoint } from "../endpoint.ts";
 import { toHono } from "../hono-routes.ts";
 import { ProblemSchema } from "../openapi/responses.ts";
+import { withLongDeadline } from "./long-deadline.ts";
 
 /** Shortened, so that tests need not wait long until counts are delivered and stored. */
 const briefSleep: Sleep = (ms) => sleep(ms / 20);
@@ -37,6 +38,8 @@ export interface TestServiceOptions {
   readonly routes?: readonly Endpoint[];
   /** Bindings that differ from those of the test Worker. An empty one counts as not set. */
   readonly bindings?: Readonly<Record<string, string>>;
+  /** Whether a request without a deadline gets the service's default, instead of the longest one. */
+  readonly hasDefaultDeadline?: boolean;
 }
 
 /** `routes` are mounted at `/t`. */
@@ -45,6 +48,7 @@ export function createTestService({
   key,
   routes,
   bindings = {},
+  hasDefaultDeadline = false,
 }: TestServiceOptions): TestService {
   const app = createApp(createDepsFor(briefSleep));
   if (routes !== undefined) app.route("/t", toHono(routes));
@@ -58,7 +62,9 @@ export function createTestService({
   return {
     works,
     async call(path, init = {}) {
-      const headers = new Headers(init.headers);
+      const headers = hasDefaultDeadline
+        ? new Headers(init.headers)
+        : withLongDeadline(init.headers);
       if (!headers.has("Authorization")) headers.set("Authorization", `Bearer ${key}`);
       if (headers.get("Authorization") === "") headers.delete("Authorization");
       const request = new Request(new URL(path, "http://shell.test"), { ...init, headers });

@@ -1,11 +1,17 @@
 import { env } from "cloudflare:workers";
 import fc from "fast-check";
 import { describe, inject, it } from "vitest";
+import { ignoreStalls } from "../../../local/testing/ignore-stalls.ts";
 import { DEADLINE_MS_MAX } from "../request/headers.ts";
 import { createTestService } from "./app-fixture.ts";
 import { inputRoutes } from "./input-routes.ts";
 
-const { call } = createTestService({ env, key: inject("apiKey"), routes: inputRoutes });
+const { call } = createTestService({
+  env,
+  key: inject("apiKey"),
+  routes: inputRoutes,
+  hasDefaultDeadline: true,
+});
 
 const JSON_HEADERS = { "Content-Type": "application/json" };
 
@@ -105,6 +111,7 @@ describe("a query", () => {
 
 describe("the deadline header", () => {
   it("accepts 1 to 10,000 milliseconds", async ({ expect }) => {
+    ignoreStalls();
     const remaining = async (ms?: number) => {
       const headers = ms === undefined ? {} : { "Kv-Deadline-Ms": String(ms) };
       const { remainingMs } = (await call("/t/names/a", { headers })).json() as {

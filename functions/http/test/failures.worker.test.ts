@@ -1,5 +1,6 @@
 import { env } from "cloudflare:workers";
 import { afterEach, beforeEach, describe, inject, it, type MockInstance, vi } from "vitest";
+import { ignoreStalls } from "../../../local/testing/ignore-stalls.ts";
 import { RETRY_TIME_MIN_MS } from "../../../shared/kernel/attempts.ts";
 import { createTestService, type TestServiceOptions } from "./app-fixture.ts";
 import { CANARY, failingRoutes } from "./failing-routes.ts";
@@ -54,6 +55,7 @@ describe("a failure", () => {
   it("to respond in time is 504 deadline only if the deadline leaves no time for a retry", async ({
     expect,
   }) => {
+    ignoreStalls();
     const [spent, left] = [`${RETRY_TIME_MIN_MS}`, `${RETRY_TIME_MIN_MS + 1_000}`];
     const answerTo = async (raised: string, method: string, deadlineMs: string) => {
       const init = { method, headers: { "Kv-Deadline-Ms": deadlineMs } };

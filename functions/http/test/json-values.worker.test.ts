@@ -71,7 +71,7 @@ const WAYS: Readonly<Record<string, (value: string, name: string) => Promise<str
     await call(
       "PUT",
       group,
-      '{"from":"earliest","visibilityMs":1000,"maxDeliveries":1,"ordered":false}',
+      '{"from":"earliest","visibilityMs":60000,"maxDeliveries":1,"ordered":false}',
     );
     await call("POST", `${topic}/messages`, `{"payload":${value},"delayMs":1}`);
     const first = await read();

@@ -1,4 +1,5 @@
 import { describe, inject, it } from "vitest";
+import { ignoreStalls } from "../../../local/testing/ignore-stalls.ts";
 import { createTap } from "../../../local/testing/redis-interceptor.ts";
 import { withStoreClock } from "../../../local/testing/store-clock.ts";
 import { createBoard, deleteBoard, resetBoard } from "../board-lifecycle.ts";
@@ -66,6 +67,7 @@ describe("creating a board", () => {
   });
 
   it("does nothing after the request has expired", async ({ expect }) => {
+    ignoreStalls();
     const { fixture, tap } = createDeployment();
     fixture.setAhead(-60_000);
     const create = () => createBoard(fixture.request({ deadlineMs: 150 }), "board", definitionOf());

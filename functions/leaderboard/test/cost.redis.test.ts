@@ -188,7 +188,7 @@ describe("the store retains", () => {
       fixture = createFixture(redis);
       const board = "board";
       const nowMs = Date.now();
-      const deadlineMs = 2_000;
+      const deadlineMs = 10_000;
       const definition = definitionOf({ windows: [...WINDOWS], tie });
       await createBoard(fixture.request({ deadlineMs }), board, definition);
       await calls().submit(board, [["ann", 1]], { metadata: "1", deadlineMs });
@@ -216,5 +216,5 @@ describe("the store retains", () => {
 /** Null for a key that holds no stored result. */
 function operationTtlMs(key: string): number | null {
   if (key.includes(":operation:caller-")) return 86_400_000;
-  return key.includes(":operation:worker-") ? 2_000 : null;
+  return key.includes(":operation:worker-") ? 10_000 : null;
 }

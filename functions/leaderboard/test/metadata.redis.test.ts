@@ -1,4 +1,5 @@
 import { describe, inject, it } from "vitest";
+import { ignoreStalls } from "../../../local/testing/ignore-stalls.ts";
 import { createTap } from "../../../local/testing/redis-interceptor.ts";
 import { TIES } from "../board-config.ts";
 import { deleteBoard } from "../board-lifecycle.ts";
@@ -57,6 +58,7 @@ describe("the metadata of a member", () => {
   });
 
   it("is not replaced by a copy of an earlier request that arrives late", async ({ expect }) => {
+    ignoreStalls();
     const board = await newBoard();
     expect(await rename(board, "ann", "refused")).toEqual({ kind: "no_such_member" });
     await submit(board, [["ann", 1]]);

@@ -1,4 +1,5 @@
 import { describe, inject, it } from "vitest";
+import { ignoreStalls } from "../../../local/testing/ignore-stalls.ts";
 import { createTap } from "../../../local/testing/redis-interceptor.ts";
 import { TIES } from "../board-config.ts";
 import { createBoard, deleteBoard, resetBoard } from "../board-lifecycle.ts";
@@ -219,6 +220,7 @@ describe("a submit that arrives late or twice", () => {
   });
 
   it("changes nothing once it has expired by the store's clock", async ({ expect }) => {
+    ignoreStalls();
     const board = await newBoard();
     fixture.setAhead(-60_000);
     await tap.holding(() => submit(board, [["ann", 5]], { deadlineMs: 150 }));
@@ -248,6 +250,7 @@ describe("a submit that arrives late or twice", () => {
   });
 
   it("does not take effect after a reset", async ({ expect }) => {
+    ignoreStalls();
     const board = await newBoard();
     await tap.holding(() => submit(board, [["ann", 5]], { deadlineMs: 150 }));
     const late = tap.sent;
@@ -257,6 +260,7 @@ describe("a submit that arrives late or twice", () => {
   });
 
   it("does not take effect on a newer board of the same name", async ({ expect }) => {
+    ignoreStalls();
     const board = await newBoard();
     await tap.holding(() => submit(board, [["ann", 5]], { deadlineMs: 150 }));
     const late = tap.sent;

@@ -1,6 +1,7 @@
 import { env } from "cloudflare:workers";
 import { Hono } from "hono";
 import { afterEach, beforeAll, beforeEach, describe, expect, inject, it, vi } from "vitest";
+import { ignoreStalls } from "../../../local/testing/ignore-stalls.ts";
 import { createTestService, withOwnHub } from "../../http/test/app-fixture.ts";
 import { patterns } from "../../library/index.ts";
 import { rateLimit } from "../../rate-limiting/index.ts";
@@ -106,6 +107,7 @@ describe("the alert", () => {
   it.for(["sharding-replica", "coordinator-ring"])(
     "counts keys that fail inside a 200 of %s",
     async (pattern, { expect }) => {
+      ignoreStalls();
       const { call, send, lines } = isolateOf(pattern, { INSTANCE: env.INSTANCE ?? "" });
       const failures = () => lines(`edge_kv_failures_total{pattern="${pattern}"}`);
       await send("PUT", `/${pattern}/keys/watched`, {});

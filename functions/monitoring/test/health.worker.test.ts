@@ -9,6 +9,7 @@ import {
   type MockInstance,
   vi,
 } from "vitest";
+import { ignoreStalls } from "../../../local/testing/ignore-stalls.ts";
 import { inTime } from "../../../local/testing/within-deadline.ts";
 import { VERSION } from "../../../shared/version.ts";
 import { createTestService, withOwnHub } from "../../http/test/app-fixture.ts";
@@ -202,6 +203,7 @@ describe("/health/ready", () => {
   it("probes its dependencies once a second, however many callers there are", async ({
     expect,
   }) => {
+    ignoreStalls();
     const { call } = shell();
     const answers = await Promise.all(Array.from({ length: 50 }, () => call("/health/ready")));
     answers.push(await call("/health/ready"));

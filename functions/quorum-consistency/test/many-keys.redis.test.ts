@@ -1,4 +1,5 @@
 import { afterEach, beforeAll, describe, it } from "vitest";
+import { ignoreStalls } from "../../../local/testing/ignore-stalls.ts";
 import { memorySql } from "../../../local/testing/memory-sql.ts";
 import { useTestNodes } from "../../../local/testing/use-test-stores.ts";
 import { sleep } from "../../../shared/kernel/time.ts";
@@ -140,6 +141,7 @@ describe("a listing of keys", () => {
     for (const key of ["a", "b", "c"]) await fixture.put(tenantKey("late", key), "1");
     const [keys = []] = await pagesOf({ tenant: "late" });
     await putWithout("node-1", tenantKey("late", keys[1] ?? ""), "2");
+    ignoreStalls();
     const page = async () => {
       reject("node-3");
       // The nodes respond to the first read, and to nothing after that.

@@ -30,13 +30,13 @@ beforeAll(async () => {
 
 describe("a database that was replaced under the same id", () => {
   it("does not count for the listing of an isolate that still calls it", async ({ expect }) => {
-    const list = (fixture: Fixture) => {
-      const quorum = fixture.quorum({ deadlineMs: 500 });
+    const list = (fixture: Fixture, options = {}) => {
+      const quorum = fixture.quorum(options);
       const voters = quorum.voters.filter(({ id }) => id !== "node-2");
       return listNames({ ...quorum, voters }, { prefix: "", after: "", limit: 10 });
     };
     expect((await list(after)).names).toEqual(["created"]);
-    await expect(list(before)).rejects.toThrow("not_applied");
+    await expect(list(before, { deadlineMs: 500 })).rejects.toThrow("not_applied");
   });
 
   it("is emptied, refilled and votes again when the deploy is rolled back", async ({ expect }) => {

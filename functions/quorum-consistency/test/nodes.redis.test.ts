@@ -1,4 +1,5 @@
 import { afterEach, beforeAll, describe, it } from "vitest";
+import { ignoreStalls } from "../../../local/testing/ignore-stalls.ts";
 import { memorySql } from "../../../local/testing/memory-sql.ts";
 import { startTestNodes } from "../../../local/testing/stores.ts";
 import { useTestNodes } from "../../../local/testing/use-test-stores.ts";
@@ -85,6 +86,7 @@ describe("while nodes fail", () => {
   it("calls fail within the deadline while two nodes are unavailable, and succeed again without an operator", async ({
     expect,
   }) => {
+    ignoreStalls();
     await fixture.put("few", "1");
     reject("node-2", "node-3");
     const put = inTime(1_250, fixture.put("few", "2", { deadlineMs: 1_000 }));
@@ -133,6 +135,7 @@ describe("while nodes fail", () => {
   });
 
   it("a write that is delayed beyond its expiry changes nothing", async ({ expect }) => {
+    ignoreStalls();
     await fixture.put("late", "1");
     // Only the promises of the first two nodes arrive in time.
     fixture.random = () => 0;
@@ -226,6 +229,7 @@ describe("the keeper", () => {
   });
 
   it("stops all writes before it deletes all keys", async ({ expect }) => {
+    ignoreStalls();
     await fixture.settle();
     fixture.keeper.begin("bootstrap", "");
     nodes.faults.add({ target: "node-1", kind: "refuse", skip: 20 });

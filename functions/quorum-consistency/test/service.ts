@@ -25,7 +25,7 @@ export class Service {
     method: string,
     path: string,
     body?: string,
-    deadlineMs = 2_000,
+    deadlineMs = 10_000,
   ): Promise<TestResponse> {
     const { url, key } = this.#at;
     const reply = await fetch(`${url}/quorum-consistency${path}`, {

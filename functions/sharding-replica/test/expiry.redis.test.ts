@@ -1,13 +1,13 @@
 import { beforeEach, describe, it } from "vitest";
 import { memorySql } from "../../../local/testing/memory-sql.ts";
 import { startReplicatedShards } from "../../../local/testing/replicated-shards.ts";
+import { clockedRedis } from "../../../local/testing/store-clock.ts";
 import { useDirectRedis } from "../../../local/testing/use-test-stores.ts";
 import { FENCE_RETENTION_MS } from "../../../shared/protocols/records/write-conditions.ts";
 import { shardKeys } from "../../../shared/protocols/sharding-replica/keys.ts";
 import { TOMBSTONE_MS } from "../../../shared/protocols/sharding-replica/sequence.ts";
 import { parseSession, Session } from "../consistency-token.ts";
 import { toMember } from "../redis/records.ts";
-import { clockedRedis } from "./clocked-redis.ts";
 import { createFixture, type Fixture, newOp, newSession } from "./fixture.ts";
 
 const MINUTE_MS = 60_000;

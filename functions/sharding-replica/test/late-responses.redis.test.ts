@@ -1,4 +1,5 @@
 import { beforeEach, describe, it } from "vitest";
+import { ignoreStalls } from "../../../local/testing/ignore-stalls.ts";
 import { memorySql } from "../../../local/testing/memory-sql.ts";
 import { useDirectRedis } from "../../../local/testing/use-test-stores.ts";
 import { UpstreamError } from "../../../shared/kernel/errors.ts";
@@ -95,6 +96,7 @@ describe("a migration that is rolled back", () => {
 
 describe("a write whose first reply is lost", () => {
   it("is reported as `unknown` when the shard has lost its data since then", async ({ expect }) => {
+    ignoreStalls({ aheadMs: 3_000 });
     const worker = fixture.isolate();
     await worker.get(newSession(), "k");
     meanwhile = async () => {

@@ -1,6 +1,7 @@
 import { beforeEach, describe, it } from "vitest";
 import { memorySql } from "../../../local/testing/memory-sql.ts";
 import { startReplicatedShards } from "../../../local/testing/replicated-shards.ts";
+import { clockedRedis } from "../../../local/testing/store-clock.ts";
 import { useDirectRedis } from "../../../local/testing/use-test-stores.ts";
 import { shardKeys } from "../../../shared/protocols/sharding-replica/keys.ts";
 import { locateSlot } from "../../../shared/protocols/sharding-replica/shard-map.ts";
@@ -8,7 +9,6 @@ import { stripTenant } from "../../../shared/redis/keys.ts";
 import type { Session } from "../consistency-token.ts";
 import { findPage, type ListPosition, START_POSITION } from "../list.ts";
 import { toMember, writeRecords } from "../redis/records.ts";
-import { clockedRedis } from "./clocked-redis.ts";
 import { contentOf, createFixture, type Fixture, newOp, newSession } from "./fixture.ts";
 
 const SHARDS = ["a", "b", "c", "d"].map((id) => ({ id, primary: "main", replicas: [] }));

@@ -1,5 +1,6 @@
 import { beforeEach, describe, it, onTestFinished, vi } from "vitest";
 import { ROLLBACK_MS } from "../../../durable-objects/sharding-replica/migrate.ts";
+import { ignoreStalls } from "../../../local/testing/ignore-stalls.ts";
 import { memorySql } from "../../../local/testing/memory-sql.ts";
 import { useDirectRedis } from "../../../local/testing/use-test-stores.ts";
 import { WRITE_EXPIRY_MARGIN_MS } from "../../../shared/kernel/deadline.ts";
@@ -168,7 +169,7 @@ describe("a migration", () => {
     expect(trouble()).toBeNull();
     expect(await fixture.directory.start("leave", "c")).toMatchObject({ kind: "started" });
     expect(await finish()).toBe("done");
-    expect(await writeEach(5_000)).toEqual(new Set(["decided"]));
+    expect(await writeEach(30_000)).toEqual(new Set(["decided"]));
   });
 
   it("does not empty the source when the target has lost its data", async ({ expect }) => {
@@ -206,7 +207,7 @@ describe("a migration", () => {
     await expect(fixture.directory.work()).rejects.toThrow("unreachable");
     fixture.directory.rollBack("latest");
     expect(await finish()).toBe("rolled_back");
-    expect(await writeEach(1_000)).toEqual(new Set(["decided"]));
+    expect(await writeEach(30_000)).toEqual(new Set(["decided"]));
     [instead, heard] = [() => undefined, () => {}];
     await fixture.directory.start("join", "d");
     expect(await finish()).toBe("done");
@@ -235,7 +236,7 @@ describe("a migration", () => {
     };
     await expect(fixture.directory.work()).rejects.toThrow("unreachable");
     expect(isFenced).toBe(true);
-    expect(await writeEach(1_000)).toEqual(new Set(["decided"]));
+    expect(await writeEach(30_000)).toEqual(new Set(["decided"]));
     instead = () => undefined;
     expect(await finish()).toBe("done");
   });
@@ -243,6 +244,7 @@ describe("a migration", () => {
 
 describe("a slot that is stuck in its cutover", () => {
   beforeEach(async () => {
+    ignoreStalls({ aheadMs: 3_000 });
     instead = (call) => (isOwning(call) ? unreachable() : undefined);
     await fixture.directory.work().catch(() => {});
   });

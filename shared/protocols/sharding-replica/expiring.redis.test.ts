@@ -39,7 +39,8 @@ describe("the expiry index", () => {
 
   it("drops the entries of deleted records while other records are written", async ({ expect }) => {
     const key = newKey();
-    const atMs = Date.now() + 60_000;
+    // The time selects the range that is swept. Writes sweep only at multiples of 16 ms.
+    const atMs = Date.UTC(2100, 0);
     for (let at = 0; at < 300; at += 1) {
       await index(redis, [key], [at, `t:${at}`, at % 3 === 0 ? atMs + 60_000 : atMs, ""]);
     }

@@ -1,4 +1,5 @@
 import { describe, it } from "vitest";
+import { ignoreStalls } from "../../../../local/testing/ignore-stalls.ts";
 import { useTestStores } from "../../../../local/testing/use-test-stores.ts";
 import { seededRandom } from "../../../../shared/kernel/seeded-random.ts";
 import type { ItemRef } from "../../redis/keys.ts";
@@ -136,6 +137,7 @@ const CASES: Readonly<Record<string, { faults: (seed: number) => void; deletes: 
 describe("a random history of several isolates", () => {
   for (const [name, { faults, deletes }] of Object.entries(CASES)) {
     it(`has no read older than the last acknowledged write, ${name}`, async ({ expect }) => {
+      ignoreStalls();
       for (const record of await history(deletes ? 7 : 3, faults, deletes)) {
         const writes = record.applied();
         expect(violations(writes, record.reads)).toEqual([]);

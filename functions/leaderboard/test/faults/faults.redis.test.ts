@@ -1,4 +1,5 @@
 import { beforeEach, describe, it } from "vitest";
+import { ignoreStalls } from "../../../../local/testing/ignore-stalls.ts";
 import { startRedisServer } from "../../../../local/testing/redis-server.ts";
 import { startTestRedis } from "../../../../local/testing/stores.ts";
 import { useTestStores } from "../../../../local/testing/use-test-stores.ts";
@@ -35,6 +36,7 @@ describe("a submit", () => {
   it("has an unknown outcome in a cold isolate too, whose first request is the write", async ({
     expect,
   }) => {
+    ignoreStalls();
     const board = await warmBoard();
     redis.faults.add({ target: "main", kind: "refuse" });
     const cold = createCalls(fixture.another());
@@ -48,6 +50,7 @@ describe("a store that dies", () => {
     expect,
     onTestFinished,
   }) => {
+    ignoreStalls();
     const own = await startTestRedis();
     onTestFinished(() => own.stop());
     const mortal = createFixture(own);
