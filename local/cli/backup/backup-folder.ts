@@ -3,11 +3,10 @@
  * What `export --all` and `import --all` share. A backup is a folder with one file for each tenant, pattern and store,
  * and a `backup.json` that lists the files with their checksums.
  */
-import { createHash } from "node:crypto";
-import { createReadStream, existsSync, readFileSync, writeFileSync } from "node:fs";
+
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import * as z from "zod";
-import type { Client } from "../../../shared/client/index.ts";
 import { parseMissingSetting } from "../../../shared/client/older-services.ts";
 import { asRecord } from "../../../shared/kernel/as-record.ts";
 import { hash32 } from "../../../shared/kernel/encoding/hash32.ts";
@@ -21,10 +20,13 @@ import {
   type FileTransfer,
 } from "./patterns/patterns.ts";
 import { displayName } from "./patterns/stores.ts";
+import type { TargetClient } from "./target-client.ts";
 
 export interface BackupOptions extends TransferOptions {
+  /** The target's URL, as it is shown to the user. */
+  readonly target?: string;
   /** Creates a client for a tenant, by default the API key's tenant. */
-  readonly clientOf: (tenant?: string) => Client;
+  readonly clientOf: (tenant?: string) => TargetClient;
   /** The tenant of the API key. An older service does not report it. */
   readonly keyTenant?: string | undefined;
   /** The manifest of the target, if it is a Worker's tooling mount rather than the full service. */
@@ -32,6 +34,8 @@ export interface BackupOptions extends TransferOptions {
   /** The tenants to include, or null for all. */
   readonly tenants: readonly string[] | null;
   readonly patterns: readonly ExportablePattern[] | null;
+  /** The stored name of the only store to restore. */
+  readonly store?: string | undefined;
   /** Set for `--replace`, which clears each store before it is restored. */
   readonly isReplacing?: boolean;
   readonly log: (sentence: string) => void;
@@ -42,28 +46,30 @@ export interface TransferResult {
   readonly text: string;
 }
 
-const INDEX_FILE = "backup.json";
+export const INDEX_FILE = "backup.json";
 
-const BackupIndex = z.object({
+export const IndexedFile = z.object({
+  tenant: z.string(),
+  pattern: z.enum(EXPORTABLE_PATTERNS),
+  store: z.string(),
+  records: z.int(),
+  sha256: z.string(),
+  /** For a store: whether the file is from one snapshot. Earlier versions took none, and omit this. */
+  snapshot: z.boolean().optional(),
+});
+
+export const BackupIndex = z.object({
   format: z.literal(1),
   createdAt: z.string(),
+  /** Where the data came from. Earlier versions omit this. */
+  exportedFrom: z.string().optional(),
   /** Whether the backup records `resetAt` for boards that had been reset. Earlier versions did not. */
   recordsResets: z.boolean().default(false),
-  files: z.array(
-    z.object({
-      tenant: z.string(),
-      pattern: z.enum(EXPORTABLE_PATTERNS),
-      store: z.string(),
-      records: z.int(),
-      sha256: z.string(),
-      /** For a store: whether the file is from one snapshot. Earlier versions took none, and omit this. */
-      snapshot: z.boolean().optional(),
-    }),
-  ),
+  files: z.array(IndexedFile),
 });
 
 export type BackupIndex = z.infer<typeof BackupIndex>;
-export type IndexedFile = BackupIndex["files"][number];
+export type IndexedFile = z.infer<typeof IndexedFile>;
 export type Source = Pick<IndexedFile, "tenant" | "pattern" | "store">;
 
 export function servedPatterns({ mount }: BackupOptions): ExportablePattern[] {
@@ -74,57 +80,28 @@ export function notServedMessage(pattern: string): string {
   return `The Worker's tooling mount does not list ${pattern}. Add it to the mount's patterns.`;
 }
 
-/** Returns the index, with only the files to restore. Throws if any of them is missing or fails its checksum. */
-export async function readBackup(backup: BackupOptions): Promise<BackupIndex> {
-  const { file: folder, tenants, patterns, isReplacing } = backup;
-  const { files: all, ...index } = readIndex(folder);
-  const missing =
-    tenants?.find((name) => !all.some(({ tenant }) => tenant === name)) ??
-    patterns?.find(
-      (name) => name !== "bloom-sstable" && !all.some(({ pattern }) => pattern === name),
-    );
-  if (missing !== undefined)
-    throw new Error(
-      `${folder} contains no data for ${missing}. Check the names against its backup.json. Nothing was imported.`,
-    );
-  const files = all.filter(
-    ({ tenant, pattern, records }) =>
-      (records > 0 || isReplacing) &&
-      (tenants?.includes(tenant) ?? true) &&
-      (patterns?.includes(pattern) ?? true),
-  );
-  for (const listed of files) {
-    const file = join(folder, getFilePath(listed));
-    if (existsSync(file) && (await scanFile(file)).sha256 === listed.sha256) continue;
-    throw new Error(
-      `${file} is missing or has changed since the export. Use an intact copy of the backup. Nothing was imported.`,
-    );
-  }
-  return { ...index, files };
+export function describeBackup({ createdAt, exportedFrom }: BackupIndex): string {
+  return `The backup${exportedFrom ? ` of ${exportedFrom}` : ""} was created at ${createdAt}, when its export ended. It may lack any write made after the export began.`;
 }
 
-function readIndex(folder: string) {
-  try {
-    return BackupIndex.parse(JSON.parse(readFileSync(join(folder, INDEX_FILE), "utf8")));
-  } catch {
-    throw new Error(
-      `${folder} is not a complete backup: it lacks ${INDEX_FILE}, which export --all writes last. Check the path, or export again.`,
-    );
-  }
-}
-
-export function describeAge({ createdAt }: BackupIndex): string {
-  return `The backup was created at ${createdAt}, when its export ended. It may lack any write made after the export began.`;
-}
-
-export function writeIndex(folder: string, files: readonly IndexedFile[]): void {
-  const index = { format: 1, createdAt: new Date().toISOString(), recordsResets: true, files };
+export function writeIndex(
+  folder: string,
+  files: readonly IndexedFile[],
+  exportedFrom?: string,
+): void {
+  const index = {
+    format: 1,
+    createdAt: new Date().toISOString(),
+    exportedFrom,
+    recordsResets: true,
+    files,
+  };
   writeFileSync(join(folder, INDEX_FILE), `${JSON.stringify(index, null, 2)}\n`);
 }
 
 export function createFileTransfer(
   { clientOf, log }: BackupOptions,
-  source: Source & Pick<AdapterOptions, "legacyBackupAtMs" | "onKept">,
+  source: Source & Pick<AdapterOptions, "legacyBackupAtMs" | "onKept" | "needsSnapshot">,
 ): FileTransfer {
   const { tenant } = source;
   const notify = (sentence: string) => log(`Tenant ${tenant}: ${sentence}`);
@@ -154,19 +131,6 @@ export function getFilePath({ tenant, pattern, store }: Source): string {
 function toSafeFileName(name: string): string {
   const plain = name.toLowerCase().replace(/[^a-z0-9_-]|^(?=(con|prn|aux|nul|com\d|lpt\d)$)/g, "_");
   return plain === name ? name : `${plain}~${hash32(name).toString(16)}`;
-}
-
-const LINE_FEED = 10;
-
-export async function scanFile(file: string): Promise<Pick<IndexedFile, "records" | "sha256">> {
-  const sha256 = createHash("sha256");
-  let records = 0;
-  for await (const bytes of createReadStream(file) as AsyncIterable<Buffer>) {
-    sha256.update(bytes);
-    for (let at = bytes.indexOf(LINE_FEED); at >= 0; at = bytes.indexOf(LINE_FEED, at + 1))
-      records += 1;
-  }
-  return { records, sha256: sha256.digest("hex") };
 }
 
 /** Formats the total record count, followed by one line per tenant. */

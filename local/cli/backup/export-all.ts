@@ -1,106 +1,123 @@
 /** @module Implements `export --all`. The folder has a temporary name until all files are complete. */
-import { existsSync, mkdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
-import { dirname, join } from "node:path";
-import type { Client } from "../../../shared/client/index.ts";
+
+import { existsSync } from "node:fs";
 import { mayBeUnsupported, parseMissingSetting } from "../../../shared/client/older-services.ts";
 import {
   type BackupOptions,
-  createFileTransfer,
   formatFailure,
   formatSummary,
-  getFilePath,
   type IndexedFile,
   missingDatabaseSetting,
   type Source,
-  scanFile,
   servedPatterns,
   type TransferResult,
-  writeIndex,
 } from "./backup-folder.ts";
+import { forEachConcurrently, STORE_CONCURRENCY } from "./concurrently.ts";
+import { withExportLock } from "./export-lock.ts";
+import { openPartialBackup, type PartialBackup } from "./partial-backup.ts";
 import { ServiceFailed } from "./pattern-adapter.ts";
 import { EXPORTABLE_PATTERNS } from "./patterns/patterns.ts";
+import { SnapshotLostError } from "./patterns/store-pages.ts";
 import { listStores } from "./patterns/stores.ts";
 import { describeExclusions } from "./restore-notices.ts";
+import type { TargetClient } from "./target-client.ts";
 
 /**
  * Writes a full backup. Any failure aborts the export, because a backup must be complete.
  *
- * @param only the stores to export, whether or not they exist. Default: all that exist
  * @throws Error with a user-facing message, also after the folder is written if the mount left stores out of it
  */
-export async function exportAll(
+export function exportAll(backup: BackupOptions): Promise<TransferResult> {
+  return withPartialBackup(backup, (partial) => exportPatterns(backup, partial));
+}
+
+/** Writes a backup of these stores, whether or not they exist. Returns its files, or null if it was interrupted. */
+export function exportStores(
   backup: BackupOptions,
-  only?: readonly Source[],
+  stores: readonly Source[],
+): Promise<IndexedFile[] | null> {
+  return withPartialBackup(backup, async (partial) => {
+    await addStores(partial, stores);
+    if (backup.signal.aborted) return null;
+    await partial.finish();
+    return partial.files();
+  });
+}
+
+function withPartialBackup<Result>(
+  backup: BackupOptions,
+  work: (partial: PartialBackup) => Promise<Result>,
+): Promise<Result> {
+  const { file: folder } = backup;
+  return withExportLock(folder, async () => {
+    if (existsSync(folder)) throw new Error(`${folder} already exists. Choose another folder.`);
+    return await work(openPartialBackup(backup));
+  });
+}
+
+async function exportPatterns(
+  backup: BackupOptions,
+  partial: PartialBackup,
 ): Promise<TransferResult> {
-  const { file: folder, log } = backup;
-  if (existsSync(folder)) throw new Error(`${folder} already exists. Choose another folder.`);
-  const partial = `${folder}.partial`;
-  const tenants =
-    only?.map(({ tenant }) => tenant) ?? backup.tenants ?? (await listTenants(backup.clientOf()));
-  const storesOf = async (tenant: string) =>
-    only?.filter((one) => one.tenant === tenant).map(({ store }) => store) ??
-    (await listStores(backup.clientOf(tenant)));
-  // Start over, because comparing the files with the service would take as long as exporting them again.
-  if (existsSync(partial) && backup.repeat !== "unchecked") {
-    log(
-      "The previous export was interrupted, so this one starts over. Pass --unchecked to keep what was already exported.",
-    );
-    rmSync(partial, { recursive: true });
-  }
-  mkdirSync(partial, { recursive: true, mode: 0o700 });
+  const { file: folder, signal } = backup;
+  const tenants = new Set(backup.tenants ?? (await listTenants(backup.clientOf())));
   const patterns = backup.patterns ?? servedPatterns(backup);
-  const files: IndexedFile[] = [];
-  for (const tenant of new Set(tenants)) {
-    for (const pattern of patterns) {
-      let source = { tenant, pattern, store: "" };
-      try {
-        const stores = pattern === "bloom-sstable" ? await storesOf(tenant) : [""];
-        for (const store of stores) {
-          source = { tenant, pattern, store };
-          const file = await exportSource(backup, partial, source);
-          if (file === null)
-            return { isComplete: false, text: `The backup in ${folder} is not complete.` };
-          files.push(file);
-        }
-      } catch (error) {
-        const missing = missingDatabaseSetting(error);
-        if (missing === undefined || (await isPartlyConfigured(backup, missing)))
-          throw new Error(`${formatFailure(source, error)} No backup was written.`);
-        log(`Skipping ${pattern}: ${missing} is not set.`);
-      }
-    }
+  for (const pattern of new Set(patterns)) {
+    const sources = [...tenants].map((tenant) => ({ tenant, pattern, store: "" }));
+    if (pattern === "bloom-sstable") await addStores(partial, await findStores(backup, sources));
+    else for (const source of sources) await addIfConfigured(backup, partial, source);
   }
+  if (signal.aborted)
+    return { isComplete: false, text: `The backup in ${folder} is not complete.` };
+  const files = partial.files();
   const withUnservedStores = await findTenantsWithUnservedStores(backup);
-  if (only === undefined && withUnservedStores.length === 0)
-    await assertTenantsExist(backup, files);
-  writeIndex(partial, files);
-  for (const file of files) rmSync(getSnapshotMark(partial, file), { force: true });
-  renameSync(partial, folder);
+  if (withUnservedStores.length === 0) await assertTenantsExist(backup, files);
+  await partial.finish();
   const notices = [...unservedNotice(backup), describeExclusions({ ...backup, patterns })];
   const text = [`${folder} has ${formatSummary(files)}`, ...notices].join("\n");
   if (withUnservedStores.length === 0) return { isComplete: true, text };
   throw new Error(`${text}\n${unservedStoresMessage(withUnservedStores)}`);
 }
 
-/** In an unfinished folder, marks a store's file as being from one snapshot. `--unchecked` needs that for the index. */
-const getSnapshotMark = (folder: string, source: Source) =>
-  join(folder, `${getFilePath(source)}.snapshot`);
+function failExport(source: Source, error: unknown): never {
+  throw new Error(`${formatFailure(source, error)} No backup was written.`);
+}
 
-/** Exports one file, unless an earlier run has finished it. Returns null if the export was interrupted. */
-async function exportSource(
-  backup: BackupOptions,
-  folder: string,
-  source: Source,
-): Promise<IndexedFile | null> {
-  const [file, mark] = [join(folder, getFilePath(source)), getSnapshotMark(folder, source)];
-  const isStore = source.pattern === "bloom-sstable";
-  mkdirSync(dirname(file), { recursive: true });
-  if (!existsSync(file)) {
-    const done = await createFileTransfer(backup, source).exportTo({ ...backup, file });
-    if (isStore && done.isComplete && !done.lacksSnapshot) writeFileSync(mark, "");
+async function addIfConfigured(backup: BackupOptions, partial: PartialBackup, source: Source) {
+  try {
+    await partial.add(source);
+  } catch (error) {
+    const missing = missingDatabaseSetting(error);
+    if (missing === undefined || (await isPartlyConfigured(backup, missing)))
+      failExport(source, error);
+    backup.log(`Skipping ${source.pattern}: ${missing} is not set.`);
   }
-  if (backup.signal.aborted) return null;
-  return { ...source, ...(await scanFile(file)), ...(isStore && { snapshot: existsSync(mark) }) };
+}
+
+async function findStores({ clientOf, signal }: BackupOptions, owners: readonly Source[]) {
+  const stores: Source[] = [];
+  await forEachConcurrently(owners, STORE_CONCURRENCY, async (owner) => {
+    if (signal.aborted) return;
+    const names = await listStores(clientOf(owner.tenant)).catch((error) =>
+      failExport(owner, error),
+    );
+    for (const store of names) stores.push({ ...owner, store });
+  });
+  return stores;
+}
+
+/** Stores may share an isolate, where their snapshots compete for memory. So one that loses its snapshot is retried alone. */
+async function addStores(partial: PartialBackup, stores: readonly Source[]): Promise<void> {
+  const postponed: Source[] = [];
+  await forEachConcurrently(stores, STORE_CONCURRENCY, (store) =>
+    partial.add(store, { needsSnapshot: stores.length > 1 }).catch((error) => {
+      if (!(error instanceof SnapshotLostError)) failExport(store, error);
+      partial.discard(store);
+      postponed.push(store);
+    }),
+  );
+  for (const store of postponed)
+    await partial.add(store).catch((error) => failExport(store, error));
 }
 
 /** Returns the selected tenants whose stores the mount does not serve, if the Worker confirms that there are any. */
@@ -162,7 +179,7 @@ async function assertTenantsExist(
 }
 
 async function listTenants(
-  client: Client,
+  client: TargetClient,
   filter: { readonly with?: "stores" } = {},
 ): Promise<string[]> {
   const tenants = new Set<string>();

@@ -3,15 +3,9 @@
  * Exports a pattern's data to a file. The file has a temporary name until it is complete, so that a partial export is
  * never mistaken for a full one.
  */
-import {
-  appendFileSync,
-  existsSync,
-  renameSync,
-  rmSync,
-  statSync,
-  truncateSync,
-  writeFileSync,
-} from "node:fs";
+
+import { appendFileSync, renameSync, rmSync, statSync, truncateSync, writeFileSync } from "node:fs";
+import { assertUnchanged, hashFile } from "./checksum.ts";
 import type { PatternAdapter } from "./pattern-adapter.ts";
 import { deleteProgress, type Progress, readProgress, writeProgress } from "./progress-file.ts";
 import { readLines } from "./read-lines.ts";
@@ -37,11 +31,28 @@ export interface TransferOptions {
   readonly signal: AbortSignal;
 }
 
-export interface ExportResult {
-  readonly records: number;
-  readonly isComplete: boolean;
-  /** Set if a store had to be exported without a snapshot. */
-  readonly lacksSnapshot?: boolean;
+export type ExportResult =
+  | { readonly isComplete: false; readonly records: number }
+  | {
+      readonly isComplete: true;
+      readonly records: number;
+      /** The checksum of the lines as they came from the service. */
+      readonly sha256: string;
+      /** Set if a store had to be exported without a snapshot. */
+      readonly lacksSnapshot?: boolean;
+    };
+
+/** Throws an error with a user-facing message if something already has this name. */
+export function assertIsNewFile(file: string): void {
+  const existing = statSync(file, { throwIfNoEntry: false });
+  if (existing === undefined) return;
+  if (existing.isFile())
+    throw new Error(`${file} already exists. Delete it, or choose another file name.`);
+  throw new Error(
+    existing.isDirectory()
+      ? `${file} is a folder. Add a file name to the path.`
+      : `${file} is a pipe or a device. Export to a regular file.`,
+  );
 }
 
 /** @throws ServiceFailed, or an Error with a user-facing message */
@@ -52,11 +63,9 @@ export async function exportFile<Entry>(
   const { file, onProgress, signal } = options;
   const copy = options.copy ?? "";
   const partial = `${file}.partial`;
-  if (existsSync(file)) {
-    throw new Error(`${file} already exists. Delete it, or choose another file name.`);
-  }
+  assertIsNewFile(file);
   const savedProgress = readProgress(file, copy);
-  const progress = isResumable(partial, savedProgress) ? savedProgress : null;
+  const progress = (await isResumable(partial, savedProgress)) ? savedProgress : null;
   if (progress !== null) truncateSync(partial, progress.bytes);
   const matchesService = () => matchesExportedLines(readLines(partial), createAdapter(), signal);
   const shouldResume =
@@ -69,13 +78,15 @@ export async function exportFile<Entry>(
     shouldResume ? progress : null,
     adapter,
   );
+  let startHash = await hashFile(partial, start.bytes);
+  let hash = await hashFile(partial, written.bytes);
   let warning: string | undefined;
   for (;;) {
     if (signal.aborted) return { records: written.records, isComplete: false };
     const page = await adapter.read(next).catch((error: unknown) => {
       // If the first page fails, there is nothing to resume. Remove the empty file, because a full backup may skip this
       // pattern and continue.
-      if (next === "") rmSync(partial);
+      if (next === "") rmSync(partial, { force: true });
       throw error;
     });
     warning = page.snapshotWarning;
@@ -83,19 +94,17 @@ export async function exportFile<Entry>(
       // The saved progress describes the old lines, so a run that is killed now must not resume from it.
       deleteProgress(file);
       truncateSync(partial, start.bytes);
-      written = start;
+      [written, hash] = [start, startHash.copy()];
     }
-    if (page.isStart) start = written;
+    if (page.isStart) [start, startHash] = [written, hash.copy()];
     for (const [at, line] of page.lines.entries()) {
-      // Other programs can write rows into Postgres that the API would not accept.
-      const validationError = adapter.parse(JSON.parse(line), line);
-      if (typeof validationError !== "string") continue;
-      options.log?.(
-        `${file}, line ${written.records + at + 1}: ${validationError}. The export could not be imported again. Fix that record in the service, then export again.`,
-      );
+      const problem = findImportProblem(line, adapter);
+      if (problem !== null)
+        options.log?.(`Warning: ${file}, line ${written.records + at + 1}: ${problem}`);
     }
     const text = page.lines.map((line) => `${line}\n`).join("");
     appendFileSync(partial, text);
+    hash.update(text);
     written = {
       records: written.records + page.lines.length,
       bytes: written.bytes + Buffer.byteLength(text),
@@ -103,21 +112,42 @@ export async function exportFile<Entry>(
     onProgress(written.records);
     if (page.next === null) break;
     next = page.next;
-    writeProgress(file, { copy, ...written, start, next });
+    writeProgress(file, { copy, ...written, start, next, sha256: hash.copy().digest("hex") });
   }
+  const sha256 = hash.digest("hex");
+  await assertUnchanged(partial, sha256);
   renameSync(partial, file);
   deleteProgress(file);
   if (warning) options.log?.(warning);
-  return { records: written.records, isComplete: true, ...(warning && { lacksSnapshot: true }) };
+  return {
+    records: written.records,
+    isComplete: true,
+    sha256,
+    ...(warning && { lacksSnapshot: true }),
+  };
+}
+
+/** Other programs can write rows into Postgres that the API would not accept. */
+function findImportProblem<Entry>(line: string, adapter: PatternAdapter<Entry>): string | null {
+  const json: unknown = JSON.parse(line);
+  const problem = adapter.parse(json, line);
+  if (typeof problem !== "string") return null;
+  const name = adapter.nameIfSkippable?.(json);
+  const effect = name
+    ? `In a restore, ${name} will be skipped`
+    : "The export could not be imported again";
+  return `${problem}. ${effect}. Fix that record in the service, then export again.`;
 }
 
 /**
  * Whether an export can resume from this progress. After a power failure, the file may be shorter than recorded.
  * Progress with a hash belongs to an import.
  */
-function isResumable(partial: string, progress: Progress | null): boolean {
+async function isResumable(partial: string, progress: Progress | null): Promise<boolean> {
   const sizeBytes = statSync(partial, { throwIfNoEntry: false })?.size ?? -1;
-  return progress !== null && progress.hash === undefined && sizeBytes >= progress.bytes;
+  if (progress === null || progress.hash !== undefined || sizeBytes < progress.bytes) return false;
+  const { sha256, bytes } = progress;
+  return sha256 === undefined || sha256 === (await hashFile(partial, bytes)).digest("hex");
 }
 
 async function openPartialFile<Entry>(

@@ -1,8 +1,10 @@
 import { spawnSync } from "node:child_process";
+import { hash } from "node:crypto";
 import { once } from "node:events";
 import {
   appendFileSync,
   existsSync,
+  mkdirSync,
   readdirSync,
   readFileSync,
   rmSync,
@@ -15,7 +17,7 @@ import { type Client, createClient } from "../../../shared/client/index.ts";
 import { prepareDataDir } from "../../testing/prepared-data.ts";
 import { freeBases, type StartedStack, startStack } from "../../testing/started-stack.ts";
 import { useTempDir } from "../../testing/temp-dir.ts";
-import { type BackupOptions, getFilePath, scanFile, writeIndex } from "./backup-folder.ts";
+import { type BackupOptions, getFilePath, writeIndex } from "./backup-folder.ts";
 import { exportAll } from "./export-all.ts";
 import type { TransferOptions } from "./export-file.ts";
 import { importAll } from "./import-all.ts";
@@ -135,7 +137,7 @@ describe("exporting and importing a store", () => {
     // A killed export may have written more than its progress file records.
     appendFileSync(fileOf("copy.jsonl.partial"), '{"key":"user/9');
     const ended = await storeAt("users").exportTo(copying("copy.jsonl", "users"));
-    expect(ended).toEqual({ isComplete: true, records: 1_200 });
+    expect(ended).toMatchObject({ isComplete: true, records: 1_200 });
     const adapter = readFileSync(fileOf("copy.jsonl"), "utf8").trimEnd().split("\n");
     const keyOf = (line: string) => JSON.parse(line).key;
     expect(adapter.map(keyOf)).toEqual(lines.map(keyOf).toSorted());
@@ -303,7 +305,26 @@ describe("exporting and importing a store", () => {
     await expect(exported("emptid")).rejects.toThrow(
       /^This tenant has no store emptid\. Its stores: .*emptied/,
     );
-    expect(await exported("emptied")).toEqual({ records: 0, isComplete: true });
+    expect(await exported("emptied")).toMatchObject({ records: 0, isComplete: true });
+  });
+
+  it("imports a file whose progress cannot be saved", async ({ expect }) => {
+    writeFileSync(fileOf("fixed.jsonl"), '{"key":"a","value":"1"}');
+    // Unlike a read-only folder, this also stops root.
+    mkdirSync(fileOf("fixed.jsonl.progress"));
+    expect(await storeAt("fixed").importFrom(copying("fixed.jsonl", "fixed"))).toMatchObject({
+      isComplete: true,
+      records: 1,
+    });
+  });
+
+  it("says when the path is a folder or a pipe", async ({ expect }) => {
+    const ring = createTransfer(client, { pattern: "coordinator-ring", store: "", prefix: "" });
+    spawnSync("mkfifo", [fileOf("pipe")]);
+    for (const transfer of [ring.exportTo, ring.importFrom]) {
+      await expect(transfer(copying("data", ""))).rejects.toThrow("is a folder");
+      await expect(transfer(copying("pipe", ""))).rejects.toThrow("is a pipe");
+    }
   });
 
   it("reports a missing file", ({ expect }) => {
@@ -380,6 +401,23 @@ async function createBank(tenant: string) {
   };
 }
 
+const NINE_STORES = [..."bcdefghij"];
+
+/** Holds back the requests whose path has this ending, until they are released. */
+function holdRequests(ending: string) {
+  let release = () => {};
+  const promise = new Promise<void>((resolve) => {
+    release = resolve;
+  });
+  const paths = new Set<string>();
+  const intercept: Intercept = async ({ pathname }) => {
+    if (!pathname.endsWith(ending)) return;
+    paths.add(pathname);
+    await promise;
+  };
+  return { intercept, release, count: () => paths.size };
+}
+
 const sum = (entries: readonly { value: unknown }[]) =>
   entries.reduce((total, { value }) => total + Number(value), 0);
 
@@ -423,6 +461,78 @@ describe("the backup of a store", () => {
     expect(bank.exported()).toEqual({ snapshot: false, total: 600 });
     await expect(replaceStores(bank.backup(), async () => false)).rejects.toThrow("Cancelled");
     expect(`${bank.said}`).toMatch(/older version.*Warning: these .* without a snapshot/);
+  });
+
+  it("is retried alone after losing its snapshot beside other stores", async ({ expect }) => {
+    const bank = await createBank("alone");
+    for (const name of NINE_STORES) await bank.kv.store(name).set("a", 1);
+    const others = holdRequests("/keys");
+    // As under memory pressure, the snapshot is lost unless all other stores have finished.
+    const intercept: Intercept = (url) => {
+      if (!url.pathname.includes("auth0")) return others.intercept(url);
+      const files = readdirSync(fileOf("alone.partial/alone/bloom-sstable"));
+      const isAlone = NINE_STORES.every((name) => files.includes(`${name}.jsonl`));
+      const query = url.searchParams;
+      return (
+        !isAlone && query.get("cursor") && query.has("snapshot") && query.set("snapshot", "999999")
+      );
+    };
+    const exporting = exportAll(bank.backup(intercept));
+    // The eighth of the others starts once the large store has given up its place.
+    await expect.poll(others.count, { timeout: 30_000 }).toBe(8);
+    others.release();
+    await exporting;
+    expect(bank.exported()).toEqual({ snapshot: true, total: 600 });
+  });
+
+  it("is not disturbed by a second export", async ({ expect }) => {
+    const bank = await createBank("overlap");
+    let second: unknown;
+    await exportAll(
+      bank.backup(async ({ searchParams }) => {
+        if (searchParams.get("cursor")) second = await exportAll(bank.backup()).catch(String);
+      }),
+    );
+    expect(second).toMatch("Another export is already writing");
+    expect(bank.exported().total).toBe(600);
+  });
+
+  it.for([
+    ["unfinished", ".partial", /keys\?.*cursor=[^&]/],
+    ["finished", "", /policies/],
+  ] as const)(
+    "fails if another program truncates its %s file",
+    async ([tenant, suffix, moment], { expect }) => {
+      const bank = await createBank(tenant);
+      const path = getFilePath({ tenant, pattern: "bloom-sstable", store: "auth0=7C1" });
+      const truncate: Intercept = ({ href }) =>
+        moment.test(href) && truncateSync(fileOf(`${tenant}.partial/${path}${suffix}`));
+      const patterns = ["bloom-sstable", "rate-limiting"] as const;
+      await expect(exportAll(bank.backup(truncate, { patterns }))).rejects.toThrow(
+        "changed or deleted during the export",
+      );
+      await exportAll(bank.backup(undefined, { repeat: "unchecked" }));
+      expect(bank.exported().total).toBe(600);
+    },
+  );
+
+  it("is restored after Git or an editor has saved it, or names what is wrong", async ({
+    expect,
+  }) => {
+    const bank = await createBank("moved");
+    await exportAll(bank.backup());
+    const edit = (name: string, change: (text: string) => string) =>
+      writeFileSync(fileOf(`moved/${name}`), change(readFileSync(fileOf(`moved/${name}`), "utf8")));
+    const path = getFilePath({ tenant: "moved", pattern: "bloom-sstable", store: "auth0=7C1" });
+    for (const name of [path, "backup.json"])
+      edit(name, (text) => `\ufeff${text.replaceAll("\n", "\r\n")}`);
+    await bank.store.clear();
+    await importAll(bank.backup());
+    expect(await bank.total()).toBe(600);
+    edit("backup.json", (text) => text.replace("sha256", "sha"));
+    await expect(importAll(bank.backup())).rejects.toThrow("files[0].sha256 is missing");
+    edit("backup.json", (text) => text.replace("]", ",]"));
+    await expect(importAll(bank.backup())).rejects.toThrow("backup.json is not valid JSON at line");
   });
 
   it("resumes in its snapshot", async ({ expect }) => {
@@ -502,6 +612,8 @@ describe("the backup of a store", () => {
 
 describe("replacing stores", () => {
   const agree = async () => true;
+  const failClear: Intercept = ({ pathname, searchParams }) =>
+    pathname.endsWith("/batch") && searchParams.set("unknown", "1");
 
   it("restores exactly the backup's stores, and can be undone", async ({ expect }) => {
     const [bank, other] = [await createBank("exact"), await createBank("other")];
@@ -526,6 +638,72 @@ describe("replacing stores", () => {
     expect(await state()).toEqual([615, 5, 5, 5, 5]);
   });
 
+  it("rolls back only the store that --store names", async ({ expect }) => {
+    const [bank, twin] = [await createBank("one"), await createBank("twin")];
+    const empty = bank.kv.store("empty");
+    await empty.delete("a");
+    await exportAll(bank.backup(undefined, { tenants: ["one", "twin"] }));
+    const stores = [bank.store, twin.store, empty];
+    for (const store of stores) await store.set("added", 5);
+    const added = () => Promise.all(stores.map((store) => store.get("added")));
+    const only = (store: string) => bank.backup(undefined, { store, tenants: null });
+    for (const restore of [importAll, replaceStores]) {
+      await expect(restore(only("emtpy"), agree)).rejects.toThrow("contains no store emtpy");
+      await expect(restore(only("auth0=7C1"), agree)).rejects.toThrow("several tenants: one, twin");
+    }
+    expect((await importAll(only("empty"))).text).toContain("a backup of 0 records");
+
+    const args = ["--all", "one", "--replace", "--yes", "--tenant", "one", "--store"];
+    expect(command("import", ...args, "").status).toBe(2);
+    const { stderr } = spawnCommand("import", ...args, "auth0|1");
+    expect(stderr.split("\n")[0]).toContain(`Importing into ${running.stack.url} (local data)`);
+    expect(stderr).not.toContain("empty");
+    expect(await added()).toEqual([null, 5, 5]);
+    expect(readdirSync(fileOf("one.replaced-1/one/bloom-sstable"))).toHaveLength(1);
+
+    // An unfinished run for another store must not be offered as the way to undo this one.
+    await bank.transfer();
+    await expect(
+      replaceStores(bank.backup(failClear, { store: "auth0=7C1" }), agree),
+    ).rejects.toThrow("Keep writers paused");
+    await replaceStores(bank.backup(undefined, { store: "empty" }), agree);
+    expect(`${bank.said}`.match(/\d(?=\. To undo)/g)).toEqual(["2", "3"]);
+    expect(await added()).toEqual([null, 5, null]);
+  });
+
+  it("skips an unchanged store, unless its copy has no snapshot", async ({ expect }) => {
+    const bank = await createBank("same");
+    await exportAll(bank.backup());
+    const before = await bank.store.entry("1000");
+    await replaceStores(bank.backup(), agree);
+    expect(await bank.store.entry("1000")).toEqual(before);
+    await replaceStores(
+      bank.backup(({ searchParams }) => searchParams.delete("snapshot")),
+      agree,
+    );
+    expect(await bank.store.entry("1000")).not.toEqual(before);
+  });
+
+  it("saves all stores before it clears one, eight at a time", async ({ expect }) => {
+    const bank = await createBank("eight");
+    const stores = NINE_STORES.map((name) => bank.kv.store(name));
+    await Promise.all(stores.map((store) => store.set("a", 1)));
+    await exportAll(bank.backup());
+    await Promise.all(stores.map((store) => store.set("a", 2)));
+    const [reads, writes] = [holdRequests("/keys"), holdRequests("/batch")];
+    const replacing = replaceStores(
+      bank.backup((url) => Promise.all([reads.intercept(url), writes.intercept(url)])),
+      agree,
+    );
+    for (const held of [reads, writes]) {
+      await expect.poll(held.count, { timeout: 30_000 }).toBe(8);
+      expect(existsSync(fileOf("eight.replaced-1/backup.json"))).toBe(held === writes);
+      held.release();
+    }
+    await replacing;
+    expect(await Promise.all(stores.map((store) => store.get("a")))).toEqual(stores.map(() => 1));
+  });
+
   it("keeps the first copy when it is repeated after an interruption", async ({ expect }) => {
     const bank = await createBank("twice");
     await exportAll(bank.backup());
@@ -548,14 +726,14 @@ describe("replacing stores", () => {
 
   it("names the right copy after one is deleted, and for a newer backup", async ({ expect }) => {
     const bank = await createBank("reused");
-    const failClear: Intercept = ({ pathname, searchParams }) =>
-      pathname.endsWith("/batch") && searchParams.set("unknown", "1");
     const failToReplace = () =>
       expect(replaceStores(bank.backup(failClear), agree)).rejects.toThrow("Keep writers paused");
     await exportAll(bank.backup());
+    await bank.transfer();
     await failToReplace();
     rmSync(fileOf("reused"), { recursive: true });
     await exportAll(bank.backup());
+    await bank.transfer();
     await failToReplace();
     rmSync(fileOf("reused.replaced-1"), { recursive: true });
     await failToReplace();
@@ -580,11 +758,17 @@ describe("replacing stores", () => {
     await expect(replaceStores(bank.backup(failExport), agree)).rejects.toThrow(
       "could not be saved",
     );
+    mkdirSync(fileOf("safe.replaced-1.partial.lock"));
+    await expect(replaceStores(bank.backup(), agree)).rejects.toThrow(
+      /Cannot write to .* Nothing was replaced/,
+    );
     const source = { tenant: "safe", pattern: "bloom-sstable", store: "auth0=7C1" } as const;
     const file = fileOf(`safe/${getFilePath(source)}`);
     appendFileSync(file, "{}\n");
     await expect(replaceStores(bank.backup(), agree)).rejects.toThrow("has changed");
-    writeIndex(fileOf("safe"), [{ ...source, ...(await scanFile(file)) }]);
+    writeIndex(fileOf("safe"), [
+      { ...source, records: 601, sha256: hash("sha256", readFileSync(file)) },
+    ]);
     await expect(replaceStores(bank.backup(), agree)).rejects.toThrow("line 601");
     writeIndex(fileOf("safe"), []);
     await expect(replaceStores(bank.backup(undefined, { tenants: null }), agree)).rejects.toThrow(

@@ -1,9 +1,12 @@
 /** @module `npm run export`: exports a pattern's data to a file. */
+
 import { readCommandLine } from "../../command-support/command-line.ts";
 import { commandText } from "../../command-support/install-location.ts";
 import { exportAll } from "./export-all.ts";
+import { assertIsNewFile } from "./export-file.ts";
+import { withExportLock } from "./export-lock.ts";
 import { describeExclusions } from "./restore-notices.ts";
-import { COPY_OPTIONS, FILE_OPERAND, runCopy } from "./shared-options.ts";
+import { COPY_OPTIONS, FILE_OPERAND, RETRY_HELP, runCopy } from "./shared-options.ts";
 
 const { options, operands } = readCommandLine({
   usage: commandText("export"),
@@ -24,9 +27,14 @@ Each store of bloom-sstable is exported from one snapshot, so its batches stay w
 patterns have no snapshot: records that change during the export may not agree with each other.
 
 Content types and the digits of numbers are copied exactly. Items lose their white space, escapes,
-duplicate fields and the order of fields with numeric names. The export fails if an item that
-another program wrote exceeds the API's limits, because import would reject it, and if a store or
-tenant that you name has no data.
+duplicate fields and the order of fields with numeric names. If SQL has made an item larger or
+deeper than the API allows, the export warns and exits with 0. That item will be skipped by
+import --all, and an import of the single file is rejected.
+
+The export fails if a store or tenant that you name has no data, or if another export is writing
+the same file or folder.
+
+${RETRY_HELP}
 
 A file gets its name only when it is complete. A repeated export of one file resumes if the earlier
 lines are unchanged, and otherwise starts over; --all always starts over. With --unchecked, both
@@ -35,11 +43,12 @@ continues in its snapshot, and starts over if that has ended and the store has c
 });
 
 await runCopy(
-  { options, operands },
+  { command: "export", options, operands },
   {
     all: exportAll,
     async one(adapter, copy) {
-      const { records, isComplete } = await adapter.exportTo(copy);
+      assertIsNewFile(copy.file);
+      const { records, isComplete } = await withExportLock(copy.file, () => adapter.exportTo(copy));
       const count = records.toLocaleString("en-US");
       const emptyResultHint =
         records > 0 || !isComplete

@@ -1,84 +1,114 @@
 /** @module Implements `import --all`. */
+
 import { join } from "node:path";
 import {
   type BackupIndex,
   type BackupOptions,
   createFileTransfer,
-  describeAge,
+  describeBackup,
   formatFailure,
   formatSummary,
   getFilePath,
+  type IndexedFile,
   missingDatabaseSetting,
   notServedMessage,
-  readBackup,
   type Source,
   servedPatterns,
   type TransferResult,
 } from "./backup-folder.ts";
+import { forEachConcurrently, STORE_CONCURRENCY, sumProgress } from "./concurrently.ts";
 import { type AdapterOptions, ServiceFailed } from "./pattern-adapter.ts";
 import { EXPORTABLE_PATTERNS } from "./patterns/patterns.ts";
 import { clearStore } from "./patterns/stores.ts";
+import { readBackup } from "./read-backup.ts";
 import { describeExclusions, otherTenantsNotice } from "./restore-notices.ts";
 
 /** What became of the records. Those of boards are `merged`, because the service does not say which scores it changed. */
 type Counts = Record<"written" | "kept" | "merged" | "expired", number>;
 
+interface Failure {
+  readonly pattern: string;
+  readonly text: string;
+  /** Whether the pattern's other files would fail in the same way, each after a long wait. */
+  readonly isDown: boolean;
+}
+
+interface Report {
+  readonly counts: Counts;
+  readonly failures: Failure[];
+  /** One sentence for each invalid record that was skipped. */
+  readonly invalid: string[];
+}
+
 /** @throws Error with a user-facing message */
 export async function importAll(backup: BackupOptions): Promise<TransferResult> {
   const index = await readBackup(backup);
-  backup.log(describeAge(index));
+  backup.log(describeBackup(index));
   return await restoreFiles(backup, index);
 }
 
 /**
  * Restores the files of a verified backup. If one fails, the others are still restored.
  *
+ * @param unchanged the files whose records the target already has
  * @throws Error with a user-facing message
  */
 export async function restoreFiles(
   backup: BackupOptions,
   { createdAt, recordsResets, files }: BackupIndex,
+  unchanged: ReadonlySet<Source> = new Set(),
 ): Promise<TransferResult> {
   const legacyBackupAtMs = recordsResets ? undefined : Date.parse(createdAt);
-  const failures: { readonly pattern: string; readonly text: string; readonly isDown: boolean }[] =
-    [];
   const counts: Counts = { written: 0, kept: 0, merged: 0, expired: 0 };
-  // Restore definitions first, because running applications need them.
-  const getPatternIndex = ({ pattern }: Source) => EXPORTABLE_PATTERNS.indexOf(pattern);
-  for (const source of files.toSorted(
-    (one, other) => getPatternIndex(other) - getPatternIndex(one),
-  )) {
+  const report: Report = { counts, failures: [], invalid: [] };
+  const { failures } = report;
+  const progressOf = sumProgress(backup.onProgress);
+  const restore = async (source: IndexedFile) => {
     const { pattern } = source;
-    if (failures.some((one) => one.isDown && one.pattern === pattern)) continue;
+    if (backup.signal.aborted || failures.some((one) => one.isDown && one.pattern === pattern))
+      return;
     if (!servedPatterns(backup).includes(pattern)) {
       failures.push({ pattern, text: notServedMessage(pattern), isDown: true });
-      continue;
+      return;
     }
     try {
-      const isComplete = await restoreFile(backup, { ...source, legacyBackupAtMs }, counts);
-      if (!isComplete) return { isComplete, text: "The restore is incomplete." };
+      const onProgress = progressOf(getFilePath(source));
+      if (unchanged.has(source)) counts.kept += source.records;
+      else await restoreFile({ ...backup, onProgress }, { ...source, legacyBackupAtMs }, report);
     } catch (error) {
-      // If the pattern is down, its other files would fail in the same way, each after a long wait.
       const isDown =
         (error instanceof ServiceFailed && error.isTransient) ||
         missingDatabaseSetting(error) !== undefined;
       failures.push({ pattern, text: formatFailure(source, error), isDown });
     }
+  };
+  // Restore definitions first, because running applications need them.
+  for (const pattern of EXPORTABLE_PATTERNS.toReversed()) {
+    const own = files.filter((file) => file.pattern === pattern);
+    await forEachConcurrently(own, pattern === "bloom-sstable" ? STORE_CONCURRENCY : 1, restore);
   }
+  if (!backup.signal.aborted) return conclude(backup, files, report);
+  const warning = backup.isReplacing ? " Some stores may be empty, so keep writers paused." : "";
+  return { isComplete: false, text: `The restore is incomplete.${warning}` };
+}
+
+/** @throws Error with a user-facing message unless every record was restored */
+function conclude(
+  backup: BackupOptions,
+  files: readonly IndexedFile[],
+  { counts, failures, invalid }: Report,
+): TransferResult {
   const tenants = files.map(({ tenant }) => tenant);
   const exclusions = describeExclusions({
     ...backup,
     patterns: backup.patterns ?? servedPatterns(backup),
   });
   const notices = [exclusions, ...otherTenantsNotice(tenants, backup.keyTenant)];
-  if (failures.length > 0) {
+  if (failures.length + invalid.length > 0) {
     for (const notice of notices) backup.log(notice);
     backup.log(`From the files that were restored, ${formatCounts(counts)}`);
-    const patterns = new Set(failures.map(({ pattern }) => pattern));
-    const rest = backup.isReplacing
-      ? "Some stores may be empty or incomplete. Keep writers paused, fix the cause, then run the command again."
-      : `All other patterns were restored. Fix the cause, then run the command again with --pattern ${[...patterns]}.`;
-    throw new Error([...failures.map(({ text }) => text), rest].join("\n"));
+    const texts = failures.map(({ text }) => text);
+    throw new Error([...invalid, ...texts, describeNextStep(backup, failures)].join("\n"));
   }
   return {
     isComplete: true,
@@ -90,28 +120,35 @@ export async function restoreFiles(
   };
 }
 
-/** Adds the file's records to `counts` once it is restored. Returns false if the import was interrupted. */
+function describeNextStep({ isReplacing, store }: BackupOptions, failures: readonly Failure[]) {
+  if (failures.length === 0) return "Everything else was restored.";
+  if (isReplacing)
+    return "Some stores may be empty or incomplete. Keep writers paused, fix the cause, then run the command again.";
+  if (store !== undefined) return "Fix the cause, then run the command again.";
+  const patterns = new Set(failures.map(({ pattern }) => pattern));
+  return `All other patterns were restored. Fix the cause, then run the command again with --pattern ${[...patterns]}.`;
+}
+
+/** Restores a file, and adds its records to the report. Stops early if the signal aborts. */
 async function restoreFile(
   backup: BackupOptions,
   source: Source & Pick<AdapterOptions, "legacyBackupAtMs">,
-  counts: Counts,
-): Promise<boolean> {
+  { counts, invalid }: Report,
+): Promise<void> {
   const { isReplacing, signal } = backup;
   if (isReplacing) await clearStore(backup.clientOf(source.tenant), source.store, signal);
-  if (signal.aborted) return false;
+  if (signal.aborted) return;
   let kept = 0;
   const onKept = (count: number) => {
     kept += count;
   };
   const file = join(backup.file, getFilePath(source));
-  // The only notice about a store recommends importing its file, which is no way to finish a replacement.
+  // The only notice about a store recommends `--replace`.
   const log = isReplacing ? () => {} : backup.log;
   const transfer = createFileTransfer({ ...backup, log }, { ...source, onKept });
-  const { records, expired, isComplete } = await transfer.importFrom({
-    ...backup,
-    file,
-    copy: null,
-  });
+  const result = await transfer.importFrom({ ...backup, file, copy: null });
+  const { records, expired } = result;
+  invalid.push(...(result.invalid ?? []));
   counts[source.pattern === "leaderboard" ? "merged" : "written"] += records - kept;
   counts.kept += kept;
   counts.expired += expired;
@@ -120,7 +157,6 @@ async function restoreFile(
       "It was written to during the restore, so it differs from the backup. Pause its writers.",
     );
   }
-  return isComplete;
 }
 
 function formatCounts({ written, kept, merged, expired }: Counts): string {

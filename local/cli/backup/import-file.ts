@@ -1,4 +1,5 @@
 /** @module Imports a file into a pattern. The whole file is validated first, so an invalid line changes nothing. */
+import { asRecord } from "../../../shared/kernel/as-record.ts";
 import { hash32 } from "../../../shared/kernel/encoding/hash32.ts";
 import { parseJson } from "../../../shared/kernel/json/parse-json.ts";
 import type { TransferOptions } from "./export-file.ts";
@@ -10,6 +11,8 @@ import { canResume, hasImportedLines } from "./resume-check.ts";
 
 /** Records per step. Steps are written sequentially, and an interrupted import resumes at a step boundary. */
 const RECORDS_PER_STEP = 256;
+/** Large records end a step early, which bounds the memory of stores that are restored together. */
+const STEP_CHARACTERS_MAX = 8_000_000;
 
 export interface ImportResult {
   /** The number of records written, including those written before an interruption. */
@@ -17,13 +20,19 @@ export interface ImportResult {
   /** The number of records skipped because they had expired. */
   readonly expired: number;
   readonly isComplete: boolean;
+  /** One sentence for each record that a restore has skipped because it is invalid. */
+  readonly invalid?: readonly string[];
 }
 
-type LineReader<Entry> = Pick<PatternAdapter<Entry>, "convertLines" | "parse" | "check">;
+type LineReader<Entry> = Pick<
+  PatternAdapter<Entry>,
+  "convertLines" | "parse" | "nameIfSkippable" | "check"
+>;
 
 interface HashedLine<Entry> extends Line<Entry> {
   /** Hash of all lines up to and including this one. */
   readonly hash: number;
+  readonly characters: number;
 }
 
 /** @throws ServiceFailed, or an Error with a user-facing message */
@@ -47,7 +56,8 @@ export async function importFile<Entry>(
   const doneLines = Number(progress?.next ?? 0);
   let records = progress?.records ?? 0;
   let expired = 0;
-  const entries = readEntries(file, adapter);
+  const invalid: string[] = [];
+  const entries = readEntries(file, adapter, (sentence) => invalid.push(sentence));
   // A full backup repeats only the records that changed while it was taken.
   const lines = copy === null ? entries : reportRepeats(entries, adapter, options.log);
   for await (const step of splitIntoSteps(lines, adapter, doneLines)) {
@@ -56,11 +66,27 @@ export async function importFile<Entry>(
     expired += skipped;
     records += step.length - skipped;
     const { number, hash } = step.at(-1) ?? { number: 0, hash: 0 };
-    if (copy !== null) writeProgress(file, { copy, records, bytes: 0, next: String(number), hash });
+    recordProgress(options, { records, bytes: 0, next: String(number), hash });
     onProgress(records);
   }
-  if (copy !== null) deleteProgress(file);
-  return { records, expired, isComplete: true };
+  recordProgress(options, null);
+  return { records, expired, isComplete: true, ...(invalid.length > 0 && { invalid }) };
+}
+
+/** Saves the progress, or deletes it for null. An import works without it, as it must in a read-only folder. */
+function recordProgress(
+  { file, copy, log }: TransferOptions,
+  progress: Omit<Progress, "copy"> | null,
+): void {
+  if (copy === null) return;
+  try {
+    if (progress === null) deleteProgress(file);
+    else writeProgress(file, { copy, ...progress });
+  } catch (error) {
+    log?.(
+      `Progress cannot be saved beside ${file} (${asRecord(error)["code"]}), so an interrupted import starts over.`,
+    );
+  }
 }
 
 /**
@@ -95,6 +121,7 @@ const explainRejection = (file: string, error: unknown, state: string): unknown 
 async function* readEntries<Entry>(
   file: string,
   adapter: LineReader<Entry>,
+  onSkipped?: (sentence: string) => void,
 ): AsyncGenerator<HashedLine<Entry>> {
   let number = 0;
   let hash = 0;
@@ -106,10 +133,13 @@ async function* readEntries<Entry>(
     if (format !== null) throw new Error(`${file} ${format} Nothing was imported.`);
     const entry = parsed.kind === "json" ? adapter.parse(parsed.value, line) : parsed.fault;
     if (typeof entry === "string") {
-      throw new Error(`${file}, line ${number}: ${entry}. Nothing was imported.`);
+      const name = parsed.kind === "json" && adapter.nameIfSkippable?.(parsed.value);
+      if (!name) throw new Error(`${file}, line ${number}: ${entry}. Nothing was imported.`);
+      onSkipped?.(`Skipped ${name}: ${entry}. Restore it with SQL from ${file}, line ${number}.`);
+      continue;
     }
     hash = hash32(`${hash} ${line}`);
-    yield { number, entry, hash };
+    yield { number, entry, hash, characters: line.length };
   }
 }
 
@@ -119,14 +149,17 @@ async function* splitIntoSteps<Entry>(
   doneLines: number,
 ): AsyncGenerator<HashedLine<Entry>[]> {
   let step: HashedLine<Entry>[] = [];
+  let characters = 0;
   for await (const line of lines) {
     if (line.number <= doneLines) continue;
     const last = step.at(-1);
-    if (last !== undefined && step.length >= RECORDS_PER_STEP && canSplit(last.entry, line.entry)) {
+    const isFull = step.length >= RECORDS_PER_STEP || characters >= STEP_CHARACTERS_MAX;
+    if (last !== undefined && isFull && canSplit(last.entry, line.entry)) {
       yield step;
-      step = [];
+      [step, characters] = [[], 0];
     }
     step.push(line);
+    characters += line.characters;
   }
   if (step.length > 0) yield step;
 }

@@ -2,13 +2,15 @@
  * @module
  * `npm run import`: writes the records of a file into a pattern.
  */
+
 import { createInterface } from "node:readline";
 import { readCommandLine } from "../../command-support/command-line.ts";
 import { commandText } from "../../command-support/install-location.ts";
+import type { BackupOptions } from "./backup-folder.ts";
 import { importAll } from "./import-all.ts";
 import { replaceStores } from "./replace-stores.ts";
 import { otherTenantsNotice } from "./restore-notices.ts";
-import { COPY_OPTIONS, FILE_OPERAND, runCopy } from "./shared-options.ts";
+import { COPY_OPTIONS, FILE_OPERAND, RETRY_HELP, runCopy } from "./shared-options.ts";
 
 const { options, operands } = readCommandLine({
   usage: commandText("import"),
@@ -16,9 +18,13 @@ const { options, operands } = readCommandLine({
     "Imports a file into a pattern, overwriting records with the same name. --all restores a backup and keeps newer writes. Run the command again to resume an interrupted import.",
   options: {
     ...COPY_OPTIONS,
+    store: {
+      ...COPY_OPTIONS.store,
+      help: `${COPY_OPTIONS.store.help}. With --all: restore only this store`,
+    },
     replace: {
       kind: "flag",
-      help: "with --all --pattern bloom-sstable: clear the backup's stores first, which undoes newer writes",
+      help: "with --all, and --store or --pattern bloom-sstable: clear the stores first, which undoes newer writes",
     },
     yes: { kind: "flag", help: "with --replace: do not ask for confirmation" },
     board: {
@@ -61,14 +67,19 @@ definition without a revision counts as revision 1.
 A repeated import of one file resumes if the service still has the earlier lines, and otherwise
 starts over. With --all it always starts over.
 
-Pause all writers before --replace. It touches only the stores that the backup lists, and first
-saves their contents beside the backup, in FILE.replaced-1 or a higher number. Customers who
-were erased after the backup come back.`,
+${RETRY_HELP}
+
+--all skips an item that exceeds the API's limits, names it, and exits with 1.
+
+Pause the stores' writers before --replace. It touches only the stores that the backup lists, or
+the one that --store names, and skips those that are unchanged. It first saves their contents
+beside the backup, in FILE.replaced-1 or a higher number. Customers who were erased after the
+backup come back.`,
 });
 
-async function confirm(signal: AbortSignal): Promise<boolean> {
+async function confirm({ target, store, signal }: BackupOptions): Promise<boolean> {
   if (options.yes) return true;
-  const prompt = "Replace these stores? [y/N] ";
+  const prompt = `Replace ${store ? "this store" : "these stores"} at ${target}? [y/N] `;
   const terminal = createInterface({
     input: process.stdin,
     output: process.stderr,
@@ -82,10 +93,10 @@ async function confirm(signal: AbortSignal): Promise<boolean> {
 }
 
 await runCopy(
-  { options, operands },
+  { command: "import", options, operands },
   {
     all: (backup) =>
-      options.replace ? replaceStores(backup, () => confirm(backup.signal)) : importAll(backup),
+      options.replace ? replaceStores(backup, () => confirm(backup)) : importAll(backup),
     async one(adapter, copy, { tenants, keyTenant }) {
       const { records, expired, isComplete } = await adapter.importFrom(copy);
       const expiredNotice =

@@ -3,7 +3,10 @@
  * The interface between export/import and a pattern: how its data becomes lines, and how they are written back.
  * `patterns/` has one adapter per pattern.
  */
-import type { Client, Problem } from "../../../shared/client/index.ts";
+
+import type { Problem } from "../../../shared/client/index.ts";
+import { forEachConcurrently } from "./concurrently.ts";
+import type { TargetClient } from "./target-client.ts";
 
 export interface PatternAdapter<Entry> {
   /** @param cursor empty for the first page */
@@ -12,6 +15,11 @@ export interface PatternAdapter<Entry> {
   resume?(line: string): void;
   /** Returns the entry in a line, or an error message without a final period. */
   parse(json: unknown, line: string): Entry | string;
+  /**
+   * For a line that `parse` has rejected: returns the name of its record if a restore may skip it, and null if the line
+   * makes the whole file invalid.
+   */
+  nameIfSkippable?(json: unknown): string | null;
   /** Converts a file in another format, such as CSV, into lines of JSON. */
   convertLines?(file: string): AsyncIterable<string>;
   /**
@@ -45,10 +53,14 @@ export interface AdapterOptions {
    * The backup's creation time. Set only for backups from older versions, which did not record when boards were reset.
    */
   readonly legacyBackupAtMs?: number | undefined;
+  /** Makes the export of a store throw `SnapshotLostError` instead of starting over. */
+  readonly needsSnapshot?: boolean;
   /** Notifies the user when the result differs from the file. */
   readonly log?: (sentence: string) => void;
   /** Called with the number of records that a restore has left as they were. */
   readonly onKept?: (count: number) => void;
+  /** Tells the user how to overwrite those records. Default: `REPLACE_HINT`. */
+  readonly replaceHint?: string;
 }
 
 export interface Page {
@@ -142,7 +154,7 @@ export function getStored<Data>(
  * @throws EntryRejectedError, ServiceFailed
  */
 export async function validate(
-  client: Client,
+  client: TargetClient,
   line: Line<unknown>,
   { operation, body }: { readonly operation: string; readonly body: object },
 ): Promise<void> {
@@ -186,10 +198,14 @@ export function getRejectionUnlessPresent(
 }
 
 /** Counts existing records that a restore did not overwrite, and notifies the user. */
-export function reportKept(count: number, records: string, { log, onKept }: AdapterOptions): void {
+export function reportKept(
+  count: number,
+  records: string,
+  { log, onKept, replaceHint = REPLACE_HINT }: AdapterOptions,
+): void {
   if (count === 0) return;
   onKept?.(count);
-  log?.(`Some ${records} already exist, and keep their current values. ${REPLACE_HINT}`);
+  log?.(`Some ${records} already exist, and keep their current values. ${replaceHint}`);
 }
 
 interface HasRevision {
@@ -221,14 +237,9 @@ export async function writeEach<Entry>(
   getName: (entry: Entry) => string,
   write: (entry: Entry) => Promise<string | null>,
 ): Promise<void> {
-  const queue = [...new Map(lines.map((line) => [getName(line.entry), line])).values()];
-  const work = async () => {
-    for (let line = queue.shift(); line !== undefined; line = queue.shift()) {
-      const rejection = await write(line.entry);
-      if (rejection === null) continue;
-      queue.length = 0;
-      throw new EntryRejectedError(line, rejection);
-    }
-  };
-  await Promise.all(Array.from({ length: WRITE_CONCURRENCY }, work));
+  const byName = new Map(lines.map((line) => [getName(line.entry), line]));
+  await forEachConcurrently(byName.values(), WRITE_CONCURRENCY, async (line) => {
+    const rejection = await write(line.entry);
+    if (rejection !== null) throw new EntryRejectedError(line, rejection);
+  });
 }

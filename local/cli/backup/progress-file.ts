@@ -19,6 +19,8 @@ const progress = z.object({
   ...position,
   /** Export only: where the current section of related lines starts. */
   start: z.object(position).optional(),
+  /** Export only: the checksum of these records. Earlier versions omit it. */
+  sha256: z.string().optional(),
   /** For an export, the `cursor` of the next page. For an import, the number of finished lines. */
   next: z.string(),
   /** Import only: a hash of the finished lines. A different file with the same name is imported from the start. */

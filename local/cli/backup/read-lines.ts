@@ -4,13 +4,14 @@
  * with one, and any style of line ending.
  */
 import { isUtf8 } from "node:buffer";
-import { closeSync, createReadStream, openSync, readSync } from "node:fs";
+import { closeSync, createReadStream, existsSync, openSync, readSync, statSync } from "node:fs";
 import { createInterface } from "node:readline";
 import { detectBomEncoding, toReadError } from "../../command-support/text-file.ts";
 import { describeEncoding } from "./legacy-encodings.ts";
 
 /** Throws an error with a user-facing message if the file does not exist or is not text. */
 export async function* readLines(path: string): AsyncGenerator<string> {
+  assertRegularFile(path);
   const decoder = new TextDecoder(detectEncoding(path), { fatal: true });
   const tryDecode = (bytes?: Uint8Array) => {
     try {
@@ -43,6 +44,15 @@ export async function* readLines(path: string): AsyncGenerator<string> {
 }
 
 const stripTrailingCr = (line: string): string => (line.endsWith("\r") ? line.slice(0, -1) : line);
+
+function assertRegularFile(path: string): void {
+  if (!existsSync(path) || statSync(path).isFile()) return;
+  throw new Error(
+    statSync(path).isDirectory()
+      ? `${path} is a folder. Pass the path of a file, or restore a backup with --all.`
+      : `${path} is a pipe or a device. An import reads its input twice, to validate it first, so save it as a regular file.`,
+  );
+}
 
 function detectEncoding(path: string) {
   const start = new Uint8Array(4);

@@ -5,25 +5,33 @@
  * Nothing changes until the backup is verified, the user has agreed, and the current contents are saved as a backup of
  * their own. Every run saves a new copy, so a repeat loses neither the original data nor what was written in between.
  */
+
 import { readdirSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import {
   type BackupIndex,
   type BackupOptions,
-  describeAge,
+  describeBackup,
   getFilePath,
   type IndexedFile,
-  readBackup,
   type TransferResult,
 } from "./backup-folder.ts";
-import { exportAll } from "./export-all.ts";
+import { forEachConcurrently, STORE_CONCURRENCY } from "./concurrently.ts";
+import { exportStores } from "./export-all.ts";
 import { restoreFiles } from "./import-all.ts";
 import { checkFile } from "./import-file.ts";
 import { parseRecord } from "./patterns/key-record.ts";
 import { formatStoreNames, listStores } from "./patterns/stores.ts";
 import { deleteProgress, readProgress, writeProgress } from "./progress-file.ts";
+import { readBackup } from "./read-backup.ts";
 
 const NOTHING_CHANGED = "Nothing was replaced.";
+
+interface SafetyCopy {
+  readonly files: readonly IndexedFile[];
+  /** The copies of unfinished runs with the same backup, target and selection, oldest first, and then this one. */
+  readonly folders: readonly string[];
+}
 
 /** @throws Error with a user-facing message */
 export async function replaceStores(
@@ -43,32 +51,49 @@ export async function replaceStores(
   for (const source of files) {
     await checkFile(join(folder, getFilePath(source)), { parse: parseRecord }, null);
   }
-  log(describeAge(index));
+  log(describeBackup(index));
   await describePlan(backup, files);
   if (!(await confirm())) throw new Error(`Cancelled. ${NOTHING_CHANGED}`);
 
-  const copies = await saveCopy(backup, index);
-  if (copies === null) return { isComplete: false, text: NOTHING_CHANGED };
-  const [original, ...later] = copies;
+  const saved = await saveCopy(backup, index);
+  if (saved === null) return { isComplete: false, text: NOTHING_CHANGED };
+  const [original, ...later] = saved.folders;
   if (later.length > 0)
     log(`An earlier run did not finish. What it left is saved in ${later.at(-1)}.`);
   log(
     `The previous contents are saved in ${original}. To undo, import that folder with --replace.`,
   );
-  const result = await restoreFiles(backup, index);
-  if (result.isComplete) for (const copy of copies) deleteProgress(copy);
+  const unchanged = findUnchanged(files, saved);
+  if (unchanged.size > 0) {
+    const [some, all] = [unchanged.size, files.length].map((count) =>
+      count.toLocaleString("en-US"),
+    );
+    log(`Skipping the stores that are unchanged since the backup: ${some} of ${all}.`);
+  }
+  const result = await restoreFiles(backup, index, unchanged);
+  if (result.isComplete) for (const copy of saved.folders) deleteProgress(copy);
   return result;
 }
 
-async function describePlan({ clientOf, log }: BackupOptions, files: readonly IndexedFile[]) {
-  for (const tenant of new Set(files.map(({ tenant }) => tenant))) {
+/** A copy without a snapshot proves nothing, because the store may never have been in that state. */
+function findUnchanged(files: readonly IndexedFile[], saved: SafetyCopy): Set<IndexedFile> {
+  const identify = ({ tenant, store, sha256 }: IndexedFile) => `${tenant} ${store} ${sha256}`;
+  const current = new Set(saved.files.filter(({ snapshot }) => snapshot).map(identify));
+  return new Set(files.filter((file) => current.has(identify(file))));
+}
+
+async function describePlan(backup: BackupOptions, files: readonly IndexedFile[]) {
+  const { clientOf, log } = backup;
+  const isOneStore = backup.store !== undefined;
+  const tenants = new Set(files.map(({ tenant }) => tenant));
+  await forEachConcurrently(tenants, STORE_CONCURRENCY, async (tenant) => {
     const own = files.filter((file) => file.tenant === tenant);
     const listed = new Set(own.map(({ store }) => store));
     const existing = new Set(await listStores(clientOf(tenant)));
     const report = (what: string, stores: readonly string[]) => {
       if (stores.length > 0) log(`Tenant ${tenant}: ${what}: ${formatStoreNames(stores)}.`);
     };
-    report("These stores will be cleared and restored", [...listed]);
+    report("These stores will be cleared and restored, if they have changed", [...listed]);
     report(
       "These do not exist now, and will come back",
       own
@@ -77,41 +102,45 @@ async function describePlan({ clientOf, log }: BackupOptions, files: readonly In
     );
     report(
       "These are not in the backup, and stay as they are",
-      [...existing].filter((store) => !listed.has(store)),
+      isOneStore ? [] : [...existing].filter((store) => !listed.has(store)),
     );
     report(
       "Warning: these were exported without a snapshot, and may hold only part of a batch",
       own.filter(({ snapshot }) => !snapshot).map(({ store }) => store),
     );
-  }
+  });
   log(
-    "Pause all writers until this has finished. Every change since the backup is undone, so erased customers come back.",
+    isOneStore
+      ? "Pause this store's writers until this has finished. Its changes since the backup are undone. No other store is touched."
+      : "Pause all writers until this has finished. Every change since the backup is undone, so erased customers come back.",
   );
 }
 
 /**
  * Exports the stores to a new folder beside the backup. A progress file marks the folder until its stores are replaced.
- * Returns the marked folders of the same backup, target and tenants, oldest first, or null if the export was interrupted.
+ * Returns null if the export was interrupted.
  */
 async function saveCopy(
   backup: BackupOptions,
   { createdAt, files }: BackupIndex,
-): Promise<string[] | null> {
+): Promise<SafetyCopy | null> {
   const prefix = `${backup.file}.replaced-`;
   const numbers = listCopyNumbers(prefix);
   const earlier = numbers.map((number) => prefix + number);
   const file = prefix + ((numbers.at(-1) ?? 0) + 1);
-  const saved = await exportAll({ ...backup, file, repeat: "anew" }, files).catch(
+  const saved = await exportStores({ ...backup, file, repeat: "anew" }, files).catch(
     (error: Error) => {
       throw new Error(
         `The current contents could not be saved in ${file}. ${error.message} ${NOTHING_CHANGED}`,
       );
     },
   );
-  if (!saved.isComplete) return null;
-  const transferId = `${backup.copy} ${backup.tenants} ${createdAt}`;
+  if (saved === null) return null;
+  const selection = backup.store === undefined ? backup.tenants : files.map(getFilePath);
+  const transferId = `${backup.copy} ${selection} ${createdAt}`;
   writeProgress(file, { copy: transferId, records: 0, bytes: 0, next: "" });
-  return [...earlier.filter((folder) => readProgress(folder, transferId) !== null), file];
+  const unfinished = earlier.filter((folder) => readProgress(folder, transferId) !== null);
+  return { files: saved, folders: [...unfinished, file] };
 }
 
 /** Returns the numbers that follow a path prefix, in ascending order. Deleted copies leave gaps. */

@@ -1,9 +1,8 @@
-/** @module What `export` and `import` share: options, the client for the target service, and exit handling. */
+/** @module What `export` and `import` share: options, the target service, and exit handling. */
+
 import { resolve } from "node:path";
 import { invalidAddress } from "../../../shared/client/client.ts";
-import { type Client, createClient } from "../../../shared/client/index.ts";
 import { storedName } from "../../../shared/client/methods/stored-name.ts";
-import { withCachedBody } from "../../../shared/kernel/json/lossless-numbers.ts";
 import { NAME, PLAIN_NAME, PLAIN_NAME_RULE } from "../../../shared/kernel/name-rule.ts";
 import { EXIT_USAGE } from "../../command-support/command-error.ts";
 import type { Parsed } from "../../command-support/command-line.ts";
@@ -11,8 +10,8 @@ import { commandText } from "../../command-support/install-location.ts";
 import { progressLine } from "../../command-support/progress-line.ts";
 import { onStopSignal } from "../../command-support/stop-signals.ts";
 import { suggestCommand } from "../../command-support/suggest-command.ts";
-import { targetFetch } from "../../command-support/target-fetch.ts";
 import {
+  type FoundService,
   findService,
   KEY_VARIABLE,
   ServiceNotFoundError,
@@ -31,6 +30,7 @@ import {
   NOT_EXPORTABLE_REASONS,
 } from "./patterns/patterns.ts";
 import { buildTransferId } from "./progress-file.ts";
+import { connect, type TargetClient } from "./target-client.ts";
 
 const PATTERN_NAMES: readonly string[] = EXPORTABLE_PATTERNS;
 const PATTERN_WITH_STORES = "bloom-sstable";
@@ -71,6 +71,9 @@ export const FILE_OPERAND = {
   help: "JSON Lines file (default: <pattern>.jsonl). With --all: a folder (default: backup)",
 } as const;
 
+export const RETRY_HELP =
+  "Once the target has responded, a request that fails is retried for up to 50 seconds.";
+
 type Options = Parsed<typeof COPY_OPTIONS>["options"] &
   CsvFlags & {
     readonly prefix?: string | null;
@@ -80,6 +83,7 @@ type Options = Parsed<typeof COPY_OPTIONS>["options"] &
   };
 
 export interface CopyArguments {
+  readonly command: "export" | "import";
   readonly options: Options;
   readonly operands: readonly string[];
 }
@@ -131,28 +135,34 @@ export async function runCopy(params: CopyArguments, handlers: CopyHandlers): Pr
 }
 
 async function runTransfer(
-  { options, operands }: CopyArguments,
+  { command, options: given, operands }: CopyArguments,
   handlers: CopyHandlers,
   hooks: Pick<BackupOptions, "log" | "onProgress" | "signal">,
 ): Promise<TransferResult> {
+  const impliedPattern = given.all && given.store !== null ? PATTERN_WITH_STORES : null;
+  const options = { ...given, pattern: given.pattern ?? impliedPattern };
   const patterns = options.pattern?.split(",").map(parsePattern) ?? null;
   const tenants = options.tenant?.split(",") ?? null;
-  const conflict = findOptionConflict(options);
+  const conflict = findOptionConflict(command, options);
   if (conflict !== undefined) throw new CopyArgumentError(conflict);
   if (operands.length > 1)
     throw new CopyArgumentError(`Expected one file, got ${operands.length}.`);
   const needsOperator = options.all || tenants !== null;
-  const { url, key, mount } = await resolveTarget(options, needsOperator);
+  const service = locateService(options);
+  const target = describeTarget(service);
+  const hint = options.target === null ? ". For a deployment, pass --target URL." : "";
+  hooks.log(`${command === "export" ? "Exporting from" : "Importing into"} ${target}${hint}`);
+  const needsMount = needsOperator || options.target === null;
+  const { url, key, mount, hasResponded } = await probeService(service, needsMount);
+  const clientOf = connect({ ...hooks, url, key, hasResponded });
   const unserved = patterns?.find((name) => mount?.patterns.includes(name) === false);
   if (unserved !== undefined) throw new Error(notServedMessage(unserved));
-  const keyTenant = needsOperator
-    ? await verifyOperatorAccess(createTargetClient({ url, key }))
-    : undefined;
+  const keyTenant = needsOperator ? await verifyOperatorAccess(clientOf()) : undefined;
   const repeat = options.anew ? "anew" : options.unchecked ? "unchecked" : undefined;
   const [pattern] = patterns ?? [];
+  const store = await readStoredName(options, "store", hooks.log);
   if (options.all || pattern === undefined) {
     const folder = { file: resolve(operands[0] ?? "backup"), copy: buildTransferId(key, url) };
-    const inTenant = (tenant?: string) => createTargetClient({ url, key }, tenant);
     return await handlers.all({
       ...hooks,
       ...folder,
@@ -161,15 +171,16 @@ async function runTransfer(
       tenants,
       keyTenant,
       mount,
-      clientOf: inTenant,
+      clientOf,
+      target,
+      store: store ?? undefined,
     });
   }
   const { prefix } = options;
-  const store = await readStoredName(options, "store", hooks.log);
   const board = await readStoredName(options, "board", hooks.log);
   const commandWith = (changes: Changes) => importCommand(options, changes);
   const selection = { pattern, store: store ?? "", prefix: prefix ?? "" };
-  const adapter = createTransfer(createTargetClient({ url, key }, tenants?.[0]), {
+  const adapter = createTransfer(clientOf(tenants?.[0]), {
     ...selection,
     ...(board && { csv: { ...options, board, commandWith } }),
     log: hooks.log,
@@ -212,25 +223,21 @@ function parsePattern(name: string): ExportablePattern {
 
 const PATTERN_CHOICES_HINT = `Choose one of ${PATTERN_NAMES.join(", ")}.`;
 
-function findOptionConflict({
-  all,
-  pattern,
-  store,
-  tenant,
-  prefix,
-  board,
-  anew,
-  unchecked,
-  replace,
-  yes,
-  ...csv
-}: Options) {
+function findOptionConflict(
+  command: CopyArguments["command"],
+  { all, pattern, store, tenant, prefix, board, anew, unchecked, replace, yes, ...csv }: Options,
+) {
   const rules: readonly (readonly [isBroken: unknown, sentence: string])[] = [
     [anew && unchecked, "--anew and --unchecked cannot be used together."],
-    [all && (store ?? prefix ?? board), "--store, --prefix and --board cannot be used with --all."],
+    [store === "", "--store is empty. Pass the name of a store."],
+    [all && (prefix ?? board), "--prefix and --board cannot be used with --all."],
+    [
+      all && store && command === "export",
+      `export cannot use --store with --all. For one store, pass --pattern ${PATTERN_WITH_STORES} instead of --all.`,
+    ],
     [
       replace && !(all && pattern === PATTERN_WITH_STORES),
-      `--replace needs --all --pattern ${PATTERN_WITH_STORES}, because it replaces only stores.`,
+      `--replace needs --all --pattern ${PATTERN_WITH_STORES} or --all --store NAME, because it replaces only stores, from a backup's folder.`,
     ],
     [yes && !replace, "--yes is only for --replace."],
     [
@@ -267,7 +274,7 @@ function findOptionConflict({
  * Checks that the service supports operator calls, and returns the API key's tenant. Older versions ignore `Kv-Tenant`,
  * and would mix up the tenants.
  */
-async function verifyOperatorAccess(client: Client): Promise<string | undefined> {
+async function verifyOperatorAccess(client: TargetClient): Promise<string | undefined> {
   const { data, error } = await client.request("GET /tenants");
   if (isEndpointMissing(error)) {
     throw new Error(
@@ -278,14 +285,7 @@ async function verifyOperatorAccess(client: Client): Promise<string | undefined>
   return data.callerTenant;
 }
 
-/**
- * Finds the target service. `needsOperator` means that the command uses routes that only the tooling mount and the full
- * service have.
- */
-async function resolveTarget(
-  options: Options,
-  needsOperator: boolean,
-): Promise<Omit<Target, "patterns">> {
+function locateService(options: Options): FoundService {
   const { target, data } = options;
   const key = options.key ?? (target === null ? null : (process.env[KEY_VARIABLE] ?? null));
   const service = findService({ target, key, data });
@@ -298,36 +298,35 @@ async function resolveTarget(
     const option = invalid.option === "url" ? "--target" : "--key";
     throw new CopyArgumentError(`${option} ${invalid.rule}`);
   }
-  const unchecked = { ...service, mount: null };
+  return service;
+}
+
+/** Leaves out any credentials in the URL. Another port of this machine may be a tunnel, so its data need not be local. */
+function describeTarget({ url, isLocal }: FoundService): string {
+  const { origin, pathname, hostname } = new URL(url);
+  const address = origin + pathname.replace(/\/+$/, "");
+  if (isLocal) return `${address} (local data)`;
+  return ["localhost", "127.0.0.1", "[::1]"].includes(hostname)
+    ? `${address} (a local address)`
+    : address;
+}
+
+/** Finds the service's API. With `needsMount`, only a tooling mount or the full service will do. */
+async function probeService(
+  service: FoundService,
+  needsMount: boolean,
+): Promise<Omit<Target, "patterns"> & { readonly hasResponded: boolean }> {
+  const unchecked = { ...service, mount: null, hasResponded: false };
   if (service.stack !== null) return unchecked;
   try {
     const found = await findTarget(service);
     // Without a mount, use the URL exactly as it was typed, because the URL is part of the transfer ID in the progress
     // file.
-    return found.mount === null ? unchecked : found;
+    return { ...(found.mount === null ? unchecked : found), hasResponded: true };
   } catch (error) {
     // A Worker without the mount may still serve one pattern's own routes.
     const isUnmounted = error instanceof TargetError && error.reason === "no_mount";
-    if (isUnmounted && !needsOperator && target !== null) return unchecked;
+    if (isUnmounted && !needsMount) return unchecked;
     throw error;
   }
 }
-
-function createTargetClient(
-  { url, key }: { readonly url: string; readonly key: string },
-  tenant?: string,
-) {
-  const inTenant = tenant === undefined ? {} : { "Kv-Tenant": tenant };
-  return createClient({
-    url,
-    key,
-    deadlineMs: CALL_DEADLINE_MS,
-    fetch: async (url, init) =>
-      withCachedBody(
-        await targetFetch(url, { ...init, headers: { ...init.headers, ...inTenant } }),
-      ),
-  });
-}
-
-/** Deadline of a call, long enough for a restarted or overloaded service to recover. */
-const CALL_DEADLINE_MS = 50_000;

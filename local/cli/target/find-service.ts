@@ -40,6 +40,8 @@ export interface FoundService {
   readonly key: string;
   /** The local stack, if `url` is its service. */
   readonly stack: StackFile | null;
+  /** Whether `url` is the local stack, or the app that dev is running. */
+  readonly isLocal: boolean;
 }
 
 /** The message is written for the user. */
@@ -62,9 +64,10 @@ export function findService({ target, key, data }: ServiceOptions): FoundService
       url: app !== null && local === app && new URL(target).pathname === "/" ? app.url : target,
       key: key ?? local?.key ?? process.env[KEY_VARIABLE] ?? "",
       stack: local === stack ? stack : null,
+      isLocal: local !== undefined,
     };
   }
-  if (app !== null) return { url: app.url, key: key ?? app.key, stack: null };
+  if (app !== null) return { url: app.url, key: key ?? app.key, stack: null, isLocal: true };
   // The Worker may be in a subfolder, or be configured by a file with another name.
   if (findConfig() !== null || hasApp(appDataDir(data))) {
     const service =
@@ -75,7 +78,7 @@ export function findService({ target, key, data }: ServiceOptions): FoundService
       `This project has its own Worker, which is not running under dev. Start it with ${commandText("dev")}, or pass its URL with --target.${service}`,
     );
   }
-  if (stack !== null) return { url: stack.url, key: key ?? stack.key, stack };
+  if (stack !== null) return { url: stack.url, key: key ?? stack.key, stack, isLocal: true };
   throw new ServiceNotFoundError(
     `No local stack is running. Start one with ${commandText("start")}, or pass a service's URL with --target.`,
   );

@@ -8,7 +8,6 @@
  * If a board is reset or one of its periods ends during the export, the board is read again from the start.
  */
 
-import type { Client } from "../../../../shared/client/index.ts";
 import { exactData } from "../../../../shared/kernel/json/lossless-numbers.ts";
 import {
   type AdapterOptions,
@@ -17,6 +16,7 @@ import {
   ServiceFailed,
 } from "../pattern-adapter.ts";
 import { hash52 } from "../resume-check.ts";
+import type { TargetClient } from "../target-client.ts";
 
 export const WINDOWS = ["daily", "weekly", "monthly"] as const;
 
@@ -46,7 +46,7 @@ interface BoardCursor {
 const INITIAL_CURSOR: BoardCursor = { list: "", boards: [], rankings: null, cursor: null };
 
 export function createBoardReader(
-  client: Client,
+  client: TargetClient,
   adapterOptions: AdapterOptions,
 ): Required<Pick<PatternAdapter<unknown>, "read" | "resume">> {
   const written = createWrittenBoards();
@@ -68,7 +68,7 @@ export function createBoardReader(
 type BoardPage = Omit<Page, "next"> & { readonly next: BoardCursor };
 
 interface ReaderContext extends AdapterOptions {
-  readonly client: Client;
+  readonly client: TargetClient;
   readonly written: WrittenBoards;
 }
 
@@ -148,7 +148,7 @@ interface RankingPageRequest {
 const BOARD_CHANGED_CODES: readonly string[] = ["no_such_board", "no_such_window", "stale_cursor"];
 
 async function readEntries(
-  client: Client,
+  client: TargetClient,
   { board, ranking, place: position }: RankingPageRequest,
 ): Promise<BoardPage> {
   const { cursor, rankings, isAgain = false } = position;

@@ -9,7 +9,7 @@
  * in the ranking. The service retains those keys for a day. The backup's scores are therefore added only if the board
  * was created or reset within that time. On an older board, each member keeps the better of the two scores.
  */
-import type { Client } from "../../../../shared/client/index.ts";
+
 import {
   type AdapterOptions,
   EntryRejectedError,
@@ -19,6 +19,7 @@ import {
   REPLACE_HINT,
   type ServiceResult,
 } from "../pattern-adapter.ts";
+import type { TargetClient } from "../target-client.ts";
 import { getResetTime, type WINDOWS } from "./board-pages.ts";
 
 /** Maximum number of entries per restore call. */
@@ -52,7 +53,7 @@ interface RankingImport {
  * Creates a function that writes the entries of one ranking, in order. The function returns how many entries it skipped
  * because their ranking no longer exists.
  */
-export function createScoreWriter(client: Client, adapterOptions: AdapterOptions) {
+export function createScoreWriter(client: TargetClient, adapterOptions: AdapterOptions) {
   const rankings = new Map<string, RankingImport>();
   return async (lines: readonly Line<Score>[], original: BoardHistory = {}): Promise<number> => {
     const [first] = lines;
@@ -101,7 +102,7 @@ export function createScoreWriter(client: Client, adapterOptions: AdapterOptions
 }
 
 async function startRankingImport(
-  client: Client,
+  client: TargetClient,
   board: string,
   adapterOptions: AdapterOptions & { readonly original: BoardHistory },
 ): Promise<RankingImport> {
@@ -137,7 +138,7 @@ async function startRankingImport(
 }
 
 async function sendBatch(
-  client: Client,
+  client: TargetClient,
   batch: readonly Line<Score>[],
   how: { readonly mode?: RankingImport["mode"]; readonly requestId?: string },
 ): Promise<ServiceResult & { readonly isReplay: boolean }> {

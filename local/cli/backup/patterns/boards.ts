@@ -7,8 +7,9 @@
  *     {"board":"arena","member":"ann","score":1200,"metadata":{"car":"red"}}
  *     {"board":"arena","window":"daily","endsAt":"2027-02-01T00:00:00.000Z","member":"ann","score":900}
  */
+
 import * as z from "zod";
-import type { Client, Operations } from "../../../../shared/client/index.ts";
+import type { Operations } from "../../../../shared/client/index.ts";
 import { asRecord } from "../../../../shared/kernel/as-record.ts";
 import { parseExactly } from "../../../../shared/kernel/json/lossless-numbers.ts";
 import { LIMITS } from "../../../../shared/limits.ts";
@@ -22,6 +23,7 @@ import {
   type PatternAdapter,
   validate,
 } from "../pattern-adapter.ts";
+import type { TargetClient } from "../target-client.ts";
 import { createBoardReader, WINDOWS } from "./board-pages.ts";
 import { type BoardHistory, createScoreWriter } from "./board-scores.ts";
 import {
@@ -70,7 +72,7 @@ type EntryLine = z.infer<typeof entryShape>;
 type LeaderboardLine = BoardLine | EntryLine;
 
 export function createBoardsAdapter(
-  client: Client,
+  client: TargetClient,
   adapterOptions: AdapterOptions,
 ): PatternAdapter<LeaderboardLine> {
   const validator = createValidator(client, adapterOptions);
@@ -121,7 +123,7 @@ const IMMUTABLE_FIELDS = ["order", "mode", "tie", "windows", "rankMode", "dense"
  * Validates each line against the boards in the service and in earlier lines, and collects the state that the writes
  * need.
  */
-function createValidator(client: Client, adapterOptions: AdapterOptions) {
+function createValidator(client: TargetClient, adapterOptions: AdapterOptions) {
   const { isBackup, log } = adapterOptions;
   const boards = new Map<string, ExpectedBoard | null>();
   /** Numbers of the backup's lines that a later line for the same member supersedes. Their scores must not be added. */
@@ -218,7 +220,7 @@ function groupByRanking(lines: readonly Line<LeaderboardLine>[]): Line<Leaderboa
 }
 
 async function createBoard(
-  client: Client,
+  client: TargetClient,
   line: Line<LeaderboardLine>,
   { isBackup }: AdapterOptions,
 ): Promise<void> {

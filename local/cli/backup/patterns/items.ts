@@ -2,8 +2,8 @@
  * @module
  * Exports and imports the items of cache-aside: `{"id":"book-1","value":{"title":"Dune"}}`.
  */
+
 import * as z from "zod";
-import type { Client } from "../../../../shared/client/index.ts";
 import { exactData, parseExactly } from "../../../../shared/kernel/json/lossless-numbers.ts";
 import { LIMITS } from "../../../../shared/limits.ts";
 import {
@@ -13,6 +13,7 @@ import {
   ServiceFailed,
   writeEach,
 } from "../pattern-adapter.ts";
+import type { TargetClient } from "../target-client.ts";
 import { checkSize, formatSchemaError, name, strictLineSchema } from "./line-schema.ts";
 
 const PAGE_SIZE = 500;
@@ -28,7 +29,7 @@ const lineSchema = strictLineSchema({
 });
 
 export const createItemsAdapter = (
-  client: Client,
+  client: TargetClient,
   adapterOptions: AdapterOptions,
 ): PatternAdapter<Item> => ({
   async read(cursor) {
@@ -45,6 +46,11 @@ export const createItemsAdapter = (
     return (
       checkSize("value", value, { bytesMax: LIMITS.valueBytes }) ?? { id: parsed.data.id, value }
     );
+  },
+  nameIfSkippable(json) {
+    // A well-formed line can only have exceeded the API's limits, which do not apply to SQL.
+    const { data } = lineSchema.safeParse(json);
+    return adapterOptions.isBackup && data ? `the item ${data.id}` : null;
   },
   identify: ({ id, value }) => [id, JSON.stringify(value)],
   async write(lines) {

@@ -2,8 +2,8 @@
  * @module
  * Exports and imports the records of all four key-value patterns.
  */
+
 import { hash } from "node:crypto";
-import type { Client } from "../../../../shared/client/index.ts";
 import { LIMITS } from "../../../../shared/limits.ts";
 import {
   type AdapterOptions,
@@ -14,6 +14,7 @@ import {
   type ServiceResult,
   writeEach,
 } from "../pattern-adapter.ts";
+import type { TargetClient } from "../target-client.ts";
 import { type KeyRecord, parseRecord, serializeRecord } from "./key-record.ts";
 
 /** Each page is one call, which must finish within the deadline. */
@@ -45,7 +46,7 @@ const KEY_VALUE_PATTERNS = {
         ...write,
       }),
   }),
-} as const satisfies Readonly<Record<string, (client: Client, store: string) => KeyValueApi>>;
+} as const satisfies Readonly<Record<string, (client: TargetClient, store: string) => KeyValueApi>>;
 
 export type KeyValuePattern = keyof typeof KEY_VALUE_PATTERNS;
 
@@ -97,7 +98,7 @@ export interface KeyValueTarget extends AdapterOptions {
 }
 
 export function createKeyValueAdapter(
-  client: Client,
+  client: TargetClient,
   target: KeyValueTarget,
   writeBatches: BatchWriter = async (lines) => lines,
 ): PatternAdapter<KeyRecord> {

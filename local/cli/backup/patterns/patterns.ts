@@ -1,8 +1,9 @@
 /** @module The patterns that can be exported and imported, and the adapter for each. */
-import type { Client } from "../../../../shared/client/index.ts";
+
 import { type ExportResult, exportFile, type TransferOptions } from "../export-file.ts";
 import { type ImportResult, importFile } from "../import-file.ts";
 import type { AdapterOptions, PatternAdapter } from "../pattern-adapter.ts";
+import type { TargetClient } from "../target-client.ts";
 import { type CsvOptions, csvLines } from "./board-csv.ts";
 import { createBoardsAdapter } from "./boards.ts";
 import { createItemsAdapter } from "./items.ts";
@@ -24,7 +25,7 @@ export interface FileTransfer {
 }
 
 const NON_KEY_VALUE_TRANSFERS: Readonly<
-  Record<NonKeyValuePattern, (client: Client, target: CopyTarget) => FileTransfer>
+  Record<NonKeyValuePattern, (client: TargetClient, target: CopyTarget) => FileTransfer>
 > = {
   "cache-aside": (client, target) => toFileTransfer(() => createItemsAdapter(client, target)),
   leaderboard: (client, target) =>
@@ -63,17 +64,20 @@ export interface CopyTarget extends AdapterOptions {
   readonly csv?: CsvOptions;
 }
 
-export function createTransfer(client: Client, target: CopyTarget): FileTransfer {
+export function createTransfer(client: TargetClient, target: CopyTarget): FileTransfer {
   const { pattern } = target;
   if (pattern in NON_KEY_VALUE_TRANSFERS)
     return NON_KEY_VALUE_TRANSFERS[pattern as NonKeyValuePattern](client, target);
-  if (pattern === "bloom-sstable") return createStoreTransfer(client, { ...target, pattern });
+  if (pattern === "bloom-sstable") {
+    const replaceHint = "To roll a store back, add --store NAME --replace.";
+    return createStoreTransfer(client, { ...target, pattern, replaceHint });
+  }
   return toFileTransfer(() =>
     createKeyValueAdapter(client, { ...target, pattern: pattern as KeyValuePattern }),
   );
 }
 
-function createStoreTransfer(client: Client, target: KeyValueTarget): FileTransfer {
+function createStoreTransfer(client: TargetClient, target: KeyValueTarget): FileTransfer {
   const adapter = createKeyValueAdapter(client, target, createBatchWriter(client, target));
   return {
     async exportTo(copy) {

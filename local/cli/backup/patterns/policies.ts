@@ -4,8 +4,9 @@
  * `{"policy":"api","algorithm":"gcra","limit":100,"windowMs":60000,"onError":"closed"}`. The service validates the
  * settings. Usage counters are not included.
  */
+
 import * as z from "zod";
-import type { Client, Operations } from "../../../../shared/client/index.ts";
+import type { Operations } from "../../../../shared/client/index.ts";
 import {
   type AdapterOptions,
   describeConflict,
@@ -18,6 +19,7 @@ import {
   validate,
   writeEach,
 } from "../pattern-adapter.ts";
+import type { TargetClient } from "../target-client.ts";
 import { definitionRevision, formatSchemaError, name } from "./line-schema.ts";
 
 type Body = Operations["PUT /rate-limiting/policies/{policy}"]["input"]["body"];
@@ -50,7 +52,7 @@ function findConflict(stored: StoredPolicy, line: Policy): string | null {
 }
 
 export function createPoliciesAdapter(
-  client: Client,
+  client: TargetClient,
   adapterOptions: AdapterOptions,
 ): PatternAdapter<Policy> {
   const { prefix, isBackup, log } = adapterOptions;

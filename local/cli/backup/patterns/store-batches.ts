@@ -5,8 +5,9 @@
  * A restore must not overwrite newer writes, so each of its puts has `ifAbsent`, and one existing key fails the whole
  * batch. After the first such failure, each batch therefore starts by listing its keys, and leaves out those that exist.
  */
-import type { Client } from "../../../../shared/client/index.ts";
+
 import { getRejection, type Line, reportKept } from "../pattern-adapter.ts";
+import type { TargetClient } from "../target-client.ts";
 import type { KeyRecord } from "./key-record.ts";
 import { type BatchWriter, type KeyValueTarget, toTtl } from "./key-values.ts";
 
@@ -20,7 +21,7 @@ const BATCH_CONTENT_TYPE = /^[ -~]+$/;
 
 type Lines = readonly Line<KeyRecord>[];
 
-export function createBatchWriter(client: Client, target: KeyValueTarget): BatchWriter {
+export function createBatchWriter(client: TargetClient, target: KeyValueTarget): BatchWriter {
   const { store, isBackup } = target;
   let hasMetExistingKey = false;
 
@@ -77,7 +78,7 @@ function* splitBySize(lines: Lines, sizeOf: (line: Line<KeyRecord>) => number): 
  * Drops the lines whose keys are known to exist. A backup is sorted like its store, so one listing usually covers them all.
  * If the listing fails, as for an API key that cannot read, the lines stay, and their conditions decide.
  */
-async function findMissing(client: Client, store: string, lines: Lines): Promise<Lines> {
+async function findMissing(client: TargetClient, store: string, lines: Lines): Promise<Lines> {
   const missing = new Map(lines.map((line) => [line.entry.key, line]));
   let unseen = [...missing.keys()];
   const range = { end: `${unseen.at(-1)}\0`, values: "false", limit: LISTED_KEYS_MAX } as const;

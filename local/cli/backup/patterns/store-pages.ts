@@ -3,12 +3,13 @@
  * Reads a store's pages from one snapshot, so that an export never holds part of an atomic batch. If the snapshot is lost,
  * the export starts over. If none can be had, the pages are read without one, because that is better than no backup.
  */
+
 import * as z from "zod";
-import type { Client } from "../../../../shared/client/index.ts";
 import { mayBeUnsupported } from "../../../../shared/client/older-services.ts";
 import { parseJson } from "../../../../shared/kernel/json/parse-json.ts";
 import { type Page, ServiceFailed } from "../pattern-adapter.ts";
-import { PAGE_SIZE, serializeItem } from "./key-values.ts";
+import type { TargetClient } from "../target-client.ts";
+import { type KeyValueTarget, PAGE_SIZE, serializeItem } from "./key-values.ts";
 import { displayName } from "./stores.ts";
 
 const LOST_SNAPSHOTS_MAX = 3;
@@ -27,9 +28,13 @@ type Position = z.infer<typeof Position>;
 
 const START: Position = { cursor: "", snapshot: "new" };
 
+export class SnapshotLostError extends Error {
+  override readonly name = "SnapshotLostError";
+}
+
 export function createSnapshotReader(
-  client: Client,
-  { store, prefix }: { readonly store: string; readonly prefix: string },
+  client: TargetClient,
+  { store, prefix, needsSnapshot }: KeyValueTarget,
 ): (position: string) => Promise<Page> {
   let lostSnapshots = 0;
   const startOver = async (start: Position) => ({ ...(await read(start)), isVoid: true });
@@ -42,6 +47,7 @@ export function createSnapshotReader(
       return await startOver({ cursor: "", reason: OUTDATED });
     }
     if (snapshot !== undefined && error?.code === "bad_cursor") {
+      if (needsSnapshot) throw new SnapshotLostError();
       lostSnapshots += 1;
       return await startOver(
         lostSnapshots < LOST_SNAPSHOTS_MAX ? START : { cursor: "", reason: LOST },

@@ -3,15 +3,16 @@
  * Lists, names and clears the stores of bloom-sstable. All names here are stored names, so nothing may go through
  * `client.store()`, which would escape them a second time.
  */
-import type { Client } from "../../../../shared/client/index.ts";
+
 import { originalName } from "../../../../shared/client/methods/stored-name.ts";
 import { clearKeys } from "../../../../shared/client/patterns/clear-keys.ts";
 import { NAME } from "../../../../shared/kernel/name-rule.ts";
 import { isEndpointMissing, ServiceFailed } from "../pattern-adapter.ts";
+import type { TargetClient } from "../target-client.ts";
 import { PAGE_SIZE } from "./key-values.ts";
 
 /** The names of the stores of bloom-sstable. @throws ServiceFailed */
-export async function listStores(client: Client): Promise<string[]> {
+export async function listStores(client: TargetClient): Promise<string[]> {
   const stores: string[] = [];
   for (let cursor: string | null = ""; cursor !== null; ) {
     const query: { cursor: string; limit: number } = { cursor, limit: PAGE_SIZE };
@@ -40,7 +41,7 @@ export function formatStoreNames(stores: readonly string[]): string {
 }
 
 /** Throws an error with a user-facing message if the store has never been written to. */
-export async function assertStoreExists(client: Client, store: string): Promise<void> {
+export async function assertStoreExists(client: TargetClient, store: string): Promise<void> {
   // A store created by an earlier version appears in the store list only after a call such as this one.
   const first = await client.request("GET /bloom-sstable/stores/{store}/keys", {
     path: { store },
@@ -62,7 +63,7 @@ export async function assertStoreExists(client: Client, store: string): Promise<
 
 /** Deletes all keys of a store, or stops early if the signal aborts. @throws ServiceFailed */
 export async function clearStore(
-  client: Client,
+  client: TargetClient,
   store: string,
   signal: AbortSignal,
 ): Promise<void> {

@@ -8,8 +8,9 @@
  *
  * A group from `latest` also has its `createdAt`, because it must receive every message published since then.
  */
+
 import * as z from "zod";
-import type { Client, Operations } from "../../../../shared/client/index.ts";
+import type { Operations } from "../../../../shared/client/index.ts";
 import {
   type AdapterOptions,
   describeConflict,
@@ -22,6 +23,7 @@ import {
   ServiceFailed,
   validate,
 } from "../pattern-adapter.ts";
+import type { TargetClient } from "../target-client.ts";
 import { definitionRevision, formatSchemaError, name, timestamp } from "./line-schema.ts";
 
 const PAGE_SIZE = 20;
@@ -44,7 +46,7 @@ const lineSchema = z.looseObject(
 type DefinitionLine = z.infer<typeof lineSchema>;
 
 export const createTopicsAdapter = (
-  client: Client,
+  client: TargetClient,
   adapterOptions: AdapterOptions,
 ): PatternAdapter<DefinitionLine> => ({
   async read(cursor) {
@@ -85,7 +87,7 @@ export const createTopicsAdapter = (
 
 /** Returns the lines for a topic and its groups, or no lines if the topic was deleted after it was listed. */
 async function exportTopic(
-  client: Client,
+  client: TargetClient,
   topic: string,
   { log }: AdapterOptions,
 ): Promise<string[]> {
@@ -122,7 +124,11 @@ function describeBacklog({ length, delayed, groups }: Stats): string {
     .join(", ");
 }
 
-async function putTopic(client: Client, line: DefinitionLine, adapterOptions: AdapterOptions) {
+async function putTopic(
+  client: TargetClient,
+  line: DefinitionLine,
+  adapterOptions: AdapterOptions,
+) {
   const { isBackup, log } = adapterOptions;
   const { topic, definitionRevision, ...settings } = line;
   const path = { topic };
@@ -149,7 +155,7 @@ async function putTopic(client: Client, line: DefinitionLine, adapterOptions: Ad
 }
 
 const loadGroup = async (
-  client: Client,
+  client: TargetClient,
   { topic, group = "" }: DefinitionLine,
   adapterOptions: AdapterOptions,
 ) =>
@@ -164,7 +170,11 @@ const findConflict = (stored: object | null, wanted: DefinitionLine): string | n
   stored &&
   describeConflict(`The group ${wanted.topic}/${wanted.group}`, ["from"], { stored, wanted });
 
-async function putGroup(client: Client, line: DefinitionLine, adapterOptions: AdapterOptions) {
+async function putGroup(
+  client: TargetClient,
+  line: DefinitionLine,
+  adapterOptions: AdapterOptions,
+) {
   const { isBackup, log } = adapterOptions;
   const stored = await loadGroup(client, line, adapterOptions);
   const conflict = findConflict(stored, line);

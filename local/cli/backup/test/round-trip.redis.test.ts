@@ -2,7 +2,9 @@
  * @module
  * Whatever the API accepts reads the same after an export and an import, as a backup and as a single file.
  */
+
 import { hash } from "node:crypto";
+import { appendFileSync } from "node:fs";
 import { join } from "node:path";
 import fc from "fast-check";
 import { beforeAll, expect, inject, it } from "vitest";
@@ -14,6 +16,8 @@ import { neonDatabase } from "../../../../shared/postgres/neon.ts";
 import { startTestRedis } from "../../../testing/stores.ts";
 import { useTempDir } from "../../../testing/temp-dir.ts";
 import { startWorkerProcesses } from "../../../testing/worker-processes.ts";
+import { exportAll } from "../export-all.ts";
+import { importAll } from "../import-all.ts";
 import { KEY_VALUE_NAMES } from "../patterns/key-values.ts";
 import { createTransfer, type ExportablePattern } from "../patterns/patterns.ts";
 import * as accepted from "./accepted-inputs.ts";
@@ -161,21 +165,38 @@ it("Kv-Content-Type rejects what Content-Type could not hold", async () => {
   }
 });
 
-it("export names a row that another program wrote and import would reject", async () => {
-  await clientOf("foreign").items.set("large", 1);
+it("a restore skips an item that SQL has enlarged, but no other invalid line", async () => {
+  const { items } = clientOf("foreign");
+  await items.set("large", 1);
   await neonDatabase(inject("postgres").databaseUrl, Date.now)
     .port({ traffic: storeTraffic(Date.now), deadline: deadlineAfter(Date.now, 10_000) })
     .query(
       "UPDATE edge_kv_items SET value = to_json(repeat('x', 300000)) WHERE instance = $1 AND tenant = 'foreign'",
       [INSTANCE],
     );
+  await items.set("small", 2);
   const output: string[] = [];
+  const log = (line: string) => output.push(line);
+  const backup = {
+    ...copyIn("foreign"),
+    clientOf: () => clientOf("foreign"),
+    tenants: ["foreign"],
+    patterns: ["cache-aside"],
+    log,
+  } as const;
+  expect(await exportAll(backup)).toMatchObject({ isComplete: true });
+  expect(`${output}`).toMatch(/at most 262144 bytes.*the item large will be skipped/);
+  await items.delete("small");
+  await expect(importAll(backup)).rejects.toThrow(/^Skipped the item large: .*\nEverything else/);
+  expect(await items.get("small")).toBe(2);
+
+  const copy = copyIn("foreign/foreign/cache-aside.jsonl");
   const place = { pattern: "cache-aside", store: "", prefix: "" } as const;
-  await createTransfer(clientOf("foreign"), place).exportTo({
-    ...copyIn("foreign.jsonl"),
-    log: (line) => output.push(line),
-  });
-  expect(output).toEqual([expect.stringContaining("line 1: value must be at most 262144 bytes")]);
+  const importFile = (isBackup: boolean) =>
+    createTransfer(clientOf("foreign"), { ...place, isBackup }).importFrom(copy);
+  await expect(importFile(false)).rejects.toThrow(/line 1: .*Nothing was imported/);
+  appendFileSync(copy.file, '{"id":"bare"}\n');
+  await expect(importFile(true)).rejects.toThrow(/line 3: .*Nothing was imported/);
 });
 
 it("items survive", async () => {

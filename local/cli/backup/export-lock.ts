@@ -1,0 +1,52 @@
+/**
+ * @module
+ * Lets only one export at a time write a file or folder. A killed export blocks nobody.
+ *
+ * The folder lock decides between exports that start together, but it lives in the temporary directory, which a scheduler
+ * may not share with a terminal. So the holder also records its process beside the output.
+ */
+import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { dirname } from "node:path";
+import { asRecord } from "../../../shared/kernel/as-record.ts";
+import { tryLockFolder } from "../../stack/supervisor/processes/folder-lock.ts";
+import { identify, isRunning } from "../../stack/supervisor/processes/process-identity.ts";
+
+/** @throws Error with a user-facing message if another export holds the lock, or the folder is not writable */
+export async function withExportLock<Result>(
+  path: string,
+  work: () => Promise<Result>,
+): Promise<Result> {
+  const [parent, holderFile] = [dirname(path), `${path}.partial.lock`];
+  writeIn(parent, () => mkdirSync(parent, { recursive: true, mode: 0o700 }));
+  // A container may have no writable temporary directory.
+  const lock = await tryLockFolder(`${path}.partial`).catch(() => undefined);
+  try {
+    if (lock === null || isHolderRunning(holderFile)) {
+      throw new Error(
+        `Another export is already writing ${path}. Wait for it to finish, or stop it.`,
+      );
+    }
+    writeIn(parent, () => writeFileSync(holderFile, JSON.stringify(identify(process.pid))));
+    return await work().finally(() => rmSync(holderFile, { force: true }));
+  } finally {
+    await lock?.release();
+  }
+}
+
+function isHolderRunning(holderFile: string): boolean {
+  try {
+    return isRunning(JSON.parse(readFileSync(holderFile, "utf8")));
+  } catch {
+    return false;
+  }
+}
+
+function writeIn(folder: string, write: () => void): void {
+  try {
+    write();
+  } catch (error) {
+    throw new Error(
+      `Cannot write to ${folder} (${asRecord(error)["code"]}). Keep the backup in a folder that is not read-only or full.`,
+    );
+  }
+}

@@ -1,0 +1,79 @@
+import { afterEach, beforeEach, expect, it, vi } from "vitest";
+import { ATTEMPTS_MAX } from "../../../shared/client/limits.ts";
+import { connect } from "./target-client.ts";
+
+beforeEach(() => void vi.useFakeTimers());
+afterEach(() => void vi.useRealTimers());
+
+const respond = (status: number, body: object = {}) =>
+  Response.json(body, { status, headers: { "Kv-Request-Id": "1" } });
+const drop = () => Promise.reject(new Error("connection reset"));
+
+/** A client whose requests get `fail()` from `fromMs` until `untilMs`. */
+function connectThrough(
+  fail: () => Promise<Response>,
+  { fromMs = 0, untilMs = Infinity, hasResponded = true } = {},
+) {
+  const startMs = Date.now();
+  const attempts: { atMs: number; key: string | null }[] = [];
+  const log = vi.fn();
+  const stopping = new AbortController();
+  const connection = {
+    url: "http://127.0.0.1",
+    key: "key",
+    hasResponded,
+    log,
+    signal: stopping.signal,
+  };
+  const clientOf = connect(connection, async (_, { headers }) => {
+    const atMs = Date.now() - startMs;
+    attempts.push({ atMs, key: new Headers(headers).get("Idempotency-Key") });
+    return atMs >= fromMs && atMs < untilMs ? await fail() : respond(200);
+  });
+  const write = async () => {
+    const pending = clientOf().request("POST /bloom-sstable/stores/{store}/batch", {
+      path: { store: "notes" },
+      body: { operations: [{ delete: { key: "a" } }] },
+    });
+    await vi.advanceTimersByTimeAsync(60_000);
+    return (await pending).error?.code ?? "ok";
+  };
+  return { write, attempts, log, stopping };
+}
+
+it.for([
+  ["dropped connections", drop],
+  ["gateway errors", async () => new Response("Bad gateway", { status: 502 })],
+] as const)("outlasts 45 seconds of %s under one idempotency key", async ([, fail]) => {
+  const { write, attempts, log } = connectThrough(fail, { untilMs: 45_000 });
+  expect(await write()).toBe("ok");
+  expect([...new Set(attempts.map(({ key }) => key))]).toEqual([expect.any(String)]);
+  expect(log).toHaveBeenCalledWith(expect.stringContaining("50 seconds"));
+});
+
+it("gives up within the lifetime of the idempotency key", async () => {
+  const { write, attempts } = connectThrough(drop);
+  expect(await write()).toBe("no_answer");
+  expect(attempts.at(-1)?.atMs).toBeLessThan(50_000);
+});
+
+it("adds attempts only once the target has responded", async () => {
+  const silent = connectThrough(drop, { hasResponded: false });
+  expect([await silent.write(), silent.attempts.length]).toEqual(["no_answer", ATTEMPTS_MAX]);
+  expect(silent.log).not.toHaveBeenCalled();
+  const flaky = connectThrough(drop, { hasResponded: false, fromMs: 60_000, untilMs: 90_000 });
+  expect([await flaky.write(), await flaky.write()]).toEqual(["ok", "ok"]);
+});
+
+it("adds no attempts after Ctrl-C", async () => {
+  const { write, attempts, stopping } = connectThrough(drop);
+  stopping.abort();
+  expect([await write(), attempts.length]).toEqual(["no_answer", ATTEMPTS_MAX]);
+});
+
+it("does not retry with a wrong API key", async () => {
+  const { write, attempts } = connectThrough(async () =>
+    respond(401, { code: "unauthorized", retryable: false }),
+  );
+  expect([await write(), attempts.length]).toEqual(["unauthorized", 1]);
+});

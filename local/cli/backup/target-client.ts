@@ -1,0 +1,75 @@
+/**
+ * @module
+ * The client of `export` and `import`. The library's six attempts can be over in two seconds, but a transfer must outlast a
+ * network drop or a restart. So once the target has responded, a request is retried until its deadline.
+ *
+ * Every attempt of a write carries the same idempotency key. Otherwise a delayed copy of a batch that clears a store could
+ * delete the keys that were restored after it.
+ */
+import { type Fetch, pause } from "../../../shared/client/abortable.ts";
+import { call, type Service } from "../../../shared/client/call.ts";
+import type { Client } from "../../../shared/client/index.ts";
+import { DEADLINE_MS_MAX } from "../../../shared/client/limits.ts";
+import { requester } from "../../../shared/client/methods/invoke.ts";
+import { clock, random } from "../../../shared/client/platform.ts";
+import { isSafeToRetry } from "../../../shared/client/routes.ts";
+import { withCachedBody } from "../../../shared/kernel/json/lossless-numbers.ts";
+import { targetFetch } from "../../command-support/target-fetch.ts";
+
+export type TargetClient = Pick<Client, "request">;
+
+/** The pause after the library has used up its attempts. */
+const PAUSE_MS = 500;
+/** With less time than this, a retry would only time out, and hide the real error. */
+const RETRY_TIME_MS_MIN = 500;
+
+interface Connection {
+  readonly url: string;
+  readonly key: string;
+  /** Whether the target has already responded to a probe. */
+  readonly hasResponded: boolean;
+  readonly log: (sentence: string) => void;
+  /** Ends the extra retries, but no request in progress. */
+  readonly signal: AbortSignal;
+}
+
+/** Returns a function that creates a client for a tenant, by default the API key's tenant. */
+export function connect(
+  { url, key, hasResponded, log, signal }: Connection,
+  send: Fetch = targetFetch,
+): (tenant?: string) => TargetClient {
+  const reportRetry = () =>
+    log(`A request failed. Retrying each request for up to ${DEADLINE_MS_MAX / 1_000} seconds.`);
+
+  const fetchAs =
+    (tenant?: string): Fetch =>
+    async (address, init) => {
+      const headers = { ...init.headers, ...(tenant && { "Kv-Tenant": tenant }) };
+      const response = await send(address, { ...init, headers }).catch((error: unknown) => {
+        if (hasResponded) reportRetry();
+        throw error;
+      });
+      hasResponded ||= response.headers.has("Kv-Request-Id");
+      return await withCachedBody(response);
+    };
+
+  const requestWith = (service: Service) =>
+    requester(async (route, input) => {
+      const endsAtMs = clock() + DEADLINE_MS_MAX;
+      let result = await call(service, route, input);
+      while (hasResponded && result.error?.retryable && isSafeToRetry(route, input.body)) {
+        const { idempotencyKey, outcome, retryAfterMs = 0 } = result.error;
+        const pauseMs = Math.max(PAUSE_MS, retryAfterMs);
+        if (outcome === "applied" || clock() + pauseMs >= endsAtMs) break;
+        reportRetry();
+        await pause(pauseMs, signal);
+        const deadlineMs = endsAtMs - clock();
+        if (signal.aborted || deadlineMs < RETRY_TIME_MS_MIN) break;
+        result = await call(service, route, { ...input, idempotencyKey, deadlineMs });
+      }
+      return result;
+    });
+
+  const service = { url, key, deadlineMs: DEADLINE_MS_MAX, clock, random };
+  return (tenant) => ({ request: requestWith({ ...service, fetch: fetchAs(tenant) }) });
+}
