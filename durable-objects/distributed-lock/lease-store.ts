@@ -10,11 +10,11 @@
  * The fencing token is what locks out a paused holder (Kleppmann, "How to do distributed locking", 2016).
  */
 import { exponentialDelayMs } from "../../shared/kernel/backoff.ts";
-import type { After, Clock } from "../../shared/kernel/time.ts";
+import { type After, type Clock, raceTimeout, TimedOut } from "../../shared/kernel/time.ts";
 import { REQUEST_DEDUP_WINDOW_MS } from "../../shared/protocols/distributed-lock/limits.ts";
 import { withDataLossDetection } from "./data-loss-detector.ts";
 import { type Lease, leaseLocks, remainingLeaseMs, unavailableForMs, validityMs } from "./lease.ts";
-import type { LockNode, Step } from "./lock-node.ts";
+import { type LockNode, NODE_TIMEOUT_MS, type Step } from "./lock-node.ts";
 import type { LockRows } from "./lock-rows.ts";
 import {
   isTransient,
@@ -60,11 +60,12 @@ export type LeaseRenewal = { readonly trips: number } & (
   | TooFewNodes
 );
 
-const TOO_FEW_NODES: VoteOutcome = { kind: "too_few_nodes" };
+const TOO_FEW_NODES: TooFewNodes = { kind: "too_few_nodes" };
 
 /** A release that too few nodes confirm is retried for about ten seconds. After that, the keys are left to expire. */
 const RELEASE_RETRIES = 9;
 const RELEASE_BACKOFF = { firstMs: 100, maxMs: 2_000 };
+const PROBE_BACKOFF = { firstMs: 25, maxMs: 400 };
 
 export class LeaseStore {
   readonly #deps: LeaseStoreDeps;
@@ -215,8 +216,7 @@ export class LeaseStore {
     for (let retry = 0; ; retry += 1) {
       const outcome = await this.#release(lock, fence);
       if (!isTransient(outcome) || retry === RELEASE_RETRIES) break;
-      const delayMs = exponentialDelayMs(retry, RELEASE_BACKOFF);
-      await new Promise<void>((resolve) => this.#deps.after(delayMs, resolve));
+      await this.#sleep(exponentialDelayMs(retry, RELEASE_BACKOFF));
       if (!isLatest()) break;
     }
     if (isLatest()) this.#releasing.delete(lock);
@@ -240,9 +240,38 @@ export class LeaseStore {
 
   /** Queries the nodes for the state of a lock. */
   probe(lock: string): Promise<NodeResults | TooFewNodes> {
-    const { nodes } = this.#deps;
-    const step: Step = { verb: "probe", lock, fence: 0, value: "", ttlMs: 0 };
-    return queryAll(nodes, step);
+    return queryAll(this.#deps.nodes, probeStep(lock));
+  }
+
+  /** Like `probe`, but retries while too few nodes respond, and never takes longer than `timeoutMs`. */
+  async probeWithin(
+    lock: string,
+    timeoutMs: number,
+  ): Promise<(NodeResults | TooFewNodes) & { readonly trips: number }> {
+    const { clock } = this.#deps;
+    const endsAtMs = clock() + timeoutMs;
+    for (let trips = 1; ; trips += 1) {
+      const found = await this.#within(endsAtMs - clock(), this.probe(lock));
+      if (found === null) return { ...TOO_FEW_NODES, trips };
+      const delayMs = exponentialDelayMs(trips - 1, PROBE_BACKOFF);
+      const mayRecover = "kind" in found && isTransient(found) && !(found.isDown && trips === 1);
+      if (!mayRecover || clock() + delayMs >= endsAtMs) return { ...found, trips };
+      await this.#sleep(delayMs);
+    }
+  }
+
+  #sleep(ms: number): Promise<void> {
+    return new Promise((resolve) => this.#deps.after(ms, resolve));
+  }
+
+  /** Resolves with null if `work` takes longer than `ms`. */
+  async #within<Result>(ms: number, work: Promise<Result>): Promise<Result | null> {
+    try {
+      return await raceTimeout(this.#deps.after, ms, work);
+    } catch (error) {
+      if (error instanceof TimedOut) return null;
+      throw error;
+    }
   }
 
   /** Updates a lease in the rows of all its locks. */
@@ -298,8 +327,11 @@ export class LeaseStore {
    */
   #loadFence(lock: string): Promise<TooFewNodes | null> {
     const load = async () => {
-      const { rows, clock } = this.#deps;
-      const result = await this.probe(lock);
+      const { rows, nodes, clock } = this.#deps;
+      // After a node has lost its data, the slowest node may be the only one with the highest token.
+      const result = await queryAll(nodes, probeStep(lock), (rest) =>
+        this.#within(NODE_TIMEOUT_MS, rest),
+      );
       if ("kind" in result) return result;
       // Tokens start no lower than the current time, so they keep increasing even if the nodes have also lost the
       // highest token.
@@ -333,6 +365,10 @@ export class LeaseStore {
       endedBy: null,
     };
   }
+}
+
+function probeStep(lock: string): Step {
+  return { verb: "probe", lock, fence: 0, value: "", ttlMs: 0 };
 }
 
 function buildStep(verb: Step["verb"], lock: string, { fence, lease, ttlMs }: Lease): Step {

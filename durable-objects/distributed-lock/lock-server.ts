@@ -41,37 +41,28 @@
  * without Redis, and while Redis is being added or removed.
  */
 import { DurableObject } from "cloudflare:workers";
-import { storeNodes } from "../../shared/config/databases.ts";
 import { exportedNamespace } from "../../shared/config/exported-objects.ts";
 import type { WorkerEnv } from "../../shared/config/read-binding.ts";
-import { resolveLockStore } from "../../shared/config/store-choice.ts";
-import { deadlineAfter } from "../../shared/kernel/deadline.ts";
 import { after } from "../../shared/kernel/time.ts";
-import {
-  lockVoters,
-  type SpaceRef,
-  spaceKeys,
-} from "../../shared/protocols/distributed-lock/redis-keys.ts";
+import type { SpaceRef } from "../../shared/protocols/distributed-lock/redis-keys.ts";
 import { registerExportedClass } from "../binding-fallback.ts";
 import { GroupCommitWindow } from "../group-commit-window.ts";
-import { objectStores } from "../redis-stores.ts";
 import { createOnFirstWrite } from "../sql.ts";
 import type { FenceCheckResult } from "./fencing-token-rows.ts";
 import { type ForcedRelease, ForcedReleaseLog } from "./forced-release-log.ts";
 import { GroupCommit } from "./group-commit.ts";
-import { type LockNode, NODES_WITHOUT_REDIS, type SendSteps } from "./lock-node.ts";
 import { type LockPage, LockRows } from "./lock-rows.ts";
 import {
   type ExtendLeaseResult,
   type ForceResult,
   LockSpace,
   type ReleaseResult,
+  type StateResult,
 } from "./lock-space.ts";
-import type { HeldLocks, LockState } from "./lock-state.ts";
-import { BatchScheduler, NodeBatcher } from "./node-batcher.ts";
+import type { HeldLocks } from "./lock-state.ts";
 import type { AcquireOutcome, AcquireRequest, CallCost, CallRef } from "./queue/lock-queue.ts";
 import type { WaitEdge } from "./queue/lock-queues.ts";
-import { runStepsOnRedis } from "./redis-node.ts";
+import { createNodes } from "./redis-node.ts";
 
 const clock = () => Date.now();
 const newId = () => crypto.randomUUID().replaceAll("-", "");
@@ -141,8 +132,13 @@ export class LockServer extends DurableObject<WorkerEnv> {
    * Ends the current lease. Not safe to retry, because a retry could end the next holder's lease. `byKey` is the name
    * of the caller's API key.
    */
-  async force(ref: SpaceRef, lock: string, byKey: string): Promise<ForceResult> {
-    return await this.#getSpace(ref).force(lock, byKey);
+  async force(
+    ref: SpaceRef,
+    lock: string,
+    byKey: string,
+    probeTimeoutMs?: number,
+  ): Promise<ForceResult> {
+    return await this.#getSpace(ref).force(lock, byKey, probeTimeoutMs);
   }
 
   /** Lists force-released leases, oldest first. */
@@ -150,8 +146,10 @@ export class LockServer extends DurableObject<WorkerEnv> {
     return this.#forceLog.after(after, limit);
   }
 
-  async state(ref: SpaceRef, lock: string): Promise<(LockState & Pick<CallCost, "trips">) | null> {
-    return await this.#getSpace(ref).state(lock);
+  /** Older Workers omit `withReason`, and expect null if too few nodes respond. */
+  async state(ref: SpaceRef, lock: string, withReason?: boolean): Promise<StateResult | null> {
+    const result = await this.#getSpace(ref).state(lock);
+    return result.kind === "found" || withReason ? result : null;
   }
 
   async held(ref: SpaceRef, page: LockPage): Promise<HeldLocks> {
@@ -212,18 +210,4 @@ export class LockServer extends DurableObject<WorkerEnv> {
     });
     return this.#space;
   }
-}
-
-function createNodes(env: WorkerEnv, ref: SpaceRef, object: string): readonly LockNode[] {
-  const { config, redisNamed } = objectStores(env, clock);
-  if (resolveLockStore(config).kind === "objects") return NODES_WITHOUT_REDIS;
-  const keys = spaceKeys(ref);
-  const scheduler = new BatchScheduler(after);
-  return lockVoters(storeNodes(config) ?? []).map(({ id, database }) => {
-    const send: SendSteps = (steps, timeoutMs) => {
-      const redis = redisNamed(database, deadlineAfter(clock, 2 * timeoutMs));
-      return runStepsOnRedis(redis, { keys, object }, steps, timeoutMs);
-    };
-    return new NodeBatcher(id, clock, send, scheduler);
-  });
 }

@@ -17,6 +17,8 @@ import { MultiLock } from "./queue/multi-lock.ts";
 import { slotToLock } from "./semaphore-slots.ts";
 
 const DISCONNECTED_CALL_TTL_MS = 30_000;
+/** For a forced release from an older Worker, which does not say how long it waits. */
+const PROBE_TIMEOUT_MS = 1_500;
 
 export interface LockSpaceDeps extends LockSchedulerDeps {
   readonly forceLog: ForcedReleaseLog;
@@ -32,6 +34,9 @@ export type ForceResult = { readonly trips: number } & (
   /** `unknown` means that some nodes may have removed another Redlock client's lock. */
   | (TooFewNodes & { readonly outcome: "not_applied" | "unknown" })
 );
+
+export type StateResult = Pick<CallCost, "trips"> &
+  ((LockState & { readonly kind: "found" }) | TooFewNodes);
 
 export type ReleaseResult = "released" | "not_held";
 
@@ -122,8 +127,13 @@ export class LockSpace {
 
   /**
    * Ends the lock's current leases, including one of another Redlock client, and logs the API key that requested this.
+   * Only the probe of the nodes is retried, so a lease that this space grants in the meantime is left alone.
    */
-  async force(lock: string, byKey: string): Promise<ForceResult> {
+  async force(
+    lock: string,
+    byKey: string,
+    probeTimeoutMs: number = PROBE_TIMEOUT_MS,
+  ): Promise<ForceResult> {
     const { clock, forceLog } = this.#deps;
     const unavailableSlots = this.#leases.closedSlots(lock);
     for (const { slot, lease } of unavailableSlots) {
@@ -139,31 +149,28 @@ export class LockSpace {
       this.#scheduler.endReservation(acquiringWaiter);
       return { kind: "ended", trips: 0 };
     }
-    const found = await this.#leases.probe(lock);
-    if ("kind" in found) return { ...found, outcome: "not_applied", trips: 1 };
-    if (found.heldForMs === null) return { kind: "ended", trips: 1 };
+    const found = await this.#leases.probeWithin(lock, probeTimeoutMs);
+    if ("kind" in found) return { ...found, outcome: "not_applied" };
+    if (found.heldForMs === null) return { kind: "ended", trips: found.trips };
     forceLog.add({ atMs: clock(), lock, holder: null, fence: 0, byKey });
     const isEvicted = await this.#leases.evict(lock);
     this.#scheduler.tryAgain(lock);
-    const trips = 2;
+    const trips = found.trips + 1;
     return isEvicted
       ? { kind: "ended", trips }
       : { kind: "too_few_nodes", outcome: "unknown", trips };
   }
 
-  /**
-   * Returns the lock's state. Queries the nodes if no lease of this space holds the lock, and returns null if too few
-   * of them respond.
-   */
-  async state(lock: string): Promise<(LockState & Pick<CallCost, "trips">) | null> {
+  /** Returns the lock's state. Queries the nodes if no lease of this space holds the lock. */
+  async state(lock: string): Promise<StateResult> {
     const leases = this.#leases.listSlots(lock).map(({ lease }) => lease);
     const existing = computeLockState(leases, this.#scheduler.of(lock), this.#deps.clock());
-    if (existing.state !== "free") return { ...existing, trips: 0 };
+    if (existing.state !== "free") return { ...existing, kind: "found", trips: 0 };
     const found = await this.#leases.probe(lock);
-    if ("kind" in found) return null;
+    if ("kind" in found) return { ...found, trips: 1 };
     const expiresInMs = found.heldForMs;
     const held = expiresInMs === null ? {} : ({ state: "held", expiresInMs } as const);
-    return { ...existing, ...held, trips: 1 };
+    return { ...existing, ...held, kind: "found", trips: 1 };
   }
 
   /** Lists the locks that this space's leases hold, once for each holder. Does not query the nodes. */

@@ -30,6 +30,8 @@ export interface Vote {
   readonly decision: Promise<VoteOutcome>;
   /** Resolves when every node has replied or failed. */
   readonly settled: Promise<void>;
+  /** The replies and failures so far. */
+  readonly results: readonly (StepResult | UpstreamError)[];
 }
 
 const majoritySize = (nodes: readonly LockNode[]) => Math.floor(nodes.length / 2) + 1;
@@ -40,12 +42,13 @@ export function vote(nodes: readonly LockNode[], step: Step): Vote {
   let acceptCount = 0;
   let rejectCount = 0;
   let leftMs: number | null = null;
-  const errors: UpstreamError[] = [];
+  const results: (StepResult | UpstreamError)[] = [];
   const decision = new Promise<VoteOutcome>((resolve, reject) => {
     const countReply = async (reply: Promise<StepResult | UpstreamError>) => {
       const result = await reply;
-      if (result instanceof UpstreamError) errors.push(result);
-      else if (result.isDone) acceptCount += 1;
+      results.push(result);
+      if (result instanceof UpstreamError) return;
+      if (result.isDone) acceptCount += 1;
       else {
         rejectCount += 1;
         if (result.leftMs !== null) leftMs = Math.min(result.leftMs, leftMs ?? result.leftMs);
@@ -55,10 +58,10 @@ export function vote(nodes: readonly LockNode[], step: Step): Vote {
     };
     Promise.all(replies.map(countReply)).then(() => {
       const hasAllReplies = acceptCount + rejectCount === nodes.length && nodes.length > 0;
-      resolve(hasAllReplies ? { kind: "refused", leftMs } : tooFewNodesResult(nodes, errors));
+      resolve(hasAllReplies ? { kind: "refused", leftMs } : tooFewNodesResult(nodes, results));
     }, reject);
   });
-  return { decision, settled: Promise.allSettled(replies).then(() => undefined) };
+  return { decision, results, settled: Promise.allSettled(replies).then(() => undefined) };
 }
 
 export interface NodeResults {
@@ -68,16 +71,22 @@ export interface NodeResults {
   readonly heldForMs: number | null;
 }
 
-/** Queries all nodes, and waits for every reply. */
+/**
+ * Queries all nodes, and returns once a majority agrees on whether the lock is held, or every node has replied or failed.
+ *
+ * @param awaitRest called when a majority agrees, to give the remaining nodes more time
+ */
 export async function queryAll(
   nodes: readonly LockNode[],
   step: Step,
+  awaitRest?: (settled: Promise<void>) => Promise<unknown>,
 ): Promise<NodeResults | TooFewNodes> {
   const majority = majoritySize(nodes);
-  const results = await Promise.all(nodes.map((node) => tryStep(node, step)));
-  const errors = results.filter((reply) => reply instanceof UpstreamError);
+  const { decision, settled, results } = vote(nodes, step);
+  await decision;
+  await awaitRest?.(settled);
   const replies = results.filter((reply): reply is StepResult => !(reply instanceof UpstreamError));
-  if (replies.length < majority) return tooFewNodesResult(nodes, errors);
+  if (replies.length < majority) return tooFewNodesResult(nodes, results);
   const held = replies.filter(({ isDone }) => !isDone);
   const leftMs = held.map((reply) => reply.leftMs ?? 0).sort((a, b) => b - a);
   return {
@@ -87,10 +96,8 @@ export async function queryAll(
 }
 
 /** Reports a permanent error only if too few other nodes remain to form a majority. */
-function tooFewNodesResult(
-  nodes: readonly LockNode[],
-  errors: readonly UpstreamError[],
-): TooFewNodes {
+function tooFewNodesResult(nodes: readonly LockNode[], results: Vote["results"]): TooFewNodes {
+  const errors = results.filter((reply) => reply instanceof UpstreamError);
   const down = errors.filter(({ storeCode }) => storeCode === STORE_DOWN);
   if (down.length >= majoritySize(nodes)) return { kind: "too_few_nodes", isDown: true };
   const permanentCodes = errors.flatMap((error) =>

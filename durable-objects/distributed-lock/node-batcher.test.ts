@@ -1,4 +1,6 @@
 import { describe, it } from "vitest";
+import { failure } from "../../shared/kernel/test/manual-clock.ts";
+import { virtualTime } from "../../shared/kernel/test/virtual-time.ts";
 import type { Step, StepResult } from "./lock-node.ts";
 import { BatchScheduler, NodeBatcher } from "./node-batcher.ts";
 
@@ -71,3 +73,28 @@ describe("steps for three nodes", () => {
     expect(await sentAfter(() => runStep("b"))).toEqual(toAll("a b"));
   });
 });
+
+it.for([
+  ["responds", 700, "sent"],
+  ["responds", 3_000, "timeout"],
+  ["fails", 10, "sent"],
+  ["fails", 300, "timeout"],
+] as const)(
+  "a step that waits for a connection, if its node %s after %i ms: %s",
+  async ([behavior, ms, expected], { expect }) => {
+    const { clock, sleep, advance } = virtualTime();
+    const node = new NodeBatcher("n1", clock, async ([step]) => {
+      await sleep(ms);
+      if (behavior === "fails" && step?.lock !== "c") throw failure("unreachable", "unknown");
+      return [DONE];
+    });
+    const [, , queued] = ["a", "b", "c"].map((lock) =>
+      node.runStep({ verb: "extend", lock, fence: 1, value: "", ttlMs: 1 }).then(
+        () => "sent",
+        ({ fault }) => fault,
+      ),
+    );
+    await advance(2 * ms);
+    expect(await queued).toBe(expected);
+  },
+);

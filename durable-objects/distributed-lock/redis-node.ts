@@ -1,10 +1,29 @@
-import type { SpaceKeys } from "../../shared/protocols/distributed-lock/redis-keys.ts";
+import { storeNodes } from "../../shared/config/databases.ts";
+import type { WorkerEnv } from "../../shared/config/read-binding.ts";
+import { resolveLockStore } from "../../shared/config/store-choice.ts";
+import { deadlineAfter } from "../../shared/kernel/deadline.ts";
+import { TIMEOUT_MAX_MS } from "../../shared/kernel/store-calls/round-trip-time.ts";
+import { after } from "../../shared/kernel/time.ts";
+import {
+  lockVoters,
+  type SpaceKeys,
+  type SpaceRef,
+  spaceKeys,
+} from "../../shared/protocols/distributed-lock/redis-keys.ts";
 import { evenIfFull, isFull } from "../../shared/redis/even-if-full.ts";
 import type { RedisPort, RedisReply } from "../../shared/redis/port.ts";
 import { integer, list, MalformedReply } from "../../shared/redis/reply.ts";
 import { defineScript } from "../../shared/redis/script.ts";
-import type { Step, StepResult } from "./lock-node.ts";
+import { objectStores } from "../redis-stores.ts";
+import {
+  type LockNode,
+  NODES_WITHOUT_REDIS,
+  type SendSteps,
+  type Step,
+  type StepResult,
+} from "./lock-node.ts";
 import source from "./lock-steps.lua";
+import { BatchScheduler, NodeBatcher } from "./node-batcher.ts";
 
 const runSteps = defineScript<
   readonly string[],
@@ -15,6 +34,25 @@ const runSteps = defineScript<
 interface Space {
   readonly keys: SpaceKeys;
   readonly object: string;
+}
+
+/** Leaves the adaptive timeout in charge, even if the script must be sent in a second request. */
+const NODE_DEADLINE_MS = 2 * TIMEOUT_MAX_MS;
+
+/** Connects a space to the deployment's voting nodes. */
+export function createNodes(env: WorkerEnv, ref: SpaceRef, object: string): readonly LockNode[] {
+  const clock = () => Date.now();
+  const { config, redisNamed } = objectStores(env, clock);
+  if (resolveLockStore(config).kind === "objects") return NODES_WITHOUT_REDIS;
+  const keys = spaceKeys(ref);
+  const scheduler = new BatchScheduler(after);
+  return lockVoters(storeNodes(config) ?? []).map(({ id, database }) => {
+    const sendSteps: SendSteps = (steps, timeoutMs) => {
+      const redis = redisNamed(database, deadlineAfter(clock, NODE_DEADLINE_MS));
+      return runStepsOnRedis(redis, { keys, object }, steps, timeoutMs);
+    };
+    return new NodeBatcher(id, clock, sendSteps, scheduler);
+  });
 }
 
 /**

@@ -9,7 +9,12 @@
  */
 
 import type { LockServer } from "../../durable-objects/distributed-lock/lock-server.ts";
-import type { ExtendLeaseResult } from "../../durable-objects/distributed-lock/lock-space.ts";
+import type {
+  ExtendLeaseResult,
+  ForceResult,
+  StateResult,
+} from "../../durable-objects/distributed-lock/lock-space.ts";
+import { isTransient } from "../../durable-objects/distributed-lock/majority-vote.ts";
 import type {
   AcquireOutcome,
   AcquireRequest,
@@ -27,6 +32,7 @@ import {
 } from "../../shared/kernel/attempts.ts";
 import { exponentialDelayMs } from "../../shared/kernel/backoff.ts";
 import { isObjectOverloaded, UpstreamError } from "../../shared/kernel/errors.ts";
+import { INITIAL_TIMEOUT_MS } from "../../shared/kernel/store-calls/round-trip-time.ts";
 import type { Random } from "../../shared/kernel/time.ts";
 import type { SpaceRef } from "../../shared/protocols/distributed-lock/redis-keys.ts";
 import type { ObjectCallOptions } from "../runtime/durable-object-call.ts";
@@ -98,6 +104,9 @@ const QUICK_CALLS = 5;
 const SLOW_RETRY_MS = 800;
 /** Retries of a withdrawal. Like a release, it frees a lock that others wait for. */
 const LEAVE_RETRIES = 2;
+/** A read of a lock's state outwaits the object's first request to a node, so that it learns which of the two hangs. */
+const STATE_TIMEOUT_MS_MIN = INITIAL_TIMEOUT_MS + RETRY_TIME_MIN_MS;
+const STATE_BACKOFF = { firstMs: BACKOFF_FIRST_MS, maxMs: SLOW_RETRY_MS };
 
 const backoffMs = (calls: number, random: Random): number =>
   random() * exponentialDelayMs(calls - 1, { firstMs: BACKOFF_FIRST_MS, maxMs: BACKOFF_MAX_MS });
@@ -181,8 +190,8 @@ export async function acquire(
       if (result.kind === "granted") {
         return { ...subtractTravelTime(result, clock() - calledMs), giveBack: leave };
       }
-      const isTransient = result.kind === "too_few_nodes" && result.refusal === undefined;
-      if (!isTransient || !canRetry || (result.isDown && calls === 1)) return result;
+      const isDown = result.kind === "too_few_nodes" && result.isDown;
+      if (!isTransient(result) || !canRetry || (isDown && calls === 1)) return result;
       await sleep(Math.min(pauseMs(calls), deadline.remainingMs() - RETRY_TIME_MIN_MS));
     } catch (error) {
       const delayMs = pauseMs(calls);
@@ -202,26 +211,85 @@ export async function acquire(
  * Extends a lease, given any of its locks. Retries while too few nodes respond, which is safe because a heartbeat never
  * shortens a lease.
  */
-export async function extendLease(
-  { space, callSpace, attempts, countTrips }: LockContext,
+export function extendLease(
+  context: LockContext,
   lock: string,
   lease: string,
   ttlMs: number | null,
 ): Promise<ExtendLeaseResult> {
-  const { clock, deadline, random, sleep } = attempts;
+  const { space, callSpace, attempts } = context;
+  return retryUntilMajority(context, {
+    async send(timeoutMs) {
+      const calledMs = attempts.clock();
+      const renewal = await callSpace((stub) => stub.heartbeat(space, lock, lease, ttlMs), {
+        timeoutMs,
+      });
+      return renewal.kind === "kept"
+        ? subtractTravelTime(renewal, attempts.clock() - calledMs)
+        : renewal;
+    },
+    pauseMs: (calls) => Math.max(BACKOFF_FIRST_MS, backoffMs(calls, attempts.random)),
+  });
+}
+
+/** Reads a lock's state. Retries while too few nodes respond, unless their outage was already known. */
+export function readState(context: LockContext, lock: string): Promise<StateResult> {
+  const { space, callSpace } = context;
+  return retryUntilMajority<StateResult>(context, {
+    async send(timeoutMs) {
+      const options = { timeoutMs: Math.max(timeoutMs, STATE_TIMEOUT_MS_MIN) };
+      const found = await callSpace((stub) => stub.state(space, lock, true), options);
+      // During a deployment, an older version of the object returns null.
+      return found ?? { kind: "too_few_nodes", trips: 1 };
+    },
+    pauseMs(calls, result) {
+      const isDown = result.kind === "too_few_nodes" && result.isDown;
+      return isDown && calls === 1 ? null : exponentialDelayMs(calls - 1, STATE_BACKOFF);
+    },
+  });
+}
+
+interface NodeCall<Result> {
+  readonly send: (timeoutMs: number) => Promise<Result>;
+  /** Returns the pause after this many calls, or null to give up. */
+  readonly pauseMs: (calls: number, result: Result) => number | null;
+}
+
+/** Repeats an idempotent call to the object until enough nodes respond to it, or the deadline is near. */
+async function retryUntilMajority<Result extends { readonly kind: string; readonly trips: number }>(
+  { attempts, countTrips }: LockContext,
+  { send, pauseMs }: NodeCall<Result>,
+): Promise<Result> {
+  let result = await attemptRead(attempts, send);
   for (let calls = 1; ; calls += 1) {
-    let calledMs = 0;
-    const renewal = await attemptRead(attempts, (timeoutMs) => {
-      calledMs = clock();
-      return callSpace((stub) => stub.heartbeat(space, lock, lease, ttlMs), { timeoutMs });
-    });
-    countTrips(renewal.trips);
-    if (renewal.kind === "kept") return subtractTravelTime(renewal, clock() - calledMs);
-    const hasTime = deadline.remainingMs() > RETRY_TIME_MIN_MS;
-    const isTransient = renewal.kind === "too_few_nodes" && renewal.refusal === undefined;
-    if (!isTransient || !hasTime) return renewal;
-    await sleep(backoffMs(calls, random));
+    countTrips(result.trips);
+    const spareMs = attempts.deadline.remainingMs() - RETRY_TIME_MIN_MS;
+    const delayMs = isTransient(result) && spareMs > 0 ? pauseMs(calls, result) : null;
+    if (delayMs === null) return result;
+    await attempts.sleep(Math.min(delayMs, spareMs));
+    try {
+      result = await attemptRead(attempts, send);
+    } catch (error) {
+      // The object is probably still waiting for the nodes, so report those.
+      if (error instanceof UpstreamError && error.fault === "timeout") return result;
+      throw error;
+    }
   }
+}
+
+/**
+ * Ends a lock's current leases. The call is sent once, because a retry could end the next holder's lease. The object
+ * retries its probe of the nodes instead, and leaves time for its response.
+ */
+export async function forceRelease(
+  { space, callSpace, attempts, countTrips }: LockContext,
+  { lock, byKey }: { readonly lock: string; readonly byKey: string },
+): Promise<ForceResult> {
+  const leftMs = attempts.deadline.remainingMs();
+  const probeTimeoutMs = Math.max(leftMs - RETRY_TIME_MIN_MS, leftMs / 2);
+  const forced = await callSpace((stub) => stub.force(space, lock, byKey, probeTimeoutMs));
+  countTrips(forced.trips);
+  return forced;
 }
 
 /** Subtracts the network time from the lease's remaining time. `callMs` is the total duration of the call. */

@@ -311,6 +311,7 @@ async function sendHeartbeats(
   // The grant's duration may include time in the queue, so estimate the round trip from how much of the lease was
   // already gone on arrival.
   let roundTripMs = Math.min(granted.tookMs, Math.max(0, ttlMs - leftMs()));
+  let wasSlow = false;
   try {
     while (!workEnded.aborted) {
       // The response has to arrive before the lease ends, so a distant caller renews earlier.
@@ -320,16 +321,22 @@ async function sendHeartbeats(
         Math.max(HEARTBEAT_INTERVAL_MS_MIN, spareMs / HEARTBEATS_PER_LEASE),
       );
       const hasHeartbeatThread = heartbeatThread?.(lease, ttlMs, ...heartbeat) ?? false;
-      const lateMs = await sleepUntilRenewal(intervalMs, { clock, signal: workEnded }, ttlMs);
+      // After a slow failure, the time is better spent waiting for the next response than pausing.
+      const pauseMs = wasSlow ? 0 : intervalMs;
+      const allowedMs: number = wasSlow
+        ? Math.max(2 * intervalMs, RESPONSE_TIMEOUT_MS_MIN)
+        : intervalMs;
+      const lateMs = await sleepUntilRenewal(pauseMs, { clock, signal: workEnded }, ttlMs);
       if (workEnded.aborted) break;
       // The heartbeat thread may have renewed the lease while this thread was blocked, so only the service can confirm
       // when it ends.
       const isUncertain = hasHeartbeatThread && lateMs > intervalMs;
       // The timeout stays within the lease, and is short enough that a hung heartbeat leaves time for the next one.
-      const expectedMs = Math.max(intervalMs, HEARTBEAT_TIMEOUT_ROUND_TRIPS * roundTripMs);
+      const expectedMs = Math.max(allowedMs, HEARTBEAT_TIMEOUT_ROUND_TRIPS * roundTripMs);
       const timeoutMs = isUncertain ? RESPONSE_TIMEOUT_MS_MIN : Math.min(leftMs(), expectedMs);
       // Reserve no time for transit: a late renewal is worth more than a timely error.
       const result = await sendOnce(service, heartbeat, { timeoutMs, signal: workEnded }, 0);
+      wasSlow = result.error !== undefined && result.tookMs > timeoutMs / 2;
       if (!result.error) {
         data = result.data;
         roundTripMs = result.tookMs;

@@ -2,6 +2,7 @@ import { describe, it, onTestFinished, vi } from "vitest";
 import type { AcquireOutcome } from "../../../durable-objects/distributed-lock/queue/lock-queue.ts";
 import { toHono } from "../../http/hono-routes.ts";
 import { createMountableApp } from "../../http/mountable-routes.ts";
+import { withLongDeadline } from "../../http/test/long-deadline.ts";
 import type { LockServerStub } from "../lock-calls.ts";
 import { distributedLockRoutes } from "./routes.ts";
 
@@ -19,7 +20,7 @@ function serviceOver(object: Partial<LockServerStub>, settings: object = ENV) {
   const works: Promise<unknown>[] = [];
   const context = { waitUntil: (work: Promise<unknown>) => works.push(work) };
   const send = async (method: string, path: string, body?: object) => {
-    const headers = { "Content-Type": "application/json" };
+    const headers = withLongDeadline({ "Content-Type": "application/json" });
     const init = { method, headers, ...(body === undefined ? {} : { body: JSON.stringify(body) }) };
     return await app.request(path, init, env, context as never);
   };
@@ -63,6 +64,8 @@ describe("too few nodes", () => {
   it("report no outcome for a read, and an accurate outcome for a forced release", async ({
     expect,
   }) => {
+    vi.useFakeTimers().setTimerTickMode("nextTimerAsync");
+    onTestFinished(() => void vi.useRealTimers());
     for (const outcome of ["not_applied", "unknown"] as const) {
       const { call } = serviceOver({
         state: async () => null,
@@ -81,11 +84,13 @@ describe("too few nodes", () => {
     const { call } = serviceOver({
       acquire: async () => rejected,
       heartbeat: async () => rejected,
+      state: async () => rejected,
       force: async () => ({ ...rejected, outcome: "not_applied" }),
     });
     for (const result of [
       await call("POST", "/s/locks/a/acquire", { owner: "ann", ttlMs: 1_000, waitMs: 0 }),
       await call("POST", "/s/locks/a/heartbeat", { lease: "l" }),
+      await call("GET", "/s/locks/a"),
       await call("DELETE", "/s/locks/a"),
     ]) {
       const detail = expect.stringContaining("Upgrade the plan in the Upstash console");

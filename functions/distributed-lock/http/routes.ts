@@ -18,8 +18,10 @@ import {
   type AcquireOptions,
   acquire,
   extendLease,
+  forceRelease,
   type HeldLease,
   type LockServerStub,
+  readState,
   release,
 } from "../lock-calls.ts";
 import { reject } from "./problems.ts";
@@ -141,10 +143,10 @@ export const distributedLockRoutes = [
   }),
   endpoint("GET /{space}/locks/{name}", STATE, async (call) => {
     const { name } = call.params;
-    const { space, redisNodes, countTrips } = createLockContext(call);
-    const found = await callWithRetries(call, (stub) => stub.state(space, name));
-    countTrips(found?.trips ?? 1);
-    if (found === null) return reject("too_few_nodes");
+    const context = createLockContext(call);
+    const { space, redisNodes } = context;
+    const found = await readState(context, name);
+    if (found.kind === "too_few_nodes") return reject(found.kind, shortageDetails(found));
     const { state, holder, fence, expiresInMs, waiting, waiters } = found;
     return json(
       {
@@ -161,12 +163,8 @@ export const distributedLockRoutes = [
     );
   }),
   endpoint("DELETE /{space}/locks/{name}", FORCE, async (call) => {
-    const { name } = call.params;
-    const context = createLockContext(call);
-    // Never retried, because a retry could end the next holder's lease.
-    const { keyId } = call.principal;
-    const forced = await context.callSpace((stub) => stub.force(context.space, name, keyId));
-    context.countTrips(forced.trips);
+    const request = { lock: call.params.name, byKey: call.principal.keyId };
+    const forced = await forceRelease(createLockContext(call), request);
     if (forced.kind === "ended") return empty(204);
     return reject(forced.kind, { ...shortageDetails(forced), outcome: forced.outcome });
   }),

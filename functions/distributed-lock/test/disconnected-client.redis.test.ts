@@ -7,7 +7,11 @@ import { bundleSource } from "../../../local/testing/bundle-source.ts";
 import { moduleWorker, QUIET, startMiniflare } from "../../../local/testing/miniflare.ts";
 
 const KEY = "key";
-const HEADERS = { Authorization: `Bearer ${KEY}`, "Content-Type": "application/json" };
+const HEADERS = {
+  Authorization: `Bearer ${KEY}`,
+  "Content-Type": "application/json",
+  "Kv-Deadline-Ms": "10000",
+};
 const LONG = { ttlMs: 300_000, waitMs: 30_000 };
 const PATIENT = { timeout: 20_000, interval: 5 };
 let worker: Miniflare;

@@ -1,6 +1,6 @@
 import { runInDurableObject } from "cloudflare:test";
 import { exports } from "cloudflare:workers";
-import { describe, inject, it } from "vitest";
+import { describe, inject, it, onTestFinished, vi } from "vitest";
 import { workerSpace } from "./worker-space.ts";
 
 const newSpace = () => workerSpace(inject("apiKey"));
@@ -30,7 +30,7 @@ describe("a lock", () => {
     const ann = await acquire("ann");
     expect(ann.status).toBe(200);
     expect(ann.body).toMatchObject({ replayed: false, redisKey: expect.any(String) });
-    expect(ann.body.expiresInMs).toBeLessThanOrEqual(4_948);
+    expect(ann.body.expiresInMs).toBeLessThanOrEqual(59_398);
     const bob = await acquire("bob");
     expect([bob.status, bob.body.code, bob.body.holder, bob.body.position]).toEqual([
       423,
@@ -41,8 +41,8 @@ describe("a lock", () => {
     expect(bob.body.outcome).toBe("not_applied");
     expect(Number(bob.headers.get("Retry-After"))).toBeGreaterThanOrEqual(1);
     const { lease } = ann.body;
-    const beat = await call("POST", "/locks/a/heartbeat", { lease, ttlMs: 20_000 });
-    expect(beat.body.expiresInMs).toBeGreaterThan(15_000);
+    const beat = await call("POST", "/locks/a/heartbeat", { lease, ttlMs: 200_000 });
+    expect(beat.body.expiresInMs).toBeGreaterThan(150_000);
     expect((await call("GET", "/locks/a")).body).toMatchObject({ state: "held", holder: "ann" });
     expect((await release(lease)).body).toEqual({ released: true });
     expect((await release(lease)).body.code).toBe("not_held");
@@ -53,7 +53,7 @@ describe("a lock", () => {
 
   it("is granted to waiting owners in arrival order", async ({ expect }) => {
     const { acquire, release, waiting } = newSpace();
-    const first = await acquire("w0", { ttlMs: 60_000, waitMs: 20_000 });
+    const first = await acquire("w0", { waitMs: 20_000 });
     expect(first.status).toBe(200);
     const served: string[] = [];
     const waits = [];
@@ -73,7 +73,7 @@ describe("a lock", () => {
 
   it("skips a waiting caller that has disconnected", async ({ expect }) => {
     const { call, acquire, release, waiting } = newSpace();
-    const first = await acquire("ann", { ttlMs: 60_000, waitMs: 20_000 });
+    const first = await acquire("ann", { waitMs: 20_000 });
     const gone = new AbortController();
     const bob = acquire("bob", { waitMs: 20_000 }, "a", gone.signal);
     await waiting(1);
@@ -88,10 +88,14 @@ describe("a lock", () => {
 
   it("keeps the order of waiting owners when its object is restarted", async ({ expect }) => {
     const { acquire, release, waiting, stub } = newSpace();
-    const first = await acquire("w0", { ttlMs: 60_000, waitMs: 20_000 });
+    const first = await acquire("w0", { waitMs: 20_000 });
     expect(first.status).toBe(200);
-    const bob = acquire("bob", { waitMs: 20_000 });
+    const bob = acquire("bob", { waitMs: 30_000 });
     await waiting(1);
+    // The order is rebuilt from how long each has waited, so Bob's lead must exceed any delay of his retry.
+    const { now } = Date;
+    const later = vi.spyOn(Date, "now").mockImplementation(() => now() + 5_000);
+    onTestFinished(() => later.mockRestore());
     const cid = acquire("cid", { waitMs: 20_000 });
     await waiting(2);
     await runInDurableObject(stub, (_, state) => state.abort("restart")).catch(() => {});
@@ -123,8 +127,8 @@ describe("a lock", () => {
 
   it("cannot be held beyond its maxHoldMs", async ({ expect }) => {
     const { call, acquire } = newSpace();
-    const { lease } = (await acquire("ann", { ttlMs: 2_000, maxHoldMs: 2_500 })).body;
-    const beat = () => call("POST", "/locks/a/heartbeat", { lease });
+    const { lease } = (await acquire("ann", { maxHoldMs: 1_000 })).body;
+    const beat = () => call("POST", "/locks/a/heartbeat", { lease, ttlMs: 60_000 });
     let last = await beat();
     while (last.status !== 409) {
       await new Promise((resolve) => setTimeout(resolve, 100));
@@ -157,7 +161,7 @@ describe("a lock", () => {
     expect(costOf(ann)).toBe("trips=1, requests=1");
     expect(costOf(await acquire("bob"))).toBe("trips=0, requests=0");
     const { lease } = ann.body;
-    const beat = await call("POST", "/locks/a/heartbeat", { lease, ttlMs: 20_000 });
+    const beat = await call("POST", "/locks/a/heartbeat", { lease, ttlMs: 200_000 });
     expect(costOf(beat)).toBe("trips=1, requests=1");
     expect(costOf(await release(lease))).toBe("trips=0, requests=0");
     expect(costOf(await call("GET", "/locks/a"))).toBe("trips=1, requests=1");

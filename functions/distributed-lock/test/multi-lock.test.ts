@@ -8,8 +8,7 @@ const WAIT = { waitMs: 15_000 };
 /** Messages take a few milliseconds. */
 const TRAVEL_MS = 40;
 
-const getState = ({ space }: Space, lock: string) =>
-  space.callSpace((stub) => stub.state(SPACE, lock));
+const getState = ({ space }: Space, lock: string) => space.state(lock);
 
 describe.for(STORE_MODES)("%s, several locks", (form) => {
   const tell = createScenarioRunner(memorySql, form);

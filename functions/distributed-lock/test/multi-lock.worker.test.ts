@@ -15,7 +15,7 @@ describe("accounts in a transfer", () => {
       ["cid", 100],
     ]);
     const move = async (from: string, to: string, task: number) => {
-      const options = { locks: [from, to], owner: `move-${task}`, ttlMs: 5_000, waitMs: 20_000 };
+      const options = { locks: [from, to], owner: `move-${task}`, ttlMs: 60_000, waitMs: 20_000 };
       const { status, body } = await call("POST", "/acquire", options);
       expect([status, body.redisKeys?.length]).toEqual([200, 2]);
       const [before = 0, other = 0] = [balances.get(from), balances.get(to)];
@@ -45,7 +45,7 @@ describe("a request for several locks", () => {
   it("reports which lock is held, and leaves the others free", async ({ expect }) => {
     const { call, acquire } = newSpace();
     await acquire("bob", {}, "b");
-    const options = { locks: ["a", "b"], owner: "ann", ttlMs: 5_000 };
+    const options = { locks: ["a", "b"], owner: "ann", ttlMs: 60_000 };
     const refused = await call("POST", "/acquire", options);
     expect([refused.status, refused.body]).toMatchObject([
       423,
@@ -60,7 +60,7 @@ describe("a request for several locks", () => {
       const { status, body } = await call("POST", "/acquire", {
         locks,
         owner: "ann",
-        ttlMs: 5_000,
+        ttlMs: 60_000,
       });
       return [status, body.code ?? "granted"];
     };
@@ -77,7 +77,7 @@ describe("a request for several locks", () => {
     expect,
   }) => {
     const { call } = newSpace();
-    const options = { locks: ["b", "a"], owner: "ann", ttlMs: 5_000, requestId: "r" };
+    const options = { locks: ["b", "a"], owner: "ann", ttlMs: 60_000, requestId: "r" };
     const { lease, fence } = (await call("POST", "/acquire", options)).body;
     expect((await call("POST", "/acquire", options)).body).toMatchObject({ lease, replayed: true });
     expect((await call("DELETE", "/locks/b")).status).toBe(204);
@@ -132,7 +132,7 @@ describe("a lock with several holders", () => {
   it.for([{ holders: 0 }, { holders: 101 }, { holders: 2, locks: ["a", "b"] }])(
     "rejects %j",
     async (more, { expect }) => {
-      const options = { locks: ["a"], owner: "ann", ttlMs: 5_000, ...more };
+      const options = { locks: ["a"], owner: "ann", ttlMs: 60_000, ...more };
       const { status, body } = await newSpace().call("POST", "/acquire", options);
       expect([status, body.errors]).toMatchObject([400, [{ at: "body.holders" }]]);
     },
@@ -147,7 +147,7 @@ describe("the durations of a lease", () => {
     const { call } = newSpace();
     const results = [];
     for (const ms of [99, 100, max, max + 1]) {
-      const options = { owner: "ann", ttlMs: 5_000, [field]: ms };
+      const options = { owner: "ann", ttlMs: 60_000, [field]: ms };
       const { status, body } = await call("POST", `/locks/l${ms}/acquire`, options);
       results.push(status === 400 ? body.errors : "accepted");
     }

@@ -1,6 +1,6 @@
 import { ForcedReleaseLog } from "../../../durable-objects/distributed-lock/forced-release-log.ts";
 import { GroupCommit } from "../../../durable-objects/distributed-lock/group-commit.ts";
-import type { SendSteps } from "../../../durable-objects/distributed-lock/lock-node.ts";
+import type { LockNode, SendSteps } from "../../../durable-objects/distributed-lock/lock-node.ts";
 import { LockRows } from "../../../durable-objects/distributed-lock/lock-rows.ts";
 import { LockSpace } from "../../../durable-objects/distributed-lock/lock-space.ts";
 import {
@@ -22,17 +22,23 @@ export interface RedisNode {
 
 /** Runs a lock space in this process, on real Redis nodes and the real clock. */
 export function createRedisSpace(sql: Sql, nodes: readonly RedisNode[]) {
-  const rows = new LockRows(sql, () => "us");
   const gate = new BatchScheduler(after);
+  return createSpace(sql, (object) =>
+    nodes.map(({ port, keys }, at) => {
+      const send: SendSteps = (steps, timeoutMs) =>
+        runStepsOnRedis(port, { keys, object }, steps, timeoutMs);
+      return new NodeBatcher(`n${at}`, Date.now, send, gate);
+    }),
+  );
+}
+
+export function createSpace(sql: Sql, nodesOf: (object: string) => readonly LockNode[]) {
+  const rows = new LockRows(sql, () => "us");
   const turn = new GroupCommit(after, new GroupCommitWindow());
   const space = new LockSpace({
     rows,
     forceLog: new ForcedReleaseLog(sql),
-    nodes: nodes.map(({ port, keys }, at) => {
-      const to = { keys, object: rows.object };
-      const send: SendSteps = (steps, timeoutMs) => runStepsOnRedis(port, to, steps, timeoutMs);
-      return new NodeBatcher(`n${at}`, Date.now, send, gate);
-    }),
+    nodes: nodesOf(rows.object),
     clock: Date.now,
     random: Math.random,
     newId: () => crypto.randomUUID(),

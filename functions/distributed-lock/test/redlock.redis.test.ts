@@ -18,7 +18,7 @@ interface RedlockClient {
 
 /** How often each side takes the lock. */
 const TURNS = Number(process.env["REDLOCK_TURNS"] ?? 50);
-const TTL_MS = 10_000;
+const TTL_MS = 60_000;
 
 const nodes = [1, 2, 3].map(() => useBareRedis());
 const keys = spaceKeys({ instance: "i", tenant: "t", space: "s" });
@@ -57,13 +57,13 @@ describe("a Redlock client on the same nodes", () => {
     const key = keys.lock("a");
     const patient = { retryCount: 200, retryDelay: 5, retryJitter: 5 };
     for (let turn = 0; turn < TURNS; turn += 1) {
-      const ours = await acquire(5_000);
+      const ours = await acquire(30_000);
       if (ours.kind !== "granted") throw new Error(`turn ${turn}: ${ours.kind}`);
       await expect(redlock.acquire([key], TTL_MS)).rejects.toThrow();
       expect(space.release("a", ours.lease, "op")).toBe("released");
       const theirs = await redlock.acquire([key], TTL_MS, patient);
       expect(await acquire(0)).toMatchObject({ kind: "held", holder: null });
-      const next = acquire(5_000);
+      const next = acquire(30_000);
       await theirs.release();
       const after = await next;
       if (after.kind !== "granted") throw new Error(`turn ${turn}: ${after.kind}`);

@@ -2,7 +2,7 @@ import { describe, it } from "vitest";
 import { memorySql } from "../../../local/testing/memory-sql.ts";
 import { QUEUE_POSITION_TTL_MS } from "../../../shared/protocols/distributed-lock/limits.ts";
 import { STORE_MODES } from "./simulated-space.ts";
-import { createScenarioRunner, SPACE, type Space } from "./space-fixture.ts";
+import { createScenarioRunner, type Space } from "./space-fixture.ts";
 
 /** How long a free lock is held back for a request whose wait has just ended. */
 const EXPECTED_MS = 250;
@@ -22,7 +22,7 @@ async function bobHasWaited({ world, take, granted }: Space, bob: object = BOB) 
 }
 
 async function waitersOf({ space }: Space): Promise<readonly string[]> {
-  const state = await space.callSpace((stub) => stub.state(SPACE, "a"));
+  const state = await space.state("a");
   return (state?.waiters ?? []).map(({ owner }) => owner);
 }
 

@@ -12,6 +12,7 @@ import {
 } from "../../../durable-objects/distributed-lock/lock-node.ts";
 import { LockRows } from "../../../durable-objects/distributed-lock/lock-rows.ts";
 import { LockSpace } from "../../../durable-objects/distributed-lock/lock-space.ts";
+import type { LockState } from "../../../durable-objects/distributed-lock/lock-state.ts";
 import {
   BatchScheduler,
   NodeBatcher,
@@ -85,6 +86,14 @@ export class SimulatedSpace {
     if (this.#options.form === "while Redis is added and removed") this.#hasRedis = !this.#hasRedis;
     life.isOver = true;
     for (const fail of life.open) fail();
+  }
+
+  /** Reads a lock's state once, and returns null if too few nodes respond. */
+  async state(lock: string): Promise<LockState | null> {
+    const result = await this.callSpace((stub) =>
+      stub.state({ instance: "i", tenant: "t", space: "s" }, lock),
+    );
+    return result?.kind === "found" ? result : null;
   }
 
   readonly callSpace: CallSpace = (call) =>
@@ -179,7 +188,7 @@ export function stubOf(space: LockSpace, check: Check, turn: GroupCommit): LockS
       await turn.next();
       return space.release(lock, lease, op);
     },
-    force: (_, lock, byKey) => space.force(lock, byKey),
+    force: (_, ...given) => space.force(...given),
     forced: async () => [],
     state: (_, lock) => space.state(lock),
     held: async (_, page) => space.held(page),

@@ -22,13 +22,13 @@ export function newSpace(newRows: () => Sql, form: StoreMode = "with Redis") {
   const network = new Network(world);
   const space = new SimulatedSpace(world, network, { sql, form });
   const { clock, random, sleep } = world;
-  const context = (): LockContext => ({
+  const context = (deadlineMs = 60_000): LockContext => ({
     space: SPACE,
     callSpace: space.callSpace,
     newId: space.newId,
     countTrips: () => {},
     afterReply: (work) => void work({ callSpace: space.callSpace }),
-    attempts: { deadline: deadlineAfter(clock, 60_000), clock, random, sleep },
+    attempts: { deadline: deadlineAfter(clock, deadlineMs), clock, random, sleep },
   });
   const take = (
     owner: string,

@@ -14,7 +14,7 @@ describe.for(STORE_MODES)("%s, waiting for a lock", (form) => {
       await granted(take("ann"));
       for (let at = 0; at < 1_001; at += 1) void take(`w${at}`, { waitMs: 15_000 });
       await world.sleep(1_000);
-      const state = await space.callSpace((stub) => stub.state(SPACE, "a"));
+      const state = await space.state("a");
       expect([state?.waiting, state?.waiters.length]).toEqual([1_001, 1_000]);
     };
     await world.run(scenario());

@@ -60,7 +60,8 @@ describe.concurrent("`withLock` in a dedicated Node.js process", () => {
       const isLost = await withLock({ ...service, fetch: counted }, optionsOf("ann"), async ({ signal }) => {
         // Nothing but the heartbeats keeps the process alive.
         await new Promise((done) => {
-          setTimeout(done, ${(TTL_MS * 4) / 3}).unref();
+          const endsAtMs = Date.now() + ${(TTL_MS * 4) / 3};
+          setInterval(() => beats >= 3 && Date.now() >= endsAtMs && done(), 50).unref();
           signal.addEventListener("abort", done);
         });
         return signal.aborted;

@@ -1,5 +1,5 @@
 import { exports } from "cloudflare:workers";
-import { describe, inject, it } from "vitest";
+import { describe, inject, it, vi } from "vitest";
 import { LockLost, LockRefused, type LockService, withLock } from "../with-lock.ts";
 
 const service: LockService = {
@@ -49,20 +49,26 @@ describe.concurrent("work under a lock", () => {
   it("keeps its lock when a heartbeat hangs, and retries a failed release", async ({ expect }) => {
     const space = newSpace();
     const silent = new Set(["/heartbeat", "/release"]);
+    let isRenewed = false;
     const patient: LockService = {
       ...service,
-      fetch(url, init) {
+      async fetch(url, init) {
         const [path = ""] = /[/][a-z]+$/.exec(url) ?? [];
-        if (!silent.delete(path)) return service.fetch(url, init);
+        if (!silent.delete(path)) {
+          const response = await service.fetch(url, init);
+          isRenewed ||= path === "/heartbeat" && response.ok;
+          return response;
+        }
         if (path === "/release") return Promise.reject(new Error("no connection"));
         return new Promise((_, reject) => {
           init.signal?.addEventListener("abort", () => reject(new Error("aborted")));
         });
       },
     };
-    const options = optionsOf("ann", space);
+    // The hang leaves a third of the lease, which must outlast a stall.
+    const options = { ...optionsOf("ann", space), ttlMs: 2.5 * TTL_MS };
     const isLost = await withLock(patient, options, async ({ signal }) => {
-      await new Promise((resolve) => setTimeout(resolve, 1.25 * TTL_MS));
+      await vi.waitUntil(() => isRenewed || signal.aborted, 6 * TTL_MS);
       return signal.aborted;
     });
     expect([isLost, silent.size]).toEqual([false, 0]);

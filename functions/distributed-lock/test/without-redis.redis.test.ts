@@ -12,7 +12,11 @@ afterAll(() => deployments.stop());
 
 function callsTo(origin: string) {
   const call = async (path: string, body?: object) => {
-    const headers = { Authorization: `Bearer ${API_KEY}`, "Content-Type": "application/json" };
+    const headers = {
+      Authorization: `Bearer ${API_KEY}`,
+      "Content-Type": "application/json",
+      "Kv-Deadline-Ms": "10000",
+    };
     const sent = body === undefined ? {} : { method: "POST", body: JSON.stringify(body) };
     const reply = await fetch(`${origin}${path}`, { headers, ...sent });
     return { headers: reply.headers, body: JSON.parse(await reply.text()) };

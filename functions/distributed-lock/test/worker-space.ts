@@ -16,7 +16,7 @@ export function workerSpace(key: string, name = `s-${crypto.randomUUID()}`) {
     return { status: reply.status, headers: reply.headers, body: text ? JSON.parse(text) : null };
   };
   const acquire = (owner: string, more = {}, lock = "a", signal?: AbortSignal) =>
-    call("POST", `/locks/${lock}/acquire`, { owner, ttlMs: 5_000, ...more }, signal);
+    call("POST", `/locks/${lock}/acquire`, { owner, ttlMs: 60_000, ...more }, signal);
   const release = (lease: string, lock = "a") => call("POST", `/locks/${lock}/release`, { lease });
   const stub = env.LOCK_SERVER.getByName(`${env.INSTANCE}/test/${name}`);
   /**

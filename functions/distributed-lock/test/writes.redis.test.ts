@@ -49,11 +49,15 @@ describeWrites("an acquisition of a lock", {
         async timesApplied() {
           let held = await space.state(lock);
           // The Durable Object may still be querying its nodes.
-          while (held?.holder === OPTIONS.owner && held.expiresInMs === null) {
+          while (
+            held.kind === "found" &&
+            held.holder === OPTIONS.owner &&
+            held.expiresInMs === null
+          ) {
             await turn();
             held = await space.state(lock);
           }
-          if (held?.holder !== OPTIONS.owner) return 0;
+          if (held.kind !== "found" || held.holder !== OPTIONS.owner) return 0;
           return fence === null || fence === held.fence ? 1 : 2;
         },
       };
