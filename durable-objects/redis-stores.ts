@@ -24,6 +24,8 @@ export interface ObjectStores {
    * @throws UpstreamError if the deployment has no such database
    */
   readonly redisNamed: (name: string, deadline: Deadline) => RedisPort;
+  /** How long the named database may take, judging by its responses, including late ones. 0 before the first. */
+  readonly expectedMs: (name: string) => number;
 }
 
 export function objectStores(env: WorkerEnv, clock: Clock): ObjectStores {
@@ -34,6 +36,10 @@ export function objectStores(env: WorkerEnv, clock: Clock): ObjectStores {
   const traffic = storeTraffic(clock);
   return {
     config,
+    expectedMs(name) {
+      const roundTrip = clients.get(name)?.database.roundTrip;
+      return roundTrip?.smoothedMs() ? roundTrip.timeoutMs() : 0;
+    },
     redisNamed(name, deadline) {
       const address = databases.get(name);
       if (address === undefined) throw notConfigured();

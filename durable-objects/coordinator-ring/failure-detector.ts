@@ -90,8 +90,11 @@ export function leaderEligibleAtMs({ sinceMs, downs, movedAtMs }: NodeLiveness):
 }
 
 /** The timeout for calls to nodes. It grows with the latency of the slowest responding node. */
-export function nodeTimeoutMs(latenciesMs: readonly number[]): number {
-  return Math.min(NODE_TIMEOUT_MS_MAX, Math.max(NODE_TIMEOUT_MS, 4 * Math.max(0, ...latenciesMs)));
+export function nodeTimeoutMs(latenciesMs: readonly number[], atLeastMs = 0): number {
+  return Math.min(
+    NODE_TIMEOUT_MS_MAX,
+    Math.max(NODE_TIMEOUT_MS, atLeastMs, 4 * Math.max(0, ...latenciesMs)),
+  );
 }
 
 const NODE_TIMEOUT_MS = 300;

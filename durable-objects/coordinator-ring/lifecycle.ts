@@ -38,6 +38,8 @@ export interface CoordinatorDeps {
   }[];
   readonly clock: Clock;
   readonly newId: () => string;
+  /** How long a node may take, judging also by responses that came after their timeout. Default: 0. */
+  readonly expectedMs?: (node: string) => number;
 }
 
 const ALL_PARTITIONS = Array.from({ length: PARTITIONS }, (_, partition) => partition);

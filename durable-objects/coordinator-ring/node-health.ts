@@ -14,13 +14,15 @@ import { failureMessage } from "./round-context.ts";
 /** A round probes the nodes if the last probe is at least this old. */
 export const PROBE_INTERVAL_MS = 1_000;
 
+type HealthDeps = Pick<CoordinatorDeps, "rows" | "nodes" | "clock" | "expectedMs">;
+
 export class NodeHealthMonitor {
-  readonly #deps: Pick<CoordinatorDeps, "rows" | "nodes" | "clock">;
+  readonly #deps: HealthDeps;
   readonly #fullNodes = new Set<string>();
   #probedAtMs = 0;
   #pendingProbe: Promise<boolean> | null = null;
 
-  constructor(deps: Pick<CoordinatorDeps, "rows" | "nodes" | "clock">) {
+  constructor(deps: HealthDeps) {
     this.#deps = deps;
   }
 
@@ -58,10 +60,14 @@ export class NodeHealthMonitor {
 
   /** The timeout of one call to a node. */
   timeoutMs(): number {
-    const { rows } = this.#deps;
-    const alive = this.members().map((node) => rows.node(node));
+    const { rows, expectedMs = () => 0 } = this.#deps;
+    const members = this.members();
+    const alive = members.map((node) => rows.node(node)).filter(({ state }) => state === "alive");
+    // If most nodes slow down at once, all their probes time out, and only late responses reveal the new latency.
+    const isMostlyAlive = alive.length >= QUORUM && 2 * alive.length >= members.length;
     return nodeTimeoutMs(
-      alive.flatMap(({ state, probeMs }) => (state === "alive" ? (probeMs ?? []) : [])),
+      alive.flatMap(({ probeMs }) => probeMs ?? []),
+      isMostlyAlive ? 0 : Math.max(0, ...members.map(expectedMs)),
     );
   }
 

@@ -109,6 +109,7 @@ export class RingCoordinator extends DurableObject<WorkerEnv> {
         redisOf,
         timeoutMs: () => this.#coordinator.nodeTimeoutMs(),
       }),
+      expectedMs: (node) => stores.expectedMs(databaseByNode.get(node) ?? ""),
       configured: configured.map((node) => ({ ...node, url: urls.get(node.database) ?? "" })),
       clock,
       newId: () => crypto.randomUUID(),

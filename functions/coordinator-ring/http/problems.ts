@@ -17,7 +17,7 @@ const problem = defineProblems({
     status: 503,
     title: "No leader",
     detail:
-      "The leader node for this key is not responding. Another node takes over within seconds, so retry the request.",
+      "The leader node for this key is not responding, or the ring is still being set up on first use. A leader is chosen within seconds, so retry the request.",
     outcome: "not_applied",
   },
   // @error too_few_replicas: At least two of the key's three nodes are down or have lost their data. Bring them back
@@ -26,7 +26,7 @@ const problem = defineProblems({
     status: 503,
     title: "Too few replicas",
     detail:
-      "Fewer than two of this key's three replicas are responding. Find the failed nodes with GET /coordinator-ring/ring, bring them back, and retry.",
+      "Fewer than two of this key's three replicas are responding. On first use, the nodes take a few seconds to set up, so retry. If this persists, find the failed nodes with GET /coordinator-ring/ring and bring them back.",
   },
   // @error stale_epoch: The key was moving to another leader or shard, and the deadline passed first. Retry, but
   //   [check the `outcome`](docs/concepts.md#retries-and-outcomes) of a write first.
@@ -71,7 +71,7 @@ export function explainRingFault(error: unknown): ErrorReply | null {
 export function noRingYet(): ErrorReply {
   return problem("no_leader", {
     detail:
-      "The ring is being created. Try again in a moment. If this persists, GET /coordinator-ring/ring/events shows what the ring is waiting for.",
+      "The ring is being created, as happens on first use. Try again in a moment. If this persists, GET /coordinator-ring/ring/events shows what the ring is waiting for.",
   });
 }
 

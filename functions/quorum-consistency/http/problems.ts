@@ -27,7 +27,7 @@ export const problem = defineProblems({
     status: 503,
     title: "Too few nodes",
     detail:
-      "No quorum: fewer than two of the three nodes are responding with their data intact. Find the failed nodes with GET /quorum-consistency/keys/{key}/replicas, bring them back, and retry.",
+      "No quorum: fewer than two of the three nodes are responding with their data intact. On first use, the nodes take a few seconds to set up, so retry. If this persists, find the failed nodes with GET /quorum-consistency/keys/{key}/replicas and bring them back.",
     retryable: true,
   },
   // @error other_members: The voters in `REDIS_NODES` are not the nodes that the data was written with. Restore the

@@ -1,6 +1,12 @@
 import { backOffAfterNoResponse } from "./back-off.ts";
 import { type Quorum, queryVoters, type VoterQuery } from "./query-voters.ts";
-import { NoAgreement, type RoundFailure, updateFailureReason } from "./round-failure.ts";
+import {
+  NoAgreement,
+  type RoundFailure,
+  toRoundFailure,
+  updateFailureReason,
+} from "./round-failure.ts";
+import type { NoVote, Voter } from "./voter.ts";
 
 const POLLS_MAX = 50;
 
@@ -27,4 +33,26 @@ export async function queryUntilQuorum<Result extends { readonly kind: string },
     }
     await backOffAfterNoResponse(attempts, polls);
   }
+}
+
+/**
+ * Repeats a read until any one voter that has its data responds, or the deadline passes.
+ * @throws NoAgreement
+ */
+export function queryAnyVoter<Held extends { readonly kind: "holds" }>(
+  quorum: Quorum,
+  send: (voter: Voter) => Promise<Held | NoVote>,
+): Promise<Held> {
+  return queryUntilQuorum<Held | NoVote, Held>(quorum, {
+    first: 1,
+    send,
+    evaluate: (replies) => {
+      const result = replies.at(-1)?.result;
+      if (result?.kind === "holds") {
+        return { kind: "final", decision: { kind: "answered", decision: result } };
+      }
+      const isLast = replies.length === quorum.voters.length;
+      return isLast ? { kind: "final", decision: toRoundFailure(replies) } : null;
+    },
+  });
 }

@@ -9,7 +9,7 @@
  */
 import { deleteExpired, hasExpired, remainingTtlMs } from "./expiry.ts";
 import { evaluateReads, type ReadDecision } from "./query-record.ts";
-import { queryUntilQuorum } from "./query-until-quorum.ts";
+import { queryAnyVoter, queryUntilQuorum } from "./query-until-quorum.ts";
 import { type Evaluation, MAJORITY, type Quorum, type VoterReply } from "./query-voters.ts";
 import { type ReadRecord, read } from "./read.ts";
 import { versionOf } from "./record.ts";
@@ -159,21 +159,9 @@ export async function readManyAny(
   quorum: Quorum,
   { names, valueBytes }: ReadManyQuery,
 ): Promise<ReadManyOutcome["values"]> {
-  const { records, nowMs } = await queryUntilQuorum<
-    ReadManyResult,
-    Extract<ReadManyResult, { kind: "holds" }>
-  >(quorum, {
-    first: 1,
-    send: (voter) => voter.readMany(names, valueBytes),
-    evaluate: (replies) => {
-      const result = replies.at(-1)?.result;
-      if (result?.kind === "holds") {
-        return { kind: "final", decision: { kind: "answered", decision: result } };
-      }
-      const isLast = replies.length === quorum.voters.length;
-      return isLast ? { kind: "final", decision: toRoundFailure(replies) } : null;
-    },
-  });
+  const { records, nowMs } = await queryAnyVoter(quorum, (voter) =>
+    voter.readMany(names, valueBytes),
+  );
   return new Map(
     names.map((name, index) => {
       const record = records[index]?.record ?? null;

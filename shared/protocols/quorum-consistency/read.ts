@@ -25,11 +25,12 @@ import {
   queryRecord,
   type RecordReply,
 } from "./query-record.ts";
-import { MAJORITY, type Quorum, queryVoters } from "./query-voters.ts";
+import { queryAnyVoter } from "./query-until-quorum.ts";
+import { MAJORITY, type Quorum } from "./query-voters.ts";
 import { type RecordHead, type VotedRecord, versionOf } from "./record.ts";
 import { accept } from "./round.ts";
-import { NoAgreement, type RoundFailure, toRoundFailure } from "./round-failure.ts";
-import type { ReadResult, Voter } from "./voter.ts";
+import { NoAgreement } from "./round-failure.ts";
+import type { Voter } from "./voter.ts";
 
 export interface ReadRecord {
   readonly record: VotedRecord;
@@ -138,22 +139,14 @@ async function repairRecord(
 
 /** Returns what the first responding node holds. That may be a stale record, or one that is never chosen. */
 export async function readAny(quorum: Quorum, name: string): Promise<ReadRecord> {
-  const { decision } = await queryVoters<ReadResult, ReadRecord | RoundFailure>(quorum, {
-    first: 1,
-    send: (voter) => voter.read(name),
-    evaluate: (replies) => {
-      const result = replies.at(-1)?.result;
-      if (result?.kind === "holds") return { kind: "final", decision: toVisibleRecord(result) };
-      const isLast = replies.length === quorum.voters.length;
-      return isLast ? { kind: "final", decision: toRoundFailure(replies) } : null;
-    },
-  });
-  if ("reason" in decision) {
-    const { reason } = decision;
+  try {
+    return toVisibleRecord(await queryAnyVoter(quorum, (voter) => voter.read(name)));
+  } catch (error) {
+    if (!(error instanceof NoAgreement)) throw error;
+    const { reason } = error;
     const isNodeFailure = reason !== "deadline" && reason !== "subrequest_limit";
     throw new NoAgreement(isNodeFailure ? "too_few_nodes" : reason, "not_applied");
   }
-  return decision;
 }
 
 /** Returns a node's record, treating it as deleted if it has expired by that node's clock. */

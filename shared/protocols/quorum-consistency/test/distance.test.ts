@@ -83,6 +83,17 @@ describe("a preempted write with the caller's own idempotency key", () => {
   });
 });
 
+it("a read from any one node is retried until a node is back", async ({ expect }) => {
+  const { world, cluster, fromColdIsolate, put } = clusterAt(10);
+  await world.run(put("w"));
+  for (const node of NODES) {
+    cluster.network.stop(node);
+    world.after(800, () => cluster.network.start(node));
+  }
+  const { record } = await world.run(readAny(fromColdIsolate(), "k"));
+  expect(record.content).toMatchObject({ valueBase64: "w" });
+});
+
 describe("at the subrequest limit", () => {
   const reason = "subrequest_limit";
 
