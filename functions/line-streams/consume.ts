@@ -25,8 +25,10 @@ import {
 } from "./poll.ts";
 import { withConsumerSlot } from "./reassignments.ts";
 
-/** Deadline of a fetch after a wake-up. */
+/** Deadline of a fetch after a wake-up, unless the caller allows more. */
 const FETCH_TIMEOUT_MS = 2_000;
+/** The last fetch ends with the wait, but gets at least this multiple of the time that the previous one took. */
+const SLOW_FETCH_FACTOR = 3;
 /** Minimum deadline of a fetch. */
 const FETCH_TIMEOUT_MS_MIN = 300;
 /**
@@ -138,7 +140,8 @@ async function fetchUntil(
 ): Promise<FetchResult | "unknown"> {
   const remainingWaitMs = () => Math.max(0, endsAtMs - context.attempts.clock());
   const lastFetchLeadMs = Math.min(LAST_FETCH_LEAD_MS * (1 + context.random()), options.waitMs / 2);
-  let attempts = withTimeout(context, context.attempts.deadline.remainingMs() - options.waitMs);
+  const fetchTimeoutMs = context.attempts.deadline.remainingMs() - options.waitMs;
+  let attempts = withTimeout(context, fetchTimeoutMs);
   let isLastFetch = false;
   let emptyResult: FetchResult | null = null;
   for (let fetches = 1; ; fetches += 1) {
@@ -148,6 +151,7 @@ async function fetchUntil(
       mayBecomeIdle: isLastFetch && options.waitMs >= IDLE_AFTER_MS,
     };
     const fetcher = fetches === 1 ? fetchUnlessIdle : fetchMessages;
+    const startedMs = attempts.clock();
     const result: FetchResult = await fetchWithSlot(context, fetchOptions, attempts, fetcher).catch(
       (error: unknown) => {
         // The poll ran out of subrequests because other consumers kept taking the messages that woke it. The caller
@@ -156,6 +160,7 @@ async function fetchUntil(
         throw error;
       },
     );
+    const tookMs = attempts.clock() - startedMs;
     if (result === emptyResult) return result;
     emptyResult = result;
     if (result.kind !== "messages") return result;
@@ -174,7 +179,9 @@ async function fetchUntil(
     if (signal.aborted || wake === "dismissed" || (wake === "over" && isFinalWait)) return result;
     if (wake === "unknown") return wake;
     isLastFetch ||= wake === "over";
-    attempts = withTimeout(context, wake === "over" ? remainingWaitMs() : FETCH_TIMEOUT_MS);
+    const lastFetchMs = Math.max(remainingWaitMs(), SLOW_FETCH_FACTOR * tookMs);
+    const wokenFetchMs = Math.max(fetchTimeoutMs, FETCH_TIMEOUT_MS);
+    attempts = withTimeout(context, wake === "over" ? lastFetchMs : wokenFetchMs);
   }
 }
 
