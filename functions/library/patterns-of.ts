@@ -21,6 +21,7 @@ import { assertEnv } from "../runtime/assert-env.ts";
 import { callEndpoint, findEndpoint, outliveRequest } from "./call-endpoint.ts";
 import { createMissingMemberStubs } from "./missing-patterns.ts";
 import { routeDispatcher } from "./request.ts";
+import { retryTogether } from "./retry-together.ts";
 
 export interface PatternsOptions extends Pick<Caller, "tenant"> {
   /** How long a call may take, including retries. Default: 10 s. At most 50 s. If set, calls also wait out a known outage. */
@@ -91,6 +92,7 @@ export function createDirectService(
       random,
       // A retry would run in this same invocation, whose subrequests are used up.
       isFinal: isSubrequestProblem,
+      retryTogether,
       perform: (request, deadlineMs, signal) => callEndpoint(scope, request, deadlineMs, signal),
       // Spans are never named after the route, because a caller of `kv.request` may have put a key into it.
       trace: (route, call) =>

@@ -33,6 +33,13 @@ import { isRead, isSafeToRetry, isStream, type Route, waitsOutOutages } from "./
 /** A call that waits out a known outage spreads at most this many more attempts over its deadline. */
 const OUTAGE_ATTEMPTS_MAX = 10;
 
+/** Pauses for at least `pauseMs`, and less than `spareMs` longer. Resolves early if the signal is aborted. */
+export type RetryPause = (retry: {
+  readonly pauseMs: number;
+  readonly spareMs: number;
+  readonly signal: AbortSignal | undefined;
+}) => Promise<void>;
+
 export interface Service {
   /** The base URL, without a trailing slash. */
   readonly url: string;
@@ -64,6 +71,8 @@ export interface Service {
     serviceMs: number,
     signal?: AbortSignal,
   ) => Promise<ApiResult>;
+  /** In the library: groups a new call with those that start alongside it, and returns their shared pause. */
+  readonly retryTogether?: () => RetryPause;
   /** Runs a call of `route`, with all its attempts, in a span. */
   readonly trace?: (route: Route, call: () => Promise<ApiResult>) => Promise<ApiResult>;
 }
@@ -89,6 +98,7 @@ async function callWithRetries(service: Service, route: Route, input: Input): Pr
   const failsFast = service.failsFast && !hasOwnDeadline && !waitsOutOutages(route);
   const mayRetry = isSafeToRetry(route, input.body);
   const uploadTimeMs = typeof request.body === "string" ? uploadMs(request.body.length) : 0;
+  const sharedPause = service.retryTogether?.();
   let mayHaveApplied = false;
   for (let attempt = 0; ; attempt += 1) {
     const leftMs = endsAtMs - service.clock();
@@ -108,9 +118,8 @@ async function callWithRetries(service: Service, route: Route, input: Input): Pr
     const pauseMs = Math.max(error.retryAfterMs ?? 0, delayMs);
     // A retry needs time beyond the pause and the long-poll wait. Otherwise it would only time out, and hide the real
     // error.
-    const neededMs = pauseMs + request.waitMs + backoffMs(0);
-    const isLast =
-      (attempt + 1 >= ATTEMPTS_MAX && !isWaitingOut) || neededMs >= endsAtMs - service.clock();
+    const spareMs = endsAtMs - service.clock() - (pauseMs + request.waitMs + backoffMs(0));
+    const isLast = (attempt + 1 >= ATTEMPTS_MAX && !isWaitingOut) || spareMs <= 0;
     const isRetryPointless =
       !error.retryable ||
       (failsFast && isStoreDown && attempt === 0 && !mayHaveApplied) ||
@@ -124,7 +133,7 @@ async function callWithRetries(service: Service, route: Route, input: Input): Pr
     };
     if (isLast || service.isFinal?.(error) || isRetryPointless || isRetryUnsafe || isConditionStale)
       return giveUp();
-    await pause(pauseMs, signal);
+    await (sharedPause?.({ pauseMs, spareMs, signal }) ?? pause(pauseMs, signal));
     signal?.throwIfAborted();
     // The pause ends late if the event loop was blocked or the machine was asleep.
     if (endsAtMs - service.clock() <= request.waitMs) return giveUp();

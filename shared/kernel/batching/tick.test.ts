@@ -41,16 +41,16 @@ describe("shareInTick", () => {
 });
 
 describe("jitteredPause", () => {
-  it("uses one timer for the pauses of a tick that have the same range", async ({ expect }) => {
+  it("uses one timer for the pauses of a tick whose ranges overlap", async ({ expect }) => {
     const slept: number[] = [];
     const draws = [0.5, 0.1, 0.9];
     const timer = {
       sleep: async (ms: number) => void slept.push(ms),
       random: () => draws.shift() ?? 0,
     };
-    const pause = (maxMs: number) => jitteredPause(timer, { minMs: 10, maxMs });
-    await Promise.all([20, 20, 110, 20].map(pause));
+    const pause = (maxMs: number) => jitteredPause(timer, { minMs: maxMs / 2, maxMs });
+    await Promise.all([20, 24, 100, 20].map(pause));
     await pause(20);
-    expect(slept).toEqual([15, 20, 19]);
+    expect(slept).toEqual([16, 55, 19]);
   });
 });

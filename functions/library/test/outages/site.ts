@@ -10,12 +10,11 @@ import { inject, onTestFinished, vi } from "vitest";
 import { storedValue } from "../../../../durable-objects/bloom-sstable/stored-value.ts";
 import { TestStore } from "../../../../durable-objects/bloom-sstable/test/store.ts";
 import type { StoreWrite } from "../../../../durable-objects/bloom-sstable/write-types.ts";
-import { objectStores } from "../../../../durable-objects/redis-stores.ts";
+import { createNodes } from "../../../../durable-objects/distributed-lock/redis-node.ts";
 import { memorySql } from "../../../../local/testing/memory-sql.ts";
 import { nodeSql } from "../../../../local/testing/node-sql.ts";
 import { createClient } from "../../../../shared/client/index.ts";
 import { asRecord } from "../../../../shared/kernel/as-record.ts";
-import { deadlineAfter } from "../../../../shared/kernel/deadline.ts";
 import { once } from "../../../../shared/kernel/once.ts";
 import {
   type StoreTraffic,
@@ -24,11 +23,9 @@ import {
 import { sleep } from "../../../../shared/kernel/time.ts";
 import { sqlOverHttp } from "../../../../shared/postgres/sql-over-http.ts";
 import { PARTITIONS } from "../../../../shared/protocols/coordinator-ring/partition.ts";
-import { spaceKeys } from "../../../../shared/protocols/distributed-lock/redis-keys.ts";
 import { SLOTS } from "../../../../shared/protocols/sharding-replica/shard-map.ts";
-import type { RedisPort } from "../../../../shared/redis/port.ts";
 import { createApp } from "../../../app.ts";
-import { createRedisSpace } from "../../../distributed-lock/test/redis-space.ts";
+import { createSpace } from "../../../distributed-lock/test/redis-space.ts";
 import { rateLimit } from "../../../rate-limiting/middleware.ts";
 import { depsFor } from "../../../runtime/deps.ts";
 import { findWaitUntil } from "../../../runtime/wait-until.ts";
@@ -103,6 +100,7 @@ export class Site {
     .get("/session", session(), (c) => c.text("ok"))
     .get("/limited", rateLimit({ policies: [POLICY] }), (c) => c.text("ok"));
   #cookie = "";
+  #dropsResponse = false;
 
   constructor(
     transport: Transport = "library",
@@ -146,6 +144,11 @@ export class Site {
     const headers = { Cookie: this.#cookie, "CF-Connecting-IP": "203.0.113.7" };
     const { ok, status } = await this.#app.request(path, { headers }, this.#env, CONTEXT);
     if (!ok) throw Object.assign(new Error("The page failed"), { code: `${status}` });
+  }
+
+  /** Drops the next connection to a Redis database, after its commands have run. */
+  dropNextResponse(): void {
+    this.#dropsResponse = true;
   }
 
   inRequest<Result>(work: () => Promise<Result>): Promise<Result> {
@@ -213,14 +216,9 @@ export class Site {
   /** A real lock space, with its own connections to the main Redis. */
   #createLockServer(): object {
     const getStub = once((): object => {
-      const { redisNamed } = objectStores(this.#env, Date.now);
-      const redis = () => redisNamed("redis", deadlineAfter(Date.now, 1_200));
-      const port: RedisPort = {
-        command: (...given) => redis().command(...given),
-        script: (...given) => redis().script(...given),
-      };
-      const keys = spaceKeys({ instance: crypto.randomUUID(), tenant: "main", space: "main" });
-      return createRedisSpace(memorySql(), [{ port, keys }]).stub;
+      const env = { ...this.#env, REDIS_NODES: undefined };
+      const ref = { instance: crypto.randomUUID(), tenant: "main", space: "main" };
+      return createSpace(memorySql(), (object) => createNodes(env, ref, object)).stub;
     });
     const get =
       (_: object, method: string) =>
@@ -274,10 +272,13 @@ export class Site {
     if (error && url.pathname.endsWith("/pipeline"))
       return Response.json(JSON.parse(`${init.body}`).map(() => ({ error })));
     if (error) return Response.json({ error, message: error, code: error }, { status: 400 });
+    const isDropped = this.#dropsResponse && store !== "postgres";
+    if (isDropped) this.#dropsResponse = false;
     const transit = realFetch(url, init).then(
       async (reply) => new Response(await reply.text(), reply),
     );
     const response = await this.#holdClock(transit);
+    if (isDropped) throw new Error("Network connection lost.");
     if (delayMs) await sleep(Number(delayMs));
     signal?.throwIfAborted();
     return response;
