@@ -107,9 +107,20 @@ export async function readItem(context: ReadContext, item: ItemRef): Promise<Ite
   }
 }
 
-/** Reads an item that is about to be written. It does not call Redis, and counts as neither a hit nor a miss. */
+/**
+ * Reads an item that is about to be written. It does not call Redis, and counts as neither a hit nor a miss.
+ *
+ * It leaves the outbox to that write. A busy item's row is always pending and soon looks abandoned, so every read that
+ * goes on to lose the race would start a needless run.
+ */
 export async function readUncached(context: ReadContext, item: ItemRef): Promise<CacheEntry> {
-  return (await loadWithRetries(context, item)).entry;
+  const { attempts, postgres, clock, count } = context;
+  const loadedAtMs = clock();
+  const stored = await attemptRead(attempts, () => {
+    count("databaseQueries");
+    return loadItem(postgres, item, attempts.deadline.remainingMs());
+  });
+  return toLoadedEntry(context, stored, loadedAtMs).entry;
 }
 
 const COUNTER_BY_SOURCE = {

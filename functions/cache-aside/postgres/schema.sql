@@ -74,6 +74,8 @@ BEGIN
   DO $column$ BEGIN
     IF NOT EXISTS (SELECT FROM pg_attribute WHERE attrelid = 'edge_kv_items'::regclass AND attname = 'rejections') THEN
       ALTER TABLE edge_kv_items ADD COLUMN IF NOT EXISTS rejections jsonb NOT NULL DEFAULT '{}';
+      -- Compressing a full list would double the work that each rejection does while the row is locked.
+      ALTER TABLE edge_kv_items ALTER COLUMN rejections SET STORAGE EXTERNAL;
     END IF;
   END $column$;
 

@@ -65,6 +65,17 @@ describe("a write whose invalidation Redis does not confirm", () => {
     expect(formatRead(await service.read(item))).toBe('miss "w"');
   });
 
+  it("is invalidated by the write of an update, not by its read", async ({ expect }) => {
+    const { item, service } = await cached("by-an-update");
+    await leaveInOutbox(item);
+    await service.readUncached(item);
+    await service.settled();
+    expect(await pending(service, item)).toBe(1);
+    await service.put(item, "1");
+    await service.settled();
+    expect(await pending(service, item)).toBe(0);
+  });
+
   it("is invalidated by the next read of another item that queries Postgres", async ({
     expect,
   }) => {

@@ -17,7 +17,13 @@ import { EXPECTED_HITS_CACHE, expectMiss } from "../lookup.ts";
 import { createOutboxScheduler } from "../outbox-scheduler.ts";
 import { createMigrationState, withAutoMigration } from "../postgres/auto-migrate.ts";
 import { createReadLimit, type ReadLimit } from "../postgres-read-limit.ts";
-import { DIRECT_READS_MAX, type ItemResult, type ReadContext, readItem } from "../read.ts";
+import {
+  DIRECT_READS_MAX,
+  type ItemResult,
+  type ReadContext,
+  readItem,
+  readUncached,
+} from "../read.ts";
 import { type BatchResults, readItems } from "../read-many.ts";
 import type { ItemRef } from "../redis/keys.ts";
 import type { CacheEvent } from "../stats.ts";
@@ -83,6 +89,7 @@ export function createService(addresses: Addresses, options: ServiceOptions = {}
     expectedHits,
     read: (item: ItemRef, deadlineMs?: number): Promise<ItemResult> =>
       readItem(readingOf(deadlineMs), item),
+    readUncached: (item: ItemRef) => readUncached(readingOf(), item),
     readMany: (items: readonly ItemRef[], deadlineMs?: number): Promise<BatchResults> =>
       readItems(readingOf(deadlineMs), items),
     put: (item: ItemRef, value: string, put: PutOptions = {}) => change("PUT", item, value, put),

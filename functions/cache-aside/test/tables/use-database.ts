@@ -26,9 +26,12 @@ export function useDatabase() {
   function startIsolate(beforeQuery: () => unknown = () => {}) {
     const time = { nowMs: 0 };
     const onLost = vi.fn();
-    const query = vi.fn<PostgresPort["query"]>(async (...statement) => {
-      await beforeQuery();
-      return await postgres.query(...statement);
+    // The connection takes one statement at a time.
+    let idle: Promise<unknown> = Promise.resolve();
+    const query = vi.fn<PostgresPort["query"]>((...statement) => {
+      const rows = idle.then(beforeQuery).then(() => postgres.query(...statement));
+      idle = rows.catch(() => {});
+      return rows;
     });
     const attempts = { clock: () => time.nowMs, random: Math.random, sleep };
     const port = withAutoMigration({ query }, createMigrationState(), attempts, onLost);
