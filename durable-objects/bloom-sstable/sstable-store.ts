@@ -30,6 +30,7 @@ import { SNAPSHOT_IDLE_MS } from "./snapshots.ts";
 import { collectStats, type StoreStats } from "./stats.ts";
 import { cachedTables, type PartCounts } from "./storage/cached-tables.ts";
 import { migratingTables, r2Tables } from "./storage/r2-tables.ts";
+import { withSharedReads } from "./storage/shared-reads.ts";
 import { sqliteTables } from "./storage/sqlite-tables.ts";
 import type { TableStorage } from "./storage/table-storage.ts";
 import { StoreRegistry } from "./store-registry.ts";
@@ -332,7 +333,10 @@ export class SstableStore extends DurableObject<WorkerEnv> {
     const { SSTABLES: bucket } = this.env as StoreBindings;
     const { id } = this.ctx;
     const storage = bucket
-      ? migratingTables(sqliteStorage, handles.tables(this.#openR2Storage(bucket)))
+      ? migratingTables(
+          sqliteStorage,
+          handles.tables(withSharedReads(this.#openR2Storage(bucket), after)),
+        )
       : sqliteStorage;
     try {
       if (dropsDamage) dropDamagedRows(sql);

@@ -19,3 +19,18 @@ it("times out every hanging R2 call, and a hanging body", async ({ expect }) => 
   await vi.advanceTimersByTimeAsync(60_000);
   expect(ended).toEqual(calls.map(() => "TimeoutError"));
 });
+
+it("logs an outage by name and only once, but not a read beyond the end", async ({ expect }) => {
+  vi.useFakeTimers();
+  const warn = vi.spyOn(console, "warn").mockImplementation(() => {});
+  onTestFinished(() => void vi.useRealTimers().restoreAllMocks());
+  const failingWith = (message: string) => {
+    const fail = () => Promise.reject(new Error(message));
+    return r2Tables(Object({ put: fail, get: fail }), "");
+  };
+  await failingWith("get: bad range (10039)").read("a", 9, 1);
+  const down = failingWith("internal error (10001)");
+  await expect(down.read("a", 0, 1)).rejects.toThrow("10001");
+  await expect(down.write("a", new Uint8Array())).rejects.toThrow("10001");
+  expect(warn.mock.calls).toEqual([[expect.stringMatching(/R2.*SSTABLES.*10001/)]]);
+});

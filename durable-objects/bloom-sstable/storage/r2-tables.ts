@@ -4,6 +4,7 @@
  * read after a confirmed write sees it (Cloudflare docs, "Consistency model").
  */
 import { after, raceTimeout } from "../../../shared/kernel/time.ts";
+import { throttledWarning } from "../../../shared/kernel/warnings.ts";
 import type { TableStorage } from "./table-storage.ts";
 
 /** Maximum number of objects that one call can delete (Cloudflare docs, "Workers API reference"). */
@@ -19,26 +20,31 @@ const TIMEOUT_MS = 30_000;
 
 /** @param prefix the key prefix of this store's objects, which must be unique to the store */
 export function r2Tables(bucket: R2Bucket, prefix: string): TableStorage {
-  const withTimeout = <Result>(call: Promise<Result>) => raceTimeout(after, TIMEOUT_MS, call);
+  const warn = throttledWarning(() => Date.now());
+  /** Logs failures, because the Worker only learns that the Durable Object has failed. */
+  const callR2 = <Result>(call: Promise<Result>) =>
+    raceTimeout(after, TIMEOUT_MS, call).catch((error: unknown) => {
+      if (!isRangeError(error))
+        warn(`bloom-sstable: a call to the R2 bucket SSTABLES failed (${error})`);
+      throw error;
+    });
   return {
     async write(table, bytes) {
-      await withTimeout(bucket.put(prefix + table, bytes));
+      await callR2(bucket.put(prefix + table, bytes));
     },
     async read(table, offset, length) {
       try {
-        const part = await withTimeout(bucket.get(prefix + table, { range: { offset, length } }));
-        return new Uint8Array(
-          part === null ? new ArrayBuffer() : await withTimeout(part.arrayBuffer()),
-        );
+        const part = await callR2(bucket.get(prefix + table, { range: { offset, length } }));
+        return new Uint8Array(part === null ? new ArrayBuffer() : await callR2(part.arrayBuffer()));
       } catch (error) {
-        if (String(error).includes(RANGE_ERROR_CODE)) return new Uint8Array();
+        if (isRangeError(error)) return new Uint8Array();
         throw error;
       }
     },
     async remove(tables) {
       for (let at = 0; at < tables.length; at += DELETE_BATCH_SIZE) {
         const next = tables.slice(at, at + DELETE_BATCH_SIZE);
-        await withTimeout(bucket.delete(next.map((table) => prefix + table)));
+        await callR2(bucket.delete(next.map((table) => prefix + table)));
       }
     },
     async list() {
@@ -46,13 +52,17 @@ export function r2Tables(bucket: R2Bucket, prefix: string): TableStorage {
       let cursor: string | null = "";
       while (cursor !== null) {
         const from: R2ListOptions = cursor === "" ? {} : { cursor };
-        const page = await withTimeout(bucket.list({ prefix: prefix, ...from }));
+        const page = await callR2(bucket.list({ prefix: prefix, ...from }));
         names.push(...page.objects.map(({ key }) => key.slice(prefix.length)));
         cursor = page.truncated ? page.cursor : null;
       }
       return names;
     },
   };
+}
+
+function isRangeError(error: unknown): boolean {
+  return String(error).includes(RANGE_ERROR_CODE);
 }
 
 /** Writes new tables to `next`. Older tables stay in `previous` until compactions have replaced them. */

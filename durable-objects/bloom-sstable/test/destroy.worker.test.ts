@@ -245,7 +245,8 @@ describe("destroy", () => {
       };
       await expect(store.destroy()).rejects.toThrow("R2 is down");
       for (let alarms = 0; alarms < 10; alarms += 1) await store.runAlarm();
-      expect(warn).toHaveBeenCalledTimes(10);
+      expect(String(warn.mock.calls).match(/Could not finish/g)).toHaveLength(10);
+      expect(warn).toHaveBeenCalledWith(expect.stringContaining("R2 bucket SSTABLES"));
       expect(await store.put("late")).toMatchObject(REJECTED);
       await store.storage.deleteAlarm();
       await store.restart().get("logged");

@@ -13,10 +13,12 @@ const responses = [];
 const visitors = [];
 let isR2Held = false;
 let shared;
+let r2Reads = 0;
 
 export class SstableStore extends Original {
   constructor(ctx, env) {
     const get = (bucket, method) => async (...args) => {
+      if (method === "get") r2Reads += 1;
       while (isR2Held) await scheduler.wait(1);
       return await bucket[method](...args);
     };
@@ -40,6 +42,14 @@ const scenarios = {
     const fast = await store.get("recent");
     isR2Held = false;
     return [await slow, fast];
+  },
+  async coldGetMany({ kv }) {
+    const store = kv.store("cold");
+    const keys = [..."abcdefghij"];
+    await store.batch(keys.map((key) => ({ put: { key, value: key } })));
+    await kv.request("POST /bloom-sstable/stores/{store}/flush", { path: { store: "cold" } });
+    r2Reads = 0;
+    return [(await store.getMany(keys)).join(""), r2Reads];
   },
   // The second visitor wakes both in one tick, and they use the same client.
   async visit({ kv, argument: length }) {
@@ -91,6 +101,14 @@ async function run<Item>(path: string): Promise<Item[]> {
 it("a read that waits for R2 does not hold up the read beside it", async () => {
   expect(await run("r2")).toEqual([1, 2]);
   expect(await run("responses")).toEqual([["deferred", "returned"]]);
+});
+
+it("the lookups of a getMany share their reads from R2", async () => {
+  const [values, reads] = await run("coldGetMany");
+  expect(values).toBe("abcdefghij");
+  // The index, the filter and a block, which a slow machine may read again. Unshared, each is read ten times.
+  expect(reads).toBeGreaterThanOrEqual(3);
+  expect(reads).toBeLessThan(30);
 });
 
 it("two Worker requests never share a request to a store", async () => {
