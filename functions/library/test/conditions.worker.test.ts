@@ -48,6 +48,18 @@ describe.for(Object.entries(TRANSPORTS))("%s", ([, transport]) => {
       await values.set(key, 3, { ifUnchanged: null });
     });
 
+    it("takes ifVersion * to mean that the key exists", async ({ expect }) => {
+      const key = newName();
+      const exists = { ifVersion: "*" };
+      expect(await outcome(values.set(key, 1, exists))).toBe(FAILED);
+      await values.set(key, 1);
+      await values.set(key, 2, exists);
+      expect(await outcome(values.set(key, 3, { ifUnchanged: { version: "*" } }))).toBe(FAILED);
+      expect(await values.get(key)).toBe(2);
+      await values.delete(key, exists);
+      expect(await outcome(values.delete(key, exists))).toBe(FAILED);
+    });
+
     it("keeps its value if an update returns NaN", async ({ expect }) => {
       const key = newName();
       const add = (amount: number) => values.update<number>(key, (sum) => (sum ?? 0) + amount);
@@ -79,6 +91,23 @@ describe.for(Object.entries(TRANSPORTS))("%s", ([, transport]) => {
       await expect(store.list({ [name]: null })).rejects.toThrow(`bad_query: ${name} must be`);
     }
   });
+
+  it.for([
+    ["check", "checks"],
+    ["Checks", "checks"],
+    ["increment", "increments"],
+  ] as const)(
+    "writes nothing with the option %s, and names %s",
+    async ([wrong, right], { expect }) => {
+      const store = kv.store(newName());
+      const guard = { key: USER };
+      for (const options of [{ [wrong]: guard }, { [wrong]: [guard], [right]: [] }]) {
+        await expect(store.batch([put("a")], options)).rejects.toThrow(`${wrong}. Use ${right}.`);
+      }
+      await expect(store.set("a", 1, { [wrong]: [guard] })).rejects.toThrow(`Use ${right} in`);
+      await store.batch([put("a", { ifAbsent: true })], { [wrong]: null });
+    },
+  );
 
   describe("a check", () => {
     it("guards a batch without writing its key", async ({ expect }) => {

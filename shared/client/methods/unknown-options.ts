@@ -15,6 +15,7 @@ const EQUIVALENTS = [
 ] as const;
 
 const COMMON_OPTIONS = ["deadlineMs", "signal"];
+const BATCH_GUARDS = ["checks", "increments"];
 
 /**
  * Rejects another store's option if the method has an equivalent that is not set, and logs any other unknown option once.
@@ -44,6 +45,13 @@ export function checkOptions(
     if (knownOptions.includes(name) || COMMON_OPTIONS.includes(name)) continue;
     if (values[name] === undefined || values[name] === false) continue;
     const message = `${method} has no option ${name}`;
+    // A write must not apply without its guards because they are misspelled or misplaced.
+    const plural = name.toLowerCase().replace(/s?$/, "s");
+    if (BATCH_GUARDS.includes(plural) && values[name]) {
+      if (knownOptions.includes(plural)) throw badOption(`${message}. Use ${plural}.`);
+      if (isWrite && Array.isArray(values[name]))
+        throw badOption(`${message}. Use ${plural} in the options of batch.`);
+    }
     const [ownName = ""] =
       EQUIVALENTS.find(([, foreignPattern]) => foreignPattern.test(name)) ?? [];
     if (

@@ -29,6 +29,18 @@ export function resolveCondition<Options>(options: Options): Options {
   return { ...options, ifUnchanged: undefined, ...condition };
 }
 
+/**
+ * Builds `If-Match` from the result of `resolveCondition`. The version of `ifUnchanged` is never a wildcard, because it
+ * may have come from a visitor's form.
+ */
+export function ifMatchHeader(options: {
+  readonly ifVersion?: string | undefined;
+}): string | undefined {
+  const { ifVersion } = options;
+  if (ifVersion === undefined) return undefined;
+  return ifVersion === "*" && !("ifUnchanged" in options) ? "*" : `"${ifVersion}"`;
+}
+
 function hasCondition({ ifVersion, ifAbsent }: Readonly<Record<string, unknown>>): boolean {
   return ifVersion !== undefined || Boolean(ifAbsent);
 }

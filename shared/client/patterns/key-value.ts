@@ -25,7 +25,7 @@ import { type ApiResult, type ResponseLike, tryParseJson } from "../response.ts"
 import { isRaw } from "../routes.ts";
 import { type Update, updateValue } from "../update/update-value.ts";
 import type { HeldLock } from "../with-lock.ts";
-import { resolveCondition } from "./conditions.ts";
+import { ifMatchHeader, resolveCondition } from "./conditions.ts";
 import {
   getMany,
   type KeyPath,
@@ -159,7 +159,7 @@ export interface WriteOptions extends CallOptions {
    * await carts.set(userId, [...(cart?.value ?? []), item], { ifUnchanged: cart });
    */
   readonly ifUnchanged?: { readonly version: string; readonly value?: unknown } | null;
-  /** Write only if the stored value has this version. `undefined` is no condition, so prefer `ifUnchanged`. */
+  /** Write only if the stored value has this version or, with `"*"`, exists. `undefined` is no condition, so prefer `ifUnchanged`. */
   readonly ifVersion?: string | undefined;
   /** Identifies the write, so that retries within a minute are applied once. Default: a new key for each call. */
   readonly idempotencyKey?: string | undefined;
@@ -244,10 +244,10 @@ export function createValues(
     options: AnyOptions = {},
     { body, contentType = "application/json", cache }: RequestParts = {},
   ) => {
-    const { ttlMs, read, ifVersion, ifAbsent } = options;
+    const { ttlMs, read, ifAbsent } = options;
     const headers = {
       "Content-Type": contentType,
-      "If-Match": ifVersion === undefined ? undefined : `"${ifVersion}"`,
+      "If-Match": ifMatchHeader(options),
       "If-None-Match": ifAbsent ? "*" : undefined,
       "Kv-Fence": fenceHeader(options),
     };
