@@ -11,12 +11,8 @@ beforeEach(() => {
 
 /** Tables whose reads end when the test says so. */
 function heldTables() {
-  const sent: PromiseWithResolvers<Uint8Array>[] = [];
-  const send = () => {
-    const request = Promise.withResolvers<Uint8Array>();
-    sent.push(request);
-    return request.promise;
-  };
+  const sent: { resolve(bytes: Uint8Array): void; reject(error: Error): void }[] = [];
+  const send = () => new Promise((resolve, reject) => sent.push({ resolve, reject }));
   const tables = withSharedReads(Object({ read: send }), after);
   return { sent, tables, read: () => tables.read("a", 0, 1) };
 }

@@ -31,17 +31,19 @@ export function withSharedReads(tables: TableStorage, after: After): TableStorag
 
 /** Gives all callers the first response. Sends at most one request per caller, and one per `HEDGE_AFTER_MS`. */
 function hedgedRead(send: Read, after: After): Read {
-  const { promise, resolve, reject } = Promise.withResolvers<Uint8Array<ArrayBuffer>>();
   let unsent = 0;
   let timer: ReturnType<After> | null = null;
+  let race: (request: ReturnType<Read>) => void;
+  const result = new Promise<Uint8Array<ArrayBuffer>>((resolve, reject) => {
+    race = (request) => void request.then(resolve, reject);
+  }).finally(() => timer?.cancel());
   const sendNext = () => {
     timer = null;
     if (unsent === 0) return;
     unsent -= 1;
     timer = after(HEDGE_AFTER_MS, sendNext);
-    send().then(resolve, reject);
+    race(send());
   };
-  const result = promise.finally(() => timer?.cancel());
   return () => {
     unsent += 1;
     if (timer === null) sendNext();
