@@ -6,9 +6,12 @@
  * - Redis commands: from each redis-server's own `INFO commandstats`, which counts the commands inside
  *   scripts too, as Upstash bills them.
  */
+
 import { Redis } from "ioredis";
 import * as z from "zod";
 import type { StackFile, StackRedis } from "../../../local/stack/stack-file.ts";
+import { afterUnstalled } from "../../../local/stack/unstalled-timer.ts";
+import { raceTimeout } from "../../../shared/kernel/time.ts";
 import { countBilledCommands } from "../../../shared/redis/billed-commands.ts";
 
 const TIMEOUT_MS = 2_000;
@@ -54,11 +57,17 @@ export async function readStoreCounters(stack: StackFile): Promise<StoreReading[
 }
 
 async function endpointCounters({ faults, key }: StackFile) {
-  const response = await fetch(`${faults.url}/counters`, {
-    headers: { Authorization: `Bearer ${key}` },
-    signal: AbortSignal.timeout(TIMEOUT_MS),
-  });
-  return countersSchema.parse(await response.json()).counters;
+  const timeout = new AbortController();
+  const timer = afterUnstalled(TIMEOUT_MS, () => timeout.abort());
+  try {
+    const response = await fetch(`${faults.url}/counters`, {
+      headers: { Authorization: `Bearer ${key}` },
+      signal: timeout.signal,
+    });
+    return countersSchema.parse(await response.json()).counters;
+  } finally {
+    timer.cancel();
+  }
 }
 
 interface ServerCount {
@@ -83,8 +92,6 @@ async function queryServer({ port, token }: StackRedis): Promise<ServerCount | n
     port,
     password: token,
     lazyConnect: true,
-    connectTimeout: TIMEOUT_MS,
-    commandTimeout: TIMEOUT_MS,
     retryStrategy: null,
     enableReadyCheck: false,
     disableClientInfo: true,
@@ -92,8 +99,10 @@ async function queryServer({ port, token }: StackRedis): Promise<ServerCount | n
   // Ignore error events, because the calls below fail with the same errors.
   client.on("error", () => {});
   try {
-    await client.connect();
-    const [server, stats] = [await client.info("server"), await client.info("commandstats")];
+    const reading = client
+      .connect()
+      .then(() => Promise.all([client.info("server"), client.info("commandstats")]));
+    const [server, stats] = await raceTimeout(afterUnstalled, TIMEOUT_MS, reading);
     const runId = /^run_id:(\w+)/m.exec(server)?.[1];
     return runId === undefined ? null : { runId, commands: countBilledCommands(stats) };
   } catch {

@@ -8,8 +8,10 @@
  * 3. Replies are returned as raw bytes, without decoding.
  * 4. Once the server is back, the connection is restored within `RECONNECT_INTERVAL_MS`.
  */
+
 import { setTimeout as sleep } from "node:timers/promises";
 import { Redis, type RedisOptions } from "ioredis";
+import { afterUnstalled } from "../unstalled-timer.ts";
 import type { Command } from "./command.ts";
 import { CommandPipeline, StoreError } from "./command-pipeline.ts";
 import { type CommandTable, readCommandTable } from "./command-table.ts";
@@ -28,19 +30,17 @@ export type RedisAddress =
 
 export class RedisConnection {
   readonly #address: RedisAddress;
-  readonly #replyTimeoutMs: number;
   readonly #redis: Redis;
   #pipeline: CommandPipeline | null = null;
   #table: CommandTable | null = null;
   #lastError = "not connected yet";
 
   /** Starts connecting. Use `ready` to wait for the connection. */
-  constructor(address: RedisAddress, options: { readonly replyWithinMs?: number } = {}) {
+  constructor(address: RedisAddress) {
     this.#address = address;
-    this.#replyTimeoutMs = options.replyWithinMs ?? REPLY_TIMEOUT_MS;
     this.#redis = this.#createConnection({ retryStrategy: () => RECONNECT_INTERVAL_MS });
     this.#redis.on("ready", () => {
-      this.#pipeline = new CommandPipeline(this.#redis.stream, this.#replyTimeoutMs);
+      this.#pipeline = new CommandPipeline(this.#redis.stream, REPLY_TIMEOUT_MS);
       void this.#readTable(this.#pipeline);
     });
   }
@@ -58,8 +58,12 @@ export class RedisConnection {
 
   /** Resolves to whether the server was reached within `waitMs`. */
   async ready(waitMs: number): Promise<boolean> {
-    const endsAtMs = performance.now() + waitMs;
-    while (!this.isReady && performance.now() < endsAtMs) await sleep(READY_POLL_MS);
+    let hasTimedOut = false;
+    const timer = afterUnstalled(waitMs, () => {
+      hasTimedOut = true;
+    });
+    while (!this.isReady && !hasTimedOut) await sleep(READY_POLL_MS);
+    timer.cancel();
     return this.isReady;
   }
 
@@ -76,7 +80,7 @@ export class RedisConnection {
   async sendAlone(commands: readonly Command[]): Promise<readonly Buffer[]> {
     const redis = await this.dedicated();
     try {
-      return await new CommandPipeline(redis.stream, this.#replyTimeoutMs).send(commands);
+      return await new CommandPipeline(redis.stream, REPLY_TIMEOUT_MS).send(commands);
     } finally {
       redis.disconnect();
     }
@@ -107,7 +111,7 @@ export class RedisConnection {
     const options: RedisOptions = {
       connectTimeout: CONNECT_TIMEOUT_MS,
       maxLoadingRetryTime: RECONNECT_INTERVAL_MS,
-      commandTimeout: this.#replyTimeoutMs,
+      commandTimeout: REPLY_TIMEOUT_MS,
       disableClientInfo: true,
       enableOfflineQueue: false,
       autoResendUnfulfilledCommands: false,

@@ -9,10 +9,12 @@
  * 4. A primary stores its replicas' login with its data, and loses both together. A replica therefore cannot sync from
  *    a primary that comes back empty, until a replica is wiped too.
  */
+
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { connect } from "node:net";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
+import { afterUnstalled } from "../unstalled-timer.ts";
 import type { ProcessPlan } from "./processes/managed-process.ts";
 import type { RedisNode, Replication } from "./topology.ts";
 
@@ -89,8 +91,11 @@ async function restoreReplicaLogin(
 ): Promise<void> {
   const password = primaryPassword ?? "";
   writeReplicaLogin(join(redisDir, primaryId, "data"), password);
-  const signal = AbortSignal.timeout(COMMAND_TIMEOUT_MS);
+  const timeout = new AbortController();
+  const timer = afterUnstalled(COMMAND_TIMEOUT_MS, () => timeout.abort());
+  const { signal } = timeout;
   await sendCommand({ port, password, signal }, `ACL SETUSER ${replicaAclRule(password)}`);
+  timer.cancel();
 }
 
 /** Generates a redis.conf for Redis 7.0 or newer. */

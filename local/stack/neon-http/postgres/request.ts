@@ -3,11 +3,15 @@
  * Runs one request on one Postgres connection. Wraps it in a transaction if needed, handles cancellation, and resets
  * the session before the connection is reused.
  */
+
 import { Client, type PoolClient } from "pg";
+import { type Timer } from "../../../../shared/kernel/time.ts";
+import { afterUnstalled } from "../../unstalled-timer.ts";
 import {
   type SqlOutcome,
   type SqlRequest,
   type SqlResult,
+  STATEMENT_TIMEOUT_MS,
   startTransactionSql,
 } from "../database.ts";
 import { ResultBudget, runStatement, type StatementOutcome } from "./statement.ts";
@@ -20,7 +24,7 @@ export class PostgresRequest {
   readonly #client: PoolClient;
   readonly #connectionString: string;
   #cancelling: Promise<void> = Promise.resolve();
-  #cancelTimer: NodeJS.Timeout | undefined;
+  #cancelTimer: Timer | undefined;
   #isRunning = true;
   readonly #ignoreError = () => {};
 
@@ -38,7 +42,7 @@ export class PostgresRequest {
     if (signal?.aborted) onAbort();
     const outcome = await executeRequest(this.#client, request);
     this.#isRunning = false;
-    clearTimeout(this.#cancelTimer);
+    this.#cancelTimer?.cancel();
     signal?.removeEventListener("abort", onAbort);
     return signal?.aborted && outcome.kind !== "done" ? { kind: "cancelled" } : outcome;
   }
@@ -60,14 +64,14 @@ export class PostgresRequest {
   }
 
   async #cancel(): Promise<void> {
-    this.#cancelTimer = setTimeout(() => this.end(), CANCEL_TIMEOUT_MS);
+    this.#cancelTimer = afterUnstalled(CANCEL_TIMEOUT_MS, () => this.end());
     const canceller = new Client({
       connectionString: this.#connectionString,
-      connectionTimeoutMillis: CANCEL_TIMEOUT_MS,
       // Override the server's statement timeout, which may be too short for the cancellation to run.
-      statement_timeout: CANCEL_TIMEOUT_MS,
+      statement_timeout: STATEMENT_TIMEOUT_MS,
     });
     canceller.on("error", this.#ignoreError);
+    const giveUp = afterUnstalled(CANCEL_TIMEOUT_MS, () => canceller.connection.stream.destroy());
     try {
       await canceller.connect();
       if (this.#isRunning) {
@@ -77,6 +81,7 @@ export class PostgresRequest {
       if (this.#isRunning) this.end();
     } finally {
       await canceller.end().catch(this.#ignoreError);
+      giveUp.cancel();
     }
   }
 }

@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import { describe, it, onTestFinished } from "vitest";
+import { describe, it, onTestFinished, vi } from "vitest";
 import { startRedisServer } from "../../../testing/redis-server.ts";
+import { inTime } from "../../../testing/within-deadline.ts";
 import { RedisConnection } from "../redis-connection.ts";
 import { startRedisHttp } from "../server.ts";
 import { type Fixture, NODE, startFixture } from "./fixture.ts";
@@ -28,9 +29,8 @@ describe("redis-http without its Redis", () => {
     const { command, sendHttp, server } = await setUp();
     await command("SET", "k", "1");
     await server.kill();
-    const startedMs = performance.now();
     const pair = '[["SET","k","1"],["GET","k"]]';
-    const responses = [
+    const sendEach = async () => [
       await command("GET", "k"),
       await sendHttp({ path: "/pipeline", body: pair }),
       await sendHttp({ path: "/multi-exec", body: pair }),
@@ -38,7 +38,7 @@ describe("redis-http without its Redis", () => {
       await sendHttp({ path: "/subscribe/c", headers: { accept: "text/event-stream" } }),
       await command("WAIT", 0, 0),
     ];
-    expect(performance.now() - startedMs).toBeLessThan(ANSWERED_WITHIN_MS);
+    const responses = await inTime(ANSWERED_WITHIN_MS, sendEach());
     for (const { status, json } of responses) {
       expect([status, json()]).toEqual([
         503,
@@ -110,18 +110,31 @@ describe("redis-http without its Redis", () => {
   }) => {
     const server = await startRedisServer();
     onTestFinished(() => server.stop());
-    const store = new RedisConnection(
-      { host: "127.0.0.1", port: server.port },
-      { replyWithinMs: 200 },
-    );
+    vi.useFakeTimers({ toFake: ["setInterval", "clearInterval", "performance"] });
+    onTestFinished(() => void vi.useRealTimers());
+    const store = new RedisConnection({ host: "127.0.0.1", port: server.port });
     onTestFinished(() => store.close());
     expect(await store.ready(2_000)).toBe(true);
     process.kill(server.pid, "SIGSTOP");
-    await expect(store.send([{ name: "INCR", args: ["n"] }])).rejects.toMatchObject({
-      failure: "slow",
-    });
+    const unanswered = store.send([{ name: "INCR", args: ["n"] }]);
+    vi.advanceTimersByTime(31_000);
+    await expect(unanswered).rejects.toMatchObject({ failure: "slow" });
     process.kill(server.pid, "SIGCONT");
     expect(await store.send([{ name: "INCR", args: ["n"] }])).toEqual([Buffer.from(":2\r\n")]);
+  });
+
+  it("keeps waiting for its Redis after a stall", async ({ expect }) => {
+    const { server } = await setUp();
+    const store = new RedisConnection({ host: "127.0.0.1", port: server.port });
+    onTestFinished(() => store.close());
+    vi.useFakeTimers({ toFake: ["performance"] });
+    onTestFinished(() => void vi.useRealTimers());
+    process.kill(server.pid, "SIGSTOP");
+    const ready = store.ready(2_000);
+    vi.advanceTimersByTime(3_000);
+    await sleep(150);
+    process.kill(server.pid, "SIGCONT");
+    expect(await ready).toBe(true);
   });
 
   it("starts before its Redis and serves once that is up", async ({ expect }) => {

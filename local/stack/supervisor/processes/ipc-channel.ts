@@ -9,8 +9,10 @@
  * 3. `faults` carries the whole list. A fault that the child already has keeps its hit count, and one that is not on
  *    the list is removed. The message can therefore be resent at any time, such as after the child restarts.
  */
+
 import type { ChildProcess } from "node:child_process";
 import type { Fault } from "../../faults/fault.ts";
+import { afterUnstalled } from "../../unstalled-timer.ts";
 
 /** A target's counters, by name, since the process started or was last reset. */
 export type TargetCounters = Readonly<Record<string, number>>;
@@ -73,13 +75,12 @@ export class Channel {
     return new Promise((resolve, reject) => {
       const settle = (outcome: ChildReply | Error) => {
         this.#pendingRequests.delete(id);
-        clearTimeout(timer);
+        timer.cancel();
         if (outcome instanceof Error) reject(outcome);
         else resolve(outcome as ReplyTo<Request>);
       };
-      const timer = setTimeout(
-        () => settle(new Error(`no response within ${REPLY_TIMEOUT_MS} ms`)),
-        REPLY_TIMEOUT_MS,
+      const timer = afterUnstalled(REPLY_TIMEOUT_MS, () =>
+        settle(new Error(`no response within ${REPLY_TIMEOUT_MS} ms`)),
       );
       this.#pendingRequests.set(id, settle);
       this.#child.send({ ...request, id }, (error) => error !== null && settle(error));

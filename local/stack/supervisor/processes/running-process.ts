@@ -5,9 +5,11 @@
  * The process gets its own process group, so that its children die with it, and so that Ctrl-C in the terminal reaches
  * only the supervisor, which stops the processes in order. It never outlives the supervisor.
  */
+
 import { type ChildProcess, spawn } from "node:child_process";
 import { closeSync, existsSync, openSync, readFileSync, statSync } from "node:fs";
 import { CLOUD_LOCALE_ENV } from "../../../command-support/shell-environment.ts";
+import { afterUnstalled } from "../../unstalled-timer.ts";
 import { exitWithThisProcess, STOP_SIGNAL } from "./exit-with-parent.ts";
 import { Channel, type ChildMessage } from "./ipc-channel.ts";
 import { signal } from "./process-identity.ts";
@@ -85,9 +87,9 @@ export class RunningProcess {
     // A paused process would not act on the signal.
     this.signalGroup("SIGCONT");
     this.#child.kill(STOP_SIGNAL);
-    const timeout = setTimeout(() => this.signalGroup("SIGKILL"), graceMs);
+    const timeout = afterUnstalled(graceMs, () => this.signalGroup("SIGKILL"));
     await this.exited;
-    clearTimeout(timeout);
+    timeout.cancel();
   }
 
   async kill(): Promise<void> {
