@@ -1,7 +1,7 @@
 import { once } from "node:events";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { afterAll, assert, beforeAll, describe, it } from "vitest";
+import { afterAll, assert, beforeAll, describe, it, vi } from "vitest";
 import { freeBases, type StartedStack, startStack } from "../local/testing/started-stack.ts";
 import { useTempDir } from "../local/testing/temp-dir.ts";
 import { PATTERNS, type PatternId } from "../shared/patterns.ts";
@@ -172,7 +172,10 @@ describe("journeys that take turns", () => {
     "send all their requests correctly, beside the reference",
     TIMEOUT,
     async ({ expect, onTestFinished }) => {
-      const { url, key } = running.stack;
+      // The proxy adds a long deadline.
+      const [url, key] = [proxy.url, running.stack.key];
+      for (const [name, value] of Object.entries(ACCESS_TOKEN)) vi.stubEnv(name, value);
+      onTestFinished(() => void vi.unstubAllEnvs());
       const local = { kind: "local", name: "local stack", url, key, restartWorker: null } as const;
       const builtIn = builtInGenerator();
       onTestFinished(builtIn.close);

@@ -1,9 +1,9 @@
 import { describe, it, onTestFinished, vi } from "vitest";
+import { stoppedTime } from "../../local/testing/stopped-time.ts";
 import { useTestStores } from "../../local/testing/use-test-stores.ts";
 import { type Attempts, attemptWrite } from "../kernel/attempts.ts";
 import { deadlineAfter } from "../kernel/deadline.ts";
 import { storeTraffic } from "../kernel/store-calls/store-traffic.ts";
-import { sleep } from "../kernel/time.ts";
 import { neonDatabase } from "./neon.ts";
 
 const DEADLINE_MS = 600;
@@ -12,10 +12,15 @@ const { postgres: stores } = useTestStores("postgres");
 
 /** Sends a write to which Neon's proxy gives this response. Returns the failure and the number of requests. */
 async function writeTo(status: number, message: string) {
-  const database = neonDatabase(stores.databaseUrl, Date.now);
-  const deadline = deadlineAfter(Date.now, DEADLINE_MS);
-  const attempts: Attempts = { deadline, clock: Date.now, random: Math.random, sleep };
-  const port = database.port({ traffic: storeTraffic(Date.now), deadline });
+  const { clock, sleep } = stoppedTime();
+  const database = neonDatabase(stores.databaseUrl, clock);
+  const deadline = deadlineAfter(clock, DEADLINE_MS);
+  const attempts: Attempts = { deadline, clock, random: Math.random, sleep };
+  // The short deadline only ends the retries. No request may time out.
+  const port = database.port({
+    traffic: storeTraffic(clock),
+    deadline: deadlineAfter(clock, 30_000),
+  });
   stores.faults.add({ target: "postgres", kind: "error", status, message });
   const before = stores.http.counters().requests;
   const { fault, outcome, storeCode } = await attemptWrite("postgres", attempts, async () => {

@@ -3,6 +3,7 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { beforeAll, describe, it } from "vitest";
 import type { FaultSpec } from "../../local/stack/faults/fault.ts";
+import { holdDelays } from "../../local/testing/hold-delays.ts";
 import { useTestStores } from "../../local/testing/use-test-stores.ts";
 import { inTime } from "../../local/testing/within-deadline.ts";
 import { deadlineAfter } from "../kernel/deadline.ts";
@@ -108,8 +109,8 @@ describe("the Neon adapter", () => {
       ["a refused connection", { kind: "refuse" }, "unreachable", false],
       ["a request that is lost", { kind: "drop-request" }, "unreachable", false],
       ["an answer that is lost", { kind: "drop-response" }, "unreachable", true],
-      ["a request that is late", { kind: "delay", delayMs: LATE_MS }, "timeout", true],
-      ["an answer that is late", { kind: "delay-response", delayMs: LATE_MS }, "timeout", true],
+      ["a request that is late", { kind: "delay", delayMs: 1 }, "timeout", true],
+      ["an answer that is late", { kind: "delay-response", delayMs: 1 }, "timeout", true],
       ["an answer that is not JSON", { kind: "garbage" }, "garbage", true],
       ["a front that fails", { kind: "error", status: 500, message: "no" }, "unreachable", false],
     ];
@@ -117,6 +118,7 @@ describe("the Neon adapter", () => {
       it(`classifies ${name} as ${fault}, with outcome unknown`, async ({ expect }) => {
         const { port } = connect();
         inject({ ...injected, count: 1 });
+        const release = holdDelays(stores.faults);
         const error = await inTime(LATE_MS, catchError(raise(port, name, GIVEN_MS)));
         expect(error).toMatchObject({
           fault,
@@ -124,6 +126,7 @@ describe("the Neon adapter", () => {
           storeCode: null,
           dependency: "postgres",
         });
+        release();
         if (isApplied) await expect.poll(() => countOf(name)).toBe("1");
       });
     }
@@ -187,7 +190,7 @@ describe("the Neon adapter", () => {
       () => inject1({ kind: "garbage" }),
       () => inject1({ kind: "drop-response" }),
       () => inject1({ kind: "error", status: 500, message: CANARY }),
-      () => inject1({ kind: "delay", delayMs: 200 }),
+      () => inject1({ kind: "hang" }),
     ];
     for (const prepare of faults) {
       prepare();
@@ -223,11 +226,12 @@ describe("the Neon adapter", () => {
     let nowMs = 0;
     const { portFor } = connect({ clock: () => nowMs });
     const { port } = portFor(100);
-    inject({ kind: "delay", delayMs: 400, count: 1 });
+    inject({ kind: "hang", count: 1 });
     expect(await catchError(raise(port, "late"))).toMatchObject({
       fault: "timeout",
       outcome: "unknown",
     });
+    await expect.poll(() => stores.faults.list()).toEqual([]);
     nowMs = 100;
     const before = stores.http.counters().requests;
     expect(await catchError(raise(port, "late"))).toMatchObject({

@@ -1,6 +1,7 @@
 import { setImmediate as nextTick } from "node:timers/promises";
 import { afterEach, describe, it, vi } from "vitest";
 import type { FaultSpec } from "../../local/stack/faults/fault.ts";
+import { holdDelays } from "../../local/testing/hold-delays.ts";
 import { useTestStores } from "../../local/testing/use-test-stores.ts";
 import { attemptRead } from "../kernel/attempts.ts";
 import { deadlineAfter } from "../kernel/deadline.ts";
@@ -111,8 +112,9 @@ describe("the calls of one tick", () => {
 
   it("time out individually, without aborting the shared request", async ({ expect }) => {
     const { port, sizes } = connect();
-    inject({ kind: "delay-response", delayMs: 200 });
-    const hasty = port.command(["PING"], { timeoutMaxMs: 20 }).catch(summary);
+    inject({ kind: "delay-response", delayMs: 1 });
+    const release = holdDelays(stores.faults);
+    const hasty = port.command(["PING"], { timeoutMaxMs: 20 }).catch(summary).finally(release);
     expect(await Promise.all([hasty, echo(port, "waited")])).toEqual(["timeout unknown", "waited"]);
     expect(sizes()).toEqual([2]);
   });
@@ -127,7 +129,7 @@ describe("a lost pipeline", () => {
     expect(database.outage.state()).toBe("up");
   });
 
-  it.for([{ kind: "drop-response" }, { kind: "delay-response", delayMs: 2_000 }] as const)(
+  it.for([{ kind: "drop-response" }, { kind: "delay-response", delayMs: 60_000 }] as const)(
     "is retried as one pipeline after $kind",
     async (fault, { expect }) => {
       const { port, sizes } = connect();

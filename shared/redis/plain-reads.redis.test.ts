@@ -34,6 +34,7 @@ it("sends no read that a replica may serve", async ({ expect }) => {
   expect(await port.command(["HGET", "plain-hash", "none"])).toBeNull();
   expect(await port.command(["HLEN", "plain-hash"], { mayBeBehind: true })).toBe(1);
   await direct.ping();
+  await expect.poll(() => sent).toContain("PING");
   monitor.disconnect();
   expect(new Set(sent)).toEqual(new Set(["GETEX", "EVALSHA", "EVAL", "HLEN", "PING"]));
   expect(await direct.ttl("plain")).toBeGreaterThan(900);

@@ -3,6 +3,7 @@ import { createServer, type RequestListener } from "node:http";
 import type { AddressInfo } from "node:net";
 import { describe, it, onTestFinished } from "vitest";
 import type { FaultSpec } from "../../local/stack/faults/fault.ts";
+import { holdDelays } from "../../local/testing/hold-delays.ts";
 import { useTestStores } from "../../local/testing/use-test-stores.ts";
 import { inTime } from "../../local/testing/within-deadline.ts";
 import { deadlineAfter } from "../kernel/deadline.ts";
@@ -127,8 +128,8 @@ describe("the Upstash adapter", () => {
       ["a refused connection", { kind: "refuse" }, "unreachable", false],
       ["a request that is lost", { kind: "drop-request" }, "unreachable", false],
       ["an answer that is lost", { kind: "drop-response" }, "unreachable", true],
-      ["a request that is late", { kind: "delay", delayMs: LATE_MS }, "timeout", true],
-      ["an answer that is late", { kind: "delay-response", delayMs: LATE_MS }, "timeout", true],
+      ["a request that is late", { kind: "delay", delayMs: 1 }, "timeout", true],
+      ["an answer that is late", { kind: "delay-response", delayMs: 1 }, "timeout", true],
       ["an answer that is not JSON", { kind: "garbage" }, "garbage", true],
       ["a front that fails", { kind: "error", status: 503, message: "no" }, "unreachable", false],
     ];
@@ -138,9 +139,11 @@ describe("the Upstash adapter", () => {
         const key = `fault:${injected.kind}`;
         await direct.del(key);
         inject({ ...injected, count: 1 });
+        const release = holdDelays(stores.faults);
         const sent = port.command(["INCR", key], { timeoutMs: LATE_MS / 2 });
         const error = await inTime(LATE_MS, catchError(sent));
         expect(error).toMatchObject({ fault, ...unanswered });
+        release();
         if (isApplied) await expect.poll(() => direct.get(key)).toBe("1");
       });
     }
@@ -183,7 +186,7 @@ describe("the Upstash adapter", () => {
       { kind: "garbage" },
       { kind: "error", status: 400, message: `ERR near ${CANARY}` },
       { kind: "error", status: 500, message: CANARY },
-      { kind: "delay", delayMs: 200 },
+      { kind: "hang" },
     ];
     for (const fault of faults) {
       inject({ ...fault, count: 1 });
@@ -205,24 +208,28 @@ describe("the Upstash adapter", () => {
 
   it("gives each of several concurrent calls its own timeout", async ({ expect }) => {
     const { port } = connect();
-    inject({ kind: "delay", delayMs: 300 });
-    const outcomes = await Promise.all(
-      [50, 2_000, 60].map((timeoutMaxMs) =>
-        port.command(["PING"], { timeoutMaxMs }).catch((error: UpstreamError) => error.fault),
-      ),
+    inject({ kind: "delay", delayMs: 1 });
+    const release = holdDelays(stores.faults);
+    const [first, patient, last] = [50, 9_000, 60].map((ms) =>
+      port
+        .command(["PING"], { timeoutMs: ms, timeoutMaxMs: ms })
+        .catch((error: UpstreamError) => error.fault),
     );
-    expect(outcomes).toEqual(["timeout", "PONG", "timeout"]);
+    expect([await first, await last]).toEqual(["timeout", "timeout"]);
+    release();
+    expect(await patient).toBe("PONG");
   });
 
   it("ends a call at the caller's deadline, and sends none after it", async ({ expect }) => {
     let nowMs = 0;
     const { portFor } = connect({ clock: () => nowMs });
     const { port } = portFor(100);
-    inject({ kind: "delay", delayMs: LATE_MS, count: 1 });
+    inject({ kind: "hang", count: 1 });
     expect(await inTime(LATE_MS, catchError(incr(port, "late")))).toMatchObject({
       fault: "timeout",
       outcome: "unknown",
     });
+    await expect.poll(() => stores.faults.list()).toEqual([]);
     nowMs = 100;
     const before = requests();
     expect(await catchError(incr(port, "late"))).toMatchObject({

@@ -1,6 +1,7 @@
 import { once } from "node:events";
 import { createServer } from "node:http";
 import { describe, it, onTestFinished } from "vitest";
+import { holdDelays } from "../../testing/hold-delays.ts";
 import { refuseConnection, replyWithFaults } from "./apply.ts";
 import { FaultEngine } from "./engine.ts";
 import type { FaultSpec } from "./fault.ts";
@@ -127,14 +128,16 @@ describe("replyWithFaults", () => {
     const { url, seen, faults } = await countingServer({
       target: "main",
       kind: "delay",
-      delayMs: 200,
+      delayMs: 1,
     });
+    const release = holdDelays(faults);
     const client = new AbortController();
     const reply = fetch(url, { signal: client.signal });
     await until(() => faults.list()[0]?.hits === 1);
     client.abort();
     await expect(reply).rejects.toThrow();
     expect(seen.applied).toBe(0);
+    release();
     await until(() => seen.finished === 1);
     expect(seen.applied).toBe(1);
   });

@@ -10,7 +10,6 @@
  * 3. When a fault ends a connection, it resets it, so that the client sees the failure immediately.
  */
 import type { IncomingMessage, ServerResponse } from "node:http";
-import { setTimeout as sleep } from "node:timers/promises";
 import type { FaultEngine, FaultPlan } from "./engine.ts";
 
 export interface HttpReply {
@@ -64,11 +63,11 @@ export function refuseConnection(
 export async function replyWithFaults(exchange: FaultyExchange): Promise<void> {
   const { faults, target, label, client, response, apply } = exchange;
   const plan = faults?.decide(target, label, client) ?? null;
-  if (plan === null) {
+  if (faults === undefined || plan === null) {
     send(response, await apply());
     return;
   }
-  await executePlan(plan, exchange);
+  await executePlan(plan, { ...exchange, faults });
 }
 
 /** Writes a complete response. Does nothing if the client has disconnected. */
@@ -93,16 +92,18 @@ function omitDefaultHeaders(response: ServerResponse): void {
   if (response.shouldKeepAlive && hasNoConnectionHeader) response.removeHeader("connection");
 }
 
-async function executePlan(plan: FaultPlan, exchange: FaultyExchange): Promise<void> {
-  const { request, response, closing, apply, storeError } = exchange;
-  if (!(await waitUnlessClosing(plan.delayMs, closing))) return;
+type HitExchange = FaultyExchange & { readonly faults: FaultEngine };
+
+async function executePlan(plan: FaultPlan, exchange: HitExchange): Promise<void> {
+  const { faults, request, response, closing, apply, storeError } = exchange;
+  if (!(await faults.delay(plan.delayMs, closing))) return;
   if (plan.fate.kind === "drop") {
     destroy(request);
     return;
   }
   if (plan.fate.kind === "hang") {
     if (response.destroyed) return;
-    await exchange.faults?.hang(exchange.target, new Promise((end) => response.once("close", end)));
+    await faults.hang(exchange.target, new Promise((end) => response.once("close", end)));
     return;
   }
   if (plan.fate.kind === "error") {
@@ -112,7 +113,7 @@ async function executePlan(plan: FaultPlan, exchange: FaultyExchange): Promise<v
   const reply = await apply();
   const duplicate =
     plan.duplicateAfterMs === null ? undefined : applyAgain(plan.duplicateAfterMs, exchange);
-  if (await waitUnlessClosing(plan.delayResponseMs, closing)) {
+  if (await faults.delay(plan.delayResponseMs, closing)) {
     if (plan.reply === "drop") destroy(request);
     else send(response, plan.reply === "garbage" ? GARBAGE_REPLY : reply);
   }
@@ -123,12 +124,6 @@ function destroy({ socket }: IncomingMessage): void {
   if (!socket.destroyed) socket.resetAndDestroy();
 }
 
-async function applyAgain(afterMs: number, { closing, apply }: FaultyExchange): Promise<void> {
-  if (await waitUnlessClosing(afterMs, closing)) await apply();
-}
-
-/** Waits for the delay. Returns false if the server closed in the meantime. */
-async function waitUnlessClosing(delayMs: number, closing: AbortSignal): Promise<boolean> {
-  if (delayMs === 0) return !closing.aborted;
-  return sleep(delayMs, true, { signal: closing }).catch(() => false);
+async function applyAgain(afterMs: number, { faults, closing, apply }: HitExchange): Promise<void> {
+  if (await faults.delay(afterMs, closing)) await apply();
 }

@@ -11,6 +11,7 @@
  * 3. A fault with a `count` is removed on its last hit.
  * 4. `lag` never hits a request. Instead, the relay that carries the replication stream reads `lagMs`.
  */
+import { setTimeout as sleep } from "node:timers/promises";
 import { seededRandom } from "../../../shared/kernel/seeded-random.ts";
 import { FAULTS_MAX, type Fault, type FaultKind, type FaultSpec } from "./fault.ts";
 import { DELAY_DEFAULT_MS, FaultSpecError, parseFaultSpec } from "./fault-spec.ts";
@@ -147,6 +148,12 @@ export class FaultEngine {
       delayResponseMs: sumMs(responseDelays),
       reply: dropped ? "drop" : garbled ? "garbage" : "send",
     };
+  }
+
+  /** Waits for one of a plan's delays. Returns false if the server closed in the meantime. */
+  async delay(delayMs: number, closing: AbortSignal): Promise<boolean> {
+    if (delayMs === 0) return !closing.aborted;
+    return sleep(delayMs, true, { signal: closing }).catch(() => false);
   }
 
   /** Counts a request to `target` as hanging until `ended` resolves. */

@@ -1,6 +1,7 @@
 import { once } from "node:events";
 import { connect } from "node:net";
 import fc from "fast-check";
+import { Client } from "pg";
 import { afterAll, beforeAll, describe, it } from "vitest";
 import { startNeonHttp } from "./server.ts";
 import { type TestEndpoint, testEndpoint } from "./test/http-fixture.ts";
@@ -222,6 +223,16 @@ describe("startNeonHttp", () => {
 /** How many requests to one database run at a time. */
 const SLOTS = 20;
 
+const BLOCKED = "SELECT pg_advisory_xact_lock_shared(1)";
+
+/** Keeps every `BLOCKED` statement running until the returned function is called. */
+async function block({ connectionString }: TestEndpoint): Promise<() => Promise<void>> {
+  const client = new Client({ connectionString });
+  await client.connect();
+  await client.query("SELECT pg_advisory_lock(1)");
+  return () => client.end();
+}
+
 // These tests mostly wait, so they run concurrently, each with its own server.
 describe.concurrent("neon-http at its limits", () => {
   it("closes immediately, even while queries are running", async ({ expect }) => {
@@ -241,7 +252,10 @@ describe.concurrent("neon-http at its limits", () => {
   it("responds like Neon when the queue is full", async ({ expect }) => {
     const endpoint = await testEndpoint({ waitingMax: 1 });
     const post = (text: string) => endpoint.post(JSON.stringify({ query: text }));
-    const asked = Array.from({ length: SLOTS + 2 }, () => post("SELECT pg_sleep(1)"));
+    const unblock = await block(endpoint);
+    const asked = Array.from({ length: SLOTS + 2 }, () => post(BLOCKED));
+    await Promise.race(asked);
+    await unblock();
     const responses = await Promise.all(asked);
     expect(responses.filter(({ status }) => status === 200)).toHaveLength(SLOTS + 1);
     expect(responses.find(({ status }) => status === 500)?.json).toMatchObject({
@@ -253,7 +267,9 @@ describe.concurrent("neon-http at its limits", () => {
   it("does not run a request that its client aborted while it was queued", async ({ expect }) => {
     const endpoint = await testEndpoint();
     const { sql } = endpoint;
-    const runs = Promise.all(Array.from({ length: SLOTS }, () => sql`SELECT pg_sleep(1.5)`));
+    const unblock = await block(endpoint);
+    const runs = Promise.all(Array.from({ length: SLOTS }, () => sql.query(BLOCKED)));
+    await expect.poll(() => endpoint.http.counters().requests).toBe(SLOTS);
     const givenUp = new AbortController();
     const waits = sql.query("CREATE TABLE given_up (id int4)", [], {
       fetchOptions: { signal: givenUp.signal },
@@ -263,6 +279,9 @@ describe.concurrent("neon-http at its limits", () => {
       await new Promise((resolve) => setImmediate(resolve));
     givenUp.abort();
     await refused;
+    // By the time the server responds to a later request, it has noticed the closed socket.
+    await endpoint.post("{}");
+    await unblock();
     await runs;
     expect(await sql`SELECT to_regclass('given_up') AS made`).toEqual([{ made: null }]);
     await endpoint.dispose();
@@ -271,7 +290,7 @@ describe.concurrent("neon-http at its limits", () => {
   it("cancels a statement that takes too long, without delaying other requests", async ({
     expect,
   }) => {
-    const endpoint = await testEndpoint({ statementTimeoutMs: 2_000 });
+    const endpoint = await testEndpoint({ statementTimeoutMs: 3_000 });
     const { sql } = endpoint;
     await expect(sql`SELECT pg_sleep(60)`).rejects.toMatchObject({ code: "57014" });
     expect(await sql`SELECT 1 AS a`).toEqual([{ a: 1 }]);

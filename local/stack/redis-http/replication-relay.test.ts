@@ -56,12 +56,13 @@ describe("startReplicationRelay", () => {
 
   it("keeps the replica behind by the delay", async ({ expect }) => {
     const { writer, reader, sees, lag } = await laggingPair();
-    lag(400);
     await writer.set("k", "old");
     await sees("k", "old");
+    lag(60_000);
     const wroteMs = performance.now();
     await writer.set("k", "new");
     expect(await reader.get("k")).toBe("old");
+    lag(400);
     expect((await sees("k", "new")) - wroteMs).toBeGreaterThanOrEqual(399);
   });
 

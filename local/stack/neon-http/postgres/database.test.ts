@@ -370,11 +370,11 @@ describe("limits on size, time and queueing", () => {
   it("cancels and rolls back a statement that takes too long, and serves the next", async ({
     expect,
   }) => {
-    const slow = await open({ statementTimeoutMs: 2_000 });
+    const slow = await open({ statementTimeoutMs: 3_000 });
     await single(slow, "CREATE TABLE before_slow (id int4)");
     const ended = await transaction(slow, [
       "INSERT INTO before_slow VALUES (1)",
-      "SELECT count(*) FROM generate_series(1, 1000000000)",
+      "SELECT pg_sleep(60)",
     ]);
     expect(ended).toMatchObject({
       kind: "failed",
@@ -386,9 +386,10 @@ describe("limits on size, time and queueing", () => {
   it("gives each statement the full timeout, in a batch and after another request", async ({
     expect,
   }) => {
-    const timed = await open({ statementTimeoutMs: 2_000 });
-    const nap = "SELECT pg_sleep(0.8)";
-    expect((await transaction(timed, [nap, nap, nap])).kind).toBe("done");
+    const timed = await open({ statementTimeoutMs: 3_000 });
+    // Each nap is far shorter than the timeout, but together they are longer.
+    const nap = "SELECT pg_sleep(0.05)";
+    expect((await transaction(timed, Array(62).fill(nap))).kind).toBe("done");
     expect((await single(timed, nap)).kind).toBe("done");
     expect((await single(timed, nap)).kind).toBe("done");
   });

@@ -1,5 +1,6 @@
 import { NeonDbError } from "@neondatabase/serverless";
 import { afterAll, afterEach, beforeAll, describe, it } from "vitest";
+import { holdDelays } from "../../../testing/hold-delays.ts";
 import { type TestEndpoint, testEndpoint } from "./http-fixture.ts";
 
 describe("faults, seen through the unmodified driver", () => {
@@ -87,12 +88,14 @@ describe("faults, seen through the unmodified driver", () => {
   it("delay-response: applied immediately, with a late response", async ({ expect }) => {
     const { insert, applied } = await writes();
     inject({ kind: "delay-response", delayMs: 200 });
+    const release = holdDelays(endpoint.faults);
     let isAnswered = false;
     const response = insert().then(() => {
       isAnswered = true;
     });
     while ((await applied()) < 1);
     expect(isAnswered).toBe(false);
+    release();
     await response;
   });
 

@@ -1,4 +1,5 @@
 import { afterAll, beforeAll, beforeEach, describe, it } from "vitest";
+import { holdDelays } from "../../../testing/hold-delays.ts";
 import { FaultEngine } from "../../faults/engine.ts";
 import type { FaultSpec } from "../../faults/fault.ts";
 import { type Fixture, NODE, startFixture } from "./fixture.ts";
@@ -51,9 +52,11 @@ describe("faults through the SDK", () => {
 
   it("delay: the call is applied late, and waits", async ({ expect }) => {
     inject({ kind: "delay", delayMs: 80 });
+    const release = holdDelays(faults);
     const startedMs = performance.now();
     const call = fixture.client().incr("n");
     expect(await stored()).toBeNull();
+    release();
     expect(await call).toBe(1);
     expect(performance.now() - startedMs).toBeGreaterThanOrEqual(79);
   });
@@ -70,9 +73,11 @@ describe("faults through the SDK", () => {
   it("duplicate: the call sees the first reply, and is applied again after the delay", async ({
     expect,
   }) => {
-    inject({ kind: "duplicate", delayMs: 400, count: 1 });
+    inject({ kind: "duplicate", delayMs: 1, count: 1 });
+    const release = holdDelays(faults);
     expect(await fixture.client().incr("n")).toBe(1);
     expect(await fixture.client().incr("n")).toBe(2);
+    release();
     while ((await stored()) !== "3");
   });
 

@@ -97,7 +97,7 @@ describe("a limiter", () => {
   it("waits for the next window in blockUntilReady", async () => {
     const ratelimit = inOneRegion({ limiter: Ratelimit.fixedWindow(1, "200 ms") });
     expect(await passes(ratelimit, 1)).toEqual([true]);
-    expect(await ratelimit.blockUntilReady("id", 5_000)).toMatchObject({ success: true });
+    expect(await ratelimit.blockUntilReady("id", 30_000)).toMatchObject({ success: true });
   });
 
   it("with a cache needs no request for a caller that it has already rejected", async () => {
