@@ -1,5 +1,5 @@
-import { setTimeout as pause } from "node:timers/promises";
 import { describe, inject, it } from "vitest";
+import { stoppedTime } from "../../../local/testing/stopped-time.ts";
 import { checkByName } from "../check.ts";
 import { readPolicy } from "../policies.ts";
 import { resetUsage } from "../usage.ts";
@@ -12,6 +12,7 @@ const HOUR_MS = 3_600_000;
 async function isolate() {
   let asked = 0;
   const fixture = createFixture(inject("redis"), {
+    clock: stoppedTime().clock,
     wrap: (port) => ({
       ...port,
       script: (...call) => {
@@ -45,10 +46,10 @@ describe("a cached rejection", () => {
   });
 
   it("is invalidated when one of its policies allows a cheaper check", async ({ expect }) => {
-    const { calls, narrow, wide, units } = await isolate();
+    const { fixture, calls, narrow, wide, units } = await isolate();
     await units([narrow], 5);
     expect(await units([narrow, wide], 6)).toBe(1);
-    await pause(2);
+    fixture.setAhead(2);
     expect(await calls.check(narrow, "ann", 4)).toMatchObject({ allowed: true });
     expect(await units([narrow, wide], 6)).toBe(5);
   });

@@ -2,16 +2,18 @@
 import { setImmediate as nextTick } from "node:timers/promises";
 import { it, vi } from "vitest";
 import { useTestStores } from "../../../local/testing/use-test-stores.ts";
-import type { Clock } from "../../../shared/kernel/time.ts";
 import { check, FAIL_OPEN_TIMEOUT_MS } from "../check.ts";
 import { createLimiter } from "../limiter.ts";
 import { definitionOf, MONTH_MS } from "./fixture.ts";
 
 const { redis } = useTestStores("redis");
 
+/** The limiter's clock, which only `blockFor` advances. */
+let nowMs = Date.now();
+
 /** A limiter that has measured a short round trip to Redis, and a key that has used up its limit. */
-async function setUp({ clock, timeoutMs }: { clock?: Clock; timeoutMs?: number }) {
-  const limiter = createLimiter({ url: redis.url, token: redis.token, clock });
+async function setUp({ timeoutMs }: { timeoutMs?: number } = {}) {
+  const limiter = createLimiter({ url: redis.url, token: redis.token, clock: () => nowMs });
   const definition = definitionOf({ limit: 1, windowMs: MONTH_MS, onError: "open" });
   const policy = { ...definition, name: crypto.randomUUID(), revision: 1 };
   const decide = async (key: string, ms = timeoutMs) => {
@@ -24,6 +26,7 @@ async function setUp({ clock, timeoutMs }: { clock?: Clock; timeoutMs?: number }
 
 function blockFor(ms: number): void {
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
+  nowMs += ms;
 }
 
 it("rejects although the isolate computes for longer than the whole budget", async ({ expect }) => {
@@ -51,8 +54,7 @@ it("has time left for a second round trip after such a stall", async ({
 it("waits beyond its usual timeout on a clock that stands still during computation", async ({
   expect,
 }) => {
-  const nowMs = Date.now();
-  const decide = await setUp({ clock: () => nowMs });
+  const decide = await setUp();
   redis.faults.add({ target: "main", kind: "delay-response", delayMs: 2 * FAIL_OPEN_TIMEOUT_MS });
   expect(await decide("ann")).toBe(false);
 });

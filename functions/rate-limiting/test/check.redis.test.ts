@@ -1,7 +1,9 @@
-import { setTimeout as pause } from "node:timers/promises";
 import { beforeEach, describe, it } from "vitest";
-import { useTestStores } from "../../../local/testing/use-test-stores.ts";
+import { FaultyLink } from "../../../local/testing/faulty-link.ts";
+import { stoppedTime } from "../../../local/testing/stopped-time.ts";
+import { useDirectRedis, useTestStores } from "../../../local/testing/use-test-stores.ts";
 import { inTime } from "../../../local/testing/within-deadline.ts";
+import { withFault } from "../../../local/testing/write-contract.ts";
 import { UpstreamError } from "../../../shared/kernel/errors.ts";
 import { checkByName, FAIL_OPEN_TIMEOUT_MS, RESPONSE_MARGIN_MS } from "../check.ts";
 import { readPolicy } from "../policies.ts";
@@ -14,6 +16,7 @@ import { itOnBothStores, roundTrips } from "./stores/both-stores.ts";
 const HOUR_MS = 3_600_000;
 
 const { redis } = useTestStores("redis");
+const port = useDirectRedis(redis);
 let fixture: Fixture;
 let calls: ReturnType<typeof createCalls>;
 
@@ -70,6 +73,12 @@ describe("a decision", () => {
 });
 
 describe("a rejected check", () => {
+  beforeEach(() => {
+    const { clock } = stoppedTime();
+    fixture = createFixture(redis, { clock, storeClock: clock });
+    calls = createCalls(fixture);
+  });
+
   itOnBothStores(
     "is rejected again without a round trip, with the remaining delay",
     async ({ expect }) => {
@@ -77,8 +86,7 @@ describe("a rejected check", () => {
       await calls.check(policy, "ann", 2);
       const first = await calls.check(policy);
       expect(first.allowed).toBe(false);
-      expect(first.retryAfterMs).toBeGreaterThan(HOUR_MS / 2 - 5_000);
-      expect(first.retryAfterMs).toBeLessThanOrEqual(HOUR_MS / 2);
+      expect(first.retryAfterMs).toBe(HOUR_MS / 2);
       fixture.setAhead(400);
       let again = first;
       expect(
@@ -87,7 +95,7 @@ describe("a rejected check", () => {
         }),
       ).toBe(0);
       expect(again).toMatchObject({ allowed: false, limit: 2, remaining: 0 });
-      expect(first.retryAfterMs - again.retryAfterMs).toBeGreaterThanOrEqual(400);
+      expect(first.retryAfterMs - again.retryAfterMs).toBe(400);
       expect(first.resetMs - again.resetMs).toBe(first.retryAfterMs - again.retryAfterMs);
       fixture.setAhead(1_100);
       expect(await trips(() => calls.check(policy))).toBe(1);
@@ -138,6 +146,8 @@ describe("a rejected check", () => {
   it("never gets a cached retry delay that is too short, however slow the store was", async ({
     expect,
   }) => {
+    fixture = createFixture(redis);
+    calls = createCalls(fixture);
     const policy = await calls.newPolicy({ limit: 1, windowMs: HOUR_MS });
     await calls.check(policy);
     redis.faults.add({ target: "main", kind: "delay", delayMs: 600, count: 1 });
@@ -179,29 +189,34 @@ describe("a rejected check", () => {
 });
 
 describe("a reset", () => {
+  let link: FaultyLink;
+  beforeEach(() => {
+    link = new FaultyLink();
+    fixture = createFixture(link.redis(port), link);
+    calls = createCalls(fixture);
+  });
+
   it("that arrives late does not clear newer usage", async ({ expect }) => {
     const policy = await calls.newPolicy({ limit: 2, windowMs: HOUR_MS });
     const found = await readPolicy(fixture.request(), policy);
     if (found === null) throw new Error("no policy");
-    redis.faults.add({ target: "main", command: "EVALSHA", kind: "delay", delayMs: 900, count: 1 });
-    await resetUsage(fixture.request(), [found], "ann");
+    await withFault(link, { kind: "delay", delayMs: 900 }, () =>
+      resetUsage(fixture.request(), [found], "ann"),
+    );
     await calls.check(policy, "ann", 2);
-    await pause(1_000);
+    await link.deliverLate();
     expect(await usage(policy)).toMatchObject({ allowed: false });
   });
-});
 
-describe("a reset that arrives after its deadline", () => {
-  it("changes nothing", async ({ expect }) => {
+  it("that arrives after its deadline changes nothing", async ({ expect }) => {
     const policy = await calls.newPolicy({ limit: 2, windowMs: HOUR_MS });
     const found = await readPolicy(fixture.request(), policy);
     if (found === null) throw new Error("no policy");
     await calls.check(policy, "ann", 2);
-    redis.faults.add({ target: "main", command: "EVALSHA", kind: "delay", delayMs: 800 });
-    const reset = resetUsage(fixture.request({ deadlineMs: 400 }), [found], "ann");
-    await expect(reset).rejects.toMatchObject({ outcome: "unknown" });
-    redis.faults.clear();
-    await pause(1_000);
+    link.faults.add({ target: "*", kind: "delay", delayMs: 800 });
+    const reset = () => resetUsage(fixture.request({ deadlineMs: 400 }), [found], "ann");
+    await expect(link.run(reset)).rejects.toMatchObject({ outcome: "unknown" });
+    await link.holdLate()();
     expect(await usage(policy)).toMatchObject({ allowed: false });
   });
 });
@@ -234,7 +249,7 @@ describe("an unresponsive store", () => {
     const open = await calls.newPolicy({ onError: "open" });
     const closed = await calls.newPolicy();
     for (const policy of [open, closed]) await calls.check(policy, "warm");
-    redis.faults.add({ target: "main", kind: "delay", delayMs: 3_000 });
+    redis.faults.add({ target: "main", kind: "hang" });
     const deadlineMs = 1_500;
     const decide = async (policies: readonly string[]) => {
       const named = policies.map((policy) => ({ policy, key: "ann", cost: 1 }));

@@ -1,6 +1,7 @@
 import { sha1 } from "@noble/hashes/legacy.js";
 import { bytesToHex, utf8ToBytes } from "@noble/hashes/utils.js";
 import { describe, it } from "vitest";
+import { stoppedTime } from "../../../local/testing/stopped-time.ts";
 import { useTestStores } from "../../../local/testing/use-test-stores.ts";
 import type { RedisPort } from "../../../shared/redis/port.ts";
 import { checkByName } from "../check.ts";
@@ -40,23 +41,23 @@ end`.replaceAll("\n", " ");
 
 describe("a store that is full", () => {
   it("never reports a policy as deleted while it still exists", async ({ expect }) => {
-    const fixture = createFixture(redis);
+    const fixture = createFixture(redis, stoppedTime());
     const name = await createCalls(fixture).newPolicy({ algorithm: "fixed-window" });
-    const hurried = fixture.request({ deadlineMs: 1_000 });
-    const full = { ...hurried, store: redisStore(fullAfterOneSet(hurried.redis), fixture.space) };
+    const access = fixture.request();
+    const full = { ...access, store: redisStore(fullAfterOneSet(access.redis), fixture.space) };
     await expect(deletePolicy(full, name)).rejects.toMatchObject({ fault: "refused" });
     expect(await readPolicy(fixture.request(), name)).not.toBeNull();
   });
 
   it("never records a settlement that it has rejected", async ({ expect }) => {
-    const fixture = createFixture(redis);
+    const fixture = createFixture(redis, stoppedTime());
     const calls = createCalls(fixture);
     const name = await calls.newPolicy({ limit: 10, windowMs: MONTH_MS });
     await calls.check(name, "ann", 6);
     const policy = await readPolicy(fixture.request(), name);
     if (policy === null) throw new Error("no policy");
-    const hurried = fixture.request({ deadlineMs: 1_000 });
-    const full = { ...hurried, store: redisStore(fullAfterOneSet(hurried.redis), fixture.space) };
+    const access = fixture.request();
+    const full = { ...access, store: redisStore(fullAfterOneSet(access.redis), fixture.space) };
     const settlement = { policy, key: "ann", units: -4 };
     await expect(settleUsage(full, settlement, "job-1")).rejects.toMatchObject({
       fault: "refused",
@@ -67,7 +68,7 @@ describe("a store that is full", () => {
   });
 
   it("resets a key even if it cannot record that", async ({ expect, onTestFinished }) => {
-    const fixture = createFixture(redis);
+    const fixture = createFixture(redis, stoppedTime());
     const calls = createCalls(fixture);
     const name = await calls.newPolicy({ limit: 10, windowMs: MONTH_MS });
     await calls.check(name, "ann", 6);
@@ -80,9 +81,8 @@ describe("a store that is full", () => {
   });
 
   it("rejects checks and settlements before they begin", async ({ expect }) => {
-    const fixture = createFixture(redis);
+    const fixture = createFixture(redis, stoppedTime());
     const calls = createCalls(fixture);
-    const hurried = () => fixture.request({ deadlineMs: 1_000 });
     const definition = { limit: 10, windowMs: MONTH_MS } as const;
     const names: string[] = [];
     for (const algorithm of ALGORITHMS) {
@@ -101,7 +101,7 @@ describe("a store that is full", () => {
       const policy = policies[i];
       if (!policy) throw new Error("no policy");
       await expect(calls.check(name), name).rejects.toMatchObject(rejected);
-      const settlement = settleUsage(hurried(), { policy, key: "ann", units: -1 }, null);
+      const settlement = settleUsage(fixture.request(), { policy, key: "ann", units: -1 }, null);
       await expect(settlement).rejects.toMatchObject(rejected);
     }
 

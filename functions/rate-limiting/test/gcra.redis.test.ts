@@ -283,16 +283,18 @@ describe("what is left in the store", () => {
   it("expires when it has drained, but not before every isolate has seen the newest policy", async ({
     expect,
   }) => {
+    const startMs = Date.now();
+    const elapsedMs = () => Date.now() + 1 - startMs;
     const slow = await calls.newPolicy({ limit: 10, windowMs: HOUR_MS });
     await calls.check(slow);
     await calls.check(slow);
     const slowMs = await direct.pttl(fixture.keys.level(slow, "ann"));
-    expect(slowMs).toBeGreaterThan((2 * HOUR_MS) / 10 - 2_000);
+    expect(slowMs).toBeGreaterThanOrEqual((2 * HOUR_MS) / 10 - elapsedMs());
     expect(slowMs).toBeLessThanOrEqual((2 * HOUR_MS) / 10);
     const fast = await calls.newPolicy({ limit: 10, windowMs: 10 });
     await calls.check(fast);
     const fastMs = await direct.pttl(fixture.keys.level(fast, "ann"));
-    expect(fastMs).toBeGreaterThan(5_000);
+    expect(fastMs).toBeGreaterThanOrEqual(6_000 - elapsedMs());
     expect(fastMs).toBeLessThanOrEqual(6_000);
   });
 });

@@ -3,6 +3,7 @@
  * `kv.limiter` on Redis and on Durable Objects: the limiter's guarantees, plans, large numbers, and the counters of the
  * middleware. Each `env` object is a new isolate.
  */
+
 import { type Context, Hono } from "hono";
 import { describe, it, vi } from "vitest";
 import { countRoundTrips } from "../../../local/testing/store-costs.ts";
@@ -12,6 +13,7 @@ import { deadlineAfter } from "../../../shared/kernel/deadline.ts";
 import { seededRandom } from "../../../shared/kernel/seeded-random.ts";
 import type { Call, Endpoint } from "../../http/endpoint.ts";
 import { type PatternsOptions, patternsOf } from "../../library/patterns-of.ts";
+import { CHECK_TIMEOUT_MS_MAX } from "../check.ts";
 import { rateLimitingRoutes } from "../http/routes.ts";
 import { createLimiter, rateLimit, rateLimiting } from "../index.ts";
 import { SETTING_MAX } from "../parse-definition.ts";
@@ -244,7 +246,7 @@ describe.for<Store>(["redis", "durable-objects"])("kv.limiter on %s", (store) =>
 
     it("shows them in the middleware's headers, and settles them", async ({ expect }) => {
       const policies = [{ ...QUOTA, name: "tokens", limit: SETTING_MAX }];
-      const tokens = rateLimit({ policies, cost: () => 0.5 });
+      const tokens = rateLimit({ policies, cost: () => 0.5, timeoutMs: CHECK_TIMEOUT_MS_MAX });
       const app = new Hono().get("/", tokens, async (c) =>
         c.json(await tokens.settle(c, 1e12 + 0.5)),
       );
@@ -265,12 +267,13 @@ describe.for<Store>(["redis", "durable-objects"])("kv.limiter on %s", (store) =>
       const bucket = { algorithm: "token-bucket", limit: SETTING_MAX, windowMs: MONTH_MS } as const;
       await kv.rateLimit("bucket", bucket).check("ann");
       const space = { instance: env.INSTANCE, tenant: "main" };
-      await deletePolicy(createLimiter({ env, space }).access(), "bucket");
+      await deletePolicy(createLimiter({ env, space }).access(CHECK_TIMEOUT_MS_MAX), "bucket");
     });
   });
 
   describe("with the middleware", () => {
-    const callers = {
+    const options = {
+      timeoutMs: CHECK_TIMEOUT_MS_MAX,
       apiKey: (c: Context) => c.req.query("apiKey"),
       user: (c: Context) => c.req.query("user"),
       address: (c: Context) => c.req.query("address"),
@@ -287,7 +290,7 @@ describe.for<Store>(["redis", "durable-objects"])("kv.limiter on %s", (store) =>
         const policy = { ...given, name: `api-${crypto.randomUUID()}`, revision: 3 };
         if (form === "second list") rateLimit({ policies: [{ ...policy, limit: 50 }] });
         const policies = form === "function" ? () => [policy] : [policy];
-        const app = new Hono().get("/", rateLimit({ ...callers, policies }), (c) =>
+        const app = new Hono().get("/", rateLimit({ ...options, policies }), (c) =>
           c.text("served"),
         );
         const { env, isolate } = deployment(store);
@@ -325,7 +328,7 @@ describe.for<Store>(["redis", "durable-objects"])("kv.limiter on %s", (store) =>
       onTestFinished(() => warn.mockRestore());
       const policy = { ...GCRA, name: `shared-${store}` };
       const { env, isolate } = deployment(store);
-      const app = new Hono().use(rateLimit({ ...callers, policies: () => [policy] }));
+      const app = new Hono().use(rateLimit({ ...options, policies: () => [policy] }));
       await app.request("/?user=ann", {}, env);
       expect(await isolate().limiter(policy).check("ann")).toMatchObject({
         allowed: true,
@@ -342,8 +345,13 @@ describe.for<Store>(["redis", "durable-objects"])("kv.limiter on %s", (store) =>
       const policy = { ...GCRA, name: "tenants", limit: 10 };
       const acme = createLimiter({ env, space: { instance: env.INSTANCE, tenant: "acme" } });
       const app = new Hono().use(
-        rateLimit({ ...callers, policies: [policy] }),
-        rateLimit({ ...callers, policies: [policy], cost: () => 3, access: () => acme.access() }),
+        rateLimit({ ...options, policies: [policy] }),
+        rateLimit({
+          ...options,
+          policies: [policy],
+          cost: () => 3,
+          access: () => acme.access(CHECK_TIMEOUT_MS_MAX),
+        }),
       );
       await app.request("/?user=ann", {}, env);
       await isolate({ tenant: "app" }).limiter(policy).reset("ann");

@@ -1,6 +1,8 @@
 import { describe, it } from "vitest";
+import { stoppedTime } from "../../../local/testing/stopped-time.ts";
 import { useTestStores } from "../../../local/testing/use-test-stores.ts";
 import { checkByName } from "../check.ts";
+import type { LimitStore } from "../context.ts";
 import { createCalls } from "./calls.ts";
 import { createFixture } from "./fixture.ts";
 import { itOnBothStores, roundTrips } from "./stores/both-stores.ts";
@@ -14,7 +16,7 @@ describe("a decision when the store has a newer policy", () => {
 
   /** An isolate that has cached the older policy. */
   async function staleIsolate() {
-    const fixture = createFixture(redis);
+    const fixture = createFixture(redis, { clock: stoppedTime().clock });
     const newer = createCalls(fixture);
     const policy = await newer.newPolicy(HOURLY);
     const stale = fixture.another();
@@ -44,10 +46,19 @@ describe("a decision when the store has a newer policy", () => {
 
   it("has one configured timeout for both round trips", async ({ expect }) => {
     const { policy, stale } = await staleIsolate();
-    redis.faults.add({ target: "main", kind: "delay", delayMs: 200 });
-    // Each round trip alone would finish in time.
-    const access = { ...stale.request(), timeoutMs: 300 };
-    const decision = await checkByName(access, [{ policy, key: "ann", cost: 1 }]);
+    const access = { ...stale.request(), timeoutMs: 3_000 };
+    const timeouts: unknown[] = [];
+    // The first round trip takes almost all of the time, and the second hangs.
+    redis.faults.add({ target: "main", kind: "hang", skip: 1 });
+    const store: LimitStore = {
+      ...access.store,
+      run(step, call, timeout) {
+        timeouts.push(timeout);
+        return access.store.run(step, call, timeout).finally(() => stale.setAhead(2_950));
+      },
+    };
+    const decision = await checkByName({ ...access, store }, [{ policy, key: "ann", cost: 1 }]);
     expect(decision).toMatchObject({ kind: "let_pass" });
+    expect(timeouts).toMatchObject([{ timeoutMaxMs: 3_000 }, { timeoutMaxMs: 50 }]);
   });
 });

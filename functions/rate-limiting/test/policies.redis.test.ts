@@ -1,5 +1,6 @@
 import { beforeEach, describe, it } from "vitest";
 import { FaultyLink } from "../../../local/testing/faulty-link.ts";
+import { stoppedTime } from "../../../local/testing/stopped-time.ts";
 import { useDirectRedis, useTestStores } from "../../../local/testing/use-test-stores.ts";
 import { FAULTS, withFault } from "../../../local/testing/write-contract.ts";
 import type { RedisPort } from "../../../shared/redis/port.ts";
@@ -169,13 +170,14 @@ describe("a change of a policy under faults", () => {
 
 describe("a change of a policy", () => {
   it("leaves only operation ids, and they expire", async ({ expect }) => {
+    const startMs = Date.now();
     await put("a");
     await deletePolicy(fixture.request(), "a");
     const operations = await direct.keys(`${fixture.keys.operation("")}*`);
     expect(operations).toHaveLength(2);
     for (const key of operations) {
       const leftMs = await direct.pttl(key);
-      expect(leftMs).toBeGreaterThan(9_000);
+      expect(leftMs).toBeGreaterThan(10_000 - (Date.now() - startMs));
       expect(leftMs).toBeLessThanOrEqual(11_000);
     }
   });
@@ -224,6 +226,7 @@ describe("an isolate", () => {
   });
 
   itOnBothStores("caches a policy for five seconds", async ({ expect }) => {
+    fixture = createFixture(redis, stoppedTime());
     const calls = createCalls(fixture);
     const other = fixture.another();
     const policy = await calls.newPolicy({ limit: 10 });

@@ -51,14 +51,14 @@ describe("two Worker processes whose clocks are five seconds apart", () => {
     const windowMs = 31 * 24 * HOUR_MS;
     const definition = { algorithm: "fixed-window", limit: 9, windowMs, onError: "closed" };
     await send(workers.urls[0] ?? "", "PUT", policy, definition);
+    const startMs = Date.now();
     const [ahead = 0, behind = 0] = await Promise.all(
       workers.urls.map(async (url) => {
         return (await send(url, "POST", `${policy}/check`, { key: "ann" })).body.resetMs;
       }),
     );
     const apartMs = (behind - ahead + windowMs) % windowMs;
-    expect(apartMs).toBeGreaterThan(4_000);
-    expect(apartMs).toBeLessThan(6_000);
+    expect(Math.abs(apartMs - 5_000)).toBeLessThan(Date.now() - startMs + 100);
   });
 
   it("let exactly 100 of 200 concurrent checks pass, five times in a row", async ({ expect }) => {

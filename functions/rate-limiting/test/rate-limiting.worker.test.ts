@@ -1,5 +1,6 @@
 import { exports } from "cloudflare:workers";
 import { describe, inject, it } from "vitest";
+import { ignoreStalls } from "../../../local/testing/ignore-stalls.ts";
 import { checkDeclared } from "../../http/test/check-declared.ts";
 import { PROTECTED } from "../http/endpoints.ts";
 import { rateLimitingRoutes } from "../http/routes.ts";
@@ -141,6 +142,8 @@ describe("policies over HTTP", () => {
 
 describe("checks over HTTP", () => {
   it("are allowed or rejected, with matching headers", async ({ expect }) => {
+    // A rejection is cached for a second.
+    ignoreStalls();
     const policy = await newPolicy();
     const first = await check(policy);
     expect(first).toMatchObject({

@@ -2,6 +2,7 @@
  * @module
  * Tests the middleware as apps use it: between other middleware and their routes. They run in Node and in workerd.
  */
+
 import { Hono, type MiddlewareHandler } from "hono";
 import { every } from "hono/combine";
 import { cors } from "hono/cors";
@@ -9,6 +10,7 @@ import { HTTPException } from "hono/http-exception";
 import { secureHeaders } from "hono/secure-headers";
 import { describe, it } from "vitest";
 import { sleep } from "../../../shared/kernel/time.ts";
+import { CHECK_TIMEOUT_MS_MAX } from "../check.ts";
 import type { InlinePolicy } from "../inline/inline-policies.ts";
 import { createLimiter } from "../limiter.ts";
 import { type RateLimitOptions, rateLimit } from "../middleware.ts";
@@ -43,7 +45,11 @@ function limiterOver({ url, token }: Database, options: Options = {}): Middlewar
     sleep,
     newId: () => crypto.randomUUID(),
   });
-  return rateLimit({ access: () => limiter.access(), policies: [POLICY], ...options });
+  return rateLimit({
+    access: () => limiter.access(CHECK_TIMEOUT_MS_MAX),
+    policies: [POLICY],
+    ...options,
+  });
 }
 
 function appAround(limiter: MiddlewareHandler) {
@@ -86,6 +92,12 @@ async function policyAlone(limiter: MiddlewareHandler): Promise<string | null> {
   return (await app.request("/")).headers.get("RateLimit-Policy");
 }
 
+/** The possible `Retry-After` headers of a caller who has used up the limit at some time since `startMs`. */
+function retryDelaysSince(startMs: number): string[] {
+  const length = 1 + Math.ceil((Date.now() - startMs) / 1_000);
+  return Array.from({ length }, (_, elapsedS) => String(3_600 - elapsedS));
+}
+
 export function describeWithOtherMiddleware(where: string, database: Database): void {
   const outer = [PAGE, "SAMEORIGIN", "set before"];
   const policy = '"api";q=1;w=3600';
@@ -100,10 +112,13 @@ export function describeWithOtherMiddleware(where: string, database: Database): 
         ["/nowhere", 404],
       ] as const) {
         const get = appAround(limiterOver(database));
+        const startMs = Date.now();
         const limit = '"api";r=0;t=3600;a=0;w=3600';
         expect(await get(path), path).toEqual({ status, outer, policy, limit, retryAfter: null });
-        const rejected = { status: 429, outer, policy, limit, retryAfter: "3600" };
-        expect(await get(path), path).toEqual(rejected);
+        const { retryAfter, ...rejected } = await get(path);
+        expect(retryAfter, path).toBeOneOf(retryDelaysSince(startMs));
+        const left = `"api";r=0;t=${retryAfter};a=0;w=${retryAfter}`;
+        expect(rejected, path).toEqual({ status: 429, outer, policy, limit: left });
       }
     });
 
@@ -158,12 +173,17 @@ export function describeWithOtherMiddleware(where: string, database: Database): 
       const get = appAround(
         every(limiterOver(database, { policies: [wide] }), limiterOver(database)),
       );
+      const startMs = Date.now();
       const both = '"api";q=1;w=3600, "all";q=10;w=3600';
       expect(await get("/text")).toMatchObject({
         policy: both,
         limit: '"api";r=0;t=3600;a=0;w=3600, "all";r=9;t=360;a=9;w=360',
       });
-      expect(await get("/text")).toMatchObject({ status: 429, policy: both, retryAfter: "3600" });
+      expect(await get("/text")).toMatchObject({
+        status: 429,
+        policy: both,
+        retryAfter: expect.toBeOneOf(retryDelaysSince(startMs)),
+      });
     });
   });
 }

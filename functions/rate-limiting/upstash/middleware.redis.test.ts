@@ -23,7 +23,10 @@ function appOf(options: UpstashRateLimitOptions<AnyEnv>, token = database.token)
     passThroughOnException: () => {},
     props: {},
   };
-  const middleware = upstashRateLimit({ user: (c) => c.req.header("X-User"), ...options });
+  const middleware = upstashRateLimit({
+    user: (c) => c.req.header("X-User"),
+    ...("limiter" in options ? { timeout: 30_000, ...options } : options),
+  });
   const app = new Hono().use(middleware).get("/", middleware, (c) => c.text("served"));
   const get = async (headers: Record<string, string> = { "X-User": "ann" }) =>
     await app.request("/", { headers }, env, context);

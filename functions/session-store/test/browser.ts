@@ -2,7 +2,9 @@
  * @module
  * A simple browser for tests: it keeps the session cookie, and sends an `Origin` header.
  */
+
 import { checkDeclared } from "../../http/test/check-declared.ts";
+import { withLongDeadline } from "../../http/test/long-deadline.ts";
 import { sessionStoreRoutes } from "../http/routes.ts";
 
 export interface Service {
@@ -37,7 +39,7 @@ export function openBrowser({ fetch, origin, key }: Service): Browser {
   const browser: Browser = {
     cookie: "",
     async call(method, path, { body, headers: own = {} } = {}) {
-      const headers = new Headers({ Origin: origin, Cookie: browser.cookie });
+      const headers = withLongDeadline({ Origin: origin, Cookie: browser.cookie });
       if (body !== undefined) headers.set("Content-Type", "application/json");
       for (const [name, value] of Object.entries(own)) headers.set(name, value);
       for (const [name, value] of [...headers]) if (value === "") headers.delete(name);

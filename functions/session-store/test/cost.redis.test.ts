@@ -1,4 +1,5 @@
 import { beforeAll, describe, it } from "vitest";
+import { ignoreStalls } from "../../../local/testing/ignore-stalls.ts";
 import { withStoreClock } from "../../../local/testing/store-clock.ts";
 import { countCommands, countRoundTrips } from "../../../local/testing/store-costs.ts";
 import { useTestStores } from "../../../local/testing/use-test-stores.ts";
@@ -74,6 +75,7 @@ describe("one round trip is enough for", () => {
   }
 
   it("a sign-in behind session()", async ({ expect }) => {
+    ignoreStalls({ aheadMs: 30_000 });
     const { send } = ownApp(redis);
     const signIn = () => send("POST /behind-session", { body: { userId: "ann" } });
     await signIn();
@@ -176,7 +178,7 @@ describe("the data in Redis", () => {
   }) => {
     fixture = createFixture(redis);
     const { begin, set, update, rotate, endOthers, opened } = calls();
-    const deadlineMs = 2_000;
+    const deadlineMs = 20_000;
     const cookie = await begin({ userId: "kept", idempotencyKey: "k" });
     await set(cookie, { a: 1 }, { deadlineMs });
     const caller = { idempotencyKey: "k", scope: "cart/pen/add" };

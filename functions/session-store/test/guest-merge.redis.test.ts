@@ -1,5 +1,6 @@
 import { describe, inject, it } from "vitest";
 import { createTap } from "../../../local/testing/redis-interceptor.ts";
+import { stoppedTime } from "../../../local/testing/stopped-time.ts";
 import { withStoreClock } from "../../../local/testing/store-clock.ts";
 import { UpstreamError } from "../../../shared/kernel/errors.ts";
 import { createSession } from "../create.ts";
@@ -159,6 +160,7 @@ describe("a retried sign-in of a guest", () => {
     const old = await guest({ data: [["a", "1"]] });
     const lossy = createCalls(
       fixture.another({
+        ...stoppedTime(),
         wrap: (port) => ({
           command: port.command,
           async script(...call) {
@@ -168,7 +170,7 @@ describe("a retried sign-in of a guest", () => {
         }),
       }),
     );
-    const lost = lossy.create({ userId, adopts: old, deadlineMs: 300 });
+    const lost = lossy.create({ userId, adopts: old });
     await expect(lost).rejects.toMatchObject({ outcome: "unknown" });
     const next = await begin({ userId, adopts: old });
     expect(await read(next)).toMatchObject({ session: { data: [["a", "1"]] } });

@@ -1,5 +1,7 @@
 import { describe, inject, it } from "vitest";
-import { withStoreClock } from "../../../local/testing/store-clock.ts";
+import { withStoppedClock, withStoreClock } from "../../../local/testing/store-clock.ts";
+import { useDirectRedis } from "../../../local/testing/use-test-stores.ts";
+import type { IsolateDatabase } from "../../runtime/test/isolate.ts";
 import { sessionKeys } from "../redis/keys.ts";
 import { createCalls, nextCookie } from "./calls.ts";
 import { createFixture, type Fixture } from "./fixture.ts";
@@ -9,9 +11,9 @@ const HOUR_MS = 60 * MINUTE_MS;
 const DAY_MS = 24 * HOUR_MS;
 
 /** A deployment whose store clock can be set ahead. Redis itself does not expire keys by it, only the scripts do. */
-function timed(policy = {}) {
+function timed(policy = {}, database: IsolateDatabase = inject("redis")) {
   let aheadMs = 0;
-  const fixture = createFixture(inject("redis"), {
+  const fixture = createFixture(database, {
     wrap: (port) => withStoreClock(port, () => aheadMs),
     policy,
   });
@@ -195,8 +197,10 @@ describe("the timeouts of a single session", () => {
 });
 
 describe("the grace period of a rotated token", () => {
+  const redis = useDirectRedis();
+
   it("ends by the store's clock, and is not extended by use", async ({ expect }) => {
-    const { begin, lives, later, rotate, set, fixture } = timed();
+    const { begin, lives, later, rotate, set, fixture } = timed({}, withStoppedClock(redis));
     const old = await begin();
     later(20 * MINUTE_MS);
     const next = nextCookie(await rotate(old));

@@ -1,6 +1,7 @@
 /**
  * @module
- * An app with the middleware and the mounted routes, on an instance of its own.
+ * An app with the middleware and the mounted routes, on an instance of its own. Both have the default deadline of two
+ * seconds, so its tests call `ignoreStalls`.
  */
 import { Hono } from "hono";
 import type { RedisPort } from "../../../shared/redis/port.ts";

@@ -51,7 +51,6 @@ describe("two Worker processes whose clocks are five seconds apart", () => {
       Array.from({ length: EDITS }, (_, i) =>
         browsers[i % 2]?.call("PATCH", "/session", {
           body: { set: { [`f${i}`]: i } },
-          headers: { "Kv-Deadline-Ms": "10000" },
         }),
       ),
     );

@@ -1,5 +1,6 @@
 import { describe, inject, it } from "vitest";
 import { createTap } from "../../../local/testing/redis-interceptor.ts";
+import { stoppedTime } from "../../../local/testing/stopped-time.ts";
 import { withStoppedClock } from "../../../local/testing/store-clock.ts";
 import { sessionKeys } from "../redis/keys.ts";
 import { createCalls, nextCookie } from "./calls.ts";
@@ -7,8 +8,7 @@ import { createFixture, NEW_SECRET, OLD_SECRET } from "./fixture.ts";
 
 const tap = createTap(() => createFixture(inject("redis")).request().redis);
 const fixture = createFixture(inject("redis"), { wrap: tap.wrap });
-const { begin, create, read, set, update, rotate, end, endOthers, lives, opened } =
-  createCalls(fixture);
+const { begin, read, set, update, rotate, end, endOthers, lives, opened } = createCalls(fixture);
 
 const NO_SESSION = { kind: "no_session" };
 const cartOf = async (cookie: string) => {
@@ -126,19 +126,17 @@ describe("a late duplicate", () => {
   it("does nothing after its expiry by the store's clock", async ({ expect }) => {
     const userId = "late-user";
     const [cookie, other] = [await begin({ userId }), await begin({ userId })];
-    const deadlineMs = 150;
+    const late = createCalls(fixture.another(stoppedTime(Date.now() - 120_000)));
     const held = async (work: () => Promise<unknown>) => {
-      fixture.setAhead(-60_000);
       await tap.holding(work);
-      fixture.setAhead(0);
       expect(await tap.again()).toEqual(["expired", expect.any(Number)]);
     };
-    await held(() => create({ userId, deadlineMs }));
-    await held(() => set(cookie, { a: 1 }, { deadlineMs }));
-    await held(() => rotate(cookie, "periodic", { deadlineMs }));
-    await held(() => rotate(cookie, "login", { deadlineMs }));
-    await held(() => endOthers(cookie, { deadlineMs }));
-    await held(() => end(cookie, undefined, { deadlineMs }));
+    await held(() => late.create({ userId }));
+    await held(() => late.set(cookie, { a: 1 }));
+    await held(() => late.rotate(cookie, "periodic"));
+    await held(() => late.rotate(cookie, "login"));
+    await held(() => late.endOthers(cookie));
+    await held(() => late.end(cookie));
     expect(await dataOf(cookie)).toEqual({});
     expect(await lives(other)).toBe(true);
   });
@@ -207,7 +205,8 @@ describe("rotations of one token", () => {
   });
 
   it("end the oldest token first, also within one millisecond", async ({ expect }) => {
-    const stopped = withStoppedClock(createFixture(inject("redis")).request().redis);
+    const { redis } = createFixture(inject("redis")).request({ deadlineMs: 60_000 });
+    const stopped = withStoppedClock(redis);
     const quick = createCalls(fixture.another({ wrap: () => stopped }));
     for (let round = 0; round < 5; round += 1) {
       const cookies = [await quick.begin()];

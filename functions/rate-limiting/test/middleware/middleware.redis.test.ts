@@ -1,9 +1,10 @@
 import { type Context, Hono } from "hono";
 import { beforeEach, describe, it } from "vitest";
 import { spyOnWarnings } from "../../../../local/testing/spy-on-warnings.ts";
+import { stoppedTime } from "../../../../local/testing/stopped-time.ts";
 import { useTestStores } from "../../../../local/testing/use-test-stores.ts";
 import { sleep } from "../../../../shared/kernel/time.ts";
-import { checkByName } from "../../check.ts";
+import { CHECK_TIMEOUT_MS_MAX, checkByName } from "../../check.ts";
 import type { LimiterContext } from "../../context.ts";
 import type { InlinePolicy } from "../../inline/inline-policies.ts";
 import { createLimiter } from "../../limiter.ts";
@@ -18,7 +19,8 @@ const { redis } = useTestStores("redis");
 let fixture: Fixture;
 
 beforeEach(() => {
-  fixture = createFixture(redis);
+  const time = stoppedTime();
+  fixture = createFixture(redis, { ...time, storeClock: time.clock });
 });
 
 const policy = (definition: Partial<InlinePolicy> = {}): InlinePolicy => ({
@@ -162,7 +164,7 @@ describe("the middleware", () => {
 
   it("reports when it cannot settle the cost", async ({ expect }) => {
     const tokens = rateLimit({
-      access: () => fixture.request({ deadlineMs: 400 }),
+      access: () => fixture.request(),
       policies: [policy({ onError: "open" })],
     });
     let isDown = false;
@@ -242,7 +244,9 @@ describe("the middleware", () => {
   it("needs only a database's URL and token in Node", async ({ expect }) => {
     const { url, token } = redis;
     const limiter = createLimiter({ url: `${url}/`, token });
-    const app = appOf([policy({ name: crypto.randomUUID() })], {}, () => limiter.access());
+    const app = appOf([policy({ name: crypto.randomUUID() })], {}, () =>
+      limiter.access(CHECK_TIMEOUT_MS_MAX),
+    );
     expect((await app.get()).status).toBe(200);
     expect(() => createLimiter({ url: undefined, token })).toThrow(
       "createLimiter: url is not set.",
@@ -262,7 +266,7 @@ describe("the middleware", () => {
       sleep,
       newId: () => crypto.randomUUID(),
     });
-    const app = appOf([policy()], {}, () => limiter.access());
+    const app = appOf([policy()], {}, () => limiter.access(CHECK_TIMEOUT_MS_MAX));
     redis.faults.add({ target: "main", kind: "refuse" });
     expect((await app.get()).status).toBe(503);
     redis.faults.clear();

@@ -2,6 +2,7 @@ import { Hono } from "hono";
 import { describe, it } from "vitest";
 import { useTestStores } from "../../../../local/testing/use-test-stores.ts";
 import { patternsOf } from "../../../library/patterns-of.ts";
+import { CHECK_TIMEOUT_MS_MAX } from "../../check.ts";
 import { rateLimit, rateLimiting } from "../../index.ts";
 import { MONTH_MS } from "../fixture.ts";
 import { TestObjects } from "./both-stores.ts";
@@ -41,7 +42,9 @@ const SLIDING = {
 
 const app = new Hono()
   .get("/unused", rateLimit({ policies: [LISTED] }))
-  .get("/used", rateLimit({ policies: [SECOND] }), (c) => c.text(""));
+  .get("/used", rateLimit({ policies: [SECOND], timeoutMs: CHECK_TIMEOUT_MS_MAX }), (c) =>
+    c.text(""),
+  );
 
 describe.for(["redis", "durable-objects"])("the policies in an app's code, on %s", (store) => {
   it("are listed with their numbers, and only to their tenant", async ({ expect }) => {

@@ -2,6 +2,7 @@
  * @module
  * The limiter on the real class `LimitCounter`.
  */
+
 import {
   abortAllDurableObjects,
   listDurableObjectIds,
@@ -15,6 +16,7 @@ import { SWEEP_ROWS_MAX } from "../../../../durable-objects/rate-limiting/rows.t
 import { hash32 } from "../../../../shared/kernel/encoding/hash32.ts";
 import { patterns } from "../../../library/index.ts";
 import { createObjectLookup, objectBinding } from "../../../runtime/durable-object-call.ts";
+import { CHECK_TIMEOUT_MS_MAX } from "../../check.ts";
 import type { LimitCounterStub } from "../../durable-object/object-store.ts";
 import { createLimiter } from "../../limiter.ts";
 import { rateLimit } from "../../middleware.ts";
@@ -30,9 +32,12 @@ const POLICIES = [
 const newEnv = () => ({ INSTANCE: `objects-${crypto.randomUUID()}` });
 
 function appOn(bindings: object) {
-  const app = new Hono().get("/", rateLimit({ policies: POLICIES, apiKey: () => "a" }), (c) =>
-    c.text("served"),
-  );
+  const limiter = rateLimit({
+    policies: POLICIES,
+    apiKey: () => "a",
+    timeoutMs: CHECK_TIMEOUT_MS_MAX,
+  });
+  const app = new Hono().get("/", limiter, (c) => c.text("served"));
   return async () => await app.request("/", {}, bindings);
 }
 

@@ -2,10 +2,13 @@ import { env } from "cloudflare:workers";
 import { sha256 } from "@noble/hashes/sha2.js";
 import { bytesToHex, utf8ToBytes } from "@noble/hashes/utils.js";
 import { Hono } from "hono";
-import { describe, it } from "vitest";
+import { beforeEach, describe, it } from "vitest";
+import { ignoreStalls } from "../../../../local/testing/ignore-stalls.ts";
 import { createTestService } from "../../../http/test/app-fixture.ts";
 import { type SessionVariables, session, signIn } from "../../index.ts";
 import { newUser } from "../browser.ts";
+
+beforeEach(() => ignoreStalls());
 
 /** Each API key is the name of its tenant. */
 const keyOf = (tenant: string) => ({

@@ -1,5 +1,6 @@
 import { describe, inject, it } from "vitest";
 import { createTap } from "../../../../local/testing/redis-interceptor.ts";
+import { stoppedTime } from "../../../../local/testing/stopped-time.ts";
 import { withStoreClock } from "../../../../local/testing/store-clock.ts";
 import type { RedisPort } from "../../../../shared/redis/port.ts";
 import { SESSIONS_MAX } from "../../lifetime-policy.ts";
@@ -85,14 +86,9 @@ describe("ending all sessions of a user", () => {
     const userId = "late-end-user";
     const cookie = await begin({ userId });
     const { publicId } = opened(cookie);
-    const timed = { deadlineMs: 150 };
-    for (const work of [
-      () => endAllOfUser(userId, timed),
-      () => endOfUser(userId, publicId, timed),
-    ]) {
-      fixture.setAhead(-MINUTE_MS);
+    const late = createCalls(fixture.another(stoppedTime(Date.now() - MINUTE_MS)));
+    for (const work of [() => late.endAllOfUser(userId), () => late.endOfUser(userId, publicId)]) {
       await tap.holding(work);
-      fixture.setAhead(0);
       expect(await tap.again()).toEqual(["expired", expect.any(Number)]);
     }
     expect(await lives(cookie)).toBe(true);

@@ -1,5 +1,8 @@
-import { describe, inject, it } from "vitest";
+import { beforeEach, describe, inject, it } from "vitest";
+import { ignoreStalls } from "../../../../local/testing/ignore-stalls.ts";
 import { ownApp } from "../own-app.ts";
+
+beforeEach(() => ignoreStalls({ aheadMs: 30_000 }));
 
 const APP_KEY = JSON.stringify([
   { id: "k", sha256: "0".repeat(64), tenant: "app", scopes: ["read"] },

@@ -1,4 +1,5 @@
 import { beforeEach, describe, it } from "vitest";
+import { stoppedTime } from "../../../../local/testing/stopped-time.ts";
 import { startTestRedis } from "../../../../local/testing/stores.ts";
 import { useTestStores } from "../../../../local/testing/use-test-stores.ts";
 import { UpstreamError } from "../../../../shared/kernel/errors.ts";
@@ -10,7 +11,7 @@ let fixture: Fixture;
 let calls: ReturnType<typeof createCalls>;
 
 beforeEach(() => {
-  fixture = createFixture(redis);
+  fixture = createFixture(redis, stoppedTime());
   calls = createCalls(fixture);
 });
 
@@ -29,7 +30,7 @@ describe("a sign-in whose responses are all lost", () => {
   it("creates one session if its caller retries it", async ({ expect }) => {
     const options = { userId: "twice", idempotencyKey: "k" };
     redis.faults.add({ ...WRITES, kind: "drop-response" });
-    expect(await failureOf(calls.create({ ...options, deadlineMs: 400 }))).toMatchObject({
+    expect(await failureOf(calls.create(options))).toMatchObject({
       outcome: "unknown",
     });
     redis.faults.clear();

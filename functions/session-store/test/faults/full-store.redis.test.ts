@@ -1,4 +1,5 @@
 import { afterEach, describe, it } from "vitest";
+import { stoppedTime } from "../../../../local/testing/stopped-time.ts";
 import { useTestStores } from "../../../../local/testing/use-test-stores.ts";
 import { createCalls, nextCookie } from "../calls.ts";
 import { createFixture } from "../fixture.ts";
@@ -14,15 +15,17 @@ const acceptAll = () => direct.acl("SETUSER", "default", "+@all");
 describe("a write that the store rejects halfway", () => {
   for (const command of ["set", "hset"]) {
     it(`(${command}) changes nothing, and counts once when it is retried`, async ({ expect }) => {
-      const { begin, create, update, read, listOfUser } = createCalls(createFixture(redis));
+      const { begin, create, update, read, listOfUser } = createCalls(
+        createFixture(redis, stoppedTime()),
+      );
       const userId = "full";
       const cookie = await begin({ userId });
       const caller = { idempotencyKey: "click", scope: "cart/pen/add" };
       const add = { changes: [{ kind: "add", name: "c:pen", value: 1 }], caller } as const;
-      const deadlineMs = 400;
+
       await refuse(command);
-      await expect(update(cookie, add, { deadlineMs })).rejects.toThrow("redis");
-      await expect(create({ userId, idempotencyKey: "in", deadlineMs })).rejects.toThrow("redis");
+      await expect(update(cookie, add)).rejects.toThrow("redis");
+      await expect(create({ userId, idempotencyKey: "in" })).rejects.toThrow("redis");
       await acceptAll();
       expect(await read(cookie)).toMatchObject({ session: { cart: [], version: "1" } });
       expect(await listOfUser(userId)).toHaveLength(1);
@@ -41,12 +44,14 @@ describe("a sign-in that adopts a guest's cart, and that the store rejects halfw
     it(`(${command}) leaves the guest with the cart, and works when it is sent again`, async ({
       expect,
     }) => {
-      const { begin, create, update, read, lives } = createCalls(createFixture(redis));
+      const { begin, create, update, read, lives } = createCalls(
+        createFixture(redis, stoppedTime()),
+      );
       const guest = await begin({ isGuest: true });
       await update(guest, { changes: [{ kind: "add", name: "c:pen", value: 2 }] });
       const userId = `adopts-${command}`;
       await refuse(command);
-      const rejected = create({ userId, adopts: guest, deadlineMs: 400 });
+      const rejected = create({ userId, adopts: guest });
       await expect(rejected).rejects.toThrow("redis");
       await acceptAll();
       expect(await read(guest)).toMatchObject({ session: { cart: [["pen", 2]] } });
@@ -62,14 +67,14 @@ describe("ending all other sessions when the store rejects it halfway", () => {
     it(`(${command}) leaves the caller signed in, and works when it is sent again`, async ({
       expect,
     }) => {
-      const { begin, endOthers, lives, rotate } = createCalls(createFixture(redis));
+      const { begin, endOthers, lives, rotate } = createCalls(createFixture(redis, stoppedTime()));
       const userId = `others-${command}`;
       const cookie = await begin({ userId });
       const other = await begin({ userId });
       // The caller still has the cookie from before the rotation: it gets a fresh one.
       await rotate(cookie);
       await refuse(command);
-      await expect(endOthers(cookie, { deadlineMs: 400 })).rejects.toThrow("redis");
+      await expect(endOthers(cookie)).rejects.toThrow("redis");
       await acceptAll();
       expect(await lives(cookie)).toBe(true);
       const ended = await endOthers(cookie);

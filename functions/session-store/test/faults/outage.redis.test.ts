@@ -1,4 +1,5 @@
 import { afterEach, beforeEach, describe, it, vi } from "vitest";
+import { ignoreStalls } from "../../../../local/testing/ignore-stalls.ts";
 import { startTestRedis } from "../../../../local/testing/stores.ts";
 import { useTestStores } from "../../../../local/testing/use-test-stores.ts";
 import { openBrowser } from "../browser.ts";
@@ -36,6 +37,7 @@ describe("a Redis that is dead", () => {
     await browser.signIn("ann");
     const { cookie } = browser;
     await redis.server.kill();
+    ignoreStalls();
     for (const [method, path, body] of CALLS) {
       const reply = await browser.call(method, path, {
         body,
@@ -62,13 +64,18 @@ describe("a rotation whose response is lost, followed by a sign-out", () => {
     const service = startIsolate(redis);
     const [slow, quick] = [openBrowser(service), openBrowser(service)];
     await slow.signIn("ann");
+    // Loads the script, so that the next rotation takes one request.
+    await slow.call("POST", "/session/rotate");
     quick.cookie = slow.cookie;
-    const late = { kind: "delay-response", delayMs: 700, count: 1 } as const;
-    redis.faults.add({ target: "main", command: "EVALSHA", ...late });
-    const rotation = slow.call("POST", "/session/rotate");
-    await expect.poll(() => redis.faults.list(), { interval: 5 }).toEqual([]);
-    expect(await quick.call("DELETE", "/session")).toMatchObject({ status: 204 });
-    expect(await rotation).toMatchObject({
+    const send = fetch;
+    const signOut = vi.fn(async () => (await quick.call("DELETE", "/session")).status);
+    vi.spyOn(globalThis, "fetch").mockImplementationOnce((...request) =>
+      send(...request).finally(signOut),
+    );
+    redis.faults.add({ target: "main", command: "EVALSHA", kind: "drop-response", count: 1 });
+    const rotation = await slow.call("POST", "/session/rotate");
+    expect(signOut).toHaveResolvedWith(204);
+    expect(rotation).toMatchObject({
       status: 401,
       body: { code: "no_session", outcome: "unknown" },
     });

@@ -1,7 +1,10 @@
 import { type Context, Hono } from "hono";
-import { describe, inject, it, vi } from "vitest";
+import { beforeEach, describe, inject, it, vi } from "vitest";
+import { ignoreStalls } from "../../../../local/testing/ignore-stalls.ts";
 import { session, sessionStore, signInOrThrow } from "../../index.ts";
 import { ORIGIN, ownApp } from "../own-app.ts";
+
+beforeEach(() => ignoreStalls({ aheadMs: 30_000 }));
 
 const app = new Hono()
   .post("/sign-in", session({ optional: true }), async (c) =>

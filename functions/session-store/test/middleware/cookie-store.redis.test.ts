@@ -1,8 +1,11 @@
 /** The contract with a framework's cookie store. `local/build/test/frameworks/` tests the real ones. */
-import { afterEach, describe, inject, it, vi } from "vitest";
+import { afterEach, beforeEach, describe, inject, it, vi } from "vitest";
+import { ignoreStalls } from "../../../../local/testing/ignore-stalls.ts";
 import { spyOnWarnings } from "../../../../local/testing/spy-on-warnings.ts";
 import { type CookieStore, type Visitor, withSession, withVisitor } from "../../index.ts";
 import { FRONT_END, ORIGIN, ownApp } from "../own-app.ts";
+
+beforeEach(() => ignoreStalls({ aheadMs: 30_000 }));
 
 const NAME = "__Host-sid";
 const REDIRECT = { status: 303, location: "/" };

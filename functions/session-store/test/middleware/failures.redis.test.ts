@@ -1,9 +1,12 @@
 import { type Context, Hono } from "hono";
 import { afterEach, beforeEach, describe, inject, it, vi } from "vitest";
+import { ignoreStalls } from "../../../../local/testing/ignore-stalls.ts";
 import { spyOnWarnings } from "../../../../local/testing/spy-on-warnings.ts";
 import { type CurrentSession, session, signIn, signInOrThrow } from "../../index.ts";
 import { createFixture } from "../fixture.ts";
 import { FRONT_END, ORIGIN, ownApp } from "../own-app.ts";
+
+beforeEach(() => ignoreStalls({ aheadMs: 30_000 }));
 
 const EVIL = "https://evil.test";
 const redis = inject("redis");

@@ -1,5 +1,6 @@
 import { Hono } from "hono";
 import { describe, inject, it } from "vitest";
+import { stoppedTime } from "../../../../local/testing/stopped-time.ts";
 import { UpstreamError } from "../../../../shared/kernel/errors.ts";
 import { type SessionVariables, session, signIn } from "../../index.ts";
 import { createFixture, NEW_SECRET } from "../fixture.ts";
@@ -165,9 +166,12 @@ describe("a request that creates another session", () => {
   it("responds with 503 while the store is unavailable", async ({ expect }) => {
     const fault = { dependency: "redis", fault: "timeout", outcome: "unknown" } as const;
     const script = () => Promise.reject(new UpstreamError(fault));
-    const silent = createFixture(inject("redis"), { wrap: (port) => ({ ...port, script }) });
+    const silent = createFixture(inject("redis"), {
+      ...stoppedTime(),
+      wrap: (port) => ({ ...port, script }),
+    });
     const own = new Hono<{ Variables: SessionVariables }>().post("/", async (c) => {
-      await signIn(c, silent.request({ deadlineMs: 300 }), { ...options, userId: "ann" });
+      await signIn(c, silent.request(), { ...options, userId: "ann" });
       return c.text("in");
     });
     const reply = await browser(own)("POST", "/");

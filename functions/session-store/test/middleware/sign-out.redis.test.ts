@@ -1,7 +1,10 @@
 import { type Context, Hono, type MiddlewareHandler } from "hono";
-import { describe, inject, it } from "vitest";
+import { beforeEach, describe, inject, it } from "vitest";
+import { ignoreStalls } from "../../../../local/testing/ignore-stalls.ts";
 import { session, signInOrThrow } from "../../index.ts";
 import { ORIGIN, ownApp } from "../own-app.ts";
+
+beforeEach(() => ignoreStalls({ aheadMs: 30_000 }));
 
 const optional = session({ optional: true });
 const signOut: MiddlewareHandler = async (c, next) => {

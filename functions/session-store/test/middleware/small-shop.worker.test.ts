@@ -1,7 +1,10 @@
 import { env } from "cloudflare:workers";
 import { Hono } from "hono";
-import { describe, it } from "vitest";
+import { beforeEach, describe, it } from "vitest";
+import { ignoreStalls } from "../../../../local/testing/ignore-stalls.ts";
 import { session, signIn } from "../../index.ts";
+
+beforeEach(() => ignoreStalls());
 
 const CONTEXT = { waitUntil() {}, passThroughOnException() {}, props: {} };
 

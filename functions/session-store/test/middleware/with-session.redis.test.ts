@@ -1,9 +1,12 @@
 import { Hono } from "hono";
-import { afterEach, describe, inject, it, vi } from "vitest";
+import { afterEach, beforeEach, describe, inject, it, vi } from "vitest";
+import { ignoreStalls } from "../../../../local/testing/ignore-stalls.ts";
 import { resetIsolate } from "../../../../local/testing/reset-isolate.ts";
 import { spyOnWarnings } from "../../../../local/testing/spy-on-warnings.ts";
 import { type Visitor, type WithSessionOptions, withSession } from "../../index.ts";
 import { FRONT_END, ORIGIN, ownApp } from "../own-app.ts";
+
+beforeEach(() => ignoreStalls({ aheadMs: 30_000 }));
 
 type Handler = (visitor: Visitor) => Response | Promise<Response>;
 
