@@ -82,7 +82,9 @@ async function runJourney(journey: DiscoveredJourney, tamper: Tamper) {
   const run = (task: Task): Promise<Output> => {
     writeFileSync(taskPath, JSON.stringify(task));
     const { key, url } = running.stack;
-    const target = { key, url: task.kind === "load" ? proxy.url : url };
+    // The SDK's journey verifies with ordinary requests, which need the proxy's long deadline.
+    const isProxied = task.kind === "load" || !journeys.includes(journey);
+    const target = { key, url: isProxied ? proxy.url : url };
     const env = journeyEnvironment({ journey, target, runId: "test", seed: 1 }, taskPath);
     return generator.run({ path: journey.path, env: { ...env, ...ACCESS_TOKEN } });
   };

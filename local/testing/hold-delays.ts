@@ -6,15 +6,18 @@ import type { FaultEngine } from "../stack/faults/engine.ts";
  * not race them.
  */
 export function holdDelays(faults: FaultEngine): () => void {
-  const released = Promise.withResolvers<void>();
+  let resolveReleased = () => {};
+  const released = new Promise<void>((resolve) => {
+    resolveReleased = resolve;
+  });
   const delay = faults.delay.bind(faults);
   const held = vi.spyOn(faults, "delay").mockImplementation(async (delayMs, closing) => {
-    if (delayMs > 0) await released.promise;
+    if (delayMs > 0) await released;
     return await delay(delayMs, closing);
   });
   const release = () => {
     held.mockRestore();
-    released.resolve();
+    resolveReleased();
   };
   onTestFinished(release);
   return release;

@@ -3,7 +3,7 @@ import { FaultyLink } from "../../../local/testing/faulty-link.ts";
 import { stoppedTime } from "../../../local/testing/stopped-time.ts";
 import { useDirectRedis, useTestStores } from "../../../local/testing/use-test-stores.ts";
 import { inTime } from "../../../local/testing/within-deadline.ts";
-import { withFault } from "../../../local/testing/write-contract.ts";
+import { FAULTS, withFault } from "../../../local/testing/write-contract.ts";
 import { UpstreamError } from "../../../shared/kernel/errors.ts";
 import { checkByName, FAIL_OPEN_TIMEOUT_MS, RESPONSE_MARGIN_MS } from "../check.ts";
 import { readPolicy } from "../policies.ts";
@@ -200,7 +200,7 @@ describe("a reset", () => {
     const policy = await calls.newPolicy({ limit: 2, windowMs: HOUR_MS });
     const found = await readPolicy(fixture.request(), policy);
     if (found === null) throw new Error("no policy");
-    await withFault(link, { kind: "delay", delayMs: 900 }, () =>
+    await withFault(link, FAULTS["arrives after the second attempt"], () =>
       resetUsage(fixture.request(), [found], "ann"),
     );
     await calls.check(policy, "ann", 2);

@@ -25,7 +25,7 @@ function appOf(options: UpstashRateLimitOptions<AnyEnv>, token = database.token)
   };
   const middleware = upstashRateLimit({
     user: (c) => c.req.header("X-User"),
-    ...("limiter" in options ? { timeout: 30_000, ...options } : options),
+    ...(options.ratelimit === undefined ? { timeout: 30_000, ...options } : options),
   });
   const app = new Hono().use(middleware).get("/", middleware, (c) => c.text("served"));
   const get = async (headers: Record<string, string> = { "X-User": "ann" }) =>

@@ -5,7 +5,7 @@
  */
 
 import { Client, type PoolClient } from "pg";
-import { type Timer } from "../../../../shared/kernel/time.ts";
+import type { Timer } from "../../../../shared/kernel/time.ts";
 import { afterUnstalled } from "../../unstalled-timer.ts";
 import {
   type SqlOutcome,
