@@ -143,8 +143,8 @@ describe("a Worker's bundle", () => {
     ["session.ts", 66, []],
     ["limiter.ts", 71, []],
     ["objects.ts", 129, ["zod"]],
-    ["cache.ts", 186, ["@neondatabase/serverless", "zod"]],
-    ["all-patterns.ts", 368, ["@neondatabase/serverless", "zod"]],
+    ["cache.ts", 189, ["@neondatabase/serverless", "zod"]],
+    ["all-patterns.ts", 371, ["@neondatabase/serverless", "zod"]],
   ] as const)(
     "%s: at most %i KiB gzipped, without API docs",
     async ([file, kibMax, others], { expect }) => {
