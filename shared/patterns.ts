@@ -63,7 +63,7 @@ export const PATTERNS: readonly Pattern[] = [
     id: "session-store",
     title: "Session store",
     promise:
-      "Server-side sessions. Concurrent updates are never lost, and a revoked session stays revoked",
+      "Server-side sessions. Concurrent updates to different fields are all saved, and a revoked session stays revoked",
   },
   {
     id: "leaderboard",

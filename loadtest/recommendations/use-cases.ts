@@ -58,7 +58,10 @@ export const JOBS: readonly Job[] = [
     id: "sessions",
     need: "logins and carts",
     patterns: [
-      ["session-store", "Concurrent edits are never lost, and a revoked session stays revoked."],
+      [
+        "session-store",
+        "Concurrent edits to different fields are all saved, and a revoked session stays revoked.",
+      ],
     ],
     otherwise: "A signed cookie, if you never need to revoke a session early. It needs no store.",
   },

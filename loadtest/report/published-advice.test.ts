@@ -106,6 +106,10 @@ const RELEASE = "0.6.0";
 
 const FINDINGS = [
   `measured with version ${RELEASE}`,
+  onlyIf(
+    down("sharding-replica").lastsUntilRepair && down("cache-aside").lastsUntilRepair,
+    "The shards and the cache have no automatic failover",
+  ),
   `Start with ${cheapest} (\`kv.store\`)`,
   onlyIf(
     cheapest === fastest,
@@ -129,7 +133,7 @@ const DETAILS = [
   `stores are ${lock.delayMs} ms away. The busy key has ${lock.callers} callers`,
   `the higher with ${lock.isolates} isolates`,
   `for ${percentText(readShare)} reads`,
-  `The lock's price is for three Redis nodes. It is ${listPrice("distributed-lock", "kv.lock")} with one, and ${listPrice("distributed-lock", "kv.lock, without Redis")} with none`,
+  `On a single Redis, the lock costs ${listPrice("distributed-lock", "kv.lock")}`,
   `costs ${listPrice("line-streams", "send a message", "deliver to consumers(), in a backlog")} in a backlog, and ${listPrice("line-streams", "send a message", "deliver to consumers(), after a pause")} after a pause`,
   `Above ${FIXED_PLANS[0].usd / commandUsd} million Redis commands a month`,
   `two round trips of the holder's own work. With the handover, that allows at most ${twoDigits(1_000 / (LOCKED_ROUND_TRIPS * lock.delayMs))} turns a second`,

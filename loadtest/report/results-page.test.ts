@@ -1,6 +1,8 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { describe, it } from "vitest";
+import { assert, describe, it } from "vitest";
+import { dollarsPerMillion } from "../../local/cli/costs/docs-table.ts";
+import { readRecordedCounts } from "../../local/cli/costs/recorded-counts.ts";
 import { ASSUMPTIONS } from "../../local/cli/costs/usage.ts";
 import { ROOT } from "../../local/command-support/install-location.ts";
 import { replaceBlocks } from "../../shared/testing/program-edits.ts";
@@ -30,6 +32,18 @@ describe("the example run", () => {
       [shared, spread].map((rate) => `quorum-consistency: ${rate}/s`),
     );
   });
+
+  it.for(["coordinator-ring", "quorum-consistency", "sharding-replica", "bloom-sstable"] as const)(
+    "agrees with the cost table on the price of %s",
+    (id, { expect }) => {
+      const { read, write } = readRecordedCounts()[id] ?? {};
+      const measured = example.scenarios.distance.find(({ pattern }) => pattern === id);
+      assert(read && write && measured?.usdPerMillion);
+      const listed = 0.8 * dollarsPerMillion(read) + 0.2 * dollarsPerMillion(write);
+      // The run draws its reads and writes at random.
+      expect(Math.abs(measured.usdPerMillion / listed - 1)).toBeLessThan(0.12);
+    },
+  );
 
   it("is valid, and has evidence for every pattern", ({ expect }) => {
     expect(example.run.verdict).toEqual({ valid: true, reasons: [] });

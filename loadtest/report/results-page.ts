@@ -57,11 +57,17 @@ const trendCell = (values: readonly number[]): string =>
 
 /** What users of a pattern count, and the operations in `docs/costs.md` that add up to one of them. */
 const PRICED_UNITS: Partial<Record<PatternId, readonly [unit: string, ...operations: string[]]>> = {
-  "distributed-lock": ["locks taken and released", "kv.lock, three nodes"],
-  "rate-limiting": ["checks", "check"],
+  "distributed-lock": ["locks taken and released", "kv.lock, without Redis"],
+  "rate-limiting": ["checks", "check, without Redis"],
   "session-store": ["session reads", "read"],
   leaderboard: ["scores submitted", "submit a score"],
   "line-streams": ["messages sent and handled", "send a message", "receive and acknowledge one"],
+};
+
+/** The patterns that need no Redis, but use it in the lab. */
+const MEASURED_SETUPS: Partial<Record<PatternId, readonly [setup: string, operation: string]>> = {
+  "distributed-lock": ["three Redis nodes", "kv.lock, three nodes"],
+  "rate-limiting": ["Redis", "check"],
 };
 
 function priceCell(id: PatternId, usdPerMillionCalls: number): string {
@@ -71,8 +77,11 @@ function priceCell(id: PatternId, usdPerMillionCalls: number): string {
     return `$${usd.toFixed(usd < 10 ? 2 : 0)}${id === "cache-aside" ? " + Postgres" : ""}`;
   }
   const counts = readRecordedCounts()[id];
-  const usd = sumBy(operations, (name) => dollarsPerMillion(required(counts?.[name], name)));
-  return `${unit}: $${usd.toFixed(2)}`;
+  const price = (names: readonly string[]) =>
+    `$${sumBy(names, (name) => dollarsPerMillion(required(counts?.[name], name))).toFixed(2)}`;
+  const cell = `${unit}: ${price(operations)}`;
+  const [setup, operation] = MEASURED_SETUPS[id] ?? [];
+  return operation === undefined ? cell : `${cell}, or ${price([operation])} on ${setup}`;
 }
 
 function overviewTable(ids: readonly PatternId[], { scenarios }: Results): string {

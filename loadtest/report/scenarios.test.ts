@@ -49,7 +49,7 @@ describe("the report of a run with scenarios", () => {
   it("opens with a chart, with or without them", ({ expect }) => {
     const opening = (results: Results) => /<table|<h3>([^<]*)/.exec(render(results).html)?.[1];
     expect(opening({ ...loads, scenarios })).toBe("Where the key-value patterns differ");
-    expect(opening(loads)).toBe("Mean response time");
+    expect(opening(loads)).toBe("Mean response time, light tier");
   });
 
   it("replaces calculated distances with its own", ({ expect }) => {
@@ -118,7 +118,7 @@ describe("the report of a run with scenarios", () => {
       longestOutageMs: null,
       outage: { lostWrites: 50 },
     });
-    expect(svgs.get("11-key-value.svg")).not.toMatch(/longest outage|ms away/);
+    expect(svgs.get("11-key-value.svg")).not.toMatch(/database is down|ms away/);
     expect(texts[1]).toMatch(/sharding-replica +wipe\* .* 50 of 200/);
     expect(texts[1]).toMatch(/64 ms\* +1.00 \/ 2.00 +\$5.00/);
     for (const text of texts) expect(text).not.toMatch(/slowest \d/);
@@ -131,6 +131,22 @@ describe("the report of a run with scenarios", () => {
     const { svgs, summary } = render(changed({ outage }));
     expect(svgs.get("11-key-value.svg")).toContain("over 5.0 s, errors");
     expect(summary.patterns[2].outage).toMatchObject({ hasRecovered: false, lostWrites: null });
+  });
+
+  it("does not present the length of the fault, or a reset, as a pattern's outage", ({
+    expect,
+  }) => {
+    const outage = scenarios.outage.flatMap((one): OutageResult[] => {
+      if (one.pattern !== "coordinator-ring") return [one];
+      const calls = one.calls.map((call) => ({ ...call, isOk: call.ms < 3_000 }));
+      return [
+        { ...one, calls, failedShare: 0.004 },
+        { ...one, pattern: "bloom-sstable", fault: "reset" },
+      ];
+    });
+    expect(render(changed({ outage })).html).toContain(
+      "A database is down for 5.0 s: outage, in seconds. coordinator-ring: 3.0 s, errors; quorum-consistency: 40 ms, no errors; sharding-replica: until it returns, errors; bloom-sstable: not measured.",
+    );
   });
 
   it("counts a failed call in a panel's longest time", ({ expect }) => {

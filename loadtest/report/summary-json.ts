@@ -96,7 +96,7 @@ export interface PatternSummary {
   readonly usdPerMillion: number | null;
   /**
    * The outage scenario's slowest successful call, or the time for which calls failed. `null` without that scenario, or
-   * if the machine was busy.
+   * if the machine was busy. For a pattern without failover, it only reflects the length of the fault.
    */
   readonly longestOutageMs: number | null;
   /** The worst figures of the outage scenario, and those of each fault. Like the next two, absent if not measured. */

@@ -10,6 +10,10 @@ export interface OutageSummary {
   /** Whether service stopped altogether during a fault. */
   readonly hasStopped: boolean;
   readonly longestMs: number;
+  /** Whether calls failed until the database returned. If so, `longestMs` only reflects the length of the fault. */
+  readonly lastsUntilRepair: boolean;
+  /** Whether the only fault was a Durable Object's reset, which is over at once and says nothing about outages. */
+  readonly isOnlyReset: boolean;
   /** Whether service was normal again after every fault. If not, `longestMs` is only a lower bound. */
   readonly hasRecovered: boolean;
   readonly lostWrites: number;
@@ -36,6 +40,8 @@ export function summarizePasses(passes: readonly OutageResult[]): OutageSummary 
     hasFailedCalls: passes.some(({ calls }) => calls.some(({ isOk }) => !isOk)),
     hasStopped: passes.some(({ hasStopped }) => hasStopped),
     longestMs: worst(outageMs),
+    lastsUntilRepair: passes.some(lastsUntilRepair),
+    isOnlyReset: passes.every(({ fault }) => fault === "reset"),
     hasRecovered: passes.every(({ normalAfterMs }) => normalAfterMs !== null),
     lostWrites: worst(({ lostWrites }) => lostWrites ?? 0),
     isChecked: passes.every((pass) => pass.lostWrites !== null && pass.checkedWrites > 0),
@@ -43,6 +49,14 @@ export function summarizePasses(passes: readonly OutageResult[]): OutageSummary 
     isMachineBusy: passes.some(({ isMachineBusy }) => isMachineBusy),
   };
 }
+
+/** Less than 1, because the last calls of a fault may happen not to need the failed database. */
+const WHOLE_FAULT_SHARE = 0.9;
+
+const lastsUntilRepair = (pass: OutageResult): boolean =>
+  (pass.fault === "kill" || pass.fault === "hang") &&
+  pass.failedShare > 0 &&
+  outageMs(pass) >= WHOLE_FAULT_SHARE * (pass.faultEndMs - pass.faultStartMs);
 
 /** The slowest successful call, or the time from the first failed call to the end of the last, if that is longer. */
 function outageMs({ calls, slowestSuccessMs }: OutageResult): number {
@@ -60,10 +74,10 @@ export function longestOutageMs({ pattern }: PatternResult, results: Results): n
   return summary === null || summary.isMachineBusy ? null : summary.longestMs;
 }
 
-/** Such as `21 s`, or `over 30 s` if the outage had not ended when the measurement did. */
-export const outageLengthText = ({
-  hasRecovered,
-  longestMs,
-  isMachineBusy,
-}: OutageSummary): string =>
-  isMachineBusy ? "busy machine" : `${hasRecovered ? "" : "over "}${roughTimeText(longestMs)}`;
+/** Such as `1.3 s`, or `over 30 s` if the outage had not ended when the measurement did. */
+export function outageLengthText(outage: OutageSummary): string {
+  if (outage.isOnlyReset) return "not measured";
+  if (outage.isMachineBusy) return "busy machine";
+  if (!outage.hasRecovered) return `over ${roughTimeText(outage.longestMs)}`;
+  return outage.lastsUntilRepair ? "until it returns" : roughTimeText(outage.longestMs);
+}

@@ -74,6 +74,8 @@ const EQUIVALENT_OPERATIONS: Partial<
 type Usage = Pick<Session, "stores" | "loads" | "warmupRequests" | "cost">;
 
 const POSTGRES_ID = "postgres";
+/** What a replica runs for each write to its shard: the script's three changes, inside MULTI and EXEC. */
+const REPLICATION_COMMANDS_PER_WRITE = 5;
 
 /**
  * These patterns run the same commands on one database as on three, but nodes in the same database share a request. A
@@ -137,11 +139,22 @@ function countedCommands(sessions: readonly Usage[]): number | null {
     for (const store of stores ?? [{ id: "", commands: null }]) {
       if (store.id === POSTGRES_ID) continue;
       if (store.commands === null) return null;
-      commands += store.commands;
+      commands += Math.max(0, store.commands - replicationCommands(store.id, stores));
     }
     requests += warmupRequests + sumBy(loads, (load) => load.requests.endStepMs.length);
   }
   return requests === 0 ? null : commands / requests;
+}
+
+/**
+ * A local replica counts the writes that it copies along with the reads that it serves, but only the reads would be
+ * billed. Its primary's requests are those writes, because the lab reads from the replicas.
+ */
+function replicationCommands(storeId: string, stores: Usage["stores"]): number {
+  const shard = /^(.+)-replica-\d+$/.exec(storeId)?.[1];
+  if (shard === undefined) return 0;
+  const primary = stores?.find(({ id }) => id === `${shard}-primary`);
+  return (primary?.requests ?? 0) * REPLICATION_COMMANDS_PER_WRITE;
 }
 
 /**

@@ -88,8 +88,8 @@ export function buildCharts(results: Results, conclusions: Conclusions): Chart[]
     }),
     tierChart(patterns, {
       id: "6-memory",
-      title: "Worker memory by number of requests",
-      note: "Peak resident memory of the Worker's process, and of the reference's largest container. The scale is logarithmic.",
+      title: "Memory of the whole workerd process by number of requests",
+      note: "Peak resident memory of workerd, and of the reference's largest container. It includes the runtime and all Durable Objects, while Cloudflare's 128 MB limit is per isolate. The scale is logarithmic.",
       value: ({ workerMib }) => workerMib,
       reference: ({ memoryMib }) => memoryMib,
       unit: " MiB",
@@ -132,7 +132,9 @@ function barChart(patterns: readonly PatternResult[], chart: BarChart): Chart {
     const reference = figures.flatMap((one) => chart.reference?.(one) ?? []);
     return { name: pattern.id, ...chart.row(response), reference };
   });
-  const { id, title, note } = chart;
+  const { id, note } = chart;
+  const tier = TIERS.find((one) => patterns.some(({ response }) => response[0]?.tier === one.id));
+  const title = tier ? `${chart.title}, ${tier.id} tier` : chart.title;
   return { id, title, note, ...rowsChart(sortBestFirst(rows, chart.better)) };
 }
 

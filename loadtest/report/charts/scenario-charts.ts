@@ -3,7 +3,7 @@ import type { PatternId } from "../../../shared/patterns.ts";
 import { FAULT_TEXTS } from "../../recommendations/scenario-tables.ts";
 import { KEY_VALUE_PATTERNS } from "../../recommendations/use-cases.ts";
 import { type HotKeyResult, withVariants } from "../../scenarios/hot-key/results.ts";
-import { roughRateText, timeText } from "../../statistics/format.ts";
+import { roughRateText, roughTimeText, timeText } from "../../statistics/format.ts";
 import { sumBy } from "../../statistics/load-numbers.ts";
 import {
   defaultPasses,
@@ -48,13 +48,14 @@ export function keyValueChart(results: Results): Chart | null {
     );
   const shared = hotKey.flatMap(withVariants).filter(({ isSpread }) => !isSpread);
   const spread = hotKey.flatMap(withVariants).filter(({ isSpread }) => isSpread);
+  const down = results.scenarios.outage.find(({ fault }) => fault === "hang" || fault === "kill");
+  const downFor = down ? ` for ${roughTimeText(down.faultEndMs - down.faultStartMs)}` : "";
   const parts = [
-    part("A database is down: longest outage, in seconds", (id) => {
+    part(`A database is down${downFor}: outage, in seconds`, (id) => {
       const passes = defaultPasses(results, id).filter(({ fault }) => fault !== "wipe");
-      // A reset is over at once, so it is not comparable.
-      if (passes[0]?.fault === "reset") return { ends: [], label: "no database" };
       const outage = summarizePasses(passes);
       if (outage === null) return undefined;
+      if (outage.isOnlyReset) return { ends: [], label: outageLengthText(outage) };
       const calls = outage.hasFailedCalls ? "errors" : "no errors";
       const effect = outage.lostWrites > 0 ? "lost writes" : calls;
       return {
@@ -85,7 +86,7 @@ export function keyValueChart(results: Results): Chart | null {
   return {
     id: "11-key-value",
     title: "Where the key-value patterns differ",
-    note: "Thin lines are 95% confidence intervals. An outage is the slowest successful call, or the time for which calls failed, while the database was dead or hung.",
+    note: "Thin lines are 95% confidence intervals. An outage is the slowest successful call, or the time for which calls failed, while the database was dead or hung. Without automatic failover, it lasts until the database returns.",
     alternative: parts.map(({ heading, alternative }) => `${heading}. ${alternative}.`).join(" "),
     referenceMark: null,
     wide: stack("wide"),

@@ -126,7 +126,7 @@ const RESOURCE_COLUMNS = [
     "Redis",
     "Postgres",
     "Generator",
-    "Worker memory",
+    "workerd memory",
     "Store growth",
   ].map(numericColumn),
 ];

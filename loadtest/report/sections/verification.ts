@@ -64,7 +64,7 @@ export const reliabilitySection = ({ reliability, results }: Guide): Markup => {
     paragraph(
       "Patterns share a rank if the difference between their error rates could be due to chance. ",
       hasScenario
-        ? "The last column is the slowest successful call, or the time for which calls failed, during the worst fault."
+        ? "The last column is the slowest successful call, or the time for which calls failed, during the worst fault. A pattern that cannot replace a failed database is down until it returns."
         : "To measure outages, run the lab with --scenario outage.",
     ),
     table(
