@@ -14,8 +14,8 @@
 -- Returns { 'entry', entry }, { 'granted', grant }, or { 'held' } while another read is loading. A grant is its time of
 --   issue in microseconds.
 -- Retry: safe, even when late: a token that has a grant gets the same one again. After an invalidation it gets a new
---   one, and a read that holds the old one cannot store with it. The two grants differ because a Postgres query and a
---   write happened in between; only a clock set back to the same microsecond could repeat a grant.
+--   one, and a read that holds the old one cannot store with it. The two grants differ because the invalidation ran in
+--   between; only a clock set back to the same microsecond could repeat a grant.
 
 local data_key = KEYS[1]
 local lease_key = KEYS[2]

@@ -14,10 +14,12 @@ end
 local function compute_wait_ms(state, cost, is_hold)
   local limit, burst = state.policy.limit, state.policy.burst
   local held, shortest_ms = state.held, math.huge
+  -- A hold is a reservation. Without any, the loop runs once, and is the plain leaky bucket.
   for i = 0, #state.holds do
     local hold = state.holds[i] or { units = 0, until_ms = state.now }
     held = held - hold.units
     if (held == 0 or held + cost <= burst) and not (is_hold and #state.holds - i >= 1000) then
+      -- By how much the cost would overflow the bucket. The caller waits until that much has drained.
       local excess = state.level + (held + cost - burst) * state.unit
       local drain_ms = excess > 0 and (state.period_left_ms or math.ceil(excess / limit) + state.behind_ms) or 0
       shortest_ms = math.min(shortest_ms, math.max(hold.until_ms - state.now, drain_ms))

@@ -45,7 +45,7 @@ function isForeign(path: string, signature: RegExp): boolean {
   return text !== "" && !signature.test(text);
 }
 
-/** The tenant of data folders from early versions (up to commit 60eb3bcd), which did not record their tenant. */
+/** The tenant of data folders from the first two 0.1.0 releases, which did not record their tenant. */
 const LEGACY_TENANT = "local";
 
 const DATA_FOLDERS = ["redis", "postgres", "worker"];

@@ -42,8 +42,7 @@ interface Stack extends ProcessIdentity {
  */
 export async function lockDataFolder(dataDir: string, url: string): Promise<FolderLock> {
   const path = join(dataDir, "lock.json");
-  // Check the lock file first, because stacks of early versions (commit 543c6cd) write only that file and hold no
-  // socket.
+  // Check the lock file first, because stacks of the first 0.1.0 release write only that file and hold no socket.
   const lock = runningStackIn(path) === null ? await tryLockFolder(dataDir) : null;
   if (lock === null) {
     const other = runningStackIn(path);

@@ -39,11 +39,14 @@ local ttl_ms = ARGV[15]
 -- See lineage.ts.
 local LINEAGE_LENGTH_MAX = 1024
 
+-- 1. Reject the write if this node has promised a later epoch, or has lost the partition.
 local epoch = tonumber(epoch_text)
 local rejection, partition = guard(partition_key, epoch, min_epoch)
 if rejection then
   return rejection
 end
+
+-- 2. A new leader must first recover the key from the other nodes, and a full lineage must first be trimmed.
 local old = read_record(record_key)
 if not partition.is_complete and old.epoch ~= epoch then
   return { 'unsettled' }
@@ -52,6 +55,9 @@ local _, lineage_length = string.gsub(lineage_of(old), ' %d', '')
 if old.epoch == epoch and lineage_length >= LINEAGE_LENGTH_MAX then
   return { 'untrimmed' }
 end
+
+-- 3. Recognize a retry, and check the write's conditions. A reply means that the write will not be applied now. If it
+-- comes with ops, it is a rejection that must be recorded.
 local ends_ms, recent_ops = parse_expiry(old.ops, old.version)
 local is_expired = ends_ms and now >= ends_ms
 local live_version = not is_expired and old.version
@@ -70,6 +76,8 @@ if reply and operation_body == '' and not is_expired then
   end
   return reply
 end
+
+-- 4. Put the write in order: give it the partition's next ballot, from which a new value gets its version.
 index_record(record_key, old, index_key, member)
 local counter, lineage = next_ballot(partition, epoch, old, now)
 update_digest(partition, old, epoch, counter)
@@ -85,6 +93,8 @@ if not reply then
     ops = format_expiry(version, now + ttl_ms) .. ops
   end
 end
+
+-- 5. Store the record. The Worker then copies it to the followers.
 local keeps_value = reply and not is_expired
 add_mark(partition, member, keeps_value and old.version or version, ops, now)
 save_partition(partition_key, partition)

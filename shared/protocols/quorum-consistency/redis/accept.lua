@@ -2,7 +2,7 @@
 -- Accepts a record under a ballot, unless a higher ballot was promised. The record has no TTL.
 --
 -- KEYS[1]  record (hash): the value and its promised and accepted ballots
--- KEYS[2]  mark (hash) of the record's stripe: the node's epoch and set of voters
+-- KEYS[2]  mark (hash) of the record's stripe: the node's epoch, set of voters and floor
 -- KEYS[3]  names (sorted set): the names of all records in the stripe
 -- KEYS[4]  deleted (sorted set): the names of the stripe's deleted records, by time of deletion
 -- KEYS[5]  expiring (sorted set): the names of expiring values, by expiry. Releases without expiry support must not
@@ -54,6 +54,8 @@ if old_accepted == ballot then
   return { 'accepted' }
 end
 local promised = old_promised or ''
+-- Garbage collection removes a deleted record along with its promise. The stripe's floor, the highest ballot removed so
+-- far, stands in for that promise, so that a late write cannot bring back a deleted value.
 if not old_accepted and floor > promised then
   promised = floor
 end

@@ -2,7 +2,7 @@
 -- Promises a ballot: from now on the node rejects lower ballots for this record.
 --
 -- KEYS[1]  record (hash): the value and its promised and accepted ballots
--- KEYS[2]  mark (hash) of the record's stripe: the node's epoch and set of voters
+-- KEYS[2]  mark (hash) of the record's stripe: the node's epoch, set of voters and floor
 -- ARGV[1]  members: ids of the voters. The call is rejected if the node has stored a different set
 -- ARGV[2]  latest epoch known to the caller
 -- ARGV[3]  ballot
@@ -54,6 +54,8 @@ if not accepted and skips_absent then
   return { 'absent', node_epoch }
 end
 local promised = old_promised or ''
+-- Garbage collection removes a deleted record along with its promise. The stripe's floor, the highest ballot removed so
+-- far, stands in for that promise, so that a late write cannot bring back a deleted value.
 if not accepted and floor > promised then
   promised = floor
 end
