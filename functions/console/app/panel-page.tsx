@@ -32,6 +32,7 @@ export function PanelPage({ pattern: { id, title, promise }, at, kv, apiKey }: P
       <nav class="tabs" aria-label={title}>
         {tab("demo", "Demo")}
         {tab("data", "Data")}
+        <a href={`/console/lessons/${id}`}>How it works</a>
       </nav>
       {view === "data" ? (
         <StoredData id={id} kv={kv} at={rest} />

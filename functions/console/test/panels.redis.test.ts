@@ -53,8 +53,8 @@ describe("the console", { tags: "browser" }, () => {
   for (const ids of TOGETHER) {
     describe("a panel", () => {
       it.concurrent.for(PATTERNS.filter(({ id }) => ids.includes(id)))(
-        "$title: the main button demonstrates the guarantee, and the data view works",
-        async ({ id }, { expect }) => {
+        "$title: the main button demonstrates the guarantee, and the data view and the lesson work",
+        async ({ id, title }, { expect }) => {
           const page = await open(id, ids.indexOf(id));
           const errors: string[] = [];
           page.on("pageerror", ({ message }) => errors.push(message));
@@ -70,6 +70,8 @@ describe("the console", { tags: "browser" }, () => {
           await page.getByRole("heading", { level: 2 }).first().waitFor();
           await data?.useData(page, createClient(started.stack));
           expect(await violations(page)).toEqual([]);
+          await page.getByRole("link", { name: "How it works" }).click();
+          await page.getByText(`open "${title}" in the console`).waitFor();
           expect(errors).toEqual([]);
           await page.close();
         },

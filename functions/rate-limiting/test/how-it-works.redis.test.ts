@@ -34,4 +34,6 @@ itOnBothStores("restores capacity gradually, and not when a minute begins", asyn
 
   // 4. At 12:02:09, the bucket is empty again.
   expect(await checkAt(129)).toMatchObject({ allowed: true, remaining: 4 });
+  // Another minute of waiting earns nothing, because the level stops at 0.
+  expect(await checkAt(189)).toMatchObject({ allowed: true, remaining: 4 });
 });

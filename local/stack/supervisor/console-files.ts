@@ -7,11 +7,13 @@
  * | `index.html`, `docs.html`, `_headers` | the console, the API reference, and their security policy |
  * | `llms.txt` | a one-page summary of the library |
  * | `console/` | scripts, styles and icon. Panels load on demand. `viewer.html` is the page of the `console` command |
+ * | `console/lessons/` | how each pattern works |
  */
 import { execFile } from "node:child_process";
 import { cp, mkdir, readFile, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { promisify } from "node:util";
+import { writeLessons } from "./console-lessons.ts";
 
 const SOURCE = join("functions", "console");
 const TARGET = "es2022";
@@ -77,6 +79,7 @@ export async function buildConsole(root: string, { dir, isLocal }: ConsoleFiles)
   ] as const) {
     await cp(join(from, name), join(dir, to, name));
   }
+  await writeLessons(root, join(dir, "console", "lessons"));
   await addPolicy(dir, null);
 }
 
