@@ -11,7 +11,7 @@
  * 3. A poll notifies the monitor when it ends. The monitor then wakes another poll if there may be more messages.
  */
 import type { Attempts } from "../../shared/kernel/attempts.ts";
-import { deadlineAfter } from "../../shared/kernel/deadline.ts";
+import { deadlineAfter, WRITE_EXPIRY_MARGIN_MS } from "../../shared/kernel/deadline.ts";
 import { isUpstreamSubrequestLimit, UpstreamError } from "../../shared/kernel/errors.ts";
 import type { Waiter, WakeAction } from "../../shared/protocols/waiting/monitor.ts";
 import { settle } from "./acknowledge.ts";
@@ -25,7 +25,7 @@ import {
 } from "./poll.ts";
 import { withConsumerSlot } from "./reassignments.ts";
 
-/** Deadline of a fetch after a wake-up, unless the caller allows more. */
+/** Deadline of a fetch after a wake-up, unless the caller's own is longer. */
 const FETCH_TIMEOUT_MS = 2_000;
 /** The last fetch ends with the wait, but gets at least this multiple of the time that the previous one took. */
 const SLOW_FETCH_FACTOR = 3;
@@ -140,8 +140,9 @@ async function fetchUntil(
 ): Promise<FetchResult | "unknown"> {
   const remainingWaitMs = () => Math.max(0, endsAtMs - context.attempts.clock());
   const lastFetchLeadMs = Math.min(LAST_FETCH_LEAD_MS * (1 + context.random()), options.waitMs / 2);
-  const fetchTimeoutMs = context.attempts.deadline.remainingMs() - options.waitMs;
-  let attempts = withTimeout(context, fetchTimeoutMs);
+  // What the caller allows in addition to the wait.
+  const ownTimeoutMs = context.attempts.deadline.expiresAtMs - endsAtMs;
+  let timeoutMs = ownTimeoutMs;
   let isLastFetch = false;
   let emptyResult: FetchResult | null = null;
   for (let fetches = 1; ; fetches += 1) {
@@ -151,16 +152,16 @@ async function fetchUntil(
       mayBecomeIdle: isLastFetch && options.waitMs >= IDLE_AFTER_MS,
     };
     const fetcher = fetches === 1 ? fetchUnlessIdle : fetchMessages;
-    const startedMs = attempts.clock();
-    const result: FetchResult = await fetchWithSlot(context, fetchOptions, attempts, fetcher).catch(
-      (error: unknown) => {
-        // The poll ran out of subrequests because other consumers kept taking the messages that woke it. The caller
-        // will poll again.
-        if (emptyResult !== null && isUpstreamSubrequestLimit(error)) return emptyResult;
-        throw error;
-      },
-    );
-    const tookMs = attempts.clock() - startedMs;
+    const startedMs = context.attempts.clock();
+    const result: FetchResult = await fetchWithin(context, timeoutMs, (attempts) =>
+      fetchWithSlot(context, fetchOptions, attempts, fetcher),
+    ).catch((error: unknown) => {
+      // The poll ran out of subrequests because other consumers kept taking the messages that woke it. The caller
+      // will poll again.
+      if (emptyResult !== null && isUpstreamSubrequestLimit(error)) return emptyResult;
+      throw error;
+    });
+    const tookMs = context.attempts.clock() - startedMs;
     if (result === emptyResult) return result;
     emptyResult = result;
     if (result.kind !== "messages") return result;
@@ -179,15 +180,38 @@ async function fetchUntil(
     if (signal.aborted || wake === "dismissed" || (wake === "over" && isFinalWait)) return result;
     if (wake === "unknown") return wake;
     isLastFetch ||= wake === "over";
-    const lastFetchMs = Math.max(remainingWaitMs(), SLOW_FETCH_FACTOR * tookMs);
-    const wokenFetchMs = Math.max(fetchTimeoutMs, FETCH_TIMEOUT_MS);
-    attempts = withTimeout(context, wake === "over" ? lastFetchMs : wokenFetchMs);
+    timeoutMs =
+      wake === "over"
+        ? Math.max(remainingWaitMs(), LAST_FETCH_LEAD_MS, SLOW_FETCH_FACTOR * tookMs)
+        : Math.max(ownTimeoutMs, FETCH_TIMEOUT_MS);
   }
 }
 
-function withTimeout({ attempts }: StreamsContext, ms: number): Attempts {
-  const timeoutMs = Math.max(FETCH_TIMEOUT_MS_MIN, Math.min(ms, attempts.deadline.remainingMs()));
-  return { ...attempts, deadline: deadlineAfter(attempts.clock, timeoutMs) };
+/**
+ * Gives a fetch its own deadline, so that a poll reports an unavailable store early. A fetch that expires without any
+ * effect, as it does when the machine stalls, starts over until the poll's deadline.
+ */
+async function fetchWithin(
+  { attempts }: StreamsContext,
+  ms: number,
+  fetcher: (attempts: Attempts) => Promise<FetchResult>,
+): Promise<FetchResult> {
+  const { clock, deadline: pollDeadline } = attempts;
+  for (;;) {
+    const timeoutMs = Math.min(ms, pollDeadline.expiresAtMs - clock());
+    const deadline = deadlineAfter(clock, Math.max(FETCH_TIMEOUT_MS_MIN, timeoutMs));
+    try {
+      return await fetcher({ ...attempts, deadline });
+    } catch (error) {
+      const hasExpiredUnused =
+        error instanceof UpstreamError &&
+        error.fault === "timeout" &&
+        error.outcome === "not_applied" &&
+        deadline.remainingMs() <= WRITE_EXPIRY_MARGIN_MS;
+      if (!hasExpiredUnused || pollDeadline.expiresAtMs - clock() < FETCH_TIMEOUT_MS_MIN)
+        throw error;
+    }
+  }
 }
 
 /**

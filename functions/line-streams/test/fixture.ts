@@ -45,6 +45,17 @@ export interface FixtureOptions extends IsolateOptions {
 /** Timers for waiting polls that never fire: such a poll ends by a wake-up, or not at all. */
 export const TIMERS_THAT_NEVER_FIRE: After = () => ({ cancel: () => {} });
 
+/** A clock for the Worker that only its own pauses advance. They take no real time. */
+export function virtualTime(startMs = Date.now()) {
+  let nowMs = startMs;
+  return {
+    clock: () => nowMs,
+    async sleep(ms: number) {
+      nowMs += Math.ceil(ms);
+    },
+  };
+}
+
 export function createFixture(database: IsolateDatabase, options: FixtureOptions = {}): Fixture {
   const { rooms = createRooms(options), random = Math.random, registersLate = false } = options;
   const isolate = createIsolate(database, { ...options, random });

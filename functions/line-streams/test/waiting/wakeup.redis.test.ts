@@ -97,6 +97,6 @@ describe("a waiting poll is woken", () => {
 it("a poll lets a slow store finish its last fetch after the wait", async () => {
   const topic = await calls.newTopic();
   await calls.newGroup(topic, GROUP);
-  link.faults.add({ target: "*", kind: "delay", delayMs: 400 });
+  link.faults.add({ target: "*", kind: "delay", delayMs: 950 });
   expect(await link.run(() => calls.take(topic, { waitMs: 700 }))).toEqual([]);
 });
