@@ -1,5 +1,6 @@
 /** @module Bundles a test's own Worker from the checkout's source, for Miniflare. */
 import { build } from "esbuild";
+import { replaceOrThrow } from "../../shared/testing/program-edits.ts";
 
 /** Returns one ES module. The imports of `source` are resolved from `dir`. */
 export async function bundleSource(source: string, { dir }: { dir: string }): Promise<string> {
@@ -13,4 +14,9 @@ export async function bundleSource(source: string, { dir }: { dir: string }): Pr
     loader: { ".lua": "text", ".sql": "text" },
   });
   return outputFiles[0]?.text ?? "";
+}
+
+/** Gives the first attempt of each library call in a bundle ten seconds, so that a stall adds no retry to a count. */
+export function withLongFirstAttempt(bundle: string): string {
+  return replaceOrThrow(bundle, /(?<=\bFIRST_ATTEMPT_TIMEOUT_MS = )\w+/, "10000");
 }

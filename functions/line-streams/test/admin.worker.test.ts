@@ -51,7 +51,7 @@ describe("pending messages", () => {
     const path = `${topic}/groups/g`;
     const body = { from: "ann", to: "bob" };
     expect(
-      (await call("POST", `${path}/reassign`, { body: { ...body, minIdleMs: 5_000 } })).body,
+      (await call("POST", `${path}/reassign`, { body: { ...body, minIdleMs: 50_000 } })).body,
     ).toEqual({ moved: 0 });
     const moved = await call("POST", `${path}/reassign`, { body });
     expect(moved).toMatchObject({ status: 200, body: { moved: 2 } });
@@ -152,7 +152,7 @@ describe("the stats of a topic", () => {
 
 describe("dead letters", () => {
   it("are listed page by page, and redriven to their own group only", async ({ expect }) => {
-    const topic = await topicWithGroup({ maxDeliveries: 1 });
+    const topic = await topicWithGroup({ visibilityMs: 1_000, maxDeliveries: 1 });
     await call("PUT", `${topic}/groups/other`, {
       body: { from: "earliest", visibilityMs: 1_000, maxDeliveries: 1 },
     });
@@ -206,7 +206,7 @@ describe("dead letters", () => {
 
 describe("dead letters that are discarded", () => {
   it("are deleted by their ids, which must be given", async ({ expect }) => {
-    const topic = await topicWithGroup({ maxDeliveries: 1 });
+    const topic = await topicWithGroup({ visibilityMs: 1_000, maxDeliveries: 1 });
     const ids = await produce(topic, ["a", "b"]);
     await poll(topic);
     await wait(1_050);
@@ -224,7 +224,7 @@ describe("dead letters that are discarded", () => {
   });
 
   it("are all deleted only on explicit request", async ({ expect }) => {
-    const topic = await topicWithGroup({ maxDeliveries: 1 });
+    const topic = await topicWithGroup({ visibilityMs: 1_000, maxDeliveries: 1 });
     await produce(topic, ["a", "b", "c"]);
     await poll(topic);
     await wait(1_050);

@@ -16,8 +16,9 @@ import type { Fixture } from "./fixture.ts";
 
 export const GROUP = "group";
 
-/** Longer than the visibility timeout of a test's group. */
-export const PAST_VISIBILITY_MS = 2_000;
+/** The default visibility timeout of a test's group. Tests pass it with the store's clock, never by waiting. */
+export const VISIBILITY_MS = 30_000;
+export const PAST_VISIBILITY_MS = VISIBILITY_MS + 1_000;
 
 export interface PollOptions {
   readonly consumer?: string;
@@ -33,7 +34,7 @@ export type MessageShorthand = string | readonly [key: string, payload: string];
 
 export function createCalls(fixture: Fixture) {
   const poll = (topic: string, options: PollOptions = {}): Promise<ConsumeResult> => {
-    const { consumer = "ann", group = GROUP, max = 100, waitMs = 0, deadlineMs = 5_000 } = options;
+    const { consumer = "ann", group = GROUP, max = 100, waitMs = 0, deadlineMs = 10_000 } = options;
     const context = fixture.request({ deadlineMs: deadlineMs + waitMs });
     const { signal = new AbortController().signal } = options;
     return consume(context, { topic, group, consumer, max, waitMs }, signal);
@@ -55,7 +56,12 @@ export function createCalls(fixture: Fixture) {
       definition: Partial<GroupDefinition> & { readonly name?: string } = {},
     ): Promise<void> {
       const { name = GROUP, ...rest } = definition;
-      const wanted = { from: "earliest", visibilityMs: 1_000, maxDeliveries: 3, ordered: false };
+      const wanted = {
+        from: "earliest",
+        visibilityMs: VISIBILITY_MS,
+        maxDeliveries: 3,
+        ordered: false,
+      };
       const { kind } = await putGroup(fixture.request(), topic, name, { ...wanted, ...rest });
       if (kind !== "created") throw new Error(`the group is ${kind}`);
     },
@@ -63,7 +69,7 @@ export function createCalls(fixture: Fixture) {
     produce(
       topic: string,
       messages: readonly MessageShorthand[],
-      { key = null, deadlineMs = 5_000 }: { key?: string | null; deadlineMs?: number } = {},
+      { key = null, deadlineMs = 10_000 }: { key?: string | null; deadlineMs?: number } = {},
     ): Promise<ProduceResult> {
       return produce(fixture.request({ deadlineMs }), topic, messages.map(messageOf), key);
     },

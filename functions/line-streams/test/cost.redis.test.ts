@@ -83,10 +83,10 @@ describe("with a cached configuration, one round trip is enough for", () => {
   it("a delayed message needs a second one to learn the groups, once", async ({ expect }) => {
     const delay = (topic: string, delayMs: number) =>
       produce(fixture.request(), topic, [{ key: null, payload: "1", delayMs }], null);
-    await delay(await topicOf(8), 1_000);
+    await delay(await topicOf(8), 60_000);
     const topic = await topicOf(8);
-    expect(await roundTrips(() => delay(topic, 2_000))).toBe(2);
-    for (const delayMs of [3_000, 1_000]) {
+    expect(await roundTrips(() => delay(topic, 120_000))).toBe(2);
+    for (const delayMs of [180_000, 60_000]) {
       expect(await roundTrips(() => delay(topic, delayMs))).toBe(1);
     }
   });
@@ -176,17 +176,16 @@ describe("a stored key", () => {
   }) => {
     const topic = await calls.newTopic();
     await calls.newGroup(topic, { maxDeliveries: 1 });
-    const deadlineMs = 2_000;
-    await calls.produce(topic, ["a", "b"], { deadlineMs, key: "k" });
-    const [a, b] = await calls.take(topic, { deadlineMs });
+    await calls.produce(topic, ["a", "b"], { key: "k" });
+    const [a, b] = await calls.take(topic);
     if (!a || !b) throw new Error("two messages");
     await calls.settle(topic, [a], extend(2_000));
     await calls.settle(topic, [a], ACK);
     await calls.settle(topic, [b], nack());
-    await calls.take(topic, { deadlineMs });
-    await removeConsumer(fixture.request({ deadlineMs }), { ...OF, topic }, "ann");
-    await redriveIds(fixture.request({ deadlineMs }), { ...OF, topic }, ["1-1-0"]);
-    await discardIds(fixture.request({ deadlineMs }), { ...OF, topic }, ["1-1-0"]);
+    await calls.take(topic);
+    await removeConsumer(fixture.request(), { ...OF, topic }, "ann");
+    await redriveIds(fixture.request(), { ...OF, topic }, ["1-1-0"]);
+    await discardIds(fixture.request(), { ...OF, topic }, ["1-1-0"]);
     for (const [key, ttlMs] of await storedKeys(fixture)) {
       if (key.includes(":operation:caller-")) expect(ttlMs, key).toBeGreaterThan(86_000_000);
       else if (key.includes(":operation:settle-")) expect(ttlMs, key).toBeGreaterThan(25_000);
@@ -227,7 +226,7 @@ describe("waiting without messages", () => {
     const beforeBytes = process.memoryUsage().heapUsed;
     await link.run(async () => {
       const waits = Array.from({ length: 200 }, (_, i) =>
-        calls.take(topic, { consumer: `c${i}`, waitMs: WAIT_MS }),
+        calls.take(topic, { consumer: `c${i}`, waitMs: WAIT_MS, deadlineMs: 60_000 }),
       );
       // Each poll fetches once when it starts, and once more in its last two seconds.
       await link.sleep(WAIT_MS - 2_001);

@@ -5,7 +5,7 @@ import type { RedisPort } from "../../../shared/redis/port.ts";
 import { discardIds, readLetters, redriveAll } from "../dead-letters.ts";
 import { deleteTopic } from "../delete.ts";
 import { ACK, type Calls, createCalls, nack, payloadsOf } from "./calls.ts";
-import { createFixture, type Fixture } from "./fixture.ts";
+import { createFixture, type Fixture, virtualTime } from "./fixture.ts";
 
 let fixture: Fixture;
 let calls: Calls;
@@ -43,7 +43,7 @@ function failingBehind(calls: number): Fixture {
       return await port.script(...args);
     },
   });
-  return createFixture(inject("redis"), { wrap, instance: fixture.instance });
+  return createFixture(inject("redis"), { ...virtualTime(), wrap, instance: fixture.instance });
 }
 
 const outcomeOf = (work: Promise<unknown>) =>
@@ -117,12 +117,16 @@ describe("the dead letters that are discarded", () => {
 
   it("remain if the call arrives after its deadline", async ({ expect }) => {
     const tap = createTap(() => fixture.request().redis);
-    const tapped = createFixture(inject("redis"), { wrap: tap.wrap, instance: fixture.instance });
+    const tapped = createFixture(inject("redis"), {
+      ...virtualTime(Date.now() - 60_000),
+      wrap: tap.wrap,
+      instance: fixture.instance,
+    });
     const topic = await calls.newTopic();
     await calls.newGroup(topic, { maxDeliveries: 1 });
     await bury(topic, ["a"]);
     const ids = await letterIds(topic);
-    await tap.holding(() => discardIds(tapped.request({ deadlineMs: 150 }), OF(topic), ids));
+    await tap.holding(() => discardIds(tapped.request(), OF(topic), ids));
     expect(await tap.again()).toEqual(["expired", expect.any(Number)]);
     expect(await letterIds(topic)).toEqual(ids);
   });
@@ -137,11 +141,8 @@ describe("a call of several steps that fails after the first", () => {
       Array.from({ length: 101 }, (_, i) => `${i}`),
     );
     expect(await outcomeOf(redriveAll(failingBehind(0).request(), OF(topic)))).toBe("not_applied");
-    const short = () => ({ deadlineMs: 1_000 });
-    expect(await outcomeOf(redriveAll(failingBehind(3).request(short()), OF(topic)))).toBe(
-      "unknown",
-    );
+    expect(await outcomeOf(redriveAll(failingBehind(3).request(), OF(topic)))).toBe("unknown");
     expect((await calls.take(topic)).length).toBe(100);
-    expect(await outcomeOf(deleteTopic(failingBehind(3).request(short()), topic))).toBe("unknown");
+    expect(await outcomeOf(deleteTopic(failingBehind(3).request(), topic))).toBe("unknown");
   });
 });

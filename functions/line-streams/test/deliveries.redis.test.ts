@@ -11,6 +11,7 @@ import {
   nack,
   PAST_VISIBILITY_MS,
   payloadsOf,
+  VISIBILITY_MS,
 } from "./calls.ts";
 import { createFixture, type Fixture, TIMERS_THAT_NEVER_FIRE } from "./fixture.ts";
 
@@ -92,16 +93,16 @@ describe("a message", () => {
     expect(await calls.settle(topic, first, ACK)).toEqual(["stale"]);
     const second = await calls.take(topic);
     expect(formatDeliveries(second)).toEqual(["a 2"]);
-    expect(await calls.settle(topic, second, nack(300))).toEqual(["ok"]);
+    expect(await calls.settle(topic, second, nack(15_000))).toEqual(["ok"]);
     expect(await calls.take(topic)).toEqual([]);
-    aheadMs += 1_000;
+    aheadMs += 15_000;
     expect(formatDeliveries(await calls.take(topic))).toEqual(["a 3"]);
   });
 
   it("stays with its consumer after an extend, with the same receipt", async ({ expect }) => {
     const topic = await topicOf(["a"]);
     const messages = await calls.take(topic);
-    expect(await calls.settle(topic, messages, extend(3_000))).toEqual(["ok"]);
+    expect(await calls.settle(topic, messages, extend(2 * VISIBILITY_MS))).toEqual(["ok"]);
     aheadMs += PAST_VISIBILITY_MS;
     expect(await calls.take(topic, { consumer: "bob" })).toEqual([]);
     expect(await calls.settle(topic, messages, ACK)).toEqual(["ok"]);
@@ -182,11 +183,11 @@ describe("an ordered group", () => {
   }) => {
     const topic = await topicOf(["a", "b", "c", "d"], { ordered: true, maxDeliveries: 5 });
     const first = await calls.take(topic, { max: 3 });
-    expect(await calls.settle(topic, first.slice(1, 2), nack(300))).toEqual(["ok"]);
+    expect(await calls.settle(topic, first.slice(1, 2), nack(15_000))).toEqual(["ok"]);
     expect(await calls.settle(topic, first.slice(2), ACK)).toEqual(["stale"]);
     expect(await calls.settle(topic, first.slice(0, 1), ACK)).toEqual(["ok"]);
     expect(await calls.take(topic)).toEqual([]);
-    aheadMs += 1_000;
+    aheadMs += 15_000;
     expect(formatDeliveries(await calls.take(topic))).toEqual(["b 2", "c 2"]);
   });
 
@@ -206,7 +207,12 @@ describe("an ordered group", () => {
 });
 
 describe("the changed settings of a group", () => {
-  const settings = { from: "earliest", visibilityMs: 1_000, maxDeliveries: 3, ordered: false };
+  const settings = {
+    from: "earliest",
+    visibilityMs: VISIBILITY_MS,
+    maxDeliveries: 3,
+    ordered: false,
+  };
   const change = async (topic: string, changed: object) =>
     (await putGroup(fixture.request(), topic, GROUP, { ...settings, ...changed })).kind;
 
@@ -232,7 +238,7 @@ describe("the changed settings of a group", () => {
   it("give a waiting poll the messages that ordering had held back", async ({ expect }) => {
     const topic = await topicOf(["a", "b"], { visibilityMs: 60_000, ordered: true });
     await calls.take(topic, { max: 1 });
-    const waiting = calls.take(topic, { consumer: "bob", waitMs: 5_000 });
+    const waiting = calls.take(topic, { consumer: "bob", waitMs: 20_000 });
     await new Promise((resolve) => setTimeout(resolve, 300));
     expect(await change(topic, { visibilityMs: 60_000 })).toBe("changed");
     expect(formatDeliveries(await waiting)).toEqual(["b 1"]);

@@ -1,6 +1,7 @@
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { describe, it } from "vitest";
+import { FaultyLink } from "../../../local/testing/faulty-link.ts";
 import { useDirectRedis } from "../../../local/testing/use-test-stores.ts";
 import { UpstreamError } from "../../../shared/kernel/errors.ts";
 import { seededRandom } from "../../../shared/kernel/seeded-random.ts";
@@ -165,21 +166,27 @@ async function producedBetween({ registersLate }: { readonly registersLate: bool
       return reply;
     },
   });
-  const calls = createCalls(createFixture(redis, { wrap, registersLate }));
+  const link = new FaultyLink();
+  const { clock, after } = link;
+  const calls = createCalls(
+    createFixture(link.redis(redis), { clock, after, wrap, registersLate }),
+  );
   const topic = await calls.newTopic();
   await calls.newGroup(topic);
   const events: HistoryEvent[] = [];
   produceNow = async () => {
-    const startMs = performance.now();
+    const startMs = clock();
     await calls.produce(topic, ["m1"]);
-    const span = { startMs, endMs: performance.now() };
+    const span = { startMs, endMs: clock() };
     events.push({ kind: "produced", key: null, payload: "m1", isAnswered: true, ...span });
   };
-  const startMs = performance.now();
-  const messages = await calls.take(topic, { waitMs: 3_000 });
-  const span = { startMs, endMs: performance.now() };
-  const seen = messages.map(toSeenMessage);
-  events.push({ kind: "delivered", consumer: "ann", hasWaited: true, messages: seen, ...span });
+  await link.run(async () => {
+    const startMs = clock();
+    const messages = await calls.take(topic, { waitMs: 3_000 });
+    const span = { startMs, endMs: clock() };
+    const seen = messages.map(toSeenMessage);
+    events.push({ kind: "delivered", consumer: "ann", hasWaited: true, messages: seen, ...span });
+  });
   const end = { stored: ["m1"], letters: [], isQuiet: false };
   return { events, isOrdered: false, maxDeliveries: 3, ...end };
 }

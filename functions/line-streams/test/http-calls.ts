@@ -2,7 +2,7 @@
 import { type CalledWorker, type CallOptions, jsonCalls } from "../../http/test/json-calls.ts";
 import { lineStreamsRoutes } from "../http/routes.ts";
 
-const GROUP = { from: "earliest", visibilityMs: 1_000, maxDeliveries: 3 };
+const GROUP = { from: "earliest", visibilityMs: 60_000, maxDeliveries: 3 };
 
 let topics = 0;
 

@@ -123,7 +123,7 @@ describe("the limit", () => {
     const topic = await calls.newTopic({ partitions: 16 });
     await calls.newGroup(topic);
     await produceMany(topic, 200);
-    const { redis } = fixture.request();
+    const { redis } = fixture.request({ deadlineMs: 3 * PAST_VISIBILITY_MS });
     const { group } = fixture.keys(topic).group("group");
     let held = 0;
     while (held < 200) held += (await calls.take(topic)).length;
@@ -188,7 +188,7 @@ describe("the limit", () => {
     await calls.newGroup(topic, { maxDeliveries: 1 });
     await calls.produce(topic, ["a", "b"]);
     const keys = fixture.keys(topic).group("group");
-    const { redis } = fixture.request();
+    const { redis } = fixture.request({ deadlineMs: 3 * PAST_VISIBILITY_MS });
     const fill = `for i = 1, tonumber(ARGV[1]) do redis.call('HSET', KEYS[1], i, '') end`;
     await redis.command(["EVAL", fill, 1, keys.letters, DEAD_LETTERS_MAX - 1], {
       timeoutMs: 10_000,

@@ -40,11 +40,11 @@ describe("the monitor of a topic", () => {
   it("gives the messages of a dead consumer to a live one, and removes the dead one", async ({
     expect,
   }) => {
-    const topic = await topicWithGroup();
+    const topic = await topicWithGroup({ visibilityMs: 1_000 });
+    await poll(topic, { consumer: "bob" });
     const messages = [{ payload: 1 }, { payload: 2 }];
     await call("POST", `${topic}/messages`, { body: { messages } });
     await poll(topic);
-    await poll(topic, { consumer: "bob" });
     await silence(topic, "ann");
     await wait(1_050);
     await runRound(topic);
@@ -143,7 +143,7 @@ describe("the monitor of a topic", () => {
   });
 
   it("stops when its consumers are silent and hold nothing", async ({ expect }) => {
-    const topic = await topicWithGroup();
+    const topic = await topicWithGroup({ visibilityMs: 1_000 });
     expect(await runDurableObjectAlarm(monitorOf(topic))).toBe(false);
     await call("POST", `${topic}/messages`, { body: { payload: 1 } });
     const [message] = (await poll(topic)).body.messages;
@@ -156,14 +156,23 @@ describe("the monitor of a topic", () => {
     expect((await call("GET", `${topic}/stats`)).body.groups[0].consumers).toEqual([]);
   });
 
+  it("schedules a round for messages that have yet to expire", async ({ expect }) => {
+    const topic = newName();
+    await call("PUT", topic, { body: { partitions: 2, retentionMs: 3_600_000 } });
+    await call("POST", `${topic}/messages`, { body: { payload: 1 } });
+    await runRound(topic);
+    expect(await runDurableObjectAlarm(monitorOf(topic))).toBe(true);
+    expect((await call("GET", `${topic}/stats`)).body.length).toBe(1);
+  });
+
   it("stops when there are no old messages left", async ({ expect }) => {
     const topic = newName();
     await call("PUT", topic, { body: { partitions: 2, retentionMs: 300 } });
     await call("POST", `${topic}/messages`, { body: { messages: [{ payload: 1 }] } });
     const runs = () => runDurableObjectAlarm(monitorOf(topic));
-    await runRound(topic);
     await wait(350);
-    expect([await runs(), await runs(), await runs()]).toEqual([true, true, false]);
+    await runRound(topic);
+    expect([await runs(), await runs()]).toEqual([true, false]);
     expect((await call("GET", `${topic}/stats`)).body.length).toBe(0);
   });
 

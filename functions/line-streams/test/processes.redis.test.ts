@@ -15,7 +15,7 @@ import { type HistoryEvent, violations } from "./history.ts";
 
 /** `STREAM_MESSAGES=100000 npx vitest run functions/line-streams/test/processes` for the long run. */
 const MESSAGES = Number(process.env["STREAM_MESSAGES"] ?? 2_000);
-const RUN_MS_MAX = 20_000 + MESSAGES * 5;
+const RUN_MS_MAX = 120_000 + MESSAGES * 5;
 const KEY = "key";
 const TOPIC = "work";
 const PARTITIONS = 4;
@@ -53,6 +53,7 @@ async function call(method: string, path: string, body?: object, idempotencyKey?
     headers: {
       Authorization: `Bearer ${KEY}`,
       "Content-Type": "application/json",
+      "Kv-Deadline-Ms": "10000",
       ...(idempotencyKey === undefined ? {} : { "Idempotency-Key": idempotencyKey }),
     },
     ...(body === undefined ? {} : { body: JSON.stringify(body) }),

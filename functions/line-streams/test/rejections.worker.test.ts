@@ -52,7 +52,7 @@ describe("the API rejects", () => {
         outcome: "not_applied",
         errors: [
           { at: "body.from", message: 'is "earliest" on the group' },
-          { at: "body.visibilityMs", message: "is 1000 on the group" },
+          { at: "body.visibilityMs", message: "is 60000 on the group" },
           { at: "body.ordered", message: "is false on the group" },
         ],
       },

@@ -1,5 +1,5 @@
 import { exports } from "cloudflare:workers";
-import { describe, inject, it } from "vitest";
+import { describe, inject, it, vi } from "vitest";
 import { createHttpCalls } from "./http-calls.ts";
 
 const KEY = inject("apiKey");
@@ -80,8 +80,8 @@ describe("a subscription", () => {
     const startedAtMs = performance.now();
     await call("POST", `${topic}/messages`, { body: `{"payload": {"x":\n\r\n1}}` });
     const second = await waiting;
-    // This proves a wake-up, because the last fetch of its wait comes only after 8 s.
-    expect(performance.now() - startedAtMs).toBeLessThan(6_000);
+    // This proves a wake-up, because the last fetch of its wait comes only after 18 s.
+    expect(performance.now() - startedAtMs).toBeLessThan(15_000);
     expect(second.data.payload).toEqual({ x: 1 });
     const receipts = [first.data.receipt, second.data.receipt];
     const acked = await call("POST", `${topic}/groups/g/ack`, { body: { receipts } });
@@ -186,8 +186,10 @@ describe("a page with a ticket", () => {
   }) => {
     const topic = await topicWithGroup({ visibilityMs: 60_000 });
     await produce(topic, ["a", "b"]);
+    const requestedAtMs = Date.now();
     const { ticket, body, headers } = await ticketFor(topic);
-    expect(Math.abs(body.expiresAt - Date.now() - 60_000)).toBeLessThan(5_000);
+    expect(body.expiresAt).toBeGreaterThanOrEqual(requestedAtMs + 60_000);
+    expect(body.expiresAt).toBeLessThanOrEqual(Date.now() + 60_000);
     expect(headers.get("Kv-Cost")).toBe("trips=0, requests=0");
     const first = await subscribe(topic, undefined, ticket);
     const heard = await first.event();
@@ -206,11 +208,15 @@ describe("a page with a ticket", () => {
 
   it("is disconnected when the ticket expires, and rejected when it reconnects", async ({
     expect,
+    onTestFinished,
   }) => {
     const topic = await topicWithGroup();
-    const { ticket } = await ticketFor(topic, 1_000);
+    const now = vi.spyOn(Date, "now").mockReturnValue(Date.now());
+    onTestFinished(() => now.mockRestore());
+    const { ticket, body } = await ticketFor(topic, 1_000);
     const { block, event } = await subscribe(topic, undefined, ticket);
     expect(await block()).toBe("retry: 1000");
+    now.mockReturnValue(body.expiresAt);
     await expect(event()).rejects.toThrow("the stream ended");
     const { reply } = await subscribe(topic, undefined, ticket);
     // Any status but 200 closes an EventSource permanently.

@@ -34,6 +34,20 @@ const QUIET_MS = 1_600;
 const RUN_MS_MAX = 45_000;
 /** Pause of a consumer that found nothing. */
 const IDLE_MS = 40;
+const TICK_MS = 20;
+
+/** A clock that leaves out the time in which the process does not run, so that a stall is not mistaken for quiet. */
+function runningClock() {
+  let [elapsedMs, readAtMs] = [0, performance.now()];
+  const now = () => {
+    const nowMs = performance.now();
+    elapsedMs += Math.min(nowMs - readAtMs, 2 * TICK_MS);
+    readAtMs = nowMs;
+    return elapsedMs;
+  };
+  const ticks = setInterval(now, TICK_MS).unref();
+  return { now, stop: () => clearInterval(ticks) };
+}
 
 export async function runWorkload(fixture: Fixture, options: WorkloadOptions): Promise<History> {
   const { isOrdered, maxDeliveries, maxLength = null } = options;
@@ -41,7 +55,9 @@ export async function runWorkload(fixture: Fixture, options: WorkloadOptions): P
   const topic = await calls.newTopic({ partitions: 2, maxLength });
   await calls.newGroup(topic, { ordered: isOrdered, maxDeliveries, visibilityMs: VISIBILITY_MS });
   const events: HistoryEvent[] = [];
+  const { now, stop } = runningClock();
   const run = {
+    now,
     calls,
     topic,
     options,
@@ -56,7 +72,7 @@ export async function runWorkload(fixture: Fixture, options: WorkloadOptions): P
   await produceAll(run);
   run.isProduced = true;
   run.busyAtMs = now();
-  const isQuiet = (await consuming).every(Boolean);
+  const isQuiet = (await consuming.finally(stop)).every(Boolean);
   await fixture.settled();
   const { stored, letters } = await remains(fixture, topic);
   return {
@@ -70,6 +86,7 @@ export async function runWorkload(fixture: Fixture, options: WorkloadOptions): P
 }
 
 interface Run {
+  readonly now: () => number;
   readonly calls: Calls;
   readonly topic: string;
   readonly options: WorkloadOptions;
@@ -80,9 +97,7 @@ interface Run {
   readonly endsAtMs: number;
 }
 
-const now = () => performance.now();
-
-async function produceAll({ calls, topic, options, events }: Run): Promise<void> {
+async function produceAll({ calls, topic, options, events, now }: Run): Promise<void> {
   const { messages, keys, random } = options;
   for (let from = 0; from < messages; from += BATCH) {
     const batch = Array.from({ length: Math.min(BATCH, messages - from) }, (_, at) => ({
@@ -108,7 +123,7 @@ async function produceAll({ calls, topic, options, events }: Run): Promise<void>
 
 /** True if the messages ran out, false if the time ran out first. */
 async function consumeAll(run: Run, name: string): Promise<boolean> {
-  const { calls, topic, options, events } = run;
+  const { calls, topic, options, events, now } = run;
   const { random, waitMs = 0 } = options;
   for (let lives = 0; now() < run.endsAtMs; ) {
     const startMs = now();
@@ -139,7 +154,10 @@ async function consumeAll(run: Run, name: string): Promise<boolean> {
   return false;
 }
 
-async function settleAll({ calls, topic, options, events }: Run, messages: readonly Delivery[]) {
+async function settleAll(
+  { calls, topic, options, events, now }: Run,
+  messages: readonly Delivery[],
+) {
   const { random, putsBack } = options;
   const back = messages.filter(() => random() < putsBack);
   const done = messages.filter((message) => !back.includes(message));

@@ -40,7 +40,7 @@ describe("a consumer", () => {
     const link = new FaultyLink();
     const calls = createCalls(createFixture(link.redis(redis), link));
     const topic = await calls.newTopic();
-    await calls.newGroup(topic, { visibilityMs: 10_000 });
+    await calls.newGroup(topic);
     await calls.take(topic);
     await calls.produce(topic, messages);
     return { link, topic, ...calls };

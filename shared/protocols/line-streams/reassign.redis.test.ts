@@ -9,13 +9,17 @@ import {
 } from "../../../functions/line-streams/test/calls.ts";
 import { createFixture, type Fixture } from "../../../functions/line-streams/test/fixture.ts";
 import { storedKeys } from "../../../functions/line-streams/test/stored-keys.ts";
+import { withStoreClock } from "../../../local/testing/store-clock.ts";
 import { PENDING_MAX } from "./limits.ts";
 
 let fixture: Fixture;
 let calls: Calls;
+/** Offset of the store's clock, so that time can pass without waiting. */
+let aheadMs = 0;
 
 beforeEach(() => {
-  fixture = createFixture(inject("redis"));
+  aheadMs = 0;
+  fixture = createFixture(inject("redis"), { wrap: (port) => withStoreClock(port, () => aheadMs) });
   calls = createCalls(fixture);
 });
 
@@ -86,14 +90,13 @@ describe("a consumer's removal", () => {
     const topic = await calls.newTopic();
     await calls.newGroup(topic, { visibilityMs: 60_000 });
     await calls.produce(topic, ["returned"]);
-    await calls.settle(topic, await calls.take(topic), nack(700));
+    await calls.settle(topic, await calls.take(topic), nack(30_000));
     await calls.produce(topic, ["held"]);
     await calls.take(topic);
     await removeConsumer(fixture.request(), { ...GROUP, topic }, "ann");
     expect(formatDeliveries(await calls.take(topic, { consumer: "bob" }))).toEqual(["held 2"]);
-    expect(formatDeliveries(await calls.take(topic, { consumer: "bob", waitMs: 3_000 }))).toEqual([
-      "returned 2",
-    ]);
+    aheadMs += 30_000;
+    expect(formatDeliveries(await calls.take(topic, { consumer: "bob" }))).toEqual(["returned 2"]);
   });
 
   it("counts no delivery that it never received, and keeps the delay of nacked messages", async ({
@@ -102,7 +105,7 @@ describe("a consumer's removal", () => {
     const topic = await calls.newTopic();
     await calls.newGroup(topic, { visibilityMs: 60_000 });
     await calls.produce(topic, ["returned"]);
-    await calls.settle(topic, await calls.take(topic), nack(700));
+    await calls.settle(topic, await calls.take(topic), nack(30_000));
     await calls.produce(topic, ["on its way", "too"]);
     await calls.take(topic);
     await removeConsumer(fixture.request(), { ...GROUP, topic }, "ann", "leave");
@@ -110,15 +113,13 @@ describe("a consumer's removal", () => {
       "on its way 1",
       "too 1",
     ]);
-    expect(formatDeliveries(await calls.take(topic, { consumer: "bob", waitMs: 3_000 }))).toEqual([
-      "returned 2",
-    ]);
+    aheadMs += 30_000;
+    expect(formatDeliveries(await calls.take(topic, { consumer: "bob" }))).toEqual(["returned 2"]);
   });
 
   it("leaves no TTL except on its stored result", async ({ expect }) => {
     const topic = await heldBy("ann", 2);
-    const request = fixture.request({ deadlineMs: 2_000 });
-    await removeConsumer(request, { ...GROUP, topic }, "ann");
+    await removeConsumer(fixture.request(), { ...GROUP, topic }, "ann");
     for (const [key, ttlMs] of await storedKeys(fixture)) {
       expect(ttlMs > 0, key).toBe(key.includes(":operation:"));
       if (ttlMs > 0) expect(ttlMs, key).toBeLessThan(15_000);

@@ -253,13 +253,14 @@ describe("a consumer in the Worker", () => {
   it("takes over the pending and delayed messages of a group that format 9 left", async ({
     expect,
   }) => {
-    const { name, topicIn, object, payloads, stats } = createConsumedTopic({ visibilityMs: 1_000 });
+    const { name, topicIn, object, payloads, stats, expireDeliveries } = createConsumedTopic();
     const unheard = topicIn(losing("wake"));
     await unheard.send("pending");
     const body = { consumer: "worker", max: 1, waitMs: 0 };
     await call("POST", `${name}/groups/g/poll`, { body });
     await unheard.send("delayed", { delayMs: 1_200 });
     await unheard.send("new");
+    await expireDeliveries();
     await runInDurableObject(object(), (_, { storage }) => storage.kv.delete("defined"));
     await evictDurableObject(object());
     await runDurableObjectAlarm(object());

@@ -1,6 +1,6 @@
 import type { Miniflare } from "miniflare";
 import { afterAll, beforeAll, describe, it, vi } from "vitest";
-import { bundleSource } from "../../../../local/testing/bundle-source.ts";
+import { bundleSource, withLongFirstAttempt } from "../../../../local/testing/bundle-source.ts";
 import { moduleWorker, QUIET, startMiniflare } from "../../../../local/testing/miniflare.ts";
 import { countCommands } from "../../../../local/testing/store-costs.ts";
 import { useTestStores } from "../../../../local/testing/use-test-stores.ts";
@@ -15,7 +15,7 @@ beforeAll(async () => {
     { dir: import.meta.dirname },
   );
   const app = {
-    ...moduleWorker(contents),
+    ...moduleWorker(withLongFirstAttempt(contents)),
     bindings: { UPSTASH_REDIS_REST_URL: redis.url, UPSTASH_REDIS_REST_TOKEN: redis.token },
     durableObjects: { OBJECTS: { className: "StreamMonitor", useSQLite: true } },
   };

@@ -4,7 +4,7 @@ import { CrashIsolation } from "../../consumers/crash-isolation.ts";
 import { messageId } from "../../message-id.ts";
 import type { Delivery } from "../../poll.ts";
 import { partitionOfKey } from "../../topic-config.ts";
-import { createConsumedTopic, redis, until } from "./fixture.ts";
+import { createConsumedTopic, until } from "./fixture.ts";
 
 beforeEach(() => void vi.spyOn(console, "warn").mockImplementation(() => {}));
 afterEach(() => void vi.restoreAllMocks());
@@ -20,15 +20,14 @@ describe("messages that crash the object", () => {
   it.for([{}, { perKey: 1 }, { ordered: true }])(
     "are the only dead letters: %j",
     async (settings, { expect }) => {
-      const { groupKeys, topic, seen, object, stats } = createConsumedTopic({
+      const { expireDeliveries, topic, seen, object, stats } = createConsumedTopic({
         ...settings,
         maxDeliveries: 3,
         handle: ({ payload, deliveries }) => (payload === "poison" || deliveries < 3) && hang(),
       });
       async function crashAndSkipTimeouts() {
         await runInDurableObject(object(), (_, state) => state.abort()).catch(() => {});
-        for (const key of PARTITIONS.map(groupKeys.due))
-          await redis("ZUNIONSTORE", key, 1, key, "WEIGHTS", 0);
+        await expireDeliveries();
         await runDurableObjectAlarm(object());
       }
       const payloads = ["poison", "healthy", "poison", "healthy"];

@@ -87,11 +87,12 @@ describe("onDeadLetter", () => {
   });
 
   it("is called, and the alert fires, if a crash ends the last delivery", async ({ expect }) => {
-    const group = failing({ handle: hang, visibilityMs: 1_000, alertOnDeadLetters: true });
+    const group = failing({ handle: hang, alertOnDeadLetters: true });
     await group.topic.send(1);
     await until(() => group.seen.length > 0);
     expect(await isAlerting(group.name)).toBe(false);
     await group.crash();
+    await group.expireDeliveries();
     await runDurableObjectAlarm(group.object());
     await until(() => group.letters.length > 0 && isAlerting(group.name));
     expect(group.letters.map(({ payload, lastError }) => [payload, lastError])).toEqual([

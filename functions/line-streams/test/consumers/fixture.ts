@@ -34,6 +34,7 @@ export function createConsumedTopic({
   const alarm = () => runInDurableObject(object(), (_, { storage }) => storage.getAlarm());
   const topicIn = (bindings: object) => patterns(bindings, { tenant: "test" }).topic(name);
   const stats = async () => (await call("GET", `${name}/stats`)).body.groups[0];
+  const groupKeys = topicKeys({ instance: env.INSTANCE, tenant: "test" }, name).group("g");
   return {
     name,
     seen,
@@ -42,8 +43,13 @@ export function createConsumedTopic({
     topicIn,
     stats,
     topic: topicIn(env),
-    groupKeys: topicKeys({ instance: env.INSTANCE, tenant: "test" }, name).group("g"),
+    groupKeys,
     payloads: () => seen.map(({ payload }) => payload),
+    /** Ends the visibility timeouts in the topic's four partitions. */
+    async expireDeliveries() {
+      for (const key of [0, 1, 2, 3].map(groupKeys.due))
+        await redis("ZUNIONSTORE", key, 1, key, "WEIGHTS", 0);
+    },
     /** Simulates the end of the time that sends have announced. */
     async endAnnouncement() {
       await runInDurableObject(object(), (_, { storage: { kv } }) =>

@@ -219,7 +219,11 @@ describe("consumers in a Worker that fails in one call of ten", () => {
 
 const callTopic = (key: string, path: string, body?: string) =>
   worker.dispatchFetch(`http://app/topics/${path}`, {
-    headers: { authorization: `Bearer ${key}`, "content-type": "application/json" },
+    headers: {
+      authorization: `Bearer ${key}`,
+      "content-type": "application/json",
+      "kv-deadline-ms": "10000",
+    },
     ...(body !== undefined && { method: "POST", body }),
   });
 const groupOf = async (topic: string) =>

@@ -64,11 +64,11 @@ describe("cancelling", () => {
   it("permanently removes the messages of one call, and returns the same result on a retry", async ({
     expect,
   }) => {
-    await send("order-1", { a: 1_000 });
-    await send("order-2", { b: 1_000 });
+    await send("order-1", { a: 20_000 });
+    await send("order-2", { b: 20_000 });
     expect(await takeBack("order-1")).toEqual(counts(1, 0));
-    expect(await send("order-1", { a: 1_000 })).toEqual(REJECTED);
-    expect(await send("order-1", { a: 2_000 })).toEqual({ kind: "idempotency_mismatch" });
+    expect(await send("order-1", { a: 20_000 })).toEqual(REJECTED);
+    expect(await send("order-1", { a: 30_000 })).toEqual({ kind: "idempotency_mismatch" });
     expect(await takeLater()).toEqual(["b"]);
     expect(await takeBack("order-1")).toEqual(counts(1, 0));
     expect(await store("HKEYS", fixture.keys(topic).delayedMessages)).toEqual(["last"]);
@@ -77,8 +77,8 @@ describe("cancelling", () => {
   it("wins or loses against the poll that finds a message due, and reports which", async ({
     expect,
   }) => {
-    await send("early", { a: 1_000 });
-    await send("late", { b: 1_000 });
+    await send("early", { a: 20_000 });
+    await send("late", { b: 20_000 });
     storeAheadMs += MINUTE_MS;
     expect(await takeBack("early")).toEqual(counts(1, 0));
     expect(await takeLater()).toEqual(["b"]);
@@ -86,7 +86,7 @@ describe("cancelling", () => {
   });
 
   it("removes the remaining messages of a batch", async ({ expect }) => {
-    const texts = { a: 1_000, b: 1.5 * MINUTE_MS, c: 1.5 * MINUTE_MS };
+    const texts = { a: 20_000, b: 1.5 * MINUTE_MS, c: 1.5 * MINUTE_MS };
     await send("order", texts);
     expect(await takeLater()).toEqual(["a"]);
     expect(await takeBack("order")).toEqual(counts(2, 1));
@@ -96,10 +96,10 @@ describe("cancelling", () => {
   });
 
   it("too late leaves the send valid, so its replay succeeds", async ({ expect }) => {
-    const sent = await send("order", { a: 1_000 });
+    const sent = await send("order", { a: 20_000 });
     expect(await takeLater()).toEqual(["a"]);
     expect(await takeBack("order")).toEqual(counts(0, 1));
-    expect(await send("order", { a: 1_000 })).toEqual({ ...sent, isReplay: true });
+    expect(await send("order", { a: 20_000 })).toEqual({ ...sent, isReplay: true });
   });
 
   it.for([
@@ -125,7 +125,7 @@ describe("cancelling", () => {
   );
 
   it("is possible for as long as a message waits", async ({ expect }) => {
-    await send("order", { a: 1_000, b: DELAYED_MS_MAX });
+    await send("order", { a: 20_000, b: DELAYED_MS_MAX });
     await send(`${MINUTE_KEY_PREFIX}1`, { c: DELAYED_MS_MAX });
     await takeBack("order");
     expect(await store("PTTL", answerOf("order"))).toBeGreaterThan(DELAYED_MS_MAX);
@@ -159,21 +159,21 @@ describe("cancelling", () => {
     expect,
   }) => {
     await send("at-once", { a: 0 });
-    await send("deleted", { b: 1_000 });
-    const sent = await send("earlier", { c: 1_000 });
+    await send("deleted", { b: 20_000 });
+    const sent = await send("earlier", { c: 20_000 });
     const answer = `${await store("GET", answerOf("earlier"))}`;
     await store("SET", answerOf("earlier"), answer.replace(/delayed:\d+:/, ""), "KEEPTTL");
-    expect(await send("earlier", { c: 1_000 })).toEqual({ ...sent, isReplay: true });
+    expect(await send("earlier", { c: 20_000 })).toEqual({ ...sent, isReplay: true });
     expect(await takeBack("earlier")).toEqual(counts(0, 1));
     await deleteTopic(fixture.request(), topic);
-    await send("new", { d: 1_000 });
+    await send("new", { d: 20_000 });
     expect([await takeBack("at-once"), await takeBack("deleted")]).toEqual([UNKNOWN, UNKNOWN]);
   });
 
   it("by a late copy does not affect what was sent after the rejection", async ({ expect }) => {
     const tap = createTap(() => fixture.request().redis);
     expect(await takeBack("order", through(tap.wrap))).toEqual(UNKNOWN);
-    await send("order", { a: 1_000 });
+    await send("order", { a: 20_000 });
     await tap.again();
     // Simulates the expiry of the rejection.
     storeAheadMs += MINUTE_MS;
@@ -184,15 +184,15 @@ describe("cancelling", () => {
   });
 
   it("is too late for messages that are queued for a full partition", async ({ expect }) => {
-    await send("first", { a: 1_000 });
-    await send("second", { b: 2_000 });
+    await send("first", { a: 20_000 });
+    await send("second", { b: 30_000 });
     expect(await takeLater(createCalls(refusing("XADD")))).toEqual([]);
     for (const key of ["first", "second"]) expect(await takeBack(key)).toEqual(counts(0, 1));
     expect(await takeLater()).toEqual(["a", "b"]);
   });
 
   it("does nothing if a full store cannot record its result", async ({ expect }) => {
-    await send("order", { a: 1_000 });
+    await send("order", { a: 20_000 });
     await expect(takeBack("order", refusing("SET"))).rejects.toMatchObject({
       outcome: "not_applied",
     });

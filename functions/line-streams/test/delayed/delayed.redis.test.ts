@@ -90,7 +90,7 @@ describe("a delayed message", () => {
   }) => {
     const topic = await calls.newTopic();
     await calls.newGroup(topic, { ordered: true });
-    await send(topic, { third: 3_000, first: 1_000, second: 1_000 });
+    await send(topic, { third: 40_000, first: 20_000, second: 20_000 });
     await calls.produce(topic, [["k", "before"]]);
     storeAheadMs += MINUTE_MS;
     expect(await take(topic)).toEqual(["before", "first", "second", "third"]);
@@ -114,9 +114,9 @@ describe("a delayed message", () => {
     const topic = await calls.newTopic();
     await calls.newGroup(topic);
     const once = { idempotencyKey: "k", of: tapped };
-    const first = await send(topic, { a: 1_000 }, once);
-    expect(await send(topic, { a: 1_000 }, once)).toEqual({ ...first, isReplay: true });
-    for (const other of [{ a: 2_000 }, { b: 1_000 }]) {
+    const first = await send(topic, { a: 20_000 }, once);
+    expect(await send(topic, { a: 20_000 }, once)).toEqual({ ...first, isReplay: true });
+    for (const other of [{ a: 30_000 }, { b: 20_000 }]) {
       expect(await send(topic, other, once)).toEqual({ kind: "idempotency_mismatch" });
     }
     storeAheadMs += MINUTE_MS;
@@ -152,7 +152,7 @@ describe("a delayed message", () => {
     const messages = Array.from({ length: 100 }, (_, i) => ({
       key: `k${i}`,
       payload: `${i}`,
-      delayMs: 1_000,
+      delayMs: 20_000,
     }));
     for (let sent = 0; sent < 3; sent += 1) await produce(fixture.request(), topic, messages, null);
     storeAheadMs += MINUTE_MS;
@@ -166,7 +166,7 @@ describe("a delayed message", () => {
 
   it("is deleted with its topic", async ({ expect }) => {
     const topic = await calls.newTopic();
-    await send(topic, { a: 1_000 });
+    await send(topic, { a: 20_000 });
     await deleteTopic(fixture.request(), topic);
     const left = [...(await storedKeys(fixture)).keys()];
     expect(left.filter((key) => !key.includes(":operation:"))).toEqual([]);
@@ -179,16 +179,16 @@ describe("a delayed message", () => {
     await redis.command(["EVAL", fill, 1, fixture.keys(topic).delayed, DELAYED_MESSAGES_MAX - 1], {
       timeoutMs: 10_000,
     });
-    expect(await send(topic, { a: 1_000, b: 1_000 })).toEqual({ kind: "delayed_full" });
-    expect(await send(topic, { a: 1_000 })).toMatchObject({ kind: "delayed" });
+    expect(await send(topic, { a: 20_000, b: 20_000 })).toEqual({ kind: "delayed_full" });
+    expect(await send(topic, { a: 20_000 })).toMatchObject({ kind: "delayed" });
     expect(await calls.produce(topic, ["b"])).toMatchObject({ kind: "appended" });
   });
 
   it("makes room even in a topic that is never polled", async ({ expect }) => {
     const topic = await calls.newTopic();
-    await send(topic, { a: 1_000 });
+    await send(topic, { a: 20_000 });
     storeAheadMs += MINUTE_MS;
-    await send(topic, { b: 1_000 });
+    await send(topic, { b: 20_000 });
     expect(await readStats(fixture.request(), topic)).toMatchObject({ length: 1, delayed: 1 });
   });
 });
@@ -225,7 +225,7 @@ describe("a store that is full", () => {
   }) => {
     const topic = await calls.newTopic();
     await calls.newGroup(topic);
-    await send(topic, { a: 1_000, b: 1_000 });
+    await send(topic, { a: 20_000, b: 20_000 });
     storeAheadMs += MINUTE_MS;
     expect(await createCalls(refusing("XADD")).take(topic)).toEqual([]);
     storeAheadMs += MINUTE_MS;
@@ -237,7 +237,7 @@ describe("a store that is full", () => {
     const topic = await calls.newTopic();
     await calls.newGroup(topic);
     for (const command of ["HINCRBY", "HSET", "ZADD", "SET"]) {
-      const message = { key: null, payload: "1", delayMs: 1_000 };
+      const message = { key: null, payload: "1", delayMs: 20_000 };
       const sent = produce(refusing(command).request(), topic, [message, message], null);
       await expect(sent, command).rejects.toMatchObject({ outcome: "not_applied" });
       expect(await readTopic(fixture.request(), topic), command).toMatchObject({ delayed: 0 });

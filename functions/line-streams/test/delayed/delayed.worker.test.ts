@@ -6,28 +6,32 @@ import { createHttpCalls } from "../http-calls.ts";
 const { call, newName, poll, topicWithGroup } = createHttpCalls(exports.default, inject("apiKey"));
 
 describe("a delayed message over HTTP", () => {
-  it("returns its due time, is counted while it waits, and is then received", async ({
-    expect,
-  }) => {
+  it("returns its due time, and is counted while it waits", async ({ expect }) => {
     const topic = await topicWithGroup();
     const send = () =>
       call("POST", `${topic}/messages`, {
-        body: { key: "cart-7", payload: "still there?", delayMs: 1_500 },
+        body: { key: "cart-7", payload: "still there?", delayMs: 60_000 },
         headers: { "Idempotency-Key": "reminder-7" },
       });
     const sentAtMs = Date.now();
     const sent = await send();
     const { id, partition, deliverAt } = sent.body;
     expect([sent.status, id]).toEqual([201, `delayed-1-${partition}`]);
-    expect(deliverAt).toBeGreaterThanOrEqual(sentAtMs + 1_500);
-    expect(deliverAt).toBeLessThanOrEqual(Date.now() + 1_500);
+    expect(deliverAt).toBeGreaterThanOrEqual(sentAtMs + 60_000);
+    expect(deliverAt).toBeLessThanOrEqual(Date.now() + 60_000);
     const again = await send();
     expect(again).toMatchObject({ status: 201, body: sent.body });
     expect(again.headers.get("Idempotency-Replayed")).toBe("true");
     expect((await call("GET", topic)).body).toMatchObject({ topic, delayed: 1 });
     expect((await call("GET", `${topic}/stats`)).body).toMatchObject({ length: 0, delayed: 1 });
     expect((await poll(topic)).body.messages).toEqual([]);
-    const received = await poll(topic, { waitMs: 5_000 });
+  });
+
+  it("is received when it is due", async ({ expect }) => {
+    const topic = await topicWithGroup();
+    const body = { key: "cart-7", payload: "still there?", delayMs: 500 };
+    const { partition, deliverAt } = (await call("POST", `${topic}/messages`, { body })).body;
+    const received = await poll(topic, { waitMs: 20_000 });
     expect(received.body.messages).toMatchObject([
       { key: "cart-7", partition, payload: "still there?", deliveries: 1 },
     ]);

@@ -24,7 +24,7 @@ const store = (...command: [string, ...(string | number)[]]) =>
   fixture.request().redis.command(command);
 
 /** One message for each of many keys, so that every partition has some. */
-function delay(topic: string, delayMs = 1_000) {
+function delay(topic: string, delayMs = 20_000) {
   const messages = Array.from({ length: 50 }, (_, n) => ({
     key: `k${n}`,
     payload: `${n}`,
@@ -48,7 +48,7 @@ describe("alongside a version without delayed messages", () => {
     await calls.newGroup(topic);
     // That version writes no such field.
     await store("HDEL", fixture.keys(topic).group(GROUP).group, "delayed");
-    await delay(topic, 2_000);
+    await delay(topic, 30_000);
     storeAheadMs += MINUTE_MS;
     expect((await calls.take(topic)).length).toBe(100);
   });

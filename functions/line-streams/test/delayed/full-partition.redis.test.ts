@@ -55,7 +55,7 @@ async function delay(
   topic: string,
   key: string,
   texts: readonly string[],
-  { of = fixture, delayMs = 1_000 }: Delay = {},
+  { of = fixture, delayMs = 20_000 }: Delay = {},
 ) {
   for (let from = 0; from < texts.length; from += BATCH) {
     const messages = texts
@@ -80,14 +80,14 @@ describe("a full partition", () => {
     const [full, other] = [keyFor(0, 2), keyFor(1, 2)];
     const texts = Array.from({ length: 450 }, (_, n) => `${n}`);
     await delay(topic, full, texts.slice(0, 330));
-    await delay(topic, other, ["other"], { delayMs: 2_000 });
+    await delay(topic, other, ["other"], { delayMs: 30_000 });
     storeAheadMs += MINUTE_MS;
     const of = fullIn(topic, [0]);
     expect(await takeAll(createCalls(of), topic, 3)).toEqual(["other"]);
     const waiting = { length: 1, delayed: 330, groups: [{ lag: 330 }] };
     expect(await readStats(fixture.request(), topic)).toMatchObject(waiting);
     await delay(topic, full, texts.slice(330), { of });
-    await delay(topic, other, ["another"], { of, delayMs: 2_000 });
+    await delay(topic, other, ["another"], { of, delayMs: 30_000 });
     storeAheadMs += MINUTE_MS;
     expect(await takeAll(createCalls(of), topic, 3)).toEqual(["another"]);
     storeAheadMs += MINUTE_MS;

@@ -1,9 +1,9 @@
-import { setTimeout as sleep } from "node:timers/promises";
 import { beforeEach, describe, it } from "vitest";
+import { FaultyLink } from "../../../../local/testing/faulty-link.ts";
 import { startTestRedis } from "../../../../local/testing/stores.ts";
 import { useTestStores } from "../../../../local/testing/use-test-stores.ts";
-import { inTime } from "../../../../local/testing/within-deadline.ts";
 import { UpstreamError } from "../../../../shared/kernel/errors.ts";
+import type { RedisPort } from "../../../../shared/redis/port.ts";
 import { redriveAll } from "../../dead-letters.ts";
 import { reassign } from "../../reassignments.ts";
 import { ACK, type Calls, createCalls, formatDeliveries, nack } from "../calls.ts";
@@ -22,7 +22,7 @@ const WRITES = { target: "main", command: "EVALSHA" };
 
 async function topicOf(...messages: readonly string[]): Promise<string> {
   const topic = await calls.newTopic();
-  await calls.newGroup(topic, { visibilityMs: 10_000 });
+  await calls.newGroup(topic);
   await calls.take(topic);
   if (messages.length > 0) await calls.produce(topic, messages);
   return topic;
@@ -90,15 +90,26 @@ describe("a store that dies while a poll waits", () => {
   it("is reported as unavailable before the wait ends", async ({ expect, onTestFinished }) => {
     const own = await startTestRedis();
     onTestFinished(() => own.stop());
-    const mortal = createCalls(createFixture(own));
-    const topic = await mortal.newTopic();
-    await mortal.newGroup(topic);
-    const waiting = inTime(3_800, mortal.poll(topic, { waitMs: 3_000 })).then(
-      () => null,
-      (error: unknown) => error,
+    const mortal = createFixture(own);
+    const { newTopic, newGroup } = createCalls(mortal);
+    const topic = await newTopic();
+    await newGroup(topic);
+    const link = new FaultyLink();
+    const overHttp: RedisPort = {
+      command: (args) => mortal.request().redis.command(args),
+      script: (script, keys, args) => mortal.request().redis.script(script, keys, args),
+    };
+    const { clock, sleep, after } = link;
+    const { poll } = createCalls(
+      createFixture(link.redis(overHttp), { clock, sleep, after, instance: mortal.instance }),
     );
-    await sleep(500);
-    await own.server.kill();
-    expect(await waiting).toBeInstanceOf(UpstreamError);
+    const waiting = link.run(() => {
+      // The link's clock stands still until the process has ended.
+      after(500, () => void link.carry("redis", () => own.server.kill()));
+      return poll(topic, { waitMs: 3_000 });
+    });
+    await expect(waiting).rejects.toBeInstanceOf(UpstreamError);
+    expect(link.tookMs).toBeGreaterThan(500);
+    expect(link.tookMs).toBeLessThanOrEqual(3_000);
   });
 });

@@ -1,4 +1,3 @@
-import { setTimeout as sleep } from "node:timers/promises";
 import { beforeEach, describe, inject, it } from "vitest";
 import { withStoreClock } from "../../../../local/testing/store-clock.ts";
 import { UpstreamError } from "../../../../shared/kernel/errors.ts";
@@ -17,20 +16,18 @@ import {
   extend,
   formatDeliveries,
   nack,
+  PAST_VISIBILITY_MS,
   payloadsOf,
+  VISIBILITY_MS,
 } from "../calls.ts";
-import { createFixture, type Fixture } from "../fixture.ts";
+import { createFixture, type Fixture, virtualTime } from "../fixture.ts";
 import { withScripts } from "../injected-bugs.ts";
 
 /** Upper bound on the number of writes per script in these tests. */
 const WRITES_MAX = 8;
-const DEADLINE_MS = 300;
 const PATIENT = { timeoutMs: 10_000 };
 const CAPACITY = "ERR DB capacity quota exceeded";
 const RECORD = "ERR max single record size exceeded";
-
-/** Longer than the visibility timeout in these tests. */
-const LATER_MS = 2_000;
 
 let fixture: Fixture;
 let calls: Calls;
@@ -63,14 +60,13 @@ end
 redis.call = function(...) if refuses(...) then error({ err = '${message}' }) end return store.call(...) end
 redis.pcall = function(...) if refuses(...) then return { err = '${message}' } end return store.pcall(...) end
 `.replaceAll("\n", " ");
-  // The short deadline only ends the wait after a rejection. Attempts must not time out, because they might have been
-  // applied.
+  // Attempts must not time out, because they might have been applied.
   const patient: RedisPort = {
     command: (args) => fixture.request().redis.command(args, PATIENT),
     script: (script, keys, args) => fixture.request().redis.script(script, keys, args, PATIENT),
   };
   const full = withScripts(patient, (source) => source.replace("\n", () => `\n${front}\n`));
-  return createFixture(full, { instance: fixture.instance, clock: () => Date.now() + aheadMs });
+  return createFixture(full, { instance: fixture.instance, ...virtualTime(Date.now() + aheadMs) });
 }
 
 /** A Lua condition on the command and its first argument. */
@@ -89,7 +85,6 @@ async function tried<Reply>(work: Promise<Reply>): Promise<Reply | null> {
   }
 }
 
-const short = (of: Fixture) => of.request({ deadlineMs: DEADLINE_MS });
 const OF = { group: "group" };
 
 describe("a call that a full store rejects at any point in its script, and that is retried", () => {
@@ -101,7 +96,7 @@ describe("a call that a full store rejects at any point in its script, and that 
       await calls.newGroup(topic);
       const sent = ["a", "b", "c", "d"].map((key) => [key, key] as const);
       const full = createCalls(fullFrom(write));
-      const first = await tried(full.produce(topic, sent, { key: "k", deadlineMs: DEADLINE_MS }));
+      const first = await tried(full.produce(topic, sent, { key: "k" }));
       const again = await calls.produce(topic, sent, { key: "k" });
       expect(again).toMatchObject({ kind: "appended", isReplay: first !== null });
       expect(payloadsOf(await calls.take(topic)).sort()).toEqual(["a", "b", "c", "d"]);
@@ -113,12 +108,13 @@ describe("a call that a full store rejects at any point in its script, and that 
       await calls.produce(topic, ["a", "b"]);
       await calls.settle(topic, await calls.take(topic, { max: 1 }), nack());
       const full = createCalls(fullFrom(write));
-      const got = [...((await tried(full.take(topic, { deadlineMs: DEADLINE_MS }))) ?? [])];
+      const got = [...((await tried(full.take(topic))) ?? [])];
       // Messages touched by a rejected call become due again before the messages that are received from here on.
-      await sleep(DEADLINE_MS);
-      for (let polls = 0; polls < 20 && got.length < 2; polls += 1) {
+      aheadMs += VISIBILITY_MS / 2;
+      got.push(...(await calls.take(topic)));
+      if (got.length < 2) {
+        aheadMs += VISIBILITY_MS / 2;
         got.push(...(await calls.take(topic)));
-        if (got.length < 2) await sleep(100);
       }
       expect(formatDeliveries(got).sort()).toEqual(["a 2", "b 1"]);
       expect(await calls.settle(topic, got, ACK)).toEqual(["ok", "ok"]);
@@ -131,7 +127,7 @@ describe("a call that a full store rejects at any point in its script, and that 
       await calls.newGroup(topic, { ordered: true });
       await calls.produce(topic, ["a", "b", "c"]);
       const full = createCalls(fullFrom(write));
-      const first = await tried(full.take(topic, { deadlineMs: DEADLINE_MS }));
+      const first = await tried(full.take(topic));
       const got = first ?? (await calls.take(topic));
       expect(formatDeliveries(got)).toEqual(["a 1", "b 1", "c 1"]);
       expect(await calls.settle(topic, got, ACK)).toEqual(["ok", "ok", "ok"]);
@@ -145,7 +141,7 @@ describe("a call that a full store rejects at any point in its script, and that 
       const sent = ["a", "b", "c", "d"].map((key) => [key, key] as const);
       await calls.produce(topic, sent);
       const full = createCalls(fullFrom(write));
-      const first = await tried(full.take(topic, { deadlineMs: DEADLINE_MS }));
+      const first = await tried(full.take(topic));
       const got = [...(first ?? []), ...(await calls.take(topic))];
       expect(payloadsOf(got).sort()).toEqual(["a", "b", "c", "d"]);
     });
@@ -162,9 +158,9 @@ describe("a call that a full store rejects at any point in its script, and that 
       expect(await full.settle(topic, held.slice(0, 1), ACK)).toEqual(["ok"]);
       const rest = held.slice(1);
       const of = { ...OF, topic };
-      await tried(settle(short(fullFrom(write)), of, rest, nack()));
+      await tried(settle(fullFrom(write).request(), of, rest, nack()));
       expect(await calls.settle(topic, rest, nack())).toEqual(["ok", "ok", "ok"]);
-      aheadMs += LATER_MS;
+      aheadMs += PAST_VISIBILITY_MS;
       expect(payloadsOf(await calls.take(topic)).sort()).toEqual(payloadsOf(rest).sort());
     });
 
@@ -176,8 +172,8 @@ describe("a call that a full store rejects at any point in its script, and that 
       await calls.produce(topic, ["a"]);
       const held = await calls.take(topic);
       const of = { ...OF, topic };
-      const extended = await tried(settle(short(fullFrom(write)), of, held, extend(60_000)));
-      aheadMs += LATER_MS;
+      const extended = await tried(settle(fullFrom(write).request(), of, held, extend(60_000)));
+      aheadMs += PAST_VISIBILITY_MS;
       const isDue = (await calls.take(topic)).length > 0;
       expect(isDue).toBe(extended === null);
     });
@@ -185,7 +181,7 @@ describe("a call that a full store rejects at any point in its script, and that 
     it(`leaves no group that keeps old messages, ${from}`, async ({ expect }) => {
       const topic = await calls.newTopic({ partitions: 3, maxLength: 1 });
       const group = { from: "earliest", visibilityMs: 1_000, maxDeliveries: 1, ordered: false };
-      const made = await tried(putGroup(short(fullFrom(write)), topic, "group", group));
+      const made = await tried(putGroup(fullFrom(write).request(), topic, "group", group));
       const produced = [];
       for (const payload of ["a", "b"]) produced.push(await calls.produce(topic, [["k", payload]]));
       const last = made === null ? "appended" : "backlog_full";
@@ -201,14 +197,14 @@ describe("a call that a full store rejects at any point in its script, and that 
       await calls.produce(topic, ["a", "b"]);
       await calls.take(topic);
       const move = { from: "ann", to: "bob", minIdleMs: 0 };
-      const moved = await tried(reassign(short(fullFrom(write)), of, move));
+      const moved = await tried(reassign(fullFrom(write).request(), of, move));
       const rest = await reassign(fixture.request(), of, move);
       const count = (reply: typeof moved) => (reply?.kind === "moved" ? reply.moved : 0);
       expect(count(moved) + count(rest)).toBe(2);
-      await tried(createCalls(fullFrom(write)).take(topic, { deadlineMs: DEADLINE_MS }));
-      aheadMs += LATER_MS;
+      await tried(createCalls(fullFrom(write)).take(topic));
+      aheadMs += PAST_VISIBILITY_MS;
       expect(await calls.take(topic)).toEqual([]);
-      await tried(redriveAll(short(fullFrom(write)), of));
+      await tried(redriveAll(fullFrom(write).request(), of));
       await redriveAll(fixture.request(), of);
       expect(formatDeliveries(await calls.take(topic))).toEqual(["a 1", "b 1"]);
     });
@@ -217,11 +213,11 @@ describe("a call that a full store rejects at any point in its script, and that 
       const topic = `topic-${crypto.randomUUID()}`;
       const definition = { partitions: 3, maxLength: 50, retentionMs: null };
       const group = { from: "earliest", visibilityMs: 1_000, maxDeliveries: 1, ordered: false };
-      await tried(putTopic(short(fullFrom(write)), topic, definition));
+      await tried(putTopic(fullFrom(write).request(), topic, definition));
       expect((await putTopic(fixture.request(), topic, definition)).kind).toMatch(
         /created|unchanged/,
       );
-      await tried(putGroup(short(fullFrom(write)), topic, "group", group));
+      await tried(putGroup(fullFrom(write).request(), topic, "group", group));
       expect((await readStats(fixture.request(), topic))?.length).toBe(0);
       expect((await putGroup(fixture.request(), topic, "group", group)).kind).toMatch(
         /created|unchanged/,
@@ -253,7 +249,7 @@ describe("a record that is full", () => {
     await calls.newGroup(topic, { maxDeliveries: 1 });
     await calls.produce(topic, ["a", "b", "c"]);
     await calls.take(topic);
-    aheadMs += LATER_MS;
+    aheadMs += PAST_VISIBILITY_MS;
     await calls.take(topic);
     const redrive = (write: number) => redriveAll(fullFrom(write, RECORD, APPENDING).request(), of);
     expect(await redrive(1)).toEqual({ kind: "partition_full" });
@@ -267,7 +263,7 @@ describe("a record that is full", () => {
     await calls.newGroup(topic, { maxDeliveries: 1 });
     await calls.produce(topic, ["a"]);
     await calls.take(topic);
-    aheadMs += LATER_MS;
+    aheadMs += PAST_VISIBILITY_MS;
     await calls.take(topic);
     const page = await readLetters(fixture.request(), of, { limit: 1, after: null });
     const ids = page.kind === "letters" ? page.letters.map(({ id }) => id) : [];
@@ -279,12 +275,12 @@ describe("a record that is full", () => {
     await calls.newGroup(topic, { maxDeliveries: 1 });
     await calls.produce(topic, ["a"]);
     await calls.take(topic);
-    aheadMs += LATER_MS;
+    aheadMs += PAST_VISIBILITY_MS;
     const full = createCalls(fullFrom(1, RECORD, BURYING));
     expect(await full.take(topic)).toEqual([]);
     const statsOf = async () => (await readStats(fixture.request(), topic))?.groups[0];
     expect(await statsOf()).toMatchObject({ pending: 1, dead: 0 });
-    aheadMs += LATER_MS;
+    aheadMs += PAST_VISIBILITY_MS;
     expect(await calls.take(topic)).toEqual([]);
     expect(await statsOf()).toMatchObject({ pending: 0, dead: 1 });
   });

@@ -75,7 +75,7 @@ describe("a client whose process has died while it waited", () => {
       const topic = await calls.topicWithGroup(LAST_DELIVERY);
       const group = `${topic}/groups/g`;
       const socket = await wait(group);
-      await expect.poll(() => hasConsumer(topic), { timeout: 10_000, interval: 5 }).toBe(true);
+      await expect.poll(() => hasConsumer(topic), { interval: 5 }).toBe(true);
       await sleep(pauseMs);
       socket.destroy();
       await sleep(pauseMs);

@@ -29,7 +29,7 @@ describe("on a plan that allows 50 subrequests", () => {
         return { ...context, redis: wrap(context.redis) };
       };
       const heard = decodeEventId(last);
-      if (heard !== null) await resume(accessFor(2_000), subscriber, heard);
+      if (heard !== null) await resume(accessFor(10_000), subscriber, heard);
       const { signal } = new AbortController();
       for await (const text of streamEvents({ ...subscriber, revision }, accessFor, signal)) {
         const [, id = last, payload] = /^id: (.*)\n.*\ndata: .*"payload":"(\d+)"/.exec(text) ?? [];
@@ -53,9 +53,9 @@ describe("on a plan that allows 50 subrequests", () => {
     const topic = await calls.newTopic();
     await calls.newGroup(topic);
     const { wrap, sent } = invocation();
-    const context = fixture.request({ deadlineMs: 15_000 });
+    const context = fixture.request({ deadlineMs: 30_000 });
     const monitor = { ...context.monitor, next: async () => "look" as const };
-    const look = { topic, group: GROUP, consumer: "ann", max: 1, waitMs: 10_000 };
+    const look = { topic, group: GROUP, consumer: "ann", max: 1, waitMs: 20_000 };
     const { signal } = new AbortController();
     const found = await consume({ ...context, redis: wrap(context.redis), monitor }, look, signal);
     expect(found).toMatchObject({ kind: "messages", messages: [] });

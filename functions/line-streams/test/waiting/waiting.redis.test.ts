@@ -130,7 +130,7 @@ describe("a topic of many partitions", () => {
     const topic = await calls.newTopic({ partitions: 64 });
     await calls.newGroup(topic, { visibilityMs: 60_000 });
     const keys = Array.from({ length: 100 }, (_, i) => [`key-${i}`, `${i}`] as const);
-    const waiting = calls.take(topic, { consumer: "bob", waitMs: 3_000 });
+    const waiting = calls.take(topic, { consumer: "bob", waitMs: 20_000 });
     await sleep(300);
     await calls.produce(topic, keys.slice(0, 1));
     expect(payloadsOf(await waiting)).toEqual(["0"]);
