@@ -6,10 +6,11 @@
 import { runInDurableObject } from "cloudflare:test";
 import { env as bindings } from "cloudflare:workers";
 import { Hono } from "hono";
-import { afterAll, beforeAll, describe, inject, it, vi } from "vitest";
+import { afterAll, beforeAll, beforeEach, describe, inject, it, vi } from "vitest";
 import { SstableStore } from "../../../durable-objects/bloom-sstable/sstable-store.ts";
 import type { StoreWrite } from "../../../durable-objects/bloom-sstable/write-types.ts";
 import { LockServer } from "../../../durable-objects/distributed-lock/lock-server.ts";
+import { ignoreStalls } from "../../../local/testing/ignore-stalls.ts";
 import { restApi } from "../../../shared/redis/rest-api.ts";
 import { session, signInOrThrow } from "../../session-store/index.ts";
 import { hashUserId } from "../../session-store/redis/keys.ts";
@@ -74,10 +75,14 @@ const createOnce = (of: (kv: Kv) => Values): Pattern => ({
   effects: async (kv, name) => (await of(kv).get<number>(name)) ?? 0,
 });
 
-const signIn = new Hono().post("/:userId", session({ optional: true }), async (c) => {
-  await signInOrThrow(c, { userId: c.req.param("userId") });
-  return c.body(null, 204);
-});
+const signIn = new Hono().post(
+  "/:userId",
+  session({ optional: true, deadlineMs: 10_000 }),
+  async (c) => {
+    await signInOrThrow(c, { userId: c.req.param("userId") });
+    return c.body(null, 204);
+  },
+);
 
 const PATTERNS: Record<string, Pattern> = {
   leaderboard: {
@@ -154,7 +159,10 @@ const ALL_ONCE = { outcomes: Array(CALLS).fill("ok"), effects: Array(CALLS).fill
 
 describe.for(Object.entries(PATTERNS))("parallel calls of %s", ([, pattern]) => {
   it("each take effect once if a response is lost", async ({ expect }) => {
-    const { sizes, ...result } = await run(pattern, () => losing(isPipeline));
+    const { sizes, ...result } = await run(pattern, () => {
+      ignoreStalls();
+      return losing(isPipeline);
+    });
     expect(result).toEqual(ALL_ONCE);
     expect(sizes[0]).toBeGreaterThanOrEqual(CALLS);
     expect(sizes[1], `the retry is a batch too: ${sizes}`).toBeGreaterThanOrEqual(CALLS);
@@ -278,6 +286,8 @@ describe("parallel calls of distributed-lock", () => {
 });
 
 describe("parallel writes of bloom-sstable, which share a commit and never reach Redis", () => {
+  beforeEach(() => ignoreStalls());
+
   type Write = () => ReturnType<SstableStore["write"]>;
 
   /** Creates the keys in parallel, and reads them after a restart. */

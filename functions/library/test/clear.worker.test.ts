@@ -1,5 +1,6 @@
 import { env } from "cloudflare:workers";
 import { describe, expectTypeOf, it } from "vitest";
+import { ignoreStalls } from "../../../local/testing/ignore-stalls.ts";
 import type { ClearResult, Kv, Store } from "../index.ts";
 import { all, newName, TRANSPORTS } from "./transports.ts";
 
@@ -66,6 +67,7 @@ describe("clear in a Worker", () => {
   it("takes two subrequests per page, and says how to continue", async ({ expect }) => {
     const name = newName();
     await fill(storeIn(name), "k", 3_001);
+    ignoreStalls();
     const first = await storeIn(name, withSubrequests(2)).clear({ prefix: "k", maxPages: 1 });
     expect(first).toEqual({ deleted: 1_000, cursor: expect.any(String) });
 

@@ -32,7 +32,12 @@ async function counted<Result>(work: () => PromiseLike<Result>) {
 
 beforeEach(() => {
   const warn = vi.spyOn(console, "warn").mockReturnValue(undefined);
-  return () => warn.mockRestore();
+  // The clock stands still, ahead of the store's, so that no write expires and is counted again as a retry.
+  vi.useFakeTimers({ toFake: ["Date", "performance"], now: Date.now() + 30_000 });
+  return () => {
+    warn.mockRestore();
+    vi.useRealTimers();
+  };
 });
 
 describe("a board in a cold isolate", () => {
@@ -290,8 +295,6 @@ describe.for([
   beforeEach(async () => {
     name = crypto.randomUUID();
     await use(cold(), "scripts", 1);
-    vi.useFakeTimers({ toFake: ["Date", "performance"] });
-    return () => vi.useRealTimers();
   });
 
   it("is not stored again, on first use or a minute later", async ({ expect }) => {

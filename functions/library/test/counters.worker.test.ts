@@ -1,5 +1,6 @@
 /** @module A sorted store's bounded increments, alone and in a batch. */
 import { describe, it } from "vitest";
+import { ignoreStalls } from "../../../local/testing/ignore-stalls.ts";
 import type { BatchIncrement, IncrementOptions, KvError, Store } from "../index.ts";
 import { intercepted, newName, TRANSPORTS } from "./transports.ts";
 
@@ -81,6 +82,7 @@ describe.for(Object.entries(TRANSPORTS))("a counter %s", ([, transport]) => {
     });
 
     it("confirms that it never applied, after a rejection was lost", async ({ expect }) => {
+      ignoreStalls();
       let calls = 0;
       const lossy = intercepted(async (method, send) => {
         const reply = await send(method);

@@ -192,7 +192,7 @@ describe("a full Redis", () => {
     const write: Write = (options) => dataOf(signIn(options));
     const signOut = async (path: string, { response }: Awaited<ReturnType<typeof signIn>>) => {
       const cookie = response?.headers.getSetCookie()[0]?.split(";")[0] ?? "";
-      const headers = { cookie, origin: url };
+      const headers = { cookie, origin: url, "kv-deadline-ms": "10000" };
       expect((await fetch(`${url}${path}`, { method: "DELETE", headers })).ok).toBe(true);
     };
     const [phone, laptop, tablet] = [

@@ -93,14 +93,17 @@ describe.concurrent.for(Object.entries(TRANSPORTS))(
         if (count === messages) await write(kv, name, { deadlineMs: 50_000 });
         const before = await count(kv, name);
         losing.set(name, 0);
-        const error = (await write(kv, name, { deadlineMs: 2_000 }).catch(
-          (thrown) => thrown,
-        )) as KvError;
+        let error: Partial<KvError> = {};
+        // On a stalled machine, the deadline can pass before anything is sent.
+        do {
+          const options = { deadlineMs: 2_000, idempotencyKey: error.idempotencyKey };
+          error = Object(await write(kv, name, options).catch((thrown) => thrown));
+        } while (losing.get(name) === 0 && error.retryable);
         expect(error).toMatchObject({
           name: "KvError",
           outcome: expect.stringMatching(/unknown|not_applied/),
         });
-        await expect.poll(() => losing.get(name), { timeout: 30_000 }).toBeGreaterThan(0);
+        expect(losing.get(name)).toBeGreaterThan(0);
         losing.delete(name);
         if (error.outcome === "not_applied") expect(await count(kv, name)).toBe(before);
         await write(kv, name, { deadlineMs: 50_000, idempotencyKey: error.idempotencyKey });

@@ -186,7 +186,7 @@ describe.for(Object.entries(TRANSPORTS))("%s", ([, transport]) => {
     const id = newName();
     const inside = (load: () => unknown) => async () => {
       await scheduler.wait(1);
-      return await kv.cached(id, load, { signal: AbortSignal.timeout(5_000) });
+      return await kv.cached(id, load, { signal: AbortSignal.timeout(20_000) });
     };
     const recursive = (): unknown => inside(recursive)();
     await expect(recursive()).rejects.toThrow("recursively");

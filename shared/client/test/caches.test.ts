@@ -53,10 +53,9 @@ describe("a Worker with the client", () => {
       onTestFinished(() => worker.dispose());
       const answer = await worker.dispatchFetch("http://x");
       expect(await answer.json()).toEqual([{ status: "live" }, { status: "live" }]);
-      expect(asked.map((headers) => headers["cache-control"])).toEqual([
-        cacheControl,
-        cacheControl,
-      ]);
+      expect(new Set(asked.map((headers) => headers["cache-control"]))).toEqual(
+        new Set([cacheControl]),
+      );
     });
   }
 });

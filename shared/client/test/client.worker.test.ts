@@ -18,7 +18,7 @@ function losing(end: string) {
     ...SERVICE,
     async fetch(url, init) {
       const response = await SERVICE.fetch(url, init);
-      if (!url.endsWith(end)) return response;
+      if (!url.endsWith(end) || !response.ok || init.signal?.aborted) return response;
       sent.push(url);
       if (sent.length > 1) return response;
       await response.text();

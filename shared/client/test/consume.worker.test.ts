@@ -19,6 +19,7 @@ interface Planned {
   readonly payloads: readonly unknown[];
   readonly ordered?: boolean;
   readonly maxDeliveries?: number;
+  readonly visibilityMs?: number;
   /** The messages' keys. Default: the same key for all. */
   readonly keyOf?: (payload: unknown) => string;
 }
@@ -27,6 +28,7 @@ async function groupWith({
   payloads,
   ordered = false,
   maxDeliveries = 3,
+  visibilityMs = 60_000,
   keyOf = () => "k",
 }: Planned) {
   const [topic, group] = [`c-${crypto.randomUUID()}`, "g"];
@@ -34,7 +36,7 @@ async function groupWith({
   await kv.request("PUT /line-streams/topics/{topic}", { path, body: { partitions: 4 } });
   await kv.request("PUT /line-streams/topics/{topic}/groups/{group}", {
     path,
-    body: { from: "earliest", visibilityMs: 1_000, maxDeliveries, ordered },
+    body: { from: "earliest", visibilityMs, maxDeliveries, ordered },
   });
   const messages = payloads.map((payload) => ({ key: keyOf(payload), payload }));
   await kv.request("POST /line-streams/topics/{topic}/messages", { path, body: { messages } });
@@ -188,7 +190,7 @@ describe("a consumer", () => {
       ["Error: bad", 1],
       ["Error: bad", 2],
     ]);
-    await consumeNothing(path);
+    await pollOnce(path);
     expect(await stats()).toMatchObject({ dead: 1, pending: 0 });
   });
 
@@ -201,23 +203,35 @@ describe("a consumer", () => {
       throw new Error("bad");
     });
     await expect(consumed).rejects.toThrow("bad");
-    await new Promise((resolve) => setTimeout(resolve, 1_100));
-    await consumeNothing(path);
+    await pollOnce(path);
     expect(await stats()).toMatchObject({ dead: 1, pending: 0 });
   });
 
-  it("holds a message for longer than the group's visibility timeout", async ({ expect }) => {
-    const { path } = await groupWith({ payloads: ["slow"], maxDeliveries: 5 });
+  it("holds a message beyond its visibility timeout", async ({ expect }) => {
+    const { path } = await groupWith({ payloads: ["slow"], visibilityMs: 6_000 });
+    let extendedAtMs = 0;
+    const fetch: typeof SERVICE.fetch = async (url, init) => {
+      const sentAtMs = Date.now();
+      const response = await SERVICE.fetch(url, init);
+      if (url.endsWith("/extend") && response.ok) extendedAtMs = sentAtMs;
+      return response;
+    };
     const seen: unknown[] = [];
     const stop = new AbortController();
-    const work = async ({ deliveries }: Message, signal: AbortSignal) => {
-      await new Promise((resolve) => setTimeout(resolve, 2_500));
-      seen.push([deliveries, signal.aborted]);
+    const work = async ({ deliveries, receipt }: Message, signal: AbortSignal) => {
       stop.abort();
+      // Shortens the current timeout, so that it has ended by the consumer's next extension.
+      const body = { receipts: [receipt], visibilityMs: 1_000 };
+      const { error } = await kv.request(
+        "POST /line-streams/topics/{topic}/groups/{group}/extend",
+        { path, body },
+      );
+      const endsAtMs = Date.now() + body.visibilityMs;
+      await expect.poll(() => extendedAtMs).toBeGreaterThan(endsAtMs);
+      seen.push({ error, deliveries, taken: await pollOnce(path), isLost: signal.aborted });
     };
-    const both = [1, 2].map(() => kv.consume({ ...path, signal: stop.signal }, work));
-    await Promise.all(both);
-    expect(seen).toEqual([[1, false]]);
+    await createClient({ ...SERVICE, fetch }).consume({ ...path, signal: stop.signal }, work);
+    expect(seen).toEqual([{ deliveries: 1, taken: [], isLost: false }]);
   });
 
   it("continues after an outage, and cancels a waiting poll when it stops", async ({ expect }) => {
@@ -256,8 +270,12 @@ describe("a consumer", () => {
   });
 });
 
-/** One empty poll, which dead-letters the messages that were delivered too often. */
-async function consumeNothing(path: { readonly topic: string; readonly group: string }) {
-  const body = { consumer: "last", max: 1, waitMs: 100 };
-  await kv.request("POST /line-streams/topics/{topic}/groups/{group}/poll", { path, body });
+/** One poll by another consumer, which also dead-letters the messages that were delivered too often. */
+async function pollOnce(path: { readonly topic: string; readonly group: string }) {
+  const body = { consumer: "last", max: 1, waitMs: 1 };
+  const { data } = await kv.request("POST /line-streams/topics/{topic}/groups/{group}/poll", {
+    path,
+    body,
+  });
+  return data?.messages;
 }

@@ -38,6 +38,7 @@ function newClient(without = "X-None") {
   const fetchWithCookie = async (url: string, init: RequestInit) => {
     const headers = new Headers(init.headers);
     headers.delete(without);
+    headers.set("Kv-Deadline-Ms", `${DEADLINE_MS}`);
     headers.set("Cookie", cookie);
     headers.set("Origin", new URL(url).origin);
     const reply = await fetch(url, { ...init, headers });

@@ -65,7 +65,7 @@ async function workerCode(): Promise<string> {
     bundle({ stdin: { contents, resolveDir }, format: "esm" }),
     bundle({ entryPoints: [join(resolveDir, "app.ts")], format: "iife", globalName: "loaded" }),
   ]);
-  return `${host}\nfunction loadApp(globals) {\nconst { fetch, setTimeout, clearTimeout } = globals;\n${app}\nreturn loaded.app;\n}`;
+  return `${host}\nfunction loadApp(globals) {\nconst { fetch, setTimeout, clearTimeout, Date, performance } = globals;\n${app}\nreturn loaded.app;\n}`;
 }
 
 function bindings(): Record<string, string> {

@@ -20,6 +20,8 @@ interface Globals {
   fetch(url: string, init: RequestInit): Promise<Response>;
   setTimeout(work: () => void, ms: number): Timer;
   clearTimeout(timer: Timer | undefined): void;
+  readonly Date: Pick<DateConstructor, "now">;
+  readonly performance: Pick<Performance, "now">;
 }
 
 /** Evaluates the app's bundle from scratch, as a new isolate does. The test appends it. */
@@ -27,6 +29,13 @@ declare function loadApp(globals: Globals): App;
 
 /** Added to the app's timers, so that a busy machine causes no retry and no hedged request. */
 const GRACE_MS = 5_000;
+
+/**
+ * The app's clock. It is set at the start of each visit, ahead of the stores' so that no write expires, and only the
+ * app's timers advance it.
+ */
+let nowMs = 0;
+const now = () => nowMs;
 
 interface HeldCall {
   readonly isFetch: boolean;
@@ -53,7 +62,15 @@ function load(send: Globals["fetch"], start: After): App {
   Reflect.deleteProperty(globalThis, Symbol.for("edge-kv-patterns"));
   return loadApp({
     fetch: send,
-    setTimeout: (work, ms) => start(ms, work),
+    Date: Object.assign(class extends Date {}, { now }),
+    performance: { now },
+    setTimeout(work, ms) {
+      const dueAtMs = nowMs + Math.ceil(ms);
+      return start(ms, () => {
+        nowMs = Math.max(nowMs, dueAtMs);
+        work();
+      });
+    },
     clearTimeout: (timer) => timer?.cancel(),
   });
 }
@@ -160,6 +177,7 @@ async function visitTogether(request: Request, env: object, context: ExecutionCo
 export const host = {
   fetch(request: Request, env: object, context: ExecutionContext): Promise<Response> {
     const { search } = new URL(request.url);
+    nowMs = Math.max(nowMs, Date.now() + GRACE_MS);
     if (search === "?sent") return Promise.resolve(Response.json(bodies.splice(0)));
     if (search === "?near") return visitNear(request, env, context);
     return (search === "?together" ? visitTogether : visit)(request, env, context);

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { transform } from "esbuild";
 import { beforeAll, describe, inject, it, onTestFinished } from "vitest";
 import { ROOT } from "../../../../local/command-support/install-location.ts";
-import { bundleSource } from "../../../../local/testing/bundle-source.ts";
+import { bundleSource, withLongFirstAttempt } from "../../../../local/testing/bundle-source.ts";
 import { moduleWorker, startMiniflare } from "../../../../local/testing/miniflare.ts";
 import { parseExamples } from "../../../../local/testing/page-examples.ts";
 
@@ -32,7 +32,7 @@ beforeAll(async () => {
     ${recipe}
     export default host(recipe);`;
   const { code } = await transform(source, { loader: "ts" });
-  script = await bundleSource(code, { dir: import.meta.dirname });
+  script = withLongFirstAttempt(await bundleSource(code, { dir: import.meta.dirname }));
 });
 
 async function openSale() {

@@ -13,6 +13,18 @@ async function countTwice(values: Values<object, object>) {
   return await values.update<number>(key, (count) => Number(count) + 1);
 }
 
+/** Makes each request of this isolate seem to take `ms` longer, while no lease in Redis runs out. */
+function slowDownRequests(ms: number): void {
+  const { fetch } = globalThis;
+  const now = performance.now.bind(performance);
+  let addedMs = 0;
+  performance.now = () => now() + addedMs;
+  globalThis.fetch = (input, init) => {
+    addedMs += ms;
+    return fetch(input, init);
+  };
+}
+
 const USES: Readonly<Record<string, (kv: Kv) => Promise<unknown>>> = {
   store: (kv) => countTwice(kv.store("counts")),
   items: (kv) => countTwice(kv.items),
@@ -28,6 +40,7 @@ const USES: Readonly<Record<string, (kv: Kv) => Promise<unknown>>> = {
     try {
       await kv.cached("token:secret", async () => {
         await Promise.resolve();
+        slowDownRequests(3_100);
         return await kv.cached("token:secret", () => 2, { deadlineMs: 3_100 });
       });
       return warnings;
@@ -52,10 +65,15 @@ const USES: Readonly<Record<string, (kv: Kv) => Promise<unknown>>> = {
 };
 
 export const app = new Hono()
-  .post("/session", rateLimit({ policies: [POLICY] }), session({ optional: true }), async (c) => {
-    await signInOrThrow(c, { userId: "ann" });
-    return c.json((await c.get("session")?.cart.add("pen", 2))?.["pen"]);
-  })
+  .post(
+    "/session",
+    rateLimit({ policies: [POLICY] }),
+    session({ optional: true, deadlineMs: 10_000 }),
+    async (c) => {
+      await signInOrThrow(c, { userId: "ann" });
+      return c.json((await c.get("session")?.cart.add("pen", 2))?.["pen"]);
+    },
+  )
   .post(
     "/upstash",
     upstashRateLimit({ limiter: Ratelimit.fixedWindow(5, "1 m"), prefix: "old-dates", timeout: 0 }),

@@ -110,7 +110,11 @@ export class Site {
     this.#env = { ...this.#createEnv(), ...bindings };
     // Drops the timers of an earlier site in the same test.
     vi.useRealTimers();
-    vi.useFakeTimers({ toFake: ["Date", "performance", "setTimeout", "clearTimeout"] });
+    // Ahead of the stores' clocks, which keep running, so that no write expires on its way.
+    vi.useFakeTimers({
+      now: Date.now() + 30_000,
+      toFake: ["Date", "performance", "setTimeout", "clearTimeout"],
+    });
     // The shortest pauses make for the most requests.
     vi.spyOn(Math, "random").mockReturnValue(0);
     for (const level of ["log", "warn", "error"] as const)

@@ -70,7 +70,7 @@ export const app = new Hono<{ Bindings: object; Variables: Partial<SessionVariab
   })
   .get("/api", limited("api", 2), (c) => c.text("served"))
   .use("/site/nested", limited("nested", 5))
-  .use("/site/sign-in", session({ optional: true }), async (c, next) => {
+  .use("/site/sign-in", session({ optional: true, deadlineMs: 10_000 }), async (c, next) => {
     await next();
     c.header("Signed-In", c.get("session")?.userId);
   })
