@@ -6,7 +6,7 @@
 import { runInDurableObject } from "cloudflare:test";
 import { env as bindings } from "cloudflare:workers";
 import { Hono } from "hono";
-import { afterAll, beforeAll, beforeEach, describe, inject, it, vi } from "vitest";
+import { afterAll, beforeAll, beforeEach, describe, inject, it, onTestFinished, vi } from "vitest";
 import { SstableStore } from "../../../durable-objects/bloom-sstable/sstable-store.ts";
 import type { StoreWrite } from "../../../durable-objects/bloom-sstable/write-types.ts";
 import { LockServer } from "../../../durable-objects/distributed-lock/lock-server.ts";
@@ -121,6 +121,7 @@ const PATTERNS: Record<string, Pattern> = {
 };
 
 const CALLS = 4;
+const HASTY_DEADLINE_MS = 10_000;
 
 /** Applies the pattern to several names in parallel. The call for the name at `hastyAt` gives up early. */
 async function run(
@@ -131,7 +132,7 @@ async function run(
   const client = newName().slice(0, 20);
   const env = envOf(client);
   const kv = patterns(env, { deadlineMs: 50_000 });
-  const hasty = patterns(env, { deadlineMs: 300 });
+  const hasty = patterns(env, { deadlineMs: HASTY_DEADLINE_MS });
   const [first = "", ...names] = Array.from({ length: CALLS + 1 }, () => newName());
   await Promise.all([first, ...names].map((name) => pattern.prepare?.(kv, name, env)));
   // Warm-up: loads the scripts into Redis and the maps into the isolate.
@@ -177,8 +178,15 @@ describe.for(Object.entries(PATTERNS))("parallel calls of %s", ([, pattern]) => 
   it("are not affected if Redis rejects the commands of one of them", async ({ expect }) => {
     const rejectingSecond = ([, victim = ""]: readonly string[]): Network => {
       const isVictim = (text: string) => text.includes(victim) || text.includes(hashUserId(victim));
-      return (commands, send) =>
-        send(commands.map((one) => (isVictim(one.join()) ? REJECTED : one)));
+      // The rejection uses up the victim's deadline, so that the library does not keep retrying.
+      let skippedMs = 0;
+      const now = performance.now.bind(performance);
+      const clock = vi.spyOn(performance, "now").mockImplementation(() => now() + skippedMs);
+      onTestFinished(() => clock.mockRestore());
+      return (commands, send) => {
+        skippedMs = HASTY_DEADLINE_MS;
+        return send(commands.map((one) => (isVictim(one.join()) ? REJECTED : one)));
+      };
     };
     const { outcomes, effects } = await run(pattern, rejectingSecond, 1);
     expect(outcomes).toEqual(["ok", "not_applied", "ok", "ok"]);
