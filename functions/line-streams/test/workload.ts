@@ -45,7 +45,7 @@ function runningClock() {
     readAtMs = nowMs;
     return elapsedMs;
   };
-  const ticks = setInterval(now, TICK_MS).unref();
+  const ticks = setInterval(now, TICK_MS);
   return { now, stop: () => clearInterval(ticks) };
 }
 
