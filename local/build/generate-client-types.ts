@@ -13,7 +13,7 @@ interface Operation {
   readonly summary: string;
   readonly parameters?: readonly Parameter[];
   readonly requestBody?: Body & { readonly required?: boolean };
-  readonly responses: Readonly<Record<string, Body>>;
+  readonly responses: Readonly<Record<string, ApiResponse>>;
 }
 
 interface Parameter {
@@ -28,6 +28,10 @@ interface Body {
   readonly content?: Readonly<Record<string, { readonly schema?: Schema }>>;
 }
 
+interface ApiResponse extends Body {
+  readonly "x-error-codes"?: readonly string[];
+}
+
 interface Schema {
   readonly type?: string | readonly string[];
   readonly description?: string;
@@ -39,7 +43,7 @@ interface Schema {
   readonly additionalProperties?: Schema | boolean;
   readonly anyOf?: readonly Schema[];
   readonly oneOf?: readonly Schema[];
-  readonly allOf?: readonly Schema[];
+  readonly not?: Schema;
 }
 
 interface Field {
@@ -98,11 +102,9 @@ function getErrorCodes(operation: Operation): string[] {
 
 /** Lists each error code that an operation can return, once for each of its statuses. */
 export function problemsByStatus({ responses }: Operation): { code: string; status: string }[] {
-  return Object.entries(responses).flatMap(([status, { content }]) => {
-    const parts = content?.[PROBLEM_TYPE]?.schema?.allOf ?? [];
-    const codes = parts.flatMap(({ properties }) => properties?.["code"]?.enum ?? []);
-    return codes.map((code) => ({ code: String(code), status }));
-  });
+  return Object.entries(responses).flatMap(([status, { "x-error-codes": codes = [] }]) =>
+    codes.map((code) => ({ code, status })),
+  );
 }
 
 function inputType({ parameters = [], requestBody }: Operation): string {
@@ -170,7 +172,9 @@ const OUTPUT: Direction = { isInput: false };
 
 function toTypeScript(schema: Schema, direction: Direction): string {
   const inner = (part: Schema) => toTypeScript(part, direction);
-  if ("const" in schema) return JSON.stringify(schema.const);
+  // A boolean's constant is wrapped in `implicitConstraint`.
+  const { const: constant = schema.not?.not?.const } = schema;
+  if (constant !== undefined) return JSON.stringify(constant);
   if (schema.enum !== undefined) return union(schema.enum.map((value) => JSON.stringify(value)));
   const options = schema.anyOf ?? schema.oneOf;
   if (options !== undefined) return union([...new Set(options.map(inner))]);

@@ -2,24 +2,19 @@
  * @module
  * Condenses the OpenAPI document for display. The full document repeats the common headers and problem fields for every
  * operation. Here each error is one line with its codes. That also removes all references, which take Swagger UI
- * seconds to resolve.
+ * seconds to resolve. A raw value opens as a text field with its example, rather than as a file picker.
  */
+
+type Content = Readonly<Record<string, object>>;
 
 interface ApiResponse {
   readonly description: string;
   readonly headers?: Readonly<Record<string, object>>;
-  readonly content?: Readonly<Record<string, Content>>;
-}
-
-interface Content {
-  readonly schema?: { readonly allOf?: readonly SchemaPart[] };
-}
-
-interface SchemaPart {
-  readonly properties?: Readonly<Record<string, { readonly enum?: readonly string[] }>>;
+  readonly content?: Content;
 }
 
 interface Operation {
+  readonly requestBody?: { readonly content: Content };
   readonly responses: Readonly<Record<string, ApiResponse>>;
 }
 
@@ -27,12 +22,15 @@ export interface ApiDocument {
   readonly paths: Readonly<Record<string, Readonly<Record<string, Operation>>>>;
 }
 
-const PROBLEM_MEDIA_TYPE = "application/problem+json";
+const HIDDEN_MEDIA_TYPES = ["application/problem+json", "application/octet-stream"];
 
 export function withCompactResponses<Spec extends ApiDocument>(document: Spec): Spec {
   const paths = mapValues(document.paths, (methods) =>
-    mapValues(methods, (operation) => ({
+    mapValues(methods, ({ requestBody, ...operation }) => ({
       ...operation,
+      ...(requestBody && {
+        requestBody: { ...requestBody, content: visibleContent(requestBody.content) },
+      }),
       responses: mapValues(operation.responses, compactResponse),
     })),
   );
@@ -40,16 +38,19 @@ export function withCompactResponses<Spec extends ApiDocument>(document: Spec): 
 }
 
 function compactResponse({ description, headers = {}, content = {} }: ApiResponse): ApiResponse {
-  const { [PROBLEM_MEDIA_TYPE]: problem, ...otherContent } = content;
-  const codes = problem?.schema?.allOf?.flatMap(
-    ({ properties }) => properties?.["code"]?.enum ?? [],
-  );
+  const otherContent = visibleContent(content);
   const inlineHeaders = Object.entries(headers).filter(([, header]) => !("$ref" in header));
   return {
-    description: [description, ...(codes ?? []).map((code) => `\`${code}\``)].join(" "),
+    description,
     ...(inlineHeaders.length === 0 ? {} : { headers: Object.fromEntries(inlineHeaders) }),
     ...(Object.keys(otherContent).length === 0 ? {} : { content: otherContent }),
   };
+}
+
+function visibleContent(content: Content): Content {
+  return Object.fromEntries(
+    Object.entries(content).filter(([type]) => !HIDDEN_MEDIA_TYPES.includes(type)),
+  );
 }
 
 function mapValues<Value, Result>(

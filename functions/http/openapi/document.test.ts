@@ -1,7 +1,8 @@
 import { readFile } from "node:fs/promises";
 import { Validator } from "@seriousme/openapi-schema-validator";
-import { describe, it } from "vitest";
+import { beforeAll, describe, it } from "vitest";
 import * as z from "zod";
+import { asRecord } from "../../../shared/kernel/as-record.ts";
 import { createApp } from "../../app.ts";
 import { createDepsFor } from "../../runtime/deps.ts";
 import { endpoint } from "../endpoint.ts";
@@ -141,7 +142,10 @@ describe("the OpenAPI document", () => {
       "500",
       "503",
     ]);
-    expect(JSON.stringify(post?.responses?.["409"])).toContain('"enum":["board_differs"]');
+    expect(post?.responses["409"]).toMatchObject({
+      description: "Conflict `board_differs`",
+      "x-error-codes": ["board_differs"],
+    });
     expect(JSON.stringify(post?.responses?.["200"])).toContain("ETag");
   });
 
@@ -149,6 +153,84 @@ describe("the OpenAPI document", () => {
     const manifest = new URL("../../../package.json", import.meta.url);
     const { version } = JSON.parse(await readFile(manifest, "utf8"));
     expect((await published())["info"]).toMatchObject({ version });
+  });
+});
+
+describe("the document, for client generators", () => {
+  type Part = Readonly<Record<string, unknown>>;
+
+  /** Lists all nested objects, except under `not`, which generators ignore. */
+  function partsOf(value: unknown): Part[] {
+    if (typeof value !== "object" || value === null) return [];
+    const { not, ...children } = asRecord(value);
+    return [asRecord(value), ...Object.values(children).flatMap(partsOf)];
+  }
+
+  let parts: readonly Part[];
+  beforeAll(async () => {
+    parts = partsOf(await published());
+  });
+
+  const hasType = (part: Part, type: string) => [part["type"]].flat().includes(type);
+  const distinct = (found: readonly Part[], key: string) => [
+    ...new Set(found.map((part) => part[key])),
+  ];
+  const ofType = (type: string) => parts.filter((part) => hasType(part, type));
+
+  it("gives every number 64 bits", ({ expect }) => {
+    expect(distinct(ofType("integer"), "format")).toEqual(["int64"]);
+    expect(distinct(ofType("number"), "format")).toEqual(["double"]);
+  });
+
+  it("has no constant numbers or booleans", ({ expect }) => {
+    expect(distinct(["integer", "number", "boolean"].flatMap(ofType), "const")).toEqual([
+      undefined,
+    ]);
+  });
+
+  it("has no default beside a union, and no date inside one", ({ expect }) => {
+    const unions = parts.filter((part) => "anyOf" in part);
+    expect(distinct(unions, "default")).toEqual([undefined]);
+    expect(distinct(unions.flatMap(partsOf), "format")).not.toContain("date-time");
+  });
+
+  it("keeps Go from sending null for an unset field", ({ expect }) => {
+    const nullable = partsOf(distinct(parts, "requestBody"))
+      .flatMap(({ properties, required }) =>
+        Object.entries(asRecord(properties)).filter(([name]) => ![required].flat().includes(name)),
+      )
+      .map(([, field]) => asRecord(field))
+      .filter((field) =>
+        [field, field["anyOf"]].flat().some((option) => hasType(asRecord(option), "null")),
+      );
+    expect(distinct(nullable, "x-omitempty")).toEqual([true]);
+  });
+
+  it("describes a raw value as binary first, and never as JSON", ({ expect }) => {
+    const raw = parts.filter((part) => "*/*" in part);
+    expect(new Set(raw.map((content) => Object.keys(content).join(" ")))).toEqual(
+      new Set(["application/octet-stream text/plain */*", "application/octet-stream */*"]),
+    );
+    for (const content of distinct(raw, "application/octet-stream")) {
+      expect(content).toEqual({ schema: { type: "string", format: "binary" } });
+    }
+  });
+
+  it("describes the body of every 200 response", ({ expect }) => {
+    expect(distinct(parts, "200").filter((reply) => reply && !asRecord(reply)["content"])).toEqual(
+      [],
+    );
+  });
+
+  it("gives all errors one schema, with an open code", async ({ expect }) => {
+    const problems = parts.flatMap((part) => part["application/problem+json"] ?? []);
+    expect(new Set(problems.map((content) => JSON.stringify(content)))).toEqual(
+      new Set(['{"schema":{"$ref":"#/components/schemas/Problem"}}']),
+    );
+    expect(await published()).toHaveProperty("components.schemas.Problem.properties.code", {
+      type: "string",
+      description: expect.any(String),
+    });
   });
 });
 

@@ -12,6 +12,7 @@ import { getEndpointSpec } from "../hono-routes.ts";
 import { DEADLINE, type RequestHeader } from "../request/headers.ts";
 import { buildResponses, COMMON_HEADERS, ProblemSchema } from "./responses.ts";
 import {
+  BINARY_CONTENT,
   type OpenApiDocument,
   type Operation,
   type Parameter,
@@ -25,17 +26,16 @@ const DESCRIPTION = `Ten key-value design patterns over HTTP.
 Send your API key with each call: \`Authorization: Bearer <key>\`. Fields that end with \`Ms\` are durations in milliseconds.
 Fields that end with \`At\` are times in milliseconds since 1970 UTC. Unknown request fields are rejected. Every error is a
 problem document (RFC 9457) with a stable \`code\`. For a failed write, its \`outcome\` says whether the write took effect.
+Each error response lists its codes, also as \`x-error-codes\`. A later release may add more.
 Bodies may be compressed: \`Content-Encoding: gzip\` or \`deflate\`.
 
 A stored value is returned with its own \`Content-Type\` and a sandboxing \`Content-Security-Policy\`. Browsers display plain
 text, JSON and raster images, and download everything else, including HTML, SVG and PDF. Loading a value as a script or
 worker is rejected with 400 \`bad_header\`. \`fetch\` and \`<img>\` work as usual.`;
 
-/**
- * Raw bytes have no schema in OpenAPI 3.1 ("Considerations for Binary Data"). `text/plain` is listed so that viewers
- * offer a text field.
- */
+/** `text/plain` is listed so that viewers offer a text field. */
 const ANY_BYTES = {
+  ...BINARY_CONTENT,
   "text/plain": { schema: { type: "string" }, example: "Hello" },
   "*/*": {},
 } as const;

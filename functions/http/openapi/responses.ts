@@ -5,7 +5,7 @@
 import * as z from "zod";
 import type { EndpointSpec, ReplySpec } from "../endpoint.ts";
 import { WITH_RETRY_AFTER } from "../problems/problem-reply.ts";
-import { type ResponseObject, toJsonSchema } from "./spec-types.ts";
+import { BINARY_CONTENT, type ResponseObject, toJsonSchema } from "./spec-types.ts";
 
 /** The schema of an error response. Some problems have additional members (RFC 9457 section 3.2). */
 export const ProblemSchema = z
@@ -106,6 +106,7 @@ function declaredResponse({
       ? {}
       : {
           content: {
+            ...(contentType === "*/*" ? BINARY_CONTENT : {}),
             [contentType ?? "application/json"]: { schema: toJsonSchema(schema, "output") },
           },
         }),
@@ -161,9 +162,11 @@ function withProblem(
   status: number,
   codes: ReadonlySet<string>,
 ): ResponseObject {
-  const code = { type: "string", enum: [...codes].sort() };
+  const sortedCodes = [...codes].sort();
+  const summary = reply?.description ?? STATUS_TEXT[status] ?? "Problem";
   return {
-    description: reply?.description ?? STATUS_TEXT[status] ?? "Problem",
+    description: [summary, ...sortedCodes.map((code) => `\`${code}\``)].join(" "),
+    "x-error-codes": sortedCodes,
     headers: {
       ...COMMON_HEADER_REFS,
       ...(WITH_RETRY_AFTER.has(status) ? headerRefs("Retry-After") : {}),
@@ -171,14 +174,7 @@ function withProblem(
     },
     content: {
       ...reply?.content,
-      "application/problem+json": {
-        schema: {
-          allOf: [
-            { $ref: "#/components/schemas/Problem" },
-            { type: "object", properties: { code } },
-          ],
-        },
-      },
+      "application/problem+json": { schema: { $ref: "#/components/schemas/Problem" } },
     },
   };
 }

@@ -3,6 +3,7 @@
  * The part of OpenAPI 3.1 that this service writes.
  */
 import * as z from "zod";
+import { makePortable } from "./portable-schema.ts";
 
 export interface OpenApiDocument {
   readonly openapi: string;
@@ -47,9 +48,16 @@ interface Content {
   readonly example?: unknown;
 }
 
+/** A raw value can have any content type, but client generators treat it as bytes only if this one comes first. */
+export const BINARY_CONTENT = {
+  "application/octet-stream": { schema: { type: "string", format: "binary" } },
+} as const;
+
 export interface ResponseObject extends Body {
   readonly description: string;
   readonly headers: Readonly<Record<string, object>>;
+  /** The problem codes of this release. They are not an enum, because generated clients would reject newer ones. */
+  readonly "x-error-codes"?: readonly string[];
 }
 
 /** A JSON schema. Only the keywords that this code reads are listed. */
@@ -76,5 +84,6 @@ export function toJsonSchema(schema: z.ZodType, io: "input" | "output"): Describ
       Object.assign(jsonSchema, description === undefined ? {} : { description }, writtenAs);
     },
   });
+  makePortable(described);
   return described as DescribedSchema;
 }

@@ -85,7 +85,9 @@ function exampleOf({ path, operation }: Placed) {
     const value = encodeURIComponent(String(example));
     if (place === "path") url.pathname = url.pathname.replace(`%7B${name}%7D`, value);
   }
-  const [[type, { example }] = ["", {}]] = Object.entries(operation.requestBody?.content ?? {});
+  const [[type, { example }] = ["", {}]] = Object.entries(
+    operation.requestBody?.content ?? {},
+  ).filter(([, content]) => "example" in content);
   const body = typeof example === "string" ? example : JSON.stringify(example);
   return { url: url.href, type, body };
 }

@@ -249,6 +249,7 @@ export const SUBSCRIBE = {
       description:
         "Each `message` event holds one message, in the form that poll returns. A keep-alive comment is sent at least every 10 s. The stream ends after 5 minutes, before it exceeds the subrequests of the Workers plan, or when the group is recreated. Reconnect with `Last-Event-ID` to receive missed messages at once, without counting that delivery. Give each connection its own `consumer`",
       contentType: "text/event-stream",
+      schema: z.string(),
     },
   },
   problems: {
