@@ -21,8 +21,11 @@ const scriptAsText: Plugin = {
   },
 };
 
-/** These install and build real frameworks, so they run only on request, as in `npm run nightly`. */
-const UNREQUESTED = process.env["FRAMEWORKS"] ? [] : ["local/build/test/frameworks/**"];
+/** These install real frameworks and client generators, so they run only on request, as in `npm run nightly`. */
+const UNREQUESTED = [
+  ...(process.env["FRAMEWORKS"] ? [] : ["local/build/test/frameworks/**"]),
+  ...(process.env["GENERATED_CLIENTS"] ? [] : ["local/build/test/generated-clients/**"]),
+];
 /** The tests of an example run in its own folder, against the installed package. */
 const EXCLUDED = ["**/node_modules/**", "**/.local/**", "examples/**", ...UNREQUESTED];
 const WITH_STORES = "**/*.redis.test.ts";

@@ -1,7 +1,7 @@
 /**
  * @module
- * `npm run nightly`: runs the manual's examples in the real frameworks, and the randomised tests with many more seeds and
- * steps. Then it tests the patterns that guarantee linearizability under real faults.
+ * `npm run nightly`: runs the manual's examples in the real frameworks and generated clients, and the randomised tests
+ * with many more seeds and steps. Then it tests the patterns that guarantee linearizability under real faults.
  */
 import { execFileSync } from "node:child_process";
 import { join } from "node:path";
@@ -28,7 +28,7 @@ const LONG_RUNS = {
 const { options } = readCommandLine({
   usage: "npm run nightly",
   summary:
-    "Runs tests for hours: real frameworks, Hono 5, simulations, checkers, long runs and real faults.",
+    "Runs tests for hours: real frameworks, generated clients, Hono 5, simulations, checkers, long runs and real faults.",
   options: {
     seeds: { kind: "number", value: "N", default: 10_000, help: "seeds for each simulation" },
     minutes: {
@@ -89,6 +89,7 @@ const torture = (pattern: string): Step => ({
 
 process.exitCode = await runSteps([
   tests("frameworks", ["test/frameworks/"], { FRAMEWORKS: "all" }),
+  tests("generated clients", ["test/generated-clients/"], { GENERATED_CLIENTS: "1" }),
   tests("Hono 5", honoTests, { HONO: "5" }),
   tests("checkers", [CHECKERS], { SEEDS: String(HISTORIES) }),
   tests("simulations", simulations, { SEEDS: String(options.seeds) }),
