@@ -210,7 +210,7 @@ function recordType(schema: Schema, direction: Direction): string {
     isRequired: required.includes(name),
     description: part.description,
   }));
-  if (fields.length > 0 || additionalProperties === false) return objectType(fields, direction);
+  if (fields.length > 0 || !additionalProperties) return objectType(fields, direction);
   return `Record<string, ${inner(typeof additionalProperties === "object" ? additionalProperties : {})}>`;
 }
 

@@ -222,6 +222,13 @@ describe("the document, for client generators", () => {
     );
   });
 
+  it("allows new fields in responses, but not in requests", ({ expect }) => {
+    const rulesIn = (key: string) =>
+      distinct(partsOf(distinct(parts, key)), "additionalProperties");
+    expect(rulesIn("responses")).not.toContain(false);
+    expect(rulesIn("requestBody")).toContain(false);
+  });
+
   it("gives all errors one schema, with an open code", async ({ expect }) => {
     const problems = parts.flatMap((part) => part["application/problem+json"] ?? []);
     expect(new Set(problems.map((content) => JSON.stringify(content)))).toEqual(

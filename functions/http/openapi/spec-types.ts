@@ -78,6 +78,10 @@ export function toJsonSchema(schema: z.ZodType, io: "input" | "output"): Describ
     io,
     unrepresentable: "any",
     override({ jsonSchema }) {
+      // A later release may add fields to a response, which a generated client must not reject.
+      if (io === "output" && jsonSchema.additionalProperties === false) {
+        delete jsonSchema.additionalProperties;
+      }
       const { writtenAs, description } = jsonSchema;
       if (writtenAs === undefined) return;
       for (const name of Object.keys(jsonSchema)) delete jsonSchema[name];
