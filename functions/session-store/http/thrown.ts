@@ -14,7 +14,9 @@ export interface Thrown {
 }
 
 /** The `digest` of the error that `redirect()` throws in Next.js. The URL may contain semicolons. */
-const NEXT_REDIRECT = /^NEXT_REDIRECT;\w+;(.*);(\d{3});$/s;
+const NEXT_REDIRECT = /^NEXT_REDIRECT;\w*;(.*);(\d{3});$/s;
+/** vinext's has no final semicolon, encodes the URL, and may omit the status. */
+const VINEXT_REDIRECT = /^NEXT_REDIRECT;\w*;([^;]*)(?:;(\d{3}))?$/;
 const FORM = /^(?:application\/x-www-form-urlencoded|multipart\/form-data)/i;
 
 export function describeThrown(error: unknown, request: RequestOrigin): Thrown {
@@ -32,9 +34,16 @@ export function describeThrown(error: unknown, request: RequestOrigin): Thrown {
 }
 
 function parseNextRedirect(digest: unknown, { method, header }: RequestOrigin) {
-  const match = typeof digest === "string" ? NEXT_REDIRECT.exec(digest) : null;
-  if (match === null) return null;
+  if (typeof digest !== "string") return null;
+  const [, url, status = 307] = NEXT_REDIRECT.exec(digest) ?? VINEXT_REDIRECT.exec(digest) ?? [];
+  if (url === undefined) return null;
   // Like Next.js, respond to a form with 303. After a 307, the browser would post the password to the new location.
   const isForm = method === "POST" && FORM.test(header("Content-Type") ?? "");
-  return { location: match[1], status: isForm ? 303 : Number(match[2]) };
+  try {
+    const location = digest.endsWith(";") ? url : decodeURIComponent(url);
+    return { location, status: isForm ? 303 : Number(status) };
+  } catch {
+    // vinext also treats a malformed URL as an ordinary error.
+    return null;
+  }
 }

@@ -18,6 +18,7 @@ const REDIRECT = { status: 303, location: "/home" };
 const NEXT_REDIRECT = Object.assign(new Error("NEXT_REDIRECT"), {
   digest: "NEXT_REDIRECT;replace;/店;a=1/home;307;",
 });
+const VINEXT_REDIRECT = { digest: "NEXT_REDIRECT;;%2Fhome" };
 
 /** A browser that keeps its cookie, and the Hono app of the same deployment. */
 function open() {
@@ -96,6 +97,26 @@ describe("withSession", () => {
     },
   );
 
+  it.for([
+    ["NEXT_REDIRECT;;%2Fa%3Fb%3D%2526", 307],
+    ["NEXT_REDIRECT;push;%2Fa%3Fb%3D%2526", 307],
+    ["NEXT_REDIRECT;replace;%2Fa%3Fb%3D%2526;308", 308],
+    ["NEXT_REDIRECT;replace;/a?b=%26;308;", 308],
+  ] as const)(
+    "signs in, and decodes only vinext's URL: %s",
+    async ([digest, status], { expect }) => {
+      const { send, read } = open();
+      const response = await send(signInThen(throwing({ digest })));
+      expect([response.status, response.headers.get("Location")]).toEqual([status, "/a?b=%26"]);
+      expect(await read()).toContain("ann");
+    },
+  );
+
+  it("rethrows a redirect whose URL cannot be decoded", async ({ expect }) => {
+    const error = { digest: "NEXT_REDIRECT;;%" };
+    await expect(open().send(throwing(error))).rejects.toBe(error);
+  });
+
   it("keeps the handler's cookies, and leaves a shared response unchanged", async ({ expect }) => {
     const own = { "Set-Cookie": "lang=de", "Cache-Control": "public, max-age=60" };
     const shared = new Response(null, { headers: own });
@@ -105,7 +126,7 @@ describe("withSession", () => {
     expect([...shared.headers]).toEqual([...new Headers(own)]);
   });
 
-  it.for([REDIRECT, NEXT_REDIRECT])(
+  it.for([REDIRECT, NEXT_REDIRECT, VINEXT_REDIRECT])(
     "saves, and rethrows a redirect that needs no cookie",
     async (redirect, { expect }) => {
       const { send, read, signIn } = open();

@@ -15,6 +15,7 @@ import { next } from "./apps/next.ts";
 import { nuxt } from "./apps/nuxt.ts";
 import { reactRouter } from "./apps/react-router.ts";
 import { sveltekit, sveltekit2 } from "./apps/sveltekit.ts";
+import { vinext } from "./apps/vinext.ts";
 import { buildApp } from "./build-app.ts";
 import { type AppServer, serveBuild, serveNuxtDev } from "./serve-app.ts";
 
@@ -23,6 +24,7 @@ const APPS = [
   sveltekit2,
   next({ cacheComponents: true }),
   next({ cacheComponents: false }),
+  vinext,
   astro,
   astroWithWrangler,
   reactRouter,
@@ -39,8 +41,8 @@ function summarize(problem: { status: number; text: string; headers: Pick<Header
 }
 
 const { FRAMEWORKS = "all", FRAMEWORK_APPS } = process.env;
-const selected = APPS.filter(
-  ({ name }) => FRAMEWORKS === "all" || FRAMEWORKS.split(",").includes(name),
+const selected = APPS.filter(({ name, variant }) =>
+  FRAMEWORKS.split(",").some((one) => ["all", name, variant].includes(one)),
 );
 const runs = selected.flatMap((app) => {
   const id = appId(app);
@@ -100,7 +102,7 @@ describe.for(runs)("$title", ({ app, id, isDev }) => {
       const form = new FormData();
       form.set(action === "signIn" ? "password" : "signOut", "secret");
       // Next.js names a server action in a hidden field.
-      const [actionField] = /\$ACTION_ID_\w+/.exec((await send("/")).text) ?? [];
+      const [actionField] = /\$ACTION_ID_[\w#$]+/.exec((await send("/")).text) ?? [];
       if (actionField) form.set(actionField, "");
       return await send(app.actions?.[action] ?? "/", form, headers);
     }
@@ -169,7 +171,10 @@ describe.for(runs)("$title", ({ app, id, isDev }) => {
       expect((await send(path)).text).toContain(PRIVATE_TEXT);
       for (const { headers, text } of [await send(`${path}?banned`), await copy.send(path)]) {
         expect(text).not.toContain(PRIVATE_TEXT);
-        if (isStreamed(path)) expect(text).toContain("NEXT_REDIRECT;replace;/;");
+        if (isStreamed(path))
+          expect(text).toContain(
+            app === vinext ? "NEXT_REDIRECT;;%2F" : "NEXT_REDIRECT;replace;/;",
+          );
         else expect(headers.get("Location")).toBe("/");
       }
     },

@@ -41,7 +41,7 @@ export async function serveBuild(root: string, secrets: Secrets, app: App): Prom
     workers: [{ configPath: app.builtConfig ?? "wrangler.json", secrets }],
   });
   const { url } = await server.listen();
-  if (app.name === "next")
+  if ("@opennextjs/cloudflare" in app.dependencies)
     await populateNextCache(root, await server.getWorker<NextEnv>().getEnv());
   return {
     url,
