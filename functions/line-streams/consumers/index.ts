@@ -20,6 +20,7 @@ export type { DeadLetter } from "../../../shared/client/patterns/line-streams.ts
 export type { TopicDefinition } from "../../../shared/client/patterns/topic-definition.ts";
 export type { ConsumerSettings } from "../../../shared/config/webhooks.ts";
 export type { ConsumedDeadLetter, ConsumedMessage, HandlerOptions, Handlers } from "./registry.ts";
+export type { StreamMonitor };
 
 /**
  * Creates a `StreamMonitor` class that calls your functions with messages. Export it under that name, instead of the

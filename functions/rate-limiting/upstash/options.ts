@@ -6,8 +6,22 @@ import type { CallerOptions } from "../http/caller.ts";
 /** A `Ratelimit` or a `MultiRegionRatelimit`, from any copy of the SDK. */
 export type SdkLimiter = Pick<Ratelimit, "limit">;
 
+type PinnedAlgorithm = ReturnType<RatelimitConfig["limiter"]>;
+
+type AlgorithmContext = Omit<Parameters<PinnedAlgorithm["limit"]>[0], "redis"> & {
+  // biome-ignore lint/suspicious/noExplicitAny: `Redis` has protected members, so no other type fits every copy of it
+  redis: any;
+};
+
+type WithAnyRedis<Method> = Method extends (context: never, ...rest: infer Rest) => infer Result
+  ? (context: AlgorithmContext, ...rest: Rest) => Result
+  : never;
+
 /** The options of `new Ratelimit()`. Its `redis` comes from `env`, and its `timeout` defaults to 2 seconds. */
-export type SdkConfig = Omit<RatelimitConfig, "redis">;
+export type SdkConfig = Omit<RatelimitConfig, "redis" | "limiter"> & {
+  /** An algorithm from any copy of the SDK, such as `Ratelimit.slidingWindow(100, "1 m")`. */
+  limiter: () => { [Name in keyof PinnedAlgorithm]: WithAnyRedis<PinnedAlgorithm[Name]> };
+};
 
 export interface MiddlewareOptions<E extends Env> extends CallerOptions<E> {
   /** The policy's name in the headers: 1 to 128 characters of `A-Z a-z 0-9 . _ ~ : @ -`. Default: `upstash`. */

@@ -1,6 +1,6 @@
 import { execFileSync } from "node:child_process";
 import { globSync } from "node:fs";
-import { readFile, writeFile } from "node:fs/promises";
+import { cp, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { runInNewContext } from "node:vm";
 import { gzipSync } from "node:zlib";
@@ -9,6 +9,8 @@ import type { Miniflare } from "miniflare";
 import { afterAll, beforeAll, describe, inject, it } from "vitest";
 import { PATTERNS } from "../../../shared/patterns.ts";
 import { replaceOrThrow } from "../../../shared/testing/program-edits.ts";
+import { projectFolder } from "../../cli/project/test/project-folder.ts";
+import { readManifest } from "../../command-support/manifest.ts";
 import { PROJECT_PARSERS } from "../../stack/dependencies/on-demand-dependencies.ts";
 import { moduleWorker, startMiniflare } from "../../testing/miniflare.ts";
 import { expectLinesWork, readCodeBlocks } from "../../testing/readme-examples.ts";
@@ -68,6 +70,35 @@ describe("the installed package", () => {
   it("has types that any project can check", async ({ expect }) => {
     expect(await installed.typeFaults("bundler")).toBe("");
     expect(await installed.typeFaults("nodenext", { declaration: true })).toBe("");
+  });
+
+  it("accepts the app's own Upstash SDKs, and can declare its consumers", async ({
+    expect,
+    onTestFinished,
+  }) => {
+    const { dir } = projectFolder({
+      "app.ts": `import { MultiRegionRatelimit, Ratelimit } from "./own/node_modules/@upstash/ratelimit";
+        import { consumers } from "edge-kv-patterns/consumers";
+        import { upstashRateLimit } from "edge-kv-patterns/upstash-ratelimit";
+        declare const ratelimit: Ratelimit;
+        upstashRateLimit({ ratelimit });
+        upstashRateLimit({ limiter: Ratelimit.slidingWindow(1, "1 m") });
+        // @ts-expect-error
+        upstashRateLimit({ limiter: MultiRegionRatelimit.slidingWindow(1, "1 m") });
+        export const StreamMonitor = consumers({});`,
+    });
+    const app = await installPackage(dir);
+    onTestFinished(app.remove);
+    for (const name of ["ratelimit", "redis"]) {
+      const copy = join(app.folder, "own/node_modules/@upstash", name);
+      await cp(join(app.folder, "node_modules/@upstash", name), copy, { recursive: true });
+      // The compiler merges copies that have the same version.
+      await writeFile(
+        join(copy, "package.json"),
+        JSON.stringify({ ...readManifest(copy), version: "0.0.1" }),
+      );
+    }
+    expect(await app.typeFaults("bundler", { declaration: true, skipLibCheck: true })).toBe("");
   });
 
   it("exports every type in its public signatures", ({ expect }) => {
