@@ -26,7 +26,7 @@ import { expectWorkflowPasses } from "./test/workflow.ts";
 
 const TIMEOUT_MS = 600_000;
 const run = promisify(execFile);
-const NPM = ["--prefer-offline", "--no-audit", "--no-fund"];
+const NPM = ["--no-audit", "--no-fund"];
 
 function folderIn(parent: string): string {
   mkdirSync(parent, { recursive: true });

@@ -97,9 +97,8 @@ async function install(installed: string): Promise<void> {
   await mkdir(draft);
   await writeFile(join(draft, "package.json"), JSON.stringify({ private: true, type: "module" }));
   const { devDependencies } = JSON.parse(await readFile(join(ROOT, "package.json"), "utf8"));
-  // These packages are in npm's cache from installing this repository.
   const wanted = [tarball, `hono@${devDependencies.hono}`];
-  await run("npm", ["install", "--prefer-offline", "--no-audit", "--no-fund", ...wanted], draft);
+  await run("npm", ["install", "--no-audit", "--no-fund", ...wanted], draft);
   await rename(draft, installed);
 }
 

@@ -39,7 +39,6 @@ export async function expectWorkflowPasses(
   writeFileSync(join(app, "test.mjs"), TEST);
   const env = {
     ...environment,
-    npm_config_prefer_offline: "true",
     npm_config_audit: "false",
     npm_config_loglevel: "silent",
   };

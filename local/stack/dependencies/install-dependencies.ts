@@ -23,7 +23,6 @@ const NETWORK_ERROR =
   /\b(ENOTFOUND|EAI_AGAIN|ECONNREFUSED|ECONNRESET|ETIMEDOUT|ENETUNREACH|ENOTCACHED)\b/;
 /** Options for every npm run. The last ones override settings that the project's `.npmrc` may have. */
 const NPM_OPTIONS = [
-  "--prefer-offline",
   "--no-audit",
   "--no-fund",
   "--loglevel=error",
@@ -33,6 +32,9 @@ const NPM_OPTIONS = [
   "--package-lock",
   "--no-global",
   "--install-strategy=hoisted",
+  // A cached list of versions may be older than the version that this release pins.
+  "--no-prefer-offline",
+  "--prefer-online",
 ];
 
 /**
