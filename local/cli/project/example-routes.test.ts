@@ -7,6 +7,7 @@ const HANDLER = `async (c) => {
 }`;
 const POST = `post("/sign-in/:name", ${HANDLER})`;
 const OPEN = `export const app = new Hono();\napp.${POST};`;
+const responding = (response: string) => OPEN.replace("\n}", `\nreturn ${response};\n}`);
 const mount = (from: string, name = "app") =>
   `import { ${name} as sub } from "${from}";\napp.use(guard);\napp.route("/", sub);`;
 
@@ -64,6 +65,15 @@ app.use(\`\${ADMIN}/*\`, auth).use(\`\${API}/*\`, guard).route(API, sub);`,
       paths: 'export const API = "/api", ADMIN = "/admin";',
       auth: OPEN,
     },
+    "an imported app": {
+      index: `import { app } from "./base";\napp.${POST};`,
+      base: "export const app = new Hono();\napp.use(guard);\nadmin.use(auth);",
+    },
+    "a setup function": {
+      index: `import { setup } from "./base";\nsetup(app);\napp.${POST};`,
+      base: "export function setup(router) { router.use(guard); }\nadmin.use(auth);",
+    },
+    "app.on": { index: `app.on("GET", "/*", auth).on(["POST"], "/*", guard);\napp.${POST};` },
     "an unknown path": { index: `app.use(\`\${base()}/*\`, guard);\napp.${POST};` },
   }),
 )("finds the middleware of a sign-in through %s", ([, files]) => {
@@ -84,6 +94,17 @@ it.for<[string, string, string | undefined]>([
     OPEN.replaceAll("name", "token").replace("{ userId }", "{ userId: verify(userId) }"),
     undefined,
   ],
+  ["has another path", responding("c.json({ userId })").replace("sign-in", "auth/login"), "stops"],
+  ["has another response", responding('c.redirect("/")'), "stops"],
+  [
+    "has its own path and response",
+    responding('c.redirect("/")').replace("sign-in", "test/login"),
+    "warns",
+  ],
+  ["is for admins", OPEN.replace("sign-in", "admin/login-as"), "warns"],
+  ["exists only in development", `if (import.meta.env.DEV) app.${POST};`, "warns"],
+  ["adds a random suffix", OPEN.replace("{ userId }", "{ userId: userId + randomId() }"), "warns"],
+  ["has a random ID", OPEN.replace("{ userId }", "{ userId: crypto.randomUUID() }"), undefined],
   ["is not ours", OPEN.replaceAll("name", "id").replace("sign-in", "impersonate"), undefined],
 ])("judges a sign-in that %s", ([, index, expected]) => {
   expect(verdict({ index })).toBe(expected);

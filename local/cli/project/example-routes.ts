@@ -67,7 +67,7 @@ export function examplesValue(files: readonly SourceFile[]): "local" | "true" {
   return guards.length > 0 && guards.every((values) => values.includes("local")) ? "local" : "true";
 }
 
-/** Finds a served sign-in example whose handler checks no password. One without any guard takes precedence. */
+/** Finds a served sign-in that checks no password. Only our example can count as unguarded, and it takes precedence. */
 export function findOpenSignIn(
   files: readonly SourceFile[],
 ): { readonly path: string; readonly mayBeGuarded: boolean } | undefined {
@@ -75,44 +75,56 @@ export function findOpenSignIn(
   const found = files
     .filter((file) => file.text.includes("signIn") && isServed(file, files))
     .flatMap((file) => findRegistrations(file, files))
-    .filter(
-      (route) =>
-        route.method !== "get" && signsInUnchecked(route, files) && !isExampleOnly(route, files),
-    )
-    .map((route) => ({
-      path: route.file.path,
-      mayBeGuarded: hasUnknownMounts || mayBeGuarded(route, files),
-    }));
+    .filter((route) => route.method !== "get" && !isExampleOnly(route, files))
+    .flatMap((route) => {
+      const kind = classifySignIn(route, files);
+      if (kind === null) return [];
+      const isUnsure = kind === "similar" || hasUnknownMounts;
+      return { path: route.file.path, mayBeGuarded: isUnsure || mayBeGuarded(route, files) };
+    });
   return found.find((one) => !one.mayBeGuarded) ?? found[0];
 }
 
 /**
- * Whether the handler starts as the example does, whatever its names and types:
+ * Compares a route with the example, `/sign-in/:name`, whatever its names and types:
  *
  *     const userId = c.req.param("name");
  *     await signInOrThrow(c, { userId });
+ *     return c.json({ userId });
  */
-function signsInUnchecked(route: Registration, files: readonly SourceFile[]): boolean {
+function classifySignIn(
+  route: Registration,
+  files: readonly SourceFile[],
+): "example" | "similar" | null {
   const { node, file } = findDefinition(route.handlers.at(-1), route.file, files);
   if (!node || !("params" in node && "body" in node) || node.body.type !== "BlockStatement")
-    return false;
-  const [first, second] = node.body.body.filter(({ type }) => !type.startsWith("TS"));
-  if (first?.type !== "VariableDeclaration" || second?.type !== "ExpressionStatement") return false;
+    return null;
+  const [first, second, third] = node.body.body.filter(({ type }) => !type.startsWith("TS"));
+  if (first?.type !== "VariableDeclaration" || second?.type !== "ExpressionStatement") return null;
   const [user, other] = first.declarations;
   const [read, awaited] = [withoutTypes(user?.init), withoutTypes(second.expression)];
   const signIn = awaited?.type === "AwaitExpression" ? withoutTypes(awaited.argument) : undefined;
-  if (other || read?.type !== "CallExpression" || signIn?.type !== "CallExpression") return false;
+  if (other || read?.type !== "CallExpression" || signIn?.type !== "CallExpression") return null;
+  if (nameOf(read.callee) !== `${nameOf(node.params[0])}.req.param`) return null;
+  if (!/^signIn(?:OrThrow)?$/.test(findDefinition(signIn.callee, file, files).name ?? ""))
+    return null;
   const userId = propertyOf(signIn.arguments[1], "userId") ?? signIn;
+  const isUser = (one?: Node) => one !== undefined && nameOf(one) === nameOf(user?.id);
   // Code that awaits the user ID may be checking a password, and code that derives it from another parameter, a token.
   const isUnchecked =
     stringOf(read.arguments[0]) === "name"
-      ? !nodesIn(userId).some(({ type }) => type === "AwaitExpression")
-      : /(?:sign|log)-?in/i.test(route.path) && nameOf(userId) === nameOf(user?.id);
-  return (
-    nameOf(read.callee) === `${nameOf(node.params[0])}.req.param` &&
-    ["signIn", "signInOrThrow"].includes(findDefinition(signIn.callee, file, files).name ?? "") &&
-    isUnchecked
-  );
+      ? nodesIn(userId).some(isUser) &&
+        !nodesIn(userId).some(({ type }) => type === "AwaitExpression")
+      : /(?:sign|log)-?in/i.test(route.path) && isUser(userId);
+  if (!isUnchecked) return null;
+  // A call that does not take the name, such as `randomUUID()`, may make the ID impossible to choose.
+  const calls = nodesIn(userId).filter(({ type }) => type === "CallExpression");
+  const isChosen = calls.every((call) => nodesIn(call).some(isUser));
+  // The example may have a new path or a new response, but not both.
+  const hasOwnResponse =
+    third && !nodesIn(third).some((one) => "properties" in one && nodesIn(one).some(isUser));
+  const path = hasOwnResponse ? /^\/sign-in\/:\w+$/ : /\/(?:sign|log)-?in\/:\w+$/i;
+  return isChosen && path.test(route.path) ? "example" : "similar";
 }
 
 /** Returns the paths of the files that serve a `--with` example without any middleware. */

@@ -31,8 +31,10 @@ const HARMLESS_MODULE =
 
 export function findRegistrations(file: SourceFile, files: readonly SourceFile[]): Registration[] {
   return findNodes(file.text, "CallExpression").flatMap((call) => {
-    const { callee, arguments: args } = call;
-    const method = callee.type === "MemberExpression" ? nameOf(callee.property) : undefined;
+    const { callee } = call;
+    const name = callee.type === "MemberExpression" ? nameOf(callee.property) : undefined;
+    const args = call.arguments.slice(name === "on" ? 1 : 0);
+    const method = name === "on" ? (stringOf(call.arguments[0])?.toLowerCase() ?? "all") : name;
     if (method === undefined || !METHODS.includes(method)) return [];
     const path = findPath(args[0], file, files);
     const hasPath = method !== "use" || path !== undefined || args[0]?.type === "TemplateLiteral";
@@ -79,7 +81,7 @@ function chainStart(expression: Node | undefined): Node | undefined {
   return CREATING_METHODS.includes(nameOf(property) ?? "") ? node : chainStart(object);
 }
 
-/** Whether every POST to this route first passes middleware that might check credentials. */
+/** Whether every POST to this route first passes middleware that might check credentials, or the route is conditional. */
 export function mayBeGuarded(
   route: Registration,
   files: readonly SourceFile[],
@@ -87,9 +89,12 @@ export function mayBeGuarded(
 ): boolean {
   const { file, app, path } = route;
   if (depth > NESTING_MAX) return false;
+  const conditions = findNodes(file.text, "IfStatement");
+  if (conditions.some((node) => contains({ file, node }, route))) return true;
   const earlier = findRegistrations(file, files).filter(
     (one) => one.offset < route.offset && (!app || !one.app || one.app === app),
   );
+  earlier.push(...findIndirect(route, files));
   if (earlier.some((one) => mayGuard(one, path, files))) return true;
   if (route.handlers.slice(0, -1).some((node) => !isHarmless(node, file, files))) return true;
   if (mayInheritGuard(route, files, depth)) return true;
@@ -102,6 +107,17 @@ export function mayBeGuarded(
       mayBeGuarded({ ...mount, path: joinPaths(mount.path, path) }, files, depth + 1),
     )
   );
+}
+
+/** Finds what a route's app gets elsewhere: in the module that it is imported from, or from an earlier `setup(app)`. */
+function findIndirect({ file, app = "", offset }: Registration, files: readonly SourceFile[]) {
+  const home = findDefinition({ type: "Identifier", name: app }, file, files);
+  const imported = home.file === file ? [] : findRegistrations(home.file, files);
+  const added = findNodes(file.text, "CallExpression")
+    .filter((call) => rangeOf(call).end < offset && call.arguments.map(nameOf).includes(app))
+    .map(({ callee }) => findDefinition(callee, file, files))
+    .flatMap((setup) => findRegistrations(setup.file, files).filter((one) => contains(setup, one)));
+  return [...imported.filter((one) => one.app === findApp(home.node, home.file)), ...added];
 }
 
 const joinPaths = (...paths: string[]) => paths.join("").replaceAll("//", "/");
