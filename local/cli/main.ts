@@ -12,6 +12,7 @@ import { EXIT_USAGE } from "../command-support/command-error.ts";
 import { closestMatch } from "../command-support/command-line.ts";
 import { commandText, npxText, ROOT } from "../command-support/install-location.ts";
 import { STOP_SIGNALS, stopSignal } from "../command-support/stop-signals.ts";
+import { USER_NODE_VARIABLE } from "../command-support/user-tools.ts";
 import { cacheDir } from "../stack/dependencies/cache-folder.ts";
 import { installedNode, installParts } from "../stack/dependencies/install-dependencies.ts";
 import {
@@ -94,6 +95,7 @@ async function run(command: PackageCommand): Promise<number> {
     // For programs that look up `node` on the PATH, as Wrangler does.
     PATH: parts.includes("node") ? [dirname(node), PATH].join(delimiter) : PATH,
     NODE_COMPILE_CACHE: NODE_COMPILE_CACHE ?? join(code, "compile-cache"),
+    [USER_NODE_VARIABLE]: process.versions.node,
   };
   const child = spawn(node, [join(code, `${command.module}.js`), ...argv], {
     stdio: "inherit",

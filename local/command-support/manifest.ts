@@ -7,6 +7,8 @@ import { join } from "node:path";
 
 export interface Manifest {
   readonly version?: string;
+  readonly packageManager?: string;
+  readonly workspaces?: unknown;
   readonly scripts?: Readonly<Record<string, string>>;
   readonly dependencies?: Readonly<Record<string, string>>;
   readonly devDependencies?: Readonly<Record<string, string>>;

@@ -5,6 +5,7 @@ import { afterAll, beforeAll, describe, expect, inject, it, onTestFinished, vi }
 import { createTestApp, type TestApp, type TestAppOptions } from "../../cli/harness/index.ts";
 import { assertNoRemoteStorage } from "../../cli/harness/isolation.ts";
 import { pickStoreVariables, RUN_STORES_VARIABLE } from "../../cli/project/store-variables.ts";
+import { projectFolder } from "../../cli/project/test/project-folder.ts";
 import { DATA_DIR_NAME } from "../../command-support/install-location.ts";
 import { loadSecrets } from "../../stack/supervisor/secrets.ts";
 import { type InstalledPackage, installPackage } from "./installed-package.ts";
@@ -176,6 +177,11 @@ describe("a test app with a second Worker", () => {
     const created = await withSecondWorker("second", { vars: { OWN_TOKEN: devToken } });
     await expect(created.listen()).rejects.toThrow("is given one in OWN_TOKEN");
   });
+});
+
+it("says that it cannot read a cloudflare.config.ts", async () => {
+  const created = appForThisTest({ root: projectFolder({ "cloudflare.config.ts": "" }).dir });
+  await expect(created.listen()).rejects.toThrow("needs a Wrangler configuration file");
 });
 
 it("rejects remote storage bindings", () => {

@@ -12,6 +12,7 @@ import { createClient } from "../../../shared/client/index.ts";
 import { PATTERNS } from "../../../shared/patterns.ts";
 import { readApp } from "../../cli/dev/app-file.ts";
 import { RELAY_VARIABLE } from "../../cli/dev/objects/wire.ts";
+import { createTestApp } from "../../cli/harness/index.ts";
 import { TSCONFIG } from "../../cli/init/project-files.ts";
 import { readProject, setting } from "../../cli/project/project.ts";
 import { ROOT } from "../../command-support/install-location.ts";
@@ -205,6 +206,36 @@ describe("an existing Worker after init --apply", () => {
     for (const name of ["worker-0", "worker-0", "worker-1"])
       scores.push(JSON.parse(await post(name, win)).score);
     expect(scores).toEqual([1, 2, 1]);
+  });
+
+  it.for([
+    [
+      "a single-page app",
+      { assets: { directory: "public", not_found_handling: "single-page-application" } },
+      /^(?!.*withPatterns)/,
+    ],
+    ["a class that init cannot see", { main: "index.js" }, /cannot wrap a class.*kvRoutes\.fetch/],
+  ] as const)("still serves the pages of %s", async ([name, settings, logged]) => {
+    const root = join(installed.folder, name);
+    await mkdir(join(root, "public"), { recursive: true });
+    const files = {
+      "wrangler.json": JSON.stringify({
+        name: "app",
+        compatibility_date: "2026-10-23",
+        ...settings,
+      }),
+      "public/index.html": "page",
+      "index.js": `import { WorkerEntrypoint } from "cloudflare:workers";
+        const create = () => class extends WorkerEntrypoint { fetch() { return new Response("page"); } };
+        export default create();`,
+    };
+    for (const [path, content] of Object.entries(files)) await writeFile(join(root, path), content);
+    await init(name, "--apply", "--with", "bloom-sstable");
+    const app = createTestApp({ root });
+    onTestFinished(() => app.close());
+    await app.listen();
+    expect(await (await app.fetch("/deep/link")).text()).toBe("page");
+    await expect.poll(() => JSON.stringify(app.getLogs())).toMatch(logged);
   });
 
   it("serves its health check, which smoke tells from a page with status 200", async () => {

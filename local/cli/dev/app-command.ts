@@ -2,6 +2,7 @@
 import { createRequire } from "node:module";
 import { basename, dirname, join } from "node:path";
 import { stripVTControlCharacters } from "node:util";
+import { packageManager } from "../../command-support/user-tools.ts";
 import { getOption, ownDevCommand } from "../project/invocation.ts";
 import { findProject, usesCf } from "../project/project.ts";
 
@@ -49,8 +50,9 @@ function wranglerScript(): string {
     );
     return join(dirname(manifest), "bin", "wrangler.js");
   } catch {
+    const manager = packageManager(process.cwd());
     throw new Error(
-      `Wrangler is not installed in ${basename(process.cwd())}. Run npm install, or add it with: npm install --save-dev wrangler`,
+      `Wrangler is not installed in ${basename(process.cwd())}. Run ${manager} install, or add it with: ${manager} add -D wrangler`,
     );
   }
 }

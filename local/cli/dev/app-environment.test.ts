@@ -8,9 +8,10 @@ import { callRedis } from "../../testing/stack-calls.ts";
 import { freeBases } from "../../testing/started-stack.ts";
 import type { Store } from "../project/app-needs.ts";
 import { readInvocation } from "../project/invocation.ts";
+import { readProject, stateFolder } from "../project/project.ts";
 import { type Files, projectFolder } from "../project/test/project-folder.ts";
 import { openEnvironment } from "./app-environment.ts";
-import { variablesFile } from "./app-variables.ts";
+import { undeclaredNotice, variablesFile } from "./app-variables.ts";
 
 const OWN_KEYS = JSON.stringify([
   { id: "local", sha256: "a".repeat(64), tenant: "main", scopes: ["read"] },
@@ -169,3 +170,17 @@ describe("local data", () => {
     expect(await appInstance({ dataDir, projectDir: dir })).toBe("dev");
   });
 });
+
+it.for([
+  ["cloudflare.config.ts", "", 'bindings.text(mode === "development"', ".cloudflare/state"],
+  ["wrangler.toml", "[secrets]", "KV_EXAMPLES to vars", ".wrangler/state"],
+] as const)(
+  "names the examples' setting and the state folder for %s",
+  ([name, text, advice, folder], { expect }) => {
+    const project = readProject(join(projectFolder({ [name]: text }).dir, name));
+    const notice = undeclaredNotice(project, { API_KEYS: "[]", KV_EXAMPLES: "local" });
+    expect(notice).toMatch(/needs: API_KEYS$/m);
+    expect(notice).toContain(advice);
+    expect(stateFolder(project)).toBe(folder);
+  },
+);

@@ -10,10 +10,11 @@ import { partNames, SPLITTABLE_LISTS } from "../../../shared/config/split-variab
 import { asRecord } from "../../../shared/kernel/as-record.ts";
 import { userVariables } from "../../stack/supervisor/worker/dev-vars.ts";
 import type { Store } from "../project/app-needs.ts";
+import { COMPUTED_ENV, EXAMPLES_BINDING } from "../project/cf-config.ts";
 import { asList, asText, isTable } from "../project/config-file.ts";
 import { type Invocation, listOptionValues, optionVariables } from "../project/invocation.ts";
 import { type Project, setting, usesCf, variable } from "../project/project.ts";
-import { STORE_VARIABLES } from "../project/store-variables.ts";
+import { EXAMPLES_VARIABLE, STORE_VARIABLES } from "../project/store-variables.ts";
 import { previewVariablesPath } from "./vite.ts";
 
 export type Variables = Readonly<Record<string, string>>;
@@ -182,5 +183,16 @@ export function undeclaredNotice(project: Project, variables: Variables): string
   const names = Object.keys(variables).filter((name) => declared?.includes(name) === false);
   if (names.length === 0) return null;
   const how = usesCf(project) ? "to env, as bindings.secret()," : "to secrets.required";
-  return `The Worker gets only the secrets that its configuration declares. Add ${how} those that your app needs: ${names.join(", ")}`;
+  // As a secret, the examples' variable would have to be set in every deployment.
+  const secrets = names.filter((name) => name !== EXAMPLES_VARIABLE);
+  const examples = usesCf(project)
+    ? `${EXAMPLES_BINDING} to ${COMPUTED_ENV}`
+    : `${EXAMPLES_VARIABLE} to vars, with the value "false"`;
+  return [
+    secrets.length > 0 &&
+      `The Worker gets only the secrets that its configuration declares. Add ${how} those that your app needs: ${secrets.join(", ")}`,
+    names.includes(EXAMPLES_VARIABLE) && `To serve the example routes under dev, add ${examples}.`,
+  ]
+    .filter(Boolean)
+    .join("\n");
 }

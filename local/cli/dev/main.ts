@@ -20,7 +20,7 @@ import { mountPaths, neededStores, STORES } from "../project/app-needs.ts";
 import { isNodeDevServer } from "../project/framework.ts";
 import { getOption, readInvocation } from "../project/invocation.ts";
 import { appDataDir, packageDir } from "../project/locate.ts";
-import { type Project, projectSources, setting } from "../project/project.ts";
+import { type Project, projectSources, setting, stateFolder } from "../project/project.ts";
 import { type AppCommand, appCommand, commandWords, urlWatcher } from "./app-command.ts";
 import { type AppEnvironment, examplesArguments, openEnvironment } from "./app-environment.ts";
 import { clearApp, type RunningApp, readApp, writeApp } from "./app-file.ts";
@@ -166,7 +166,7 @@ async function dev(): Promise<number> {
       ];
       return await runApp(
         { ...command, args },
-        { environment, env, paths, variablesPath: file.path, worker },
+        { environment, env, paths, variablesPath: file.path, worker, project },
       );
     } finally {
       await worker?.stop();
@@ -193,6 +193,7 @@ async function assertPortFree({ args }: AppCommand, project: Project): Promise<v
 }
 
 interface AppRun {
+  readonly project: Project;
   readonly environment: AppEnvironment;
   /** The command's environment. */
   readonly env: NodeJS.ProcessEnv;
@@ -206,7 +207,7 @@ interface AppRun {
 /** Resolves with the exit code for this process, once the command and its children have ended. */
 async function runApp(
   command: AppCommand,
-  { environment, env, paths, variablesPath, worker }: AppRun,
+  { environment, env, paths, variablesPath, worker, project }: AppRun,
 ): Promise<number> {
   const { key, variables } = environment;
   const ended = new AbortController();
@@ -224,6 +225,7 @@ async function runApp(
     writeApp(dataDir, app);
     log(
       appSummary({
+        project,
         origin,
         worker,
         app,
@@ -275,6 +277,7 @@ async function runApp(
 
 /** The details that `dev` prints once the app responds. */
 interface Summary {
+  readonly project: Project;
   readonly origin: string;
   readonly worker: SideWorker | null;
   readonly app: RunningApp;
@@ -304,7 +307,7 @@ function appSummary(summary: Summary): string {
         `${instance}, which has this project's earlier data. To use another, set INSTANCE in ${file}`,
     ],
     ["Variables", `added to ${file} until you stop`],
-    ["Data", `${relative(".", dataDir) || "."} and .wrangler/state`],
+    ["Data", `${relative(".", dataDir) || "."} and ${stateFolder(summary.project)}`],
     ["Stop", "Ctrl-C"],
   ];
   const lines = rows.flatMap(([name, value]) =>

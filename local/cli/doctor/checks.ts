@@ -3,7 +3,8 @@ import { accessSync, constants, existsSync, statfsSync } from "node:fs";
 import { dirname } from "node:path";
 import { commandText } from "../../command-support/install-location.ts";
 import { withArguments } from "../../command-support/suggest-command.ts";
-import { NODE_MIN } from "../../stack/dependencies/on-demand-dependencies.ts";
+import { packageManager, userNodeVersion } from "../../command-support/user-tools.ts";
+import { isSupportedNode, NODE_MIN } from "../../stack/dependencies/on-demand-dependencies.ts";
 import { isAtLeast, parseVersion } from "../../stack/dependencies/programs.ts";
 import { redisState } from "../../stack/dependencies/redis-server.ts";
 import { readStack } from "../../stack/stack-file.ts";
@@ -15,6 +16,8 @@ import {
 } from "../../stack/supervisor/ports.ts";
 import { portUses } from "../../stack/supervisor/topology.ts";
 import { readApp } from "../dev/app-file.ts";
+import { findConfig } from "../project/locate.ts";
+import { installedVersion } from "../project/project.ts";
 import { findK6 } from "./k6.ts";
 
 export interface Finding {
@@ -40,7 +43,7 @@ const DISK_MIN_BYTES = 1024 ** 3;
 
 export async function checkMachine(options: MachineCheckOptions): Promise<readonly Finding[]> {
   return [
-    nodeFinding(process.version),
+    findConfig() === null ? nodeFinding(process.version) : appNodeFinding(process.cwd()),
     await redisFinding(),
     await portsFinding(options),
     dataFinding(options.dataDir),
@@ -59,6 +62,15 @@ export function nodeFinding(text: string): Finding {
     `${text} is too old: version ${NODE_MIN.major}.${NODE_MIN.minor} or newer is needed`,
     "npm install && npm run doctor (npm scripts use the newer Node.js that npm installs here)",
   );
+}
+
+/** Checks the Node that runs an app's scripts, which need not be the one that runs this command. */
+function appNodeFinding(dir: string): Finding {
+  const node = installedVersion(dir, "node") ?? userNodeVersion();
+  if (isSupportedNode({ node })) return okFinding("Node.js", node);
+  const detail = `${node} is too old for Wrangler and your tests, which need ${NODE_MIN.major}.${NODE_MIN.minor} or newer`;
+  const fix = `${packageManager(dir)} add -D node@24`;
+  return { subject: "Node.js", grade: "warning", detail, fix };
 }
 
 async function redisFinding(): Promise<Finding> {

@@ -100,7 +100,7 @@ assets.run_worker_first = ["/api/*"]
     ]);
   });
 
-  it("does not mention a missing k6", async ({ expect }) => {
+  it("reports the user's old Node, and does not mention a missing k6", async ({ expect }) => {
     const { port, redisPort } = await freeBases();
     const args = [
       join(ROOT, "local/cli/doctor/main.ts"),
@@ -109,11 +109,15 @@ assets.run_worker_first = ["/api/*"]
       "--redis-port",
       `${redisPort}`,
     ];
-    const options = { cwd: projectFolder({ "wrangler.toml": "" }).dir, env: { PATH: "" } };
+    const options = {
+      cwd: projectFolder({ "wrangler.toml": "" }).dir,
+      env: { PATH: "", npm_config_user_agent: "npm/10.8.2 node/v20.20.2" },
+    };
     const output = await new Promise<string>((resolve) =>
       execFile(process.execPath, args, options, (_, stdout) => resolve(stdout)),
     );
     expect(output).toContain("For production");
+    expect(output).toMatch(/^warning +Node\.js +20\.20\.2 .*\n.*npm add -D node@24/);
     expect(output).not.toMatch(/^no +k6/m);
   });
 
@@ -343,6 +347,35 @@ describe("the verdicts on a project from init", () => {
     expect(stops).toEqual(isOpen ? ["sign-in example"] : []);
     for (const [name, restyle] of Object.entries(RESTYLINGS))
       expect(await verdicts(restyle), name).toEqual(expected);
+  });
+});
+
+describe("a cloudflare.config.ts", () => {
+  const check = (config: string, files: Files = {}) => {
+    const { dir } = projectFolder({ "cloudflare.config.ts": config, ...files });
+    return checkProject(readProject(join(dir, "cloudflare.config.ts")), ["--dry-run"]);
+  };
+
+  it.for([
+    ['mode === "development" ? "local" : "false"', false],
+    ['mode === "development" ? "local" : "true"', true],
+    ['mode !== "development" ? "local" : "false"', true],
+  ] as const)("with KV_EXAMPLES as %s gets a warning: %s", async ([value, warns], { expect }) => {
+    const found = await check(`KV_EXAMPLES: bindings.text(${value})`);
+    expect(found.some(({ subject }) => subject === "example routes")).toBe(warns);
+  });
+
+  it.for([
+    ['export { LockServer } from "edge-kv-patterns/durable-objects";', 1],
+    ['import { withSession } from "edge-kv-patterns/session-store";', 0],
+  ] as const)("declares nothing under Astro's adapter: %s", async ([code, stops], { expect }) => {
+    const found = await check('LockServer: exports.durableObject({ storage: "sqlite" })', {
+      "package.json": '{"dependencies":{"@astrojs/cloudflare":"14.4.4"}}',
+      "entry.js": code,
+    });
+    expect(found.filter(({ grade }) => grade === "missing").map(({ fix }) => fix)).toEqual(
+      Array(stops).fill(expect.stringContaining("Create a wrangler.jsonc")),
+    );
   });
 });
 

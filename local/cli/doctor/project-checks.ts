@@ -26,6 +26,8 @@ import { getOption, optionVariables } from "../project/invocation.ts";
 import { findUnmounted } from "../project/mounted-patterns.ts";
 import {
   hasObject,
+  IGNORED_CONFIG_ADVICE,
+  isConfigIgnored,
   type Project,
   projectFiles,
   setting,
@@ -128,6 +130,7 @@ async function readUploads(args: readonly string[]): Promise<Variables> {
 function fixText(project: Project, { fix }: ConfigIssue): string {
   const { file } = project;
   if (typeof fix === "string" || file === null) return String(fix);
+  if (isConfigIgnored(project)) return IGNORED_CONFIG_ADVICE;
   const after = usesCf(project) ? null : editConfig(file, fix);
   const manualSteps = usesCf(project) ? cfLines(fix, project.config) : fix.map(describeEdit);
   const lines = after === null ? manualSteps : diffLines({ before: file.text, after });
@@ -206,16 +209,16 @@ function checkSyntax(files: readonly SourceFile[]): ConfigIssue | null {
 function checkSignInExample(files: readonly SourceFile[]): ConfigIssue | null {
   const found = findOpenSignIn(files);
   if (found === undefined) return null;
-  const problem = `The example route in ${relative(".", found.path)} lets anyone sign in as any user`;
+  const problem = `route in ${relative(".", found.path)} lets anyone sign in as any user`;
   if (found.mayBeGuarded)
     return {
       isError: false,
-      problem: `${problem}, unless the middleware in front of it prevents that.`,
-      fix: "make sure that the middleware checks the password of the user in the URL, or check it in the route",
+      problem: `A ${problem}, unless middleware or a condition prevents that.`,
+      fix: "make sure that only authorized callers reach the route, or check a password in it",
     };
   return {
     isError: true,
-    problem: `${problem}.`,
+    problem: `The example ${problem}.`,
     fix: "check a password before it signs the user in, or remove the route. If it was ever deployed, also replace SESSION_SECRETS, which ends all sessions",
   };
 }

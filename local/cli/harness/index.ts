@@ -17,7 +17,7 @@ import type { Kv } from "../../../shared/client/patterns/create-kv.ts";
 import { MAIN_TENANT } from "../../../shared/config/scopes-and-tenants.ts";
 import { warnOnce } from "../../../shared/kernel/warnings.ts";
 import { TOOLING_PATH } from "../../../shared/tooling.ts";
-import { findConfig } from "../project/locate.ts";
+import { CF_CONFIG, findConfig } from "../project/locate.ts";
 import { type DrainOptions, drain, type GroupDeadLetter } from "./drain.ts";
 import {
   assertNoForeignStores,
@@ -114,6 +114,10 @@ export function createTestApp(options: TestAppOptions = {}): TestApp {
     const path = configPath ?? projectConfig;
     if (path === null)
       throw new Error(`No Wrangler configuration was found in ${resolve(root)}. Pass configPath.`);
+    if (String(path).endsWith(CF_CONFIG))
+      throw new Error(
+        `createTestApp needs a Wrangler configuration file, and cannot read ${CF_CONFIG}. Write a wrangler.test.jsonc with your Worker's entry, Durable Objects and variables, and pass it as configPath.`,
+      );
     const vars = worker.vars ?? {};
     const entries = [
       ...Object.entries(variables).filter(([name]) => !(name in vars)),

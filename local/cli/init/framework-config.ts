@@ -48,7 +48,7 @@ function planNitro(plan: Plan, project: Project): string | null {
   const hasNodeCompat =
     String(setting(project, "compatibility_date") ?? "") >= NODE_COMPAT_DEFAULT_DATE ||
     asList(setting(project, "compatibility_flags")).includes("nodejs_compat");
-  for (const { path, text, code } of readConfigs(plan, ["nuxt", "nitro"])) {
+  for (const { path, text, code } of readConfigs(plan, ["nuxt", "nitro", "vite", "app"])) {
     const found = /(?<=\bdeployConfig:\s*)(?:true|false)\b/.exec(code);
     if (found === null) continue;
     // Nitro adds these to its configuration, so the project's own must already have them.

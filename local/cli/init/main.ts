@@ -6,6 +6,7 @@ import { resolve } from "node:path";
 import { isPatternId } from "../../../shared/config/scopes-and-tenants.ts";
 import { closestMatch, readCommandLine } from "../../command-support/command-line.ts";
 import { IS_PACKAGE, ROOT } from "../../command-support/install-location.ts";
+import { userNodeVersion } from "../../command-support/user-tools.ts";
 import { SAMPLE_REQUESTS } from "../project/example-routes.ts";
 import { writeProject } from "./write-project.ts";
 
@@ -60,7 +61,7 @@ else {
       addsMonitoring: chosen.includes("monitoring"),
       appliesEdits: options.apply,
       packageDir: IS_PACKAGE ? resolve(ROOT, "..", "..") : ROOT,
-      nodeVersion: process.versions.node,
+      nodeVersion: userNodeVersion(),
     });
     process.stdout.write(output);
     if (!isComplete)

@@ -3,10 +3,10 @@
  * Builds the commands that `init` prints at the end. They have no trailing comments, because zsh and cmd would pass
  * those to npm as arguments.
  */
-import { existsSync } from "node:fs";
-import { join, resolve } from "node:path";
+import { resolve } from "node:path";
 import { getDependency } from "../../command-support/manifest.ts";
 import { shellQuote, withArguments } from "../../command-support/suggest-command.ts";
+import { packageManager } from "../../command-support/user-tools.ts";
 import { SAMPLE_REQUESTS } from "../project/example-routes.ts";
 import { isNodeDevServer } from "../project/framework.ts";
 import { getOption, readInvocation, viteConfig } from "../project/invocation.ts";
@@ -28,7 +28,6 @@ interface Run {
   readonly nodeVersion: string;
 }
 
-const LOCK_FILES = { pnpm: "pnpm-lock.yaml", yarn: "yarn.lock", bun: "bun.lock" } as const;
 const DEFAULT_PORTS = { wrangler: 8787, vite: 5173, astro: 4321 } as const;
 
 export function nextSteps({ folder, appliesEdits, nodeVersion }: Run, setup: Setup): string[] {
@@ -99,8 +98,7 @@ function devCommand(setup: Setup, hasScripts: boolean): { command: string; port:
  * ones.
  */
 function installCommands(setup: Setup, isListed: boolean): string[] {
-  const [manager = "npm"] =
-    Object.entries(LOCK_FILES).find(([, name]) => existsSync(join(setup.project.dir, name))) ?? [];
+  const manager = packageManager(setup.project.dir);
   const add = manager === "npm" ? "npm install" : `${manager} add`;
   const { dependencies, devDependencies } = missingDependencies(setup);
   const commands = [[add, dependencies] as const, [`${add} -D`, devDependencies] as const].flatMap(

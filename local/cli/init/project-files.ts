@@ -157,6 +157,11 @@ export default app;
 /** The condition under which `withPatterns` serves a route outside its `PATHS`, such as `/health/ready`. */
 export const IS_OWN_ROUTE = "app.routes.some(({ path }) => path === pathname)";
 
+/** The first line of a fetch handler that `withPatterns` cannot wrap. */
+export function routingLine({ isClass }: { isClass: boolean }): string {
+  return `if (new URL(request.url).pathname.startsWith("${TOOLING_PATH}")) return kvRoutes.fetch(request, ${isClass ? "this.env, this.ctx" : "env, ctx"});`;
+}
+
 export function routesModule(
   ids: readonly PatternId[],
   { hasMount, hasOwnMount }: Readonly<Record<"hasMount" | "hasOwnMount", boolean>>,
@@ -174,6 +179,13 @@ const PATHS = [${[...(hasOwnMount ? [] : [TOOLING_PATH]), EXAMPLES_PATH].map((pa
 
 /** Serves the routes above. All other requests and handlers stay your Worker's. */
 export function withPatterns<Worker extends object>(worker: Worker): Worker {
+  if (typeof worker === "function") {
+    console.warn(
+      "withPatterns cannot wrap a class. Remove the call, import { app as kvRoutes } from kv-patterns/routes, and start the class's fetch method with:",
+      '${routingLine({ isClass: true })}',
+    );
+    return worker;
+  }
   const own: WorkerHandlers = worker;
   return {
     ...worker,
@@ -197,7 +209,8 @@ export function withPatterns<Worker extends object>(worker: Worker): Worker {
  * @param generated the import path of the framework's Worker, or null if the project has only static assets
  */
 export function wrapperModule(generated: string | null): string {
-  if (generated === null) return "export default {};\n";
+  if (generated === null)
+    return "export default { fetch: (request, env) => env.ASSETS.fetch(request) };\n";
   return `// The framework generates its own Worker, so additions go here.
 import worker from "${generated}";
 

@@ -1,6 +1,6 @@
 /** @module Plans the code: a file for each pattern, the tooling mount, and the lines that join them to the Worker's entry. */
 import { readFileSync } from "node:fs";
-import { join, posix } from "node:path";
+import { join, posix, relative } from "node:path";
 import { PATTERNS, type PatternId } from "../../../shared/patterns.ts";
 import { TOOLING_PATH } from "../../../shared/tooling.ts";
 import { getDependency } from "../../command-support/manifest.ts";
@@ -11,7 +11,8 @@ import {
   OBJECT_CLASSES,
   type Usage,
 } from "../project/app-needs.ts";
-import { asText } from "../project/config-file.ts";
+import { asText, valueAt } from "../project/config-file.ts";
+import { findDefaultClass } from "../project/definitions.ts";
 import { DEFAULT_PATTERNS } from "../project/example-routes.ts";
 import { OUTPUT_PATH } from "../project/framework.ts";
 import { hasNodeAstroAdapter } from "../project/invocation.ts";
@@ -25,7 +26,7 @@ import { formatSection, type Plan } from "./plan.ts";
 import * as files from "./project-files.ts";
 
 const TEMPLATES_DIR = join(import.meta.dirname, "templates");
-const NEW_ENTRY = "src/index.ts";
+export const NEW_ENTRY = "src/index.ts";
 /** The entry that `init` creates to wrap a generated entry. */
 const WRAPPER_ENTRY = "worker/entry.js";
 const ASTRO_ENTRY = "@astrojs/cloudflare/entrypoints/server";
@@ -37,6 +38,8 @@ export interface WorkerCode {
   readonly isNew: boolean;
   /** The framework's own Worker, if the entry wraps a file that must be built first. */
   readonly buildOutput: string | null;
+  /** Whether the project had only static assets, to which the entry passes its requests. */
+  readonly hasOnlyAssets?: boolean;
   /** False if the user must connect the entry by hand. Until then, declaring its classes would break the Worker. */
   readonly isConnected: boolean;
   /** The Worker's use of the package before this run. */
@@ -80,12 +83,17 @@ export function planCode(plan: Plan, project: Project, additions: Additions): Wo
     );
   const dir = isScaffolded ? "src" : posix.join(posix.dirname(entry), "kv-patterns");
   const from = importPath(entry, dir);
-  const isImported = isScaffolded || code.importsFrom(text, `${from}/routes`);
+  const allFiles = readSourceFiles(plan.folder);
+  const found = findDefaultClass({ path: join(plan.folder, entry), text }, allFiles);
+  const classFile = found && relative(plan.folder, found.file.path);
+  const importsRoutes = (path = entry) =>
+    code.importsFrom(plan.read(path) ?? "", `${importPath(path, dir)}/routes`);
+  const isImported = isScaffolded || importsRoutes(entry) || importsRoutes(classFile);
   // A run without --apply writes a complete wrapper entry, but leaves main as it was.
   const main = posix.normalize(asText(setting(project, "main")) ?? "");
   const isInUse = isImported && (entry !== WRAPPER_ENTRY || main === entry);
-  const skippedDir = isInUse ? undefined : join(plan.folder, dir);
-  const sourceFiles = readSourceFiles(plan.folder, skippedDir);
+  const ownDir = join(plan.folder, dir, "/");
+  const sourceFiles = allFiles.filter(({ path }) => isInUse || !path.startsWith(ownDir));
   const sources = sourceFiles.map((file) => file.text);
   const usage = detectUsage(sources);
 
@@ -161,10 +169,13 @@ export function planCode(plan: Plan, project: Project, additions: Additions): Wo
       `${entry} exports nothing, but Durable Objects need an ES module. Convert it to \`export default { fetch }\`, then run init again.`,
     );
   else {
-    if (!isImported) wrapEntry(plan, { entry, from, heading });
+    // Only a subclass, of `WorkerEntrypoint`, has its bindings in `this`.
+    const isClass = Boolean(valueAt(found?.node, "superClass"));
+    if (!isImported && classFile) plan.leave(routingStep({ path: classFile, dir, isClass }));
+    else if (!isImported) wrapEntry(plan, { entry, dir, heading });
     plan.edit(entry, code.addExports(plan.read(entry) ?? "", exports), { heading });
   }
-  if (addsMonitoring) planMonitoring(plan, { entry, routes, sources });
+  if (addsMonitoring) planMonitoring(plan, { entry: classFile ?? entry, routes, sources });
   return {
     ...entryInfo,
     isNew,
@@ -189,7 +200,7 @@ export function planCode(plan: Plan, project: Project, additions: Additions): Wo
 function findEntry(
   plan: Plan,
   project: Project,
-): Pick<WorkerCode, "entry" | "buildOutput" | "isConnected"> {
+): Pick<WorkerCode, "entry" | "buildOutput" | "hasOnlyAssets" | "isConnected"> {
   const isAstro = getDependency(project.manifest, "@astrojs/cloudflare") !== undefined;
   const astroEntry = hasNodeAstroAdapter(project.dir) ? ASTRO_5_ENTRY : ASTRO_ENTRY;
   const configured = asText(setting(project, "main")) ?? (isAstro ? astroEntry : undefined);
@@ -232,7 +243,7 @@ function findEntry(
   const blocker = planFramework(plan, project, main);
   if (blocker !== null) plan.leave(`${blocker} Then run init again.`);
   const buildOutput = isPackage ? null : generated;
-  return { entry: WRAPPER_ENTRY, buildOutput, isConnected: blocker === null };
+  return { entry: WRAPPER_ENTRY, buildOutput, hasOnlyAssets, isConnected: blocker === null };
 }
 
 /** The import path from a module to a file or folder of the project. */
@@ -320,21 +331,16 @@ function addRoutes(plan: Plan, { path, dir, ids, examplesPath, hasMount }: Route
 
 function wrapEntry(
   plan: Plan,
-  { entry, from, heading }: Record<"entry" | "from" | "heading", string>,
+  { entry, dir, heading }: Record<"entry" | "dir" | "heading", string>,
 ): void {
   const wrapped = code.wrapDefaultExport(plan.read(entry) ?? "", "withPatterns");
-  if (wrapped !== null) {
-    const edited = code.addImports(wrapped, [`import { withPatterns } from "${from}/routes";`]);
-    plan.edit(entry, edited, { heading });
-    return;
-  }
-  plan.leave(
-    formatSection(
-      `In ${entry}, add this import, and start the fetch handler with the second line:`,
-      [
-        `import { app as kvRoutes } from "${from}/routes";`,
-        `if (new URL(request.url).pathname.startsWith("${TOOLING_PATH}")) return kvRoutes.fetch(request, env, ctx);`,
-      ],
-    ),
-  );
+  const line = `import { withPatterns } from "${importPath(entry, dir)}/routes";`;
+  if (wrapped === null) plan.leave(routingStep({ path: entry, dir, isClass: false }));
+  else plan.edit(entry, code.addImports(wrapped, [line]), { heading });
+}
+
+function routingStep({ path, dir, isClass }: { path: string; dir: string; isClass: boolean }) {
+  const heading = `In ${path}, add this import, and start the fetch handler with the second line:`;
+  const line = `import { app as kvRoutes } from "${importPath(path, dir)}/routes";`;
+  return formatSection(heading, [line, files.routingLine({ isClass })]);
 }

@@ -6,7 +6,13 @@ import { CONFIG_CHECKS, type ConfigIssue, type Requirements } from "../project/c
 import { type ConfigEdit, describeEdit, editConfig, withEdit } from "../project/config-edit.ts";
 import { asText } from "../project/config-file.ts";
 import { OUTPUT_PATH } from "../project/framework.ts";
-import { environmentNames, type Project, setting, usesCf } from "../project/project.ts";
+import {
+  environmentNames,
+  type Project,
+  setting,
+  settingPath,
+  usesCf,
+} from "../project/project.ts";
 import { formatSection, type Plan } from "./plan.ts";
 import { PUBLIC_FETCH_FLAG } from "./project-files.ts";
 import { scriptCommands } from "./script-commands.ts";
@@ -58,6 +64,12 @@ export function planConfig(plan: Plan, project: Project, worker: WorkerCode): vo
     const current = () => ({ ...project, config, environment });
     // An environment with an entry of its own is another Worker.
     if (setting(current(), "main") !== setting({ ...project, config }, "main")) continue;
+    if (worker.hasOnlyAssets && worker.isConnected) {
+      const problem =
+        "The Worker passes requests to your assets, so not_found_handling still applies.";
+      const fix = [{ path: [...settingPath(current(), "assets"), "binding"], value: "ASSETS" }];
+      applyFix({ isError: true, problem, fix });
+    }
     for (const check of Object.values(CONFIG_CHECKS)) {
       const gap = check(
         current(),

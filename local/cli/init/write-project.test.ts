@@ -612,6 +612,93 @@ describe("an entry that cannot be edited", () => {
   });
 });
 
+describe("a default export from another file", () => {
+  const API = `export default class Api extends WorkerEntrypoint {}
+export class Jobs { scheduled() {} }
+export class Router extends Hono {}
+export const app = new Router();
+export const traced = withSentry(options, Api);`;
+  const IMPORT = 'import Api, { app, Jobs, traced } from "./lib/api";';
+  const worker = (line: string, api = API) =>
+    existing({ ...withMain("a.ts"), "a.ts": `${IMPORT}\n${line}\n`, "lib/api.ts": api });
+
+  it.for([
+    "export default Api;",
+    "export default traced;",
+    "export default instrument(withSentry(options, Api as Handler), config);",
+    "export default new Jobs();",
+    'export { default } from "./lib/api";',
+  ])("is left to the user: %s", (line, { expect }) => {
+    const { apply, read } = worker(line);
+    const { output, isComplete } = apply();
+    expect([isComplete, read("a.ts").includes("withPatterns")]).toEqual([false, false]);
+    expect(output).toContain("In lib/api.ts, add this import");
+    expect(output.includes("this.env, this.ctx")).toBe(!line.includes("Jobs"));
+    const added = /import \{ app as kvRoutes.*/.exec(output)?.[0];
+    expect(worker(line, `${added}\n${API}`).apply("leaderboard").isComplete).toBe(true);
+  });
+
+  it.for(["app", "withSentry(options, app)", "new OAuthProvider({ apiHandler: Api })"])(
+    "is wrapped: %s",
+    (value, { expect }) => {
+      const { apply, read } = worker(`export default ${value};`);
+      expect(apply().isComplete).toBe(true);
+      expect(read("a.ts")).toContain("export default withPatterns(");
+    },
+  );
+});
+
+it.for<[Files, string]>([
+  [
+    { "wrangler.json": '{"assets":{}}', "package.json": '{"dependencies":{"nitro":"3"}}' },
+    "main is not set",
+  ],
+  [{ "wrangler.json": "{}", "app.tsx": "" }, "main is not set"],
+  [{ "package.json": '{"scripts":{"dev":"next dev"}}' }, "main is not set"],
+  [{ "cloudflare.config.ts": "export default { worker: { assets } };" }, "entrypoint is not set"],
+  [{ ...withMain("./app.server"), "app.server.tsx": "" }, "has no extension"],
+  [{ ...withMain("server"), "server.ts": "" }, "has no extension"],
+  [
+    {
+      "cloudflare.config.ts": "",
+      "package.json": '{"dependencies":{"@astrojs/cloudflare":"^14.4.4"}}',
+    },
+    "Create a wrangler.jsonc",
+  ],
+])("writes nothing if it would have to guess the Worker of %j", ([files, advice], { expect }) => {
+  const { apply, names, read } = existing(files);
+  expect(apply()).toEqual({ isComplete: false, output: expect.stringContaining(advice) });
+  expect(Object.fromEntries(names().map((name) => [name, read(name)]))).toEqual(files);
+});
+
+it("binds a static site's assets in every environment", ({ expect }) => {
+  const { apply, config } = existing({
+    "wrangler.toml":
+      'compatibility_date = "2026-10-23"\nassets.directory = "a"\n[env.qa.assets]\n[env.demo]\n',
+    "vite.config.ts": "export default {};",
+  });
+  expect(apply().isComplete).toBe(true);
+  for (const name of [undefined, "qa", "demo"])
+    expect(setting(config("wrangler.toml", name), "assets", "binding")).toBe("ASSETS");
+  expect(apply().output).toMatch(/^No file was changed\./);
+});
+
+it.for(["node", "Node10", "Bundler"])(
+  "advises a pnpm project that resolves modules as %s",
+  (value, { expect }) => {
+    const { output, isComplete } = existing({
+      "pnpm-workspace.yaml": "",
+      "tsconfig.json": '{ "extends": "./base", /* shared */ }',
+      "base.json": JSON.stringify({ compilerOptions: { moduleResolution: value } }),
+    }).apply();
+    expect([isComplete, output.includes('"bundler" in base.json')]).toEqual([
+      true,
+      value !== "Bundler",
+    ]);
+    expect(output).toContain("  pnpm install\n");
+  },
+);
+
 it("prints the lines for a cloudflare.config.ts, and writes no other configuration", ({
   expect,
 }) => {
@@ -625,7 +712,9 @@ it("prints the lines for a cloudflare.config.ts, and writes no other configurati
   expect([isComplete, read("cloudflare.config.ts")]).toEqual([false, text]);
   expect(output).toContain('LockServer: exports.durableObject({ storage: "sqlite" }),');
   expect(output).toContain("UPSTASH_REDIS_REST_URL: bindings.secret(),");
-  expect(output).toContain('KV_EXAMPLES: bindings.text("false"),');
+  expect(output).toContain(
+    'KV_EXAMPLES: bindings.text(mode === "development" ? "local" : "false"),',
+  );
   expect(`${names()} ${read("package.json")}`).not.toContain("wrangler");
 });
 

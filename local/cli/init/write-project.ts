@@ -1,15 +1,25 @@
 /** @module Scaffolds a new Worker or adds the patterns to an existing one, and prints the next steps. */
 import { existsSync, readFileSync, statSync } from "node:fs";
-import { basename, dirname, relative, resolve } from "node:path";
+import { basename, dirname, join, relative, resolve } from "node:path";
+import { parse } from "jsonc-parser";
 import { getDependency, readManifest } from "../../command-support/manifest.ts";
 import { findInstallSource } from "../../command-support/package-source.ts";
+import { asText, valueAt } from "../project/config-file.ts";
 import { configIn } from "../project/locate.ts";
-import { readProject, setting, unconfiguredProject, usesCf } from "../project/project.ts";
+import {
+  IGNORED_CONFIG_ADVICE,
+  isConfigIgnored,
+  readProject,
+  setting,
+  unconfiguredProject,
+  usesCf,
+} from "../project/project.ts";
 import { nextSteps } from "./next-steps.ts";
 import { planManifest } from "./package-json.ts";
 import { Plan } from "./plan.ts";
 import * as files from "./project-files.ts";
 import { scriptCommands } from "./script-commands.ts";
+import { adviseOnEntry } from "./unknown-entry.ts";
 import { type Additions, planCode } from "./worker-code.ts";
 import { planConfig, planScriptConfigs } from "./worker-config.ts";
 
@@ -46,6 +56,8 @@ export function writeProject(options: InitOptions): InitOutcome {
       "This is a Pages project, which cannot export Durable Objects. Migrate it to Workers with static assets first. Nothing was written.",
     );
   const plan = new Plan(folder);
+  const step = isConfigIgnored(project) ? IGNORED_CONFIG_ADVICE : adviseOnEntry(plan, project);
+  if (step !== null) return { output: `No file was changed.\n\n${step}\n`, isComplete: false };
   const source = getDependency(manifest, "edge-kv-patterns") ?? addSource(plan, options);
   const needsNode =
     options.nodeVersion.localeCompare(files.WRANGLER.node, "en", { numeric: true }) < 0 &&
@@ -66,6 +78,7 @@ export function writeProject(options: InitOptions): InitOutcome {
   }
   if (hasNewTest) plan.create(files.TEST_MODULE, files.testModule(ids));
   planGitignore(plan);
+  adviseOnModuleResolution(plan);
   const setup = { project, ids, worker, source, needsNode, hasNewTest, hasNewTypes };
   if (manifest !== null) planManifest(plan, setup);
 
@@ -80,6 +93,20 @@ function configOfScripts(folder: string): string | null {
     manifest: readManifest(folder),
   }).flatMap(({ namedConfig }) => namedConfig ?? []);
   return paths.find((path) => dirname(path) === folder && existsSync(path)) ?? null;
+}
+
+/** Only advises, because the setting also affects the user's own imports. */
+function adviseOnModuleResolution(plan: Plan): void {
+  const paths = new Set(["tsconfig.worker.json", "tsconfig.json"]);
+  for (const path of paths) {
+    const config: unknown = parse(plan.read(path) ?? "");
+    const value = asText(valueAt(config, "compilerOptions", "moduleResolution"));
+    if (value?.toLowerCase() === "bundler") return;
+    const advice = `Set "moduleResolution" to "bundler" in ${path}. With "${value}", the new files do not pass a type check.`;
+    if (value !== undefined) return void plan.leave(advice, { isRequired: false });
+    const base = asText(valueAt(config, "extends"));
+    if (base) paths.add(join(dirname(path), base.replace(/(?<!\.json)$/, ".json")));
+  }
 }
 
 function planGitignore(plan: Plan): void {

@@ -6,10 +6,17 @@
 import type { ConfigEdit } from "./config-edit.ts";
 import { valueAt } from "./config-file.ts";
 import { withoutComments } from "./sources.ts";
+import { EXAMPLES_VARIABLE } from "./store-variables.ts";
+
+/** Local files override only secrets here, so the configuration itself must turn on the examples under `dev`. */
+export const EXAMPLES_BINDING = `${EXAMPLES_VARIABLE}: bindings.text(mode === "development" ? "local" : "false")`;
+export const COMPUTED_ENV = "worker.env, within defineConfig(({ isPreview, mode }) => ({ … }))";
+/** The branch of that binding that no deployment takes. */
+const DEVELOPMENT_BRANCH = /[\w.]*\bmode\s*===?\s*["']development["']\s*\?\s*["']local["']\s*:/g;
 
 /** Extracts the settings that are written as literals. A computed variable gets its own name as a placeholder value. */
 export function searchCfConfig(text: string): unknown {
-  const code = withoutComments(text);
+  const code = withoutComments(text).replace(DEVELOPMENT_BRANCH, "");
   const literal = (name: string) =>
     new RegExp(String.raw`\b${name}\s*[:=]\s*["']([^"']+)`).exec(code)?.[1];
   const calls = (name: string) =>
@@ -68,6 +75,7 @@ function cfLine(
     case "exports":
       return ["worker.exports", `${key}: exports.durableObject({ storage: "sqlite" }),`];
     case "vars":
+      if (key === EXAMPLES_VARIABLE) return [COMPUTED_ENV, `${EXAMPLES_BINDING},`];
       return ["worker.env", `${key}: bindings.text(${json}),`];
     case "secrets":
       return ["worker.env", `${value}: bindings.secret(),`];
@@ -78,10 +86,7 @@ function cfLine(
     default: {
       const production = valueAt(config, "vars", "INSTANCE") ?? "main";
       return path.at(-1) === "INSTANCE"
-        ? [
-            "worker.env, within defineConfig(({ isPreview }) => ({ … }))",
-            `INSTANCE: bindings.text(isPreview ? ${json} : "${production}"),`,
-          ]
+        ? [COMPUTED_ENV, `INSTANCE: bindings.text(isPreview ? ${json} : "${production}"),`]
         : null;
     }
   }

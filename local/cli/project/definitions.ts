@@ -2,7 +2,7 @@
 import { dirname, join } from "node:path";
 import type { Node } from "@babel/types";
 import type { SourceFile } from "./sources.ts";
-import { declares, findDeclared, findNodes, nameOf, withoutTypes } from "./syntax.ts";
+import { declares, findDeclared, findNodes, nameOf, nodesIn, withoutTypes } from "./syntax.ts";
 
 /** Code in the project, or the export of a package. A name that cannot be followed any further has only `name`. */
 export interface Definition {
@@ -24,7 +24,33 @@ export function findDefinition(
   file: SourceFile,
   files: readonly SourceFile[],
 ): Definition {
-  let found = describe(expression, file);
+  return follow(describe(expression, file), files);
+}
+
+/** Finds the class behind a module's default export, also among the arguments of a wrapper such as `withSentry`. */
+export function findDefaultClass(
+  entry: SourceFile,
+  files: readonly SourceFile[],
+): Definition | undefined {
+  const queue = [follow(findExport(entry, "default") ?? { file: entry }, files)];
+  for (const { node, file } of queue) {
+    if (node?.type.startsWith("Class")) return { node, file };
+    if (queue.length > STEPS_MAX) continue;
+    const find = (part: Node) => findDefinition(part, file, files);
+    if (node?.type === "CallExpression") queue.push(...node.arguments.map(find));
+    if (node?.type === "NewExpression") queue.push(...[find(node.callee)].filter(handlesEvents));
+  }
+  return undefined;
+}
+
+/** Whether a class has handlers besides `fetch`, which a copy of its instance would lack. */
+function handlesEvents({ node }: Definition): boolean {
+  const methods = node ? nodesIn(node).filter((one) => one.type === "ClassMethod") : [];
+  return methods.some(({ key }) => /^(?:scheduled|queue|email|tail)$/.test(nameOf(key) ?? ""));
+}
+
+function follow(start: Definition, files: readonly SourceFile[]): Definition {
+  let found = start;
   for (let step = 0; step < STEPS_MAX; step += 1) {
     const next = found.from === undefined ? followName(found) : followImport(found, files);
     if (next === undefined) break;

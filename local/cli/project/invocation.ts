@@ -8,7 +8,13 @@ import { basename, join, resolve } from "node:path";
 import { getDependency, readManifest } from "../../command-support/manifest.ts";
 import { userVariables } from "../../stack/supervisor/worker/dev-vars.ts";
 import { CF_CONFIG, findConfig, packageDir } from "./locate.ts";
-import { installedVersion, type Project, readProject, unconfiguredProject } from "./project.ts";
+import {
+  ASTRO_ADAPTER,
+  astroAdapterMajor,
+  type Project,
+  readProject,
+  unconfiguredProject,
+} from "./project.ts";
 import { withoutComments } from "./sources.ts";
 
 export interface Invocation {
@@ -39,7 +45,6 @@ const WRANGLER_PROGRAMS = ["wrangler", "opennextjs-cloudflare"];
 /** Programs that run Vite. */
 export const VITE_PROGRAMS = ["vite", "astro", "react-router", "remix", "vike", "waku"];
 const VITE_PLUGIN = "@cloudflare/vite-plugin";
-const ASTRO_ADAPTER = "@astrojs/cloudflare";
 /** The first major version of Astro's adapter that uses the Vite plugin. */
 const ASTRO_ADAPTER_WITH_PLUGIN = 13;
 const VITE_CONFIGS = ["vite", "astro", "nuxt"].flatMap((name) =>
@@ -107,10 +112,7 @@ function detectHost(step: Step): Invocation | null {
 
 /** Whether the project has the adapter for Astro 5 or earlier, whose dev server runs in Node. */
 export function hasNodeAstroAdapter(dir: string): boolean {
-  const version =
-    installedVersion(dir, ASTRO_ADAPTER) ??
-    getDependency(readManifest(packageDir(dir)), ASTRO_ADAPTER);
-  return Number(/^[\^~]?(\d+)/.exec(version ?? "")?.[1]) < ASTRO_ADAPTER_WITH_PLUGIN;
+  return (astroAdapterMajor(dir) ?? ASTRO_ADAPTER_WITH_PLUGIN) < ASTRO_ADAPTER_WITH_PLUGIN;
 }
 
 /** The code of Vite's, Astro's or Nuxt's configuration, or an empty string. */

@@ -1,7 +1,7 @@
 /** @module The user's own Worker project as Wrangler sees it. Every command reads the project through this module. */
 import { existsSync, readFileSync } from "node:fs";
 import { basename, dirname, join, resolve } from "node:path";
-import { type Manifest, readManifest } from "../../command-support/manifest.ts";
+import { getDependency, type Manifest, readManifest } from "../../command-support/manifest.ts";
 import { searchCfConfig } from "./cf-config.ts";
 import { asList, asText, isTable, parseConfig, type TextFile, valueAt } from "./config-file.ts";
 import { CF_CONFIG, findConfig, packageDir } from "./locate.ts";
@@ -18,6 +18,8 @@ export interface Project {
   readonly environment: string | undefined;
   readonly manifest: Manifest | null;
 }
+
+export const ASTRO_ADAPTER = "@astrojs/cloudflare";
 
 /** The settings that a named environment does not inherit from the top level. */
 const NOT_INHERITED = ["vars", "secrets", "durable_objects"];
@@ -36,8 +38,9 @@ export function findProject(environment = process.env["CLOUDFLARE_ENV"]): Projec
 export function readProject(configPath: string, environment?: string): Project {
   const path = resolve(configPath);
   const file = { path, text: readFileSync(path, "utf8") };
-  const config = basename(path) === CF_CONFIG ? searchCfConfig(file.text) : parseConfig(file);
-  return { ...unconfiguredProject(dirname(path)), file, config, environment };
+  const project = { ...unconfiguredProject(dirname(path)), file, environment };
+  if (isConfigIgnored(project)) return project;
+  return { ...project, config: usesCf(project) ? searchCfConfig(file.text) : parseConfig(file) };
 }
 
 export function unconfiguredProject(dir: string): Project {
@@ -47,6 +50,26 @@ export function unconfiguredProject(dir: string): Project {
 
 export function usesCf({ file }: Project): boolean {
   return file !== null && basename(file.path) === CF_CONFIG;
+}
+
+export const IGNORED_CONFIG_ADVICE = `Astro's adapter ignores ${CF_CONFIG}. Create a wrangler.jsonc with your Worker's name, compatibility_date and other settings, then run init --apply.`;
+
+/** `astro add cloudflare` writes a `cloudflare.config.ts`, which versions of the adapter up to 14 do not read. */
+export function isConfigIgnored(project: Project): boolean {
+  if (!usesCf(project) || !getDependency(project.manifest, ASTRO_ADAPTER)) return false;
+  return (astroAdapterMajor(project.dir) ?? 0) <= 14;
+}
+
+/** Where the dev server stores the data of Durable Objects and bindings. */
+export function stateFolder(project: Project): string {
+  return usesCf(project) && !isConfigIgnored(project) ? ".cloudflare/state" : ".wrangler/state";
+}
+
+export function astroAdapterMajor(dir: string): number | undefined {
+  const version =
+    installedVersion(dir, ASTRO_ADAPTER) ??
+    getDependency(readManifest(packageDir(dir)), ASTRO_ADAPTER);
+  return Number(/^[\^~]?(\d+)/.exec(version ?? "")?.[1]) || undefined;
 }
 
 export function environmentNames({ config }: Project): string[] {

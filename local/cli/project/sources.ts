@@ -48,19 +48,14 @@ export interface SourceFile {
   readonly text: string;
 }
 
-/**
- * Reads each source file. Folders nearer to the top come first.
- *
- * @param skippedDir a folder to leave out
- */
-export function readSourceFiles(projectDir: string, skippedDir?: string): SourceFile[] {
+/** Reads each source file. Folders nearer to the top come first. */
+export function readSourceFiles(projectDir: string): SourceFile[] {
   const sources: SourceFile[] = [];
   const folders = [projectDir];
   for (const folder of folders) {
     for (const entry of listEntries(folder)) {
       const { name } = entry;
       const path = join(folder, name);
-      if (path === skippedDir) continue;
       if (entry.isDirectory() && !isSkipped(name, folder === projectDir)) folders.push(path);
       if (!entry.isFile() || !SOURCE_FILE.test(name) || NON_APP_FILE.test(name)) continue;
       if (statSync(path).size > FILE_MAX_BYTES) continue;

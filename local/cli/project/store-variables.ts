@@ -3,9 +3,8 @@
  * The variables that the commands share with `edge-kv-patterns/testing`, which must not load their parsers. Most of them
  * point a Worker at its stores.
  */
-import type { Store } from "./app-needs.ts";
 
-export const STORE_VARIABLES: Readonly<Record<Store, readonly string[]>> = {
+export const STORE_VARIABLES = {
   redis: ["UPSTASH_REDIS_REST_URL", "UPSTASH_REDIS_REST_TOKEN"],
   "redis-nodes": ["REDIS_NODES", "REDIS_SHARDS"],
   postgres: ["DATABASE_URL"],
