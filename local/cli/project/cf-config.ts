@@ -8,7 +8,7 @@ import { valueAt } from "./config-file.ts";
 import { withoutComments } from "./sources.ts";
 import { EXAMPLES_VARIABLE } from "./store-variables.ts";
 
-/** Local files override only secrets here, so the configuration itself must turn on the examples under `dev`. */
+/** Under Vite, local files override only secrets, so the configuration itself must turn on the examples. */
 export const EXAMPLES_BINDING = `${EXAMPLES_VARIABLE}: bindings.text(mode === "development" ? "local" : "false")`;
 export const COMPUTED_ENV = "worker.env, within defineConfig(({ isPreview, mode }) => ({ … }))";
 /** The branch of that binding that no deployment takes. */
