@@ -229,7 +229,10 @@ const RULES: readonly Rule[] = [
   {
     name: "the lock file contains no download URLs",
     reason: "the URL of a private mirror breaks installation for everyone else",
-    broken: perFile((path) => path === "package-lock.json", matches(/"resolved": "http[^"]*"/)),
+    broken: perFile(
+      (path) => basename(path) === "package-lock.json",
+      matches(/"resolved": "http[^"]*"/),
+    ),
     example: [{ path: "package-lock.json", text: '"resolved": "https://mirror/x.tgz"' }],
   },
   {

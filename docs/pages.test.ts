@@ -22,14 +22,19 @@ const findLinks = ({ path, text }: SourceFile) =>
     heading,
   }));
 
-/** Returns the anchors that GitHub generates for a page's headings. */
-const findAnchors = (page: SourceFile | undefined) =>
-  [...(page?.text ?? "").matchAll(/^#+ (.+)$/gm)].map(([, heading = ""]) =>
-    heading
+/** Returns the anchors that GitHub generates for a page's headings. It numbers repeats: `limiter`, `limiter-1`. */
+function findAnchors(page: SourceFile): string[] {
+  const counts = new Map<string, number>();
+  return [...page.text.matchAll(/^#+ (.+)$/gm)].map(([, heading = ""]) => {
+    const anchor = heading
       .toLowerCase()
       .replace(/[^\p{L}\p{N}\s_-]/gu, "")
-      .replaceAll(" ", "-"),
-  );
+      .replaceAll(" ", "-");
+    const count = counts.get(anchor) ?? 0;
+    counts.set(anchor, count + 1);
+    return count === 0 ? anchor : `${anchor}-${count}`;
+  });
+}
 
 /** Returns the anchors, such as `L12`, of the lines that declare a function or method. */
 const findDeclarations = (source: SourceFile | undefined, name: string) =>
@@ -71,14 +76,14 @@ const RULES: readonly Rule[] = [
     reason: "a broken link leaves the reader without the information",
     broken: (files) => {
       const paths = new Set(files.map(({ path }) => path));
+      const anchors = new Map(files.filter(isPage).map((page) => [page.path, findAnchors(page)]));
       return files.filter(isPage).flatMap((page) =>
         findLinks(page)
           .filter(({ path, heading }) => {
             if (!paths.has(path) && !files.some((file) => file.path.startsWith(`${path}/`))) {
               return true;
             }
-            const target = files.find((file) => file.path === path);
-            return heading !== "" && !isSource(path) && !findAnchors(target).includes(heading);
+            return heading !== "" && !isSource(path) && !anchors.get(path)?.includes(heading);
           })
           .map(({ path, heading }) => `${page.path}: ${path}${heading && `#${heading}`}`),
       );
@@ -114,9 +119,9 @@ const RULES: readonly Rule[] = [
       files
         .filter((file) => isPage(file) && isPacked(file.path, files))
         .flatMap((page) =>
-          findLinks(page)
-            .filter(({ path }) => !isSource(path) && !isPacked(path, files))
-            .map(({ path }) => `${page.path}: ${path}`),
+          [...new Set(findLinks(page).map(({ path }) => path))]
+            .filter((path) => !isSource(path) && !isPacked(path, files))
+            .map((path) => `${page.path}: ${path}`),
         ),
     example: [
       { path: "package.json", text: '{"files":["docs","!docs/*.png"]}' },

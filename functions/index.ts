@@ -19,12 +19,14 @@ export type { WorkerEnv };
 
 /** The service has no consumer handlers in code. It only delivers messages to the URLs in WEBHOOKS. */
 const WithWebhooks: typeof PlainMonitor = consumers({});
+/** The service's `StreamMonitor`, which also delivers messages to webhooks. */
 export class StreamMonitor extends WithWebhooks {}
 
 type Handlers = ExportedHandler<WorkerEnv>;
 
 const app = createApp(depsFor);
 
+/** The HTTP service as a Worker. Its entry point also exports all the Durable Objects. */
 const service: Required<Pick<Handlers, "fetch" | "scheduled">> = {
   fetch: (request, env, context) =>
     servePageOr(() => app.fetch(request, env, context), request, env),

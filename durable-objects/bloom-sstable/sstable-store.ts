@@ -117,6 +117,7 @@ interface StoreBindings {
 
 registerExportedClass("SstableStore");
 
+/** Holds the data of one `kv.store`. Bind it as `SSTABLE_STORE`. */
 export class SstableStore extends DurableObject<WorkerEnv> {
   /** The storage engine, or the location of the damage if a damaged log or manifest prevents the store from opening. */
   #store: LsmStore | CorruptLocation;

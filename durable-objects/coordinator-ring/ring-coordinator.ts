@@ -86,6 +86,7 @@ export interface FailureReport extends ReportDetails {
 
 registerExportedClass("RingCoordinator");
 
+/** Elects the leaders of `kv.ring`, and brings its nodes up to date. Bind it as `RING_COORDINATOR`. */
 export class RingCoordinator extends DurableObject<WorkerEnv> {
   readonly #rows: RingRows;
   readonly #coordinator: Coordinator;

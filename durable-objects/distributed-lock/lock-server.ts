@@ -75,6 +75,7 @@ interface SpaceRegistries {
 
 registerExportedClass("LockServer");
 
+/** Grants the locks of one space, and queues their waiters. Bind it as `LOCK_SERVER`. */
 export class LockServer extends DurableObject<WorkerEnv> {
   readonly #rows: LockRows;
   readonly #forceLog: ForcedReleaseLog;

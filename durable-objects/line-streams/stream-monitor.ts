@@ -73,6 +73,7 @@ const clock = () => Date.now();
 
 registerExportedClass("StreamMonitor");
 
+/** Wakes waiting consumers and the watchers of keys. Bind it as `STREAM_MONITOR`. */
 export class StreamMonitor extends DurableObject<WorkerEnv> implements MonitorObject {
   readonly #polls = new WaitingPolls({ clock, after });
   readonly #stores: ObjectStores;

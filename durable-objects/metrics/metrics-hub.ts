@@ -30,6 +30,7 @@ import { createLedgerRows, readLedger, readLegacyRows, writeLedger } from "./led
 /** How long batches may remain only in memory while isolates keep delivering. */
 const PERSIST_INTERVAL_MS = 60_000;
 
+/** Sums the metrics of all isolates for `monitoring()`. Bind it as `METRICS_HUB`. */
 export class MetricsHub extends DurableObject<WorkerEnv> {
   readonly #ledger: Ledger;
   #isStored: boolean;

@@ -34,6 +34,7 @@ const clock = () => Date.now();
 
 registerExportedClass("QuorumKeeper");
 
+/** Repairs the nodes of `kv.quorum` that have missed writes. Bind it as `QUORUM_KEEPER`. */
 export class QuorumKeeper extends DurableObject<WorkerEnv> {
   readonly #rows: MaintenanceRows;
   readonly #maintenance: NodeMaintenance;

@@ -58,6 +58,7 @@ interface Peers {
 
 registerExportedClass("LimitCounter");
 
+/** Holds the counters of rate limits that do not use Redis. Bind it as `LIMIT_COUNTER`. */
 export class LimitCounter extends DurableObject<WorkerEnv> {
   /** Counts writes since the last sweep, or since the object started. */
   #writes = 0;

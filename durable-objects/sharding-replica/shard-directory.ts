@@ -52,6 +52,7 @@ const clock = () => Date.now();
 
 registerExportedClass("ShardDirectory");
 
+/** Holds the map of `kv.shards`, and moves slots between shards. Bind it as `SHARD_DIRECTORY`. */
 export class ShardDirectory extends DurableObject<WorkerEnv> {
   readonly #directory: Directory;
 

@@ -21,7 +21,9 @@ import { PERIODS, type Period } from "./quota/periods.ts";
 export const ALGORITHMS = ["gcra", "fixed-window", "sliding-window", "token-bucket"] as const;
 export const ON_ERROR = ["closed", "open"] as const;
 
+/** @useDeclaredType */
 export type Algorithm = (typeof ALGORITHMS)[number];
+/** @useDeclaredType */
 export type OnError = (typeof ON_ERROR)[number];
 
 /** The algorithms that have a `burst` setting. The others allow the whole limit at once. */

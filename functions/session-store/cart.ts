@@ -7,7 +7,11 @@ import { QUANTITY_MAX } from "./lifetime-policy.ts";
 import { cartItemField, type Session } from "./record.ts";
 import type { UpdateOptions, UpdateSessionResult } from "./update.ts";
 
-/** The quantity of each item, by SKU. */
+/**
+ * The quantity of each item, by SKU.
+ *
+ * @inline
+ */
 type Items = Readonly<Record<string, number>>;
 
 /**
@@ -20,7 +24,7 @@ type Items = Readonly<Record<string, number>>;
  * describes the cart change. The HTTP response always reports `unknown`, because the route may have had other effects.
  */
 export interface Cart {
-  /** The cart as this request last read or changed it. Needs no round trip. */
+  /** The quantity of each SKU, as this request last read or changed it. Needs no round trip. */
   readonly items: Items;
   /** The SKUs of `items`, in the order they were added. An object cannot preserve the order of numeric keys. */
   readonly skus: readonly string[];

@@ -15,7 +15,7 @@ import type { SessionName } from "./redis/keys.ts";
 import { TOKEN_CHARACTERS } from "./tokens.ts";
 
 export interface SessionCookie extends SessionName {
-  /** The tenant's stored name: see `tenants.ts`. */
+  /** The tenant's name as it is stored. */
   readonly tenant: string;
   readonly token: string;
 }

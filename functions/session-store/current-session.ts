@@ -195,7 +195,11 @@ export class CurrentSession {
     return this.#cookie;
   }
 
-  /** The changes that are not stored yet. */
+  /**
+   * The changes that are not stored yet.
+   *
+   * @hidden
+   */
   changes(): Change[] {
     if (this.#isEnded) return [];
     return [...this.#changedFields].map((field): Change => {
@@ -238,7 +242,11 @@ export class CurrentSession {
     return this.#invalidatedCookie === this.#cookie;
   }
 
-  /** Switches to the session that a sign-in has created in this request. */
+  /**
+   * Switches to the session that a sign-in has created in this request.
+   *
+   * @hidden
+   */
   become(...session: ConstructorParameters<typeof CurrentSession>): void {
     // Construct the new session here instead of accepting an instance, because the caller may be another copy of the
     // package, whose private fields this class cannot read.
@@ -254,7 +262,11 @@ export class CurrentSession {
     emitSessionEvent(this, "sign-in");
   }
 
-  /** Returns the `Set-Cookie` header for a sign-out or rotation by the route, or null if there was neither. */
+  /**
+   * Returns the `Set-Cookie` header for a sign-out or rotation by the route, or null if there was neither.
+   *
+   * @hidden
+   */
   setCookie(context: CookieContext): string | null {
     if (this.#isEnded) return formatCookieDeletion(context);
     return this.#rotatedCookie === null

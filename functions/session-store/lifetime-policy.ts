@@ -5,7 +5,7 @@ export interface SessionPolicy {
    * this time, or after a day if that is sooner, so a session can expire that much earlier.
    */
   readonly idleMs: number;
-  /** Absolute timeout: a session expires this long after creation, regardless of use. */
+  /** Absolute timeout: a session expires this long after creation, regardless of use. Default: 12 hours. */
   readonly absoluteMs: number;
   /** How long the old cookie stays valid after a periodic rotation. */
   readonly graceMs: number;
@@ -43,7 +43,7 @@ export const PREDECESSORS_MAX = 8;
  * session's whole life, across rotations. Omitted values come from the policy.
  */
 export interface SessionTimeouts {
-  /** Idle timeout: the session expires after this long without use. */
+  /** Idle timeout: the session expires after this long without use. Default: 30 minutes. */
   readonly idleMs?: number | undefined;
   /** Absolute timeout: the session expires this long after creation, regardless of use. */
   readonly absoluteMs?: number | undefined;

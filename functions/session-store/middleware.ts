@@ -84,7 +84,7 @@ type InferredEnv<E extends Env, Variables extends object> = 0 extends 1 & E
  * |---|---|
  * | 401 `no_session` | there is no valid session (but see `optional` and `onNoSession`), or it ended while the route ran |
  * | 403 `bad_origin` | the request may change state, and its `Origin` is not allowed |
- * | 409 `too_many_fields`, 413 `too_large` | the changes exceed a limit of `lifetime-policy.ts`; none is stored |
+ * | 409 `too_many_fields`, 413 `too_large` | the changes exceed a limit in `functions/session-store/README.md#limits`; none is stored |
  * | 503 `store_unavailable` | Redis is unavailable; no user is signed out |
  *
  * Field names, user IDs and SKUs cannot be `.` or `..`. None of them, nor `device`, can contain control characters. At

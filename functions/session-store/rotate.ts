@@ -103,6 +103,7 @@ const runRotate = defineScript<
 
 export const ROTATION_REASONS = ["login", "periodic"] as const;
 
+/** @useDeclaredType */
 export type RotationReason = (typeof ROTATION_REASONS)[number];
 
 export type RotateResult =

@@ -104,6 +104,7 @@ const COOKIE_NOT_SENT =
  * - It cannot see the method, so it checks the origin of every request that has an `Origin` or `Content-Type` header.
  * - It cannot set `Cache-Control`. Next.js does that for pages and actions; in a route handler, use `withSession`.
  *
+ * @param request the request's headers, and the framework's cookie store
  * @param env the Worker's bindings
  * @throws HTTPException where `withSession` responds with an error, with the same `status` and `code`
  * @throws the cookie store's error if it rejects the cookie of a sign-in or rotation, as in a server component

@@ -9,7 +9,7 @@ import type { PATTERNS } from "../../shared/patterns.ts";
 import { ROOT } from "../command-support/install-location.ts";
 
 /** Each pattern, with the files in `shared/client` that declare its types. */
-export const TYPE_FILES: Readonly<Record<(typeof PATTERNS)[number]["id"], readonly string[]>> = {
+const TYPE_FILES: Readonly<Record<(typeof PATTERNS)[number]["id"], readonly string[]>> = {
   "rate-limiting": ["patterns/rate-limiting.ts"],
   "distributed-lock": ["patterns/distributed-lock.ts", "with-lock.ts", "methods/lock-errors.ts"],
   "session-store": ["patterns/session-store.ts"],
@@ -44,14 +44,14 @@ const CONCEPT_SECTIONS = [
   "Definitions",
 ];
 
-export const COMMON_FILES = [
+const COMMON_FILES = [
   "patterns/create-kv.ts",
   "call-types.ts",
   "methods/options.ts",
   "methods/pages.ts",
 ];
 
-export const read = (path: string) => readFileSync(join(ROOT, path), "utf8");
+const read = (path: string) => readFileSync(join(ROOT, path), "utf8");
 
 export function llmsText(): string {
   const exported = new Set(read("shared/client/patterns/public-exports.ts").match(/\w+/g));
@@ -84,7 +84,7 @@ The package includes these pages. A running service describes its HTTP API at \`
 
 - [Getting started](docs/getting-started.md): installation, secrets and Durable Objects
 - [Concepts](${CONCEPTS}): failures, batching, tenants, names and lists
-- [API reference](docs/api.md): every method, with its corner cases
+- [API reference](docs/api.md): an index of the functions, methods, options and errors
 - [Recipes](docs/recipes.md): logins, plans and cron jobs
 - [Frameworks](docs/frameworks.md): SvelteKit, Next.js, Astro, React Router and Nuxt
 - [Tests](docs/testing.md): your Worker under Vitest

@@ -18,6 +18,7 @@ const PARTS: readonly Step[] = [
   { name: "types", command: [join(BIN, "tsc"), "-b"] },
   { name: "binding types", command: ["npm", "run", "--silent", "types", "--", "--check"] },
   { name: "unused code", command: [join(BIN, "knip")] },
+  { name: "API reference", command: ["npm", "run", "--silent", "docs:api", "--", "--check"] },
   { name: "package", command: ["npm", "run", "--silent", "build"] },
   {
     name: "package types",

@@ -1,9 +1,8 @@
-import { readFileSync } from "node:fs";
+import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, it } from "vitest";
 import { createApp } from "../../functions/app.ts";
 import { createDepsFor } from "../../functions/runtime/deps.ts";
-import { apiReference } from "../../local/build/api-reference.ts";
 import { errorCodeTable, readErrorSources } from "../../local/build/error-code-table.ts";
 import { type ApiDocument, clientTypes } from "../../local/build/generate-client-types.ts";
 import { llmsText } from "../../local/build/llms-text.ts";
@@ -52,15 +51,10 @@ describe("the client's description of the service", () => {
     expect(text.length).toBeLessThan(48_000);
   });
 
-  it("has the current docstrings in docs/api.md", async ({ expect }) => {
-    await expect(apiReference(), `api.md is outdated. Run: ${RENEW}`).toMatchFileSnapshot(
-      "../../docs/api.md",
-    );
-  });
-
-  it("has a heading in docs/api.md for every method of the patterns", ({ expect }) => {
+  it("has a heading in the API reference for every method of the patterns", ({ expect }) => {
     const kv = createClient({ url: "http://localhost", key: "unused" });
     const handles = {
+      "kv|Client": kv,
       "Store|Values": kv.store("a"),
       "ReplicatedKeys|Values|Watching": kv.ring,
       "Items|Values": kv.items,
@@ -70,13 +64,15 @@ describe("the client's description of the service", () => {
       Topic: kv.topic("a"),
       Group: kv.topic("a").group("b"),
     };
-    const page = apiReference();
+    const folder = join(ROOT, "docs/api");
+    const pages = readdirSync(folder)
+      .map((name) => readFileSync(join(folder, name), "utf8"))
+      .join("");
     const headings = Object.entries(handles).flatMap(([owner, handle]) =>
-      Object.keys(handle).map((method) => `### \`(${owner})\\.${method}\``),
+      Object.keys(handle).map((method) => `## ~*(${owner})\\.${method}\\b`),
     );
     expect(headings.length).toBeGreaterThan(40);
-    expect(headings.filter((heading) => !new RegExp(heading).test(page))).toEqual([]);
-    expect(page, "internal functions").not.toMatch(/^### `(consume|cached|leaderboard)`/m);
+    expect(headings.filter((heading) => !new RegExp(heading).test(pages))).toEqual([]);
   });
 
   it("explains every error code in docs/errors.md", async ({ expect }) => {

@@ -59,14 +59,21 @@ export type ClientCode = "bad_path" | "no_answer" | "not_the_service";
 export class KvError extends BrandedError {
   protected static override readonly brand: string = "KvError@1";
   override readonly name: string = "KvError";
+  /** Stable, so you can branch on it. `docs/errors.md` lists the codes. */
   declare readonly code: string;
+  /** What is wrong, and what to do. */
   declare readonly detail: string;
+  /** HTTP status; 0 if there was no response. */
   declare readonly status: number;
+  /** Whether the same call may succeed later. */
   declare readonly retryable: boolean;
   /** For a failed write. After `unknown`, retry the call with `idempotencyKey`: it is applied once. */
   declare readonly outcome?: Problem["outcome"];
+  /** The key that the write was sent with. A generated key is valid for a minute. */
   declare readonly idempotencyKey?: string;
+  /** How long to wait before a retry, if that is known. */
   declare readonly retryAfterMs?: number;
+  /** Which parts of the request are wrong. */
   declare readonly errors?: Problem["errors"];
   /** The service's complete error, with fields such as the `holder` of a lock. */
   declare readonly problem: Problem;

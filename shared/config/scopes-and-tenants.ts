@@ -13,6 +13,7 @@ export const MAIN_TENANT = "main";
  */
 export const SCOPES = ["read", "write", "admin", "operator", "operator:read"] as const;
 
+/** @useDeclaredType */
 export type Scope = (typeof SCOPES)[number];
 
 /** The scopes that can be limited to one pattern. The operator scopes concern the whole deployment. */

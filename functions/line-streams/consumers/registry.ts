@@ -59,12 +59,13 @@ interface HandlerFunctions<Env> {
   onDeadLetter?(letter: ConsumedDeadLetter, env: Env, signal: AbortSignal): unknown;
 }
 
+/** A consumer group's handler and settings in `consumers()`. */
 export interface HandlerOptions<Env> extends Partial<ConsumerSettings>, HandlerFunctions<Env> {}
 
 type GroupHandler<Env> = HandlerOptions<Env> | HandlerOptions<Env>["handle"];
 
 /**
- * Handlers by topic and group. Each is a function, or an object with settings and a `handle` function. A topic's own
+ * Handlers by topic and group. Each is a function, or {@link HandlerOptions} with a `handle` function. A topic's own
  * settings go next to its groups: `retentionMs`, `maxLength`, `partitions` and `revision`.
  */
 export type Handlers<Env> = Readonly<

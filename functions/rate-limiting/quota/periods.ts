@@ -12,6 +12,7 @@ const DAY_MS = 24 * 60 * 60 * 1_000;
 
 export const PERIODS = ["day", "week", "month"] as const;
 
+/** @useDeclaredType */
 export type Period = (typeof PERIODS)[number];
 
 export interface Periods {

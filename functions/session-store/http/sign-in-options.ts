@@ -50,6 +50,7 @@ export interface SignIn extends SessionTimeouts, AdoptionOptions {
   readonly tenant?: string | undefined;
 }
 
+/** @interface */
 export type ParsedSignInOptions = CreateSessionOptions & AdoptionOptions;
 
 const OPTION_NAMES = [

@@ -57,6 +57,7 @@ export interface TestAppOptions extends TestWorker {
   readonly workers?: readonly TestWorker[] | undefined;
 }
 
+/** Your Worker under test. It also has the methods of Wrangler's test harness, such as `fetch` and `close`. */
 export interface TestApp extends Omit<TestHarness, "update"> {
   /**
    * Starts the Worker with empty data.

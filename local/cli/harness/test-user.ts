@@ -8,7 +8,11 @@ const CREATE_SESSION = "POST /session-store/sessions";
 
 type Fetch = TestHarness["fetch"];
 
-/** `userId`, and optionally `data`, `device`, `guest`, `idleMs` and `absoluteMs`, as `signInOrThrow` takes them. */
+/**
+ * `userId`, and optionally `data`, `device`, `guest`, `idleMs` and `absoluteMs`, as `signInOrThrow` takes them.
+ *
+ * @interface
+ */
 export type TestSignIn = Omit<InputOf<typeof CREATE_SESSION>["body"], "adopt">;
 
 export interface TestUser {

@@ -16,6 +16,11 @@ import { type ConsumerGroup, HeldMessages } from "./held-messages.ts";
 import { redeliveryDelayMs, skippedRetriesMs } from "./retry-delay.ts";
 
 type PollResponse = Operations["POST /line-streams/topics/{topic}/groups/{group}/poll"]["data"];
+/**
+ * A delivered message. `deliveries` starts at 1, and `producedAt` is in Unix milliseconds.
+ *
+ * @interface
+ */
 export type Message = PollResponse["messages"][number];
 export type Work = (message: Message, signal: AbortSignal) => Promise<unknown>;
 

@@ -47,6 +47,9 @@ import {
 } from "./value-codec.ts";
 
 /**
+ * The methods that `kv.store(name)`, `kv.ring`, `kv.quorum`, `kv.shards` and `kv.items` share. `Options` is
+ * {@link KeyOptions} for all but `kv.items`, and `ReadOptions` is {@link ReplicaOptions} for `kv.shards`.
+ *
  * `Stored` is the type of the values. Reads return bytes as a `Uint8Array`, and everything else as it comes back from
  * JSON, so a `Date` becomes a string.
  */

@@ -140,6 +140,7 @@ export interface Group<Payload = unknown> {
   discard(options: DiscardOptions): Promise<{ discarded: number }>;
 }
 
+/** @inline */
 // biome-ignore lint/style/noRestrictedGlobals: a type, which does not read the clock
 type Time = Date | string | number;
 
@@ -166,6 +167,7 @@ export interface OutgoingMessage<Payload = unknown> {
 
 export interface SendOptions extends IdempotentOptions, Omit<OutgoingMessage, "payload"> {}
 
+/** @interface */
 export type GroupConsumeOptions = Omit<ConsumeOptions, "topic" | "group">;
 
 export interface DeadLetterOptions extends PageOptions {

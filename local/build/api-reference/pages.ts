@@ -1,0 +1,172 @@
+/**
+ * @module
+ * Decides what the reference shows, and where. TypeDoc groups by entry point, but the main one holds all ten patterns
+ * and the others repeat its types, so the pages are by topic instead.
+ */
+import {
+  Comment,
+  DeclarationReflection,
+  ReflectionKind as Kind,
+  type ProjectReflection,
+  type Reflection,
+  ReflectionFlag,
+} from "typedoc";
+import type { EntryPoint } from "../entry-points.ts";
+
+/** A declaration goes to the first page whose expression matches the path of its source file. */
+export const PAGES: readonly (readonly [name: string, title: string, sources: RegExp])[] = [
+  ["durable-objects", "Durable Objects and the service", /^durable-objects|^functions\/index/],
+  ["testing", "Testing", /harness/],
+  ["adapters", "Adapters", /adapters|upstash|better-auth/],
+  [
+    "routes",
+    "Routes, monitoring and tooling",
+    /^functions\/(?:[\w-]+\/(?:index|pattern)\.ts|http|monitoring|tooling)/,
+  ],
+  ["errors", "Errors", /client\/(?:problem|methods\/lock-errors|consumer\/(?:failure|held))/],
+  ["store", "The sorted store", /bloom-sstable|clear-keys|destroy-store/],
+  ["key-value", "Key-value methods", /key-value|(?:many|replicated)-keys|watch|value-codec/],
+  ["rate-limits", "Rate limits", /rate-limiting/],
+  ["locks", "Locks", /-lock/],
+  ["sessions", "Sessions", /session-store/],
+  ["queues", "Queues", /line-streams|consumer|topic|webhooks/],
+  ["leaderboards", "Leaderboards", /leaderboard/],
+  ["cache", "The cache", /cache/],
+  ["setup", "Setup and common types", /./],
+];
+
+/** The names that the manual gives to default exports. */
+const DEFAULT_EXPORTS: Readonly<Record<string, string>> = {
+  "edge-kv-patterns/unstorage": "storeDriver",
+  "edge-kv-patterns/worker": "service",
+};
+
+/** An interface such as `ClearApi`, whose members users call on `kv` or on a store. */
+const isMixin = (name: string) => /^[A-Z]\w*Api$/.test(name);
+
+/** Besides the mixins, only deprecated aliases and the options of the deprecated `withLock` have no entry. */
+export const isOmitted = (name: string): boolean =>
+  isMixin(name) || /Wish$|^(?:With|Client)LockOptions$/.test(name);
+
+const sourceOf = ({ sources }: DeclarationReflection) => sources?.[0]?.fileName ?? "";
+const isValue = (entry: DeclarationReflection) => !entry.kindOf([Kind.Interface, Kind.TypeAlias]);
+
+export function arrangePages(project: ProjectReflection, entryPoints: readonly EntryPoint[]): void {
+  dropBorrowedComments(project);
+  const declarations = entryPoints.flatMap(({ source, specifier }) => {
+    const module = project.children?.find((one) => sourceOf(one) === source);
+    return ownExports(module?.children ?? [], specifier);
+  });
+  const mixedIn = declarations.flatMap(({ name, children = [] }) =>
+    isMixin(name) ? children : [],
+  );
+  // These members are optional only for the sake of hand-written fakes.
+  for (const member of mixedIn) member.setFlag(ReflectionFlag.Optional, false);
+  const entries = declarations
+    .filter(({ name }) => !isOmitted(name))
+    .flatMap((entry) => {
+      // `Callable` hides a method's signature, which only its mixin still has.
+      const members = visibleMembers(entry).map((member) =>
+        String(member.type).startsWith("OrVoid<")
+          ? (mixedIn.find(({ name }) => name === member.name) ?? member)
+          : member,
+      );
+      // Each member of `kv` is an entry of its own, on its pattern's page.
+      const isKv = entry.name === "Kv";
+      if (isKv) addNote(entry, "[The index](../api.md) lists its members by pattern.");
+      delete entry.implementedTypes;
+      setChildren(entry, isKv ? [] : members);
+      for (const member of members.filter((one) => isKv || !one.kindOf(Kind.Property))) {
+        member.name = `${isKv ? "kv" : entry.name}.${member.name}`;
+      }
+      return isKv ? [entry, ...members] : entry;
+    })
+    .sort((a, b) => rank(a) - rank(b));
+  const pageOf = (entry: DeclarationReflection) =>
+    PAGES.find(([, , sources]) => sources.test(sourceOf(entry)))?.[0];
+  const pages = PAGES.map(([name]) => {
+    const page = new DeclarationReflection(name, Kind.Module, project);
+    setChildren(
+      page,
+      entries.filter((entry) => pageOf(entry) === name),
+    );
+    return page;
+  });
+  setChildren(project, pages);
+}
+
+/** TypeDoc copies the docstrings of other packages, and gives a type without a docstring that of its base type. */
+function dropBorrowedComments(project: ProjectReflection): void {
+  const summaryOf = (one: Reflection | undefined) =>
+    Comment.combineDisplayParts(one?.comment?.summary);
+  const borrowers = Object.values(project.reflections).filter((one) => {
+    const bases = one.isDeclaration() ? (one.extendedTypes ?? []) : [];
+    const isCopy = bases.some(
+      (base) => base.type === "reference" && summaryOf(base.reflection) === summaryOf(one),
+    );
+    return isCopy || one.flags.isExternal;
+  });
+  for (const one of borrowers) delete one.comment;
+}
+
+/** Returns the exports that no earlier entry point has, and notes how to import them. */
+function ownExports(exported: readonly DeclarationReflection[], specifier: string) {
+  for (const entry of exported) {
+    if (entry.isReference()) {
+      const target = entry.getTargetReflectionDeep();
+      if (target.isDeclaration() && target.parent === entry.parent) {
+        addNote(target, `Also exported as \`${entry.name}\`.`);
+      }
+    } else if (entry.name === "default") {
+      entry.name = DEFAULT_EXPORTS[specifier] ?? entry.name;
+      for (const signature of entry.signatures ?? []) signature.name = entry.name;
+      addNote(entry, `The default export of \`${specifier}\`.`);
+    } else if (entry.flags.isExternal) {
+      addNote(entry, `Re-exported unchanged by \`${specifier}\`. See its own package's manual.`);
+    } else if (entry.name === "Operations") {
+      addNote(
+        entry,
+        "The input, result and error codes of each route. The service describes them at `/docs`.",
+      );
+    } else if (isValue(entry) || specifier.includes("/")) {
+      addNote(entry, `From \`${specifier}\`.`);
+    }
+  }
+  return exported.filter((entry) => !entry.isReference());
+}
+
+/** Options and errors show what they inherit. The methods of `Kv` and `Values` appear only once. */
+function visibleMembers(entry: DeclarationReflection): DeclarationReflection[] {
+  // Only the library calls a Durable Object, and the OpenAPI document describes the operations.
+  const isDurableObject = entry.kindOf(Kind.Class) && PAGES[0]?.[2].test(sourceOf(entry));
+  if (isDurableObject || entry.name === "Operations") return [];
+  const isListedElsewhere = ({ inheritedFrom }: DeclarationReflection) =>
+    /^(?:Kv|Values|Watching)\./.test(inheritedFrom?.name ?? "");
+  return (entry.children ?? [])
+    .filter((member) => !isListedElsewhere(member))
+    .filter((member) => !member.flags.isExternal || /^Test(?:Worker|AppOptions)$/.test(entry.name))
+    .filter((member) => !member.flags.isStatic && !member.kindOf(Kind.Constructor))
+    .sort((a, b) => Number(a.flags.isInherited) - Number(b.flags.isInherited));
+}
+
+/** A page starts with what users call, and ends with options and results. */
+function rank(entry: DeclarationReflection): number {
+  if (entry.isDeprecated()) return 3;
+  if (isValue(entry)) return 0;
+  return entry.children?.some((member) => member.kindOf(Kind.Method)) ? 1 : 2;
+}
+
+function setChildren(
+  parent: DeclarationReflection | ProjectReflection,
+  children: DeclarationReflection[],
+): void {
+  parent.children = children;
+  parent.childrenIncludingDocuments = children;
+  for (const child of children) child.parent = parent;
+}
+
+function addNote(entry: DeclarationReflection, text: string): void {
+  const documented = entry.signatures?.find(({ comment }) => comment) ?? entry;
+  documented.comment ??= new Comment();
+  documented.comment.summary.push({ kind: "text", text: `\n\n${text}` });
+}
