@@ -17,10 +17,18 @@ type WithAnyRedis<Method> = Method extends (context: never, ...rest: infer Rest)
   ? (context: AlgorithmContext, ...rest: Rest) => Result
   : never;
 
+type AlgorithmMethods = { [Name in keyof PinnedAlgorithm]: WithAnyRedis<PinnedAlgorithm[Name]> };
+
+/**
+ * The compiler takes no contextual type from overloads whose type parameters differ. So in a union with the SDK's own
+ * type, an algorithm that is written inline gets a typed `ctx.redis` instead of `any`.
+ */
+type AlgorithmOfAnySdk = { (): AlgorithmMethods; <_Unused>(): AlgorithmMethods };
+
 /** The options of `new Ratelimit()`. Its `redis` comes from `env`, and its `timeout` defaults to 2 seconds. */
 export type SdkConfig = Omit<RatelimitConfig, "redis" | "limiter"> & {
   /** An algorithm from any copy of the SDK, such as `Ratelimit.slidingWindow(100, "1 m")`. */
-  limiter: () => { [Name in keyof PinnedAlgorithm]: WithAnyRedis<PinnedAlgorithm[Name]> };
+  limiter: RatelimitConfig["limiter"] | AlgorithmOfAnySdk;
 };
 
 export interface MiddlewareOptions<E extends Env> extends CallerOptions<E> {

@@ -83,6 +83,13 @@ describe("the installed package", () => {
         declare const ratelimit: Ratelimit;
         upstashRateLimit({ ratelimit });
         upstashRateLimit({ limiter: Ratelimit.slidingWindow(1, "1 m") });
+        upstashRateLimit({
+          limiter: () => ({
+            limit: async (ctx, id) => (await ctx.redis.get<never>(id))!,
+            getRemaining: async (ctx, id) => (await ctx.redis.get<never>(id))!,
+            resetTokens: async (ctx, id) => void (await ctx.redis.del(id)),
+          }),
+        });
         // @ts-expect-error
         upstashRateLimit({ limiter: MultiRegionRatelimit.slidingWindow(1, "1 m") });
         export const StreamMonitor = consumers({});`,
