@@ -115,6 +115,8 @@ export default defineConfig({
   test: {
     // Most tests wait for a store or a process, so it takes four workers to keep two cores busy.
     maxWorkers: Math.max(4, availableParallelism()),
+    // Vitest's performance hints look like warnings, and advise against isolating the files that need it.
+    experimental: { diagnostics: false },
     // Declared at the root, because the stores' client libraries do not load under the Worker's import conditions.
     globalSetup: ["./local/testing/global-setup.ts"],
     // Files share processes, because starting one takes longer than most files do. Store tests are kept apart from

@@ -8,10 +8,22 @@ import { freeBases, type StartedStack, startStack } from "./started-stack.ts";
 import { useTempDir } from "./temp-dir.ts";
 
 const ROOT = resolve(import.meta.dirname, "../..");
-/** The curl commands in examples/ need their apps, which another test starts. */
+/**
+ * The curl commands in examples/ need their apps, which another test starts. The one in the backup workflow calls the
+ * user's monitoring service.
+ */
 const PAGES = execFileSync(
   "git",
-  ["grep", "-l", "curl ", "--", "*.md", "*/curl-examples.sh", ":!examples"],
+  [
+    "grep",
+    "-l",
+    "curl ",
+    "--",
+    "*.md",
+    "*/curl-examples.sh",
+    ":!examples",
+    ":!docs/nightly-backups.md",
+  ],
   {
     cwd: ROOT,
     encoding: "utf8",

@@ -107,6 +107,7 @@ describe("the alert", () => {
   it.for(["sharding-replica", "coordinator-ring"])(
     "counts keys that fail inside a 200 of %s",
     async (pattern, { expect }) => {
+      vi.mocked(Date.now).mockRestore();
       ignoreStalls();
       const { call, send, lines } = isolateOf(pattern, { INSTANCE: env.INSTANCE ?? "" });
       const failures = () => lines(`edge_kv_failures_total{pattern="${pattern}"}`);
