@@ -32,7 +32,11 @@ export type ExtendLeaseResult =
 export type ForceResult = { readonly trips: number } & (
   | { readonly kind: "ended" }
   /** `unknown` means that some nodes may have removed another Redlock client's lock. */
-  | (TooFewNodes & { readonly outcome: "not_applied" | "unknown" })
+  | (TooFewNodes & {
+      readonly outcome: "not_applied" | "unknown";
+      /** Set if the nodes are back, but their holder may be newer than the request. */
+      readonly mayBeNewHolder?: true;
+    })
 );
 
 export type StateResult = Pick<CallCost, "trips"> &
@@ -127,7 +131,8 @@ export class LockSpace {
 
   /**
    * Ends the lock's current leases, including one of another Redlock client, and logs the API key that requested this.
-   * Only the probe of the nodes is retried, so a lease that this space grants in the meantime is left alone.
+   * Only the probe of the nodes is retried, so a lease that this space grants in the meantime is left alone. So is another
+   * client's lease that only a retry finds, because Redis cannot tell when it began.
    */
   async force(
     lock: string,
@@ -152,6 +157,10 @@ export class LockSpace {
     const found = await this.#leases.probeWithin(lock, probeTimeoutMs);
     if ("kind" in found) return { ...found, outcome: "not_applied" };
     if (found.heldForMs === null) return { kind: "ended", trips: found.trips };
+    if (found.trips > 1) {
+      const { trips } = found;
+      return { kind: "too_few_nodes", outcome: "not_applied", mayBeNewHolder: true, trips };
+    }
     forceLog.add({ atMs: clock(), lock, holder: null, fence: 0, byKey });
     const isEvicted = await this.#leases.evict(lock);
     this.#scheduler.tryAgain(lock);

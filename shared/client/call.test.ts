@@ -66,6 +66,14 @@ const page = (status: number, title: string) => () =>
   });
 
 describe("a call", () => {
+  it("that force-releases a lock is not sent again after an outage", async ({ expect }) => {
+    const down = () => problem(503, { code: "too_few_nodes", outcome: "not_applied" });
+    const { service, asked } = answering(down, done);
+    const path = { space: "main", name: "a" };
+    const { error } = await run(service, "DELETE /distributed-lock/{space}/locks/{name}", { path });
+    expect([error?.code, asked.length]).toEqual(["too_few_nodes", 1]);
+  });
+
   it("is sent again under the same idempotency key after a lost response", async ({ expect }) => {
     const { service, header } = answering(lost, lost, done);
     expect(await run(service, SUBMIT)).toMatchObject({ data: { rank: 1 } });

@@ -124,7 +124,11 @@ async function callWithRetries(service: Service, route: Route, input: Input): Pr
       !error.retryable ||
       (failsFast && isStoreDown && attempt === 0 && !mayHaveApplied) ||
       isCacheFailure(request, error);
-    const isRetryUnsafe = error.outcome === "applied" || (error.outcome === "unknown" && !mayRetry);
+    const isRetryUnsafe =
+      error.outcome === "applied" ||
+      (error.outcome === "unknown" && !mayRetry) ||
+      // Once the nodes are back, a forced release could end a newer holder's lease.
+      (error.code === "too_few_nodes" && route.startsWith("DELETE /distributed-lock/"));
     const isConditionStale =
       input.failsOnContention && error.code === "contended" && !mayHaveApplied;
     const giveUp = () => {

@@ -113,6 +113,25 @@ describe("a lease of one second", () => {
   });
 });
 
+describe("a lease of three seconds", () => {
+  const ttlMs = 3_000;
+  const renewed = () => json({ ...GRANT, expiresInMs: ttlMs });
+  const lost = () => new Promise(() => {});
+  const slow = () => new Promise((resolve) => setTimeout(resolve, 900, renewed()));
+
+  it.for([
+    ["two lost heartbeats", [lost, lost, renewed]],
+    ["a lost heartbeat and then slow ones", [lost, slow]],
+  ] as const)("is kept through %s", async ([, heartbeat], { expect }) => {
+    const { service } = serviceWith({ acquire: [renewed], heartbeat });
+    const isLost = await withLock(service, { ...OPTIONS, ttlMs }, async ({ signal }) => {
+      await new Promise((resolve) => setTimeout(resolve, 2 * ttlMs));
+      return signal.aborted;
+    });
+    expect(isLost).toBe(false);
+  });
+});
+
 describe("`held.lock`", () => {
   const long = () => json({ ...GRANT, expiresInMs: 3_600_000 });
   const short = () => json(GRANT);

@@ -335,7 +335,11 @@ async function sendHeartbeats(
       const expectedMs = Math.max(allowedMs, HEARTBEAT_TIMEOUT_ROUND_TRIPS * roundTripMs);
       const timeoutMs = isUncertain ? RESPONSE_TIMEOUT_MS_MIN : Math.min(leftMs(), expectedMs);
       // Reserve no time for transit: a late renewal is worth more than a timely error.
-      const result = await sendOnce(service, heartbeat, { timeoutMs, signal: workEnded }, 0);
+      const renew = (timeout: Timeout) => sendOnce(service, heartbeat, timeout, 0);
+      const timeout = { timeoutMs, signal: workEnded };
+      const result: LeaseResult = await (wasSlow
+        ? sendHedged(renew, timeout, intervalMs)
+        : renew(timeout));
       wasSlow = result.error !== undefined && result.tookMs > timeoutMs / 2;
       if (!result.error) {
         data = result.data;
@@ -358,6 +362,17 @@ async function sendHeartbeats(
     heartbeatThread?.(lease, 0, ...heartbeat);
   }
   return endsAtMs;
+}
+
+/** Sends a second copy after `delayMs`, because the first may be either slow or lost. Returns the earlier result. */
+async function sendHedged(
+  sendCopy: (timeout: Timeout) => Promise<LeaseResult>,
+  { timeoutMs, signal }: Timeout,
+  delayMs: number,
+): Promise<LeaseResult> {
+  const first = sendCopy({ timeoutMs, signal });
+  const result = await Promise.race([first, pause(delayMs, signal)]);
+  return result ?? Promise.race([first, sendCopy({ timeoutMs: timeoutMs - delayMs, signal })]);
 }
 
 type LockRequest = readonly [route: Route, input: Input];

@@ -6,7 +6,13 @@ import {
   RESOURCES_MAX,
   WAITERS_MAX,
 } from "../../../shared/protocols/distributed-lock/limits.ts";
-import { defineProblems } from "../../http/problems/problem.ts";
+import { defineProblems, type ProblemDetails } from "../../http/problems/problem.ts";
+
+export const POSSIBLE_NEW_HOLDER: ProblemDetails = {
+  detail:
+    "Too few nodes responded at first, and another Redlock client may have acquired the lock since then. Check who holds it before you force it again.",
+  retryable: false,
+};
 
 /** Problem responses specific to locks. */
 export const reject = defineProblems({

@@ -24,7 +24,7 @@ import {
   readState,
   release,
 } from "../lock-calls.ts";
-import { reject } from "./problems.ts";
+import { POSSIBLE_NEW_HOLDER, reject } from "./problems.ts";
 import { createLockContext, type SpaceCall } from "./request-context.ts";
 import { ACQUIRE, ACQUIRE_ALL, CHECK, FORCE, HEARTBEAT, RELEASE } from "./schema.ts";
 import { FORCED, GRAPH, LIST, SPACES, STATE } from "./status-schema.ts";
@@ -166,7 +166,8 @@ export const distributedLockRoutes = [
     const request = { lock: call.params.name, byKey: call.principal.keyId };
     const forced = await forceRelease(createLockContext(call), request);
     if (forced.kind === "ended") return empty(204);
-    return reject(forced.kind, { ...shortageDetails(forced), outcome: forced.outcome });
+    const details = forced.mayBeNewHolder ? POSSIBLE_NEW_HOLDER : shortageDetails(forced);
+    return reject(forced.kind, { ...details, outcome: forced.outcome });
   }),
   endpoint("GET /{space}/forced", FORCED, async (call) => {
     const { after, limit } = call.query;

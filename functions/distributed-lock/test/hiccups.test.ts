@@ -29,12 +29,11 @@ describe.for([
 ] as const)("while the nodes %s,", ([, disturb]) => {
   it("a read and a forced release wait for them", () =>
     run(async (space) => {
+      disturb(space, 800);
+      expect(await force(space)).toMatchObject({ kind: "ended" });
       space.foreign("set");
       disturb(space, 800);
       expect(await read(space)).toMatchObject({ state: "held" });
-      disturb(space, 800);
-      expect(await force(space)).toMatchObject({ kind: "ended" });
-      expect(await read(space)).toMatchObject({ state: "free" });
     }));
 
   it("a forced release gives up by its deadline, and evicts nobody later", () =>
@@ -58,6 +57,16 @@ it("a forced release spares a holder that arrives between its attempts", () =>
     const first = await Promise.race([forced, space.take("ann")]);
     expect([first.kind, (await forced).kind]).toEqual(["granted", "ended"]);
     expect(await read(space)).toMatchObject({ state: "held", holder: "ann" });
+  }));
+
+it("a forced release spares another Redlock client that arrives between its attempts", () =>
+  run(async (space) => {
+    stopNodes(space, 900);
+    space.world.after(500, () => space.foreign("set"));
+    expect(await force(space)).toMatchObject({ outcome: "not_applied", mayBeNewHolder: true });
+    expect(await read(space)).toMatchObject({ state: "held" });
+    expect(await force(space)).toMatchObject({ kind: "ended" });
+    expect(await read(space)).toMatchObject({ state: "free" });
   }));
 
 it("no call waits for a hanging third node", () =>
