@@ -189,7 +189,8 @@ async function fetchUntil(
 
 /**
  * Gives a fetch its own deadline, so that a poll reports an unavailable store early. A fetch that expires without any
- * effect, as it does when the machine stalls, starts over until the poll's deadline.
+ * effect, as it does when the machine stalls, starts over. It does so only once, because a read from a hanging store
+ * expires in the same way.
  */
 async function fetchWithin(
   { attempts }: StreamsContext,
@@ -197,7 +198,7 @@ async function fetchWithin(
   fetcher: (attempts: Attempts) => Promise<FetchResult>,
 ): Promise<FetchResult> {
   const { clock, deadline: pollDeadline } = attempts;
-  for (;;) {
+  for (let isRetry = false; ; isRetry = true) {
     const timeoutMs = Math.min(ms, pollDeadline.expiresAtMs - clock());
     const deadline = deadlineAfter(clock, Math.max(FETCH_TIMEOUT_MS_MIN, timeoutMs));
     try {
@@ -208,7 +209,7 @@ async function fetchWithin(
         error.fault === "timeout" &&
         error.outcome === "not_applied" &&
         deadline.remainingMs() <= WRITE_EXPIRY_MARGIN_MS;
-      if (!hasExpiredUnused || pollDeadline.expiresAtMs - clock() < FETCH_TIMEOUT_MS_MIN)
+      if (isRetry || !hasExpiredUnused || pollDeadline.expiresAtMs - clock() < FETCH_TIMEOUT_MS_MIN)
         throw error;
     }
   }

@@ -17,12 +17,14 @@ interface Trouble {
   readonly wake: WakeAction;
   /** How long the machine stalls while the next fetch is on its way. */
   readonly stallMs?: number;
+  /** How many fetches in a row are stalled. */
+  readonly stalls?: number;
   /** How long Redis is unreachable from then on. */
   readonly outageMs?: number;
 }
 
 /** A poll that may take 5 s in addition to its wait. */
-async function pollThrough({ wake, stallMs = 0, outageMs = 0 }: Trouble) {
+async function pollThrough({ wake, stallMs = 0, stalls = 1, outageMs = 0 }: Trouble) {
   const time = virtualTime();
   const fixture = createFixture(port, time);
   const calls = createCalls(fixture);
@@ -30,11 +32,12 @@ async function pollThrough({ wake, stallMs = 0, outageMs = 0 }: Trouble) {
   await calls.newGroup(topic);
 
   let wokenAtMs: number | null = null;
-  const store = withStoreClock(port, () => (wokenAtMs === null ? 0 : WAIT_MS + stallMs));
+  const store = withStoreClock(port, () => (wokenAtMs === null ? 0 : WAIT_MS + stalls * stallMs));
   const redis: RedisPort = {
     command: store.command,
     async script(...request) {
-      if (time.clock() === wokenAtMs) await time.sleep(stallMs);
+      if (wokenAtMs !== null && time.clock() < wokenAtMs + stalls * stallMs)
+        await time.sleep(stallMs);
       if (wokenAtMs !== null && time.clock() < wokenAtMs + outageMs)
         throw new UpstreamError({
           dependency: "redis",
@@ -68,6 +71,7 @@ describe("a waiting poll", () => {
 
   it.for<[string, Trouble, string]>([
     ["a stall outlasts its deadline", { wake: "look", stallMs: 16_000 }, "timeout"],
+    ["two fetches in a row expire", { wake: "look", stallMs: 6_000, stalls: 2 }, "timeout"],
     ["an outage outlasts one fetch", { wake: "look", outageMs: 6_000 }, "unreachable"],
   ])("fails if %s", async ([, trouble, fault], { expect }) => {
     await expect(pollThrough(trouble)).rejects.toMatchObject({ fault, outcome: "not_applied" });
