@@ -52,7 +52,7 @@ export function queryAnyVoter<Held extends { readonly kind: "holds" }>(
         return { kind: "final", decision: { kind: "answered", decision: result } };
       }
       const isLast = replies.length === quorum.voters.length;
-      return isLast ? { kind: "final", decision: toRoundFailure(replies) } : null;
+      return isLast ? { kind: "final", decision: toRoundFailure(replies, replies.length) } : null;
     },
   });
 }

@@ -69,7 +69,10 @@ type AnyResult =
   | Preempted
   | NoVote;
 
-export function toRoundFailure(replies: readonly VoterReply<AnyResult>[]): RoundFailure {
+export function toRoundFailure(
+  replies: readonly VoterReply<AnyResult>[],
+  rejectionsToGiveUp: number = MAJORITY,
+): RoundFailure {
   let [ballot, epoch] = [NO_BALLOT, NO_BALLOT];
   let [unavailableCount, timeoutCount, rejected, foreign, expired] = [0, 0, 0, 0, 0];
   for (const { result, error } of replies) {
@@ -103,7 +106,7 @@ export function toRoundFailure(replies: readonly VoterReply<AnyResult>[]): Round
     ballot,
     epoch,
     isSilent,
-    isFinal: isForeign || rejected >= MAJORITY,
+    isFinal: isForeign || rejected >= rejectionsToGiveUp,
   };
 }
 

@@ -1,4 +1,5 @@
-import { describe, it } from "vitest";
+import { describe, it, vi } from "vitest";
+import { failure } from "../../../kernel/test/manual-clock.ts";
 import { RELIABLE_NETWORK } from "../../../testing/simulation/network.ts";
 import { Simulation } from "../../../testing/simulation/simulation.ts";
 import type { Precondition } from "../../records/write-types.ts";
@@ -91,6 +92,21 @@ it("a read from any one node is retried until a node is back", async ({ expect }
     world.after(800, () => cluster.network.start(node));
   }
   const { record } = await world.run(readAny(fromColdIsolate(), "k"));
+  expect(record.content).toMatchObject({ valueBase64: "w" });
+});
+
+it("a read from any one node retries the only node that is not known to be down", async ({
+  expect,
+}) => {
+  const { world, fromColdIsolate, put } = clusterAt(10);
+  await world.run(put("w"));
+  const quorum = fromColdIsolate();
+  for (const [index, voter] of quorum.voters.entries()) {
+    const reads = vi.spyOn(voter, "read");
+    if (index === 0) reads.mockRejectedValueOnce(failure("unreachable", "not_applied"));
+    else reads.mockRejectedValue(failure("circuit_open", "not_applied"));
+  }
+  const { record } = await world.run(readAny(quorum, "k"));
   expect(record.content).toMatchObject({ valueBase64: "w" });
 });
 
