@@ -32,7 +32,10 @@ const ATTEMPTS_MAX = 50;
 /** How often a statement is sent in the hope of a connection that can see the table. */
 const CONNECTION_ATTEMPTS_MAX = 4;
 
-/** After a failed migration, writes go straight to the previous function for this long, so they take one request. */
+/**
+ * Until the current write function has worked, only one write in this time tries it. The others go straight to the
+ * previous function, so they take one request each.
+ */
 export const WRITE_FALLBACK_MS = 60_000;
 
 /** `undefined_table`, `undefined_function` and `undefined_column` (PostgreSQL docs, appendix A). */
@@ -58,6 +61,7 @@ export interface MigrationState {
   /** Whether a migration is running or has failed. Expires after `MIGRATION_BACKOFF_MS`. */
   readonly progress: BoundedCache<"running" | "failed">;
   hasLegacyNames: boolean;
+  hasSeenWriteFunction: boolean;
   writeFallbackUntilMs: number;
   /** Whether a statement has succeeded since the last check for a lost table. */
   hasSeenTable: boolean;
@@ -67,6 +71,7 @@ export function createMigrationState(): MigrationState {
   return {
     progress: boundedCache({ entriesMax: 1, ttlMs: MIGRATION_BACKOFF_MS }),
     hasLegacyNames: false,
+    hasSeenWriteFunction: false,
     writeFallbackUntilMs: 0,
     hasSeenTable: false,
   };
@@ -89,10 +94,11 @@ export function withAutoMigration(
     progress.set(PROGRESS_KEY, "running", clock());
     try {
       await postgres.query(SCHEMA, []);
+      state.hasSeenWriteFunction = true;
     } catch (error) {
       if (!(error instanceof UpstreamError)) throw error;
       progress.set(PROGRESS_KEY, "failed", clock());
-      state.writeFallbackUntilMs = clock() + WRITE_FALLBACK_MS;
+      state.hasSeenWriteFunction = false;
       warnOfFailure("cache-aside: could not apply schema.sql to Postgres", error);
     }
   };
@@ -119,11 +125,17 @@ export function withAutoMigration(
   };
   return {
     async query(text, parameters, options) {
-      let statement = clock() < state.writeFallbackUntilMs ? withPreviousFunction(text) : text;
+      const fallback = withPreviousFunction(text);
+      let statement = text;
+      if (fallback !== text && !state.hasSeenWriteFunction) {
+        if (clock() < state.writeFallbackUntilMs) statement = fallback;
+        else state.writeFallbackUntilMs = clock() + WRITE_FALLBACK_MS;
+      }
       for (let attempt = 1; ; attempt += 1) {
         try {
           const rows = await queryWithFallback(statement, parameters, options);
           state.hasSeenTable = true;
+          state.hasSeenWriteFunction ||= statement !== fallback;
           return rows;
         } catch (error) {
           if (!isUndefinedObjectError(error)) throw error;
@@ -132,7 +144,6 @@ export function withAutoMigration(
           if (attempt >= CONNECTION_ATTEMPTS_MAX) throw schemaMissingError();
           continue;
         }
-        const fallback = withPreviousFunction(text);
         const isFailed = progress.get(PROGRESS_KEY, clock()) === "failed";
         if ((isFailed && statement === fallback) || attempt === ATTEMPTS_MAX)
           throw schemaMissingError();

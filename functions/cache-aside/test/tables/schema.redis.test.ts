@@ -172,6 +172,12 @@ describe("the database of 0.6.0", () => {
     expect(onLost).not.toHaveBeenCalled();
   });
 
+  it("costs only one of many parallel writes extra requests", async () => {
+    const { write, query } = startIsolate();
+    await Promise.all(Array.from({ length: 20 }, (_, index) => write(`w${index}`)));
+    expect(query.mock.calls.length).toBeLessThanOrEqual(24);
+  });
+
   it("can be purged without a migration", async () => {
     expect(await purgeItem(postgres, ITEM, newAttempt())).toBeNull();
     await expireIn("ops", -60_001);
