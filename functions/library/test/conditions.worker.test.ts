@@ -104,7 +104,6 @@ describe.for(Object.entries(TRANSPORTS))("%s", ([, transport]) => {
       for (const options of [{ [wrong]: guard }, { [wrong]: [guard], [right]: [] }]) {
         await expect(store.batch([put("a")], options)).rejects.toThrow(`${wrong}. Use ${right}.`);
       }
-      await expect(store.set("a", 1, { [wrong]: [guard] })).rejects.toThrow(`Use ${right} in`);
       await store.batch([put("a", { ifAbsent: true })], { [wrong]: null });
     },
   );

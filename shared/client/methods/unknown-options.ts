@@ -45,12 +45,10 @@ export function checkOptions(
     if (knownOptions.includes(name) || COMMON_OPTIONS.includes(name)) continue;
     if (values[name] === undefined || values[name] === false) continue;
     const message = `${method} has no option ${name}`;
-    // A write must not apply without its guards because they are misspelled or misplaced.
+    // A batch must not apply without its guards because they are misspelled.
     const plural = name.toLowerCase().replace(/s?$/, "s");
-    if (BATCH_GUARDS.includes(plural) && values[name]) {
-      if (knownOptions.includes(plural)) throw badOption(`${message}. Use ${plural}.`);
-      if (isWrite && Array.isArray(values[name]))
-        throw badOption(`${message}. Use ${plural} in the options of batch.`);
+    if (BATCH_GUARDS.includes(plural) && knownOptions.includes(plural) && values[name]) {
+      throw badOption(`${message}. Use ${plural}.`);
     }
     const [ownName = ""] =
       EQUIVALENTS.find(([, foreignPattern]) => foreignPattern.test(name)) ?? [];

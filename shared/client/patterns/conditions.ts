@@ -30,7 +30,7 @@ export function resolveCondition<Options>(options: Options): Options {
 }
 
 /**
- * Builds `If-Match` from the result of `resolveCondition`. The version of `ifUnchanged` is never a wildcard, because it
+ * Builds `If-Match` from the result of `resolveCondition`. The version of `ifUnchanged` is quoted even if it is `*`, as it
  * may have come from a visitor's form.
  */
 export function ifMatchHeader(options: {
