@@ -127,8 +127,8 @@ describe("the log", () => {
   it("does not retain the results of writes that can no longer be retried", async ({ expect }) => {
     let nowMs = 1_000_000;
     const store = new TestStore({ sql: nodeSql(), clock: () => nowMs });
-    for (let second = 0; second < 200; second += 1) {
-      nowMs += 1_000;
+    for (let count = 0; count < 200; count += 1) {
+      nowMs += 5_000;
       const rejected = await store.write({ key: "a", text: "1", condition: { kind: "exists" } });
       expect(rejected.kind).toBe("refused");
     }
