@@ -13,7 +13,7 @@ import {
   type TransferResult,
 } from "./backup-folder.ts";
 import { forEachConcurrently, STORE_CONCURRENCY } from "./concurrently.ts";
-import { withExportLock } from "./export-lock.ts";
+import { PathTakenError, withExportLock } from "./export-lock.ts";
 import { openPartialBackup, type PartialBackup } from "./partial-backup.ts";
 import { ServiceFailed } from "./pattern-adapter.ts";
 import { EXPORTABLE_PATTERNS } from "./patterns/patterns.ts";
@@ -50,7 +50,8 @@ function withPartialBackup<Result>(
 ): Promise<Result> {
   const { file: folder } = backup;
   return withExportLock(folder, async () => {
-    if (existsSync(folder)) throw new Error(`${folder} already exists. Choose another folder.`);
+    if (existsSync(folder))
+      throw new PathTakenError(`${folder} already exists. Choose another folder.`);
     return await work(openPartialBackup(backup));
   });
 }

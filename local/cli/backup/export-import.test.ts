@@ -14,6 +14,7 @@ import {
 import { basename, join } from "node:path";
 import { afterAll, beforeAll, describe, it } from "vitest";
 import { type Client, createClient } from "../../../shared/client/index.ts";
+import { MINUTE_KEY_PREFIX } from "../../../shared/kernel/idempotency.ts";
 import { prepareDataDir } from "../../testing/prepared-data.ts";
 import { freeBases, type StartedStack, startStack } from "../../testing/started-stack.ts";
 import { useTempDir } from "../../testing/temp-dir.ts";
@@ -356,8 +357,8 @@ describe("exporting and importing a store", () => {
   });
 });
 
-/** Runs before each request of a command, and may change its URL. */
-type Intercept = (url: URL) => unknown;
+/** Runs before each request of a command, and may change its URL or return a response. */
+type Intercept = (url: URL, headers?: RequestInit["headers"]) => unknown;
 
 /** A tenant of its own, with a store of 600 accounts whose name needs escaping. */
 async function createBank(tenant: string) {
@@ -367,7 +368,8 @@ async function createBank(tenant: string) {
       deadlineMs: 50_000,
       async fetch(address, init) {
         const url = new URL(address);
-        await intercept?.(url);
+        const response = await intercept?.(url, init.headers);
+        if (response instanceof Response) return response;
         return await fetch(url, { ...init, headers: { ...init.headers, "Kv-Tenant": as } });
       },
     });
@@ -584,6 +586,33 @@ describe("the backup of a store", () => {
     expect([counts, await bank.total()]).toEqual(["6 594", 604]);
   });
 
+  it("is skipped, and counted, only if no store can be restored", async ({ expect }) => {
+    const bank = await createBank("down");
+    for (const name of NINE_STORES) await bank.kv.store(name).set("a", 1);
+    await exportAll(bank.backup());
+    await bank.kv.store("j").clear();
+    const problem = { code: "overloaded", status: 503, retryable: true, retryAfterMs: 60_000 };
+    const unavailable = () =>
+      Response.json(problem, { status: 503, headers: { "Kv-Request-Id": "1" } });
+    await expect(importAll(bank.backup(unavailable))).rejects.toThrow(
+      "2 more stores were not attempted",
+    );
+
+    // Seven stores fail after b has been restored, while j is still waiting.
+    const writes = holdRequests("/batch");
+    const failOthers: Intercept = async (url) => {
+      if (/stores\/[bj]\//.test(url.pathname)) return undefined;
+      await writes.intercept(url);
+      if (url.pathname.includes("/i/")) return undefined;
+      return unavailable();
+    };
+    const result = importAll(bank.backup(failOthers)).catch(String);
+    await expect.poll(writes.count, { timeout: 30_000 }).toBe(8);
+    writes.release();
+    expect(await result).toMatch("store c,");
+    expect(await bank.kv.store("j").get("a")).toBe(1);
+  });
+
   it("is restored in batches that fit a request", async ({ expect }) => {
     const bank = await createBank("large");
     await bank.store.clear();
@@ -669,6 +698,36 @@ describe("replacing stores", () => {
     await replaceStores(bank.backup(undefined, { store: "empty" }), agree);
     expect(`${bank.said}`.match(/\d(?=\. To undo)/g)).toEqual(["2", "3"]);
     expect(await added()).toEqual([null, 5, null]);
+  });
+
+  it("gives each batch a key that the store remembers for a day", async ({ expect }) => {
+    const bank = await createBank("late");
+    await exportAll(bank.backup());
+    await bank.transfer();
+    const keys = new Set<string | null>();
+    const record: Intercept = ({ pathname }, headers) =>
+      pathname.endsWith("/batch") && keys.add(new Headers(headers).get("Idempotency-Key"));
+    await replaceStores(bank.backup(record), agree);
+    expect([...keys].map((key) => key?.startsWith(MINUTE_KEY_PREFIX))).toEqual(
+      Array(4).fill(false),
+    );
+  });
+
+  it("rolls back two customers at once", async ({ expect }) => {
+    const bank = await createBank("both");
+    await bank.kv.store("b").set("a", 1);
+    await exportAll(bank.backup());
+    const stores = [bank.store, bank.kv.store("b")];
+    for (const store of stores) await store.set("added", 5);
+    const reads = holdRequests("/keys");
+    const first = replaceStores(bank.backup(reads.intercept, { store: "b" }), agree);
+    await expect.poll(reads.count, { timeout: 30_000 }).toBe(1);
+    await replaceStores(bank.backup(undefined, { store: "auth0=7C1" }), agree).finally(
+      reads.release,
+    );
+    await first;
+    expect(`${bank.said}`.match(/\d(?=\. To undo)/g)).toEqual(["2", "1"]);
+    expect(await Promise.all(stores.map((store) => store.get("added")))).toEqual([null, null]);
   });
 
   it("skips an unchanged store, unless its copy has no snapshot", async ({ expect }) => {

@@ -11,6 +11,11 @@ import { asRecord } from "../../../shared/kernel/as-record.ts";
 import { tryLockFolder } from "../../stack/supervisor/processes/folder-lock.ts";
 import { identify, isRunning } from "../../stack/supervisor/processes/process-identity.ts";
 
+/** Another export is writing the path, or has written it. */
+export class PathTakenError extends Error {
+  override readonly name = "PathTakenError";
+}
+
 /** @throws Error with a user-facing message if another export holds the lock, or the folder is not writable */
 export async function withExportLock<Result>(
   path: string,
@@ -22,7 +27,7 @@ export async function withExportLock<Result>(
   const lock = await tryLockFolder(`${path}.partial`).catch(() => undefined);
   try {
     if (lock === null || isHolderRunning(holderFile)) {
-      throw new Error(
+      throw new PathTakenError(
         `Another export is already writing ${path}. Wait for it to finish, or stop it.`,
       );
     }

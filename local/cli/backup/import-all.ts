@@ -48,7 +48,7 @@ export async function importAll(backup: BackupOptions): Promise<TransferResult> 
 }
 
 /**
- * Restores the files of a verified backup. If one fails, the others are still restored.
+ * Restores the files of a verified backup. If one fails, the others are still restored, unless their pattern is down.
  *
  * @param unchanged the files whose records the target already has
  * @throws Error with a user-facing message
@@ -63,21 +63,31 @@ export async function restoreFiles(
   const report: Report = { counts, failures: [], invalid: [] };
   const { failures } = report;
   const progressOf = sumProgress(backup.onProgress);
+  const skipped: Source[] = [];
+  let steps = 0;
   const restore = async (source: IndexedFile) => {
     const { pattern } = source;
-    if (backup.signal.aborted || failures.some((one) => one.isDown && one.pattern === pattern))
-      return;
-    if (!servedPatterns(backup).includes(pattern)) {
-      failures.push({ pattern, text: notServedMessage(pattern), isDown: true });
+    if (backup.signal.aborted) return;
+    if (unchanged.has(source)) {
+      counts.kept += source.records;
       return;
     }
+    if (failures.some((one) => one.isDown && one.pattern === pattern)) {
+      skipped.push(source);
+      return;
+    }
+    let lastStep = steps;
+    const onProgress = (records: number) => {
+      lastStep = ++steps;
+      progressOf(getFilePath(source))(records);
+    };
     try {
-      const onProgress = progressOf(getFilePath(source));
-      if (unchanged.has(source)) counts.kept += source.records;
-      else await restoreFile({ ...backup, onProgress }, { ...source, legacyBackupAtMs }, report);
+      await restoreFile({ ...backup, onProgress }, { ...source, legacyBackupAtMs }, report);
+      steps += 1;
     } catch (error) {
+      // If another store has made progress meanwhile, only this one is unavailable.
       const isDown =
-        (error instanceof ServiceFailed && error.isTransient) ||
+        (error instanceof ServiceFailed && error.isTransient && steps === lastStep) ||
         missingDatabaseSetting(error) !== undefined;
       failures.push({ pattern, text: formatFailure(source, error), isDown });
     }
@@ -85,11 +95,25 @@ export async function restoreFiles(
   // Restore definitions first, because running applications need them.
   for (const pattern of EXPORTABLE_PATTERNS.toReversed()) {
     const own = files.filter((file) => file.pattern === pattern);
-    await forEachConcurrently(own, pattern === "bloom-sstable" ? STORE_CONCURRENCY : 1, restore);
+    if (servedPatterns(backup).includes(pattern))
+      await forEachConcurrently(own, pattern === "bloom-sstable" ? STORE_CONCURRENCY : 1, restore);
+    else if (own.length > 0)
+      failures.push({ pattern, text: notServedMessage(pattern), isDown: true });
+    failures.push(...describeSkipped(pattern, skipped));
   }
   if (!backup.signal.aborted) return conclude(backup, files, report);
   const warning = backup.isReplacing ? " Some stores may be empty, so keep writers paused." : "";
   return { isComplete: false, text: `The restore is incomplete.${warning}` };
+}
+
+function describeSkipped(pattern: string, skipped: readonly Source[]): Failure[] {
+  const count = skipped.filter((one) => one.pattern === pattern).length;
+  if (count === 0) return [];
+  const unit = pattern === "bloom-sstable" ? "store" : "tenant";
+  const subject = `${count.toLocaleString("en-US")} more ${count === 1 ? `${unit} was` : `${unit}s were`}`;
+  return [
+    { pattern, text: `${pattern} is unavailable, so ${subject} not attempted.`, isDown: true },
+  ];
 }
 
 /** @throws Error with a user-facing message unless every record was restored */

@@ -18,6 +18,7 @@ import {
 } from "./backup-folder.ts";
 import { forEachConcurrently, STORE_CONCURRENCY } from "./concurrently.ts";
 import { exportStores } from "./export-all.ts";
+import { PathTakenError } from "./export-lock.ts";
 import { restoreFiles } from "./import-all.ts";
 import { checkFile } from "./import-file.ts";
 import { parseRecord } from "./patterns/key-record.ts";
@@ -124,23 +125,38 @@ async function saveCopy(
   backup: BackupOptions,
   { createdAt, files }: BackupIndex,
 ): Promise<SafetyCopy | null> {
-  const prefix = `${backup.file}.replaced-`;
+  const prefix = getCopyPrefix(backup);
   const numbers = listCopyNumbers(prefix);
   const earlier = numbers.map((number) => prefix + number);
-  const file = prefix + ((numbers.at(-1) ?? 0) + 1);
-  const saved = await exportStores({ ...backup, file, repeat: "anew" }, files).catch(
-    (error: Error) => {
-      throw new Error(
-        `The current contents could not be saved in ${file}. ${error.message} ${NOTHING_CHANGED}`,
-      );
-    },
-  );
+  const { file, saved } = await exportToFreeFolder(backup, files, (numbers.at(-1) ?? 0) + 1);
   if (saved === null) return null;
   const selection = backup.store === undefined ? backup.tenants : files.map(getFilePath);
   const transferId = `${backup.copy} ${selection} ${createdAt}`;
   writeProgress(file, { copy: transferId, records: 0, bytes: 0, next: "" });
   const unfinished = earlier.filter((folder) => readProgress(folder, transferId) !== null);
   return { files: saved, folders: [...unfinished, file] };
+}
+
+const getCopyPrefix = ({ file }: BackupOptions) => `${file}.replaced-`;
+
+/** Skips the numbers that concurrent runs, such as the rollback of another customer, have taken. */
+async function exportToFreeFolder(
+  backup: BackupOptions,
+  files: readonly IndexedFile[],
+  firstNumber: number,
+) {
+  for (let number = firstNumber; ; number += 1) {
+    const file = getCopyPrefix(backup) + number;
+    const saved = await exportStores({ ...backup, file, repeat: "anew" }, files).catch(
+      (error: Error) => {
+        if (error instanceof PathTakenError) return "taken" as const;
+        throw new Error(
+          `The current contents could not be saved in ${file}. ${error.message} ${NOTHING_CHANGED}`,
+        );
+      },
+    );
+    if (saved !== "taken") return { file, saved };
+  }
 }
 
 /** Returns the numbers that follow a path prefix, in ascending order. Deleted copies leave gaps. */

@@ -30,7 +30,7 @@ import {
   NOT_EXPORTABLE_REASONS,
 } from "./patterns/patterns.ts";
 import { buildTransferId } from "./progress-file.ts";
-import { connect, type TargetClient } from "./target-client.ts";
+import { connect, retryProbes, type TargetClient } from "./target-client.ts";
 
 const PATTERN_NAMES: readonly string[] = EXPORTABLE_PATTERNS;
 const PATTERN_WITH_STORES = "bloom-sstable";
@@ -153,7 +153,7 @@ async function runTransfer(
   const hint = options.target === null ? ". For a deployment, pass --target URL." : "";
   hooks.log(`${command === "export" ? "Exporting from" : "Importing into"} ${target}${hint}`);
   const needsMount = needsOperator || options.target === null;
-  const { url, key, mount, hasResponded } = await probeService(service, needsMount);
+  const { url, key, mount, hasResponded } = await probeService(service, needsMount, hooks);
   const clientOf = connect({ ...hooks, url, key, hasResponded });
   const unserved = patterns?.find((name) => mount?.patterns.includes(name) === false);
   if (unserved !== undefined) throw new Error(notServedMessage(unserved));
@@ -315,11 +315,12 @@ function describeTarget({ url, isLocal }: FoundService): string {
 async function probeService(
   service: FoundService,
   needsMount: boolean,
+  hooks: Pick<BackupOptions, "log" | "signal">,
 ): Promise<Omit<Target, "patterns"> & { readonly hasResponded: boolean }> {
   const unchecked = { ...service, mount: null, hasResponded: false };
   if (service.stack !== null) return unchecked;
   try {
-    const found = await findTarget(service);
+    const found = await findTarget({ ...service, send: retryProbes(hooks) });
     // Without a mount, use the URL exactly as it was typed, because the URL is part of the transfer ID in the progress
     // file.
     return { ...(found.mount === null ? unchecked : found), hasResponded: true };

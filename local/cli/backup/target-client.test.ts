@@ -1,6 +1,7 @@
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
 import { ATTEMPTS_MAX } from "../../../shared/client/limits.ts";
-import { connect } from "./target-client.ts";
+import { findTarget } from "../target/find-target.ts";
+import { connect, retryProbes } from "./target-client.ts";
 
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());
@@ -77,3 +78,28 @@ it("does not retry with a wrong API key", async () => {
   );
   expect([await write(), attempts.length]).toEqual(["unauthorized", 1]);
 });
+
+it.for([
+  { responses: 1, outageMs: 45_000, status: null, expected: "found" },
+  { responses: 1, outageMs: 45_000, status: 502, expected: "found" },
+  { responses: 1, outageMs: 55_000, status: null, expected: "connection reset" },
+  { responses: 0, outageMs: 1, status: null, expected: "connection reset" },
+])(
+  "retries a probe only after a response, and until its deadline: %j",
+  async ({ responses, outageMs, status, expected }) => {
+    const untilMs = Date.now() + outageMs;
+    const blank = { isFromAccess: false, isHtml: false, location: null, body: {} };
+    let probes = 0;
+    const send = retryProbes({ log() {}, signal: new AbortController().signal }, async () => {
+      if (probes++ < responses || Date.now() >= untilMs)
+        return { ...blank, isOurs: true, status: 200 };
+      return status === null ? await drop() : { ...blank, isOurs: false, status };
+    });
+    const result = findTarget({ url: "http://127.0.0.1", key: "key", send }).then(
+      () => "found",
+      ({ message }) => message,
+    );
+    await vi.advanceTimersByTimeAsync(60_000);
+    expect(await result).toBe(expected);
+  },
+);

@@ -15,6 +15,7 @@ import { clock, random } from "../../../shared/client/platform.ts";
 import { isSafeToRetry } from "../../../shared/client/routes.ts";
 import { withCachedBody } from "../../../shared/kernel/json/lossless-numbers.ts";
 import { targetFetch } from "../../command-support/target-fetch.ts";
+import { probeUrl, type SendProbe } from "../target/find-target.ts";
 
 export type TargetClient = Pick<Client, "request">;
 
@@ -22,6 +23,7 @@ export type TargetClient = Pick<Client, "request">;
 const PAUSE_MS = 500;
 /** With less time than this, a retry would only time out, and hide the real error. */
 const RETRY_TIME_MS_MIN = 500;
+const RETRY_NOTICE = `A request failed. Retrying each request for up to ${DEADLINE_MS_MAX / 1_000} seconds.`;
 
 interface Connection {
   readonly url: string;
@@ -38,15 +40,12 @@ export function connect(
   { url, key, hasResponded, log, signal }: Connection,
   send: Fetch = targetFetch,
 ): (tenant?: string) => TargetClient {
-  const reportRetry = () =>
-    log(`A request failed. Retrying each request for up to ${DEADLINE_MS_MAX / 1_000} seconds.`);
-
   const fetchAs =
     (tenant?: string): Fetch =>
     async (address, init) => {
       const headers = { ...init.headers, ...(tenant && { "Kv-Tenant": tenant }) };
       const response = await send(address, { ...init, headers }).catch((error: unknown) => {
-        if (hasResponded) reportRetry();
+        if (hasResponded) log(RETRY_NOTICE);
         throw error;
       });
       hasResponded ||= response.headers.has("Kv-Request-Id");
@@ -61,7 +60,7 @@ export function connect(
         const { idempotencyKey, outcome, retryAfterMs = 0 } = result.error;
         const pauseMs = Math.max(PAUSE_MS, retryAfterMs);
         if (outcome === "applied" || clock() + pauseMs >= endsAtMs) break;
-        reportRetry();
+        log(RETRY_NOTICE);
         await pause(pauseMs, signal);
         const deadlineMs = endsAtMs - clock();
         if (signal.aborted || deadlineMs < RETRY_TIME_MS_MIN) break;
@@ -72,4 +71,28 @@ export function connect(
 
   const service = { url, key, deadlineMs: DEADLINE_MS_MAX, clock, random };
   return (tenant) => ({ request: requestWith({ ...service, fetch: fetchAs(tenant) }) });
+}
+
+/** Finding the API takes several probes. Those after the target's first response are retried too. */
+export function retryProbes(
+  { log, signal }: Pick<Connection, "log" | "signal">,
+  send: SendProbe = probeUrl,
+): SendProbe {
+  let hasResponded = false;
+  return async (url, key) => {
+    const endsAtMs = clock() + DEADLINE_MS_MAX;
+    for (;;) {
+      const attempt = send(url, key);
+      // A status above 500 that is not ours comes from a gateway.
+      const isReached = await attempt.then(
+        ({ isOurs, status }) => isOurs || status <= 500,
+        () => false,
+      );
+      hasResponded ||= isReached;
+      if (isReached || !hasResponded || clock() + PAUSE_MS >= endsAtMs) return await attempt;
+      log(RETRY_NOTICE);
+      await pause(PAUSE_MS, signal);
+      if (signal.aborted) return await attempt;
+    }
+  };
 }

@@ -59,7 +59,7 @@ const MIDDLEWARE_REJECTION_STATUSES = [401, 403, 429];
  * @throws TargetError
  */
 export async function findTarget(
-  { url, key }: Address,
+  { url, key, send = probeUrl }: Address & { readonly send?: SendProbe },
   pathAdvice = "include that path in --target",
 ): Promise<Target> {
   const base = parseBaseUrl(url);
@@ -72,7 +72,7 @@ export async function findTarget(
   const candidates = isOrigin ? [base + TOOLING_PATH, base] : [base, base + TOOLING_PATH];
   const responses: ProbeResponse[] = [];
   for (const candidate of candidates) {
-    const probe = await probeUrl(candidate + MANIFEST_PATH, key);
+    const probe = await send(candidate + MANIFEST_PATH, key);
     responses.push(probe);
     if (!probe.isOurs) continue;
     if (Array.isArray(probe.body.patterns)) {
@@ -80,7 +80,7 @@ export async function findTarget(
       return { url: candidate, key, patterns: mount.patterns, mount };
     }
     assertAccepted(probe, candidate);
-    if (await isService(candidate, key)) {
+    if (await isService(candidate, key, send)) {
       return { url: candidate, key, patterns: PATTERNS.map(({ id }) => id), mount: null };
     }
   }
@@ -108,6 +108,8 @@ interface ProbeResponse {
   readonly location: string | null;
   readonly body: Partial<Manifest> & { readonly code?: string; readonly detail?: string };
 }
+
+export type SendProbe = typeof probeUrl;
 
 /** @throws TargetError if there is no response */
 export async function probeUrl(url: string, key: string | null): Promise<ProbeResponse> {
@@ -150,18 +152,18 @@ export function unreachableError(url: string, error: unknown): TargetError {
 }
 
 /** Detects the full service. Every version has `/metrics`, and checks the key there before it checks the scope. */
-async function isService(url: string, key: string): Promise<boolean> {
-  const probe = await probeUrl(`${url}/metrics`, key);
+async function isService(url: string, key: string, send: SendProbe): Promise<boolean> {
+  const probe = await send(`${url}/metrics`, key);
   if (!probe.isOurs || probe.status === 404) return false;
   // A service without its metrics object also responds with `not_configured`, and can still be used.
-  const isUsable = probe.body.code === "not_configured" && (await checksKeys(url));
+  const isUsable = probe.body.code === "not_configured" && (await checksKeys(url, send));
   if (!isUsable) assertAccepted(probe, url);
   return true;
 }
 
 /** Whether the service has API keys configured. Only then does it respond with 401 to a request without a key. */
-async function checksKeys(url: string): Promise<boolean> {
-  return (await probeUrl(`${url}/metrics`, null)).status === 401;
+async function checksKeys(url: string, send: SendProbe): Promise<boolean> {
+  return (await send(`${url}/metrics`, null)).status === 401;
 }
 
 function assertAccepted({ status, body }: ProbeResponse, url: string): void {

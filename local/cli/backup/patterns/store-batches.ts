@@ -6,6 +6,7 @@
  * batch. After the first such failure, each batch therefore starts by listing its keys, and leaves out those that exist.
  */
 
+import { randomUUID } from "node:crypto";
 import { getRejection, type Line, reportKept } from "../pattern-adapter.ts";
 import type { TargetClient } from "../target-client.ts";
 import type { KeyRecord } from "./key-record.ts";
@@ -42,6 +43,8 @@ export function createBatchWriter(client: TargetClient, target: KeyValueTarget):
       const { error } = await client.request("POST /bloom-sstable/stores/{store}/batch", {
         path: { store },
         body: { operations: pending.map(toOperation) },
+        // Unlike the default key, this one outlives the import, so a delayed copy cannot bring back deleted keys.
+        idempotencyKey: randomUUID(),
       });
       const hasFailedCondition =
         error?.code === "precondition_failed" || error?.code === "ambiguous";

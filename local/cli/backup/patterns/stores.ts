@@ -4,6 +4,7 @@
  * `client.store()`, which would escape them a second time.
  */
 
+import { randomUUID } from "node:crypto";
 import { originalName } from "../../../../shared/client/methods/stored-name.ts";
 import { clearKeys } from "../../../../shared/client/patterns/clear-keys.ts";
 import { NAME } from "../../../../shared/kernel/name-rule.ts";
@@ -83,6 +84,8 @@ export async function clearStore(
       const { error } = await client.request("POST /bloom-sstable/stores/{store}/batch", {
         path,
         body: { operations },
+        // The store remembers this key for a day. It would forget the default one during a large restore.
+        idempotencyKey: randomUUID(),
       });
       if (error !== undefined) throw new ServiceFailed(error);
     },
