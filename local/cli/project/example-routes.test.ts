@@ -74,6 +74,13 @@ app.use(\`\${ADMIN}/*\`, auth).use(\`\${API}/*\`, guard).route(API, sub);`,
       base: "export function setup(router) { router.use(guard); }\nadmin.use(auth);",
     },
     "app.on": { index: `app.on("GET", "/*", auth).on(["POST"], "/*", guard);\napp.${POST};` },
+    "app.on with lists": {
+      index: `app.on(["GET", "HEAD"], "/*", page).on("POST", ["/a", "/sign-in/*"], guard);\napp.${POST};`,
+    },
+    "a mount at /sign-in": {
+      index: mount("./auth").replace('"/"', '"/sign-in"'),
+      auth: OPEN.replace("/sign-in", "").replaceAll("name", "user"),
+    },
     "an unknown path": { index: `app.use(\`\${base()}/*\`, guard);\napp.${POST};` },
   }),
 )("finds the middleware of a sign-in through %s", ([, files]) => {
@@ -95,6 +102,7 @@ it.for<[string, string, string | undefined]>([
     undefined,
   ],
   ["has another path", responding("c.json({ userId })").replace("sign-in", "auth/login"), "stops"],
+  ["has only moved", responding("c.json({ userId })").replace("sign-in", "session"), "stops"],
   ["has another response", responding('c.redirect("/")'), "stops"],
   [
     "has its own path and response",
@@ -103,6 +111,10 @@ it.for<[string, string, string | undefined]>([
   ],
   ["is for admins", OPEN.replace("sign-in", "admin/login-as"), "warns"],
   ["exists only in development", `if (import.meta.env.DEV) app.${POST};`, "warns"],
+  ["follows &&", `import.meta.env.DEV && app.${POST};`, "warns"],
+  ["follows an early return", `function add() { if (!DEV) return; app.${POST}; }`, "warns"],
+  ["precedes an early return", `function add() { app.${POST}; if (!DEV) return; }`, "stops"],
+  ["follows another function's return", `function log() { if (!DEV) return; }\n${OPEN}`, "stops"],
   ["adds a random suffix", OPEN.replace("{ userId }", "{ userId: userId + randomId() }"), "warns"],
   ["has a random ID", OPEN.replace("{ userId }", "{ userId: crypto.randomUUID() }"), undefined],
   ["is not ours", OPEN.replaceAll("name", "id").replace("sign-in", "impersonate"), undefined],

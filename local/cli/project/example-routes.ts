@@ -3,7 +3,7 @@ import { basename } from "node:path";
 import type { Node } from "@babel/types";
 import { PATTERNS, type PatternId } from "../../../shared/patterns.ts";
 import { findDefinition, isImportedAs } from "./definitions.ts";
-import { findRegistrations, mayBeGuarded, type Registration } from "./hono-routes.ts";
+import { findPaths, findRegistrations, mayBeGuarded, type Registration } from "./hono-routes.ts";
 import { findUnparsed, type SourceFile } from "./sources.ts";
 import { EXAMPLES_VARIABLE } from "./store-variables.ts";
 import {
@@ -110,12 +110,13 @@ function classifySignIn(
     return null;
   const userId = propertyOf(signIn.arguments[1], "userId") ?? signIn;
   const isUser = (one?: Node) => one !== undefined && nameOf(one) === nameOf(user?.id);
+  const readsName = stringOf(read.arguments[0]) === "name";
+  const isAt = (pattern: RegExp) => findPaths(route, files).some((path) => pattern.test(path));
   // Code that awaits the user ID may be checking a password, and code that derives it from another parameter, a token.
-  const isUnchecked =
-    stringOf(read.arguments[0]) === "name"
-      ? nodesIn(userId).some(isUser) &&
-        !nodesIn(userId).some(({ type }) => type === "AwaitExpression")
-      : /(?:sign|log)-?in/i.test(route.path) && isUser(userId);
+  const isUnchecked = readsName
+    ? nodesIn(userId).some(isUser) &&
+      !nodesIn(userId).some(({ type }) => type === "AwaitExpression")
+    : isAt(/(?:sign|log)-?in/i) && isUser(userId);
   if (!isUnchecked) return null;
   // A call that does not take the name, such as `randomUUID()`, may make the ID impossible to choose.
   const calls = nodesIn(userId).filter(({ type }) => type === "CallExpression");
@@ -124,7 +125,9 @@ function classifySignIn(
   const hasOwnResponse =
     third && !nodesIn(third).some((one) => "properties" in one && nodesIn(one).some(isUser));
   const path = hasOwnResponse ? /^\/sign-in\/:\w+$/ : /\/(?:sign|log)-?in\/:\w+$/i;
-  return isChosen && path.test(route.path) ? "example" : "similar";
+  const isUnchanged =
+    readsName && isUser(userId) && third?.type === "ReturnStatement" && !hasOwnResponse;
+  return isUnchanged || (isChosen && isAt(path)) ? "example" : "similar";
 }
 
 /** Returns the paths of the files that serve a `--with` example without any middleware. */

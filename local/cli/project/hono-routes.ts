@@ -6,7 +6,15 @@
 import type { Node } from "@babel/types";
 import { type Definition, findDefinition } from "./definitions.ts";
 import type { SourceFile } from "./sources.ts";
-import { findDeclared, findNodes, nameOf, rangeOf, stringOf, withoutTypes } from "./syntax.ts";
+import {
+  findDeclared,
+  findNodes,
+  nameOf,
+  parseModule,
+  rangeOf,
+  stringOf,
+  withoutTypes,
+} from "./syntax.ts";
 
 /** A call such as `app.use(path, …handlers)`. */
 export interface Registration {
@@ -23,6 +31,7 @@ export interface Registration {
 const METHODS = ["use", "all", "get", "post", "route"];
 /** Unlike an app's other methods, these return a different app. */
 const CREATING_METHODS = ["basePath", "createApp"];
+const BRANCHES = ["IfStatement", "LogicalExpression", "ConditionalExpression"];
 const NESTING_MAX = 5;
 
 /** The modules whose middleware checks no password: ours, and Hono's except for these. */
@@ -34,19 +43,33 @@ export function findRegistrations(file: SourceFile, files: readonly SourceFile[]
     const { callee } = call;
     const name = callee.type === "MemberExpression" ? nameOf(callee.property) : undefined;
     const args = call.arguments.slice(name === "on" ? 1 : 0);
-    const method = name === "on" ? (stringOf(call.arguments[0])?.toLowerCase() ?? "all") : name;
-    if (method === undefined || !METHODS.includes(method)) return [];
-    const path = findPath(args[0], file, files);
-    const hasPath = method !== "use" || path !== undefined || args[0]?.type === "TemplateLiteral";
-    return {
-      file,
-      offset: rangeOf(call).end,
-      app: findApp(call, file),
-      method,
-      path: path ?? (method === "use" ? "*" : ""),
-      handlers: hasPath ? args.slice(1) : args,
+    const stringsIn = (list?: Node) => findStrings(list, file, files);
+    const methods =
+      name === "on"
+        ? stringsIn(call.arguments[0]).map((one) => one?.toLowerCase() ?? "all")
+        : [name ?? ""];
+    const register = (method: string, path: string | undefined): Registration => {
+      const hasPath = method !== "use" || path !== undefined || args[0]?.type === "TemplateLiteral";
+      return {
+        file,
+        offset: rangeOf(call).end,
+        app: findApp(call, file),
+        method,
+        path: path ?? (method === "use" ? "*" : ""),
+        handlers: hasPath ? args.slice(1) : args,
+      };
     };
+    return methods
+      .filter((method) => METHODS.includes(method))
+      .flatMap((method) => stringsIn(args[0]).map((path) => register(method, path)));
   });
+}
+
+/** `app.on` takes one method or a list of them, and likewise for paths. */
+function findStrings(list: Node | undefined, origin: SourceFile, files: readonly SourceFile[]) {
+  const { node, file } = findDefinition(list, origin, files);
+  const items = node?.type === "ArrayExpression" ? node.elements : [node];
+  return items.map((item) => findPath(item ?? undefined, file, files));
 }
 
 /** Returns the value of a string, a constant, or a template of constants. */
@@ -89,8 +112,7 @@ export function mayBeGuarded(
 ): boolean {
   const { file, app, path } = route;
   if (depth > NESTING_MAX) return false;
-  const conditions = findNodes(file.text, "IfStatement");
-  if (conditions.some((node) => contains({ file, node }, route))) return true;
+  if (isConditional(route)) return true;
   const earlier = findRegistrations(file, files).filter(
     (one) => one.offset < route.offset && (!app || !one.app || one.app === app),
   );
@@ -98,15 +120,43 @@ export function mayBeGuarded(
   if (earlier.some((one) => mayGuard(one, path, files))) return true;
   if (route.handlers.slice(0, -1).some((node) => !isHarmless(node, file, files))) return true;
   if (mayInheritGuard(route, files, depth)) return true;
-  const mounts = files
-    .filter(({ text }) => /\.\s*(?:route|use)\b/.test(text))
-    .flatMap((parent) => findMounts(route, parent, files));
+  const mounts = findAllMounts(route, files);
   return (
     mounts.length > 0 &&
     mounts.every((mount) =>
       mayBeGuarded({ ...mount, path: joinPaths(mount.path, path) }, files, depth + 1),
     )
   );
+}
+
+/** Whether a route is in a branch, or follows an early return. */
+function isConditional(route: Registration): boolean {
+  const { file, offset } = route;
+  const mayReturn = (node: Node) => {
+    if (node.type !== "IfStatement" || rangeOf(node).end > offset) return false;
+    const { consequent } = node;
+    const last = consequent.type === "BlockStatement" ? consequent.body.at(-1) : consequent;
+    return last?.type === "ReturnStatement";
+  };
+  return parseModule(file.text)
+    .nodes.filter((node) => contains({ file, node }, route))
+    .some((node) =>
+      node.type === "BlockStatement" ? node.body.some(mayReturn) : BRANCHES.includes(node.type),
+    );
+}
+
+/** Returns a route's own path, and its path in each app that mounts it directly. */
+export function findPaths(route: Registration, files: readonly SourceFile[]): string[] {
+  return [
+    route.path,
+    ...findAllMounts(route, files).map(({ path }) => joinPaths(path, route.path)),
+  ];
+}
+
+function findAllMounts(route: Registration, files: readonly SourceFile[]): Registration[] {
+  return files
+    .filter(({ text }) => /\.\s*(?:route|use)\b/.test(text))
+    .flatMap((parent) => findMounts(route, parent, files));
 }
 
 /** Finds what a route's app gets elsewhere: in the module that it is imported from, or from an earlier `setup(app)`. */
