@@ -648,13 +648,53 @@ export const traced = withSentry(options, Api);`;
   );
 });
 
+const nuxtSite = (scripts: Record<string, string>): Files => ({
+  "wrangler.toml": 'compatibility_date = "2026-10-23"\nassets.directory = ".output/public"\n',
+  "package.json": JSON.stringify({
+    dependencies: { nuxt: "4" },
+    scripts: { dev: "nuxt dev", build: "nuxt build", generate: "nuxt generate", ...scripts },
+  }),
+});
+
+it.for<[string, Files, string]>([
+  ["Nuxt with a static build", nuxtSite({ build: "nuxt generate" }), "worker/entry.js"],
+  [
+    "Nuxt with a static deploy",
+    nuxtSite({ deploy: "npm run generate && wrangler deploy" }),
+    "worker/entry.js",
+  ],
+  [
+    "a Worker that uses Vitest",
+    {
+      "wrangler.toml": 'compatibility_date = "2026-10-23"\n',
+      "vite.config.ts": "export default { test: {} };",
+      "src/index.ts": "export default { fetch() {} };",
+    },
+    "src/index.ts",
+  ],
+  [
+    "a Vite front end",
+    {
+      "package.json": '{"scripts":{"dev":"vite"}}',
+      "vite.config.ts": "export default {};",
+      "index.html": "",
+    },
+    "src/index.ts",
+  ],
+])("sets main for %s", ([, files, main], { expect }) => {
+  const { apply, config } = existing(files);
+  expect(apply()).toMatchObject({ isComplete: true });
+  expect(setting(config("wrangler.toml"), "main")).toBe(main);
+});
+
 it.for<[Files, string]>([
+  [nuxtSite({}), "main is not set"],
   [
     { "wrangler.json": '{"assets":{}}', "package.json": '{"dependencies":{"nitro":"3"}}' },
     "main is not set",
   ],
   [{ "wrangler.json": "{}", "app.tsx": "" }, "main is not set"],
-  [{ "package.json": '{"scripts":{"dev":"next dev"}}' }, "main is not set"],
+  [{ "package.json": '{"scripts":{"dev":"next dev"}}' }, "Create a wrangler.jsonc"],
   [{ "cloudflare.config.ts": "export default { worker: { assets } };" }, "entrypoint is not set"],
   [{ ...withMain("./app.server"), "app.server.tsx": "" }, "has no extension"],
   [{ ...withMain("server"), "server.ts": "" }, "has no extension"],
