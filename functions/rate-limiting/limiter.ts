@@ -57,6 +57,7 @@ export interface LimiterOptions {
   readonly newId?: (() => string) | undefined;
 }
 
+/** What `createLimiter()` returns: a store for the `rateLimit()` middleware. `kv.limiter()` returns a different type. */
 export interface Limiter {
   /**
    * Creates the context for one request. The request's deadline starts with this call.

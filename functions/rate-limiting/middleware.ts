@@ -105,8 +105,8 @@ export interface RateLimiter<E extends Env> extends MiddlewareHandler<E> {
  *
  * - It counts by the first of these that is set: `apiKey`, `user`, the address in `CF-Connecting-IP` (IPv6 by its first 64 bits).
  *   It never reads `X-Forwarded-For`, which any caller can write.
- * - While the store is unavailable, `onError` decides. `open`: the request is allowed after `timeoutMs`, with the header
- *   `Kv-Limiter: fail-open`. `closed`: 503 `limiter_unavailable`. One `closed` policy is enough for a 503,
+ * - While the store is unavailable, each policy's `onError` decides. `open`: the request is allowed after `timeoutMs`, with the header
+ *   `Kv-Limiter: fail-open`. `closed`, the default: 503 `limiter_unavailable`. One `closed` policy is enough for a 503,
  *   and so is a wrong Redis token.
  * - It takes one round trip to the store, and none for a caller who is known to be over the limit.
  * - A request counts once, even if the same limiter is registered for both the app and the route.

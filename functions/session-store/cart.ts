@@ -39,6 +39,7 @@ export interface Cart {
   ): Promise<Items>;
   /** Sets the quantity, 1 to 999. */
   set(sku: string, quantity: number): Promise<Items>;
+  /** Removes an item, whatever its quantity. It also succeeds if the item is not in the cart. */
   remove(sku: string): Promise<Items>;
   /**
    * Removes everything in `items`. Items that another tab has added since this request read the cart are kept, so

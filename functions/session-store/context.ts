@@ -25,7 +25,7 @@ export interface SessionAccess extends SessionStores {
   /** Identifies the deployment. Other instances neither accept its cookies nor see its sessions. */
   readonly instance: string;
   readonly policy: SessionPolicy;
-  /** The first secret signs new cookies. Cookies signed with the others stay valid. */
+  /** One or more secrets. The first signs new cookies. Cookies signed with the others stay valid. */
   readonly secrets: readonly [SessionSecret, ...SessionSecret[]];
   /** Returns 22 random characters of base64url. */
   readonly newId: () => string;

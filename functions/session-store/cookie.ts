@@ -73,6 +73,10 @@ function computeMac(text: string, instance: string, secret: string): string {
 
 /** The name of the cookie, and whether it has the attribute `Secure`. */
 export interface CookieContext {
+  /**
+   * `__Host-sid` by default. `sid` over plain HTTP on localhost or, with `SESSION_LAN_HTTP`, on a local network. When
+   * `SESSION_COOKIE_DOMAIN` shares the cookie between subdomains, they become `__Secure-sid` and `domain-sid` respectively.
+   */
   readonly name: "__Host-sid" | "sid" | "__Secure-sid" | "domain-sid";
   readonly isSecure: boolean;
   /** The `Domain` attribute, if subdomains share the cookie. */

@@ -45,7 +45,7 @@ export const PREDECESSORS_MAX = 8;
 export interface SessionTimeouts {
   /** Idle timeout: the session expires after this long without use. Default: 30 minutes. */
   readonly idleMs?: number | undefined;
-  /** Absolute timeout: the session expires this long after creation, regardless of use. */
+  /** Absolute timeout: the session expires this long after creation, regardless of use. Default: 12 hours. */
   readonly absoluteMs?: number | undefined;
 }
 

@@ -14,6 +14,12 @@ import { honoExchange } from "./http/hono-exchange.ts";
 import { preventCaching } from "./http/request-session.ts";
 import { admitRequest, rejectBeforeRoute, serveSession } from "./http/serve-session.ts";
 
+/**
+ * `session()` also takes `optional: true`, which lets the routes run without a session. Default: `false`.
+ *
+ * The cookie's name, normally `__Host-sid`, is not an option. Timeouts are set at sign-in, with `idleMs` (default: 30
+ * minutes) and `absoluteMs` (default: 12 hours).
+ */
 export interface SessionOptions<E extends SessionEnv> {
   /**
    * The stores, secrets and policy for this request. By default they come from `UPSTASH_REDIS_REST_URL`,
@@ -69,6 +75,9 @@ type InferredEnv<E extends Env, Variables extends object> = 0 extends 1 & E
 /**
  * Middleware that gives every route behind it the session of the request, as `c.get("session")`.
  *
+ * - The cookie is named `__Host-sid` by default, or `sid` over plain HTTP on localhost. `CookieContext` lists all cases.
+ * - A session expires after 30 idle minutes, or 12 hours after sign-in. To change that, pass `idleMs` and `absoluteMs` to
+ *   `signInOrThrow`.
  * - It reads the session before the route runs, in one round trip.
  * - It stores the fields that the route changed after the route has run and before the response is sent, in one more
  *   round trip, so the next request sees them. If nothing changed, it writes nothing.

@@ -8,8 +8,8 @@ import type { Route } from "./routes.ts";
 
 export interface CallOptions {
   /**
-   * How long the call may take, including retries. Defaults to the `deadlineMs` of `patterns` or `createClient`, which
-   * defaults to 10 s. At most 50 s. With either, the call keeps trying in a known outage instead of failing at once.
+   * How long the call may take, including retries. At most 50 s. Default: the `deadlineMs` of `patterns` or `createClient`,
+   * or else 10 s. Setting any `deadlineMs` also makes the call keep trying in a known outage.
    */
   readonly deadlineMs?: number | undefined;
   /** Aborts the call, which then throws the signal's reason. */

@@ -17,6 +17,7 @@ import { createKv, type Kv } from "./patterns/create-kv.ts";
 import { clock, fetch as globalFetch, keepAlive, random } from "./platform.ts";
 import { type ClientLockOptions, type HeldLock, withLock } from "./with-lock.ts";
 
+/** The number of attempts is not an option: a call normally makes up to six. `createClient` describes what is retried. */
 export interface ClientOptions {
   /** Address of the service, such as `https://kv.example.com`, or of a tooling mount: `https://app.example.com/_kv`. */
   readonly url: string | undefined;

@@ -10,6 +10,11 @@ export * from "./browser.ts";
 /**
  * Returns the same methods as `patterns(env)`, calling the service at `url` over HTTP.
  *
+ * A call makes up to six attempts within its deadline, with exponential backoff that respects `Retry-After`. It retries
+ * network failures, timeouts and other `retryable` errors. A write that may have been applied is retried only if it has
+ * an idempotency key or is naturally idempotent. In a known outage, calls give up early or, if you set `deadlineMs`, keep
+ * trying until then: see `docs/concepts.md#when-a-store-fails`.
+ *
  * Calls bypass HTTP caches, so Next.js renders a page that uses the client on each request, not at build time.
  *
  * If a call fails with `no_answer` and `Proxy response (403)` or `(407)`, have your network's proxy allow the address, or

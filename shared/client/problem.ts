@@ -21,6 +21,7 @@ export interface Problem<Code extends string = string> {
   readonly outcome?: "not_applied" | "applied" | "unknown";
   /** The key that the request was sent with. A generated key is valid for a minute. */
   readonly idempotencyKey?: string;
+  /** How long to wait before a retry. Absent or 0 if the service gave no delay. */
   readonly retryAfterMs?: number;
   /** Which parts of the request are wrong. */
   readonly errors?: readonly { readonly at: string; readonly message: string }[];

@@ -27,7 +27,7 @@ type AlgorithmOfAnySdk = { (): AlgorithmMethods; <_Unused>(): AlgorithmMethods }
 
 /** The options of `new Ratelimit()`. Its `redis` comes from `env`, and its `timeout` defaults to 2 seconds. */
 export type SdkConfig = Omit<RatelimitConfig, "redis" | "limiter"> & {
-  /** An algorithm from any copy of the SDK, such as `Ratelimit.slidingWindow(100, "1 m")`. */
+  /** The algorithm and its limit, such as `Ratelimit.slidingWindow(100, "1 m")`. It can come from your own copy of the SDK. */
   limiter: RatelimitConfig["limiter"] | AlgorithmOfAnySdk;
 };
 
@@ -52,12 +52,17 @@ export interface MiddlewareOptions<E extends Env> extends CallerOptions<E> {
     | undefined;
 }
 
+/** Uses your own `Ratelimit`. Pass `limiter`, `prefix` and the SDK's other options to its constructor, not here. */
 export interface InstanceOptions<E extends Env>
   extends Partial<Record<keyof SdkConfig, undefined>> {
   /** Your own instance, or a function that creates it. The function is called once per `env`, so in a Worker once per isolate. */
   readonly ratelimit: SdkLimiter | ((env: Context<E>["env"]) => SdkLimiter);
 }
 
+/**
+ * Creates the `Ratelimit` for you, with the Redis database in `env`. It also takes the other options of `new Ratelimit()`
+ * except `redis`, such as `prefix`, `analytics` and `timeout`, which defaults to 2 seconds.
+ */
 export interface EnvOptions extends SdkConfig {
   readonly ratelimit?: undefined;
 }

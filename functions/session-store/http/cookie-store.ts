@@ -6,7 +6,9 @@ import { type CookieContext, cookieValues } from "../cookie.ts";
 
 /** A framework's cookies for the current request, such as `event.cookies` in SvelteKit or `await cookies()` in Next.js. */
 export interface CookieStore {
+  /** Returns the cookie's value, as a string or as `{ value }`, or `undefined` if there is no such cookie. */
   get(name: string): string | { readonly value: string } | undefined;
+  /** Adds the cookie to the response. Its result is ignored, and is not awaited. */
   set(name: string, value: string, attributes: CookieAttributes): unknown;
 }
 

@@ -1,7 +1,13 @@
 /** @module `npm run docs:api`: generates `docs/api/` from the docstrings of everything that the package exports. */
 import { cpSync, globSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { Application, TSConfigReader, type TypeDocOptions } from "typedoc";
+import {
+  Application,
+  Converter,
+  TSConfigReader,
+  type TypeDocOptions,
+  TypeScript as ts,
+} from "typedoc";
 import type { PluginOptions } from "typedoc-plugin-markdown";
 import { readCommandLine } from "../../command-support/command-line.ts";
 import { ROOT } from "../../command-support/install-location.ts";
@@ -53,6 +59,13 @@ const settings: TypeDocOptions & PluginOptions = {
 const app = await Application.bootstrapWithPlugins(settings, [new TSConfigReader()]);
 app.renderer.defineRouter("headings", HeadingRouter);
 app.renderer.defineTheme("compact", CompactTheme);
+// TypeDoc turns `readonly [A, ...A[]]` into a pair, unless it converts the type as it is written.
+app.converter.on(Converter.EVENT_CREATE_DECLARATION, (context, field) => {
+  if (field.type?.type !== "typeOperator" || field.type.target.type !== "tuple") return;
+  const node = context.getSymbolFromReflection(field)?.valueDeclaration;
+  if (node && ts.isPropertySignature(node))
+    field.type = app.converter.convertType(context, node.type);
+});
 const modules = app.getDefinedEntryPoints() ?? [];
 if (modules.length < entries.length) throw new Error("tsconfig.library.json lacks an entry point.");
 const project = app.converter.convert(modules);

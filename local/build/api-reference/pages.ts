@@ -21,7 +21,7 @@ export const PAGES: readonly (readonly [name: string, title: string, sources: Re
   [
     "routes",
     "Routes, monitoring and tooling",
-    /^functions\/(?:[\w-]+\/(?:index|pattern)\.ts|http|monitoring|tooling)/,
+    /^functions\/(?:[\w-]+\/(?:index|pattern)\.ts|http|monitoring|tooling)|client\/(?:api|routes)\.ts/,
   ],
   ["errors", "Errors", /client\/(?:problem|methods\/lock-errors|consumer\/(?:failure|held))/],
   ["store", "The sorted store", /bloom-sstable|clear-keys|destroy-store/],
@@ -60,17 +60,15 @@ export function arrangePages(project: ProjectReflection, entryPoints: readonly E
   const mixedIn = declarations.flatMap(({ name, children = [] }) =>
     isMixin(name) ? children : [],
   );
-  // These members are optional only for the sake of hand-written fakes.
-  for (const member of mixedIn) member.setFlag(ReflectionFlag.Optional, false);
+  const optionalMethods = mixedIn.filter(({ flags }) => flags.isOptional).map(({ name }) => name);
   const entries = declarations
     .filter(({ name }) => !isOmitted(name))
     .flatMap((entry) => {
-      // `Callable` hides a method's signature, which only its mixin still has.
-      const members = visibleMembers(entry).map((member) =>
-        String(member.type).startsWith("OrVoid<")
-          ? (mixedIn.find(({ name }) => name === member.name) ?? member)
-          : member,
-      );
+      const members = visibleMembers(entry);
+      // These are optional only for the sake of hand-written fakes. Callers need no check.
+      for (const member of members.filter(({ name }) => optionalMethods.includes(name))) {
+        if (member.kindOf(Kind.Method)) member.setFlag(ReflectionFlag.Optional, false);
+      }
       // Each member of `kv` is an entry of its own, on its pattern's page.
       const isKv = entry.name === "Kv";
       if (isKv) addNote(entry, "[The index](../api.md) lists its members by pattern.");
@@ -126,7 +124,12 @@ function ownExports(exported: readonly DeclarationReflection[], specifier: strin
     } else if (entry.name === "Operations") {
       addNote(
         entry,
-        "The input, result and error codes of each route. The service describes them at `/docs`.",
+        "The routes that `request` takes. Each has the types `input`, `data` and `code`, which the service describes at `/docs`.",
+      );
+    } else if (entry.name === "StreamMonitor" && !isValue(entry)) {
+      addNote(
+        entry,
+        `From \`edge-kv-patterns/durable-objects\`. \`${specifier}\` exports its type.`,
       );
     } else if (isValue(entry) || specifier.includes("/")) {
       addNote(entry, `From \`${specifier}\`.`);
@@ -137,12 +140,14 @@ function ownExports(exported: readonly DeclarationReflection[], specifier: strin
 
 /** Options and errors show what they inherit. The methods of `Kv` and `Values` appear only once. */
 function visibleMembers(entry: DeclarationReflection): DeclarationReflection[] {
-  // Only the library calls a Durable Object, and the OpenAPI document describes the operations.
-  const isDurableObject = entry.kindOf(Kind.Class) && PAGES[0]?.[2].test(sourceOf(entry));
-  if (isDurableObject || entry.name === "Operations") return [];
+  // Only the library calls a Durable Object.
+  const isDurableObject = PAGES[0]?.[2].test(sourceOf(entry));
+  if (isDurableObject) return [];
   const isListedElsewhere = ({ inheritedFrom }: DeclarationReflection) =>
     /^(?:Kv|Values|Watching)\./.test(inheritedFrom?.name ?? "");
+  // A field of type `undefined` only rules out the options of another variant.
   return (entry.children ?? [])
+    .filter((member) => member.type?.toString() !== "undefined")
     .filter((member) => !isListedElsewhere(member))
     .filter((member) => !member.flags.isExternal || /^Test(?:Worker|AppOptions)$/.test(entry.name))
     .filter((member) => !member.flags.isStatic && !member.kindOf(Kind.Constructor))

@@ -7,13 +7,24 @@ import {
   type Reflection,
   Slugger,
 } from "typedoc";
-import { type MarkdownPageEvent, MarkdownTheme, ModuleRouter } from "typedoc-plugin-markdown";
+import {
+  type MarkdownPageEvent,
+  MarkdownTheme,
+  type MarkdownThemeContext,
+  ModuleRouter,
+} from "typedoc-plugin-markdown";
 import { PAGES } from "./pages.ts";
 
 const isField = (member: Reflection) =>
   member.kindOf(Kind.Property) && !member.parent?.kindOf(Kind.Module);
 const paragraphs = (...parts: readonly (string | undefined)[]) =>
   parts.filter(Boolean).join("\n\n");
+
+/** Distinguishes exports that share a name. */
+function headingSuffix({ name, kind }: Reflection): string {
+  if (name === "Limiter" && kind === Kind.Interface) return " (from createLimiter)";
+  return name === "StreamMonitor" && kind === Kind.Class ? " (with webhooks)" : "";
+}
 
 /** Gives anchors only to headings, so that they match the ones that GitHub generates. */
 export class HeadingRouter extends ModuleRouter {
@@ -24,7 +35,7 @@ export class HeadingRouter extends ModuleRouter {
     this.fullUrls.set(page, url);
     const members = (page.children ?? []).flatMap((entry) => [entry, ...(entry.children ?? [])]);
     for (const member of members.filter((one) => !isField(one))) {
-      const anchor = slugger.slug(member.name);
+      const anchor = slugger.slug(member.name + headingSuffix(member));
       this.anchors.set(member, anchor);
       this.fullUrls.set(member, `${url}#${anchor}`);
     }
@@ -57,11 +68,17 @@ export class CompactTheme extends MarkdownTheme {
   override getRenderContext(page: MarkdownPageEvent<Reflection>) {
     const context = super.getRenderContext(page);
     const { partials, helpers } = context;
-    const { declarationTitle, referenceType, signature } = partials;
+    const { declarationTitle, memberTitle, referenceType, signature } = partials;
     partials.sources = () => "";
     partials.inheritance = () => "";
-    // The table of an object type says the same.
-    partials.declarationTitle = (model) => (model.children?.length ? "" : declarationTitle(model));
+    partials.memberTitle = (model) => memberTitle(model) + headingSuffix(model);
+    partials.declarationTitle = (model) => {
+      // The table of an object type says the same.
+      if (model.children?.length) return "";
+      const title = declarationTitle(model);
+      // The docstring of a conditional type is clearer than its definition.
+      return model.type?.type === "conditional" ? title.replace(/(?<=\\>) = .*/s, "") : title;
+    };
     partials.referenceType = (type) => {
       // Its argument would list every route.
       if (type.name === "TypedCall") delete type.typeArguments;
@@ -91,10 +108,11 @@ export class CompactTheme extends MarkdownTheme {
         returns && `**Returns:** ${helpers.getCommentParts(returns.content)}`,
       );
     };
-    partials.body = ({ children = [] }, options) => {
+    partials.body = ({ name, children = [] }, options) => {
+      if (name === "Operations") return routeList(context, children);
       const fields = children.filter(isField);
       return paragraphs(
-        fields.length === 0 ? "" : partials.propertiesTable(fields),
+        fields.length === 0 ? "" : fieldTable(context, fields),
         ...children
           .filter((one) => !isField(one))
           .map((one) => partials.memberContainer(one, options)),
@@ -102,4 +120,25 @@ export class CompactTheme extends MarkdownTheme {
     };
     return context;
   }
+}
+
+/** A table cell cannot hold a code block, so examples follow the table. */
+function fieldTable(
+  { partials, helpers }: MarkdownThemeContext,
+  fields: DeclarationReflection[],
+): string {
+  const examples = fields.flatMap(({ name, comment }) =>
+    (comment?.getTags("@example") ?? []).map(({ content }) =>
+      paragraphs(`Example of \`${name}\`:`, helpers.getCommentParts(content)),
+    ),
+  );
+  for (const { comment } of fields) comment?.removeTags("@example");
+  return paragraphs(partials.propertiesTable(fields), ...examples);
+}
+
+/** Omits the routes' types, which the OpenAPI document describes. */
+function routeList({ helpers }: MarkdownThemeContext, routes: DeclarationReflection[]): string {
+  return routes
+    .map(({ name, comment }) => `- \`${name}\`: ${helpers.getCommentParts(comment?.summary ?? [])}`)
+    .join("\n");
 }

@@ -171,7 +171,7 @@ export interface SendOptions extends IdempotentOptions, Omit<OutgoingMessage, "p
 export type GroupConsumeOptions = Omit<ConsumeOptions, "topic" | "group">;
 
 export interface DeadLetterOptions extends PageOptions {
-  /** Dead letters per page. */
+  /** Dead letters per page, at most 100. Default: 100. */
   readonly limit?: number | undefined;
 }
 
@@ -180,6 +180,7 @@ export interface RedriveOptions extends CallOptions {
   readonly ids?: readonly string[] | undefined;
 }
 
+/** The dead letters to delete. Pass either up to 100 `ids` or `all: true`. An empty `ids` deletes nothing. */
 export type DiscardOptions = CallOptions &
   (
     | { readonly ids: readonly string[]; readonly all?: undefined }

@@ -105,6 +105,7 @@ export interface RateLimit<Key = string, ListedKey = string> {
   reset(key: Key, options?: CallOptions): Promise<void>;
 }
 
+/** What `kv.limiter()` returns. */
 export type Limiter = RateLimit<LimiterKey, string | { apiKey: string } | { address: string }>;
 
 /** A string is a user ID, or any key of your own. In an object, the first field that is set counts, as in the middleware. */
@@ -148,6 +149,7 @@ export interface RateRule {
   algorithm: "gcra" | "fixed-window" | "sliding-window" | "token-bucket";
   /** Units allowed per window. 0 rejects everything and `Infinity` allows everything, without counting. */
   limit: number;
+  /** The length of the window: `limit: 100` with `windowMs: 60_000` allows 100 units per minute. */
   windowMs: number;
   /** With `gcra` and `token-bucket`: units allowed at once. Default: `limit`. */
   burst?: number | undefined;

@@ -48,7 +48,10 @@ export type SessionInfo = {
   device: string | null;
   /** In Unix milliseconds. */
   createdAt: number;
-  /** Approximate: a read is recorded only after a tenth of the idle timeout (3 minutes by default, a day at most). */
+  /**
+   * When the session was last used, in Unix milliseconds. It can lag by a tenth of the idle timeout, up to a day: by 3
+   * minutes with the default timeout of 30 minutes.
+   */
   lastSeenAt: number;
 };
 

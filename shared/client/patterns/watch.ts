@@ -31,6 +31,7 @@ export interface Watching<Stored = unknown> {
 }
 
 export interface WatchOptions {
+  /** Stops the watch, whose promise then resolves. Without it, the watch runs until a permanent error or until `listener` throws. */
   readonly signal?: AbortSignal | undefined;
   /** Called with each temporary failure, after which the watch continues. Default: `console.error`. */
   readonly onError?: ((error: unknown) => void) | undefined;
