@@ -97,10 +97,10 @@ it("verify reads the tables themselves, not the cache", async ({ expect }) => {
   if (table === undefined) throw new Error("there is a table");
   const index = await store.lsm.internals.state.reader.index(table);
   await untilKept(cacheKey(table.id, `0-${index.offset(1)}`));
-  expect((await store.lsm.verify("")).corrupt).toEqual([]);
+  expect((await store.verify()).corrupt).toEqual([]);
   for (const at of [2, table.indexAt - 2, table.indexAt + 2]) {
     damage(at);
-    expect((await store.lsm.verify("")).corrupt, `byte ${at}`).toHaveLength(1);
+    expect((await store.verify()).corrupt, `byte ${at}`).toHaveLength(1);
     damage(at);
   }
 });

@@ -192,7 +192,7 @@ describe("a store of an earlier version", () => {
     const next = store.restarted();
     for (const [key, value] of model) expect(await next.get(key)).toBe(value);
     expect(next.lsm.internals.state.levels.map(({ length }) => length)).toEqual([0, 1]);
-    expect((await next.lsm.verify("")).corrupt).toEqual([]);
+    expect((await next.verify()).corrupt).toEqual([]);
     await next.put("after", "1");
     const last = next.restarted();
     expect([await last.get("after"), await last.get("new")]).toEqual(["1", "1"]);

@@ -96,7 +96,7 @@ describe("a store that crashes", () => {
       await next.lsm.flush();
       await next.rest();
       expect(await next.get("key-0")).toBe("after");
-      expect(await next.lsm.verify("")).toMatchObject({ corrupt: [], after: null });
+      expect(await next.verify()).toMatchObject({ corrupt: [], after: null });
     }
   });
 });
@@ -138,7 +138,7 @@ describe("a corrupted byte", () => {
       damage.table = id;
       for (damage.at = 0; damage.at < sizeBytes; damage.at += 1) {
         const store = first.restarted();
-        const { corrupt } = await store.lsm.verify("");
+        const { corrupt } = await store.verify();
         expect(corrupt, `byte ${damage.at}`).toEqual([expect.objectContaining({ table: id })]);
         for (const [key, value] of model) {
           const found = await store.get(key).catch((error) => {
@@ -243,10 +243,10 @@ describe("a damaged block", () => {
     await store.rest();
     damage.table = store.lsm.tables()[0]?.id ?? "";
     damage.at = 100;
-    expect((await store.lsm.verify("")).corrupt.length).toBe(1);
+    expect((await store.verify()).corrupt.length).toBe(1);
     store.lsm.compactAll({ dropsDamage: true });
     await store.rest();
-    expect((await store.lsm.verify("")).corrupt).toEqual([]);
+    expect((await store.verify()).corrupt).toEqual([]);
     expect(await store.get("key-0")).toBeNull();
     expect(await store.get("key-9")).toBe("a".repeat(500));
     expect(store.lsm.internals.rows.metadata.whole).toBeNull();

@@ -39,7 +39,7 @@ describe("a flipped bit", () => {
           const next = store.restarted();
           expect(next.lsm.internals.state.sequence, place).toBe(sequence);
           for (const [key, value] of model) expect(await readResult(next, key), place).toBe(value);
-          expect((await next.lsm.verify("")).corrupt, place).toEqual([]);
+          expect((await next.verify()).corrupt, place).toEqual([]);
         }
       }
     },
@@ -67,7 +67,7 @@ describe("a log row that has the number of another row", () => {
   ] as const)("is reported, and writes continue (%i -> %i)", async ([from, to], { expect }) => {
     const { store, model } = await createFilledStore(nodeSql());
     store.sql.run("UPDATE wal SET last_sequence = ? WHERE last_sequence = ?", to, from);
-    const { corrupt } = await store.lsm.verify("");
+    const { corrupt } = await store.verify();
     expect(corrupt).toEqual([expect.objectContaining({ table: "wal", block: to })]);
     expect(await store.put("new", "2")).toMatchObject({ version: "10" });
     model.set("new", "2");

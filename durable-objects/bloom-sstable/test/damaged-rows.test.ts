@@ -41,7 +41,7 @@ describe("a corrupted byte", () => {
               lost?.includes(key) ? "wal" : value,
             );
           }
-          const { corrupt } = await store.lsm.verify("");
+          const { corrupt } = await store.verify();
           const isMended = column === "table_id";
           const reported = isMended ? [] : [table === "facts" ? "manifest" : table];
           expect(
@@ -79,7 +79,7 @@ describe("a key whose last write was damaged in the log", () => {
       ]);
       const condition = { kind: "exists" } as const;
       await expect(store.write({ key: "both", text: "3", condition })).rejects.toThrow(Corrupt);
-      const { corrupt } = await store.lsm.verify("");
+      const { corrupt } = await store.verify();
       expect(corrupt).toEqual([expect.objectContaining({ table: "wal", block: 7 })]);
     };
     await check();
@@ -110,7 +110,7 @@ describe("a key whose last write was damaged in the log", () => {
     expect(await next.get("both")).toBe("3");
     await next.lsm.flush();
     expect(await next.get("both")).toBe("3");
-    expect((await next.lsm.verify("")).corrupt).toEqual([]);
+    expect((await next.verify()).corrupt).toEqual([]);
   });
 
   it("has its previous value after an operator dropped the damage", async ({ expect }) => {
@@ -119,7 +119,7 @@ describe("a key whose last write was damaged in the log", () => {
     store.lsm.compactAll({ dropsDamage: true });
     await store.rest();
     expect(await store.get("both")).toBe("1");
-    expect((await store.lsm.verify("")).corrupt).toEqual([]);
+    expect((await store.verify()).corrupt).toEqual([]);
   });
 
   it.for([

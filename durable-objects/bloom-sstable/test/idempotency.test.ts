@@ -66,7 +66,7 @@ describe("the stored results of recent writes", () => {
           write(bytes.with(at, (bytes[at] ?? 0) ^ 0x01));
           store = store.restarted();
           expect(await hasEntry(store), place).toEqual(KNOWN);
-          const { corrupt } = await store.lsm.verify("");
+          const { corrupt } = await store.verify();
           expect(new Set(corrupt.map((found) => found.table)), place).toEqual(new Set([table]));
         }
         write(bytes);
@@ -126,7 +126,7 @@ describe("a store of an earlier version", () => {
     }
     const next = store.restarted();
     expect(await hasEntry(next)).toEqual(KNOWN);
-    expect((await next.lsm.verify("")).corrupt).toEqual([]);
+    expect((await next.verify()).corrupt).toEqual([]);
   });
 });
 

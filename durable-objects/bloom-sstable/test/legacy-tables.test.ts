@@ -52,7 +52,7 @@ describe("a store with tables in the layout of format 9", () => {
     const { levels } = store.lsm.internals.state;
     expect(levels.filter((tables) => tables.length > 0).length).toBeGreaterThanOrEqual(4);
     expect(await wrongKeys(store, model)).toEqual([]);
-    expect(await store.lsm.verify("")).toMatchObject({ corrupt: [], after: null });
+    expect(await store.verify()).toMatchObject({ corrupt: [], after: null });
     expect(changes()).toEqual(before);
   });
 

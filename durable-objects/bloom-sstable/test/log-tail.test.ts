@@ -58,7 +58,7 @@ describe("the newest row of the log", () => {
     damage(first.sql, "wal", "bytes", 0);
     const store = first.restarted();
     await store.put("c", "3");
-    expect((await store.lsm.verify("")).corrupt).toMatchObject([{ table: "wal", block: 2 }]);
+    expect((await store.verify()).corrupt).toMatchObject([{ table: "wal", block: 2 }]);
     expect(await readAll(store.restarted())).toEqual(["wal", "wal", "3"]);
   });
 

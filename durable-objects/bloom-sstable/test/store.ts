@@ -7,6 +7,7 @@ import { DEFAULT_SIZES, type SizeSettings } from "../size-settings.ts";
 import { sqliteTables } from "../storage/sqlite-tables.ts";
 import type { TableStorage } from "../storage/table-storage.ts";
 import { byteKey, textOfKey } from "../table/byte-key.ts";
+import type { VerifyResult } from "../verify.ts";
 import { IsolateMemory } from "../write/isolate-memory.ts";
 import type { StoreWritten } from "../write-types.ts";
 
@@ -101,6 +102,14 @@ export class TestStore {
   async get(key: string): Promise<string | null> {
     const entry = await this.lsm.get(byteKey(key));
     return entry?.content ? DECODER.decode(entry.content.value) : null;
+  }
+
+  /** Verifies the whole store, even if a call runs out of time. */
+  async verify(after = ""): Promise<VerifyResult> {
+    const page = await this.lsm.verify(after);
+    if (page.after === null) return page;
+    const { blocks, corrupt } = await this.verify(page.after);
+    return { blocks: page.blocks + blocks, corrupt: [...page.corrupt, ...corrupt], after: null };
   }
 
   async list(
