@@ -3,29 +3,30 @@
  * The client side of the lock service: acquires a lease, renews it while work runs, and releases it.
  */
 
-import { backoffMs, type Fetch, onAbort, pause, type Timeout } from "./abortable.ts";
-import type { Operations } from "./api.ts";
-import { badPath, call, type Service, send } from "./call.ts";
-import { sleepUntilRenewal } from "./event-loop-lag.ts";
-import type { HeartbeatThread } from "./heartbeat-thread.ts";
+import { backoffMs, onAbort, pause } from "./abortable.ts";
+import { call } from "./call.ts";
 import {
   FAILURES_MAX,
-  HEARTBEAT_INTERVAL_MS_MIN,
-  HEARTBEAT_TIMEOUT_ROUND_TRIPS,
-  HEARTBEATS_PER_LEASE,
   LEASE_MS,
   LOCK_WAIT_MS,
   REQUEST_TIMEOUT_MS,
   RESPONSE_TIMEOUT_MS_MIN,
 } from "./limits.ts";
+import { sendHeartbeats } from "./lock-heartbeats.ts";
+import {
+  type LeaseResult,
+  LOCK,
+  type LockRequest,
+  type LockService,
+  sendOnce,
+} from "./lock-request.ts";
 import { LockLost, LockRefused } from "./methods/lock-errors.ts";
 import { isEmptyList, roundDurations } from "./methods/options.ts";
 import { storedName } from "./methods/stored-name.ts";
 import { checkOptions } from "./methods/unknown-options.ts";
 import { newId } from "./new-id.ts";
-import type { Problem } from "./problem.ts";
-import { buildRequest, type Input } from "./request.ts";
-import type { Route } from "./routes.ts";
+
+export type { LockService };
 
 /**
  * Runs `work` while holding a lock, and returns what `work` returns.
@@ -154,19 +155,6 @@ function forwardAbort(from: AbortSignal | undefined, to: AbortController): () =>
   return onAbort(from, () => to.abort(from?.reason));
 }
 
-export interface LockService extends Pick<Service, "perform" | "trace" | "keepAlive"> {
-  /** Address of the service, without `/distributed-lock`. */
-  readonly url: string;
-  readonly key: string | undefined;
-  readonly fetch: Fetch;
-  /** A monotonic clock in milliseconds. */
-  readonly clock: () => number;
-  /** Uniform in [0, 1). */
-  readonly random: () => number;
-  /** Sends the heartbeats while `work` blocks this thread. */
-  readonly heartbeatThread?: HeartbeatThread | undefined;
-}
-
 export interface WithLockOptions {
   readonly space: string;
   /** A lock, or up to 8 that are held together. */
@@ -239,7 +227,6 @@ export interface HeldLock {
 }
 
 /** A lease on several locks is addressed by the name of its first lock. */
-const LOCK = "/distributed-lock/{space}/locks/{name}";
 
 async function acquireLease(
   service: LockService,
@@ -284,130 +271,4 @@ async function acquireLease(
     const pauseMs = failures && service.random() * backoffMs(failures);
     await pause(Math.min(retryBudgetMs, Math.max(retryAfterMs, pauseMs)), signal);
   }
-}
-
-interface Heartbeat extends Input {
-  readonly body: { readonly lease: string; readonly ttlMs: number };
-  /** Aborted when the lease no longer needs renewing. */
-  readonly signal: AbortSignal;
-}
-
-/**
- * Sends heartbeats until their signal is aborted, or calls `onLost` once the lease may have ended. Returns the time at
- * which the lease ends. It never rejects, because it is not awaited until the work has finished.
- */
-async function sendHeartbeats(
-  service: LockService,
-  granted: LeaseResult,
-  input: Heartbeat,
-  onLost: (reason: string) => void,
-): Promise<number> {
-  const { clock, heartbeatThread } = service;
-  const { lease, ttlMs } = input.body;
-  const workEnded = input.signal;
-  const heartbeat: LockRequest = [`POST ${LOCK}/heartbeat`, input];
-  let { data, endsAtMs } = granted;
-  const leftMs = () => endsAtMs - clock();
-  // The grant's duration may include time in the queue, so estimate the round trip from how much of the lease was
-  // already gone on arrival.
-  let roundTripMs = Math.min(granted.tookMs, Math.max(0, ttlMs - leftMs()));
-  let wasSlow = false;
-  try {
-    while (!workEnded.aborted) {
-      // The response has to arrive before the lease ends, so a distant caller renews earlier.
-      const spareMs = leftMs() - roundTripMs;
-      const intervalMs = Math.min(
-        leftMs(),
-        Math.max(HEARTBEAT_INTERVAL_MS_MIN, spareMs / HEARTBEATS_PER_LEASE),
-      );
-      const hasHeartbeatThread = heartbeatThread?.(lease, ttlMs, ...heartbeat) ?? false;
-      // After a slow failure, the time is better spent waiting for the next response than pausing.
-      const pauseMs = wasSlow ? 0 : intervalMs;
-      const allowedMs: number = wasSlow
-        ? Math.max(2 * intervalMs, RESPONSE_TIMEOUT_MS_MIN)
-        : intervalMs;
-      const lateMs = await sleepUntilRenewal(pauseMs, { clock, signal: workEnded }, ttlMs);
-      if (workEnded.aborted) break;
-      // The heartbeat thread may have renewed the lease while this thread was blocked, so only the service can confirm
-      // when it ends.
-      const isUncertain = hasHeartbeatThread && lateMs > intervalMs;
-      // The timeout stays within the lease, and is short enough that a hung heartbeat leaves time for the next one.
-      const expectedMs = Math.max(allowedMs, HEARTBEAT_TIMEOUT_ROUND_TRIPS * roundTripMs);
-      const timeoutMs = isUncertain ? RESPONSE_TIMEOUT_MS_MIN : Math.min(leftMs(), expectedMs);
-      // Reserve no time for transit: a late renewal is worth more than a timely error.
-      const renew = (timeout: Timeout) => sendOnce(service, heartbeat, timeout, 0);
-      const timeout = { timeoutMs, signal: workEnded };
-      const result: LeaseResult = await (wasSlow
-        ? sendHedged(renew, timeout, intervalMs)
-        : renew(timeout));
-      wasSlow = result.error !== undefined && result.tookMs > timeoutMs / 2;
-      if (!result.error) {
-        data = result.data;
-        roundTripMs = result.tookMs;
-      }
-      endsAtMs = Math.max(endsAtMs, result.endsAtMs);
-      if (result.error?.status === 409 || leftMs() <= 0) {
-        // Detect whether `maxHoldMs` was reached. The last lease ends slightly before that limit to allow for clock
-        // drift, hence the tolerance.
-        const holdTimeAfterLeaseMs = data.holdDeadlineInMs - data.expiresInMs;
-        const reachedMaxHold = leftMs() <= 0 && holdTimeAfterLeaseMs < ttlMs / 50 + 5;
-        onLost(reachedMaxHold ? "it was held for maxHoldMs" : "its lease expired or was ended");
-        break;
-      }
-    }
-  } catch {
-    // Usually this is the abort from work that finished during a heartbeat.
-    if (!workEnded.aborted) onLost("its heartbeat failed");
-  } finally {
-    heartbeatThread?.(lease, 0, ...heartbeat);
-  }
-  return endsAtMs;
-}
-
-/** Sends a second copy after `delayMs`, because the first may be either slow or lost. Returns the earlier result. */
-async function sendHedged(
-  sendCopy: (timeout: Timeout) => Promise<LeaseResult>,
-  { timeoutMs, signal }: Timeout,
-  delayMs: number,
-): Promise<LeaseResult> {
-  const first = sendCopy({ timeoutMs, signal });
-  const result = await Promise.race([first, pause(delayMs, signal)]);
-  return result ?? Promise.race([first, sendCopy({ timeoutMs: timeoutMs - delayMs, signal })]);
-}
-
-type LockRequest = readonly [route: Route, input: Input];
-
-interface LeaseResult {
-  readonly data: Operations["POST /distributed-lock/{space}/acquire"]["data"];
-  readonly error?: Partial<Problem> | undefined;
-  /**
-   * The earliest possible end of the lease, by the caller's clock. The lease started at least `waitedMs` after the
-   * request was sent, however late the response arrived.
-   */
-  readonly endsAtMs: number;
-  /** The time from sending the request to its response, including any wait in the queue. */
-  readonly tookMs: number;
-}
-
-/**
- * Sends one attempt of a request. It never hangs, whatever `fetch` does. `timeoutMs` is in addition to the request's
- * wait time.
- */
-async function sendOnce(
-  service: LockService,
-  [route, input]: LockRequest,
-  { timeoutMs, signal }: Timeout,
-  transitMs?: number,
-): Promise<LeaseResult> {
-  const sentAtMs = service.clock();
-  const request = buildRequest(service, route, input);
-  const work = async () =>
-    request
-      ? send(service, request, { timeoutMs: request.waitMs + timeoutMs, signal }, transitMs)
-      : badPath(route, input);
-  const { data, error } = await (service.trace?.(route, work) ?? work());
-  const lease = (data ?? {}) as LeaseResult["data"];
-  const { waitedMs = 0, expiresInMs = 0 } = lease;
-  const endsAtMs = sentAtMs + waitedMs + expiresInMs;
-  return { data: lease, error, endsAtMs, tookMs: service.clock() - sentAtMs };
 }
