@@ -118,7 +118,7 @@ export default defineConfig({
     // Vitest's performance hints look like warnings, and advise against isolating the files that need it.
     experimental: { diagnostics: false },
     // Declared at the root, because the stores' client libraries do not load under the Worker's import conditions.
-    globalSetup: ["./local/testing/global-setup.ts"],
+    globalSetup: ["./local/testing/global-setup.ts", "./local/testing/hide-runtime-notices.ts"],
     // Files share processes, because starting one takes longer than most files do. Store tests are kept apart from
     // simulations, which block the event loop and would make a store look slow.
     projects: [

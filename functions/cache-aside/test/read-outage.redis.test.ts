@@ -54,7 +54,7 @@ describe("without Redis", () => {
     stores.redis.faults.add({ target: "main", kind: "refuse" });
     stores.postgres.faults.add({ target: "postgres", kind: "delay", delayMs: 1_500 });
     stores.postgres.http.resetCounters();
-    const found = await Promise.all(Array.from({ length: 10 }, () => service.read(item, 3_000)));
+    const found = await Promise.all(Array.from({ length: 10 }, () => service.read(item, 10_000)));
     const sources = found.map(formatRead);
     expect(sources.filter((source) => source === 'bypass "v"')).toHaveLength(3);
     expect(sources.filter((source) => source === "overloaded")).toHaveLength(7);

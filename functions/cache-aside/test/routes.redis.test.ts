@@ -1,4 +1,5 @@
 import { describe, it } from "vitest";
+import { holdDelays } from "../../../local/testing/hold-delays.ts";
 import { ignoreStalls } from "../../../local/testing/ignore-stalls.ts";
 import { useDirectRedis, useTestStores } from "../../../local/testing/use-test-stores.ts";
 import { withLongDeadline } from "../../http/test/long-deadline.ts";
@@ -117,13 +118,12 @@ describe("while Redis is down", () => {
   });
 
   it("a retry with the same Idempotency-Key does not write again", async ({ expect }) => {
-    ignoreStalls();
     const { put } = isolate();
-    stores.redis.faults.add({ target: "main", kind: "delay", delayMs: 1_500 });
-    const headers = { "Idempotency-Key": "create", "If-None-Match": "*", "Kv-Deadline-Ms": "600" };
+    stores.redis.faults.add({ target: "main", kind: "refuse" });
+    const headers = { "Idempotency-Key": "create", "If-None-Match": "*" };
     const [pending, keyless] = await Promise.all([
       put("repeated", '"v"', headers),
-      put("keyless", "1", { "Kv-Deadline-Ms": "600" }),
+      put("keyless", "1"),
     ]);
     expect(problemOf(pending)).toMatchObject({ code: "invalidation_pending", outcome: "applied" });
     expect(JSON.parse(pending.text).detail).toContain(
@@ -131,7 +131,10 @@ describe("while Redis is down", () => {
     );
     expect(JSON.parse(keyless.text).detail).toContain("send writes with an Idempotency-Key");
     stores.redis.faults.clear();
-    // The write expired while its background work was waiting for Redis.
+    const expireWrite = `UPDATE edge_kv_items SET ops = (
+      SELECT jsonb_object_agg(key, jsonb_set(value, '{u}', '${Date.now() - 1_000}')) FROM jsonb_each(ops)
+    ) WHERE id = 'repeated' RETURNING id`;
+    expect(await directly().query(expireWrite, [])).toHaveLength(1);
     const repeated = await isolate().put("repeated", '"v"', headers);
     expect(repeated.status).toBe(201);
     expect(repeated.headers.get("Idempotency-Replayed")).toBe("true");
@@ -147,8 +150,11 @@ describe("while Redis is down", () => {
     const { put, get } = isolate();
     await put("crowd", '"v"');
     stores.redis.faults.add({ target: "main", kind: "refuse" });
-    stores.postgres.faults.add({ target: "postgres", kind: "delay", delayMs: 2_000 });
-    const replies = await Promise.all(Array.from({ length: 40 }, () => get("crowd")));
+    stores.postgres.faults.add({ target: "postgres", kind: "delay", delayMs: 1 });
+    const resume = holdDelays(stores.postgres.faults);
+    let ended = 0;
+    const read = () => get("crowd").finally(() => ++ended === 8 && resume());
+    const replies = await Promise.all(Array.from({ length: 40 }, read));
     const refused = replies.filter(({ status }) => status === 503);
     expect(replies.filter(({ status }) => status === 200)).toHaveLength(32);
     expect(refused.map(problemOf)).toEqual(

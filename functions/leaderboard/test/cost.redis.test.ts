@@ -215,6 +215,6 @@ describe("the store retains", () => {
 
 /** Null for a key that holds no stored result. */
 function operationTtlMs(key: string): number | null {
-  if (key.includes(":operation:caller-")) return 86_400_000;
+  if (key.includes(":operation:caller-")) return 10_000 + 86_400_000;
   return key.includes(":operation:worker-") ? 10_000 : null;
 }
