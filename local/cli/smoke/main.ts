@@ -73,7 +73,8 @@ Exit code: 0 all patterns work, ${EXIT.failed} a pattern failed, ${EXIT.usage} i
 });
 
 try {
-  const { stack, ...service } = findService(options);
+  const { stack, ...found } = findService(options);
+  const service = { url: found.url, key: found.key };
   if (!service.key) throw new Error("The API key is missing. Pass it with --key, or set KV_KEY.");
   const redis = chooseRedis(stack);
   const name = options.suffix === null ? RESOURCE_NAME : `${RESOURCE_NAME}-${options.suffix}`;
