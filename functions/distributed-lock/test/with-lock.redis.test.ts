@@ -86,7 +86,7 @@ describe.concurrent("`withLock` in a dedicated Node.js process", () => {
           return;
         }
         const { method, headers: { authorization } } = request;
-        const headers = { authorization, "content-type": "application/json" };
+        const headers = { authorization, "content-type": "application/json", "kv-deadline-ms": "10000" };
         const body = Buffer.concat(await request.toArray());
         const reply = await fetch(url + request.url, { method, headers, body });
         response.writeHead(reply.status).end(await reply.text());

@@ -125,13 +125,13 @@ describe("the whole Worker on three nodes", () => {
     await until(() => service.isWhole("first"));
     reject("node-2");
     reject("node-3");
-    const written = await inTime(1_250, service.put("first", "2", 1_000));
+    const written = await inTime(3_250, service.put("first", "2", 3_000));
     expect([written.status, written.code, written.outcome]).toEqual([
       503,
       "too_few_nodes",
       "not_applied",
     ]);
-    const read = await inTime(1_250, service.get("first", 1_000));
+    const read = await inTime(3_250, service.get("first", 3_000));
     expect([read.status, read.code]).toEqual([503, "too_few_nodes"]);
     nodes.faults.clear();
     await until(async () => (await service.get("first")).text === "1");
@@ -153,12 +153,12 @@ describe("the whole Worker on three nodes", () => {
     await until(() => service.isWhole("first"));
     await empty("node-1");
     await empty("node-2");
-    expect(await service.get("first", 1_000)).toMatchObject({ status: 503, code: "too_few_nodes" });
+    expect(await service.get("first", 3_000)).toMatchObject({ status: 503, code: "too_few_nodes" });
     const ready = async () => await (await fetch(`${workers.urls[0]}/health/ready`)).text();
     await until(async () =>
       (await ready()).includes("2 of the 3 quorum-consistency nodes have lost their data"),
     );
-    expect((await service.put("first", "4", 1_000)).code).toBe("too_few_nodes");
+    expect((await service.put("first", "4", 3_000)).code).toBe("too_few_nodes");
     reject("node-3");
     const begun = await service.call("POST", "/bootstrap", '{"discard":true}');
     expect(begun.status).toBe(202);

@@ -78,7 +78,8 @@ async function measurePattern(
   const send = createSender(getGlobalDispatcher(), { url: worker.url, key: API_KEY });
   const countingSend: Send = (call) => {
     workerRequests += 1;
-    return send(call);
+    // A stalled machine can miss the default deadline.
+    return send({ ...call, headers: { "kv-deadline-ms": "10000", ...call.headers } });
   };
   const kv = createClient({
     url: worker.url,

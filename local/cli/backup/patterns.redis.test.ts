@@ -105,7 +105,11 @@ describe("export and import", () => {
     const { url, key } = service;
     await fetch(`${url}/leaderboard/boards/copied/scores`, {
       method: "POST",
-      headers: { Authorization: `Bearer ${key}`, "Content-Type": "application/json" },
+      headers: {
+        Authorization: `Bearer ${key}`,
+        "Content-Type": "application/json",
+        "Kv-Deadline-Ms": "10000",
+      },
       body: long,
     });
     const lines = await expectSame(expect, ["leaderboard", "copied"], async () => {

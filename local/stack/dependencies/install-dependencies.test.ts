@@ -20,7 +20,7 @@ it("installs a version that is newer than npm's cached metadata", async () => {
       url.endsWith(".tgz") ? readFileSync(join(dir, url)) : JSON.stringify({ name, versions }),
     );
   }).listen(0, "127.0.0.1");
-  const output = vi.spyOn(process.stdout, "write").mockReturnValue(true);
+  const output = vi.spyOn(process.stderr, "write").mockReturnValue(true);
   onTestFinished(() => {
     output.mockRestore();
     registry.close();

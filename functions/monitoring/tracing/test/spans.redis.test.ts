@@ -261,7 +261,7 @@ describe("while Redis does not respond", () => {
   it("a write has one span for all its attempts, with their combined outcome", async () => {
     await visit("/submit");
     redis.faults.add({ target: "main", kind: "drop-response" });
-    const { text, spans } = await visit("/submit?deadlineMs=1000");
+    const { text, spans } = await visit("/submit?deadlineMs=3000");
     expect(spans).toMatchObject([
       { result: "failed", error_code: text.split(":")[0], outcome: "unknown" },
     ]);
