@@ -17,7 +17,7 @@ it("a limited key opens only its pattern in an app, whatever the paths are", asy
     .route("/leaderboard", cacheAside())
     .route("/", monitoring());
   const get = (path: string, more = {}) => {
-    const headers = { Authorization: "Bearer page", ...more };
+    const headers = { Authorization: "Bearer page", "Kv-Deadline-Ms": "10000", ...more };
     return app.request(path, { headers }, { ...env, API_KEYS }, CONTEXT);
   };
   expect((await get("/ranks/boards")).status).toBe(200);

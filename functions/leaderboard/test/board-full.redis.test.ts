@@ -6,6 +6,8 @@ import { createFixture, type Fixture } from "./fixture.ts";
 
 const { redis } = useTestStores("redis");
 
+const MEMBERS_PER_SCRIPT = 100_000;
+
 describe("a full board", () => {
   it("accepts members up to its limit, and no batch that would exceed it", async ({ expect }) => {
     const fixture = createFixture(redis);
@@ -25,16 +27,19 @@ describe("a full board", () => {
 
 /** Writes members directly: a million submits would take minutes. */
 async function fill(fixture: Fixture, board: string, members: number): Promise<void> {
-  const { redis } = fixture.request({ deadlineMs: 60_000 });
   const script = `local batch = {}
-    for i = 1, tonumber(ARGV[1]) do
+    for i = tonumber(ARGV[1]), tonumber(ARGV[2]) do
       batch[#batch + 1] = i
       batch[#batch + 1] = 'm' .. i
-      if #batch == 2000 or i == tonumber(ARGV[1]) then
+      if #batch == 2000 or i == tonumber(ARGV[2]) then
         redis.call('ZADD', KEYS[1], unpack(batch))
         batch = {}
       end
     end`;
   const key = fixture.keys(board).ranking("all");
-  await redis.command(["EVAL", script, 1, key, members], { timeoutMs: 60_000 });
+  for (let first = 1; first <= members; first += MEMBERS_PER_SCRIPT) {
+    const last = Math.min(members, first + MEMBERS_PER_SCRIPT - 1);
+    const { redis } = fixture.request({ deadlineMs: 60_000 });
+    await redis.command(["EVAL", script, 1, key, first, last], { timeoutMs: 60_000 });
+  }
 }

@@ -3,6 +3,7 @@ import { Hono } from "hono";
 import { afterEach, beforeAll, beforeEach, describe, expect, inject, it, vi } from "vitest";
 import { ignoreStalls } from "../../../local/testing/ignore-stalls.ts";
 import { createTestService, withOwnHub } from "../../http/test/app-fixture.ts";
+import { withLongDeadline } from "../../http/test/long-deadline.ts";
 import { patterns } from "../../library/index.ts";
 import { rateLimit } from "../../rate-limiting/index.ts";
 import { session, signIn } from "../../session-store/index.ts";
@@ -290,7 +291,9 @@ describe("monitoring() in a custom Worker", () => {
     const headers = { Cookie: signedIn.headers.get("Set-Cookie")?.split(";")[0] ?? "" };
     const told = async (bindings: object) => [
       (await app.request(path, { headers }, bindings)).status,
-      (await (await app.request("/metrics", {}, bindings)).text()).match(/^edge_kv_alarm.*/gm),
+      (
+        await (await app.request("/metrics", { headers: withLongDeadline() }, bindings)).text()
+      ).match(/^edge_kv_alarm.*/gm),
     ];
     expect(await told(own)).toEqual([200, QUIET]);
     expect(await told({ ...own, ...wrong })).toEqual([503, [`edge_kv_alarm{${labels}} 1`]]);
@@ -302,7 +305,7 @@ describe("monitoring() in a custom Worker", () => {
     const own = { ...envOf("own"), API_KEYS: "", DATABASE_URL: "" };
     const app = new Hono().route("/", monitoring({ caller: () => ({}) }));
     app.get("/health", (c) => c.text("mine"));
-    const get = (path: string) => app.request(path, {}, own);
+    const get = (path: string) => app.request(path, { headers: withLongDeadline() }, own);
     expect([await (await get("/health")).text(), (await get("/health/ready")).status]).toEqual([
       "mine",
       200,

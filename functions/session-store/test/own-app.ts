@@ -17,6 +17,9 @@ import { createFixture, OLD_SECRET } from "./fixture.ts";
 export const ORIGIN = "https://shop.test";
 export const FRONT_END = "https://app.shop.test";
 
+/** Unlike the product's calls, these commands are not retried. */
+const PATIENT = { timeoutMs: 30_000 };
+
 const app = new Hono()
   .post("/sign-in", async (c) => c.text((await signIn(c, await c.req.json())).kind))
   .post(
@@ -90,7 +93,7 @@ export function ownApp(redis: Pick<UpstashDatabase, "url" | "token">, bindings: 
       const { instance } = fixture;
       const from = sessionKeys({ instance, tenant: "draft" }, cookie);
       const to = sessionKeys({ instance, tenant: "app" }, cookie);
-      await access.redis.command(["RENAME", from.session, to.session]);
+      await access.redis.command(["RENAME", from.session, to.session], PATIENT);
       await moveFields(access.redis, { from: from.user, to: to.user });
       return `__Host-sid=${encodeSignedCookie({ ...cookie, tenant: "app" }, instance, OLD_SECRET)}`;
     },
@@ -98,7 +101,7 @@ export function ownApp(redis: Pick<UpstashDatabase, "url" | "token">, bindings: 
 }
 
 async function moveFields(redis: RedisPort, { from, to }: Readonly<Record<"from" | "to", string>>) {
-  const fields = list(await redis.command(["HGETALL", from])).map(text);
-  await redis.command(["HSET", to, ...fields]);
-  await redis.command(["DEL", from]);
+  const fields = list(await redis.command(["HGETALL", from], PATIENT)).map(text);
+  await redis.command(["HSET", to, ...fields], PATIENT);
+  await redis.command(["DEL", from], PATIENT);
 }

@@ -62,7 +62,11 @@ function interceptNack(respond: () => Promise<unknown>) {
 
 const routes = monitoring({ caller: () => ({}) });
 async function isAlerting(topic: string): Promise<boolean> {
-  const response = await routes.request("/metrics", {}, env);
+  const response = await routes.request(
+    "/metrics",
+    { headers: { "Kv-Deadline-Ms": "10000" } },
+    env,
+  );
   const text = await response.text();
   if (!response.ok) return await isAlerting(topic);
   return text.includes(`{cause="dead_letters",tenant="test",topic="${topic}",group="g"} 1`);
