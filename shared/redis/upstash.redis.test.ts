@@ -179,7 +179,6 @@ describe("the Upstash adapter", () => {
   });
 
   it("puts no command, value or store message into an error", async ({ expect }) => {
-    const { port } = connect();
     const faults: Omit<FaultSpec, "target">[] = [
       { kind: "refuse" },
       { kind: "drop-response" },
@@ -189,8 +188,9 @@ describe("the Upstash adapter", () => {
       { kind: "hang" },
     ];
     for (const fault of faults) {
-      inject({ ...fault, count: 1 });
-      const work = port.command(["SET", CANARY, CANARY], { timeoutMs: 100 });
+      stores.faults.clear();
+      inject(fault);
+      const work = connect().port.command(["SET", CANARY, CANARY], { timeoutMs: 100 });
       const error = await catchError(work);
       const all = [error.message, error.stack, error.cause, JSON.stringify(error)].join("\n");
       expect(all).not.toContain(CANARY);

@@ -1,10 +1,10 @@
-import { describe, it } from "vitest";
+import { describe, it, onTestFinished, vi } from "vitest";
 import { holdDelays } from "../../../local/testing/hold-delays.ts";
 import { ignoreStalls } from "../../../local/testing/ignore-stalls.ts";
 import { useDirectRedis, useTestStores } from "../../../local/testing/use-test-stores.ts";
 import { withLongDeadline } from "../../http/test/long-deadline.ts";
 import { cacheAside } from "../index.ts";
-import { LEASE_MS } from "../redis/cache.ts";
+import { GRANT_TTL_MS, LEASE_MS } from "../redis/cache.ts";
 import { fillOperationRecords, formatRead, withLongTimeouts } from "./fixture.ts";
 import { createService } from "./service.ts";
 import { createWholeWorker, envOf } from "./whole-worker.ts";
@@ -188,6 +188,21 @@ describe("while Postgres is down", () => {
   });
 });
 
+/** Makes the Worker's reads respect another read's lease for as long as its grant lasts, which outlasts any stall. */
+function lengthenLeases(): void {
+  const realFetch = fetch;
+  const leaseArgument = new RegExp(`${LEASE_MS}(?="?,"?${GRANT_TTL_MS})`, "g");
+  const spy = vi
+    .spyOn(globalThis, "fetch")
+    .mockImplementation((url, init) =>
+      realFetch(url, {
+        ...init,
+        body: String(init?.body).replace(leaseArgument, `${GRANT_TTL_MS}`),
+      }),
+    );
+  onTestFinished(() => spy.mockRestore());
+}
+
 describe("a slow database", () => {
   it("returns 504 to reads that are waiting for another read to load the item", async ({
     expect,
@@ -199,7 +214,8 @@ describe("a slow database", () => {
     const held = loader.holdNextQuery();
     const first = loader.read({ instance: "routes", tenant: "test", id: "slow" }, 60_000);
     const release = await held;
-    expect(problemOf(await get("slow", { "Kv-Deadline-Ms": "1000" }))).toMatchObject({
+    lengthenLeases();
+    expect(problemOf(await get("slow", { "Kv-Deadline-Ms": `${LEASE_MS + 500}` }))).toMatchObject({
       status: 504,
       code: "deadline",
     });

@@ -98,7 +98,9 @@ describe("onDeadLetter", () => {
     await group.crash();
     await group.expireDeliveries();
     await runDurableObjectAlarm(group.object());
-    await until(() => group.letters.length > 0 && isAlerting(group.name));
+    await until(() => group.letters.length > 0);
+    // If the crash also cancels the flush of the metrics, the alert waits for the extra fetch after 20 seconds.
+    await vi.waitUntil(() => isAlerting(group.name), 90_000);
     expect(group.letters.map(({ payload, lastError }) => [payload, lastError])).toEqual([
       [1, undefined],
     ]);
