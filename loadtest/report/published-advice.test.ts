@@ -89,7 +89,12 @@ const readShare = sumBy(
   ({ kind, share }) => (kind === "read" ? share : 0),
 );
 const lock = hotKey(madeFor("one-at-a-time"));
-const peaks = conclusions.standing("capacity").best;
+const { best, entries } = conclusions.standing("capacity");
+const beaten = entries.filter((one) => !best.some(({ pattern }) => pattern === one.pattern));
+/** A low peak can be unbeaten only because its repeats varied widely, which does not make it one of the highest. */
+const peaks = best.filter((one) =>
+  beaten.every(({ estimate }) => estimate.value < one.estimate.value),
+);
 const [ourLimiter, sdk] = results.limiters.map(({ meanMs }) => roughTimeText(meanMs.value));
 const hang = defined(scenarios.outage.find(({ fault }) => fault === "hang"));
 const cacheErrors = new Set(
@@ -102,7 +107,7 @@ const commandUsd = defined(PRICES.find(({ count }) => count === "redisCommands")
 const LOCKED_ROUND_TRIPS = 3;
 
 /** The release that the published run measured. */
-const RELEASE = "0.6.0";
+const RELEASE = "0.7.0";
 
 const FINDINGS = [
   `measured with version ${RELEASE}`,
