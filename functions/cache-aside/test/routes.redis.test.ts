@@ -192,14 +192,12 @@ describe("while Postgres is down", () => {
 function lengthenLeases(): void {
   const realFetch = fetch;
   const leaseArgument = new RegExp(`${LEASE_MS}(?="?,"?${GRANT_TTL_MS})`, "g");
-  const spy = vi
-    .spyOn(globalThis, "fetch")
-    .mockImplementation((url, init) =>
-      realFetch(url, {
-        ...init,
-        body: String(init?.body).replace(leaseArgument, `${GRANT_TTL_MS}`),
-      }),
-    );
+  const spy = vi.spyOn(globalThis, "fetch").mockImplementation((url, init) =>
+    realFetch(url, {
+      ...init,
+      body: String(init?.body).replace(leaseArgument, `${GRANT_TTL_MS}`),
+    }),
+  );
   onTestFinished(() => spy.mockRestore());
 }
 
