@@ -19,10 +19,10 @@ export interface TransferOptions {
    */
   readonly copy: string | null;
   /**
-   * How to continue after an interruption: `anew` starts over, and `unchecked` resumes without verification. By
+   * How to continue after an interruption: `restart` starts over, and `unchecked` resumes without verification. By
    * default, the transfer resumes if the finished part still matches the service, and otherwise starts over.
    */
-  readonly repeat?: "anew" | "unchecked" | undefined;
+  readonly repeat?: "restart" | "unchecked" | undefined;
   /** Prints a notice for the user, such as where the transfer resumes. */
   readonly log?: (sentence: string) => void;
   /** Called after each step, with the number of records since the beginning. */

@@ -286,7 +286,7 @@ describe("exporting and importing a store", () => {
     };
     const nothing = async () => {};
     expect(await repeated("importFrom", nothing)).toMatch(/^Resuming at line 257\..*--anew\. 512$/);
-    expect(await repeated("importFrom", nothing, { repeat: "anew" })).toBe("256 512");
+    expect(await repeated("importFrom", nothing, { repeat: "restart" })).toBe("256 512");
     expect(await repeated("importFrom", () => store.delete("1100"))).toMatch(/starts over\. 256$/);
     expect(await repeated("importFrom", () => store.set("1100", 2))).toMatch(/starts over\. 256$/);
     expect(await store.get("1100")).not.toBe(2);

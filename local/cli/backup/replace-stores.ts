@@ -147,7 +147,7 @@ async function exportToFreeFolder(
 ) {
   for (let number = firstNumber; ; number += 1) {
     const file = getCopyPrefix(backup) + number;
-    const saved = await exportStores({ ...backup, file, repeat: "anew" }, files).catch(
+    const saved = await exportStores({ ...backup, file, repeat: "restart" }, files).catch(
       (error: Error) => {
         if (error instanceof PathTakenError) return "taken" as const;
         throw new Error(

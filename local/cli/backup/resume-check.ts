@@ -16,7 +16,7 @@ export async function canResume(
   line: number,
   matchesService: () => Promise<boolean>,
 ): Promise<boolean> {
-  if (repeat === "anew") return false;
+  if (repeat === "restart") return false;
   const at = `line ${line.toLocaleString("en-US")}`;
   if (repeat === undefined && !(await matchesService().catch(falseIfMissingScope))) {
     log?.(

@@ -158,7 +158,7 @@ async function runTransfer(
   const unserved = patterns?.find((name) => mount?.patterns.includes(name) === false);
   if (unserved !== undefined) throw new Error(notServedMessage(unserved));
   const keyTenant = needsOperator ? await verifyOperatorAccess(clientOf()) : undefined;
-  const repeat = options.anew ? "anew" : options.unchecked ? "unchecked" : undefined;
+  const repeat = options.anew ? "restart" : options.unchecked ? "unchecked" : undefined;
   const [pattern] = patterns ?? [];
   const store = await readStoredName(options, "store", hooks.log);
   if (options.all || pattern === undefined) {
