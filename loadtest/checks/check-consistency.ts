@@ -15,23 +15,35 @@ export interface HistoryResult {
   readonly pages: readonly TimelinePage[];
 }
 
+interface SessionHistory {
+  readonly records: readonly RequestRecord[];
+  readonly asides: readonly ObservedInterval[];
+  /** Indexes of the failed requests that excuse only the write that they attempted. Other failures excuse any write. */
+  readonly unknown?: readonly number[] | undefined;
+}
+
+const toInterval = ({ index, startMs, elapsedMs, history }: RequestRecord): ObservedInterval => ({
+  request: index,
+  startMs,
+  endMs: startMs + elapsedMs,
+  history,
+});
+
 export function checkConsistency(
-  { records, asides }: { records: readonly RequestRecord[]; asides: readonly ObservedInterval[] },
+  { records, asides, unknown }: SessionHistory,
   { pattern, consistency, judgedBy }: JourneyMeta,
   repeat: number,
 ): HistoryResult {
-  const succeeded = records
-    .filter((record) => record.error === null)
-    .map(({ index, startMs, elapsedMs, history }) => {
-      return { request: index, startMs, endMs: startMs + elapsedMs, history };
-    });
+  const succeeded = records.filter((record) => record.error === null).map(toInterval);
+  const unknownIndexes = new Set(unknown);
+  const attempted = records.filter(({ index }) => unknownIndexes.has(index)).map(toInterval);
   const observed = [...asides, ...succeeded];
-  const areWritesComplete = succeeded.length === records.length;
+  const areWritesComplete = succeeded.length + attempted.length === records.length;
   if (consistency !== "linearizable" || judgedBy !== "tokens") {
-    const finding = checkHistory(observed, consistency, areWritesComplete);
+    const finding = checkHistory(observed, consistency, areWritesComplete, attempted);
     return { findings: finding === null ? [] : [finding], pages: [] };
   }
-  const result = checkRegisters(observed, areWritesComplete);
+  const result = checkRegisters(observed, areWritesComplete, attempted);
   if (result === null) return { findings: [], pages: [] };
   const { finding, page } = result;
   if (page === null) return { findings: [finding], pages: [] };

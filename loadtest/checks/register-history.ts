@@ -5,8 +5,8 @@
  *
  * 1. Times are whole milliseconds on one clock, rounded down. Request A precedes request B only if A ended in an
  *    earlier millisecond than B started. Rounding can therefore hide a violation, but never causes a false one.
- * 2. A failed request may or may not have written. If any request failed, a token that matches no known write is
- *    attributed to a failed request, which may have taken effect at any time.
+ * 2. A failed request may or may not have written. Unless its attempted write is known, a token that matches no known
+ *    write is attributed to it, and may have taken effect at any time.
  */
 import {
   checkRegister,
@@ -25,16 +25,21 @@ export interface RegisterResult {
 /**
  * Returns `null` if there was nothing to check.
  *
- * @param areWritesComplete whether every request of the load succeeded
+ * @param areWritesComplete whether every request of the load succeeded or is in `attempted`
+ * @param attempted writes that may have taken effect at any time after they started
  */
 export function checkRegisters(
   observed: readonly ObservedInterval[],
   areWritesComplete: boolean,
+  attempted: readonly ObservedInterval[] = [],
 ): RegisterResult | null {
   const knownOperations = observed.flatMap(toOperations);
   if (knownOperations.length === 0) return null;
   const operations = areWritesComplete
-    ? knownOperations
+    ? [
+        ...knownOperations,
+        ...attempted.flatMap(toOperations).map((write) => ({ ...write, ended: null })),
+      ]
     : [...knownOperations, ...inferLostWrites(knownOperations)];
   const verdict = checkRegister(operations);
   const violations = verdict.kind === "violation" ? [`key ${verdict.key}: ${verdict.reason}`] : [];

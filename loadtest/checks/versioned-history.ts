@@ -55,19 +55,21 @@ const GUARANTEES: Readonly<Record<ConsistencyLevel, Guarantee>> = {
 /**
  * Returns `null` if there was nothing to check.
  *
- * @param areWritesComplete whether every write of the load succeeded
+ * @param areWritesComplete whether every write of the load succeeded or is in `attempted`
+ * @param attempted writes with an unknown outcome, each of which may have produced one version of its key
  */
 export function checkHistory(
   operations: readonly ObservedInterval[],
   level: ConsistencyLevel,
   areWritesComplete: boolean,
+  attempted: readonly ObservedInterval[] = [],
 ): Finding | null {
   const { name, raisedBy, seen } = GUARANTEES[level];
   const minimums = computeMinimums(operations, raisedBy);
   const tokens = new Map<string, number>();
   const violations: string[] = [];
   let checked = 0;
-  const writes = writtenVersions(operations);
+  const writes = writtenVersions(operations, attempted);
   for (const { startMs, history } of operations) {
     for (const { kind, key, version, token } of history) {
       const value = `${key} ${version}`;
@@ -100,11 +102,28 @@ export function checkHistory(
   return { name, checked, violations: violations.slice(0, VIOLATIONS_MAX) };
 }
 
-function writtenVersions(operations: readonly ObservedInterval[]): Set<string> {
+function writtenVersions(
+  operations: readonly ObservedInterval[],
+  attempted: readonly ObservedInterval[],
+): Set<string> {
   const written = new Set<string>();
   for (const { history } of operations) {
     for (const { kind, key, version } of history) {
       if (kind === "write") written.add(`${key} ${version}`);
+    }
+  }
+  const unclaimed = attempted.flatMap(({ startMs, history }) =>
+    history.map((write) => ({ ...write, startMs })),
+  );
+  for (const { endMs, history } of operations.toSorted((a, b) => a.endMs - b.endMs)) {
+    for (const { key, version, token } of history) {
+      if (written.has(`${key} ${version}`)) continue;
+      const at = unclaimed.findIndex(
+        (write) => write.key === key && write.token === token && write.startMs <= endMs,
+      );
+      if (at === -1) continue;
+      unclaimed.splice(at, 1);
+      written.add(`${key} ${version}`);
     }
   }
   return written;

@@ -58,6 +58,7 @@ describe("k6 output lines", () => {
     ).toEqual({
       records: [],
       timeouts: 0,
+      refusal: null,
       exceptions: [],
       findings: [finding],
       counts: { tables: 3 },

@@ -9,6 +9,7 @@
  * o,atMs,history        writes before the load (acknowledged by atMs), or reads after it (started at atMs)
  * s,["…"]               values that the setup obtained from the service
  * t                     a request of any task timed out
+ * b,daily_limit         Cloudflare's edge refused a request of any task
  * x,"…"                 the error that ended a caller's load
  * ```
  *
@@ -16,6 +17,12 @@
  * or a code without commas. `trips` and `storeRequests` come from the header `Kv-Cost` (-1 without one), `objectTrips` from
  * `Kv-Object-Trips`. `history` lists what the request read or wrote: `w|key|version|token` or `r|…`, joined by `;`.
  */
+import type { Refusal } from "../../local/command-support/edge-responses.ts";
+
+/** The error code of a request to a deployment that got an error page of the edge. Its outcome is unknown. */
+export const EDGE_ERROR = "edge_error";
+
+const REFUSALS: readonly Refusal[] = ["access", "challenge", "daily_limit"];
 
 /** The marker with which a journey reports a failed setup. The lab looks for it in k6's output. */
 export const SETUP_FAILED = "Setup failed";
@@ -55,6 +62,7 @@ export interface RequestRecord {
   readonly trips: number;
   readonly storeRequests: number;
   readonly objectTrips: number;
+  /** For a failed request to a deployment, this is the write that it attempted, without a version. */
   readonly history: readonly Observation[];
   /** The ID of the journey's evidence that this request counts toward. */
   readonly event?: string | undefined;
@@ -90,6 +98,8 @@ export interface Output {
   readonly asides: ObservedInterval[];
   readonly obtained: string[];
   timeouts: number;
+  /** Why the edge refused a request, if it did. This is also the error code of that request. */
+  refusal: Refusal | null;
   /** Errors that ended a caller's load. k6 exits with 0 despite them. */
   readonly exceptions: string[];
   /** The first few remaining lines, which are k6 warnings and descriptions of wrong responses. */
@@ -115,6 +125,8 @@ export const obtainedLine = (values: readonly string[]): string => `s,${JSON.str
 
 export const TIMEOUT_LINE = "t";
 
+export const refusalLine = (refusal: Refusal): string => `b,${refusal}`;
+
 export const exceptionLine = (error: unknown): string => `x,${JSON.stringify(String(error))}`;
 
 export function parseOutput(text: string): Output {
@@ -125,6 +137,7 @@ export function parseOutput(text: string): Output {
     asides: [],
     obtained: [],
     timeouts: 0,
+    refusal: null,
     exceptions: [],
     notes: [],
   };
@@ -138,6 +151,7 @@ export function parseOutput(text: string): Output {
     else if (kind === "s" && line.endsWith("]")) output.obtained.push(...JSON.parse(line.slice(2)));
     else if (kind === "x" && line.endsWith('"')) output.exceptions.push(JSON.parse(line.slice(2)));
     else if (line === TIMEOUT_LINE) output.timeouts += 1;
+    else if (kind === "b") output.refusal ??= REFUSALS.find((one) => one === fields[1]) ?? null;
     else if (kind === "o") {
       const times = { startMs: Number(atMs), endMs: Number(atMs) };
       output.asides.push({ ...times, history: parseHistory(history) });

@@ -8,8 +8,12 @@
 export type Task = { readonly obtained: readonly string[] } & (
   | { readonly kind: "setup" | "clean-up" }
   | { readonly kind: "load"; readonly load: Schedule }
-  /** `indexes` lists all requests that were sent. */
-  | { readonly kind: "verify"; readonly indexes: readonly number[] }
+  /** `indexes` lists all requests that were sent, and `unknown` those of them that may or may not have been applied. */
+  | {
+      readonly kind: "verify";
+      readonly indexes: readonly number[];
+      readonly unknown?: readonly number[] | undefined;
+    }
 );
 
 /** Which requests a load sends, and when. */

@@ -7,10 +7,11 @@
 import type { Database } from "../../local/cli/smoke/checks/check.ts";
 import { inspectDeployment } from "../../local/cli/smoke/deployment.ts";
 import { PROBES } from "../../local/cli/smoke/probes.ts";
+import type { Refusal } from "../../local/command-support/edge-responses.ts";
 import {
-  accessAdvice,
-  isFromAccess,
-  targetFetch,
+  describeRefusal,
+  fetchPastErrorPages,
+  readRefusal,
 } from "../../local/command-support/target-fetch.ts";
 import type { DiscoveredJourney } from "../plan/discover.ts";
 import { type Target, TargetError } from "./target.ts";
@@ -104,21 +105,22 @@ export async function keepAvailable(
 /** Returns the status. Throws `TargetError` if the response does not come from the target itself. */
 async function sendProbe({ url, key }: Target, { method, path }: Probe): Promise<number> {
   let response: Response;
+  let refusal: Refusal | null;
   try {
-    response = await targetFetch(`${url}${path}`, {
+    response = await fetchPastErrorPages(`${url}${path}`, {
       method,
       headers: { authorization: `Bearer ${key}` },
       redirect: "manual",
       signal: AbortSignal.timeout(PROBE_TIMEOUT_MS),
     });
+    refusal = await readRefusal(response);
     await response.arrayBuffer();
   } catch (error) {
     throw new TargetError(
       `${url} does not respond: ${describeFailure(error)}. Check the URL, and that the service is running.`,
     );
   }
-  if (isFromAccess(response) && !response.headers.has("Kv-Request-Id"))
-    throw new TargetError(`${url} is behind Cloudflare Access. ${accessAdvice()}`);
+  if (refusal !== null) throw new TargetError(describeRefusal(url, refusal));
   // k6 would follow a redirect, and take the Access service token along.
   const location = response.headers.get("Location")?.split("?", 1)[0];
   if (location === undefined) return response.status;

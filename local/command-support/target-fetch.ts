@@ -1,8 +1,9 @@
 /**
  * @module
- * Sends the commands' requests to a Worker that may be behind Cloudflare Access. This module has no third-party
- * imports.
+ * Sends the commands' requests to a Worker that may be behind Cloudflare Access, and explains why the edge refuses
+ * them. This module has no third-party imports.
  */
+import { findRefusal, isErrorPage, type Refusal } from "./edge-responses.ts";
 
 /** Wrangler reads the same variables. */
 export const ACCESS_VARIABLES = "CLOUDFLARE_ACCESS_CLIENT_ID and CLOUDFLARE_ACCESS_CLIENT_SECRET";
@@ -25,15 +26,42 @@ export function targetFetch(url: string, init: RequestInit): Promise<Response> {
   return fetch(url, { ...init, headers, redirect: "manual" });
 }
 
-/** What to do about a request that Cloudflare Access rejected. */
-export function accessAdvice(): string {
-  return accessHeaders() === null
-    ? `Create a service token, and set both ${ACCESS_VARIABLES}.`
-    : `It rejected the service token in ${ACCESS_VARIABLES}. Check that the token is valid, and that a Service Auth policy allows it.`;
+/** Returns why Cloudflare's edge refused the request, if it did. The response's body can still be read afterwards. */
+export async function readRefusal(response: Response): Promise<Refusal | null> {
+  const { status, headers } = response;
+  const isForeignError = status >= 400 && !headers.has("Kv-Request-Id");
+  const text = isForeignError
+    ? await response
+        .clone()
+        .text()
+        .catch(() => "")
+    : "";
+  return findRefusal({ status, text, header: (name) => headers.get(name) });
 }
 
-/** Whether Cloudflare Access rejected the request. */
-export function isFromAccess({ headers }: Response): boolean {
-  const location = headers.get("Location") ?? "";
-  return headers.has("CF-Access-Domain") || location.includes("/cdn-cgi/access/");
+/** Says what happened, and what to do about it. */
+export function describeRefusal(url: string, refusal: Refusal): string {
+  switch (refusal) {
+    case "access":
+      return accessHeaders() === null
+        ? `${url} is behind Cloudflare Access. Create a service token, and set both ${ACCESS_VARIABLES}.`
+        : `${url} is behind Cloudflare Access. It rejected the service token in ${ACCESS_VARIABLES}. Check that the token is valid, and that a Service Auth policy allows it.`;
+    case "challenge":
+      return `${url} responded with a Cloudflare bot challenge, which only a browser can pass. Use the Worker's workers.dev URL, or turn off Bot Fight Mode, which no firewall rule can skip. If a firewall rule issued the challenge, exempt these requests from it.`;
+    case "daily_limit":
+      return `${url} has reached the daily limit of 100,000 requests on the Workers Free plan (Cloudflare error 1027). Wait until it resets at midnight UTC, or upgrade to Workers Paid.`;
+  }
+}
+
+const ERROR_PAGE_RETRIES_MAX = 3;
+
+/** `targetFetch` for a request that is safe to repeat. It is retried if the edge responds with an error page. */
+export async function fetchPastErrorPages(url: string, init: RequestInit): Promise<Response> {
+  for (let retry = 0; ; retry += 1) {
+    const response = await targetFetch(url, init);
+    const { status, headers } = response;
+    const isLost = isErrorPage({ status, header: (name) => headers.get(name) });
+    if (!isLost || retry === ERROR_PAGE_RETRIES_MAX) return response;
+    await response.body?.cancel();
+  }
 }

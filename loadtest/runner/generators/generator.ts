@@ -20,7 +20,11 @@ export interface Generator {
 export interface Script {
   /** `env` holds variables that only this journey reads. */
   readonly journey: { readonly path: string; readonly env?: Readonly<Record<string, string>> };
-  readonly target: { readonly url: string; readonly key: string };
+  readonly target: {
+    readonly url: string;
+    readonly key: string;
+    readonly kind?: "local" | "remote";
+  };
   /** Unique ID that the journey includes in the name of everything that it creates. */
   readonly runId: string;
   readonly seed: number;
@@ -78,6 +82,7 @@ export function journeyEnvironment({ journey, target, runId, seed }: Script, tas
     ...journey.env,
     KV_LAB_URL: target.url,
     KV_LAB_KEY: target.key,
+    KV_LAB_REMOTE: String(target.kind === "remote"),
     KV_LAB_RUN: runId,
     KV_LAB_SEED: String(seed),
     KV_LAB_TASK: taskPath,

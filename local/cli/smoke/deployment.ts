@@ -6,7 +6,7 @@ import { createClient } from "../../../shared/client/index.ts";
 import { asRecord } from "../../../shared/kernel/as-record.ts";
 import type { PatternId } from "../../../shared/patterns.ts";
 import type { Manifest } from "../../../shared/tooling.ts";
-import { targetFetch } from "../../command-support/target-fetch.ts";
+import { fetchPastErrorPages } from "../../command-support/target-fetch.ts";
 import { type Address, findTarget, probeUrl, TargetError } from "../target/find-target.ts";
 import type { Database } from "./checks/check.ts";
 
@@ -90,7 +90,7 @@ function describeHealth({ status, durability, alarms, dependencies }: Readiness)
 }
 
 async function inspectService(service: Address): Promise<Deployment> {
-  const { request } = createClient({ ...service, fetch: targetFetch });
+  const { request } = createClient({ ...service, fetch: fetchPastErrorPages });
   const [ready, openApi] = await Promise.all([
     request("GET /health/ready"),
     // Fetch the OpenAPI document, because as the largest response it is the first to exceed the Free plan's CPU limit.

@@ -6,11 +6,12 @@
 import { asRecord } from "../../../shared/kernel/as-record.ts";
 import { PATTERNS, type PatternId } from "../../../shared/patterns.ts";
 import { MANIFEST_PATH, type Manifest, TOOLING_PATH } from "../../../shared/tooling.ts";
+import type { Refusal } from "../../command-support/edge-responses.ts";
 import {
   ACCESS_VARIABLES,
-  accessAdvice,
-  isFromAccess,
-  targetFetch,
+  describeRefusal,
+  fetchPastErrorPages,
+  readRefusal,
 } from "../../command-support/target-fetch.ts";
 
 export interface Address {
@@ -29,7 +30,7 @@ export interface Target {
 }
 
 /**
- * `blocked` means that an untrusted certificate or Cloudflare Access stops all requests before they reach the Worker.
+ * `blocked` means that an untrusted certificate or Cloudflare's edge stops all requests before they reach the Worker.
  */
 type Reason = "bad_url" | "unreachable" | "blocked" | "no_mount" | "not_configured" | "bad_key";
 
@@ -103,7 +104,7 @@ interface ProbeResponse {
   readonly status: number;
   /** Whether this package wrote the response, rather than the user's app or a proxy. */
   readonly isOurs: boolean;
-  readonly isFromAccess: boolean;
+  readonly refusal: Refusal | null;
   readonly isHtml: boolean;
   readonly location: string | null;
   readonly body: Partial<Manifest> & { readonly code?: string; readonly detail?: string };
@@ -114,19 +115,20 @@ export type SendProbe = typeof probeUrl;
 /** @throws TargetError if there is no response */
 export async function probeUrl(url: string, key: string | null): Promise<ProbeResponse> {
   try {
-    const response = await targetFetch(url, {
+    const response = await fetchPastErrorPages(url, {
       headers: key === null ? {} : { Authorization: `Bearer ${key}` },
       redirect: "manual",
       signal: AbortSignal.timeout(TIMEOUT_MS),
     });
     const { status, headers } = response;
     const isOurs = headers.has("Kv-Request-Id");
+    const refusal = await readRefusal(response);
     const isJson = isOurs && /json/.test(headers.get("Content-Type") ?? "");
     const body = isJson ? await response.json() : await response.body?.cancel();
     return {
       status,
       isOurs,
-      isFromAccess: !isOurs && isFromAccess(response),
+      refusal,
       isHtml: /html/.test(headers.get("Content-Type") ?? ""),
       location: headers.get("Location"),
       body: asRecord(body),
@@ -154,6 +156,7 @@ export function unreachableError(url: string, error: unknown): TargetError {
 /** Detects the full service. Every version has `/metrics`, and checks the key there before it checks the scope. */
 async function isService(url: string, key: string, send: SendProbe): Promise<boolean> {
   const probe = await send(`${url}/metrics`, key);
+  if (probe.refusal) throw new TargetError("blocked", describeRefusal(url, probe.refusal));
   if (!probe.isOurs || probe.status === 404) return false;
   // A service without its metrics object also responds with `not_configured`, and can still be used.
   const isUsable = probe.body.code === "not_configured" && (await checksKeys(url, send));
@@ -185,9 +188,11 @@ function noMountError(
   pathAdvice: string,
 ): TargetError {
   const [first] = responses;
-  if (first?.isFromAccess) {
-    return new TargetError("blocked", `${url} is behind Cloudflare Access. ${accessAdvice()}`);
-  }
+  // Access may guard only the rest of the app, which says nothing about the mount.
+  const refusal = responses.find(
+    (one) => one.refusal !== null && (one === first || one.refusal !== "access"),
+  )?.refusal;
+  if (refusal) return new TargetError("blocked", describeRefusal(url, refusal));
   if (first?.location) {
     return new TargetError(
       "no_mount",

@@ -1,5 +1,6 @@
 /** @module The smoke checks for session-store. */
 import { createClient } from "../../../../shared/client/index.ts";
+import { findSessionCookie } from "../../../command-support/edge-responses.ts";
 import {
   type Check,
   expectEqual,
@@ -74,7 +75,7 @@ function createBrowser({ service, kv, defer }: Fixture) {
     async fetch(url, init) {
       const headers = { ...init.headers, Cookie: cookie, Origin: new URL(url).origin };
       const response = await (service.fetch ?? fetch)(url, { ...init, headers });
-      cookie = response.headers.get("Set-Cookie")?.split(";", 1)[0] ?? cookie;
+      cookie = findSessionCookie(response.headers.get("Set-Cookie")) ?? cookie;
       return response;
     },
   });
