@@ -28,7 +28,14 @@ import { checkParameters, withoutNullCursor } from "./parameter-check.ts";
 import type { Problem } from "./problem.ts";
 import { type ApiRequest, buildRequest, type Input, unusableParameter } from "./request.ts";
 import { type ApiResult, noResponse, readResponse } from "./response.ts";
-import { isRead, isSafeToRetry, isStream, type Route, waitsOutOutages } from "./routes.ts";
+import {
+  isRead,
+  isSafeToRetry,
+  isStream,
+  isUnsafeAfter,
+  type Route,
+  waitsOutOutages,
+} from "./routes.ts";
 
 /** A call that waits out a known outage spreads at most this many more attempts over its deadline. */
 const OUTAGE_ATTEMPTS_MAX = 10;
@@ -127,8 +134,7 @@ async function callWithRetries(service: Service, route: Route, input: Input): Pr
     const isRetryUnsafe =
       error.outcome === "applied" ||
       (error.outcome === "unknown" && !mayRetry) ||
-      // Once the nodes are back, a forced release could end a newer holder's lease.
-      (error.code === "too_few_nodes" && route.startsWith("DELETE /distributed-lock/"));
+      isUnsafeAfter(route, error.code);
     const isConditionStale =
       input.failsOnContention && error.code === "contended" && !mayHaveApplied;
     const giveUp = () => {

@@ -100,3 +100,9 @@ export function isSafeToRetry(route: string, body: unknown): boolean {
     asRecord(body)["requestId"] !== undefined
   );
 }
+
+/** Whether a retry after this error could do harm, even though the failed attempt was not applied. */
+export function isUnsafeAfter(route: Route, code: string): boolean {
+  // Once the nodes are back, a forced release could end a newer holder's lease.
+  return code === "too_few_nodes" && route.startsWith("DELETE /distributed-lock/");
+}
