@@ -3,7 +3,7 @@
  * The rule for outages. Unlike a circuit breaker, it never rejects a call because other calls have failed: their
  * trouble may be over, or may be their own, such as a queue for their request's six connections.
  *
- * 1. Every call tries the store itself. What other calls saw can only take away its retries.
+ * 1. Every call tries the store itself. After other calls have failed, it still makes one attempt, but may not retry.
  * 2. If a store has dropped every request for five seconds, a new call gives up when its own probe is dropped too.
  * 3. If a store has been silent for nine seconds, a new read gives up after its own timeout of about a second. A write
  *    keeps its whole deadline.
