@@ -31,6 +31,9 @@ function createTables(sql: NeonQueryFunction<false, false>) {
     sql`CREATE TABLE IF NOT EXISTS invoices (
       number integer PRIMARY KEY, order_id text NOT NULL UNIQUE,
       customer text NOT NULL, lines jsonb NOT NULL, cents bigint NOT NULL)`,
+    // Without a policy, only the owner sees rows, even if Neon's Data API grants the tables to signed-in users.
+    sql`ALTER TABLE products ENABLE ROW LEVEL SECURITY`,
+    sql`ALTER TABLE invoices ENABLE ROW LEVEL SECURITY`,
     sql`CREATE INDEX IF NOT EXISTS invoices_customer ON invoices (customer)`,
     sql`INSERT INTO products VALUES ('mug', 'Mug', 1200), ('pot', 'Teapot', 3450), ('tea', 'Green tea', 690)
       ON CONFLICT (sku) DO NOTHING`,

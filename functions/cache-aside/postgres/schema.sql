@@ -12,6 +12,9 @@ DECLARE
   -- Whether the legacy `items` table is visible in the search path; null if there is no such table.
   is_visible boolean;
   original_path CONSTANT text := current_setting('search_path');
+  name_prefix text;
+  existing_tables regclass[];
+  new_table regclass;
 BEGIN
   -- Requests wait for this statement, so fail fast if another transaction has locked the tables. It is retried later.
   PERFORM set_config('lock_timeout', '500ms', true);
@@ -31,9 +34,12 @@ BEGIN
       USING HINT = 'Rename it: see "Names in Postgres" in docs/upgrades.md.';
   END IF;
 
+  name_prefix := CASE WHEN is_visible THEN '' ELSE 'edge_kv_' END;
+
   -- Work in the schema of an existing table. Otherwise, an empty table in an earlier schema of the path would hide it.
   PERFORM set_config('search_path', relnamespace::regnamespace::text, true)
-    FROM pg_class WHERE oid = to_regclass(CASE WHEN is_visible THEN 'items' ELSE 'edge_kv_items' END);
+    FROM pg_class WHERE oid = to_regclass(name_prefix || 'items');
+  existing_tables := ARRAY[to_regclass(name_prefix || 'items'), to_regclass(name_prefix || 'items_outbox')];
 
   EXECUTE replace($tables$
   -- A schema-diffing tool may have dropped the sequence. Versions must never repeat, including those of deleted rows, so
@@ -265,7 +271,18 @@ BEGIN
     p_expires_at_ms bigint, p_only_if text, p_only_version text,
     OUT kind text, OUT at_version bigint, OUT created boolean, OUT replayed boolean, OUT now_ms bigint
   ) LANGUAGE sql AS 'SELECT * FROM edge_kv_items_write_v4($1, $2, $3, $4, $5, $6, $7, $8, $9, $10)';
-  $tables$, 'edge_kv_', CASE WHEN is_visible THEN '' ELSE 'edge_kv_' END);
+  $tables$, 'edge_kv_', name_prefix);
+
+  -- Neon's Data API can grant its two roles every new table. The policy compares names, because those roles may not
+  -- exist yet. Existing tables are left alone: it would widen their own policies, and break another role's pg_dump.
+  FOR new_table IN
+    VALUES (to_regclass(name_prefix || 'items')), (to_regclass(name_prefix || 'items_outbox'))
+    EXCEPT SELECT unnest(existing_tables)
+  LOOP
+    EXECUTE format(
+      $$CREATE POLICY edge_kv_no_data_api ON %s USING (current_user NOT IN ('authenticated', 'anonymous'))$$, new_table);
+    EXECUTE format('ALTER TABLE %s ENABLE ROW LEVEL SECURITY', new_table);
+  END LOOP;
 
   -- Stops older Workers from creating unprefixed tables, whose items would later be unreachable. Their schema would have
   -- to replace one of these functions, which Postgres rejects because the return type differs.

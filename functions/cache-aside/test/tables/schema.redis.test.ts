@@ -10,7 +10,9 @@ import {
   WRITE_FALLBACK_MS,
   withAutoMigration,
 } from "../../postgres/auto-migrate.ts";
+import { listItems } from "../../postgres/item-list.ts";
 import {
+  loadItem,
   purgeItem,
   TOO_MANY_OPS,
   UNEXPIRED_REJECTIONS_MAX,
@@ -20,6 +22,7 @@ import {
 import schema from "../../postgres/schema.sql";
 import { EARLIER_SCHEMA } from "./legacy-schema.ts";
 import schemaOf060 from "./schema-0.6.0.sql";
+import schemaOf070 from "./schema-0.7.0.sql";
 
 const ITEM = { instance: "test", tenant: "app", id: "stock" };
 
@@ -31,7 +34,7 @@ const run = (statements: string) => sql(`DO $run$ BEGIN ${statements}; END $run$
 
 beforeEach(() =>
   run(`RESET ROLE; RESET search_path; DROP SCHEMA IF EXISTS public, other CASCADE;
-      DROP ROLE IF EXISTS worker; CREATE SCHEMA public; CREATE SCHEMA other`),
+      DROP ROLE IF EXISTS worker, authenticated, anonymous; CREATE SCHEMA public; CREATE SCHEMA other`),
 );
 
 /** @param beforeQuery runs before each statement that the isolate sends */
@@ -263,5 +266,68 @@ describe("the items table", () => {
     await run(statements);
     await Promise.all([write("b"), write("c")]);
     expect(onLost).toHaveBeenCalledTimes(alerts);
+  });
+});
+
+describe("row-level security", () => {
+  const DENIED = { storeCode: "42501" };
+  const becomeNewRole = (role: string) =>
+    run(`CREATE ROLE ${role}; GRANT USAGE ON SCHEMA public TO ${role};
+      GRANT SELECT, INSERT, UPDATE, DELETE ON ALL TABLES IN SCHEMA public TO ${role};
+      GRANT USAGE ON edge_kv_items_version TO ${role}; SET ROLE ${role}`);
+  const securedTables = () =>
+    sql(`SELECT relname, relrowsecurity, polname, pg_get_expr(polqual, polrelid)
+      FROM pg_class c LEFT JOIN pg_policy ON polrelid = c.oid
+      WHERE relrowsecurity OR polname IS NOT NULL ORDER BY relname`);
+
+  it.each(["authenticated", "anonymous"])("keeps the role %s out of new tables", async (role) => {
+    await startIsolate().write("a");
+    await becomeNewRole(role);
+    for (const table of ["edge_kv_items", "edge_kv_items_outbox"]) {
+      expect(await sql(`SELECT id FROM ${table}`)).toEqual([]);
+      await run(`UPDATE ${table} SET version = 9; DELETE FROM ${table}`);
+    }
+    await expect(startIsolate().write("b")).rejects.toMatchObject(DENIED);
+    await expect(writeAs060("c")).rejects.toMatchObject(DENIED);
+    await sql("RESET ROLE");
+    expect(await version()).toBe(1);
+    expect(await number("SELECT version FROM edge_kv_items_outbox")).toBe(1);
+  });
+
+  it("admits a Worker that does not own the tables, even as a member of authenticated", async () => {
+    await startIsolate().write("a");
+    await becomeNewRole("worker");
+    await run("RESET ROLE; CREATE ROLE authenticated ROLE worker; SET ROLE worker");
+    expect(await startIsolate().write("b")).toMatchObject({ version: "2", isCreated: false });
+    expect(await loadItem(postgres, ITEM, 30_000)).toMatchObject({ version: "2" });
+    const listing = { ...ITEM, prefix: "st", after: "", limit: 10, ids: "" };
+    expect((await listItems(postgres, listing, 30_000)).items).toMatchObject([{ id: "stock" }]);
+    await expireIn("ops", -60_001);
+    await purgeItem(postgres, ITEM, newAttempt());
+    expect(await startIsolate().write("c")).toMatchObject({ isCreated: true });
+  });
+
+  it("stays when 0.7.0 applies its schema, whose write function works under it", async () => {
+    await startIsolate().write("a");
+    await sql(schemaOf070);
+    expect(await securedTables()).toMatchObject([{ relrowsecurity: "t" }, { relrowsecurity: "t" }]);
+    await becomeNewRole("worker");
+    expect(await startIsolate().write("b")).toMatchObject({ version: "2", isCreated: false });
+  });
+
+  it.each([
+    ["edge_kv_items", schemaOf070],
+    ["items", EARLIER_SCHEMA],
+  ])("is not added to an existing table %s", async (_, tables) => {
+    await sql(tables);
+    await sql(schema);
+    expect(await securedTables()).toEqual([]);
+  });
+
+  it("is added to a table that has to be recreated", async () => {
+    await sql(schemaOf070);
+    await sql("DROP TABLE edge_kv_items_outbox");
+    await sql(schema);
+    expect(await securedTables()).toMatchObject([{ relname: "edge_kv_items_outbox" }]);
   });
 });
