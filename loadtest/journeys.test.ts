@@ -1,7 +1,7 @@
 import { once } from "node:events";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { afterAll, assert, beforeAll, describe, it, vi } from "vitest";
+import { afterAll, afterEach, assert, beforeAll, describe, it, vi } from "vitest";
 import { freeBases, type StartedStack, startStack } from "../local/testing/started-stack.ts";
 import { useTempDir } from "../local/testing/temp-dir.ts";
 import { PATTERNS, type PatternId } from "../shared/patterns.ts";
@@ -14,19 +14,22 @@ import {
   referenceJourney,
 } from "./plan/discover.ts";
 import type { SendLoad } from "./plan/plan.ts";
-import type { Output } from "./protocol/k6-output.ts";
+import { EDGE_ERROR, type Output } from "./protocol/k6-output.ts";
+import { randomStream } from "./protocol/random.ts";
 import type { Task } from "./protocol/tasks.ts";
 import { builtInGenerator, GeneratorProcess } from "./runner/generators/built-in.ts";
-import { journeyEnvironment } from "./runner/generators/generator.ts";
+import { journeyEnvironment, type RunHooks } from "./runner/generators/generator.ts";
 import { interleave } from "./runner/interleaving/interleave.ts";
 import {
   ACCESS_TOKEN,
+  type Mishap,
   startTamperingProxy,
   type Tamper,
   type TamperingProxy,
 } from "./test/tampering-proxy.ts";
 
 const REQUESTS = 60;
+const SCHEDULE = { requests: REQUESTS, perSecond: null, withinMs: 1e6, moreMsEach: 0, leadMs: 0 };
 /** Setup and verification send up to 1,500 requests. */
 const TIMEOUT = { timeout: 300_000 };
 
@@ -90,9 +93,8 @@ async function runJourney(journey: DiscoveredJourney, tamper: Tamper) {
   };
   const setup = await run({ kind: "setup", obtained: [] });
   const { obtained } = setup;
-  const schedule = { requests: REQUESTS, perSecond: null, withinMs: 1e6, moreMsEach: 0, leadMs: 0 };
   const sendLoad = (first: number, callers: number) =>
-    run({ kind: "load", obtained, load: { ...schedule, first, callers } });
+    run({ kind: "load", obtained, load: { ...SCHEDULE, first, callers } });
   const { records } = await sendLoad(0, 2);
   const indexes = records.map(({ index }) => index);
   const { findings, asides } = await run({ kind: "verify", obtained, indexes });
@@ -136,6 +138,129 @@ describe("a journey against a real stack", TIMEOUT, () => {
     const dropHeader: Tamper = ({ status, headers: { ratelimit: _, ...headers } }) =>
       status === 200 ? { headers } : null;
     expect(await runJourney(journey, dropHeader)).toEqual(noticed("wrong_answer"));
+  });
+});
+
+describe("a journey against a deployment", TIMEOUT, () => {
+  afterEach(() => proxy.loseRequests(null));
+
+  function openRemote(journey: DiscoveredJourney, runId: string) {
+    const taskPath = join(generator.folder, "task.json");
+    const target = { kind: "remote", url: proxy.url, key: running.stack.key } as const;
+    const env = {
+      ...journeyEnvironment({ journey, target, runId, seed: 1 }, taskPath),
+      ...ACCESS_TOKEN,
+    };
+    return (task: Task, hooks?: RunHooks) => {
+      writeFileSync(taskPath, JSON.stringify(task));
+      return generator.run({ path: journey.path, env }, hooks);
+    };
+  }
+
+  /** Loses the response to the first request of each kind, and the tenth request itself. */
+  function loseSomeOfEachKind(): Mishap {
+    const counts = new Map<string, number>();
+    return ({ method, path }) => {
+      const kind = `${method} ${path.replace(/\d+/g, "")}`;
+      const count = (counts.get(kind) ?? 0) + 1;
+      counts.set(kind, count);
+      if (count === 1) return "after";
+      return count === 10 ? "before" : null;
+    };
+  }
+
+  /** Sets up a journey, and sends a load of which a third gets error pages. */
+  async function sendLossyLoad(journey: DiscoveredJourney) {
+    const run = openRemote(journey, "lossy");
+    proxy.loseRequests(loseSomeOfEachKind());
+    const { obtained, asides } = await run({ kind: "setup", obtained: [] });
+    const random = randomStream(1);
+    proxy.loseRequests(() => (["before", "after"] as const)[Math.floor(random() * 6)] ?? null);
+    const load = { ...SCHEDULE, requests: 150, first: 0, callers: 1 };
+    const { records } = await run({ kind: "load", obtained, load });
+    const indexes = records.map(({ index }) => index);
+    proxy.loseRequests(loseSomeOfEachKind());
+    // A stalled store may also cause a 503 or 504.
+    const failed = records.filter(({ error }) => error !== null);
+    return {
+      errors: [
+        ...new Set(
+          failed.filter(({ status }) => ![503, 504].includes(status)).map(({ error }) => error),
+        ),
+      ],
+      lost: failed.map(({ index }) => index),
+      async findViolations(unknown: readonly number[]) {
+        const verified = await run({ kind: "verify", obtained, indexes, unknown });
+        const observed = { records, unknown, asides: [...asides, ...verified.asides] };
+        const history = checkConsistency(observed, journey.meta, 0);
+        assert(verified.findings.some(({ checked }) => checked > 0));
+        return [...verified.findings, ...history.findings].flatMap(({ violations }) => violations);
+      },
+    };
+  }
+
+  /** These journeys can verify twice, and know the exact result of every write. */
+  const EXACT: readonly PatternId[] = ["leaderboard", "rate-limiting", "session-store"];
+
+  it.for(PATTERNS.map(({ id }) => id))(
+    "accepts either outcome after an error page: %s",
+    async (pattern, { expect }) => {
+      const { errors, lost, findViolations } = await sendLossyLoad(findJourney(pattern));
+      expect(errors).toEqual([EDGE_ERROR]);
+      expect(await findViolations(lost)).toEqual([]);
+      if (EXACT.includes(pattern)) expect(await findViolations(lost.slice(0, 5))).not.toEqual([]);
+    },
+  );
+
+  it("accepts either outcome after an error page: @upstash/ratelimit", async ({ expect }) => {
+    const [journey] = await discoverSdkJourneys(journeys);
+    assert(journey !== undefined);
+    const { errors, lost, findViolations } = await sendLossyLoad(journey);
+    expect([errors, await findViolations(lost)]).toEqual([[EDGE_ERROR], []]);
+  });
+
+  it("accepts the redelivery of messages whose poll was lost", async ({ expect }) => {
+    const run = openRemote(findJourney("line-streams"), "redelivery");
+    await run({ kind: "setup", obtained: [] });
+    let polls = 0;
+    proxy.loseRequests(({ path }) => (path.endsWith("/poll") && ++polls === 1 ? "after" : null));
+    // The real redelivery takes an hour.
+    proxy.plant(replace(/"deliveries":1\b/g, '"deliveries":3'));
+    const { records } = await run({
+      kind: "load",
+      obtained: [],
+      load: { ...SCHEDULE, first: 0, callers: 1 },
+    });
+    expect(records.map(({ error }) => error)).not.toContain("handed_out_twice");
+    expect(records.map(({ event }) => event)).toContain("redelivery");
+  });
+
+  it("gives a long life only to the sessions that it deletes", async ({ expect }) => {
+    const run = openRemote(findJourney("session-store"), "lifetime");
+    const hours = new Set<number>();
+    proxy.plant(({ status, body }) => {
+      if (status === 201)
+        hours.add(
+          Math.ceil((new Date(JSON.parse(body).idleExpiresAt).getTime() - Date.now()) / 3_600_000),
+        );
+      return null;
+    });
+    const { obtained } = await run({ kind: "setup", obtained: [] });
+    await run({ kind: "load", obtained, load: { ...SCHEDULE, first: 0, callers: 1 } });
+    proxy.plant(() => null);
+    expect([...hours]).toEqual([48, 1]);
+  });
+
+  it("reports the daily limit, and does not blame the setup", async ({ expect }) => {
+    proxy.plant(() => ({ status: 429, headers: {}, body: "error code: 1027" }));
+    const refusals: unknown[] = [];
+    const run = openRemote(findJourney("leaderboard"), "refused");
+    const setup = run(
+      { kind: "setup", obtained: [] },
+      { onOutput: ({ refusal }) => refusals.push(refusal) },
+    );
+    await expect(setup).rejects.toMatchObject({ isRejected: false });
+    expect(refusals).toContain("daily_limit");
   });
 });
 

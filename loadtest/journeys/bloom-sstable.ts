@@ -45,6 +45,7 @@ const SALT = { operation: 11, name: 12, reread: 13 } as const;
 const NEW_KEY_PREFIX = "new-";
 /** Maximum number of keys per listed page and per batch delete. */
 const PAGE_SIZE = 1_000;
+const REPEATED_MISSES = 60;
 
 /** Each session has its own store, so that the statistics cover only its requests. */
 const storeName = (run: Run) => `lab-${run.id}`;
@@ -100,16 +101,27 @@ function request(service: Client, run: Run, index: number): Outcome {
 
 function verify(service: Client, run: FinishedRun) {
   // Read the statistics first, because any other read would add to them.
-  const counts = readStatistics(service, run);
+  let counts = readStatistics(service, run);
+  if (run.isRemote && counts["filtered"] === 0 && counts["tables"] !== 0) {
+    // This counter is lost if the store leaves memory while slower patterns finish. Repeat the load's last misses.
+    const misses = run.indexes
+      .filter((index) => drawOperation(run, index) === MISS)
+      .slice(-REPEATED_MISSES);
+    service.sendAll(misses.map((index) => storeKeyCalls(storeName(run), newKey(run, index)).get()));
+    counts = readStatistics(service, run);
+  }
   const { findings, final } = hotKeys.verify(service, run);
   const expected = new Set(
     run.indexes
       .filter((index) => drawOperation(run, index) === INSERT)
       .map((index) => newKey(run, index)),
   );
+  const optional = new Set([...run.unknown].map((index) => newKey(run, index)));
   const listed = new Set(listPages(service, run, NEW_KEY_PREFIX).flat());
   const listingFinding = finding("the store lists every inserted key and no other", expected.size, [
-    ...[...expected].filter((key) => !listed.has(key)).map((key) => `${key} is missing`),
+    ...[...expected]
+      .filter((key) => !listed.has(key) && !optional.has(key))
+      .map((key) => `${key} is missing`),
     ...[...listed].filter((key) => !expected.has(key)).map((key) => `${key} was never inserted`),
   ]);
   return { findings: [...findings, listingFinding], final, counts };

@@ -43,8 +43,10 @@ const [ACQUIRE, CONTEND, CHECK, RELEASE] = [0, 1, 2, 3];
 /** Number of locks that all callers share. Locks with higher numbers are used only once. */
 const SHARED_LOCK_COUNT = 400;
 const SPACE_COUNT = 8;
-/** Long enough that no lease expires while it is in use. */
+/** The longest lease that the service grants. */
 const TTL_MS = 300_000;
+/** A holder that had to wait this long for its turns abandons its lease, which could expire during the next request. */
+const HOLD_MS_MAX = TTL_MS - 30_000;
 const SALT = { isNew: 1, lock: 2 } as const;
 
 const lockRank = zipf(SHARED_LOCK_COUNT);
@@ -53,18 +55,29 @@ interface HeldLock {
   readonly lock: number;
   readonly lease: string;
   readonly fence: number;
+  readonly requestedAtMs: number;
   /** The index of the operation that the holder sends next. */
   next: number;
 }
 
 /** The lease that this virtual user currently holds. */
 let heldLock: HeldLock | null = null;
+/**
+ * Changes whenever this virtual user may have left a lease behind, because an owner that requests its own lock gets
+ * `deadlock`. Against a deployment, each load also starts with a new one.
+ */
+let ownerSuffix: string | null = null;
 
 export const { options, setup, run, teardown } = defineJourney({
   meta,
   setup: () => [],
   request(service, run, index) {
+    if (run.isRemote && heldLock !== null && Date.now() - heldLock.requestedAtMs > HOLD_MS_MAX) {
+      heldLock = null;
+      ownerSuffix = null;
+    }
     if (heldLock === null) {
+      if (ownerSuffix === null) ownerSuffix = run.isRemote ? `-${index}` : "";
       const isNew = uniformRandom(run.seed, index, SALT.isNew) < 0.5;
       return acquire(
         service,
@@ -89,18 +102,21 @@ const callsFor = (run: Run, lock: number) =>
   lockCalls(`lab-${run.id}-${lock % SPACE_COUNT}`, `lock-${lock}`);
 
 function acquire(service: Client, run: Run, lock: number) {
-  const owner = `vu-${exec.vu.idInTest}`;
+  const owner = `vu-${exec.vu.idInTest}${ownerSuffix}`;
+  const requestedAtMs = Date.now();
   const reply = service.send(callsFor(run, lock).acquire({ owner, ttlMs: TTL_MS }));
   const outcome = checkResponse(reply, [200, 423], ({ fence, lease }) => {
     if (reply.status === 423) return { violation: null, event: "contended" };
     if (typeof fence !== "number" || typeof lease !== "string") {
       return { violation: "wrong_answer: lease or fencing token is missing" };
     }
-    heldLock = { lock, lease, fence, next: CONTEND };
+    heldLock = { lock, lease, fence, requestedAtMs, next: CONTEND };
     const history = [toObservation("write", `lock-${lock}`, fence)];
     return { violation: null, history, event: lock < SHARED_LOCK_COUNT ? "reused" : "created" };
   });
-  return { operation: ACQUIRE, ...outcome };
+  if (!service.isUnknown(reply)) return { operation: ACQUIRE, ...outcome };
+  ownerSuffix = null;
+  return { operation: ACQUIRE, ...outcome, attempted: toObservation("write", `lock-${lock}`, 0) };
 }
 
 function contend(service: Client, run: Run, holder: HeldLock) {
@@ -124,6 +140,7 @@ function check(service: Client, run: Run, holder: HeldLock) {
 function release(service: Client, run: Run, { lock, lease }: HeldLock) {
   const reply = service.send(callsFor(run, lock).release({ lease }));
   heldLock = null;
+  if (service.isUnknown(reply)) ownerSuffix = null;
   return { operation: RELEASE, reply, violation: findStatusError(reply, [200]) };
 }
 

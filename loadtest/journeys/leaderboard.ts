@@ -30,6 +30,7 @@ import {
   type PlannedRequest,
   parseMemberIndex,
   planRequest,
+  possibleScores,
 } from "./models/rankings.ts";
 
 export const meta = {
@@ -103,7 +104,12 @@ function request(service: Client, run: Run, index: number) {
   const { operation } = plannedStep;
   const checkBody = operation === SUBMIT ? checkSubmit : operation === RANK ? checkRank : checkPage;
   const reply = service.send(buildCall(run, plannedStep, index));
-  return { operation, ...checkResponse(reply, [200], (body) => checkBody(plannedStep, body)) };
+  const outcome = {
+    operation,
+    ...checkResponse(reply, [200], (body) => checkBody(plannedStep, body)),
+  };
+  if (outcome.violation === null || operation !== SUBMIT) return outcome;
+  return { ...outcome, attempted: observation("write", plannedStep.board, plannedStep.member, 0) };
 }
 
 function buildCall(
@@ -179,15 +185,25 @@ function findRankError(rank: unknown, total: unknown): string | null {
 }
 
 function verify(service: Client, run: FinishedRun) {
-  const expected = finalScores(run.seed, run.indexes, SHARES, SUBMIT);
+  const known = run.indexes.filter((index) => !run.unknown.has(index));
+  const expected = finalScores(run.seed, known, SHARES, SUBMIT);
+  const unknownSubmits = [...run.unknown]
+    .map((index) => planRequest(run.seed, index, SHARES))
+    .filter(({ operation }) => operation === SUBMIT);
   const findings: Finding[] = [];
   const final: Observation[] = [];
   for (const board of BOARDS) {
     const entries = readWholeBoard(service, run, board);
-    for (const entry of entries) {
-      final.push(observation("read", board, parseMemberIndex(entry.member), entry.score));
-    }
     const scores = expected[board];
+    for (const entry of entries) {
+      const member = parseMemberIndex(entry.member);
+      final.push(observation("read", board, member, entry.score));
+      const submits = unknownSubmits
+        .filter((one) => one.board === board && one.member === member)
+        .map(({ score }) => score);
+      if (possibleScores(board, scores[member] ?? Number.NaN, submits).has(entry.score))
+        scores[member] = entry.score;
+    }
     const violations = [
       ...boardViolations({ scores, entries, tiesByName: board === "best" }),
       ...rankViolations(service, run, board, entries),

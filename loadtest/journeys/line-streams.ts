@@ -51,9 +51,12 @@ const FAILURE_INTERVAL = 20;
 const PARTITIONS = 4;
 const POLL_BATCH_SIZE = 20;
 const DRAIN_BATCH_SIZE = 100;
+/** An empty poll that was retried does not show that a group is drained, but this many in a row end the attempt. */
+const EMPTY_POLLS_MAX = 8;
 const RECEIPTS_MAX = 100;
-/** The visibility timeout is longer than a load, so only failed messages are redelivered. */
-const WORK_GROUP_OPTIONS = { from: "earliest", visibilityMs: 3_600_000, maxDeliveries: 10 };
+/** The longest that the service accepts. No caller holds a message this long, unless the response to its poll was lost. */
+const VISIBILITY_MS_MAX = 3_600_000;
+const WORK_GROUP_OPTIONS = { from: "earliest", visibilityMs: VISIBILITY_MS_MAX, maxDeliveries: 10 };
 const AUDIT_GROUP_OPTIONS = {
   from: "earliest",
   visibilityMs: 60_000,
@@ -71,7 +74,9 @@ export const { options, setup, run, teardown } = defineJourney({
   request,
   leave(service, run) {
     pendingReceipts.push(...failedReceipts.splice(0));
-    while (pendingReceipts.length > 0) settle(service, run, "ack");
+    // The verification drains whatever remains if one of these fails.
+    for (let left = pendingReceipts.length; left > 0; left -= RECEIPTS_MAX)
+      settle(service, run, "ack");
   },
   verify,
   cleanUp: (service, run) => service.sendAll([topic(run).delete()]),
@@ -81,7 +86,11 @@ function prepare(service: Client, run: Run): Observation[] {
   for (const create of [
     topic(run).create({ partitions: PARTITIONS }),
     group(run, "work").create(WORK_GROUP_OPTIONS),
-    group(run, "audit").create(AUDIT_GROUP_OPTIONS),
+    group(run, "audit").create(
+      run.isRemote
+        ? { ...AUDIT_GROUP_OPTIONS, visibilityMs: VISIBILITY_MS_MAX }
+        : AUDIT_GROUP_OPTIONS,
+    ),
   ]) {
     requireStatus(service.sendAll([create])[0], [200, 201], `creating ${create.path}`);
   }
@@ -91,6 +100,12 @@ function prepare(service: Client, run: Run): Observation[] {
 /** The receipts that this virtual user has yet to acknowledge, and those that it has yet to nack. */
 const pendingReceipts: string[] = [];
 const failedReceipts: string[] = [];
+/** Receipts that are being sent again, and that the first attempt may have used up. */
+const retriedReceipts = new Set<string>();
+/** The most messages that lost polls may still hold. They are redelivered after the visibility timeout. */
+let lostDeliveriesMax = 0;
+/** Against a deployment, the latest delivery of each message that this virtual user received. */
+const deliveriesById = new Map<string, number>();
 /** The last message that this virtual user received from each partition. */
 const lastIdByPartition = new Map<number, string>();
 const partitionByKey = new Map<string, number>();
@@ -124,6 +139,7 @@ function poll(service: Client, run: Run) {
   const reply = service.send(
     group(run, "work").poll({ consumer, max: POLL_BATCH_SIZE, waitMs: 0 }),
   );
+  if (service.isUnknown(reply)) lostDeliveriesMax += POLL_BATCH_SIZE;
   return checkResponse(reply, [200], (body) => {
     const messages = parseMessages(body);
     if (messages === null) return { violation: "wrong_answer: the list of messages is missing" };
@@ -148,7 +164,13 @@ function checkPoll(run: Run, messages: readonly DeliveredMessage[]): string | nu
     const planned = planRequest(run.seed, index, SHARES);
     if (planned.operation !== PRODUCE || planned.key !== key)
       return `wrong_message: ${id} is not one that this load produced`;
+    const missedDeliveries = deliveries - 1 - (deliveriesById.get(id) ?? 0);
+    if (run.isRemote) deliveriesById.set(id, deliveries);
     if (deliveries === 2 && index % FAILURE_INTERVAL === 0) continue;
+    if (missedDeliveries > 0 && missedDeliveries <= lostDeliveriesMax) {
+      lostDeliveriesMax -= missedDeliveries;
+      continue;
+    }
     if (deliveries !== 1) return `handed_out_twice: ${id} was delivered ${deliveries} times`;
     const last = lastIdByPartition.get(partition);
     if (last !== undefined && !isAfter(id, last)) return `wrong_order: ${id} came after ${last}`;
@@ -158,12 +180,20 @@ function checkPoll(run: Run, messages: readonly DeliveredMessage[]): string | nu
 }
 
 function settle(service: Client, run: Run, action: "ack" | "nack") {
-  const receipts = (action === "ack" ? pendingReceipts : failedReceipts).splice(0, RECEIPTS_MAX);
+  const queue = action === "ack" ? pendingReceipts : failedReceipts;
+  const receipts = queue.splice(0, RECEIPTS_MAX);
   const { ack, nack } = group(run, "work");
   const reply = service.send(action === "ack" ? ack({ receipts }) : nack({ receipts, delayMs: 0 }));
+  if (service.isUnknown(reply)) {
+    queue.push(...receipts);
+    for (const receipt of receipts) retriedReceipts.add(receipt);
+  }
+  const isSettled = (status: unknown, at: number) =>
+    status === "ok" ||
+    ((status === "stale" || status === "gone") && retriedReceipts.has(receipts[at] ?? ""));
   return checkResponse(reply, [200], ({ results }) => {
     const settled = Array.isArray(results) ? results.map((result) => result?.status) : [];
-    if (settled.length === receipts.length && settled.every((status) => status === "ok")) {
+    if (settled.length === receipts.length && settled.every(isSettled)) {
       return { violation: null };
     }
     return { violation: `wrong_answer: ${action} returned ${settled.join(" ")}` };
@@ -171,7 +201,7 @@ function settle(service: Client, run: Run, action: "ack" | "nack") {
 }
 
 function verify(service: Client, run: FinishedRun) {
-  const expected = { seed: run.seed, indexes: run.indexes, shares: SHARES, produced: PRODUCE };
+  const expected = { ...run, shares: SHARES, produced: PRODUCE };
   const audited = drain(service, run, "audit");
   const consumers = groupStats(service, run).find((stats) => stats["group"] === "work")?.[
     "consumers"
@@ -194,17 +224,21 @@ function verify(service: Client, run: FinishedRun) {
 
 /** Polls and acknowledges all messages that a group still has. */
 function drain(service: Client, run: Run, name: "work" | "audit"): DeliveredMessage[] {
-  const { poll, ack } = group(run, name);
+  const consumer = "teardown";
+  const { poll, ack, leave } = group(run, name, consumer);
   const drained: DeliveredMessage[] = [];
-  for (;;) {
-    const [polled] = service.sendAll([
-      poll({ consumer: "teardown", max: DRAIN_BATCH_SIZE, waitMs: 0 }),
-    ]);
+  for (let emptyPolls = 0; emptyPolls < EMPTY_POLLS_MAX; ) {
+    const [polled] = service.sendAll([poll({ consumer, max: DRAIN_BATCH_SIZE, waitMs: 0 })]);
     const messages = parseMessages(polled?.json());
-    if (messages === null || messages.length === 0) return drained;
+    if (messages === null || (messages.length === 0 && !polled?.isRetry)) break;
+    emptyPolls = messages.length === 0 ? emptyPolls + 1 : 0;
     drained.push(...messages);
-    service.sendAll([ack({ receipts: messages.map(({ receipt }) => receipt) })]);
+    if (messages.length > 0)
+      service.sendAll([ack({ receipts: messages.map(({ receipt }) => receipt) })]);
+    // A lost attempt may have claimed messages. Removing the consumer returns them to the group.
+    if (polled?.isRetry) service.sendAll([leave()]);
   }
+  return drained;
 }
 
 const groupStats = (service: Client, run: Run) =>

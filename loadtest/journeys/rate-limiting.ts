@@ -23,6 +23,8 @@ import { defineJourney, type FinishedRun, type Run } from "./lib/journey.ts";
 import {
   CALLER_COUNTS,
   type CheckKind,
+  chooseFixedWindowMs,
+  DAY_MS,
   finalUsage,
   LIMIT,
   type PlannedRequest,
@@ -58,8 +60,6 @@ export const meta = {
 
 const SHARES = meta.operations.map((operation) => operation.share);
 
-const DAY_MS = 86_400_000;
-
 /**
  * The checks assume that nothing is replenished during a load, so refilling one unit takes a day. The heavy tier takes
  * turns with the other patterns, and can last hours against a deployment.
@@ -68,7 +68,12 @@ const DEFINITIONS = {
   check: { algorithm: "gcra", limit: LIMIT, windowMs: LIMIT * DAY_MS, onError: "closed" },
   joint: { algorithm: "gcra", limit: LIMIT, windowMs: LIMIT * DAY_MS, onError: "closed" },
   pair: { algorithm: "gcra", limit: 30, windowMs: 30 * DAY_MS, onError: "closed" },
-  fixed: { algorithm: "fixed-window", limit: LIMIT, windowMs: 31 * DAY_MS, onError: "closed" },
+  fixed: {
+    algorithm: "fixed-window",
+    limit: LIMIT,
+    windowMs: chooseFixedWindowMs(Date.now()),
+    onError: "closed",
+  },
 } as const;
 
 type PolicyId = keyof typeof DEFINITIONS;
@@ -124,7 +129,9 @@ function request(service: Client, run: Run, index: number) {
     return { violation: "wrong_answer: there are not two results" };
   });
   const decision = reply.status === 200 ? "allowed" : "rejected";
-  return { operation, ...outcome, event: isUsageRead ? undefined : decision };
+  const attempted =
+    outcome.violation === null || isUsageRead ? undefined : observation("write", kind, key, 0);
+  return { operation, ...outcome, attempted, event: isUsageRead ? undefined : decision };
 }
 
 function buildCheckCall(run: Run, { kind, key: number }: PlannedRequest): Call {
@@ -158,11 +165,17 @@ function checkDecision(
 }
 
 function verify(service: Client, run: FinishedRun) {
-  const expected = finalUsage(run.seed, run.indexes, SHARES);
+  const known = run.indexes.filter((index) => !run.unknown.has(index));
+  const expected = finalUsage(run.seed, known, SHARES);
+  const highest = run.unknown.size === 0 ? expected : finalUsage(run.seed, run.indexes, SHARES);
   const final: Observation[] = [];
   const findings = KINDS.map((kind) => {
     const used = readUsage(service, run, kind, CALLER_COUNTS[kind]);
     for (const [key, units] of used.entries()) final.push(observation("read", kind, key, units));
+    // The usage shows how many of the checks with an unknown outcome were counted.
+    expected[kind] = expected[kind].map((lowest, key) =>
+      Math.min(Math.max(lowest, used[key] ?? 0), highest[kind][key] ?? 0),
+    );
     const name = `every caller's usage of the ${kind} policy equals its requests, up to the limit`;
     return compareUsage(name, used, expected[kind]);
   });

@@ -3,6 +3,7 @@
  * Sessions under load: reads and edits of 300 sessions by their cookies, additions to their carts, sign-ins, and forged
  * cookies. The content of every reply is checked. After the load each session must contain every edit.
  */
+import { findSessionCookie } from "../../local/command-support/edge-responses.ts";
 import { type Call, cartCalls, sessionCalls } from "../../local/command-support/plain-requests.ts";
 import type { JourneyMeta } from "../protocol/journey-meta.ts";
 import type { Observation } from "../protocol/k6-output.ts";
@@ -19,11 +20,11 @@ import {
 } from "./lib/expect.ts";
 import { defineJourney, type FinishedRun, type Run } from "./lib/journey.ts";
 import {
-  type ExpectedSessions,
   expectedSessions,
   type PlannedRequest,
   planRequest,
   SESSION_COUNT,
+  sessionViolations,
 } from "./models/sessions.ts";
 
 export const meta = {
@@ -61,6 +62,12 @@ const [READ, EDIT, ADD, SIGN_IN] = [0, 1, 2, 3] as const;
 /** The evidence that each operation counts toward. */
 const EVENTS = [undefined, "changed", "changed", "created", "forged"];
 
+/**
+ * Against a deployment, a session of the setup can go unused for hours, so it lives as long as the longest load. Sign-ins
+ * during the load keep the default timeouts, because nothing deletes them.
+ */
+const LONG_TIMEOUTS = { idleMs: 48 * 3_600_000, absoluteMs: 48 * 3_600_000 };
+
 const userName = (run: Run, session: number) => `lab-${run.id}-${session}`;
 
 export const { options, setup, run, teardown } = defineJourney({
@@ -78,20 +85,26 @@ export const { options, setup, run, teardown } = defineJourney({
 
 /** Creates the sessions and returns their cookies. */
 function createSessions(service: Client, run: Run): string[] {
-  const calls = range(SESSION_COUNT).map((session) => signIn(userName(run, session)));
+  const calls = range(SESSION_COUNT).map((session) =>
+    signIn(userName(run, session), run.isRemote ? LONG_TIMEOUTS : {}),
+  );
   return service.sendAll(calls).map((reply) => {
     requireStatus(reply, [201], "creating a session");
     return parseCookie(reply) ?? "";
   });
 }
 
-function signIn(userId: string): Call {
-  return { ...sessionCalls.begin({ userId, data: {}, device: "lab" }), idempotencyKey: userId };
+function signIn(userId: string, timeouts: Partial<typeof LONG_TIMEOUTS> = {}): Call {
+  return {
+    ...sessionCalls.begin({ userId, data: {}, device: "lab", ...timeouts }),
+    idempotencyKey: userId,
+  };
 }
 
-/** Returns `name=value` of the cookie that a reply sets. */
+/** Returns `name=value` of the session cookie that a reply sets. */
 function parseCookie(reply: HttpResponse): string | null {
-  return /^[^;]+\+[^;]+/.exec(reply.header("Set-Cookie") ?? "")?.[0] ?? null;
+  const cookie = findSessionCookie(reply.header("Set-Cookie"));
+  return cookie?.includes("+") ? cookie : null;
 }
 
 function request(service: Client, run: Run, index: number, cookies: readonly string[]) {
@@ -108,7 +121,11 @@ function request(service: Client, run: Run, index: number, cookies: readonly str
       violation: parseCookie(reply) === null ? "no_cookie: the reply sets no cookie" : null,
     };
   });
-  return { operation, ...outcome, event: EVENTS[operation] };
+  const isFailedChange = outcome.violation !== null && (operation === EDIT || operation === ADD);
+  const attempted = isFailedChange
+    ? toObservation("write", `session-${plannedRequest.session}`, 0)
+    : undefined;
+  return { operation, ...outcome, attempted, event: EVENTS[operation] };
 }
 
 function expectedStatus(operation: number): number {
@@ -179,7 +196,12 @@ function checkForged(reply: HttpResponse, body: Fields): string | null {
 }
 
 function verify(service: Client, run: FinishedRun, cookies: readonly string[]) {
-  const expected = expectedSessions(run, SHARES, { patch: EDIT, add: ADD });
+  const resultOf = (indexes: readonly number[]) =>
+    expectedSessions({ seed: run.seed, indexes }, SHARES, { patch: EDIT, add: ADD });
+  const expected = {
+    applied: resultOf(run.indexes.filter((index) => !run.unknown.has(index))),
+    unknown: resultOf([...run.unknown]),
+  };
   const final: Observation[] = [];
   const violations: string[] = [];
   const replies = service.sendAll(cookies.map((cookie) => ({ ...sessionCalls.read(), cookie })));
@@ -190,37 +212,11 @@ function verify(service: Client, run: FinishedRun, cookies: readonly string[]) {
       continue;
     }
     final.push(toObservation("read", `session-${session}`, Number(body["version"])));
-    violations.push(...sessionViolations(session, body, expected));
+    const { data, cart, version } = body;
+    const stored = { data: isObject(data) ? data : {}, cart: isObject(cart) ? cart : {}, version };
+    violations.push(...sessionViolations(session, stored, expected));
   }
   const name =
     "each session contains every edit and every addition, and its version equals the number of changes";
   return { findings: [finding(name, replies.length, violations)], final };
-}
-
-function sessionViolations(
-  session: number,
-  { data, cart, version }: Fields,
-  { writers, carts, changes }: ExpectedSessions,
-): string[] {
-  const fields = isObject(data) ? data : {};
-  const items = isObject(cart) ? cart : {};
-  const problems: string[] = [];
-  for (const [field, requests] of (writers[session] ?? []).entries()) {
-    const value = fields[`f${field}`];
-    const isExpected = requests.size === 0 ? value === undefined : requests.has(Number(value));
-    if (!isExpected)
-      problems.push(`session ${session} has ${value} in f${field}, which no request wrote`);
-  }
-  for (const [item, quantity] of (carts[session] ?? []).entries()) {
-    const quantityInCart = items[`article-${item}`] ?? 0;
-    if (quantityInCart !== quantity) {
-      problems.push(
-        `session ${session} has ${quantityInCart} of article-${item} in its cart instead of ${quantity}`,
-      );
-    }
-  }
-  const expectedVersion = String(1 + (changes[session] ?? 0));
-  if (version !== expectedVersion)
-    problems.push(`session ${session} has version ${version} instead of ${expectedVersion}`);
-  return problems;
 }

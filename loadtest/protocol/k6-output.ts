@@ -62,7 +62,7 @@ export interface RequestRecord {
   readonly trips: number;
   readonly storeRequests: number;
   readonly objectTrips: number;
-  /** For a failed request to a deployment, this is the write that it attempted, without a version. */
+  /** For a failed request, this is the write that it attempted, without a version. */
   readonly history: readonly Observation[];
   /** The ID of the journey's evidence that this request counts toward. */
   readonly event?: string | undefined;

@@ -19,11 +19,25 @@ function accessHeaders(): Readonly<Record<string, string>> | null {
  * `fetch` with the service token, if one is set. Redirects are then not followed, because `fetch` would forward the
  * token to another origin.
  */
-export function targetFetch(url: string, init: RequestInit): Promise<Response> {
+export function fetchWithToken(url: string, init: RequestInit): Promise<Response> {
   const token = accessHeaders();
   if (token === null) return fetch(url, init);
   const headers = { ...Object.fromEntries(new Headers(init.headers)), ...token };
   return fetch(url, { ...init, headers, redirect: "manual" });
+}
+
+/**
+ * The `fetch` for a command's client. A refusal of the edge can begin at any request, so it becomes a problem document
+ * that says what to do, and that the client does not retry.
+ */
+export async function targetFetch(url: string, init: RequestInit): Promise<Response> {
+  const response = await fetchWithToken(url, init);
+  const refusal = await readRefusal(response);
+  if (refusal === null) return response;
+  await response.body?.cancel();
+  const status = refusal === "daily_limit" ? 429 : 403;
+  const detail = describeRefusal(new URL(url).origin, refusal);
+  return Response.json({ code: "not_the_service", status, retryable: false, detail }, { status });
 }
 
 /** Returns why Cloudflare's edge refused the request, if it did. The response's body can still be read afterwards. */
@@ -55,10 +69,10 @@ export function describeRefusal(url: string, refusal: Refusal): string {
 
 const ERROR_PAGE_RETRIES_MAX = 3;
 
-/** `targetFetch` for a request that is safe to repeat. It is retried if the edge responds with an error page. */
+/** `fetchWithToken` for a request that is safe to repeat. It is retried if the edge responds with an error page. */
 export async function fetchPastErrorPages(url: string, init: RequestInit): Promise<Response> {
   for (let retry = 0; ; retry += 1) {
-    const response = await targetFetch(url, init);
+    const response = await fetchWithToken(url, init);
     const { status, headers } = response;
     const isLost = isErrorPage({ status, header: (name) => headers.get(name) });
     if (!isLost || retry === ERROR_PAGE_RETRIES_MAX) return response;

@@ -5,8 +5,13 @@
  */
 import { sleep } from "k6";
 import http, { type Params, type RefinedResponse } from "k6/http";
+import {
+  findRefusal,
+  isErrorPage,
+  type Refusal,
+} from "../../../local/command-support/edge-responses.ts";
 import type { Call } from "../../../local/command-support/plain-requests.ts";
-import { TIMEOUT_LINE } from "../../protocol/k6-output.ts";
+import { refusalLine, TIMEOUT_LINE } from "../../protocol/k6-output.ts";
 import type { Settings } from "./settings.ts";
 
 /** Longer than any deadline that the service accepts, so that late responses still arrive. */
@@ -16,7 +21,7 @@ const REQUEST_TIMEOUT = "15s";
 const TIMEOUT_CODES: readonly number[] = [1_050, 1_211];
 
 /** Requests that `sendAll` keeps in flight. k6 sends no more to one host, so a larger batch would hide a timeout for longer. */
-const BATCH_SIZE = 6;
+export const BATCH_SIZE = 6;
 
 /** How often `sendAll` retries a call while the service is busy, and the delay before the first retry. */
 const RETRIES_MAX = 6;
@@ -37,6 +42,11 @@ export interface HttpResponse {
   readonly errorCode: number;
   /** Sending + waiting + receiving, in milliseconds. */
   readonly durationMs: number;
+  /** Whether this is an error page of a deployment's edge. */
+  readonly isErrorPage?: boolean;
+  readonly refusal?: Refusal | null;
+  /** Whether `sendAll` had to send the call to a deployment again, so that an earlier attempt may have been applied. */
+  readonly isRetry?: boolean;
   header(name: string): string | null;
   /** Parses the body as JSON. Returns `null` if it is not valid JSON. */
   json(): unknown;
@@ -48,30 +58,38 @@ export interface Client {
   /**
    * Sends all calls, at most `BATCH_SIZE` at a time, and returns the responses in the same order. Intended for setup
    * and verification, which are not measured. Calls are retried while the service is busy, so writes must be
-   * idempotent.
+   * idempotent. Throws if the edge does not let a call through, because that says nothing about the pattern.
    */
   sendAll(calls: readonly Call[]): HttpResponse[];
+  /** Like `sendAll`, but without retries. */
+  sendAllOnce(calls: readonly Call[]): HttpResponse[];
+  /** Whether a request to a deployment may or may not have been applied. Never true for a local service. */
+  isUnknown(response: HttpResponse): boolean;
 }
 
-type Service = Pick<Settings, "url" | "key" | "accessHeaders" | "task">;
+type Service = Pick<Settings, "url" | "key" | "accessHeaders" | "task" | "isRemote">;
 
 export const hasTimedOut = ({ errorCode }: HttpResponse): boolean =>
   TIMEOUT_CODES.includes(errorCode);
 
-/** Tells the lab about a timeout, so that it can stop if the service hangs. */
-function reportTimeout({ task }: Service, response: HttpResponse): HttpResponse {
+/** Tells the lab about a timeout or a refusal, so that it can stop, and marks the responses of the edge. */
+function inspect({ task, isRemote }: Service, response: HttpResponse): HttpResponse {
   if (task !== null && hasTimedOut(response)) console.log(TIMEOUT_LINE);
-  return response;
+  if (response.status < 300 || response.header("Kv-Request-Id") !== null) return response;
+  const refusal = findRefusal(response);
+  if (task !== null && refusal !== null) console.log(refusalLine(refusal));
+  return { ...response, refusal, isErrorPage: isRemote && isErrorPage(response) };
 }
 
 export function createClient(service: Service): Client {
   return {
     send(call) {
       const { method, url, body, params } = buildRequest(service, call);
-      return reportTimeout(service, reply(http.request(method, url, body, params)));
+      return inspect(service, reply(http.request(method, url, body, params)));
     },
-    sendAll: (calls) =>
-      sendWithRetries(calls, (pendingCalls) => sendInBatches(service, pendingCalls)),
+    sendAll: (calls) => sendWithRetries(service, calls),
+    sendAllOnce: (calls) => sendInBatches(service, calls),
+    isUnknown: (response) => service.isRemote && isBusy(response),
   };
 }
 
@@ -84,26 +102,33 @@ export function askForTurn(url: string): number {
   return Number(text);
 }
 
-function sendWithRetries(
-  calls: readonly Call[],
-  send: (calls: readonly Call[]) => HttpResponse[],
-): HttpResponse[] {
-  const replies = send(calls);
+function sendWithRetries(service: Service, calls: readonly Call[]): HttpResponse[] {
+  const replies = sendInBatches(service, calls);
   for (let retry = 1; retry <= RETRIES_MAX; retry += 1) {
     const busyIndexes = [...replies.keys()].filter((index) => isBusy(replies[index]));
     if (busyIndexes.length === 0) break;
     sleep(RETRY_PAUSE_S * retry);
-    const retried = send(busyIndexes.flatMap((index) => calls[index] ?? []));
+    const retried = sendInBatches(
+      service,
+      busyIndexes.flatMap((index) => calls[index] ?? []),
+    );
     for (const [at, index] of busyIndexes.entries()) {
       const received = retried[at];
-      if (received) replies[index] = received;
+      if (received) replies[index] = { ...received, isRetry: service.isRemote };
     }
+  }
+  const lost = replies.find((one) => one.isErrorPage || (service.isRemote && one.status === 0));
+  if (lost !== undefined) {
+    const what = lost.isErrorPage
+      ? `an error page of the edge (status ${lost.status})`
+      : "no response";
+    throw new Error(`A request still got ${what} after ${RETRIES_MAX} retries.`);
   }
   return replies;
 }
 
 const isBusy = (reply: HttpResponse | undefined): boolean =>
-  reply !== undefined && BUSY_STATUSES.includes(reply.status);
+  reply !== undefined && (reply.isErrorPage === true || BUSY_STATUSES.includes(reply.status));
 
 function sendInBatches(service: Service, calls: readonly Call[]): HttpResponse[] {
   const replies: HttpResponse[] = [];
@@ -113,8 +138,11 @@ function sendInBatches(service: Service, calls: readonly Call[]): HttpResponse[]
       const headers = { ...prepared.params.headers, "Kv-Deadline-Ms": MAX_DEADLINE_MS };
       return { ...prepared, params: { ...prepared.params, headers } };
     });
-    for (const received of Object.values(http.batch(requests)))
-      replies.push(reportTimeout(service, reply(received)));
+    for (const received of Object.values(http.batch(requests))) {
+      const response = inspect(service, reply(received));
+      if (response.refusal) throw new Error(`Cloudflare refused a request: ${response.refusal}.`);
+      replies.push(response);
+    }
   }
   return replies;
 }

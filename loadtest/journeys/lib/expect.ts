@@ -4,6 +4,7 @@
  * errors. `null` means that the response is correct.
  */
 import {
+  EDGE_ERROR,
   type Finding,
   type Observation,
   SETUP_FAILED,
@@ -69,7 +70,10 @@ export const range = (count: number): number[] => Array.from({ length: count }, 
  * (`problem+json`), if there is one.
  */
 export function findStatusError(reply: HttpResponse, expected: readonly number[]): string | null {
+  if (reply.refusal) return `${reply.refusal}: Cloudflare refused the request`;
   if (expected.includes(reply.status)) return null;
+  if (reply.isErrorPage)
+    return `${EDGE_ERROR}: an error page of the edge, with status ${reply.status}`;
   if (reply.status === 0)
     return `no_reply: the request timed out or its connection failed (error ${reply.errorCode})`;
   const problem = reply.json();

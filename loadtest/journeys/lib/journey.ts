@@ -43,11 +43,15 @@ export interface Run {
   /** Unique ID of the run, included in the name of everything that a journey creates. */
   readonly id: string;
   readonly seed: number;
+  /** Whether the target is a deployment, against which a load can take hours. */
+  readonly isRemote: boolean;
 }
 
 export interface FinishedRun extends Run {
   /** Indexes of all requests that were sent, in no particular order. */
   readonly indexes: readonly number[];
+  /** Those among them that may or may not have been applied. */
+  readonly unknown: ReadonlySet<number>;
 }
 
 export interface Outcome {
@@ -57,6 +61,8 @@ export interface Outcome {
   /** What is wrong with the response, as `code: detail`, or `null` if it is correct. */
   readonly violation: string | null;
   readonly history?: readonly Observation[];
+  /** The write that a failed request may have made. Its version is ignored. */
+  readonly attempted?: Observation | undefined;
   /** The ID of the entry in `meta.evidence` that this request counts toward. */
   readonly event?: string | undefined;
 }
@@ -96,8 +102,11 @@ export interface Journey {
 /** Number of wrong responses that each virtual user prints in detail. All of them are counted. */
 const LOGGED_ERRORS_MAX = 3;
 
-const SETUP_TIMEOUT = "120s";
-const TEARDOWN_TIMEOUT = "300s";
+/** Setup and verification take hundreds of round trips, and a deployment may be far away. */
+const TIMEOUTS = {
+  local: { setupTimeout: "120s", teardownTimeout: "300s" },
+  remote: { setupTimeout: "3600s", teardownTimeout: "3600s" },
+} as const;
 /** The time limit of a load, including its waits for the other patterns' turns. */
 const LOADS_DURATION_MAX = "48h";
 
@@ -143,7 +152,7 @@ export function defineJourney(journey: Journey) {
   return {
     options: buildK6Options(settings),
     setup(): SetupResult {
-      const run = { id: settings.runId, seed: settings.seed };
+      const run = { id: settings.runId, seed: settings.seed, isRemote: settings.isRemote };
       if (task !== null && task.kind !== "setup") return { run, obtained: task.obtained };
       const written = journey.setup(service, run);
       print(unmeasuredHistoryLine(Date.now(), written));
@@ -170,7 +179,11 @@ export function defineJourney(journey: Journey) {
           findings,
           final,
           counts = {},
-        } = journey.verify(service, { ...run, indexes }, obtained);
+        } = journey.verify(
+          service,
+          { ...run, indexes, unknown: new Set(task?.unknown ?? []) },
+          obtained,
+        );
         for (const finding of findings) printFinding(finding, task === null);
         print(unmeasuredHistoryLine(startMs, final));
         print(countsLine(counts));
@@ -196,7 +209,7 @@ function printFinding(finding: Finding, isStandalone: boolean): void {
  * executors expose neither which request is a user's last nor a request's scheduled start time, and at a constant rate
  * they drop requests when no user is free.
  */
-function buildK6Options({ task, callers, requests }: Settings): Options {
+function buildK6Options({ task, callers, requests, isRemote }: Settings): Options {
   const standalone = { executor: "shared-iterations", vus: callers, iterations: requests } as const;
   const vus = task?.kind === "load" ? task.load.callers : 1;
   const perCaller = { executor: "per-vu-iterations", vus, iterations: 1 } as const;
@@ -208,8 +221,7 @@ function buildK6Options({ task, callers, requests }: Settings): Options {
         exec: "run",
       },
     },
-    setupTimeout: SETUP_TIMEOUT,
-    teardownTimeout: TEARDOWN_TIMEOUT,
+    ...(isRemote ? TIMEOUTS.remote : TIMEOUTS.local),
     ...(task === null
       ? { thresholds: { checks: ["rate==1"] } }
       : // Each additional tag slows down every request.
@@ -257,7 +269,7 @@ function toRequestRecord(outcome: Outcome, { index, startMs, plannedMs }: Reques
     trips: cost ? Number(cost[1]) : -1,
     storeRequests: cost ? Number(cost[2]) : -1,
     objectTrips: Number(reply.header("Kv-Object-Trips")),
-    history: outcome.history ?? [],
+    history: outcome.history ?? (outcome.attempted ? [outcome.attempted] : []),
     event: outcome.event,
   };
 }

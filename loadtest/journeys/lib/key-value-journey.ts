@@ -88,10 +88,9 @@ export function keyValueJourney(
     const sent = { operation: kind === "read" ? READ : WRITE, reply, event: event?.(kind, reply) };
     if (kind === "read") return { ...sent, ...checker.read(run, key, reply) };
     const violation = findStatusError(reply, [200]);
-    return {
-      ...sent,
-      ...(violation ? { violation } : checker.seen("write", reply, { key, write })),
-    };
+    if (violation === null) return { ...sent, ...checker.seen("write", reply, { key, write }) };
+    const attempted = { kind, key: String(key), version: 0, token: write + 1 };
+    return { ...sent, violation, attempted };
   };
   return {
     meta,
@@ -151,9 +150,17 @@ function createChecker({ judgedBy }: JourneyMeta) {
  * reads them again.
  */
 function checkCreateAndDelete(service: Client, keys: readonly ValueCalls[]): Finding {
-  const expectStatus = (calls: readonly Call[], status: number, stage: string) =>
+  // A retry can find its own write, because an idempotency key is remembered for a minute at most.
+  const expectStatus = (
+    calls: readonly Call[],
+    status: number,
+    stage: string,
+    ifRepeated = status,
+  ) =>
     service.sendAll(calls).flatMap((reply) => {
-      const violation = findStatusError(reply, [status]);
+      const violation = findStatusError(reply, [
+        reply.isRetry && reply.status === ifRepeated ? ifRepeated : status,
+      ]);
       return violation === null ? [] : [`a new key ${stage}: ${violation}`];
     });
   const reads = keys.map((key) => key.get());
@@ -162,9 +169,9 @@ function checkCreateAndDelete(service: Client, keys: readonly ValueCalls[]): Fin
   return finding("a key exists after its first write and not after its deletion", keys.length, [
     ...expectStatus(reads, 404, "before it was written"),
     ...expectStatus(reads, 404, "before it was written, second read"),
-    ...expectStatus(writes, 201, "written"),
+    ...expectStatus(writes, 201, "written", 200),
     ...expectStatus(reads, 200, "after it was written"),
-    ...expectStatus(deletes, 204, "deleted"),
+    ...expectStatus(deletes, 204, "deleted", 404),
     ...expectStatus(reads, 404, "after it was deleted"),
   ]);
 }

@@ -13,6 +13,8 @@ export interface Settings {
   readonly key: string;
   /** The Cloudflare Access service token, if there is one. */
   readonly accessHeaders: Readonly<Record<string, string>>;
+  /** Whether the target is a deployment, whose edge may lose a request or its response. */
+  readonly isRemote: boolean;
   /** Unique ID of the run, included in the name of everything that a journey creates. */
   readonly runId: string;
   readonly seed: number;
@@ -31,6 +33,7 @@ export function readSettings(): Settings {
     url,
     key,
     accessHeaders: readAccessHeaders(),
+    isRemote: __ENV["KV_LAB_REMOTE"] === "true",
     runId: KV_LAB_RUN || `k6-${Date.now().toString(36)}`,
     seed: Number(KV_LAB_SEED || 1),
     callers: Number(__ENV["KV_LAB_VUS"] || 16),

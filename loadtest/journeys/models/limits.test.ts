@@ -1,6 +1,13 @@
 import { describe, it } from "vitest";
 import { firstIndexes } from "../../protocol/tasks.ts";
-import { CALLER_COUNTS, finalUsage, LIMIT, planRequest } from "./limits.ts";
+import {
+  CALLER_COUNTS,
+  chooseFixedWindowMs,
+  DAY_MS,
+  finalUsage,
+  LIMIT,
+  planRequest,
+} from "./limits.ts";
 
 const SHARES = [0.5, 0.2, 0.1, 0.2];
 const LOOK = 3;
@@ -28,5 +35,20 @@ describe("the expected result of the rate-limiting journey", () => {
       expect(used).toContain(LIMIT);
       expect(used.some((units) => units < LIMIT)).toBe(true);
     }
+  });
+});
+
+describe("the fixed window", () => {
+  it("does not end during a run that starts a minute before or after any midnight", ({
+    expect,
+  }) => {
+    const midnights = firstIndexes(20_000).map((day) => Date.UTC(2026, 0, day));
+    const unsafe = midnights
+      .flatMap((ms) => [ms - 60_000, ms + 60_000])
+      .filter((startMs) => {
+        const windowAt = (ms: number) => Math.floor(ms / chooseFixedWindowMs(startMs));
+        return windowAt(startMs - 120_000) !== windowAt(startMs + DAY_MS);
+      });
+    expect(unsafe).toEqual([]);
   });
 });

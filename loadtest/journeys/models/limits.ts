@@ -9,6 +9,18 @@ import { pickWeighted, uniformRandom, zipf } from "../../protocol/random.ts";
 /** The limit of every policy that callers can exhaust. */
 export const LIMIT = 20;
 
+export const DAY_MS = 86_400_000;
+
+/**
+ * Returns the length of a fixed window that outlasts a run which starts at `nowMs`. Windows are aligned to the Unix
+ * epoch, so even the longest ends at some midnight. One that has just begun may not have begun on the target's clock.
+ */
+export function chooseFixedWindowMs(nowMs: number): number {
+  const [skewMs, runMs] = [3_600_000, 2 * DAY_MS];
+  const lengths = [31, 30, 29, 28, 27, 26, 25].map((days) => days * DAY_MS);
+  return lengths.find((ms) => nowMs % ms >= skewMs && (nowMs % ms) + runMs <= ms) ?? 31 * DAY_MS;
+}
+
 /** Number of callers for each kind of check. A few callers send far more requests than their limit. */
 export const CALLER_COUNTS = { check: 400, joint: 200, fixed: 200 } as const;
 

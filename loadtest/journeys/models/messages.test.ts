@@ -23,6 +23,16 @@ describe("the check of the line-streams journey", () => {
     expect(findViolations(() => {})).toBe("");
   });
 
+  it("lets only a message with an unknown outcome be missing, and none exist twice", ({
+    expect,
+  }) => {
+    const messages = soundMessages();
+    const last = messages.slice(-1);
+    const run = { ...RUN, unknown: new Set(last.map(({ index }) => index)) };
+    const stored = [messages, messages.slice(0, -1), messages.slice(1), [...messages, ...last]];
+    expect(stored.map((one) => messageViolations(run, one).length)).toEqual([0, 0, 1, 1]);
+  });
+
   it("finds a message that is lost, duplicated, out of order or unknown", ({ expect }) => {
     const hot = (messages: Message[]) => messages.filter(({ key }) => key === "key-0");
     expect(findViolations((messages) => messages.pop())).toMatch(/exists 0 times/);

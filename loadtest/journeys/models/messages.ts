@@ -48,11 +48,14 @@ export function messageViolations(
     indexes,
     shares,
     produced,
+    unknown,
   }: {
     readonly seed: number;
     readonly indexes: readonly number[];
     readonly shares: readonly number[];
     readonly produced: number;
+    /** Requests with an unknown outcome, whose message may be missing. */
+    readonly unknown?: ReadonlySet<number>;
   },
   messages: readonly Message[],
 ): string[] {
@@ -77,7 +80,7 @@ export function messageViolations(
   for (const index of indexes) {
     if (planRequest(seed, index, shares).operation !== produced) continue;
     const count = countsByRequest.get(index) ?? 0;
-    if (count !== 1)
+    if (count > 1 || (count === 0 && !unknown?.has(index)))
       violations.push(`the message of request ${index} exists ${count} times instead of once`);
   }
   return violations;

@@ -10,6 +10,7 @@ import {
   memberName,
   parseMemberIndex,
   planRequest,
+  possibleScores,
 } from "./rankings.ts";
 
 const SHARES = [0.5, 0.25, 0.15, 0.1];
@@ -107,5 +108,12 @@ describe("the expected result of the leaderboard journey", () => {
         expect(findOrderViolation(broken, 11) !== null).toBe(field === "rank" || at > 0);
       }),
     );
+  });
+});
+
+describe("submits with an unknown outcome", () => {
+  it("count once or not at all", ({ expect }) => {
+    expect(possibleScores("sum", 10, [3, 20])).toEqual(new Set([10, 13, 30, 33]));
+    expect(possibleScores("best", 10, [3, 20])).toEqual(new Set([10, 20]));
   });
 });

@@ -73,6 +73,20 @@ export function finalScores(
   return { best, sum };
 }
 
+/** Returns the scores that a member with `score` can have after any subset of these submits to `board`. */
+export function possibleScores(
+  board: BoardId,
+  score: number,
+  submits: readonly number[],
+): Set<number> {
+  const possible = new Set([score]);
+  for (const points of submits) {
+    for (const before of [...possible])
+      possible.add(board === "best" ? Math.max(before, points) : before + points);
+  }
+  return possible;
+}
+
 export interface BoardEntry {
   readonly rank: number;
   readonly member: string;

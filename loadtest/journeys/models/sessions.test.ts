@@ -6,6 +6,7 @@ import {
   FIELD_COUNT,
   planRequest,
   SESSION_COUNT,
+  sessionViolations,
 } from "./sessions.ts";
 
 const SHARES = [0.5, 0.3, 0.1, 0.05, 0.05];
@@ -42,5 +43,24 @@ describe("the expected result of the session journey", () => {
     expect(sizes.filter((size) => size > 1).length).toBeGreaterThan(0);
     expect(sizes.filter((size) => size === 1).length).toBeGreaterThan(REQUESTS / 5);
     expect(carts.flat().some((quantity) => quantity > 1)).toBe(true);
+  });
+});
+
+describe("a session after an edit and an addition, and one more of each with an unknown outcome", () => {
+  const changes = (edit: number) => ({ writers: [[new Set([edit])]], carts: [[1]], changes: [2] });
+  const expected = { applied: changes(7), unknown: changes(8) };
+
+  it.for([
+    ["neither was applied", 7, 1, "3", true],
+    ["both were applied", 8, 2, "5", true],
+    ["the edit was overwritten", 7, 1, "4", true],
+    ["the version misses a change", 8, 2, "4", false],
+    ["the version has a change too many", 7, 1, "5", false],
+    ["the addition counted twice", 7, 3, "5", false],
+    ["the acknowledged addition is lost", 7, 0, "3", false],
+    ["the acknowledged edit is lost", undefined, 1, "3", false],
+  ] as const)("is judged correctly if %s", ([, f0, quantity, version, isValid], { expect }) => {
+    const stored = { data: { f0 }, cart: { "article-0": quantity }, version };
+    expect(sessionViolations(0, stored, expected).length === 0).toBe(isValid);
   });
 });

@@ -68,6 +68,50 @@ export function expectedSessions(
   return { writers, carts, changes };
 }
 
+/** What the verification read from one session. */
+export interface StoredSession {
+  readonly data: Readonly<Record<string, unknown>>;
+  readonly cart: Readonly<Record<string, unknown>>;
+  readonly version: unknown;
+}
+
+/** Compares a session with the result of the `applied` requests, plus any of those with an `unknown` outcome. */
+export function sessionViolations(
+  session: number,
+  { data, cart, version }: StoredSession,
+  { applied, unknown }: Record<"applied" | "unknown", ExpectedSessions>,
+): string[] {
+  const problems: string[] = [];
+  let lowestVersion = 1 + (applied.changes[session] ?? 0);
+  /** Edits that may have been applied and then overwritten. */
+  let hiddenEdits = 0;
+  for (const [field, requests] of (applied.writers[session] ?? []).entries()) {
+    const value = data[`f${field}`];
+    if (value === undefined && requests.size === 0) continue;
+    const unknownEdits = unknown.writers[session]?.[field] ?? new Set();
+    const visibleEdits = unknownEdits.has(Number(value)) ? 1 : 0;
+    lowestVersion += visibleEdits;
+    hiddenEdits += unknownEdits.size - visibleEdits;
+    if (visibleEdits === 0 && !requests.has(Number(value)))
+      problems.push(`session ${session} has ${value} in f${field}, which no request wrote`);
+  }
+  for (const [item, quantity] of (applied.carts[session] ?? []).entries()) {
+    const inCart = cart[`article-${item}`] ?? 0;
+    const extra = typeof inCart === "number" ? inCart - quantity : -1;
+    if (extra >= 0 && extra <= (unknown.carts[session]?.[item] ?? 0)) lowestVersion += extra;
+    else
+      problems.push(
+        `session ${session} has ${inCart} of article-${item} in its cart instead of ${quantity}`,
+      );
+  }
+  const versions = Array.from({ length: hiddenEdits + 1 }, (_, more) =>
+    String(lowestVersion + more),
+  );
+  if (!versions.some((one) => one === version))
+    problems.push(`session ${session} has version ${version} instead of ${versions.join(" or ")}`);
+  return problems;
+}
+
 function grid<Cell>(width: number, cell: () => Cell): Cell[][] {
   return Array.from({ length: SESSION_COUNT }, () => Array.from({ length: width }, cell));
 }

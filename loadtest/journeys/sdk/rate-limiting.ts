@@ -9,8 +9,8 @@ import {
   upstashCheck,
 } from "../../../local/command-support/plain-requests.ts";
 import type { JourneyMeta } from "../../protocol/journey-meta.ts";
-import type { Client } from "../lib/client.ts";
-import { checkResponse, finding, requireStatus } from "../lib/expect.ts";
+import { BATCH_SIZE, type Client } from "../lib/client.ts";
+import { checkResponse, finding, range, requireStatus } from "../lib/expect.ts";
 import { defineJourney, type Run } from "../lib/journey.ts";
 
 export const meta = {
@@ -76,6 +76,7 @@ export const { options, setup, run, teardown } = defineJourney({
     const violations = meta.operations.flatMap(({ label }, operation) => {
       const { allowed, status } = sendUntilRejected(
         service,
+        run,
         buildCheckCall(run, operation, "verify"),
       );
       return allowed >= LIMIT && status === 429
@@ -88,9 +89,21 @@ export const { options, setup, run, teardown } = defineJourney({
   cleanUp: (service, run) => void service.sendAll([callsFor(run).delete()]),
 });
 
-function sendUntilRejected(service: Client, call: Call) {
-  for (let allowed = 0; ; allowed += 1) {
-    const { status } = service.send(call);
-    if (status !== 200 || allowed === VERIFY_REQUESTS_MAX) return { allowed, status };
+/**
+ * A deployment gets several checks at a time, because a single caller that is far away never reaches the limit. A check
+ * with an unknown outcome counts as allowed, because it may have used up a unit.
+ */
+function sendUntilRejected(service: Client, run: Run, call: Call) {
+  const calls = range(run.isRemote ? BATCH_SIZE : 1).map(() => call);
+  for (let allowed = 0; ; ) {
+    const rejections = service
+      .sendAllOnce(calls)
+      .filter(
+        (reply) => reply.status === 429 || (reply.status !== 200 && !service.isUnknown(reply)),
+      );
+    allowed += calls.length - rejections.length;
+    const status =
+      (rejections.find((reply) => reply.status !== 429) ?? rejections[0])?.status ?? 200;
+    if (status !== 200 || allowed >= VERIFY_REQUESTS_MAX) return { allowed, status };
   }
 }
