@@ -21,4 +21,6 @@ export const REQUIREMENTS: readonly Requirement[] = [
     reason: `Chromium is not at ${CHROMIUM}. Install it, or set CHROMIUM_PATH`,
   },
   { tag: "linux", isMet: process.platform === "linux", reason: "Linux is required" },
+  { tag: "ps", isMet: existsSync("/bin/ps"), reason: "ps is not installed" },
+  { tag: "apt", isMet: existsSync("/usr/bin/apt-get"), reason: "Debian or Ubuntu is required" },
 ];

@@ -57,7 +57,7 @@ describe("a process whose parent is killed with its whole group", () => {
 });
 
 describe("a script that npm started", () => {
-  it("notices that npm was killed", async ({ expect }) => {
+  it("notices that npm was killed", { tags: "linux" }, async ({ expect }) => {
     const { npm, script } = await launched({ npm_lifecycle_event: "start" });
     expect(identify(script)).not.toBeNull();
     process.kill(npm, "SIGKILL");

@@ -1,6 +1,7 @@
 /** @module Identifies a process by its pid and start time, because the system reuses pids. */
 import { execFileSync } from "node:child_process";
 import { readdirSync, readFileSync } from "node:fs";
+import { CLOUD_LOCALE_ENV } from "../../../command-support/shell-environment.ts";
 
 export interface ProcessIdentity {
   readonly pid: number;
@@ -15,7 +16,9 @@ export function identify(pid: number): ProcessIdentity | null {
 }
 
 export function isRunning({ pid, startedAt }: ProcessIdentity): boolean {
-  return identify(pid)?.startedAt === startedAt;
+  if (identify(pid)?.startedAt === startedAt) return true;
+  // Versions before 0.8.0 recorded the time in the shell's own format.
+  return process.platform !== "linux" && startTimeFromPs(pid, {}) === startedAt;
 }
 
 /** Sends a signal to a process, or to its group if `pid` is negative. Returns false if there is no such process. */
@@ -108,10 +111,15 @@ export function procFile(path: string): string {
   }
 }
 
-function startTimeFromPs(pid: number): string | null {
+/** `ps` formats the time for a time zone and a locale, which may differ between two shells. */
+function startTimeFromPs(
+  pid: number,
+  locale: NodeJS.Dict<string> = CLOUD_LOCALE_ENV,
+): string | null {
   try {
     const line = execFileSync("ps", ["-o", "stat=,lstart=", "-p", String(pid)], {
       encoding: "utf8",
+      env: { ...process.env, ...locale },
     });
     const text = line.trim();
     return text === "" || text.startsWith("Z") ? null : text.slice(text.indexOf(" ")).trim();
