@@ -51,7 +51,8 @@ const NEWER_COMMANDS: readonly (readonly [RegExp, string | null])[] = [
   [/^H(P?EXPIRE(AT|TIME)?|PERSIST|P?TTL)$/, "7.4"],
   [/^(JSON\..+|HGETDEL|HGETEX|HSETEX)$/, "8.0"],
   [/^X(ACKDEL|DELEX)$/, "8.2"],
-  [/^((SEARCH|VECTOR)\..+|AR[A-Z]+)$/, null],
+  [/^AR[A-Z]+$/, "8.8"],
+  [/^(SEARCH|VECTOR)\..+$/, null],
 ];
 
 const READ_ONLY_DENYLIST = new Set(["KEYS", "SCAN"]);

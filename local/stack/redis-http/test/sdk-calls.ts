@@ -414,8 +414,7 @@ export const UNSUPPORTED_CALLS: readonly Row<string>[] = [
   ["bitop (diff)", (r) => r.bitop("diff", "k", "text", "bits"), "ERR syntax error"],
   ["xackdel", (r) => r.xackdel("x", "g", "KEEPREF", "1-1"), unknown("XACKDEL")],
   ["xdelex", (r) => r.xdelex("x", "KEEPREF", "1-1"), unknown("XDELEX")],
-  // Upstash only
-  ["scan (withType)", (r) => r.scan(0, { withType: true }), "ERR syntax error"],
+  // Since Redis 8.8
   ["arcount", (r) => r.arcount("k"), unknown("ARCOUNT")],
   ["ardel", (r) => r.ardel("k", 0), unknown("ARDEL")],
   ["ardelrange", (r) => r.ardelrange("k", [0, 1]), unknown("ARDELRANGE")],
@@ -434,6 +433,8 @@ export const UNSUPPORTED_CALLS: readonly Row<string>[] = [
   ["arscan", (r) => r.arscan("k", 0, 1), unknown("ARSCAN")],
   ["arseek", (r) => r.arseek("k", 0), unknown("ARSEEK")],
   ["arset", (r) => r.arset("k", 0, "a"), unknown("ARSET")],
+  // Upstash only
+  ["scan (withType)", (r) => r.scan(0, { withType: true }), "ERR syntax error"],
   ["search.alias", (r) => r.search.alias.list(), unknown("SEARCH.LISTALIASES")],
   [
     "search.createIndex",

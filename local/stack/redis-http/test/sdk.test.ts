@@ -60,7 +60,11 @@ describe("@upstash/redis, alone, auto-pipelined, in a pipeline and in a transact
     async ([name, call, error], { expect }) => {
       await seed();
       if (!isRedis70) {
-        // A newer Redis may have the command.
+        // A newer Redis may have the command, and some commands fail unless their key exists.
+        const setup = fixture.redis.pipeline();
+        if (name.startsWith("ar")) setup.call("ARSET", "k", 0, "1");
+        if (name.startsWith("json.")) setup.call("JSON.SET", "k", "$", '{"a":[1]}');
+        await setup.exec();
         await send(call, "alone").catch((thrown) => expect(String(thrown)).toContain(error));
         return;
       }
