@@ -19,6 +19,7 @@ import { describe, it, onTestFinished } from "vitest";
 import { DATA_DIR, ROOT } from "../command-support/install-location.ts";
 import { readStack } from "../stack/stack-file.ts";
 import { identify } from "../stack/supervisor/processes/process-identity.ts";
+import { AS_WINDOWS } from "../testing/as-windows.ts";
 import { copyBundle } from "../testing/prepared-data.ts";
 import { freeBases } from "../testing/started-stack.ts";
 import { machinePathsIn } from "./test/machine-paths.ts";
@@ -89,6 +90,18 @@ describe("the installed package", () => {
     const bill = await run(command, ["costs", ...options], { cwd: app, env });
     expect(bill.stdout).toContain("A MONTH COSTS $0.00");
     expect(existsSync(join(app, "cache"))).toBe(false);
+
+    const windows = {
+      ...AS_WINDOWS,
+      PATH: app,
+      EDGE_KV_PATTERNS_CACHE: join(app, "windows-cache"),
+    };
+    const onWindows = (...args: string[]) =>
+      run(process.execPath, [command, ...args], { cwd: app, env: windows });
+    await expect(onWindows("dev")).rejects.toThrow(/WSL 2.*npx wrangler dev/s);
+    expect(existsSync(windows.EDGE_KV_PATTERNS_CACHE)).toBe(false);
+    await expect(onWindows("doctor")).rejects.toThrow(/could not be installed.*WSL 2/s);
+    expect((await onWindows("init", "on-windows")).stdout).toContain("npx wrangler dev");
 
     const refused = await behindRegistry(app, [command, "redis"]);
     expect(refused.tokens).toEqual(["Bearer ours"]);

@@ -11,6 +11,7 @@ import { pathToFileURL } from "node:url";
 import { EXIT_USAGE } from "../command-support/command-error.ts";
 import { closestMatch } from "../command-support/command-line.ts";
 import { commandText, npxText, ROOT } from "../command-support/install-location.ts";
+import { isWindows, windowsAdvice } from "../command-support/native-windows.ts";
 import { STOP_SIGNALS, stopSignal } from "../command-support/stop-signals.ts";
 import { USER_NODE_VARIABLE } from "../command-support/user-tools.ts";
 import { cacheDir } from "../stack/dependencies/cache-folder.ts";
@@ -42,7 +43,15 @@ else if (command === undefined) {
   // Remove the command name, as if the module had been started directly.
   process.argv.splice(2, 1);
   await import(pathToFileURL(join(ROOT, `${command.module}.js`)).href);
+} else if (isWindows() && startsStores(command)) {
+  process.stderr.write(`${windowsAdvice()}\n`);
+  process.exitCode = 1;
 } else process.exitCode = await run(command);
+
+function startsStores({ parts, optionalParts = [] }: PackageCommand): boolean {
+  if (name === "lab" && argv.some((argument) => argument.startsWith("--target"))) return false;
+  return [...parts, ...optionalParts].some((part) => part === "redis" || part === "postgres");
+}
 
 function describeUnknownCommand(): string {
   if (name === "") return "No command was given.";
@@ -87,6 +96,7 @@ async function run(command: PackageCommand): Promise<number> {
     code = copyToCache(ROOT);
   } catch (error) {
     process.stderr.write(`${error instanceof Error ? error.message : String(error)}\n`);
+    if (isWindows()) process.stderr.write(`${windowsAdvice()}\n`);
     return 1;
   }
   const node = parts.includes("node") ? installedNode(ROOT) : process.execPath;

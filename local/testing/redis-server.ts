@@ -8,6 +8,7 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { CLOUD_LOCALE_ENV } from "../command-support/shell-environment.ts";
+import { redisProgram } from "../stack/dependencies/redis-server.ts";
 import { exitWithThisProcess } from "../stack/supervisor/processes/exit-with-parent.ts";
 import { reservePort } from "../stack/supervisor/reserved-ports.ts";
 
@@ -32,7 +33,7 @@ export async function startRedisServer(options: RedisServerOptions = {}): Promis
   const { port = await reservePort(), args = [] } = options;
   const dir = await mkdtemp(join(tmpdir(), "redis-server-"));
   const quiet = ["--save", "", "--appendonly", "no", "--dir", dir, "--bind", "127.0.0.1"];
-  const child = spawn("redis-server", ["--port", String(port), ...quiet, ...args], {
+  const child = spawn(redisProgram(), ["--port", String(port), ...quiet, ...args], {
     stdio: ["ignore", "pipe", "inherit"],
     env: { ...process.env, ...CLOUD_LOCALE_ENV },
   });
@@ -66,7 +67,9 @@ function untilReady(child: ChildProcess): Promise<void> {
       if (log.includes("Ready to accept connections")) resolve();
     });
     child.once("error", () => {
-      reject(new Error("redis-server is not installed: apt-get install redis-server"));
+      reject(
+        new Error("redis-server is not installed. Run npm test, which installs it or says how."),
+      );
     });
     child.once("close", () => reject(new Error(`redis-server ended: ${log.trim()}`)));
   });

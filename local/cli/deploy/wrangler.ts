@@ -10,6 +10,7 @@ import { delimiter, join, resolve } from "node:path";
 import { pathToFileURL } from "node:url";
 import { asRecord } from "../../../shared/kernel/as-record.ts";
 import { IS_PACKAGE } from "../../command-support/install-location.ts";
+import { isWindows, windowsAdvice } from "../../command-support/native-windows.ts";
 import { parseConfig, valueAt } from "../project/config-file.ts";
 
 export interface WorkerConfig {
@@ -229,7 +230,10 @@ function wrangler(
     stderr += chunk.toString();
   });
   const ended = new Promise<WranglerResult>((resolve) => {
-    child.once("error", (error) => resolve({ code: 1, stdout, stderr: error.message }));
+    child.once("error", (error) => {
+      if (isWindows()) process.stderr.write(`${windowsAdvice()}\n`);
+      resolve({ code: 1, stdout, stderr: error.message });
+    });
     child.once("close", (code) => resolve({ code: code ?? 1, stdout, stderr }));
   });
   return ended.finally(() => {

@@ -62,7 +62,7 @@ export async function startStores(options: StoresOptions): Promise<StartedStores
       stackConfig: planStack(dataDir, DEFAULT_BASES, shape).stackConfig,
       stop: async () => {},
     };
-  if (stores.includes("redis") && !(await ensureRedisServer(log)))
+  if (stores.includes("redis") && !(await ensureRedisServer(log, stopped)))
     throw new Error("The app was not started, because it needs Redis.");
   if (IS_PACKAGE)
     await installParts(

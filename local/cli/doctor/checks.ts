@@ -44,7 +44,7 @@ const DISK_MIN_BYTES = 1024 ** 3;
 export async function checkMachine(options: MachineCheckOptions): Promise<readonly Finding[]> {
   return [
     findConfig() === null ? nodeFinding(process.version) : appNodeFinding(process.cwd()),
-    await redisFinding(),
+    redisFinding(),
     await portsFinding(options),
     dataFinding(options.dataDir),
     diskFinding(options.dataDir),
@@ -73,8 +73,8 @@ function appNodeFinding(dir: string): Finding {
   return { subject: "Node.js", grade: "warning", detail, fix };
 }
 
-async function redisFinding(): Promise<Finding> {
-  const state = await redisState();
+function redisFinding(): Finding {
+  const state = redisState();
   return state.kind === "fine"
     ? okFinding("redis-server", state.detail)
     : missingFinding("redis-server", state.detail, state.fix);

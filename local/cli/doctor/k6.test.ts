@@ -14,7 +14,7 @@ describe("k6", () => {
     expect(parseK6Version("command not found")).toBeNull();
   });
 
-  it("is built with Go 1.25 or newer; otherwise there is an install command for the platform", async ({
+  it("is built with Go 1.25 or newer; otherwise there is an install command for the platform", ({
     expect,
   }) => {
     const dir = createTempDir();
@@ -24,10 +24,9 @@ describe("k6", () => {
       writeFileSync(join(dir, "go"), `#!/bin/sh\necho go version go${version}`, { mode: 0o755 });
       return findBuildBlocker();
     };
-    expect(await findBuildBlocker()).toMatch(/Go is not installed/);
-    for (const version of ["1.25", "1.26.8", "2.0"]) expect(await withGo(version)).toBeNull();
-    for (const version of ["1.24.9", "1.9"])
-      expect(await withGo(version)).toMatch(/older than 1.25/);
+    expect(findBuildBlocker()).toMatch(/Go is not installed/);
+    for (const version of ["1.25", "1.26.8", "2.0"]) expect(withGo(version)).toBeNull();
+    for (const version of ["1.24.9", "1.9"]) expect(withGo(version)).toMatch(/older than 1.25/);
     expect(installAdvice("Go is not installed", "darwin")).toMatch(/brew install k6/);
     expect(installAdvice("Go is not installed", "linux")).toMatch(/grafana\.com/);
   });

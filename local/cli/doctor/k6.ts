@@ -35,7 +35,7 @@ class K6MissingError extends CommandError {
 export async function findOrBuildK6(log: (line: string) => void, signal: AbortSignal): Promise<K6> {
   const found = await findK6();
   if (found !== null) return found;
-  const blocker = await findBuildBlocker();
+  const blocker = findBuildBlocker();
   if (blocker !== null) throw new K6MissingError(blocker);
   await build(log, signal);
   const built = await findK6();
@@ -53,8 +53,8 @@ export async function findK6(): Promise<K6 | null> {
 }
 
 /** Returns null if k6 can be built here. Otherwise returns the reason, with installation instructions. */
-export async function findBuildBlocker(): Promise<string | null> {
-  const go = await programVersion("go", ["version"]);
+export function findBuildBlocker(): string | null {
+  const go = programVersion("go", ["version"]);
   if (go === null) return installAdvice("Go is not installed");
   if (isAtLeast(go, ...GO_MINIMUM)) return null;
   return installAdvice(`Go ${go.text} is older than ${GO_MINIMUM.join(".")}`);

@@ -48,7 +48,7 @@ export async function startOwnStack(
   shape: { readonly host: string | null; readonly isSingleDatabase: boolean },
 ): Promise<RunStack> {
   const { dir: dataDir, stopped, log } = run;
-  if (!(await ensureRedisServer(log))) throw new Error("The command was not run.");
+  if (!(await ensureRedisServer(log, stopped))) throw new Error("The command was not run.");
   const { bases } = await reserveStackPorts();
   stopped.throwIfAborted();
   log("Starting Redis, Postgres and the Worker for this run …");

@@ -7,6 +7,7 @@
  * | `<part>/<hash>/` | one version of a part (`on-demand-dependencies.ts`) |
  * | `code/<hash>/` | the code of one build, with links to its parts |
  * | `<hash>/` | a complete installation by an earlier version of the package, 410 MB |
+ * | `redis-server/` | the distribution's Redis, for a user without root (`unpack-redis.ts`) |
  * | `bin/` | binaries that a command has built (k6) |
  */
 import { existsSync, readdirSync, renameSync, rmSync, statSync, utimesSync } from "node:fs";

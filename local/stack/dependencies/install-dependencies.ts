@@ -10,6 +10,7 @@ import { spawn } from "node:child_process";
 import { existsSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
+import { isWindows } from "../../command-support/native-windows.ts";
 import { progressLine } from "../../command-support/progress-line.ts";
 import { exitWithThisProcess } from "../supervisor/processes/exit-with-parent.ts";
 import { type FolderLock, tryLockFolder } from "../supervisor/processes/folder-lock.ts";
@@ -86,8 +87,7 @@ export function installedNode(root: string): string {
 
 async function install(root: string, name: PartName, stop: AbortSignal): Promise<void> {
   const folder = partFolder(root, name);
-  makeFolder(folder);
-  const lock = await waitForLock(folder, stop);
+  const lock = await lockCacheFolder(folder, stop);
   try {
     if (isInstalled(folder)) return;
     if (name === "node") await installNode(folder, readBuild(root).tested.node, stop);
@@ -129,7 +129,9 @@ function log(line: string): void {
   process.stderr.write(`${line}\n`);
 }
 
-async function waitForLock(folder: string, signal: AbortSignal): Promise<FolderLock> {
+/** Creates a folder in the cache, and waits until no other command is installing into it. */
+export async function lockCacheFolder(folder: string, signal: AbortSignal): Promise<FolderLock> {
+  makeFolder(folder);
   for (let hasNotified = false; ; hasNotified = true) {
     const lock = await tryLockFolder(folder);
     if (lock !== null) return lock;
@@ -170,6 +172,8 @@ function projectNpmrc(folder: string): string | null {
 }
 
 function failureText(code: number | string, stderr: string): string {
+  // npm is usually a batch file there, which only a shell can run.
+  if (typeof code === "string" && isWindows()) return "The dependencies could not be installed.";
   if (typeof code === "string")
     return `The first start needs npm, which failed to run (${code}). Install npm, or add it to the PATH.`;
   const settings =

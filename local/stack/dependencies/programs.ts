@@ -1,32 +1,34 @@
 /** @module Finds programs on PATH and reads their versions. */
-import { execFile } from "node:child_process";
+import { spawnSync } from "node:child_process";
 import { accessSync, constants } from "node:fs";
-import { delimiter, join } from "node:path";
+import { delimiter, join, resolve } from "node:path";
 
 const TIMEOUT_MS = 10_000;
 
 /** The full path of a program on PATH, or `null`. */
 export function findProgram(name: string): string | null {
-  const { PATH = "" } = process.env;
-  for (const dir of PATH.split(delimiter)) {
-    const path = join(dir, name);
+  return findPrograms(name)[0] ?? null;
+}
+
+/** Every program with this name in these folders, which default to those on PATH. */
+export function findPrograms(
+  name: string,
+  dirs: readonly string[] = (process.env["PATH"] ?? "").split(delimiter),
+): string[] {
+  return dirs.flatMap((dir) => {
     try {
-      accessSync(path, constants.X_OK);
-      return path;
+      accessSync(join(dir, name), constants.X_OK);
+      return resolve(dir, name);
     } catch {
-      // Not in this folder, so try the next one.
+      return [];
     }
-  }
-  return null;
+  });
 }
 
 /** Returns the first `major.minor[.patch]` that the program prints, or `null` if the program fails to run. */
-export function programVersion(program: string, args: readonly string[]): Promise<Version | null> {
-  return new Promise((resolve) => {
-    execFile(program, [...args], { timeout: TIMEOUT_MS }, (error, stdout, stderr) => {
-      resolve(error === null ? parseVersion(`${stdout}${stderr}`) : null);
-    });
-  });
+export function programVersion(program: string, args: readonly string[]): Version | null {
+  const { status, stdout, stderr } = spawnSync(program, args, { timeout: TIMEOUT_MS });
+  return status === 0 ? parseVersion(`${stdout}${stderr}`) : null;
 }
 
 export interface Version {

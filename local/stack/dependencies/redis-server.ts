@@ -1,10 +1,20 @@
 /**
  * @module
- * Finds or installs redis-server 7.0 or newer, the one program that `npm install` does not provide.
+ * Finds or installs redis-server 7.0 or newer, the one program that `npm install` does not provide. Valkey works too.
  */
 
 import { spawn } from "node:child_process";
-import { findProgram, isAtLeast, programVersion } from "./programs.ts";
+import { basename, dirname } from "node:path";
+import { isWindows, windowsAdvice } from "../../command-support/native-windows.ts";
+import { cacheDir } from "./cache-folder.ts";
+import { findProgram, findPrograms, programVersion } from "./programs.ts";
+import {
+  canUnpackRedis,
+  isSuitableRedis,
+  REDIS_MAJOR_MIN,
+  unpackedRedisDir,
+  unpackRedis,
+} from "./unpack-redis.ts";
 
 // Determines how this system's package manager installs redis-server, and whether that is possible without sudo.
 
@@ -68,46 +78,102 @@ async function install({ commands }: Installation): Promise<boolean> {
 
 export type RedisState =
   | { readonly kind: "fine"; readonly detail: string }
-  /** `fix` is the command that installs it. */
+  /** `fix` says how to install it. */
   | { readonly kind: "missing"; readonly detail: string; readonly fix: string };
 
-const MAJOR_MIN = 7;
 const MANUAL_INSTALL_HINT =
   "install Redis 7.0 or newer: https://redis.io/docs/latest/operate/oss_and_stack/install/";
+const WITHOUT_ROOT_HINT =
+  "Or, without root, install Miniforge (https://conda-forge.org/download/) and run:\nconda install -c conda-forge redis-server";
 
-export async function redisState(): Promise<RedisState> {
-  const fix = redisInstallation(isRoot())?.text ?? MANUAL_INSTALL_HINT;
-  const path = findProgram("redis-server");
-  if (path === null) return { kind: "missing", detail: "redis-server is not installed", fix };
-  const version = await programVersion(path, ["--version"]);
-  if (version === null) return { kind: "missing", detail: `${path} does not run`, fix };
-  if (isAtLeast(version, MAJOR_MIN, 0)) return { kind: "fine", detail: `${version.text}, ${path}` };
-  return {
-    kind: "missing",
-    detail: `${path} is version ${version.text}, but ${MAJOR_MIN}.0 or newer is needed`,
-    fix: MANUAL_INSTALL_HINT,
-  };
+/** Saves a version check for each of a stack's servers. */
+let serverPath: string | undefined;
+
+/** Finds the first suitable server: a redis-server on PATH, a valkey-server on PATH, or the copy in the cache. */
+export function redisState(): RedisState {
+  const paths = [
+    ...findPrograms("redis-server"),
+    ...findPrograms("valkey-server"),
+    ...findPrograms("redis-server", [unpackedRedisDir()]),
+  ];
+  let problem: string | undefined;
+  for (const path of paths) {
+    const version = programVersion(path, ["--version"]);
+    if (isSuitableRedis(version)) {
+      serverPath = path;
+      return { kind: "fine", detail: `${version?.text}, ${path}` };
+    }
+    problem ??=
+      version === null
+        ? `${path} does not run`
+        : `${path} is version ${version.text}, but ${REDIS_MAJOR_MIN}.0 or newer is needed`;
+  }
+  return { kind: "missing", detail: problem ?? "redis-server is not installed", fix: redisFix() };
+}
+
+function redisFix(): string {
+  if (isWindows()) return windowsAdvice("The local stack");
+  if (shouldUnpack())
+    return `run a command that needs Redis, which downloads it into ${cacheDir()}`;
+  return `${systemInstallation()?.text ?? MANUAL_INSTALL_HINT}\n${WITHOUT_ROOT_HINT}`;
+}
+
+/** The program to run for a Redis server. If there is no suitable one, returns the usual name. */
+export function redisProgram(): string {
+  if (serverPath === undefined) redisState();
+  return serverPath ?? "redis-server";
+}
+
+/** The command-line client that came with the server: its name if it is on PATH, and otherwise its path. */
+export function redisCliProgram(): string {
+  const name = basename(redisProgram()).replace("-server", "-cli");
+  if (findProgram(name) !== null) return name;
+  return findPrograms(name, [dirname(redisProgram())])[0] ?? name;
 }
 
 /**
- * Installs redis-server if it is missing and the package manager works without sudo. Otherwise prints the install
- * command. Returns whether redis-server is available afterwards.
+ * Installs redis-server if it is missing and that is possible without sudo. Otherwise prints how to install it. Returns
+ * whether a server is available afterwards.
  */
-export async function ensureRedisServer(log: (line: string) => void): Promise<boolean> {
-  const state = await redisState();
-  if (state.kind === "fine") return true;
-  const installation = findProgram("redis-server") === null ? redisInstallation(isRoot()) : null;
-  if (installation !== null && installation.commands.length > 0) {
-    log(`redis-server is not installed. Installing it: ${installation.text}`);
-    const isInstalled = await install(installation);
-    const after = await redisState();
-    if (isInstalled && after.kind === "fine") {
-      log(`redis-server is installed: ${after.detail}`);
-      return true;
+export async function ensureRedisServer(
+  log: (line: string) => void,
+  stop: AbortSignal = new AbortController().signal,
+): Promise<boolean> {
+  if (isWindows()) return fail(windowsAdvice());
+  const before = redisState();
+  if (before.kind === "fine") return true;
+  const installation = systemInstallation();
+  if (shouldUnpack()) {
+    log(
+      `${before.detail}. Downloading your distribution's Redis into ${cacheDir()} (first use only).`,
+    );
+    try {
+      await unpackRedis(stop);
+    } catch (error) {
+      if (stop.aborted) return false;
+      const reason = error instanceof Error ? error.message : String(error);
+      return fail(`${reason}\nAlternatively, ${MANUAL_INSTALL_HINT}\n${WITHOUT_ROOT_HINT}`);
     }
-    log("redis-server could not be installed; see the output above.");
+  } else if (installation !== null && installation.commands.length > 0) {
+    log(`redis-server is not installed. Installing it: ${installation.text}`);
+    if (!(await install(installation)))
+      log("redis-server could not be installed; see the output above.");
   }
-  process.stderr.write(`${state.detail}. To fix it:\n  ${state.fix}\n`);
+  const after = redisState();
+  if (after.kind === "missing")
+    return fail(`${after.detail}. To fix it:\n${after.fix.replace(/^/gm, "  ")}`);
+  log(`redis-server is installed: ${after.detail}`);
+  return true;
+}
+
+const shouldUnpack = () => !isRoot() && canUnpackRedis();
+
+/** The user's own redis-server is never replaced, even if it is too old. */
+const systemInstallation = () =>
+  findProgram("redis-server") === null ? redisInstallation(isRoot()) : null;
+
+function fail(message: string): false {
+  process.stderr.write(`${message}\n`);
   return false;
 }
 

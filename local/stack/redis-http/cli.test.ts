@@ -1,4 +1,4 @@
-import { execFileSync, spawn } from "node:child_process";
+import { execSync, spawn } from "node:child_process";
 import { once } from "node:events";
 import { join } from "node:path";
 import { Redis } from "@upstash/redis";
@@ -72,8 +72,8 @@ describe("the command line of redis-http", () => {
       token ??= await printed(/^UPSTASH_REDIS_REST_TOKEN=(\S+)$/m);
       const redis = new Redis({ url, token });
       expect(await redis.incr("starts")).toBe(count);
-      const direct = await printed(/redis-cli -u (\S+)$/m);
-      const info = execFileSync("redis-cli", ["--no-auth-warning", "-u", direct, "info", "server"]);
+      const direct = await printed(/^While this is running: (.+)$/m);
+      const info = execSync(`${direct} --no-auth-warning info server`);
       const pid = Number(/process_id:(\d+)/.exec(`${info}`)?.[1]);
       expect(identify(pid)).not.toBe(null);
       child.kill("SIGINT");

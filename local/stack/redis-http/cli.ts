@@ -12,8 +12,8 @@ import { readCommandLine } from "../../command-support/command-line.ts";
 import { commandText, DATA_DIR, makeDataDir } from "../../command-support/install-location.ts";
 import { savedPassword } from "../../command-support/saved-password.ts";
 import { onStopSignal } from "../../command-support/stop-signals.ts";
-import { withArguments } from "../../command-support/suggest-command.ts";
-import { ensureRedisServer } from "../dependencies/redis-server.ts";
+import { shellQuote, withArguments } from "../../command-support/suggest-command.ts";
+import { ensureRedisServer, redisCliProgram } from "../dependencies/redis-server.ts";
 import { HOST_OPTION, startHostForwarder } from "../supervisor/host-forwarding.ts";
 import { onLauncherExit } from "../supervisor/processes/exit-with-parent.ts";
 import { lockFolder } from "../supervisor/processes/folder-lock.ts";
@@ -33,7 +33,7 @@ If Redis fails, a command is never sent twice, and the connection is restored au
   504  There was no reply within 30 s. The command may still be applied.
 
 Finer differences from Upstash:
-  - CLIENT SETINFO needs Redis 7.2, and BITOP DIFF needs 8.2. The error for a missing command names the version that it needs.
+  - CLIENT SETINFO needs Redis 7.2, BITOP DIFF 8.2, and arrays 8.8. The error for a missing command names the version that it needs.
   - WAIT returns after 20 s at the latest.
   - Upstash's limit of 1,000 pending entries per consumer is not checked in scripts without the flag allow-key-locking, and
     XREADGROUP without COUNT counts as a read of one entry.
@@ -116,8 +116,10 @@ export async function runRedisHttpOnly(
       "",
       `UPSTASH_REDIS_REST_URL=http://${host.name}:${port}`,
       `UPSTASH_REDIS_REST_TOKEN=${token}`,
-      ...(readOnlyToken === null ? [] : [`# Read-only token: ${readOnlyToken}`]),
-      ...(managedRedis === null ? [] : [`# While this is running: redis-cli -u ${redis}`]),
+      ...(readOnlyToken === null ? [] : ["", `Read-only token: ${readOnlyToken}`]),
+      ...(managedRedis === null
+        ? []
+        : ["", `While this is running: ${shellQuote(redisCliProgram())} -u ${redis}`]),
       "",
     ].join("\n"),
   );

@@ -14,6 +14,7 @@ import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node
 import { connect } from "node:net";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
+import { redisProgram } from "../dependencies/redis-server.ts";
 import { afterUnstalled } from "../unstalled-timer.ts";
 import type { ProcessPlan } from "./processes/managed-process.ts";
 import type { RedisNode, Replication } from "./topology.ts";
@@ -50,7 +51,7 @@ export function redisPlan(settings: RedisSettings): ProcessPlan {
       const config = redisConfig({ ...settings, node: { ...node, replication } }, dir);
       writeFileSync(configFile, config, { mode: 0o600 });
       return {
-        command: "redis-server",
+        command: redisProgram(),
         args: [configFile],
         logFile: join(dir, "redis.log"),
         untilReady: (signal) => untilRedisReady(node.respPort, password, signal),

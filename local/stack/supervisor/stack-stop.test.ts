@@ -1,4 +1,3 @@
-import { execFileSync } from "node:child_process";
 import { once } from "node:events";
 import {
   chmodSync,
@@ -14,6 +13,7 @@ import { describe, it, onTestFinished } from "vitest";
 import { prepareDataDir } from "../../testing/prepared-data.ts";
 import { freeBases } from "../../testing/started-stack.ts";
 import { createTempDir } from "../../testing/temp-dir.ts";
+import { redisProgram } from "../dependencies/redis-server.ts";
 import { identify } from "./processes/process-identity.ts";
 import { spawnStack } from "./spawned-stack.ts";
 import { serveStack } from "./stack.ts";
@@ -24,7 +24,7 @@ const STOPPED_WITHIN_MS = 5000;
  * Creates a PATH folder with a redis-server whose replicas can never connect, because they lack the primary's password.
  */
 function redisServerWithoutLinks(dir: string): string {
-  const real = execFileSync("sh", ["-c", "command -v redis-server"], { encoding: "utf8" }).trim();
+  const real = redisProgram();
   const programs = join(dir, "programs");
   const script = `#!/bin/sh\ncase $1 in *.conf) sed -i.bak /^masterauth/d "$1";; esac\nexec "${real}" "$@"\n`;
   mkdirSync(programs);
