@@ -5,6 +5,7 @@
  */
 import { resolve } from "node:path";
 import { getDependency } from "../../command-support/manifest.ts";
+import { isWindows, windowsAdvice } from "../../command-support/native-windows.ts";
 import { shellQuote, withArguments } from "../../command-support/suggest-command.ts";
 import { packageManager } from "../../command-support/user-tools.ts";
 import { SAMPLE_REQUESTS } from "../project/example-routes.ts";
@@ -54,13 +55,16 @@ export function nextSteps({ folder, appliesEdits, nodeVersion }: Run, setup: Set
     needsNode &&
       `Wrangler needs Node ${files.WRANGLER.node} or later, but this is ${nodeVersion}. So the project gets its own Node, from the npm package node@24.`,
     formatSection("Next:", start),
+    isWindows() && windowsAdvice(files.SCRIPTS.dev),
     requests.length > 0 && formatSection("Then try:", requests),
     hasNewTest &&
-      formatSection("To run the test:", [runsScript ? "npm test" : `npx ${files.testScript(ids)}`]),
+      formatSection("To run the test:", [
+        runsScript ? "npm test" : `npx ${files.testScript(worker.needsStores)}`,
+      ]),
     !hasNewTest &&
       !hasScripts &&
       test !== undefined &&
-      formatSection("To give your tests a Redis, change the test script in package.json to:", [
+      formatSection("To give your tests their stores, change the test script in package.json to:", [
         test,
       ]),
     worker.hasGuard &&

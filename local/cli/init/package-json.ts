@@ -200,9 +200,10 @@ export function buildCommand({ manifest }: Project): string {
   return isOpenNext ? "npx opennextjs-cloudflare build" : "npm run build";
 }
 
-export function testScript({ project, ids, worker, hasNewTest }: Setup): string | undefined {
+export function testScript({ project, worker, hasNewTest }: Setup): string | undefined {
   const script = project.manifest?.scripts?.["test"];
   const isScaffolded = worker.examplesPath === "";
   const isOurs = script === undefined ? hasNewTest : script === files.SCRIPTS.test && isScaffolded;
-  return isOurs && files.testScript(ids) !== script ? files.testScript(ids) : undefined;
+  const wanted = files.testScript(worker.needsStores);
+  return isOurs && wanted !== script ? wanted : undefined;
 }

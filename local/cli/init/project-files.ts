@@ -6,7 +6,7 @@
  */
 import type { PatternId } from "../../../shared/patterns.ts";
 import { TOOLING_PATH } from "../../../shared/tooling.ts";
-import { needsRedis, OBJECT_CLASSES } from "../project/app-needs.ts";
+import { OBJECT_CLASSES } from "../project/app-needs.ts";
 import { SAMPLE_REQUESTS } from "../project/example-routes.ts";
 
 /** Wrangler's default port, 8787, is taken by the local stack. */
@@ -48,22 +48,22 @@ interface NewPackage {
   readonly name: string;
   /** The dependency specifier for this package. */
   readonly source: string;
-  readonly ids: readonly PatternId[];
+  readonly needsStores: boolean;
   /** The user's Node is too old for wrangler and vitest, so the project gets its own. */
   readonly needsNode: boolean;
 }
 
-export function testScript(ids: readonly PatternId[]): string {
-  return ids.some(needsRedis) ? SCRIPTS.testWithRedis : SCRIPTS.test;
+export function testScript(needsStores: boolean): string {
+  return needsStores ? SCRIPTS.testWithRedis : SCRIPTS.test;
 }
 
-export function packageJson({ name, source, ids, needsNode }: NewPackage): string {
+export function packageJson({ name, source, needsStores, needsNode }: NewPackage): string {
   const node = needsNode ? { node: NODE_RANGE } : {};
   return json({
     name,
     private: true,
     type: "module",
-    scripts: { dev: SCRIPTS.dev, test: testScript(ids), deploy: SCRIPTS.deploy },
+    scripts: { dev: SCRIPTS.dev, test: testScript(needsStores), deploy: SCRIPTS.deploy },
     dependencies: { "edge-kv-patterns": source, hono: HONO_RANGE },
     devDependencies: { ...WORKER_TYPES, ...TEST_TOOLS, ...node, wrangler: WRANGLER.range },
     // npm warns about or skips install scripts that are not listed.

@@ -8,6 +8,8 @@ import {
   detectUsage,
   monitoringPaths,
   mountPaths,
+  neededStores,
+  needsRedis,
   OBJECT_CLASSES,
   type Usage,
 } from "../project/app-needs.ts";
@@ -46,6 +48,8 @@ export interface WorkerCode {
   readonly usage: Usage;
   /** The patterns that have an example. */
   readonly ids: readonly PatternId[];
+  /** Whether the examples or the user's own code need Redis or Postgres. */
+  readonly needsStores: boolean;
   /** The Durable Object classes that the entry exports. */
   readonly objects: readonly string[];
   /** Whether any of the examples is behind `exampleOnly`. */
@@ -182,6 +186,7 @@ export function planCode(plan: Plan, project: Project, additions: Additions): Wo
     isConnected: entryInfo.isConnected && isModule,
     usage,
     ids: added,
+    needsStores: added.some(needsRedis) || neededStores(sources, project).length > 0,
     objects: [
       ...new Set([...files.getObjectClasses(added), ...missingClasses, ...usage.exportedObjects]),
     ],

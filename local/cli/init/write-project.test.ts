@@ -793,6 +793,25 @@ describe("a project that init has scaffolded", () => {
     expect(manifest().scripts.test).toContain("exec --stores-only");
   });
 
+  it.for([
+    ['import { session } from "edge-kv-patterns/session-store";', ["session-store"]],
+    ['import { leaderboard } from "edge-kv-patterns/leaderboard";', []],
+    ['import { Redis } from "@upstash/redis";', []],
+    ["export const url = (env) => env.DATABASE_URL;", []],
+  ] as const)(
+    "gives the tests their stores once the user has written: %s",
+    ([code, patterns], { expect }) => {
+      const { init, write, manifest } = machine();
+      init();
+      init({ appliesEdits: true });
+      expect(manifest().scripts.test).toBe("vitest run");
+      write("app/src/own.ts", code);
+      expect(init({ patterns }).output).toContain("change the test script");
+      init({ patterns, appliesEdits: true });
+      expect(manifest().scripts.test).toBe("edge-kv-patterns exec --stores-only -- vitest run");
+    },
+  );
+
   it("keeps a user's file that has the name of a template", ({ expect }) => {
     const { init, write, read } = machine();
     init();

@@ -64,8 +64,8 @@ export function writeProject(options: InitOptions): InitOutcome {
     getDependency(manifest, "node") === undefined;
 
   const worker = planCode(plan, project, options);
-  const { ids } = worker;
-  plan.create("package.json", files.packageJson({ name, source, ids, needsNode }));
+  const { ids, needsStores } = worker;
+  plan.create("package.json", files.packageJson({ name, source, needsStores, needsNode }));
   if (configPath === null)
     plan.create("wrangler.toml", files.wranglerToml(name, worker.objects, worker.entry));
   else planConfig(plan, project, worker);
