@@ -52,6 +52,10 @@ const busyNote = (results: readonly Measured[]): string[] =>
 
 const priceText = (usd: number | null): string => (usd === null ? "–" : `$${usd.toFixed(2)}`);
 
+/** Postgres is billed by time, so the price of a call leaves it out. */
+export const callPriceText = (id: PatternId, usd: number | null): string =>
+  `${priceText(usd)}${id === "cache-aside" ? " + Postgres" : ""}`;
+
 /** A pattern's headline figure in each scenario, or `null` where it was not measured. */
 function headlineFigures(results: Results, id: PatternId) {
   const distance = results.scenarios.distance.find(({ pattern }) => pattern === id);
@@ -76,9 +80,7 @@ function headlineFigures(results: Results, id: PatternId) {
           ...(hot.lostUpdates === 0 ? [] : [`${formatInteger(hot.lostUpdates)} lost`]),
         ].join(", ")
       : null,
-    price: distance
-      ? `${priceText(distance.usdPerMillion)}${id === "cache-aside" ? " + Postgres" : ""}`
-      : null,
+    price: distance ? callPriceText(id, distance.usdPerMillion) : null,
   };
 }
 

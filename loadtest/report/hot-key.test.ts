@@ -23,12 +23,10 @@ const hotKey = syntheticScenarios(loads).hotKey.map((one) =>
 const results = { ...loads, scenarios: { outage: [], distance: [], hotKey } };
 
 describe("the report on the hot key", () => {
-  it("recommends increment, and draws it beside update", ({ expect }) => {
+  it("recommends increment, but charts only update, which all patterns have", ({ expect }) => {
     const advice = buildGuide(results).jobs.find(({ id }) => id === "counters");
     expect(advice?.reason).toContain("kv.store().increment");
-    expect(keyValueChart(results)?.alternative).toContain(
-      "bloom-sstable: 19/s; kv.store().increment: 400/s.",
-    );
+    expect(keyValueChart(results)?.alternative).toContain("bloom-sstable: 9.0–19/s.");
   });
 
   it("has a table for each way of placing the callers", ({ expect }) => {

@@ -28,9 +28,16 @@ describe("the example run", () => {
   it("charts both ends of the busy key's range", ({ expect }) => {
     const table = resultsPageBlocks(example)["key-value"] ?? "";
     const [, spread, shared] = /quorum-consistency.* ([\d.]+)–([\d.]+)\/s/.exec(table) ?? [];
-    expect(keyValueChart(example)?.alternative.match(/quorum-consistency: \S+\/s/g)).toEqual(
-      [shared, spread].map((rate) => `quorum-consistency: ${rate}/s`),
+    expect(keyValueChart(example)?.alternative).toContain(
+      `quorum-consistency: ${spread}–${shared}/s`,
     );
+  });
+
+  it("charts the measured price", ({ expect }) => {
+    const store = example.scenarios.distance.find(({ pattern }) => pattern === "bloom-sstable");
+    const { alternative } = keyValueChart(example) ?? {};
+    expect(alternative).toContain(`bloom-sstable: $${store?.usdPerMillion?.toFixed(2)}`);
+    expect(alternative).toMatch(/cache-aside: \$[\d.]+ \+ Postgres/);
   });
 
   it.for(["coordinator-ring", "quorum-consistency", "sharding-replica", "bloom-sstable"] as const)(

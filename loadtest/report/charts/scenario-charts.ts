@@ -1,6 +1,6 @@
 /** @module The charts of the scenarios: one that compares the key-value patterns, and the calls during each fault. */
 import type { PatternId } from "../../../shared/patterns.ts";
-import { FAULT_TEXTS } from "../../recommendations/scenario-tables.ts";
+import { callPriceText, FAULT_TEXTS } from "../../recommendations/scenario-tables.ts";
 import { KEY_VALUE_PATTERNS } from "../../recommendations/use-cases.ts";
 import { type HotKeyResult, withVariants } from "../../scenarios/hot-key/results.ts";
 import { roughRateText, roughTimeText, timeText } from "../../statistics/format.ts";
@@ -16,7 +16,15 @@ import { callsChart } from "./calls.ts";
 import type { Chart, Drawing } from "./draw.ts";
 import { estimateRow, type Row, rowsChart } from "./rows.ts";
 
-const HEADING_PX = 30;
+const HEADING_PX = 46;
+const SHORTER = "Shorter is better";
+
+/** Draws a pattern's rates with separate and with shared isolates as one bar. */
+function rateRangeRow(passes: readonly HotKeyResult[]): Omit<Row, "name"> | undefined {
+  const ends = passes.map(({ perSecond }) => perSecond.value).sort((a, b) => a - b);
+  const label = [...new Set(ends.map(roughRateText))].join("–").replace("/s–", "–");
+  return ends.length === 0 ? undefined : { ends, label };
+}
 
 /** Stacks the scenarios' bar charts. Returns `null` unless there are two key-value patterns to compare. */
 export function keyValueChart(results: Results): Chart | null {
@@ -24,34 +32,22 @@ export function keyValueChart(results: Results): Chart | null {
   const ids = KEY_VALUE_PATTERNS.filter((id) =>
     results.patterns.some((one) => one.pattern.id === id),
   );
-  const rateRow = ({ perSecond }: HotKeyResult) => estimateRow(perSecond, roughRateText);
   const part = (
     heading: string,
+    hint: string,
     rowOf: (id: PatternId) => Omit<Row, "name"> | undefined,
-    extraRows: readonly Row[] = [],
   ) => {
     const rows = ids.map((name) => ({ name, ...(rowOf(name) ?? { ends: [], label: "no run" }) }));
     return rows.filter(({ ends }) => ends.length > 0).length < 2
       ? []
-      : { heading, ...rowsChart([...rows, ...extraRows]) };
+      : { heading, hint, ...rowsChart(rows) };
   };
-  const busyKeyPart = (placement: string, passes: readonly HotKeyResult[]) =>
-    part(
-      `One key, ${hotKey[0]?.callers} callers ${placement}: updates/s`,
-      (id) => {
-        const one = passes.find(({ pattern, method }) => pattern === id && !method);
-        return one && rateRow(one);
-      },
-      passes
-        .filter(({ method }) => method === "increment")
-        .map((one) => ({ name: "kv.store().increment", ...rateRow(one) })),
-    );
-  const shared = hotKey.flatMap(withVariants).filter(({ isSpread }) => !isSpread);
-  const spread = hotKey.flatMap(withVariants).filter(({ isSpread }) => isSpread);
+  const updates = hotKey.flatMap(withVariants).filter(({ method }) => !method);
+  const range = updates.some(({ isSpread }) => isSpread) ? ". Separate vs. shared isolates" : "";
   const down = results.scenarios.outage.find(({ fault }) => fault === "hang" || fault === "kill");
   const downFor = down ? ` for ${roughTimeText(down.faultEndMs - down.faultStartMs)}` : "";
   const parts = [
-    part(`A database is down${downFor}: outage, in seconds`, (id) => {
+    part(`A database is down${downFor}: outage, in seconds`, SHORTER, (id) => {
       const passes = defaultPasses(results, id).filter(({ fault }) => fault !== "wipe");
       const outage = summarizePasses(passes);
       if (outage === null) return undefined;
@@ -63,11 +59,16 @@ export function keyValueChart(results: Results): Chart | null {
         label: `${outageLengthText(outage)}, ${effect}`,
       };
     }),
-    busyKeyPart("sharing isolates", shared),
-    busyKeyPart("in an isolate each", spread),
-    part(`Stores ${distance[0]?.delayMs} ms away: mean response time, in ms`, (id) => {
+    part(`One key, ${hotKey[0]?.callers} callers: updates/s`, `Longer is better${range}`, (id) =>
+      rateRangeRow(updates.filter(({ pattern }) => pattern === id)),
+    ),
+    part(`Stores ${distance[0]?.delayMs} ms away: mean response time, in ms`, SHORTER, (id) => {
       const one = distance.find(({ pattern, isMachineBusy }) => pattern === id && !isMachineBusy);
       return one && estimateRow(one.far.meanMs, timeText);
+    }),
+    part("Price per million calls, in dollars", SHORTER, (id) => {
+      const usd = distance.find(({ pattern }) => pattern === id)?.usdPerMillion ?? null;
+      return usd === null ? undefined : { ends: [usd], label: callPriceText(id, usd) };
     }),
   ].flat();
   if (parts.length === 0) return null;
@@ -77,7 +78,8 @@ export function keyValueChart(results: Results): Chart | null {
       element(
         "g",
         { transform: `translate(0,${heightOf(parts.slice(0, index)) + HEADING_PX})` },
-        element("text", { y: -7, "text-anchor": "start", "font-weight": 600 }, one.heading),
+        element("text", { y: -22, "text-anchor": "start", "font-weight": 600 }, one.heading),
+        element("text", { y: -6, "text-anchor": "start", fill: "var(--soft)" }, one.hint),
         one[size].content,
       ),
     );
@@ -86,7 +88,7 @@ export function keyValueChart(results: Results): Chart | null {
   return {
     id: "11-key-value",
     title: "Where the key-value patterns differ",
-    note: "Thin lines are 95% confidence intervals. An outage is the slowest successful call, or the time for which calls failed, while the database was dead or hung. Without automatic failover, it lasts until the database returns.",
+    note: "Thin lines are 95% confidence intervals. An outage is the slowest successful call, or the time for which calls failed, while the database was dead or hung. Without automatic failover, it lasts until the database returns. A range of updates spans callers in separate and in shared isolates.",
     alternative: parts.map(({ heading, alternative }) => `${heading}. ${alternative}.`).join(" "),
     referenceMark: null,
     wide: stack("wide"),
