@@ -38,6 +38,7 @@ const DEADLINE_MS = 2_000;
 export interface LimiterOptions {
   /** The REST URL of an Upstash Redis database. */
   readonly url?: string | undefined;
+  /** The REST token of that database. */
   readonly token?: string | undefined;
   /**
    * The `env` of a Worker, as an alternative to `url` and `token`. The limiter then uses the same store as `rateLimit`:
@@ -52,8 +53,11 @@ export interface LimiterOptions {
   readonly space?: LimitSpace | undefined;
   /** Tests can override `clock`, `random`, `sleep` and `newId`. They default to the platform's. */
   readonly clock?: Clock | undefined;
+  /** Replaces the source of jitter in tests. */
   readonly random?: Random | undefined;
+  /** Replaces the pause between retries in tests. */
   readonly sleep?: Sleep | undefined;
+  /** Replaces the generator of unique IDs in tests. */
   readonly newId?: (() => string) | undefined;
 }
 

@@ -34,9 +34,11 @@ const BURST_ALGORITHMS: ReadonlySet<PolicyDefinition["algorithm"]> = new Set([
 
 /** The settings of a policy that the caller chooses. */
 export interface PolicyDefinition {
+  /** See `functions/rate-limiting/README.md#choose-an-algorithm`. */
   readonly algorithm: Algorithm | "quota";
   /** Units per window. */
   readonly limit: number;
+  /** The window's length. */
   readonly windowMs: number;
   /** Units that can be consumed at once. Equals the limit if the algorithm has no burst. */
   readonly burst: number;
@@ -48,6 +50,7 @@ export interface PolicyDefinition {
 
 /** A limit that resets each day, week or month. */
 export interface QuotaDefinition extends Pick<PolicyDefinition, "limit" | "onError"> {
+  /** Counts per calendar period. */
   readonly algorithm: "quota";
   /** A week begins on Monday. */
   readonly period: Period;

@@ -17,6 +17,7 @@ import { TOKEN_CHARACTERS } from "./tokens.ts";
 export interface SessionCookie extends SessionName {
   /** The tenant's name as it is stored. */
   readonly tenant: string;
+  /** The cookie's only secret part. */
   readonly token: string;
 }
 
@@ -78,6 +79,7 @@ export interface CookieContext {
    * `SESSION_COOKIE_DOMAIN` shares the cookie between subdomains, they become `__Secure-sid` and `domain-sid` respectively.
    */
   readonly name: "__Host-sid" | "sid" | "__Secure-sid" | "domain-sid";
+  /** Whether the cookie gets the attribute `Secure`. */
   readonly isSecure: boolean;
   /** The `Domain` attribute, if subdomains share the cookie. */
   readonly domain?: string;

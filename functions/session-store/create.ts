@@ -36,9 +36,13 @@ const SECRET_ROLLOUT_MS = 10 * 60_000;
 const ADOPTION_REPLAY_MS = 10 * 60_000;
 
 export interface CreateSessionOptions extends SessionTimeouts {
+  /** The tenant that can list and revoke the session. */
   readonly tenant: string;
+  /** The ID given at sign-in. */
   readonly userId: string;
+  /** The initial fields. */
   readonly data: Fields;
+  /** The label given at sign-in, or `null`. */
   readonly device: string | null;
   /** Whether the session belongs to a visitor who has not signed in. A later sign-in by any user may adopt it. */
   readonly isGuest?: boolean | undefined;

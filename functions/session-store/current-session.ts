@@ -35,11 +35,15 @@ export type SaveFailure = "no_session" | "too_large" | "too_many_fields";
  * immediately, with one round trip each.
  */
 export class CurrentSession {
+  /** Identifies the session in lists and in `end`. It cannot be used to sign in. */
   readonly publicId: string;
+  /** The ID given at sign-in. */
   readonly userId: string;
   /** Whether the session belongs to a visitor who has not signed in. */
   readonly isGuest: boolean;
+  /** The time of the sign-in, in Unix milliseconds. */
   readonly createdAtMs: number;
+  /** When the session ends regardless of activity, in Unix milliseconds. */
   readonly absoluteExpiresAtMs: number;
   /**
    * Builds a new context for each write, because the deadline of the first read may have passed by the time a slow

@@ -59,6 +59,7 @@ export interface SessionOptions<E extends SessionEnv> {
 
 /** What the middleware adds to the context of a route. */
 export interface SessionVariables {
+  /** What `c.get("session")` returns. */
   session: CurrentSession;
 }
 
@@ -100,7 +101,7 @@ type InferredEnv<E extends Env, Variables extends object> = 0 extends 1 & E
  * most 8 rotated cookies of a session are valid at once; beyond that, the oldest ends.
  *
  * `SESSION_COOKIE_DOMAIN` shares the cookie between subdomains. You can turn the setting on, change it or roll it back
- * at any time. A browser may then hold the cookies of several sessions:
+ * in a deploy that is not gradual. A browser may then hold the cookies of several sessions:
  *
  * - **With the setting, the latest sign-in wins,** even a guest's, and the browser's other sessions end. This costs up
  *   to two extra round trips, usually only once.

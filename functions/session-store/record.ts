@@ -24,7 +24,9 @@ import { integer, list, MalformedReply, text } from "../../shared/redis/reply.ts
 
 /** When a session was created, and when it expires. */
 export interface Lifetime {
+  /** Identifies the session in lists and in `end`. It cannot be used to sign in. */
   readonly publicId: string;
+  /** The time of the sign-in, in Unix milliseconds. */
   readonly createdAtMs: number;
   /** When the session expires unless it is used again. */
   readonly idleExpiresAtMs: number;
@@ -41,6 +43,7 @@ export function cookieLifetimeMs({
 }
 
 export interface Session extends Lifetime {
+  /** The ID given at sign-in. */
   readonly userId: string;
   /** Set only for a visitor who has not signed in. */
   readonly isGuest?: true;

@@ -25,8 +25,9 @@ export interface Problem<Code extends string = string> {
   readonly retryAfterMs?: number;
   /** Which parts of the request are wrong. */
   readonly errors?: readonly { readonly at: string; readonly message: string }[];
-  /** With `held`: who holds the lock, and your position in the queue. */
+  /** With `held`: who holds the lock. */
   readonly holder?: string | null;
+  /** With `held`: your position in the queue. */
   readonly position?: number;
   /** With `deadlock`: the owners who would wait for each other. */
   readonly cycle?: readonly {

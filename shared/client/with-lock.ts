@@ -161,7 +161,7 @@ export interface WithLockOptions {
   readonly name: string | readonly string[];
   /** A unique name for this task. An owner that waits for its own lock gets `deadlock`. */
   readonly owner: string;
-  /** How long the lock stays held if this process dies. */
+  /** How long the lock stays held if this process dies, from 100 ms to 5 minutes. */
   readonly ttlMs: number;
   /** How long each request waits in the queue before the next one is sent. Default: 30 s. */
   readonly waitMs?: number | undefined;
@@ -182,7 +182,7 @@ export type LockWish = WithLockOptions;
 export interface ClientLockOptions extends Omit<WithLockOptions, "owner" | "ttlMs"> {
   /** A unique name for this task. Default: a random one. */
   readonly owner?: string | undefined;
-  /** How long the lock stays held if this process dies. Default: 10 s. */
+  /** How long the lock stays held if this process dies, from 100 ms to 5 minutes. Default: 10 s. */
   readonly ttlMs?: number | undefined;
 }
 

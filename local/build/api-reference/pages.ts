@@ -3,6 +3,8 @@
  * Decides what the reference shows, and where. TypeDoc groups by entry point, but the main one holds all ten patterns
  * and the others repeat its types, so the pages are by topic instead.
  */
+import { globSync, readFileSync } from "node:fs";
+import { join } from "node:path";
 import {
   Comment,
   DeclarationReflection,
@@ -11,6 +13,7 @@ import {
   type Reflection,
   ReflectionFlag,
 } from "typedoc";
+import { ROOT } from "../../command-support/install-location.ts";
 import type { EntryPoint } from "../entry-points.ts";
 
 /** A declaration goes to the first page whose expression matches the path of its source file. */
@@ -41,6 +44,27 @@ const DEFAULT_EXPORTS: Readonly<Record<string, string>> = {
   "edge-kv-patterns/worker": "service",
 };
 
+/** The entries that link to each pattern's limits. */
+const PATTERN_ENTRIES: Readonly<Record<string, readonly string[]>> = {
+  "bloom-sstable": ["kv.store"],
+  "cache-aside": ["kv.cached", "kv.items"],
+  "coordinator-ring": ["kv.ring"],
+  "distributed-lock": ["kv.lock"],
+  leaderboard: ["kv.leaderboard"],
+  "line-streams": ["kv.topic", "consumers"],
+  "quorum-consistency": ["kv.quorum"],
+  "rate-limiting": ["kv.limiter", "kv.rateLimit", "rateLimit"],
+  "session-store": ["kv.sessions", "session", "withSession"],
+  "sharding-replica": ["kv.shards"],
+};
+
+/** The types that are exported only because a signature mentions them. */
+const LOW_LEVEL_TYPES = new Set(
+  globSync("{functions,shared}/**/signature-types.ts", { cwd: ROOT })
+    .flatMap((file) => readFileSync(join(ROOT, file), "utf8").match(/(?<=\{)[^}]+/g) ?? [])
+    .flatMap((names) => names.match(/\w+/g) ?? []),
+);
+
 /** An interface such as `ClearApi`, whose members users call on `kv` or on a store. */
 const isMixin = (name: string) => /^[A-Z]\w*Api$/.test(name);
 
@@ -57,6 +81,7 @@ export function arrangePages(project: ProjectReflection, entryPoints: readonly E
     const module = project.children?.find((one) => sourceOf(one) === source);
     return ownExports(module?.children ?? [], specifier);
   });
+  linkCallOptions(declarations);
   const mixedIn = declarations.flatMap(({ name, children = [] }) =>
     isMixin(name) ? children : [],
   );
@@ -80,6 +105,7 @@ export function arrangePages(project: ProjectReflection, entryPoints: readonly E
       return isKv ? [entry, ...members] : entry;
     })
     .sort((a, b) => rank(a) - rank(b));
+  linkLimits(entries);
   const pageOf = (entry: DeclarationReflection) =>
     PAGES.find(([, , sources]) => sources.test(sourceOf(entry)))?.[0];
   const pages = PAGES.map(([name]) => {
@@ -91,6 +117,32 @@ export function arrangePages(project: ProjectReflection, entryPoints: readonly E
     return page;
   });
   setChildren(project, pages);
+}
+
+function linkLimits(entries: readonly DeclarationReflection[]): void {
+  for (const [pattern, names] of Object.entries(PATTERN_ENTRIES)) {
+    for (const name of names) {
+      const entry = entries.find((one) => one.name === name);
+      if (!entry) throw new Error(`PATTERN_ENTRIES lists ${name}, which has no entry.`);
+      addNote(entry, `See [its limits](../../functions/${pattern}/README.md#limits).`);
+    }
+  }
+}
+
+/** Replaces the rows that most options inherit from `CallOptions` with a link. */
+function linkCallOptions(entries: readonly DeclarationReflection[]): void {
+  const isCommon = (field: DeclarationReflection) =>
+    sourceOf(field).endsWith("client/call-types.ts");
+  for (const entry of entries.filter((one) => !isCommon(one))) {
+    const { children = [] } = entry;
+    const names = children.filter(isCommon).map(({ name }) => `\`${name}\``);
+    if (names.length === 0) continue;
+    setChildren(
+      entry,
+      children.filter((field) => !isCommon(field)),
+    );
+    addNote(entry, `Also takes [${names.join(" and ")}](setup.md#calloptions).`);
+  }
 }
 
 /** TypeDoc copies the docstrings of other packages, and gives a type without a docstring that of its base type. */
@@ -124,7 +176,7 @@ function ownExports(exported: readonly DeclarationReflection[], specifier: strin
     } else if (entry.name === "Operations") {
       addNote(
         entry,
-        "The routes that `request` takes. Each has the types `input`, `data` and `code`, which the service describes at `/docs`.",
+        "The routes that `request` takes, with their input. The service describes each field, result and error code at `/docs`.",
       );
     } else if (entry.name === "StreamMonitor" && !isValue(entry)) {
       addNote(
@@ -154,11 +206,13 @@ function visibleMembers(entry: DeclarationReflection): DeclarationReflection[] {
     .sort((a, b) => Number(a.flags.isInherited) - Number(b.flags.isInherited));
 }
 
-/** A page starts with what users call, and ends with options and results. */
+/** A page starts with what users call, continues with options and results, and ends with low-level types. */
 function rank(entry: DeclarationReflection): number {
-  if (entry.isDeprecated()) return 3;
+  if (entry.isDeprecated()) return 5;
   if (isValue(entry)) return 0;
-  return entry.children?.some((member) => member.kindOf(Kind.Method)) ? 1 : 2;
+  if (LOW_LEVEL_TYPES.has(entry.name)) return 4;
+  if (entry.children?.some((member) => member.kindOf(Kind.Method))) return 1;
+  return /(?:Options|Definition)$/.test(entry.name) ? 2 : 3;
 }
 
 function setChildren(

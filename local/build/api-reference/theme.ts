@@ -136,9 +136,16 @@ function fieldTable(
   return paragraphs(partials.propertiesTable(fields), ...examples);
 }
 
-/** Omits the routes' types, which the OpenAPI document describes. */
+/** Shows each route's input, and leaves its results to the OpenAPI document. */
 function routeList({ helpers }: MarkdownThemeContext, routes: DeclarationReflection[]): string {
+  const fieldsOf = (one: DeclarationReflection | undefined) =>
+    (one?.type?.type === "reflection" && one.type.declaration.children) || [];
   return routes
-    .map(({ name, comment }) => `- \`${name}\`: ${helpers.getCommentParts(comment?.summary ?? [])}`)
+    .flatMap((route) => [
+      `- \`${route.name}\`: ${helpers.getCommentParts(route.comment?.summary ?? [])}`,
+      ...fieldsOf(fieldsOf(route).find(({ name }) => name === "input")).map(
+        ({ name, flags, type }) => `  - \`${name}${flags.isOptional ? "?" : ""}: ${type}\``,
+      ),
+    ])
     .join("\n");
 }

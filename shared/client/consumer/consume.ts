@@ -20,7 +20,9 @@ import {
 import { Watchdog } from "./watchdog.ts";
 
 export interface ConsumeOptions {
+  /** The topic's name. */
   readonly topic: string;
+  /** The consumer group's name. */
   readonly group: string;
   /** How many messages are processed at the same time, from 1 to 100. In an ordered group, one per partition. Default: 1. */
   readonly parallel?: number | undefined;

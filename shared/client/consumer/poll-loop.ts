@@ -16,12 +16,23 @@ import { type ConsumerGroup, HeldMessages } from "./held-messages.ts";
 import { redeliveryDelayMs, skippedRetriesMs } from "./retry-delay.ts";
 
 type PollResponse = Operations["POST /line-streams/topics/{topic}/groups/{group}/poll"]["data"];
-/**
- * A delivered message. `deliveries` starts at 1, and `producedAt` is in Unix milliseconds.
- *
- * @interface
- */
-export type Message = PollResponse["messages"][number];
+/** A delivered message. */
+export type Message = {
+  /** Unique within the topic, and the same for each redelivery. */
+  id: string;
+  /** Its partition, from 0. */
+  partition: number;
+  /** The key that it was sent with, or `null`. */
+  key: string | null;
+  /** The JSON that was sent. */
+  payload: unknown;
+  /** Starts at 1. */
+  deliveries: number;
+  /** Opaque, and valid for this delivery only. */
+  receipt: string;
+  /** When it entered the topic, in Unix milliseconds. */
+  producedAt: number;
+};
 export type Work = (message: Message, signal: AbortSignal) => Promise<unknown>;
 
 export interface ConsumerOptions {

@@ -39,7 +39,10 @@ interface DefinitionStatus {
 const statuses = new Map<string, DefinitionStatus>();
 
 export interface Definition {
-  /** Raise it with each change: only a higher revision replaces the stored definition. Default: 1. */
+  /**
+   * Raise it with each change: only a higher revision replaces the stored definition. Some settings can never change:
+   * see `docs/concepts.md#definitions`. Default: 1.
+   */
   readonly revision?: number | undefined;
 }
 

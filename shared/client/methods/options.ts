@@ -6,7 +6,7 @@ import type { CallOptions } from "../call-types.ts";
 import { checkOptions, rejectConditions } from "./unknown-options.ts";
 
 export interface IdempotentOptions extends CallOptions {
-  /** Identifies the write, so that it is applied once however often you retry it. Default: a new key for each call. */
+  /** Identifies the write, so that retries within 24 hours are applied once. Default: a new key for each call. */
   readonly idempotencyKey?: string | undefined;
 }
 

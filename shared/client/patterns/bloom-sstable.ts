@@ -56,7 +56,11 @@ export interface StoresOptions extends PageOptions {
   readonly limit?: number | undefined;
 }
 
-export type StorePage<Stored = unknown> = { stores: ListedStore<Stored>[]; cursor: string | null };
+export type StorePage<Stored = unknown> = {
+  stores: ListedStore<Stored>[];
+  /** Continues the list. `null` on the last page. */
+  cursor: string | null;
+};
 
 export type ListedStore<Stored = unknown> = {
   /** The name that `kv.store` takes, or `null` if it was so long that it is stored as a hash. */
@@ -135,14 +139,17 @@ export interface IncrementOptions
 export type BatchOperation<Value = unknown> = { put: BatchPut<Value> } | { delete: BatchKey };
 
 export interface BatchPut<Value = unknown> extends BatchKey, Pick<KeyOptions, "ttlMs"> {
+  /** JSON or bytes, up to 256 KiB. */
   readonly value: Value;
 }
 
 export interface BatchKey extends Pick<SetOptions, "ifUnchanged" | "ifVersion" | "ifAbsent"> {
+  /** Up to 512 bytes. */
   readonly key: string;
 }
 
 export interface BatchIncrement extends Pick<IncrementOptions, "by" | "min" | "max" | "ttlMs"> {
+  /** Nothing else in the batch may write it. */
   readonly key: string;
 }
 

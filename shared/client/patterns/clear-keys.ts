@@ -27,6 +27,7 @@ export interface ClearOptions extends PageOptions {
 }
 
 export type ClearResult = {
+  /** How many keys this call deleted. */
   deleted: number;
   /** `null` unless `maxPages` was reached. Pass it as `cursor` to continue. */
   cursor: string | null;

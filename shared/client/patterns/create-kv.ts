@@ -54,7 +54,7 @@ export interface Kv
 export interface RequestApi<Id extends string> {
   /**
    * Calls any HTTP operation of the patterns, for what has no method. It returns `data` or `error` instead of throwing, and
-   * sends names as they are, without escaping.
+   * sends names as they are, without escaping. `docs/api/routes.md#operations` lists each route's input.
    *
    * @example
    * const { error } = await kv.request("POST /leaderboard/boards/{board}/reset", { path: { board: "arena" } });

@@ -91,8 +91,8 @@ export interface Values<Options = KeyOptions, ReadOptions = object, Stored = unk
     options?: ReadOptions & CallOptions,
   ): Promise<Entry<Read<Value, Stored>> | null>;
   /**
-   * Stores the value as JSON or, except in `kv.items`, a `Uint8Array` or `ArrayBuffer` as bytes. Throws
-   * `precondition_failed` if a condition does not hold.
+   * Stores the value as JSON or, except in `kv.items`, a `Uint8Array` or `ArrayBuffer` as bytes, up to 256 KiB.
+   * Throws `precondition_failed` if a condition does not hold.
    *
    * @example
    * await kv.ring.set("settings", { theme: "dark" }, { ttlMs: 60_000 });
@@ -129,7 +129,9 @@ export interface Values<Options = KeyOptions, ReadOptions = object, Stored = unk
 }
 
 export interface Entry<Value> {
+  /** The stored value. */
   value: Value;
+  /** Opaque. It changes with every write. */
   version: string;
   /** The remaining time to live, if the key expires. */
   expiresInMs?: number | undefined;

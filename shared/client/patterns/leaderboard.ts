@@ -91,11 +91,14 @@ export interface LeaderboardDefinition extends Definition {
    * Days are 23 or 25 hours long at daylight saving changes.
    */
   timeZone?: string | undefined;
+  /** Not needed: a board's settings never change. Different ones throw `board_differs`, whatever the revision. */
+  readonly revision?: number | undefined;
 }
 
 export type LeaderboardWindow = "daily" | "weekly" | "monthly";
 
 export interface Score {
+  /** An ID of up to 256 bytes. */
   member: string;
   /** An integer. With `mode: "increment"`, the amount to add. */
   score: number;
@@ -130,17 +133,31 @@ export type SubmitResult = {
   applied: boolean;
   /** The member's score before the call, or `null` for a new member. */
   previous: number | null;
+  /** The all-time score after the call. */
   score: number;
+  /** The all-time rank, from 1. */
   rank: number;
   /** The number of members on the board. */
   total: number;
 };
 
-export type LeaderboardEntry = { rank: number; member: string; score: number; metadata?: unknown };
+export type LeaderboardEntry = {
+  /** Starts at 1. */
+  rank: number;
+  /** The member's ID. */
+  member: string;
+  /** The score in this ranking. */
+  score: number;
+  /** Absent if the member has none. */
+  metadata?: unknown;
+};
 
 export type MemberRank = {
+  /** Starts at 1. */
   rank: number;
+  /** The member's ID. */
   member: string;
+  /** The score in this ranking. */
   score: number;
   /** The number of members in the ranking. */
   total: number;
@@ -149,6 +166,7 @@ export type MemberRank = {
 };
 
 export type Ranking = {
+  /** Best first. */
   entries: LeaderboardEntry[];
   /** The number of members in the whole ranking. */
   total: number;
@@ -162,6 +180,7 @@ export type TopPage = Ranking & {
 };
 
 export type AmongResult = {
+  /** Best first, ranked within the given members. */
   entries: LeaderboardEntry[];
   /** The members that have no score, in the order given. */
   unknown: string[];

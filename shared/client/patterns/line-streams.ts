@@ -156,6 +156,7 @@ export interface GroupDefinition extends Definition {
 }
 
 export interface OutgoingMessage<Payload = unknown> {
+  /** Up to 64 KiB of JSON. */
   payload: Payload;
   /** Messages with the same key go to the same partition, in order. */
   key?: string | undefined;
@@ -190,6 +191,7 @@ export type DiscardOptions = CallOptions &
 export type SentMessage = {
   /** Unique in the topic. A delayed message gets a new id when it is due. */
   id: string;
+  /** Its partition, from 0. */
   partition: number;
   /** When a delayed message is due, in Unix milliseconds by the store's clock. */
   deliverAt?: number;
@@ -209,10 +211,12 @@ export type TopicStats = {
   partitions: number[];
   /** Delayed messages that are not in the topic yet. */
   delayed: number;
+  /** One entry per consumer group. */
   groups: GroupStats[];
 };
 
 export type GroupStats = {
+  /** The stored name, which `originalName` converts back. */
   group: string;
   /** Messages that the group has not received yet. */
   lag: number;
@@ -224,28 +228,38 @@ export type GroupStats = {
   oldestPendingMs: number | null;
   /** The number of dead letters. */
   dead: number;
+  /** The consumers that were recently active (`alive`), or still hold messages. */
   consumers: { consumer: string; pending: number; idleMs: number; alive: boolean }[];
 };
 
 export type DeadLetter<Payload = unknown> = {
+  /** The message's ID. */
   id: string;
+  /** Its partition, from 0. */
   partition: number;
+  /** The key that it was sent with, or `null`. */
   key: string | null;
+  /** The JSON that was sent. */
   payload: JsonOf<Payload>;
+  /** How often it was delivered. */
   deliveries: number;
   /** The consumer that received it last. */
   consumer: string;
+  /** The same for a `permanent` failure. */
   cause: "max_deliveries";
   /** The last error that a handler threw, with its causes, up to 1,000 characters. Absent if there was none, as after crashes. */
   lastError?: string;
   /** Present if the handler declared the failure permanent. */
   permanent?: true;
+  /** When it entered the topic, in Unix milliseconds. */
   producedAt: number;
+  /** When it became a dead letter, in Unix milliseconds. */
   diedAt: number;
 };
 
 export type DeadLetterPage<Payload = unknown> = {
   deadLetters: DeadLetter<Payload>[];
+  /** Continues the list. `null` on the last page. */
   cursor: string | null;
 };
 

@@ -22,8 +22,11 @@ export interface ListOptions extends PageOptions {
 }
 
 export type ListEntry<Value = unknown> = {
+  /** The whole key, including the prefix. */
   key: string;
+  /** The stored value. */
   value: Value;
+  /** Opaque. It changes with every write. */
   version: string;
   /** The remaining time to live, if the key expires. */
   expiresInMs?: number | undefined;

@@ -132,8 +132,11 @@ export interface ComputedDefinition
   extends Definition,
     Pick<RateRule, "limit" | "burst" | "onError">,
     Pick<QuotaRule, "timeZone"> {
+  /** Decides which other fields apply. */
   algorithm: RateRule["algorithm"] | "quota";
+  /** Required, except for a quota. */
   windowMs?: number | undefined;
+  /** Required for a quota. */
   period?: QuotaRule["period"] | undefined;
 }
 
@@ -146,6 +149,7 @@ type UndeterminedAlgorithm<Algorithm> = { algorithm: Algorithm } & ("quota" exte
 
 /** A limit per window. Prefer `gcra`, which refills one unit at a time. */
 export interface RateRule {
+  /** See `functions/rate-limiting/README.md#choose-an-algorithm`. */
   algorithm: "gcra" | "fixed-window" | "sliding-window" | "token-bucket";
   /** Units allowed per window. 0 rejects everything and `Infinity` allows everything, without counting. */
   limit: number;
@@ -161,6 +165,7 @@ export interface RateRule {
 
 /** A limit that resets each day, week or month. */
 export interface QuotaRule extends Pick<RateRule, "limit" | "onError"> {
+  /** Counts per calendar period. */
   algorithm: "quota";
   /** Weeks start on Monday. */
   period: "day" | "week" | "month";
@@ -186,7 +191,9 @@ export interface SettleOptions extends IdempotentOptions {
 }
 
 export type RateLimitResult = {
+  /** Whether the caller may proceed. */
   allowed: boolean;
+  /** The policy's units per window or period. */
   limit: number;
   /** The units that are available now. */
   remaining: number;
@@ -208,9 +215,20 @@ export type SettleResult = RateLimitResult & {
   settled: number;
 };
 
-export type LimitedKey<Key = string> = { key: Key; resetMs: number; retryAfterMs: number };
+export type LimitedKey<Key = string> = {
+  /** The key that has reached its limit. */
+  key: Key;
+  /** The time until a `gcra` is full again, or until the window or period ends. */
+  resetMs: number;
+  /** The time until a check can succeed. */
+  retryAfterMs: number;
+};
 
-export type LimitedPage<Key = string> = { keys: LimitedKey<Key>[]; cursor: string | null };
+export type LimitedPage<Key = string> = {
+  keys: LimitedKey<Key>[];
+  /** Continues the list. `null` on the last page. */
+  cursor: string | null;
+};
 
 export function rateLimitingApi(service: Service): RateLimitingApi {
   return {

@@ -45,6 +45,7 @@ export interface SessionsOptions extends CallOptions {
 export type SessionInfo = {
   /** Identifies the session. It is not a secret, and cannot be used to sign in. */
   publicId: string;
+  /** The label given at sign-in, or `null`. */
   device: string | null;
   /** In Unix milliseconds. */
   createdAt: number;
@@ -56,14 +57,21 @@ export type SessionInfo = {
 };
 
 export type SessionUser = {
+  /** The ID given at sign-in. */
   userId: string;
+  /** Whether the user signed in with `guest`. */
   guest: boolean;
   /** The number of active sessions. */
   sessions: number;
+  /** The last recorded activity, in Unix milliseconds. */
   lastSeenAt: number;
 };
 
-export type SessionUserPage = { users: SessionUser[]; cursor: string | null };
+export type SessionUserPage = {
+  users: SessionUser[];
+  /** Continues the list. `null` on the last page. */
+  cursor: string | null;
+};
 
 const USERS = "/session-store/users";
 
