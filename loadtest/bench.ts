@@ -24,6 +24,7 @@ import { runMain } from "./exit-code.ts";
 import { discoverJourneys } from "./plan/discover.ts";
 import { choosePatterns, GENERATOR_OPTION, OptionError, parseGenerator } from "./plan/options.ts";
 import { chooseGenerator } from "./runner/generators/choose.ts";
+import { requireHealthyStack } from "./runner/stack/stack-health.ts";
 import { resolveTarget } from "./runner/target.ts";
 
 const COMMAND = {
@@ -118,6 +119,7 @@ async function main(): Promise<number> {
   const generator = await chooseGenerator(wantedGenerator, log, signal);
   const target = await resolveTarget({ url: null, key: null, dataDir: options.data }, log, signal);
   try {
+    await requireHealthyStack(target.stack());
     const [journey] = journeys;
     const hasPassed =
       options.steady || journey === undefined

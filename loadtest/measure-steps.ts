@@ -18,6 +18,8 @@ interface Steps extends Pick<LabOptions, "isQuick" | "scenarios"> {
   readonly open: readonly PlannedSession[];
   /** `null` if no session is open. */
   readonly target: Target | null;
+  /** The shortest round trip to the target, or 0 if it is negligible. */
+  readonly roundTripMs: number;
   readonly folder: string;
   readonly journal: Journal;
 }
@@ -26,7 +28,12 @@ export async function measureSteps(steps: Steps, context: ScenarioContext): Prom
   const { plan, open, target, journal } = steps;
   const { generator, journeys, signal } = context;
   const scenarios = steps.scenarios.filter((id) => needsMeasuring(journal.getScenario(id)));
-  const progress = new RunProgress({ sessions: open, scenarios, patterns: journeys.length });
+  const progress = new RunProgress({
+    sessions: open,
+    scenarios,
+    patterns: journeys.length,
+    roundTripMs: target?.kind === "remote" ? steps.roundTripMs : undefined,
+  });
   const log = (line: string) => {
     progress.clear();
     context.log(line);

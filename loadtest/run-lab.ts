@@ -9,11 +9,13 @@ import { basename, dirname, join, relative, resolve } from "node:path";
 import { commandText } from "../local/command-support/install-location.ts";
 import { RunStoppedError } from "../local/command-support/stop-signals.ts";
 import { shellQuote, withArguments } from "../local/command-support/suggest-command.ts";
+import { readStack } from "../local/stack/stack-file.ts";
 import { type FolderLock, tryLockFolder } from "../local/stack/supervisor/processes/folder-lock.ts";
 import { PATTERNS } from "../shared/patterns.ts";
 import { measureSteps, printRanking } from "./measure-steps.ts";
 import { estimateCost } from "./plan/cost.ts";
 import { type DiscoveredJourney, discoverJourneys, discoverSdkJourneys } from "./plan/discover.ts";
+import { describeDuration } from "./plan/duration.ts";
 import { freePlanWarning } from "./plan/free-plans.ts";
 import { choosePatterns, type LabOptions, OptionError } from "./plan/options.ts";
 import { type PlannedSession, planSessions, toPlannedLoad } from "./plan/plan.ts";
@@ -26,6 +28,7 @@ import {
 } from "./plan/resume.ts";
 import { Journal } from "./run-file/journal.ts";
 import {
+  CONCURRENT_RUN,
   type Fingerprint,
   type GeneratorName,
   generatorOf,
@@ -44,6 +47,7 @@ import {
   type Selection,
 } from "./runner/probe-target.ts";
 import { waitForOwnStackToStop } from "./runner/stack/own-stack.ts";
+import { requireHealthyStack } from "./runner/stack/stack-health.ts";
 import {
   getExplicitTarget,
   LOCAL_STACK_NAME,
@@ -132,7 +136,7 @@ async function measure(
   log(`Preparing to measure ${options.target ?? "the local stack"}.`);
   const prepared = await prepare(job, discover, log);
   if (prepared === null) return null;
-  const { journeys, plan, networkMs } = prepared;
+  const { journeys, plan, networkMs, roundTripMs } = prepared;
   const targetOptions = toTargetOptions(options);
   const generator = await chooseGenerator(wantedGenerator, log, signal);
   const isOwnStack = needsOwnStack(targetOptions);
@@ -166,7 +170,8 @@ async function measure(
     try {
       const context = { generator, runId: id, seed: options.seed, journeys, log, signal };
       const { isQuick, scenarios } = options;
-      await measureSteps({ isQuick, scenarios, plan, open, target, folder, journal }, context);
+      const steps = { isQuick, scenarios, plan, open, target, roundTripMs, folder, journal };
+      await measureSteps(steps, context);
     } catch (error) {
       const run = journal.end(error instanceof RunStoppedError ? "stopped" : "failed");
       if (!printRanking(run, log)) log("There is no ranking yet.");
@@ -198,7 +203,7 @@ async function prepare({ options, earlier }: Job, discover: Discover, log: Log) 
   const wanted = { journeys, sdkJourneys: await discoverSdkJourneys(journeys) };
   const target = getExplicitTarget(toTargetOptions(options));
   const isRemote = target?.kind === "remote";
-  const planFor = (selection: Selection, networkMs = 0) => {
+  const planFor = (selection: Selection, { networkMs = 0, roundTripMs = 0 } = {}) => {
     const limit = plusNetwork(options.limit, networkMs);
     const plan = planSessions(
       selection.journeys,
@@ -206,8 +211,11 @@ async function prepare({ options, earlier }: Job, discover: Discover, log: Log) 
       isRemote,
       selection.sdkJourneys,
     );
-    return { journeys: selection.journeys, plan, networkMs };
+    return { journeys: selection.journeys, plan, networkMs, roundTripMs };
   };
+  // Scenarios start their own stacks.
+  if (options.tiers.length > 0)
+    await requireHealthyStack(target === null ? readStack(options.data) : target.stack());
   if (target === null) return planFor(wanted);
   if (
     isRemote &&
@@ -219,13 +227,14 @@ async function prepare({ options, earlier }: Job, discover: Discover, log: Log) 
     areNamed: options.patterns !== null,
     log,
   });
+  const roundTripMs = await measureNetworkMs(target);
   // The limit of a resumed run already includes the network.
-  const networkMs = options.isLimitGiven || earlier !== null ? 0 : await measureNetworkMs(target);
+  const networkMs = options.isLimitGiven || earlier !== null ? 0 : roundTripMs;
   if (networkMs > 0) {
     const limit = limitText(plusNetwork(options.limit, networkMs));
     log(`A round trip to ${target.name} takes ${networkMs} ms, so the limit is ${limit}.`);
   }
-  return planFor(available, networkMs);
+  return planFor(available, { networkMs, roundTripMs });
 }
 
 const plusNetwork = (limit: Run["limit"], networkMs: number): Run["limit"] => ({
@@ -267,7 +276,7 @@ function emptyRun(
   const { isQuick, tiers, scenarios, repeats, vus, isLimitGiven, failOnWorse } = options;
   return {
     format: RUN_FORMAT,
-    version: RUN_VERSION,
+    ...(target?.kind === "remote" ? CONCURRENT_RUN : { version: RUN_VERSION }),
     id,
     startedAt: new Date().toISOString(),
     seed: options.seed,
@@ -322,6 +331,7 @@ function confirmCost(
   log(
     `This run sends at most about ${count(cost.requests)} requests to ${target.name}. They cause at most about ${count(cost.storeCommands)} store commands, which are billed: at most about $${cost.usd.toFixed(2)}.`,
   );
+  log(describeDuration(plan));
   for (const line of freePlanWarning(plan, options)) log(line);
   if (!options.yes) log("Nothing was sent. Add --yes to start the run.");
   return options.yes;

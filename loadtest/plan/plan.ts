@@ -36,6 +36,8 @@ export interface LoadSpec {
   /** The rate of a `steady` load, and that rate as a fraction of the capacity. */
   readonly perSecond?: number;
   readonly part?: number;
+  /** How long a deployment takes to respond to a single caller. */
+  readonly responseMs?: number;
 }
 
 export type SendLoad = (spec: LoadSpec) => Promise<Load>;
@@ -71,9 +73,11 @@ const WARMUP: LoadSpec = { kind: "warm-up", callers: 8, requests: 2_000, forMs: 
 const SHARED_WARMUP: LoadSpec = { ...WARMUP, callers: 2, forMs: 120_000 };
 const SDK_TIERS: TierId[] = ["light"];
 const LEVEL_DURATION_MS = 600;
+/** Against a deployment, a level also lasts long enough for each caller to receive this many responses. */
+const LEVEL_RESPONSES_MIN = 10;
 /**
- * Stop adding callers once the limit is missed and a response takes this long, because the service would soon start
- * rejecting requests.
+ * Stop adding callers once the limit is missed and a response takes this much longer than the distance explains,
+ * because the service would soon start rejecting requests.
  */
 const OVERLOAD_LATENCY_MS = 1_000;
 /** The maximum number of requests per load level, which bounds the cost of a run against a deployment. */
@@ -139,12 +143,34 @@ export function planSessions(
 const warmupOf = ({ isRemote, kind }: PlannedSession): LoadSpec[] =>
   isRemote ? [] : [kind === "response" ? SHARED_WARMUP : WARMUP];
 
-/** Sends the loads of a session. */
-export async function sendLoads(send: SendLoad, plan: PlannedSession): Promise<void> {
+/**
+ * Sends the loads of a session.
+ *
+ * @param responseMs how long a deployment took to respond to a single caller of this pattern, or 0 for a local target
+ */
+export async function sendLoads(
+  send: SendLoad,
+  plan: PlannedSession,
+  responseMs = 0,
+): Promise<void> {
   const { kind, tiers } = plan;
   for (const warmup of warmupOf(plan)) await send(warmup);
-  if (kind === "throughput") await sendSteadyLoads(send, await findPeak(send, plan), plan);
-  else await send({ kind: "response", tiers, callers: 1, requests: requestCount(tiers) });
+  if (kind === "throughput") {
+    const sendAtDistance: SendLoad = (spec) => send({ ...spec, responseMs });
+    await sendSteadyLoads(sendAtDistance, await findPeak(sendAtDistance, plan, responseMs), plan);
+  } else await send({ kind: "response", tiers, callers: 1, requests: requestCount(tiers) });
+}
+
+const levelDurationMs = (responseMs: number): number =>
+  Math.max(LEVEL_DURATION_MS, Math.round(LEVEL_RESPONSES_MIN * responseMs));
+
+/** Roughly how long the loads of a `throughput` session take against a deployment. */
+export function throughputDurationMs({ vus }: PlannedSession, responseMs: number): number {
+  const aroundMs = (callers: number) => leadMs({ callers, responseMs }, "remote") + responseMs;
+  return (
+    sumBy(levelsUpTo(vus), (callers) => aroundMs(callers) + levelDurationMs(responseMs)) +
+    STEADY_FRACTIONS.length * (aroundMs(vus) + SUSTAINED_MS)
+  );
 }
 
 /** Sends the loads of the reference for a group of `response` sessions. */
@@ -160,13 +186,18 @@ const referenceRequestCount = ({ kind, hasReference, tiers }: PlannedSession): n
   kind === "response" && hasReference ? requestCount(tiers) / REQUESTS_PER_REFERENCE : 0;
 
 /** Doubles the callers until the service is overloaded, and returns the peak throughput. */
-async function findPeak(send: SendLoad, { vus, limit }: PlannedSession): Promise<number> {
+async function findPeak(
+  send: SendLoad,
+  { vus, limit }: PlannedSession,
+  responseMs: number,
+): Promise<number> {
+  const overloadUs = (OVERLOAD_LATENCY_MS + responseMs) * 1_000;
   const levels: Load[] = [];
   for (const callers of levelsUpTo(vus)) {
-    const bounds = { forMs: LEVEL_DURATION_MS, requests: LEVEL_REQUESTS_MAX };
+    const bounds = { forMs: levelDurationMs(responseMs), requests: LEVEL_REQUESTS_MAX };
     const level = await send({ kind: "capacity", callers, ...bounds });
     levels.push(level);
-    const isOverloaded = level.requests.durationUs.some((us) => us > OVERLOAD_LATENCY_MS * 1_000);
+    const isOverloaded = level.requests.durationUs.some((us) => us > overloadUs);
     if (isOverloaded && !meetsLimit([computeLoadStats(level)], limit)) break;
   }
   return estimateCapacity(levels, limit);
@@ -235,29 +266,42 @@ export const toPlannedLoad = (session: PlannedSession): PlannedLoad => ({
  * dropped.
  */
 const GRACE_PERIOD_MS = 5_000;
-/** Time limit for a load without `forMs`, so that a service that always times out cannot block the run. */
-const TIME_LIMIT = { withinMs: 150_000, moreMsEach: 150 };
+/**
+ * Time limit for a load without `forMs`, so that a service that always times out cannot block the run. A deployment may
+ * need several round trips between continents for each request.
+ */
+const TIME_LIMIT = {
+  local: { withinMs: 150_000, moreMsEach: 150 },
+  remote: { withinMs: 150_000, moreMsEach: 3_000 },
+} as const;
 /** The time that the callers get to open their connections: a base for the kind of target, plus `each` per caller. */
 const CONNECT_TIME_MS = { local: 20, remote: 1_000, each: 5 } as const;
+/** DNS, TCP, TLS and the first request. */
+const CONNECT_ROUND_TRIPS = 4;
+
+function leadMs(
+  { callers, responseMs = 0 }: Pick<LoadSpec, "callers" | "responseMs">,
+  target: Run["target"]["kind"],
+): number {
+  const baseMs = Math.max(CONNECT_TIME_MS[target], Math.round(CONNECT_ROUND_TRIPS * responseMs));
+  return callers === 1 ? 0 : baseMs + callers * CONNECT_TIME_MS.each;
+}
 
 /** Converts a load into the schedule that the generator follows. `first` is the index of its first request. */
-export function toSchedule(
-  { callers, requests, forMs, perSecond }: LoadSpec,
-  first: number,
-  target: Run["target"]["kind"],
-): Schedule {
+export function toSchedule(spec: LoadSpec, first: number, target: Run["target"]["kind"]): Schedule {
+  const { callers, requests, forMs, perSecond } = spec;
   const lateMs = perSecond === undefined ? 0 : GRACE_PERIOD_MS;
   return {
     first,
     requests,
     callers,
     perSecond: perSecond ?? null,
-    ...(forMs === undefined ? TIME_LIMIT : { withinMs: forMs + lateMs, moreMsEach: 0 }),
-    leadMs: callers === 1 ? 0 : CONNECT_TIME_MS[target] + callers * CONNECT_TIME_MS.each,
+    ...(forMs === undefined ? TIME_LIMIT[target] : { withinMs: forMs + lateMs, moreMsEach: 0 }),
+    leadMs: leadMs(spec, target),
   };
 }
 
-const requestCount = (tiers: readonly TierId[]): number =>
+export const requestCount = (tiers: readonly TierId[]): number =>
   TIERS.findLast(({ id }) => tiers.includes(id))?.requests ?? 0;
 
 /** 2, 4, 8, … up to `callersMax`. One caller is measured only if there may be no more. */

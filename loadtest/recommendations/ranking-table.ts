@@ -38,6 +38,11 @@ export function rankingTable({ results, conclusions }: Guide): TextTable | null 
     rows,
     notes: [
       "Each pattern runs its own workload, so compare only those that do your job. Its rank is 1 plus the number of patterns that are clearly faster. Prices are per million, from its cheapest operation to its most expensive.",
+      ...(results.run.method === "concurrent"
+        ? [
+            "Method: the patterns sent each round at the same time, with one caller each, so they shared the deployment and its stores.",
+          ]
+        : []),
       ...(rows.length > 1 ? [resolutionText(conclusions, results)] : []),
       ...(isDisturbed
         ? ["~ The machine was busy, so this time is too high, and the P99 is withheld."]

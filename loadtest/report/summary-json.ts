@@ -29,6 +29,8 @@ export interface Summary {
   readonly target: string;
   /** Figures of different load generators are not comparable. */
   readonly generator: GeneratorName;
+  /** Present if the patterns were measured at the same time, as they are against a deployment. */
+  readonly method?: "concurrent";
   /** Whether the numbers can be trusted and no pattern failed. */
   readonly valid: boolean;
   /** Whether a busy machine is the only doubt. Ratios, counts and prices then hold, but times and rates do not. */
@@ -156,6 +158,7 @@ export function buildSummary({ results, comparison, ...guide }: Guide): Summary 
     commit: run.fingerprint.commit,
     target: run.target.name,
     generator: generatorOf(run),
+    ...(run.method && { method: run.method }),
     valid: run.verdict.valid,
     disturbed: trust.isDisturbed,
     reasons: run.verdict.reasons,

@@ -16,6 +16,8 @@ import { SCENARIO_IDS, scenariosSchema } from "./scenarios.ts";
 
 export const RUN_FORMAT = "edge-kv-patterns/run";
 export const RUN_VERSION = 6;
+/** Only runs against a deployment need version 7, so earlier releases can still read local runs. */
+export const CONCURRENT_RUN = { version: 7, method: "concurrent" } as const;
 
 export const GENERATORS = ["k6", "built-in"] as const;
 export type GeneratorName = (typeof GENERATORS)[number];
@@ -285,7 +287,9 @@ const discardedAttempt = plannedSession.extend({ part: count, reason: z.string()
 
 export const runSchema = z.strictObject({
   format: z.literal(RUN_FORMAT),
-  version: z.literal([2, 3, 4, 5, RUN_VERSION]),
+  version: z.literal([2, 3, 4, 5, RUN_VERSION, CONCURRENT_RUN.version]),
+  /** Since version 7: the patterns sent the slices of each round at the same time, instead of taking turns. */
+  method: z.literal(CONCURRENT_RUN.method).optional(),
   id: z.string().regex(/^[\w.-]+$/),
   startedAt: z.iso.datetime(),
   seed: z.int(),

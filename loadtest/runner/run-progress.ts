@@ -3,9 +3,11 @@
  * Shows the current step of a run, the elapsed time, and an estimate of the time left. A terminal gets one line that is
  * updated every second. Otherwise, each step prints a line, and a long step another one every minute.
  */
+import { minutesText } from "../plan/duration.ts";
 import { maxRequestCount, type PlannedSession } from "../plan/plan.ts";
 import type { ScenarioId } from "../run-file/scenarios.ts";
 import { sumBy } from "../statistics/load-numbers.ts";
+import { DeploymentPace } from "./deployment-pace.ts";
 
 /** Rough durations on two cores. Only the first estimate relies on them, because the run's own pace corrects them. */
 const TYPICAL_MS = { request: 2.5, throughputSession: 16_000 } as const;
@@ -31,6 +33,8 @@ interface Work {
   readonly sessions: readonly PlannedSession[];
   readonly scenarios: readonly ScenarioId[];
   readonly patterns: number;
+  /** Given if the target is a deployment. */
+  readonly roundTripMs?: number | undefined;
 }
 
 export class RunProgress {
@@ -38,6 +42,7 @@ export class RunProgress {
   readonly #out: NodeJS.WriteStream;
   readonly #elapsedMs: () => number;
   readonly #startMs: number;
+  readonly #deployment: DeploymentPace | null;
   #timer: NodeJS.Timeout | undefined;
   #label = "";
   #detail = "";
@@ -55,11 +60,15 @@ export class RunProgress {
     this.#out = out;
     this.#elapsedMs = elapsedMs;
     this.#startMs = elapsedMs();
+    const { sessions, roundTripMs } = work;
+    this.#deployment =
+      roundTripMs === undefined ? null : new DeploymentPace(sessions, roundTripMs, elapsedMs);
   }
 
   beginSessions(label: string, sessions: readonly PlannedSession[]): void {
     this.#doneMs += this.#stepMs;
     this.#stepMs = typicalMs(sessions);
+    this.#deployment?.begin(sessions);
     this.#begin(label);
   }
 
@@ -72,6 +81,7 @@ export class RunProgress {
   update(detail: string, share: number): void {
     this.#detail = `: ${detail}`;
     this.#stepShare = share;
+    this.#deployment?.update(share);
   }
 
   /** Call this before printing anything else. */
@@ -99,17 +109,15 @@ export class RunProgress {
   #print(): void {
     const seconds = Math.floor(this.#elapsedMs() / 1_000);
     const elapsed = `${Math.floor(seconds / 60)}:${String(seconds % 60).padStart(2, "0")}`;
-    const minutesLeft = Math.max(
-      1,
-      Math.round((this.#sessionsLeftMs() + this.#scenariosLeftMs()) / 60_000),
-    );
-    const line = `[${elapsed} elapsed, about ${minutesLeft} min left] ${this.#label}${this.#detail}`;
+    const left = minutesText(this.#sessionsLeftMs() + this.#scenariosLeftMs());
+    const line = `[${elapsed} elapsed, about ${left} left] ${this.#label}${this.#detail}`;
     const { isTTY, columns } = this.#out;
     this.#out.write(isTTY ? CLEAR_LINE + line.slice(0, (columns || 80) - 1) : `${line}\n`);
   }
 
   #sessionsLeftMs(): number {
     if (this.#scenario !== null) return 0;
+    if (this.#deployment !== null) return this.#deployment.leftMs();
     const doneMs = this.#doneMs + this.#stepMs * this.#stepShare;
     const pace =
       (this.#elapsedMs() - this.#startMs + TYPICAL_PACE_WEIGHT_MS) /

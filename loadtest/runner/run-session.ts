@@ -31,7 +31,7 @@ import type { Target } from "./target.ts";
 /** The time to wait after the last response, so that the store counters include the service's background work. */
 const SETTLE_MS = 250;
 /** Time allowed for deleting the data. A deployment may be far away. */
-const CLEAN_UP_TIMEOUT_MS = { local: 60_000, remote: 300_000 } as const;
+const CLEAN_UP_TIMEOUT_MS = { local: 60_000, remote: 1_800_000 } as const;
 
 export interface SessionOptions extends Script {
   readonly generator: Generator;

@@ -179,17 +179,20 @@ const hasTimedOut = ({ loads }: Session): boolean =>
 
 async function measureOnce(
   members: readonly PlannedSession[],
-  { generator, target, runId, seed, earlierAttempts, progress, log, signal }: Attempt,
+  { generator, target, runId, seed, earlierAttempts, journal, progress, log, signal }: Attempt,
 ): Promise<(FinishedSession | LoadFailedError)[]> {
+  const isRemote = target.kind === "remote";
   // Flush pending disk writes. Otherwise, a store that syncs its own data could stall for up to a second on other
   // programs' writes.
-  await promisify(execFile)("sync").catch(() => {});
+  if (!isRemote) await promisify(execFile)("sync").catch(() => {});
   // Each attempt uses its own names, because the data of a killed attempt may still exist.
   const suffix = earlierAttempts === 0 ? "" : `-${earlierAttempts}`;
   const requestsMax = sumBy(members, maxRequestCount);
   let requestsDone = 0;
+  const doneBySession = new Map<PlannedSession, number>();
   const toParticipant = (planned: PlannedSession): Participant => {
-    let [doneInLoad, notes] = [0, 0];
+    let notes = 0;
+    const responseMs = isRemote ? typicalResponseMs(planned, journal.saved.sessions) : 0;
     return {
       generator,
       seed,
@@ -197,12 +200,17 @@ async function measureOnce(
       runId: `${runId}-${planned.step}${suffix}`,
       journey: planned.journey,
       repeat: planned.repeat,
-      drive: (send) => sendLoads(send, planned),
+      drive: (send) =>
+        sendLoads(send, planned, responseMs).finally(() => doneBySession.delete(planned)),
       onProgress(done, load) {
-        requestsDone += Math.max(0, done - doneInLoad);
-        doneInLoad = done;
+        requestsDone += Math.max(0, done - (doneBySession.get(planned) ?? 0));
+        doneBySession.set(planned, done);
         // A session that waits for its first turn must not hide that the others are still warming up.
-        if (done > 0) progress.update(progressText(done, load), requestsDone / requestsMax);
+        if (done === 0) return;
+        // Sessions that send at the same time take as long as the slowest.
+        const slowest = Math.min(...doneBySession.values());
+        if (isRemote) progress.update(progressText(slowest, load), slowest / load.requests);
+        else progress.update(progressText(done, load), requestsDone / requestsMax);
       },
       onNote(text) {
         notes += 1;
@@ -232,6 +240,14 @@ async function measureOnce(
     patterns: members.map(toParticipant),
     reference: first.hasReference ? reference : null,
   });
+}
+
+/** The pattern's mean response time with a single caller, or 0 if that has not been measured. */
+function typicalResponseMs({ journey }: PlannedSession, measured: readonly Session[]): number {
+  const load = measured
+    .flatMap(({ pattern, loads }) => (pattern === journey.meta.pattern ? loads : []))
+    .find(({ kind, requests }) => kind === "response" && requests.durationUs.length > 0);
+  return load === undefined ? 0 : computeLoadStats(load).meanMs;
 }
 
 function progressText(done: number, { kind, callers, requests, perSecond }: LoadSpec): string {

@@ -120,7 +120,7 @@ function classifyDifference(metric: ComparedMetric, now: Estimate, before: Estim
 }
 
 const isSameMethod = (a: Run, b: Run): boolean =>
-  a.sessions.some(isInterleaved) === b.sessions.some(isInterleaved);
+  a.method === b.method && a.sessions.some(isInterleaved) === b.sessions.some(isInterleaved);
 
 /** Whether anything other than the patterns may have affected the run's measurements. */
 const isDoubtful = ({ sessions }: Run): boolean => sessions.some(({ doubts }) => doubts.length > 0);
@@ -130,12 +130,16 @@ function findCaveats({ run, patterns }: Results, before: Results): string[] {
   const baseline = before.run;
   const [callersNow, callersThen] = [patterns, before.patterns].map(callerCount);
   const [now, then] = [run.fingerprint, baseline.fingerprint];
+  const methodDifference =
+    run.method === baseline.method
+      ? "only one of the runs interleaved the patterns"
+      : "the methods differ: only one of the runs measured all patterns at the same time";
   const doubtful = [run, baseline].filter(isDoubtful).map(({ id }) => id);
   return [
     generatorOf(run) !== generatorOf(baseline) &&
       `The runs are not compared, because their load generators differ: ${generatorOf(run)} in this run, ${generatorOf(baseline)} in the other. Measure a new baseline.`,
     !isSameMethod(run, baseline) &&
-      "Differences in response time are not reported, because only one of the runs interleaved the patterns. Measure a new baseline.",
+      `Differences in response time are not reported, because ${methodDifference}. Measure a new baseline.`,
     doubtful.length > 0 &&
       `Speed is not compared, because the numbers of ${doubtful.join(" and ")} cannot be trusted. Measure again.`,
     [run, baseline].some((one) => !one.verdict.valid && !isDoubtful(one)) &&

@@ -54,6 +54,7 @@ export function machineSection(run: Run): Markup {
     ["Run", run.id],
     ["Started", run.startedAt],
     ["Target", run.target.name],
+    ...(run.method === undefined ? [] : [["Method for response times", `${run.method} rounds`]]),
     ["Commit", `${commit}${print.dirty ? " with local changes" : ""}`],
     ["Seed", String(run.seed)],
     ["Processor", `${print.cpuModel}, ${print.cpus} CPUs`],

@@ -1,4 +1,4 @@
-/** @module Runs several sessions at once, each with its own generator and, if possible, its own Worker. They take turns. */
+/** @module Runs several sessions at once, each with its own generator and, if possible, its own Worker. They send in rounds. */
 import { randomStream } from "../../protocol/random.ts";
 import { fromColumns } from "../../run-file/requests.ts";
 import type { Load, Session } from "../../run-file/schema.ts";
@@ -7,7 +7,7 @@ import { LoadFailedError, returnIfLoadFailed } from "../generators/generator.ts"
 import { type FinishedSession, runSession, type SessionOptions } from "../run-session.ts";
 import { getStackPids } from "../sampler/roles.ts";
 import type { Target } from "../target.ts";
-import { type Player, playRounds } from "./rounds.ts";
+import { type Player, playConcurrentRounds, playRounds } from "./rounds.ts";
 import { Seat } from "./seat.ts";
 import { startTurnSampler, type TurnSampler } from "./turn-sampler.ts";
 
@@ -64,19 +64,14 @@ async function runMembers(
   members: readonly Member[],
   interleaving: Interleaving,
 ): Promise<(FinishedSession | LoadFailedError)[]> {
-  const { target, patterns, seed } = interleaving;
+  const { target, patterns } = interleaving;
   const sampler = Promise.all(members.map(({ seat }) => seat.ready())).then(() => {
     const stack = target.stack();
     return startTurnSampler({ labPid: process.pid, stack: stack && getStackPids(stack) }, members);
   });
-  const players = members.map((member) => toPlayer(member, sampler));
+  const play = target.kind === "remote" ? playConcurrently : playInTurns;
   const rounds = sampler
-    .then(() =>
-      playRounds(players.slice(0, patterns.length), players[patterns.length] ?? null, {
-        random: randomStream(seed),
-        nowMs: Date.now,
-      }),
-    )
+    .then((started) => play(members, started, interleaving))
     .finally(() => {
       for (const { seat } of members) seat.end();
     });
@@ -93,13 +88,43 @@ async function runMembers(
     );
 }
 
-const toPlayer = (member: Member, sampler: Promise<TurnSampler>): Player => ({
-  isDone: () => member.seat.isDone(),
-  async play(round, requests) {
-    const turn = await member.seat.play(round, requests);
-    if (turn !== null) await (await sampler).charge(member, turn.endMs - turn.startMs);
-  },
-});
+function playInTurns(
+  members: readonly Member[],
+  sampler: TurnSampler,
+  { patterns: { length }, seed }: Interleaving,
+): Promise<void> {
+  const players = members.map(
+    (member): Player => ({
+      isDone: () => member.seat.isDone(),
+      async play(round, requests) {
+        const turn = await member.seat.play(round, requests);
+        if (turn !== null) await sampler.charge([member, turn.endMs - turn.startMs]);
+      },
+    }),
+  );
+  const clock = { random: randomStream(seed), nowMs: Date.now };
+  return playRounds(players.slice(0, length), players[length] ?? null, clock);
+}
+
+function playConcurrently(
+  members: readonly Member[],
+  sampler: TurnSampler,
+  { patterns: { length }, seed }: Interleaving,
+): Promise<void> {
+  const seats = members.map(({ seat }) => seat);
+  return playConcurrentRounds(
+    { patterns: seats.slice(0, length), reference: seats[length] ?? null },
+    async (round, grants) => {
+      await Promise.all(grants.map(([seat, requests]) => seat.play(round, requests)));
+      const turns = members.flatMap((member) => {
+        const turn = member.seat.turns.at(-1);
+        return turn?.round === round ? [[member, turn.endMs - turn.startMs] as const] : [];
+      });
+      await sampler.charge(...turns);
+    },
+    randomStream(seed),
+  );
+}
 
 async function runMember(
   member: Member,
@@ -149,6 +174,7 @@ function addReference(
   for (const { round, requests: count } of seat.turns) {
     const slice = requests.slice(sent, sent + count);
     sent += count;
+    if (slice.length < count) break;
     meanUsByRound.set(round, Math.round(sumBy(slice, ({ durationUs }) => durationUs) / count));
   }
   const withReference = ({ slices, ...load }: Load): Load => {

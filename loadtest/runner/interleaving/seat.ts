@@ -32,12 +32,18 @@ export class Seat {
 
   /** Listens on loopback, and returns the URL at which the journey asks for its turns. */
   async open(): Promise<string> {
+    // Otherwise, a slow turn could end just as its idle connection is closed, and lose the request for the next one.
+    this.#server.keepAliveTimeout = 0;
     await once(this.#server.listen(0, "127.0.0.1"), "listening");
     return `http://127.0.0.1:${(this.#server.address() as AddressInfo).port}/turn`;
   }
 
   isDone(): boolean {
     return this.#isDone;
+  }
+
+  sent(): number {
+    return this.#sent;
   }
 
   /** Resolves once the journey is waiting for a turn, or wants no more. */

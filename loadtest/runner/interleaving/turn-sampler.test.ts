@@ -32,12 +32,12 @@ describe("sessions that take turns", () => {
     });
     use(A.workerPid, 30, 7);
     use(REDIS, 10, 100);
-    await sampler.charge(A, 50);
+    await sampler.charge([A, 50]);
     use(A.workerPid, 20);
     use(B.workerPid, 40);
     use(REDIS, 60, 900);
-    await sampler.charge(B, 100);
-    await sampler.charge(A, 5);
+    await sampler.charge([B, 100]);
+    await sampler.charge([A, 5]);
 
     const series = (session: typeof A, role: string) =>
       sampler.resources(session).processes.find((one) => one.role === role);

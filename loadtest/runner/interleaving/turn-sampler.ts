@@ -5,6 +5,9 @@
  *
  * A session is charged with what the shared processes use during its turns, and with everything that its own Worker
  * uses, because a Worker compacts and collects garbage between its turns too.
+ *
+ * Concurrent turns share one reading. A turn that ended before the others is charged with all of its generator's CPU
+ * time, but only with its part of the rest.
  */
 import { type Resources, ROLES, type Role } from "../../run-file/schema.ts";
 import { STORES } from "../../statistics/resources.ts";
@@ -20,8 +23,8 @@ export interface OwnProcesses {
 }
 
 export interface TurnSampler {
-  /** Charges the session with the turn that has just ended. */
-  charge(session: OwnProcesses, durationMs: number): Promise<void>;
+  /** Charges sessions with the turns that have ended since the last call. Several turns must have begun together. */
+  charge(...turns: (readonly [session: OwnProcesses, durationMs: number])[]): Promise<void>;
   resources(session: OwnProcesses): Resources;
 }
 
@@ -84,25 +87,37 @@ export async function startTurnSampler(
   }
 
   const accounts = new Map<OwnProcesses, Account>();
-  function addSample(session: OwnProcesses, before: Readings, durationMs: number, ticks: number) {
+  function addSample(
+    session: OwnProcesses,
+    before: Readings,
+    { durationMs = 0, roundMs = 0, ticks = 0 } = {},
+  ) {
     const account = accounts.get(session) ?? { samples: [], previous: readings };
+    const usage = sumUsage(session, account, before);
+    const share = durationMs < roundMs ? durationMs / roundMs : 1;
+    for (const [role, used] of usage)
+      if (role !== "generator") used.cpuMs = Math.round(used.cpuMs * share);
+    const ownMs = usage.get("generator")?.cpuMs ?? 0;
     account.samples.push({
       timeMs: (account.samples.at(-1)?.timeMs ?? 0) + durationMs,
-      machineCpuMs: Math.max(0, ticks) * TICK_MS,
-      usage: sumUsage(session, account, before),
+      machineCpuMs: Math.round(ownMs + (Math.max(0, ticks) * TICK_MS - ownMs) * share),
+      usage,
       isGeneratorStopped: readings.get(session.generatorPid ?? 0)?.isStopped ?? false,
     });
     account.previous = readings;
     accounts.set(session, account);
   }
-  for (const session of sessions) addSample(session, readings, 0, 0);
+  for (const session of sessions) addSample(session, readings);
 
   return {
-    async charge(session, durationMs) {
+    async charge(...turns) {
       const [before, ticksBefore] = [readings, busyTicks];
       readings = await read();
       busyTicks = cpuTicks(null)?.busy;
-      addSample(session, before, durationMs, (busyTicks ?? 0) - (ticksBefore ?? 0));
+      const ticks = (busyTicks ?? 0) - (ticksBefore ?? 0);
+      const roundMs = Math.max(...turns.map(([, durationMs]) => durationMs));
+      for (const [session, durationMs] of turns)
+        addSample(session, before, { durationMs, roundMs, ticks });
     },
     resources(session) {
       const samples = accounts.get(session)?.samples ?? [];
