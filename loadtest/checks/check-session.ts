@@ -15,7 +15,14 @@
 
 import type { JourneyMeta } from "../protocol/journey-meta.ts";
 import type { RequestRecord } from "../protocol/k6-output.ts";
-import type { Load, Resources, Run, Session } from "../run-file/schema.ts";
+import { isRejection } from "../protocol/rejections.ts";
+import {
+  CUT_SHORT,
+  type Load,
+  type Resources,
+  type Run,
+  type Session,
+} from "../run-file/schema.ts";
 import { formatInteger, percent } from "../statistics/format.ts";
 import { computeLoadStats, loadSpan, type Span, sumBy } from "../statistics/load-numbers.ts";
 import {
@@ -39,11 +46,6 @@ const PINNED_BUSY_MAX = 0.95;
 const SAMPLE_GAP_MAX_MS = 1_000;
 const LISTED_CODES_MAX = 5;
 
-/**
- * Statuses with which an overloaded service may reject requests. They are not wrong responses: the write was either not
- * applied or has an unknown outcome.
- */
-const REJECTION_STATUSES: readonly number[] = [0, 429, 503, 504];
 /** Maximum fraction of requests that the service may reject while there is only one caller. */
 const SINGLE_CALLER_REJECTED_MAX = 0.01;
 
@@ -55,18 +57,9 @@ interface SessionResults {
   /** Findings of the history check, which takes rejected requests into account. */
   readonly history: Session["findings"];
   readonly operations: JourneyMeta["operations"];
+  /** The rejected requests, if the journey was told about them. Its findings then allow for them, and are conclusive. */
+  readonly unknown?: readonly number[] | undefined;
 }
-
-/**
- * Error codes with which a journey marks a response as wrong. The status alone is ambiguous: a limiter also returns 429
- * when it works correctly, and a journey that threw has status 0.
- */
-const WRONG_RESPONSE_CODES = /^(?:journey_failed|refused_early|wrong_)/;
-
-const isRejection = ({ status, error }: Pick<RequestRecord, "status" | "error">): boolean =>
-  error !== null &&
-  !WRONG_RESPONSE_CODES.test(error) &&
-  (error === "contended" || REJECTION_STATUSES.includes(status));
 
 interface CheckOutcome {
   readonly failures: string[];
@@ -80,6 +73,7 @@ export function checkResponses({
   findings,
   history,
   operations,
+  unknown,
 }: SessionResults): CheckOutcome {
   const wrongResponses = records.filter((record) => record.error !== null && !isRejection(record));
   const singleCaller = loads.filter(({ kind }) => kind === "response").flatMap(listOutcomes);
@@ -91,7 +85,7 @@ export function checkResponses({
     (record) => isRejection(record) && operations[record.operation]?.kind !== "read",
   ).length;
   // If writes were rejected, the stored data may legitimately differ from the expected result.
-  const isInconclusive = rejectedWrites > 0 && wrongResponses.length === 0;
+  const isInconclusive = unknown === undefined && rejectedWrites > 0 && wrongResponses.length === 0;
   return {
     failures: [
       ...(wrongResponses.length > 0
@@ -238,7 +232,9 @@ export function validateRun(
 ): Run["verdict"] {
   const reasons = new Set(
     sessions.flatMap(({ pattern, failures, doubts }) =>
-      [...failures, ...doubts].map((reason) => `${pattern}: ${reason}`),
+      [...failures, ...doubts].map((reason) =>
+        reason === CUT_SHORT ? reason : `${pattern}: ${reason}`,
+      ),
     ),
   );
   if (unfinished !== null) reasons.add(unfinished);

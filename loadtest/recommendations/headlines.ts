@@ -9,6 +9,7 @@ import type { ComparedMetric, Comparison, MetricComparison } from "../statistics
 import {
   formatInteger,
   generatorText,
+  percent,
   percentText,
   rateText,
   timeText,
@@ -23,13 +24,18 @@ import type { PatternToAvoid } from "./patterns-to-avoid.ts";
 /** `Trustworthy · 3 repeats · 3% of the CPU used by other programs · 0 wrong responses out of 120,000 · resumed once` */
 export function trustText(trust: Trust): string {
   const { isTrustworthy, repeats, otherProgramsShare, answers, wrongAnswers, violations } = trust;
-  const { failedPatterns, resumed, discarded } = trust;
+  const { failedPatterns, resumed, discarded, unanswered } = trust;
   const loadFacts = [
     `${repeats} ${repeats === 1 ? "repeat" : "repeats"}`,
     otherProgramsShare === null
       ? "CPU use of other programs unknown"
       : `${percentText(otherProgramsShare)} of the CPU used by other programs`,
-    `${formatInteger(wrongAnswers)} wrong responses out of ${formatInteger(answers)}`,
+    `${formatInteger(wrongAnswers - unanswered)} wrong responses out of ${formatInteger(answers)}`,
+    ...(unanswered === 0
+      ? []
+      : [
+          `error rate ${percent(unanswered / answers, 3)} (${formatInteger(unanswered)} lost or rejected)`,
+        ]),
   ];
   return [
     isTrustworthy ? "Trustworthy" : trust.isDisturbed ? "DISTURBED" : "NOT TRUSTWORTHY",

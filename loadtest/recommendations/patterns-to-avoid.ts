@@ -104,7 +104,7 @@ function findOverloadReasons(capacity: CapacityResult | null, limit: Limit): Rea
     ];
   }
   const when = `above ${rateText(perSecond.value)} in this test`;
-  const worst = levels.find(({ errorRate }) => errorRate > ERROR_RATE_MAX);
+  const worst = levels.find((level) => level.errorRate > ERROR_RATE_MAX && !level.hasStrayError);
   if (worst === undefined) return [];
   const time = worst.limitMs === null ? "" : `, ${quantile} ${timeText(worst.limitMs)}`;
   return [{ when, reason: `errors ${percentText(worst.errorRate)}${time}` }];

@@ -19,6 +19,13 @@ export const RUN_VERSION = 6;
 /** Only runs against a deployment need version 7, so earlier releases can still read local runs. */
 export const CONCURRENT_RUN = { version: 7, method: "concurrent" } as const;
 
+/** The doubt of a session that the daily limit or a bot challenge ended. It concerns the run, and not the pattern. */
+export const CUT_SHORT =
+  "Cloudflare began to block requests, so the last loads may be incomplete, and their stored data was not verified";
+
+export const isCutShort = ({ doubts }: Pick<Session, "doubts">): boolean =>
+  doubts.includes(CUT_SHORT);
+
 export const GENERATORS = ["k6", "built-in"] as const;
 export type GeneratorName = (typeof GENERATORS)[number];
 

@@ -11,8 +11,9 @@ import { checkResponses, findDisturbances, findDoubts } from "../checks/check-se
 import type { DiscoveredJourney } from "../plan/discover.ts";
 import { type LoadSpec, type SendLoad, toSchedule } from "../plan/plan.ts";
 import type { Output, RequestRecord } from "../protocol/k6-output.ts";
+import { isRejection } from "../protocol/rejections.ts";
 import { toColumns } from "../run-file/requests.ts";
-import type { Load, Resources, Session } from "../run-file/schema.ts";
+import { CUT_SHORT, type Load, type Resources, type Session } from "../run-file/schema.ts";
 import { callersText } from "../statistics/format.ts";
 import { mean } from "../statistics/quantile.ts";
 import {
@@ -22,6 +23,7 @@ import {
   type Script,
   type TaskRunner,
 } from "./generators/generator.ts";
+import { BlockedError } from "./generators/stop-on-refusal.ts";
 import type { Turn } from "./interleaving/seat.ts";
 import { getStackPids } from "./sampler/roles.ts";
 import { startSampler } from "./sampler/sampler.ts";
@@ -108,19 +110,27 @@ async function measure(
   tasks: TaskRunner,
   setupOutput: Output,
 ): Promise<FinishedSession> {
-  const { journey, repeat, isFreshProcess, signal } = options;
+  const { journey, repeat, isFreshProcess, signal, target } = options;
   const { obtained } = setupOutput;
   const { loads, outputs, gaps, resources, stores } = await sendLoads(options, tasks, obtained);
   const records = outputs.flatMap((output) => output.records);
-  const task = { kind: "verify", obtained, indexes: records.map(({ index }) => index) } as const;
-  const verifyOutput = await tasks.run(task, { signal }).catch(nullIfLoadFailed);
+  const indexesOf = (some: readonly RequestRecord[]) => some.map(({ index }) => index);
+  const unknown = target.kind === "remote" ? indexesOf(records.filter(isRejection)) : undefined;
+  const task = { kind: "verify", obtained, indexes: indexesOf(records), unknown } as const;
+  let isBlocked = false;
+  const verifyOutput = await tasks.run(task, { signal }).catch((error: unknown) => {
+    isBlocked = error instanceof BlockedError;
+    return nullIfLoadFailed(error);
+  });
   throwIfStopped(signal);
   const asides = [...setupOutput.asides, ...(verifyOutput?.asides ?? [])];
-  const history = checkConsistency({ records, asides }, journey.meta, repeat);
+  const history = checkConsistency({ records, asides, unknown }, journey.meta, repeat);
   const storedDataFindings = verifyOutput?.findings ?? [];
   const { failures, inconclusive } = checkResponses({
     records,
-    loads,
+    unknown,
+    // A load that was cut short may have too few requests for an error rate.
+    loads: isBlocked ? [] : loads,
     findings: storedDataFindings,
     history: history.findings,
     operations: journey.meta.operations,
@@ -151,8 +161,8 @@ async function measure(
     evidence: coverage.evidence,
     resources,
     failures,
-    doubts: [...doubts, ...inconclusive, ...coverage.doubts],
-    disturbances: findDisturbances({ loads, resources }),
+    doubts: isBlocked ? [CUT_SHORT] : [...doubts, ...inconclusive, ...coverage.doubts],
+    disturbances: isBlocked ? [] : findDisturbances({ loads, resources }),
   };
   return { session, records, pages: history.pages };
 }

@@ -6,7 +6,8 @@ import { execFile } from "node:child_process";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { throwIfStopped } from "../../local/command-support/stop-signals.ts";
+import { RunStoppedError, throwIfStopped } from "../../local/command-support/stop-signals.ts";
+import { describeRefusal } from "../../local/command-support/target-fetch.ts";
 import { referenceJourney } from "../plan/discover.ts";
 import {
   type LoadSpec,
@@ -19,7 +20,7 @@ import { needsMeasuring } from "../plan/resume.ts";
 import { hash32 } from "../protocol/random.ts";
 import { TIERS } from "../protocol/tiers.ts";
 import type { Journal } from "../run-file/journal.ts";
-import type { Session } from "../run-file/schema.ts";
+import { isCutShort, type Session } from "../run-file/schema.ts";
 import { formatInteger } from "../statistics/format.ts";
 import { computeLoadStats, sumBy } from "../statistics/load-numbers.ts";
 import { SDK_NAME } from "../statistics/sdk-comparison.ts";
@@ -29,6 +30,7 @@ import {
   LoadFailedError,
   returnIfLoadFailed,
 } from "./generators/generator.ts";
+import { BlockedError, stopOnRefusal } from "./generators/stop-on-refusal.ts";
 import { interleave, type Participant } from "./interleaving/interleave.ts";
 import { requireReachable } from "./probe-target.ts";
 import { type MeasuredStep, remeasureDisturbed } from "./remeasure.ts";
@@ -121,12 +123,14 @@ async function attemptGroup(
   attempt: Attempt,
 ): Promise<PlannedSession[]> {
   const { journal, target, folder, log } = attempt;
-  const results = await measureOnce(members, attempt);
+  const generator = stopOnRefusal(attempt.generator);
+  const results = await measureOnce(members, { ...attempt, generator });
   const sessions: Session[] = [];
   for (const [index, planned] of members.entries()) {
     const result = results[index];
+    if (result instanceof BlockedError) continue;
     if (result instanceof LoadFailedError) recordFailure(planned, result, attempt);
-    else if (result !== undefined) {
+    else if (result !== undefined && isWorthKeeping(result.session, planned, journal)) {
       const { session, pages } = result;
       for (const { file, html } of pages) {
         mkdirSync(folder, { recursive: true });
@@ -140,11 +144,20 @@ async function attemptGroup(
   // Sessions that take turns share the machine, so one of their disturbances stands for all.
   const [disturbance] = sessions.flatMap(({ disturbances = [] }) => disturbances);
   if (disturbance !== undefined) log(`  Disturbed: ${disturbance}`);
+  const refusal = generator.refusal();
+  if (refusal !== null)
+    throw new RunStoppedError(`The run was stopped. ${describeRefusal(target.url, refusal)}`);
   // Abort if the target is down, because every further session would fail too. The lab's own stack restarts
   // automatically.
   if (sessions.length < members.length && target.restartWorker === null)
     await requireReachable(target, { isAdmin: false });
   return members.filter((_, index) => results[index] instanceof HangError);
+}
+
+/** A load that was cut short must neither replace a complete one, nor be averaged with it. */
+function isWorthKeeping(session: Session, planned: PlannedSession, journal: Journal): boolean {
+  const isFirst = planned.repeat === 0 && journal.getSession(planned) === undefined;
+  return isFirst || !isCutShort(session) || session.failures.length > 0;
 }
 
 function recordFailure(
@@ -286,7 +299,9 @@ function describeSession(
   { repeat, repeats, isLong, isSdk }: PlannedSession,
 ): string {
   const { pattern, loads, failures, disturbances = [] } = session;
-  const doubts = session.doubts.filter((doubt) => !disturbances.includes(doubt));
+  const doubts = isCutShort(session)
+    ? []
+    : session.doubts.filter((doubt) => !disturbances.includes(doubt));
   const numbers = loads
     .filter(({ requests }) => requests.durationUs.length > 0)
     .map(computeLoadStats);

@@ -6,16 +6,19 @@
  *   before they send the next request. They slow down whenever the service does, which hides queueing.
  * - Its sustained rate is the highest rate at which requests can arrive regardless of the responses.
  */
+import { EDGE_ERROR } from "../protocol/k6-output.ts";
 import { SUSTAINED_MS } from "../protocol/tiers.ts";
 import type { Load, Run, Session } from "../run-file/schema.ts";
 import { type Estimate, estimateFromRepeats } from "./interval.ts";
 import {
   computeLoadStats,
+  countOutcomes,
   type LoadStats,
   mergeDurationsUs,
   overallErrorRate,
   quantileMs,
   type RepeatedLoad,
+  sumBy,
 } from "./load-numbers.ts";
 import { hasEnoughSamples } from "./quantile.ts";
 import { findBottleneck } from "./resources.ts";
@@ -29,6 +32,8 @@ interface CapacityLevel {
   /** Response time at the quantile of the run's limit, or `null` if there were too few requests. */
   readonly limitMs: number | null;
   readonly errorRate: number;
+  /** Whether its only error is one error page of the edge. */
+  readonly hasStrayError?: boolean;
   /** Whether this level meets the limit. */
   readonly holds: boolean;
 }
@@ -75,6 +80,7 @@ export function computeCapacity(
         ? quantileMs(all, limit.quantile)
         : null,
       errorRate: overallErrorRate(repeats),
+      hasStrayError: hasStrayError(repeats),
       holds: meetsLimit(repeats, limit),
     };
   });
@@ -136,12 +142,17 @@ export function computeSustainedRate(
   };
 }
 
+/** A level against a deployment can have fewer than 100 requests, so one error page would look like an overload. */
+const hasStrayError = (repeats: readonly LoadStats[]): boolean =>
+  sumBy(repeats, ({ wrong }) => wrong) === 1 &&
+  repeats.some(({ load }) => countOutcomes(load, ({ error }) => error === EDGE_ERROR) === 1);
+
 /**
  * Whether the loads meet the limits on error rate and response time. If there are too few requests for a reliable
  * quantile, the slowest requests are used.
  */
 export const meetsLimit = (repeats: readonly LoadStats[], limit: Run["limit"]): boolean =>
-  overallErrorRate(repeats) <= ERROR_RATE_MAX &&
+  (overallErrorRate(repeats) <= ERROR_RATE_MAX || hasStrayError(repeats)) &&
   quantileMs(mergeDurationsUs(repeats), limit.quantile) < limit.ms;
 
 export const highest = <Item>(

@@ -3,7 +3,7 @@
  * Statistics of a single load. All other results are aggregated from these, across the repeats of the load.
  */
 import { TIERS } from "../protocol/tiers.ts";
-import type { Load, Session } from "../run-file/schema.ts";
+import type { Load, Requests, Session } from "../run-file/schema.ts";
 import { quantile } from "./quantile.ts";
 
 /** A time interval on the clock of the resource samples. */
@@ -120,6 +120,14 @@ export function mergeDurationsUs(loads: readonly Pick<LoadStats, "durationsUs">[
     at += durationsUs.length;
   }
   return merged.sort();
+}
+
+export function countOutcomes(
+  { requests: { outcome, outcomes } }: Load,
+  isCounted: (outcome: Requests["outcomes"][number]) => boolean,
+): number {
+  const counted = outcomes.map(isCounted);
+  return outcome.filter((index) => counted[index]).length;
 }
 
 export const overallErrorRate = (loads: readonly LoadStats[]): number =>

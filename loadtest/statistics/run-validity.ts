@@ -1,6 +1,7 @@
+import { isRejection } from "../protocol/rejections.ts";
 import { scenarioFailures } from "../run-file/scenarios.ts";
-import type { Run, Session } from "../run-file/schema.ts";
-import { isInterleaved, loadSpan, sumBy } from "./load-numbers.ts";
+import { CUT_SHORT, isCutShort, type Run, type Session } from "../run-file/schema.ts";
+import { countOutcomes, isInterleaved, loadSpan, sumBy } from "./load-numbers.ts";
 import { mean } from "./quantile.ts";
 import { otherProgramsShare } from "./resources.ts";
 import { SDK_NAME } from "./sdk-comparison.ts";
@@ -22,6 +23,8 @@ export interface Trust {
   readonly answers: number;
   /** Number of errors and wrong responses. */
   readonly wrongAnswers: number;
+  /** How many of `wrongAnswers` a deployment or its edge rejected or lost. Always 0 for a local run. */
+  readonly unanswered: number;
   /** Failed checks of stored data and histories. */
   readonly violations: number;
   /** A pattern can also fail in the warm-up or a scenario, which the counts above leave out. */
@@ -61,14 +64,15 @@ export function assessTrust(run: Run, patterns: readonly Counts[]): Trust {
         (sentence) => `${name ?? session.pattern}, repeat ${session.repeat + 1}: ${sentence}`,
       ),
     );
-  const listProblems = ({ failures, doubts }: Session) => [...failures, ...doubts];
+  const ownDoubts = ({ doubts }: Session) => doubts.filter((doubt) => doubt !== CUT_SHORT);
+  const listProblems = (session: Session) => [...session.failures, ...ownDoubts(session)];
   const listedElsewhere = [
     ...[...sessions, ...sdkSessions].flatMap(listProblems),
     ...scenarioFailures(run.scenarios).map(({ reason }) => reason),
   ];
   const doubts = [
     ...verdict.reasons.filter((reason) => !listedElsewhere.some((one) => reason.endsWith(one))),
-    ...labelBySession(sessions, (session) => session.doubts),
+    ...labelBySession(sessions, ownDoubts),
     // Include the failures of SDK sessions here, because no pattern's row shows them.
     ...labelBySession(sdkSessions, listProblems, SDK_NAME),
   ];
@@ -81,8 +85,9 @@ export function assessTrust(run: Run, patterns: readonly Counts[]): Trust {
     (one) => one.disturbances?.length ?? 0,
   );
   const interleaved = sessions.filter(
-    (session) => session.failures.length === 0 && isInterleaved(session),
+    (session) => session.failures.length === 0 && isInterleaved(session) && !isCutShort(session),
   );
+  const remoteLoads = run.target.kind === "remote" ? sessions.flatMap(({ loads }) => loads) : [];
   return {
     isTrustworthy: doubts.length === 0,
     isDisturbed: disturbances > 0 && disturbances >= doubts.length,
@@ -91,6 +96,7 @@ export function assessTrust(run: Run, patterns: readonly Counts[]): Trust {
     otherProgramsShare: otherProgramsShares.length === 0 ? null : mean(otherProgramsShares),
     answers: sumBy(patterns, ({ answers }) => answers),
     wrongAnswers: sumBy(patterns, ({ wrongAnswers }) => wrongAnswers),
+    unanswered: sumBy(remoteLoads, (load) => countOutcomes(load, isRejection)),
     violations: sumBy(patterns, ({ violations }) => violations),
     failedPatterns: patterns.filter(({ failures }) => failures.length > 0).length,
     doubts,

@@ -73,7 +73,7 @@ export const reliabilitySection = ({ reliability, results }: Guide): Markup => {
         "Pattern",
         ...[
           "Rank",
-          "Wrong responses",
+          results.isDeployment ? "Errors and wrong responses" : "Wrong responses",
           "Failed checks",
           "Error rate, upper bound (95%)",
           ...(hasScenario ? ["Longest outage"] : []),

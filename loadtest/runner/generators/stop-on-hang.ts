@@ -8,6 +8,8 @@ import { type Generator, HangError, type Script } from "./generator.ts";
 
 /** Timeouts that are closer together may stem from one pause, and those further apart from unrelated ones. */
 const TIMEOUT_GAP_MS = { min: 9_000, max: 45_000 } as const;
+/** On the internet, a request gets lost now and then. After this many responses, it is no longer a sign of a hang. */
+const RECOVERY_RESPONSES = 20;
 /** How long a journey that hung may try to delete its data. */
 const GRACE_MS = 5_000;
 
@@ -35,6 +37,7 @@ export function stopOnHang(generator: Generator, nowMs: () => number = Date.now)
       const tasks = generator.open(script);
       const journey = new AbortController();
       const hang = AbortSignal.any([everyJourney.signal, journey.signal]);
+      let responses = 0;
       return {
         close: tasks.close,
         async run(task, hooks = {}) {
@@ -46,7 +49,10 @@ export function stopOnHang(generator: Generator, nowMs: () => number = Date.now)
               signal: AbortSignal.any([limit, hooks.signal ?? limit]),
               onOutput(output) {
                 hooks.onOutput?.(output);
+                responses = output.timeouts > 0 ? 0 : responses + output.records.length;
                 if (output.timeouts > 0) onTimeout(script, journey);
+                else if (script.target.kind === "remote" && responses >= RECOVERY_RESPONSES)
+                  recent = recent.filter((one) => one.script !== script);
               },
             });
           } catch (error) {

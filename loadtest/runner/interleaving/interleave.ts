@@ -1,7 +1,7 @@
 /** @module Runs several sessions at once, each with its own generator and, if possible, its own Worker. They send in rounds. */
 import { randomStream } from "../../protocol/random.ts";
 import { fromColumns } from "../../run-file/requests.ts";
-import type { Load, Session } from "../../run-file/schema.ts";
+import { isCutShort, type Load, type Session } from "../../run-file/schema.ts";
 import { sumBy } from "../../statistics/load-numbers.ts";
 import { LoadFailedError, returnIfLoadFailed } from "../generators/generator.ts";
 import { type FinishedSession, runSession, type SessionOptions } from "../run-session.ts";
@@ -168,7 +168,9 @@ function addReference(
   const loads = hasFailed ? [] : reference.session.loads;
   const requests = loads.flatMap((load) => fromColumns(load.requests));
   if (requests.length === 0)
-    return { ...session, doubts: [...session.doubts, "the reference's requests failed"] };
+    return isCutShort(session)
+      ? session
+      : { ...session, doubts: [...session.doubts, "the reference's requests failed"] };
   const meanUsByRound = new Map<number, number>();
   let sent = 0;
   for (const { round, requests: count } of seat.turns) {

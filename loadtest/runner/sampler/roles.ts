@@ -31,7 +31,7 @@ export interface NamedProcess {
 }
 
 const ROLES_BY_COMMAND: readonly (readonly [pattern: RegExp, role: Role, name: string])[] = [
-  [/redis-server/, "redis", "redis-server"],
+  [/(?:redis|valkey)-server/, "redis", "redis-server"],
   [/neon-http/, "postgres", "neon-http"],
   [/postgres/, "postgres", "postgres"],
   [/redis-http|gateway/, "gateway", "redis-http"],
