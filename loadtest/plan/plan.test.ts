@@ -1,10 +1,14 @@
 import { assert, describe, it } from "vitest";
+import { EDGE_ERROR } from "../protocol/k6-output.ts";
+import { sendInTurns, TURN } from "../protocol/tasks.ts";
+import { toColumns } from "../run-file/requests.ts";
 import type { Load } from "../run-file/schema.ts";
-import { computeSustainedRate } from "../statistics/capacity.ts";
+import { computeSustainedRate, meetsLimit } from "../statistics/capacity.ts";
+import { computeLoadStats } from "../statistics/load-numbers.ts";
 import { syntheticRun } from "../test/synthetic-run.ts";
 import type { DiscoveredJourney } from "./discover.ts";
 import { DEFAULT_LIMIT, readLabOptions } from "./options.ts";
-import { type LoadSpec, maxRequestCount, planSessions, sendLoads } from "./plan.ts";
+import { type LoadSpec, maxRequestCount, planSessions, sendLoads, toSchedule } from "./plan.ts";
 
 const journeys = (count: number) =>
   Array.from({ length: count }, () => ({ meta: {} }) as DiscoveredJourney);
@@ -145,5 +149,64 @@ describe("a quick run", () => {
   it("rejects the options of the loads that it leaves out", ({ expect }) => {
     expect(() => planOf("--vus", "8")).toThrow("which --quick leaves out");
     expect(() => planOf("--slo", "p99<5ms")).toThrow("which --quick leaves out");
+  });
+});
+
+describe("a target that takes 1.2 seconds to respond", () => {
+  const RESPONSE_MS = 1_200;
+  const level = (errors: string[] = []): Load => ({
+    ...{ kind: "capacity", callers: 2, tier: null, perSecond: null, part: null },
+    ...{ plannedMs: null, startMs: 0 },
+    requests: toColumns(
+      Array.from({ length: 20 }, (_, at) => ({
+        ...{ endMs: at * RESPONSE_MS, durationUs: RESPONSE_MS * 1_000, operation: 0 },
+        ...{ status: at < errors.length ? 502 : 200, error: errors[at] ?? null },
+      })),
+    ),
+  });
+
+  it.for([
+    ["remote", 1_000],
+    ["local", 143],
+  ] as const)(
+    "gets a whole tier only if it is a deployment (%s)",
+    ([kind, expected], { expect }) => {
+      let sent = 0;
+      sendInTurns(toSchedule({ kind: "response", callers: 1, requests: 1_000 }, 0, kind), {
+        nowMs: () => sent * RESPONSE_MS,
+        send() {
+          sent += 1;
+        },
+        ask: (url) => (url.endsWith("last=true") ? TURN.end : 50),
+      });
+      expect(sent).toBe(expected);
+    },
+  );
+
+  it("gets every level of callers, with time to connect and for ten responses", async ({
+    expect,
+  }) => {
+    const plan = planSessions(journeys(1), { ...options, vus: 4 }, true)[1];
+    assert(plan !== undefined);
+    const specs: LoadSpec[] = [];
+    const send = async (spec: LoadSpec) => {
+      specs.push(spec);
+      return level();
+    };
+    await sendLoads(send, plan, RESPONSE_MS);
+    expect(specs.map((spec) => toSchedule(spec, 0, "remote"))).toMatchObject([
+      { callers: 2, withinMs: 12_000, leadMs: 4_810 },
+      { callers: 4, withinMs: 12_000, leadMs: 4_820 },
+    ]);
+  });
+
+  it("does not miss the limit because of one error page in a short level", ({ expect }) => {
+    const holds = (errors: string[]) =>
+      meetsLimit([computeLoadStats(level(errors))], { quantile: 0.99, ms: 2_000 });
+    expect([[EDGE_ERROR], [EDGE_ERROR, EDGE_ERROR], ["status_502"]].map(holds)).toEqual([
+      true,
+      false,
+      false,
+    ]);
   });
 });

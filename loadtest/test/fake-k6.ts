@@ -8,17 +8,24 @@
  * | `wrong` | one response of each load or slice is wrong |
  * | `goes-back` | a read returns an older version than an earlier read, while the write is still in progress |
  * | `no-ranks` | no request reads a rank, which the leaderboard's journey requires as evidence |
+ * | `error-page` | request 7 gets an error page, and the verification fails unless it is told so |
+ * | `loses-data` | the same, but the verification always fails |
+ * | `daily-limit` | a load that is heavier than the light tier reaches Cloudflare's daily limit after 120 requests |
  * | `fails` | exits immediately, without a request |
  * | `throws` | each load's iteration throws, after which k6 still exits with 0 |
  * | `quits` | each load ends before its first request, with only k6's own log line and the exit code 0 |
  * | `hangs` | from the second session on, no load ends; its pid is in `FAKE_K6_PID`, and a file beside it shows the clean-up |
+ *
+ * If `FAKE_K6_MEETING` names a folder, a load's first turn lasts until a second load has begun its own.
  */
-import { existsSync, readFileSync, writeFileSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import {
+  EDGE_ERROR,
   exceptionLine,
   findingLine,
   type Observation,
+  refusalLine,
   requestLine,
   unmeasuredHistoryLine,
 } from "../protocol/k6-output.ts";
@@ -32,6 +39,9 @@ const SLICE_MS = 5;
 type Slice = Pick<Schedule, "first" | "requests">;
 
 const { FAKE_K6, FAKE_K6_PID = "", KV_LAB_TASK = "", KV_LAB_RUN = "" } = process.env;
+const { FAKE_K6_MEETING } = process.env;
+const ERROR_PAGE_INDEX = FAKE_K6 === "error-page" || FAKE_K6 === "loses-data" ? 7 : undefined;
+const DAILY_LIMIT = 120;
 
 const [command, ...args] = process.argv.slice(2);
 if (command === "version") process.stdout.write(`${VERSION}\n`);
@@ -51,8 +61,11 @@ async function carryOut(task: Task): Promise<string[]> {
       return [
         unmeasuredHistoryLine(Date.now(), FAKE_K6 === "goes-back" ? [observation("write", 1)] : []),
       ];
-    case "verify":
-      return [findingLine({ name: "everything is there", checked: 1, violations: [] })];
+    case "verify": {
+      const isLost = FAKE_K6 === "loses-data" || task.unknown?.[0] !== ERROR_PAGE_INDEX;
+      const violations = isLost ? ["a write is missing"] : [];
+      return [findingLine({ name: "everything is there", checked: 1, violations })];
+    }
     case "clean-up":
       if (hangs) writeFileSync(`${FAKE_K6_PID}.cleaned`, "");
       return [];
@@ -81,8 +94,20 @@ async function takeTurns({ turnUrl, first, requests }: Schedule): Promise<string
     const response = await fetch(`${turnUrl}?sent=${sent}&last=${sent === requests}`);
     const granted = Math.min(Number(await response.text()), requests - sent);
     if (granted === TURN.end) return lines;
+    if (FAKE_K6 === "daily-limit" && requests > 1_000 && sent > DAILY_LIMIT) {
+      const refused = lines
+        .slice(DAILY_LIMIT)
+        .map((line) => line.replace(",0,200,,", ",0,429,daily_limit,"));
+      return [...lines.slice(0, DAILY_LIMIT), refusalLine("daily_limit"), ...refused];
+    }
+    if (FAKE_K6_MEETING && sent === 0 && granted > 0) await meet(FAKE_K6_MEETING);
     lines.push(...(await sendSlice({ first: first + sent, requests: granted }, SLICE_MS)));
   }
+}
+
+async function meet(folder: string): Promise<void> {
+  writeFileSync(`${folder}/${KV_LAB_RUN}`, "");
+  while (readdirSync(folder).length < 2) await sleep(SLICE_MS);
 }
 
 /** Sequential requests of equal duration. */
@@ -98,6 +123,7 @@ function requestLines({ first, requests }: Slice, startMs: number, durationMs: n
       operation: 0,
       status: 200,
       error: FAKE_K6 === "wrong" && place === 7 ? "wrong_score" : null,
+      ...(index === ERROR_PAGE_INDEX && { status: 502, error: EDGE_ERROR }),
       trips: 1,
       storeRequests: 1,
       objectTrips: 1,

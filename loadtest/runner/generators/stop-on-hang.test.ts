@@ -3,8 +3,10 @@ import { parseOutput, TIMEOUT_LINE } from "../../protocol/k6-output.ts";
 import { type Generator, LoadFailedError } from "./generator.ts";
 import { stopOnHang } from "./stop-on-hang.ts";
 
-/** Every task has one request, which times out. */
-const timingOut: Generator = {
+const RESPONSE_LINE = "r,0,0,1,1000,0,200,,1,1,0,,\n";
+
+/** Every task has one request that times out, and then `responses` that do not. */
+const timingOut = (responses: number): Generator => ({
   name: "built-in",
   versions: {},
   close() {},
@@ -12,17 +14,23 @@ const timingOut: Generator = {
     close() {},
     async run(_, { onOutput, signal } = {}) {
       onOutput?.(parseOutput(TIMEOUT_LINE));
+      onOutput?.(parseOutput(RESPONSE_LINE.repeat(responses)));
       if (signal?.aborted) throw new LoadFailedError("killed");
       return parseOutput("");
     },
   }),
-};
+});
 
-function setUp() {
+function setUp(targetKind: "local" | "remote" = "local", responses = 0) {
   let nowMs = 0;
-  const generator = stopOnHang(timingOut, () => nowMs);
+  const generator = stopOnHang(timingOut(responses), () => nowMs);
   return (path: string) => {
-    const script = { journey: { path }, target: { url: "", key: "" }, runId: "r", seed: 1 };
+    const script = {
+      journey: { path },
+      target: { url: "", key: "", kind: targetKind },
+      runId: "r",
+      seed: 1,
+    };
     const tasks = generator.open(script);
     return (atSeconds: number, kind: "setup" | "clean-up" = "setup") => {
       nowMs = atSeconds * 1_000;
@@ -44,6 +52,19 @@ describe("requests that time out", () => {
     await open("a")(15);
     expect(await open("b")(30)).toMatch(/RunStoppedError: .* the target hangs/);
   });
+
+  it.for([
+    ["remote", 20, /done/],
+    ["remote", 3, /hangs/],
+    ["local", 20, /hangs/],
+  ] as const)(
+    "are forgotten only if a deployment keeps responding in between (%s, %i)",
+    async ([kind, responses, result], { expect }) => {
+      const open = setUp(kind, responses);
+      await open("a")(15);
+      expect(await open("b")(40)).toMatch(result);
+    },
+  );
 
   it("stop nothing if they coincide, or are minutes apart", async ({ expect }) => {
     const timeOut = setUp()("a");

@@ -1,6 +1,6 @@
 import { describe, it } from "vitest";
 import { randomStream } from "../../protocol/random.ts";
-import { playRounds } from "./rounds.ts";
+import { playConcurrentRounds, playRounds } from "./rounds.ts";
 
 /** Plays three patterns of 1,000 requests and a reference, on a clock that each request advances by `requestMs`. */
 async function play(requestMs: number) {
@@ -39,5 +39,25 @@ describe("the rounds", () => {
     const requests = inRound(10).reduce((sum, turn) => sum + turn.requests, 0);
     expect(requests).toBeGreaterThan(10);
     expect(requests).toBeLessThanOrEqual(20);
+  });
+});
+
+describe("concurrent rounds", () => {
+  it("spread the reference's requests until the slowest pattern is done", async ({ expect }) => {
+    const player = (perRound: number, total: number) => {
+      const slices: number[] = [];
+      const sent = () => slices.reduce((sum, count) => sum + count, 0);
+      return { perRound, slices, sent, isDone: () => sent() >= total };
+    };
+    const [fast, slow, reference] = [player(20, 1_000), player(10, 1_000), player(20, 200)];
+    await playConcurrentRounds(
+      { patterns: [fast, slow], reference },
+      async (_, grants) => {
+        for (const [one, requests] of grants) one.slices.push(Math.min(one.perRound, requests));
+      },
+      randomStream(1),
+    );
+    expect([fast, slow, reference].map(({ slices }) => slices.length)).toEqual([50, 100, 99]);
+    expect(reference.sent()).toBe(199);
   });
 });

@@ -52,3 +52,27 @@ describe("sessions that take turns", () => {
     expect(series(B, "lab")?.cpuMs).toEqual([0, 20]);
   });
 });
+
+describe("sessions that send at the same time", () => {
+  it("are each charged with their own generator, and with the rest while they sent", async ({
+    expect,
+  }) => {
+    let cpuMs = 0;
+    const process = { parentPid: 0, command: "", rssKib: 1, isStopped: false };
+    const read = async () => [LAB, 11, 21].map((pid) => ({ ...process, pid, cpuMs }));
+    const [a, b] = [
+      { ...A, workerPid: null },
+      { ...B, workerPid: null },
+    ];
+    const sampler = await startTurnSampler({ labPid: LAB, stack: null }, [a, b], {
+      all: read,
+      some: read,
+    });
+    cpuMs = 40;
+    await sampler.charge([a, 250], [b, 1_000]);
+    const charged = (session: typeof a) =>
+      sampler.resources(session).processes.map((one) => `${one.role} ${one.cpuMs[1]}`);
+    expect(charged(a)).toEqual(["generator 40", "lab 20"]);
+    expect(charged(b)).toEqual(["generator 40", "lab 80"]);
+  });
+});

@@ -8,6 +8,7 @@
 import { execFile, execFileSync } from "node:child_process";
 import { readdirSync, readFileSync } from "node:fs";
 import { promisify } from "node:util";
+import { CLOUD_LOCALE_ENV } from "../../../local/command-support/shell-environment.ts";
 
 export interface ProcessInfo {
   readonly pid: number;
@@ -78,7 +79,10 @@ const PS_COLUMNS = "pid=,ppid=,rss=,state=,time=,command=";
 function psReader(): ProcessReader {
   const run = promisify(execFile);
   const all = async () => {
-    const { stdout } = await run("ps", ["-axo", PS_COLUMNS], { maxBuffer: 16 * 1_024 * 1_024 });
+    const { stdout } = await run("ps", ["-axo", PS_COLUMNS], {
+      maxBuffer: 16 * 1_024 * 1_024,
+      env: { ...process.env, ...CLOUD_LOCALE_ENV },
+    });
     return stdout.split("\n").flatMap((line) => parsePsLine(line) ?? []);
   };
   return {
