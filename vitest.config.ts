@@ -6,6 +6,8 @@ import { defineConfig, type Plugin } from "vitest/config";
 import { useInstalledPackage } from "./local/build/test/use-installed-package.ts";
 import { withSubsetChecks } from "./local/testing/lua-subset.ts";
 import { REQUIREMENTS } from "./local/testing/requirements.ts";
+import { EXHAUSTIVE_TAG } from "./local/testing/runner/exhaustive.ts";
+import { RACE_TAG } from "./local/testing/runner/races.ts";
 
 /**
  * Imports a `.lua` or `.sql` file as text, as Wrangler's rules do for the Worker. Lua scripts also get the Upstash
@@ -55,7 +57,7 @@ const END_TO_END = [
   "loadtest/scenarios/hot-key/measure.test.ts",
   "loadtest/torture/run-torture.test.ts",
   "local/cli/{start,costs/main,exec/exec,smoke/smoke}.test.ts",
-  "local/testing/readme-examples.test.ts",
+  "local/testing/{readme-examples,runner/rerun}.test.ts",
   "local/stack/{neon,redis}-http/cli.test.ts",
   "local/cli/backup/{export-import,full-backup}.test.ts",
   "local/cli/deploy/{argument-checks,deploy,secrets-file,wrangler}.test.ts",
@@ -73,7 +75,12 @@ const COMMON = {
   testTimeout: 180_000,
   hookTimeout: 300_000,
   expect: { poll: { timeout: 30_000 } },
-  tags: REQUIREMENTS.map(({ tag, isMet }) => ({ name: tag, skip: !isMet })),
+  tags: [
+    ...REQUIREMENTS.map(({ tag, isMet }) => ({ name: tag, skip: !isMet })),
+    { name: EXHAUSTIVE_TAG },
+    { name: RACE_TAG },
+  ],
+  setupFiles: ["./local/testing/property-seed.ts"],
 };
 
 /**
@@ -166,7 +173,7 @@ export default defineConfig({
           ...MOSTLY_WAITING,
           name: "workerd",
           include: [IN_WORKERD],
-          setupFiles: ["./functions/http/test/load-worker.ts"],
+          setupFiles: [...COMMON.setupFiles, "./functions/http/test/load-worker.ts"],
           exclude: [...EXCLUDED, AGAINST_PACKAGE],
           isolate: false,
         },

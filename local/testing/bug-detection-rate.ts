@@ -2,6 +2,7 @@
  * @module
  * Measures how many seeds of a simulation detect a deliberately planted bug.
  */
+import { runSeed } from "./run-seed.ts";
 
 const { SEEDS } = process.env;
 
@@ -10,9 +11,6 @@ export const RUNS = Number(SEEDS ?? 100);
 
 /** The maximum number of seeds that are tried to detect a planted bug. */
 export const SEEDS_MAX = Number(SEEDS ?? 300);
-
-// Simulations throw many errors whose stack traces are never used. Capturing them would take a sixth of the run time.
-if (SEEDS !== undefined) Error.stackTraceLimit = 0;
 
 export interface DetectingSeeds {
   /** The first seed that detects the bug, or null if none does. */
@@ -34,7 +32,7 @@ export async function findDetectingSeeds(
   let first: number | null = null;
   let count = 0;
   for (let seed = from; seed <= to && (isCounted || first === null); seed += 1) {
-    if (!(await detectsBug(seed))) continue;
+    if (!(await runSeed(() => detectsBug(seed)))) continue;
     first ??= seed;
     count += 1;
   }

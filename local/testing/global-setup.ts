@@ -41,6 +41,7 @@ export async function setup(project: TestProject): Promise<() => Promise<void>> 
   ];
   project.provide("redis", redis);
   project.provide("postgres", postgres);
+  project.provide("propertySeed", Number(process.env["PROPERTY_SEED"] ?? 1));
   project.provide("apiKey", API_KEY);
   project.provide("workerBindings", {
     ...UNSET,

@@ -4,6 +4,7 @@
  * with many more seeds and steps. Then it tests the patterns that guarantee linearizability under real faults.
  */
 import { execFileSync } from "node:child_process";
+import { randomInt } from "node:crypto";
 import { join } from "node:path";
 import { readCommandLine } from "../command-support/command-line.ts";
 import { runSteps, type Step } from "./run-steps.ts";
@@ -91,6 +92,7 @@ process.exitCode = await runSteps([
   tests("frameworks", ["test/frameworks/"], { FRAMEWORKS: "all" }),
   tests("generated clients", ["test/generated-clients/"], { GENERATED_CLIENTS: "1" }),
   tests("Hono 5", honoTests, { HONO: "5" }),
+  tests("properties", testsWith(["fast-check"]), { PROPERTY_SEED: String(randomInt(2 ** 31)) }),
   tests("checkers", [CHECKERS], { SEEDS: String(HISTORIES) }),
   tests("simulations", simulations, { SEEDS: String(options.seeds) }),
   tests("long runs", longRuns, LONG_RUNS),

@@ -7,5 +7,6 @@ declare module "vitest" {
     postgres: { readonly databaseUrl: string };
     workerBindings: Readonly<Record<string, string>>;
     apiKey: string;
+    propertySeed: number;
   }
 }

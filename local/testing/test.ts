@@ -3,19 +3,26 @@
  * `npm test`: runs the Vitest projects against a real redis-server. The last line is always `N passed, N failed`, and
  * the exit code is 0 only if none failed.
  */
-import { spawn } from "node:child_process";
-import { mkdtempSync, readFileSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { readCommandLine } from "../command-support/command-line.ts";
-import { CLOUD_LOCALE_ENV, QUIET_WRANGLER_ENV } from "../command-support/shell-environment.ts";
 import { ensureRedisServer } from "../stack/dependencies/redis-server.ts";
 import { REQUIREMENTS } from "./requirements.ts";
-import { countTests, skippedLines, summaryLine, type VitestReport } from "./test-count.ts";
+import { EXHAUSTIVE_FILES, EXHAUSTIVE_TAG } from "./runner/exhaustive.ts";
+import { rerunFailedFiles } from "./runner/rerun.ts";
+import { runVitest } from "./runner/run-vitest.ts";
+import {
+  CRASHED_RUN,
+  countTests,
+  type RunResult,
+  skippedLines,
+  summaryLine,
+} from "./runner/test-count.ts";
 
-const ROOT = join(import.meta.dirname, "../..");
-/** The tests start hundreds of Node processes that load the same modules. */
-const COMPILE_CACHE = join(ROOT, ".local", "compile-cache");
+const WITHOUT_SLOW_TESTS = [
+  "--project=!end-to-end",
+  "--project=!package",
+  `--tags-filter=!${EXHAUSTIVE_TAG}`,
+  ...EXHAUSTIVE_FILES.map((path) => `--exclude=${path}`),
+];
 
 const { options, operands, passedOn } = readCommandLine({
   usage: "npm test",
@@ -24,8 +31,9 @@ const { options, operands, passedOn } = readCommandLine({
   options: {
     all: {
       kind: "flag",
-      help: "also run the slow end-to-end tests of the package and the commands",
+      help: "also run the exhaustive tests, and the end-to-end tests of the package and the commands",
     },
+    strict: { kind: "flag", help: "do not rerun failed files" },
     project: {
       kind: "text",
       value: "NAME",
@@ -42,78 +50,43 @@ const { options, operands, passedOn } = readCommandLine({
   passedOn: "for vitest",
 });
 
-const { all, project, "test-name": testName } = options;
+const { all, strict, project, "test-name": testName } = options;
 /** A test that is selected by its file, name or project always runs. */
-const omitsEndToEnd = !all && project === null && testName === null && operands.length === 0;
+const omitsSlowTests = !all && project === null && testName === null && operands.length === 0;
 
-const reportDir = mkdtempSync(join(tmpdir(), "tests-"));
-try {
-  const reportFile = join(reportDir, "report.json");
-  const exitCode = (await ensureRedisServer(log)) ? await runVitest(reportFile) : 1;
-  const report = readReport(reportFile);
-  const count = countTests(report, exitCode);
-  process.exitCode = count.failed === 0 ? 0 : 1;
-  logWhatDidNotRun(report);
-  log(summaryLine(count));
-} finally {
-  rmSync(reportDir, { recursive: true, force: true });
-}
+const run = (await ensureRedisServer(log)) ? await runTests() : CRASHED_RUN;
+const count = countTests(run);
+process.exitCode = count.failed === 0 ? 0 : 1;
+logWhatDidNotRun(run);
+log(summaryLine(count));
 
 function log(line: string): void {
   process.stdout.write(`${line}\n`);
 }
 
-function logWhatDidNotRun(report: VitestReport | null): void {
+async function runTests(): Promise<RunResult> {
+  const args = [
+    ...(omitsSlowTests ? WITHOUT_SLOW_TESTS : []),
+    ...(project === null ? [] : ["--project", project]),
+    ...(testName === null ? [] : ["--testNamePattern", testName]),
+    ...passedOn,
+  ];
+  // The files come first, because an option without a value would consume the next argument.
+  const first = await runVitest([...operands, ...args]);
+  if (strict) return first;
+  return await rerunFailedFiles(first, { runAlone: (path) => runVitest([path, ...args]), log });
+}
+
+function logWhatDidNotRun(result: RunResult): void {
   const unmet = REQUIREMENTS.filter(({ isMet }) => !isMet);
   const reasons = new Map(unmet.map(({ tag, reason }) => [tag, reason]));
+  if (omitsSlowTests) reasons.set(EXHAUSTIVE_TAG, "exhaustive tests need --all");
   const otherwise =
     testName === null ? "a setup step failed, or the run was stopped" : "not selected by -t";
-  for (const line of skippedLines(report, { reasons, otherwise })) log(line);
-  if (omitsEndToEnd) {
+  for (const line of skippedLines(result, { reasons, otherwise })) log(line);
+  if (omitsSlowTests) {
     log(
-      "The end-to-end tests of the package and the commands were left out. To run everything: npm test -- --all",
+      "The exhaustive and end-to-end test files were left out. To run everything: npm test -- --all",
     );
-  }
-}
-
-function runVitest(reportFile: string): Promise<number> {
-  const child = spawn(
-    process.execPath,
-    [
-      join(ROOT, "node_modules", "vitest", "vitest.mjs"),
-      "run",
-      `--reporter=${join(ROOT, "local", "testing", "progress-reporter.ts")}`,
-      `--reporter=${join(ROOT, "local", "testing", "result-reporter.ts")}`,
-      ...(omitsEndToEnd ? ["--project", "!end-to-end", "--project", "!package"] : []),
-      ...(project === null ? [] : ["--project", project]),
-      ...(testName === null ? [] : ["--testNamePattern", testName]),
-      ...passedOn,
-      ...operands,
-    ],
-    {
-      cwd: ROOT,
-      stdio: "inherit",
-      env: {
-        NODE_COMPILE_CACHE: COMPILE_CACHE,
-        ...process.env,
-        ...CLOUD_LOCALE_ENV,
-        ...QUIET_WRANGLER_ENV,
-        TEST_REPORT_FILE: reportFile,
-      },
-    },
-  );
-  for (const name of ["SIGINT", "SIGTERM"] as const) process.on(name, () => child.kill(name));
-  return new Promise((resolve) => {
-    child.once("error", () => resolve(1));
-    child.once("exit", (code) => resolve(code ?? 1));
-  });
-}
-
-/** Returns `null` if Vitest exited before writing its report. */
-function readReport(path: string): VitestReport | null {
-  try {
-    return JSON.parse(readFileSync(path, "utf8")) as VitestReport;
-  } catch {
-    return null;
   }
 }

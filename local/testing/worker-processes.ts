@@ -3,12 +3,25 @@
  * The Worker in several processes on the same stores, like in a deployment. Each process is a workerd with its own
  * isolates, objects and clock.
  */
-import { cp, mkdir, mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
+import { cp, mkdir, mkdtemp, readFile, rename, rm, writeFile } from "node:fs/promises";
 import { join, resolve } from "node:path";
+import { SERVICE_DEADLINE_MS_MAX } from "../../shared/client/limits.ts";
 import { type HostedWorker, hostWorker } from "../stack/supervisor/worker/hosted-worker.ts";
 import { copyBundle } from "./prepared-data.ts";
 
 const ROOT = resolve(import.meta.dirname, "../..");
+
+/** Gives a request the longest deadline unless it sets one, because a stalled store can miss the default. */
+const ENTRY = `import service from "./service.mjs";
+export * from "./service.mjs";
+export default {
+  ...service,
+  fetch(request, ...rest) {
+    if (request.headers.has("Kv-Deadline-Ms")) return service.fetch(request, ...rest);
+    const headers = [...request.headers, ["Kv-Deadline-Ms", "${SERVICE_DEADLINE_MS_MAX}"]];
+    return service.fetch(new Request(request, { headers, signal: request.signal }), ...rest);
+  },
+};`;
 
 export interface WorkerProcess {
   /** How far this process's clock is ahead of the machine's. Default: 0. */
@@ -40,7 +53,10 @@ export async function startWorkerProcesses(
     for (const [index, { aheadMs = 0, bindings: own = {} }] of processes.entries()) {
       const bundleDir = join(dir, `bundle-${index}`);
       await cp(bundle, bundleDir, { recursive: true });
-      if (aheadMs !== 0) await shiftClock(join(bundleDir, "index.js"), aheadMs);
+      const service = join(bundleDir, "service.mjs");
+      await rename(join(bundleDir, "index.js"), service);
+      await writeFile(join(bundleDir, "index.js"), ENTRY);
+      if (aheadMs !== 0) await shiftClock(service, aheadMs);
       const persistDir = join(dir, `state-${index}`);
       const config = { bundleDir, persistDir, bindings: { ...bindings, ...own } };
       // Tests inject faults, which the Worker logs. A failed start still reports the end of the log.

@@ -7,6 +7,7 @@
  */
 import { describe, it } from "vitest";
 import { findDetectingSeeds, RUNS } from "../../../local/testing/bug-detection-rate.ts";
+import { runSeed } from "../../../local/testing/run-seed.ts";
 import { findReadAfterExpiry, withExpiries } from "../../../shared/histories/expiry.ts";
 import { checkLinearizable } from "../../../shared/histories/linearizability.ts";
 import { registerModel } from "../../../shared/histories/register-model.ts";
@@ -42,7 +43,7 @@ const SEEDS = seedsOf(RUNS, seedsIn(PLANTED));
 async function judged(seed: number, planted: FaultyParts = {}, options?: ChaosOptions) {
   // Two clocks may differ in opposite directions.
   const apartMs = 2 * (planted.clockStepMs ?? CLOCK_STEP_MS) + 1;
-  const ran = await runChaos(seed, setImmediate, planted, options);
+  const ran = await runSeed(() => runChaos(seed, setImmediate, planted, options));
   const { history, epochs, isSettled, contradictions, rollbacks } = ran;
   const operations = withExpiries(history.operations(), apartMs);
   const result = checkLinearizable(registerModel, operations, { stepsMax: STEPS_MAX });

@@ -12,6 +12,11 @@ import type { PostgresPort } from "../../../shared/postgres/port.ts";
 import type { Precondition } from "../../../shared/protocols/records/write-types.ts";
 import type { RedisPort } from "../../../shared/redis/port.ts";
 import { upstashDatabase } from "../../../shared/redis/upstash.ts";
+import {
+  hasFaults,
+  patientRedis,
+  type TestAddress,
+} from "../../../shared/testing/patient-redis.ts";
 import { buildOp } from "../../http/request/idempotency-key.ts";
 import { EXPECTED_HITS_CACHE, expectMiss } from "../lookup.ts";
 import { createOutboxScheduler } from "../outbox-scheduler.ts";
@@ -31,7 +36,7 @@ import type { CacheStores } from "../stores.ts";
 import { type Invalidation, type WriteOutcome, write } from "../write.ts";
 
 export interface Addresses {
-  readonly redis: { readonly url: string; readonly token: string };
+  readonly redis: TestAddress;
   readonly databaseUrl: string;
 }
 
@@ -126,7 +131,9 @@ function createIsolate(addresses: Addresses, options: ServiceOptions) {
     return {
       traffic,
       attempts,
-      redis: options.redis ?? redis.port({ traffic, deadline }),
+      redis:
+        options.redis ??
+        patientRedis(redis.port({ traffic, deadline }), () => hasFaults(addresses.redis)),
       postgres: withAutoMigration(
         withHold(postgres.port({ traffic, deadline })),
         schema,

@@ -2,6 +2,7 @@ import { describe, it } from "vitest";
 import { LockRows } from "../../../durable-objects/distributed-lock/lock-rows.ts";
 import { findDetectingSeeds } from "../../../local/testing/bug-detection-rate.ts";
 import { memorySql } from "../../../local/testing/memory-sql.ts";
+import { runSeed } from "../../../local/testing/run-seed.ts";
 import type { LockServerStub } from "../lock-calls.ts";
 import { simulatedRun } from "./simulated-run.ts";
 import { type SimulatedSpaceOptions, STORE_MODES, type StoreMode } from "./simulated-space.ts";
@@ -38,7 +39,9 @@ describe.for(ANSWERS_OF_NODES)("locks in a simulated world, %s,", ([form, ofNode
   }, async ({ expect }) => {
     const seen = new Set<string>();
     for (let seed = 1; seed <= SEEDS; seed += 1) {
-      const { violations, answers: results } = await simulatedRun(seed, { sql: memorySql(), form });
+      const { violations, answers: results } = await runSeed(() =>
+        simulatedRun(seed, { sql: memorySql(), form }),
+      );
       expect(violations, `seed ${seed}`).toEqual([]);
       for (const result of results) seen.add(result);
     }
@@ -239,11 +242,13 @@ describe.for(STORE_MODES)("%s, simulated locks with several holders", (form) => 
   }, async ({ expect }) => {
     const seen = new Set<string>();
     for (let seed = 1; seed <= SEEDS / 2; seed += 1) {
-      const { violations, answers: results } = await simulatedRun(seed, {
-        sql: memorySql(),
-        form,
-        isShared: true,
-      });
+      const { violations, answers: results } = await runSeed(() =>
+        simulatedRun(seed, {
+          sql: memorySql(),
+          form,
+          isShared: true,
+        }),
+      );
       expect(violations, `seed ${seed}`).toEqual([]);
       for (const result of results) seen.add(result);
     }

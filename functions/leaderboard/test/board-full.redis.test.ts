@@ -39,7 +39,7 @@ async function fill(fixture: Fixture, board: string, members: number): Promise<v
   const key = fixture.keys(board).ranking("all");
   for (let first = 1; first <= members; first += MEMBERS_PER_SCRIPT) {
     const last = Math.min(members, first + MEMBERS_PER_SCRIPT - 1);
-    const { redis } = fixture.request({ deadlineMs: 60_000 });
-    await redis.command(["EVAL", script, 1, key, first, last], { timeoutMs: 60_000 });
+    const redis = fixture.inspect();
+    await redis.command(["EVAL", script, 1, key, first, last]);
   }
 }

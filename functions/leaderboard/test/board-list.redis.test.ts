@@ -52,7 +52,7 @@ describe("the list of boards", () => {
   it("includes a board stored by version 543c6cd", async ({ expect }) => {
     const fixture = await fixtureWith([]);
     const { board } = fixture.keys("old");
-    await fixture.request().redis.command(["SET", board, "r-1 1 1 desc set earliest - ordinal"]);
+    await fixture.inspect().command(["SET", board, "r-1 1 1 desc set earliest - ordinal"]);
     expect(await pages(fixture)).toEqual([["old"]]);
   });
 
@@ -65,13 +65,13 @@ describe("the list of boards", () => {
     end`;
     const base = fixture.keys("level-").board.replace(":board", "");
     const definition = "r-1 1 1 desc set earliest - ordinal";
-    await fixture.request().redis.command(["EVAL", make, 0, base, definition]);
+    await fixture.inspect().command(["EVAL", make, 0, base, definition]);
     const listed = await pages(fixture);
     const names = listed.flat();
     expect(new Set(names).size).toBe(3_000);
     expect(names.length).toBeLessThan(3_000 + 2 * 100);
     expect(listed.length).toBeLessThan(3 * (3_000 / 100));
-    await fixture.request().redis.command(["FLUSHALL"]);
+    await fixture.inspect().command(["FLUSHALL"]);
   });
 
   // Must be the last test in the file, because it fills the store.
@@ -82,7 +82,7 @@ describe("the list of boards", () => {
     const fixture = await fixtureWith(names);
     const fill = `for i = 1, tonumber(ARGV[2]) do redis.call('SET', ARGV[1] .. i, 1) end`;
     const add = (name: string, keys: number) =>
-      fixture.request().redis.command(["EVAL", fill, 0, name, keys]);
+      fixture.inspect().command(["EVAL", fill, 0, name, keys]);
     await add("first", 3 * KEYS_PER_SCAN);
     const none = { prefix: "chess-", limit: 7, position: FIRST };
     expect(await listBoards(fixture.request(), none)).toEqual({ items: [], next: null });

@@ -16,7 +16,7 @@ const DAY_MS = 86_400_000;
 /** An empty deployment. `setAhead` moves the clocks of its Worker and its store together. */
 function createDeployment() {
   const clock = { aheadMs: 0 };
-  const tap = createTap(() => createFixture(inject("redis")).request().redis);
+  const tap = createTap(() => createFixture(inject("redis")).inspect());
   const fixture = createFixture(inject("redis"), {
     wrap: (port) => tap.wrap(withStoreClock(port, () => clock.aheadMs)),
   });
@@ -208,7 +208,7 @@ describe("removing a member", () => {
 
 /** Searches all keys for those whose content mentions the member. */
 async function mentions(fixture: ReturnType<typeof createFixture>, board: string, member: string) {
-  const { redis } = fixture.request();
+  const redis = fixture.inspect();
   const found: string[] = [];
   for (const key of (await storedKeys(fixture)).keys()) {
     const full = fixture.keys(board).board.replace(`${board}:board`, key);

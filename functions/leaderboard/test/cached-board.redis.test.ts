@@ -7,7 +7,7 @@ import { readAround, readRange, readRank, readRanks } from "../read-ranking.ts";
 import { ALL_TIME, createCalls } from "./calls.ts";
 import { createFixture, definitionOf } from "./fixture.ts";
 
-const tap = createTap(() => createFixture(inject("redis")).request().redis);
+const tap = createTap(() => createFixture(inject("redis")).inspect());
 const fixture = createFixture(inject("redis"), { wrap: tap.wrap });
 const { newBoard, submit, standings } = createCalls(fixture);
 

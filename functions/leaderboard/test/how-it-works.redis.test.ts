@@ -27,6 +27,6 @@ it("ranks the first to reach a score higher, and counts a retry once", async ({ 
   // 4. A retry changes nothing.
   expect(await addTwenty()).toMatchObject({ results, isReplay: true });
   const ranking = fixture.keys(board).ranking(ALL_TIME);
-  const stored = await fixture.request().redis.command(["ZRANGE", ranking, 0, -1, "WITHSCORES"]);
+  const stored = await fixture.inspect().command(["ZRANGE", ranking, 0, -1, "WITHSCORES"]);
   expect(stored).toEqual(["0000000000000002:bob", "-50", "0000000000000003:ann", "-50"]);
 });

@@ -5,7 +5,7 @@ import { WINDOWS } from "../time-windows.ts";
 import { createCalls, windowed, withIdempotencyKey } from "./calls.ts";
 import { createFixture, definitionOf } from "./fixture.ts";
 
-const tap = createTap(() => createFixture(inject("redis")).request().redis);
+const tap = createTap(() => createFixture(inject("redis")).inspect());
 const fixture = createFixture(inject("redis"), { wrap: tap.wrap });
 const { newBoard, submit, standings } = createCalls(fixture);
 
@@ -127,7 +127,7 @@ describe("a result stored by version 543c6cd", () => {
   it("is replayed until the board is reset", async ({ expect }) => {
     const board = `old-${crypto.randomUUID()}`;
     const text = `yUTO1FmfmCuGRnZsylNu-7 ${Date.now() - DAY_MS} 1 desc increment member - ordinal`;
-    await fixture.request().redis.command(["SET", fixture.keys(board).board, text]);
+    await fixture.inspect().command(["SET", fixture.keys(board).board, text]);
     await storeAnswer(board, HOUR_MS);
     const send = () => submit(board, [["ann", 5]], withIdempotencyKey("k"));
     expect(await send()).toMatchObject({ isReplay: true, results: [stored] });
@@ -152,7 +152,7 @@ describe("a result stored by version 543c6cd", () => {
     const board = await newBoard();
     await submit(board, [["ann", 5]], withIdempotencyKey("k"));
     const key = fixture.keys(board).operation("caller-scores-k");
-    const text = String(await fixture.request().redis.command(["GET", key]));
+    const text = String(await fixture.inspect().command(["GET", key]));
     const [, mark, , answer] = /^(\S+) (\S+) (.*)$/.exec(text) ?? [];
     expect([mark, answer]).toEqual(["ann=5", "done desc 1 n -5 1 1"]);
   });

@@ -8,7 +8,7 @@ import { readAround, readRange } from "../read-ranking.ts";
 import { ALL_TIME, createCalls, windowed } from "./calls.ts";
 import { createFixture } from "./fixture.ts";
 
-const tap = createTap(() => createFixture(inject("redis")).request().redis);
+const tap = createTap(() => createFixture(inject("redis")).inspect());
 const fixture = createFixture(inject("redis"), { wrap: tap.wrap });
 const { newBoard, submit } = createCalls(fixture);
 

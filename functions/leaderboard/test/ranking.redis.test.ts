@@ -12,7 +12,7 @@ import { createFixture, definitionOf } from "./fixture.ts";
 const DAY_MS = 86_400_000;
 
 const clock = { aheadMs: 0 };
-const tap = createTap(() => createFixture(inject("redis")).request().redis);
+const tap = createTap(() => createFixture(inject("redis")).inspect());
 const fixture = createFixture(inject("redis"), {
   wrap: (port) => tap.wrap(withStoreClock(port, () => clock.aheadMs)),
 });

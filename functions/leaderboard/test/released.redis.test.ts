@@ -42,7 +42,7 @@ return redis.call('PEXPIRE', KEYS[6], 152134413)`;
 
 /** A Worker of version 543c6cd that is still running alongside the current version. */
 function releasedWorker(fixture: Fixture, name: string) {
-  const { redis } = fixture.request({ deadlineMs: 60_000 });
+  const redis = fixture.inspect();
   const { board, sequence, ranking, members, metadata } = fixture.keys(name);
   return {
     submit: (member: string, score: number) =>
@@ -92,7 +92,7 @@ describe("a board of a released version", () => {
     });
     const { board, metadata, members, sequence, ranking } = fixture.keys("board");
     const keys = [board, metadata, members, sequence, ranking("all"), ranking("2040-12-26")];
-    const { redis } = fixture.request({ deadlineMs: 60_000 });
+    const redis = fixture.inspect();
     await redis.command(["EVAL", BOARD_OF_FORMAT_5, keys.length, ...keys]);
     const read = (choice = ALL_TIME) =>
       readRange(fixture.request(), "board", choice, { from: 1, to: 9 });

@@ -5,7 +5,7 @@ const KEYS_MAX = 1_000;
 
 /** All keys of a deployment without their common prefix, with their TTL in milliseconds (-1: none). */
 export async function storedKeys(fixture: Fixture): Promise<Map<string, number>> {
-  const { redis } = fixture.request();
+  const redis = fixture.inspect();
   const prefix = fixture.keys("x").board.replace(/x:board$/, "");
   const found = new Map<string, number>();
   let cursor = "0";

@@ -8,7 +8,7 @@ import { SCORE_MAX } from "../score-encoding.ts";
 import { ALL_TIME, createCalls, windowed } from "./calls.ts";
 import { createFixture, definitionOf } from "./fixture.ts";
 
-const tap = createTap(() => createFixture(inject("redis")).request().redis);
+const tap = createTap(() => createFixture(inject("redis")).inspect());
 const fixture = createFixture(inject("redis"), { wrap: tap.wrap });
 const { newBoard, submit, standings } = createCalls(fixture);
 

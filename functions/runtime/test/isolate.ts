@@ -8,10 +8,16 @@ import { deadlineAfter } from "../../../shared/kernel/deadline.ts";
 import { storeTraffic } from "../../../shared/kernel/store-calls/store-traffic.ts";
 import { type Clock, type Random, type Sleep, sleep } from "../../../shared/kernel/time.ts";
 import type { RedisPort } from "../../../shared/redis/port.ts";
-import { type UpstashDatabase, upstashDatabase } from "../../../shared/redis/upstash.ts";
+import { upstashDatabase } from "../../../shared/redis/upstash.ts";
+import {
+  hasFaults,
+  PATIENT_TIMEOUT_MS,
+  patientRedis,
+  type TestAddress,
+} from "../../../shared/testing/patient-redis.ts";
 
 /** An address for the real adapter, or a port that is used as it is. */
-export type IsolateDatabase = UpstashDatabase | RedisPort;
+export type IsolateDatabase = TestAddress | RedisPort;
 
 export interface IsolateOptions {
   /** Default: a deployment that no other test has. */
@@ -35,6 +41,8 @@ export interface Isolate<Access = IsolateRequest> {
   readonly space: { readonly instance: string; readonly tenant: string };
   /** A request; its deadline starts now. */
   request(options?: RequestOptions): Access;
+  /** A port for the test's own commands. It waits for a stalled store, and is not counted in `sent`. */
+  inspect(): RedisPort;
   /** Sets the Worker's clock ahead of the store's, or behind it with a negative number. */
   setAhead(ms: number): void;
 }
@@ -57,6 +65,7 @@ export function createIsolate(database: IsolateDatabase, options: IsolateOptions
     "url" in database
       ? upstashDatabase({ url: database.url, token: database.token, isReplica }, clock)
       : { port: () => database };
+  const areTimeoutsUnderTest = () => !("url" in database) || hasFaults(database);
   const space = { instance, tenant: "test" };
   return {
     instance,
@@ -65,12 +74,16 @@ export function createIsolate(database: IsolateDatabase, options: IsolateOptions
       const deadline = deadlineAfter(clock, deadlineMs);
       const traffic = storeTraffic(clock);
       return {
-        redis: wrap(redis.port({ traffic, deadline })),
+        redis: wrap(patientRedis(redis.port({ traffic, deadline }), areTimeoutsUnderTest)),
         attempts: { deadline, clock, random, sleep: options.sleep ?? sleep },
         space,
         newId: () => crypto.randomUUID().replaceAll("-", ""),
         sent: () => traffic.spent().requests,
       };
+    },
+    inspect() {
+      const deadline = deadlineAfter(Date.now, PATIENT_TIMEOUT_MS);
+      return wrap(patientRedis(redis.port({ traffic: storeTraffic(clock), deadline })));
     },
     setAhead(ms) {
       aheadMs = ms;

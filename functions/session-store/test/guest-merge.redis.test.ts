@@ -9,7 +9,7 @@ import { createCalls, nextCookie } from "./calls.ts";
 import { createFixture } from "./fixture.ts";
 
 const clock = { aheadMs: 0 };
-const tap = createTap(() => createFixture(inject("redis")).request().redis);
+const tap = createTap(() => createFixture(inject("redis")).inspect());
 const fixture = createFixture(inject("redis"), {
   wrap: (port) => tap.wrap(withStoreClock(port, () => clock.aheadMs)),
 });

@@ -224,7 +224,7 @@ describe("the store's own expiry", () => {
     const cookie = await begin({ userId: "with-epoch" });
     const expectLeft = async (of: string, wantedMs: number) => {
       const { user } = sessionKeys({ instance: fixture.instance, tenant: "test" }, opened(of));
-      const leftMs = Number(await fixture.request().redis.command(["PTTL", user]));
+      const leftMs = Number(await fixture.inspect().command(["PTTL", user]));
       expect(Math.abs(leftMs - wantedMs)).toBeLessThan(5_000);
     };
     await expectLeft(first, 12 * HOUR_MS);
@@ -240,14 +240,14 @@ describe("the store's own expiry", () => {
   });
 
   const keysOf = async (fixture: Fixture, kind: string) =>
-    [await fixture.request().redis.command(["KEYS", `${fixture.instance}:*:${kind}:*`])].flat();
+    [await fixture.inspect().command(["KEYS", `${fixture.instance}:*:${kind}:*`])].flat();
 
   it("is extended when a session is used, up to its absolute timeout", async ({ expect }) => {
     const { begin, lives, later, fixture } = timed({ idleMs: HOUR_MS, absoluteMs: 2 * HOUR_MS });
     const cookie = await begin();
     const [key] = await keysOf(fixture, "session");
     const endsInMinutes = async () =>
-      Math.round(Number(await fixture.request().redis.command(["PTTL", String(key)])) / MINUTE_MS);
+      Math.round(Number(await fixture.inspect().command(["PTTL", String(key)])) / MINUTE_MS);
     const ends = [await endsInMinutes()];
     for (let uses = 0; uses < 2; uses += 1) {
       later(40 * MINUTE_MS);

@@ -1,24 +1,23 @@
 /**
  * @module
- * An app with the middleware and the mounted routes, on an instance of its own. Both have the default deadline of two
- * seconds, so its tests call `ignoreStalls`.
+ * An app with the middleware and the mounted routes, on an instance of its own. Both have the longest deadline, unless
+ * the store has an injected fault.
  */
 import { Hono } from "hono";
 import type { RedisPort } from "../../../shared/redis/port.ts";
 import { list, text } from "../../../shared/redis/reply.ts";
-import type { UpstashDatabase } from "../../../shared/redis/upstash.ts";
+import { hasFaults, type TestAddress } from "../../../shared/testing/patient-redis.ts";
+import { withLongDeadline } from "../../http/test/long-deadline.ts";
 import { encodeSignedCookie } from "../cookie.ts";
 import { type CreateSessionOptions, createSession } from "../create.ts";
 import { session, sessionStore, signIn, signInOrThrow } from "../index.ts";
 import { sessionKeys } from "../redis/keys.ts";
 import { createCalls } from "./calls.ts";
 import { createFixture, OLD_SECRET } from "./fixture.ts";
+import { withPatientSessions } from "./patient-sessions.ts";
 
 export const ORIGIN = "https://shop.test";
 export const FRONT_END = "https://app.shop.test";
-
-/** Unlike the product's calls, these commands are not retried. */
-const PATIENT = { timeoutMs: 30_000 };
 
 const app = new Hono()
   .post("/sign-in", async (c) => c.text((await signIn(c, await c.req.json())).kind))
@@ -44,15 +43,18 @@ export interface SendOptions {
   readonly tenant?: string;
 }
 
-export function ownApp(redis: Pick<UpstashDatabase, "url" | "token">, bindings: object = {}) {
+export function ownApp(redis: TestAddress, bindings: object = {}) {
   const fixture = createFixture(redis);
-  const env = {
-    INSTANCE: fixture.instance,
-    UPSTASH_REDIS_REST_URL: redis.url,
-    UPSTASH_REDIS_REST_TOKEN: redis.token,
-    SESSION_SECRETS: JSON.stringify({ [OLD_SECRET.kid]: OLD_SECRET.secret }),
-    ...bindings,
-  };
+  const env = withPatientSessions(
+    {
+      INSTANCE: fixture.instance,
+      UPSTASH_REDIS_REST_URL: redis.url,
+      UPSTASH_REDIS_REST_TOKEN: redis.token,
+      SESSION_SECRETS: JSON.stringify({ [OLD_SECRET.kid]: OLD_SECRET.secret }),
+      ...bindings,
+    },
+    () => hasFaults(redis),
+  );
   async function send(
     route: string,
     { body, cookie = "", origin = ORIGIN, tenant = "main" }: SendOptions = {},
@@ -64,7 +66,11 @@ export function ownApp(redis: Pick<UpstashDatabase, "url" | "token">, bindings: 
       Tenant: tenant,
       "Content-Type": "application/json",
     };
-    const init = { method, headers, body: body === undefined ? null : JSON.stringify(body) };
+    const init = {
+      method,
+      headers: hasFaults(redis) ? headers : withLongDeadline(headers),
+      body: body === undefined ? null : JSON.stringify(body),
+    };
     const reply = await app.request(ORIGIN + path, init, env);
     const reported = await reply.text();
     return {
@@ -93,15 +99,15 @@ export function ownApp(redis: Pick<UpstashDatabase, "url" | "token">, bindings: 
       const { instance } = fixture;
       const from = sessionKeys({ instance, tenant: "draft" }, cookie);
       const to = sessionKeys({ instance, tenant: "app" }, cookie);
-      await access.redis.command(["RENAME", from.session, to.session], PATIENT);
-      await moveFields(access.redis, { from: from.user, to: to.user });
+      await fixture.inspect().command(["RENAME", from.session, to.session]);
+      await moveFields(fixture.inspect(), { from: from.user, to: to.user });
       return `__Host-sid=${encodeSignedCookie({ ...cookie, tenant: "app" }, instance, OLD_SECRET)}`;
     },
   };
 }
 
 async function moveFields(redis: RedisPort, { from, to }: Readonly<Record<"from" | "to", string>>) {
-  const fields = list(await redis.command(["HGETALL", from], PATIENT)).map(text);
-  await redis.command(["HSET", to, ...fields], PATIENT);
-  await redis.command(["DEL", from], PATIENT);
+  const fields = list(await redis.command(["HGETALL", from])).map(text);
+  await redis.command(["HSET", to, ...fields]);
+  await redis.command(["DEL", from]);
 }

@@ -6,7 +6,7 @@ import { sessionKeys } from "../redis/keys.ts";
 import { createCalls, nextCookie } from "./calls.ts";
 import { createFixture, NEW_SECRET, OLD_SECRET } from "./fixture.ts";
 
-const tap = createTap(() => createFixture(inject("redis")).request().redis);
+const tap = createTap(() => createFixture(inject("redis")).inspect());
 const fixture = createFixture(inject("redis"), { wrap: tap.wrap });
 const { begin, read, set, update, rotate, end, endOthers, lives, opened } = createCalls(fixture);
 
@@ -118,7 +118,7 @@ describe("a late duplicate", () => {
     expect(sent).toBe(4);
     for (let back = sent - 1; back >= 0; back -= 1) await tap.again(back);
     expect(await read(cookie)).toEqual(NO_SESSION);
-    const direct = createFixture(inject("redis")).request().redis;
+    const direct = createFixture(inject("redis")).inspect();
     const key = sessionKeys({ instance: fixture.instance, tenant: "test" }, opened(cookie)).session;
     expect(await direct.command(["EXISTS", key])).toBe(0);
   });
@@ -205,7 +205,7 @@ describe("rotations of one token", () => {
   });
 
   it("end the oldest token first, also within one millisecond", async ({ expect }) => {
-    const { redis } = createFixture(inject("redis")).request({ deadlineMs: 60_000 });
+    const redis = createFixture(inject("redis")).inspect();
     const stopped = withStoppedClock(redis);
     const quick = createCalls(fixture.another({ wrap: () => stopped }));
     for (let round = 0; round < 5; round += 1) {

@@ -13,7 +13,7 @@ const DAY_MS = 24 * HOUR_MS;
 const fixture = createFixture(inject("redis"));
 const calls = createCalls(fixture);
 const space = { instance: fixture.instance, tenant: "test" };
-const { redis } = fixture.request({ deadlineMs: 60_000 });
+const redis = fixture.inspect();
 
 /** Writes a session field by field, in the layout that every released version knows. */
 async function stored(userId: string, publicId: string): Promise<string> {

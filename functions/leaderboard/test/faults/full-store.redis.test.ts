@@ -176,7 +176,7 @@ describe("a full store", () => {
     setLimit({ ...nothingLeft, bytesLeft: 120 });
     const expiresAtMs = Date.now() + 60_000;
     const sent = runCreateBoard(
-      fixture.request().redis,
+      fixture.inspect(),
       [keys.operation("worker-1"), keys.board, keys.metadata],
       [encodeDefinition(definitionOf()), "r", expiresAtMs, expiresAtMs],
       { timeoutMs: 5_000 },

@@ -8,8 +8,10 @@ import { bundleSource, withLongFirstAttempt } from "../../../../local/testing/bu
 import { moduleWorker, startMiniflare } from "../../../../local/testing/miniflare.ts";
 import { parseExamples } from "../../../../local/testing/page-examples.ts";
 
-/** More than a purchase or the sweep of one order takes. Each death uses up an isolate. */
+/** More than a purchase or the sweep of one order takes. */
 const STEPS_MAX = 12;
+/** Each death uses up an isolate. This is enough for the steps of one purchase and one sweep. */
+const DOOMED_ISOLATES = 14;
 const STOCK = 20;
 const SOURCES: Readonly<Record<string, string>> = {
   "edge-kv-patterns": "../../index.ts",
@@ -45,7 +47,7 @@ async function openSale() {
       STREAM_MONITOR: { className: "StreamMonitor", useSQLite: true, scriptName: "healthy" },
     },
   };
-  const doomed = Array.from({ length: 2 * STEPS_MAX }, (_, index) => `doomed-${index}`);
+  const doomed = Array.from({ length: DOOMED_ISOLATES }, (_, index) => `doomed-${index}`);
   const workers = ["healthy", "store", ...doomed].map((name) => ({
     ...worker,
     name,

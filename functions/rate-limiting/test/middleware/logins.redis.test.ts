@@ -19,7 +19,7 @@ beforeEach(() => {
  * The login from the README: 3 failures per account, and `addressLimit` for the one address that all requests share.
  */
 function site({ policies = [LOGIN] as InlinePolicies, addressLimit = 1_000 } = {}) {
-  const tap = createTap(() => fixture.request().redis);
+  const tap = createTap(() => fixture.inspect());
   const fixture = createFixture(inject("redis"), { wrap: tap.wrap });
   const access = () => fixture.request();
   const user = async (c: Context) => String((await c.req.parseBody())["email"]);

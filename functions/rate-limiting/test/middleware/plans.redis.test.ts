@@ -19,7 +19,7 @@ type Plan = InlinePolicy | InlineQuota;
 function service() {
   const time = { nowMs: Date.UTC(2030, 0, 15, 12) };
   const clock = () => time.nowMs;
-  const tap = createTap(() => fixture.request().redis);
+  const tap = createTap(() => fixture.inspect());
   const fixture = createFixture(inject("redis"), {
     clock,
     storeClock: clock,

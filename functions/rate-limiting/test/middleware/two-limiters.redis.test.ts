@@ -79,7 +79,7 @@ describe("two limiters with one name", () => {
     const text = `${used} ${Date.now()} 1 ${API.limit} ${API.windowMs} ${API.burst} 0`;
     const { instance, tenant } = fixture.request().space;
     const key = `${instance}:rate-limiting:-:${tenant}:inline-level:api:user%3Aann`;
-    await fixture.request().redis.command(["SET", key, text, "PX", HOUR_MS]);
+    await fixture.inspect().command(["SET", key, text, "PX", HOUR_MS]);
     const call = await deployed(API, SIGN_IN);
     expect(await call(1)).toEqual([200, 1]);
     expect(await call(0)).toEqual([200, 0]);

@@ -7,6 +7,7 @@ import { ignoreStalls } from "../../../../local/testing/ignore-stalls.ts";
 import { createTestService } from "../../../http/test/app-fixture.ts";
 import { type SessionVariables, session, signIn } from "../../index.ts";
 import { newUser } from "../browser.ts";
+import { withPatientSessions } from "../patient-sessions.ts";
 
 beforeEach(() => ignoreStalls());
 
@@ -30,7 +31,8 @@ const context = { waitUntil() {}, passThroughOnException() {}, props: {} };
 /** Signs in with the middleware, like an app that sets no tenant. */
 async function signedIn() {
   const user = newUser();
-  const ask = (path: string, init: RequestInit) => app.request(path, init, env, context);
+  const ask = (path: string, init: RequestInit) =>
+    app.request(path, init, withPatientSessions({ ...env }), context);
   const reply = await ask(`/sign-in/${user}`, { method: "POST" });
   const Cookie = reply.headers.getSetCookie()[0]?.split(";")[0] ?? "";
   return {

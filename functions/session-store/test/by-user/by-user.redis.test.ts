@@ -10,7 +10,7 @@ import { createFixture, type Fixture } from "../fixture.ts";
 
 const MINUTE_MS = 60_000;
 
-const tap = createTap(() => createFixture(inject("redis")).request().redis);
+const tap = createTap(() => createFixture(inject("redis")).inspect());
 const fixture = createFixture(inject("redis"), { wrap: tap.wrap });
 const { begin, read, set, rotate, lives, opened, listOfUser, endOfUser, endAllOfUser } =
   createCalls(fixture);

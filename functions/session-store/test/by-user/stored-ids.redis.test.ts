@@ -1,13 +1,10 @@
 import { createHash } from "node:crypto";
 import { Hono } from "hono";
-import { beforeEach, describe, inject, it } from "vitest";
-import { ignoreStalls } from "../../../../local/testing/ignore-stalls.ts";
+import { describe, inject, it } from "vitest";
 import { createClient } from "../../../../shared/client/index.ts";
 import { patternsOf } from "../../../library/patterns-of.ts";
 import { sessionStore } from "../../index.ts";
 import { ORIGIN, ownApp } from "../own-app.ts";
-
-beforeEach(() => ignoreStalls({ aheadMs: 30_000 }));
 
 const IDS = [
   "mallory\n",

@@ -1,8 +1,5 @@
-import { beforeEach, describe, inject, it } from "vitest";
-import { ignoreStalls } from "../../../../local/testing/ignore-stalls.ts";
+import { describe, inject, it } from "vitest";
 import { ownApp } from "../own-app.ts";
-
-beforeEach(() => ignoreStalls({ aheadMs: 30_000 }));
 
 const APP_KEY = JSON.stringify([
   { id: "k", sha256: "0".repeat(64), tenant: "app", scopes: ["read"] },

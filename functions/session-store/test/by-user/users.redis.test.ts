@@ -45,7 +45,7 @@ describe("the list of users", () => {
   it("scans a large database for only the given tenants", async ({ expect }) => {
     const fixture = createFixture(redis);
     const others = Array.from({ length: 3_000 }, (_, i) => [`other-${i}`, i]);
-    await fixture.request().redis.command(["MSET", ...others.flat()]);
+    await fixture.inspect().command(["MSET", ...others.flat()]);
     const ids = ["main", "shop", "other"].flatMap((tenant) =>
       Array.from({ length: 8 }, (_, i) => ({ tenant, userId: `${tenant}-${i}` })),
     );
@@ -66,7 +66,7 @@ describe("the list of users", () => {
     const { begin } = createCalls(fixture);
     for (let batch = 0; batch < 20; batch += 1) {
       const others = Array.from({ length: 1_000 }, (_, i) => [`filler-${batch}-${i}`, i]);
-      await fixture.request().redis.command(["MSET", ...others.flat()]);
+      await fixture.inspect().command(["MSET", ...others.flat()]);
     }
     await Promise.all(Array.from({ length: 90 }, () => begin()));
     const users = await usersOf(fixture);

@@ -1,10 +1,8 @@
 import { type Context, Hono } from "hono";
-import { beforeEach, describe, inject, it, vi } from "vitest";
-import { ignoreStalls } from "../../../../local/testing/ignore-stalls.ts";
+import { describe, inject, it, vi } from "vitest";
 import { session, sessionStore, signInOrThrow } from "../../index.ts";
 import { ORIGIN, ownApp } from "../own-app.ts";
-
-beforeEach(() => ignoreStalls({ aheadMs: 30_000 }));
+import { withPatientSessions } from "../patient-sessions.ts";
 
 const app = new Hono()
   .post("/sign-in", session({ optional: true }), async (c) =>
@@ -49,7 +47,7 @@ describe.for(DOORS)("a browser behind $door", (paths) => {
     return {
       jar,
       setDomain(domain: string) {
-        env = Object.assign({}, env, { SESSION_COOKIE_DOMAIN: domain });
+        env = withPatientSessions({ ...env, SESSION_COOKIE_DOMAIN: domain });
       },
       signIn: (host: string, user: object) => send("POST", host, paths.signIn, user),
       signOut: (host: string) => send("DELETE", host, paths.me),
@@ -223,7 +221,7 @@ describe("a browser with a shared and a host-only cookie", () => {
         body: { reason },
       });
       const init = { headers: { Cookie: `${asShared(cookie)}; ${rotated.cookie}` } };
-      const sharing = { ...env, SESSION_COOKIE_DOMAIN: "shop.test" };
+      const sharing = withPatientSessions({ ...env, SESSION_COOKIE_DOMAIN: "shop.test" });
       const response = await app.request(`${ORIGIN}/me`, init, sharing);
       expect(response.headers.getSetCookie()[0]).toContain(asShared(rotated.cookie));
       expect(await send("GET /me", rotated)).toMatchObject({ text: "ann" });

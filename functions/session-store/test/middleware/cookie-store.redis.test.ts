@@ -1,11 +1,9 @@
 /** The contract with a framework's cookie store. `local/build/test/frameworks/` tests the real ones. */
-import { afterEach, beforeEach, describe, inject, it, vi } from "vitest";
-import { ignoreStalls } from "../../../../local/testing/ignore-stalls.ts";
+import { afterEach, describe, inject, it, vi } from "vitest";
 import { spyOnWarnings } from "../../../../local/testing/spy-on-warnings.ts";
 import { type CookieStore, type Visitor, withSession, withVisitor } from "../../index.ts";
 import { FRONT_END, ORIGIN, ownApp } from "../own-app.ts";
-
-beforeEach(() => ignoreStalls({ aheadMs: 30_000 }));
+import { withPatientSessions } from "../patient-sessions.ts";
 
 const NAME = "__Host-sid";
 const REDIRECT = { status: 303, location: "/" };
@@ -30,7 +28,7 @@ function newRequest(sent: Record<string, string> = {}) {
         throw new Error("read-only");
       }),
     visit: <Result>(handler: (visitor: Visitor) => Result, bindings = {}) =>
-      withVisitor({ headers, cookies }, { ...env, ...bindings }, handler),
+      withVisitor({ headers, cookies }, withPatientSessions({ ...env, ...bindings }), handler),
     hook: (handler: (visitor: Visitor) => Promise<Response>) =>
       withSession(new Request(ORIGIN, { headers }), env, handler, { cookies }),
   };

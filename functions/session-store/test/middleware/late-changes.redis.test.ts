@@ -1,10 +1,7 @@
 import { type Context, Hono } from "hono";
 import { afterEach, beforeEach, describe, inject, it, vi } from "vitest";
-import { ignoreStalls } from "../../../../local/testing/ignore-stalls.ts";
 import { session, signInOrThrow, type Visitor, withSession } from "../../index.ts";
 import { ORIGIN, ownApp } from "../own-app.ts";
-
-beforeEach(() => ignoreStalls({ aheadMs: 30_000 }));
 
 let log: string[] = [];
 beforeEach(() => {

@@ -9,7 +9,7 @@ import { createCalls, nextCookie } from "../calls.ts";
 import { createFixture, type Fixture } from "../fixture.ts";
 
 const ORIGIN = "https://shop.test";
-const tap = createTap(() => createFixture(inject("redis")).request().redis);
+const tap = createTap(() => createFixture(inject("redis")).inspect());
 const fixture = createFixture(inject("redis"), { wrap: tap.wrap });
 const { begin, read, end, rotate, opened } = createCalls(fixture);
 

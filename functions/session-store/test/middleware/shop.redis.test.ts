@@ -14,7 +14,7 @@ import { createCalls, nextCookie } from "../calls.ts";
 import { createFixture, type Fixture } from "../fixture.ts";
 
 const ORIGIN = "https://shop.test";
-const tap = createTap(() => fixture.request().redis);
+const tap = createTap(() => fixture.inspect());
 const fixture: Fixture = createFixture(inject("redis"), { wrap: tap.wrap });
 const { begin, read, end, rotate, update } = createCalls(fixture);
 const options = { tenant: "test", data: [], device: null, idempotencyKey: null };

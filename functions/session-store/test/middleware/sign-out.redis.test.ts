@@ -1,10 +1,7 @@
 import { type Context, Hono, type MiddlewareHandler } from "hono";
-import { beforeEach, describe, inject, it } from "vitest";
-import { ignoreStalls } from "../../../../local/testing/ignore-stalls.ts";
+import { describe, inject, it } from "vitest";
 import { session, signInOrThrow } from "../../index.ts";
 import { ORIGIN, ownApp } from "../own-app.ts";
-
-beforeEach(() => ignoreStalls({ aheadMs: 30_000 }));
 
 const optional = session({ optional: true });
 const signOut: MiddlewareHandler = async (c, next) => {

@@ -3,6 +3,7 @@ import { Hono } from "hono";
 import { beforeEach, describe, it } from "vitest";
 import { ignoreStalls } from "../../../../local/testing/ignore-stalls.ts";
 import { session, signIn } from "../../index.ts";
+import { withPatientSessions } from "../patient-sessions.ts";
 
 beforeEach(() => ignoreStalls());
 
@@ -25,7 +26,7 @@ const shop = new Hono()
     return c.json({ ordered, left: await cart.clear() });
   });
 
-function browserAt(origin: string, bindings: object = env) {
+function browserAt(origin: string, bindings: object = withPatientSessions({ ...env })) {
   let setCookie = "";
   return {
     setCookie: () => setCookie,

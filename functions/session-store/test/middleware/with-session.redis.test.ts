@@ -1,12 +1,10 @@
 import { Hono } from "hono";
-import { afterEach, beforeEach, describe, inject, it, vi } from "vitest";
-import { ignoreStalls } from "../../../../local/testing/ignore-stalls.ts";
+import { afterEach, describe, inject, it, vi } from "vitest";
 import { resetIsolate } from "../../../../local/testing/reset-isolate.ts";
 import { spyOnWarnings } from "../../../../local/testing/spy-on-warnings.ts";
 import { type Visitor, type WithSessionOptions, withSession } from "../../index.ts";
 import { FRONT_END, ORIGIN, ownApp } from "../own-app.ts";
-
-beforeEach(() => ignoreStalls({ aheadMs: 30_000 }));
+import { withPatientSessions } from "../patient-sessions.ts";
 
 type Handler = (visitor: Visitor) => Response | Promise<Response>;
 
@@ -184,7 +182,7 @@ describe("withSession", () => {
       const { hono, signIn, cookie } = open();
       await signIn();
       const request = new Request(ORIGIN, { headers: { Cookie: cookie() } });
-      const env = { ...hono.env, SESSION_COOKIE_DOMAIN: "shop.test" };
+      const env = withPatientSessions({ ...hono.env, SESSION_COOKIE_DOMAIN: "shop.test" });
       await expect(withSession(request, env, guard([]))).rejects.toBe(NEXT_REDIRECT);
       const { headers } = await withSession(request, env, guard([], REDIRECT));
       expect(headers.get("Set-Cookie")).toMatch(/^__Secure-sid=/);

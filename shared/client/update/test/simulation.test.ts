@@ -5,6 +5,7 @@
  */
 import { afterEach, describe, it, vi } from "vitest";
 import { findDetectingSeeds, RUNS } from "../../../../local/testing/bug-detection-rate.ts";
+import { runSeed } from "../../../../local/testing/run-seed.ts";
 import { History } from "../../../histories/history.ts";
 import { checkLinearizable } from "../../../histories/linearizability.ts";
 import type { Model } from "../../../histories/model.ts";
@@ -157,7 +158,7 @@ describe("simulated updates of one key", { timeout: 60_000 + 500 * RUNS }, () =>
   it("are linearizable, and every live caller gets a result", async ({ expect }) => {
     const reached = new Set<string>();
     for (let seed = 1; seed <= RUNS; seed += 1) {
-      const { events, ...verdict } = await simulate(seed);
+      const { events, ...verdict } = await runSeed(() => simulate(seed));
       expect(verdict, `seed ${seed}`).toEqual({ kind: "linearizable" });
       for (const event of events) reached.add(event);
     }

@@ -1,5 +1,6 @@
 import { describe, it } from "vitest";
 import { findDetectingSeeds, RUNS } from "../../../../local/testing/bug-detection-rate.ts";
+import { runSeed } from "../../../../local/testing/run-seed.ts";
 import { chaosRun } from "./chaos-run.ts";
 import { INJECTED_BUGS } from "./injected-bugs.ts";
 
@@ -10,7 +11,7 @@ describe("the register", () => {
   it(`is linearizable in ${RUNS} simulated runs`, { timeout: LONG_RUN_MS }, async ({ expect }) => {
     const others: string[] = [];
     for (let seed = 1; seed <= RUNS; seed += 1) {
-      const { kind } = await chaosRun(seed, setImmediate);
+      const { kind } = await runSeed(() => chaosRun(seed, setImmediate));
       if (kind !== "linearizable") others.push(`${kind} in seed ${seed}`);
     }
     expect(others).toEqual([]);
