@@ -1,6 +1,6 @@
 /** @module Temporary directories that are removed automatically. */
 import { randomUUID } from "node:crypto";
-import { mkdirSync, rmSync } from "node:fs";
+import { mkdirSync, realpathSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { beforeAll, onTestFinished } from "vitest";
@@ -25,7 +25,8 @@ export function useTempDir(): string {
   return dir;
 }
 
-const uniquePath = () => join(tmpdir(), `kv-test-${randomUUID().slice(0, 8)}`);
+/** On macOS, the temporary directory is behind a symbolic link, which a child process would resolve. */
+const uniquePath = () => join(realpathSync(tmpdir()), `kv-test-${randomUUID().slice(0, 8)}`);
 
 /** Returns a function that removes the directory. */
 function create(dir: string): () => void {

@@ -2,8 +2,9 @@
 import { spawn } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { delimiter, dirname, join } from "node:path";
 import { CLOUD_LOCALE_ENV, QUIET_WRANGLER_ENV } from "../../command-support/shell-environment.ts";
+import { redisProgram } from "../../stack/dependencies/redis-server.ts";
 import { CRASHED_RUN, countTests, type RunResult } from "./test-count.ts";
 
 const ROOT = join(import.meta.dirname, "../../..");
@@ -32,6 +33,8 @@ export async function runVitest(args: readonly string[]): Promise<RunResult> {
         ...process.env,
         ...CLOUD_LOCALE_ENV,
         ...QUIET_WRANGLER_ENV,
+        // Tests that use another cache folder must still find a Redis that was unpacked into this one.
+        PATH: [process.env["PATH"], dirname(redisProgram())].join(delimiter),
         TEST_REPORT_FILE: reportFile,
       },
     },
