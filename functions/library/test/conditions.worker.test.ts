@@ -75,6 +75,19 @@ describe.for(Object.entries(TRANSPORTS))("%s", ([, transport]) => {
     });
   });
 
+  it("takes * as a wildcard in a batch's ifVersion, but not in ifUnchanged", async ({ expect }) => {
+    const store = kv.store(newName());
+    await store.set(USER, 0);
+    const writeWith = async (guard: Omit<BatchKey, "key">) => [
+      await outcome(store.batch([put(USER, guard)])),
+      await outcome(store.batch([put("other")], { checks: [{ key: USER, ...guard }] })),
+      await outcome(store.batch([{ delete: { key: USER, ...guard } }])),
+    ];
+    expect(await writeWith({ ifUnchanged: { version: "*" } })).toEqual([FAILED, FAILED, FAILED]);
+    expect((await store.list()).items).toMatchObject([{ key: USER, value: 0 }]);
+    expect(await writeWith({ ifVersion: "*" })).toEqual(["ok", "ok", "ok"]);
+  });
+
   it("takes a null cursor for the first page, but no null bound", async ({ expect }) => {
     const store = kv.store(newName());
     const board = kv.leaderboard(newName(), BOARD);

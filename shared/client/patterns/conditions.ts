@@ -7,6 +7,9 @@ import { asRecord } from "../../kernel/as-record.ts";
 import { warnOnce } from "../../kernel/warnings.ts";
 import { badOption } from "../methods/unknown-options.ts";
 
+/** Valid in a request, but no store issues it. */
+const UNMATCHABLE_VERSION = "**";
+
 /** Replaces `ifUnchanged` with the condition that it stands for. @throws KvError */
 export function resolveCondition<Options>(options: Options): Options {
   const fields = asRecord(options);
@@ -25,20 +28,18 @@ export function resolveCondition<Options>(options: Options): Options {
   if (hasCondition(fields)) {
     throw badOption("ifUnchanged cannot be combined with ifVersion or ifAbsent.");
   }
-  const condition = entry === null ? { ifAbsent: true } : { ifVersion: version };
+  // The version may come from a visitor's form, so it must never act as the wildcard.
+  const ifVersion = version === "*" ? UNMATCHABLE_VERSION : version;
+  const condition = entry === null ? { ifAbsent: true } : { ifVersion };
   return { ...options, ifUnchanged: undefined, ...condition };
 }
 
-/**
- * Builds `If-Match` from the result of `resolveCondition`. The version of `ifUnchanged` is quoted even if it is `*`, as it
- * may have come from a visitor's form.
- */
+/** Builds `If-Match` from the result of `resolveCondition`. */
 export function ifMatchHeader(options: {
   readonly ifVersion?: string | undefined;
 }): string | undefined {
   const { ifVersion } = options;
-  if (ifVersion === undefined) return undefined;
-  return ifVersion === "*" && !("ifUnchanged" in options) ? "*" : `"${ifVersion}"`;
+  return ifVersion === undefined || ifVersion === "*" ? ifVersion : `"${ifVersion}"`;
 }
 
 function hasCondition({ ifVersion, ifAbsent }: Readonly<Record<string, unknown>>): boolean {
