@@ -7,6 +7,7 @@
  * its first 64 bits, because a subscriber owns the whole /64 (RFC 6177).
  */
 import { shortHash } from "../../shared/kernel/encoding/short-hash.ts";
+import { warnOnce } from "../../shared/kernel/warnings.ts";
 
 export interface Client {
   /** The id of a verified key. With unverified keys each guess would have its own limit. */
@@ -22,6 +23,14 @@ export function clientKey({ apiKey, user, address }: Client): string {
   if (apiKey !== undefined) return `key:${toStorableId(apiKey)}`;
   if (user !== undefined) return `user:${toStorableId(user)}`;
   return `ip:${address === undefined ? "-" : toStorableId(toNetwork(address))}`;
+}
+
+/** Warns, once per isolate, if nothing tells this caller apart from others. */
+export function warnIfUnidentified({ apiKey, user, address }: Client): void {
+  if (apiKey || user || address) return;
+  warnOnce(
+    "Callers without an address share one rate limit. Behind a service binding, forward CF-Connecting-IP, or set `address`, `user` or `apiKey`. To share a limit on purpose, use a constant `user`.",
+  );
 }
 
 /** The inverse of `clientKey`, in the form that `kv.limiter` takes: a user is a plain string. */

@@ -16,7 +16,7 @@ import { warnOfFailure } from "../http/log.ts";
 import { problemReply } from "../http/problems/problem-reply.ts";
 import { honoEnv } from "../runtime/assert-env.ts";
 import { CHECK_TIMEOUT_MS_MAX, check, type Decision, type InvalidCheck } from "./check.ts";
-import { clientKey, isUserKey } from "./client-key.ts";
+import { clientKey, isUserKey, warnIfUnidentified } from "./client-key.ts";
 import type { LimiterContext } from "./context.ts";
 import { longestRetryAfterMs } from "./decision.ts";
 import { type CallerOptions, identifyCaller, parseUnits } from "./http/caller.ts";
@@ -153,13 +153,15 @@ export function rateLimit<E extends Env = AnyEnv>(options: RateLimitOptions<E>):
   const limiter: MiddlewareHandler<E> = async (c, next) => {
     if (countedRequests.has(c)) return await next();
     countedRequests.add(c);
-    const key = clientKey(await identifyCaller(c, options));
+    const caller = await identifyCaller(c, options);
+    const key = clientKey(caller);
     const policies = await getPolicies(c);
     // `cost` may return undefined, such as for a route that is missing from a table of costs.
     const units = parseUnits("cost", (await cost(c)) ?? 1);
     const checks = policies.map((policy) => ({ policy, key, cost: units }));
-    const decision =
-      constantDecision(policies) ?? (await decide(c, () => check(inlineContext(c), checks)));
+    const constant = constantDecision(policies);
+    if (!constant) warnIfUnidentified(caller);
+    const decision = constant ?? (await decide(c, () => check(inlineContext(c), checks)));
     const isCharged = decision?.kind === "judged" && decision.allowed;
     if (isCharged) charges.set(c, { policies, key, units, access: () => inlineContext(c) });
     const isAllowed = isCharged || decision?.kind === "let_pass";

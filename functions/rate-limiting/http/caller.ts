@@ -22,7 +22,7 @@ export interface CallerOptions<E extends Env> {
    * The caller's address, used when there is no API key or user. An IPv6 address counts by its first 64 bits. Default:
    * Cloudflare's `CF-Connecting-IP` header. Behind your own proxy, return its header. In Node, return the connection's
    * address. In a list such as `X-Forwarded-For`, only the last address counts, because the caller controls the others.
-   * Callers without an address share one limit.
+   * Callers without an address share one limit, and the first logs a warning.
    */
   readonly address?: ((c: Context<E>) => string | null | undefined) | undefined;
 }

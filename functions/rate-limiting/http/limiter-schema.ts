@@ -5,7 +5,7 @@
 import * as z from "zod";
 import { PLAIN_NAME } from "../../../shared/kernel/name-rule.ts";
 import { EXAMPLE, NextNames } from "../../http/request/names.ts";
-import { clientKey } from "../client-key.ts";
+import { clientKey, warnIfUnidentified } from "../client-key.ts";
 import { parseInlinePolicy } from "../inline/inline-policies.ts";
 import {
   checkFields,
@@ -54,12 +54,15 @@ const key = z
     const { apiKey, user, address } = typeof input === "string" ? { user: input } : input;
     if (!apiKey && !user && address === undefined) {
       context.addIssue({ code: "custom", message: KEY_RULE });
+      return z.NEVER;
     }
-    return clientKey({
+    const caller = {
       apiKey: apiKey || undefined,
       user: user || undefined,
       address: address || undefined,
-    });
+    };
+    warnIfUnidentified(caller);
+    return clientKey(caller);
   });
 
 export const LimiterKeyBody = z.strictObject({ policy, key });

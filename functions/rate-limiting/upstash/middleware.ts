@@ -14,7 +14,7 @@ import { getExecutionContext } from "../../http/hono/execution-context.ts";
 import { runMonitored } from "../../http/hono/monitoring-hook.ts";
 import { problemReply } from "../../http/problems/problem-reply.ts";
 import { PLATFORM } from "../../runtime/main-redis.ts";
-import { type Client, clientKey, lastAddress } from "../client-key.ts";
+import { type Client, clientKey, lastAddress, warnIfUnidentified } from "../client-key.ts";
 import { identifyCaller, parseUnits } from "../http/caller.ts";
 import {
   addHeaders,
@@ -93,6 +93,7 @@ export function sdkMiddleware<E extends Env>(
     if (countedRequests.has(c)) return await next();
     countedRequests.add(c);
     const caller = await identifyCaller(c, options);
+    warnIfUnidentified(caller);
     const rate = parseUnits("cost", (await options.cost?.(c)) ?? 1);
     const limiter = getLimiter(c);
     const request = { ...(usesDenyLists(limiter) && denyListValues(c, caller)), rate };

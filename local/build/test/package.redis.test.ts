@@ -434,28 +434,35 @@ describe("the recipe for a cron job, without any secret", () => {
 
 describe("the recipe for a token budget, without any secret", () => {
   /**
-   * A fake model that echoes each word of the prompt, at 1,000 tokens per word. It fails at `fail`, and never ends at
-   * `more`.
+   * A fake model that echoes each word of the prompt, and reports 1,000 tokens per word at the end. It fails at `fail`,
+   * and never ends at `more`.
    */
   const MODEL = `async function* askModel(prompt: string, _: number) {
+    yield { text: "", tokens: 10 };
     for (const text of prompt.split(" ")) {
       if (text === "fail") throw new Error("the model fails");
-      yield { text, tokens: 1_000 };
+      yield { text, tokens: 0 };
       while (text === "more") yield await new Promise((next) => setTimeout(next, 20, { text, tokens: 0 }));
     }
+    yield { text: "", tokens: 1_000 * prompt.split(" ").length };
   }`;
 
-  it("charges for what was streamed, even if the model fails or the caller disconnects", async ({
+  it("charges the reservation for an answer that ends early, unless it is empty", async ({
     expect,
   }) => {
-    const user = 'const authenticate = () => ({ id: "ann" });';
-    const withModel = [MODEL, user, await recipeWith(".reserve(")].join("\n");
-    // A day may end during the test.
-    const never = 'algorithm: "gcra", limit: 1, burst: 10_000, windowMs: 86_400_000';
-    const code = replaceOrThrow(
-      withModel,
-      'algorithm: "quota", limit: 10_000, period: "day"',
-      never,
+    const app = 'const authenticate = () => ({ id: "ann" }); let settled = 0;';
+    const edits = [
+      // A day may end during the test.
+      [
+        'algorithm: "quota", limit: 10_000, period: "day"',
+        'algorithm: "gcra", limit: 1, burst: 11_000, windowMs: 86_400_000',
+      ],
+      ["waitUntil(done)", "waitUntil(done.finally(() => settled++))"],
+      ["new Hono()", 'new Hono().get("/", (c) => c.json(settled))'],
+    ] as const;
+    const code = edits.reduce(
+      (text, [before, after]) => replaceOrThrow(text, before, after),
+      [MODEL, app, await recipeWith(".reserve(")].join("\n"),
     );
     await writeFile(join(installed.folder, "budget.ts"), `// @ts-nocheck\n${code}`);
     const origin = await start("budget.ts", {}, ["LimitCounter"]);
@@ -463,12 +470,12 @@ describe("the recipe for a token budget, without any secret", () => {
     const headers = { "Accept-Encoding": "identity" };
     const chat = (body: string) => fetch(`${origin}/chat`, { method: "POST", body, headers });
     const said = async (body: string) => await (await chat(body)).text();
-    const streaming = await Promise.all([chat("more"), chat("more")]);
-    expect(await said("a")).toBe("Only 2000 tokens are left");
-    for (const { body } of streaming) await body?.cancel();
-    await expect.poll(() => said("a b"), { timeout: 20_000 }).toBe("ab");
-    await expect.poll(() => said("c d e fail"), { timeout: 20_000 }).toBe("cde");
-    await expect.poll(() => said("f"), { timeout: 20_000 }).toBe("Only 3000 tokens are left");
+    expect([await said("fail"), await said("a b"), await said("c fail")]).toEqual(["", "ab", "c"]);
+    const { body } = await chat("more");
+    expect(await said("d")).toBe("Only 990 tokens are left");
+    await body?.cancel();
+    await expect.poll(async () => (await fetch(origin)).json(), { timeout: 20_000 }).toBe(4);
+    expect(await said("d")).toBe("Only 990 tokens are left");
   });
 });
 
