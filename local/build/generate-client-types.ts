@@ -172,7 +172,7 @@ const OUTPUT: Direction = { isInput: false };
 
 function toTypeScript(schema: Schema, direction: Direction): string {
   const inner = (part: Schema) => toTypeScript(part, direction);
-  // A boolean's constant is wrapped in `implicitConstraint`.
+  // A constant boolean or null is wrapped in `implicitConstraint`.
   const { const: constant = schema.not?.not?.const } = schema;
   if (constant !== undefined) return JSON.stringify(constant);
   if (schema.enum !== undefined) return union(schema.enum.map((value) => JSON.stringify(value)));

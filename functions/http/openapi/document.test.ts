@@ -194,6 +194,12 @@ describe("the document, for client generators", () => {
     expect(distinct(unions.flatMap(partsOf), "format")).not.toContain("date-time");
   });
 
+  it("has no field whose only type is null, which crashes a Python generator", ({ expect }) => {
+    const fields = parts.flatMap(({ properties }) => Object.values(asRecord(properties)));
+    expect(distinct(fields.map(asRecord), "type")).not.toContain("null");
+    expect(distinct(fields.map(asRecord), "not")).toContainEqual({ not: { const: null } });
+  });
+
   it("keeps Go from sending null for an unset field", ({ expect }) => {
     const nullable = partsOf(distinct(parts, "requestBody"))
       .flatMap(({ properties, required }) =>

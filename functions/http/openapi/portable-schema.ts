@@ -23,6 +23,9 @@ export function makePortable(schema: Schema): void {
   for (const [name, field] of Object.entries(properties)) {
     if (typeof field === "object" && !required.includes(name) && hasType(field, "null"))
       field["x-omitempty"] = true;
+    // openapi-generator writes no Python client at all if a field has only this type.
+    if (typeof field === "object" && field.type === "null")
+      Object.assign(field, { type: ["string", "null"] }, implicitConstraint({ const: null }));
   }
   for (const part of [
     Object.values(properties),
