@@ -195,7 +195,7 @@ export interface LockOptions
   readonly waitMs?: number | undefined;
   /** Abort it to stop waiting. Work that has started continues: it has its own signal. */
   readonly signal?: AbortSignal | undefined;
-  /** Only locks of one space can be held together. Default: `main`. */
+  /** Only locks of one space can be held together. Moving a lock to another can lower its fencing token. Default: `main`. */
   readonly space?: string | undefined;
 }
 

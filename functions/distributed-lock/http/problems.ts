@@ -8,6 +8,9 @@ import {
 } from "../../../shared/protocols/distributed-lock/limits.ts";
 import { defineProblems, type ProblemDetails } from "../../http/problems/problem.ts";
 
+const MOVE_WARNING =
+  'Moving a lock can lower its fencing token: see "Change spaces" in functions/distributed-lock/README.md.';
+
 export const POSSIBLE_NEW_HOLDER: ProblemDetails = {
   detail:
     "Too few nodes responded at first, and another Redlock client may have acquired the lock since then. Check who holds it before you force it again.",
@@ -74,7 +77,7 @@ export const reject = defineProblems({
   too_many_waiters: {
     status: 429,
     title: "Too many waiting requests",
-    detail: `At most ${WAITERS_MAX} requests can wait in one space. Try again later, or spread the locks over more spaces.`,
+    detail: `At most ${WAITERS_MAX} requests can wait in one space. Try again later, or spread the locks over more spaces. ${MOVE_WARNING}`,
     outcome: "not_applied",
   },
   // @error too_many_finished_requests: The lock space cannot remember any more recently finished requests. Retry later,
@@ -82,7 +85,7 @@ export const reject = defineProblems({
   too_many_finished_requests: {
     status: 429,
     title: "Too many finished requests",
-    detail: `A space remembers at most ${REQUESTS_MAX} finished requests with a requestId, each for ${REQUEST_DEDUP_WINDOW_MS / 60_000} minutes. Try again later, omit the requestId, or spread the locks over more spaces.`,
+    detail: `A space remembers at most ${REQUESTS_MAX} finished requests with a requestId, each for ${REQUEST_DEDUP_WINDOW_MS / 60_000} minutes. Try again later, omit the requestId, or spread the locks over more spaces. ${MOVE_WARNING}`,
     outcome: "not_applied",
   },
   // @error too_many_locks: The lock space has reached its limit of recently held locks. Spread the locks over more
@@ -90,7 +93,7 @@ export const reject = defineProblems({
   too_many_locks: {
     status: 409,
     title: "Too many locks",
-    detail: `A space can have at most ${LOCKS_MAX} locks that were held in the last ${ENDED_LEASE_RETENTION_MS / 1_000} seconds. Spread the locks over more spaces.`,
+    detail: `A space can have at most ${LOCKS_MAX} locks that were held in the last ${ENDED_LEASE_RETENTION_MS / 1_000} seconds. Spread the locks over more spaces. ${MOVE_WARNING}`,
   },
   // @error too_many_resources: The lock space cannot track the fencing tokens of any more resources. Use another space
   //   for additional resources.
