@@ -57,6 +57,9 @@ function startIsolate(beforeQuery: () => unknown = () => {}) {
   return { time, onLost, query, write };
 }
 
+const readUpgradesPage = () =>
+  readFile(new URL("../../../../docs/upgrades.md", import.meta.url), "utf8");
+
 const ABSENT = { kind: "absent" } as const;
 const REPLAYED_REJECTION = { kind: "refused", isReplayed: true };
 const NOW_MS = "(extract(epoch FROM clock_timestamp()) * 1000)::bigint";
@@ -223,8 +226,7 @@ describe("a dropped sequence", () => {
     await startIsolate().write("a");
     await sql("DROP SEQUENCE edge_kv_items_version");
     await sql(schemaOf060);
-    const page = await readFile(new URL("../../../../docs/upgrades.md", import.meta.url), "utf8");
-    await sql(/SELECT setval[^;]*/.exec(page)?.[0] ?? "");
+    await sql(/SELECT setval[^;]*/.exec(await readUpgradesPage())?.[0] ?? "");
     await writeAs060("b");
     expect(await version()).toBeGreaterThan(1e15);
   });
@@ -322,6 +324,15 @@ describe("row-level security", () => {
     await sql(tables);
     await sql(schema);
     expect(await securedTables()).toEqual([]);
+  });
+
+  it("is the same after the documented upgrade step as on new tables", async () => {
+    await sql(schema);
+    const expected = await securedTables();
+    await sql("DROP TABLE edge_kv_items, edge_kv_items_outbox");
+    await sql(schemaOf070);
+    await run(/CREATE POLICY[^`]*(?=;)/.exec(await readUpgradesPage())?.[0] ?? "");
+    expect(await securedTables()).toEqual(expected);
   });
 
   it("is added to a table that has to be recreated", async () => {
