@@ -6,10 +6,11 @@ import { execFileSync } from "node:child_process";
 import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { cpus, release, totalmem, type } from "node:os";
-import { join } from "node:path";
+import { basename, join } from "node:path";
 import { performance } from "node:perf_hooks";
 import { IS_PACKAGE, MODULES_DIR, ROOT } from "../../local/command-support/install-location.ts";
 import { userMiniflare } from "../../local/stack/dependencies/on-demand-dependencies.ts";
+import { redisProgram } from "../../local/stack/dependencies/redis-server.ts";
 import { hash32 } from "../protocol/random.ts";
 import type { Fingerprint } from "../run-file/schema.ts";
 import { cpuTicks, cpuUtilization } from "./sampler/limits.ts";
@@ -35,7 +36,7 @@ export async function fingerprint(
 ): Promise<Fingerprint> {
   const busyBefore = await measureCpuUtilization();
   const status = IS_PACKAGE ? null : runCommand("git", ["status", "--porcelain"]);
-  const redis = runCommand("redis-server", ["--version"]);
+  const redis = runCommand(redisProgram(), ["--version"]);
   const processors = cpus();
   return {
     commit: currentCommit(),
@@ -44,7 +45,7 @@ export async function fingerprint(
     versions: {
       node: process.versions.node,
       ...generatorVersions,
-      ...versionEntry("redis-server", /v=(\S+)/.exec(redis ?? "")?.[1]),
+      ...versionEntry(basename(redisProgram()), /v=(\S+)/.exec(redis ?? "")?.[1]),
       ...Object.assign({}, ...PACKAGES.map((name) => versionEntry(name, packageVersion(name)))),
     },
     os: type(),
