@@ -16,7 +16,7 @@ import {
 import type { SendLoad } from "./plan/plan.ts";
 import { EDGE_ERROR, type Output } from "./protocol/k6-output.ts";
 import { randomStream } from "./protocol/random.ts";
-import type { Task } from "./protocol/tasks.ts";
+import { firstIndexes, type Task } from "./protocol/tasks.ts";
 import { builtInGenerator, GeneratorProcess } from "./runner/generators/built-in.ts";
 import { journeyEnvironment, type RunHooks } from "./runner/generators/generator.ts";
 import { interleave } from "./runner/interleaving/interleave.ts";
@@ -233,6 +233,18 @@ describe("a journey against a deployment", TIMEOUT, () => {
     });
     expect(records.map(({ error }) => error)).not.toContain("handed_out_twice");
     expect(records.map(({ event }) => event)).toContain("redelivery");
+  });
+
+  it("repeats misses if the store has forgotten its filters' counts", async ({ expect }) => {
+    const paths: string[] = [];
+    proxy.loseRequests(({ path }) => {
+      paths.push(path);
+      return null;
+    });
+    proxy.plant(() => ({ status: 200, body: '{"levels":[{"tables":1}],"bloom":{"negatives":0}}' }));
+    const run = openRemote(findJourney("bloom-sstable"), "evicted");
+    await run({ kind: "verify", obtained: [], indexes: firstIndexes(REQUESTS) });
+    expect(paths.join(" ")).toMatch(/\/stats (\S+\/keys\/new-\S+ )+\S+\/stats/);
   });
 
   it("gives a long life only to the sessions that it deletes", async ({ expect }) => {
