@@ -1,7 +1,11 @@
 /** @module Forwards one API call of the console's page to the Worker, with the API key in place of the page's token. */
 import type { IncomingMessage } from "node:http";
 import { buffer } from "node:stream/consumers";
-import { targetFetch } from "../../command-support/target-fetch.ts";
+import {
+  describeRefusal,
+  fetchWithToken,
+  readRefusal,
+} from "../../command-support/target-fetch.ts";
 import { type Target, unreachableError } from "../target/find-target.ts";
 
 export interface ConsoleResponse {
@@ -37,7 +41,7 @@ export async function forward(
   );
   const body = await buffer(request);
   try {
-    const response = await targetFetch(url, {
+    const response = await fetchWithToken(url, {
       method,
       headers: {
         ...Object.fromEntries(headers),
@@ -58,7 +62,10 @@ async function toConsoleResponse(response: Response, target: Target): Promise<Co
   const { status, headers } = response;
   // Forward only the library's own responses. An error page of the app could quote the request, including its API key.
   if (!headers.has("Kv-Request-Id")) {
+    const refusal = await readRefusal(response);
     await response.body?.cancel();
+    if (refusal !== null)
+      return problem(502, "not_the_service", describeRefusal(target.url, refusal));
     const what = headers.has("Location") ? "a redirect, which is not followed" : `status ${status}`;
     const detail = `${target.url} responded with ${what}. The response is not from edge-kv-patterns: check the Worker's logs, and any middleware or proxy in front of it.`;
     return problem(502, "not_the_service", detail);
