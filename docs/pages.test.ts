@@ -56,6 +56,15 @@ const INSTALL = { path: "docs/getting-started.md", heading: "install" };
 const BY_NAME =
   /\b(?:(?:npm|pnpm|yarn|bun) (?:install|i|add|dlx)|npx (?:-y|--yes)|run: npx(?! --no))(?: -[\w-]+)* edge-kv-patterns(?![\w@-])|edge-kv-patterns(?:@latest|": "(?:[\d^~*]|latest))/;
 
+/** Finds the lines with a comment in a page's shell blocks, and in the commands within its sentences. */
+function findShellComments(text: string): string[] {
+  const blocks = text.matchAll(/^[ >]*```(?:sh|bash|zsh|shell|console)\b.*\n([\s\S]*?)```/gm);
+  const inline = text.matchAll(/`((?:npm|npx|curl) [^`\n]*)`/g);
+  return [...blocks, ...inline]
+    .flatMap(([, commands = ""]) => commands.split("\n"))
+    .filter((line) => /(?:^|[\s;])#/.test(line.replace(/'[^']*'|"[^"]*"/g, "''")));
+}
+
 const RULES: readonly Rule[] = [
   {
     name: "a Markdown file has exactly one title",
@@ -151,6 +160,15 @@ const RULES: readonly Rule[] = [
         )
         .map(({ path }) => path),
     example: [{ path: "x.md", text: "npx edge-kv-patterns start" }],
+  },
+  {
+    name: "a shell command has no comment",
+    reason: "zsh, the default shell of a Mac, reads a pasted # as an argument or a command",
+    broken: perFile(
+      (path) => path.endsWith(".md") || path === "llms.txt",
+      ({ text }) => findShellComments(text).join("\n") || null,
+    ),
+    example: [{ path: "x.md", text: "1. Run:\n   ```sh\n   npm start # the stack\n   ```" }],
   },
   {
     name: "the file paths in a page exist",

@@ -1,7 +1,7 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { mkdirSync, readdirSync, readFileSync } from "node:fs";
-import { join } from "node:path";
+import { mkdirSync, readdirSync, readFileSync, rmSync } from "node:fs";
+import { basename, join } from "node:path";
 import { createInterface } from "node:readline";
 import { afterAll, beforeAll, describe, it, onTestFinished } from "vitest";
 import { createClient } from "../../../shared/client/index.ts";
@@ -27,7 +27,8 @@ type Told = Readonly<
 
 const folder = useTempDir();
 const dataDir = join(folder, "data");
-const TMPDIR = join(folder, "tmp");
+/** Within a Mac's temporary folder, the paths of sockets would be too long. */
+const TMPDIR = join("/tmp", `${basename(folder)}-tmp`);
 let running: StartedStack;
 
 beforeAll(async () => {
@@ -38,6 +39,7 @@ beforeAll(async () => {
     more: ["--host", HOST, "--single-database"],
   });
   await copyBundle(join(dataDir, "exec"));
+  return () => rmSync(TMPDIR, { recursive: true, force: true });
 }, SLOW.timeout);
 
 afterAll(() => running.stop());

@@ -37,10 +37,12 @@ describe("a process's identity", () => {
     parent.kill("SIGSTOP"); // A paused parent cannot reap its children.
     process.kill(pid, "SIGKILL");
     await expect.poll(() => identify(pid)).toBeNull();
-    expect(childPids(parent.pid ?? 0)).toContain(pid);
+    // Elsewhere, pgrep may leave out zombies.
+    if (process.platform === "linux") expect(childPids(parent.pid ?? 0)).toContain(pid);
   });
 
-  it("differs from that of any other process", async ({ expect }) => {
+  // Elsewhere, start times are whole seconds.
+  it("differs from that of any other process", { tags: "linux" }, async ({ expect }) => {
     const pid = await running();
     const identity = identify(process.pid);
     expect(isRunning({ pid, startedAt: identity?.startedAt ?? "" })).toBe(false);
