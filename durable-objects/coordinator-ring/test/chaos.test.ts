@@ -69,7 +69,9 @@ describe("a simulated ring with many failures", () => {
     expect(answered / SEEDS.length).toBeGreaterThan(30);
     expect(epochs / SEEDS.length).toBeGreaterThan(5);
   });
+});
 
+describe("a simulated ring with further failures", { tags: "exhaustive" }, () => {
   it("stays linearizable when clocks differ by more than a deadline", {
     timeout: LONG_RUN_MS,
   }, async ({ expect }) => {

@@ -97,7 +97,7 @@ const BUGS: readonly [name: string, plant: InjectBug][] = [
   ],
 ];
 
-describe("slots that move under writes", () => {
+describe("slots that move under writes", { tags: "race" }, () => {
   it("lose no write and resurrect no deleted value, despite crashes and late calls", async ({
     expect,
   }) => {
@@ -105,7 +105,7 @@ describe("slots that move under writes", () => {
   });
 
   for (const [name, plant] of BUGS) {
-    it(`would show wrong values if ${name}`, async ({ expect }) => {
+    it(`would show wrong values if ${name}`, { tags: "exhaustive" }, async ({ expect }) => {
       expect(await firstFault(SEEDS_FOR_A_BUG, plant)).not.toBeNull();
     });
   }

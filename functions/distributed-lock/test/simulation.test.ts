@@ -36,6 +36,7 @@ const ANSWERS_OF_NODES: readonly (readonly [StoreMode, readonly string[]])[] = [
 describe.for(ANSWERS_OF_NODES)("locks in a simulated world, %s,", ([form, ofNodes]) => {
   it("never have two holders, lose no waiter, and get increasing fencing tokens", {
     timeout: LONG_MS,
+    tags: form === "with Redis" ? [] : ["exhaustive"],
   }, async ({ expect }) => {
     const seen = new Set<string>();
     for (let seed = 1; seed <= SEEDS; seed += 1) {
@@ -186,7 +187,7 @@ const PLANTED: readonly (readonly [
   ],
 ];
 
-describe.for(STORE_MODES)("%s, the simulation finds", (form) => {
+describe.for(STORE_MODES)("%s, the simulation finds", { tags: "exhaustive" }, (form) => {
   for (const [name, says, options] of PLANTED) {
     it(name, { timeout: LONG_MS }, async ({ expect }) => {
       const found = await findDetectingSeeds(`${name}, ${form}`, async (seed) => {
@@ -236,37 +237,41 @@ const PLANTED_IN_SHARED: typeof PLANTED = [
   ],
 ];
 
-describe.for(STORE_MODES)("%s, simulated locks with several holders", (form) => {
-  it("never exceed any holder's limit, and keep all other guarantees", {
-    timeout: LONG_MS,
-  }, async ({ expect }) => {
-    const seen = new Set<string>();
-    for (let seed = 1; seed <= SEEDS / 2; seed += 1) {
-      const { violations, answers: results } = await runSeed(() =>
-        simulatedRun(seed, {
-          sql: memorySql(),
-          form,
-          isShared: true,
-        }),
-      );
-      expect(violations, `seed ${seed}`).toEqual([]);
-      for (const result of results) seen.add(result);
-    }
-    expect([...seen]).toEqual(expect.arrayContaining([...ANSWERS, "holder 3"]));
-  });
-
-  for (const [name, says, options] of PLANTED_IN_SHARED) {
-    it(`reveal ${name}`, { timeout: LONG_MS }, async ({ expect }) => {
-      const found = await findDetectingSeeds(`${name}, ${form}`, async (seed) => {
-        const { violations } = await simulatedRun(seed, {
-          sql: memorySql(),
-          form,
-          isShared: true,
-          ...options,
-        });
-        return violations.some((wrong) => wrong.startsWith(says));
-      });
-      expect(found.first).not.toBeNull();
+describe.for(STORE_MODES)(
+  "%s, simulated locks with several holders",
+  { tags: "exhaustive" },
+  (form) => {
+    it("never exceed any holder's limit, and keep all other guarantees", {
+      timeout: LONG_MS,
+    }, async ({ expect }) => {
+      const seen = new Set<string>();
+      for (let seed = 1; seed <= SEEDS / 2; seed += 1) {
+        const { violations, answers: results } = await runSeed(() =>
+          simulatedRun(seed, {
+            sql: memorySql(),
+            form,
+            isShared: true,
+          }),
+        );
+        expect(violations, `seed ${seed}`).toEqual([]);
+        for (const result of results) seen.add(result);
+      }
+      expect([...seen]).toEqual(expect.arrayContaining([...ANSWERS, "holder 3"]));
     });
-  }
-});
+
+    for (const [name, says, options] of PLANTED_IN_SHARED) {
+      it(`reveal ${name}`, { timeout: LONG_MS }, async ({ expect }) => {
+        const found = await findDetectingSeeds(`${name}, ${form}`, async (seed) => {
+          const { violations } = await simulatedRun(seed, {
+            sql: memorySql(),
+            form,
+            isShared: true,
+            ...options,
+          });
+          return violations.some((wrong) => wrong.startsWith(says));
+        });
+        expect(found.first).not.toBeNull();
+      });
+    }
+  },
+);

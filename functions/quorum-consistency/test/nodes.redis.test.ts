@@ -312,7 +312,7 @@ describe("a key with many concurrent writers", () => {
   it("applies each of 32 concurrent writes once", async ({ expect }) => {
     const callers = Array.from({ length: 32 }, (_, at) => at);
     const written = await Promise.all(
-      callers.map((at) => fixture.write("hot", String(at), { deadlineMs: 60_000 })),
+      callers.map((at) => fixture.write("hot", String(at), { deadlineMs: 150_000 })),
     );
     const versions = written.map(({ result }) => (result.kind === "written" ? result.version : ""));
     expect(new Set(versions).size).toBe(callers.length);

@@ -49,7 +49,7 @@ export function createCalls(fixture: Fixture) {
     },
 
     /** How many of `times` concurrent checks are allowed. */
-    async passes(policy: string, times: number, key = "ann"): Promise<number> {
+    async concurrentPasses(policy: string, times: number, key = "ann"): Promise<number> {
       const all = Array.from({ length: times }, () => this.check(policy, key));
       return (await Promise.all(all)).filter(({ allowed }) => allowed).length;
     },

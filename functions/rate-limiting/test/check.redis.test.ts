@@ -164,10 +164,10 @@ describe("a rejected check", () => {
     async ({ expect }) => {
       const policy = await calls.newPolicy({ limit: 1, windowMs: HOUR_MS });
       const other = createCalls(fixture.another());
-      expect(await calls.passes(policy, 2)).toBe(1);
-      expect(await other.passes(policy, 2)).toBe(0);
+      expect(await calls.concurrentPasses(policy, 2)).toBe(1);
+      expect(await other.concurrentPasses(policy, 2)).toBe(0);
       await calls.change(policy, { limit: 2, windowMs: HOUR_MS });
-      expect(await calls.passes(policy, 2)).toBe(1);
+      expect(await calls.concurrentPasses(policy, 2)).toBe(1);
       expect(await calls.check(policy)).toMatchObject({ allowed: false, limit: 2 });
       expect(await trips(() => calls.check(policy))).toBe(0);
     },
@@ -176,13 +176,13 @@ describe("a rejected check", () => {
   itOnBothStores("is allowed immediately in this isolate after a reset", async ({ expect }) => {
     for (const algorithm of ["gcra", "fixed-window", "sliding-window", "token-bucket"] as const) {
       const policy = await calls.newPolicy({ algorithm, limit: 2, windowMs: HOUR_MS });
-      expect(await calls.passes(policy, 3)).toBe(2);
+      expect(await calls.concurrentPasses(policy, 3)).toBe(2);
       const found = await readPolicy(fixture.request(), policy);
       if (found === null) throw new Error("no policy");
       await calls.check(policy, "bob", 2);
       await resetUsage(fixture.request(), [found], "ann");
       expect(await usage(policy), algorithm).toMatchObject({ allowed: true, remaining: 2 });
-      expect(await calls.passes(policy, 3), algorithm).toBe(2);
+      expect(await calls.concurrentPasses(policy, 3), algorithm).toBe(2);
       expect(await usage(policy, "bob"), algorithm).toMatchObject({ remaining: 0 });
     }
   });

@@ -55,7 +55,7 @@ describe("a limit of 100 in an hour", () => {
       const passed: number[] = [];
       for (let round = 0; round < 5; round += 1) {
         const policy = await calls.newPolicy({ limit: 100, windowMs: HOUR_MS });
-        passed.push(await calls.passes(policy, 200));
+        passed.push(await calls.concurrentPasses(policy, 200));
       }
       expect(passed).toEqual(Array.from({ length: 5 }, () => 100));
     },
@@ -70,8 +70,8 @@ describe("a limit of 100 in an hour", () => {
       const policy = await calls.newPolicy({ limit: 100, windowMs: 1_000, burst: 100 });
       const started = Date.now();
       const both = await Promise.all([
-        calls.passes(policy, 150),
-        createCalls(other).passes(policy, 150),
+        calls.concurrentPasses(policy, 150),
+        createCalls(other).concurrentPasses(policy, 150),
       ]);
       const tookMs = Date.now() - started;
       const passed = both[0] + both[1];

@@ -26,7 +26,7 @@ describe("a policy that is deleted and created again", () => {
       const { fixture, calls, put, remove } = limiter();
       await put("p", { algorithm });
       for (let time = 0; time < 3; time += 1) {
-        expect(await calls.passes("p", 5)).toBe(3);
+        expect(await calls.concurrentPasses("p", 5)).toBe(3);
         await remove("p");
         expect(await put("p", { algorithm })).toMatchObject({ kind: "created" });
       }
@@ -43,7 +43,7 @@ describe("a policy that is deleted and created again", () => {
       const { calls, put, remove } = limiter();
       for (const algorithm of [...ALGORITHMS, ...ALGORITHMS]) {
         await put("p", { algorithm });
-        expect(await calls.passes("p", 5), algorithm).toBe(3);
+        expect(await calls.concurrentPasses("p", 5), algorithm).toBe(3);
         await remove("p");
       }
     },
@@ -86,7 +86,7 @@ describe("a policy that the first release has stored", () => {
     for (const algorithm of ALGORITHMS) {
       expect(await put(algorithm, { algorithm }), algorithm).toMatchObject({ kind: "unchanged" });
       await put(algorithm, { algorithm, onError: "open" });
-      expect(await calls.passes(algorithm, 3), algorithm).toBe(1);
+      expect(await calls.concurrentPasses(algorithm, 3), algorithm).toBe(1);
     }
   });
 });

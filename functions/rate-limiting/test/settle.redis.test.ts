@@ -43,7 +43,7 @@ for (const algorithm of ALGORITHMS) {
         units: -4,
         facts: { remaining: 1 },
       });
-      expect(await calls.passes(policy, 3)).toBe(1);
+      expect(await calls.concurrentPasses(policy, 3)).toBe(1);
       expect(await calls.settle(policy, 0)).toMatchObject({
         units: 0,
         facts: { allowed: false },
@@ -56,7 +56,7 @@ for (const algorithm of ALGORITHMS) {
       expect(await calls.settle(policy, -5)).toMatchObject({ units: 0, facts: { remaining: 10 } });
       await calls.check(policy, "ann", 3);
       expect(await calls.settle(policy, -9)).toMatchObject({ units: -3, facts: { remaining: 10 } });
-      expect(await calls.passes(policy, 12)).toBe(10);
+      expect(await calls.concurrentPasses(policy, 12)).toBe(10);
     });
 
     itOnBothStores("owes at most the limit", async ({ expect }) => {
@@ -134,9 +134,9 @@ describe("a settlement", () => {
     async ({ expect }) => {
       for (const algorithm of ["gcra", "fixed-window"] as const) {
         const policy = await calls.newPolicy({ ...TEN, algorithm });
-        expect(await calls.passes(policy, 12)).toBe(10);
+        expect(await calls.concurrentPasses(policy, 12)).toBe(10);
         await calls.settle(policy, -2);
-        expect(await calls.passes(policy, 12), algorithm).toBe(2);
+        expect(await calls.concurrentPasses(policy, 12), algorithm).toBe(2);
       }
     },
   );

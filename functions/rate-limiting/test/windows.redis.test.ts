@@ -77,11 +77,11 @@ describe("the SDK's algorithms", () => {
         }
         expect(await look(policy, "ann")).toMatchObject({ allowed: true, remaining: 3 });
         expect(await calls.check(policy, "ann", 3)).toMatchObject({ allowed: true, remaining: 0 });
-        expect(await calls.passes(policy, 20)).toBe(0);
+        expect(await calls.concurrentPasses(policy, 20)).toBe(0);
         // A bucket's burst is fixed, and its limit is the refill amount.
         if (algorithm === "token-bucket") return;
         await calls.change(policy, { ...definition, limit: 12, burst: 12 });
-        expect(await calls.passes(policy, 5)).toBe(2);
+        expect(await calls.concurrentPasses(policy, 5)).toBe(2);
       },
     );
 
@@ -106,7 +106,7 @@ describe("the SDK's algorithms", () => {
 
     it(`leave nothing without a TTL (${algorithm})`, async ({ expect }) => {
       const policy = await calls.newPolicy({ algorithm, limit: 3, windowMs: HOUR_MS });
-      await calls.passes(policy, 5);
+      await calls.concurrentPasses(policy, 5);
       await calls.check(policy, "bob", 3);
       const keys = await direct.keys(`${fixture.keys.counters(policy)}*`);
       expect(keys.length).toBeGreaterThanOrEqual(2);
@@ -125,7 +125,7 @@ describe("the SDK's algorithms", () => {
           // Windows follow the real clock, so a one-hour window would end during some runs.
           windowMs: MONTH_MS,
         });
-        passed.push(await calls.passes(policy, 200));
+        passed.push(await calls.concurrentPasses(policy, 200));
       }
       expect(passed).toEqual(Array.from({ length: 5 }, () => 100));
     },
@@ -136,10 +136,10 @@ describe("the SDK's algorithms", () => {
     async ({ expect }) => {
       const bucket = { algorithm: "token-bucket", limit: 1, windowMs: HOUR_MS, burst: 50 } as const;
       const policy = await calls.newPolicy(bucket);
-      expect(await calls.passes(policy, 10)).toBe(10);
+      expect(await calls.concurrentPasses(policy, 10)).toBe(10);
       await deletePolicy(fixture.request(), policy);
       await putPolicy(fixture.request(), policy, definitionOf({ ...bucket, burst: 2 }));
-      expect(await calls.passes(policy, 10)).toBe(2);
+      expect(await calls.concurrentPasses(policy, 10)).toBe(2);
     },
   );
 
@@ -197,6 +197,6 @@ describe("the SDK's algorithms", () => {
       windowMs: HOUR_MS,
       burst: 5,
     });
-    expect(await calls.passes(policy, 10)).toBe(5);
+    expect(await calls.concurrentPasses(policy, 10)).toBe(5);
   });
 });

@@ -2,7 +2,7 @@ import { beforeEach, describe, it } from "vitest";
 import { memorySql } from "../../../local/testing/memory-sql.ts";
 import { startReplicatedShards } from "../../../local/testing/replicated-shards.ts";
 import { clockedRedis } from "../../../local/testing/store-clock.ts";
-import { useDirectRedis } from "../../../local/testing/use-test-stores.ts";
+import { useBareRedis } from "../../../local/testing/use-test-stores.ts";
 import { shardKeys } from "../../../shared/protocols/sharding-replica/keys.ts";
 import { locateSlot } from "../../../shared/protocols/sharding-replica/shard-map.ts";
 import { stripTenant } from "../../../shared/redis/keys.ts";
@@ -14,7 +14,8 @@ import { contentOf, createFixture, type Fixture, newOp, newSession } from "./fix
 const SHARDS = ["a", "b", "c", "d"].map((id) => ({ id, primary: "main", replicas: [] }));
 const KEYS = Array.from({ length: 200 }, (_, index) => `key/${index}`);
 
-const redis = useDirectRedis();
+// Writing thousands of keys in one script would block the shared Redis.
+const { port: redis } = useBareRedis();
 let fixture: Fixture;
 let nowMs: number;
 

@@ -25,7 +25,7 @@ export function isRace(test: DeclaredTest): boolean {
   return (
     test.tags.includes(RACE_TAG) ||
     RACE_WORDS.test(test.name) ||
-    /\bPromise\.(?:all|any)/.test(codeOf(test))
+    /\bPromise\.(?:all|any)|[cC]oncurrent/.test(codeOf(test))
   );
 }
 
@@ -38,7 +38,11 @@ function codeOf({ source, line = 0 }: DeclaredTest): string {
     const name = functionName(node);
     if (name !== undefined) functions.push({ name, text: textOf(node) });
     const isAtLine = node.loc && node.loc.start.line <= line && line <= node.loc.end.line;
-    if (isAtLine && node.type === "ExpressionStatement" && /^(?:it|test)\b/.test(textOf(node)))
+    if (
+      isAtLine &&
+      node.type === "ExpressionStatement" &&
+      /^(?:it|test)(?![a-z])/.test(textOf(node))
+    )
       declaration = textOf(node);
   });
   const used = new Set([declaration]);

@@ -136,7 +136,10 @@ const CASES: Readonly<Record<string, { faults: (seed: number) => void; deletes: 
 
 describe("a random history of several isolates", () => {
   for (const [name, { faults, deletes }] of Object.entries(CASES)) {
-    it(`has no read older than the last acknowledged write, ${name}`, async ({ expect }) => {
+    const tags = deletes ? [] : ["exhaustive"];
+    it(`has no read older than the last acknowledged write, ${name}`, { tags }, async ({
+      expect,
+    }) => {
       ignoreStalls();
       for (const record of await history(deletes ? 7 : 3, faults, deletes)) {
         const writes = record.applied();

@@ -85,7 +85,9 @@ describe.for(["store", "quorum", "ring", "shards"] as const)(
       return { values, key: `203.0.113.1|/a b/${crypto.randomUUID()}`.repeat(20) };
     };
 
-    it("gives a one-time token to one of two callers who have both read it", async ({ expect }) => {
+    it("gives a one-time token to one of two callers who have both read it", {
+      tags: "race",
+    }, async ({ expect }) => {
       const { values, key } = open();
       const storage = secondaryStorage(values);
       await storage.set(key, '{"token":1}', 400 * 86_400);

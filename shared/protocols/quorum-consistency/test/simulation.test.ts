@@ -18,7 +18,7 @@ describe("the register", () => {
   });
 });
 
-describe("the simulation finds", () => {
+describe("the simulation finds", { tags: "exhaustive" }, () => {
   for (const [name, subject] of Object.entries(INJECTED_BUGS)) {
     it(name, { timeout: LONG_RUN_MS }, async ({ expect }) => {
       const found = await findDetectingSeeds(name, async (seed) => {
