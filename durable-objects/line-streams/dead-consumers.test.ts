@@ -11,7 +11,7 @@ import {
 } from "./dead-consumers.ts";
 
 const NOW_MS = 1_000_000;
-const GROUP = { partitions: 1, visibilityMs: 1_000 };
+const GROUP = { partitions: 1, visibilityMs: 1_000, createdAtMs: 0, isOrdered: false };
 
 function fieldsOf(consumers: Readonly<Record<string, readonly [held: number, idleMs: number]>>) {
   return new Map(
@@ -104,6 +104,8 @@ describe("the stored configuration of a topic and a group", () => {
     expect(parseGroupSettings("1 r 5 4 latest 30000 3 1")).toEqual({
       partitions: 4,
       visibilityMs: 30_000,
+      createdAtMs: 5,
+      isOrdered: true,
     });
     expect([parseTopicSettings("2 r 5 4 - -"), parseGroupSettings("1 r 5 4")]).toEqual([
       null,

@@ -25,13 +25,21 @@ export interface Handover {
 export interface GroupSettings {
   readonly partitions: number;
   readonly visibilityMs: number;
+  readonly createdAtMs: number;
+  readonly isOrdered: boolean;
 }
 
 /** Returns null if the format is not recognized. */
 export function parseGroupSettings(text: string): GroupSettings | null {
-  const [, partitions, visibilityMs] = /^1 \S+ \d+ (\d+) \S+ (\d+) \d+ [01]$/.exec(text) ?? [];
+  const [, createdAtMs, partitions, visibilityMs, ordered] =
+    /^1 \S+ (\d+) (\d+) \S+ (\d+) \d+ ([01])$/.exec(text) ?? [];
   if (partitions === undefined || visibilityMs === undefined) return null;
-  return { partitions: Number(partitions), visibilityMs: Number(visibilityMs) };
+  return {
+    partitions: Number(partitions),
+    visibilityMs: Number(visibilityMs),
+    createdAtMs: Number(createdAtMs),
+    isOrdered: ordered === "1",
+  };
 }
 
 /**
@@ -102,7 +110,7 @@ export function nextDeathInMs(
 }
 
 /** Splits the group's consumers into live and dead, each sorted by name. */
-function classifyConsumers(
+export function classifyConsumers(
   fields: ReadonlyMap<string, string>,
   { visibilityMs }: GroupSettings,
   nowMs: number,

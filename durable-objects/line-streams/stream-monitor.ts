@@ -37,12 +37,9 @@ import { registerExportedClass } from "../binding-fallback.ts";
 import { type ObjectStores, objectStores } from "../redis-stores.ts";
 import { wakeBy } from "../set-alarm.ts";
 import { createOnFirstWrite, readRows, type Sql } from "../sql.ts";
-import {
-  type MaintenanceResult,
-  maintainTopic,
-  type NextExpiry,
-  type WatchedTopic,
-} from "./topic-maintenance.ts";
+import { CONSUMER_STATE_KEY, warnIfStranded } from "./abandoned-groups.ts";
+import type { GroupPath, StoreAccess, WatchedTopic } from "./stored-topic.ts";
+import { type MaintenanceResult, maintainTopic, type NextExpiry } from "./topic-maintenance.ts";
 import { FETCH_MS_MAX, WaitingPolls } from "./waiting-polls.ts";
 
 /** Deadline of one maintenance round. */
@@ -57,6 +54,7 @@ const SCHEMA = `
 `;
 
 const NEXT_EXPIRY_KEY = "unexpired";
+const WARNED_KEY = "warned";
 
 type WatchedTopicRow = { instance: string; tenant: string; topic: string; everyMs: number };
 
@@ -200,7 +198,7 @@ export class StreamMonitor extends DurableObject<WorkerEnv> implements MonitorOb
     const { storage } = this.ctx;
     const sql = this.#sql;
     const watchedTopic = this.#readWatchedTopic();
-    if (watchedTopic === undefined) return;
+    if (watchedTopic === undefined) return await this.#checkFormerConsumer();
     const outcome = await this.#runRound(watchedTopic);
     if (outcome === null) {
       // If an alarm is set, the topic was recreated during the round.
@@ -235,19 +233,38 @@ export class StreamMonitor extends DurableObject<WorkerEnv> implements MonitorOb
     await wakeBy(this.ctx.storage, clock() + Math.max(MAINTENANCE_MS_MIN, inMs));
   }
 
-  /** Returns null if the topic no longer exists. */
-  async #runRound(watchedTopic: WatchedTopic): Promise<MaintenanceResult | "failed" | null> {
+  #connect(): StoreAccess {
     const deadline = deadlineAfter(clock, MAINTENANCE_DEADLINE_MS);
     const attempts = { deadline, clock, random: Math.random, sleep };
+    return { redis: this.#stores.redisNamed("redis", deadline), attempts };
+  }
+
+  /** Handles the last alarm of a group's object, in a Worker that no longer calls `consumers()` at all. */
+  async #checkFormerConsumer(): Promise<void> {
+    const state = this.ctx.storage.kv.get<{ of: Omit<GroupPath, "instance"> }>(CONSUMER_STATE_KEY);
+    if (state === undefined) return;
+    await warnIfStranded(() => this.#connect(), {
+      ...state.of,
+      instance: this.#stores.config.instance,
+    });
+  }
+
+  /** Returns null if the topic no longer exists. */
+  async #runRound(watchedTopic: WatchedTopic): Promise<MaintenanceResult | "failed" | null> {
     try {
-      const redis = this.#stores.redisNamed("redis", deadline);
       const { kv } = this.ctx.storage;
       const unexpired = kv.get<NextExpiry>(NEXT_EXPIRY_KEY);
       const outcome = await maintainTopic(
-        { redis, attempts, unexpired, newId: () => crypto.randomUUID() },
+        {
+          ...this.#connect(),
+          unexpired,
+          warnedAtMs: kv.get(WARNED_KEY),
+          newId: () => crypto.randomUUID(),
+        },
         watchedTopic,
       );
       if (outcome?.unexpired) kv.put(NEXT_EXPIRY_KEY, outcome.unexpired);
+      if (outcome?.warnedAtMs) kv.put(WARNED_KEY, outcome.warnedAtMs);
       for (const group of outcome?.dueGroups ?? []) this.#polls.wakeOne(group);
       return outcome;
     } catch (error) {

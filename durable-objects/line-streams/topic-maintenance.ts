@@ -12,11 +12,14 @@
  * round is scheduled if there are no live consumers and nothing to trim, or if the topic was deleted. A failed round is
  * retried after a minute and then with exponential backoff, or when the topic is used again.
  *
+ * A group that holds expired messages and has stopped consuming is logged (`abandoned-groups.ts`). No round is
+ * scheduled just to repeat that warning.
+ *
  * A message is deleted up to 1/24 of `retentionMs` late. In a topic without writes, one that is acknowledged even later
  * is deleted once its group's consumers have been inactive for three times `visibilityMs`, and at least 30 s.
  */
 
-import { type Attempts, attemptRead, attemptWrite } from "../../shared/kernel/attempts.ts";
+import { attemptRead, attemptWrite } from "../../shared/kernel/attempts.ts";
 import { isUpstreamSubrequestLimit } from "../../shared/kernel/errors.ts";
 import { RESULT_MARGIN_MS, workerOperationId } from "../../shared/kernel/idempotency.ts";
 import {
@@ -29,9 +32,9 @@ import { runReassign } from "../../shared/protocols/line-streams/reassign.ts";
 import { trimmingSource } from "../../shared/protocols/line-streams/script-parts.ts";
 import { withClock } from "../../shared/redis/clock.ts";
 import { evenIfFull } from "../../shared/redis/even-if-full.ts";
-import type { RedisPort } from "../../shared/redis/port.ts";
 import { integer, list, MalformedReply, text } from "../../shared/redis/reply.ts";
 import { defineScript } from "../../shared/redis/script.ts";
+import { WARNING_INTERVAL_MS, warnIfBlockingRetention } from "./abandoned-groups.ts";
 import {
   DEAD_CONSUMERS_PER_ROUND_MAX,
   nextDeathInMs,
@@ -40,9 +43,10 @@ import {
   planHandovers,
   type TopicSettings,
 } from "./dead-consumers.ts";
+import { readHash, type StoreAccess, type WatchedTopic } from "./stored-topic.ts";
 import trimSource from "./trim.lua";
 
-/** Approximate maximum number of messages that one script call trims. */
+/** Approximate maximum number of messages that one script call trims for `maxLength`. */
 const TRIM_BATCH_SIZE = 1_000;
 /** Maximum number of trim script calls per round. */
 const TRIM_CALLS_MAX = 64;
@@ -52,23 +56,17 @@ const TRIM_CALLS_MAX = 64;
  */
 const ROUNDS_PER_RETENTION = 24;
 
-export interface WatchedTopic {
-  readonly instance: string;
-  readonly tenant: string;
-  readonly topic: string;
-}
-
 /** Records that no message expires before `untilMs`, as long as the topic has this configuration. */
 export interface NextExpiry {
   readonly config: string;
   readonly untilMs: number;
 }
 
-export interface MaintenanceContext {
+export interface MaintenanceContext extends StoreAccess {
   /** The next expiry, as found by an earlier round. */
   readonly unexpired?: NextExpiry | undefined;
-  readonly redis: RedisPort;
-  readonly attempts: Attempts;
+  /** When earlier rounds last warned about each group. */
+  readonly warnedAtMs?: ReadonlyMap<string, number> | undefined;
   readonly newId: () => string;
 }
 
@@ -79,6 +77,8 @@ export interface MaintenanceResult {
   readonly nextInMs: number | null;
   /** The next expiry, if this round determined it. Pass it to later rounds. */
   readonly unexpired?: NextExpiry | undefined;
+  /** The recent warnings, if this round added one. Pass them to later rounds. */
+  readonly warnedAtMs?: ReadonlyMap<string, number> | undefined;
 }
 
 /** Runs one round. Returns null if the topic no longer exists. */
@@ -94,17 +94,37 @@ export async function maintainTopic(
   const dueGroups: string[] = [];
   let nextInMs = Number.POSITIVE_INFINITY;
   let unexpired: NextExpiry | undefined;
+  const nowMs = context.attempts.clock();
+  const recentWarnings = [...(context.warnedAtMs ?? [])].filter(
+    ([, atMs]) => nowMs - atMs < WARNING_INTERVAL_MS,
+  );
+  const warnedAtMs = new Map(recentWarnings);
+  const groups = new Map<string, ReadonlyMap<string, string>>();
   try {
     for (const field of fields.keys()) {
       if (!field.startsWith("g ")) continue;
       const name = field.slice(2);
-      const reassignment = await reassignDeadConsumers(context, keys, name);
+      const groupFields = await readHash(context, keys.group(name).group);
+      groups.set(name, groupFields);
+      const reassignment = await reassignDeadConsumers(context, keys, name, groupFields);
       if (reassignment.moved > 0) dueGroups.push(name);
       nextInMs = Math.min(nextInMs, reassignment.nextInMs);
     }
     const trimmed = await trimOldMessages(context, keys, { ...topic, config });
     nextInMs = Math.min(nextInMs, trimmed.nextInMs);
     unexpired = trimmed.unexpired;
+    for (const [group, groupFields] of groups) {
+      if (!trimmed.holders?.includes(group) || warnedAtMs.has(group)) continue;
+      const path = { ...watchedTopic, group };
+      const result = await warnIfBlockingRetention(
+        context,
+        path,
+        groupFields,
+        topic.retentionMs ?? 0,
+      );
+      if (result === "warned") warnedAtMs.set(group, nowMs);
+      else nextInMs = Math.min(nextInMs, result);
+    }
   } catch (error) {
     if (!isUpstreamSubrequestLimit(error)) throw error;
     // The next round does the rest.
@@ -114,13 +134,18 @@ export async function maintainTopic(
     dueGroups,
     nextInMs: nextInMs === Number.POSITIVE_INFINITY ? null : nextInMs,
     unexpired,
+    warnedAtMs: warnedAtMs.size > recentWarnings.length ? warnedAtMs : undefined,
   };
 }
 
 /** Moves the messages of dead consumers to live consumers, and removes the dead consumers. */
-async function reassignDeadConsumers(context: MaintenanceContext, keys: TopicKeys, name: string) {
+async function reassignDeadConsumers(
+  context: MaintenanceContext,
+  keys: TopicKeys,
+  name: string,
+  fields: ReadonlyMap<string, string>,
+) {
   const groupKeys = keys.group(name);
-  const fields = await readHash(context, groupKeys.group);
   const config = fields.get("config");
   const group = config === undefined ? null : parseGroupSettings(config);
   if (config === undefined || group === null) {
@@ -167,12 +192,16 @@ async function reassignDeadConsumers(context: MaintenanceContext, keys: TopicKey
   return { moved, nextInMs };
 }
 
-/** Trims old messages, and returns when there will be more to trim. */
+/** Trims old messages, and returns when there will be more to trim, and which groups may hold expired ones. */
 async function trimOldMessages(
   { redis, attempts, unexpired }: MaintenanceContext,
   keys: TopicKeys,
   { config, partitions, maxLength, retentionMs }: TopicSettings & { readonly config: string },
-): Promise<{ readonly nextInMs: number; readonly unexpired?: NextExpiry }> {
+): Promise<{
+  readonly nextInMs: number;
+  readonly unexpired?: NextExpiry;
+  readonly holders?: readonly string[];
+}> {
   if (maxLength === null && retentionMs === null) return { nextInMs: Number.POSITIVE_INFINITY };
   const nowMs = attempts.clock();
   const roundMs = (retentionMs ?? 0) / ROUNDS_PER_RETENTION;
@@ -187,30 +216,15 @@ async function trimOldMessages(
       [config, maxLength ?? 0, retentionMs ?? 0, TRIM_BATCH_SIZE],
     );
   let result = await trim();
-  for (let trims = 1; result.trimmed >= TRIM_BATCH_SIZE && trims < TRIM_CALLS_MAX; trims += 1)
-    result = await trim();
-  const { trimmed, tooOldInMs, hadOld } = result;
-  if (trimmed >= TRIM_BATCH_SIZE) return { nextInMs: 0 };
+  for (let trims = 1; result.hasMore && trims < TRIM_CALLS_MAX; trims += 1) result = await trim();
+  const { trimmed, tooOldInMs, hadOld, hasMore, holders } = result;
+  if (hasMore) return { nextInMs: 0 };
   if (retentionMs === null || (trimmed === 0 && tooOldInMs === null)) {
-    return { nextInMs: Number.POSITIVE_INFINITY };
+    return { nextInMs: Number.POSITIVE_INFINITY, holders };
   }
   const nextInMs = Math.max(tooOldInMs ?? 0, roundMs);
-  if (hadOld || tooOldInMs === null) return { nextInMs };
+  if (hadOld || tooOldInMs === null) return { nextInMs, holders };
   return { nextInMs, unexpired: { config, untilMs: nowMs + tooOldInMs } };
-}
-
-async function readHash(
-  { redis, attempts }: MaintenanceContext,
-  key: string,
-): Promise<Map<string, string>> {
-  const reply = await attemptRead(attempts, (timeoutMs) =>
-    redis.command(["HGETALL", key], { timeoutMs, mayBeBehind: true }),
-  );
-  const flat = list(reply).map(text);
-  const fields = new Map<string, string>();
-  for (let index = 0; index < flat.length; index += 2)
-    fields.set(flat[index] ?? "", flat[index + 1] ?? "");
-  return fields;
 }
 
 async function readStoreTimeMs({ redis, attempts }: MaintenanceContext): Promise<number> {
@@ -222,11 +236,24 @@ async function readStoreTimeMs({ redis, attempts }: MaintenanceContext): Promise
 const runTrim = defineScript<
   [topic: string, ...streams: string[]],
   [topic: string, lengthMax: number, retentionMs: number, trimMax: number],
-  { readonly trimmed: number; readonly tooOldInMs: number | null; readonly hadOld: boolean }
+  {
+    readonly trimmed: number;
+    readonly tooOldInMs: number | null;
+    readonly hadOld: boolean;
+    readonly hasMore: boolean;
+    readonly holders: readonly string[];
+  }
 >(withClock(trimmingSource(trimSource)), (reply) => {
-  const [kind, trimmed, tooOldInMs, hadOld] = list(reply);
-  if (kind === "stale") return { trimmed: 0, tooOldInMs: 0, hadOld: true };
+  const [kind, trimmed, tooOldInMs, hadOld, hasMore, holders] = list(reply);
+  if (kind === "stale")
+    return { trimmed: 0, tooOldInMs: 0, hadOld: true, hasMore: false, holders: [] };
   if (kind !== "trimmed") throw new MalformedReply();
   const inMs = integer(tooOldInMs);
-  return { trimmed: integer(trimmed), tooOldInMs: inMs < 0 ? null : inMs, hadOld: hadOld === 1 };
+  return {
+    trimmed: integer(trimmed),
+    tooOldInMs: inMs < 0 ? null : inMs,
+    hadOld: hadOld === 1,
+    hasMore: hasMore === 1,
+    holders: list(holders).map(text),
+  };
 });

@@ -6,13 +6,16 @@
 -- ARGV[1]    topic config as the caller read it
 -- ARGV[2]    length_max, or 0
 -- ARGV[3]    retention_ms, or 0
--- ARGV[4]    approximate maximum number of messages to trim
+-- ARGV[4]    approximate maximum number of messages to trim for length_max
 --
--- Returns { 'trimmed', count, ms until the next message is too old or -1, whether any was too old }, or
---   { 'stale', topic } without any change. Sets no TTL.
+-- Returns { 'trimmed', count, ms until the next message is too old or -1, whether any was too old, whether there is
+--   more to trim, { group that may hold expired messages, ... } }, or { 'stale', topic } without any change. Sets
+--   no TTL.
 -- Retry: trims whatever is left.
 --
 -- Needs from trim-floor.lua: find_trim_floor, next_id, parse_id
+-- Needs from trim-expired.lua: trim_expired
+-- Needs from scan.lua: scan
 -- Needs from clock.lua: now_ms
 
 local topic_key = KEYS[1]
@@ -30,27 +33,50 @@ local cutoff_ms = now - retention_ms
 local trimmed = 0
 local next_ms = -1
 local found_old = 0
+local holders = {}
 
-local function trim(stream, excess)
-  local floor = find_trim_floor(stream)
-  local last = nil
-  for i, entry in ipairs(redis.call('XRANGE', stream, '-', floor and '(' .. floor or '+', 'COUNT', trim_max)) do
-    if i <= excess or parse_id(entry[1]) < cutoff_ms then
-      last = next_id(entry[1])
+local function note_holders(groups)
+  for _, group in ipairs(groups) do
+    if parse_id(group.floor) < cutoff_ms and (group.pending > 0 or group.lag ~= 0) then
+      holders[#holders + 1] = group.name
     end
   end
-  return last and redis.call('XTRIM', stream, 'MINID', '=', last) or 0
+end
+
+-- `expired` is the stream's first entry, if that is too old. Returns whether there is more to trim.
+local function trim(stream, length, expired)
+  local floor, groups = find_trim_floor(stream)
+  if expired then
+    note_holders(groups)
+    local count, has_more = trim_expired(stream, expired, length, cutoff_ms, floor)
+    trimmed = trimmed + count
+    length = length - count
+    if has_more then
+      return true
+    end
+  end
+  if length_max == 0 or length <= length_max then
+    return false
+  end
+  local oldest = scan(stream, '-', floor and '(' .. floor or '+', math.min(length - length_max, trim_max), 0)
+  if oldest.last_id then
+    trimmed = trimmed + redis.call('XTRIM', stream, 'MINID', '=', next_id(oldest.last_id))
+  end
+  return oldest.is_cut_short or trimmed >= trim_max
 end
 
 for i = 2, #KEYS do
-  local excess = length_max > 0 and redis.call('XLEN', KEYS[i]) - length_max or 0
   local first = retention_ms > 0 and redis.call('XRANGE', KEYS[i], '-', '+', 'COUNT', 1)[1]
   local expires_in_ms = first and parse_id(first[1]) - cutoff_ms or math.huge
-  if trimmed < trim_max and (excess > 0 or expires_in_ms < 0) then
-    trimmed = trimmed + trim(KEYS[i], excess)
+  local is_expired = expires_in_ms < 0
+  local length = (is_expired or length_max > 0) and redis.call('XLEN', KEYS[i]) or 0
+  if is_expired or length > length_max then
     found_old = 1
+    if trim(KEYS[i], length, is_expired and first) then
+      return { 'trimmed', trimmed, next_ms, found_old, 1, holders }
+    end
   elseif expires_in_ms < math.huge and (next_ms < 0 or expires_in_ms < next_ms) then
-    next_ms = math.max(0, expires_in_ms)
+    next_ms = expires_in_ms
   end
 end
-return { 'trimmed', trimmed, next_ms, found_old }
+return { 'trimmed', trimmed, next_ms, found_old, 0, holders }

@@ -7,9 +7,7 @@
  * count, and is ordered after everything produced in the meantime.
  */
 
-import { assert } from "../../shared/kernel/assert.ts";
 import { attemptRead } from "../../shared/kernel/attempts.ts";
-import type { StaleConfig } from "../../shared/redis/cached-config.ts";
 import { evenIfFull } from "../../shared/redis/even-if-full.ts";
 import {
   type GroupName,
@@ -21,6 +19,7 @@ import {
   withGroup,
   writeToGroup,
 } from "./context.ts";
+import type { Group } from "./group-config.ts";
 import { type Cursor, encodeCursor, isCursorOf } from "./identifiers/cursor.ts";
 import { messageId, parseMessageId, parseProducedAt } from "./message-id.ts";
 import {
@@ -39,8 +38,11 @@ const REDRIVE_MAX = 1_000;
  * redriven entries when they compute their lag.
  */
 const TRACKED_REDRIVES_MAX = 16;
-/** Keeps a response within 4 MiB, including JSON overhead. */
-const PAGE_BYTES_MAX = 3_500_000;
+/**
+ * How many bytes of dead letters one script loads, during which Redis serves no other call. With less, redriving
+ * `REDRIVE_MAX` large ones would exceed the Free plan's 50 subrequests.
+ */
+const SCRIPT_BYTES_MAX = 2_200_000;
 
 export type LettersPage =
   | {
@@ -52,43 +54,52 @@ export type LettersPage =
   | { readonly kind: "bad_cursor" }
   | NoSuchGroup;
 
+interface PageQuery {
+  readonly limit: number;
+  readonly after: Cursor | null;
+}
+
+interface FoundLetters {
+  readonly kind: "found";
+  readonly ids: readonly string[];
+  readonly letters: readonly DeadLetter[];
+  readonly group: Group;
+}
+
 /** Reads one page, the oldest message first, in one round trip. A page with large payloads ends early. */
 export async function readLetters(
   context: StreamsContext,
-  { topic, group: name }: GroupName,
-  { limit, after }: { readonly limit: number; readonly after: Cursor | null },
+  groupName: GroupName,
+  { limit, after }: PageQuery,
 ): Promise<LettersPage> {
+  const found = await listLetters(context, groupName, { limit, after }, SCRIPT_BYTES_MAX);
+  if (found.kind !== "found") return found;
+  const { ids, letters, group } = found;
+  if (after !== null && !isCursorOf(after, group)) return { kind: "bad_cursor" };
+  const isLastPage = ids.length < limit && letters.length === ids.length;
+  const last = isLastPage ? null : parseMessageId(letters.at(-1)?.id ?? "");
+  return { kind: "letters", letters, cursor: last === null ? null : encodeCursor(last, group) };
+}
+
+function listLetters(
+  context: StreamsContext,
+  { topic, group: name }: GroupName,
+  { limit, after }: PageQuery,
+  bytesMax: number,
+): Promise<FoundLetters | NoSuchGroup> {
   const { group: groupKey, dead, letters } = getTopicKeys(context, topic).group(name);
   const id = after === null ? "" : messageId(after);
   const producedAtMs = after === null ? "" : parseProducedAt(after.streamId);
-  return await attemptRead(context.attempts, (timeoutMs) =>
-    withGroup(
-      context,
-      topic,
-      name,
-      { timeoutMs },
-      async (group): Promise<LettersPage | StaleConfig> => {
-        const args = [group.text, limit, id, producedAtMs] as const;
-        const found = await runListDeadLetters(
-          context.redis,
-          [groupKey, dead, letters],
-          [...args],
-          {
-            timeoutMs,
-          },
-        );
-        if (found.kind !== "found") return found;
-        if (after !== null && !isCursorOf(after, group)) return { kind: "bad_cursor" };
-        const page = truncateToByteLimit(found.letters);
-        const isLastPage = page.length < limit && page.length === found.letters.length;
-        const last = isLastPage ? null : parseMessageId(page.at(-1)?.id ?? "");
-        return {
-          kind: "letters",
-          letters: page,
-          cursor: last === null ? null : encodeCursor(last, group),
-        };
-      },
-    ),
+  return attemptRead(context.attempts, (timeoutMs) =>
+    withGroup<FoundLetters>(context, topic, name, { timeoutMs }, async (group) => {
+      const found = await runListDeadLetters(
+        context.redis,
+        [groupKey, dead, letters],
+        [group.text, limit, id, producedAtMs, bytesMax],
+        { timeoutMs },
+      );
+      return found.kind === "found" ? { ...found, group } : found;
+    }),
   );
 }
 
@@ -105,28 +116,39 @@ export async function readLetter(
   return stored === null ? null : decodeDeadLetter([id, stored]);
 }
 
-function truncateToByteLimit(letters: readonly DeadLetter[]): readonly DeadLetter[] {
-  let bytes = 0;
-  const end = letters.findIndex(({ payload, lastError = "" }, index) => {
-    bytes += new TextEncoder().encode(payload + JSON.stringify(lastError)).byteLength;
-    return index > 0 && bytes > PAGE_BYTES_MAX;
-  });
-  return end < 0 ? letters : letters.slice(0, end);
-}
-
 export type RedriveResult =
   | { readonly kind: "redriven"; readonly redriven: number }
   /** Nothing was redriven, because a partition has reached its size limit. */
   | { readonly kind: "partition_full" }
   | NoSuchGroup;
 
-/** Redrives the dead letters with these ids, and ignores unknown ids. One round trip. */
+/** Redrives the dead letters with these ids, and ignores unknown ids. One round trip, unless they are large. */
 export async function redriveIds(
+  context: StreamsContext,
+  groupName: GroupName,
+  ids: readonly string[],
+): Promise<RedriveResult> {
+  let redriven = 0;
+  try {
+    for (let idsLeft = ids.length; idsLeft > 0; ) {
+      const reply = await redriveBatch(context, groupName, ids.slice(-idsLeft));
+      if (reply === null) return { kind: "no_such_group" };
+      redriven += reply.redriven;
+      if (reply.isFull && redriven === 0) return { kind: "partition_full" };
+      idsLeft = reply.idsLeft;
+    }
+  } catch (error) {
+    throw toPartialFailure(error, redriven);
+  }
+  return { kind: "redriven", redriven };
+}
+
+/** Redrives as many as one script can. Returns null if the group does not exist. */
+async function redriveBatch(
   context: StreamsContext,
   { topic, group: name }: GroupName,
   ids: readonly string[],
-): Promise<RedriveResult> {
-  if (ids.length === 0) return { kind: "redriven", redriven: 0 };
+) {
   const keys = getTopicKeys(context, topic);
   const { group: groupKey, dead, letters } = keys.group(name);
   const partitions = ids.map((id) => parseMessageId(id)?.partition ?? 0);
@@ -148,6 +170,7 @@ export async function redriveIds(
           ...until,
           name,
           TRACKED_REDRIVES_MAX,
+          SCRIPT_BYTES_MAX,
           ...ids.flatMap((id, index) => [
             affectedPartitions.indexOf(partitions[index] ?? 0) + 1,
             id,
@@ -157,14 +180,14 @@ export async function redriveIds(
       ),
     ),
   );
-  if (reply === null || reply.kind === "no_such_group") return { kind: "no_such_group" };
+  if (reply === null || reply.kind === "no_such_group") return null;
   context.note(topic, { kind: "dead_letters", group: name });
-  const { redriven, isAwaited, isFull } = reply;
+  const { redriven, isAwaited } = reply;
   if (isAwaited && redriven > 0) await notifyMonitor(context, (monitor) => monitor.appended(topic));
-  return isFull && redriven === 0 ? { kind: "partition_full" } : { kind: "redriven", redriven };
+  return reply;
 }
 
-/** Redrives the oldest dead letters, up to `REDRIVE_MAX`. Takes two round trips per hundred dead letters. */
+/** Redrives the oldest dead letters, up to `REDRIVE_MAX`. Takes two round trips per hundred small ones. */
 export async function redriveAll(
   context: StreamsContext,
   groupName: GroupName,
@@ -172,16 +195,20 @@ export async function redriveAll(
   let redriven = 0;
   try {
     while (redriven < REDRIVE_MAX) {
-      const page = await readLetters(context, groupName, { limit: LETTERS_PAGE_MAX, after: null });
-      assert(page.kind !== "bad_cursor", "the first page needs no cursor");
-      if (page.kind !== "letters") return page;
-      const ids = page.letters.map(({ id }) => id);
+      const page = await listLetters(
+        context,
+        groupName,
+        { limit: LETTERS_PAGE_MAX, after: null },
+        0,
+      );
+      if (page.kind !== "found") return page;
+      const { ids } = page;
       if (ids.length === 0) break;
       const result = await redriveIds(context, groupName, ids);
       if (result.kind === "partition_full" && redriven > 0) break;
       if (result.kind !== "redriven") return result;
       redriven += result.redriven;
-      if (page.cursor === null) break;
+      if (ids.length < LETTERS_PAGE_MAX) break;
     }
   } catch (error) {
     throw toPartialFailure(error, redriven);

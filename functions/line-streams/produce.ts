@@ -62,9 +62,10 @@ import { mustCreateFirst, withTopic } from "./topics.ts";
 export const BATCH_MAX = 100;
 /** The retry delay suggested to a producer that was rejected with `backlog_full`. */
 export const BACKLOG_RETRY_MS = 1_000;
-/** Maximum number of old messages that one call trims from a partition. */
+/** Maximum number of old messages that one call trims from a partition for `maxLength`. */
 const TRIM_MAX = 200;
-export const DELAYED_MS_MAX = 7 * 86_400_000;
+/** A year, even if it has a leap day. */
+export const DELAYED_MS_MAX = 366 * 86_400_000;
 /** Maximum number of delayed messages per topic. */
 export const DELAYED_MESSAGES_MAX = 100_000;
 /** Range of the random number that picks a partition for keyless messages. Far larger than any number of partitions. */

@@ -6,6 +6,7 @@ import { attemptRead } from "../../shared/kernel/attempts.ts";
 import { UpstreamError } from "../../shared/kernel/errors.ts";
 import { consumerTimeoutMs } from "../../shared/protocols/line-streams/limits.ts";
 import { PLACEHOLDER_CONSUMER } from "../../shared/protocols/line-streams/reassign.ts";
+import { withScan } from "../../shared/protocols/line-streams/script-parts.ts";
 import { withClock } from "../../shared/redis/clock.ts";
 import type { RedisReply } from "../../shared/redis/port.ts";
 import { integer, list, MalformedReply, text } from "../../shared/redis/reply.ts";
@@ -20,11 +21,6 @@ import statsSource from "./redis/stats.lua";
 import { listPartitions } from "./topic-config.ts";
 import { readTopicWithGroups } from "./topics.ts";
 
-/**
- * Redis does not know the lag of a group that started in the middle of a stream, so its messages are counted, up to
- * this limit.
- */
-const LAG_COUNT_MAX = 1_000;
 /** Maximum number of attempts to read a topic while its groups keep being created or deleted. */
 const READ_ATTEMPTS_MAX = 3;
 
@@ -73,7 +69,7 @@ export async function readStats(context: StreamsContext, name: string): Promise<
           ...groups.map(keys.group).flatMap(({ group, dead }) => [group, dead]),
           keys.delayed,
         ],
-        [topic.text, topic.partitions, LAG_COUNT_MAX, ...groups],
+        [topic.text, topic.partitions, ...groups],
         { timeoutMs },
       );
       if (statsReply.kind === "stats") return toTopicStats(statsReply, groups);
@@ -175,9 +171,9 @@ interface StatsReply {
  */
 const runStats = defineScript<
   [topic: string, ...rest: string[]],
-  [topic: string, partitions: number, lagCountedMax: number, ...groups: string[]],
+  [topic: string, partitions: number, ...groups: string[]],
   StatsReply | { readonly kind: "stale" }
->(withClock(statsSource), (reply) => {
+>(withClock(withScan(statsSource)), (reply) => {
   const [kind, nowMs, partitions, flat, delayed, due] = list(reply);
   if (kind === "stale") return { kind };
   if (kind !== "stats") throw new MalformedReply();

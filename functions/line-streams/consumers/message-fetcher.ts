@@ -2,6 +2,7 @@
  * @module
  * The consumer group behind a push consumer: stores its definition, fetches its messages and settles them.
  */
+import { CONSUMER_NAME } from "../../../durable-objects/line-streams/abandoned-groups.ts";
 import { type Failure, isFinal } from "../../../shared/client/consumer/failure.ts";
 import type { Message } from "../../../shared/client/consumer/poll-loop.ts";
 import { partitionsWarning } from "../../../shared/client/patterns/topic-definition.ts";
@@ -27,8 +28,6 @@ import { type ConsumerDefinition, getTopicOptions } from "./registry.ts";
 import type { ConsumedGroup } from "./schedule-wakeup.ts";
 import { SubrequestBudget } from "./subrequest-budget.ts";
 
-/** The consumer name under which the Durable Object receives messages. */
-export const CONSUMER_NAME = "worker";
 /**
  * Maximum number of consumer names. Messages that wait for a retry or for their key stay pending, and a consumer's
  * pending messages are limited. To keep them from blocking other messages, the object then continues as `worker-2`,
@@ -69,7 +68,7 @@ interface StoredDefinition {
   readonly config: string;
 }
 
-const DEFINITION_STORAGE_KEY = "defined";
+export const DEFINITION_STORAGE_KEY = "defined";
 
 export interface FetcherHost {
   readonly storage: SyncKvStorage;

@@ -14,6 +14,12 @@
  *    otherwise go one level deeper with each message. An alarm resets both that depth and the subrequest count
  *    (`subrequest-budget.ts`).
  */
+import {
+  CONSUMER_NAME,
+  CONSUMER_STATE_KEY,
+  WARNING_INTERVAL_MS,
+  warnIfStranded,
+} from "../../../durable-objects/line-streams/abandoned-groups.ts";
 import { wakeBy } from "../../../durable-objects/set-alarm.ts";
 import { call, type Service, send } from "../../../shared/client/call.ts";
 import { Consumer, type Message } from "../../../shared/client/consumer/poll-loop.ts";
@@ -30,7 +36,7 @@ import { lineStreams } from "../index.ts";
 import { CrashIsolation } from "./crash-isolation.ts";
 import { DeadLetterHook } from "./dead-letter-hook.ts";
 import { Handler } from "./handler.ts";
-import { CONSUMER_NAME, MessageFetcher } from "./message-fetcher.ts";
+import { DEFINITION_STORAGE_KEY, MessageFetcher } from "./message-fetcher.ts";
 import { listConsumers } from "./registry.ts";
 import type { ConsumedGroup, WakeupResult } from "./schedule-wakeup.ts";
 import { WebhookPause } from "./webhook.ts";
@@ -41,9 +47,10 @@ interface StoredState {
   readonly expectedUntilMs: number;
   /** Number of consecutive runs that ended in failure. */
   readonly failures: number;
+  /** The time until which a group that the code does not declare is not logged. */
+  readonly quietUntilMs?: number;
 }
 
-const STATE_STORAGE_KEY = "consumed";
 /** Maximum time between two alarms during a run. */
 const ALARM_INTERVAL_MS = 10_000;
 const BACKOFF_MS_FIRST = 1_000;
@@ -97,9 +104,15 @@ export class PushConsumer {
       });
       throw error;
     }
-    const { expectedUntilMs = 0, failures = 0 } = this.#loadState() ?? {};
+    const { expectedUntilMs = 0, failures = 0, quietUntilMs = 0 } = this.#loadState() ?? {};
     const untilMs = this.#createDeps().clock() + forMs;
-    this.#saveState({ of, expectedUntilMs: Math.max(expectedUntilMs, untilMs), failures });
+    this.#saveState({
+      of,
+      expectedUntilMs: Math.max(expectedUntilMs, untilMs),
+      failures,
+      // The sender declares the group, so a deployment that brings it back may be about to reach this object.
+      quietUntilMs: this.#fetcher ? 0 : Math.max(quietUntilMs, untilMs),
+    });
     await wakeBy(this.#ctx.storage, untilMs);
     return "expected";
   }
@@ -131,6 +144,7 @@ export class PushConsumer {
       // Undefined if the consumer was removed from the code, or if the deployment that adds it reached the sender
       // before this object.
       const fetcher = this.#getFetcher(of);
+      if (!fetcher) await this.#warnIfRemoved(of);
       const pausedUntilMs = fetcher ? this.#pause.untilMs(fetcher.declared) : 0;
       if (pausedUntilMs > startedAtMs)
         return await this.#endRun({ untilMs: pausedUntilMs, failures: 0 });
@@ -187,6 +201,16 @@ export class PushConsumer {
     } catch (error) {
       await this.#handleFailure(error, !stopSignal.aborted);
     }
+  }
+
+  /** A group that this object has never defined is new, not removed. */
+  async #warnIfRemoved(of: ConsumedGroup): Promise<void> {
+    const deps = this.#createDeps();
+    const isNew = this.#ctx.storage.kv.get(DEFINITION_STORAGE_KEY) === undefined;
+    if (isNew || deps.clock() < (this.#loadState()?.quietUntilMs ?? 0)) return;
+    const hasWarned = await warnIfStranded(() => deps, { ...of, instance: deps.config.instance });
+    const state = hasWarned && this.#loadState();
+    if (state) this.#saveState({ ...state, quietUntilMs: deps.clock() + WARNING_INTERVAL_MS });
   }
 
   /**
@@ -368,10 +392,10 @@ export class PushConsumer {
   }
 
   #loadState(): StoredState | undefined {
-    return this.#ctx.storage.kv.get(STATE_STORAGE_KEY);
+    return this.#ctx.storage.kv.get(CONSUMER_STATE_KEY);
   }
 
   #saveState(state: StoredState): void {
-    this.#ctx.storage.kv.put(STATE_STORAGE_KEY, state);
+    this.#ctx.storage.kv.put(CONSUMER_STATE_KEY, state);
   }
 }

@@ -54,7 +54,7 @@ const DeliverAt = z
   )
   .meta({
     description:
-      "Instead of `delayMs`: when the message is due, in Unix milliseconds or ISO 8601. At most 7 days ahead. A time in the past means now",
+      "Instead of `delayMs`: when the message is due, in Unix milliseconds or ISO 8601. At most 366 days ahead. A time in the past means now",
   });
 
 const hasAtMostOneDueTime = (message: {

@@ -101,12 +101,12 @@ export const reject = defineProblems({
     outcome: "not_applied",
   },
   // @error backlog_full: A partition has reached `maxLength`, and a group has not acknowledged its oldest messages.
-  //   Retry when the consumers have caught up, or raise `maxLength`.
+  //   Retry when the consumers have caught up, raise `maxLength`, or delete the group if it is gone for good.
   backlog_full: {
     status: 429,
     title: "Backlog full",
     detail:
-      "A partition has reached the topic's maxLength, and a group has not yet acknowledged the oldest messages. Nothing was appended. Try again when consumers have acknowledged more messages, or raise maxLength.",
+      "A partition has reached the topic's maxLength, and a group has not yet acknowledged the oldest messages. Nothing was appended. Try again when consumers have acknowledged more messages, or raise maxLength. The topic's stats show which group is behind.",
     retryAfterMs: BACKLOG_RETRY_MS,
     outcome: "not_applied",
   },
@@ -167,6 +167,15 @@ export const reject = defineProblems({
 /** Details of `too_large` for the payload at the request path `at`. */
 export function largePayload(at: string): ProblemDetails {
   return { errors: [{ at, message: `must have at most ${PAYLOAD_BYTES_MAX} bytes as JSON` }] };
+}
+
+/** Details of `backlog_full` that name the groups which cause it, if they are known. */
+export function fullBacklog(topic: string, groups: readonly string[]): ProblemDetails {
+  if (groups.length === 0) return {};
+  const names = groups.map((group) => `the group "${group}"`).join(" and ");
+  return {
+    detail: `A partition has reached the topic's maxLength, and its oldest message has yet to be acknowledged by ${names}. Nothing was appended. Try again when the consumers have caught up, or raise maxLength. If a group is gone for good, delete it, which loses its messages: DELETE /line-streams/topics/${topic}/groups/{group}.`,
+  };
 }
 
 /** Details of `too_large` for a batch that no partition of the topic could ever hold. */

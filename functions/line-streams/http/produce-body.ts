@@ -8,7 +8,7 @@ import { PAYLOAD_BYTES_MAX } from "./message-schema.ts";
 import { extractPayloadTexts } from "./raw-payloads.ts";
 
 /**
- * Allowance for clock skew, so that a `deliverAt` of exactly seven days from now is accepted even if the caller's clock
+ * Allowance for clock skew, so that a `deliverAt` of exactly 366 days from now is accepted even if the caller's clock
  * is ahead.
  */
 const CLOCK_SKEW_MS = 60_000;

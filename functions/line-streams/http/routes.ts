@@ -40,6 +40,7 @@ import {
 import { serializeMessages } from "./message-json.ts";
 import {
   describeDifferences,
+  fullBacklog,
   groupRevisionConflict,
   LARGE_BATCH,
   largePayload,
@@ -88,7 +89,7 @@ export const lineStreamsRoutes = withWritesKeptAlive([
     const parsed = parseMessages(body, call.bodyText, call.deps.clock());
     if (parsed.kind !== "messages") {
       if (parsed.kind === "too_large") return reject("too_large", largePayload(parsed.at));
-      return invalid("bad_body", [{ at: parsed.at, message: "must be at most 7 days ahead" }]);
+      return invalid("bad_body", [{ at: parsed.at, message: "must be at most 366 days ahead" }]);
     }
     const idempotencyKey = call.header(IDEMPOTENCY_KEY.name) ?? null;
     const produceResult = await produce(
@@ -109,12 +110,13 @@ export const lineStreamsRoutes = withWritesKeptAlive([
         assert(result !== undefined, "each message has a place");
         return json(result, 201);
       }
+      case "backlog_full":
+        return reject("backlog_full", fullBacklog(topic, produceResult.groups));
       case "beyond_length":
         return reject("too_large", LARGE_BATCH);
       case "idempotency_mismatch":
         return idempotencyMismatch();
       case "already_cancelled":
-      case "backlog_full":
       case "delayed_full":
       case "no_such_topic":
       case "partition_full":

@@ -6,11 +6,12 @@
 -- ARGV[1..6]  see produce.lua
 -- ARGV[7]     length_max, or 0 if the caller knows that nothing needs trimming
 -- ARGV[8]     retention_ms, or 0
--- ARGV[9]     trim_max: maximum number of messages to trim per partition
+-- ARGV[9]     trim_max: maximum number of messages to trim per partition for length_max
 -- ARGV[10..]  per message: index of its partition in KEYS, partition, key or '', payload
 --
 -- Returns a reply of produce.lua. The rejections are `backlog_full`, `partition_full` and `beyond_length`. Its fifth
---   value (for how long trimming can be skipped) is only set if length_max is not 0.
+--   value (for how long trimming can be skipped) is only set if length_max is not 0. A new `backlog_full` has a
+--   seventh value, the groups that cause it. They are not stored, because earlier versions compare the stored text.
 -- Retry: see produce.lua.
 --
 -- Needs from clock.lua: now_ms
@@ -31,16 +32,19 @@ if adopted_config then
   assign_partitions(10, 4)
 end
 
+local limits =
+  { length_max = tonumber(length_max), retention_ms = tonumber(retention_ms), trim_max = tonumber(trim_max) }
 local count_by_partition, ids = {}, {}
 skip_trim_ms = length_max ~= '0' and 60000
 for at = 10, #ARGV, 4 do
   count_by_partition[ARGV[at]] = (count_by_partition[ARGV[at]] or 0) + 1
 end
 for partition_index, count in pairs(length_max == '0' and {} or count_by_partition) do
-  if count > tonumber(length_max) then
+  if count > limits.length_max then
     return finish('beyond_length', rejection_until_ms)
   end
-  local excess = redis.call('XLEN', KEYS[2 * partition_index]) + count - length_max
+  local length = redis.call('XLEN', KEYS[2 * partition_index])
+  local excess = length + count - length_max
   -- Trimming can be skipped until the stream could be full, assuming at most 1,000 appends per millisecond.
   skip_trim_ms = math.max(0, math.min(skip_trim_ms, -excess / 1000))
   if excess > 0 or retention_ms ~= '0' then
@@ -48,9 +52,11 @@ for partition_index, count in pairs(length_max == '0' and {} or count_by_partiti
     if is_expired() then
       return { 'expired', now }
     end
-    local has_room, due_in_ms = trim(KEYS[2 * partition_index], excess, now, tonumber(retention_ms), trim_max)
-    if not has_room then
-      return finish('backlog_full', rejection_until_ms)
+    local due_in_ms, blocking_groups = trim(KEYS[2 * partition_index], length, count, now, limits)
+    if not due_in_ms then
+      local rejection = finish('backlog_full', rejection_until_ms)
+      rejection[7] = blocking_groups
+      return rejection
     end
     skip_trim_ms = math.min(skip_trim_ms, due_in_ms)
   end

@@ -33,7 +33,8 @@ export type AppendResult =
       /** Whether a poll may be waiting for messages of this topic. */
       readonly isAwaited: boolean;
     }
-  | { readonly kind: "backlog_full" }
+  /** `groups` still need the oldest message. It is empty if the rejection was replayed after a lost response. */
+  | { readonly kind: "backlog_full"; readonly groups: readonly string[] }
   /** A partition has reached the store's size limit. */
   | { readonly kind: "partition_full" }
   /** The batch has more messages for one partition than the topic's `maxLength`. */
@@ -92,12 +93,13 @@ function decodeProduceReply(
 }
 
 function decodeOutcome(reply: RedisReply): AppendResult | StaleConfig | Expired {
-  const [kind, result, isReplay, isAwaited] = list(reply);
+  const [kind, result, isReplay, isAwaited, , , groups = []] = list(reply);
   if (kind === "mismatch")
     return { kind: "idempotency_mismatch", earlier: decodeEarlierSend(reply) };
   if (kind === "already_cancelled") return { kind };
   if (kind !== "result") return decodeStaleOrExpired(reply);
   const resultText = text(result);
+  if (resultText === "backlog_full") return { kind: resultText, groups: list(groups).map(text) };
   if (isRejection(resultText)) return { kind: resultText };
   return {
     kind: "appended",
@@ -127,7 +129,7 @@ function decodeEarlierSend(reply: RedisReply): EarlierSend | undefined {
   };
 }
 
-const REJECTIONS = ["backlog_full", "partition_full", "beyond_length", "delayed_full"] as const;
+const REJECTIONS = ["partition_full", "beyond_length", "delayed_full"] as const;
 
 function isRejection(result: string): result is (typeof REJECTIONS)[number] {
   return REJECTIONS.some((rejection) => rejection === result);

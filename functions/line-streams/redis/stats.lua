@@ -6,8 +6,7 @@
 --            last key is `delayed`, see delayed/append-due.lua
 -- ARGV[1]    topic config as cached by the Worker
 -- ARGV[2]    number of partitions
--- ARGV[3]    maximum number of entries to count where Redis does not know the lag
--- ARGV[4..]  group names
+-- ARGV[3..]  group names
 --
 -- Returns { 'stats', now, streams, groups, number of delayed messages, number of those that are due } or { 'stale' }.
 -- * streams: { length, first entry or '', the mark's `redriven` or '', ... }
@@ -17,14 +16,14 @@
 -- Retry: safe, read-only.
 --
 -- Needs from clock.lua: now_ms
+-- Needs from scan.lua: count_unread, list_groups
 
 local topic_key = KEYS[1]
 local cached_config = ARGV[1]
 local partitions = tonumber(ARGV[2])
-local count_max = ARGV[3]
 local delayed_key = KEYS[#KEYS]
 
-local group_count = #ARGV - 3
+local group_count = #ARGV - 2
 local now = now_ms()
 if redis.call('HGET', topic_key, 'config') ~= cached_config or redis.call('HLEN', topic_key) ~= group_count + 1 then
   return { 'stale' }
@@ -40,16 +39,12 @@ for i = 1, partitions do
     streams[#streams + 1] = value
   end
   local groups = redis.pcall('XINFO', 'GROUPS', stream) -- an error if nothing was ever appended
-  for _, info in ipairs(groups.err and {} or groups) do
-    local fields = {}
-    for n = 1, #info, 2 do
-      fields[info[n]] = info[n + 1]
-    end
-    local total = totals[fields.name] or { reads = {}, pending = 0, oldest = '' }
+  for _, fields in ipairs(list_groups(groups.err and {} or groups)) do
+    local total = totals[fields.name] or { reads = {}, unread = 0, pending = 0, oldest = '' }
     totals[fields.name] = total
     local last = fields['last-delivered-id']
-    local lag = fields.lag or #redis.call('XRANGE', stream, '(' .. last, '+', 'COUNT', count_max)
-    local is_truncated = not fields.lag and lag == tonumber(count_max)
+    local lag, is_truncated = count_unread(stream, fields, total.unread)
+    total.unread = total.unread + lag
     for _, value in ipairs({ i, last, lag, is_truncated and 1 or 0 }) do
       total.reads[#total.reads + 1] = value
     end
@@ -63,7 +58,7 @@ for i = 1, partitions do
   end
 end
 for n = 1, group_count do
-  local total = totals[ARGV[3 + n]] or { reads = {}, pending = 0, oldest = '' }
+  local total = totals[ARGV[2 + n]] or { reads = {}, pending = 0, oldest = '' }
   local group, dead = KEYS[2 * partitions + 2 * n], KEYS[2 * partitions + 2 * n + 1]
   for _, value in ipairs({
     total.reads,

@@ -261,8 +261,8 @@ describe("a send to a topic that is older than its retention", () => {
 
   it.for([
     ["leaves messages that have only just expired", { overdueMs: 1_000 }, [8, 5, 5], 6],
-    ["trims overdue messages, and then pauses", {}, [11, 5, 5], 3],
-    ["does not pause while more are overdue", { expired: 250 }, [11, 11, 5], 3],
+    ["trims overdue messages, and then pauses", {}, [10, 5, 5], 3],
+    ["trims many with the same commands", { expired: 250 }, [10, 5, 5], 3],
     ["pauses if a group still needs them", { hasGroup: true }, [9, 5, 5], 6],
   ] as const)("%s", async ([, topic, ...expected], { expect }) => {
     expect(await sendTo(topic)).toEqual(expected);

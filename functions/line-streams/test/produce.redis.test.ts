@@ -66,7 +66,7 @@ describe("a batch", () => {
     const lengths = [await lengthOf(topic, 0), await lengthOf(topic, 1)];
     expect(await calls.produce(topic, [["a", "x"]])).toMatchObject({ kind: "appended" });
     expect(Math.min(...lengths)).toBeGreaterThan(0);
-    expect(await calls.produce(topic, sent)).toEqual({ kind: "backlog_full" });
+    expect(await calls.produce(topic, sent)).toEqual({ kind: "backlog_full", groups: ["group"] });
     const after = [await lengthOf(topic, 0), await lengthOf(topic, 1)];
     expect((after[0] ?? 0) + (after[1] ?? 0)).toBe(16);
   });
@@ -98,7 +98,10 @@ describe("an idempotency key", () => {
     const topic = await calls.newTopic({ maxLength: 1 });
     await calls.newGroup(topic);
     await calls.produce(topic, ["a"]);
-    expect(await calls.produce(topic, ["b"], { key: "k" })).toEqual({ kind: "backlog_full" });
+    expect(await calls.produce(topic, ["b"], { key: "k" })).toEqual({
+      kind: "backlog_full",
+      groups: ["group"],
+    });
     await calls.settle(topic, await calls.take(topic), ACK);
     expect(await calls.produce(topic, ["b"], { key: "k" })).toMatchObject({ kind: "appended" });
   });
@@ -145,9 +148,12 @@ describe("a topic with maxLength", () => {
     await calls.newGroup(topic, { name: "slow" });
     await calls.produce(topic, numbered(4));
     const messages = await calls.take(topic);
-    expect(await calls.produce(topic, ["x"])).toEqual({ kind: "backlog_full" });
+    expect(await calls.produce(topic, ["x"])).toEqual({
+      kind: "backlog_full",
+      groups: ["slow"],
+    });
     await calls.settle(topic, messages, ACK);
-    expect(await calls.produce(topic, ["x"])).toEqual({ kind: "backlog_full" });
+    expect(await calls.produce(topic, ["x"])).toEqual({ kind: "backlog_full", groups: ["slow"] });
     const slow = await calls.take(topic, { group: "slow" });
     await calls.settle(
       topic,
@@ -156,7 +162,7 @@ describe("a topic with maxLength", () => {
       "slow",
     );
     expect(await calls.produce(topic, ["x"])).toMatchObject({ kind: "appended" });
-    expect(await calls.produce(topic, ["y"])).toEqual({ kind: "backlog_full" });
+    expect(await calls.produce(topic, ["y"])).toEqual({ kind: "backlog_full", groups: ["slow"] });
     aheadMs += PAST_VISIBILITY_MS;
     expect(payloadsOf(await calls.take(topic, { group: "slow" }))).toEqual(["1", "3", "x"]);
   });
@@ -167,7 +173,10 @@ describe("a topic with maxLength", () => {
     await calls.produce(topic, numbered(4));
     const messages = await calls.take(topic);
     await calls.settle(topic, messages.slice(0, 1), ACK);
-    expect(await calls.produce(topic, ["x", "y"])).toEqual({ kind: "backlog_full" });
+    expect(await calls.produce(topic, ["x", "y"])).toEqual({
+      kind: "backlog_full",
+      groups: ["group"],
+    });
     expect(await lengthOf(topic)).toBe(3);
     aheadMs += PAST_VISIBILITY_MS;
     expect(payloadsOf(await calls.take(topic))).toEqual(["1", "2", "3"]);

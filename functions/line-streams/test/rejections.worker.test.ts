@@ -15,6 +15,7 @@ describe("the API rejects", () => {
     await call("POST", `${topic}/messages`, { body: { payload: 1 } });
     const full = await call("POST", `${topic}/messages`, { body: { payload: 2 } });
     expect(full).toMatchObject({ status: 429, body: { code: "backlog_full", ...LIMITED } });
+    expect(full.body.detail).toContain('the group "g"');
     expect(full.headers.get("Retry-After")).toBe("1");
   });
 

@@ -70,7 +70,7 @@ export interface Topic<Payload = unknown> {
    * A retry returns the same counts. It does not stop a send that is still in flight: after the outcome `unknown`, retry the
    * send first.
    *
-   * The key stays in use until a day after its last message was due. Once a message is cancelled, the same send fails with
+   * It works until a message is due, but the key deduplicates sends for only a day. After a cancellation, the same send fails with
    * `already_cancelled`, and a different one with `idempotency_mismatch`. If you reuse the key after that day, `cancel` applies
    * only to the latest send.
    *
@@ -160,7 +160,7 @@ export interface OutgoingMessage<Payload = unknown> {
   payload: Payload;
   /** Messages with the same key go to the same partition, in order. */
   key?: string | undefined;
-  /** How long to wait before groups receive the message. At most 7 days. Default: 0. */
+  /** How long to wait before groups receive the message. At most 366 days. Backups leave delayed messages out. Default: 0. */
   delayMs?: number | undefined;
   /** Instead of `delayMs`: when groups receive it, as a `Date`, ISO 8601 or Unix milliseconds. A past time means now. */
   deliverAt?: Time | undefined;
@@ -220,7 +220,7 @@ export type GroupStats = {
   group: string;
   /** Messages that the group has not received yet. */
   lag: number;
-  /** False if `lag` is only a lower bound. */
+  /** False if `lag` is only a lower bound. Where messages have to be counted, that stops at 1,000 per partition, or sooner if payloads exceed 2 KiB. */
   lagIsExact: boolean;
   /** Messages that were delivered and not yet acknowledged. */
   pending: number;

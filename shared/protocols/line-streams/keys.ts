@@ -13,7 +13,7 @@
  *   check. Any script that makes a message due earlier deletes the field. It is used where a single script reads all
  *   partitions.
  * - `delayed`: the time until which no delayed message of the topic is due. Polls therefore check for delayed messages
- *   only when one is due, or once a week if the topic has none. Versions without delayed messages did not write the
+ *   only when one is due, and otherwise once a week. Versions without delayed messages did not write the
  *   field, so a poll checks if it is missing.
  * - `waiting` (also in each mark): the time until which a poll may be waiting, so that writers notify the monitor.
  * - `s <consumer>`: when the consumer was last seen. While it is idle between fetches, this is the end of that pause.

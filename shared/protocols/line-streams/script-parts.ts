@@ -1,5 +1,7 @@
 import { joinedSource } from "../../redis/script.ts";
 import pendingLimitSource from "./pending-limit.lua";
+import scanSource from "./scan.lua";
+import expiredSource from "./trim-expired.lua";
 import neededSource from "./trim-floor.lua";
 
 /** Builds a script that assigns messages to a consumer, by prepending `pending-limit.lua` to its parts. */
@@ -7,7 +9,12 @@ export function withPendingLimit(...parts: readonly string[]): string {
   return joinedSource(pendingLimitSource, ...parts);
 }
 
+/** Builds a script that counts messages, by prepending `scan.lua` to its parts. */
+export function withScan(...parts: readonly string[]): string {
+  return joinedSource(scanSource, ...parts);
+}
+
 /** Builds a script that trims messages. Its parts can call `find_trim_floor` to find which messages the groups still need. */
 export function trimmingSource(...parts: readonly string[]): string {
-  return joinedSource(neededSource, ...parts);
+  return joinedSource(scanSource, neededSource, expiredSource, ...parts);
 }

@@ -1,6 +1,7 @@
 #!lua flags=allow-key-locking
 -- Fragment: finds the messages that groups still need, for every script that trims.
 --
+-- Needs from scan.lua: list_groups
 -- Defines: find_trim_floor, is_before, next_id, parse_id
 
 local function parse_id(id)
@@ -19,19 +20,17 @@ local function next_id(id)
   return string.format('%.0f-%.0f', ms, sequence + 1)
 end
 
--- Returns the lowest id that some group has not acknowledged yet, or nil if there are no groups.
+-- Returns the lowest id that some group has not acknowledged yet, or nil if there are no groups. Also returns the
+-- groups, each with its own `floor`.
 local function find_trim_floor(stream)
   local floor
-  for _, info in ipairs(redis.call('XINFO', 'GROUPS', stream)) do
-    local group = {}
-    for i = 1, #info, 2 do
-      group[info[i]] = info[i + 1]
-    end
-    local first = group.pending > 0 and redis.call('XPENDING', stream, group.name)[2]
+  local groups = list_groups(redis.call('XINFO', 'GROUPS', stream))
+  for _, group in ipairs(groups) do
+    group.floor = group.pending > 0 and redis.call('XPENDING', stream, group.name)[2]
       or next_id(group['last-delivered-id'])
-    if not floor or is_before(first, floor) then
-      floor = first
+    if not floor or is_before(group.floor, floor) then
+      floor = group.floor
     end
   end
-  return floor
+  return floor, groups
 end

@@ -6,7 +6,6 @@ import { integer, list, MalformedReply, text } from "../../../../shared/redis/re
 import { defineScript } from "../../../../shared/redis/script.ts";
 import { decodeConsumer } from "../../identifiers/consumer-name.ts";
 import { messageId, parseMessageId, parseProducedAt } from "../../message-id.ts";
-import { toRows } from "../reply-rows.ts";
 import discardSource from "./discard.lua";
 import lettersSource from "./list.lua";
 import redriveSource from "./redrive.lua";
@@ -26,15 +25,23 @@ export interface DeadLetter {
   readonly isPermanent: boolean;
 }
 
-/** Reads dead letters, the oldest message first. */
+/** Reads dead letters, the oldest message first. `letters` has those of `ids` that fit into `bytesMax`. */
 export const runListDeadLetters = defineScript<
   [group: string, dead: string, letters: string],
-  [group: string, limit: number, after: string, age: number | ""],
-  { readonly kind: "found"; readonly letters: readonly DeadLetter[] } | StaleConfig
+  [group: string, limit: number, after: string, age: number | "", bytesMax: number],
+  | {
+      readonly kind: "found";
+      readonly ids: readonly string[];
+      readonly letters: readonly DeadLetter[];
+    }
+  | StaleConfig
 >(lettersSource, (reply) => {
-  const [kind, flat] = list(reply);
-  if (kind === "letters")
-    return { kind: "found", letters: toRows(list(flat), 2).map(decodeDeadLetter) };
+  const [kind, names, stored] = list(reply);
+  if (kind === "letters") {
+    const ids = list(names).map(text);
+    const letters = list(stored).map((letter, n) => decodeDeadLetter([ids[n] ?? null, letter]));
+    return { kind: "found", ids, letters };
+  }
   const correction = decodeStaleOrExpired(reply);
   if (correction.kind === "expired") throw new MalformedReply();
   return correction;
@@ -70,6 +77,7 @@ export const runRedrive = defineScript<
     resultUntilMs: number,
     name: string,
     callsListedMax: number,
+    bytesMax: number,
     ...letters: (string | number)[],
   ],
   | {
@@ -79,17 +87,20 @@ export const runRedrive = defineScript<
       readonly isAwaited: boolean;
       /** A partition reached its size limit, so some dead letters were not redriven. */
       readonly isFull: boolean;
+      /** How many of the last ids were skipped because of `bytesMax`. */
+      readonly idsLeft: number;
     }
   | StaleConfig
   | Expired
 >(withClock(redriveSource), (reply) => {
-  const [kind, redriven, isAwaited, isFull] = list(reply);
+  const [kind, redriven, isAwaited, isFull, idsLeft] = list(reply);
   if (kind !== "redriven") return decodeStaleOrExpired(reply);
   return {
     kind,
     redriven: integer(redriven),
     isAwaited: integer(isAwaited) === 1,
     isFull: integer(isFull) === 1,
+    idsLeft: integer(idsLeft),
   };
 });
 

@@ -8,8 +8,9 @@
 -- ARGV[2]  limit: maximum number of results
 -- ARGV[3]  id to continue after, or ''
 -- ARGV[4]  its score in `dead`, or ''
+-- ARGV[5]  bytes_max: no further letter is returned once they add up to this. 0 lists only the ids
 --
--- Returns { 'letters', { id, letter, ... } } or { 'stale', group }.
+-- Returns { 'letters', { id, ... }, { letter of each of the first ids, ... } } or { 'stale', group }.
 -- Retry: safe, read-only.
 
 local group_key = KEYS[1]
@@ -19,6 +20,10 @@ local cached_config = ARGV[1]
 local limit = ARGV[2]
 local after_id = ARGV[3]
 local after_score = ARGV[4]
+local bytes_left = tonumber(ARGV[5])
+
+-- Loading large letters into Lua blocks Redis, so the first page shows how many more will fit.
+local FIRST_PAGE_SIZE = 32
 
 local config = redis.call('HGET', group_key, 'config')
 if config ~= cached_config then
@@ -30,9 +35,18 @@ if after_id ~= '' then
   from = rank and rank + 1 or redis.call('ZCOUNT', dead_key, '-inf', '(' .. after_score)
 end
 local ids = redis.call('ZRANGE', dead_key, from, from + limit - 1)
-local rows = {}
-local letters = #ids > 0 and redis.call('HMGET', letters_key, unpack(ids)) or {}
-for n, id in ipairs(ids) do
-  rows[2 * n - 1], rows[2 * n] = id, letters[n]
+local letters = {}
+local page_size = FIRST_PAGE_SIZE
+while #letters < #ids and bytes_left > 0 do
+  local page = redis.call('HMGET', letters_key, unpack(ids, #letters + 1, math.min(#ids, #letters + page_size)))
+  local largest_bytes = 1
+  for _, letter in ipairs(page) do
+    if bytes_left > 0 then
+      letters[#letters + 1] = letter
+      bytes_left = bytes_left - #letter
+      largest_bytes = math.max(largest_bytes, #letter)
+    end
+  end
+  page_size = math.ceil(bytes_left / largest_bytes)
 end
-return { 'letters', rows }
+return { 'letters', ids, letters }

@@ -12,10 +12,12 @@
 -- ARGV[3]    result_until_ms: when the stored result expires
 -- ARGV[4]    group name
 -- ARGV[5]    maximum number of redriven ranges that a mark lists individually
--- ARGV[6..]  per letter: index of its stream (from 1), id
+-- ARGV[6]    bytes_max: no further letter is read once they add up to this
+-- ARGV[7..]  per letter: index of its stream (from 1), id
 --
 -- Returns { 'redriven', number that existed, whether a poll may be waiting, whether a full partition kept some from
---   being redriven }; or, without any change, { 'stale', group } or { 'expired', now }.
+--   being redriven, number of ids left for another call }; or, without any change,
+--   { 'stale', group } or { 'expired', now }.
 -- Retry: returns the stored result.
 --
 -- Needs from clock.lua: now_ms
@@ -29,6 +31,7 @@ local expires_at_ms = tonumber(ARGV[2])
 local result_until_ms = ARGV[3]
 local group_name = ARGV[4]
 local runs_max = tonumber(ARGV[5])
+local bytes_left = tonumber(ARGV[6])
 
 local config, waiting_until_ms = unpack(redis.call('HMGET', group_key, 'config', 'waiting'))
 if config ~= cached_config then
@@ -38,7 +41,8 @@ local now = now_ms()
 local has_waiter = tonumber(waiting_until_ms or 0) > now and 1 or 0
 local recorded = redis.call('GET', operation_key)
 if recorded then
-  return { 'redriven', recorded, has_waiter, 0 }
+  local count, left = string.match(recorded, '^(%d+) (%d+)$')
+  return { 'redriven', count, has_waiter, 0, left }
 end
 if now > expires_at_ms then
   return { 'expired', now }
@@ -49,7 +53,12 @@ local stream_count = (#KEYS - 4) / 2
 local redriven = 0
 local runs = {}
 local is_full = {}
-for at = 6, #ARGV, 2 do
+local ids_left = (#ARGV - 6) / 2
+for at = 7, #ARGV, 2 do
+  if bytes_left <= 0 then
+    break
+  end
+  ids_left = ids_left - 1
   local stream_index = tonumber(ARGV[at])
   local name = ARGV[at + 1]
   local letter = not is_full[stream_index] and redis.call('HGET', letters_key, name)
@@ -62,6 +71,7 @@ for at = 6, #ARGV, 2 do
     local run = runs[stream_index] or { first = id, count = 0 }
     runs[stream_index], run.last, run.count = run, id, run.count + 1
     redriven = redriven + 1
+    bytes_left = bytes_left - #letter
   elseif id then
     is_full[stream_index] = true
   end
@@ -81,6 +91,6 @@ for stream_index, run in pairs(runs) do
   redis.pcall('HSET', mark_key, 'redriven', string.format('%s %d%s', last, tonumber(count), listed))
 end
 if redriven > 0 or next(is_full) == nil then
-  redis.pcall('SET', operation_key, redriven, 'PXAT', result_until_ms)
+  redis.pcall('SET', operation_key, redriven .. ' ' .. ids_left, 'PXAT', result_until_ms)
 end
-return { 'redriven', redriven, has_waiter, next(is_full) and 1 or 0 }
+return { 'redriven', redriven, has_waiter, next(is_full) and 1 or 0, ids_left }

@@ -17,6 +17,7 @@
 local DUE_MAX = 100
 local PARK_MAX = 1000
 local FULL_RETRY_MS = 5000
+-- A send does not tell the groups about a message that is due later than this, so all versions must agree on it.
 local RECHECK_MS = 604800000
 local PARKED_OFFSET = 1e13
 

@@ -4,8 +4,9 @@ import { withStoreClock } from "../../../../local/testing/store-clock.ts";
 import { callerOperationId, MINUTE_KEY_PREFIX } from "../../../../shared/kernel/idempotency.ts";
 import type { RedisPort } from "../../../../shared/redis/port.ts";
 import { deleteTopic } from "../../delete.ts";
+import { fetchMessages, REPORT_NEXT_DUE } from "../../poll.ts";
 import { cancel, DELAYED_MS_MAX, produce } from "../../produce.ts";
-import { type Calls, createCalls, payloadsOf } from "../calls.ts";
+import { ACK, type Calls, createCalls, GROUP, payloadsOf } from "../calls.ts";
 import { createFixture, type Fixture } from "../fixture.ts";
 import { withRejectedCommands } from "../injected-bugs.ts";
 
@@ -130,6 +131,37 @@ describe("cancelling", () => {
     await takeBack("order");
     expect(await store("PTTL", answerOf("order"))).toBeGreaterThan(DELAYED_MS_MAX);
     expect(await store("PTTL", answerOf(`${MINUTE_KEY_PREFIX}1`))).toBeLessThan(2 * MINUTE_MS);
+  });
+
+  it("works in the last week of a year, after which another message arrives once", async ({
+    expect,
+  }) => {
+    const DAY_MS = 86_400_000;
+    await send("kept", { kept: 365 * DAY_MS });
+    await send("dropped", { dropped: 365 * DAY_MS });
+    const options = { topic, group: GROUP, consumer: "ann", max: 10, waitMs: REPORT_NEXT_DUE };
+    const events: unknown[] = [];
+    // Like a handler's object, this fetches only when the previous fetch says so.
+    for (let wakeUps = 0; wakeUps < 60; wakeUps += 1) {
+      const day = Math.round(storeAheadMs / DAY_MS);
+      if (day === 364) {
+        // Keys expire by the machine's clock.
+        const ttlMs = Number(await store("PTTL", answerOf("dropped")));
+        await store("PEXPIRE", answerOf("dropped"), ttlMs - storeAheadMs);
+        events.push(await takeBack("dropped"));
+      }
+      const context = fixture.request();
+      const fetched = await fetchMessages(context, options, context.attempts);
+      if (fetched.kind !== "messages") throw new Error(fetched.kind);
+      events.push(...payloadsOf(fetched.messages).map((text) => `${text} on day ${day}`));
+      if (fetched.messages.length > 0) await calls.settle(topic, fetched.messages, ACK);
+      if (fetched.dueInMs === null) break;
+      expect(fetched.dueInMs).toBeLessThanOrEqual(7 * DAY_MS);
+      storeAheadMs += 1_000 * Math.ceil(fetched.dueInMs / 1_000);
+    }
+    expect(events).toEqual([counts(1, 0), "kept on day 365"]);
+    storeAheadMs += 30 * DAY_MS;
+    expect(await takeLater()).toEqual([]);
   });
 
   it("does not reserve a key for longer than a day", async ({ expect }) => {

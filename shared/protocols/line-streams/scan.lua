@@ -1,0 +1,62 @@
+#!lua flags=allow-key-locking
+-- Fragment: counts a stream's entries. Redis cannot list ids without their payloads, and loading those into Lua blocks
+-- it for milliseconds per megabyte. So all scans of a script read in pages, and share one budget for large payloads.
+--
+-- Defines: count_unread, list_groups, scan
+
+local SMALL_PAYLOAD_BYTES_MAX = 2048
+local FIRST_PAGE_SIZE = 16
+local PAGE_SIZE_MAX = 64
+local UNREAD_COUNT_MAX = 1000
+local scan_bytes_left = 1000000
+
+-- Reads up to `limit` entries between two bounds of XRANGE. The first `required` are read whatever the budget. Returns
+-- their `count`, the `first` entry, the `last_id`, and `is_cut_short` if the budget ended the scan.
+local function scan(stream, from, to, limit, required)
+  local found = { count = 0 }
+  local page_size = math.max(required, scan_bytes_left > 0 and FIRST_PAGE_SIZE or 0)
+  while page_size > 0 do
+    local start = found.last_id and '(' .. found.last_id or from
+    local page = redis.call('XRANGE', stream, start, to, 'COUNT', math.min(page_size, limit - found.count))
+    local largest_bytes = 1
+    for _, entry in ipairs(page) do
+      local bytes = #entry[2][2]
+      if bytes > SMALL_PAYLOAD_BYTES_MAX then
+        scan_bytes_left = scan_bytes_left - bytes
+        largest_bytes = math.max(largest_bytes, bytes)
+      end
+      found.first = found.first or entry
+      found.last_id = entry[1]
+    end
+    found.count = found.count + #page
+    if #page < page_size or found.count == limit then
+      return found
+    end
+    page_size = math.min(PAGE_SIZE_MAX, math.ceil(scan_bytes_left / largest_bytes))
+  end
+  found.is_cut_short = true
+  return found
+end
+
+-- Decodes a reply of XINFO GROUPS.
+local function list_groups(reply)
+  local groups = {}
+  for n, info in ipairs(reply) do
+    groups[n] = {}
+    for i = 1, #info, 2 do
+      groups[n][info[i]] = info[i + 1]
+    end
+  end
+  return groups
+end
+
+-- Returns how many entries a group has not read, and whether there may be more. Redis does not know that of a group
+-- that started in the middle of the stream. `counted` is the group's sum over earlier streams: while that is 0, at
+-- least one entry is read, so that a group with a backlog never looks drained.
+local function count_unread(stream, group, counted)
+  if group.lag then
+    return group.lag, false
+  end
+  local found = scan(stream, '(' .. group['last-delivered-id'], '+', UNREAD_COUNT_MAX, counted == 0 and 1 or 0)
+  return found.count, found.is_cut_short or found.count == UNREAD_COUNT_MAX
+end
