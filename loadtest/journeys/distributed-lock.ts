@@ -62,11 +62,6 @@ interface HeldLock {
 
 /** The lease that this virtual user currently holds. */
 let heldLock: HeldLock | null = null;
-/**
- * Changes whenever this virtual user may have left a lease behind, because an owner that requests its own lock gets
- * `deadlock`. Against a deployment, each load also starts with a new one.
- */
-let ownerSuffix: string | null = null;
 
 export const { options, setup, run, teardown } = defineJourney({
   meta,
@@ -74,10 +69,8 @@ export const { options, setup, run, teardown } = defineJourney({
   request(service, run, index) {
     if (run.isRemote && heldLock !== null && Date.now() - heldLock.requestedAtMs > HOLD_MS_MAX) {
       heldLock = null;
-      ownerSuffix = null;
     }
     if (heldLock === null) {
-      if (ownerSuffix === null) ownerSuffix = run.isRemote ? `-${index}` : "";
       const isNew = uniformRandom(run.seed, index, SALT.isNew) < 0.5;
       return acquire(
         service,
@@ -102,7 +95,7 @@ const callsFor = (run: Run, lock: number) =>
   lockCalls(`lab-${run.id}-${lock % SPACE_COUNT}`, `lock-${lock}`);
 
 function acquire(service: Client, run: Run, lock: number) {
-  const owner = `vu-${exec.vu.idInTest}${ownerSuffix}`;
+  const owner = `vu-${exec.vu.idInTest}`;
   const requestedAtMs = Date.now();
   const reply = service.send(callsFor(run, lock).acquire({ owner, ttlMs: TTL_MS }));
   const outcome = checkResponse(reply, [200, 423], ({ fence, lease }) => {
@@ -115,7 +108,7 @@ function acquire(service: Client, run: Run, lock: number) {
     return { violation: null, history, event: lock < SHARED_LOCK_COUNT ? "reused" : "created" };
   });
   if (!service.isUnknown(reply)) return { operation: ACQUIRE, ...outcome };
-  ownerSuffix = null;
+  // If the lock was granted, later attempts find it held until the lease expires or the verification ends it.
   return { operation: ACQUIRE, ...outcome, attempted: toObservation("write", `lock-${lock}`, 0) };
 }
 
@@ -140,7 +133,6 @@ function check(service: Client, run: Run, holder: HeldLock) {
 function release(service: Client, run: Run, { lock, lease }: HeldLock) {
   const reply = service.send(callsFor(run, lock).release({ lease }));
   heldLock = null;
-  if (service.isUnknown(reply)) ownerSuffix = null;
   return { operation: RELEASE, reply, violation: findStatusError(reply, [200]) };
 }
 
