@@ -6,7 +6,6 @@
 import { traced } from "../../kernel/trace-hook.ts";
 import { PARTITIONS_MAX } from "../../protocols/line-streams/limits.ts";
 import { backoffMs, onAbort, pause } from "../abortable.ts";
-import type { Operations } from "../api.ts";
 import { PARALLEL_MAX, POLL_GRACE_MS, POLL_WAIT_MS } from "../limits.ts";
 import { mayBeUnsupported } from "../older-services.ts";
 import { type Problem, Refused } from "../problem.ts";
@@ -15,7 +14,6 @@ import { deadLetterNotice, toFailure } from "./failure.ts";
 import { type ConsumerGroup, HeldMessages } from "./held-messages.ts";
 import { redeliveryDelayMs, skippedRetriesMs } from "./retry-delay.ts";
 
-type PollResponse = Operations["POST /line-streams/topics/{topic}/groups/{group}/poll"]["data"];
 /** A delivered message. */
 export type Message = {
   /** Unique within the topic, and the same for each redelivery. */
