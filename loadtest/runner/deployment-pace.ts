@@ -12,6 +12,7 @@ export class DeploymentPace {
   #step: readonly PlannedSession[] = [];
   /** How much of the step's single-caller load was done when it last advanced. */
   #last = { share: 0, atMs: 0 };
+  #setupMs = 0;
 
   constructor(sessions: readonly PlannedSession[], roundTripMs: number, nowMs: () => number) {
     this.#waiting = sessions;
@@ -35,7 +36,7 @@ export class DeploymentPace {
     if (this.#last.share > 0) {
       this.#measured.requests += requests;
       this.#measured.ms += atMs - this.#last.atMs;
-    }
+    } else this.#setupMs = atMs - this.#last.atMs;
     this.#last = { share, atMs };
   }
 
@@ -43,7 +44,9 @@ export class DeploymentPace {
     const responseMs = this.#measured.ms / this.#measured.requests;
     const { loadMs, afterLoadMs, totalMs } = estimateStep(this.#step, responseMs);
     const { share, atMs } = this.#last;
-    const stepMs = share === 0 ? totalMs : loadMs * (1 - share) + afterLoadMs;
+    // Verifying and deleting the data takes at least as long as writing it did.
+    const endMs = Math.max(afterLoadMs, this.#setupMs);
+    const stepMs = share === 0 ? totalMs : loadMs * (1 - share) + endMs;
     // However long the setup takes, the requests of a tier are still to come.
     const leastMs = this.#step[0]?.kind === "throughput" ? 0 : loadMs * (1 - share);
     return (

@@ -43,7 +43,7 @@ describe("the progress of a run", () => {
       vi.advanceTimersByTime(120);
       progress.update("", sent / 1_000);
     }
-    expect(written.map((line) => /about (\d+) min/.exec(line)?.[1])).toEqual(["11", "21", "20"]);
+    expect(written.map((line) => /about (\d+) min/.exec(line)?.[1])).toEqual(["11", "22", "21"]);
   });
 
   it("is rewritten every second on a terminal, within its width", ({ expect }) => {
