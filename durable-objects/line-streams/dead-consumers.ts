@@ -114,7 +114,7 @@ export function classifyConsumers(
   fields: ReadonlyMap<string, string>,
   { visibilityMs }: GroupSettings,
   nowMs: number,
-) {
+): Record<"alive" | "dead", { name: string; seenMs: number }[]> {
   const aliveSinceMs = nowMs - consumerTimeoutMs(visibilityMs);
   const consumers = [...fields]
     .filter(([field]) => field.startsWith("s "))

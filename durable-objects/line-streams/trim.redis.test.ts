@@ -18,7 +18,7 @@ beforeEach(() => {
 const numbered = (count: number) => Array.from({ length: count }, (_, i) => `${i}`);
 
 async function lengthOf(topic: string): Promise<number> {
-  return Number(await fixture.request().redis.command(["XLEN", fixture.keys(topic).stream(0)]));
+  return Number(await fixture.inspect().command(["XLEN", fixture.keys(topic).stream(0)]));
 }
 
 function round(topic: string) {

@@ -101,6 +101,46 @@ describe("a group", () => {
     expect(stopped(2_000)).toEqual([]);
   });
 
+  describe("with delayed messages", () => {
+    const ms = (seconds: number) => START_MS + seconds * 1_000;
+    const delayed = (first: number, last = first): HealthSignal => ({
+      kind: "delayed",
+      of,
+      dueAtMs: ms(first),
+      lastDueAtMs: ms(last),
+    });
+    const poll = (seconds: number, nextDue: number) => ({
+      ...read(ms(seconds)),
+      dueAtMs: ms(nextDue),
+    });
+    const probed = ({ evaluate }: ReturnType<typeof hub>, ...times: number[]) =>
+      times.filter((seconds) => evaluate(seconds, false).survey !== null);
+
+    it("is probed a minute after each due time, and stalls only if one is waiting", ({
+      expect,
+    }) => {
+      const state = hub();
+      const report = (seconds: number, ...signs: HealthSignal[]) =>
+        state.at(seconds, (watch, nowMs) => watch.report({ signs }, nowMs));
+      state.note(0, read(ms(0)), delayed(100), delayed(500), delayed(9_000));
+      expect(probed(state, 159, 160, 161)).toEqual([160]);
+      // The first was canceled.
+      report(162, { kind: "received", of, group: "mails", atMs: ms(161) }, delayed(500));
+      expect([probed(state, 559, 560), state.stopped(560)]).toEqual([[560], []]);
+      report(561, sent(ms(560)));
+      expect(state.stopped(561)).toEqual(["mails"]);
+    });
+
+    it("is not probed while it polls on time", ({ expect }) => {
+      const state = hub();
+      state.note(0, delayed(100, 900), poll(0, 100));
+      state.note(100, poll(100, 500));
+      expect(probed(state, 200, 559, 560)).toEqual([560]);
+      state.note(900, poll(900, 5_000));
+      expect(probed(state, 1_000, 9_000)).toEqual([]);
+    });
+  });
+
   it("is not stalled just because a message is reported late", ({ expect }) => {
     const { note, stopped } = hub();
     note(0, read(2));

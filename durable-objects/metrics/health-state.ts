@@ -29,7 +29,7 @@ import { addFailures, listFailing, type Streaks } from "./failing-operations.ts"
 import {
   applySignal,
   listStalled,
-  type TrackedGroups,
+  type TrackedTopics,
   takePossiblyStalledTopics,
 } from "./stalled-groups.ts";
 
@@ -52,9 +52,8 @@ const RESOURCES_MAX = 200;
  */
 const SERVICE_PREFIX = "service.";
 
-interface State {
+interface State extends TrackedTopics {
   readonly streaks: Streaks;
-  readonly groups: TrackedGroups;
   readonly watched: WatchedGroups;
   readonly gauges: Map<string, readonly Gauge[]>;
   /** The patterns, topics and stores that were used since their last stats request, oldest first. */
@@ -86,6 +85,7 @@ export class HealthState {
       ...stored,
       streaks: new Map(stored.streaks),
       groups: new Map(stored.groups),
+      lastDue: new Map(stored.lastDue),
       watched: new Map(stored.watched),
       gauges: new Map(stored.gauges),
       patterns: new Set(stored.patterns),
@@ -95,10 +95,11 @@ export class HealthState {
   }
 
   get stored(): StoredHealthState {
-    const { streaks, groups, watched, gauges, patterns, topics, stores } = this.#state;
+    const { streaks, groups, lastDue, watched, gauges, patterns, topics, stores } = this.#state;
     const maps = {
       streaks: [...streaks],
       groups: [...groups],
+      lastDue: [...lastDue],
       watched: [...watched],
       gauges: [...gauges],
     };
@@ -117,7 +118,7 @@ export class HealthState {
       state.isUsedSinceMarker = true;
     }
     for (const signal of signs) {
-      applySignal(state.groups, signal, nowMs);
+      applySignal(state, signal, nowMs);
       noteActivity(state.watched, signal, nowMs);
       const usedResources = signal.kind === "store" ? state.stores : state.topics;
       const isUse = signal.kind !== "read" || signal.isBusy;
@@ -148,7 +149,7 @@ export class HealthState {
   report({ marker, gauges = {}, signs = [], deadLetters = [] }: Report, nowMs: number): void {
     const state = this.#state;
     if (marker !== undefined) [state.marker, state.isEmptied] = [marker.key, !marker.isThere];
-    for (const signal of signs) applySignal(state.groups, signal, nowMs);
+    for (const signal of signs) applySignal(state, signal, nowMs);
     for (const probed of deadLetters) recordProbe(state.watched, probed, nowMs);
     for (const [resource, values] of Object.entries(gauges)) {
       state.gauges.delete(resource);
@@ -188,7 +189,7 @@ export class HealthState {
 
   #statsRequestForSuspects(nowMs: number): StatsRequest | null {
     const topics = this.#withGroups(
-      takePossiblyStalledTopics(this.#state.groups, STATS_TARGETS_MAX, nowMs),
+      takePossiblyStalledTopics(this.#state, STATS_TARGETS_MAX, nowMs),
     );
     return topics.length === 0 ? null : { patterns: [], topics, stores: [] };
   }

@@ -4,7 +4,8 @@
  * poll, and its consumers have been inactive since. A group is tracked from its first poll, so a group that never had a
  * consumer cannot stall.
  *
- * A group that becomes inactive after a fetch that may have left messages behind is possibly stalled. One stats request
+ * A group that becomes inactive after a fetch that may have left messages behind is possibly stalled. So is one that
+ * has not polled since a delayed message fell due, because that message may have been canceled. One stats request
  * then determines whether it is.
  */
 import type {
@@ -32,21 +33,41 @@ interface TrackedGroup extends StoppedGroup {
    * group.
    */
   readonly backlog?: "likely" | "asked" | undefined;
+  /** When the last such request was assigned. */
+  readonly askedAtMs?: number;
+  /** The earliest time at which a delayed message may fall due for the group. */
+  readonly dueAtMs?: number | undefined;
 }
 
 /** Keyed by `<tenant>/<topic>/<group>`. */
-export type TrackedGroups = Map<string, TrackedGroup>;
+type TrackedGroups = Map<string, TrackedGroup>;
 
-export function applySignal(groups: TrackedGroups, signal: HealthSignal, nowMs: number): void {
+export interface TrackedTopics {
+  readonly groups: TrackedGroups;
+  /** When each topic's last delayed message is due. It is known before the topic's groups have polled. */
+  readonly lastDue: Map<ResourceName, number>;
+}
+
+export function applySignal(
+  { groups, lastDue }: TrackedTopics,
+  signal: HealthSignal,
+  nowMs: number,
+): void {
   if (signal.kind === "store" || signal.kind === "dead_letters") return;
+  if (signal.kind === "delayed") {
+    applyDelayed({ groups, lastDue }, signal);
+    return;
+  }
+  if (signal.kind === "gone" && signal.group === undefined) lastDue.delete(signal.of);
   if (signal.kind === "read") {
     const { of, group, atMs, silentMs } = signal;
     const name = `${of}/${group}`;
     const existing = groups.get(name);
     const [readAtMs, sentAtMs] = [Math.max(atMs, existing?.readAtMs ?? 0), existing?.sentAtMs ?? 0];
     const backlog = signal.hasMore ? "likely" : undefined;
+    const dueAtMs = earliestAfter(readAtMs, [existing?.dueAtMs, signal.dueAtMs]);
     groups.delete(name);
-    groups.set(name, { of, group, readAtMs, sentAtMs, silentMs, sinceMs: nowMs, backlog });
+    groups.set(name, { of, group, readAtMs, sentAtMs, silentMs, sinceMs: nowMs, backlog, dueAtMs });
     const [oldest = ""] = groups.keys();
     if (groups.size > GROUPS_MAX) groups.delete(oldest);
     return;
@@ -68,6 +89,22 @@ export function applySignal(groups: TrackedGroups, signal: HealthSignal, nowMs: 
   }
 }
 
+function applyDelayed(
+  { groups, lastDue }: TrackedTopics,
+  { of, dueAtMs, lastDueAtMs }: Extract<HealthSignal, { kind: "delayed" }>,
+): void {
+  const lastMs = Math.max(lastDueAtMs, lastDue.get(of) ?? 0);
+  lastDue.delete(of);
+  lastDue.set(of, lastMs);
+  const [oldest = ""] = lastDue.keys();
+  if (lastDue.size > GROUPS_MAX) lastDue.delete(oldest);
+  for (const [name, tracked] of groups) {
+    if (tracked.of !== of) continue;
+    const times = [tracked.dueAtMs, dueAtMs, lastDueAtMs];
+    groups.set(name, { ...tracked, dueAtMs: earliestAfter(checkedAtMs(tracked), times) });
+  }
+}
+
 export function listStalled(groups: TrackedGroups, nowMs: number): StoppedGroup[] {
   return [...groups.values()]
     .filter((tracked) => hasUnread(tracked) && isInactive(tracked, nowMs))
@@ -75,21 +112,46 @@ export function listStalled(groups: TrackedGroups, nowMs: number): StoppedGroup[
 }
 
 /**
- * Returns the topics of up to `max` possibly stalled groups. Each group is returned only once per period of inactivity.
+ * Returns the topics of up to `max` possibly stalled groups. Each group is returned only once per period of inactivity
+ * and due time.
  */
 export function takePossiblyStalledTopics(
-  groups: TrackedGroups,
+  { groups, lastDue }: TrackedTopics,
   max: number,
   nowMs: number,
 ): ResourceName[] {
   const suspects = [...groups]
     .filter(
       ([, tracked]) =>
-        tracked.backlog === "likely" && !hasUnread(tracked) && isInactive(tracked, nowMs),
+        (tracked.backlog === "likely" ||
+          hasOverdue(tracked, lastDue.get(tracked.of) ?? 0, nowMs)) &&
+        !hasUnread(tracked) &&
+        isInactive(tracked, nowMs),
     )
     .slice(0, max);
-  for (const [name, tracked] of suspects) groups.set(name, { ...tracked, backlog: "asked" });
+  for (const [name, tracked] of suspects)
+    groups.set(name, { ...tracked, backlog: "asked", askedAtMs: nowMs });
   return [...new Set(suspects.map(([, { of }]) => of))];
+}
+
+/** Whether a delayed message may have been waiting for as long as the group may be inactive. */
+function hasOverdue(tracked: TrackedGroup, lastDueAtMs: number, nowMs: number): boolean {
+  if (lastDueAtMs <= checkedAtMs(tracked)) return false;
+  const sinceMs = earliestAfter(checkedAtMs(tracked), [tracked.dueAtMs, lastDueAtMs]);
+  return sinceMs !== undefined && isInactive({ ...tracked, sinceMs }, nowMs);
+}
+
+/** A poll or a stats request has covered the messages that were due until this time. */
+function checkedAtMs({ readAtMs, askedAtMs = 0 }: TrackedGroup): number {
+  return Math.max(readAtMs, askedAtMs);
+}
+
+function earliestAfter(
+  afterMs: number,
+  times: readonly (number | undefined)[],
+): number | undefined {
+  const later = times.filter((ms) => ms !== undefined).filter((ms) => ms > afterMs);
+  return later.length === 0 ? undefined : Math.min(...later);
 }
 
 function isInactive({ sinceMs, silentMs }: TrackedGroup, nowMs: number): boolean {

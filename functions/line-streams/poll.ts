@@ -135,6 +135,7 @@ export async function fetchMessages(
   const nonces = new Map<number, string>();
   const startOffset = Math.floor(context.random() * PARTITIONS_MAX);
   let isOrdered = false;
+  let dueAtMs: number | undefined;
   const { topic, group: groupName, mayBecomeIdle = false, alertOnDeadLetters } = options;
   const key = getTopicKeys(context, topic).group(groupName).group;
   const startedAtMs = attempts.clock();
@@ -174,6 +175,7 @@ export async function fetchMessages(
             continue;
           }
           if (result.kind !== "messages") return result;
+          dueAtMs = result.delayedUntilMs;
           if (result.messages.length > 0) {
             return { ...result, hasMore: result.hasMore || index + 1 < chunks.length };
           }
@@ -203,6 +205,7 @@ export async function fetchMessages(
       silentMs,
       isBusy,
       hasMore,
+      dueAtMs,
       alertOnDeadLetters,
     });
     // A lost response or a crash can hide a new dead letter, so any fetch counts.

@@ -149,7 +149,14 @@ export async function produce(
   // Waiting polls fetch again. For a delayed message, that tells them when it is due.
   if (reply.isAwaited) await notifyMonitor(context, (monitor) => monitor.appended(name));
   const { positions, isReplay } = reply;
-  if (!hasDelays && !isReplay) {
+  if (hasDelays) {
+    const times = positions.map(({ streamId }) => parseProducedAt(streamId));
+    context.note(name, {
+      kind: "delayed",
+      dueAtMs: Math.min(...times),
+      lastDueAtMs: Math.max(...times),
+    });
+  } else if (!isReplay) {
     context.note(name, { kind: "sent", atMs: parseProducedAt(positions[0]?.streamId ?? "0-0") });
   }
   return hasDelays ? { kind: "delayed", positions, isReplay } : reply;

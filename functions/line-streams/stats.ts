@@ -21,6 +21,8 @@ import statsSource from "./redis/stats.lua";
 import { listPartitions } from "./topic-config.ts";
 import { readTopicWithGroups } from "./topics.ts";
 
+/** Scores from here on are not due times (`redis/delayed/append-due.lua`). */
+const PARKED_OFFSET = 1e13;
 /** Maximum number of attempts to read a topic while its groups keep being created or deleted. */
 const READ_ATTEMPTS_MAX = 3;
 
@@ -76,6 +78,23 @@ export async function readStats(context: StreamsContext, name: string): Promise<
     }
     throw new UpstreamError({ dependency: "redis", fault: "refused", outcome: "not_applied" });
   });
+}
+
+/** Returns the first due time of a delayed message after `afterMs`, or null if there is none. */
+export async function readNextDueAtMs(
+  context: StreamsContext,
+  name: string,
+  afterMs: number,
+): Promise<number | null> {
+  const { delayed } = getTopicKeys(context, name);
+  const range = [`(${afterMs}`, `(${PARKED_OFFSET}`];
+  const reply = await attemptRead(context.attempts, (timeoutMs) =>
+    context.redis.command(["ZRANGEBYSCORE", delayed, ...range, "WITHSCORES", "LIMIT", 0, 1], {
+      timeoutMs,
+    }),
+  );
+  const [, score] = list(reply);
+  return score === undefined ? null : Number(score);
 }
 
 function toTopicStats(statsReply: StatsReply, groups: readonly string[]): TopicStats {

@@ -15,7 +15,7 @@ import type { GaugeName } from "../http/metrics/prometheus.ts";
 import { NotConfigured } from "../http/problems/not-configured.ts";
 import { readGroup } from "../line-streams/groups.ts";
 import { createContextWithDeadline } from "../line-streams/http/request-context.ts";
-import { readStats } from "../line-streams/stats.ts";
+import { readNextDueAtMs, readStats } from "../line-streams/stats.ts";
 import { createQuorumWith } from "../quorum-consistency/http/request-context.ts";
 import { countHints } from "../quorum-consistency/replica-status.ts";
 import type { AllStores, Deps } from "../runtime/deps.ts";
@@ -135,7 +135,7 @@ async function collectGroups(
   const [tenant = "", topic = ""] = path.split("/");
   const context = createContextWithDeadline({ deps, principal: { tenant } }, 5_000);
   const atMs = deps.clock();
-  const groupStats = (await readStats(context, topic))?.groups ?? [];
+  const { groups: groupStats = [], delayed = 0 } = (await readStats(context, topic)) ?? {};
   for (const group of knownGroups) {
     const { lag, pending } = groupStats.find((candidate) => candidate.group === group) ?? {};
     if (lag === undefined) signs.push({ kind: "gone", of: path, group });
@@ -145,6 +145,9 @@ async function collectGroups(
       signs.push({ kind: "sent", of: path, group, atMs: atMs - CLOCK_SKEW_MS_MAX });
     }
   }
+  // The message that the hub was waiting for may have been canceled.
+  const dueAtMs = delayed > 0 ? await readNextDueAtMs(context, topic, atMs) : null;
+  if (dueAtMs !== null) signs.push({ kind: "delayed", of: path, dueAtMs, lastDueAtMs: dueAtMs });
   return groupStats.flatMap(({ group, lag, dead, oldestPendingMs }) => {
     const labels = { ...toLabels(path, "topic"), group };
     return [

@@ -29,7 +29,7 @@ export interface ConsumerSettings {
   readonly perKey?: number | undefined;
   /** Processes the messages of each partition, and so of each key, in order. Default: false. */
   readonly ordered: boolean;
-  /** The delay before a failed message is redelivered. It doubles with each delivery, up to 1 h. Default: 1 s. */
+  /** The delay before a failed message is redelivered. It doubles with each delivery, is multiplied by a random 1 to 2, and stops at 1 h. Default: 1 s. */
   readonly retryMs: number;
   /** After this long, a call is aborted and counts as failed. At most a day. Default: no limit, or 15 s for a webhook. */
   readonly timeoutMs?: number | undefined;

@@ -68,3 +68,10 @@ describe("counting in an isolate", () => {
     expect(one).toMatchObject({ "status:200": 1, trips: 1, requests: 2, durationMs: 4 });
   });
 });
+
+it("keeps the first and the last due time of a topic's delayed sends", ({ expect }) => {
+  const registry = metricsRegistry();
+  for (const ms of [1, 3, 2])
+    registry.note({ kind: "delayed", of: "main/a", dueAtMs: ms, lastDueAtMs: ms });
+  expect(registry.drainSigns()).toMatchObject([{ dueAtMs: 1, lastDueAtMs: 3 }]);
+});

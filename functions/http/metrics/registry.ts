@@ -110,8 +110,7 @@ export function metricsRegistry(): MetricsRegistry {
       const existing = signs.get(name);
       signs.delete(name);
       if (signs.size >= SIGNALS_MAX) return;
-      const wasBusy = existing?.kind === "read" && existing.isBusy;
-      signs.set(name, wasBusy && sign.kind === "read" ? { ...sign, isBusy: true } : sign);
+      signs.set(name, mergeSignals(existing, sign));
     },
     drainSigns() {
       const drained = [...signs.values()];
@@ -126,6 +125,15 @@ export function metricsRegistry(): MetricsRegistry {
       return delta;
     },
   };
+}
+
+/** The later signal wins, but keeps what the hub must not miss of the earlier one. */
+function mergeSignals(earlier: HealthSignal | undefined, later: HealthSignal): HealthSignal {
+  if (earlier?.kind === "read" && later.kind === "read" && earlier.isBusy)
+    return { ...later, isBusy: true };
+  if (earlier?.kind !== "delayed" || later.kind !== "delayed") return later;
+  const dueAtMs = Math.min(earlier.dueAtMs, later.dueAtMs);
+  return { ...later, dueAtMs, lastDueAtMs: Math.max(earlier.lastDueAtMs, later.lastDueAtMs) };
 }
 
 function emptyTally(): Tally {

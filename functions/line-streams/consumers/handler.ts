@@ -9,7 +9,7 @@
 
 import { toFailure } from "../../../shared/client/consumer/failure.ts";
 import type { Message } from "../../../shared/client/consumer/poll-loop.ts";
-import { redeliveryDelayMs, retryDelayMs } from "../../../shared/client/consumer/retry-delay.ts";
+import { redeliveryDelayMs } from "../../../shared/client/consumer/retry-delay.ts";
 import { Watchdog } from "../../../shared/client/consumer/watchdog.ts";
 import { isUpstreamSubrequestLimit } from "../../../shared/kernel/errors.ts";
 import { after, type Clock, type Random } from "../../../shared/kernel/time.ts";
@@ -22,10 +22,10 @@ import { type BudgetedCall, reportsSubrequestLimit } from "./subrequest-budget.t
 import { postWebhook, WebhookError } from "./webhook.ts";
 
 /**
- * Webhook retries are delayed by up to this additional fraction, so that a backlog does not hit the receiver all at
+ * A `Retry-After` is extended by up to this additional fraction, so that a backlog does not hit the receiver all at
  * once again.
  */
-const WEBHOOK_RETRY_JITTER = 0.1;
+const RETRY_AFTER_JITTER = 0.1;
 
 export interface HandlerHost {
   readonly env: object;
@@ -115,15 +115,22 @@ export class Handler {
     return { ...fields, tenant: this.#group.tenant };
   }
 
+  #backoffMs(message: Message, error: unknown): number {
+    const settings = {
+      retryMs: this.#fetcher.declared.retryMs,
+      maxDeliveries: this.#host.maxDeliveries,
+    };
+    return redeliveryDelayMs(error, message, settings, this.#host.random);
+  }
+
   async #retryWebhook(message: Message, error: WebhookError): Promise<void> {
     const { retryAfterMs, pauseMs, isPermanent } = error;
     const failure = { ...toFailure(error), permanent: isPermanent };
     const willRetry = pauseMs < Infinity && !this.#fetcher.isFinal(message, failure);
     this.report(error, message, { willRetry });
     if (pauseMs > 0) this.#host.pause(pauseMs);
-    const backoffMs = retryDelayMs(this.#fetcher.declared.retryMs, message.deliveries);
-    const delayMs =
-      Math.max(backoffMs, retryAfterMs) * (1 + WEBHOOK_RETRY_JITTER * this.#host.random());
+    const requestedMs = retryAfterMs * (1 + RETRY_AFTER_JITTER * this.#host.random());
+    const delayMs = Math.max(this.#backoffMs(message, error), requestedMs);
     // If the webhook is disabled, the delivery does not count and the message waits until it is enabled again.
     const settlement: Settlement =
       pauseMs === Infinity
@@ -135,8 +142,7 @@ export class Handler {
   async #retryCall(message: Message, error: unknown): Promise<void> {
     const fetcher = this.#fetcher;
     const call = this.#calls.get(message);
-    const settings = { retryMs: fetcher.declared.retryMs, maxDeliveries: this.#host.maxDeliveries };
-    const delayMs = redeliveryDelayMs(error, message, settings);
+    const delayMs = this.#backoffMs(message, error);
     const nack: Settlement = { kind: "nack", delayMs, failure: toFailure(error) };
     if (call === undefined) return await fetcher.settle(message, nack);
     if (!reportsSubrequestLimit(error) && !fetcher.budget.wasLoweredDuring(call)) {

@@ -56,6 +56,8 @@ export interface PollResult {
    * `REPORT_NEXT_DUE`.
    */
   readonly isDrained?: boolean;
+  /** No delayed message is due before this time, by the store's clock. */
+  readonly delayedUntilMs?: number;
 }
 
 type PollReply =
@@ -97,7 +99,7 @@ export const runPoll = defineScript<
 });
 
 function decodePollReply(reply: RedisReply): PollReply {
-  const [kind, dueInMs, isAwaited, flat, nowMs, hasMore, isDrained] = list(reply);
+  const [kind, dueInMs, isAwaited, flat, nowMs, hasMore, isDrained, delayedUntilMs] = list(reply);
   if (kind === "too_many_pending" || kind === "too_many_consumers") return { kind };
   if (kind !== "messages") return decodeStaleOrExpired(reply);
   return {
@@ -107,6 +109,7 @@ function decodePollReply(reply: RedisReply): PollReply {
     claimedAtMs: integer(nowMs),
     hasMore: integer(hasMore) === 1,
     isDrained: integer(isDrained) === 1,
+    delayedUntilMs: integer(delayedUntilMs),
     messages: toRows(list(flat), 5).map(decodeMessage),
   };
 }

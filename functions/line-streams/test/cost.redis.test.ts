@@ -161,7 +161,7 @@ describe("a page of topics", () => {
     await calls.newTopic();
     await page();
     const few = await commands(page);
-    const { redis } = fixture.request();
+    const redis = fixture.inspect();
     const names = Array.from({ length: 5_000 }, (_, i) => `other-${i}`);
     await redis.command(["SADD", topics, ...names]);
     await redis.command(["ZADD", topicNames, ...names.flatMap((name) => [0, name])]);

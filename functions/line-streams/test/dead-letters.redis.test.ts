@@ -74,7 +74,7 @@ describe("the messages that one group redrives", () => {
   it("are skipped by another group, a thousand at a time", async ({ expect }) => {
     const topic = await calls.newTopic();
     await calls.newGroup(topic, { name: "other" });
-    const { redis } = fixture.request();
+    const redis = fixture.inspect();
     const add = `for i = 1, tonumber(ARGV[1]) do redis.call('XADD', KEYS[1], '*', 'p', '1', 'k', '', 'g', 'group') end`;
     await redis.command(["EVAL", add, 1, fixture.keys(topic).stream(0), 1_500]);
     await calls.produce(topic, ["a"]);
@@ -106,7 +106,7 @@ describe("the dead letters that are discarded", () => {
   });
 
   it("are also counted in the result of a duplicate call", async ({ expect }) => {
-    const tap = createTap(() => fixture.request().redis);
+    const tap = createTap(() => fixture.inspect());
     const tapped = createFixture(inject("redis"), { wrap: tap.wrap, instance: fixture.instance });
     const topic = await calls.newTopic();
     await calls.newGroup(topic, { maxDeliveries: 1 });
@@ -116,7 +116,7 @@ describe("the dead letters that are discarded", () => {
   });
 
   it("remain if the call arrives after its deadline", async ({ expect }) => {
-    const tap = createTap(() => fixture.request().redis);
+    const tap = createTap(() => fixture.inspect());
     const tapped = createFixture(inject("redis"), {
       ...virtualTime(Date.now() - 60_000),
       wrap: tap.wrap,

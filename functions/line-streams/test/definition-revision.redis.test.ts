@@ -108,7 +108,7 @@ describe("a group of an earlier version", () => {
   it("gets a revision, and keeps its text, its position and its receipts", async ({ expect }) => {
     const [calls, key] = [createCalls(fixture), fixture.keys(topic).group(GROUP).group];
     await put({});
-    await fixture.request().redis.command(["HDEL", key, "defined"]);
+    await fixture.inspect().command(["HDEL", key, "defined"]);
     await calls.produce(topic, ["a", "b"]);
     const held = await calls.take(topic, { max: 1 });
     const before = await read();

@@ -74,7 +74,7 @@ describe("computed values and defaults", () => {
     expect(await topic.sendAll([{ payload: 1, deliverAt }])).toMatchObject([
       { deliverAt: deliverAt.getTime() },
     ]);
-    for (const wrong of [new Date(Number.NaN), Date.now() / 1_000, Date.now() + 8 * DAY_MS]) {
+    for (const wrong of [new Date(Number.NaN), Date.now() / 1_000, Date.now() + 367 * DAY_MS]) {
       await expect(topic.send(1, { deliverAt: wrong })).rejects.toThrow(/deliverAt must/);
     }
     await expect(topic.send(1, { deliverAt, delayMs: 1 })).rejects.toThrow("cannot be combined");

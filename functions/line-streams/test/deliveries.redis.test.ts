@@ -138,7 +138,7 @@ describe("a message", () => {
     }
     expect(await calls.take(topic)).toEqual([]);
     const keys = fixture.keys(topic).group("group");
-    const { redis } = fixture.request();
+    const redis = fixture.inspect();
     const letters = await redis.command(["HVALS", keys.letters]);
     expect(JSON.parse(String((letters as string[])[0]))).toMatchObject([
       2,
@@ -162,7 +162,7 @@ describe("a call with several receipts", () => {
     const stale = { ...b, nonce: "0".repeat(32) };
     expect(await calls.settle(topic, [a, stale, c, c], ACK)).toEqual(["gone", "stale", "ok", "ok"]);
     const { group } = fixture.keys(topic).group("group");
-    expect(await fixture.request().redis.command(["HGET", group, "c ann"])).toBe("1");
+    expect(await fixture.inspect().command(["HGET", group, "c ann"])).toBe("1");
   });
 });
 

@@ -37,7 +37,7 @@ async function letters() {
 }
 
 const heldFields = () =>
-  fixture.request().redis.command(["HKEYS", fixture.keys(topic).group(GROUP).held(0)]);
+  fixture.inspect().command(["HKEYS", fixture.keys(topic).group(GROUP).held(0)]);
 
 describe("a failed message", () => {
   it("becomes a dead letter with its last error at once, which is logged without the error", async ({
@@ -76,7 +76,7 @@ describe("a failed message", () => {
 
   it("has no error if an earlier release made it a dead letter", async ({ expect }) => {
     await calls.newGroup(topic);
-    const { redis } = fixture.request();
+    const redis = fixture.inspect();
     const keys = fixture.keys(topic).group(GROUP);
     await redis.command(["HSET", keys.letters, "1-0-0", '[3,1798294192330,"ann","","7"]']);
     await redis.command(["ZADD", keys.dead, 1, "1-0-0"]);

@@ -1,6 +1,7 @@
 /** Redis serves nobody else while a script runs, so these tests limit what one script may load and free. */
-import { beforeEach, describe, inject, it } from "vitest";
+import { beforeEach, describe, it } from "vitest";
 import { maintainTopic } from "../../../durable-objects/line-streams/topic-maintenance.ts";
+import { useTestStores } from "../../../local/testing/use-test-stores.ts";
 import { readLetters, redriveAll } from "../dead-letters.ts";
 import { decodeCursor } from "../identifiers/cursor.ts";
 import { readStats } from "../stats.ts";
@@ -8,6 +9,7 @@ import { type Calls, createCalls, GROUP } from "./calls.ts";
 import { createFixture, type Fixture } from "./fixture.ts";
 import { withScripts } from "./injected-bugs.ts";
 
+const stores = useTestStores("redis");
 const LARGE_BYTES = 60_000;
 /** Fails a script that loads more than 2.5 MB, or trims more than 500 messages. */
 const METER =
@@ -27,7 +29,7 @@ let fixture: Fixture;
 let calls: Calls;
 
 beforeEach(() => {
-  fixture = createFixture(inject("redis"), {
+  fixture = createFixture(stores.redis, {
     wrap: (port) => withScripts(port, (source) => source.replace("\n", () => `\n${METER}\n`)),
   });
   calls = createCalls(fixture);
@@ -42,7 +44,7 @@ const FIRST_MS = 1_500_000_000_000;
 async function fill(topic: string, { count = 0, bytes = LARGE_BYTES, partition = 0 }) {
   const add = `local payload = string.rep('1', ${bytes}) for i = 0, ${count - 1} do
     redis.call('XADD', KEYS[1], string.format('%.0f-0', ${FIRST_MS} + 1000 * i), 'p', payload, 'k', '') end`;
-  await request().redis.command(["EVAL", add, 1, fixture.keys(topic).stream(partition)]);
+  await fixture.inspect().command(["EVAL", add, 1, fixture.keys(topic).stream(partition)]);
 }
 
 describe("large messages are trimmed in several scripts", () => {

@@ -1,5 +1,6 @@
-import { beforeEach, describe, inject, it } from "vitest";
+import { beforeEach, describe, it } from "vitest";
 import { withStoreClock } from "../../../local/testing/store-clock.ts";
+import { useTestStores } from "../../../local/testing/use-test-stores.ts";
 import {
   CONSUMERS_MAX,
   PARTITION_PENDING_MAX,
@@ -16,6 +17,7 @@ import { putTopic } from "../topics.ts";
 import { ACK, type Calls, createCalls, formatDeliveries, PAST_VISIBILITY_MS } from "./calls.ts";
 import { createFixture, type Fixture } from "./fixture.ts";
 
+const stores = useTestStores("redis");
 let fixture: Fixture;
 let calls: Calls;
 /** Offset of both the Worker's and the store's clock, so that time can pass without waiting. */
@@ -23,7 +25,7 @@ let aheadMs = 0;
 
 beforeEach(() => {
   aheadMs = 0;
-  fixture = createFixture(inject("redis"), {
+  fixture = createFixture(stores.redis, {
     clock: () => Date.now() + aheadMs,
     wrap: (port) => withStoreClock(port, () => aheadMs),
   });
@@ -44,7 +46,7 @@ async function produceMany(topic: string, count: number): Promise<void> {
 
 describe("the limit", () => {
   it("on topics rejects the next topic of the tenant", async ({ expect }) => {
-    const { redis } = fixture.request();
+    const redis = fixture.inspect();
     const { topics } = fixture.keys("x");
     await redis.command(["SADD", topics, ...Array.from({ length: TOPICS_MAX - 1 }, (_, i) => i)]);
     expect((await putTopic(fixture.request(), "last", TOPIC)).kind).toBe("created");
@@ -68,7 +70,7 @@ describe("the limit", () => {
     await calls.produce(topic, ["a", "b", "c"]);
     const held = await calls.take(topic, { consumer: "first", max: 1 });
     const { group } = fixture.keys(topic).group("group");
-    await fixture.request().redis.command(["HSET", group, "consumers", CONSUMERS_MAX - 1]);
+    await fixture.inspect().command(["HSET", group, "consumers", CONSUMERS_MAX - 1]);
     expect((await calls.take(topic, { consumer: "last", max: 1 })).length).toBe(1);
     expect(await calls.poll(topic, { consumer: "more" })).toEqual({ kind: "too_many_consumers" });
     expect((await calls.poll(topic, { consumer: "first", max: 1 })).kind).toBe("messages");
@@ -81,7 +83,7 @@ describe("the limit", () => {
   }) => {
     const topic = await calls.newTopic({ partitions: 3 });
     await calls.newGroup(topic, { visibilityMs: 60_000 });
-    const { redis } = fixture.request();
+    const redis = fixture.inspect();
     const { group } = fixture.keys(topic).group("group");
     await calls.produce(topic, ["held"]);
     await calls.take(topic, { consumer: "busy" });
@@ -149,7 +151,7 @@ describe("the limit", () => {
     await calls.take(topic, { consumer: "bob", max: 3 });
     await calls.take(topic);
     const { group } = fixture.keys(topic).group("group");
-    await fixture.request().redis.command(["HSET", group, "c ann", PENDING_MAX]);
+    await fixture.inspect().command(["HSET", group, "c ann", PENDING_MAX]);
     aheadMs += PAST_VISIBILITY_MS;
     expect(formatDeliveries(await calls.take(topic, { max: 2 }))).toEqual(["d 2"]);
     expect(formatDeliveries(await calls.take(topic, { consumer: "bob" }))).toEqual([
@@ -167,12 +169,12 @@ describe("the limit", () => {
     await calls.produce(topic, ["a"]);
     await calls.take(topic, { consumer: "first" });
     const { group } = fixture.keys(topic).group("group");
-    await fixture.request().redis.command(["HSET", group, "consumers", CONSUMERS_MAX - 1]);
+    await fixture.inspect().command(["HSET", group, "consumers", CONSUMERS_MAX - 1]);
     const of = { topic, group: "group" };
     const give = (from: string, to: string) =>
       reassign(fixture.request(), of, { from, to, minIdleMs: 0 });
     expect(await give("first", "last")).toMatchObject({ kind: "moved", moved: 1 });
-    const { redis } = fixture.request();
+    const redis = fixture.inspect();
     expect(await redis.command(["HGET", group, "consumers"])).toBe(String(CONSUMERS_MAX));
     // The first consumer no longer holds any message, so it is evicted.
     expect(await give("last", "more")).toMatchObject({ kind: "moved", moved: 1 });
@@ -235,7 +237,7 @@ describe("a consumer's pending entries in one partition", () => {
 
   async function holdersOf(topic: string): Promise<unknown> {
     const summary = ["XPENDING", fixture.keys(topic).stream(0), "group"] as const;
-    return Object.fromEntries(Object(await fixture.request().redis.command(summary))[3]);
+    return Object.fromEntries(Object(await fixture.inspect().command(summary))[3]);
   }
 
   it("stay below Upstash's limit when it polls", async ({ expect }) => {
@@ -268,7 +270,7 @@ describe("a consumer's pending entries in one partition", () => {
   it("keep their redelivery time if the store rejects a read anyway", async ({ expect }) => {
     const { topic } = await topicHeldBy({ ann: 900 });
     // With a wrong count the script reads until the local gateway rejects it, as Upstash would.
-    const { redis } = fixture.request();
+    const redis = fixture.inspect();
     const keys = fixture.keys(topic).group("group");
     await redis.command(["HSET", keys.group, "c ann", 0]);
     const last = await calls.take(topic);

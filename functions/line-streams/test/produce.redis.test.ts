@@ -32,9 +32,7 @@ const numbered = (count: number, from = 0) =>
   Array.from({ length: count }, (_, i) => `${from + i}`);
 
 async function lengthOf(topic: string, partition = 0): Promise<number> {
-  return Number(
-    await fixture.request().redis.command(["XLEN", fixture.keys(topic).stream(partition)]),
-  );
+  return Number(await fixture.inspect().command(["XLEN", fixture.keys(topic).stream(partition)]));
 }
 
 describe("a batch", () => {

@@ -56,7 +56,7 @@ describe("an idempotency key that was used for a deleted topic", () => {
 
   it("is evaluated by the age of its result if the first version stored it", async ({ expect }) => {
     const topic = await calls.newTopic();
-    const { redis } = fixture.request();
+    const redis = fixture.inspect();
     const key = fixture.keys(topic).operation("caller-messages-k");
     const first = await calls.produce(topic, ["a"], { key: "k" });
     const answer = String(await redis.command(["GET", key]));
@@ -113,7 +113,7 @@ describe("a group that is recreated under the name of a deleted one", () => {
     await calls.produce(topic, ["a"]);
     const held = await calls.take(topic);
     await calls.settle(topic, held, ACK);
-    const { redis } = fixture.request();
+    const redis = fixture.inspect();
     const { revision } = await groupOf(topic);
     const receipt = held.map(encodeReceipt).join();
     const nameFor = (group: string) =>
@@ -125,7 +125,7 @@ describe("a group that is recreated under the name of a deleted one", () => {
   it("receives what the first version has redriven for it", async ({ expect }) => {
     const topic = await calls.newTopic();
     await calls.newGroup(topic);
-    const { redis } = fixture.request();
+    const redis = fixture.inspect();
     const entry = ["p", '"a"', "k", "", "g", GROUP];
     await redis.command(["XADD", fixture.keys(topic).stream(0), "*", ...entry]);
     expect(formatDeliveries(await calls.take(topic))).toEqual(["a 1"]);
@@ -180,7 +180,7 @@ describe("a group that is recreated under the name of a deleted one", () => {
 
   async function groupOf(topic: string) {
     const { group } = fixture.keys(topic).group(GROUP);
-    const config = await fixture.request().redis.command(["HGET", group, "config"]);
+    const config = await fixture.inspect().command(["HGET", group, "config"]);
     return { revision: String(config).split(" ")[1] ?? "" };
   }
 });

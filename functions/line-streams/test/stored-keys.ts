@@ -5,7 +5,7 @@ const KEYS_MAX = 1_000;
 
 /** Every key of a fixture's deployment without the common prefix, with its TTL in ms (-1: none). */
 export async function storedKeys(fixture: Fixture): Promise<Map<string, number>> {
-  const { redis } = fixture.request();
+  const redis = fixture.inspect();
   const prefix = `${fixture.keys("x").topics}:`;
   const found = new Map<string, number>();
   let cursor = "0";

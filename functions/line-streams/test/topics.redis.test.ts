@@ -47,7 +47,7 @@ describe("the list of topics", () => {
 
   it("includes topics stored by version 543c6cd", async ({ expect }) => {
     const fixture = await fixtureWith([]);
-    const { redis } = fixture.request();
+    const redis = fixture.inspect();
     const { topics, topic } = fixture.keys("old");
     await redis.command(["HSET", topic, "config", "1 r 1 4 - -"]);
     await redis.command(["SADD", topics, "old"]);
@@ -58,7 +58,7 @@ describe("the list of topics", () => {
     expect,
   }) => {
     const fixture = await fixtureWith(["a", "b", "c"]);
-    const { redis } = fixture.request();
+    const redis = fixture.inspect();
     const { topics } = fixture.keys("x");
     await redis.command(["SREM", topics, "b"]);
     await redis.command(["SADD", topics, "d"]);

@@ -208,7 +208,7 @@ async function answerOf<Reply>(call: Promise<Reply>): Promise<Reply | null> {
 }
 
 async function remains(fixture: Fixture, topic: string) {
-  const { redis } = fixture.request();
+  const redis = fixture.inspect();
   const keys = fixture.keys(topic);
   const stored: string[] = [];
   for (const partition of [0, 1]) {

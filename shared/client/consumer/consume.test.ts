@@ -84,11 +84,13 @@ describe("`consume`", () => {
       const stop = new AbortController();
       const cause = new KvError({ ...AWAY.error, storeDown: true });
       const options = { ...GROUP, signal: stop.signal, onError: () => {} };
+      const random = vi.spyOn(Math, "random").mockReturnValue(0.5);
       const consumed = consume(service, options, () => Promise.reject(new Error("", { cause })));
       await vi.advanceTimersByTimeAsync(afterMs);
+      random.mockRestore();
       expect(request.mock.calls[2]).toMatchObject([
         expect.any(String),
-        { body: { delayMs: 21_000 } },
+        { body: { delayMs: 21_500 } },
       ]);
       const isPaused = afterMs < 10_000;
       expect(asked.slice(2)).toEqual(isPaused ? ["nack"] : ["nack", "poll"]);

@@ -28,7 +28,7 @@ export interface ConsumeOptions {
   readonly parallel?: number | undefined;
   /** A name that no other consumer of the group has. Default: a new one, which is removed at the end. */
   readonly consumer?: string | undefined;
-  /** The delay before a failed message is redelivered. It doubles with each delivery, up to 1 h, and is longer in an outage. Default: 1 s. */
+  /** The delay before a failed message is redelivered. It doubles with each delivery, is multiplied by a random 1 to 2, stops at 1 h, and is longer in an outage. Default: 1 s. */
   readonly retryMs?: number | undefined;
   /** After this long, the signal of `work` is aborted and the delivery counts as failed. At most a day. Default: no limit. */
   readonly timeoutMs?: number | undefined;

@@ -8,6 +8,7 @@ import { PARTITIONS_MAX } from "../../protocols/line-streams/limits.ts";
 import { backoffMs, onAbort, pause } from "../abortable.ts";
 import { PARALLEL_MAX, POLL_GRACE_MS, POLL_WAIT_MS } from "../limits.ts";
 import { mayBeUnsupported } from "../older-services.ts";
+import { random } from "../platform.ts";
 import { type Problem, Refused } from "../problem.ts";
 import { type Acknowledge, acknowledger } from "./acknowledge.ts";
 import { deadLetterNotice, toFailure } from "./failure.ts";
@@ -235,7 +236,7 @@ export class Consumer {
     const { request, path } = this.#group;
     const { onError, isRemote } = this.#options;
     onError(failure, message);
-    const delayMs = redeliveryDelayMs(failure, message, this.#options);
+    const delayMs = redeliveryDelayMs(failure, message, this.#options, random);
     const nack = (failureFields: object) =>
       request("POST /line-streams/topics/{topic}/groups/{group}/nack", {
         path,

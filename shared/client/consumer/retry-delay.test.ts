@@ -6,9 +6,9 @@ import { redeliveryDelayMs } from "./retry-delay.ts";
 const UNAVAILABLE = { code: "postgres_unavailable", detail: "", status: 503, retryable: true };
 const outage = new KvError({ ...UNAVAILABLE, storeDown: true });
 const wrap = (cause: unknown) => new Error("Cannot save", { cause });
-const delaysAfter = (thrown: unknown, retryMs = 1_000) =>
+const delaysAfter = (thrown: unknown, retryMs = 1_000, random = 0) =>
   [1, 2, 3].map((deliveries) =>
-    redeliveryDelayMs(thrown, { deliveries }, { retryMs, maxDeliveries: 4 }),
+    redeliveryDelayMs(thrown, { deliveries }, { retryMs, maxDeliveries: 4 }, () => random),
   );
 
 describe("the delays of a message", () => {
@@ -34,6 +34,11 @@ describe("the delays of a message", () => {
     for (const thrown of [new KvError(UNAVAILABLE), cycle, null, undefined, "text"]) {
       expect(delaysAfter(thrown)).toEqual([1_000, 2_000, 4_000]);
     }
+  });
+
+  it("are up to twice as long at random, but at most an hour", ({ expect }) => {
+    expect(delaysAfter("text", 1_000, 0.999)).toEqual([1_999, 3_998, 7_996]);
+    expect(delaysAfter("text", 700_000, 0.5)).toEqual([1_050_000, 2_100_000, 3_600_000]);
   });
 
   it("stay within the hour that the service accepts", ({ expect }) => {

@@ -7,6 +7,7 @@
  */
 import { asRecord } from "../../kernel/as-record.ts";
 import { exponentialDelayMs } from "../../kernel/backoff.ts";
+import type { Random } from "../../kernel/time.ts";
 import { DEADLINE_MS, REQUEST_TIMEOUT_MS, RETRY_MS_MAX } from "../limits.ts";
 
 /** How many errors are searched for an outage, including causes and the members of an `AggregateError`. */
@@ -31,13 +32,15 @@ export function skippedRetriesMs(thrown: unknown): number {
   return 0;
 }
 
-/** The delay of a message whose handler has thrown. */
+/** The delay of a message whose handler has thrown. Jitter of 1 to 2 spreads out messages that failed together. */
 export function redeliveryDelayMs(
   thrown: unknown,
   { deliveries }: { readonly deliveries: number },
   { retryMs, maxDeliveries }: { readonly retryMs: number; readonly maxDeliveries: number },
+  random: Random,
 ): number {
   // No delay follows the last delivery, so it gets its share in advance.
   const outageMs = skippedRetriesMs(thrown) * (deliveries + 1 === maxDeliveries ? 2 : 1);
-  return Math.min(RETRY_MS_MAX, retryDelayMs(retryMs, deliveries) + outageMs);
+  const backoffMs = Math.round(retryDelayMs(retryMs, deliveries) * (1 + random()));
+  return Math.min(RETRY_MS_MAX, backoffMs + outageMs);
 }

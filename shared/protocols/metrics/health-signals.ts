@@ -11,6 +11,8 @@ export type ResourceName = string;
 export type TopicSignal =
   /** A message was appended. If `group` is set, only that group is known to have an undelivered message. */
   | { readonly kind: "sent"; readonly group?: string; readonly atMs: number }
+  /** Delayed messages fall due between these times. It has no `atMs`, so an older hub ignores it. */
+  | { readonly kind: "delayed"; readonly dueAtMs: number; readonly lastDueAtMs: number }
   /** A consumer has polled for messages, and may now be inactive for `silentMs` without counting as stopped. */
   | {
       readonly kind: "read";
@@ -21,6 +23,8 @@ export type TopicSignal =
       readonly isBusy: boolean;
       /** The poll may have left messages undelivered. */
       readonly hasMore?: boolean;
+      /** No delayed message that the poll knew of is due before this time. */
+      readonly dueAtMs?: number | undefined;
       /** The option of a push consumer. Other consumers leave it as it is. */
       readonly alertOnDeadLetters?: boolean | undefined;
     }

@@ -71,5 +71,7 @@ local function encode_reply(poll, group, result)
   local due_in_ms = next_due_ms < math.huge and math.max(0, next_due_ms - poll.now) or -1
   local has_waiter = (result.is_waiting or group.waiting_until_ms > poll.now) and 1 or 0
   local has_more = result.has_more and 1 or 0
-  return { 'messages', due_in_ms, has_waiter, rows, poll.now, has_more, result.is_drained and 1 or 0, poll.new_letters }
+  local is_last = result.is_drained and 1 or 0
+  local delayed_ms = math.floor(group.next_delayed_ms)
+  return { 'messages', due_in_ms, has_waiter, rows, poll.now, has_more, is_last, delayed_ms, poll.new_letters }
 end

@@ -27,8 +27,9 @@
 --
 -- Returns { 'messages', ms until the next one is due or -1, whether a poll may be waiting,
 --   { partition, id, deliveries, key, payload, ... }, now, whether there may be more, whether these are the last ones
---   (poll-result.lua), ids of new dead letters }; or, without delivering anything, { 'too_many_pending', ids of new
---   dead letters }, { 'too_many_consumers' }, { 'stale', group } or { 'expired', now }.
+--   (poll-result.lua), time until which no delayed message is due, ids of new dead letters }; or, without delivering
+--   anything, { 'too_many_pending', ids of new dead letters }, { 'too_many_consumers' }, { 'stale', group } or
+--   { 'expired', now }.
 -- Retry: returns the same messages, provided that the consumer still holds them, and no others.
 --
 -- Needs from clock.lua: now_ms

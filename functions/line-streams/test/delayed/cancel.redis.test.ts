@@ -6,6 +6,7 @@ import type { RedisPort } from "../../../../shared/redis/port.ts";
 import { deleteTopic } from "../../delete.ts";
 import { fetchMessages, REPORT_NEXT_DUE } from "../../poll.ts";
 import { cancel, DELAYED_MS_MAX, produce } from "../../produce.ts";
+import { readNextDueAtMs } from "../../stats.ts";
 import { ACK, type Calls, createCalls, GROUP, payloadsOf } from "../calls.ts";
 import { createFixture, type Fixture } from "../fixture.ts";
 import { withRejectedCommands } from "../injected-bugs.ts";
@@ -52,8 +53,7 @@ function send(idempotencyKey: string, texts: Readonly<Record<string, number>>) {
 
 const takeBack = (key: string, of = fixture) => cancel(of.request(), topic, key);
 const counts = (cancelled: number, tooLate: number) => ({ kind: "cancelled", cancelled, tooLate });
-const store = (...command: [string, ...(string | number)[]]) =>
-  fixture.request().redis.command(command);
+const store = (...command: [string, ...(string | number)[]]) => fixture.inspect().command(command);
 const answerOf = (key: string) => fixture.keys(topic).operation(callerOperationId("messages", key));
 
 async function takeLater(from = calls): Promise<string[]> {
@@ -115,7 +115,7 @@ describe("cancelling", () => {
   ] as const)(
     "frees the key once %s, and a late copy spares the new send",
     async ([, freeKey], { expect }) => {
-      const tap = createTap(() => fixture.request().redis);
+      const tap = createTap(() => fixture.inspect());
       await send("order", { a: 30_000 });
       expect(await takeBack("order", through(tap.wrap))).toEqual(counts(1, 0));
       await freeKey();
@@ -164,6 +164,28 @@ describe("cancelling", () => {
     expect(await takeLater()).toEqual([]);
   });
 
+  it("leaves monitoring the next due time", async ({ expect }) => {
+    const signals: object[] = [];
+    const context = {
+      ...fixture.request(),
+      note: (_: string, signal: object) => signals.push(signal),
+    };
+    await produce(context, topic, [{ key: null, payload: "1", delayMs: MINUTE_MS }], "first");
+    await fetchMessages(
+      context,
+      { topic, group: GROUP, consumer: "ann", max: 1, waitMs: 0 },
+      context.attempts,
+    );
+    const dueAtMs = await readNextDueAtMs(fixture.request(), topic, 0);
+    expect(signals).toMatchObject([
+      { kind: "delayed", dueAtMs },
+      { kind: "read", dueAtMs },
+    ]);
+    await send("second", { b: 3 * MINUTE_MS });
+    await takeBack("first");
+    expect(await readNextDueAtMs(fixture.request(), topic, 0)).toBeGreaterThan(Number(dueAtMs));
+  });
+
   it("does not reserve a key for longer than a day", async ({ expect }) => {
     const first = await send("daily", { a: MINUTE_MS });
     await store("PEXPIRE", answerOf("daily"), 10 * MINUTE_MS);
@@ -203,7 +225,7 @@ describe("cancelling", () => {
   });
 
   it("by a late copy does not affect what was sent after the rejection", async ({ expect }) => {
-    const tap = createTap(() => fixture.request().redis);
+    const tap = createTap(() => fixture.inspect());
     expect(await takeBack("order", through(tap.wrap))).toEqual(UNKNOWN);
     await send("order", { a: 20_000 });
     await tap.again();

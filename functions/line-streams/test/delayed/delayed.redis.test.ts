@@ -1,6 +1,7 @@
-import { beforeEach, describe, inject, it } from "vitest";
+import { beforeEach, describe, it } from "vitest";
 import { createTap } from "../../../../local/testing/redis-interceptor.ts";
 import { withStoreClock } from "../../../../local/testing/store-clock.ts";
+import { useTestStores } from "../../../../local/testing/use-test-stores.ts";
 import type { RedisPort } from "../../../../shared/redis/port.ts";
 import { deleteTopic } from "../../delete.ts";
 import { DELAYED_MESSAGES_MAX, produce } from "../../produce.ts";
@@ -11,6 +12,7 @@ import { createFixture, type Fixture } from "../fixture.ts";
 import { withRejectedCommands } from "../injected-bugs.ts";
 import { storedKeys } from "../stored-keys.ts";
 
+const stores = useTestStores("redis");
 let fixture: Fixture;
 let calls: Calls;
 /** Offset of the store's clock, so that time can pass without waiting. */
@@ -19,7 +21,7 @@ const withClock = (port: RedisPort) => withStoreClock(port, () => storeAheadMs);
 
 beforeEach(() => {
   storeAheadMs = 0;
-  fixture = createFixture(inject("redis"), {
+  fixture = createFixture(stores.redis, {
     wrap: withClock,
     clock: () => Date.now() + storeAheadMs,
   });
@@ -73,7 +75,7 @@ describe("a delayed message", () => {
   });
 
   it("is timed by the store's clock, regardless of the Worker's", async ({ expect }) => {
-    const ahead = createFixture(inject("redis"), {
+    const ahead = createFixture(stores.redis, {
       instance: fixture.instance,
       clock: () => Date.now() + 10 * MINUTE_MS,
     });
@@ -106,8 +108,8 @@ describe("a delayed message", () => {
   });
 
   it("counts once per idempotency key, even if a copy arrives late", async ({ expect }) => {
-    const tap = createTap(() => fixture.request().redis);
-    const tapped = createFixture(inject("redis"), {
+    const tap = createTap(() => fixture.inspect());
+    const tapped = createFixture(stores.redis, {
       instance: fixture.instance,
       wrap: (port) => tap.wrap(withClock(port)),
     });
@@ -175,7 +177,7 @@ describe("a delayed message", () => {
   it("is rejected when the topic has reached its limit of delayed messages", async ({ expect }) => {
     const topic = await calls.newTopic();
     const fill = `for i = 1, tonumber(ARGV[1]) do redis.call('ZADD', KEYS[1], '9999999999999', i .. '-0') end`;
-    const { redis } = fixture.request();
+    const redis = fixture.inspect();
     await redis.command(["EVAL", fill, 1, fixture.keys(topic).delayed, DELAYED_MESSAGES_MAX - 1], {
       timeoutMs: 10_000,
     });
@@ -214,7 +216,7 @@ describe("a poll that waits", () => {
 describe("a store that is full", () => {
   /** The same deployment, whose store rejects these commands. */
   const refusing = (name: string) =>
-    createFixture(inject("redis"), {
+    createFixture(stores.redis, {
       instance: fixture.instance,
       clock: () => Date.now() + storeAheadMs,
       wrap: (port) => withRejectedCommands(withClock(port), `name == '${name}'`),

@@ -20,8 +20,7 @@ beforeEach(() => {
   calls = createCalls(fixture);
 });
 
-const store = (...command: [string, ...(string | number)[]]) =>
-  fixture.request().redis.command(command);
+const store = (...command: [string, ...(string | number)[]]) => fixture.inspect().command(command);
 
 /** One message for each of many keys, so that every partition has some. */
 function delay(topic: string, delayMs = 20_000) {

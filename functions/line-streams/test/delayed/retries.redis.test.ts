@@ -67,7 +67,7 @@ describe("the retry of a delayed send", () => {
 
   it("is recognised if an earlier release made the first send", async ({ expect }) => {
     const first = await send([{ delayMs: HOUR_MS }]);
-    const { redis } = fixture.request();
+    const redis = fixture.inspect();
     const key = fixture.keys(topic).operation(callerOperationId("messages", "once"));
     const positions = String(await redis.command(["GET", key]))
       .split(" ")
@@ -102,7 +102,7 @@ describe("`deliverAt`", () => {
   it("can be cancelled for as long as the message waits", async ({ expect }) => {
     await send([{ deliverAtMs: clock() + 72 * HOUR_MS }]);
     const key = fixture.keys(topic).operation(callerOperationId("messages", "once"));
-    expect(await fixture.request().redis.command(["PTTL", key])).toBeGreaterThan(95 * HOUR_MS);
+    expect(await fixture.inspect().command(["PTTL", key])).toBeGreaterThan(95 * HOUR_MS);
     expect(await cancel(fixture.request(), topic, "once")).toMatchObject({ cancelled: 1 });
   });
 });

@@ -96,8 +96,8 @@ describe("a store that dies while a poll waits", () => {
     await newGroup(topic);
     const link = new FaultyLink();
     const overHttp: RedisPort = {
-      command: (args) => mortal.request().redis.command(args),
-      script: (script, keys, args) => mortal.request().redis.script(script, keys, args),
+      command: (args) => mortal.inspect().command(args),
+      script: (script, keys, args) => mortal.inspect().script(script, keys, args),
     };
     const { clock, sleep, after } = link;
     const { poll } = createCalls(

@@ -62,8 +62,8 @@ redis.pcall = function(...) if refuses(...) then return { err = '${message}' } e
 `.replaceAll("\n", " ");
   // Attempts must not time out, because they might have been applied.
   const patient: RedisPort = {
-    command: (args) => fixture.request().redis.command(args, PATIENT),
-    script: (script, keys, args) => fixture.request().redis.script(script, keys, args, PATIENT),
+    command: (args) => fixture.inspect().command(args, PATIENT),
+    script: (script, keys, args) => fixture.inspect().script(script, keys, args, PATIENT),
   };
   const full = withScripts(patient, (source) => source.replace("\n", () => `\n${front}\n`));
   return createFixture(full, { instance: fixture.instance, ...virtualTime(Date.now() + aheadMs) });

@@ -15,7 +15,7 @@ describe("on a plan that allows 50 subrequests", () => {
     const topic = await calls.newTopic();
     await calls.newGroup(topic, { visibilityMs: 60_000 });
     const { group } = fixture.keys(topic).group(GROUP);
-    const config = await fixture.request().redis.command(["HGET", group, "config"]);
+    const config = await fixture.inspect().command(["HGET", group, "config"]);
     const revision = String(config).split(" ")[1] ?? "";
     const subscriber = { topic, group: GROUP, consumer: "ann" };
     const seen: number[] = [];
