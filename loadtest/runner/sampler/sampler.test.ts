@@ -105,7 +105,9 @@ describe("limits", () => {
     expect(allowedCpus).toBeLessThanOrEqual(machineCpus);
   });
 
-  it("include GOMAXPROCS from the environment of the process", async ({ expect }) => {
+  it("include GOMAXPROCS from the environment of the process", { tags: "linux" }, async ({
+    expect,
+  }) => {
     const child = spawn("cat", { env: { ...process.env, GOMAXPROCS: "1" } });
     // A process that has just been spawned may not show its environment yet.
     child.stdin.write("x");
