@@ -88,7 +88,7 @@ it.for([
   "retries a probe only after a response, and until its deadline: %j",
   async ({ responses, outageMs, status, expected }) => {
     const untilMs = Date.now() + outageMs;
-    const blank = { isFromAccess: false, isHtml: false, location: null, body: {} };
+    const blank = { refusal: null, isHtml: false, location: null, body: {} };
     let probes = 0;
     const send = retryProbes({ log() {}, signal: new AbortController().signal }, async () => {
       if (probes++ < responses || Date.now() >= untilMs)
