@@ -8,8 +8,8 @@ import { parseExamples } from "../../../local/testing/page-examples.ts";
 import { replaceOrThrow } from "../../../shared/testing/program-edits.ts";
 
 /**
- * Each step waits after its read until the other one has read too, or is queued for the lock. The first step to write
- * then fails, so that the engine retries it.
+ * Each step waits after its read until the other one has read too, or is queued for the lock. The second step to write
+ * then fails, so that the engine retries it. Retrying the first would repair a lost update.
  */
 const APP = `let reads = 0, writes = 0;
   async function afterRead(kv) {
@@ -19,7 +19,7 @@ const APP = `let reads = 0, writes = 0;
     while (reads < 2 && !(await lock()).data.waiters.length) await scheduler.wait(20);
   }
   function afterWrite() {
-    if (++writes === 1) throw new Error("the step fails");
+    if (++writes === 2) throw new Error("the step fails");
   }
   export default {
     async fetch({ method }, env) {

@@ -14,7 +14,7 @@ import { requester } from "../../../shared/client/methods/invoke.ts";
 import { clock, random } from "../../../shared/client/platform.ts";
 import { isSafeToRetry } from "../../../shared/client/routes.ts";
 import { withCachedBody } from "../../../shared/kernel/json/lossless-numbers.ts";
-import { describeRefusal, readRefusal, targetFetch } from "../../command-support/target-fetch.ts";
+import { targetFetch } from "../../command-support/target-fetch.ts";
 import { probeUrl, type SendProbe } from "../target/find-target.ts";
 
 export type TargetClient = Pick<Client, "request">;
@@ -55,7 +55,7 @@ export function connect(
   const requestWith = (service: Service) =>
     requester(async (route, input) => {
       const endsAtMs = clock() + DEADLINE_MS_MAX;
-      let result = await callNamingRefusal(service, route, input);
+      let result = await call(service, route, input);
       while (hasResponded && result.error?.retryable && isSafeToRetry(route, input.body)) {
         const { idempotencyKey, outcome, retryAfterMs = 0 } = result.error;
         const pauseMs = Math.max(PAUSE_MS, retryAfterMs);
@@ -64,27 +64,13 @@ export function connect(
         await pause(pauseMs, signal);
         const deadlineMs = endsAtMs - clock();
         if (signal.aborted || deadlineMs < RETRY_TIME_MS_MIN) break;
-        result = await callNamingRefusal(service, route, { ...input, idempotencyKey, deadlineMs });
+        result = await call(service, route, { ...input, idempotencyKey, deadlineMs });
       }
       return result;
     });
 
   const service = { url, key, deadlineMs: DEADLINE_MS_MAX, clock, random };
   return (tenant) => ({ request: requestWith({ ...service, fetch: fetchAs(tenant) }) });
-}
-
-/** The edge can start to refuse requests halfway through a transfer, as when it uses up the day's limit. */
-async function callNamingRefusal(...[service, route, input]: Parameters<typeof call>) {
-  let detail: string | null = null;
-  const fetch: Fetch = async (address, init) => {
-    const response = await service.fetch(address, init);
-    const refusal = await readRefusal(response);
-    detail = refusal && describeRefusal(new URL(address).origin, refusal);
-    return response;
-  };
-  const result = await call({ ...service, fetch }, route, input);
-  if (!result.error || detail === null) return result;
-  return { ...result, error: { ...result.error, detail } };
 }
 
 /** Finding the API takes several probes. Those after the target's first response are retried too. */

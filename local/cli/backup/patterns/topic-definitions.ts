@@ -118,10 +118,12 @@ function describeBacklog({ length, delayed, groups }: Stats): string {
     delayed,
     "dead-lettered": groups.reduce((sum, { dead }) => sum + dead, 0),
   };
-  return Object.entries(counts)
+  const summary = Object.entries(counts)
     .filter(([, count]) => count > 0)
     .map(([state, count]) => `${count.toLocaleString("en-US")} ${state}`)
     .join(", ");
+  const isExact = groups.every(({ lagIsExact }) => lagIsExact !== false);
+  return isExact || summary === "" ? summary : `at least ${summary}`;
 }
 
 async function putTopic(
