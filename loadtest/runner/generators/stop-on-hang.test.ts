@@ -54,15 +54,16 @@ describe("requests that time out", () => {
   });
 
   it.for([
-    ["remote", 20, /done/],
-    ["remote", 3, /hangs/],
-    ["local", 20, /hangs/],
+    [20, /done/],
+    [0, /hangs/],
   ] as const)(
-    "are forgotten only if a deployment keeps responding in between (%s, %i)",
-    async ([kind, responses, result], { expect }) => {
-      const open = setUp(kind, responses);
-      await open("a")(15);
-      expect(await open("b")(40)).toMatch(result);
+    "stop a run against a deployment only the fourth time in a row (%i responses in between)",
+    async ([responses, result], { expect }) => {
+      const open = setUp("remote", responses);
+      const [a, b] = [open("a"), open("b")];
+      for (const seconds of [15, 30, 45])
+        expect([await a(seconds), await b(seconds)]).toEqual(["done", "done"]);
+      expect(await a(60)).toMatch(result);
     },
   );
 

@@ -4,12 +4,17 @@
  * database is down, so without this, a target that hangs would be sent thousands of requests that each take 15 seconds.
  */
 import { RunStoppedError } from "../../../local/command-support/stop-signals.ts";
+import type { Output } from "../../protocol/k6-output.ts";
 import { type Generator, HangError, type Script } from "./generator.ts";
 
 /** Timeouts that are closer together may stem from one pause, and those further apart from unrelated ones. */
 const TIMEOUT_GAP_MS = { min: 9_000, max: 45_000 } as const;
-/** On the internet, a request gets lost now and then. After this many responses, it is no longer a sign of a hang. */
-const RECOVERY_RESPONSES = 20;
+/**
+ * On the internet, a request gets lost now and then, and a false alarm can cost hours of measurements. A journey's
+ * timeouts against a deployment therefore count only after they have gone on for `toleratedMs`, with fewer than
+ * `responses` measured responses between them.
+ */
+const STREAK = { toleratedMs: 25_000, responses: 20 } as const;
 /** How long a journey that hung may try to delete its data. */
 const GRACE_MS = 5_000;
 
@@ -37,7 +42,7 @@ export function stopOnHang(generator: Generator, nowMs: () => number = Date.now)
       const tasks = generator.open(script);
       const journey = new AbortController();
       const hang = AbortSignal.any([everyJourney.signal, journey.signal]);
-      let responses = 0;
+      const isSuspicious = script.target.kind === "remote" ? watchStreak(nowMs) : () => true;
       return {
         close: tasks.close,
         async run(task, hooks = {}) {
@@ -49,10 +54,7 @@ export function stopOnHang(generator: Generator, nowMs: () => number = Date.now)
               signal: AbortSignal.any([limit, hooks.signal ?? limit]),
               onOutput(output) {
                 hooks.onOutput?.(output);
-                responses = output.timeouts > 0 ? 0 : responses + output.records.length;
-                if (output.timeouts > 0) onTimeout(script, journey);
-                else if (script.target.kind === "remote" && responses >= RECOVERY_RESPONSES)
-                  recent = recent.filter((one) => one.script !== script);
+                if (isSuspicious(output) && output.timeouts > 0) onTimeout(script, journey);
               },
             });
           } catch (error) {
@@ -61,5 +63,18 @@ export function stopOnHang(generator: Generator, nowMs: () => number = Date.now)
         },
       };
     },
+  };
+}
+
+/** Returns a function that takes all output of one journey, and tells whether its timeouts have gone on for too long. */
+function watchStreak(nowMs: () => number): (output: Output) => boolean {
+  let streak = { firstMs: 0, lastMs: Number.NEGATIVE_INFINITY, responses: 0 };
+  return ({ timeouts, records }) => {
+    streak.responses += records.length;
+    if (timeouts === 0) return false;
+    const atMs = nowMs();
+    const isNew = atMs - streak.lastMs > TIMEOUT_GAP_MS.max || streak.responses >= STREAK.responses;
+    streak = { firstMs: isNew ? atMs : streak.firstMs, lastMs: atMs, responses: 0 };
+    return atMs - streak.firstMs >= STREAK.toleratedMs;
   };
 }
