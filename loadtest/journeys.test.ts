@@ -16,6 +16,7 @@ import {
 import type { SendLoad } from "./plan/plan.ts";
 import { EDGE_ERROR, type Output } from "./protocol/k6-output.ts";
 import { randomStream } from "./protocol/random.ts";
+import { isRejection } from "./protocol/rejections.ts";
 import { firstIndexes, type Task } from "./protocol/tasks.ts";
 import { builtInGenerator, GeneratorProcess } from "./runner/generators/built-in.ts";
 import { journeyEnvironment, type RunHooks } from "./runner/generators/generator.ts";
@@ -233,6 +234,20 @@ describe("a journey against a deployment", TIMEOUT, () => {
     });
     expect(records.map(({ error }) => error)).not.toContain("handed_out_twice");
     expect(records.map(({ event }) => event)).toContain("redelivery");
+  });
+
+  it("counts an unavailable item of a batch as a rejection, and a missing one as wrong", async ({
+    expect,
+  }) => {
+    const run = openRemote(findJourney("sharding-replica"), "partial");
+    await run({ kind: "setup", obtained: [] });
+    for (const status of [503, 404]) {
+      proxy.plant(replace(/"status":200,[^}]*/, `"status":${status}`));
+      const load = { ...SCHEDULE, first: 0, callers: 1 };
+      const { records } = await run({ kind: "load", obtained: [], load });
+      const failed = records.filter((record) => record.status === 200 && record.error !== null);
+      expect(failed.map(isRejection)).toEqual([status === 503]);
+    }
   });
 
   it("repeats misses if the store has forgotten its filters' counts", async ({ expect }) => {

@@ -7,7 +7,7 @@ import { sleep } from "k6";
 import { b64decode, b64encode } from "k6/encoding";
 import { batchCalls, type Call, keyCalls } from "../../local/command-support/plain-requests.ts";
 import type { JourneyMeta } from "../protocol/journey-meta.ts";
-import { SETUP_FAILED } from "../protocol/k6-output.ts";
+import { PARTLY_UNAVAILABLE, SETUP_FAILED } from "../protocol/k6-output.ts";
 import { pickWeighted, uniformRandom, zipf } from "../protocol/random.ts";
 import type { Client, HttpResponse } from "./lib/client.ts";
 import {
@@ -132,12 +132,16 @@ function request(service: Client, run: Run, index: number) {
     return { operation, reply, violation: null, event: "write" };
   }
   const values = operation === GET ? [reply.json()] : parseValues(reply);
+  const items = run.isRemote && operation === MGET ? readListField(reply, "items") : [];
+  const unavailable = items.filter(({ status }) => status === 503).length;
   const event = /(?:primary|replica)$/.exec(reply.header("Kv-Served-By") ?? "")?.[0];
   return {
     operation,
     reply,
     event,
-    violation: checkValues(run, values, operation === GET ? 1 : MGET_BATCH_SIZE),
+    violation:
+      checkValues(run, values, operation === GET ? 1 : MGET_BATCH_SIZE - unavailable) ??
+      (unavailable === 0 ? null : `${PARTLY_UNAVAILABLE}: a shard did not respond`),
   };
 }
 

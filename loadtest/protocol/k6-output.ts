@@ -21,6 +21,8 @@ import type { Refusal } from "../../local/command-support/edge-responses.ts";
 
 /** The error code of a request to a deployment that got an error page of the edge. Its outcome is unknown. */
 export const EDGE_ERROR = "edge_error";
+/** The error code of a batch for which a deployment returned 200, but 503 for some of its items. */
+export const PARTLY_UNAVAILABLE = "partly_unavailable";
 
 const REFUSALS: readonly Refusal[] = ["access", "challenge", "daily_limit"];
 
