@@ -68,6 +68,8 @@ const END_TO_END = [
   "shared/client/test/{programs,shop}.redis.test.ts",
 ];
 const IN_WORKERD = "**/*.worker.test.ts";
+/** Their scripts and payloads would block the shared stores, and a test in workerd cannot start its own. */
+const WITH_LARGE_CALLS = "functions/library/test/{computed-values,large-sends}.worker.test.ts";
 const AGAINST_PACKAGE = "functions/library/test/package.worker.test.ts";
 
 /** The options of every project. The timeouts only detect a hang, so they leave room for a very busy machine. */
@@ -96,6 +98,13 @@ const IN_NODE = {
 const MOSTLY_WAITING = {
   maxWorkers: Math.max(6, availableParallelism()),
   sequence: { groupOrder: 1 },
+};
+
+const WITH_WORKER = {
+  ...COMMON,
+  ...MOSTLY_WAITING,
+  setupFiles: [...COMMON.setupFiles, "./functions/http/test/load-worker.ts"],
+  isolate: false,
 };
 
 const inWorkerd = () =>
@@ -169,13 +178,20 @@ export default defineConfig({
       {
         plugins: [inWorkerd()],
         test: {
-          ...COMMON,
-          ...MOSTLY_WAITING,
+          ...WITH_WORKER,
           name: "workerd",
           include: [IN_WORKERD],
-          setupFiles: [...COMMON.setupFiles, "./functions/http/test/load-worker.ts"],
-          exclude: [...EXCLUDED, AGAINST_PACKAGE],
-          isolate: false,
+          exclude: [...EXCLUDED, WITH_LARGE_CALLS, AGAINST_PACKAGE],
+        },
+      },
+      {
+        plugins: [inWorkerd()],
+        test: {
+          ...WITH_WORKER,
+          name: "large-calls",
+          include: [WITH_LARGE_CALLS],
+          exclude: EXCLUDED,
+          globalSetup: ["./local/testing/global-setup.ts"],
         },
       },
       {

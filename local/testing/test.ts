@@ -37,7 +37,7 @@ const { options, operands, passedOn } = readCommandLine({
     project: {
       kind: "text",
       value: "NAME",
-      help: "only the tests of this project: node, stores, alone, workerd, package or end-to-end",
+      help: "only the tests of this project: node, stores, alone, workerd, large-calls, package or end-to-end",
     },
     "test-name": {
       kind: "text",

@@ -225,7 +225,9 @@ describe("many waits for one key", () => {
     const wake = monitor.next({ topic, group, waiter: "a" }, 50_000, null);
     await vi.waitUntil(() => delays.includes(50_000), PATIENT);
     await runInDurableObject(object, (_, state) => socketsOf(state, group)[0]?.close(1012));
-    expect([await wake, delays.at(-1)]).toEqual(["unknown", 15]);
+    expect(await wake).toBe("unknown");
+    // The call's timeout may have started another step since.
+    expect(delays.slice(delays.indexOf(50_000))).toContain(15);
     random.mockRestore();
   });
 });

@@ -237,10 +237,10 @@ describe("shards over HTTP", () => {
     });
     await evictDurableObject(directory);
     const state = async () => (await call("GET", "/migrations/latest")).body;
-    await expect.poll(state, { timeout: 20_000 }).toMatchObject({ movedSlots: 256 });
+    await expect.poll(state, { timeout: 60_000 }).toMatchObject({ movedSlots: 256 });
     await call("POST", "/migrations/latest/rollback");
     await runDurableObjectAlarm(directory);
-    await expect.poll(state, { timeout: 20_000 }).toMatchObject({ phase: "rolled_back" });
+    await expect.poll(state, { timeout: 60_000 }).toMatchObject({ phase: "rolled_back" });
   });
 
   it("reject an operator's impossible requests", async ({ expect }) => {
