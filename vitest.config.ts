@@ -107,6 +107,8 @@ const WITH_WORKER = {
   isolate: false,
 };
 
+const OWN_STORES = { globalSetup: ["./local/testing/global-setup.ts"] };
+
 const inWorkerd = () =>
   cloudflareTest(({ inject }) => ({
     main: "./functions/http/test/main.ts",
@@ -133,7 +135,6 @@ export default defineConfig({
     maxWorkers: Math.max(4, availableParallelism()),
     // Vitest's performance hints look like warnings, and advise against isolating the files that need it.
     experimental: { diagnostics: false },
-    // Declared at the root, because the stores' client libraries do not load under the Worker's import conditions.
     globalSetup: ["./local/testing/global-setup.ts", "./local/testing/hide-runtime-notices.ts"],
     // Files share processes, because starting one takes longer than most files do. Store tests are kept apart from
     // simulations, which block the event loop and would make a store look slow.
@@ -191,12 +192,12 @@ export default defineConfig({
           name: "large-calls",
           include: [WITH_LARGE_CALLS],
           exclude: EXCLUDED,
-          globalSetup: ["./local/testing/global-setup.ts"],
+          ...OWN_STORES,
         },
       },
       {
         plugins: [useInstalledPackage(), inWorkerd()],
-        test: { ...COMMON, name: "package", include: [AGAINST_PACKAGE] },
+        test: { ...COMMON, name: "package", include: [AGAINST_PACKAGE], ...OWN_STORES },
       },
     ],
   },
