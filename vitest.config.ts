@@ -6,7 +6,7 @@ import { defineConfig, type Plugin } from "vitest/config";
 import { useInstalledPackage } from "./local/build/test/use-installed-package.ts";
 import { withSubsetChecks } from "./local/testing/lua-subset.ts";
 import { REQUIREMENTS } from "./local/testing/requirements.ts";
-import { EXHAUSTIVE_TAG } from "./local/testing/runner/exhaustive.ts";
+import { EXHAUSTIVE_FILES, EXHAUSTIVE_TAG } from "./local/testing/runner/exhaustive.ts";
 import { RACE_TAG } from "./local/testing/runner/races.ts";
 
 /**
@@ -28,8 +28,9 @@ const UNREQUESTED = [
   ...(process.env["FRAMEWORKS"] ? [] : ["local/build/test/frameworks/**"]),
   ...(process.env["GENERATED_CLIENTS"] ? [] : ["local/build/test/generated-clients/**"]),
 ];
+const OMITTED = process.env["OMIT_EXHAUSTIVE"] ? EXHAUSTIVE_FILES : [];
 /** The tests of an example run in its own folder, against the installed package. */
-const EXCLUDED = ["**/node_modules/**", "**/.local/**", "examples/**", ...UNREQUESTED];
+const EXCLUDED = ["**/node_modules/**", "**/.local/**", "examples/**", ...UNREQUESTED, ...OMITTED];
 const WITH_STORES = "**/*.redis.test.ts";
 const ALONE = [
   // Drizzle changes how the Postgres driver parses dates for the whole process.

@@ -6,7 +6,7 @@
 import { readCommandLine } from "../command-support/command-line.ts";
 import { ensureRedisServer } from "../stack/dependencies/redis-server.ts";
 import { REQUIREMENTS } from "./requirements.ts";
-import { EXHAUSTIVE_FILES, EXHAUSTIVE_TAG } from "./runner/exhaustive.ts";
+import { EXHAUSTIVE_TAG } from "./runner/exhaustive.ts";
 import { rerunFailedFiles } from "./runner/rerun.ts";
 import { runVitest } from "./runner/run-vitest.ts";
 import {
@@ -21,7 +21,6 @@ const WITHOUT_SLOW_TESTS = [
   "--project=!end-to-end",
   "--project=!package",
   `--tags-filter=!${EXHAUSTIVE_TAG}`,
-  ...EXHAUSTIVE_FILES.map((path) => `--exclude=${path}`),
 ];
 
 const { options, operands, passedOn } = readCommandLine({
@@ -65,6 +64,8 @@ function log(line: string): void {
 }
 
 async function runTests(): Promise<RunResult> {
+  // `vitest.config.ts` reads this, because projects ignore `--exclude`.
+  process.env["OMIT_EXHAUSTIVE"] = omitsSlowTests ? "1" : "";
   const args = [
     ...(omitsSlowTests ? WITHOUT_SLOW_TESTS : []),
     ...(project === null ? [] : ["--project", project]),
