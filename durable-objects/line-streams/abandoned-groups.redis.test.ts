@@ -1,4 +1,5 @@
 import { beforeEach, describe, inject, it, vi } from "vitest";
+import { produce } from "../../functions/line-streams/produce.ts";
 import {
   ACK,
   type Calls,
@@ -73,6 +74,17 @@ describe("a group that holds expired messages", () => {
     await roundAt(20);
     expect(warnings).toHaveLength(1);
   });
+});
+
+it("a delayed message is logged when it is overdue and nobody polls", async ({ expect }) => {
+  topic = await calls.newTopic();
+  await calls.newGroup(topic);
+  const message = { key: null, payload: "1", delayMs: 15 * MINUTE_MS };
+  await produce(fixture.request(), topic, [message], null);
+  expect((await roundAt(10))?.nextInMs).toBeLessThan(6 * MINUTE_MS);
+  expect(warnings).toEqual([]);
+  expect((await roundAt(30, await roundAt(20)))?.nextInMs).toBe(null);
+  expect(warnings).toEqual([expect.stringContaining("overdue delayed messages")]);
 });
 
 describe("a group that is no longer declared", () => {

@@ -3,8 +3,10 @@
  * Warns about groups whose consumer has gone away. Such a group is never deleted automatically, because it may belong
  * to another Worker, or return with a rollback.
  */
-import { topicKeys } from "../../shared/protocols/line-streams/keys.ts";
+import { attemptRead } from "../../shared/kernel/attempts.ts";
+import { PARKED_OFFSET, topicKeys } from "../../shared/protocols/line-streams/keys.ts";
 import { consumerTimeoutMs } from "../../shared/protocols/line-streams/limits.ts";
+import { list } from "../../shared/redis/reply.ts";
 import { classifyConsumers, parseGroupSettings } from "./dead-consumers.ts";
 import {
   type Backlog,
@@ -12,6 +14,7 @@ import {
   readBacklog,
   readHash,
   type StoreAccess,
+  type WatchedTopic,
 } from "./stored-topic.ts";
 
 /** Minimum time between two warnings of the same kind about one group. */
@@ -47,6 +50,38 @@ export async function warnIfBlockingRetention(
   if (backlog.waitedMs < WAKE_UP_MS) return WAKE_UP_MS - backlog.waitedMs;
   console.warn(
     `${describeGroup(path)} has stopped consuming and holds expired messages, so the retention cannot delete them or any later ones. Resume its consumer, or the topic will grow until it is full. ${describeDeletion(path, backlog)}`,
+  );
+  return "warned";
+}
+
+/**
+ * Warns if a delayed message is overdue because all of a topic's external consumers have stopped. Only a poll appends
+ * it, so it would never count as expired. Returns the same as `warnIfBlockingRetention`.
+ *
+ * @param groups the hash of each group
+ */
+export async function warnIfOverdue(
+  { redis, attempts }: StoreAccess,
+  path: WatchedTopic,
+  groups: ReadonlyMap<string, ReadonlyMap<string, string>>,
+): Promise<"warned" | number> {
+  const isAttended = (fields: ReadonlyMap<string, string>) => {
+    const group = parseGroupSettings(fields.get("config") ?? "");
+    // A push consumer is woken for delayed messages, and then does its own check.
+    if (group === null || fields.has(`s ${CONSUMER_NAME}`)) return true;
+    return classifyConsumers(fields, group, attempts.clock()).alive.length > 0;
+  };
+  if (groups.size === 0 || [...groups.values()].some(isAttended)) return Infinity;
+  const { delayed } = topicKeys(path, path.topic);
+  const first = await attemptRead(attempts, (timeoutMs) =>
+    redis.command(["ZRANGE", delayed, 0, 0, "WITHSCORES"], { timeoutMs, mayBeBehind: true }),
+  );
+  const [, score] = list(first);
+  if (score === undefined) return Infinity;
+  const overdueInMs = Math.ceil(Number(score) % PARKED_OFFSET) + WAKE_UP_MS - attempts.clock();
+  if (overdueInMs > 0) return overdueInMs;
+  console.warn(
+    `The topic "${path.topic}" (tenant "${path.tenant}") has overdue delayed messages, but nobody polls its groups: ${[...groups.keys()].join(", ")}. Start a consumer to deliver them.`,
   );
   return "warned";
 }
@@ -91,5 +126,5 @@ function describeGroup({ tenant, topic, group }: GroupPath): string {
 
 function describeDeletion({ topic, group }: GroupPath, backlog: Backlog): string {
   const { unacknowledged, isLowerBound, delayed, dead } = backlog;
-  return `If it is gone for good, delete it: kv.request("DELETE /line-streams/topics/{topic}/groups/{group}", { path: { topic: "${topic}", group: "${group}" } }). It would lose its messages: ${isLowerBound ? "at least " : ""}${unacknowledged} unacknowledged, ${delayed} delayed and ${dead} dead-lettered.`;
+  return `If it is gone for good, delete it: kv.request("DELETE /line-streams/topics/{topic}/groups/{group}", { path: { topic: "${topic}", group: "${group}" } }). It would lose its messages: ${isLowerBound ? "at least " : ""}${unacknowledged} unacknowledged, ${delayed} delayed and ${dead} dead-lettered. Other groups keep theirs.`;
 }

@@ -12,8 +12,9 @@
  * round is scheduled if there are no live consumers and nothing to trim, or if the topic was deleted. A failed round is
  * retried after a minute and then with exponential backoff, or when the topic is used again.
  *
- * A group that holds expired messages and has stopped consuming is logged (`abandoned-groups.ts`). No round is
- * scheduled just to repeat that warning.
+ * A group that holds expired messages and has stopped consuming is logged (`abandoned-groups.ts`). So are delayed
+ * messages that nobody polls for, by a round that is scheduled for when they are due. None is scheduled just to repeat
+ * a warning.
  *
  * A message is deleted up to 1/24 of `retentionMs` late. In a topic without writes, one that is acknowledged even later
  * is deleted once its group's consumers have been inactive for three times `visibilityMs`, and at least 30 s.
@@ -34,7 +35,7 @@ import { withClock } from "../../shared/redis/clock.ts";
 import { evenIfFull } from "../../shared/redis/even-if-full.ts";
 import { integer, list, MalformedReply, text } from "../../shared/redis/reply.ts";
 import { defineScript } from "../../shared/redis/script.ts";
-import { WARNING_INTERVAL_MS, warnIfBlockingRetention } from "./abandoned-groups.ts";
+import { WARNING_INTERVAL_MS, warnIfBlockingRetention, warnIfOverdue } from "./abandoned-groups.ts";
 import {
   DEAD_CONSUMERS_PER_ROUND_MAX,
   nextDeathInMs,
@@ -55,6 +56,8 @@ const TRIM_CALLS_MAX = 64;
  * late.
  */
 const ROUNDS_PER_RETENTION = 24;
+/** Takes the place of a group's name for a warning about the whole topic. */
+const WHOLE_TOPIC = "";
 
 /** Records that no message expires before `untilMs`, as long as the topic has this configuration. */
 export interface NextExpiry {
@@ -123,6 +126,11 @@ export async function maintainTopic(
         topic.retentionMs ?? 0,
       );
       if (result === "warned") warnedAtMs.set(group, nowMs);
+      else nextInMs = Math.min(nextInMs, result);
+    }
+    if (!warnedAtMs.has(WHOLE_TOPIC)) {
+      const result = await warnIfOverdue(context, watchedTopic, groups);
+      if (result === "warned") warnedAtMs.set(WHOLE_TOPIC, nowMs);
       else nextInMs = Math.min(nextInMs, result);
     }
   } catch (error) {

@@ -131,6 +131,14 @@ describe("a group", () => {
       expect(state.stopped(561)).toEqual(["mails"]);
     });
 
+    it("is probed five times if there is no result, also with the state of 0.7.0", ({ expect }) => {
+      const group = { of, group: "mails", readAtMs: 1, sentAtMs: 0, silentMs: 0, sinceMs: 1 };
+      const state = hub(JSON.stringify({ groups: [[`${of}/mails`, group]] }));
+      state.note(0, delayed(100));
+      const times = [160, 180, 220, 300, 460];
+      expect(probed(state, ...times, 9_000)).toEqual(times);
+    });
+
     it("is not probed while it polls on time", ({ expect }) => {
       const state = hub();
       state.note(0, delayed(100, 900), poll(0, 100));

@@ -5,7 +5,8 @@
  * Invariants:
  * 1. Each probe of the stores is assigned to one caller: a stats request at most every `STATS_INTERVAL_MS`, and a marker
  *    check at most every `MARKER_CHECK_INTERVAL_MS`. In addition, a group that may be stalled (`stalled-groups.ts`) gets one probe of
- *    its topic. Probes for dead letters have their own schedule (`dead-letter-groups.ts`).
+ *    its topic, or a few if a delayed message is overdue.
+ *    Probes for dead letters have their own schedule (`dead-letter-groups.ts`).
  * 2. A resource is probed only if it was used since its last probe, so monitoring an idle deployment sends no commands.
  * 3. The main Redis counts as flushed if its marker key has disappeared. The marker never expires.
  */

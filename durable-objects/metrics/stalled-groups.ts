@@ -18,6 +18,9 @@ import type {
 const GROUPS_MAX = 500;
 /** Minimum inactivity before a group counts as stalled. It is long enough to restart a consumer. */
 const INACTIVITY_MS_MIN = 60_000;
+/** A stats request for an overdue message can fail, so it is repeated with backoff until it has a result. */
+const PROBE_RETRY_MS = 20_000;
+const PROBES_MAX = 5;
 
 interface TrackedGroup extends StoppedGroup {
   readonly readAtMs: number;
@@ -33,8 +36,8 @@ interface TrackedGroup extends StoppedGroup {
    * group.
    */
   readonly backlog?: "likely" | "asked" | undefined;
-  /** When the last such request was assigned. */
-  readonly askedAtMs?: number;
+  /** The stats requests that have had no result yet. */
+  readonly probes?: { readonly count: number; readonly retryAtMs: number } | undefined;
   /** The earliest time at which a delayed message may fall due for the group. */
   readonly dueAtMs?: number | undefined;
 }
@@ -80,7 +83,7 @@ export function applySignal(
       groups.set(name, { ...existing, silentMs, sinceMs: nowMs });
     } else if (signal.kind === "received") {
       const readAtMs = Math.max(signal.atMs, existing.readAtMs);
-      groups.set(name, { ...existing, readAtMs, backlog: undefined });
+      groups.set(name, { ...existing, readAtMs, backlog: undefined, probes: undefined });
     } else if (signal.atMs > existing.sentAtMs) {
       const sinceMs =
         hasUnread(existing) || existing.backlog === "asked" ? existing.sinceMs : nowMs;
@@ -101,7 +104,7 @@ function applyDelayed(
   for (const [name, tracked] of groups) {
     if (tracked.of !== of) continue;
     const times = [tracked.dueAtMs, dueAtMs, lastDueAtMs];
-    groups.set(name, { ...tracked, dueAtMs: earliestAfter(checkedAtMs(tracked), times) });
+    groups.set(name, { ...tracked, dueAtMs: earliestAfter(tracked.readAtMs, times) });
   }
 }
 
@@ -112,8 +115,8 @@ export function listStalled(groups: TrackedGroups, nowMs: number): StoppedGroup[
 }
 
 /**
- * Returns the topics of up to `max` possibly stalled groups. Each group is returned only once per period of inactivity
- * and due time.
+ * Returns the topics of up to `max` possibly stalled groups. Unless it has an overdue message, each group is returned
+ * only once per period of inactivity.
  */
 export function takePossiblyStalledTopics(
   { groups, lastDue }: TrackedTopics,
@@ -129,21 +132,20 @@ export function takePossiblyStalledTopics(
         isInactive(tracked, nowMs),
     )
     .slice(0, max);
-  for (const [name, tracked] of suspects)
-    groups.set(name, { ...tracked, backlog: "asked", askedAtMs: nowMs });
+  for (const [name, tracked] of suspects) {
+    const count = tracked.probes?.count ?? 0;
+    const probes = { count: count + 1, retryAtMs: nowMs + PROBE_RETRY_MS * 2 ** count };
+    groups.set(name, { ...tracked, backlog: "asked", probes });
+  }
   return [...new Set(suspects.map(([, { of }]) => of))];
 }
 
 /** Whether a delayed message may have been waiting for as long as the group may be inactive. */
 function hasOverdue(tracked: TrackedGroup, lastDueAtMs: number, nowMs: number): boolean {
-  if (lastDueAtMs <= checkedAtMs(tracked)) return false;
-  const sinceMs = earliestAfter(checkedAtMs(tracked), [tracked.dueAtMs, lastDueAtMs]);
+  const { count = 0, retryAtMs = 0 } = tracked.probes ?? {};
+  if (lastDueAtMs <= tracked.readAtMs || count >= PROBES_MAX || nowMs < retryAtMs) return false;
+  const sinceMs = earliestAfter(tracked.readAtMs, [tracked.dueAtMs, lastDueAtMs]);
   return sinceMs !== undefined && isInactive({ ...tracked, sinceMs }, nowMs);
-}
-
-/** A poll or a stats request has covered the messages that were due until this time. */
-function checkedAtMs({ readAtMs, askedAtMs = 0 }: TrackedGroup): number {
-  return Math.max(readAtMs, askedAtMs);
 }
 
 function earliestAfter(

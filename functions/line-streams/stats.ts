@@ -4,6 +4,7 @@
  */
 import { attemptRead } from "../../shared/kernel/attempts.ts";
 import { UpstreamError } from "../../shared/kernel/errors.ts";
+import { PARKED_OFFSET } from "../../shared/protocols/line-streams/keys.ts";
 import { consumerTimeoutMs } from "../../shared/protocols/line-streams/limits.ts";
 import { PLACEHOLDER_CONSUMER } from "../../shared/protocols/line-streams/reassign.ts";
 import { withScan } from "../../shared/protocols/line-streams/script-parts.ts";
@@ -21,8 +22,6 @@ import statsSource from "./redis/stats.lua";
 import { listPartitions } from "./topic-config.ts";
 import { readTopicWithGroups } from "./topics.ts";
 
-/** Scores from here on are not due times (`redis/delayed/append-due.lua`). */
-const PARKED_OFFSET = 1e13;
 /** Maximum number of attempts to read a topic while its groups keep being created or deleted. */
 const READ_ATTEMPTS_MAX = 3;
 

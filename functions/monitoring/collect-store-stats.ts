@@ -137,9 +137,9 @@ async function collectGroups(
   const atMs = deps.clock();
   const { groups: groupStats = [], delayed = 0 } = (await readStats(context, topic)) ?? {};
   for (const group of knownGroups) {
-    const { lag, pending } = groupStats.find((candidate) => candidate.group === group) ?? {};
+    const { lag, lagIsExact, pending } = groupStats.find((stats) => stats.group === group) ?? {};
     if (lag === undefined) signs.push({ kind: "gone", of: path, group });
-    else if (lag === 0) signs.push({ kind: "received", of: path, group, atMs });
+    else if (lag === 0 && lagIsExact) signs.push({ kind: "received", of: path, group, atMs });
     // In an ordered group, messages may be blocked behind a message that is waiting for its retry.
     else if (pending === 0 || !(await readGroup(context, topic, group))?.ordered) {
       signs.push({ kind: "sent", of: path, group, atMs: atMs - CLOCK_SKEW_MS_MAX });

@@ -229,9 +229,7 @@ export class PushConsumer {
     };
   }
 
-  /**
-   * Handles a poll from the `Consumer`. After an empty result, the `Consumer` polls again with its current capacity.
-   */
+  /** Handles a poll from the `Consumer`, which after an empty result polls again with its current capacity. */
   async #poll(fetcher: MessageFetcher, freeSlots: number): Promise<readonly Message[]> {
     const { storage } = this.#ctx;
     const { clock } = this.#createDeps();

@@ -48,7 +48,7 @@ function remainingWork(
   onlyGroup: string | undefined,
 ): string | null {
   if (groups.length === 0) return `It has no consumer group${onlyGroup ? ` "${onlyGroup}"` : ""}.`;
-  const busy = groups.find(({ lag, pending }) => lag + pending > 0);
+  const busy = groups.find(({ lag, lagIsExact, pending }) => lag + pending > 0 || !lagIsExact);
   if (busy !== undefined)
     return `The group "${busy.group}" has ${busy.lag} undelivered and ${busy.pending} unacknowledged messages. If its handler fails, lower its retryMs or maxDeliveries. debug() prints the Worker's log.`;
   return delayed > 0

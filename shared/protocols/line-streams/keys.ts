@@ -79,6 +79,9 @@ export interface GroupKeys {
   held(partition: number): string;
 }
 
+/** The same as in `append-due.lua`. */
+export const PARKED_OFFSET = 1e13;
+
 const PATTERN = "line-streams";
 
 export function topicKeys({ instance, tenant }: StreamSpace, topic: string): TopicKeys {

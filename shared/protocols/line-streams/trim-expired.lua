@@ -2,7 +2,8 @@
 -- Fragment: deletes expired messages without reading them.
 --
 -- Freeing memory blocks Redis too, and an exact XTRIM takes no limit. A large stream is therefore trimmed in growing
--- slices of time, until the script has freed its budget. Sizes are estimated from the first entry of each slice.
+-- slices of time, until the script has freed its budget. Sizes are estimated from the first entry of each slice, so
+-- a burst that follows much sparser or smaller messages can exceed the budget.
 --
 -- Needs from trim-floor.lua: is_before, parse_id
 -- Defines: trim_expired
