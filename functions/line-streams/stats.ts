@@ -90,6 +90,7 @@ export async function readNextDueAtMs(
   const reply = await attemptRead(context.attempts, (timeoutMs) =>
     context.redis.command(["ZRANGEBYSCORE", delayed, ...range, "WITHSCORES", "LIMIT", 0, 1], {
       timeoutMs,
+      mayBeBehind: true,
     }),
   );
   const [, score] = list(reply);

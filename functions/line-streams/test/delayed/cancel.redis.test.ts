@@ -3,6 +3,7 @@ import { createTap } from "../../../../local/testing/redis-interceptor.ts";
 import { withStoreClock } from "../../../../local/testing/store-clock.ts";
 import { callerOperationId, MINUTE_KEY_PREFIX } from "../../../../shared/kernel/idempotency.ts";
 import type { RedisPort } from "../../../../shared/redis/port.ts";
+import { routeCommand } from "../../../../shared/redis/routing.ts";
 import { deleteTopic } from "../../delete.ts";
 import { fetchMessages, REPORT_NEXT_DUE } from "../../poll.ts";
 import { cancel, DELAYED_MS_MAX, produce } from "../../produce.ts";
@@ -176,7 +177,13 @@ describe("cancelling", () => {
       { topic, group: GROUP, consumer: "ann", max: 1, waitMs: 0 },
       context.attempts,
     );
-    const dueAtMs = await readNextDueAtMs(fixture.request(), topic, 0);
+    // A deployment's port rejects reads that it cannot route.
+    const routed = through((port) => ({
+      ...port,
+      command: (args, options) =>
+        port.command(routeCommand(args, options?.mayBeBehind ?? false).args, options),
+    }));
+    const dueAtMs = await readNextDueAtMs(routed.request(), topic, 0);
     expect(signals).toMatchObject([
       { kind: "delayed", dueAtMs },
       { kind: "read", dueAtMs },
