@@ -9,9 +9,10 @@ export function withPendingLimit(...parts: readonly string[]): string {
   return joinedSource(pendingLimitSource, ...parts);
 }
 
-/** Builds a script that counts messages, by prepending `scan.lua` to its parts. */
-export function withScan(...parts: readonly string[]): string {
-  return joinedSource(scanSource, ...parts);
+/** Builds a script that counts messages, by prepending `scan.lua`. It keeps its flags, so a read works on a full store. */
+export function withScan(source: string): string {
+  const flags = source.slice(0, source.indexOf("\n") + 1);
+  return joinedSource(flags, scanSource, source);
 }
 
 /** Builds a script that trims messages. Its parts can call `find_trim_floor` to find which messages the groups still need. */
