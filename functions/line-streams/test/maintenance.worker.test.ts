@@ -122,7 +122,9 @@ describe("the monitor of a topic", () => {
     await call("POST", `${topic}/messages`, { body: { payload: 1 } });
     await wait(350);
     await runRound(topic);
-    expect(await runDurableObjectAlarm(monitorOf(topic))).toBe(false);
+    expect(await runDurableObjectAlarm(monitorOf(topic))).toBe(true);
+    // That alarm only checks whether the new group ever starts. The deletion must set its own.
+    await runInDurableObject(monitorOf(topic), (_, { storage }) => storage.deleteAlarm());
     await call("DELETE", `${topic}/groups/g`);
     await runRound(topic);
     expect((await call("GET", `${topic}/stats`)).body.length).toBe(0);
