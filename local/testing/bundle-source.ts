@@ -16,7 +16,12 @@ export async function bundleSource(source: string, { dir }: { dir: string }): Pr
   return outputFiles[0]?.text ?? "";
 }
 
-/** Gives the first attempt of each library call in a bundle ten seconds, so that a stall adds no retry to a count. */
+/** Gives the first attempt of each library call and store call in a bundle ten seconds, so that a stall adds no retry to a count. */
 export function withLongFirstAttempt(bundle: string): string {
-  return replaceOrThrow(bundle, /(?<=\bFIRST_ATTEMPT_TIMEOUT_MS = )\w+/, "10000");
+  const forCalls = replaceOrThrow(bundle, /(?<=\bFIRST_ATTEMPT_TIMEOUT_MS = )\w+/, "10000");
+  return replaceOrThrow(
+    forCalls,
+    /(?<=\bWRITE_ATTEMPTS_MAX = \d+;\s+(?:var )?FIRST_TIMEOUT_MS\d* = )\w+/,
+    "10000",
+  );
 }

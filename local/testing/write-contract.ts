@@ -139,7 +139,9 @@ function itEndsUnknown(fixture: () => Fixture, driver: WriteDriver): void {
 const POSSIBLE = { applied: [1], not_applied: [0], unknown: [0, 1] } as const;
 
 function itReportsTrueOutcomes(fixture: () => Fixture, { cost }: WriteDriver): void {
-  it("reports a true outcome each of 300 times, under all faults at once", async () => {
+  it("reports a true outcome each of 300 times, under all faults at once", {
+    tags: ["exhaustive", "race"],
+  }, async () => {
     const { link } = fixture();
     const probability = 0.2 / cost.roundTrips;
     const kinds = ["drop-request", "drop-response", "garbage", "error", "delay", "delay-response"];

@@ -1,6 +1,6 @@
 import { describe, it } from "vitest";
 import { memorySql } from "../../../local/testing/memory-sql.ts";
-import { useDirectRedis } from "../../../local/testing/use-test-stores.ts";
+import { useBareRedis } from "../../../local/testing/use-test-stores.ts";
 import { seededRandom } from "../../../shared/kernel/seeded-random.ts";
 import { SLOTS } from "../../../shared/protocols/sharding-replica/shard-map.ts";
 import type { Script } from "../../../shared/redis/port.ts";
@@ -10,7 +10,7 @@ const SEEDS = Number(process.env["SEEDS"] ?? 60);
 /** Each planted bug must be found within this many seeds. */
 const SEEDS_FOR_A_BUG = 300;
 
-const redis = useDirectRedis();
+const { port: redis } = useBareRedis();
 
 async function firstFault(
   seeds: number,

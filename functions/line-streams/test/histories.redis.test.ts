@@ -95,8 +95,8 @@ const PLANTED: Readonly<Record<string, Planted>> = {
   },
   "trims past a pending message": {
     script: "produce-trim.lua",
-    right: "local floor = find_trim_floor(stream)",
-    wrong: "local floor = nil",
+    right: "floor, groups = find_trim_floor(stream)",
+    wrong: "floor, groups = nil, {}",
     options: { maxLength: 20 },
     caught: /was never delivered|no dead letter/,
   },

@@ -92,7 +92,7 @@ interface Run {
   readonly options: WorkloadOptions;
   readonly events: HistoryEvent[];
   isProduced: boolean;
-  /** When a consumer last received a message. */
+  /** When a consumer last received or settled a message. */
   busyAtMs: number;
   readonly endsAtMs: number;
 }
@@ -143,13 +143,15 @@ async function consumeAll(run: Run, name: string): Promise<boolean> {
       });
     }
     if (messages.length > 0) run.busyAtMs = now();
-    else if (run.isProduced && now() - run.busyAtMs > QUIET_MS) return true;
+    else if (run.isProduced && polled !== null && startMs - run.busyAtMs > QUIET_MS) return true;
     else await sleep(IDLE_MS);
     if (messages.length > 0 && random() < options.dies) {
       lives += 1;
       continue;
     }
     await settleAll(run, messages);
+    // A stalled store may apply a nack much later, so the quiet time starts only now.
+    if (messages.length > 0) run.busyAtMs = now();
   }
   return false;
 }

@@ -30,6 +30,7 @@ import { countBilledCommands } from "../../../shared/redis/billed-commands.ts";
 import { text } from "../../../shared/redis/reply.ts";
 import { type RedisDatabase, upstashDatabase } from "../../../shared/redis/upstash.ts";
 import type { IsolateDatabase } from "../../runtime/test/isolate.ts";
+import { PATIENT_TIMEOUT_MS, patientRedis } from "../../../shared/testing/patient-redis.ts";
 
 export const NODES = ["node-1", "node-2", "node-3"] as const;
 
@@ -108,14 +109,15 @@ export class Fixture {
 
   /** Sends a command to the database of a node. */
   async run(id: string, command: [string, ...(string | number)[]]): Promise<void> {
-    await this.#databases.get(id)?.port(scope(5_000)).command(command);
+    const database = this.#databases.get(id);
+    if (database !== undefined) await inspect(database).command(command);
   }
 
   /** How many commands all nodes have run, those inside scripts included. */
   async commands(): Promise<number> {
     let calls = 0;
     for (const database of this.#databases.values()) {
-      const stats = text(await database.port(scope(5_000)).command(["INFO", "commandstats"]));
+      const stats = text(await inspect(database).command(["INFO", "commandstats"]));
       calls += countBilledCommands(stats);
     }
     return calls;
@@ -200,4 +202,8 @@ export class Fixture {
 
 function scope(deadlineMs: number) {
   return { deadline: deadlineAfter(clock, deadlineMs), traffic: storeTraffic(clock) };
+}
+
+function inspect(database: Pick<RedisDatabase, "port">) {
+  return patientRedis(database.port(scope(PATIENT_TIMEOUT_MS)));
 }

@@ -22,6 +22,7 @@ import { MONTH_MS } from "./fixture.ts";
 import { createOracle } from "./oracle/oracle.ts";
 import { TestObjects } from "./stores/both-stores.ts";
 import { withFrozenClock } from "./stores/frozen-clock.ts";
+import { hasFaults, patientRedis } from "../../../shared/testing/patient-redis.ts";
 
 const { redis } = useTestStores("redis");
 
@@ -49,11 +50,14 @@ function deployment(store: Store, clock?: () => number) {
   const onClock = (endpoint: Endpoint): Endpoint => ({
     ...endpoint,
     handle(call: Call) {
-      if (clock === undefined) return endpoint.handle(call);
       const { deps } = call;
       if (store === "redis") {
-        Object.defineProperty(deps, "redis", { value: withFrozenClock(deps.redis, clock) });
+        const port = patientRedis(deps.redis, () => hasFaults(redis));
+        Object.defineProperty(deps, "redis", {
+          value: clock ? withFrozenClock(port, clock) : port,
+        });
       }
+      if (clock === undefined) return endpoint.handle(call);
       const deadline = deadlineAfter(clock, 10_000);
       Object.defineProperty(deps, "attempts", { value: { ...deps.attempts, clock, deadline } });
       return endpoint.handle(call);

@@ -60,6 +60,8 @@ export const EXHAUSTIVE_FILES: readonly string[] = [
   "functions/leaderboard/test/board-full.redis.test.ts",
   "functions/library/test/large-sends.worker.test.ts",
   "functions/rate-limiting/test/stores/limited.redis.test.ts",
+  "functions/rate-limiting/test/stores/reservations.redis.test.ts",
+  "functions/sharding-replica/test/expiry.redis.test.ts",
   "functions/sharding-replica/test/list.redis.test.ts",
   "functions/sharding-replica/test/long-migration.redis.test.ts",
   // Worker processes that are killed, skewed or bundled in other ways.
@@ -79,6 +81,7 @@ export const EXHAUSTIVE_FILES: readonly string[] = [
   "local/cli/dev/app-environment.test.ts",
   "local/cli/doctor/project-checks.test.ts",
   "local/stack/dependencies/install-dependencies.test.ts",
+  "local/stack/dependencies/redis-server.test.ts",
   "local/stack/neon-http/built-in/open.test.ts",
   "local/stack/neon-http/server.test.ts",
   "local/stack/neon-http/test/driver.test.ts",

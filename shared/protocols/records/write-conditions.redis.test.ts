@@ -14,6 +14,7 @@ import {
   parseOps,
 } from "./write-conditions.ts";
 import type { Precondition } from "./write-types.ts";
+import { clockedRedis } from "../../../local/testing/store-clock.ts";
 
 /** The simplest use of `write-conditions.lua`: a record with a version and no value. */
 const WRITE = `#!lua flags=allow-key-locking
@@ -60,6 +61,8 @@ describe("the write conditions in Redis", () => {
     for (let record = 0; record < 50; record += 1) {
       const key = `judge:${record}:${Date.now()}`;
       const startedMs = Date.now();
+      // Both implementations must see the same time, however long Redis takes.
+      const stopped = clockedRedis(redis, () => startedMs);
       const model: Model = {
         version: null,
         ops: Array.from({ length: pick(0, 0, 50, 80, 400, 800) }, (_, at) => ({
@@ -90,12 +93,12 @@ describe("the write conditions in Redis", () => {
           body: pick("", "", "b1", "b1", "b2"),
           nonce: pick("n1", "n2", "n2.a", "n3.b"),
         };
-        const expiresAtMs = Date.now() + pick(60_000, 60_000, 60_000, -120_000);
+        const expiresAtMs = startedMs + turn + pick(60_000, 60_000, 60_000, -120_000);
         const next = pick(`v${turn}`, `v${turn}`, null);
         const request = { op, condition, expiresAtMs };
         const effect = next === null ? "deleted" : model.version === null ? "created" : "updated";
-        const expected = modelled(model, request, next, Date.now());
-        const reply = await write(redis, [key], [...conditionArgs(request), effect, next ?? ""]);
+        const expected = modelled(model, request, next, startedMs);
+        const reply = await write(stopped, [key], [...conditionArgs(request), effect, next ?? ""]);
         expect(reply).toEqual(
           expected?.kind === "expired" ? expect.objectContaining(expected) : expected,
         );

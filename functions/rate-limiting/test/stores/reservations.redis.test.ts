@@ -3,7 +3,7 @@
  * Reservations, on both stores. Both clocks stand still until a test moves them.
  */
 import { describe } from "vitest";
-import { useDirectRedis } from "../../../../local/testing/use-test-stores.ts";
+import { useBareRedis } from "../../../../local/testing/use-test-stores.ts";
 import { HOLDS_MAX } from "../../../../shared/protocols/rate-limiting/store-operations.ts";
 import { checkByName } from "../../check.ts";
 import { toHoldId } from "../../gcra.ts";
@@ -27,7 +27,8 @@ const DAILY = toQuotaDefinition({
 /** No unit refills during a test. */
 const SLOW = definitionOf({ limit: 1, burst: 10_000, windowMs: DAY_MS });
 
-const redis = useDirectRedis();
+// A thousand reservations in one pipeline would block the shared Redis for seconds.
+const { port: redis } = useBareRedis();
 
 async function budgetOf(definition: PolicyDefinition, { isOneIsolate = false } = {}) {
   const time = { nowMs: Date.UTC(2100, 0, 1) };
