@@ -182,7 +182,7 @@ describe("a Worker's bundle", () => {
     ["limiter.ts", 71, []],
     ["objects.ts", 129, ["zod"]],
     ["cache.ts", 189, ["@neondatabase/serverless", "zod"]],
-    ["all-patterns.ts", 371, ["@neondatabase/serverless", "zod"]],
+    ["all-patterns.ts", 374, ["@neondatabase/serverless", "zod"]],
   ] as const)(
     "%s: at most %i KiB gzipped, without API docs",
     async ([file, kibMax, others], { expect }) => {

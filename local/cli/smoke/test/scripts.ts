@@ -38,7 +38,7 @@ export const NOT_REACHED: readonly string[] = [
     "collect-tombstone",
   ),
   "shared/redis/members.lua",
-  "durable-objects/line-streams/trim.lua",
+  ...inFolder("durable-objects/line-streams", "trim", "backlog"),
   // These scripts need a failed node, or an operator who changes nodes or shards.
   ...inFolder(RING, "drop-partition"),
   // Only every sixteenth write to a key runs this script, after its response.
