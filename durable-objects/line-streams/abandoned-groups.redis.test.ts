@@ -36,7 +36,7 @@ beforeEach(async () => {
 function roundAt(minutes: number, earlier?: MaintenanceResult | null) {
   aheadMs = minutes * MINUTE_MS;
   return maintainTopic(
-    { ...fixture.request(), warnedAtMs: earlier?.warnedAtMs },
+    { ...fixture.request(), warnedAtMs: earlier?.warnedAtMs, undelayed: earlier?.undelayed },
     { ...fixture.space, topic },
   );
 }
@@ -79,9 +79,12 @@ describe("a group that holds expired messages", () => {
 it("a delayed message is logged when it is overdue and nobody polls", async ({ expect }) => {
   topic = await calls.newTopic();
   await calls.newGroup(topic);
+  const empty = await roundAt(0);
+  expect(empty?.undelayed).toBeDefined();
+  expect((await roundAt(0, empty))?.undelayed).toBeUndefined();
   const message = { key: null, payload: "1", delayMs: 15 * MINUTE_MS };
   await produce(fixture.request(), topic, [message], null);
-  expect((await roundAt(10))?.nextInMs).toBeLessThan(6 * MINUTE_MS);
+  expect((await roundAt(10, empty))?.nextInMs).toBeLessThan(6 * MINUTE_MS);
   expect(warnings).toEqual([]);
   expect((await roundAt(30, await roundAt(20)))?.nextInMs).toBe(null);
   expect(warnings).toEqual([expect.stringContaining("overdue delayed messages")]);

@@ -56,7 +56,7 @@ export async function warnIfBlockingRetention(
 
 /**
  * Warns if a delayed message is overdue because all of a topic's external consumers have stopped. Only a poll appends
- * it, so it would never count as expired. Returns the same as `warnIfBlockingRetention`.
+ * it, so it would never count as expired. Returns the same as `warnIfBlockingRetention`, or "none" if no message is delayed.
  *
  * @param groups the hash of each group
  */
@@ -64,7 +64,7 @@ export async function warnIfOverdue(
   { redis, attempts }: StoreAccess,
   path: WatchedTopic,
   groups: ReadonlyMap<string, ReadonlyMap<string, string>>,
-): Promise<"warned" | number> {
+): Promise<"warned" | "none" | number> {
   const isAttended = (fields: ReadonlyMap<string, string>) => {
     const group = parseGroupSettings(fields.get("config") ?? "");
     // A push consumer is woken for delayed messages, and then does its own check.
@@ -77,7 +77,7 @@ export async function warnIfOverdue(
     redis.command(["ZRANGE", delayed, 0, 0, "WITHSCORES"], { timeoutMs, mayBeBehind: true }),
   );
   const [, score] = list(first);
-  if (score === undefined) return Infinity;
+  if (score === undefined) return "none";
   const overdueInMs = Math.ceil(Number(score) % PARKED_OFFSET) + WAKE_UP_MS - attempts.clock();
   if (overdueInMs > 0) return overdueInMs;
   console.warn(

@@ -70,6 +70,11 @@ export interface MaintenanceContext extends StoreAccess {
   readonly unexpired?: NextExpiry | undefined;
   /** When earlier rounds last warned about each group. */
   readonly warnedAtMs?: ReadonlyMap<string, number> | undefined;
+  /**
+   * The groups' `delayed` fields when an earlier round found no delayed message. While they are unchanged, the check is
+   * skipped, so that occasional polls cost no more. They change once a week, or for a message that is due sooner.
+   */
+  readonly undelayed?: string | undefined;
   readonly newId: () => string;
 }
 
@@ -80,6 +85,8 @@ export interface MaintenanceResult {
   readonly nextInMs: number | null;
   /** The next expiry, if this round determined it. Pass it to later rounds. */
   readonly unexpired?: NextExpiry | undefined;
+  /** Set if this round found no delayed message. Pass it to later rounds. */
+  readonly undelayed?: string | undefined;
   /** The recent warnings, if this round added one. Pass them to later rounds. */
   readonly warnedAtMs?: ReadonlyMap<string, number> | undefined;
 }
@@ -97,6 +104,7 @@ export async function maintainTopic(
   const dueGroups: string[] = [];
   let nextInMs = Number.POSITIVE_INFINITY;
   let unexpired: NextExpiry | undefined;
+  let undelayed: string | undefined;
   const nowMs = context.attempts.clock();
   const recentWarnings = [...(context.warnedAtMs ?? [])].filter(
     ([, atMs]) => nowMs - atMs < WARNING_INTERVAL_MS,
@@ -128,9 +136,11 @@ export async function maintainTopic(
       if (result === "warned") warnedAtMs.set(group, nowMs);
       else nextInMs = Math.min(nextInMs, result);
     }
-    if (!warnedAtMs.has(WHOLE_TOPIC)) {
+    const delayedFields = [...groups.values()].map((group) => group.get("delayed")).join();
+    if (!warnedAtMs.has(WHOLE_TOPIC) && delayedFields !== context.undelayed) {
       const result = await warnIfOverdue(context, watchedTopic, groups);
       if (result === "warned") warnedAtMs.set(WHOLE_TOPIC, nowMs);
+      else if (result === "none") undelayed = delayedFields;
       else nextInMs = Math.min(nextInMs, result);
     }
   } catch (error) {
@@ -142,6 +152,7 @@ export async function maintainTopic(
     dueGroups,
     nextInMs: nextInMs === Number.POSITIVE_INFINITY ? null : nextInMs,
     unexpired,
+    undelayed,
     warnedAtMs: warnedAtMs.size > recentWarnings.length ? warnedAtMs : undefined,
   };
 }
