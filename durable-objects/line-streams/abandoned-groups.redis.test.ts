@@ -36,7 +36,11 @@ beforeEach(async () => {
 function roundAt(minutes: number, earlier?: MaintenanceResult | null) {
   aheadMs = minutes * MINUTE_MS;
   return maintainTopic(
-    { ...fixture.request(), warnedAtMs: earlier?.warnedAtMs, undelayed: earlier?.undelayed },
+    {
+      ...fixture.request(),
+      warnedAtMs: earlier?.warnedAtMs,
+      undelayedUntilMs: earlier?.undelayedUntilMs,
+    },
     { ...fixture.space, topic },
   );
 }
@@ -80,13 +84,24 @@ it("a delayed message is logged when it is overdue and nobody polls", async ({ e
   topic = await calls.newTopic();
   await calls.newGroup(topic);
   const empty = await roundAt(0);
-  expect(empty?.undelayed).toBeDefined();
-  expect((await roundAt(0, empty))?.undelayed).toBeUndefined();
+  expect(empty?.undelayedUntilMs).toBeDefined();
+  expect((await roundAt(0, empty))?.undelayedUntilMs).toBeUndefined();
   const message = { key: null, payload: "1", delayMs: 15 * MINUTE_MS };
   await produce(fixture.request(), topic, [message], null);
   expect((await roundAt(10, empty))?.nextInMs).toBeLessThan(6 * MINUTE_MS);
   expect(warnings).toEqual([]);
   expect((await roundAt(30, await roundAt(20)))?.nextInMs).toBe(null);
+  expect(warnings).toEqual([expect.stringContaining("overdue delayed messages")]);
+});
+
+it("a delay of over a week is logged too, although it changes no group", async ({ expect }) => {
+  topic = await calls.newTopic();
+  await calls.newGroup(topic);
+  const empty = await roundAt(0);
+  const minutes = 14 * 24 * 60;
+  const message = { key: null, payload: "1", delayMs: minutes * MINUTE_MS };
+  await produce(fixture.request(), topic, [message], null);
+  await roundAt(minutes + 10, empty);
   expect(warnings).toEqual([expect.stringContaining("overdue delayed messages")]);
 });
 

@@ -74,7 +74,7 @@ export async function warnIfOverdue(
   if (groups.size === 0 || [...groups.values()].some(isAttended)) return Infinity;
   const { delayed } = topicKeys(path, path.topic);
   const first = await attemptRead(attempts, (timeoutMs) =>
-    redis.command(["ZRANGE", delayed, 0, 0, "WITHSCORES"], { timeoutMs, mayBeBehind: true }),
+    redis.command(["ZRANGE", delayed, 0, 0, "WITHSCORES"], { timeoutMs }),
   );
   const [, score] = list(first);
   if (score === undefined) return "none";

@@ -259,14 +259,14 @@ export class StreamMonitor extends DurableObject<WorkerEnv> implements MonitorOb
         {
           ...this.#connect(),
           unexpired,
-          undelayed: kv.get(UNDELAYED_KEY),
+          undelayedUntilMs: kv.get(UNDELAYED_KEY),
           warnedAtMs: kv.get(WARNED_KEY),
           newId: () => crypto.randomUUID(),
         },
         watchedTopic,
       );
       if (outcome?.unexpired) kv.put(NEXT_EXPIRY_KEY, outcome.unexpired);
-      if (outcome?.undelayed) kv.put(UNDELAYED_KEY, outcome.undelayed);
+      if (outcome?.undelayedUntilMs) kv.put(UNDELAYED_KEY, outcome.undelayedUntilMs);
       if (outcome?.warnedAtMs) kv.put(WARNED_KEY, outcome.warnedAtMs);
       for (const group of outcome?.dueGroups ?? []) this.#polls.wakeOne(group);
       return outcome;

@@ -71,10 +71,10 @@ export interface MaintenanceContext extends StoreAccess {
   /** When earlier rounds last warned about each group. */
   readonly warnedAtMs?: ReadonlyMap<string, number> | undefined;
   /**
-   * The groups' `delayed` fields when an earlier round found no delayed message. While they are unchanged, the check is
-   * skipped, so that occasional polls cost no more. They change once a week, or for a message that is due sooner.
+   * The groups' earliest `delayed` field when an earlier round found no delayed message. The check is skipped until that
+   * time, so that occasional polls cost no more. It is a week ahead at most, and a message that is due sooner changes it.
    */
-  readonly undelayed?: string | undefined;
+  readonly undelayedUntilMs?: number | undefined;
   readonly newId: () => string;
 }
 
@@ -86,7 +86,7 @@ export interface MaintenanceResult {
   /** The next expiry, if this round determined it. Pass it to later rounds. */
   readonly unexpired?: NextExpiry | undefined;
   /** Set if this round found no delayed message. Pass it to later rounds. */
-  readonly undelayed?: string | undefined;
+  readonly undelayedUntilMs?: number | undefined;
   /** The recent warnings, if this round added one. Pass them to later rounds. */
   readonly warnedAtMs?: ReadonlyMap<string, number> | undefined;
 }
@@ -104,7 +104,7 @@ export async function maintainTopic(
   const dueGroups: string[] = [];
   let nextInMs = Number.POSITIVE_INFINITY;
   let unexpired: NextExpiry | undefined;
-  let undelayed: string | undefined;
+  let undelayedUntilMs: number | undefined;
   const nowMs = context.attempts.clock();
   const recentWarnings = [...(context.warnedAtMs ?? [])].filter(
     ([, atMs]) => nowMs - atMs < WARNING_INTERVAL_MS,
@@ -136,11 +136,14 @@ export async function maintainTopic(
       if (result === "warned") warnedAtMs.set(group, nowMs);
       else nextInMs = Math.min(nextInMs, result);
     }
-    const delayedFields = [...groups.values()].map((group) => group.get("delayed")).join();
-    if (!warnedAtMs.has(WHOLE_TOPIC) && delayedFields !== context.undelayed) {
+    const noneDueUntilMs = Math.min(
+      ...[...groups.values()].map((group) => Number(group.get("delayed") ?? 0)),
+    );
+    const isNoneDue = noneDueUntilMs === context.undelayedUntilMs && nowMs < noneDueUntilMs;
+    if (!warnedAtMs.has(WHOLE_TOPIC) && !isNoneDue) {
       const result = await warnIfOverdue(context, watchedTopic, groups);
       if (result === "warned") warnedAtMs.set(WHOLE_TOPIC, nowMs);
-      else if (result === "none") undelayed = delayedFields;
+      else if (result === "none") undelayedUntilMs = noneDueUntilMs;
       else nextInMs = Math.min(nextInMs, result);
     }
   } catch (error) {
@@ -152,7 +155,7 @@ export async function maintainTopic(
     dueGroups,
     nextInMs: nextInMs === Number.POSITIVE_INFINITY ? null : nextInMs,
     unexpired,
-    undelayed,
+    undelayedUntilMs,
     warnedAtMs: warnedAtMs.size > recentWarnings.length ? warnedAtMs : undefined,
   };
 }
