@@ -183,7 +183,7 @@ async function listed(reverse: "true" | "false"): Promise<readonly string[]> {
 const writesOf = (writers: Writer[]): number =>
   writers.reduce((sum, { writes }) => sum + writes, 0);
 
-describe("a store whose runtime is killed under load", () => {
+describe("a store whose runtime is killed under load", { tags: "race" }, () => {
   it(`has every acknowledged write after each of ${KILLS} kills, no expired value, and each transfer and increment once`, async ({
     expect,
   }) => {

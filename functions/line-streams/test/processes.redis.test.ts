@@ -170,7 +170,9 @@ function answered(events: readonly HistoryEvent[]): HistoryEvent[] {
   );
 }
 
-describe("consumer processes that are killed at random, over a network that loses responses", () => {
+describe("consumer processes that are killed at random, over a network that loses responses", {
+  tags: "race",
+}, () => {
   it(
     `receive each of ${MESSAGES} messages, in order in an ordered group`,
     async ({ expect }) => {

@@ -29,8 +29,8 @@ import type { Precondition, RecordWritten } from "../../../shared/protocols/reco
 import { countBilledCommands } from "../../../shared/redis/billed-commands.ts";
 import { text } from "../../../shared/redis/reply.ts";
 import { type RedisDatabase, upstashDatabase } from "../../../shared/redis/upstash.ts";
-import type { IsolateDatabase } from "../../runtime/test/isolate.ts";
 import { PATIENT_TIMEOUT_MS, patientRedis } from "../../../shared/testing/patient-redis.ts";
+import type { IsolateDatabase } from "../../runtime/test/isolate.ts";
 
 export const NODES = ["node-1", "node-2", "node-3"] as const;
 

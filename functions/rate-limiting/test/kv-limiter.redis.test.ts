@@ -11,6 +11,7 @@ import { useTestStores } from "../../../local/testing/use-test-stores.ts";
 import type { Limiter, LimiterPolicy } from "../../../shared/client/patterns/rate-limiting.ts";
 import { deadlineAfter } from "../../../shared/kernel/deadline.ts";
 import { seededRandom } from "../../../shared/kernel/seeded-random.ts";
+import { hasFaults, patientRedis } from "../../../shared/testing/patient-redis.ts";
 import type { Call, Endpoint } from "../../http/endpoint.ts";
 import { type PatternsOptions, patternsOf } from "../../library/patterns-of.ts";
 import { CHECK_TIMEOUT_MS_MAX } from "../check.ts";
@@ -22,7 +23,6 @@ import { MONTH_MS } from "./fixture.ts";
 import { createOracle } from "./oracle/oracle.ts";
 import { TestObjects } from "./stores/both-stores.ts";
 import { withFrozenClock } from "./stores/frozen-clock.ts";
-import { hasFaults, patientRedis } from "../../../shared/testing/patient-redis.ts";
 
 const { redis } = useTestStores("redis");
 

@@ -96,7 +96,7 @@ async function migrate(kind: "join" | "leave", undoneIn: MigrationPhase | null):
   return phase();
 }
 
-describe("adding and removing a shard under load", () => {
+describe("adding and removing a shard under load", { tags: "race" }, () => {
   it(
     "loses no write and resurrects no deleted value, whichever phase is rolled back",
     async ({ expect }) => {

@@ -25,7 +25,7 @@ export function isRace(test: DeclaredTest): boolean {
   return (
     test.tags.includes(RACE_TAG) ||
     RACE_WORDS.test(test.name) ||
-    /\bPromise\.(?:all|any)|[cC]oncurrent/.test(codeOf(test))
+    /\bPromise\.(?:all|any)|[cC]oncurrent|\bhistory\b/.test(codeOf(test))
   );
 }
 

@@ -116,6 +116,13 @@ describe("npm test reruns nothing", () => {
     expect(result.stdout).toMatch(new RegExp(`No rerun, because .*${reason}`));
   });
 
+  it("if the global teardown fails", async ({ expect }) => {
+    const setup = join(createTempDir(), "setup.mjs");
+    writeFileSync(setup, "export const teardown = () => { process.exitCode = 1; };");
+    const result = await run([FAILS_ONCE], { config: { globalSetup: [setup] } });
+    expect(result).toMatchObject({ code: 1, runs: [1] });
+  });
+
   it("with --strict", async ({ expect }) => {
     const result = await run([FAILS_ONCE], { options: ["--strict"] });
     expect(result).toMatchObject({ code: 1, lastLine: "0 passed, 1 failed", runs: [1] });

@@ -17,6 +17,8 @@ export default class ResultReporter implements Reporter {
       wasInterrupted: reason === "interrupted",
     };
     writeFileSync(process.env["TEST_REPORT_FILE"] ?? "", JSON.stringify(run));
+    // The report has all failures so far, which leaves the exit code for later errors, such as in a teardown.
+    process.exitCode = 0;
   }
 }
 

@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { delimiter, dirname, join } from "node:path";
 import { CLOUD_LOCALE_ENV, QUIET_WRANGLER_ENV } from "../../command-support/shell-environment.ts";
 import { redisProgram } from "../../stack/dependencies/redis-server.ts";
-import { CRASHED_RUN, countTests, type RunResult } from "./test-count.ts";
+import { CRASHED_RUN, type RunResult } from "./test-count.ts";
 
 const ROOT = join(import.meta.dirname, "../../..");
 /** The tests start hundreds of Node processes that load the same modules. */
@@ -48,11 +48,10 @@ export async function runVitest(args: readonly string[]): Promise<RunResult> {
   for (const signal of STOP_SIGNALS) process.off(signal, stop);
   const run = readReport(reportFile);
   rmSync(reportDir, { recursive: true, force: true });
-  const expectedCode = countTests(run).failed === 0 ? 0 : 1;
   return {
     files: run.files,
     // An error after the report was written shows only in the exit code.
-    hasError: run.hasError || exitCode !== expectedCode,
+    hasError: run.hasError || exitCode !== 0,
     wasInterrupted: run.wasInterrupted || child.killed,
   };
 }

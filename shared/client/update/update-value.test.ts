@@ -1,3 +1,4 @@
+/** @module-tag race */
 import { beforeEach, describe, it, vi } from "vitest";
 import {
   type CallOptions,

@@ -1,4 +1,5 @@
 import { describe, it } from "vitest";
+import { clockedRedis } from "../../../local/testing/store-clock.ts";
 import { useDirectRedis } from "../../../local/testing/use-test-stores.ts";
 import { seededRandom } from "../../kernel/seeded-random.ts";
 import { defineScript } from "../../redis/script.ts";
@@ -14,7 +15,6 @@ import {
   parseOps,
 } from "./write-conditions.ts";
 import type { Precondition } from "./write-types.ts";
-import { clockedRedis } from "../../../local/testing/store-clock.ts";
 
 /** The simplest use of `write-conditions.lua`: a record with a version and no value. */
 const WRITE = `#!lua flags=allow-key-locking
