@@ -1,7 +1,8 @@
 /**
  * @module
  * The exhaustive tests, which `npm test` leaves to `--all`. For each pattern, the default run must keep its routes, its
- * library methods, its lesson, and one history, oracle or simulation.
+ * library methods, its lesson, and one history, oracle or simulation. It also keeps the tests that compare a model with
+ * the Lua scripts, because a simulation on that model cannot detect a broken script.
  */
 
 /** The tag for the exhaustive tests of a file whose other tests run by default. */
@@ -9,7 +10,6 @@ export const EXHAUSTIVE_TAG = "exhaustive";
 
 export const EXHAUSTIVE_FILES: readonly string[] = [
   // Long simulations, oracles and interleavings.
-  "durable-objects/bloom-sstable/test/lsm-store.test.ts",
   "durable-objects/bloom-sstable/test/snapshots.test.ts",
   "functions/adapters/test/same-as-kv.worker.test.ts",
   "functions/cache-aside/test/interleavings/interleavings.redis.test.ts",
@@ -20,11 +20,8 @@ export const EXHAUSTIVE_FILES: readonly string[] = [
   "functions/coordinator-ring/test/rollback.test.ts",
   "functions/leaderboard/test/restore.redis.test.ts",
   "functions/rate-limiting/test/over-admission.redis.test.ts",
-  "functions/rate-limiting/test/stores/parity.redis.test.ts",
   "functions/runtime/test/idle.redis.test.ts",
   "local/cli/backup/test/round-trip.redis.test.ts",
-  "shared/protocols/coordinator-ring/test/node-model.redis.test.ts",
-  "shared/protocols/quorum-consistency/test/redis-node.redis.test.ts",
   // A crash, an outage or a full store at every step.
   "durable-objects/bloom-sstable/test/crash.test.ts",
   "durable-objects/bloom-sstable/test/damage-recovery.test.ts",
