@@ -12,8 +12,11 @@ import { createFixture } from "./fixture.ts";
 import { storedKeys } from "./stored-keys.ts";
 
 const DAY_MS = 86_400_000;
-/** Noon of a day in the middle of a week and a month, so that the previous day is in the same week and month. */
-const WEDNESDAY_MS = Date.UTC(2027, 0, 13, 12);
+/**
+ * Noon of a day in the middle of a week and a month, so that the previous day is in the same week and month. It must lie
+ * in the future, because keys expire by the machine's clock.
+ */
+const WEDNESDAY_MS = Date.UTC(2100, 0, 13, 12);
 
 let aheadMs = 0;
 const fixture = createFixture(inject("redis"), {
@@ -97,7 +100,7 @@ describe("a restored board", () => {
     const restore = async (endsAtMs: number, window: "daily" | "weekly" = "daily") =>
       (await restoreScores(fixture.request(), board, entry, { window, endsAtMs })).kind;
     setTime(WEDNESDAY_MS);
-    const midnight = Date.UTC(2027, 0, 14);
+    const midnight = Date.UTC(2100, 0, 14);
     expect(await restore(midnight + 1)).toBe("no_such_period");
     expect(await restore(midnight + DAY_MS)).toBe("no_such_period");
     expect(await restore(midnight - 2 * DAY_MS)).toBe("no_such_period");

@@ -1,6 +1,7 @@
 import { describe, inject, it } from "vitest";
 import { ignoreStalls } from "../../../local/testing/ignore-stalls.ts";
 import { createTap } from "../../../local/testing/redis-interceptor.ts";
+import { clockedRedis } from "../../../local/testing/store-clock.ts";
 import { TIES } from "../board-config.ts";
 import { createBoard, deleteBoard, resetBoard } from "../board-lifecycle.ts";
 import { readAround, readRanks, readTop } from "../read-ranking.ts";
@@ -232,11 +233,17 @@ describe("a submit that arrives late or twice", () => {
   it("is sent again with a new expiry when the clock of the Worker is behind", async ({
     expect,
   }) => {
-    const board = await newBoard();
+    // Just after midnight, the Worker would also have the wrong day, which takes one more script.
+    const noonMs = Date.UTC(2100, 0, 1, 12);
+    const atNoon = createFixture(inject("redis"), {
+      clock: () => noonMs,
+      wrap: (port) => tap.wrap(clockedRedis(port, () => noonMs)),
+    });
+    const calls = createCalls(atNoon);
+    const board = await calls.newBoard();
     const before = tap.sent;
-    fixture.setAhead(-60_000);
-    expect((await submit(board, [["ann", 5]])).kind).toBe("done");
-    fixture.setAhead(0);
+    atNoon.setAhead(-60_000);
+    expect((await calls.submit(board, [["ann", 5]])).kind).toBe("done");
     expect(tap.sent - before).toBe(2);
   });
 
