@@ -1,4 +1,4 @@
-import { beforeEach, describe, it } from "vitest";
+import { beforeEach, describe, it, vi } from "vitest";
 import { RingRows } from "../../../durable-objects/coordinator-ring/ring-rows.ts";
 import { memorySql } from "../../../local/testing/memory-sql.ts";
 import { useDirectRedis } from "../../../local/testing/use-test-stores.ts";
@@ -41,6 +41,9 @@ async function undoOnLeader(work: () => Promise<unknown>): Promise<void> {
   const keys = [ring.keysOf(nodes[0] ?? "").partition(AT.partition), recordKey()];
   for (const key of keys) await redis.command(["COPY", key, `${key} saved`]);
   await work();
+  // Ballots follow the clock, so a rollback that took less than a millisecond would issue the lost one again.
+  const lostAtMs = Number(await field("counter")) / 10;
+  await vi.waitUntil(() => Date.now() > lostAtMs, { interval: 1, timeout: 30_000 });
   for (const key of keys) await redis.command(["RENAME", `${key} saved`, key]);
 }
 
