@@ -1,6 +1,6 @@
 /** A limiter that fails open must not mistake a busy isolate for an outage. */
 import { setImmediate as nextTick } from "node:timers/promises";
-import { it, vi } from "vitest";
+import { it, onTestFinished, vi } from "vitest";
 import { useTestStores } from "../../../local/testing/use-test-stores.ts";
 import { check, FAIL_OPEN_TIMEOUT_MS } from "../check.ts";
 import { createLimiter } from "../limiter.ts";
@@ -24,9 +24,12 @@ async function setUp({ timeoutMs }: { timeoutMs?: number } = {}) {
   return decide;
 }
 
+/** Afterward, only the timers that were already running fire, so Redis may take any time to respond. */
 function blockFor(ms: number): void {
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
   nowMs += ms;
+  vi.useFakeTimers({ toFake: ["setTimeout"] });
+  onTestFinished(() => void vi.useRealTimers());
 }
 
 it("rejects although the isolate computes for longer than the whole budget", async ({ expect }) => {
@@ -37,10 +40,7 @@ it("rejects although the isolate computes for longer than the whole budget", asy
   expect(await decision).toBe(false);
 });
 
-it("has time left for a second round trip after such a stall", async ({
-  expect,
-  onTestFinished,
-}) => {
+it("has time left for a second round trip after such a stall", async ({ expect }) => {
   const decide = await setUp({ timeoutMs: 2 * FAIL_OPEN_TIMEOUT_MS });
   redis.faults.add({ target: "main", kind: "error", status: 400, message: "NOSCRIPT", count: 1 });
   const sent = vi.spyOn(globalThis, "fetch");

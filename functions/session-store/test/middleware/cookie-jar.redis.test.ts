@@ -1,5 +1,6 @@
 import { type Context, Hono } from "hono";
 import { describe, inject, it, vi } from "vitest";
+import { withLongDeadline } from "../../../http/test/long-deadline.ts";
 import { session, sessionStore, signInOrThrow } from "../../index.ts";
 import { ORIGIN, ownApp } from "../own-app.ts";
 import { withPatientSessions } from "../patient-sessions.ts";
@@ -28,11 +29,11 @@ describe.for(DOORS)("a browser behind $door", (paths) => {
         const [scope = ""] = id.split(" ");
         return scope.startsWith(".") ? `.${host}`.endsWith(scope) : scope === host;
       });
-      const headers = {
+      const headers = withLongDeadline({
         Cookie: sent.map(([, pair]) => pair).join("; "),
         Origin: `https://${host}`,
         "Content-Type": "application/json",
-      };
+      });
       const init = { method, headers, body: body ? JSON.stringify(body) : null };
       const response = await app.request(`https://${host}${path}`, init, env);
       for (const line of response.headers.getSetCookie()) {
