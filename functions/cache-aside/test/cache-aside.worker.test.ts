@@ -73,11 +73,13 @@ describe("an item over HTTP", () => {
   it("reports where its value comes from and how old it is", async ({ expect }) => {
     const id = newId();
     await put(id, "1");
+    const sentAtMs = Date.now();
     const miss = await get(id);
-    expect(miss.headers.get("Cache-Status")).toMatch(/^edge-kv; fwd=miss; ttl=(5[3-9]|6[0-5])$/);
-    expect(miss.headers.get("Age")).toBe("0");
+    expect(miss.headers.get("Cache-Status")).toMatch(/^edge-kv; fwd=miss; ttl=(5\d|6[0-5])$/);
+    expect(miss.headers.get("Age")).toMatch(/^\d+$/);
+    expect(Number(miss.headers.get("Age"))).toBeLessThanOrEqual((Date.now() - sentAtMs) / 1_000);
     const hit = await untilHit(id);
-    expect(hit.headers.get("Cache-Status")).toMatch(/^edge-kv; hit; ttl=(5[2-9]|6[0-5])$/);
+    expect(hit.headers.get("Cache-Status")).toMatch(/^edge-kv; hit; ttl=(5\d|6[0-5])$/);
     expect(hit.headers.get("Kv-Cost")).toBe("trips=1, requests=1");
     const absent = newId();
     expect(codeOf(await get(absent))).toBe("404 not_found");

@@ -7,6 +7,7 @@ import {
   SUBJECTS_MAX,
   type Totals,
 } from "../../../shared/protocols/metrics/totals.ts";
+import { patientRedis } from "../../../shared/testing/patient-redis.ts";
 import { endpoint } from "../endpoint.ts";
 import { json } from "../reply.ts";
 import { createTestService } from "../test/app-fixture.ts";
@@ -17,7 +18,7 @@ const spec = { summary: "", scope: null, mutates: false, replies: {} } as const;
 function shellFor(pattern: string) {
   const routes = [
     endpoint("GET /ok", { ...spec, operation: `${pattern}.ok` }, async (call) => {
-      await call.deps.redis.command(["PING"]);
+      await patientRedis(call.deps.redis).command(["PING"]);
       return json({}, 200);
     }),
     endpoint("GET /bug", { ...spec, operation: `${pattern}.bug` }, () => {
@@ -29,7 +30,7 @@ function shellFor(pattern: string) {
     endpoint("GET /later", { ...spec, operation: `${pattern}.later` }, (call) => {
       const { deps } = call;
       deps.countEvent(pattern, "seen", 2);
-      deps.afterReply(async ({ redis }) => redis.command(["PING"]));
+      deps.afterReply(async ({ redis }) => patientRedis(redis).command(["PING"]));
       return json({}, 200);
     }),
   ];

@@ -26,7 +26,8 @@ const shop = new Hono()
     return c.json({ ordered, left: await cart.clear() });
   });
 
-function browserAt(origin: string, bindings: object = withPatientSessions({ ...env })) {
+function browserAt(origin: string, variables: object = {}) {
+  const bindings = withPatientSessions({ ...env, ...variables });
   let setCookie = "";
   return {
     setCookie: () => setCookie,
@@ -71,10 +72,7 @@ describe("a shop with a catalogue of its own", () => {
 
 describe("a phone on a developer's local network", () => {
   it("signs in over plain http with SESSION_LAN_HTTP", async ({ expect }) => {
-    const { post, setCookie } = browserAt("http://192.168.1.20:8787", {
-      ...env,
-      SESSION_LAN_HTTP: "true",
-    });
+    const { post, setCookie } = browserAt("http://192.168.1.20:8787", { SESSION_LAN_HTTP: "true" });
     await post("sign-in", crypto.randomUUID());
     expect(setCookie()).toMatch(/^sid=(?!.*Secure)/);
     expect(await post("cart", "pen", 1)).toEqual(["pen"]);
