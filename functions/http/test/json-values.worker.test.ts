@@ -63,8 +63,9 @@ const WAYS: Readonly<Record<string, (value: string, name: string) => Promise<str
   async "a topic"(value, name) {
     const topic = `/line-streams/topics/${name}`;
     const group = `${topic}/groups/g`;
-    const read = async () => {
-      const text = await textOf("POST", `${group}/poll`, '{"consumer":"c","max":9,"waitMs":500}');
+    const read = async (waitMs = 20_000) => {
+      const body = JSON.stringify({ consumer: "c", max: 9, waitMs });
+      const text = await textOf("POST", `${group}/poll`, body);
       return { text, receipts: [...text.matchAll(/"receipt":"([^"]+)"/g)].map(([, one]) => one) };
     };
     await call("PUT", topic, '{"partitions":1}');
@@ -76,7 +77,8 @@ const WAYS: Readonly<Record<string, (value: string, name: string) => Promise<str
     await call("POST", `${topic}/messages`, `{"payload":${value},"delayMs":1}`);
     const first = await read();
     await call("POST", `${group}/nack`, JSON.stringify({ receipts: first.receipts }));
-    await read();
+    // This poll must not wait: the fetch that ends an empty wait has only a second, whatever the deadline.
+    await read(0);
     const letters = await textOf("GET", `${group}/dead-letters`);
     await call("POST", `${group}/dead-letters/redrive`, "{}");
     const again = await read();

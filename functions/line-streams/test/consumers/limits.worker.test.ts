@@ -92,7 +92,8 @@ describe("a backlog on the Free plan", () => {
     const { end } = onFreePlan();
     const { topic, seen, stats } = createConsumedTopic({
       maxDeliveries: 1,
-      handle: () => makeRequests(51),
+      // Far more than 50, because the alarm of an earlier test's group also resets the count.
+      handle: () => makeRequests(1_000),
     });
     await topic.send(1);
     await until(() => logged.join().includes("needs more subrequests than the Workers plan"));
