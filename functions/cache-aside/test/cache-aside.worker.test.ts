@@ -51,6 +51,12 @@ async function untilHit(id: string) {
   throw new Error(`${id} is never cached`);
 }
 
+/** `Cache-Status` with the age added back to the TTL, so that a stall does not change it. */
+function statusAtAgeZero(headers: Headers) {
+  const age = Number(headers.get("Age"));
+  return headers.get("Cache-Status")?.replace(/\d+$/, (ttl) => `${Number(ttl) + age}`);
+}
+
 describe("an item over HTTP", () => {
   it("is created, read, replaced and deleted", async ({ expect }) => {
     const id = newId();
@@ -75,11 +81,11 @@ describe("an item over HTTP", () => {
     await put(id, "1");
     const sentAtMs = Date.now();
     const miss = await get(id);
-    expect(miss.headers.get("Cache-Status")).toMatch(/^edge-kv; fwd=miss; ttl=(5\d|6[0-5])$/);
+    expect(statusAtAgeZero(miss.headers)).toMatch(/^edge-kv; fwd=miss; ttl=(5[3-9]|6[0-5])$/);
     expect(miss.headers.get("Age")).toMatch(/^\d+$/);
     expect(Number(miss.headers.get("Age"))).toBeLessThanOrEqual((Date.now() - sentAtMs) / 1_000);
     const hit = await untilHit(id);
-    expect(hit.headers.get("Cache-Status")).toMatch(/^edge-kv; hit; ttl=(5\d|6[0-5])$/);
+    expect(statusAtAgeZero(hit.headers)).toMatch(/^edge-kv; hit; ttl=(5[2-9]|6[0-5])$/);
     expect(hit.headers.get("Kv-Cost")).toBe("trips=1, requests=1");
     const absent = newId();
     expect(codeOf(await get(absent))).toBe("404 not_found");
