@@ -3,6 +3,7 @@
  * Repository rules that no compiler or linter checks, each with its reason. Each rule is also tested against example
  * files that violate it.
  */
+
 import { basename, dirname, relative } from "node:path";
 import {
   describeRules,
@@ -12,6 +13,7 @@ import {
   type SourceFile,
 } from "./local/testing/house-rules.ts";
 import { fragmentProblems } from "./local/testing/lua-fragments.ts";
+import { slowExpressions } from "./local/testing/slow-expressions.ts";
 import { PATTERNS } from "./shared/patterns.ts";
 
 const PATTERN_IDS: readonly string[] = PATTERNS.map(({ id }) => id);
@@ -86,11 +88,11 @@ const RULES: readonly Rule[] = [
     name: "a pattern never imports another pattern",
     reason: "importing one pattern must not bundle the others; move common code to shared/",
     broken: perFile(
-      // `functions/library/` and `functions/monitoring/` import all patterns, and so do the tests of `functions/tooling/`.
+      // The library, the monitoring and the console import all patterns, and so do the tests of `functions/tooling/`.
       (path) =>
         isCode(path) &&
         !path.startsWith("functions/tooling/test/") &&
-        !["library", "monitoring"].includes(patternOf(path) ?? "library"),
+        !["library", "monitoring", "console"].includes(patternOf(path) ?? "library"),
       ({ path, text }) => {
         const others = PATTERN_IDS.filter((id) => id !== patternOf(path));
         return others.find((id) => new RegExp(`from "[^"]*/${id}/`).test(text)) ?? null;
@@ -198,6 +200,12 @@ const RULES: readonly Rule[] = [
       matches(/(?<![\w.$])Object\((?!(\w+)\) === \1\b).*/),
     ),
     example: [{ path: "shared/x.ts", text: "const { code } = Object(error);" }],
+  },
+  {
+    name: "a regular expression takes linear time, or says `Backtracking is harmless because` above it",
+    reason: "a caller's text would stall the isolate; anchor it, or use shared/kernel/trim.ts",
+    broken: perFile(isProduct, ({ text }) => slowExpressions(text).join(", ") || null),
+    example: [{ path: "functions/x.ts", text: 'text.replace(/ +$/, "");' }],
   },
   {
     name: "there is no TODO in the code",

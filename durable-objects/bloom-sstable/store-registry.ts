@@ -10,7 +10,7 @@ import type { StoreWrite, StoreWritten } from "./write-types.ts";
 
 const REGISTERED_KEY = "listed";
 const WRITE_TIMEOUT_MS = 10_000;
-const STORE_NAME = /^([^/]+)\/(.+\/.+)$/;
+const STORE_NAME = /^([^/]+)\/([^/]+\/.+)$/;
 
 interface Stores {
   getByName(name: string): {

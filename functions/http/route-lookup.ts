@@ -36,7 +36,7 @@ export function normalizePath(request: Request, router: MethodTable, path: strin
   const route = routeFor(router, method, withoutTrailingSlash);
   const isComplete =
     route !== null &&
-    !/:[^/]*$/.test(route.path) &&
+    !/\/:[^/]*$/.test(route.path) &&
     routeFor(router, method, `${trimmed}x`) === null;
   return isComplete ? withoutTrailingSlash : trimmed;
 }

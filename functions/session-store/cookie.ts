@@ -11,6 +11,7 @@
 import type { SessionSecret } from "../../shared/config/session-settings.ts";
 import { findSecret, isTimingSafeEqual, mac } from "../../shared/config/signatures.ts";
 import { boundedCache } from "../../shared/kernel/bounded-cache.ts";
+import { trim } from "../../shared/kernel/trim.ts";
 import type { SessionName } from "./redis/keys.ts";
 import { TOKEN_CHARACTERS } from "./tokens.ts";
 
@@ -115,10 +116,10 @@ export function cookieContext(url: string, allowsLanHttp = false): CookieContext
 }
 
 /**
- * The white space that RFC 6265 allows. `trim()` also removes Unicode spaces, so it would mistake a cookie whose name
+ * The white space that RFC 6265 allows. `String.trim` also removes Unicode spaces, so it would mistake a cookie whose name
  * is such a space followed by `__Host-` for ours. Another site could set that cookie.
  */
-const SURROUNDING_SPACE = /^[ \t]+|[ \t]+$/g;
+const SURROUNDING_SPACE = " \t";
 
 /** The maximum number of cookies with the same name that are verified. Each can cost an HMAC. */
 const SAME_NAME_COOKIES_MAX = 8;
@@ -128,7 +129,7 @@ export function cookieValues(header: string | undefined, name: CookieContext["na
   if (header === undefined || !header.includes(name)) return [];
   return header
     .split(";")
-    .map((pair) => pair.replace(SURROUNDING_SPACE, ""))
+    .map((pair) => trim(pair, SURROUNDING_SPACE))
     .filter((pair) => pair.startsWith(`${name}=`))
     .map((pair) => decodeForwarded(pair.slice(name.length + 1)));
 }

@@ -64,7 +64,7 @@ function repositoryFiles(): SourceFile[] {
     .split("\0")
     .filter((path) => path !== "")
     .flatMap((path) => {
-      const isText = /\.(?:ts|lua|md|json|toml|sql|txt|ya?ml)$/.test(path) && !RESULTS.test(path);
+      const isText = /\.(?:tsx?|lua|md|json|toml|sql|txt|ya?ml)$/.test(path) && !RESULTS.test(path);
       try {
         return [{ path, text: isText ? readFileSync(path, "utf8") : "" }];
       } catch {

@@ -106,7 +106,7 @@ export function invalidAddress({
 function isAddress(url: string): boolean {
   try {
     // `URL.canParse` is too new for some supported browsers.
-    return /^https?:\/\/[^/?#]+[^?#]*$/.test(url) && Boolean(new URL(url));
+    return /^https?:\/\/[^/?#][^?#]*$/.test(url) && Boolean(new URL(url));
   } catch {
     return false;
   }

@@ -4,6 +4,7 @@
  * header as for a network failure, so such a request would be retried, and end with `no_answer` and an unknown outcome.
  * The service checks what each header means.
  */
+import { trim } from "../kernel/trim.ts";
 import { HEADER_CHARACTERS_MAX } from "./limits.ts";
 import type { Problem } from "./problem.ts";
 
@@ -11,7 +12,7 @@ const NAME = /^[\w!#$%&'*+.^`|~-]+$/;
 const PRINTABLE_ASCII = /^[\t -~]*$/;
 const NO_CONTROLS = /^[\t -~\x80-\uffff]*$/;
 /** `fetch` strips this whitespace from header values. */
-const OUTER_WHITESPACE = /^[\t\n\r ]+|[\t\n\r ]+$/g;
+const OUTER_WHITESPACE = "\t\n\r ";
 
 /**
  * Returns the error that the service would return for these headers. It never quotes a value, which may be a secret.
@@ -36,7 +37,7 @@ function validateHeader(name: string, value: unknown): string | undefined {
   if (`${value}`.length > HEADER_CHARACTERS_MAX) {
     return `must have at most ${HEADER_CHARACTERS_MAX} characters`;
   }
-  const text = `${value}`.replace(OUTER_WHITESPACE, "");
+  const text = trim(`${value}`, OUTER_WHITESPACE);
   // The platform drops an empty header, and a retry without its key would be applied again.
   if (name === "Idempotency-Key" && !/^[!-~]{1,128}$/.test(text)) {
     return "must be 1 to 128 visible ASCII characters. Hash or percent-encode any other idempotencyKey";

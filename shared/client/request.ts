@@ -4,6 +4,7 @@
  */
 import { asRecord } from "../kernel/as-record.ts";
 import { jsonValue, toJson } from "../kernel/json/opaque-values.ts";
+import { trimEnd } from "../kernel/trim.ts";
 import { newId } from "./new-id.ts";
 import { isRaw, type Route, takesIdempotencyKey } from "./routes.ts";
 
@@ -93,7 +94,7 @@ export function buildRequest(
   return {
     route,
     input,
-    url: `${url.replace(/\/+$/, "")}${pathname}${search && `?${search}`}`,
+    url: `${trimEnd(url, "/")}${pathname}${search && `?${search}`}`,
     method,
     headers: definedValues({
       Authorization: key ? `Bearer ${key}` : undefined,

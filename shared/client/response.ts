@@ -83,7 +83,7 @@ function foreignResponse(
 ): Problem {
   const redirectTarget =
     headers.get("Location") ?? (type === "opaqueredirect" && "a hidden address");
-  const excerpt = /<title>\s*([^<]*?)\s*</i.exec(text)?.[1] ?? text.slice(0, 80);
+  const excerpt = /<title>([^<]*)</i.exec(text)?.[1]?.trim() ?? text.slice(0, 80);
   return toClientProblem(request, {
     // @error not_the_service: Something other than the service responded, such as a proxy, a sign-in page or
     //   Cloudflare. Check the URL, and see `detail` for what responded.

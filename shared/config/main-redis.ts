@@ -5,6 +5,7 @@
  */
 
 import { PLAIN_NAME, PLAIN_NAME_RULE } from "../kernel/name-rule.ts";
+import { trimEnd } from "../kernel/trim.ts";
 import {
   type Bindings,
   optionalSettingError,
@@ -59,5 +60,5 @@ export function readMainRedis(env: Bindings): MainRedis {
 
 /** Normalizes a URL for the SDK: lowercases the scheme and strips trailing slashes. */
 export function normalizeRedisUrl(url: string): string {
-  return url.replace(/^https?/i, (scheme) => scheme.toLowerCase()).replace(/\/+$/, "");
+  return trimEnd(url, "/").replace(/^https?/i, (scheme) => scheme.toLowerCase());
 }

@@ -14,7 +14,7 @@ const NOT_BILLED: ReadonlySet<string> = new Set([
  */
 export function billedCommands(commandStats: string): Record<string, number> {
   const calls: Record<string, number> = {};
-  const lines = commandStats.matchAll(/^cmdstat_(([^:|]+)[^:]*):calls=(\d+)/gm);
+  const lines = commandStats.matchAll(/^cmdstat_(([^:|]+)(?:\|[^:]*)?):calls=(\d+)/gm);
   for (const [, fullName = "", name = "", count] of lines) {
     if (NOT_BILLED.has(name) || NOT_BILLED.has(fullName)) continue;
     calls[name] = (calls[name] ?? 0) + Number(count);

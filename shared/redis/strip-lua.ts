@@ -8,7 +8,8 @@
  * indentation.
  */
 const TOKEN =
-  /((?:--)?\[(=*)\[[\s\S]*?\]\2\]|'(?:[^'\\]|\\[\s\S])*'|"(?:[^"\\]|\\[\s\S])*")|[ \t]*--(?!\[=*\[)[^\n]*|^[ \t]+/gm;
+  // Backtracking is harmless because an unterminated string matches up to the end, and so is scanned only once.
+  /((?:--)?\[(=*)\[[\s\S]*?(?:\]\2\]|(?![\s\S]))|'(?:[^'\\]|\\[\s\S])*'?|"(?:[^"\\]|\\[\s\S])*"?)|(?<![ \t])[ \t]*--(?!\[=*\[)[^\n]*|^[ \t]+/gm;
 
 /**
  * Strips line comments and indentation. Strings, the `#!lua` line and line numbers stay the same.

@@ -6,6 +6,7 @@
  * integers by rounding, such as 9007199254740990.5 and 1e-400, are detected so that they can be rejected.
  */
 import { mayChangeNumbers, parseExactly } from "../../../shared/kernel/json/lossless-numbers.ts";
+import { trimEnd } from "../../../shared/kernel/trim.ts";
 import type { SubmissionInput } from "../submission.ts";
 
 /** The reviver's third argument (ECMA-262, JSON.parse source text access). */
@@ -40,7 +41,7 @@ export function findNonIntegerScores(bodyText: string): number[] {
 export function isIntegerLiteral(number: string): boolean {
   const [, whole = "", fraction = "", exponent = "0"] =
     /^-?(\d+)(?:\.(\d+))?(?:[eE]([+-]?\d+))?$/.exec(number) ?? [];
-  const digits = (whole + fraction).replace(/0+$/, "");
+  const digits = trimEnd(whole + fraction, "0");
   const trailingZeros = whole.length + fraction.length - digits.length;
   return digits === "" || Number(exponent) + trailingZeros >= fraction.length;
 }

@@ -36,7 +36,7 @@ export function fromBase64(text: string): Uint8Array<ArrayBuffer> {
 export function toBase64Url(bytes: Uint8Array): string {
   return (
     native.prototype.toBase64?.call(bytes, URL_SAFE) ??
-    toBase64(bytes).replaceAll("+", "-").replaceAll("/", "_").replace(/=+$/, "")
+    toBase64(bytes).replaceAll("+", "-").replaceAll("/", "_").replaceAll("=", "")
   );
 }
 

@@ -43,7 +43,7 @@ export function logProviderError(
 ): void {
   const masked = maskUserData(text, privateValues);
   // Counters and request ids make no new message.
-  const key = `${provider} ${masked.replaceAll(/\S*\d\S*/g, "")}`;
+  const key = `${provider} ${masked.replaceAll(/\S+/g, (token) => (/\d/.test(token) ? "" : token))}`;
   if (recentlyLogged.get(key, nowMs)) return;
   recentlyLogged.set(key, true, nowMs);
   console.warn(`${provider} returned an error: ${masked}`);

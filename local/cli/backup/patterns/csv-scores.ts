@@ -1,4 +1,5 @@
 /** @module Turns the scores of a CSV file into whole numbers. It moves the decimal point in the text, so it never rounds. */
+import { trimEnd } from "../../../../shared/kernel/trim.ts";
 
 const DIGIT = /\p{Nd}/u;
 /** Right-to-left locales put these around a number. */
@@ -89,4 +90,4 @@ export class ScoreColumn {
   }
 }
 
-const significantPlaces = ({ fraction }: Decimal) => fraction.replace(/0+$/, "").length;
+const significantPlaces = ({ fraction }: Decimal) => trimEnd(fraction, "0").length;
