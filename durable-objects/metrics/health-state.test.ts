@@ -1,5 +1,5 @@
 import { describe, it } from "vitest";
-import type { HealthSignal } from "../../shared/protocols/metrics/health-signals.ts";
+import { type HealthSignal, WATCHED_MAX } from "../../shared/protocols/metrics/health-signals.ts";
 import type { Counters } from "../../shared/protocols/metrics/totals.ts";
 import { HealthState } from "./health-state.ts";
 
@@ -291,7 +291,106 @@ describe("a group with alertOnDeadLetters", () => {
   it("keeps its alert however many other groups are active", ({ expect }) => {
     const { note, probe, counts } = watchingHub();
     probe(0, true);
-    note(1, ...Array.from({ length: 600 }, (_, n) => ({ ...read(true), group: `g${n}` })));
+    note(1, ...Array.from({ length: WATCHED_MAX }, (_, n) => ({ ...read(true), group: `g${n}` })));
     expect(counts(1)).toEqual({ due: 50, known: 1 });
+  });
+
+  it("is still probed first, however many other groups become active", ({ expect }) => {
+    const { note, list } = watchingHub();
+    note(1, ...Array.from({ length: WATCHED_MAX }, (_, n) => ({ ...read(true), group: `g${n}` })));
+    expect(list(1).due[0]).toMatchObject(group);
+  });
+});
+
+describe("with more groups than the hub can watch", () => {
+  const of = "shop/orders";
+  const ms = (seconds: number) => START_MS + seconds * 1_000;
+  const poll = (topic: string, seconds: number, more = {}): HealthSignal => {
+    const times = { atMs: ms(seconds), silentMs: 0 };
+    return { kind: "read", of: topic, group: "mails", isBusy: false, ...times, ...more };
+  };
+  const delayed = (topic: string, seconds: number): HealthSignal => {
+    return { kind: "delayed", of: topic, dueAtMs: ms(seconds), lastDueAtMs: ms(seconds) };
+  };
+  const topics = (count: number, tenants = count) =>
+    Array.from({ length: count }, (_, n) => `tenant-${n % tenants}/topic-${n}`);
+  const sizes = ({ at }: ReturnType<typeof hub>) =>
+    at(0, ({ stored }) =>
+      [stored.groups, stored.watched, stored.lastDue].map((all) => all?.length),
+    );
+
+  it("a group that stopped minutes before its message raises the alert, and keeps it", ({
+    expect,
+  }) => {
+    const state = hub();
+    const othersPoll = (seconds: number) =>
+      state.note(seconds, ...topics(WATCHED_MAX + 100).map((topic) => poll(topic, seconds)));
+    state.note(0, poll(of, 0));
+    othersPoll(1);
+    othersPoll(299);
+    state.note(300, { kind: "sent", of, atMs: ms(300) });
+    for (const seconds of [360, 900]) {
+      othersPoll(seconds);
+      expect(state.evaluate(seconds).stopped).toEqual([{ of, group: "mails" }]);
+    }
+    expect(sizes(state)).toEqual([WATCHED_MAX, 0, 0]);
+  });
+
+  it("one tenant leaves half of each list to the others", ({ expect }) => {
+    const state = hub();
+    const fill = (topic: string) => [
+      poll(topic, 0, { alertOnDeadLetters: true }),
+      delayed(topic, 9),
+    ];
+    state.note(0, ...topics(WATCHED_MAX / 2 + 100, 1).flatMap(fill), ...fill(of));
+    expect(sizes(state)).toEqual([2_001, 2_001, 2_001]);
+  });
+
+  it("it says so until there is room again", ({ expect }) => {
+    const { note, evaluate } = hub();
+    note(0, ...topics(WATCHED_MAX).map((topic) => poll(topic, 0)));
+    expect(evaluate(1).unwatched).toBeUndefined();
+    note(2, poll(of, 2));
+    expect(evaluate(86_400).unwatched).toBe(of);
+    note(86_401, { kind: "gone", of: "tenant-0/topic-0" });
+    expect(evaluate(86_402).unwatched).toBeUndefined();
+  });
+
+  it("it says for an hour that an isolate has dropped a signal", ({ expect }) => {
+    const { note, evaluate } = hub();
+    note(0, { kind: "dropped", of });
+    expect([3_599, 3_600].map((at) => evaluate(at).unwatched)).toEqual([of, undefined]);
+  });
+
+  it("a due time outlasts those of other topics, until the group has polled", ({ expect }) => {
+    const state = hub();
+    state.note(0, poll(of, 0), delayed(of, 5_000));
+    state.note(1, ...topics(WATCHED_MAX).map((topic) => delayed(topic, 10)));
+    expect([state.evaluate(2, false).unwatched, sizes(state)]).toEqual([
+      topics(WATCHED_MAX).at(-1),
+      [1, 0, WATCHED_MAX],
+    ]);
+    expect(state.evaluate(9_000, false).survey?.topics).toEqual([{ of, groups: ["mails"] }]);
+    expect(sizes(state)).toEqual([1, 0, 1]);
+  });
+
+  it.for([
+    { more: { alertOnDeadLetters: true }, count: 50 },
+    { more: { hasMore: true }, count: 20 },
+  ])("it says when the probes for $more fall behind", ({ more, count }, { expect }) => {
+    const isBehind = (groups: number) => {
+      const { note, evaluate } = hub();
+      note(0, ...topics(groups).map((topic) => poll(topic, 0, more)));
+      return evaluate(60, false).isBehind;
+    };
+    expect([isBehind(count), isBehind(count + 1)]).toEqual([false, true]);
+  });
+
+  it("the groups that 0.8.0 stored count towards their tenant's share", ({ expect }) => {
+    const state = hub(
+      '{"surveyAtMs":0,"marker":null,"markerAtMs":0,"isUsedSinceMarker":false,"isEmptied":false,"streaks":[],"groups":[["tenant-0/a/mails",{"of":"tenant-0/a","group":"mails","readAtMs":1,"sentAtMs":2,"silentMs":30000,"sinceMs":1000000000}]],"lastDue":[],"watched":[],"gauges":[],"patterns":[],"topics":["tenant-0/a"],"stores":[]}',
+    );
+    state.note(1, ...topics(WATCHED_MAX, 1).map((topic) => poll(topic, 1)));
+    expect([state.stopped(60), sizes(state)]).toEqual([["mails"], [2_000, 0, 0]]);
   });
 });

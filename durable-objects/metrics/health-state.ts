@@ -9,16 +9,20 @@
  *    Probes for dead letters have their own schedule (`dead-letter-groups.ts`).
  * 2. A resource is probed only if it was used since its last probe, so monitoring an idle deployment sends no commands.
  * 3. The main Redis counts as flushed if its marker key has disappeared. The marker never expires.
+ * 4. A group is watched until it is deleted. If a bound keeps one from being watched, the snapshot says so.
  */
 
-import type {
-  Gauge,
-  HealthQuery,
-  HealthSnapshot,
-  Report,
-  ResourceName,
-  StatsRequest,
+import {
+  type Gauge,
+  type HealthQuery,
+  type HealthSignal,
+  type HealthSnapshot,
+  type Report,
+  type ResourceName,
+  type StatsRequest,
+  WATCHED_MAX,
 } from "../../shared/protocols/metrics/health-signals.ts";
+import { TenantMap } from "../../shared/protocols/metrics/tenant-map.ts";
 import type { CounterBatch } from "../../shared/protocols/metrics/totals.ts";
 import {
   listWatched,
@@ -29,7 +33,9 @@ import {
 import { addFailures, listFailing, type Streaks } from "./failing-operations.ts";
 import {
   applySignal,
+  listPossiblyStalled,
   listStalled,
+  pruneDueTimes,
   type TrackedTopics,
   takePossiblyStalledTopics,
 } from "./stalled-groups.ts";
@@ -47,6 +53,8 @@ const STATS_TARGETS_MAX = 10;
  * are retained.
  */
 const RESOURCES_MAX = 200;
+/** A lost signal is reported for this long, and afterwards for as long as its tenant has no room for another group. */
+const UNWATCHED_NOTICE_MS = 60 * 60_000;
 
 /**
  * The prefix of the operation names of health checks and scrapes, which count neither as usage nor as failing requests.
@@ -67,6 +75,8 @@ interface State extends TrackedTopics {
   markerAtMs: number;
   isUsedSinceMarker: boolean;
   isEmptied: boolean;
+  /** The last signal that was lost for lack of room. */
+  unwatched?: { readonly of: ResourceName; readonly atMs: number };
 }
 
 type Serialized<Value> = Value extends Iterable<infer Item> & object ? readonly Item[] : Value;
@@ -85,9 +95,9 @@ export class HealthState {
       isEmptied: false,
       ...stored,
       streaks: new Map(stored.streaks),
-      groups: new Map(stored.groups),
-      lastDue: new Map(stored.lastDue),
-      watched: new Map(stored.watched),
+      groups: new TenantMap(stored.groups),
+      lastDue: new TenantMap(stored.lastDue),
+      watched: new TenantMap(stored.watched),
       gauges: new Map(stored.gauges),
       patterns: new Set(stored.patterns),
       topics: new Set(stored.topics),
@@ -119,8 +129,7 @@ export class HealthState {
       state.isUsedSinceMarker = true;
     }
     for (const signal of signs) {
-      applySignal(state, signal, nowMs);
-      noteActivity(state.watched, signal, nowMs);
+      this.#apply(signal, nowMs);
       const usedResources = signal.kind === "store" ? state.stores : state.topics;
       const isUse = signal.kind !== "read" || signal.isBusy;
       if (isUse && usedResources.size < RESOURCES_MAX) usedResources.add(signal.of);
@@ -129,6 +138,7 @@ export class HealthState {
 
   evaluate({ marker, showsGauges }: HealthQuery, nowMs: number): HealthSnapshot {
     const state = this.#state;
+    pruneDueTimes(state, nowMs);
     const stopped = listStalled(state.groups, nowMs);
     const isEmptied = state.isEmptied && marker === state.marker;
     const stalledTopics = stopped.map(({ of }) => of);
@@ -136,21 +146,25 @@ export class HealthState {
       showsGauges || stalledTopics.length > 0
         ? this.#assignStatsRequest(stalledTopics, nowMs)
         : null;
+    const survey = dueStatsRequest ?? this.#statsRequestForSuspects(nowMs);
+    const { deadLetters, isBehind } = listWatched(state.watched, nowMs);
     return {
       failing: listFailing(state.streaks, nowMs),
       stopped,
       isEmptied,
       gauges: showsGauges ? [...state.gauges.values()].flat() : [],
       marker: marker === null ? null : this.#assignMarkerCheck(marker, isEmptied, nowMs),
-      survey: dueStatsRequest ?? this.#statsRequestForSuspects(nowMs),
-      deadLetters: listWatched(state.watched, nowMs),
+      survey,
+      deadLetters,
+      unwatched: this.#findUnwatched(nowMs),
+      isBehind: isBehind || listPossiblyStalled(state, nowMs).length > STATS_TARGETS_MAX,
     };
   }
 
   report({ marker, gauges = {}, signs = [], deadLetters = [] }: Report, nowMs: number): void {
     const state = this.#state;
     if (marker !== undefined) [state.marker, state.isEmptied] = [marker.key, !marker.isThere];
-    for (const signal of signs) applySignal(state, signal, nowMs);
+    for (const signal of signs) this.#apply(signal, nowMs);
     for (const probed of deadLetters) recordProbe(state.watched, probed, nowMs);
     for (const [resource, values] of Object.entries(gauges)) {
       state.gauges.delete(resource);
@@ -158,6 +172,20 @@ export class HealthState {
       const [oldest = ""] = state.gauges.keys();
       if (state.gauges.size > RESOURCES_MAX) state.gauges.delete(oldest);
     }
+  }
+
+  #apply(signal: HealthSignal, nowMs: number): void {
+    const state = this.#state;
+    const isTracked = applySignal(state, signal, nowMs);
+    const isWatched = noteActivity(state.watched, signal, nowMs);
+    if (!isTracked || !isWatched) state.unwatched = { of: signal.of, atMs: nowMs };
+  }
+
+  #findUnwatched(nowMs: number): ResourceName | undefined {
+    const { unwatched, groups } = this.#state;
+    if (unwatched === undefined) return undefined;
+    const isRecent = nowMs - unwatched.atMs < UNWATCHED_NOTICE_MS;
+    return isRecent || !groups.hasRoomFor(unwatched.of, WATCHED_MAX) ? unwatched.of : undefined;
   }
 
   #assignMarkerCheck(key: string, isEmptied: boolean, nowMs: number): HealthSnapshot["marker"] {

@@ -8,19 +8,21 @@
  * has not polled since a delayed message fell due, because that message may have been canceled. One stats request
  * then determines whether it is.
  */
-import type {
-  HealthSignal,
-  ResourceName,
-  StoppedGroup,
+import {
+  type HealthSignal,
+  type ResourceName,
+  type StoppedGroup,
+  WATCHED_MAX,
 } from "../../shared/protocols/metrics/health-signals.ts";
+import type { TenantMap } from "../../shared/protocols/metrics/tenant-map.ts";
 
-/** Maximum number of groups to track. Beyond this, the groups that polled least recently are evicted. */
-const GROUPS_MAX = 500;
 /** Minimum inactivity before a group counts as stalled. It is long enough to restart a consumer. */
 const INACTIVITY_MS_MIN = 60_000;
 /** A stats request for an overdue message can fail, so it is repeated with backoff until it has a result. */
 const PROBE_RETRY_MS = 20_000;
 const PROBES_MAX = 5;
+/** A due time is retained for at least this long after it has passed, because a group's first poll can be reported late. */
+const DUE_RETENTION_MS = 10 * 60_000;
 
 interface TrackedGroup extends StoppedGroup {
   readonly readAtMs: number;
@@ -42,25 +44,24 @@ interface TrackedGroup extends StoppedGroup {
   readonly dueAtMs?: number | undefined;
 }
 
-/** Keyed by `<tenant>/<topic>/<group>`. */
-type TrackedGroups = Map<string, TrackedGroup>;
+/** Keyed by `<tenant>/<topic>/<group>`, in the order of their last polls. */
+type TrackedGroups = TenantMap<TrackedGroup>;
 
 export interface TrackedTopics {
   readonly groups: TrackedGroups;
   /** When each topic's last delayed message is due. It is known before the topic's groups have polled. */
-  readonly lastDue: Map<ResourceName, number>;
+  readonly lastDue: TenantMap<number>;
 }
 
+/** Returns false if a signal is lost for lack of room. */
 export function applySignal(
   { groups, lastDue }: TrackedTopics,
   signal: HealthSignal,
   nowMs: number,
-): void {
-  if (signal.kind === "store" || signal.kind === "dead_letters") return;
-  if (signal.kind === "delayed") {
-    applyDelayed({ groups, lastDue }, signal);
-    return;
-  }
+): boolean {
+  if (signal.kind === "dropped") return false;
+  if (signal.kind === "store" || signal.kind === "dead_letters") return true;
+  if (signal.kind === "delayed") return applyDelayed({ groups, lastDue }, signal);
   if (signal.kind === "gone" && signal.group === undefined) lastDue.delete(signal.of);
   if (signal.kind === "read") {
     const { of, group, atMs, silentMs } = signal;
@@ -69,14 +70,12 @@ export function applySignal(
     const [readAtMs, sentAtMs] = [Math.max(atMs, existing?.readAtMs ?? 0), existing?.sentAtMs ?? 0];
     const backlog = signal.hasMore ? "likely" : undefined;
     const dueAtMs = earliestAfter(readAtMs, [existing?.dueAtMs, signal.dueAtMs]);
-    groups.delete(name);
-    groups.set(name, { of, group, readAtMs, sentAtMs, silentMs, sinceMs: nowMs, backlog, dueAtMs });
-    const [oldest = ""] = groups.keys();
-    if (groups.size > GROUPS_MAX) groups.delete(oldest);
-    return;
+    const times = { readAtMs, sentAtMs, silentMs, sinceMs: nowMs, dueAtMs };
+    return groups.admit(name, { of, group, ...times, backlog }, WATCHED_MAX);
   }
-  for (const [name, existing] of groups) {
+  for (const existing of groups.values()) {
     if (existing.of !== signal.of || (signal.group ?? existing.group) !== existing.group) continue;
+    const name = `${existing.of}/${existing.group}`;
     if (signal.kind === "gone") groups.delete(name);
     else if (signal.kind === "settled") {
       const silentMs = Math.max(signal.silentMs, existing.silentMs);
@@ -90,21 +89,29 @@ export function applySignal(
       groups.set(name, { ...existing, sentAtMs: signal.atMs, sinceMs });
     }
   }
+  return true;
 }
 
 function applyDelayed(
   { groups, lastDue }: TrackedTopics,
   { of, dueAtMs, lastDueAtMs }: Extract<HealthSignal, { kind: "delayed" }>,
-): void {
-  const lastMs = Math.max(lastDueAtMs, lastDue.get(of) ?? 0);
-  lastDue.delete(of);
-  lastDue.set(of, lastMs);
-  const [oldest = ""] = lastDue.keys();
-  if (lastDue.size > GROUPS_MAX) lastDue.delete(oldest);
+): boolean {
   for (const [name, tracked] of groups) {
     if (tracked.of !== of) continue;
     const times = [tracked.dueAtMs, dueAtMs, lastDueAtMs];
     groups.set(name, { ...tracked, dueAtMs: earliestAfter(tracked.readAtMs, times) });
+  }
+  return lastDue.admit(of, Math.max(lastDueAtMs, lastDue.get(of) ?? 0), WATCHED_MAX);
+}
+
+/** Makes room by deleting the past due times after which all of the topic's groups have polled. */
+export function pruneDueTimes({ groups, lastDue }: TrackedTopics, nowMs: number): void {
+  const waiting = new Set<ResourceName>();
+  for (const { of, readAtMs } of groups.values()) {
+    if (readAtMs < (lastDue.get(of) ?? 0)) waiting.add(of);
+  }
+  for (const [of, dueAtMs] of lastDue) {
+    if (nowMs - dueAtMs >= DUE_RETENTION_MS && !waiting.has(of)) lastDue.delete(of);
   }
 }
 
@@ -119,25 +126,29 @@ export function listStalled(groups: TrackedGroups, nowMs: number): StoppedGroup[
  * only once per period of inactivity.
  */
 export function takePossiblyStalledTopics(
-  { groups, lastDue }: TrackedTopics,
+  topics: TrackedTopics,
   max: number,
   nowMs: number,
 ): ResourceName[] {
-  const suspects = [...groups]
-    .filter(
-      ([, tracked]) =>
-        (tracked.backlog === "likely" ||
-          hasOverdue(tracked, lastDue.get(tracked.of) ?? 0, nowMs)) &&
-        !hasUnread(tracked) &&
-        isInactive(tracked, nowMs),
-    )
-    .slice(0, max);
+  const suspects = listPossiblyStalled(topics, nowMs).slice(0, max);
   for (const [name, tracked] of suspects) {
     const count = tracked.probes?.count ?? 0;
     const probes = { count: count + 1, retryAtMs: nowMs + PROBE_RETRY_MS * 2 ** count };
-    groups.set(name, { ...tracked, backlog: "asked", probes });
+    topics.groups.set(name, { ...tracked, backlog: "asked", probes });
   }
   return [...new Set(suspects.map(([, { of }]) => of))];
+}
+
+export function listPossiblyStalled(
+  { groups, lastDue }: TrackedTopics,
+  nowMs: number,
+): [name: string, TrackedGroup][] {
+  return [...groups].filter(
+    ([, tracked]) =>
+      (tracked.backlog === "likely" || hasOverdue(tracked, lastDue.get(tracked.of) ?? 0, nowMs)) &&
+      !hasUnread(tracked) &&
+      isInactive(tracked, nowMs),
+  );
 }
 
 /** Whether a delayed message may have been waiting for as long as the group may be inactive. */

@@ -22,7 +22,8 @@ export interface Alert {
 }
 
 /** The hub's view of the deployment, updated by the probes that were due. */
-export interface Findings extends Pick<HealthSnapshot, "failing" | "stopped" | "isEmptied"> {
+export interface Findings
+  extends Pick<HealthSnapshot, "failing" | "stopped" | "isEmptied" | "unwatched" | "isBehind"> {
   readonly withDeadLetters: readonly WatchedGroup[];
 }
 
@@ -65,6 +66,19 @@ export function evaluateAlerts(
     })),
   ];
   return [...new Map(alerts.map((alert) => [JSON.stringify(alert), alert])).values()];
+}
+
+/** Describes the bounds that hide or delay an alert. The text is public, so it names no tenant. */
+export function listAlertLimits({
+  unwatched,
+  isBehind,
+}: Pick<Findings, "unwatched" | "isBehind">): string[] {
+  return [
+    unwatched !== undefined &&
+      "There are more consumer groups than the alert can watch, so it may miss a stopped consumer or dead letters. Delete the topics and groups that you no longer use.",
+    isBehind &&
+      "More consumer groups need a probe than one health check covers, so the alert for a stopped consumer or dead letters may be late. Run the check more often.",
+  ].flatMap((sentence) => sentence || []);
 }
 
 /** Whether the failure becomes an alert if its store fails a probe now. */

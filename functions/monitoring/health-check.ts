@@ -5,6 +5,7 @@
  */
 import { UpstreamError } from "../../shared/kernel/errors.ts";
 import { after } from "../../shared/kernel/time.ts";
+import { throttledWarning } from "../../shared/kernel/warnings.ts";
 import { topicKeys } from "../../shared/protocols/line-streams/keys.ts";
 import type {
   HealthSnapshot,
@@ -17,7 +18,7 @@ import { HUB_NOT_BOUND_MESSAGE, type MetricsHubStub } from "../http/metrics/hub-
 import { NotConfigured } from "../http/problems/not-configured.ts";
 import type { Deps, Stores } from "../runtime/deps.ts";
 import { callObject } from "../runtime/durable-object-call.ts";
-import { type Findings, markerKey } from "./alerts.ts";
+import { type Findings, listAlertLimits, markerKey, toLabels } from "./alerts.ts";
 import { collectStoreStats } from "./collect-store-stats.ts";
 import { PROBE_TIMEOUT_MS } from "./probe.ts";
 
@@ -25,6 +26,8 @@ export interface HealthCheck extends HealthSnapshot {
   /** Empty unless `showsGauges` is set. */
   readonly totals: Totals;
 }
+
+const warnOfLimits = /* @__PURE__ */ throttledWarning(() => Date.now());
 
 /**
  * Queries the hub, after flushing this isolate's counters so that the result includes them.
@@ -43,7 +46,10 @@ export async function queryHub(
   const result = await callHub<HealthCheck>(deps, stores, (hub) =>
     hub.check({ marker, showsGauges }),
   );
-  const { survey } = result;
+  const { survey, unwatched } = result;
+  const limits = listAlertLimits(result);
+  if (unwatched) limits.push(`Not watched: ${JSON.stringify(toLabels(unwatched, "topic"))}`);
+  if (limits.length > 0) warnOfLimits(`monitoring: ${limits.join(" ")}`);
   if (survey !== null) {
     deps.afterReply(async (backgroundStores) =>
       report(deps, backgroundStores, await collectStoreStats(deps, backgroundStores, survey)),

@@ -14,7 +14,7 @@ import { evictionWarning } from "../../shared/redis/eviction.ts";
 import { VERSION } from "../../shared/version.ts";
 import type { Deps } from "../runtime/deps.ts";
 import { objectBinding } from "../runtime/durable-object-call.ts";
-import { type Alert, evaluateAlerts, type Findings, isSuspect } from "./alerts.ts";
+import { type Alert, evaluateAlerts, type Findings, isSuspect, listAlertLimits } from "./alerts.ts";
 import { queryHub, runDueProbes } from "./health-check.ts";
 import {
   type DependencyState,
@@ -105,7 +105,11 @@ async function checkReadiness(deps: Deps, { isService }: ReadinessOptions): Prom
     checkedAt: deps.clock(),
     alarms: [...distinctAlerts.values()],
     durability: config.durability,
-    notPromised: [...redis.warnings, ...listMissingGuarantees(deps)],
+    notPromised: [
+      ...redis.warnings,
+      ...listAlertLimits(watched ?? {}),
+      ...listMissingGuarantees(deps),
+    ],
     configuration: listSettingErrors(config)
       .filter(isUsed)
       .map(({ sentence }) => sentence),

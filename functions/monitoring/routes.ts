@@ -86,7 +86,7 @@ const METRICS = {
   replies: {
     200: {
       description:
-        "The metrics. Store gauges refresh at most every 5 minutes, 10 topics and 10 stores at a time, and are kept for about 200. Up to 500 consumer groups are watched; one that stops with a backlog but no later send is reported one check later. Operations beyond 400, and counters beyond 150 for one operation, count as `other`. `edge_kv_failures_total` starts at 0 for each pattern, so `increase` sees the first failure. A missing secret or Durable Object raises no alert if only callers without a key need it",
+        "The metrics. Store gauges refresh at most every 5 minutes, 10 topics and 10 stores at a time, and are kept for about 200. Up to 4,000 consumer groups are watched, and 2,000 of one tenant; one that stops with a backlog but no later send is reported one check later. Operations beyond 400, and counters beyond 150 for one operation, count as `other`. `edge_kv_failures_total` starts at 0 for each pattern, so `increase` sees the first failure. A missing secret or Durable Object raises no alert if only callers without a key need it",
       contentType: "text/plain",
       schema: z.string(),
     },

@@ -75,3 +75,24 @@ it("keeps the first and the last due time of a topic's delayed sends", ({ expect
     registry.note({ kind: "delayed", of: "main/a", dueAtMs: ms, lastDueAtMs: ms });
   expect(registry.drainSigns()).toMatchObject([{ dueAtMs: 1, lastDueAtMs: 3 }]);
 });
+
+it.for([
+  { tenants: 1, polls: 1_000 },
+  { tenants: 5_000, polls: 2_000 },
+])(
+  "keeps a send beside the polls of $tenants tenants, and reports what it drops",
+  (one, { expect }) => {
+    const registry = metricsRegistry();
+    const poll = { kind: "read", group: "mails", atMs: 1, silentMs: 0, isBusy: false } as const;
+    const send = { kind: "sent", of: "shop/orders", atMs: 2 } as const;
+    for (const _ of ["first delivery", "second delivery"]) {
+      for (let n = 0; n < 5_000; n += 1) registry.note({ ...poll, of: `t${n % one.tenants}/${n}` });
+      registry.note(send);
+      expect(registry.drainSigns().slice(one.polls)).toEqual([
+        send,
+        { kind: "dropped", of: expect.stringMatching(/\/4999$/) },
+      ]);
+    }
+    expect(registry.drainSigns()).toEqual([]);
+  },
+);

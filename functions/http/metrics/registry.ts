@@ -12,6 +12,7 @@ import {
   FAILURE_COUNTER,
   type HealthSignal,
 } from "../../../shared/protocols/metrics/health-signals.ts";
+import { TenantMap } from "../../../shared/protocols/metrics/tenant-map.ts";
 import {
   addCounters,
   type Counters,
@@ -29,8 +30,10 @@ export const LATENCY_BOUNDS_S = [
 /** The operation name for a request that matched no endpoint. */
 export const UNMATCHED = "unmatched";
 
-/** The maximum number of distinct health signals between two deliveries. Further signals are dropped. */
-const SIGNALS_MAX = 1_000;
+/** The maximum number of distinct health signals between two deliveries. The hub is told if further ones are dropped. */
+const SIGNALS_MAX = 3_000;
+/** Consumers repeat their signals, so they must leave room for the others, such as a send to a group that has stopped. */
+const CONSUMER_SIGNALS_MAX = 2_000;
 
 export interface CountedReply {
   readonly status: number;
@@ -72,7 +75,8 @@ interface Tally {
 
 export function metricsRegistry(): MetricsRegistry {
   let tallies = new Map<string, Tally>();
-  const signs = new Map<string, HealthSignal>();
+  const signs = new TenantMap<HealthSignal>();
+  let dropped: HealthSignal[] = [];
 
   const getTally = (subject: string): Tally => {
     const existing = tallies.get(subject);
@@ -106,15 +110,16 @@ export function metricsRegistry(): MetricsRegistry {
       increment(getTally(operation).others, `${FAILURE_COUNTER}:${cause}`, 1);
     },
     note(sign) {
-      const name = `${sign.kind} ${sign.of} ${"group" in sign ? sign.group : ""}`;
-      const existing = signs.get(name);
-      signs.delete(name);
-      if (signs.size >= SIGNALS_MAX) return;
-      signs.set(name, mergeSignals(existing, sign));
+      const group = "group" in sign ? sign.group : "";
+      const name = `${sign.of} ${sign.kind} ${group}`;
+      const sizeMax = group && sign.kind !== "gone" ? CONSUMER_SIGNALS_MAX : SIGNALS_MAX;
+      const isAdmitted = signs.admit(name, mergeSignals(signs.get(name), sign), sizeMax);
+      if (!isAdmitted && sign.kind !== "store") dropped = [{ kind: "dropped", of: sign.of }];
     },
     drainSigns() {
-      const drained = [...signs.values()];
+      const drained = [...signs.values(), ...dropped];
       signs.clear();
+      dropped = [];
       return drained;
     },
     drain() {

@@ -1,7 +1,9 @@
 import { env } from "cloudflare:workers";
 import { Hono } from "hono";
 import { afterEach, beforeAll, beforeEach, describe, expect, inject, it, vi } from "vitest";
+import { METRICS_HUB_NAME } from "../../../durable-objects/metrics/ledger.ts";
 import { ignoreStalls } from "../../../local/testing/ignore-stalls.ts";
+import { WATCHED_MAX } from "../../../shared/protocols/metrics/health-signals.ts";
 import { createTestService, withOwnHub } from "../../http/test/app-fixture.ts";
 import { withLongDeadline } from "../../http/test/long-deadline.ts";
 import { patterns } from "../../library/index.ts";
@@ -233,6 +235,24 @@ describe("the alert", () => {
     await Promise.all(works);
     await call(MAILS, { method: "DELETE" });
     expect(await alarms()).toEqual(QUIET);
+  });
+
+  it("says in the log and in notPromised that it cannot watch a group", async ({ expect }) => {
+    const warn = vi.spyOn(console, "warn").mockImplementation(() => undefined);
+    const { send, ready } = isolateOf("crowded");
+    const poll = { kind: "read", group: "g", atMs: 1, silentMs: 0, isBusy: false } as const;
+    const signs = Array.from({ length: WATCHED_MAX }, (_, n) => ({ ...poll, of: `t${n}/jobs` }));
+    const hub = envOf("crowded").METRICS_HUB.getByName(METRICS_HUB_NAME);
+    await hub.add({ source: "another isolate", sequence: 1, delta: {}, signs });
+    expect((await ready()).notPromised.join()).not.toContain("groups");
+    await send("PUT", MAILS, GROUP);
+    await send("POST", `${MAILS}/poll`, { consumer: "ann", max: 1, waitMs: 0 });
+    await expect.poll(ready).toMatchObject({
+      status: "ready",
+      notPromised: expect.arrayContaining([expect.stringContaining("more consumer groups")]),
+    });
+    expect(JSON.stringify(await ready())).not.toContain("orders");
+    expect(warn).toHaveBeenCalledWith(expect.stringMatching(/groups.*"tenant":.*"topic":"orders"/));
   });
 });
 

@@ -37,10 +37,17 @@ export type TopicSignal =
   /** The group was deleted or, if `group` is absent, the topic was. */
   | { readonly kind: "gone"; readonly group?: string };
 
-/** A topic event, or `store` if a bloom-sstable store was used. */
-export type HealthSignal = (TopicSignal | { readonly kind: "store" }) & {
+/** A topic event, `store` if a bloom-sstable store was used, or `dropped` if an isolate had no room for a topic event. */
+export type HealthSignal = (
+  | TopicSignal
+  | { readonly kind: "store" }
+  | { readonly kind: "dropped" }
+) & {
   readonly of: ResourceName;
 };
+
+/** Maximum number of groups that the hub watches, of groups with `alertOnDeadLetters`, and of topics with delays. */
+export const WATCHED_MAX = 4_000;
 
 /** The counter `failure:<cause>` counts requests that failed on the service's side. */
 export const FAILURE_COUNTER = "failure";
@@ -132,6 +139,10 @@ export interface HealthSnapshot {
     readonly known: readonly WatchedGroup[];
     readonly due: readonly WatchedGroup[];
   };
+  /** The latest topic for which a bounded list had no room. The alert may miss its groups, and those of others. */
+  readonly unwatched?: ResourceName | undefined;
+  /** More probes of groups are due than one health check runs, so the alert may be late. */
+  readonly isBehind?: boolean;
 }
 
 export interface Report {
