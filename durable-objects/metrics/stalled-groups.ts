@@ -73,8 +73,9 @@ export function applySignal(
     const times = { readAtMs, sentAtMs, silentMs, sinceMs: nowMs, dueAtMs };
     return groups.admit(name, { of, group, ...times, backlog }, WATCHED_MAX);
   }
-  for (const existing of groups.values()) {
-    if (existing.of !== signal.of || (signal.group ?? existing.group) !== existing.group) continue;
+  const candidates = signal.group ? [groups.get(`${signal.of}/${signal.group}`)] : groups.values();
+  for (const existing of candidates) {
+    if (existing?.of !== signal.of) continue;
     const name = `${existing.of}/${existing.group}`;
     if (signal.kind === "gone") groups.delete(name);
     else if (signal.kind === "settled") {
