@@ -168,13 +168,15 @@ export async function invalidateItems(
 }
 
 /** Like `invalidateItems`, but returns the number of ids that were cached or being loaded. */
-export function invalidateAndCount(
+export async function invalidateAndCount(
   redis: RedisPort,
   items: readonly ItemRef[],
   timeoutMs: number,
 ): Promise<number> {
   const keys = items.flatMap(allKeys);
-  return runInvalidate(evenIfFull(redis), keys, [], { timeoutMs });
+  if (items.length !== 1) return await runInvalidate(evenIfFull(redis), keys, [], { timeoutMs });
+  // One id needs no script, which would cost a second command.
+  return Math.min(1, integer(await redis.command(["DEL", ...keys], { timeoutMs })));
 }
 
 const runInvalidate = defineScript<string[], [], number>(invalidateSource, integer);

@@ -1,6 +1,7 @@
 import { describe, it } from "vitest";
 import { countCommands, countRoundTrips } from "../../../local/testing/store-costs.ts";
 import { useTestStores } from "../../../local/testing/use-test-stores.ts";
+import { invalidateAndCount } from "../redis/cache.ts";
 import { createFixture } from "./fixture.ts";
 
 const stores = useTestStores("redis", "postgres");
@@ -28,6 +29,15 @@ describe("the number of commands that Redis runs", () => {
       spent[name] = [requests, commands];
     }
     expect(spent).toEqual({ hit: [1, 1], write: [1, 1], miss: [2, 7], deletion: [1, 1] });
+  });
+
+  it("is one to forget an id, whether it is cached or not", async ({ expect }) => {
+    const { item, service } = await cached("forgotten");
+    const counts: number[] = [];
+    const forget = async () =>
+      counts.push(await invalidateAndCount(service.stores().redis, [item], 10_000));
+    const spent = [await countCommands(direct, forget), await countCommands(direct, forget)];
+    expect({ spent, counts }).toEqual({ spent: [1, 1], counts: [1, 0] });
   });
 
   it("is shared by ten items that are read at once", async ({ expect }) => {

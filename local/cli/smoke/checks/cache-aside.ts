@@ -27,7 +27,8 @@ export const CACHE_CHECKS: readonly Check[] = [
       expectEqual("result of a heartbeat", await renew(), true);
       const poll = kv.request(`GET ${LOADED_PATH}`, { path, query: { token: "waiter" } });
       expectEqual("result of a poll during a load", await unwrap(poll), { cursor: 0 });
-      await kv.forget(path.id);
+      // Only several ids need a script.
+      await kv.forget([path.id, `${path.id}-missing`]);
       expectEqual("result of a heartbeat after an invalidation", await renew(), false);
       expectEqual(
         "result of a fill after an invalidation",
