@@ -1,4 +1,4 @@
-import { describe, it } from "vitest";
+import { describe, it, vi } from "vitest";
 import { ignoreStalls } from "../../../local/testing/ignore-stalls.ts";
 import { spyOnWarnings } from "../../../local/testing/spy-on-warnings.ts";
 import { useDirectRedis, useTestStores } from "../../../local/testing/use-test-stores.ts";
@@ -128,6 +128,20 @@ describe("a read of many items", () => {
     await service.settled();
     service.setAhead(old);
     expect(await seenBy(service, items)).toEqual(["miss 0", "miss 1"]);
+  });
+
+  it("does not mistake a bug for an outage of Redis", async ({ expect }) => {
+    const { items, service } = await prepared("bug", 2);
+    await seenBy(service, items);
+    await service.settled();
+    const warn = spyOnWarnings();
+    const bug = new TypeError("a bug");
+    const count = vi.fn().mockImplementationOnce(() => {
+      throw bug;
+    });
+    const context = { ...service, ...service.stores(), afterReply: () => {}, count };
+    await expect(readItems(context, items)).rejects.toBe(bug);
+    expect(warn).not.toHaveBeenCalled();
   });
 
   it("replaces an invalid entry", async ({ expect }) => {
