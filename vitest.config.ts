@@ -119,7 +119,12 @@ const inWorkerd = () =>
     miniflare: {
       // Each runtime has its own Durable Objects, which would compete for the same nodes and shards if they shared an
       // instance.
-      bindings: { ...inject("workerBindings"), INSTANCE: `test-${randomUUID().slice(0, 8)}` },
+      bindings: {
+        ...inject("workerBindings"),
+        INSTANCE: `test-${randomUUID().slice(0, 8)}`,
+        // While `npm start` runs, its `.dev.vars` would turn this on.
+        SESSION_LAN_HTTP: "false",
+      },
       r2Buckets: ["TEST_TABLES"],
       kvNamespaces: ["TEST_KV"],
     },
