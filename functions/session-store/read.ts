@@ -1,4 +1,5 @@
 import { attemptRead } from "../../shared/kernel/attempts.ts";
+import { boundedCache } from "../../shared/kernel/bounded-cache.ts";
 import { integer, list, MalformedReply, nullable, text } from "../../shared/redis/reply.ts";
 import { defineScript } from "../../shared/redis/script.ts";
 import {
@@ -25,21 +26,47 @@ export interface SessionFound {
   readonly idleMs: number | null;
 }
 
+/** A reply confirms the isolate's clock if the store's time is this close to it, both before and after the request. */
+const CLOCK_TOLERANCE_MS = 1_000;
+
+/**
+ * How far the store's clock is ahead of the isolate's, by instance, if a recent reply has confirmed the latter. A read
+ * then saves the `TIME` command. Without that check, a slow clock would put off the renewal until the session expired.
+ */
+const clockOffsets = /* @__PURE__ */ boundedCache<number>({ entriesMax: 16, ttlMs: 10_000 });
+
 /** Sends one attempt to read a session. */
-function sendRead(
+async function sendRead(
   context: SessionAccess,
   cookie: SessionCookie,
   timeoutMs: number,
 ): Promise<SessionFound | NoSession> {
   const keys = cookieKeys(context, cookie);
-  return runRead(context.redis, [keys.session, keys.user], [tokenHash(cookie.token)], {
-    timeoutMs,
-  });
+  const { redis, instance, attempts } = context;
+  const sentAtMs = attempts.clock();
+  const offsetMs = clockOffsets.get(instance, sentAtMs);
+  const estimateMs = offsetMs === undefined ? 0 : Math.ceil(sentAtMs + offsetMs);
+  const found = await runRead(
+    redis,
+    [keys.session, keys.user],
+    [tokenHash(cookie.token), estimateMs],
+    {
+      timeoutMs,
+    },
+  );
+  // A reply that only echoes the estimate confirms nothing.
+  if (found.kind === "no_session" || found.nowMs === estimateMs) return found;
+  const isConfirmed = [sentAtMs, attempts.clock()].every(
+    (atMs) => Math.abs(found.nowMs - atMs) <= CLOCK_TOLERANCE_MS,
+  );
+  if (isConfirmed) clockOffsets.set(instance, found.nowMs - sentAtMs, attempts.clock());
+  else clockOffsets.delete(instance);
+  return found;
 }
 
 const runRead = defineScript<
   [session: string, user: string],
-  [tokenHash: string],
+  [tokenHash: string, estimateMs: number],
   SessionFound | NoSession
 >(withAuthentication(readSource), (reply) => {
   const [kind, now, kid, flat, idleTimeout] = list(reply);

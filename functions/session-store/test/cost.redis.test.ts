@@ -132,7 +132,14 @@ describe("one round trip is enough for", () => {
 describe("the commands that Redis runs", () => {
   it("match docs/costs.md", async ({ expect }) => {
     const spent: Record<string, number> = {};
-    for (const [name, call] of Object.entries(CALLS)) {
+    const { read, ...otherCalls } = CALLS;
+    await read(await calls().begin());
+    const cold = createCalls(createFixture(redis));
+    const first = await cold.begin();
+    spent["first read"] = await commands(() => cold.read(first));
+    // A reply that a stall has delayed does not confirm the Worker's clock.
+    await expect.poll(() => commands(() => cold.read(first))).toBe(3);
+    for (const [name, call] of Object.entries(otherCalls)) {
       await call(await calls().begin());
       const cookie = await calls().begin();
       spent[name] = await commands(() => call(cookie));
@@ -153,7 +160,7 @@ describe("the commands that Redis runs", () => {
     spent["touch after a read"] = await commands(() => fixture.settled());
     expect(spent).toEqual({
       creation: 9,
-      read: 4,
+      "first read": 4,
       "write of a field": 9,
       "add to the cart": 9,
       rotation: 5,
