@@ -84,6 +84,7 @@ export function createDirectService(
       key: undefined,
       database: REDIS_SETTINGS.map((name) => Reflect.get(scope.env, name)),
       env: scope.env,
+      tenant: principal.tenant,
       deadlineMs: options.deadlineMs ?? DEADLINE_MS,
       failsFast: options.deadlineMs === undefined,
       keepAlive: outliveRequest,

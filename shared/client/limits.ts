@@ -43,6 +43,14 @@ export const HEARTBEAT_INTERVAL_MS_MIN = 20;
 export const HEARTBEAT_TIMEOUT_ROUND_TRIPS = 2;
 /** The minimum timeout for a release or a late heartbeat, which are worth sending even if the lease may have ended. */
 export const RESPONSE_TIMEOUT_MS_MIN = 1_000;
+/** With `holdUntilBodyEnds`, a reader that requests nothing for this long counts as gone. */
+export const BODY_IDLE_MS = 30_000;
+/** How long the work may continue to write after its reader has gone. */
+export const BODY_DISCARD_MS = 5_000;
+/** Discarding pauses after this many chunks, because a body that is always ready would otherwise block all timers. */
+export const DISCARD_BATCH = 100;
+/** The longest that the release may delay the end of a body. */
+export const BODY_RELEASE_WAIT_MS = 1_000;
 
 // Consumers
 

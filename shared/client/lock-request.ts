@@ -10,7 +10,7 @@ import type { Route } from "./routes.ts";
 
 export const LOCK = "/distributed-lock/{space}/locks/{name}";
 
-export interface LockService extends Pick<Service, "perform" | "trace" | "keepAlive"> {
+export interface LockService extends Pick<Service, "perform" | "trace" | "keepAlive" | "tenant"> {
   /** Address of the service, without `/distributed-lock`. */
   readonly url: string;
   readonly key: string | undefined;

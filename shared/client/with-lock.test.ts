@@ -322,3 +322,205 @@ describe("`withLock`", () => {
     vi.restoreAllMocks();
   });
 });
+
+describe("`holdUntilBodyEnds`", () => {
+  const HOLD = { holdUntilBodyEnds: true };
+  const EVENTS = { headers: { "Content-Type": "text/event-stream; charset=utf-8" } };
+  const sleep = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
+  const granted = () => json({ ...GRANT, expiresInMs: 3_600_000 });
+
+  afterEach(() => void vi.restoreAllMocks());
+
+  /** A lock service, and a body that the test writes. `events` lists what happened to both, with the time in seconds. */
+  function scene(release: readonly Answer[] = [() => json({})]) {
+    const startedAtMs = Date.now();
+    const events: string[] = [];
+    const note = (what: string) =>
+      void events.push(`${what} at ${Math.floor((Date.now() - startedAtMs) / 1_000)}`);
+    const noted = release.map((answer) => () => note("release") ?? answer());
+    const { service } = serviceWith({ acquire: [granted], release: noted });
+    let writer!: ReadableStreamDefaultController;
+    const source = new ReadableStream({
+      start(controller) {
+        writer = controller;
+      },
+      cancel: () => note("cancel"),
+    });
+    const work = ({ signal }: HeldLock) => {
+      signal.addEventListener("abort", () => note(signal.reason.name));
+      return new Response(source, { status: 201, ...EVENTS });
+    };
+    const lock = <Result>(
+      run: (held: HeldLock) => Result | Promise<Result>,
+      options: object = HOLD,
+    ) => withLock({ ...service, tenant: "acme" }, { ...OPTIONS, ...options }, run, Infinity);
+    const write = (text: string) => writer.enqueue(new TextEncoder().encode(text));
+    return { events, writer, write, work, lock };
+  }
+  type Scene = ReturnType<typeof scene>;
+
+  it("returns the response at once, and releases before the reader sees its end", async ({
+    expect,
+  }) => {
+    const { events, writer, write, work, lock } = scene([() => sleep(500).then(() => json({}))]);
+    const response = await lock(work);
+    expect([response.status, [...response.headers]]).toEqual([
+      201,
+      [...new Headers(EVENTS.headers)],
+    ]);
+    const body = response.text();
+    // The reader is waiting, so this silence is not its fault.
+    await sleep(60_000);
+    write("late");
+    writer.close();
+    const closedAtMs = Date.now();
+    expect([await body, Date.now() - closedAtMs]).toEqual(["late", 500]);
+    await sleep(60_000);
+    expect(events).toEqual(["release at 60"]);
+  });
+
+  it("releases when the body fails, and passes the error on", async ({ expect }) => {
+    const { events, writer, work, lock } = scene();
+    const response = await lock(work);
+    writer.error(new Error("the model failed"));
+    await sleep(1);
+    expect(events).toEqual(["release at 0"]);
+    await expect(response.text()).rejects.toThrow("the model failed");
+  });
+
+  it("lets the work end the body after the visitor has left", async ({ expect }) => {
+    const { events, writer, write, work, lock } = scene();
+    const reader = (await lock(work)).body?.getReader();
+    void reader?.read();
+    await sleep(1);
+    await reader?.cancel();
+    for (const text of ["a", "b", "c"]) write(text);
+    await sleep(2_000);
+    writer.close();
+    await sleep(60_000);
+    expect(events).toEqual(["AbortError at 0", "release at 2"]);
+  });
+
+  it.for<[string, (scene: Scene) => Promise<Response>]>([
+    ["`held.lock`", ({ lock, work }) => lock((held) => held.lock("pump", work, HOLD))],
+    ["`lock`", ({ lock, work }) => lock(() => lock(work))],
+  ])(
+    "cancels after 5 s, and then releases both locks of a nested %s",
+    async ([, run], { expect }) => {
+      const nested = scene();
+      await (await run(nested)).body?.cancel();
+      await sleep(60_000);
+      expect(nested.events).toEqual([
+        "AbortError at 0",
+        "cancel at 5",
+        "release at 5",
+        "release at 5",
+      ]);
+    },
+  );
+
+  it.for([0, 3])(
+    "gives up on a reader that stops after %i chunks, and fails its body",
+    async (chunks, { expect }) => {
+      const { events, write, work, lock } = scene();
+      const reader = (await lock(work)).body?.getReader();
+      for (const text of "abcde") write(text);
+      for (let read = 0; read < chunks; read += 1) await sleep(29_000).then(() => reader?.read());
+      await sleep(60_000);
+      const at = chunks * 29 + 30;
+      expect(events).toEqual([
+        `AbortError at ${at}`,
+        `cancel at ${at + 5}`,
+        `release at ${at + 5}`,
+      ]);
+      await expect(reader?.read()).rejects.toThrow("not read for 30000 ms");
+    },
+  );
+
+  it.for<[string, (scene: Scene, work: Scene["work"], options: object) => Promise<Response>]>([
+    ["lock", ({ lock }, work, options) => lock(work, options)],
+    ["nested lock", ({ lock }, work, options) => lock((held) => held.lock("pump", work, options))],
+  ])(
+    "takes the `signal` of a %s for the visitor leaving, even before the response",
+    async ([, run], { expect }) => {
+      const early = scene();
+      const visitor = new AbortController();
+      const work = (held: HeldLock) => {
+        const response = early.work(held);
+        visitor.abort();
+        return response;
+      };
+      const response = await run(early, work, { ...HOLD, signal: visitor.signal });
+      await expect(response.text()).rejects.toBe(visitor.signal.reason);
+      expect(early.events.slice(0, 3)).toEqual(["AbortError at 0", "cancel at 5", "release at 5"]);
+    },
+  );
+
+  it("lets timers run while it discards a body that is always ready", async ({ expect }) => {
+    let chunks = 0;
+    const pull = (controller: ReadableStreamDefaultController) =>
+      ++chunks < 10_000 ? controller.enqueue(new Uint8Array(1)) : controller.close();
+    const response = await scene().lock(() => new Response(new ReadableStream({ pull })));
+    await response.body?.cancel();
+    await sleep(1);
+    expect(chunks).toBeLessThan(1_000);
+    await sleep(1_000);
+    expect(chunks).toBe(10_000);
+  });
+
+  it("logs a failed release, which delays the body's end by only a second", async ({ expect }) => {
+    const log = vi.spyOn(console, "error").mockImplementation(() => {});
+    const { lock } = scene([() => new Promise(() => {})]);
+    const startedAtMs = Date.now();
+    expect(await (await lock(() => new Response("whole"))).text()).toBe("whole");
+    expect(Date.now() - startedAtMs).toBe(1_000);
+    await sleep(60_000);
+    expect(log.mock.calls).toEqual([
+      [expect.stringContaining('The lock "hose" of tenant acme could not be released. no_answer')],
+    ]);
+  });
+
+  it("does not log a release whose response was lost", async ({ expect }) => {
+    const log = vi.spyOn(console, "error");
+    const { lock, events } = scene([
+      () => Promise.reject(new TypeError("fetch failed")),
+      () => json({ code: "not_held", retryable: false, status: 409 }, 409),
+    ]);
+    await (await lock(() => new Response("whole"))).text();
+    expect([events.length, log.mock.calls]).toEqual([2, []]);
+  });
+
+  it("releases at once if there is no body to wait for, and warns of a bare stream", async ({
+    expect,
+  }) => {
+    const log = vi.spyOn(console, "warn").mockImplementation(() => {});
+    const { lock, events } = scene();
+    await lock(() => new Response(null, { status: 204 }));
+    await lock(() => null);
+    await expect(lock(() => Promise.reject(new Error("failed")))).rejects.toThrow("failed");
+    const taken = new Response("read by the work");
+    taken.body?.getReader();
+    await expect(lock(() => taken)).rejects.toThrow(TypeError);
+    expect([events.length, log.mock.calls]).toEqual([4, []]);
+    await lock(() => new ReadableStream());
+    expect(log.mock.calls).toEqual([
+      [expect.stringContaining("needs the work to return a Response")],
+    ]);
+  });
+
+  it("is off by default, which leaves the signal alone and warns once of an event stream", async ({
+    expect,
+  }) => {
+    const log = vi.spyOn(console, "warn").mockImplementation(() => {});
+    const { lock, work, events } = scene();
+    const plain = new Response("text");
+    expect(await lock(() => plain, {})).toBe(plain);
+    expect(log.mock.calls).toEqual([]);
+    for (const name of ["a", "b"]) await lock(work, { name });
+    await sleep(60_000);
+    expect(events).toEqual(Array(3).fill("release at 0"));
+    expect(log.mock.calls).toEqual([
+      [expect.stringMatching(/"a" of tenant acme .* holdUntilBodyEnds/)],
+    ]);
+  });
+});

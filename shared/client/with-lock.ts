@@ -25,6 +25,8 @@ import { isEmptyList, roundDurations } from "./methods/options.ts";
 import { storedName } from "./methods/stored-name.ts";
 import { checkOptions } from "./methods/unknown-options.ts";
 import { newId } from "./new-id.ts";
+import type { Problem } from "./problem.ts";
+import { isResponse, relayBody } from "./relay-body.ts";
 
 export type { LockService };
 
@@ -57,7 +59,11 @@ export function withLock<Result>(
   limitMs?: number,
 ): Promise<Result> {
   const workSignal = limitMs === undefined ? params.signal : undefined;
-  const running = acquireAndRun(service, params, work, { limitMs, workSignal });
+  const running = acquireAndRun(service, params, work, {
+    limitMs,
+    workSignal,
+    visitorSignal: params.signal,
+  });
   // If the work ended with its request, it would stop half-way, and the lock would stay held.
   return service.keepAlive?.(running) ?? running;
 }
@@ -67,13 +73,15 @@ interface HoldOptions {
   readonly limitMs: number | undefined;
   /** Aborts the signal of the work. */
   readonly workSignal: AbortSignal | undefined;
+  /** The caller's own `signal`. With `holdUntilBodyEnds`, its abort means that the visitor has left. */
+  readonly visitorSignal: AbortSignal | undefined;
 }
 
 async function acquireAndRun<Result>(
   service: LockService,
   params: ClientLockOptions,
   work: (held: HeldLock) => Result | Promise<Result>,
-  { limitMs, workSignal }: HoldOptions,
+  { limitMs, workSignal, visitorSignal }: HoldOptions,
 ): Promise<Result> {
   checkOptions("lock", params, [
     "space",
@@ -83,47 +91,101 @@ async function acquireAndRun<Result>(
     "waitMs",
     "maxHoldMs",
     "holders",
+    "holdUntilBodyEnds",
   ]);
   const { owner = newId(), ttlMs = LEASE_MS, ...options } = roundDurations(params);
-  const lockWithin = (signal: AbortSignal) =>
-    nestedLock(service, { space: params.space, owner, signal });
+  const { holdUntilBodyEnds } = params;
+  /** Controls the signal that `work` receives. */
+  const workController = new AbortController();
+  const lease = await holdLease(service, { ...options, owner, ttlMs }, limitMs, workController);
+  const abandon = new AbortController();
+  const listeners = [
+    forwardAbort(workSignal, workController),
+    forwardAbort(abandon.signal, workController),
+    forwardAbort(holdUntilBodyEnds ? visitorSignal : undefined, abandon),
+  ];
+  const tenant = (service.tenant ?? "main") === "main" ? "" : ` of tenant ${service.tenant}`;
+  const subject = `The lock ${JSON.stringify(params.name)}${tenant}`;
+  const release = async () => {
+    for (const unlisten of listeners) unlisten();
+    const error = await lease.release();
+    if (error && holdUntilBodyEnds)
+      console.error(`${subject} could not be released. ${error.code}: ${error.detail}`);
+  };
+  let isRelayed = false;
+  try {
+    const { signal } = workController;
+    const lock = nestedLock(service, { space: params.space, owner, signal });
+    const result = await work({ ...lease.fencing, signal, lock });
+    if (!holdUntilBodyEnds || !isResponse(result) || !result.body) {
+      warnOfEarlyRelease(subject, result, holdUntilBodyEnds);
+      return result;
+    }
+    const { body, released } = relayBody(result.body, abandon, release);
+    isRelayed = true;
+    void service.keepAlive?.(released);
+    return new Response(body, result) as Result;
+  } finally {
+    if (!isRelayed) await release();
+  }
+}
+
+interface Lease {
+  readonly fencing: Pick<HeldLock, "fence" | "proof" | "redisKey">;
+  /** Stops renewing, and releases the lease. Returns the problem if that failed. */
+  release(): Promise<Problem | undefined>;
+}
+
+/** Acquires a lease, and renews it until it is released. Aborts `workController` as soon as it may have ended. */
+async function holdLease(
+  service: LockService,
+  params: WithLockOptions,
+  limitMs: number | undefined,
+  workController: AbortController,
+): Promise<Lease> {
   if (isEmptyList(params.name)) {
     params.signal?.throwIfAborted();
-    const signal = workSignal ?? new AbortController().signal;
-    return await work({ fence: 0, proof: "", redisKey: "", signal, lock: lockWithin(signal) });
+    return { fencing: { fence: 0, proof: "", redisKey: "" }, release: async () => undefined };
   }
   const space = await storedName(params.space);
   const names = await Promise.all([params.name].flat().map(storedName));
-  const granted = await acquireLease(
-    service,
-    { ...options, space, name: names, owner, ttlMs },
-    limitMs,
-  );
+  const granted = await acquireLease(service, { ...params, space, name: names }, limitMs);
   const { lease, fence, redisKeys } = granted.data;
   const path = { space, name: names[0] };
   const workEnded = new AbortController();
-  /** Controls the signal that `work` receives. */
-  const workController = new AbortController();
-  const unlisten = forwardAbort(workSignal, workController);
-  const body = { lease, ttlMs };
   const heartbeats = sendHeartbeats(
     service,
     granted,
-    { path, body, signal: workEnded.signal },
+    { path, body: { lease, ttlMs: params.ttlMs }, signal: workEnded.signal },
     (reason) => workController.abort(new LockLost(`The lock is lost: ${reason}.`)),
   );
-  try {
-    const proof = `${path.space}/${path.name}/${fence}`;
-    const { signal } = workController;
-    const lock = lockWithin(signal);
-    return await work({ fence, proof, redisKey: `${redisKeys[0]}`, signal, lock });
-  } finally {
-    workEnded.abort();
-    unlisten();
-    const leftMs = (await heartbeats) - service.clock();
-    const deadlineMs = Math.max(RESPONSE_TIMEOUT_MS_MIN, leftMs);
-    await call({ ...service, deadlineMs }, `POST ${LOCK}/release`, { path, body: { lease } });
-  }
+  return {
+    fencing: { fence, proof: `${space}/${path.name}/${fence}`, redisKey: `${redisKeys[0]}` },
+    async release() {
+      workEnded.abort();
+      const leftMs = (await heartbeats) - service.clock();
+      const deadlineMs = Math.max(RESPONSE_TIMEOUT_MS_MIN, leftMs);
+      const input = { path, body: { lease } };
+      const { error } = await call({ ...service, deadlineMs }, `POST ${LOCK}/release`, input);
+      // A retry finds the lease gone if the first attempt released it, but its response was lost.
+      return error?.code === "not_held" && error.outcome === "unknown" ? undefined : error;
+    },
+  };
+}
+
+const loggedMistakes = /* @__PURE__ */ new Set<string>();
+
+/** Warns of a result that probably outlives its lock. Each mistake is logged once, whatever the lock's name. */
+function warnOfEarlyRelease(subject: string, result: unknown, holdUntilBodyEnds = false): void {
+  const isMistake = isResponse(result)
+    ? !holdUntilBodyEnds && /^text\/event-stream/i.test(result.headers.get("Content-Type") ?? "")
+    : holdUntilBodyEnds && typeof result === "object" && result !== null;
+  const mistake = holdUntilBodyEnds
+    ? "is released at once, because holdUntilBodyEnds needs the work to return a Response."
+    : "is released before its event stream ends. To hold it while the response streams, pass holdUntilBodyEnds: true.";
+  if (!isMistake || loggedMistakes.has(mistake)) return;
+  loggedMistakes.add(mistake);
+  console.warn(`${subject} ${mistake}`);
 }
 
 /** Creates `held.lock`. Aborting the outer work's signal ends the nested wait, and aborts the nested work's signal. */
@@ -143,6 +205,7 @@ function nestedLock(
       return await acquireAndRun(service, params, work, {
         limitMs: waitMs,
         workSignal: outer.signal,
+        visitorSignal: signal,
       });
     } finally {
       for (const unlisten of listeners) unlisten();
@@ -155,7 +218,7 @@ function forwardAbort(from: AbortSignal | undefined, to: AbortController): () =>
   return onAbort(from, () => to.abort(from?.reason));
 }
 
-export interface WithLockOptions {
+export interface WithLockOptions extends Pick<LockOptions, "holdUntilBodyEnds"> {
   readonly space: string;
   /** A lock, or up to 8 that are held together. */
   readonly name: string | readonly string[];
@@ -189,12 +252,27 @@ export interface ClientLockOptions extends Omit<WithLockOptions, "owner" | "ttlM
 /** @deprecated Use `ClientLockOptions`. */
 export type ClientLockWish = ClientLockOptions;
 
-export interface LockOptions
-  extends Pick<ClientLockOptions, "owner" | "ttlMs" | "maxHoldMs" | "holders"> {
+export interface LockOptions {
   /** How long to wait for the lock before throwing `held`. With 0, it throws at once if the lock is taken. Default: until it is free. */
   readonly waitMs?: number | undefined;
-  /** Abort it to stop waiting. Work that has started continues: it has its own signal. */
+  /** Abort it to stop waiting. Work that has started continues, unless `holdUntilBodyEnds` is set: it has its own signal. */
   readonly signal?: AbortSignal | undefined;
+  /**
+   * For work that returns a streamed `Response`: `lock` returns it at once, and holds the lock until its body has ended,
+   * failed or been canceled. If the body is canceled or not read for 30 s, or `signal` is aborted, `held.signal` is aborted and
+   * the work has 5 s to save and end the body. Each nested lock needs the option too. Default: false.
+   *
+   * A slow reader holds the lock, up to `maxHoldMs`. Work after the body's end is unprotected. A failed release is logged.
+   */
+  readonly holdUntilBodyEnds?: boolean | undefined;
+  /** How long the lock stays held if this process dies, from 100 ms to 5 minutes. Default: 10 s. */
+  readonly ttlMs?: number | undefined;
+  /** How long the lock can be held in total, even if `work` hangs. Default: 1 h. At most 24 h. */
+  readonly maxHoldMs?: number | undefined;
+  /** How many owners may hold the lock at once, up to 100. If holders pass different numbers, the lowest applies. Default: 1. */
+  readonly holders?: number | undefined;
+  /** A unique name for this task, for deadlock detection. Default: a random one. */
+  readonly owner?: string | undefined;
   /** Only locks of one space can be held together. Moving a lock to another can lower its fencing token. Default: `main`. */
   readonly space?: string | undefined;
 }
@@ -206,7 +284,7 @@ export interface HeldLock {
   readonly proof: string;
   /** The key of the first lock for other Redlock clients. */
   readonly redisKey: string;
-  /** Aborted with a `LockLost` as soon as the lease may have ended. */
+  /** Aborted with a `LockLost` as soon as the lease may have ended. With `holdUntilBodyEnds`, also when the visitor leaves. */
   readonly signal: AbortSignal;
   /**
    * Takes another lock as the same owner, by default in the same space. Where waiting would deadlock within a space, it throws
@@ -227,7 +305,6 @@ export interface HeldLock {
 }
 
 /** A lease on several locks is addressed by the name of its first lock. */
-
 async function acquireLease(
   service: LockService,
   params: WithLockOptions,

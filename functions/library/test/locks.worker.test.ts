@@ -37,6 +37,18 @@ describe.for(Object.entries(TRANSPORTS))("`held.lock` %s", ([, transport]) => {
     expect(results.sort()).toEqual(["deadlock", ...Array(count - 1).fill("done")]);
   });
 
+  it("holds both locks until the body of a response has ended", async ({ expect }) => {
+    const [names, hold] = [[newName(), newName()] as const, { holdUntilBodyEnds: true }];
+    const { readable, writable } = new TransformStream();
+    const work = (held: HeldLock) => held.lock(names[1], () => new Response(readable), hold);
+    const body = (await kv.lock(names[0], work, hold)).text();
+    const tryBoth = (waitMs: number) =>
+      Promise.all(names.map((name) => kv.lock(name, () => "free", { waitMs }).catch(codeOf)));
+    expect(await tryBoth(0)).toEqual(["held", "held"]);
+    await new Response("whole").body?.pipeTo(writable);
+    expect([await body, await tryBoth(5_000)]).toEqual(["whole", ["free", "free"]]);
+  });
+
   it.for([1, 5])("is not reentrant, with %i holders", async (holders, { expect }) => {
     const name = newName();
     const again = (held: HeldLock) => held.lock(name, () => "twice", { ...bounded, holders });

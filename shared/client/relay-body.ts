@@ -1,0 +1,98 @@
+/**
+ * @module
+ * Relays the body of a response to its reader, so that a lock can be released when that body ends.
+ */
+
+import { onAbort, pause } from "./abortable.ts";
+import { BODY_DISCARD_MS, BODY_IDLE_MS, BODY_RELEASE_WAIT_MS, DISCARD_BATCH } from "./limits.ts";
+
+/** Nested locks relay one another's bodies. The inner relay must learn at once that the outer one has lost its reader. */
+const abandonByBody = /* @__PURE__ */ new WeakMap<ReadableStream, AbortController>();
+
+/** Also true where a framework has replaced the global `Response`, but `fetch` still returns the original. */
+export function isResponse(value: unknown): value is Response {
+  return value instanceof Response || Object.prototype.toString.call(value) === "[object Response]";
+}
+
+/**
+ * Returns a stream with the chunks of `source`, and calls `release` once `source` has ended, failed or been canceled.
+ *
+ * @param abandon aborted, by the caller or by this function, when the reader is gone. The rest of `source` is then
+ * discarded, and the returned stream fails, so that a truncated body never looks complete.
+ * @param release must not reject
+ */
+export function relayBody(
+  source: ReadableStream,
+  abandon: AbortController,
+  release: () => Promise<void>,
+): { readonly body: ReadableStream; readonly released: Promise<void> } {
+  const reader = source.getReader();
+  const abandoned = abandon.signal;
+  const giveUp = (why: string) => abandon.abort(new DOMException(why, "AbortError"));
+  let lastRead: Promise<ReadableStreamReadResult<unknown>> | undefined;
+  let hasEnded = false;
+  const startIdleTimer = () =>
+    setTimeout(() => giveUp(`The response was not read for ${BODY_IDLE_MS} ms.`), BODY_IDLE_MS);
+  let idleTimer = startIdleTimer();
+  const unlisten = onAbort(abandoned, () => {
+    abandonByBody.get(source)?.abort(abandoned.reason);
+    void discard(reader, lastRead, abandoned.reason);
+  });
+  const ended = reader.closed.catch(() => undefined);
+  const released = ended.then(() => {
+    hasEnded = true;
+    clearTimeout(idleTimer);
+    unlisten();
+    return release();
+  });
+  /** A visitor who has seen the body end expects a free lock, but must not wait long for a store that is down. */
+  const awaitRelease = async () => {
+    await ended;
+    const done = new AbortController();
+    void released.then(() => done.abort());
+    await pause(BODY_RELEASE_WAIT_MS, done.signal);
+  };
+  const pull = async (controller: ReadableStreamDefaultController) => {
+    clearTimeout(idleTimer);
+    try {
+      abandoned.throwIfAborted();
+      lastRead = reader.read();
+      const { done, value } = await lastRead;
+      abandoned.throwIfAborted();
+      if (!done) {
+        if (!hasEnded) idleTimer = startIdleTimer();
+        return controller.enqueue(value);
+      }
+    } catch (error) {
+      await awaitRelease();
+      throw error;
+    }
+    await awaitRelease();
+    controller.close();
+  };
+  const cancel = () => giveUp("The response was canceled.");
+  // Without a buffer, each `pull` means that the reader is waiting.
+  const body = new ReadableStream({ pull, cancel }, { highWaterMark: 0 });
+  abandonByBody.set(body, abandon);
+  return { body, released };
+}
+
+/** Reads to the end, so that the stream's writer can finish, and cancels a stream that takes too long. Never rejects. */
+async function discard(
+  reader: ReadableStreamDefaultReader,
+  lastRead: Promise<unknown> | undefined,
+  reason: unknown,
+): Promise<void> {
+  const timer = setTimeout(() => reader.cancel(reason).catch(() => undefined), BODY_DISCARD_MS);
+  try {
+    // workerd's own streams allow only one read at a time.
+    await lastRead;
+    for (let chunks = 1; !(await reader.read()).done; chunks += 1) {
+      if (chunks % DISCARD_BATCH === 0) await pause(1);
+    }
+  } catch {
+    // A body that fails has ended too.
+  } finally {
+    clearTimeout(timer);
+  }
+}
