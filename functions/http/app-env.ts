@@ -13,6 +13,8 @@ export interface AppVariables {
   endpoint?: EndpointSpec;
   /** The result of the call, from which the response was built. */
   performed?: CallResult;
+  /** Set if the response is sent while the body is still arriving. Resolves when the rest has been discarded. */
+  draining?: Promise<unknown>;
   /** The caller, if the host app identifies it (`mountable-routes.ts`). Otherwise the API key identifies the caller. */
   caller?: Authentication;
   /** Set only for handlers that run after `validationMiddleware`. */

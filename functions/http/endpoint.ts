@@ -13,8 +13,8 @@ import { surviveDisconnect } from "./client-disconnect.ts";
 import type { ErrorReply } from "./problems/problem.ts";
 import type { JsonReply, OtherReply, Reply } from "./reply.ts";
 import type { Principal } from "./request/auth.ts";
-import type { HasRoomFor } from "./request/body.ts";
 import type { RequestHeader } from "./request/headers.ts";
+import type { RequestMemory } from "./request/memory-limit.ts";
 
 export type Method = "GET" | "PUT" | "POST" | "PATCH" | "DELETE";
 
@@ -127,7 +127,7 @@ export interface IncomingCall {
    * Reads the body: bytes if the endpoint has `takesBytes`, otherwise JSON text. Called after all other checks have
    * passed.
    */
-  body(bytesMax: number, hasRoomFor: HasRoomFor): IncomingBody | Promise<IncomingBody>;
+  body(bytesMax: number, memory: RequestMemory): IncomingBody | Promise<IncomingBody>;
   /**
    * Returns a signal that is aborted when the caller disconnects. This is a method because accessing a request's signal
    * is expensive.
@@ -260,6 +260,11 @@ export interface EndpointSpec {
   readonly bodyBytesMax?: number;
   /** Maximum nesting depth of a JSON body. Default: 128. */
   readonly bodyDepthMax?: number;
+  /**
+   * Replaces the parts of a JSON body that the handler takes from `bodyText` with placeholders. It is applied to complex
+   * bodies, whose parsed value could otherwise fill the isolate.
+   */
+  readonly envelopeOf?: (json: string) => string;
   /** The request headers that this endpoint reads. */
   readonly headers?: readonly RequestHeader[];
   readonly replies: Readonly<Record<number, ReplySpec>>;

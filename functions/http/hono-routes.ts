@@ -16,7 +16,9 @@ import {
   badHeader,
   badPath,
   invalid,
+  lateBody,
   malformedJson,
+  overloaded,
   tenantSwitchDenied,
   tooLarge,
   unauthorized,
@@ -27,9 +29,12 @@ import { NotConfigured } from "./problems/not-configured.ts";
 import { ErrorReply } from "./problems/problem.ts";
 import { empty } from "./reply.ts";
 import { authenticate, type Principal } from "./request/auth.ts";
-import { type HasRoomFor, readBytes, readText } from "./request/body.ts";
+import { decodeBody } from "./request/body.ts";
 import { decodedRequest } from "./request/content-encoding.ts";
+import type { RequestMemory } from "./request/memory-limit.ts";
+import { Overloaded } from "./request/overloaded.ts";
 import { isDecodable, parseQuery } from "./request/query.ts";
+import { Upload } from "./request/upload.ts";
 import { respond, toErrorResult } from "./respond.ts";
 
 /** Converts endpoints to Hono routes, to be mounted in an app created by `baseApp`. */
@@ -129,7 +134,7 @@ class HttpCall implements IncomingCall {
     return this.#c.req.raw.signal;
   }
 
-  async body(bytesMax: number, hasRoomFor: HasRoomFor): Promise<IncomingBody> {
+  async body(bytesMax: number, memory: RequestMemory): Promise<IncomingBody> {
     const { takesBytes } = this.#spec;
     const contentType = takesBytes ? undefined : this.header("Content-Type");
     const contentTypeError =
@@ -137,12 +142,15 @@ class HttpCall implements IncomingCall {
     if (contentTypeError !== null) return unsupportedMediaType(contentTypeError);
     const request = decodedRequest(this.#c.req.raw);
     if (request === null) return unsupportedEncoding();
-    if (takesBytes) {
-      const bytes = await readBytes(request, bytesMax, hasRoomFor);
-      return bytes ?? tooLarge({ what: "body", bytesMax });
-    }
-    const body = await readText(request, bytesMax, hasRoomFor);
-    if (body.kind === "too_large") return tooLarge({ what: "body", bytesMax });
+    const upload = new Upload(request, bytesMax, memory);
+    const bytes = await upload.receive(this.deps);
+    if (upload.draining !== undefined) this.#c.set("draining", upload.draining);
+    if (bytes === "too_large") return tooLarge({ what: "body", bytesMax });
+    if (bytes === "late") return lateBody("not_applied");
+    if (bytes === "evicted") return overloaded();
+    if (bytes === "overloaded") throw new Overloaded();
+    if (takesBytes) return bytes;
+    const body = decodeBody(bytes);
     return body.kind === "not_utf8" ? malformedJson(body.fault) : body.text;
   }
 }

@@ -8,7 +8,6 @@
  */
 import * as z from "zod";
 import { hasScope, isPatternScope } from "../../shared/config/scopes-and-tenants.ts";
-import { parseJson } from "../../shared/kernel/json/parse-json.ts";
 import type { Deps } from "../runtime/deps.ts";
 import type { Call, Endpoint, EndpointSpec, IncomingCall } from "./endpoint.ts";
 import { rejectScriptLoad } from "./key-value/content-security.ts";
@@ -31,10 +30,10 @@ import type { Principal } from "./request/auth.ts";
 import { JSON_BODY_BYTES_MAX } from "./request/body.ts";
 import { BrokenEncoding } from "./request/content-encoding.ts";
 import { KV_FENCE } from "./request/headers.ts";
-import { isTooDeep, JSON_DEPTH_MAX } from "./request/json-depth.ts";
 import { RequestMemory } from "./request/memory-limit.ts";
 import { isBadName } from "./request/names.ts";
 import { Overloaded } from "./request/overloaded.ts";
+import { parseBody } from "./request/parse-body.ts";
 import { validationMessage } from "./request/validation-message.ts";
 
 /** The outcome of a call, for metrics and the log. */
@@ -79,9 +78,11 @@ export async function perform(
       rejectScriptLoad(call);
     if (rejection !== null) return toResult(call, rejection);
     if (spec.takesBytes || spec.body !== undefined) {
-      memory = new RequestMemory(incoming.deps);
+      memory = new RequestMemory(incoming.deps, call.principal.tenant);
       const body = await readBody(incoming, spec, memory);
-      const bodyRejection = body instanceof ErrorReply ? body : checkBody(call, body);
+      // An upload that is late or was evicted is its caller's trouble, and must not trigger the alert.
+      if (body instanceof ErrorReply) return { ...toResult(call, body), alertOutcome: null };
+      const bodyRejection = checkBody(call, body, memory);
       if (bodyRejection !== null) return toResult(call, bodyRejection);
     }
     return toResult(call, await endpoint.handle(call));
@@ -100,9 +101,9 @@ export async function perform(
 }
 
 /** Reads the body. An interrupted upload is reported as a client error, not as an internal one. */
-async function readBody(incoming: IncomingCall, spec: EndpointSpec, { hasRoomFor }: RequestMemory) {
+async function readBody(incoming: IncomingCall, spec: EndpointSpec, memory: RequestMemory) {
   try {
-    return await incoming.body(spec.bodyBytesMax ?? JSON_BODY_BYTES_MAX, hasRoomFor);
+    return await incoming.body(spec.bodyBytesMax ?? JSON_BODY_BYTES_MAX, memory);
   } catch (error) {
     if (error instanceof Overloaded || error instanceof BrokenEncoding) throw error;
     return malformedJson("ended before it was complete");
@@ -249,20 +250,18 @@ function checkHeaders(call: Call): ErrorReply | null {
   return null;
 }
 
-const EMPTY_JSON_BODY = { kind: "json", value: {} } as const;
-
-function checkBody(call: CheckedCall, body: string | Uint8Array<ArrayBuffer>): ErrorReply | null {
+function checkBody(
+  call: CheckedCall,
+  body: string | Uint8Array<ArrayBuffer>,
+  memory: RequestMemory,
+): ErrorReply | null {
   if (typeof body !== "string") {
     call.bodyBytes = body;
     return null;
   }
   const { spec } = call;
-  const parsed = spec.isBodyOptional && body === "" ? EMPTY_JSON_BODY : parseJson(body);
-  if (parsed.kind === "malformed") return malformedJson(parsed.fault);
-  const { bodyDepthMax = JSON_DEPTH_MAX } = spec;
-  if (isTooDeep(body, parsed.value, bodyDepthMax)) {
-    return malformedJson(`has arrays or objects nested more than ${bodyDepthMax} deep`);
-  }
+  const parsed = parseBody(body, spec, memory);
+  if (parsed instanceof ErrorReply) return parsed;
   const checked = spec.body?.safeParse(parsed.value, PARSE_OPTIONS);
   if (checked?.error) {
     const code = isBadName(checked.error) ? "bad_name" : "bad_body";

@@ -46,8 +46,25 @@ function encodeReply(
     case "late":
       return { body: sendIfConnected(reply, c.req.raw.signal, c.get("deps")), headers: JSON_TYPE };
     case "problem":
-      return problemParts(reply.problem);
+      return encodeProblem(reply, c.get("draining"));
   }
+}
+
+/**
+ * The runtime stops reading a request when its response ends. So while a body is being drained, the response stays
+ * open. It has a Content-Length, and the client does not wait for its end.
+ */
+function encodeProblem({ problem }: ErrorReply, draining: Promise<unknown> | undefined) {
+  const { body, headers } = problemParts(problem);
+  // A framework's dev server runs the routes in Node, which keeps reading.
+  if (draining === undefined || typeof FixedLengthStream !== "function") return { body, headers };
+  const bytes = ENCODER.encode(body);
+  const { readable, writable } = new FixedLengthStream(bytes.length);
+  const writer = writable.getWriter();
+  Promise.all([writer.write(bytes), draining])
+    .then(() => writer.close())
+    .catch(() => undefined);
+  return { body: readable, headers };
 }
 
 const EVENTS_TYPE = { "Content-Type": "text/event-stream" };

@@ -14,7 +14,7 @@ import { tooLarge } from "../http/problems/common-problems.ts";
 import { type Problem, problemParts } from "../http/problems/problem-reply.ts";
 import type { ContentReply, ReplyHeaders } from "../http/reply.ts";
 import type { Principal } from "../http/request/auth.ts";
-import type { HasRoomFor } from "../http/request/body.ts";
+import type { RequestMemory } from "../http/request/memory-limit.ts";
 import { Overloaded } from "../http/request/overloaded.ts";
 import { isUtf8Within } from "../http/request/utf8-text.ts";
 import { type Deps, depsFor } from "../runtime/deps.ts";
@@ -171,7 +171,7 @@ class DirectCall implements IncomingCall {
     return this.#context.signal ?? new AbortController().signal;
   }
 
-  body(bytesMax: number, hasRoomFor: HasRoomFor): IncomingBody {
+  body(bytesMax: number, { hasRoomFor }: RequestMemory): IncomingBody {
     const { body } = this.#request;
     if (body instanceof Uint8Array) {
       if (body.length > bytesMax) return tooLarge({ what: "body", bytesMax });

@@ -1,7 +1,8 @@
 import { roundedJson } from "../../shared/kernel/json/lossless-numbers.ts";
+import { measureJson } from "../../shared/kernel/json/measure-json.ts";
 import { jsonValue, warnAboutDroppedContent } from "../../shared/kernel/json/opaque-values.ts";
 import { NAME, NAME_RULE } from "../../shared/kernel/name-rule.ts";
-import { isTooDeep, JSON_DEPTH_MAX } from "../http/request/json-depth.ts";
+import { JSON_DEPTH_MAX } from "../http/request/json-depth.ts";
 import type { Fields } from "./changes.ts";
 
 export type EncodedFields =
@@ -39,9 +40,8 @@ export function fieldJson(field: string, value: unknown): string {
   const json = stringifyField(field, jsonValue(`the value of the field "${field}"`, value));
   warnAboutDroppedContent(value, json, `session.${field}`);
   if (json === undefined) throw new TypeError(`the value of the field "${field}" must be JSON`);
-  // Wrap the value twice before checking its depth, because a request body nests it inside two objects.
-  const nestedJson = `[[${json}]]`;
-  if (isTooDeep(nestedJson, JSON.parse(nestedJson))) {
+  // A request body nests the value inside two objects.
+  if (measureJson(json).depth > JSON_DEPTH_MAX - 2) {
     throw new TypeError(
       `the value of the field "${field}" must be nested at most ${JSON_DEPTH_MAX - 2} deep`,
     );

@@ -8,7 +8,7 @@ import {
   SINGLE_TENANT_EQUIVALENTS,
 } from "../../../shared/config/scopes-and-tenants.ts";
 import { RETRY_TIME_MIN_MS } from "../../../shared/kernel/attempts.ts";
-import { STORE_DOWN, UpstreamError } from "../../../shared/kernel/errors.ts";
+import { type Outcome, STORE_DOWN, UpstreamError } from "../../../shared/kernel/errors.ts";
 import type { Deps } from "../../runtime/deps.ts";
 import type { Call, IncomingCall } from "../endpoint.ts";
 import { type Authentication, explainMalformedAuthorization } from "../request/auth.ts";
@@ -60,6 +60,11 @@ export function tooLarge({
   const detail = `The ${what} must be at most ${bytesMax} bytes.`;
   // @error too_large: A value, message, session or request exceeds a size limit, which `detail` names. Send less at
   //   once, or store large data elsewhere, such as in R2.
+  return new ErrorReply({ status: 413, code: "too_large", title: "Too large", detail });
+}
+
+export function tooManyValues(): ErrorReply {
+  const detail = "The body has far more JSON values than any valid request. Send less at once.";
   return new ErrorReply({ status: 413, code: "too_large", title: "Too large", detail });
 }
 
@@ -239,7 +244,7 @@ function notConfigured({ problem: missing }: NotConfigured): ErrorReply {
   return new ErrorReply({ ...missing, outcome: "not_applied" });
 }
 
-function overloaded(): ErrorReply {
+export function overloaded(): ErrorReply {
   return new ErrorReply({
     status: 503,
     // @error overloaded: The isolate has no memory for another large request, or has too many Postgres reads in flight
@@ -252,6 +257,24 @@ function overloaded(): ErrorReply {
   });
 }
 
+function deadlineExceeded(detail: string, outcome: Outcome | undefined): ErrorReply {
+  // @error deadline: The call ran out of time, because a store or the upload was slow. Retry with a higher `deadlineMs`
+  //   (`Kv-Deadline-Ms` over HTTP), but [check the `outcome`](docs/concepts.md#retries-and-outcomes) of a write first.
+  return new ErrorReply({
+    status: 504,
+    code: "deadline",
+    title: "Deadline exceeded",
+    detail,
+    outcome,
+  });
+}
+
+export function lateBody(outcome: Outcome | undefined): ErrorReply {
+  const detail =
+    "The request's body arrived late, and its upload counts toward the deadline. Allow more time with the Kv-Deadline-Ms header, or send less at once.";
+  return deadlineExceeded(detail, outcome);
+}
+
 /**
  * Converts a dependency's failure to a problem: 504 if it timed out and the deadline leaves no time for a retry,
  * otherwise 503.
@@ -261,16 +284,7 @@ function upstreamProblem(error: UpstreamError, { attempts }: Deps): ErrorReply {
   const leftMs = attempts.deadline.remainingMs();
   if (error.fault === "timeout" && leftMs <= RETRY_TIME_MIN_MS) {
     const detail = `${error.dependency} did not respond before the deadline. Retry, or allow more time with the Kv-Deadline-Ms header.`;
-    return new ErrorReply({
-      status: 504,
-      // @error deadline: The call ran out of time, usually because a store was slow. Retry with a higher `deadlineMs`
-      //   (`Kv-Deadline-Ms` over HTTP), but [check the `outcome`](docs/concepts.md#retries-and-outcomes) of a write
-      //   first.
-      code: "deadline",
-      title: "Deadline exceeded",
-      detail,
-      outcome,
-    });
+    return deadlineExceeded(detail, outcome);
   }
   return dependencyUnavailable(error);
 }

@@ -1,7 +1,6 @@
 /**
  * @module
- * Accounts for the isolate memory that large requests and responses use. A request that does not fit is rejected before
- * its body is buffered.
+ * Accounts for the isolate memory that large requests and responses use.
  */
 import { isolateWide } from "../../../shared/kernel/isolate-wide.ts";
 import { MemoryBudget, type MemoryClaim } from "../../../shared/kernel/memory-budget.ts";
@@ -25,7 +24,7 @@ const BUDGET = /* @__PURE__ */ isolateWide(
 );
 
 /**
- * Copies of a body in memory during its request: the text, the parsed values, a script's arguments, and the bytes sent
+ * Copies of a body in memory during its request: the text, the parsed strings, a script's arguments, and the bytes sent
  * to the store.
  */
 const BODY_COPIES = 4;
@@ -36,18 +35,26 @@ const TRACKED_BYTES_MIN = 40 * 1024;
 /** One request's share of the memory budget. */
 export class RequestMemory {
   readonly #deps: Deps;
+  readonly #tenant: string;
   #claim: MemoryClaim | null = null;
+  /** Includes a size that is too small to claim. */
+  #bytes = 0;
+  #evict: MemoryClaim["evict"];
   #endKeepAlive = () => {};
 
-  constructor(deps: Deps) {
+  constructor(deps: Deps, tenant: string) {
     this.#deps = deps;
+    this.#tenant = tenant;
   }
 
   /** Sets the request's total claim to `bytes`. Returns false if that does not fit. */
   take(bytes: number): boolean {
+    this.#bytes = bytes;
     if (bytes < TRACKED_BYTES_MIN) return true;
     const nowMs = this.#deps.clock();
-    const claim = this.#claim ?? BUDGET.begin(nowMs);
+    const claim =
+      this.#claim ??
+      Object.assign(BUDGET.begin(nowMs), { tenant: this.#tenant, evict: this.#evict });
     if (!BUDGET.resize(claim, bytes, nowMs)) {
       BUDGET.release(claim);
       this.release();
@@ -55,6 +62,17 @@ export class RequestMemory {
     }
     if (this.#claim === null) this.#holdClaim(claim);
     return true;
+  }
+
+  /** Like `take`, in addition to what the request has taken. */
+  takeMore(bytes: number): boolean {
+    return this.take(this.#bytes + bytes);
+  }
+
+  /** While `evict` is set, the request is an unfinished upload, and may lose its memory. */
+  setEvictable(evict: MemoryClaim["evict"]): void {
+    this.#evict = evict;
+    if (this.#claim !== null) this.#claim.evict = evict;
   }
 
   /** Like `take`, for all copies of a body of this size. */

@@ -62,7 +62,7 @@ export async function withReplyMemory<Reply>(
   read: (bytesMax?: number) => Promise<Reply>,
 ) {
   const operation = call.spec.operation;
-  const memory = new RequestMemory(call.deps);
+  const memory = new RequestMemory(call.deps, call.principal.tenant);
   if (!expectedBytes.has(operation)) expectedBytes.set(operation, UNKNOWN_BYTES);
   const readUnlimited = async () => {
     await waitForMemory(call, memory, () => copies * expectedReplyBytes(call));

@@ -6,11 +6,16 @@ import { endpoint } from "../endpoint.ts";
 import { json } from "../reply.ts";
 import { withReplyMemory } from "../request/reply-memory.ts";
 import { createTestService, type TestResponse } from "./app-fixture.ts";
+import { stalledBody } from "./stalled-body.ts";
 
 const spec = { summary: "", replies: {} } as const;
 
 /** The large reads that have started. They finish when `open` resolves. */
 const reads = { now: 0, most: 0, open: Promise.resolve() };
+
+/** Ends each request that its handler is holding. */
+const releases: (() => void)[] = [];
+let onHeld = () => {};
 
 const routes = [
   endpoint(
@@ -20,10 +25,19 @@ const routes = [
       operation: "test.text",
       scope: "write",
       mutates: true,
-      body: z.strictObject({ text: z.string(), isBroken: z.boolean().optional() }),
+      body: z.strictObject({
+        text: z.string(),
+        isBroken: z.boolean().optional(),
+        held: z.unknown().optional(),
+      }),
     },
-    (call) => {
-      const { text, isBroken } = call.body;
+    async (call) => {
+      const { text, isBroken, held } = call.body;
+      if (held)
+        await new Promise<void>((resolve) => {
+          releases.push(resolve);
+          onHeld();
+        });
       if (isBroken) throw new Error("broken");
       return json({ length: text.length }, 200);
     },
@@ -76,38 +90,21 @@ function post(body: BodyInit): Promise<TestResponse> {
 
 const bodyOf = (characters: number) => JSON.stringify({ text: "x".repeat(characters) });
 
-/** A request whose client has sent all but the last two bytes. */
-async function held(characters: number) {
-  const bytes = new TextEncoder().encode(bodyOf(characters));
-  let controller: ReadableStreamDefaultController<Uint8Array> | undefined;
-  let answer = Promise.resolve<TestResponse | null>(null);
-  await new Promise<unknown>((isRead) => {
-    const pull = (one: ReadableStreamDefaultController<Uint8Array>) => {
-      if (controller !== undefined) return isRead(null);
-      controller = one;
-      one.enqueue(bytes.slice(0, -2));
-    };
-    answer = post(new ReadableStream<Uint8Array>({ pull }, { highWaterMark: 0 }));
-    answer.then(isRead, isRead);
-  });
-  return {
-    answer,
-    finish() {
-      controller?.enqueue(bytes.slice(-2));
-      controller?.close();
-      return answer;
-    },
-    breakOff: () => controller?.error(new Error("the client is gone")),
+/** Sends requests that their handler holds, until one is rejected. */
+async function filled(body = JSON.stringify({ text: "x".repeat(LARGE), held: true })) {
+  const answers: Promise<TestResponse>[] = [];
+  const finish = () => {
+    for (const release of releases.splice(0)) release();
+    return Promise.all(answers);
   };
-}
-
-/** Holds large requests open until the next one is rejected. */
-async function filled() {
-  const requests: Awaited<ReturnType<typeof held>>[] = [];
   for (;;) {
-    const refusal = await post(bodyOf(LARGE));
-    if (refusal.status === 503) return { requests, refusal };
-    requests.push(await held(LARGE));
+    const answer = post(body);
+    const isHeld = new Promise<null>((resolve) => {
+      onHeld = () => resolve(null);
+    });
+    const refusal = await Promise.race([answer, isHeld]);
+    if (refusal !== null) return { count: answers.length, refusal, finish };
+    answers.push(answer);
   }
 }
 
@@ -115,30 +112,60 @@ describe("requests with large bodies", () => {
   it("are rejected when they exhaust the isolate's memory, and small ones are not", async ({
     expect,
   }) => {
-    const { requests, refusal } = await filled();
-    expect(requests.length).toBeGreaterThan(0);
+    const { count, refusal, finish } = await filled();
+    expect(count).toBe(4);
     expect([refusal.code, refusal.headers.get("Retry-After")]).toEqual(["overloaded", "1"]);
     expect(refusal.json()).toMatchObject({ outcome: "not_applied", retryable: true });
     expect((await post(bodyOf(50_000))).status).toBe(200);
-    for (const request of requests) expect((await request.finish())?.status).toBe(200);
+    for (const { status } of await finish()) expect(status).toBe(200);
     expect((await post(bodyOf(LARGE))).status).toBe(200);
   });
 
+  it("reserve memory for their structure too", async ({ expect }) => {
+    // It is a quarter of `LARGE` as text, and takes 16 MB when parsed.
+    const rows = Array.from({ length: LARGE / 16 }, () => [1]);
+    const { count, refusal, finish } = await filled(JSON.stringify({ text: "", held: rows }));
+    await finish();
+    expect([count, refusal.code]).toEqual([3, "overloaded"]);
+  });
+
   it("release their memory however they end", async ({ expect }) => {
-    const before = (await filled()).requests;
-    for (const request of before) request.breakOff();
-    await Promise.all(before.map(({ answer }) => answer));
     const broken = JSON.stringify({ text: "x".repeat(LARGE), isBroken: true });
     for (const body of [broken, broken.slice(1), bodyOf(LARGE).replace("text", "other")]) {
-      for (const _ of [...before, 1]) expect((await post(body)).status).toBeOneOf([400, 500]);
+      expect((await post(body)).status).toBeOneOf([400, 500]);
     }
-    const after = (await filled()).requests;
-    expect(after.length).toBe(before.length);
-    for (const request of after) await request.finish();
+    const interrupted = stalledBody(bodyOf(LARGE));
+    const answer = post(interrupted.stream);
+    await interrupted.isRead;
+    interrupted.breakOff();
+    expect((await answer).code).toBe("malformed_json");
+    const { count, finish } = await filled();
+    await finish();
+    expect(count).toBe(4);
+  });
+
+  it("release their memory at the deadline, and are drained afterwards", async ({ expect }) => {
+    const late = stalledBody(bodyOf(LARGE));
+    const headers = { "Kv-Deadline-Ms": "1" };
+    const before = works.length;
+    const answer = call("/t/texts", { method: "POST", headers, body: late.stream });
+    await late.isRead;
+    // A claim keeps its request alive until it is released.
+    expect(works.length).toBe(before + 1);
+    await works[before];
+    late.finish();
+    expect((await answer).json()).toMatchObject({
+      status: 504,
+      code: "deadline",
+      outcome: "not_applied",
+      detail: expect.stringMatching(/body arrived late.*Kv-Deadline-Ms/),
+    });
   });
 
   it("run to completion when their clients disconnect", async ({ expect }) => {
-    const { finish } = await held(LARGE);
+    const body = stalledBody(bodyOf(LARGE));
+    const answer = post(body.stream);
+    await body.isRead;
     const [last] = works.slice(-1);
     let isOver = false;
     void last?.then(() => {
@@ -146,8 +173,8 @@ describe("requests with large bodies", () => {
     });
     await Promise.resolve();
     expect(isOver).toBe(false);
-    await finish();
-    await last;
+    body.finish();
+    await Promise.all([answer, last]);
   });
 });
 

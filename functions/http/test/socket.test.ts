@@ -148,6 +148,22 @@ describe("the Worker on a socket", () => {
       expect([large.status, codeOf(large)]).toEqual([413, "too_large"]);
     });
 
+    it("responds to a late one at the deadline, and still reads the rest", async ({ expect }) => {
+      const socket = connect(port, "127.0.0.1");
+      let text = "";
+      socket.on("data", (chunk) => {
+        text += chunk;
+      });
+      const head = [...POST, "Host: x", "Kv-Deadline-Ms: 1", `Content-Length: ${BODY_BYTES_MAX}`];
+      const body = json(BODY_BYTES_MAX);
+      socket.write(`${head.join("\r\n")}\r\n\r\n${body.slice(0, 1)}`);
+      await expect.poll(() => text).toMatch(/^HTTP\/1.1 504 .*content-length.*arrived late.*\}$/is);
+      // Only a connection whose body was read to its end can serve another request.
+      socket.write(`${body.slice(1)}GET /t/names/next HTTP/1.1\r\nHost: x\r\n${KEY}\r\n\r\n`);
+      await expect.poll(() => text).toContain('{"name":"next"}');
+      socket.destroy();
+    });
+
     it("releases its memory when the client disconnects", async ({ expect }) => {
       // Together they would exceed the isolate's memory budget.
       const gone = Array.from({ length: 100 }, async () => {

@@ -5,9 +5,11 @@
  * Numbers in metadata, such as the long player ids of game platforms, are preserved exactly. Scores that only became
  * integers by rounding, such as 9007199254740990.5 and 1e-400, are detected so that they can be rejected.
  */
+
+import { exceedsValues } from "../../../shared/kernel/json/exceeds-values.ts";
 import { mayChangeNumbers, parseExactly } from "../../../shared/kernel/json/lossless-numbers.ts";
 import { trimEnd } from "../../../shared/kernel/trim.ts";
-import type { SubmissionInput } from "../submission.ts";
+import { METADATA_BYTES_MAX, type SubmissionInput } from "../submission.ts";
 
 /** The reviver's third argument (ECMA-262, JSON.parse source text access). */
 interface ReviverContext {
@@ -55,7 +57,8 @@ export function withExactMetadata(
   bodyText: string,
 ): readonly SubmissionInput[] {
   const hasMetadata = submissions.some(({ metadata }) => metadata !== undefined);
-  if (!hasMetadata || !mayChangeNumbers(bodyText)) return submissions;
+  const willBeRejected = submissions.some(({ metadata }) => isFarTooLarge(metadata));
+  if (!hasMetadata || willBeRejected || !mayChangeNumbers(bodyText)) return submissions;
   const body = parseExactly(bodyText, Number.isFinite) as SubmissionInput & {
     scores?: readonly SubmissionInput[];
   };
@@ -66,7 +69,11 @@ export function withExactMetadata(
   }));
 }
 
-/** Parses the `metadata` field of a body without rounding its numbers. */
-export function parseExactMetadata(bodyText: string): unknown {
+/** Returns the `metadata` field of a body without rounding its numbers. */
+export function parseExactMetadata(rounded: unknown, bodyText: string): unknown {
+  if (isFarTooLarge(rounded)) return rounded;
   return (parseExactly(bodyText, Number.isFinite) as { readonly metadata?: unknown }).metadata;
 }
+
+/** Such metadata is rejected however its numbers are written, and an exact parse of it could take seconds. */
+const isFarTooLarge = (metadata: unknown) => exceedsValues(metadata, METADATA_BYTES_MAX);

@@ -155,7 +155,7 @@ export const leaderboardRoutes = [
   ...scoreRoutes,
   endpoint("PATCH /boards/{board}/members/{member}", SET_METADATA, async (call) => {
     const { board, member } = call.params;
-    const metadata = validateMetadata(parseExactMetadata(call.bodyText));
+    const metadata = validateMetadata(parseExactMetadata(call.body.metadata, call.bodyText));
     if (typeof metadata !== "string") return rejectInvalid("body", metadata);
     const { kind } = await setMetadata(createContext(call), board, { member, metadata });
     return kind === "replaced" ? empty(204) : reject(kind);

@@ -16,6 +16,7 @@ import {
   MessagesBody,
   ProduceResponse,
 } from "./message-schema.ts";
+import { withoutPayloads } from "./raw-payloads.ts";
 import {
   AckBody,
   ExtendBody,
@@ -74,6 +75,7 @@ export const PRODUCE = {
   params: TopicParams,
   body: MessagesBody,
   bodyBytesMax: MESSAGES_BYTES_MAX,
+  envelopeOf: withoutPayloads,
   example: { messages: ["ann", "ben", "cleo"].map((key) => ({ key, payload: { total: 12 } })) },
   headers: [IDEMPOTENCY_KEY],
   replies: {

@@ -1,9 +1,43 @@
 /**
  * @module
  * Extracts the source text of the payloads in a request, so that consumers receive it unchanged, with the same numbers,
- * key order and whitespace. `JSON.parse` has already accepted the text, so this module only finds where each payload
- * begins and ends.
+ * key order and whitespace. This module only finds where each payload begins and ends, and leaves validation to
+ * `JSON.parse`.
  */
+import { endOfString } from "../../../shared/kernel/json/measure-json.ts";
+import { BATCH_MAX } from "../produce.ts";
+import { PAYLOAD_BYTES_MAX } from "./message-schema.ts";
+
+/**
+ * Validates the payloads one at a time and replaces each with `null`, so that they are never all in memory as parsed
+ * values. It leaves the text from a malformed payload on, or beyond a full batch, as it is.
+ */
+export function withoutPayloads(json: string): string {
+  const kept: string[] = [];
+  let keptFrom = 0;
+  let offset = json.indexOf('"');
+  for (; offset >= 0 && kept.length < BATCH_MAX; offset = json.indexOf('"', offset)) {
+    const isPayload = json.startsWith('"payload"', offset);
+    offset = skipSpace(json, endOfString(json, offset));
+    if (!isPayload || json[offset] !== ":") continue;
+    const start = skipSpace(json, offset + 1);
+    offset = endOfValue(json, start);
+    // A larger payload is rejected later, whatever it contains.
+    if (offset - start <= PAYLOAD_BYTES_MAX && !isJson(json.slice(start, offset))) break;
+    kept.push(json.slice(keptFrom, start));
+    keptFrom = offset;
+  }
+  return [...kept, json.slice(keptFrom)].join("null");
+}
+
+function isJson(text: string): boolean {
+  try {
+    JSON.parse(text);
+    return true;
+  } catch {
+    return false;
+  }
+}
 
 /** Returns the payload of `{payload}`, or the payloads of `{messages: [{payload}, …]}` in order. */
 export function extractPayloadTexts(json: string): string[] {
@@ -60,14 +94,6 @@ function endOfValue(json: string, start: number): number {
     if (character === '"') offset = endOfString(json, offset) - 1;
     else if (character === "{" || character === "[") depth += 1;
     else if ((character === "}" || character === "]") && --depth === 0) return offset + 1;
-  }
-  return json.length;
-}
-
-function endOfString(json: string, start: number): number {
-  for (let offset = start + 1; offset < json.length; offset += 1) {
-    if (json[offset] === "\\") offset += 1;
-    else if (json[offset] === '"') return offset + 1;
   }
   return json.length;
 }

@@ -1,5 +1,6 @@
 import { assert } from "../../../shared/kernel/assert.ts";
 import type { CallerOperation } from "../../../shared/kernel/idempotency.ts";
+import { exceedsValues } from "../../../shared/kernel/json/exceeds-values.ts";
 import { parseExactly } from "../../../shared/kernel/json/lossless-numbers.ts";
 import { type Call, endpoint } from "../../http/endpoint.ts";
 import {
@@ -18,6 +19,7 @@ import { formatCookieDeletion, setCookie } from "../cookie.ts";
 import { createSession } from "../create.ts";
 import { type Device, listSessions } from "../devices.ts";
 import { encodeFields } from "../fields.ts";
+import { SESSION_BYTES_MAX } from "../lifetime-policy.ts";
 import { readSession } from "../read.ts";
 import {
   type CartLine,
@@ -228,6 +230,8 @@ function parseFields(
   rawFields: readonly [string, unknown][],
 ): Fields | ErrorReply {
   if (rawFields.length === 0) return [];
+  // The exact parse is slow, so what cannot fit is rejected before it.
+  if (exceedsValues(rawFields, SESSION_BYTES_MAX)) return reject("too_large");
   const body = parseExactly(call.bodyText, Number.isFinite) as Readonly<
     Record<string, object | undefined>
   >;

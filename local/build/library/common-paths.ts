@@ -8,7 +8,7 @@
 /** For each folder, the prefixes of the paths in it. */
 const COMMON_PATHS: Readonly<Record<string, string>> = {
   "shared/kernel":
-    "attempts batching/ bounded-cache deadline encoding/ idempotency isolate-wide once store-calls/ time.ts",
+    "attempts batching/ bounded-cache deadline encoding/ idempotency isolate-wide json/measure-json once store-calls/ time.ts trim",
   "shared/redis": "cached-config keys pipeline reply rest-api routing script upstash",
   "shared/config":
     "config.ts databases exported-objects location-hint main-redis read-binding redis-stores session-settings signatures split-variables store-choice",
@@ -18,7 +18,7 @@ const COMMON_PATHS: Readonly<Record<string, string>> = {
   "functions/runtime":
     "assert-env deps durable-object-call isolate-state main-redis new-id wait-until",
   "functions/http":
-    "client-disconnect definition-revision endpoint hono/ key-value/content- key-value/routes key-value/schema metrics/failure-cause metrics/registry perform reply request/headers request/idempotency-key request/json-depth request/memory-limit request/names request/precondition request/principal request/reply-memory request/utf8-text",
+    "client-disconnect definition-revision endpoint hono/ key-value/content- key-value/routes key-value/schema metrics/failure-cause metrics/registry perform reply request/headers request/idempotency-key request/memory-limit request/names request/parse-body request/precondition request/principal request/reply-memory request/utf8-text",
   "functions/bloom-sstable": "http/call-store http/routes sharing-stub store-calls",
   "functions/distributed-lock": "http/request-context http/routes http/schema lock-calls",
   "functions/cache-aside":

@@ -59,7 +59,7 @@ function describeSyntaxError(text: string, message: string, isSingleLine: boolea
 const lowercaseFirst = (sentence: string) => sentence.charAt(0).toLowerCase() + sentence.slice(1);
 
 /** Formats a position. Lines and columns count from 1, as in editors. */
-function formatPosition(text: string, offset: number, isSingleLine: boolean): string {
+export function formatPosition(text: string, offset: number, isSingleLine: boolean): string {
   let [line, lineStart] = [1, 0];
   for (let index = 0; index < offset; index += 1) {
     const char = text[index];

@@ -59,7 +59,7 @@ export const app = new Hono<{ Bindings: object; Variables: Partial<SessionVariab
   })
   .get("/memory", (c) => {
     const deps = depsFor(c.env, { deadlineMs: 1_000, waitUntil: () => {} });
-    const requests = [new RequestMemory(deps), new site.RequestMemory(deps)];
+    const requests = [new RequestMemory(deps, "main"), new site.RequestMemory(deps, "main")];
     const granted = requests.map((request) => request.take(50 * 1024 * 1024));
     for (const request of requests) request.release();
     return c.json(granted);

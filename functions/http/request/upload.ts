@@ -1,0 +1,122 @@
+/**
+ * @module
+ * Receives a request's body. Its memory is reserved as the bytes arrive, and until the last one another request may
+ * take it away (`memory-budget.ts`). So an upload that stalls holds nothing that others need.
+ *
+ * A rejected body is still read to its end, and discarded. A client that sends its whole body before it reads would
+ * otherwise see a connection reset instead of the response.
+ */
+import { StoreTimer } from "../../../shared/kernel/store-calls/store-timer.ts";
+import { after, raceTimeout } from "../../../shared/kernel/time.ts";
+import type { Deps } from "../../runtime/deps.ts";
+import type { RequestMemory } from "./memory-limit.ts";
+
+/** How much of a rejected body is discarded, and for how long after the response. */
+const DRAIN_BYTES_MAX = 16 * 1024 * 1024;
+const DRAIN_MS_MAX = 60_000;
+
+/** A body up to this size needs no reservation, and is read in one call. */
+const SMALL_BODY_BYTES = 8 * 1024;
+/** The buffer of one read, which is outside the memory budget. The runtime's default of 4 KiB is slow. */
+const READ_BYTES = 32 * 1024;
+
+/** A body gets this long even with a shorter deadline, because many clients send it in a packet of its own. */
+export const UPLOAD_MS_MIN = 100;
+
+/** `overloaded`: running requests hold the memory. `evicted`: the upload had to make room for another one. */
+export type UploadFault = "too_large" | "overloaded" | "evicted" | "late";
+
+export class Upload {
+  /** Set if the body is still arriving when `receive` returns. Resolves when it has been drained. */
+  draining: Promise<unknown> | undefined;
+  readonly #request: Request;
+  readonly #bytesMax: number;
+  readonly #memory: RequestMemory;
+  /** NaN if the request has no Content-Length. */
+  readonly #announcedBytes: number;
+  /** Chunks are copied here, because even a chunk of one byte would retain the whole buffer of its read. */
+  #buffer = new Uint8Array();
+  #sizeBytes = 0;
+  #fault: UploadFault | null = null;
+
+  /** @param bytesMax applies whatever Content-Length claims */
+  constructor(request: Request, bytesMax: number, memory: RequestMemory) {
+    this.#request = request;
+    this.#bytesMax = bytesMax;
+    this.#memory = memory;
+    this.#announcedBytes = Number(request.headers.get("Content-Length") ?? Number.NaN);
+  }
+
+  /** Returns the body or the reason for its rejection, at the request's deadline at the latest. */
+  async receive({
+    attempts: { deadline, clock },
+  }: Pick<Deps, "attempts">): Promise<Uint8Array<ArrayBuffer> | UploadFault> {
+    if (this.#announcedBytes > DRAIN_BYTES_MAX) return "too_large";
+    const timer = new StoreTimer({ clock, after, deadlines: [deadline] });
+    this.#memory.setEvictable(() => this.#reject("evicted"));
+    const reading = this.#read();
+    try {
+      const isLate = await new Promise((resolve, reject) => {
+        timer.start(Math.max(deadline.remainingMs(), UPLOAD_MS_MIN), () => resolve(true));
+        reading.then(() => resolve(false), reject);
+      });
+      if (isLate) {
+        this.#reject("late");
+        this.draining = raceTimeout(after, DRAIN_MS_MAX, reading).catch(() => undefined);
+      }
+    } finally {
+      timer.cancel();
+      this.#memory.setEvictable(undefined);
+    }
+    const [buffer, size] = [this.#buffer, this.#sizeBytes];
+    return this.#fault ?? (size === buffer.length ? buffer : buffer.slice(0, size));
+  }
+
+  async #read(): Promise<void> {
+    if (this.#announcedBytes <= SMALL_BODY_BYTES) {
+      return this.#add(new Uint8Array(await this.#request.arrayBuffer()));
+    }
+    if (this.#request.body === null) return;
+    const reader = chunkReader(this.#request.body);
+    while (this.#sizeBytes <= DRAIN_BYTES_MAX) {
+      const { value, done } = await reader.read();
+      if (done) return;
+      this.#add(value);
+    }
+    await reader.cancel();
+  }
+
+  #add(chunk: Uint8Array): void {
+    const offset = this.#sizeBytes;
+    const size = offset + chunk.length;
+    this.#sizeBytes = size;
+    if (size > this.#bytesMax) this.#reject("too_large");
+    if (this.#fault === null && !this.#memory.hasRoomFor(size)) this.#reject("overloaded");
+    if (this.#fault !== null) return;
+    if (size > this.#buffer.length) {
+      const expectedBytes = this.#announcedBytes >= size ? this.#announcedBytes : this.#bytesMax;
+      const grown = new Uint8Array(Math.min(2 * size, expectedBytes));
+      grown.set(this.#buffer);
+      this.#buffer = grown;
+    }
+    this.#buffer.set(chunk, offset);
+  }
+
+  /** May be called from another request, so it only drops the bytes. A body that is too large is not worth a retry. */
+  #reject(fault: UploadFault): void {
+    this.#fault = fault === "too_large" ? fault : (this.#fault ?? fault);
+    this.#buffer = new Uint8Array();
+  }
+}
+
+function chunkReader(
+  body: ReadableStream<Uint8Array>,
+): Pick<ReadableStreamDefaultReader<Uint8Array>, "read" | "cancel"> {
+  try {
+    const reader = body.getReader({ mode: "byob" });
+    return { read: () => reader.read(new Uint8Array(READ_BYTES)), cancel: () => reader.cancel() };
+  } catch {
+    // Only a byte stream takes a buffer. A decompressed body, or one that the app has built, is none.
+    return body.getReader();
+  }
+}
