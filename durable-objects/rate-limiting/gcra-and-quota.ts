@@ -216,7 +216,7 @@ function toResult(state: CurrentLevel, retryAfterMs: number) {
 function saveLevel({ rows }: StepContext, state: CurrentLevel): void {
   const { at, backMs, rate, holds, rules, leftMs } = state;
   const level = state.level * (rate.windowMs / state.unit);
-  const marginMs = leftMs === undefined ? 0 : QUOTA_MARGIN_MS;
+  const marginMs = leftMs === undefined ? 0 : QUOTA_MARGIN_MS + (rules.extraTtlMs ?? 0);
   const ttlMs = Math.max(computeResetMs(state), LEVEL_TTL_MS_MIN) + marginMs;
   rows
     .ofKey(rules.key)

@@ -38,7 +38,7 @@ export interface CachedRejection {
   readonly receivedAtMs: number;
 }
 
-const LIMIT_FIELDS = ["limit", "windowMs", "burst"] as const;
+const LIMIT_FIELDS = ["limit", "windowMs", "burst", "timeZone", "resetDay"] as const;
 
 /** A check, with its policy as this isolate has cached it. */
 export interface CheckInput {

@@ -7,7 +7,7 @@ export type { CheckResult };
 export interface PolicyResult {
   readonly policy: { readonly name: string } & Pick<
     PolicyDefinition,
-    "algorithm" | "limit" | "windowMs" | "burst"
+    "algorithm" | "limit" | "windowMs" | "burst" | "timeZone" | "resetDay"
   >;
   readonly verdict: CheckResult;
 }

@@ -17,6 +17,7 @@
 
 import { shortHash } from "../../shared/kernel/encoding/short-hash.ts";
 import { UpstreamError } from "../../shared/kernel/errors.ts";
+import { PERIOD_MS } from "../../shared/protocols/rate-limiting/limits.ts";
 import type {
   Hold,
   LevelRules,
@@ -35,6 +36,8 @@ export interface Level {
   readonly rate: Rate;
   /** Quotas only. Returns the periods around the current time, or around `storeNowMs` if given. */
   readonly periods?: (storeNowMs?: number) => readonly number[];
+  /** Quotas only. See `LevelRules`. */
+  readonly extraTtlMs?: number;
   /** The limits of other policies with the same name (`counter-names.ts`). */
   readonly others?: ReadonlySet<string> | undefined;
 }
@@ -48,15 +51,20 @@ export function buildLevel(
   policy: Policy,
   key: string,
 ): Level {
-  const { name, counter = name, others, timeZone } = policy;
+  const { name, counter = name, others, timeZone, resetDay } = policy;
   const keys = limitKeys(space);
   if (timeZone === undefined) return { key, level: keys.level(counter, key), rate: policy, others };
   const periods = (storeNowMs?: number) => {
     const nowMs = storeNowMs ?? attempts.clock();
-    const { first, startsMs } = cachedPeriods(periodOf(policy), timeZone, nowMs);
+    const { first, startsMs } = cachedPeriods(
+      { period: periodOf(policy), timeZone, resetDay },
+      nowMs,
+    );
     return [first, ...startsMs];
   };
-  return { key, level: keys.quota(counter, key), rate: policy, periods };
+  // Under a later day, the same period ends up to a month later. If its level were gone by then, it would start again.
+  const extraTtlMs = resetDay === undefined ? 0 : PERIOD_MS.month;
+  return { key, level: keys.quota(counter, key), rate: policy, periods, extraTtlMs };
 }
 
 export interface GcraCheck extends Level {
@@ -130,11 +138,19 @@ export function toLevelRules({
   level,
   rate,
   periods,
+  extraTtlMs = 0,
   others = NO_OTHER_LIMITS,
 }: Level): LevelRules {
   const { revision, since = 0, limit, windowMs, burst } = rate;
   const numbers = { revision, since, limit, windowMs, burst };
-  return { key, level, rate: numbers, periods: periods?.() ?? null, others: [...others] };
+  return {
+    key,
+    level,
+    rate: numbers,
+    periods: periods?.() ?? null,
+    extraTtlMs,
+    others: [...others],
+  };
 }
 
 const NO_OTHER_LIMITS: ReadonlySet<string> = new Set();

@@ -47,9 +47,9 @@ export interface RateLimitOptions<E extends Env> extends CallerOptions<E> {
    * Up to 8 policies; with none, every request is allowed. Several must all be `gcra` or `quota`; a request then counts for all of them or for none.
    *
    * A function chooses them for each request, such as by the customer's plan. A caller's usage of a `name` is preserved
-   * when `limit` or `burst` change, and also a `gcra`'s `windowMs` or a quota's `timeZone`. Another `algorithm` or `period`,
-   * or another `windowMs` with the remaining algorithms, has a separate count. A `gcra` refills at the old rate until the first
-   * request under the new one. A function's policies share no count with those of a list, and their `revision` has no effect.
+   * when `limit` or `burst` change, and also a `gcra`'s `windowMs` or a quota's `timeZone` or `resetDay`. Another
+   * `algorithm` or `period`, or another `windowMs` with the remaining algorithms, has a separate count. A `gcra` refills at the old
+   * rate until the first request under the new one. A function's policies share no count with those of a list, and their `revision` has no effect.
    */
   readonly policies: InlinePolicies | ((c: Context<E>) => InlinePolicies | Promise<InlinePolicies>);
   /**

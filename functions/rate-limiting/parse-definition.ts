@@ -21,7 +21,15 @@ import { roundUp } from "./round-up.ts";
  */
 export const SETTING_MAX = 999_999_999_999_999;
 
-type Setting = "algorithm" | "limit" | "windowMs" | "burst" | "period" | "timeZone" | "onError";
+type Setting =
+  | "algorithm"
+  | "limit"
+  | "windowMs"
+  | "burst"
+  | "period"
+  | "timeZone"
+  | "resetDay"
+  | "onError";
 
 /** A definition that has not been validated. It may come from JavaScript or from `env`. */
 export type DefinitionInput = { readonly [Name in Setting]?: unknown };
@@ -94,6 +102,11 @@ export function parseDefinition(input: DefinitionInput): ParsedDefinition {
       onError,
     };
   }
+  const { resetDay } = input;
+  if (algorithm !== "quota" || input.period !== "month")
+    ignore("resetDay", "can only be set with the period month");
+  else if (isPositiveInteger(resetDay) && resetDay <= 31) definition = { ...definition, resetDay };
+  else if (resetDay !== undefined) issues.push(invalid("resetDay", "a day from 1 to 31", resetDay));
   if (issues.some(({ kind }) => kind === "invalid")) return { definition: null, issues };
   return { definition, issues: [...issues, ...exactnessIssues(definition)] };
 }

@@ -46,6 +46,8 @@ export interface PolicyDefinition {
   readonly onError: OnError;
   /** Quotas only. The time zone at whose midnight a new period starts. */
   readonly timeZone?: string | undefined;
+  /** Monthly quotas only, and never stored. The day on which a new period starts. */
+  readonly resetDay?: number | undefined;
 }
 
 /** A limit that resets each day, week or month. */

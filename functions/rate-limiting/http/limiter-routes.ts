@@ -30,7 +30,7 @@ import {
   LIMITER_USAGE,
 } from "./endpoints.ts";
 import { checkReply, reserveReply, settleReply, singleCheckFields } from "./replies.ts";
-import { formatCursor, LimitedQuery, parseCursor } from "./schema.ts";
+import { formatCursor, LimitedQuery, parseCursor, ResetDay } from "./schema.ts";
 
 const common = { name: z.string(), limit: z.int() };
 
@@ -48,11 +48,13 @@ const ListedPolicy = z.strictObject({
         algorithm: z.literal("quota"),
         period: z.enum(PERIODS),
         timeZone: z.string(),
+        resetDay: ResetDay,
       }),
     ])
     .meta({ description: "In the form that the other endpoints take" }),
   unknown: z.enum(["limit", "timeZone"]).optional().meta({
-    description: "A setting that the store does not record. `policy` has 1 or UTC in its place",
+    description:
+      "A setting that the store does not record. `policy` has 1 or UTC in its place. With `timeZone`, any `resetDay` is unknown too",
   }),
 });
 
@@ -83,10 +85,26 @@ export const limiterPoliciesRoute: Endpoint = endpoint(
 );
 
 function toListedPolicy(discovered: DiscoveredPolicy): z.output<typeof ListedPolicy> {
-  const { name, algorithm, limit, windowMs, burst, timeZone = "UTC", unknown } = discovered;
+  const {
+    name,
+    algorithm,
+    limit,
+    windowMs,
+    burst,
+    timeZone = "UTC",
+    resetDay,
+    unknown,
+  } = discovered;
   const policy =
     algorithm === "quota"
-      ? { name, algorithm, limit, period: periodOf(discovered), timeZone }
+      ? {
+          name,
+          algorithm,
+          limit,
+          period: periodOf(discovered),
+          timeZone,
+          ...(resetDay && { resetDay }),
+        }
       : { name, algorithm, limit, windowMs, ...(hasBurst(algorithm) && { burst }) };
   return { policy, ...(unknown && { unknown }) };
 }

@@ -11,6 +11,7 @@ import {
   checkFields,
   LimitedQuery,
   Ms,
+  ResetDay,
   rejectSettings,
   reserveFields,
   SETTLEMENT_RULE,
@@ -26,6 +27,7 @@ const policy = z
       ...EXAMPLE,
     }),
     ...settings,
+    resetDay: ResetDay,
     revision: z.int().min(1).optional().meta({
       description: "Only for reading the counters of a middleware whose policy has one",
     }),

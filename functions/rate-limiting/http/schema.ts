@@ -94,8 +94,21 @@ export function rejectSettings(issues: readonly SettingIssue[], context: z.Refin
   return z.NEVER;
 }
 
+export const ResetDay = z.int().min(1).max(31).optional().meta({
+  description:
+    "Only with the period `month`: the day on which periods start. A shorter month uses its last day. Default: 1",
+});
+
+const NO_RESET_DAY =
+  "has resetDay, but a stored policy cannot vary by customer. Use kv.limiter or the middleware";
+
 export const PolicyBody = z
-  .strictObject(settings)
+  .strictObject(settings, {
+    error: (issue) =>
+      issue.code === "unrecognized_keys" && issue.keys.includes("resetDay")
+        ? NO_RESET_DAY
+        : undefined,
+  })
   .meta(
     implicitConstraint({
       allOf: [

@@ -17,6 +17,7 @@ import { hasLevels, isGcra, type Policy, type PolicyDefinition } from "../policy
 
 interface FirstPolicy {
   readonly numbers: string;
+  readonly resetDay?: number | undefined;
   /** The limit, window and burst of each later policy with the same name. */
   readonly others: Set<string>;
   isWarned: boolean;
@@ -49,13 +50,19 @@ export function assignCounter(
   if (first === undefined && isGlobalScope()) {
     const others = new Set<string>();
     if (firstPolicies.size < FIRST_POLICIES_MAX)
-      firstPolicies.set(key, { numbers, others, isWarned: false });
+      firstPolicies.set(key, { numbers, resetDay: definition.resetDay, others, isWarned: false });
     return { counter: name, others };
   }
   if (first?.numbers === numbers) return { counter: name, others: first.others };
   const { limit, windowMs, burst } = definition;
-  if (first && first.others.size < OTHER_LIMITS_MAX)
-    first.others.add(`${limit} ${windowMs} ${burst}`);
+  const limits = `${limit} ${windowMs} ${burst}`;
+  // Levels record no time zone. If only that differs, the first policy would take its own levels for another's.
+  if (
+    first &&
+    first.others.size < OTHER_LIMITS_MAX &&
+    !first.numbers.startsWith(`quota ${limits} `)
+  )
+    first.others.add(limits);
   if (first?.isWarned === false) {
     first.isWarned = true;
     console.warn(
@@ -90,11 +97,11 @@ export function isInMiddlewareList(policy: Policy): boolean {
   return firstPolicies.has(registryKey(policy.name, policy, "env"));
 }
 
-/** The policies that middleware in this isolate has in lists, each as `<name> <numbers>`. */
+/** The policies that middleware in this isolate has in lists, each as `<name> <numbers>` and any `resetDay`. */
 export function declaredCounters(): string[] {
-  return [...firstPolicies].flatMap(([key, { numbers }]) => {
+  return [...firstPolicies].flatMap(([key, { numbers, resetDay }]) => {
     const [store, , name] = key.split(" ");
-    return store === "env" ? [`${name} ${numbers}`] : [];
+    return store === "env" ? [`${name} ${numbers}${resetDay ? ` ${resetDay}` : ""}`] : [];
   });
 }
 
@@ -103,8 +110,8 @@ function registryKey(name: string, definition: PolicyDefinition, store: string):
 }
 
 /**
- * Formats the settings that go into a counter name. It omits `onError`, because policies that differ only in that
- * setting share their counters.
+ * Formats the settings that go into a counter name. It omits `onError` and `resetDay`, because policies that differ
+ * only in those share their counters.
  */
 function formatLimits({ algorithm, limit, windowMs, burst, timeZone }: PolicyDefinition): string {
   return [algorithm, limit, windowMs, burst, ...(timeZone === undefined ? [] : [timeZone])].join(

@@ -86,14 +86,14 @@ function parseCounter(text: string): Counter {
 
 /**
  * Reconstructs a policy from a counter name that contains its limits. Returns an empty list for any other name.
- * @param counter `<name> <algorithm> <limit> <windowMs> <burst>`, followed by the time zone for a quota
+ * @param counter `<name> <algorithm> <limit> <windowMs> <burst>`, followed by a quota's time zone and day
  */
 function parseFixedLimitCounter(counter: string): DiscoveredPolicy[] {
-  const [name = "", text, limit, windowMs, burst, timeZone] = counter.split(" ");
+  const [name = "", text, limit, windowMs, burst, timeZone, day] = counter.split(" ");
   const algorithm = [...ALGORITHMS, "quota" as const].find((candidate) => candidate === text);
   if (algorithm === undefined) return [];
   const numbers = { limit: Number(limit), windowMs: Number(windowMs), burst: Number(burst) };
-  return [{ name, algorithm, ...numbers, timeZone }];
+  return [{ name, algorithm, ...numbers, timeZone, ...(day && { resetDay: Number(day) }) }];
 }
 
 /**

@@ -49,6 +49,11 @@ export interface InlineQuota
     CommonSettings {
   /** An IANA time zone, such as `Europe/Berlin`. Periods start at its midnight. Default: `UTC`. */
   readonly timeZone?: string | undefined;
+  /**
+   * With `month`: the day on which periods start, from 1 to 31. A shorter month uses its last day. It can differ for each
+   * customer, and usage survives a change. Default: 1.
+   */
+  readonly resetDay?: number | undefined;
 }
 
 interface CommonSettings {
@@ -106,6 +111,8 @@ export function parseInlinePolicy(input: PolicyInput): Policy | SettingIssue[] {
       warnOnce(
         `rateLimit: ${describeIssue(name, issue)}. The policy applies, but may be off by rounding.`,
       );
+    } else if (issue.setting === "resetDay") {
+      warnOnce(`rateLimit: ${describeIssue(name, issue)}, so it is ignored.`);
     } else if (!isRedundant) {
       warnOnce(
         `rateLimit: \`${issue.setting}\` of the policy "${name}" has no effect with the algorithm ${definition.algorithm}. Remove it, or choose another algorithm.`,

@@ -45,7 +45,7 @@ const utc = (text: string) => Date.parse(`${text}:00Z`);
 
 /** When the period of an instant begins and ends. */
 function around(period: Period, timeZone: string, at: string): readonly string[] {
-  const { startsMs } = periodsAround(period, timeZone, utc(at));
+  const { startsMs } = periodsAround({ period, timeZone }, utc(at));
   const next = startsMs.findIndex((ms) => ms > utc(at));
   return startsMs.slice(next - 1, next + 1).map((ms) => new Date(ms).toISOString().slice(0, 16));
 }
@@ -58,7 +58,7 @@ describe("the periods of a time zone", () => {
       fc.property(zone, period, fc.integer(YEARS), (timeZone, period, nowMs) => {
         const dateAt = wallDate(timeZone);
         const expected = firstDates(period, dateAt(nowMs)).map((date) => firstSeen(date, dateAt));
-        expect(periodsAround(period, timeZone, nowMs).startsMs).toEqual(expected);
+        expect(periodsAround({ period, timeZone }, nowMs).startsMs).toEqual(expected);
       }),
       { numRuns: 500 },
     );
@@ -92,16 +92,53 @@ describe("the periods of a time zone", () => {
 
   it("are numbered consecutively", ({ expect }) => {
     for (const period of PERIODS) {
-      const at = periodsAround(period, "Asia/Tokyo", utc("2026-12-31T12:00"));
-      const next = periodsAround(period, "Asia/Tokyo", at.startsMs[2] ?? 0);
+      const at = periodsAround({ period, timeZone: "Asia/Tokyo" }, utc("2026-12-31T12:00"));
+      const next = periodsAround({ period, timeZone: "Asia/Tokyo" }, at.startsMs[2] ?? 0);
       expect([next.first, next.startsMs[0]], period).toEqual([at.first + 1, at.startsMs[1]]);
     }
   });
 
   it("are cached only until the current period ends", ({ expect }) => {
     for (const at of ["2026-12-20T10:00", "2026-12-20T23:59", "2026-12-21T00:00"]) {
-      const known = cachedPeriods("day", "UTC", utc(at));
-      expect(known, at).toEqual(periodsAround("day", "UTC", utc(at)));
+      const known = cachedPeriods({ period: "day", timeZone: "UTC" }, utc(at));
+      expect(known, at).toEqual(periodsAround({ period: "day", timeZone: "UTC" }, utc(at)));
+    }
+  });
+});
+
+describe("months that start on a named day", () => {
+  const DAYS = Array.from({ length: 31 }, (_, i) => i + 1);
+  /** From November 2027 to April 2029, with the leap year 2028 in between. */
+  const LENGTHS = [30, 31, 31, 29, 31, 30, 31, 30, 31, 31, 30, 31, 30, 31, 31, 28, 31, 30];
+  const NOVEMBER_2027 = 2027 * 12 + 10;
+  const pad = (number: number) => String(number).padStart(2, "0");
+
+  // Santiago and Havana change their clocks at midnight, and Lord Howe by half an hour.
+  const ZONES = [
+    "Europe/Berlin",
+    "America/New_York",
+    "America/Santiago",
+    "America/Havana",
+    "Australia/Lord_Howe",
+  ];
+
+  it.for(ZONES)("match the calendar for every day of a leap year in %s", (timeZone, { expect }) => {
+    const dateAt = wallDate(timeZone);
+    const midnights = LENGTHS.map((length, i) => {
+      const month = `${Math.floor((NOVEMBER_2027 + i) / 12)}-${pad(((NOVEMBER_2027 + i) % 12) + 1)}`;
+      return DAYS.slice(0, length).map((day) => firstSeen(`${month}-${pad(day)}`, dateAt));
+    });
+    for (const resetDay of DAYS) {
+      const starts = midnights.map((days) => days[resetDay - 1] ?? days.at(-1) ?? 0);
+      const calendar = { period: "month", timeZone, resetDay } as const;
+      // Each period from December 2027 to January 2029, at its first and last millisecond and at every midnight.
+      for (let i = 1; i <= 14; i += 1) {
+        const [fromMs = 0, untilMs = 0] = starts.slice(i);
+        const expected = { first: NOVEMBER_2027 + i - 1, startsMs: starts.slice(i - 1, i + 4) };
+        const inside = midnights.flat().filter((ms) => fromMs <= ms && ms < untilMs);
+        expect(periodsAround(calendar, untilMs - 1), `${resetDay}`).toEqual(expected);
+        expect(inside.map((ms) => cachedPeriods(calendar, ms))).toEqual(inside.map(() => expected));
+      }
     }
   });
 });

@@ -3,7 +3,7 @@
  * Computes when the days, weeks and months of a time zone start.
  *
  * Periods are numbered consecutively, so the store can order two periods even when Workers have different rules for a
- * time zone.
+ * time zone. A monthly period has the number of the month in which it starts, whatever its day.
  */
 import { boundedCache } from "../../../shared/kernel/bounded-cache.ts";
 import { createOffsetLookup, startOfDay } from "../../../shared/kernel/time-zone.ts";
@@ -28,23 +28,37 @@ export interface Periods {
  */
 const BOUNDARY_COUNT = 5;
 
+export interface Calendar {
+  readonly period: Period;
+  readonly timeZone: string;
+  /** The day on which a month's period starts. Default: 1. */
+  readonly resetDay?: number | undefined;
+}
+
 /**
  * Converts a day to the number of its period (`of`), and a period's number to its first day. Days are counted from
  * 1970-01-01, a Thursday. Weeks begin on Monday.
  */
 const PERIOD_NUMBERING: Readonly<
-  Record<Period, { of(day: number): number; firstDay(of: number): number }>
+  Record<Period, Record<"of" | "firstDay", (value: number, resetDay: number) => number>>
 > = {
   day: { of: (day) => day, firstDay: (number) => number },
   week: { of: (day) => Math.floor((day + 3) / 7), firstDay: (number) => 7 * number - 3 },
   month: {
-    of(day) {
+    of(day, resetDay) {
       const date = new Date(day * DAY_MS);
-      return 12 * date.getUTCFullYear() + date.getUTCMonth();
+      const month = 12 * date.getUTCFullYear() + date.getUTCMonth();
+      return day < dayOfMonth(month, resetDay) ? month - 1 : month;
     },
-    firstDay: (number) => Date.UTC(Math.floor(number / 12), number % 12) / DAY_MS,
+    firstDay: dayOfMonth,
   },
 };
+
+/** Returns that day of the numbered month, or its last day if the month is shorter. */
+function dayOfMonth(number: number, day: number): number {
+  const [year, month] = [Math.floor(number / 12), number % 12];
+  return Math.min(Date.UTC(year, month, day), Date.UTC(year, month + 1, 0)) / DAY_MS;
+}
 
 /**
  * Computing the periods takes half a millisecond. They do not depend on the caller, so all requests of an isolate share
@@ -53,12 +67,12 @@ const PERIOD_NUMBERING: Readonly<
 const cache = boundedCache<Periods>({ entriesMax: 1_000, ttlMs: DAY_MS });
 
 /** Returns the periods around an instant. They are cached until the current period ends. */
-export function cachedPeriods(period: Period, timeZone: string, nowMs: number): Periods {
-  const name = `${period} ${timeZone}`;
+export function cachedPeriods(calendar: Calendar, nowMs: number): Periods {
+  const name = `${calendar.period} ${calendar.timeZone} ${calendar.resetDay}`;
   const cached = cache.get(name, nowMs);
   const [, fromMs = 0, untilMs = 0] = cached?.startsMs ?? [];
   if (cached !== undefined && fromMs <= nowMs && nowMs < untilMs) return cached;
-  const periods = periodsAround(period, timeZone, nowMs);
+  const periods = periodsAround(calendar, nowMs);
   cache.set(name, periods, nowMs);
   return periods;
 }
@@ -68,12 +82,15 @@ export function cachedPeriods(period: Period, timeZone: string, nowMs: number): 
  *
  * @throws RangeError if the time zone does not exist
  */
-export function periodsAround(period: Period, timeZone: string, nowMs: number): Periods {
+export function periodsAround(
+  { period, timeZone, resetDay = 1 }: Calendar,
+  nowMs: number,
+): Periods {
   const offsetAt = createOffsetLookup(timeZone);
   const numbering = PERIOD_NUMBERING[period];
-  const first = numbering.of(Math.floor((nowMs + offsetAt(nowMs)) / DAY_MS)) - 1;
+  const first = numbering.of(Math.floor((nowMs + offsetAt(nowMs)) / DAY_MS), resetDay) - 1;
   const startsMs = Array.from({ length: BOUNDARY_COUNT }, (_, i) =>
-    startOfDay(numbering.firstDay(first + i) * DAY_MS, offsetAt),
+    startOfDay(numbering.firstDay(first + i, resetDay) * DAY_MS, offsetAt),
   );
   return { first, startsMs };
 }

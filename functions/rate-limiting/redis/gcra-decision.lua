@@ -49,7 +49,7 @@ local function store_command(key, state, ttl_ms_min)
     key,
     table.concat(parts, ' '),
     'PX',
-    math.max(compute_reset_ms(state), tonumber(ttl_ms_min)) + (state.period_left_ms and 3600000 or 0),
+    math.max(compute_reset_ms(state), tonumber(ttl_ms_min)) + (state.margin_ms or 0),
   }
 end
 

@@ -73,7 +73,8 @@ end
 local function count_current_period(state, stored)
   local units = stored and math.floor(stored.level / stored.window_ms + 0.5) or 0
   local period = stored and stored.at_ms or 0
-  state.level, state.at_ms, state.period_left_ms = read_quota(units, period, state.now, state.policy.periods)
+  state.level, state.at_ms, state.period_left_ms, state.margin_ms =
+    read_quota(units, period, state.now, state.policy.periods)
 end
 
 -- Lowers the level by what has drained since it was stored. If the clock has stepped back, nothing drains until it

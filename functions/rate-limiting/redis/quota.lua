@@ -1,13 +1,15 @@
 #!lua flags=allow-key-locking
 -- Fragment: reads the level of a quota, for gcra-state.lua.
 --
--- `periods` is `<number of the first period> <start_ms> <start_ms> ...`, computed by the Worker around its own time.
--- Redis's clock decides which period is current. A quota's level does not drain, and its at_ms is the number of its
--- period, so each period starts once even if Workers disagree about its start. When the clock steps back across the
--- start of a period, the usage in that period still counts. That is why the level outlives its period by an hour.
+-- `periods` is `<extra_ttl_ms> <number of the first period> <start_ms> <start_ms> ...`, computed by the Worker around
+-- its own time. Redis's clock decides which period is current. A quota's level does not drain, and its at_ms is the
+-- number of its period, so each period starts once even if callers disagree about its start. When the clock steps back
+-- across the start of a period, or the period's day moves later, the usage in that period still counts. That is why the
+-- level outlives its period by an hour plus extra_ttl_ms.
 --
--- read_quota returns the level, the number of the period and the milliseconds until it ends. It returns nothing if the
--- clocks of Redis and the Worker are so far apart that the current period is not listed.
+-- read_quota returns the level, the number of the period, the milliseconds until it ends, and how long the level
+-- outlives it. It returns nothing if the clocks of Redis and the Worker are so far apart that the current period is not
+-- listed.
 --
 -- Defines: read_quota
 
@@ -16,6 +18,7 @@ local function read_quota(level, period, now, periods)
   for part in string.gmatch(periods, '%d+') do
     starts[#starts + 1] = tonumber(part)
   end
+  local margin_ms = 3600000 + table.remove(starts, 1)
   local first_period = table.remove(starts, 1)
   local i = 1
   while starts[i + 1] and now >= starts[i + 1] do
@@ -26,7 +29,7 @@ local function read_quota(level, period, now, periods)
   end
   local current = first_period + i - 1
   if period == current + 1 then
-    return level, period, starts[i + 2] - now
+    return level, period, starts[i + 2] - now, margin_ms
   end
-  return period < current and 0 or level, current, starts[i + 1] - now
+  return period < current and 0 or level, current, starts[i + 1] - now, margin_ms
 end

@@ -324,10 +324,11 @@ const STEPS: { readonly [Name in StepName]: StepRunner<Name> } = {
   },
 };
 
-function encodeRules({ rate, periods, others }: LevelRules): RedisArgument[] {
+function encodeRules({ rate, periods, extraTtlMs = 0, others }: LevelRules): RedisArgument[] {
   const { revision, since = 0, limit, windowMs, burst } = rate;
   const numbers = others.map((item) => ` ${item} `).join("");
-  return [revision, since, limit, windowMs, burst, periods?.join(" ") ?? "", numbers];
+  const quota = periods ? [extraTtlMs, ...periods].join(" ") : "";
+  return [revision, since, limit, windowMs, burst, quota, numbers];
 }
 
 function encodeOperation({

@@ -92,6 +92,108 @@ async function limitedKeys(limiter: Limiter) {
 }
 
 describe.for<Store>(["redis", "durable-objects"])("kv.limiter on %s", (store) => {
+  describe("a quota with a `resetDay`", () => {
+    const DAY_MS = 24 * HOUR_MS;
+    const onDay = (resetDay: number) => ({ ...QUOTA, limit: 10, resetDay });
+    const utc = (date: string) => Date.parse(`2104-${date}`);
+
+    it("resets on each customer's day, or on the last of a shorter month", async ({ expect }) => {
+      const { isolate, time } = frozen(store);
+      const timeZone = "Europe/Berlin";
+      const nextRefill = async (resetDay: number) => {
+        const plan = isolate().limiter({ ...onDay(resetDay), timeZone });
+        const { allowed, resetMs } = await plan.check(`customer-${resetDay}`, { cost: 10 });
+        return allowed && new Date(time.nowMs + resetMs).toISOString().slice(5, 13);
+      };
+      time.nowMs = utc("02-10");
+      expect([await nextRefill(31), await nextRefill(12)]).toEqual(["02-28T23", "02-11T23"]);
+      time.nowMs = utc("02-28T23:00Z") - 1;
+      expect([await nextRefill(31), await nextRefill(12)]).toEqual([false, "03-11T23"]);
+      time.nowMs += 1;
+      expect([await nextRefill(31), await nextRefill(12)]).toEqual(["03-30T22", false]);
+    });
+
+    it("gives one quota per numbered period, however the day changes", async ({ expect }) => {
+      const { isolate, time } = frozen(store);
+      const random = seededRandom(5);
+      const granted: number[] = [];
+      const expected = new Set<number>();
+      time.nowMs = utc("01-31");
+      for (let step = 0; step < 120; step += 1) {
+        const resetDay = 1 + Math.floor(random() * 31);
+        const [today, tomorrow] = [new Date(time.nowMs), new Date(time.nowMs + DAY_MS)];
+        const hasStarted = today.getUTCDate() >= resetDay || tomorrow.getUTCDate() === 1;
+        const period = 12 * today.getUTCFullYear() + today.getUTCMonth() - Number(!hasStarted);
+        if (period > Math.max(...expected)) expected.add(period);
+        const { allowed } = await isolate().limiter(onDay(resetDay)).check("ann", { cost: 10 });
+        if (allowed) granted.push(period);
+        time.nowMs += Math.floor(random() * 12) * DAY_MS;
+      }
+      expect(granted.length).toBeGreaterThan(15);
+      expect(granted).toEqual([...expected]);
+    });
+
+    it("applies a new day at once, and retains an open reservation", async ({ expect }) => {
+      const { isolate, time } = frozen(store);
+      const kv = isolate();
+      const [late, early] = [kv.limiter(onDay(20)), kv.limiter(onDay(5))];
+      time.nowMs = utc("03-10");
+      await late.check("bob", { cost: 10 });
+      expect(await late.check("bob")).toMatchObject({ allowed: false, resetMs: 10 * DAY_MS });
+      expect(await early.check("bob")).toMatchObject({ allowed: true, resetMs: 26 * DAY_MS });
+
+      await late.check("ann", { cost: 6 });
+      const { reservation } = await late.reserve("ann", 4);
+      expect(await early.check("ann")).toMatchObject({ allowed: true, remaining: 5 });
+      // Going back to the old day neither revives February's period nor starts March's again.
+      const settled = { settled: 3, remaining: 6, resetMs: 41 * DAY_MS };
+      expect(await late.settle("ann", 3, { reservation })).toMatchObject(settled);
+      await early.settle("ann", 3, { reservation });
+      time.nowMs = utc("03-20");
+      expect(await late.usage("ann")).toMatchObject({ remaining: 6 });
+    });
+
+    it("shares its count with the middleware", async ({ expect }) => {
+      const { env, isolate } = deployment(store);
+      // About two weeks ahead, so that no period ends during the test.
+      const refill = new Date(Date.now() + 14 * DAY_MS);
+      const policy = onDay(refill.getUTCDate());
+      const options = {
+        policies: () => [policy],
+        user: () => "ann",
+        timeoutMs: CHECK_TIMEOUT_MS_MAX,
+      };
+      const { headers } = await new Hono().use(rateLimit(options)).request("/", {}, env);
+      const seconds = Number(/t=(\d+)/.exec(headers.get("RateLimit") ?? "")?.[1]);
+      expect(Math.abs(Date.now() + seconds * 1_000 - refill.setUTCHours(0, 0, 0, 0))).toBeLessThan(
+        HOUR_MS,
+      );
+      expect(await isolate().limiter(policy).usage("ann")).toMatchObject({ remaining: 9 });
+    });
+
+    it("is rejected if it is no day, or belongs to a stored policy", async ({ expect }) => {
+      const kv = deployment(store).isolate();
+      for (const day of [0, 32, 1.5, Number.NaN, "15" as never]) {
+        await expect(kv.limiter(onDay(day)).check("ann")).rejects.toThrow("resetDay");
+        expect(() => rateLimit({ policies: [onDay(day)] })).toThrow("a day from 1 to 31");
+      }
+      const stored = { algorithm: "quota", limit: 10, period: "month", onError: "open" } as const;
+      // @ts-expect-error: the types reject it too
+      const plan = kv.rateLimit("plan", { ...stored, resetDay: 15 });
+      await expect(plan.check("ann")).rejects.toThrow("cannot vary by customer");
+      await kv.rateLimit("plan", stored).check("ann");
+      await expect(plan.check("ann")).rejects.toThrow("cannot vary by customer");
+    });
+
+    it("logs that it has no effect on a week", async ({ expect, onTestFinished }) => {
+      const warn = vi.spyOn(console, "warn").mockImplementation(() => {});
+      onTestFinished(() => warn.mockRestore());
+      const weekly = { ...onDay(3), name: `weekly-${store}`, period: "week" } as const;
+      await deployment(store).isolate().limiter(weekly).check("ann");
+      expect(warn).toHaveBeenCalledWith(expect.stringMatching(/`resetDay`.* period month/));
+    });
+  });
+
   describe("guarantees", () => {
     it.for(POLICIES)(
       "allows exactly the limit of $algorithm across isolates",

@@ -1,14 +1,14 @@
-import { describe, it } from "vitest";
+import { describe, it, vi } from "vitest";
 import { countCommands, countRoundTrips } from "../../../local/testing/store-costs.ts";
 import { useTestStores } from "../../../local/testing/use-test-stores.ts";
 import { checkByName } from "../check.ts";
-import { evaluateLevels } from "../gcra.ts";
+import { buildLevel, evaluateLevels } from "../gcra.ts";
 import { putPolicy, readPolicy } from "../policies.ts";
 import { type PolicyDefinition, type QuotaDefinition, toQuotaDefinition } from "../policy.ts";
 import { readUsage, resetUsage } from "../usage.ts";
 import { createCalls } from "./calls.ts";
-import { createFixture, definitionOf } from "./fixture.ts";
-import { itOnBothStores } from "./stores/both-stores.ts";
+import { createFixture, definitionOf, type Fixture } from "./fixture.ts";
+import { itOnBothStores, TestObjects } from "./stores/both-stores.ts";
 
 const HOUR_MS = 3_600_000;
 const DAY_MS = 24 * HOUR_MS;
@@ -259,5 +259,45 @@ describe("the policy of a quota", () => {
     const keptMs = await direct.pttl(fixture.keys.quota(policy, "ann"));
     expect(keptMs).toBeGreaterThan(resetMs + HOUR_MS - 5_000);
     expect(keptMs).toBeLessThanOrEqual(resetMs + HOUR_MS);
+  });
+
+  describe("with a `resetDay`", () => {
+    const useAll = (fixture: Fixture, resetDay?: number) => {
+      const policy = { ...quota({ period: "month" }), name: "plan", revision: 1, resetDay };
+      const request = fixture.request();
+      const checks = [{ ...buildLevel(request, policy, "ann"), cost: policy.limit }];
+      return evaluateLevels(request.store, checks, { charges: true });
+    };
+
+    it("retains usage a month longer in Redis", async ({ expect }) => {
+      const fixture = createFixture(redis);
+      const resetMs = (await useAll(fixture, 1)).verdicts[0]?.resetMs ?? 0;
+      const extraMs = (await direct.pttl(fixture.keys.quota("plan", "ann"))) - resetMs;
+      expect(Math.round(extraMs / HOUR_MS)).toBe(31 * 24 + 1);
+    });
+
+    it("still has the usage in an object if the day moves from first to last", async ({
+      expect,
+      onTestFinished,
+    }) => {
+      onTestFinished(() => void vi.useRealTimers());
+      const objects = new TestObjects();
+      const isAllowed = async (date: string, resetDay: number) => {
+        vi.setSystemTime(new Date(date));
+        return (await useAll(createFixture(redis, { objects, instance: "days" }), resetDay))
+          .allowed;
+      };
+      expect(await isAllowed("2030-07-01T12:00Z", 1)).toBe(true);
+      expect(await isAllowed("2030-08-30T21:59Z", 31)).toBe(false);
+      expect(await isAllowed("2030-08-30T22:00Z", 31)).toBe(true);
+    });
+
+    it("continues the count of a record that 0.8.0 wrote", async ({ expect }) => {
+      const fixture = createFixture(redis, { storeClock: () => Date.parse("2030-03-10") });
+      // All three units of March 2030.
+      await direct.set(fixture.keys.quota("plan", "ann"), "8035200000 24362 1 3 2678400000 3 0");
+      const resetMs = Date.parse("2030-04-14T22:00Z") - Date.parse("2030-03-10");
+      expect((await useAll(fixture, 15)).verdicts).toMatchObject([{ allowed: false, resetMs }]);
+    });
   });
 });

@@ -93,6 +93,7 @@ export interface RateLimit<Key = string, ListedKey = string> {
    * plan, read one page per invocation.
    *
    * With per-plan limits, list with the smallest plan. For `gcra` and `quota`, keys whose own plan still has room are left out.
+   * Every key is judged by this policy's `resetDay`, so the list is exact only for customers who have that day.
    *
    * @example
    * for await (const { key, retryAfterMs } of api.limited()) console.log(key, retryAfterMs);
@@ -125,7 +126,8 @@ export type LimiterPolicy = (RateRule | QuotaRule) & {
   readonly revision?: number | undefined;
 };
 
-export type RateLimitDefinition = (RateRule | QuotaRule) & Definition;
+export type RateLimitDefinition = (Omit<RateRule, "resetDay"> | Omit<QuotaRule, "resetDay">) &
+  Definition;
 
 /** A definition whose algorithm is known only at run time. The service checks that its fields fit. */
 export interface ComputedDefinition
@@ -161,6 +163,7 @@ export interface RateRule {
   onError?: "closed" | "open" | undefined;
   period?: undefined;
   timeZone?: undefined;
+  resetDay?: undefined;
 }
 
 /** A limit that resets each day, week or month. */
@@ -171,6 +174,11 @@ export interface QuotaRule extends Pick<RateRule, "limit" | "onError"> {
   period: "day" | "week" | "month";
   /** The IANA time zone at whose midnight periods start, such as `Europe/Berlin`. Default: `UTC`. */
   timeZone?: string | undefined;
+  /**
+   * With `month`: the day on which periods start, from 1 to 31. A shorter month uses its last day. It can differ for each
+   * customer, and usage survives a change. Stored policies reject it. Default: 1.
+   */
+  resetDay?: number | undefined;
   windowMs?: undefined;
   burst?: undefined;
 }
@@ -312,8 +320,9 @@ function policyFields(policy: LimiterPolicy) {
       "kv.limiter takes a policy object. For a stored policy, call kv.rateLimit(name).",
     );
   }
-  const { name, algorithm, limit, windowMs, burst, period, timeZone, onError, revision } = policy;
-  return { name, algorithm, limit, windowMs, burst, period, timeZone, onError, revision };
+  const { name, algorithm, limit, windowMs, burst, onError, revision } = policy;
+  const { period, timeZone, resetDay } = policy;
+  return { name, algorithm, limit, windowMs, burst, period, timeZone, resetDay, onError, revision };
 }
 
 /**

@@ -33,6 +33,7 @@ const QUOTA = {
   period: "month",
   timeZone: "UTC",
 } as const;
+const RENEWING = { ...QUOTA, name: "found-renewing", resetDay: 15 } as const;
 const SLIDING = {
   name: "found-search",
   algorithm: "sliding-window",
@@ -42,6 +43,7 @@ const SLIDING = {
 
 const app = new Hono()
   .get("/unused", rateLimit({ policies: [LISTED] }))
+  .get("/renewing", rateLimit({ policies: [RENEWING] }))
   .get("/used", rateLimit({ policies: [SECOND], timeoutMs: CHECK_TIMEOUT_MS_MAX }), (c) =>
     c.text(""),
   );
@@ -67,7 +69,7 @@ describe.for(["redis", "durable-objects"])("the policies in an app's code, on %s
     };
     expect(await listedTo("main")).toEqual(
       new Set([
-        ...[LISTED, SECOND, FREE, PAID].map((policy) => ({ policy })),
+        ...[LISTED, SECOND, RENEWING, FREE, PAID].map((policy) => ({ policy })),
         { policy: QUOTA, unknown: "timeZone" },
         { policy: { ...SLIDING, limit: 1 }, unknown: "limit" },
       ]),

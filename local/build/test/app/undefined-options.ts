@@ -55,7 +55,12 @@ const ofConsume: LeftOut<ConsumeOptions> = {
 const ofCaller: Omit<LeftOut<Caller>, "tenant"> = { scopes: none };
 const ofMount: LeftOut<MountOptions> = { caller: none };
 const ofPolicy: LeftOut<InlinePolicy> = { burst: none, onError: none, revision: none };
-const ofQuota: LeftOut<InlineQuota> = { onError: none, revision: none, timeZone: none };
+const ofQuota: LeftOut<InlineQuota> = {
+  onError: none,
+  revision: none,
+  timeZone: none,
+  resetDay: none,
+};
 const ofLimiter: LeftOut<RateLimitOptions<Env>> = {
   access: none,
   apiKey: none,
