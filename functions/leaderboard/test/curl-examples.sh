@@ -4,7 +4,7 @@
 curl -s -X PUT "$URL/leaderboard/boards/demo" -H "Authorization: Bearer $KEY" -H "Content-Type: application/json" -d '{"order":"desc","mode":"best","tie":"earliest","windows":["daily","weekly"]}'
 # prints: {"board":"demo","order":"desc","mode":"best","tie":"earliest","windows":["daily","weekly"],"rankMode":"ordinal","revision":"…","createdAt":…}
 
-curl -s -X POST "$URL/leaderboard/boards/demo/scores" -H "Authorization: Bearer $KEY" -H "Content-Type: application/json" -d '{"member":"ann","score":1200,"metadata":{"car":"red"}}'
+curl -s -X POST "$URL/leaderboard/boards/demo/scores" -H "Authorization: Bearer $KEY" -H "Content-Type: application/json" -d '{"member":"ann","score":1200,"metadata":{"nickname":"Ann"}}'
 # prints: {"applied":true,"previous":null,"score":1200,"rank":1,"total":1}
 
 curl -s "$URL/leaderboard/boards?prefix=demo" -H "Authorization: Bearer $KEY"
@@ -14,24 +14,24 @@ curl -s -X POST "$URL/leaderboard/boards/demo/scores/batch" -H "Authorization: B
 # prints: {"results":[{"applied":true,"previous":null,"score":1500,"rank":1,"total":2},{"applied":true,"previous":null,"score":1200,"rank":3,"total":3},{"applied":false,"previous":1200,"score":1200,"rank":2,"total":3}]}
 
 curl -s "$URL/leaderboard/boards/demo/top?limit=2" -H "Authorization: Bearer $KEY"
-# prints: {"entries":[{"rank":1,"member":"bob","score":1500},{"rank":2,"member":"ann","score":1200,"metadata":{"car":"red"}}],"total":3,"cursor":"…"}
+# prints: {"entries":[{"rank":1,"member":"bob","score":1500},{"rank":2,"member":"ann","score":1200,"metadata":{"nickname":"Ann"}}],"total":3,"cursor":"…"}
 
 curl -s "$URL/leaderboard/boards/demo/members/ann" -H "Authorization: Bearer $KEY"
 # prints: {"rank":2,"member":"ann","score":1200,"total":3}
 
 curl -s "$URL/leaderboard/boards/demo/members/cid/around?radius=1&window=weekly" -H "Authorization: Bearer $KEY"
-# prints: {"entries":[{"rank":1,"member":"bob","score":1500},{"rank":2,"member":"ann","score":1200,"metadata":{"car":"red"}},{"rank":3,"member":"cid","score":1200}],"total":3,"endsAt":…}
+# prints: {"entries":[{"rank":1,"member":"bob","score":1500},{"rank":2,"member":"ann","score":1200,"metadata":{"nickname":"Ann"}},{"rank":3,"member":"cid","score":1200}],"total":3,"endsAt":…}
 
 curl -s "$URL/leaderboard/boards/demo/range?from=2&to=3" -H "Authorization: Bearer $KEY"
-# prints: {"entries":[{"rank":2,"member":"ann","score":1200,"metadata":{"car":"red"}},{"rank":3,"member":"cid","score":1200}],"total":3}
+# prints: {"entries":[{"rank":2,"member":"ann","score":1200,"metadata":{"nickname":"Ann"}},{"rank":3,"member":"cid","score":1200}],"total":3}
 
 curl -s -X POST "$URL/leaderboard/boards/demo/members/ranks" -H "Authorization: Bearer $KEY" -H "Content-Type: application/json" -d '{"members":["cid","dan"]}'
 # prints: {"entries":[{"member":"cid","rank":3,"score":1200},{"member":"dan","rank":null,"score":null}]}
 
 curl -s -X POST "$URL/leaderboard/boards/demo/rank-among" -H "Authorization: Bearer $KEY" -H "Content-Type: application/json" -d '{"members":["cid","ann","dan"]}'
-# prints: {"entries":[{"rank":1,"member":"ann","score":1200,"metadata":{"car":"red"}},{"rank":2,"member":"cid","score":1200}],"unknown":["dan"]}
+# prints: {"entries":[{"rank":1,"member":"ann","score":1200,"metadata":{"nickname":"Ann"}},{"rank":2,"member":"cid","score":1200}],"unknown":["dan"]}
 
-curl -s -o /dev/null -w '%{http_code}' -X PATCH "$URL/leaderboard/boards/demo/members/ann" -H "Authorization: Bearer $KEY" -H "Content-Type: application/json" -d '{"metadata":{"car":"blue"}}'
+curl -s -o /dev/null -w '%{http_code}' -X PATCH "$URL/leaderboard/boards/demo/members/ann" -H "Authorization: Bearer $KEY" -H "Content-Type: application/json" -d '{"metadata":{"nickname":"Annie"}}'
 # prints: 204
 
 curl -s -o /dev/null -w '%{http_code}' -X POST "$URL/leaderboard/boards/demo/restore" -H "Authorization: Bearer $KEY" -H "Content-Type: application/json" -d '{"scores":[{"member":"cid","score":1200}]}'

@@ -35,7 +35,7 @@ export async function useData(page: Page): Promise<void> {
   await choose(page, "Members", "bob");
   await command(page, "Change the metadata", { Metadata: "red" });
   await dismissErrorDialog(page, "This is not valid JSON.");
-  await command(page, "Change the metadata", { Metadata: '{"car":"red"}' });
+  await command(page, "Change the metadata", { Metadata: '{"nickname":"Bob"}' });
   // Among the friends and the neighbours.
-  await page.getByRole("row", { name: 'bob 129 {"car":"red"}' }).nth(1).waitFor();
+  await page.getByRole("row", { name: 'bob 129 {"nickname":"Bob"}' }).nth(1).waitFor();
 }
