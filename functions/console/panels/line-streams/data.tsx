@@ -1,13 +1,15 @@
 /** @module The topics and their groups: lag, consumers and dead letters. */
 
+import { useSignal } from "@preact/signals";
 import type { AnswerOf } from "../../../../shared/client/index.ts";
 import type { DataProps } from "../../app/panels.ts";
 import { Browser, type Query } from "../../view/data/browser.tsx";
 import { Command } from "../../view/data/command-button.tsx";
-import { Loaded, Paged } from "../../view/data/data-loader.tsx";
+import { Loaded, Paged, refresh } from "../../view/data/data-loader.tsx";
 import { parseJsonInput } from "../../view/data/format-value.ts";
 import { Facts, formatCount, formatTime, Table } from "../../view/data/layout-parts.tsx";
 import { formatDuration } from "../../view/format.ts";
+import { type Progress, redriveAll } from "./redrive-all.ts";
 
 const TOPIC = "/line-streams/topics/{topic}";
 const GROUP = `${TOPIC}/groups/{group}`;
@@ -170,8 +172,8 @@ function StoredGroup({ kv, topic, group, consumers, ...stats }: TopicProps & Gro
 }
 
 function DeadLetters({ kv, ...path }: TopicProps & Pick<Group, "group">) {
-  const redrive = (body: { readonly ids?: readonly string[] }) =>
-    kv.request(`POST ${GROUP}/dead-letters/redrive`, { path, body });
+  const redrive = (id: string) =>
+    kv.request(`POST ${GROUP}/dead-letters/redrive`, { path, body: { ids: [id] } });
   const discard = (body: { readonly ids: readonly string[] } | { readonly all: true }) =>
     kv.request(`POST ${GROUP}/dead-letters/discard`, { path, body });
   return (
@@ -209,8 +211,12 @@ function DeadLetters({ kv, ...path }: TopicProps & Pick<Group, "group">) {
               <>
                 <Command
                   label="Redrive"
-                  run={() => redrive({ ids: [id] })}
-                  done="The message will be redelivered."
+                  run={() => redrive(id)}
+                  done={({ redriven }) =>
+                    redriven > 0
+                      ? "The message will be redelivered."
+                      : "Someone else has already redriven or discarded it."
+                  }
                 />
                 <Command
                   label="Discard"
@@ -224,18 +230,44 @@ function DeadLetters({ kv, ...path }: TopicProps & Pick<Group, "group">) {
           {rows.length > 1 && (
             <div class="actions">
               {more}
-              <Command label="Redrive all" run={() => redrive({})} />
+              <RedriveAll kv={kv} {...path} />
               <Command
                 label="Discard all"
                 isHarmful
                 description={`All dead letters of ${path.group} will be permanently deleted, including those on other pages.`}
                 run={() => discard({ all: true })}
+                done={({ discarded }) => `Discarded ${formatCount(discarded, "dead letter")}.`}
               />
             </div>
           )}
         </>
       )}
     </Paged>
+  );
+}
+
+function RedriveAll({ kv, ...path }: TopicProps & Pick<Group, "group">) {
+  const progress = useSignal<Progress | null>(null);
+  const run = async () => {
+    try {
+      return { data: await redriveAll(kv, { path, onProgress: (now) => (progress.value = now) }) };
+    } finally {
+      progress.value = null;
+      // Also after a failure, because some may have been redriven.
+      refresh();
+    }
+  };
+  const { step, done = 0, total = 0 } = progress.value ?? {};
+  return (
+    <>
+      <Command label="Redrive all" run={run} done={(message) => message} />
+      {step !== undefined && (
+        <span role="status">
+          <progress value={done} max={total || 1} aria-label={step} /> {step}:{" "}
+          {done.toLocaleString("en")} of {total.toLocaleString("en")}. Keep this tab open.
+        </span>
+      )}
+    </>
   );
 }
 
