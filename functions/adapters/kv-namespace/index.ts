@@ -6,6 +6,7 @@
 import { rejectConditions } from "../../../shared/client/methods/unknown-options.ts";
 import { mayBeUnsupported } from "../../../shared/client/older-services.ts";
 import type { ListEntry, ListOptions } from "../../../shared/client/patterns/many-keys.ts";
+import { METADATA_CONTENT_TYPE } from "../../../shared/client/patterns/value-codec.ts";
 import { KvError } from "../../../shared/client/problem.ts";
 import { LIMITS } from "../../../shared/limits.ts";
 import {
@@ -16,7 +17,7 @@ import {
   toRawValue,
   utf8String,
 } from "../raw-store.ts";
-import { attachMetadata, METADATA_CONTENT_TYPE, splitMetadata } from "./metadata.ts";
+import { attachMetadata, splitMetadata } from "./metadata.ts";
 
 export type { AnyStore } from "../raw-store.ts";
 
@@ -50,7 +51,9 @@ async function getOne(
   options: GetOptions,
 ): Promise<ValueWithMetadata> {
   const stored = await store.get(key);
-  return stored === null ? { value: null, metadata: null } : decoderFor(options, DECODERS)(stored);
+  return stored === null
+    ? { value: null, metadata: null }
+    : decoderFor(options, DECODERS)(key, stored);
 }
 
 /** Pairs each key with its value and metadata, or with `null` if it is missing. */
@@ -63,8 +66,8 @@ async function getBulk(
   if (keys.length < 1 || keys.length > BULK_KEYS_MAX) {
     throw new RangeError(`A bulk read takes 1 to ${BULK_KEYS_MAX} keys, not ${keys.length}.`);
   }
-  const result = (await store.getMany(keys)).map((stored) => stored && decode(stored));
-  return keys.map((key, index) => [key, result[index] ?? null]);
+  const values = await store.getMany(keys);
+  return keys.map((key, index) => [key, values[index] ? decode(key, values[index]) : null]);
 }
 
 function decoderFor(options: GetOptions, decoders: Readonly<Record<string, Decode>>) {
@@ -73,9 +76,13 @@ function decoderFor(options: GetOptions, decoders: Readonly<Record<string, Decod
   if (decode === undefined) {
     throw new TypeError(`type must be one of ${Object.keys(decoders).join(", ")}, not ${type}.`);
   }
-  return (stored: RawValue): ValueWithMetadata => {
-    const { bytes, metadata } = splitMetadata(stored);
-    return { value: decode(bytes), metadata };
+  return (key: string, stored: RawValue): ValueWithMetadata => {
+    const { bytes, metadata } = splitMetadata(key, stored);
+    try {
+      return { value: decode(bytes), metadata };
+    } catch (cause) {
+      throw new SyntaxError(`The value of the key ${JSON.stringify(key)} is not JSON.`, { cause });
+    }
   };
 }
 
@@ -203,7 +210,7 @@ async function listMetadata(store: RawStore, options: ListOptions) {
 }
 
 function toListKey({ key, value, expiresInMs }: ListEntry<RawValue>, nowMs: number) {
-  const { metadata } = splitMetadata(value);
+  const { metadata } = splitMetadata(key, value);
   return {
     name: key,
     ...(expiresInMs !== undefined && { expiration: Math.round((nowMs + expiresInMs) / 1_000) }),

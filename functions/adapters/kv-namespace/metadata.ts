@@ -4,12 +4,13 @@
  * stored unchanged. A value with metadata gets a special content type, and is prefixed with the metadata as one line of
  * JSON.
  */
+import {
+  METADATA_BYTES_MAX,
+  METADATA_CONTENT_TYPE,
+} from "../../../shared/client/patterns/value-codec.ts";
 import { type RawValue, utf8Bytes, utf8String } from "../raw-store.ts";
 
-export const METADATA_CONTENT_TYPE = "application/vnd.edge-kv-patterns.metadata-and-value";
 const NEWLINE = 0x0a;
-/** The metadata size limit of Workers KV. */
-const METADATA_BYTES_MAX = 1_024;
 
 export function attachMetadata(value: RawValue, metadata: unknown): RawValue {
   if (metadata === undefined || metadata === null) return value;
@@ -25,9 +26,19 @@ export function attachMetadata(value: RawValue, metadata: unknown): RawValue {
   return { body, contentType: METADATA_CONTENT_TYPE };
 }
 
-export function splitMetadata(stored: RawValue): { bytes: RawValue["body"]; metadata: unknown } {
+/** @throws SyntaxError if something other than the adapter has changed the metadata line */
+export function splitMetadata(
+  key: string,
+  stored: RawValue,
+): { bytes: RawValue["body"]; metadata: unknown } {
   const { body } = stored;
   if (stored.contentType !== METADATA_CONTENT_TYPE) return { bytes: body, metadata: null };
-  const end = body.indexOf(NEWLINE);
-  return { bytes: body.subarray(end + 1), metadata: JSON.parse(utf8String(body.subarray(0, end))) };
+  const end = body.indexOf(NEWLINE) + 1;
+  try {
+    return { bytes: body.subarray(end), metadata: JSON.parse(utf8String(body.subarray(0, end))) };
+  } catch {
+    throw new SyntaxError(
+      `The metadata of the key ${JSON.stringify(key)} is damaged. Put or delete that key, or repair it in the console.`,
+    );
+  }
 }

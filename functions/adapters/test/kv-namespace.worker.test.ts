@@ -2,10 +2,12 @@ import { env, exports, waitUntil } from "cloudflare:workers";
 import { type OAuthHelpers, OAuthProvider } from "@cloudflare/workers-oauth-provider";
 import { describe, inject, it } from "vitest";
 import { createClient } from "../../../shared/client/index.ts";
+import { METADATA_CONTENT_TYPE } from "../../../shared/client/patterns/value-codec.ts";
 import { toBase64Url } from "../../../shared/kernel/encoding/base64.ts";
 import { patterns } from "../../library/index.ts";
 import { newName } from "../../library/test/transports.ts";
 import { kvNamespace } from "../kv-namespace/index.ts";
+import { rawStore, utf8Bytes } from "../raw-store.ts";
 
 const VALUE_BYTES_MAX = 262_144;
 const newStore = () => patterns(env).store(newName());
@@ -20,6 +22,25 @@ function storeOverHttp(send: (request: Request) => Promise<Response>) {
 }
 
 describe("kvNamespace", () => {
+  it.for(['{\n  "a": 1\n}', "12"])(
+    "names the key whose metadata is damaged: %j",
+    async (text, { expect }) => {
+      const store = newStore();
+      const namespace = kvNamespace(store);
+      await rawStore(store, "").set(
+        "b",
+        { body: utf8Bytes(text), contentType: METADATA_CONTENT_TYPE },
+        {},
+      );
+      const damaged = 'The metadata of the key "b" is damaged.';
+      await expect(namespace.list()).rejects.toThrow(damaged);
+      await expect(namespace.get("b")).rejects.toThrow(damaged);
+      await expect(namespace.getWithMetadata(["a", "b"])).rejects.toThrow(damaged);
+      await namespace.put("b", "{");
+      await expect(namespace.get(["a", "b"], "json")).rejects.toThrow('the key "b" is not JSON');
+    },
+  );
+
   it("rejects what exceeds the limits of a store, and keeps the old value", async ({ expect }) => {
     const namespace = kvNamespace(newStore());
     const largest = '"'.repeat(VALUE_BYTES_MAX);

@@ -32,6 +32,11 @@ export interface Codec {
  */
 export const BYTES_TYPE = "application/octet-stream; kv=bytes";
 
+/** Marks a value of `kvNamespace` that begins with its metadata, as one line of JSON. */
+export const METADATA_CONTENT_TYPE = "application/vnd.edge-kv-patterns.metadata-and-value";
+/** The metadata size limit of Workers KV. */
+export const METADATA_BYTES_MAX = 1_024;
+
 export function encodeJson(value: unknown): Content {
   // A function or a symbol has no JSON.
   const body = toJson(jsonValue("The value", value), "value") ?? "";

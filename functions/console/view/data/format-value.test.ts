@@ -22,11 +22,17 @@ describe("a value", () => {
     expect(formatValue(Uint8Array.of(0, 65), "text/plain").kind).toBe("bytes");
   });
 
-  it("must stay JSON if its content type is JSON, and keeps its line endings", ({ expect }) => {
-    expect(() => restoreOriginalFormat("red", bytes("{}"), JSON_TYPE)).toThrow(
-      "This is not valid JSON.",
-    );
-    expect(restoreOriginalFormat("red", bytes("{}"), "text/plain")).toBe("red");
+  it("must stay JSON if it is JSON, and keeps its line endings", ({ expect }) => {
+    for (const [json, type] of [
+      ["1", JSON_TYPE],
+      ["{}", "text/plain"],
+      ['"a"', "text/plain"],
+    ] as const) {
+      expect(() => restoreOriginalFormat("red", bytes(json), type)).toThrow(
+        "This is not valid JSON.",
+      );
+    }
+    expect(restoreOriginalFormat("red", bytes("1"), "text/plain")).toBe("red");
     expect(restoreOriginalFormat("a\nc", bytes("a\r\nb"), "text/csv")).toBe("a\r\nc");
   });
 

@@ -22,7 +22,7 @@ export function formatValue(bytes: Uint8Array, type: string): FormattedValue {
     );
     return { kind: "bytes", text: hex.join(" ") + (bytes.length > HEX_DUMP_BYTES_MAX ? " …" : "") };
   }
-  const mayBeJson = /json/i.test(type) || /^\s*[{[]/.test(text);
+  const mayBeJson = /json/i.test(type) || /^\s*[{["]/.test(text);
   return mayBeJson && isJson(text)
     ? { kind: "JSON", text: indentJson(text) }
     : { kind: "text", text };
@@ -31,15 +31,24 @@ export function formatValue(bytes: Uint8Array, type: string): FormattedValue {
 /**
  * Converts edited text back to the format of the original value, such as compact JSON or CRLF line endings.
  *
- * @throws Error if the content type is JSON and the text is not
+ * @throws Error if the original value is JSON and the text is not. The content type does not tell, because the adapters
+ * store JSON as text
  */
 export function restoreOriginalFormat(text: string, before: Uint8Array, type: string): string {
   const old = decodeText(before) ?? "";
   const wasJson = formatValue(before, type).kind === "JSON";
-  if (wasJson && /json/i.test(type)) parseJsonInput(text);
-  if (wasJson && isJson(text) && old === compact(old)) return compact(text);
+  if (wasJson) parseJsonInput(text);
+  if (wasJson && old === compactJson(old)) return compactJson(text);
   // A textarea normalizes line endings to \n.
   return old.includes("\r\n") ? text.replaceAll("\n", "\r\n") : text;
+}
+
+/** A textarea changes mixed line endings, so a value that has them is editable only if its type says that it is text. */
+export function isEditable(bytes: Uint8Array, type: string): boolean {
+  const { kind, text } = formatValue(bytes, type);
+  if (kind !== "text") return kind === "JSON";
+  if (type.startsWith("text/")) return true;
+  return restoreOriginalFormat(text.replace(/\r\n?/g, "\n"), bytes, type) === text;
 }
 
 /** The beginning of a value, for a list. */
@@ -57,7 +66,7 @@ export function formatPreview(base64: string): string {
 export function parseJsonInput(text: string): unknown {
   if (isJson(text)) return parseExactly(text);
   throw new Error(
-    'This is not valid JSON. Write a string as "red", and an object as {"car":"red"}.',
+    'This is not valid JSON. Write a string as "red", and an object as {"color":"red"}.',
   );
 }
 
@@ -83,7 +92,7 @@ function decodeText(bytes: Uint8Array, options?: { readonly stream: boolean }): 
   }
 }
 
-function compact(json: string): string {
+export function compactJson(json: string): string {
   return json.match(JSON_TOKEN)?.join("") ?? "";
 }
 
@@ -93,7 +102,7 @@ function indentJson(json: string): string {
     depth += depthChange;
     return `\n${"  ".repeat(Math.min(depth, DEPTH_MAX))}`;
   };
-  return compact(json).replace(new RegExp(`{}|\\[]|${JSON_TOKEN.source}`, "g"), (token) => {
+  return compactJson(json).replace(new RegExp(`{}|\\[]|${JSON_TOKEN.source}`, "g"), (token) => {
     if (token === "{" || token === "[") return token + line(1);
     if (token === "}" || token === "]") return line(-1) + token;
     if (token === ",") return token + line(0);

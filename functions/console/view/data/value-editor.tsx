@@ -2,9 +2,10 @@
 import { useSignal } from "@preact/signals";
 import type { ComponentChildren } from "preact";
 import { formatDuration } from "../format.ts";
-import { Command } from "./command-button.tsx";
+import { Command, type Field } from "./command-button.tsx";
 import type { LoadResult } from "./data-loader.tsx";
-import { formatValue, JSON_TOKEN, restoreOriginalFormat } from "./format-value.ts";
+import { formatValue, isEditable, JSON_TOKEN, restoreOriginalFormat } from "./format-value.ts";
+import { attachMetadata, splitMetadata } from "./kv-metadata.ts";
 import { Facts, formatCount, formatTime } from "./layout-parts.tsx";
 
 export interface Value {
@@ -48,7 +49,8 @@ const CONFLICT_MESSAGE =
   "Someone else has changed or deleted this value, so your change was not applied. Cancel to see the current value.";
 
 export function ValueEditor({ name, value, placement, put, remove, children }: ValueEditorProps) {
-  const { bytes, type, version, expiresAtMs } = value;
+  const { type, version, expiresAtMs } = value;
+  const { bytes, metadata, isDamaged } = splitMetadata(value.bytes, type);
   const { kind, text } = formatValue(bytes, type);
   const condition = { "If-Match": `"${version}"` };
   const remainingTtl = () =>
@@ -57,8 +59,25 @@ export function ValueEditor({ name, value, placement, put, remove, children }: V
       : { ttlMs: Math.max(1, Math.round(expiresAtMs - performance.now())) };
   const { ttlMs } = remainingTtl();
   const visibleText = text.slice(0, DISPLAY_LENGTH_MAX);
+  const fields: Record<string, Field> = {
+    text: { label: "Value", value: text, kind: "lines", isOptional: true },
+    ...(metadata !== undefined && {
+      metadata: { label: "Metadata (JSON)", value: metadata, kind: "lines" },
+    }),
+  };
+  const save = (texts: (field: string) => string) => {
+    const edited = restoreOriginalFormat(texts("text"), bytes, type);
+    const body = metadata === undefined ? edited : attachMetadata(edited, texts("metadata"));
+    return throwOnConflict(CONFLICT_MESSAGE, put(body, condition, remainingTtl()));
+  };
   return (
     <>
+      {isDamaged && (
+        <p class="problem">
+          The metadata is damaged, so kvNamespace can neither read nor list this key. Edit or delete
+          it.
+        </p>
+      )}
       <figure class="value">
         <figcaption>
           <span>
@@ -73,18 +92,13 @@ export function ValueEditor({ name, value, placement, put, remove, children }: V
         </pre>
       </figure>
       <div class="actions">
-        {kind !== "bytes" && (
+        {isEditable(bytes, type) && (
           <Command
             label="Edit"
             description={`Replaces the value of ${name}, and keeps its content type${ttlMs === undefined ? "" : " and expiry"}.`}
-            fields={{ text: { label: "Value", value: text, kind: "lines", isOptional: true } }}
+            fields={fields}
             button="Save"
-            run={(texts) =>
-              throwOnConflict(
-                CONFLICT_MESSAGE,
-                put(restoreOriginalFormat(texts("text"), bytes, type), condition, remainingTtl()),
-              )
-            }
+            run={save}
             done={`${name} is saved.`}
           />
         )}
@@ -100,6 +114,7 @@ export function ValueEditor({ name, value, placement, put, remove, children }: V
       </div>
       <Facts
         of={{
+          Metadata: metadata !== undefined && <code>{metadata}</code>,
           Expires:
             ttlMs === undefined
               ? "never"
@@ -122,7 +137,7 @@ export async function throwOnConflict<Data>(description: string, write: Promise<
   return result;
 }
 
-/** Copies the value as it is stored. */
+/** Copies the value without reformatting it. */
 function Copy({ bytes, isText }: { readonly bytes: Uint8Array; readonly isText: boolean }) {
   const label = useSignal(isText ? "Copy" : "Copy as Base64");
   const copy = async () => {

@@ -1,0 +1,173 @@
+/** @module Changes that must leave an app's data readable, and report what they did, in a real browser. */
+import type { Page } from "playwright-core";
+import { describe, it, onTestFinished } from "vitest";
+import { createClient } from "../../../shared/client/index.ts";
+import { METADATA_CONTENT_TYPE } from "../../../shared/client/patterns/value-codec.ts";
+import { kvNamespace } from "../../adapters/kv-namespace/index.ts";
+import storeDriver from "../../adapters/unstorage/index.ts";
+import { unwrap } from "../view/unwrap.ts";
+import { command, dismissErrorDialog, press } from "./data-steps.ts";
+import { useConsole, violations } from "./in-browser.ts";
+
+const GROUP = "/line-streams/topics/{topic}/groups/{group}";
+
+describe("the console", { tags: "browser" }, () => {
+  const { started, open } = useConsole();
+  const client = () => createClient({ ...started.stack, deadlineMs: 30_000 });
+
+  async function show(place: string): Promise<Page> {
+    const page = await open(place);
+    onTestFinished(() => page.close());
+    return page;
+  }
+
+  describe("edits what an adapter has stored", () => {
+    const links = () => kvNamespace(client().store("links"));
+    const showKey = (key: string) => show(`bloom-sstable/data/links/${key}`);
+    const save = async (page: Page, fields: Readonly<Record<string, string>>) => {
+      await command(page, "Edit", fields);
+      await page.getByText(" is saved.").waitFor();
+    };
+
+    it.for(["", "two\nlines", '{"a":1}'])(
+      "the metadata beside the value %j",
+      async (value, { expect }) => {
+        await links().put("docs", value, { metadata: { url: "old" } });
+        const page = await showKey("docs");
+        await save(page, { Metadata: '{\n  "url": "new"\n}' });
+        expect(await links().getWithMetadata("docs")).toMatchObject({
+          value,
+          metadata: { url: "new" },
+        });
+        await page.getByText('{"url":"new"}', { exact: true }).waitFor();
+        await save(page, { Value: "[2]" });
+        expect(await links().get("docs", "json")).toEqual([2]);
+        expect((await links().list({ prefix: "docs" })).keys).toEqual([
+          { name: "docs", metadata: { url: "new" } },
+        ]);
+      },
+    );
+
+    it("but saves nothing that the adapter could not read", async ({ expect }) => {
+      await links().put("json", '{"a":1}', { metadata: 1 });
+      const page = await showKey("json");
+      for (const [field, text, problem] of [
+        ["Metadata", "{", "The metadata must be JSON"],
+        ["Metadata", JSON.stringify("é".repeat(512)), "at most 1024 bytes"],
+        ["Value", '{"a":1,}', "This is not valid JSON."],
+      ] as const) {
+        await command(page, "Edit", { [field]: text });
+        await dismissErrorDialog(page, problem);
+      }
+      expect(await links().getWithMetadata("json", "json")).toMatchObject({
+        value: { a: 1 },
+        metadata: 1,
+      });
+
+      const driver = storeDriver({ store: client().store("links") });
+      await driver.setItem("item", '{"a":1}');
+      const item = await showKey("item");
+      await command(item, "Edit", { Value: "{a:2}" });
+      await dismissErrorDialog(item, "This is not valid JSON.");
+      await save(item, { Value: '{"a": 2}' });
+      expect(await driver.getItem("item")).toBe('{"a":2}');
+    });
+
+    it.for([
+      { bytes: [0xff, 1], metadata: { a: 1 } },
+      { bytes: [65, 13, 66, 10], metadata: undefined },
+    ])("but offers no edit of the bytes $bytes", async ({ bytes, metadata }, { expect }) => {
+      await links().put("bytes", Uint8Array.from(bytes), { metadata });
+      const page = await showKey("bytes");
+      await page.getByRole("button", { name: "Delete", exact: true }).waitFor();
+      expect(await page.getByRole("button", { name: "Edit" }).count()).toBe(0);
+    });
+
+    it("and repairs what the console of 0.8.0 has damaged", async ({ expect }) => {
+      const write = client().request("PUT /bloom-sstable/stores/{store}/keys/{key}", {
+        path: { store: "links", key: "damaged" },
+        headers: { "Content-Type": METADATA_CONTENT_TYPE },
+        body: '{\n  "url": "new"\n}',
+      });
+      await unwrap(write);
+      await expect(links().list()).rejects.toThrow('the key "damaged" is damaged');
+      const page = await showKey("damaged");
+      await page.getByText("The metadata is damaged").waitFor();
+      await save(page, {});
+      expect(await links().getWithMetadata("damaged")).toMatchObject({
+        value: "",
+        metadata: { url: "new" },
+      });
+    });
+  });
+
+  describe("redrives all dead letters", () => {
+    /** A group with this many dead letters, and its page. */
+    async function failingGroup(topic: string, count: number) {
+      const [kv, path] = [client(), { topic, group: "mail" }];
+      const send = (length: number) => {
+        const body = { messages: Array.from({ length }, (_, payload) => ({ payload })) };
+        return unwrap(kv.request("POST /line-streams/topics/{topic}/messages", { path, body }));
+      };
+      /** Fails all waiting messages permanently, and returns their number. */
+      const failAll = async (): Promise<number> => {
+        const poll = { consumer: "ann", max: 100, waitMs: 0 };
+        const { messages } = await unwrap(kv.request(`POST ${GROUP}/poll`, { path, body: poll }));
+        if (messages.length === 0) return 0;
+        const body = { receipts: messages.map(({ receipt }) => receipt), permanent: true };
+        await unwrap(kv.request(`POST ${GROUP}/nack`, { path, body }));
+        return messages.length + (await failAll());
+      };
+      await unwrap(kv.request(`PUT ${GROUP}`, { path, body: { from: "earliest" } }));
+      for (let sent = 0; sent < count; sent += 50) await send(50);
+      await failAll();
+      const page = await show(`line-streams/data/${topic}/mail`);
+      return { send, failAll, page, group: kv.topic(topic).group("mail") };
+    }
+
+    it("once each, even if they fail again, and none that died after the click", async ({
+      expect,
+    }) => {
+      const { send, failAll, page } = await failingGroup("outage", 1_050);
+      let redelivered = 0;
+      const progress: string[] = [];
+      await page.route(/dead-letters\?.*limit=100/, async (route) => {
+        await send(1);
+        await failAll();
+        await route.continue();
+      });
+      await page.route("**/redrive", async (route) => {
+        redelivered += await failAll();
+        progress.push(await page.getByText("Keep this tab open.").innerText());
+        await route.continue();
+      });
+      await press(page, "Redrive all");
+      await page.getByText("Redrove 1,050 of 1,050 dead letters.").waitFor();
+      expect(redelivered + (await failAll())).toBe(1_050);
+      expect([progress.length, progress.at(-1)]).toEqual([
+        11,
+        expect.stringContaining("Redriving: 1,000 of 1,050"),
+      ]);
+      expect(await violations(page)).toEqual([]);
+      await command(page, "Discard all");
+      await page.getByText("Discarded 1,061 dead letters.").waitFor();
+    });
+
+    it("or says how many, and why not the others", async () => {
+      const { page, group } = await failingGroup("interrupted", 250);
+      let requests = 0;
+      await page.route("**/redrive", async (route) => {
+        requests += 1;
+        if (requests === 2) return await route.abort();
+        if (requests === 4) await group.discard({ all: true });
+        await route.continue();
+      });
+      await press(page, "Redrive all");
+      await page.getByText("Stopped after redriving 100 of 250 dead letters.").waitFor();
+      await press(page, "Redrive all");
+      await page
+        .getByText("Redrove 100 of 150 dead letters. The others were already gone")
+        .waitFor();
+    });
+  });
+});
