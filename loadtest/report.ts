@@ -12,8 +12,10 @@ import {
   readCommandLine,
 } from "../local/command-support/command-line.ts";
 import { commandText } from "../local/command-support/install-location.ts";
+import { writeTo } from "../local/command-support/output-path.ts";
+import { runMain } from "./exit-code.ts";
 import { REPORT_FILE, writeReport } from "./report/write-report.ts";
-import { BASELINE_FILE, RunFileError, readRun } from "./run-file/store.ts";
+import { BASELINE_FILE, readRun } from "./run-file/store.ts";
 
 const COMMAND = {
   usage: commandText("report"),
@@ -33,7 +35,7 @@ const COMMAND = {
   operands: { name: "run.json", help: "the file that the lab wrote" },
 } as const satisfies CommandSpec<Record<string, OptionSpec>>;
 
-function main(): number {
+async function main(): Promise<number> {
   const { options, operands } = readCommandLine(COMMAND);
   const [path, extraOperand] = operands;
   if (extraOperand !== undefined) {
@@ -52,15 +54,10 @@ function main(): number {
   const baseline =
     options.compare ?? (existsSync(defaultBaselinePath) ? defaultBaselinePath : null);
   const folder = options.out ?? dirname(path);
-  writeReport(folder, readRun(path), baseline === null ? null : readRun(baseline));
+  const [run, baselineRun] = [readRun(path), baseline === null ? null : readRun(baseline)];
+  writeTo("--out", folder, () => writeReport(folder, run, baselineRun));
   process.stdout.write(`${relative(".", join(folder, REPORT_FILE))}\n`);
   return 0;
 }
 
-try {
-  process.exitCode = main();
-} catch (error) {
-  if (!(error instanceof RunFileError)) throw error;
-  process.stderr.write(`${error.message}\n`);
-  process.exitCode = EXIT_USAGE;
-}
+process.exitCode = await runMain(main);

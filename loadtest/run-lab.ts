@@ -7,6 +7,7 @@ import { randomBytes } from "node:crypto";
 import { existsSync, mkdirSync } from "node:fs";
 import { basename, dirname, join, relative, resolve } from "node:path";
 import { commandText } from "../local/command-support/install-location.ts";
+import { requireOutputFolder } from "../local/command-support/output-path.ts";
 import { RunStoppedError } from "../local/command-support/stop-signals.ts";
 import { shellQuote, withArguments } from "../local/command-support/suggest-command.ts";
 import { readStack } from "../local/stack/stack-file.ts";
@@ -91,6 +92,7 @@ export async function runLab(
 ): Promise<LabResult | null> {
   if (cliOptions.resume === null) {
     const { compare, out } = cliOptions;
+    requireOutputFolder("--out", out);
     const baseline = compare === null ? null : readRun(findRun("--compare", compare, out));
     const id = runId(new Date());
     const job = { options: cliOptions, baseline, id, folder: join(out, id), earlier: null };
@@ -101,6 +103,7 @@ export async function runLab(
   if (basename(path) !== RUN_FILE) {
     throw new OptionError(`--resume needs a run in its own folder, as ${RUN_FILE}, not ${path}.`);
   }
+  requireOutputFolder("--resume", folder);
   const lock = await lockRun(folder);
   try {
     const earlier = readRun(path);

@@ -15,6 +15,7 @@ import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join, relative, resolve } from "node:path";
 import { EXIT_FAILED } from "../local/command-support/command-error.ts";
 import { DATA_DIR, RESULTS_DIR } from "../local/command-support/install-location.ts";
+import { requireOutputFile } from "../local/command-support/output-path.ts";
 import { stopSignal } from "../local/command-support/stop-signals.ts";
 import { readStack } from "../local/stack/stack-file.ts";
 import { runMain } from "./exit-code.ts";
@@ -45,6 +46,7 @@ const log = (line: string) => process.stdout.write(`${line}\n`);
 
 async function main(): Promise<number> {
   const { json, data, ...options } = readTortureOptions();
+  if (json !== null) requireOutputFile("--json", json);
   const signal = stopSignal();
   const more = [
     "--isolates",

@@ -6,6 +6,7 @@
  */
 import { mkdirSync, readdirSync, writeFileSync } from "node:fs";
 import { basename, delimiter, extname, join, resolve, sep } from "node:path";
+import { writeTo } from "./output-path.ts";
 import { findInstallSource } from "./package-source.ts";
 import { shellQuote } from "./suggest-command.ts";
 
@@ -105,8 +106,10 @@ export function pagePath(path: string): string {
  * `postgres` may already have written to.
  */
 export function makeDataDir(dataDir: string): void {
-  mkdirSync(dataDir, { recursive: true, mode: 0o700 });
-  const names = readdirSync(dataDir);
-  const isOurs = names.length === 0 || basename(dataDir) === DATA_DIR_NAME;
-  if (isOurs && !names.includes(".gitignore")) writeFileSync(join(dataDir, ".gitignore"), "*\n");
+  writeTo("--data", dataDir, () => {
+    mkdirSync(dataDir, { recursive: true, mode: 0o700 });
+    const names = readdirSync(dataDir);
+    const isOurs = names.length === 0 || basename(dataDir) === DATA_DIR_NAME;
+    if (isOurs && !names.includes(".gitignore")) writeFileSync(join(dataDir, ".gitignore"), "*\n");
+  });
 }

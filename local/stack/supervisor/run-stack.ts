@@ -35,11 +35,13 @@ export async function runStack(options: RunStackOptions): Promise<void> {
   const startedAtMs = performance.now();
   const log = (line: string) => process.stdout.write(`${line}\n`);
   if (!(await ensureRedisServer(log))) process.exit(1);
-  makeDataDir(dataDir);
   const devVarsPath = options.devVarsPath ?? checkoutDevVars(dataDir);
-  log(`Starting ${isSingleDatabase ? "one Redis" : "13 Redis servers"}, Postgres and the Worker …`);
   const stopped = stopOnSignals(log);
   try {
+    makeDataDir(dataDir);
+    log(
+      `Starting ${isSingleDatabase ? "one Redis" : "13 Redis servers"}, Postgres and the Worker …`,
+    );
     // In a checkout, `wrangler dev` runs the service itself. With the installed package, it runs the user's Worker.
     const projectDir = dirname(devVarsPath ?? ".dev.vars");
     const devInstance = IS_PACKAGE ? await appInstance({ dataDir, projectDir }) : "dev";
