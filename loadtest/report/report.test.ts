@@ -233,11 +233,13 @@ describe("the report", () => {
     expect(first).not.toMatch(/<li>cache-aside/);
   });
 
-  it("of a deployment shows no number for anything that was not sampled", ({ expect }) => {
+  it("of a deployment says where to find CPU time and memory, instead of empty charts", ({
+    expect,
+  }) => {
     const { html, svgs } = buildReport(syntheticRun({ isRemote: true }), null);
-    expect(svgs.get("4-cpu.svg")).toContain("not sampled");
-    expect(svgs.get("4-cpu.svg")).not.toMatch(/\d ms/);
-    expect(svgs.get("6-memory.svg")).not.toMatch(/\d MiB/);
+    expect([...svgs.keys()].filter((name) => /cpu|memory/.test(name))).toEqual([]);
+    expect(html).toMatch(/no charts of CPU time and memory, because .* Metrics tab/);
+    expect(buildReport(small, null).html).not.toContain("no charts of CPU time");
     expect(html).not.toMatch(NO_NUMBER);
   });
 

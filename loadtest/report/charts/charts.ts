@@ -45,6 +45,7 @@ export function buildCharts(results: Results, conclusions: Conclusions): Chart[]
   const { patterns, limit } = results;
   const keyValue = keyValueChart(results);
   if (!conclusions.hasLoads) return keyValue ? [keyValue] : [];
+  const ifSampled = (chart: Chart) => (hasResourceSamples(patterns) ? chart : null);
   return [
     barChart(patterns, {
       id: "1-throughput",
@@ -71,13 +72,15 @@ export function buildCharts(results: Results, conclusions: Conclusions): Chart[]
       unit: "/s",
       text: formatInteger,
     }),
-    barChart(patterns, {
-      id: "4-cpu",
-      title: "CPU time per request",
-      note: "Milliseconds of CPU time: first the Worker, then all stores.",
-      better: "lower",
-      row: cpuRow,
-    }),
+    ifSampled(
+      barChart(patterns, {
+        id: "4-cpu",
+        title: "CPU time per request",
+        note: "Milliseconds of CPU time: first the Worker, then all stores.",
+        better: "lower",
+        row: cpuRow,
+      }),
+    ),
     barChart(patterns, {
       id: "5-tail-latency",
       title: "Tail latency: P95 and P99",
@@ -86,16 +89,18 @@ export function buildCharts(results: Results, conclusions: Conclusions): Chart[]
       row: tailRow,
       reference: ({ p95Ms, p99Ms }) => [p95Ms, p99Ms],
     }),
-    tierChart(patterns, {
-      id: "6-memory",
-      title: "Memory of the whole workerd process by number of requests",
-      note: "Peak resident memory of workerd, and of the reference's largest container. It includes the runtime and all Durable Objects, while Cloudflare's 128 MB limit is per isolate. The scale is logarithmic.",
-      value: ({ workerMib }) => workerMib,
-      reference: ({ memoryMib }) => memoryMib,
-      unit: " MiB",
-      text: formatInteger,
-      isLogarithmic: true,
-    }),
+    ifSampled(
+      tierChart(patterns, {
+        id: "6-memory",
+        title: "Memory of the whole workerd process by number of requests",
+        note: "Peak resident memory of workerd, and of the reference's largest container. It includes the runtime and all Durable Objects, while Cloudflare's 128 MB limit is per isolate. The scale is logarithmic.",
+        value: ({ workerMib }) => workerMib,
+        reference: ({ memoryMib }) => memoryMib,
+        unit: " MiB",
+        text: formatInteger,
+        isLogarithmic: true,
+      }),
+    ),
     keyValue,
     priceChart(patterns),
     tierChart(patterns, {
@@ -116,6 +121,10 @@ export function buildCharts(results: Results, conclusions: Conclusions): Chart[]
         ? { ...chart, title: `${chart.title} (disturbed)` }
         : chart,
     );
+}
+
+export function hasResourceSamples(patterns: readonly PatternResult[]): boolean {
+  return patterns.some(({ response }) => response.some(({ workerMib }) => workerMib !== null));
 }
 
 interface BarChart extends Pick<Chart, "id" | "title" | "note"> {

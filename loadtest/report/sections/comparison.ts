@@ -9,6 +9,7 @@ import type { ComparedMetric, Comparison } from "../../statistics/compare.ts";
 import { callersText, compact, formatInteger, ms, percent } from "../../statistics/format.ts";
 import { callerCount, type PatternResult, type Results } from "../../statistics/results.ts";
 import { SDK_NAME } from "../../statistics/sdk-comparison.ts";
+import { hasResourceSamples } from "../charts/charts.ts";
 import { element, join, type Markup } from "../markup.ts";
 import { findReference, REFERENCE_ERRORS, REFERENCE_SOURCE } from "../reference-figures.ts";
 import { percentile, withInterval } from "./numbers.ts";
@@ -17,7 +18,10 @@ import { details, list, numericColumn, paragraph, section, table } from "./table
 const SINGLE_LOAD_NOTE =
   "The series of 50,000 requests ran once, and the figures for 10,000 come from its first 10,000.";
 
-/** Explains the reference marks in the charts. */
+const NO_RESOURCES_NOTE =
+  "There are no charts of CPU time and memory, because the lab can sample only the processes of a local stack. For a deployment, Cloudflare's dashboard shows both under Workers & Pages, on the Metrics tab of your Worker.";
+
+/** Explains the reference marks in the charts, and the charts that a deployment lacks. */
 export function chartsNote({ run, patterns }: Results): Markup {
   const callers = callerCount(patterns);
   const isOneLoad = run.sessions.some(({ loads }) => loads.some(({ firstTiers }) => firstTiers));
@@ -25,7 +29,10 @@ export function chartsNote({ run, patterns }: Results): Markup {
     callers === 1
       ? `One caller sends each request after the previous response. ◆ and dashed lines are reference figures: published measurements of the same ten patterns, implemented in ${REFERENCE_SOURCE.stack} and run with one caller on another machine. They show the order of magnitude, and are not a like-for-like comparison.`
       : `${callersText(callers)} share the requests.`;
-  return paragraph(text, isOneLoad ? ` ${SINGLE_LOAD_NOTE}` : null);
+  return join([
+    paragraph(text, isOneLoad ? ` ${SINGLE_LOAD_NOTE}` : null),
+    hasResourceSamples(patterns) ? null : paragraph(NO_RESOURCES_NOTE),
+  ]);
 }
 
 /** Tabulates the reference figures next to this run's. Returns `null` if the two are not comparable. */
@@ -70,7 +77,7 @@ export function changeSummary(comparison: Comparison): Markup {
   return join([
     element("b", { class: worse.length > 0 ? "bad" : undefined }, "Changed"),
     ` ${formatChangeCounts(comparison)}.`,
-    comparison.caveats.length === 0 ? null : " The runs are hard to compare: see below.",
+    comparison.caveats.length === 0 ? null : " The comparison has caveats: see below.",
     worse.length === 0 ? null : list(worse.map(formatMetricChange)),
   ]);
 }
