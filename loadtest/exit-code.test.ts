@@ -1,6 +1,8 @@
 import { describe, it } from "vitest";
 import { findMissedThreshold } from "./exit-code.ts";
 import { buildGuideForRun } from "./recommendations/guide.ts";
+import { guideText } from "./report/terminal-summary.ts";
+import { CONCURRENT_RUN, type Run } from "./run-file/schema.ts";
 import { syntheticRun } from "./test/synthetic-run.ts";
 
 const patterns = ["leaderboard", "cache-aside"] as const;
@@ -61,6 +63,46 @@ describe("user-supplied thresholds", () => {
     expect(broken).toMatchObject({
       exitCode: 1,
       reason: expect.stringMatching(/workload differs/),
+    });
+  });
+
+  it("fail a run that has no pattern in common with the earlier one, and name both", ({
+    expect,
+  }) => {
+    const earlier = syntheticRun({ patterns: ["session-store"] });
+    const guide = buildGuideForRun(run, earlier);
+    const missed = findMissedThreshold(guide, { ...none, failOnWorse: true });
+    expect(missed?.exitCode).toBe(1);
+    for (const id of patterns)
+      expect(missed?.reason).toContain(`${id} is not compared, because run`);
+    expect(missed?.reason).toContain("Only the earlier run measured session-store.");
+    expect(guideText(guide)).toMatch(/CHANGED +since \S+ inconclusive/);
+  });
+
+  it("pass a run with a pattern that the earlier one lacks, and name it", ({ expect }) => {
+    const guide = buildGuideForRun(run, syntheticRun({ patterns: ["cache-aside"] }));
+    expect(findMissedThreshold(guide, { ...none, failOnWorse: true })).toBeNull();
+    expect(guide.comparison?.caveats).toEqual([expect.stringMatching(/^leaderboard is not/)]);
+  });
+
+  it("fail a run without capacities if its response times cannot be compared", ({ expect }) => {
+    const sessions = run.sessions.map((one) => ({
+      ...one,
+      loads: one.loads.filter(({ kind }) => kind === "response"),
+    }));
+    const quick = { ...run, sessions };
+    const missedAgainst = (earlier: Run) =>
+      findMissedThreshold(buildGuideForRun(quick, earlier), { ...none, failOnWorse: true });
+    expect(missedAgainst(run)).toBeNull();
+    expect(missedAgainst({ ...run, ...CONCURRENT_RUN })).toMatchObject({
+      exitCode: 1,
+      reason: expect.stringContaining("the methods differ"),
+    });
+    expect(missedAgainst(syntheticRun({ patterns, tiers: ["heavy"] }))).toMatchObject({
+      exitCode: 1,
+      reason: expect.stringContaining(
+        "cache-aside is not compared, because the runs have no load of it in common",
+      ),
     });
   });
 

@@ -1,9 +1,8 @@
-/** @module Exit codes of lab, bench and torture. */
+/** @module Exit codes of lab, report, bench and torture. */
 
 import { CommandError, EXIT_FAILED } from "../local/command-support/command-error.ts";
 import type { LabOptions } from "./plan/options.ts";
 import type { Guide } from "./recommendations/guide.ts";
-import type { Comparison } from "./statistics/compare.ts";
 import { limitText } from "./statistics/format.ts";
 
 /** `--slo` was given, and a pattern misses it with one caller. */
@@ -51,14 +50,9 @@ export function findMissedThreshold(
     const worse = `Metrics that are worse than in run ${comparison.baselineId}: ${comparison.worse}.`;
     return { exitCode: EXIT_REGRESSION, reason: [worse, ...comparison.caveats].join(" ") };
   }
-  if (failOnWorse && comparison !== null && isInconclusive(comparison)) {
+  if (failOnWorse && comparison?.isInconclusive) {
     const unknown = "The comparison is inconclusive.";
     return { exitCode: EXIT_FAILED, reason: [unknown, ...comparison.caveats].join(" ") };
   }
   return null;
-}
-
-/** A changed workload is only a caveat, unless it leaves nothing to compare. */
-function isInconclusive({ isTrusted, skipped, rows }: Comparison): boolean {
-  return !isTrusted || (skipped.length > 0 && rows.length === 0);
 }

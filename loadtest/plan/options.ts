@@ -163,7 +163,7 @@ const COMMAND = {
 Exit codes:
   0  the run is valid. With --quick and without --compare, a busy machine is allowed
   1  the run is invalid, a pattern failed, or the lab could not finish. With
-     --fail-on-worse also: the earlier run's numbers cannot be trusted, or all its workloads differ
+     --fail-on-worse also: the earlier run's numbers cannot be trusted, or nothing could be compared
   2  invalid arguments, a target that is unreachable or rejects the key, --yes is missing,
      or the run cannot be resumed
   3  --slo was given, and a pattern misses it with one caller
@@ -303,6 +303,7 @@ export function choosePatterns<Journey extends { readonly meta: { readonly patte
 ): Journey[] {
   if (requested === null) return [...available];
   const names = available.map((journey) => journey.meta.pattern);
+  if (requested.length === 0) throw new OptionError(`Name a pattern: ${names.join(", ")}.`);
   for (const name of requested) {
     if (names.includes(name)) continue;
     const suggestion = closestMatch(name, names);

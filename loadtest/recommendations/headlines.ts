@@ -108,8 +108,10 @@ export const avoidText = ({ pattern, when, reason }: PatternToAvoid): string =>
   `${pattern}${when === "" ? "" : ` ${when}`}: ${reason}`;
 
 /** `since 20261122-101500-1f2e: 1 worse, 2 better, 27 not distinguishable` */
-export const formatChangeCounts = ({ baselineId, ...counts }: Comparison): string =>
-  `since ${baselineId}: ${counts.worse} worse, ${counts.better} better, ${counts.notDistinguishable} not distinguishable`;
+export const formatChangeCounts = ({ baselineId, rows, ...counts }: Comparison): string =>
+  rows.length === 0
+    ? `since ${baselineId}: inconclusive, because nothing could be compared`
+    : `since ${baselineId}: ${counts.worse} worse, ${counts.better} better, ${counts.notDistinguishable} not distinguishable`;
 
 export const METRIC_LABELS: Readonly<Record<ComparedMetric, string>> = {
   response: "response time",

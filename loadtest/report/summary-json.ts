@@ -143,6 +143,8 @@ interface ChangeSummary {
   readonly worse: number;
   readonly better: number;
   readonly notDistinguishable: number;
+  /** Nothing could be compared, so finding no difference proves nothing. */
+  readonly isInconclusive: boolean;
   /** The metrics that got worse or better. `metric` is `response`, `capacity` or `tail`. */
   readonly differences: readonly MetricComparison[];
   readonly caveats: readonly string[];

@@ -42,6 +42,8 @@ export interface Comparison {
   readonly isTrusted: boolean;
   /** The patterns that have no rows because the runs sent them different workloads. */
   readonly skipped: readonly PatternId[];
+  /** No row could have shown a difference in speed, so finding none proves nothing. */
+  readonly isInconclusive: boolean;
   /** Reasons why the two runs may not be comparable. */
   readonly caveats: readonly string[];
 }
@@ -72,14 +74,35 @@ export function compareRuns(now: Results, before: Results): Comparison {
     notDistinguishable: count("none"),
     isTrusted,
     skipped,
+    isInconclusive: !rows.some(({ metric }) => canDiffer(metric)),
     caveats: [
-      ...skipped.map(
-        (id) =>
-          `${id} is not compared, because its workload differs between the runs. Measure a new baseline.`,
-      ),
+      ...(isSameGenerator ? describeUnmatched(now, before, { rows, skipped }) : []),
       ...findCaveats(now, before),
     ],
   };
+}
+
+/** Names each pattern of either run that has no row, with the reason. */
+function describeUnmatched(
+  now: Results,
+  before: Results,
+  { rows, skipped }: Pick<Comparison, "rows" | "skipped">,
+): string[] {
+  const [ids = [], earlierIds = []] = [now, before].map(({ patterns }) =>
+    patterns.map(({ pattern }) => pattern.id),
+  );
+  const reasonFor = (id: PatternId) => {
+    if (!earlierIds.includes(id)) return `run ${before.run.id} did not measure it`;
+    if (skipped.includes(id)) return "its workload differs between the runs";
+    return "the runs have no load of it in common";
+  };
+  const omitted = earlierIds.filter((id) => !ids.includes(id));
+  return [
+    ...ids
+      .filter((id) => !rows.some(({ pattern }) => pattern === id))
+      .map((id) => `${id} is not compared, because ${reasonFor(id)}. Measure a new baseline.`),
+    ...(omitted.length === 0 ? [] : [`Only the earlier run measured ${omitted.join(", ")}.`]),
+  ];
 }
 
 function comparePattern(

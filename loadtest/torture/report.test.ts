@@ -147,6 +147,14 @@ describe("the report of a run", () => {
     expect(buildReport({ ...run, tally }).failures).toEqual(["no write or lock request succeeded"]);
   });
 
+  it("does not count as a pass if it was too short for a fault", ({ expect }) => {
+    const run = runOf(() => undefined);
+    const faults = new FaultLog(run.tally.availability, () => 0);
+    expect(buildReport({ ...run, faults }).failures).toEqual([
+      "the run ended before its first fault",
+    ]);
+  });
+
   it("does not count as a pass if it was stopped", ({ expect }) => {
     expect(buildReport(runOf(() => undefined, AbortSignal.abort())).failures).toEqual([
       "the run was stopped",

@@ -88,6 +88,8 @@ function listFailures(run: TortureRun): readonly string[] {
   if (settings.signal.aborted) return [...failures, "the run was stopped"];
   if (faults.isStuck) failures.push("the pattern did not recover from the last fault in time");
   if (!tally.availability.hasAcknowledged) failures.push("no write or lock request succeeded");
+  if (settings.kinds.length > 0 && faults.faults.length === 0)
+    failures.push("the run ended before its first fault");
   if (hasRollback(run) && faults.recordsUndone === 0) failures.push("no rollback undid a write");
   if (tally.keysUnread > 0) {
     failures.push(`keys that could not be read after the last fault: ${tally.keysUnread}`);

@@ -12,7 +12,7 @@ import { findService, TARGET_OPTIONS } from "../target/find-service.ts";
 import { inspectDeployment } from "./deployment.ts";
 import { PROBES, RESOURCE_NAME } from "./probes.ts";
 import { probeRedis, type RedisAddress } from "./redis-probes.ts";
-import { formatReport } from "./report.ts";
+import { formatReport, hasPassed } from "./report.ts";
 import { ROUNDS, runProbes } from "./run-probes.ts";
 
 const EXIT = { failed: 1, usage: 2 } as const;
@@ -69,7 +69,7 @@ The output contains no keys or addresses.
 limit on pending entries. Differences from Redis are listed, and do not affect the exit code. It does not test the
 limits on script time, memory or commands per second.
 
-Exit code: 0 all patterns work, ${EXIT.failed} a pattern failed, ${EXIT.usage} invalid arguments.`,
+Exit code: 0 all patterns work, ${EXIT.failed} a pattern failed or all were skipped, ${EXIT.usage} invalid arguments.`,
 });
 
 try {
@@ -93,7 +93,7 @@ try {
   const secrets = [service.key, new URL(service.url).hostname];
   if (redis !== null) secrets.push(redis.token, new URL(redis.url).hostname);
   process.stdout.write(formatReport({ facts, outcomes, findings, secrets }));
-  if (outcomes.some(({ failures }) => failures.length > 0)) process.exitCode = EXIT.failed;
+  if (!hasPassed(outcomes)) process.exitCode = EXIT.failed;
 } catch (error) {
   process.stderr.write(`${error instanceof Error ? error.message : String(error)}\n`);
   process.exitCode = EXIT.usage;

@@ -43,6 +43,10 @@ export function formatReport({ facts, outcomes, findings, secrets }: Results): s
   return `${parts.join("\n\n")}\n`;
 }
 
+/** A run that skipped every pattern has shown nothing. */
+export const hasPassed = (outcomes: readonly Outcome[]): boolean =>
+  !outcomes.every(isSkipped) && outcomes.every(({ failures }) => failures.length === 0);
+
 const isSkipped = ({ lacks, checksPassed, failures }: Outcome) =>
   lacks !== null && checksPassed + failures.length === 0;
 

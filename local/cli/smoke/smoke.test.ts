@@ -18,7 +18,7 @@ import { useTempDir } from "../../testing/temp-dir.ts";
 import { expectEqual, type Fixture } from "./checks/check.ts";
 import { inspectDeployment } from "./deployment.ts";
 import { PROBES, type Probe, RESOURCE_NAME } from "./probes.ts";
-import { formatReport } from "./report.ts";
+import { formatReport, hasPassed } from "./report.ts";
 import { type Outcome, runProbes } from "./run-probes.ts";
 import { NOT_REACHED, scriptsMissingFrom } from "./test/scripts.ts";
 
@@ -178,6 +178,13 @@ describe("npm run smoke", () => {
     expect(report).toMatch(/^leaderboard +skipped: no Redis is configured$/m);
     expect(report).toContain("add --redis URL");
     expect([code, report.split("\n").at(-2)]).toEqual([0, "3 passed, 0 failed, 7 skipped"]);
+  });
+
+  it("does not pass if it has skipped every pattern", async ({ expect }) => {
+    const probes = PROBES.filter(({ pattern }) => pattern === "leaderboard");
+    const { signal } = new AbortController();
+    const run = { service: running.stack, probes, name: RESOURCE_NAME, signal };
+    expect(hasPassed(await runProbes({ ...run, missing: ["Redis"] }))).toBe(false);
   });
 
   it("does not mistake half of a pair of secrets for a deployment without Redis", async ({
