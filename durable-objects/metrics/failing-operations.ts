@@ -5,12 +5,15 @@
  * A persistent cause (see `PERMANENT_CAUSES`) raises an alert on its first failure. Any other cause raises an alert when at
  * least 1% of an operation's requests have failed in three consecutive windows. A window starts with a request, so time
  * without requests neither extends nor breaks a streak.
+ *
+ * Short timeouts form a streak without failures. It never raises an alert by itself, only if its store fails a probe.
  */
 
 import {
   FAILURE_COUNTER,
   type OngoingFailure,
   PERMANENT_CAUSES,
+  SHORT_TIMEOUT_COUNTER,
 } from "../../shared/protocols/metrics/health-signals.ts";
 import type { Counters } from "../../shared/protocols/metrics/totals.ts";
 
@@ -34,7 +37,7 @@ interface Streak {
 }
 
 /**
- * Streaks keyed by operation, or by `<operation> <cause>` for a persistent cause. The number of keys is bounded like
+ * Streaks keyed by operation, or by `<operation> <cause>` for a persistent cause or short timeouts. The number of keys is bounded like
  * that of the counters.
  */
 export type Streaks = Map<string, Streak>;
@@ -51,6 +54,13 @@ export function addFailures(
   for (const [name, count] of Object.entries(counters)) {
     const [kind, label = ""] = name.split(":");
     if (kind === "status") requests += count;
+    if (kind === SHORT_TIMEOUT_COUNTER) {
+      const key = `${operation} ${label}`;
+      const earlier = streaks.get(key);
+      const firstAtMs =
+        earlier && nowMs - earlier.lastAtMs < STREAK_TTL_MS ? earlier.firstAtMs : nowMs;
+      streaks.set(key, { ...newStreakFields, firstAtMs, cause: label, failed: 0, requests: 0 });
+    }
     if (kind !== FAILURE_COUNTER) continue;
     if (PERMANENT_CAUSES.has(label)) {
       streaks.set(`${operation} ${label}`, {

@@ -15,8 +15,9 @@ import { type CallResult, perform, type RunnableEndpoint } from "./perform.ts";
 import {
   badHeader,
   badPath,
+  deadlineExceeded,
   invalid,
-  lateBody,
+  LATE_BODY_DETAIL,
   malformedJson,
   overloaded,
   tenantSwitchDenied,
@@ -146,7 +147,7 @@ class HttpCall implements IncomingCall {
     const bytes = await upload.receive(this.deps);
     if (upload.draining !== undefined) this.#c.set("draining", upload.draining);
     if (bytes === "too_large") return tooLarge({ what: "body", bytesMax });
-    if (bytes === "late") return lateBody("not_applied");
+    if (bytes === "late") return deadlineExceeded(LATE_BODY_DETAIL, "not_applied");
     if (bytes === "evicted") return overloaded();
     if (bytes === "overloaded") throw new Overloaded();
     if (takesBytes) return bytes;

@@ -12,11 +12,13 @@ import type { Deps } from "../runtime/deps.ts";
 import type { Call, Endpoint, EndpointSpec, IncomingCall } from "./endpoint.ts";
 import { rejectScriptLoad } from "./key-value/content-security.ts";
 import { logFailure } from "./log.ts";
-import { classifyFailure } from "./metrics/failure-cause.ts";
+import { classifyFailure, isShortTimeout, suspectedCause } from "./metrics/failure-cause.ts";
+import { type StoreTime, startStoreTime } from "./metrics/store-time.ts";
 import {
   badHeader,
   badPath,
   invalid,
+  LATE_BODY_DETAIL,
   limitedKeyProblem,
   malformedJson,
   missingScope,
@@ -27,7 +29,7 @@ import { completeProblem, ErrorReply } from "./problems/problem.ts";
 import type { FieldError } from "./problems/problem-reply.ts";
 import type { Reply, ReplyHeaders } from "./reply.ts";
 import type { Principal } from "./request/auth.ts";
-import { JSON_BODY_BYTES_MAX } from "./request/body.ts";
+import { JSON_BODY_BYTES_MAX, UPLOAD_MS_MIN } from "./request/body.ts";
 import { BrokenEncoding } from "./request/content-encoding.ts";
 import { KV_FENCE } from "./request/headers.ts";
 import { RequestMemory } from "./request/memory-limit.ts";
@@ -48,6 +50,8 @@ export interface CallOutcome {
    * the alert ignores the call.
    */
   readonly alertOutcome?: CallOutcome | null | undefined;
+  /** Default: the duration of the call. */
+  readonly storeTime?: StoreTime | undefined;
 }
 
 export interface CallResult extends CallOutcome {
@@ -79,12 +83,15 @@ export async function perform(
     if (rejection !== null) return toResult(call, rejection);
     if (spec.takesBytes || spec.body !== undefined) {
       memory = new RequestMemory(incoming.deps, call.principal.tenant);
+      const startedAtMs = incoming.deps.clock();
       const body = await readBody(incoming, spec, memory);
+      call.isUploadSlow = incoming.deps.clock() - startedAtMs >= UPLOAD_MS_MIN;
       // An upload that is late or was evicted is its caller's trouble, and must not trigger the alert.
       if (body instanceof ErrorReply) return { ...toResult(call, body), alertOutcome: null };
       const bodyRejection = checkBody(call, body, memory);
       if (bodyRejection !== null) return toResult(call, bodyRejection);
     }
+    call.readStoreTime = startStoreTime(incoming.deps.attempts);
     return toResult(call, await endpoint.handle(call));
   } catch (error) {
     const problem = endpoint.explain?.(error, spec) ?? toProblem(error, call.deps);
@@ -114,13 +121,19 @@ async function readBody(incoming: IncomingCall, spec: EndpointSpec, memory: Requ
 export function recordMetrics(
   { isolate, traffic, requestId, waitUntil }: Deps,
   operation: string,
-  { status, code, error, alertOutcome = { status, code, error } }: CallOutcome,
+  outcome: CallOutcome,
   durationMs: number,
 ): void {
+  const { status, code, error, alertOutcome = outcome } = outcome;
   const { trips, requests } = traffic.spent();
   isolate.metrics.countReply(operation, { status, code, durationMs, trips, requests });
-  const cause = alertOutcome && classifyFailure(alertOutcome, durationMs);
-  if (cause !== null) isolate.metrics.countFailure(operation, cause);
+  const cause = alertOutcome && classifyFailure(alertOutcome);
+  if (alertOutcome && cause !== null) {
+    const { storeTime = { allowedMs: durationMs, ranMs: durationMs } } = outcome;
+    const isShort = isShortTimeout(alertOutcome, storeTime);
+    if (isShort) isolate.metrics.countShortTimeout(operation, suspectedCause(alertOutcome));
+    else isolate.metrics.countFailure(operation, cause);
+  }
   isolate.flush?.plan(waitUntil);
   // A multi-key response has status 200 even if a key failed.
   const failure = status >= 500 ? { status, code, error } : alertOutcome;
@@ -130,11 +143,22 @@ export function recordMetrics(
 
 function toResult(call: CheckedCall, handlerReply: Reply, error?: unknown): CallResult {
   const reply =
-    handlerReply instanceof ErrorReply ? completeProblem(handlerReply, call) : handlerReply;
+    handlerReply instanceof ErrorReply
+      ? completeProblem(blameSlowUpload(call, handlerReply, error), call)
+      : handlerReply;
   const code = "code" in reply ? (reply.code ?? null) : null;
   const headers = Object.assign(call.replyHeaders, reply.headers);
   const alertOutcome = reply.kind === "json" ? reply.failedKey : undefined;
-  return { reply, status: reply.status, code, error, alertOutcome, headers, cookies: call.cookies };
+  const [{ status }, { cookies }, storeTime] = [reply, call, call.readStoreTime?.()];
+  return { reply, status, code, error, alertOutcome, storeTime, headers, cookies };
+}
+
+/** A body that arrived just before the deadline leaves the store no time, which is not the store's fault. */
+function blameSlowUpload(call: CheckedCall, reply: ErrorReply, error: unknown): ErrorReply {
+  if (!call.isUploadSlow || call.readStoreTime === undefined) return reply;
+  const { allowedMs } = call.readStoreTime();
+  const isLate = isShortTimeout({ ...reply, error }, { allowedMs, ranMs: allowedMs });
+  return isLate ? new ErrorReply({ ...reply.problem, detail: LATE_BODY_DETAIL }) : reply;
 }
 
 const ANONYMOUS: Principal = { keyId: "", tenant: "", scopes: new Set() };
@@ -156,6 +180,9 @@ class CheckedCall implements Call {
   bodyBytes = NO_BYTES;
   readonly replyHeaders: Record<string, string> = {};
   readonly cookies: string[] = [];
+  isUploadSlow = false;
+  /** Set once the handler runs. */
+  readStoreTime: (() => StoreTime) | undefined;
   readonly #incoming: IncomingCall;
 
   constructor(spec: EndpointSpec, incoming: IncomingCall) {

@@ -39,9 +39,13 @@ export function evaluateAlerts(
   dependencies: readonly DependencyState[],
 ): Alert[] {
   const { failing = [], stopped = [], isEmptied = false, withDeadLetters = [] } = findings ?? {};
-  const isConfirmed = (failure: OngoingFailure) =>
-    needsProbe(failure) &&
-    dependencies.some(({ name, state }) => state === "down" && isSuspect(name, failure));
+  const isConfirmed = (failure: OngoingFailure) => {
+    const down = dependencies.filter(
+      ({ name, state }) => state === "down" && isSuspect(name, failure),
+    );
+    // The patterns with nodes tolerate the loss of one.
+    return needsProbe(failure) && (down.length > 1 || down.some(({ name }) => !isNode(name)));
+  };
   const alerts: Alert[] = [
     ...settingsAlerts(config),
     ...(isEmptied ? [dataLossAlert(config)] : []),
@@ -86,8 +90,15 @@ export function needsProbe({ isAlarm, forMs }: OngoingFailure): boolean {
   return !isAlarm && forMs >= CONFIRM_AFTER_MS;
 }
 
+const NODE_PATTERNS = new Set(["coordinator-ring", "distributed-lock", "quorum-consistency"]);
+const isNode = (name: string) => name.startsWith("node/");
+
 /** Whether the dependency with this name may have caused the failure. */
 export function isSuspect(name: string, { pattern, cause }: OngoingFailure): boolean {
+  if (NODE_PATTERNS.has(pattern) && cause.endsWith("_unavailable")) {
+    // Without REDIS_NODES, the nodes are in the main database. A lock's Durable Object waits for them.
+    return isNode(name) || name === "redis";
+  }
   if (name.endsWith("/primary")) {
     return pattern === "sharding-replica" && cause === "redis_unavailable";
   }

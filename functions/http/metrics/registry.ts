@@ -11,6 +11,7 @@
 import {
   FAILURE_COUNTER,
   type HealthSignal,
+  SHORT_TIMEOUT_COUNTER,
 } from "../../../shared/protocols/metrics/health-signals.ts";
 import { TenantMap } from "../../../shared/protocols/metrics/tenant-map.ts";
 import {
@@ -55,6 +56,8 @@ export interface MetricsRegistry {
   countEvent(subject: string, event: string, times?: number): void;
   /** Counts a request that failed through a fault of the service (`failure-cause.ts`). */
   countFailure(operation: string, cause: string): void;
+  /** Counts a timeout that was too short to prove `cause`, so that the health check probes the store. */
+  countShortTimeout(operation: string, cause: string): void;
   /** Records a health signal, replacing any earlier signal of the same kind and source. */
   note(sign: HealthSignal): void;
   /** Returns and clears the health signals, in the order in which they were last recorded. */
@@ -108,6 +111,9 @@ export function metricsRegistry(): MetricsRegistry {
     },
     countFailure(operation, cause) {
       increment(getTally(operation).others, `${FAILURE_COUNTER}:${cause}`, 1);
+    },
+    countShortTimeout(operation, cause) {
+      increment(getTally(operation).others, `${SHORT_TIMEOUT_COUNTER}:${cause}`, 1);
     },
     note(sign) {
       const group = "group" in sign ? sign.group : "";

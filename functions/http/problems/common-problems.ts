@@ -257,7 +257,7 @@ export function overloaded(): ErrorReply {
   });
 }
 
-function deadlineExceeded(detail: string, outcome: Outcome | undefined): ErrorReply {
+export function deadlineExceeded(detail: string, outcome: Outcome): ErrorReply {
   // @error deadline: The call ran out of time, because a store or the upload was slow. Retry with a higher `deadlineMs`
   //   (`Kv-Deadline-Ms` over HTTP), but [check the `outcome`](docs/concepts.md#retries-and-outcomes) of a write first.
   return new ErrorReply({
@@ -269,11 +269,8 @@ function deadlineExceeded(detail: string, outcome: Outcome | undefined): ErrorRe
   });
 }
 
-export function lateBody(outcome: Outcome | undefined): ErrorReply {
-  const detail =
-    "The request's body arrived late, and its upload counts toward the deadline. Allow more time with the Kv-Deadline-Ms header, or send less at once.";
-  return deadlineExceeded(detail, outcome);
-}
+export const LATE_BODY_DETAIL =
+  "The request's body arrived late, and its upload counts toward the deadline. Allow more time with the Kv-Deadline-Ms header, or send less at once.";
 
 /**
  * Converts a dependency's failure to a problem: 504 if it timed out and the deadline leaves no time for a retry,

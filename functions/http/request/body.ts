@@ -9,6 +9,9 @@ import { LIMITS } from "../../../shared/limits.ts";
 export const JSON_BODY_BYTES_MAX = 4 * 1024 * 1024;
 export const VALUE_BYTES_MAX: number = LIMITS.valueBytes;
 
+/** An upload that takes less is never called late, because many clients send the body in a packet of its own. */
+export const UPLOAD_MS_MIN = 100;
+
 export type DecodedBody =
   | { readonly kind: "text"; readonly text: string }
   | { readonly kind: "not_utf8"; readonly fault: string };

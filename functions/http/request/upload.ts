@@ -9,6 +9,7 @@
 import { StoreTimer } from "../../../shared/kernel/store-calls/store-timer.ts";
 import { after, raceTimeout } from "../../../shared/kernel/time.ts";
 import type { Deps } from "../../runtime/deps.ts";
+import { UPLOAD_MS_MIN } from "./body.ts";
 import type { RequestMemory } from "./memory-limit.ts";
 
 /** How much of a rejected body is discarded, and for how long after the response. */
@@ -19,9 +20,6 @@ const DRAIN_MS_MAX = 60_000;
 const SMALL_BODY_BYTES = 8 * 1024;
 /** The buffer of one read, which is outside the memory budget. The runtime's default of 4 KiB is slow. */
 const READ_BYTES = 32 * 1024;
-
-/** A body gets this long even with a shorter deadline, because many clients send it in a packet of its own. */
-export const UPLOAD_MS_MIN = 100;
 
 /** `overloaded`: running requests hold the memory. `evicted`: the upload had to make room for another one. */
 export type UploadFault = "too_large" | "overloaded" | "evicted" | "late";
@@ -52,7 +50,8 @@ export class Upload {
     attempts: { deadline, clock },
   }: Pick<Deps, "attempts">): Promise<Uint8Array<ArrayBuffer> | UploadFault> {
     if (this.#announcedBytes > DRAIN_BYTES_MAX) return "too_large";
-    const timer = new StoreTimer({ clock, after, deadlines: [deadline] });
+    // A stall of the isolate gives a read more time. A write's expiry is fixed.
+    const timer = new StoreTimer({ clock, after, deadlines: deadline.isRead ? [deadline] : [] });
     this.#memory.setEvictable(() => this.#reject("evicted"));
     const reading = this.#read();
     try {

@@ -5,8 +5,8 @@
 import { env } from "cloudflare:workers";
 import { sha256 } from "@noble/hashes/sha2.js";
 import { bytesToHex, utf8ToBytes } from "@noble/hashes/utils.js";
-import { afterEach, describe, it, vi } from "vitest";
-import { createTestService } from "./app-fixture.ts";
+import { afterEach, beforeEach, describe, it, vi } from "vitest";
+import { createTestService, withOwnHub } from "./app-fixture.ts";
 import { stalledBody } from "./stalled-body.ts";
 
 const [NOISY, QUIET] = [`noisy-${crypto.randomUUID()}`, `quiet-${crypto.randomUUID()}`];
@@ -14,10 +14,10 @@ const keys = [NOISY, QUIET].map((tenant) => ({
   id: tenant.slice(0, 5),
   sha256: bytesToHex(sha256(utf8ToBytes(tenant))),
   tenant,
-  scopes: ["read", "write"],
+  scopes: ["read", "write", "operator:read"],
 }));
 const { call } = createTestService({
-  env,
+  env: withOwnHub(env),
   key: NOISY,
   bindings: { API_KEYS: JSON.stringify(keys) },
 });
@@ -48,6 +48,9 @@ async function quietWork() {
 }
 const SERVED = ["served", "served", "served"];
 
+beforeEach(() => {
+  vi.spyOn(console, "error").mockReturnValue(undefined);
+});
 afterEach(() => vi.restoreAllMocks());
 
 describe("another tenant is served", () => {
@@ -82,6 +85,9 @@ describe("another tenant is served", () => {
     }
     expect(sizes.length - codes.length).toBeGreaterThanOrEqual(servedMin);
     expect(codes.filter((code) => code !== "overloaded")).toEqual([]);
+    expect((await call("/metrics")).text).toContain(
+      'edge_kv_failures_total{pattern="bloom-sstable"} 0',
+    );
   });
 });
 

@@ -6,6 +6,7 @@ import { ignoreStalls } from "../../../local/testing/ignore-stalls.ts";
 import { WATCHED_MAX } from "../../../shared/protocols/metrics/health-signals.ts";
 import { createTestService, withOwnHub } from "../../http/test/app-fixture.ts";
 import { withLongDeadline } from "../../http/test/long-deadline.ts";
+import { stalledBody } from "../../http/test/stalled-body.ts";
 import { patterns } from "../../library/index.ts";
 import { rateLimit } from "../../rate-limiting/index.ts";
 import { session, signIn } from "../../session-store/index.ts";
@@ -86,6 +87,67 @@ describe("the alert", () => {
     );
     statuses.push((await call("/leaderboard/boards/none/top")).status);
     expect([statuses, await alarms()]).toEqual([[504, 404], QUIET]);
+  });
+
+  it.for([
+    ["a short deadline", "/leaderboard/boards/arena/rank-among", { members: ["ann"] }, "100"],
+    [
+      "a short timeoutMs",
+      "/rate-limiting/policies/login/check",
+      { key: "ann", timeoutMs: 5 },
+      "10000",
+    ],
+  ] as const)("fires for %s only if Redis also fails its probe", async (one, { expect }) => {
+    const [, path, body, deadlineMs] = one;
+    const [, pattern = ""] = path.split("/");
+    const { call, send, alarms, lines, works } = isolateOf(`short-${pattern}`);
+    const policy = { algorithm: "gcra", limit: 9, windowMs: 1_000, onError: "closed" };
+    expect((await send("PUT", "/rate-limiting/policies/login", policy)).status).toBe(201);
+    const headers = { "Content-Type": "application/json", "Kv-Deadline-Ms": deadlineMs };
+    const hang = () => new Promise<never>(() => {});
+    const seen: string[][] = [];
+    for (const _window of [1, 2, 3]) {
+      await Promise.all(works);
+      aheadMs += 15_000;
+      await vi.mocked(fetch).withImplementation(hang, async () => {
+        const { status } = await call(path, {
+          method: "POST",
+          headers,
+          body: JSON.stringify(body),
+        });
+        expect(status).toBeGreaterThan(500);
+      });
+      seen.push(await alarms());
+    }
+    expect(seen).toEqual([QUIET, QUIET, QUIET]);
+    expect(await lines(`edge_kv_failures_total{pattern="${pattern}"}`)).toEqual([
+      expect.stringMatching(/ 0$/),
+    ]);
+    vi.mocked(fetch).mockImplementation(hang);
+    expect(await alarms()).toEqual([
+      `edge_kv_alarm{cause="redis_unavailable",pattern="${pattern}"} 1`,
+    ]);
+  });
+
+  it("blames no store for a body that arrives just before the deadline", async ({ expect }) => {
+    const { call, lines } = isolateOf("late");
+    const body = stalledBody("a photo");
+    const answer = call("/bloom-sstable/stores/photos/keys/one", {
+      method: "PUT",
+      body: body.stream,
+    });
+    await body.isRead;
+    aheadMs += 9_950;
+    body.finish();
+    expect((await answer).json()).toMatchObject({
+      status: 504,
+      code: "deadline",
+      outcome: "not_applied",
+      detail: expect.stringMatching(/body arrived late.*Kv-Deadline-Ms/),
+    });
+    expect(await lines('edge_kv_failures_total{pattern="bloom-sstable"}')).toEqual([
+      expect.stringMatching(/ 0$/),
+    ]);
   });
 
   it("does not fire for an aborted upload", async ({ expect }) => {

@@ -52,6 +52,9 @@ export const WATCHED_MAX = 4_000;
 /** The counter `failure:<cause>` counts requests that failed on the service's side. */
 export const FAILURE_COUNTER = "failure";
 
+/** The counter `short-timeout:<cause>` counts requests whose callers left a store too little time to blame it. */
+export const SHORT_TIMEOUT_COUNTER = "short-timeout";
+
 /**
  * Causes that never resolve by themselves, so the first failure raises the alert. Other causes must persist for a
  * while.

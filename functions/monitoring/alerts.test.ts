@@ -1,0 +1,25 @@
+import { describe, it } from "vitest";
+import { depsFor } from "../runtime/deps.ts";
+import { evaluateAlerts } from "./alerts.ts";
+
+const { config } = depsFor({}, { deadlineMs: 1, waitUntil: () => {} });
+
+describe("timeouts that raise no alert by themselves", () => {
+  it.for([
+    ["leaderboard", "redis_unavailable", ["redis"], true],
+    ["leaderboard", "redis_unavailable", ["node/a", "node/b"], false],
+    ["coordinator-ring", "redis_unavailable", ["node/a"], false],
+    ["coordinator-ring", "redis_unavailable", ["node/a", "node/b"], true],
+    ["distributed-lock", "durable_object_unavailable", ["node/a", "node/b"], true],
+    ["bloom-sstable", "durable_object_unavailable", ["redis"], false],
+  ] as const)(
+    "of %s (%s) are confirmed if %s is down: %s",
+    ([pattern, cause, down, fires], { expect }) => {
+      const failing = [{ pattern, cause, forMs: 30_000, isAlarm: false }];
+      const findings = { failing, stopped: [], isEmptied: false, withDeadLetters: [] };
+      const dependencies = down.map((name) => ({ name, state: "down", latencyMs: null }) as const);
+      const causes = evaluateAlerts(config, findings, dependencies).map((alert) => alert.cause);
+      expect(causes).toEqual(fires ? [cause] : []);
+    },
+  );
+});
