@@ -38,7 +38,7 @@ function encodeReply(
     case "json_text":
       return { body: reply.text, headers: JSON_TYPE };
     case "content":
-      return { body: reply.content, headers: { "Content-Type": reply.contentType } };
+      return { body: reply.content, headers: { "Content-Type": toHeaderValue(reply.contentType) } };
     case "empty":
       return { body: null };
     case "events":
@@ -49,6 +49,9 @@ function encodeReply(
       return encodeProblem(reply, c.get("draining"));
   }
 }
+
+/** A stored content type may contain control characters, and clients reject a response that has any in a header. */
+const toHeaderValue = (text: string) => text.replace(/[^\t -~\x80-\uffff]/g, encodeURIComponent);
 
 /**
  * The runtime stops reading a request when its response ends. So while a body is being drained, the response stays

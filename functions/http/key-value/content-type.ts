@@ -20,7 +20,7 @@ export const KV_CONTENT_TYPE: RequestHeader = {
   pattern: /^(?!.*%0[0ADad])[!-~]+$/,
   rule: "must be percent-encoded UTF-8 without NUL or line breaks",
   description:
-    "Percent-encoded. Overrides Content-Type, for a type that your HTTP client cannot send unchanged. Either can have at most 255 characters.",
+    "Percent-encoded. Overrides Content-Type, for a type that your HTTP client cannot send unchanged. Either can have at most 255 characters. A read returns control characters percent-encoded.",
 };
 
 export function parseContentType(call: Call): string | ErrorReply {

@@ -65,7 +65,8 @@ const copying = (
 
 const spawnCommand = (name: "export" | "import", ...args: string[]) => {
   const script = join(import.meta.dirname, `${name}.ts`);
-  const all = [script, "--pattern", "bloom-sstable", "--data", dataDir, ...args];
+  const pattern = args.includes("--pattern") ? [] : ["--pattern", "bloom-sstable"];
+  const all = [script, ...pattern, "--data", dataDir, ...args];
   return spawnSync(process.execPath, all, { encoding: "utf8", cwd: folder });
 };
 
@@ -636,6 +637,33 @@ describe("the backup of a store", () => {
     const { stderr } = spawnCommand("import", "--store", "a=2F=C3=BC");
     expect(stderr).toContain("use --store a=3D2F=3DC3=3DBC");
     expect(await client.store("a/ü").get("a")).toBe(1);
+  });
+});
+
+describe("an import of a strange file", () => {
+  function importBoard(name: string, content: string, ...args: string[]) {
+    writeFileSync(fileOf(name), content);
+    return spawnCommand("import", "--pattern", "leaderboard", ...args, name).stderr;
+  }
+
+  it("prints none of its control characters", ({ expect }) => {
+    const csv = 'member,score,\x1b]0;title\x07\nann,"\x1b[2J\n\x9b1"\n';
+    const outputs = [
+      importBoard("odd.csv", csv, "--board", "odd"),
+      importBoard("odd.jsonl", '{"member":"a","\x9b2J":1}'),
+    ];
+    expect(outputs.join()).not.toMatch(/(?!\n)\p{Cc}/u);
+    expect(outputs[0]).toContain(String.raw`columns: \u001b]0;title\u0007.`);
+    expect(outputs[0]).toContain(String.raw`\u001b[2J\u000a\u009b1`);
+    expect(outputs[1]).toContain(String.raw`unknown field "\u009b2J"`);
+  });
+
+  it("names the line and the field that is nested too deeply", ({ expect }) => {
+    const metadata = `${"[".repeat(100_000)}1.0${"]".repeat(100_000)}`;
+    const line = `{"board":"deep","member":"ann","score":1,"metadata":${metadata}}`;
+    expect(importBoard("deep.jsonl", line)).toContain(
+      "line 1: metadata is nested too deeply. Nothing was imported.",
+    );
   });
 });
 

@@ -1,7 +1,10 @@
 /** @module Imports a file into a pattern. The whole file is validated first, so an invalid line changes nothing. */
 import { asRecord } from "../../../shared/kernel/as-record.ts";
 import { hash32 } from "../../../shared/kernel/encoding/hash32.ts";
+import { exceedsDepth } from "../../../shared/kernel/json/exceeds-depth.ts";
 import { parseJson } from "../../../shared/kernel/json/parse-json.ts";
+import { LIMITS } from "../../../shared/limits.ts";
+import { escapeControls } from "./escape-controls.ts";
 import type { TransferOptions } from "./export-file.ts";
 import { EntryRejectedError, type Line, type PatternAdapter } from "./pattern-adapter.ts";
 import { deleteProgress, type Progress, readProgress, writeProgress } from "./progress-file.ts";
@@ -131,7 +134,10 @@ async function* readEntries<Entry>(
     const parsed = parseJson(line, { isSingleLine: true });
     const format = hash === 0 ? detectOtherFormat(line, parsed.kind === "json") : null;
     if (format !== null) throw new Error(`${file} ${format} Nothing was imported.`);
-    const entry = parsed.kind === "json" ? adapter.parse(parsed.value, line) : parsed.fault;
+    const entry =
+      parsed.kind === "json"
+        ? (findDeepField(parsed.value) ?? adapter.parse(parsed.value, line))
+        : parsed.fault;
     if (typeof entry === "string") {
       const name = parsed.kind === "json" && adapter.nameIfSkippable?.(parsed.value);
       if (!name) throw new Error(`${file}, line ${number}: ${entry}. Nothing was imported.`);
@@ -141,6 +147,14 @@ async function* readEntries<Entry>(
     hash = hash32(`${hash} ${line}`);
     yield { number, entry, hash, characters: line.length };
   }
+}
+
+/** Returns an error message for a field that no pattern accepts, and whose validation could overflow the stack. */
+function findDeepField(json: unknown): string | undefined {
+  const field = Object.entries(asRecord(json)).find(([, value]) =>
+    exceedsDepth(value, LIMITS.jsonDepth),
+  );
+  return field && `${escapeControls(field[0])} is nested too deeply`;
 }
 
 async function* splitIntoSteps<Entry>(

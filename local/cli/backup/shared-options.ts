@@ -19,6 +19,7 @@ import {
 } from "../target/find-service.ts";
 import { findTarget, type Target, TargetError } from "../target/find-target.ts";
 import { type BackupOptions, notServedMessage, type TransferResult } from "./backup-folder.ts";
+import { escapeControls } from "./escape-controls.ts";
 import type { TransferOptions } from "./export-file.ts";
 import { isEndpointMissing, ServiceFailed } from "./pattern-adapter.ts";
 import type { Changes, CsvFlags } from "./patterns/board-csv.ts";
@@ -113,7 +114,7 @@ export async function runCopy(params: CopyArguments, handlers: CopyHandlers): Pr
     if (printed.has(line)) return;
     printed.add(line);
     progress.end();
-    process.stderr.write(`${line}\n`);
+    process.stderr.write(`${line.split("\n").map(escapeControls).join("\n")}\n`);
   };
   try {
     const onProgress = (records: number) =>

@@ -1,4 +1,6 @@
 /** @module Reads a board from a CSV file. */
+
+import { escapeControls } from "../escape-controls.ts";
 import type { AdapterOptions } from "../pattern-adapter.ts";
 import { ScoreColumn } from "./csv-scores.ts";
 import { DEFAULT_COLUMNS, findTable, normalizeName, readRows, type Table } from "./csv-table.ts";
@@ -42,7 +44,7 @@ export async function* csvLines(
   for await (const { line, cells } of readRows(file, table)) {
     const location = `${file}, line ${line}`;
     const rowError = (what: string, advice = "") =>
-      new Error(`${location}: ${what}. Nothing was imported.${advice}`);
+      new Error(`${location}: ${escapeControls(what)}. Nothing was imported.${advice}`);
     const row = parseRow(cells, table);
     if (typeof row === "string") throw rowError(row);
     const { member } = row;
@@ -98,7 +100,7 @@ function describeFix(
 }
 
 const sumWarning = ({ member, score }: { member: string; score: number }, board: string) =>
-  `the last row may be a sum: its score ${score} is the sum of rows above it. ${member} is imported as a member. If it is a total, remove it: DELETE /leaderboard/boards/${board}/members/${encodeURIComponent(member)}`;
+  `the last row may be a sum: its score ${score} is the sum of rows above it. ${escapeControls(member)} is imported as a member. If it is a total, remove it: DELETE /leaderboard/boards/${board}/members/${encodeURIComponent(member)}`;
 
 function parseRow(cells: readonly string[], table: Table) {
   const { names } = table;

@@ -1,4 +1,6 @@
 /** @module Finds the columns and rows of a CSV file (RFC 4180), separated by commas, semicolons, tabs or vertical bars. */
+
+import { escapeControls } from "../escape-controls.ts";
 import { readLines } from "../read-lines.ts";
 import { parseDecimal } from "./csv-scores.ts";
 
@@ -22,7 +24,9 @@ export interface Table extends ColumnNames {
 
 export const DEFAULT_COLUMNS: ColumnNames = { member: "member", score: "score" };
 
-export const normalizeName = (name: string): string => name.trim().normalize("NFKC").toLowerCase();
+/** Escapes the name too, so that it matches the option in a suggested command. */
+export const normalizeName = (name: string): string =>
+  escapeControls(name.trim().normalize("NFKC").toLowerCase());
 
 const isNumber = (cell = "") => typeof parseDecimal(cell) !== "string";
 

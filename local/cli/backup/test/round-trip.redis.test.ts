@@ -165,6 +165,17 @@ it("Kv-Content-Type rejects what Content-Type could not hold", async () => {
   }
 });
 
+it("Node can read a key whose content type has control characters", async () => {
+  const path = "/bloom-sstable/stores/odd/keys/a";
+  await send("PUT", path, { body: "1", headers: { "Kv-Content-Type": "a%01%09%7Fb" } });
+  const headers = { Authorization: `Bearer ${KEY}`, "Kv-Deadline-Ms": "10000" };
+  const response = await fetch(url + path, { headers });
+  expect([await response.text(), response.headers.get("Content-Type")]).toEqual([
+    "1",
+    "a%01\t%7Fb",
+  ]);
+});
+
 it("a restore skips an item that SQL has enlarged, but no other invalid line", async () => {
   const { items } = clientOf("foreign");
   await items.set("large", 1);
