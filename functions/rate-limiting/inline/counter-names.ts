@@ -55,14 +55,8 @@ export function assignCounter(
   }
   if (first?.numbers === numbers) return { counter: name, others: first.others };
   const { limit, windowMs, burst } = definition;
-  const limits = `${limit} ${windowMs} ${burst}`;
-  // Levels record no time zone. If only that differs, the first policy would take its own levels for another's.
-  if (
-    first &&
-    first.others.size < OTHER_LIMITS_MAX &&
-    !first.numbers.startsWith(`quota ${limits} `)
-  )
-    first.others.add(limits);
+  if (first && first.others.size < OTHER_LIMITS_MAX)
+    first.others.add(`${limit} ${windowMs} ${burst}`);
   if (first?.isWarned === false) {
     first.isWarned = true;
     console.warn(

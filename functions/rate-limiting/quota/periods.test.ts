@@ -137,6 +137,8 @@ describe("months that start on a named day", () => {
         const expected = { first: NOVEMBER_2027 + i - 1, startsMs: starts.slice(i - 1, i + 4) };
         const inside = midnights.flat().filter((ms) => fromMs <= ms && ms < untilMs);
         expect(periodsAround(calendar, untilMs - 1), `${resetDay}`).toEqual(expected);
+        // Another customer's day must not be served from the cache.
+        cachedPeriods({ ...calendar, resetDay: 32 - resetDay }, fromMs);
         expect(inside.map((ms) => cachedPeriods(calendar, ms))).toEqual(inside.map(() => expected));
       }
     }

@@ -7,7 +7,7 @@ import { Hono } from "hono";
 import { beforeEach, describe, it, vi } from "vitest";
 import { resetIsolate } from "../../../../local/testing/reset-isolate.ts";
 import { useTestStores } from "../../../../local/testing/use-test-stores.ts";
-import type { InlinePolicy, InlineQuota } from "../../inline/inline-policies.ts";
+import type { InlinePolicy } from "../../inline/inline-policies.ts";
 import { createFixture, type Fixture } from "../fixture.ts";
 import { itOnBothStores } from "../stores/both-stores.ts";
 
@@ -25,10 +25,9 @@ beforeEach(() => {
 });
 
 type Numbers = Omit<InlinePolicy, "name" | "algorithm"> & Partial<InlinePolicy>;
-type Quota = Omit<InlineQuota, "name">;
 
 /** An isolate that creates these limiters in this order, all named `api`. Returns a function to call each. */
-async function deployed(...limiters: readonly (Numbers | Quota)[]) {
+async function deployed(...limiters: readonly Numbers[]) {
   resetIsolate();
   const { rateLimit } = await import("../../middleware.ts");
   const isolate = fixture.another();
@@ -61,16 +60,6 @@ describe("two limiters with one name", () => {
       expect(console.warn).toHaveBeenCalledTimes(2);
     },
   );
-
-  itOnBothStores("both count if only their time zones differ", async ({ expect }) => {
-    const quota = { algorithm: "quota", limit: 2, period: "month" } as const;
-    const call = await deployed(quota, { ...quota, timeZone: "Asia/Tokyo" });
-    expect([await call(0), await call(1), await call(0)]).toEqual([
-      [200, 1],
-      [200, 1],
-      [200, 0],
-    ]);
-  });
 
   itOnBothStores("count separately with every algorithm", async ({ expect }) => {
     for (const algorithm of ["fixed-window", "sliding-window", "token-bucket"] as const) {
