@@ -29,11 +29,21 @@ export function invalid(code: string, errors: readonly FieldError[]): ErrorReply
   return new ErrorReply({ status: 400, code, title: "Invalid request", detail, errors });
 }
 
+/** The path parameters that the library's methods escape, and `kv.request` does not. */
+const ESCAPED_NAME = /^path\.(?:board|topic|group|store|policy|space|name)$/;
+const STORED_NAME_ADVICE =
+  "To use any other string, pass await storedName(name), which escapes it as the methods do";
+
 export function badPath(params: IncomingCall["params"], errors: readonly FieldError[]): ErrorReply {
   // @error bad_key: The key, or a name in the same path, is too long or otherwise invalid. Follow the rule in `detail`.
   // @error bad_name: A name or id is empty, too long, or has characters that are not allowed. Follow the rule in
-  //   `detail`, such as that for [plain names](docs/concepts.md#names-and-lists).
-  return invalid("key" in params ? "bad_key" : "bad_name", errors);
+  //   `detail`, such as that for [plain names](docs/concepts.md#names-and-lists). With `kv.request`, convert a name
+  //   with `storedName` first.
+  const advised = errors.map(({ at, message }) => ({
+    at,
+    message: ESCAPED_NAME.test(at) ? `${message}. ${STORED_NAME_ADVICE}` : message,
+  }));
+  return invalid("key" in params ? "bad_key" : "bad_name", advised);
 }
 
 export function badHeader(error: FieldError): ErrorReply {

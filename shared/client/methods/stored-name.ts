@@ -27,7 +27,10 @@ export function needsEscaping(name: unknown): name is string {
 }
 
 /**
- * Writes each byte that a plain name cannot have as `=XX`. If the result is too long, its end is replaced with its SHA-256.
+ * Returns the name under which the methods store a board, topic, group, store, policy, space or lock, for `kv.request`.
+ *
+ * A plain name is unchanged. Other bytes are written as `=XX`, and if the result is too long, its end is replaced with its
+ * SHA-256. Never pass the result to a method, which would escape it again.
  *
  * @example
  * await storedName("auth0|62c1"); // "auth0=7C62c1"

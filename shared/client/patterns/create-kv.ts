@@ -54,7 +54,8 @@ export interface Kv
 export interface RequestApi<Id extends string> {
   /**
    * Calls any HTTP operation of the patterns, for what has no method. It returns `data` or `error` instead of throwing, and
-   * sends names as they are, without escaping. `docs/api/routes.md#operations` lists each route's input.
+   * sends names as they are, so convert them with `await storedName(name)`.
+   * `docs/api/routes.md#operations` lists each route's input.
    *
    * @example
    * const { error } = await kv.request("POST /leaderboard/boards/{board}/reset", { path: { board: "arena" } });

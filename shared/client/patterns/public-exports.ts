@@ -12,7 +12,7 @@ export type { JsonOf } from "../json-of.ts";
 export { LockLost, LockRefused, LockRefused as LockRefusedError } from "../methods/lock-errors.ts";
 export type { IdempotentOptions } from "../methods/options.ts";
 export type { PageOptions, Pages } from "../methods/pages.ts";
-export { originalName } from "../methods/stored-name.ts";
+export { originalName, storedName } from "../methods/stored-name.ts";
 export { KvError, type Problem, Refused, Refused as RefusedError } from "../problem.ts";
 export type {
   HeldLock,
