@@ -118,6 +118,19 @@ describe("a test app", () => {
   });
 });
 
+describe("a visitor", () => {
+  it.for(["", "https://shop.example"])("signs up like a browser at '%s/'", async (origin) => {
+    const [visitor, stranger] = [app.visitor(), app.visitor()];
+    const body = new FormData();
+    body.set("name", "bob");
+    const signUp = [`${origin}/sign-up`, { method: "POST", body }] as const;
+    expect(await (await app.fetch(...signUp)).json()).toMatchObject({ code: "bad_origin" });
+    expect((await visitor.fetch(...signUp)).status).toBe(302);
+    expect(await (await visitor.fetch(`${origin}/my/role`)).text()).toBe("bob: new");
+    expect((await stranger.fetch(`${origin}/my/role`)).status).toBe(401);
+  });
+});
+
 describe("signIn", () => {
   it.for(["", "https://shop.example"])("acts like a browser at '%s/'", async (origin) => {
     const ada = await app.signIn({ userId: "ada", data: { role: "admin" } });

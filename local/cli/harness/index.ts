@@ -13,6 +13,7 @@ import {
 } from "wrangler";
 import type { Fetch } from "../../../shared/client/abortable.ts";
 import { buildClient } from "../../../shared/client/client.ts";
+import type { Callable } from "../../../shared/client/patterns/bloom-sstable.ts";
 import type { Kv } from "../../../shared/client/patterns/create-kv.ts";
 import { MAIN_TENANT } from "../../../shared/config/scopes-and-tenants.ts";
 import { warnOnce } from "../../../shared/kernel/warnings.ts";
@@ -26,12 +27,18 @@ import {
   randomId,
   testVariables,
 } from "./isolation.ts";
-import { signIn, type TestSignIn, type TestUser } from "./test-user.ts";
+import {
+  createVisitor,
+  signIn,
+  type TestRequestInit,
+  type TestSignIn,
+  type TestUser,
+} from "./test-user.ts";
 
 export type * from "../../../shared/client/patterns/public-exports.ts";
 export type * from "../../../shared/client/signature-types.ts";
 
-export type { DrainOptions, GroupDeadLetter, TestSignIn, TestUser };
+export type { DrainOptions, GroupDeadLetter, TestRequestInit, TestSignIn, TestUser };
 
 type HarnessWorker = Extract<TestHarnessOptions["workers"][number], { configPath: unknown }>;
 
@@ -57,14 +64,32 @@ export interface TestAppOptions extends TestWorker {
   readonly workers?: readonly TestWorker[] | undefined;
 }
 
-/** Your Worker under test. It also has the methods of Wrangler's test harness, such as `fetch` and `close`. */
-export interface TestApp extends Omit<TestHarness, "update"> {
+export interface VisitorApi {
+  /**
+   * Returns a new anonymous visitor that acts like a browser, for routes such as sign-up. The plain `fetch` sends neither
+   * cookies nor `Origin`, so `session()` rejects its POST with `bad_origin`.
+   *
+   * @example
+   * const visitor = app.visitor();
+   * await visitor.fetch("/sign-up", { method: "POST", body: new URLSearchParams({ email }) });
+   * const response = await visitor.fetch("/me");
+   */
+  visitor?(): TestUser;
+}
+
+/** Your Worker under test. It also has the methods of Wrangler's test harness, such as `close` and `debug`. */
+export interface TestApp extends Omit<TestHarness, "update" | "fetch">, Callable<VisitorApi> {
   /**
    * Starts the Worker with empty data.
    *
    * @throws Error if it does not start, or if a variable or binding points at a hosted store or at the data of `dev`
    */
   listen(): Promise<{ url: URL }>;
+  /** Sends a request to the Worker, without cookies or an `Origin`. */
+  fetch(
+    input: Parameters<TestHarness["fetch"]>[0],
+    init?: TestRequestInit,
+  ): ReturnType<TestHarness["fetch"]>;
   /** Restarts the Worker with empty data in all patterns and in its own bindings. Its URL changes, and users are signed out. */
   reset(): Promise<void>;
   /** The app's data, through its tooling mount. Read this property again after a `reset`. */
@@ -170,9 +195,13 @@ export function createTestApp(options: TestAppOptions = {}): TestApp {
   const whenRunning = () =>
     starting ?? Promise.reject(new Error("The test app is not running. Call listen() first."));
 
-  const fetch: TestHarness["fetch"] = async (input, init) => {
+  const getUrl = async () => (await whenRunning()).url;
+
+  const fetch: TestApp["fetch"] = async (input, init) => {
     await whenRunning();
-    const response = await harness.fetch(input, init);
+    // Wrangler has its own copy of the fetch classes, and would send Node's `FormData` as "[object FormData]".
+    const form = init?.body instanceof FormData && (await new Response(init.body).blob());
+    const response = await harness.fetch(input, (form ? { ...init, body: form } : init) as object);
     if (response.status >= 500 && !isUnderExec()) warnOnce(NO_STORES_WARNING);
     return response;
   };
@@ -197,7 +226,8 @@ export function createTestApp(options: TestAppOptions = {}): TestApp {
     get kv() {
       return kv();
     },
-    signIn: async (user) => signIn({ kv: kv(), fetch, url: (await whenRunning()).url }, user),
+    visitor: () => createVisitor({ fetch, getUrl }),
+    signIn: (user) => signIn(kv(), { fetch, getUrl }, user),
     drain: (topic, drainOptions) => drain(kv(), topic, drainOptions),
   };
 }
@@ -208,7 +238,7 @@ const NO_STORES_WARNING =
 /** Sends the client's requests to the Worker. Failures that a retry cannot fix become errors that say what to do. */
 function mountFetch(
   mount: string,
-  fetch: TestHarness["fetch"],
+  fetch: TestApp["fetch"],
   whenRunning: () => Promise<unknown>,
 ): Fetch {
   const notConfigured = (detail: string) =>
@@ -223,8 +253,7 @@ function mountFetch(
       (error: Error) => error.message,
     );
     if (failure !== null) return notConfigured(failure);
-    // Wrangler has its own copy of the fetch types, which differs only in Node's `dispatcher`.
-    const response = await fetch(pathname + search, init as object);
+    const response = await fetch(pathname + search, init);
     if (response.headers.has("Kv-Request-Id")) return response as Response;
     await response.body?.cancel();
     return notConfigured(

@@ -1,4 +1,4 @@
-/** @module A signed-in user, whose requests carry cookies and an `Origin` as a browser's do. */
+/** @module A visitor, anonymous or signed in, whose requests carry cookies and an `Origin` as a browser's do. */
 import type { TestHarness } from "wrangler";
 import type { InputOf } from "../../../shared/client/call-types.ts";
 import type { Kv } from "../../../shared/client/patterns/create-kv.ts";
@@ -8,6 +8,9 @@ const CREATE_SESSION = "POST /session-store/sessions";
 
 type Fetch = TestHarness["fetch"];
 
+/** Wrangler's request options, or the global ones, which are different types in a project that has the Workers types. */
+export type TestRequestInit = NonNullable<Parameters<Fetch>[1]> | RequestInit;
+
 /**
  * `userId`, and optionally `data`, `device`, `guest`, `idleMs` and `absoluteMs`, as `signInOrThrow` takes them.
  *
@@ -15,25 +18,36 @@ type Fetch = TestHarness["fetch"];
  */
 export type TestSignIn = Omit<InputOf<typeof CREATE_SESSION>["body"], "adopt">;
 
+/** A visitor with its own cookies. */
 export interface TestUser {
   /**
    * Sends a request with the user's cookies and the app's own `Origin`, unless `init` has those headers. It retains the
    * cookies that responses set, and does not follow redirects.
    */
-  fetch(url: string | URL, init?: Parameters<Fetch>[1]): ReturnType<Fetch>;
+  fetch(url: string | URL, init?: TestRequestInit): ReturnType<Fetch>;
   /** The current `Cookie` header, for another client. */
   readonly cookie: string;
 }
 
 interface App {
-  readonly kv: Kv;
-  readonly fetch: Fetch;
-  readonly url: URL;
+  readonly fetch: TestUser["fetch"];
+  /** Waits until the app is running. */
+  readonly getUrl: () => Promise<URL>;
 }
 
-export async function signIn({ kv, fetch, url: appUrl }: App, body: TestSignIn): Promise<TestUser> {
+export async function signIn(kv: Kv, app: App, body: TestSignIn): Promise<TestUser> {
   const { error, response } = await kv.request(CREATE_SESSION, { body });
   if (error) throw new KvError(error);
+  const [line = ""] = response.headers.getSetCookie();
+  // The session cookie is called `__Host-sid` on hosts other than localhost. Set that name too, for requests with an
+  // absolute URL.
+  return createVisitor(app, [line, line.replace(/^[^=]*/, "__Host-sid")]);
+}
+
+export function createVisitor(
+  { fetch, getUrl }: App,
+  setCookies: readonly string[] = [],
+): TestUser {
   const cookies = new Map<string, string>();
   const store = (lines: readonly string[]) => {
     for (const line of lines) {
@@ -42,19 +56,16 @@ export async function signIn({ kv, fetch, url: appUrl }: App, body: TestSignIn):
       else cookies.set(name, value);
     }
   };
-  store(response.headers.getSetCookie());
-  // The session cookie is called `__Host-sid` on hosts other than localhost. Set that name too, for requests with an
-  // absolute URL.
-  cookies.set("__Host-sid", [...cookies.values()].join());
+  store(setCookies);
   const cookie = () => [...cookies].map((pair) => pair.join("=")).join("; ");
   return {
     get cookie() {
       return cookie();
     },
     async fetch(path, init) {
-      const url = new URL(path, appUrl);
+      const url = new URL(path, await getUrl());
       const headers = new Headers(init?.headers as ConstructorParameters<typeof Headers>[0]);
-      if (!headers.has("Cookie")) headers.set("Cookie", cookie());
+      if (!headers.has("Cookie") && cookies.size > 0) headers.set("Cookie", cookie());
       if (!headers.has("Origin")) headers.set("Origin", url.origin);
       const userResponse = await fetch(url, { redirect: "manual", ...init, headers: [...headers] });
       store(userResponse.headers.getSetCookie());

@@ -82,7 +82,7 @@ export const TSCONFIG: string = json({
     skipLibCheck: true,
     noEmit: true,
   },
-  include: ["src"],
+  include: ["src", "test"],
 });
 
 /** Written by hand, because the output of `wrangler types` changes while `dev` runs. */

@@ -42,6 +42,7 @@ const ofLock: LeftOut<ClientLockOptions> = {
   waitMs: none,
   maxHoldMs: none,
   holders: none,
+  holdUntilBodyEnds: none,
   signal: none,
 };
 const ofConsume: LeftOut<ConsumeOptions> = {

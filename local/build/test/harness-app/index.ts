@@ -2,7 +2,7 @@ import { consumers, PermanentError } from "edge-kv-patterns/consumers";
 import { leaderboard } from "edge-kv-patterns/leaderboard";
 import { lineStreams } from "edge-kv-patterns/line-streams";
 import { rateLimiting } from "edge-kv-patterns/rate-limiting";
-import { session, sessionStore } from "edge-kv-patterns/session-store";
+import { session, sessionStore, signInOrThrow } from "edge-kv-patterns/session-store";
 import { tooling } from "edge-kv-patterns/tooling";
 import { Hono } from "hono";
 
@@ -23,6 +23,11 @@ export const StreamMonitor = consumers({
 
 export default new Hono()
   .route("/admin/kv", tooling({ patterns: [leaderboard, lineStreams, rateLimiting, sessionStore] }))
+  .post("/sign-up", session({ optional: true }), async (c) => {
+    const { name } = await c.req.parseBody();
+    await signInOrThrow(c, { userId: String(name), data: { role: "new" } });
+    return c.redirect("/my/role");
+  })
   .use("/my/*", session())
   .get("/my/role", (c) => c.text(`${c.get("session").userId}: ${c.get("session").get("role")}`))
   .post("/my/rotate", async (c) => {
