@@ -80,6 +80,14 @@ describe("a group that holds expired messages", () => {
   });
 });
 
+it("a group in a later version's format is skipped, and hides no other", async ({ expect }) => {
+  await calls.newGroup(topic, { name: "a-later" });
+  const { group } = fixture.keys(topic).group("a-later");
+  await fixture.inspect().command(["HSET", group, "config", "2 unknown"]);
+  await roundAt(11, await roundAt(10));
+  expect(warnings).toEqual([expect.stringMatching(/"group".*: 3 unacknowledged/)]);
+});
+
 it("a delayed message is logged when it is overdue and nobody polls", async ({ expect }) => {
   topic = await calls.newTopic();
   await calls.newGroup(topic);

@@ -3,13 +3,17 @@
  * Warns about groups whose consumer has gone away. Such a group is never deleted automatically, because it may belong
  * to another Worker, or return with a rollback.
  */
+
 import { attemptRead } from "../../shared/kernel/attempts.ts";
+import { parseGroup } from "../../shared/protocols/line-streams/group-config.ts";
 import { PARKED_OFFSET, topicKeys } from "../../shared/protocols/line-streams/keys.ts";
 import { consumerTimeoutMs } from "../../shared/protocols/line-streams/limits.ts";
+import { CONSUMER_NAME } from "../../shared/protocols/line-streams/push-consumers.ts";
 import { list } from "../../shared/redis/reply.ts";
-import { classifyConsumers, parseGroupSettings } from "./dead-consumers.ts";
+import { classifyConsumers } from "./dead-consumers.ts";
 import {
   type Backlog,
+  configOf,
   type GroupPath,
   readBacklog,
   readHash,
@@ -21,11 +25,6 @@ import {
 export const WARNING_INTERVAL_MS = 3_600_000;
 /** How long a sleeping consumer may take to wake up for a message. */
 const WAKE_UP_MS = 30_000;
-
-/** Where the object of a push consumer stores its state, whose field `of` names its group. */
-export const CONSUMER_STATE_KEY = "consumed";
-/** The consumer name under which that object receives messages. It may append `-2`, `-3` and so on. */
-export const CONSUMER_NAME = "worker";
 
 /**
  * Warns if the group holds expired messages and has stopped consuming. Otherwise returns the time until that can be
@@ -40,7 +39,7 @@ export async function warnIfBlockingRetention(
   retentionMs: number,
 ): Promise<"warned" | number> {
   const nowMs = store.attempts.clock();
-  const group = parseGroupSettings(fields.get("config") ?? "");
+  const group = configOf(fields, parseGroup);
   // Maintenance runs again anyway when a live consumer could be dead.
   if (group === null || classifyConsumers(fields, group, nowMs).alive.length > 0) return Infinity;
   const newForMs = group.createdAtMs + consumerTimeoutMs(group.visibilityMs) - nowMs;
@@ -66,7 +65,7 @@ export async function warnIfOverdue(
   groups: ReadonlyMap<string, ReadonlyMap<string, string>>,
 ): Promise<"warned" | "none" | number> {
   const isAttended = (fields: ReadonlyMap<string, string>) => {
-    const group = parseGroupSettings(fields.get("config") ?? "");
+    const group = configOf(fields, parseGroup);
     // A push consumer is woken for delayed messages, and then does its own check.
     if (group === null || fields.has(`s ${CONSUMER_NAME}`)) return true;
     return classifyConsumers(fields, group, attempts.clock()).alive.length > 0;
@@ -113,7 +112,7 @@ export async function warnIfStranded(
 /** Returns null if the group was deleted, or if an external consumer has taken it over. */
 async function readUnattendedBacklog(store: StoreAccess, path: GroupPath): Promise<Backlog | null> {
   const fields = await readHash(store, topicKeys(path, path.topic).group(path.group).group);
-  const group = parseGroupSettings(fields.get("config") ?? "");
+  const group = configOf(fields, parseGroup);
   if (group === null) return null;
   const { alive } = classifyConsumers(fields, group, store.attempts.clock());
   const isTakenOver = alive.some(({ name }) => name.replace(/-\d+$/, "") !== CONSUMER_NAME);

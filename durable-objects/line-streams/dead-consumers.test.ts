@@ -5,13 +5,11 @@ import {
   DEAD_CONSUMERS_PER_ROUND_MAX,
   IDLE_CONSUMERS_MAX,
   nextDeathInMs,
-  parseGroupSettings,
-  parseTopicSettings,
   planHandovers,
 } from "./dead-consumers.ts";
 
 const NOW_MS = 1_000_000;
-const GROUP = { partitions: 1, visibilityMs: 1_000, createdAtMs: 0, isOrdered: false };
+const GROUP = { visibilityMs: 1_000 };
 
 function fieldsOf(consumers: Readonly<Record<string, readonly [held: number, idleMs: number]>>) {
   return new Map(
@@ -91,25 +89,5 @@ describe("the next round", () => {
 
   it("is not due while all consumers are idle", ({ expect }) => {
     expect(nextDeathInMs(fieldsOf({ ann: [0, -600_000] }), GROUP, NOW_MS)).toBe(630_000);
-  });
-});
-
-describe("the stored configuration of a topic and a group", () => {
-  it("is parsed in the format that the Worker writes", ({ expect }) => {
-    expect(parseTopicSettings("1 r 5 4 - 60000")).toEqual({
-      partitions: 4,
-      maxLength: null,
-      retentionMs: 60_000,
-    });
-    expect(parseGroupSettings("1 r 5 4 latest 30000 3 1")).toEqual({
-      partitions: 4,
-      visibilityMs: 30_000,
-      createdAtMs: 5,
-      isOrdered: true,
-    });
-    expect([parseTopicSettings("2 r 5 4 - -"), parseGroupSettings("1 r 5 4")]).toEqual([
-      null,
-      null,
-    ]);
   });
 });

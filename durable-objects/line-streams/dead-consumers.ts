@@ -2,6 +2,7 @@
  * @module
  * Decides which consumers of a group are dead, and which live consumers take over their messages.
  */
+import type { Group } from "../../shared/protocols/line-streams/group-config.ts";
 import { CONSUMERS_MAX, consumerTimeoutMs } from "../../shared/protocols/line-streams/limits.ts";
 import { PLACEHOLDER_CONSUMER } from "../../shared/protocols/line-streams/reassign.ts";
 
@@ -18,53 +19,7 @@ export interface Handover {
   readonly to: string;
 }
 
-/**
- * The fields of a group's stored configuration that maintenance needs. See `functions/line-streams/group-config.ts` for
- * the format.
- */
-export interface GroupSettings {
-  readonly partitions: number;
-  readonly visibilityMs: number;
-  readonly createdAtMs: number;
-  readonly isOrdered: boolean;
-}
-
-/** Returns null if the format is not recognized. */
-export function parseGroupSettings(text: string): GroupSettings | null {
-  const [, createdAtMs, partitions, visibilityMs, ordered] =
-    /^1 \S+ (\d+) (\d+) \S+ (\d+) \d+ ([01])$/.exec(text) ?? [];
-  if (partitions === undefined || visibilityMs === undefined) return null;
-  return {
-    partitions: Number(partitions),
-    visibilityMs: Number(visibilityMs),
-    createdAtMs: Number(createdAtMs),
-    isOrdered: ordered === "1",
-  };
-}
-
-/**
- * The fields of a topic's stored configuration that maintenance needs. See `functions/line-streams/topic-config.ts` for
- * the format.
- */
-export interface TopicSettings {
-  readonly partitions: number;
-  readonly maxLength: number | null;
-  readonly retentionMs: number | null;
-}
-
-/** Returns null if the format is not recognized. */
-export function parseTopicSettings(text: string): TopicSettings | null {
-  const [, partitions, maxLength, retentionMs] =
-    /^1 \S+ \d+ (\d+) (\d+|-) (\d+|-)$/.exec(text) ?? [];
-  if (partitions === undefined) return null;
-  const parseLimit = (value: string | undefined) =>
-    value === undefined || value === "-" ? null : Number(value);
-  return {
-    partitions: Number(partitions),
-    maxLength: parseLimit(maxLength),
-    retentionMs: parseLimit(retentionMs),
-  };
-}
+type GroupSettings = Pick<Group, "visibilityMs">;
 
 /**
  * Pairs each dead consumer with the live consumer that holds the fewest messages, or with `PLACEHOLDER_CONSUMER` if there is no live

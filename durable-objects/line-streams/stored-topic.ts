@@ -2,15 +2,16 @@
  * @module
  * Reads the state of a topic and its groups from Redis, without the caches of a request.
  */
+
 import { type Attempts, attemptRead } from "../../shared/kernel/attempts.ts";
+import type { Group } from "../../shared/protocols/line-streams/group-config.ts";
 import { topicKeys } from "../../shared/protocols/line-streams/keys.ts";
 import { withScan } from "../../shared/protocols/line-streams/script-parts.ts";
 import { withClock } from "../../shared/redis/clock.ts";
 import type { RedisPort } from "../../shared/redis/port.ts";
-import { integer, list, nullable, text } from "../../shared/redis/reply.ts";
+import { integer, list, MalformedReply, nullable, text } from "../../shared/redis/reply.ts";
 import { defineScript } from "../../shared/redis/script.ts";
 import backlogSource from "./backlog.lua";
-import type { GroupSettings } from "./dead-consumers.ts";
 
 export interface StoreAccess {
   readonly redis: RedisPort;
@@ -50,10 +51,26 @@ export async function readHash(
   return fields;
 }
 
+/**
+ * Parses the `config` in the hash of a topic or group. Returns null if it was deleted, or if a later version has stored
+ * a format that this one does not know, which must not stop the maintenance of the others.
+ */
+export function configOf<Config>(
+  fields: ReadonlyMap<string, string>,
+  parse: (text: string) => Config,
+): Config | null {
+  try {
+    return parse(fields.get("config") ?? "");
+  } catch (error) {
+    if (error instanceof MalformedReply) return null;
+    throw error;
+  }
+}
+
 export function readBacklog(
   { redis, attempts }: StoreAccess,
   path: GroupPath,
-  { partitions, isOrdered }: GroupSettings,
+  { partitions, ordered }: Group,
   retentionMs = 0,
 ): Promise<Backlog> {
   const keys = topicKeys(path, path.topic);
@@ -63,7 +80,7 @@ export function readBacklog(
     runBacklog(
       redis,
       [dead, keys.delayed, ...streamsAndDues.flat()],
-      [path.group, Number(isOrdered), retentionMs],
+      [path.group, Number(ordered), retentionMs],
       { timeoutMs },
     ),
   );

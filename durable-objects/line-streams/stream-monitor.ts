@@ -19,12 +19,14 @@
  * (`functions/line-streams/consumers/push-consumer.ts`), and one instance per tenant and pattern only wakes key
  * watchers (`functions/http/key-value/watch.ts`).
  */
+
 import { DurableObject } from "cloudflare:workers";
 import type { WorkerEnv } from "../../shared/config/read-binding.ts";
 import { deadlineAfter } from "../../shared/kernel/deadline.ts";
 import { UpstreamError } from "../../shared/kernel/errors.ts";
 import { after, sleep } from "../../shared/kernel/time.ts";
 import { MAINTENANCE_MS_MIN } from "../../shared/protocols/line-streams/limits.ts";
+import { CONSUMER_STATE_KEY } from "../../shared/protocols/line-streams/push-consumers.ts";
 import {
   EXPIRED_MESSAGE,
   type MonitorObject,
@@ -37,7 +39,7 @@ import { registerExportedClass } from "../binding-fallback.ts";
 import { type ObjectStores, objectStores } from "../redis-stores.ts";
 import { wakeBy } from "../set-alarm.ts";
 import { createOnFirstWrite, readRows, type Sql } from "../sql.ts";
-import { CONSUMER_STATE_KEY, warnIfStranded } from "./abandoned-groups.ts";
+import { warnIfStranded } from "./abandoned-groups.ts";
 import type { GroupPath, StoreAccess, WatchedTopic } from "./stored-topic.ts";
 import { type MaintenanceResult, maintainTopic, type NextExpiry } from "./topic-maintenance.ts";
 import { FETCH_MS_MAX, WaitingPolls } from "./waiting-polls.ts";

@@ -23,6 +23,7 @@
 import { attemptRead, attemptWrite } from "../../shared/kernel/attempts.ts";
 import { isUpstreamSubrequestLimit } from "../../shared/kernel/errors.ts";
 import { RESULT_MARGIN_MS, workerOperationId } from "../../shared/kernel/idempotency.ts";
+import { parseGroup } from "../../shared/protocols/line-streams/group-config.ts";
 import {
   partitionKeys,
   type TopicKeys,
@@ -31,20 +32,18 @@ import {
 import { CONSUMERS_MAX, PENDING_MAX } from "../../shared/protocols/line-streams/limits.ts";
 import { runReassign } from "../../shared/protocols/line-streams/reassign.ts";
 import { trimmingSource } from "../../shared/protocols/line-streams/script-parts.ts";
+import {
+  listPartitions,
+  parseTopic,
+  type Topic,
+} from "../../shared/protocols/line-streams/topic-config.ts";
 import { withClock } from "../../shared/redis/clock.ts";
 import { evenIfFull } from "../../shared/redis/even-if-full.ts";
 import { integer, list, MalformedReply, text } from "../../shared/redis/reply.ts";
 import { defineScript } from "../../shared/redis/script.ts";
 import { WARNING_INTERVAL_MS, warnIfBlockingRetention, warnIfOverdue } from "./abandoned-groups.ts";
-import {
-  DEAD_CONSUMERS_PER_ROUND_MAX,
-  nextDeathInMs,
-  parseGroupSettings,
-  parseTopicSettings,
-  planHandovers,
-  type TopicSettings,
-} from "./dead-consumers.ts";
-import { readHash, type StoreAccess, type WatchedTopic } from "./stored-topic.ts";
+import { DEAD_CONSUMERS_PER_ROUND_MAX, nextDeathInMs, planHandovers } from "./dead-consumers.ts";
+import { configOf, readHash, type StoreAccess, type WatchedTopic } from "./stored-topic.ts";
 import trimSource from "./trim.lua";
 
 /** Approximate maximum number of messages that one script call trims for `maxLength`. */
@@ -98,9 +97,8 @@ export async function maintainTopic(
 ): Promise<MaintenanceResult | null> {
   const keys = topicKeys(watchedTopic, watchedTopic.topic);
   const fields = await readHash(context, keys.topic);
-  const config = fields.get("config");
-  const topic = config === undefined ? null : parseTopicSettings(config);
-  if (config === undefined || topic === null) return null;
+  const topic = configOf(fields, parseTopic);
+  if (topic === null) return null;
   const dueGroups: string[] = [];
   let nextInMs = Number.POSITIVE_INFINITY;
   let unexpired: NextExpiry | undefined;
@@ -121,7 +119,7 @@ export async function maintainTopic(
       if (reassignment.moved > 0) dueGroups.push(name);
       nextInMs = Math.min(nextInMs, reassignment.nextInMs);
     }
-    const trimmed = await trimOldMessages(context, keys, { ...topic, config });
+    const trimmed = await trimOldMessages(context, keys, topic);
     nextInMs = Math.min(nextInMs, trimmed.nextInMs);
     unexpired = trimmed.unexpired;
     for (const [group, groupFields] of groups) {
@@ -168,18 +166,15 @@ async function reassignDeadConsumers(
   fields: ReadonlyMap<string, string>,
 ) {
   const groupKeys = keys.group(name);
-  const config = fields.get("config");
-  const group = config === undefined ? null : parseGroupSettings(config);
-  if (config === undefined || group === null) {
-    return { moved: 0, nextInMs: Number.POSITIVE_INFINITY };
-  }
+  const group = configOf(fields, parseGroup);
+  if (group === null) return { moved: 0, nextInMs: Number.POSITIVE_INFINITY };
   // The local clock is accurate enough to rule out dead consumers, which saves a `TIME` command.
   let nowMs = context.attempts.clock();
   if (planHandovers(fields, group, nowMs).length > 0) nowMs = await readStoreTimeMs(context);
   const handovers = planHandovers(fields, group, nowMs);
   let nextInMs = nextDeathInMs(fields, group, nowMs) ?? Number.POSITIVE_INFINITY;
   if (handovers.length === DEAD_CONSUMERS_PER_ROUND_MAX) nextInMs = 0;
-  const partitions = Array.from({ length: group.partitions }, (_, partition) => partition);
+  const partitions = listPartitions(group);
   let moved = 0;
   for (const { from, to } of handovers) {
     const operation = keys.operation(workerOperationId(context.newId()));
@@ -188,7 +183,7 @@ async function reassignDeadConsumers(
         evenIfFull(context.redis),
         [operation, groupKeys.group, ...partitionKeys(keys, groupKeys, partitions)],
         [
-          config,
+          group.text,
           expiresAtMs,
           expiresAtMs + RESULT_MARGIN_MS,
           name,
@@ -218,7 +213,7 @@ async function reassignDeadConsumers(
 async function trimOldMessages(
   { redis, attempts, unexpired }: MaintenanceContext,
   keys: TopicKeys,
-  { config, partitions, maxLength, retentionMs }: TopicSettings & { readonly config: string },
+  { text: config, partitions, maxLength, retentionMs }: Topic,
 ): Promise<{
   readonly nextInMs: number;
   readonly unexpired?: NextExpiry;
@@ -230,7 +225,7 @@ async function trimOldMessages(
   if (maxLength === null && unexpired?.config === config && nowMs < unexpired.untilMs) {
     return { nextInMs: Math.max(unexpired.untilMs - nowMs, roundMs) };
   }
-  const streams = Array.from({ length: partitions }, (_, partition) => keys.stream(partition));
+  const streams = listPartitions({ partitions }).map(keys.stream);
   const trim = () =>
     runTrim(
       evenIfFull(redis),

@@ -15,6 +15,7 @@ import { deadLetterNotice, type Failure } from "../../shared/client/consumer/fai
 import { attemptWrite } from "../../shared/kernel/attempts.ts";
 import { shortHash } from "../../shared/kernel/encoding/short-hash.ts";
 import { RESULT_MARGIN_MS, workerOperationId } from "../../shared/kernel/idempotency.ts";
+import type { Group } from "../../shared/protocols/line-streams/group-config.ts";
 import { partitionKeys } from "../../shared/protocols/line-streams/keys.ts";
 import { evenIfFull } from "../../shared/redis/even-if-full.ts";
 import {
@@ -25,7 +26,6 @@ import {
   type StreamsContext,
   withGroup,
 } from "./context.ts";
-import type { Group } from "./group-config.ts";
 import { encodeReceipt, type Receipt, type ReceiptStatus } from "./identifiers/receipt.ts";
 import { DEAD_LETTERS_MAX } from "./poll.ts";
 import { runSettle } from "./redis/settle-scripts.ts";

@@ -8,12 +8,18 @@ import type { BoundedCache, BoundedCacheOptions } from "../../shared/kernel/boun
 import { UpstreamError } from "../../shared/kernel/errors.ts";
 import { RESULT_MARGIN_MS, workerOperationId } from "../../shared/kernel/idempotency.ts";
 import type { Random } from "../../shared/kernel/time.ts";
+import { type Group, parseGroup } from "../../shared/protocols/line-streams/group-config.ts";
 import {
   type StreamSpace,
   type TopicKeys,
   topicKeys,
 } from "../../shared/protocols/line-streams/keys.ts";
 import { MAINTENANCE_MS_MIN } from "../../shared/protocols/line-streams/limits.ts";
+import {
+  type DeclaredTopicSettings,
+  parseTopic,
+  type Topic,
+} from "../../shared/protocols/line-streams/topic-config.ts";
 import type { TopicSignal } from "../../shared/protocols/metrics/health-signals.ts";
 import type { Monitor } from "../../shared/protocols/waiting/monitor.ts";
 import {
@@ -22,8 +28,6 @@ import {
   withConfig,
 } from "../../shared/redis/cached-config.ts";
 import type { RedisCallOptions, RedisPort } from "../../shared/redis/port.ts";
-import { type Group, parseGroup } from "./group-config.ts";
-import { type DeclaredTopicSettings, parseTopic, type Topic } from "./topic-config.ts";
 
 /** The pattern's dependencies for one request. */
 export interface StreamsContext {

@@ -8,6 +8,7 @@
  */
 
 import { attemptRead } from "../../shared/kernel/attempts.ts";
+import type { Group } from "../../shared/protocols/line-streams/group-config.ts";
 import { evenIfFull } from "../../shared/redis/even-if-full.ts";
 import {
   type GroupName,
@@ -19,7 +20,6 @@ import {
   withGroup,
   writeToGroup,
 } from "./context.ts";
-import type { Group } from "./group-config.ts";
 import { type Cursor, encodeCursor, isCursorOf } from "./identifiers/cursor.ts";
 import { messageId, parseMessageId, parseProducedAt } from "./message-id.ts";
 import {

@@ -7,6 +7,7 @@ import { attemptRead, attemptWrite } from "../../shared/kernel/attempts.ts";
 import { UpstreamError } from "../../shared/kernel/errors.ts";
 import { RESULT_MARGIN_MS, workerOperationId } from "../../shared/kernel/idempotency.ts";
 import { partitionKeys } from "../../shared/protocols/line-streams/keys.ts";
+import { listPartitions } from "../../shared/protocols/line-streams/topic-config.ts";
 import { withConfig } from "../../shared/redis/cached-config.ts";
 import { evenIfFull } from "../../shared/redis/even-if-full.ts";
 import {
@@ -19,7 +20,6 @@ import {
 } from "./context.ts";
 import { runDeleteGroup } from "./redis/group-scripts.ts";
 import { runDeleteTopic } from "./redis/topics/topic-scripts.ts";
-import { listPartitions } from "./topic-config.ts";
 import { readTopicWithGroups } from "./topics.ts";
 
 /** Maximum number of attempts to delete a topic while new groups keep being created. */

@@ -5,6 +5,14 @@
 
 import { attemptRead, attemptWrite } from "../../shared/kernel/attempts.ts";
 import { RESULT_MARGIN_MS, workerOperationId } from "../../shared/kernel/idempotency.ts";
+import {
+  encodeGroup,
+  GROUPS_MAX,
+  type GroupDefinition,
+  type StoredGroup,
+  storedGroup,
+} from "../../shared/protocols/line-streams/group-config.ts";
+import { listPartitions } from "../../shared/protocols/line-streams/topic-config.ts";
 import { cacheConfig } from "../../shared/redis/cached-config.ts";
 import { evenIfFull } from "../../shared/redis/even-if-full.ts";
 import { decodedRead, integer, list, nullable, text } from "../../shared/redis/reply.ts";
@@ -15,16 +23,8 @@ import {
   notifyMonitor,
   type StreamsContext,
 } from "./context.ts";
-import {
-  encodeGroup,
-  GROUPS_MAX,
-  type GroupDefinition,
-  type StoredGroup,
-  storedGroup,
-} from "./group-config.ts";
 import { streamIdBefore, toStreamId } from "./identifiers/start-position.ts";
 import { runPutGroup } from "./redis/group-scripts.ts";
-import { listPartitions } from "./topic-config.ts";
 import { withTopic } from "./topics.ts";
 
 export type PutGroupResult =

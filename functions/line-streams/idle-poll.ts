@@ -11,12 +11,12 @@
  * 2. A consumer counts as alive until its idle period ends. It holds no message, and receiving one ends that period.
  */
 import { type Attempts, attemptRead } from "../../shared/kernel/attempts.ts";
+import { listPartitions } from "../../shared/protocols/line-streams/topic-config.ts";
 import { integer } from "../../shared/redis/reply.ts";
 import { defineScript } from "../../shared/redis/script.ts";
 import { type GroupName, getTopicKeys, type IdleState, type StreamsContext } from "./context.ts";
 import { encodeConsumer } from "./identifiers/consumer-name.ts";
 import isIdleSource from "./redis/is-idle.lua";
-import { listPartitions } from "./topic-config.ts";
 
 export const IDLE_PERIOD_MS = 10 * 60_000;
 /** Tolerates small backward adjustments of the store's clock. */

@@ -4,6 +4,7 @@
  */
 import { attemptRead } from "../../shared/kernel/attempts.ts";
 import { PLACEHOLDER_CONSUMER } from "../../shared/protocols/line-streams/reassign.ts";
+import { listPartitions } from "../../shared/protocols/line-streams/topic-config.ts";
 import { decodeStaleOrExpired, type StaleConfig } from "../../shared/redis/cached-config.ts";
 import type { RedisReply } from "../../shared/redis/port.ts";
 import { integer, list, MalformedReply, text } from "../../shared/redis/reply.ts";
@@ -20,7 +21,6 @@ import { type Cursor, encodeCursor, isCursorOf } from "./identifiers/cursor.ts";
 import type { MessagePosition } from "./message-id.ts";
 import pendingSource from "./redis/pending.lua";
 import { toRows } from "./redis/reply-rows.ts";
-import { listPartitions } from "./topic-config.ts";
 
 export const PENDING_PAGE_MAX = 1_000;
 

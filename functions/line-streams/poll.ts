@@ -24,12 +24,15 @@ import {
   type WriteAttempt,
 } from "../../shared/kernel/attempts.ts";
 import { RESULT_MARGIN_MS, workerOperationId } from "../../shared/kernel/idempotency.ts";
+import type { Group } from "../../shared/protocols/line-streams/group-config.ts";
 import { partitionKeys } from "../../shared/protocols/line-streams/keys.ts";
 import {
   CONSUMERS_MAX,
   consumerTimeoutMs,
+  PARTITIONS_MAX,
   PENDING_MAX,
 } from "../../shared/protocols/line-streams/limits.ts";
+import { listPartitions } from "../../shared/protocols/line-streams/topic-config.ts";
 import type { StaleConfig } from "../../shared/redis/cached-config.ts";
 import { evenIfFull } from "../../shared/redis/even-if-full.ts";
 import {
@@ -39,11 +42,9 @@ import {
   scheduleMaintenance,
   withGroup,
 } from "./context.ts";
-import type { Group } from "./group-config.ts";
 import { encodeConsumer } from "./identifiers/consumer-name.ts";
 import { IDLE_PERIOD_MS, isStillIdle } from "./idle-poll.ts";
 import { type DeliveredMessage, type PollResult, runPoll } from "./redis/poll-script.ts";
-import { listPartitions, PARTITIONS_MAX } from "./topic-config.ts";
 
 /** Maximum number of messages per poll. */
 export const POLL_MAX = 100;

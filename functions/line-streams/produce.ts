@@ -30,6 +30,14 @@ import {
   RESULT_MARGIN_MS,
   workerOperationId,
 } from "../../shared/kernel/idempotency.ts";
+import { LENGTH_MAX } from "../../shared/protocols/line-streams/limits.ts";
+import {
+  hasLimits,
+  isGuess,
+  listPartitions,
+  partitionOfKey,
+  type Topic,
+} from "../../shared/protocols/line-streams/topic-config.ts";
 import type { RetrySignal, StaleConfig } from "../../shared/redis/cached-config.ts";
 import { evenIfFull } from "../../shared/redis/even-if-full.ts";
 import {
@@ -48,14 +56,6 @@ import {
   runDelay,
   runProduce,
 } from "./redis/produce-scripts.ts";
-import {
-  hasLimits,
-  isGuess,
-  LENGTH_MAX,
-  listPartitions,
-  partitionOfKey,
-  type Topic,
-} from "./topic-config.ts";
 import { mustCreateFirst, withTopic } from "./topics.ts";
 
 /** Maximum number of messages per call. */

@@ -16,6 +16,7 @@ import {
   type SourceConsumerAction,
   type TooManyConsumers,
 } from "../../shared/protocols/line-streams/reassign.ts";
+import { listPartitions } from "../../shared/protocols/line-streams/topic-config.ts";
 import { evenIfFull } from "../../shared/redis/even-if-full.ts";
 import {
   type GroupName,
@@ -28,7 +29,6 @@ import {
 } from "./context.ts";
 import { encodeConsumer } from "./identifiers/consumer-name.ts";
 import { runRemoveIdle } from "./redis/group-scripts.ts";
-import { listPartitions } from "./topic-config.ts";
 
 export interface Reassignment {
   readonly from: string;

@@ -8,11 +8,11 @@
  */
 import { attemptRead } from "../../shared/kernel/attempts.ts";
 import { warnOnce } from "../../shared/kernel/warnings.ts";
+import type { Group } from "../../shared/protocols/line-streams/group-config.ts";
+import { hasLimits } from "../../shared/protocols/line-streams/topic-config.ts";
 import { readConfig } from "../../shared/redis/cached-config.ts";
 import { type StreamsContext, topicConfig } from "./context.ts";
-import type { Group } from "./group-config.ts";
 import { readStats } from "./stats.ts";
-import { hasLimits } from "./topic-config.ts";
 
 /**
  * Number of retained messages that triggers the warning. At the maximum payload size, this is a quarter of Upstash's

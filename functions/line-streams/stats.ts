@@ -4,22 +4,22 @@
  */
 import { attemptRead } from "../../shared/kernel/attempts.ts";
 import { UpstreamError } from "../../shared/kernel/errors.ts";
+import { type Group, parseGroup } from "../../shared/protocols/line-streams/group-config.ts";
 import { PARKED_OFFSET } from "../../shared/protocols/line-streams/keys.ts";
 import { consumerTimeoutMs } from "../../shared/protocols/line-streams/limits.ts";
 import { PLACEHOLDER_CONSUMER } from "../../shared/protocols/line-streams/reassign.ts";
 import { withScan } from "../../shared/protocols/line-streams/script-parts.ts";
+import { listPartitions } from "../../shared/protocols/line-streams/topic-config.ts";
 import { withClock } from "../../shared/redis/clock.ts";
 import type { RedisReply } from "../../shared/redis/port.ts";
 import { integer, list, MalformedReply, text } from "../../shared/redis/reply.ts";
 import { defineScript } from "../../shared/redis/script.ts";
 import { getTopicKeys, type StreamsContext } from "./context.ts";
-import { type Group, parseGroup } from "./group-config.ts";
 import { decodeConsumer } from "./identifiers/consumer-name.ts";
 import { computeLag, type PartitionProgress, parseRedriven, type RedrivenEntries } from "./lag.ts";
 import { parseProducedAt } from "./message-id.ts";
 import { toRows } from "./redis/reply-rows.ts";
 import statsSource from "./redis/stats.lua";
-import { listPartitions } from "./topic-config.ts";
 import { readTopicWithGroups } from "./topics.ts";
 
 /** Maximum number of attempts to read a topic while its groups keep being created or deleted. */

@@ -7,6 +7,20 @@ import { attemptRead, attemptWrite } from "../../shared/kernel/attempts.ts";
 import { UpstreamError } from "../../shared/kernel/errors.ts";
 import { RESULT_MARGIN_MS, workerOperationId } from "../../shared/kernel/idempotency.ts";
 import {
+  encodeLimits,
+  guessTopic,
+  hasLimits,
+  isGuess,
+  listPartitions,
+  PARTITIONS_DEFAULT,
+  type StoredTopic,
+  storedTopic,
+  TOPICS_MAX,
+  type Topic,
+  type TopicDefinition,
+  type TopicLimits,
+} from "../../shared/protocols/line-streams/topic-config.ts";
+import {
   cacheConfig,
   type RetrySignal,
   readConfig,
@@ -31,20 +45,6 @@ import {
   runListTopics,
   runPutTopic,
 } from "./redis/topics/topic-scripts.ts";
-import {
-  encodeLimits,
-  guessTopic,
-  hasLimits,
-  isGuess,
-  listPartitions,
-  PARTITIONS_DEFAULT,
-  type StoredTopic,
-  storedTopic,
-  TOPICS_MAX,
-  type Topic,
-  type TopicDefinition,
-  type TopicLimits,
-} from "./topic-config.ts";
 
 export interface TopicSettings extends TopicLimits {
   /** Default: the existing topic's number of partitions, or `PARTITIONS_DEFAULT` for a new topic. */

@@ -10,9 +10,9 @@ import type {
   Leaderboard,
   LeaderboardDefinition,
 } from "../../../shared/client/patterns/leaderboard.ts";
+import { partitionOfKey } from "../../../shared/protocols/line-streams/topic-config.ts";
 import { leaderboard } from "../../leaderboard/index.ts";
 import { lineStreams } from "../../line-streams/index.ts";
-import { partitionOfKey } from "../../line-streams/topic-config.ts";
 import { rateLimiting } from "../../rate-limiting/index.ts";
 import { patternsOf } from "../patterns-of.ts";
 

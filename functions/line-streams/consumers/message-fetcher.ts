@@ -2,7 +2,7 @@
  * @module
  * The consumer group behind a push consumer: stores its definition, fetches its messages and settles them.
  */
-import { CONSUMER_NAME } from "../../../durable-objects/line-streams/abandoned-groups.ts";
+
 import { type Failure, isFinal } from "../../../shared/client/consumer/failure.ts";
 import type { Message } from "../../../shared/client/consumer/poll-loop.ts";
 import { partitionsWarning } from "../../../shared/client/patterns/topic-definition.ts";
@@ -11,16 +11,22 @@ import { assert } from "../../../shared/kernel/assert.ts";
 import { isUpstreamSubrequestLimit } from "../../../shared/kernel/errors.ts";
 import { type TracedResult, traced } from "../../../shared/kernel/trace-hook.ts";
 import { warnOnce } from "../../../shared/kernel/warnings.ts";
+import {
+  encodeGroup,
+  findDifferences,
+  type Group,
+  parseGroup,
+} from "../../../shared/protocols/line-streams/group-config.ts";
+import { CONSUMER_NAME } from "../../../shared/protocols/line-streams/push-consumers.ts";
+import { limitDifferences } from "../../../shared/protocols/line-streams/topic-config.ts";
 import { NotConfigured } from "../../http/problems/not-configured.ts";
 import { type Settlement, settle } from "../acknowledge.ts";
 import type { StreamsContext } from "../context.ts";
-import { encodeGroup, findDifferences, type Group, parseGroup } from "../group-config.ts";
 import { putGroup, readGroup } from "../groups.ts";
 import { serializeMessage } from "../http/message-json.ts";
 import type { Receipt } from "../identifiers/receipt.ts";
 import { type Delivery, fetchMessages, REPORT_NEXT_DUE } from "../poll.ts";
 import { withConsumerSlot } from "../reassignments.ts";
-import { limitDifferences } from "../topic-config.ts";
 import { putTopic, readTopic } from "../topics.ts";
 import type { CrashIsolation } from "./crash-isolation.ts";
 import { KeyLimit } from "./key-concurrency.ts";

@@ -14,9 +14,8 @@
  *    otherwise go one level deeper with each message. An alarm resets both that depth and the subrequest count
  *    (`subrequest-budget.ts`).
  */
+
 import {
-  CONSUMER_NAME,
-  CONSUMER_STATE_KEY,
   WARNING_INTERVAL_MS,
   warnIfStranded,
 } from "../../../durable-objects/line-streams/abandoned-groups.ts";
@@ -27,6 +26,10 @@ import { type Dispatch, requester } from "../../../shared/client/methods/invoke.
 import type { WorkerEnv } from "../../../shared/config/read-binding.ts";
 import { exponentialDelayMs } from "../../../shared/kernel/backoff.ts";
 import { warnOnce } from "../../../shared/kernel/warnings.ts";
+import {
+  CONSUMER_NAME,
+  CONSUMER_STATE_KEY,
+} from "../../../shared/protocols/line-streams/push-consumers.ts";
 import { logFailure } from "../../http/log.ts";
 import { HUB_NOT_BOUND_MESSAGE } from "../../http/metrics/hub-binding.ts";
 import { createDirectService } from "../../library/patterns-of.ts";

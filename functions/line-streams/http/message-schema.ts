@@ -3,10 +3,10 @@
  * Request and response schemas for sending messages.
  */
 import * as z from "zod";
+import { PARTITIONS_MAX } from "../../../shared/protocols/line-streams/limits.ts";
 import { implicitConstraint } from "../../http/openapi/implicit-constraint.ts";
 import { IDEMPOTENCY_KEY } from "../../http/request/headers.ts";
 import { BATCH_MAX, DELAYED_MS_MAX } from "../produce.ts";
-import { PARTITIONS_MAX } from "../topic-config.ts";
 import { delay } from "./durations.ts";
 
 const KEY_CHARACTERS_MAX = 512;

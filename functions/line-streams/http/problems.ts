@@ -1,16 +1,26 @@
 import {
+  findDifferences,
+  GROUPS_MAX,
+  type Group,
+  type GroupDefinition,
+} from "../../../shared/protocols/line-streams/group-config.ts";
+import {
   CONSUMERS_MAX,
   PARTITION_PENDING_MAX,
   PENDING_MAX,
 } from "../../../shared/protocols/line-streams/limits.ts";
+import {
+  limitDifferences,
+  TOPICS_MAX,
+  type Topic,
+  type TopicLimits,
+} from "../../../shared/protocols/line-streams/topic-config.ts";
 import { WAITERS_MAX } from "../../../shared/protocols/waiting/monitor.ts";
 import { SAME_REVISION, sameRevision } from "../../http/definition-revision.ts";
 import { defineProblems, type ProblemDetails } from "../../http/problems/problem.ts";
 import type { FieldError } from "../../http/problems/problem-reply.ts";
 import type { GroupName } from "../context.ts";
-import { findDifferences, GROUPS_MAX, type Group, type GroupDefinition } from "../group-config.ts";
 import { BACKLOG_RETRY_MS, DELAYED_MESSAGES_MAX } from "../produce.ts";
-import { limitDifferences, TOPICS_MAX, type Topic, type TopicLimits } from "../topic-config.ts";
 import { PAYLOAD_BYTES_MAX } from "./message-schema.ts";
 
 /** The problems specific to line-streams. */

@@ -1,5 +1,7 @@
 import type { BoundedCache } from "../../../shared/kernel/bounded-cache.ts";
 import { after } from "../../../shared/kernel/time.ts";
+import type { Group } from "../../../shared/protocols/line-streams/group-config.ts";
+import type { Topic } from "../../../shared/protocols/line-streams/topic-config.ts";
 import type { TopicSignal } from "../../../shared/protocols/metrics/health-signals.ts";
 import type { Monitor } from "../../../shared/protocols/waiting/monitor.ts";
 import type { RedisPort } from "../../../shared/redis/port.ts";
@@ -15,8 +17,6 @@ import {
   type StreamsContext,
   TOPIC_CACHE,
 } from "../context.ts";
-import type { Group } from "../group-config.ts";
-import type { Topic } from "../topic-config.ts";
 import { TopicBody } from "./schema.ts";
 
 interface Caller {

@@ -5,6 +5,8 @@
  */
 import { assert } from "../../../shared/kernel/assert.ts";
 import { attemptRead } from "../../../shared/kernel/attempts.ts";
+import type { StoredGroup } from "../../../shared/protocols/line-streams/group-config.ts";
+import type { StoredTopic } from "../../../shared/protocols/line-streams/topic-config.ts";
 import { readConfig } from "../../../shared/redis/cached-config.ts";
 import { mayHaveDisconnected, surviveDisconnect } from "../../http/client-disconnect.ts";
 import { type Call, endpoint, withWritesKeptAlive } from "../../http/endpoint.ts";
@@ -14,13 +16,11 @@ import { IDEMPOTENCY_KEY, LAST_EVENT_ID } from "../../http/request/headers.ts";
 import { type Settlement, settle } from "../acknowledge.ts";
 import { consume, returnUndelivered } from "../consume.ts";
 import { type GroupName, groupConfig } from "../context.ts";
-import type { StoredGroup } from "../group-config.ts";
 import { putGroup, readGroup } from "../groups.ts";
 import { decodeReceipt, type Receipt } from "../identifiers/receipt.ts";
 import { isTicketFor } from "../identifiers/ticket.ts";
 import { messageId } from "../message-id.ts";
 import { cancel, produce } from "../produce.ts";
-import type { StoredTopic } from "../topic-config.ts";
 import { putTopic, readTopic } from "../topics.ts";
 import { adminRoutes } from "./admin-routes.ts";
 import {

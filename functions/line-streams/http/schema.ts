@@ -6,7 +6,12 @@
 import * as z from "zod";
 import { ERROR_CHARACTERS_MAX, truncateError } from "../../../shared/client/consumer/failure.ts";
 import { NAME } from "../../../shared/kernel/name-rule.ts";
-import { VISIBILITY_MS_MAX } from "../../../shared/protocols/line-streams/limits.ts";
+import {
+  LENGTH_MAX,
+  PARTITIONS_MAX,
+  RETENTION_MS_MAX,
+  VISIBILITY_MS_MAX,
+} from "../../../shared/protocols/line-streams/limits.ts";
 import { DefinitionRevision } from "../../http/definition-revision.ts";
 import { implicitConstraint } from "../../http/openapi/implicit-constraint.ts";
 import {
@@ -21,7 +26,6 @@ import { LETTERS_PAGE_MAX } from "../dead-letters.ts";
 import { parseMessageId } from "../message-id.ts";
 import { PENDING_PAGE_MAX } from "../pending.ts";
 import { POLL_MAX, WAIT_MS_MAX } from "../poll.ts";
-import { LENGTH_MAX, PARTITIONS_MAX, RETENTION_MS_MAX } from "../topic-config.ts";
 import { delay, duration } from "./durations.ts";
 import { VisibilityMs } from "./group-schema.ts";
 import { Key, MessageId, Partition, Payload } from "./message-schema.ts";

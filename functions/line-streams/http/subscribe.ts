@@ -16,6 +16,7 @@ import { isUpstreamSubrequestLimit, UpstreamError } from "../../../shared/kernel
 import { after, raceTimeout, TimedOut } from "../../../shared/kernel/time.ts";
 import { partitionKeys } from "../../../shared/protocols/line-streams/keys.ts";
 import { PENDING_MAX } from "../../../shared/protocols/line-streams/limits.ts";
+import { listPartitions } from "../../../shared/protocols/line-streams/topic-config.ts";
 import { evenIfFull } from "../../../shared/redis/even-if-full.ts";
 import {
   isStillConnected,
@@ -35,7 +36,6 @@ import { encodeConsumer } from "../identifiers/consumer-name.ts";
 import type { MessagePosition } from "../message-id.ts";
 import { type Delivery, type FetchedMessages, WAIT_MS_MAX } from "../poll.ts";
 import { type ResumeResult, runResume } from "../redis/settle-scripts.ts";
-import { listPartitions } from "../topic-config.ts";
 import { serializeMessage } from "./message-json.ts";
 
 const SUBSCRIPTION_MS = 5 * 60_000;

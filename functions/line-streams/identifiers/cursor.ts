@@ -7,7 +7,7 @@
  *
  * The first version wrote `<partition>.<stream id>` for pending messages, and the id of the message for dead letters.
  */
-import type { Group } from "../group-config.ts";
+import type { Group } from "../../../shared/protocols/line-streams/group-config.ts";
 import { type MessagePosition, parseMessageId } from "../message-id.ts";
 
 export interface Cursor extends MessagePosition {

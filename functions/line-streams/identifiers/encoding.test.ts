@@ -1,9 +1,13 @@
 import fc from "fast-check";
 import { describe, it } from "vitest";
-import { encodeGroup, parseGroup } from "../group-config.ts";
+import { encodeGroup, parseGroup } from "../../../shared/protocols/line-streams/group-config.ts";
+import {
+  encodeLimits,
+  parseTopic,
+  partitionOfKey,
+} from "../../../shared/protocols/line-streams/topic-config.ts";
 import { decodeEventId, encodeEventId } from "../http/subscribe.ts";
 import { messageId, parseMessageId, parseProducedAt } from "../message-id.ts";
-import { encodeLimits, parseTopic, partitionOfKey } from "../topic-config.ts";
 import { decodeCursor, encodeCursor, isCursorOf } from "./cursor.ts";
 import { decodeReceipt, encodeReceipt } from "./receipt.ts";
 

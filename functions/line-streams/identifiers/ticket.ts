@@ -13,8 +13,8 @@
 import type { SessionSecret } from "../../../shared/config/session-settings.ts";
 import { findSecret, isTimingSafeEqual, mac } from "../../../shared/config/signatures.ts";
 import { fromBase64Url, toBase64Url } from "../../../shared/kernel/encoding/base64.ts";
+import type { Group } from "../../../shared/protocols/line-streams/group-config.ts";
 import type { GroupName } from "../context.ts";
-import type { Group } from "../group-config.ts";
 
 export interface Ticket {
   readonly tenant: string;

@@ -1,9 +1,13 @@
 import type { Expired } from "../../../shared/kernel/attempts.ts";
+import {
+  parseGroup,
+  type StoredGroup,
+  storedGroup,
+} from "../../../shared/protocols/line-streams/group-config.ts";
 import { decodeStaleOrExpired, type StaleConfig } from "../../../shared/redis/cached-config.ts";
 import { withClock } from "../../../shared/redis/clock.ts";
 import { integer, list, text } from "../../../shared/redis/reply.ts";
 import { defineScript } from "../../../shared/redis/script.ts";
-import { parseGroup, type StoredGroup, storedGroup } from "../group-config.ts";
 import appendDueSource from "./delayed/append-due.lua";
 import deleteSource from "./delete-group.lua";
 import putSource from "./put-group.lua";

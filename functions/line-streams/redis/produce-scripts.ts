@@ -1,5 +1,6 @@
 import type { Expired } from "../../../shared/kernel/attempts.ts";
 import { trimmingSource } from "../../../shared/protocols/line-streams/script-parts.ts";
+import { parseTopic, type Topic } from "../../../shared/protocols/line-streams/topic-config.ts";
 import { decodeStaleOrExpired, type StaleConfig } from "../../../shared/redis/cached-config.ts";
 import { withClock } from "../../../shared/redis/clock.ts";
 import type { RedisReply } from "../../../shared/redis/port.ts";
@@ -14,7 +15,6 @@ import {
 import { defineScript } from "../../../shared/redis/script.ts";
 import type { EarlierSend } from "../delayed-retry.ts";
 import type { MessagePosition } from "../message-id.ts";
-import { parseTopic, type Topic } from "../topic-config.ts";
 import appendDueSource from "./delayed/append-due.lua";
 import cancelSource from "./delayed/cancel.lua";
 import delaySource from "./delayed/delay.lua";

@@ -3,14 +3,14 @@
  * Shorthands for the most common calls in tests.
  */
 
+import type { GroupDefinition } from "../../../shared/protocols/line-streams/group-config.ts";
+import type { TopicDefinition } from "../../../shared/protocols/line-streams/topic-config.ts";
 import { type Settlement, settle } from "../acknowledge.ts";
 import { type ConsumeResult, consume } from "../consume.ts";
-import type { GroupDefinition } from "../group-config.ts";
 import { putGroup } from "../groups.ts";
 import type { ReceiptStatus } from "../identifiers/receipt.ts";
 import type { Delivery } from "../poll.ts";
 import { type NewMessage, type ProduceResult, produce } from "../produce.ts";
-import type { TopicDefinition } from "../topic-config.ts";
 import { putTopic } from "../topics.ts";
 import type { Fixture } from "./fixture.ts";
 

@@ -6,7 +6,9 @@
 import { WaitingPolls } from "../../../durable-objects/line-streams/waiting-polls.ts";
 import { boundedCache } from "../../../shared/kernel/bounded-cache.ts";
 import { type After, after as realAfter, sleep } from "../../../shared/kernel/time.ts";
+import type { Group } from "../../../shared/protocols/line-streams/group-config.ts";
 import { type TopicKeys, topicKeys } from "../../../shared/protocols/line-streams/keys.ts";
+import type { Topic } from "../../../shared/protocols/line-streams/topic-config.ts";
 import type { Monitor } from "../../../shared/protocols/waiting/monitor.ts";
 import {
   createIsolate,
@@ -21,8 +23,6 @@ import {
   type StreamsContext,
   TOPIC_CACHE,
 } from "../context.ts";
-import type { Group } from "../group-config.ts";
-import type { Topic } from "../topic-config.ts";
 
 export interface Fixture extends Isolate<StreamsContext> {
   keys(topic: string): TopicKeys;

@@ -1,18 +1,18 @@
 import { beforeEach, describe, it } from "vitest";
 import { withStoreClock } from "../../../local/testing/store-clock.ts";
 import { useTestStores } from "../../../local/testing/use-test-stores.ts";
+import { GROUPS_MAX } from "../../../shared/protocols/line-streams/group-config.ts";
 import {
   CONSUMERS_MAX,
   PARTITION_PENDING_MAX,
   PENDING_MAX,
 } from "../../../shared/protocols/line-streams/limits.ts";
-import { GROUPS_MAX } from "../group-config.ts";
+import { TOPICS_MAX } from "../../../shared/protocols/line-streams/topic-config.ts";
 import { putGroup } from "../groups.ts";
 import { readPending } from "../pending.ts";
 import { DEAD_LETTERS_MAX, type Delivery } from "../poll.ts";
 import { reassign, removeConsumer } from "../reassignments.ts";
 import { readStats } from "../stats.ts";
-import { TOPICS_MAX } from "../topic-config.ts";
 import { putTopic } from "../topics.ts";
 import { ACK, type Calls, createCalls, formatDeliveries, PAST_VISIBILITY_MS } from "./calls.ts";
 import { createFixture, type Fixture } from "./fixture.ts";

@@ -1,9 +1,13 @@
 import type { Expired } from "../../../../shared/kernel/attempts.ts";
+import {
+  parseTopic,
+  type StoredTopic,
+  storedTopic,
+} from "../../../../shared/protocols/line-streams/topic-config.ts";
 import { decodeStaleOrExpired, type StaleConfig } from "../../../../shared/redis/cached-config.ts";
 import { withClock } from "../../../../shared/redis/clock.ts";
 import { expired, integer, list, MalformedReply, text } from "../../../../shared/redis/reply.ts";
 import { defineScript } from "../../../../shared/redis/script.ts";
-import { parseTopic, type StoredTopic, storedTopic } from "../../topic-config.ts";
 import deleteSource from "./delete-topic.lua";
 import indexSource from "./index-topics.lua";
 import listSource from "./list-topics.lua";

@@ -1,12 +1,12 @@
 import { evictDurableObject, runDurableObjectAlarm, runInDurableObject } from "cloudflare:test";
 import { env } from "cloudflare:workers";
 import { afterEach, beforeEach, describe, inject, it, vi } from "vitest";
+import { GROUPS_MAX } from "../../../../shared/protocols/line-streams/group-config.ts";
 import { topicKeys } from "../../../../shared/protocols/line-streams/keys.ts";
+import { TOPICS_MAX } from "../../../../shared/protocols/line-streams/topic-config.ts";
 import { patterns } from "../../../library/patterns.ts";
 import { consumers } from "../../consumers/index.ts";
 import type { ConsumerObject } from "../../consumers/schedule-wakeup.ts";
-import { GROUPS_MAX } from "../../group-config.ts";
-import { TOPICS_MAX } from "../../topic-config.ts";
 import { call, createConsumedTopic, gate, redis, until } from "./fixture.ts";
 
 const logged: unknown[] = [];

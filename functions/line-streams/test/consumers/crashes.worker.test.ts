@@ -1,9 +1,9 @@
 import { runDurableObjectAlarm, runInDurableObject } from "cloudflare:test";
 import { afterEach, beforeEach, describe, it, vi } from "vitest";
+import { partitionOfKey } from "../../../../shared/protocols/line-streams/topic-config.ts";
 import { CrashIsolation } from "../../consumers/crash-isolation.ts";
 import { messageId } from "../../message-id.ts";
 import type { Delivery } from "../../poll.ts";
-import { partitionOfKey } from "../../topic-config.ts";
 import { createConsumedTopic, until } from "./fixture.ts";
 
 beforeEach(() => void vi.spyOn(console, "warn").mockImplementation(() => {}));

@@ -1,9 +1,9 @@
 import { beforeEach, describe, inject, it } from "vitest";
 import { withStoreClock } from "../../../../local/testing/store-clock.ts";
+import { partitionOfKey } from "../../../../shared/protocols/line-streams/topic-config.ts";
 import type { RedisPort } from "../../../../shared/redis/port.ts";
 import { produce } from "../../produce.ts";
 import { readStats } from "../../stats.ts";
-import { partitionOfKey } from "../../topic-config.ts";
 import { type Calls, createCalls, payloadsOf } from "../calls.ts";
 import { createFixture, type Fixture } from "../fixture.ts";
 import { withRejectedCommands } from "../injected-bugs.ts";

@@ -1,6 +1,6 @@
 import { describe, it } from "vitest";
+import { parseGroup } from "../../../../shared/protocols/line-streams/group-config.ts";
 import { type StreamsContext, scheduleMaintenance } from "../../context.ts";
-import { parseGroup } from "../../group-config.ts";
 
 const newGroup = () => parseGroup("1 r 5 4 latest 30000 3 1");
 

@@ -7,15 +7,9 @@
  * The first number is the version of this format. A script gets the text that the Worker has cached and compares it
  * with the stored one, so a Worker never acts on an outdated configuration.
  */
-import { hash32 } from "../../shared/kernel/encoding/hash32.ts";
-import { PARTITIONS_MAX } from "../../shared/protocols/line-streams/limits.ts";
-import { integer, MalformedReply } from "../../shared/redis/reply.ts";
-
-export {
-  LENGTH_MAX,
-  PARTITIONS_MAX,
-  RETENTION_MS_MAX,
-} from "../../shared/protocols/line-streams/limits.ts";
+import { hash32 } from "../../kernel/encoding/hash32.ts";
+import { integer, MalformedReply } from "../../redis/reply.ts";
+import { PARTITIONS_MAX } from "./limits.ts";
 
 /** Number of partitions of a topic that is created by its first message. */
 export const PARTITIONS_DEFAULT = 4;

@@ -7,7 +7,7 @@
  * The first number is the version of this format; `ordered` is 0 or 1. The topic's number of partitions is repeated
  * here, so that a poll needs only the configuration of its group.
  */
-import { integer, MalformedReply } from "../../shared/redis/reply.ts";
+import { integer, MalformedReply } from "../../redis/reply.ts";
 
 /** Maximum number of groups per topic. */
 export const GROUPS_MAX = 32;
@@ -16,7 +16,7 @@ export const GROUPS_MAX = 32;
 export interface GroupDefinition {
   /**
    * The start position as given at creation: `earliest`, `latest`, a message id or a time
-   * (`identifiers/start-position.ts`).
+   * (`functions/line-streams/identifiers/start-position.ts`).
    */
   readonly from: string;
   readonly visibilityMs: number;
