@@ -5,10 +5,13 @@
  */
 
 import { attemptRead } from "../../shared/kernel/attempts.ts";
+import { libraryOf, tenantNote } from "../../shared/kernel/tenant-names.ts";
 import { parseGroup } from "../../shared/protocols/line-streams/group-config.ts";
 import { PARKED_OFFSET, topicKeys } from "../../shared/protocols/line-streams/keys.ts";
-import { consumerTimeoutMs } from "../../shared/protocols/line-streams/limits.ts";
-import { CONSUMER_NAME } from "../../shared/protocols/line-streams/push-consumers.ts";
+import {
+  BACKOFF_MS_MAX,
+  CONSUMER_NAME,
+} from "../../shared/protocols/line-streams/push-consumers.ts";
 import { list } from "../../shared/redis/reply.ts";
 import { classifyConsumers } from "./dead-consumers.ts";
 import {
@@ -25,37 +28,77 @@ import {
 export const WARNING_INTERVAL_MS = 3_600_000;
 /** How long a sleeping consumer may take to wake up for a message. */
 const WAKE_UP_MS = 30_000;
+/** How late Cloudflare may run an alarm. */
+const ALARM_DELAY_MS_MAX = 60_000;
+
+/** A group whose unacknowledged messages keep the topic from being trimmed. */
+export interface Holder extends GroupPath {
+  /** The group's hash. */
+  readonly fields: ReadonlyMap<string, string>;
+  /** The retention that its messages have outlived, or null if they only exceed `maxLength`. */
+  readonly retentionMs: number | null;
+  /** Whether this Worker has a handler or webhook for it. */
+  readonly isDeclared: boolean;
+}
+
+/** Records that a group had no live consumer, although a message was waiting. */
+export interface Suspicion {
+  readonly sinceMs: number;
+  /** Since when that message has been deliverable. It changes when the group makes progress. */
+  readonly deliverableAtMs: number;
+}
+
+interface NextCheck {
+  /** Infinity if no further check is needed. */
+  readonly inMs: number;
+  readonly suspicion?: Suspicion;
+}
 
 /**
- * Warns if the group holds expired messages and has stopped consuming. Otherwise returns the time until that can be
- * decided, or Infinity if no further check is needed.
+ * Warns if the group has stopped consuming. One check cannot show that, because an outage may just have ended, or a
+ * scheduled job may be between two runs. So the group must make no progress for as long as it could need to return.
  *
- * @param fields the group's hash
+ * @param earlier what the previous round found, unless that round failed
  */
-export async function warnIfBlockingRetention(
+export async function warnIfStopped(
   store: StoreAccess,
-  path: GroupPath,
-  fields: ReadonlyMap<string, string>,
-  retentionMs: number,
-): Promise<"warned" | number> {
+  holder: Holder,
+  earlier: Suspicion | undefined,
+): Promise<"warned" | NextCheck> {
+  const { fields, retentionMs, isDeclared } = holder;
   const nowMs = store.attempts.clock();
   const group = configOf(fields, parseGroup);
   // Maintenance runs again anyway when a live consumer could be dead.
-  if (group === null || classifyConsumers(fields, group, nowMs).alive.length > 0) return Infinity;
-  const newForMs = group.createdAtMs + consumerTimeoutMs(group.visibilityMs) - nowMs;
-  if (newForMs > 0) return newForMs;
-  const backlog = await readBacklog(store, path, group, retentionMs);
-  if (backlog.waitedMs === null) return Infinity;
-  if (backlog.waitedMs < WAKE_UP_MS) return WAKE_UP_MS - backlog.waitedMs;
+  if (group === null || classifyConsumers(fields, group, nowMs).alive.length > 0)
+    return { inMs: Infinity };
+  const backlog = await readBacklog(store, holder, group, retentionMs ?? 0);
+  const { deliverableAtMs } = backlog;
+  if (deliverableAtMs === null) return { inMs: Infinity };
+  if (deliverableAtMs > nowMs) return { inMs: deliverableAtMs + WAKE_UP_MS - nowMs };
+  const sinceMs = earlier?.deliverableAtMs === deliverableAtMs ? earlier.sinceMs : nowMs;
+  const returnMs = isDeclared
+    ? BACKOFF_MS_MAX + ALARM_DELAY_MS_MAX
+    : group.visibilityMs + WAKE_UP_MS;
+  const leftMs = sinceMs + returnMs - nowMs;
+  if (leftMs > 0) {
+    // Frequent rounds notice a further outage, after which a handler backs off again.
+    const inMs = isDeclared ? Math.min(leftMs, WAKE_UP_MS) : leftMs;
+    return { inMs, suspicion: { sinceMs, deliverableAtMs } };
+  }
+  const effect =
+    retentionMs === null
+      ? "holds more messages than the topic's maxLength, which does not stop delayed ones"
+      : "holds expired messages, so the retention cannot delete them or any later ones";
   console.warn(
-    `${describeGroup(path)} has stopped consuming and holds expired messages, so the retention cannot delete them or any later ones. Resume its consumer, or the topic will grow until it is full. ${describeDeletion(path, backlog)}`,
+    `${describeGroup(holder)} has stopped consuming and ${effect}. Resume its consumer, or the topic will grow until it is full. ${describeDeletion(holder, backlog)}`,
   );
   return "warned";
 }
 
 /**
  * Warns if a delayed message is overdue because all of a topic's external consumers have stopped. Only a poll appends
- * it, so it would never count as expired. Returns the same as `warnIfBlockingRetention`, or "none" if no message is delayed.
+ * it, so it would never count as expired. Otherwise returns "none" if no message is delayed, or the time until
+ * the next check, which is Infinity if none is needed.
  *
  * @param groups the hash of each group
  */
@@ -64,23 +107,27 @@ export async function warnIfOverdue(
   path: WatchedTopic,
   groups: ReadonlyMap<string, ReadonlyMap<string, string>>,
 ): Promise<"warned" | "none" | number> {
-  const isAttended = (fields: ReadonlyMap<string, string>) => {
+  if (groups.size === 0) return Infinity;
+  // A scheduled job leaves its group after each run, and may pause for as long as its `visibilityMs`.
+  let pauseMs = 0;
+  for (const fields of groups.values()) {
     const group = configOf(fields, parseGroup);
     // A push consumer is woken for delayed messages, and then does its own check.
-    if (group === null || fields.has(`s ${CONSUMER_NAME}`)) return true;
-    return classifyConsumers(fields, group, attempts.clock()).alive.length > 0;
-  };
-  if (groups.size === 0 || [...groups.values()].some(isAttended)) return Infinity;
+    if (group === null || fields.has(`s ${CONSUMER_NAME}`)) return Infinity;
+    if (classifyConsumers(fields, group, attempts.clock()).alive.length > 0) return Infinity;
+    pauseMs = Math.max(pauseMs, group.visibilityMs);
+  }
   const { delayed } = topicKeys(path, path.topic);
   const first = await attemptRead(attempts, (timeoutMs) =>
     redis.command(["ZRANGE", delayed, 0, 0, "WITHSCORES"], { timeoutMs }),
   );
   const [, score] = list(first);
   if (score === undefined) return "none";
-  const overdueInMs = Math.ceil(Number(score) % PARKED_OFFSET) + WAKE_UP_MS - attempts.clock();
+  const dueAtMs = Math.ceil(Number(score) % PARKED_OFFSET);
+  const overdueInMs = dueAtMs + pauseMs + WAKE_UP_MS - attempts.clock();
   if (overdueInMs > 0) return overdueInMs;
   console.warn(
-    `The topic "${path.topic}" (tenant "${path.tenant}") has overdue delayed messages, but nobody polls its groups: ${[...groups.keys()].join(", ")}. Start a consumer to deliver them.`,
+    `The topic "${path.topic}"${tenantNote(path.tenant)} has overdue delayed messages, but nobody polls its groups: ${[...groups.keys()].join(", ")}. Start a consumer to deliver them.`,
   );
   return "warned";
 }
@@ -120,10 +167,10 @@ async function readUnattendedBacklog(store: StoreAccess, path: GroupPath): Promi
 }
 
 function describeGroup({ tenant, topic, group }: GroupPath): string {
-  return `The group "${group}" of the topic "${topic}" (tenant "${tenant}")`;
+  return `The group "${group}" of the topic "${topic}"${tenantNote(tenant)}`;
 }
 
-function describeDeletion({ topic, group }: GroupPath, backlog: Backlog): string {
+function describeDeletion({ tenant, topic, group }: GroupPath, backlog: Backlog): string {
   const { unacknowledged, isLowerBound, delayed, dead } = backlog;
-  return `If it is gone for good, delete it: kv.request("DELETE /line-streams/topics/{topic}/groups/{group}", { path: { topic: "${topic}", group: "${group}" } }). It would lose its messages: ${isLowerBound ? "at least " : ""}${unacknowledged} unacknowledged, ${delayed} delayed and ${dead} dead-lettered. Other groups keep theirs.`;
+  return `If it is gone for good, delete it: ${libraryOf(tenant)}.request("DELETE /line-streams/topics/{topic}/groups/{group}", { path: { topic: "${topic}", group: "${group}" } }). It would lose its messages: ${isLowerBound ? "at least " : ""}${unacknowledged} unacknowledged, ${delayed} delayed and ${dead} dead-lettered. Other groups keep theirs.`;
 }

@@ -6,10 +6,10 @@
 -- KEYS[3..]  per partition: stream, due (redelivery times)
 -- ARGV[1]    group name
 -- ARGV[2]    '1' if the group is ordered
--- ARGV[3]    retention_ms, or 0 if the caller does not need the last value of the result
+-- ARGV[3]    age_ms, or '' if the caller does not need the last value of the result
 --
--- Returns { unacknowledged messages, 1 if there may be more, delayed messages, dead letters, for how many ms an expired
---   message has been deliverable }. The last is negative if its retry is still ahead, and nil if none is expired.
+-- Returns { unacknowledged messages, 1 if there may be more, delayed messages, dead letters, the time from which a
+--   message older than age_ms could be delivered }. The last is nil if there is no such message.
 -- Retry: safe, read-only.
 --
 -- Needs from clock.lua: now_ms
@@ -19,16 +19,15 @@ local dead_key = KEYS[1]
 local delayed_key = KEYS[2]
 local group_name = ARGV[1]
 local is_ordered = ARGV[2] == '1'
-local retention_ms = tonumber(ARGV[3])
+local age_ms = tonumber(ARGV[3])
 
-local now = now_ms()
-local cutoff_ms = now - retention_ms
+local cutoff_ms = age_ms and now_ms() - age_ms
 
 local function produced_ms(id)
   return id and tonumber(string.match(id, '^%d+') or '') or math.huge
 end
 
--- Returns since when the group could have taken an expired message from this partition, or math.huge.
+-- Returns since when the group could have taken an old message from this partition, or math.huge.
 local function deliverable_since(stream, due_key, group)
   local since_ms = math.huge
   local pending_id = group.pending > 0 and redis.call('XPENDING', stream, group_name)[2]
@@ -53,11 +52,11 @@ for i = 3, #KEYS, 2 do
       local unread, is_truncated = count_unread(KEYS[i], group, count)
       count = count + unread + group.pending
       has_more = has_more or is_truncated
-      if retention_ms > 0 then
+      if age_ms then
         since_ms = math.min(since_ms, deliverable_since(KEYS[i], KEYS[i + 1], group))
       end
     end
   end
 end
-local waited_ms = since_ms < math.huge and now - since_ms
-return { count, has_more and 1 or 0, redis.call('ZCARD', delayed_key), redis.call('ZCARD', dead_key), waited_ms }
+local deliverable_ms = since_ms < math.huge and since_ms
+return { count, has_more and 1 or 0, redis.call('ZCARD', delayed_key), redis.call('ZCARD', dead_key), deliverable_ms }

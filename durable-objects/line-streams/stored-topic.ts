@@ -33,8 +33,8 @@ export interface Backlog {
   readonly isLowerBound: boolean;
   readonly delayed: number;
   readonly dead: number;
-  /** For how long an expired message has been deliverable: negative before its retry, and null if none is expired. */
-  readonly waitedMs: number | null;
+  /** From when a message of the given age could be delivered: in the future before its retry, and null if there is none. */
+  readonly deliverableAtMs: number | null;
 }
 
 export async function readHash(
@@ -71,7 +71,7 @@ export function readBacklog(
   { redis, attempts }: StoreAccess,
   path: GroupPath,
   { partitions, ordered }: Group,
-  retentionMs = 0,
+  ageMs?: number,
 ): Promise<Backlog> {
   const keys = topicKeys(path, path.topic);
   const { dead, due } = keys.group(path.group);
@@ -80,7 +80,7 @@ export function readBacklog(
     runBacklog(
       redis,
       [dead, keys.delayed, ...streamsAndDues.flat()],
-      [path.group, Number(ordered), retentionMs],
+      [path.group, Number(ordered), ageMs ?? ""],
       { timeoutMs },
     ),
   );
@@ -88,15 +88,15 @@ export function readBacklog(
 
 const runBacklog = defineScript<
   [dead: string, delayed: string, ...streamsAndDues: string[]],
-  [group: string, ordered: number, retentionMs: number],
+  [group: string, ordered: number, ageMs: number | ""],
   Backlog
 >(withClock(withScan(backlogSource)), (reply) => {
-  const [unacknowledged, hasMore, delayed, dead, waitedMs] = list(reply);
+  const [unacknowledged, hasMore, delayed, dead, deliverableAtMs] = list(reply);
   return {
     unacknowledged: integer(unacknowledged),
     isLowerBound: integer(hasMore) === 1,
     delayed: integer(delayed),
     dead: integer(dead),
-    waitedMs: nullable(waitedMs, integer),
+    deliverableAtMs: nullable(deliverableAtMs, integer),
   };
 });

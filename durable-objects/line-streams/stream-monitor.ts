@@ -39,7 +39,7 @@ import { registerExportedClass } from "../binding-fallback.ts";
 import { type ObjectStores, objectStores } from "../redis-stores.ts";
 import { wakeBy } from "../set-alarm.ts";
 import { createOnFirstWrite, readRows, type Sql } from "../sql.ts";
-import { warnIfStranded } from "./abandoned-groups.ts";
+import { type Suspicion, warnIfStranded } from "./abandoned-groups.ts";
 import type { GroupPath, StoreAccess, WatchedTopic } from "./stored-topic.ts";
 import { type MaintenanceResult, maintainTopic, type NextExpiry } from "./topic-maintenance.ts";
 import { FETCH_MS_MAX, WaitingPolls } from "./waiting-polls.ts";
@@ -58,6 +58,7 @@ const SCHEMA = `
 const NEXT_EXPIRY_KEY = "unexpired";
 const UNDELAYED_KEY = "undelayed";
 const WARNED_KEY = "warned";
+const SUSPECTS_KEY = "suspects";
 
 type WatchedTopicRow = { instance: string; tenant: string; topic: string; everyMs: number };
 
@@ -217,6 +218,11 @@ export class StreamMonitor extends DurableObject<WorkerEnv> implements MonitorOb
     if (nextInMs !== null) await this.#scheduleAlarm(nextInMs);
   }
 
+  /** Whether this Worker has a handler or webhook for the group. Only the class of `consumers()` can. */
+  protected hasConsumer(_group: Omit<GroupPath, "instance">): boolean {
+    return false;
+  }
+
   async #respond(socket: WebSocket, result: Promise<WakeAction>): Promise<void> {
     const wake = await result;
     try {
@@ -254,8 +260,11 @@ export class StreamMonitor extends DurableObject<WorkerEnv> implements MonitorOb
 
   /** Returns null if the topic no longer exists. */
   async #runRound(watchedTopic: WatchedTopic): Promise<MaintenanceResult | "failed" | null> {
+    const { kv } = this.ctx.storage;
+    const suspects = kv.get<ReadonlyMap<string, Suspicion>>(SUSPECTS_KEY);
+    // A round that fails must not pass them on, because their consumers will need time to recover.
+    if (suspects) kv.delete(SUSPECTS_KEY);
     try {
-      const { kv } = this.ctx.storage;
       const unexpired = kv.get<NextExpiry>(NEXT_EXPIRY_KEY);
       const outcome = await maintainTopic(
         {
@@ -263,6 +272,8 @@ export class StreamMonitor extends DurableObject<WorkerEnv> implements MonitorOb
           unexpired,
           undelayedUntilMs: kv.get(UNDELAYED_KEY),
           warnedAtMs: kv.get(WARNED_KEY),
+          suspects,
+          isDeclared: (group) => this.hasConsumer({ ...watchedTopic, group }),
           newId: () => crypto.randomUUID(),
         },
         watchedTopic,
@@ -270,6 +281,7 @@ export class StreamMonitor extends DurableObject<WorkerEnv> implements MonitorOb
       if (outcome?.unexpired) kv.put(NEXT_EXPIRY_KEY, outcome.unexpired);
       if (outcome?.undelayedUntilMs) kv.put(UNDELAYED_KEY, outcome.undelayedUntilMs);
       if (outcome?.warnedAtMs) kv.put(WARNED_KEY, outcome.warnedAtMs);
+      if (outcome?.suspects.size) kv.put(SUSPECTS_KEY, outcome.suspects);
       for (const group of outcome?.dueGroups ?? []) this.#polls.wakeOne(group);
       return outcome;
     } catch (error) {

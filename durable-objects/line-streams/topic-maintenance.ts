@@ -12,9 +12,9 @@
  * round is scheduled if there are no live consumers and nothing to trim, or if the topic was deleted. A failed round is
  * retried after a minute and then with exponential backoff, or when the topic is used again.
  *
- * A group that holds expired messages and has stopped consuming is logged (`abandoned-groups.ts`). So are delayed
- * messages that nobody polls for, by a round that is scheduled for when they are due. None is scheduled just to repeat
- * a warning.
+ * A group that has stopped consuming is logged if it holds expired messages, or more than `maxLength`
+ * (`abandoned-groups.ts`). So are delayed messages that nobody polls for, by a round that is scheduled for when they
+ * are overdue. None is scheduled just to repeat a warning.
  *
  * A message is deleted up to 1/24 of `retentionMs` late. In a topic without writes, one that is acknowledged even later
  * is deleted once its group's consumers have been inactive for three times `visibilityMs`, and at least 30 s.
@@ -41,7 +41,12 @@ import { withClock } from "../../shared/redis/clock.ts";
 import { evenIfFull } from "../../shared/redis/even-if-full.ts";
 import { integer, list, MalformedReply, text } from "../../shared/redis/reply.ts";
 import { defineScript } from "../../shared/redis/script.ts";
-import { WARNING_INTERVAL_MS, warnIfBlockingRetention, warnIfOverdue } from "./abandoned-groups.ts";
+import {
+  type Suspicion,
+  WARNING_INTERVAL_MS,
+  warnIfOverdue,
+  warnIfStopped,
+} from "./abandoned-groups.ts";
 import { DEAD_CONSUMERS_PER_ROUND_MAX, nextDeathInMs, planHandovers } from "./dead-consumers.ts";
 import { configOf, readHash, type StoreAccess, type WatchedTopic } from "./stored-topic.ts";
 import trimSource from "./trim.lua";
@@ -74,6 +79,10 @@ export interface MaintenanceContext extends StoreAccess {
    * time, so that occasional polls cost no more. It is a week ahead at most, and a message that is due sooner changes it.
    */
   readonly undelayedUntilMs?: number | undefined;
+  /** The groups that seemed to have stopped in the previous round. */
+  readonly suspects?: ReadonlyMap<string, Suspicion> | undefined;
+  /** Whether this Worker has a handler or webhook for one of the topic's groups. */
+  readonly isDeclared?: (group: string) => boolean;
   readonly newId: () => string;
 }
 
@@ -88,6 +97,8 @@ export interface MaintenanceResult {
   readonly undelayedUntilMs?: number | undefined;
   /** The recent warnings, if this round added one. Pass them to later rounds. */
   readonly warnedAtMs?: ReadonlyMap<string, number> | undefined;
+  /** The groups that seem to have stopped. Pass them to the next round. */
+  readonly suspects: ReadonlyMap<string, Suspicion>;
 }
 
 /** Runs one round. Returns null if the topic no longer exists. */
@@ -108,6 +119,7 @@ export async function maintainTopic(
     ([, atMs]) => nowMs - atMs < WARNING_INTERVAL_MS,
   );
   const warnedAtMs = new Map(recentWarnings);
+  const suspects = new Map<string, Suspicion>();
   const groups = new Map<string, ReadonlyMap<string, string>>();
   try {
     for (const field of fields.keys()) {
@@ -123,16 +135,22 @@ export async function maintainTopic(
     nextInMs = Math.min(nextInMs, trimmed.nextInMs);
     unexpired = trimmed.unexpired;
     for (const [group, groupFields] of groups) {
-      if (!trimmed.holders?.includes(group) || warnedAtMs.has(group)) continue;
-      const path = { ...watchedTopic, group };
-      const result = await warnIfBlockingRetention(
-        context,
-        path,
-        groupFields,
-        topic.retentionMs ?? 0,
-      );
+      const holdsExpired = trimmed.holders?.includes(group);
+      if (!(holdsExpired || trimmed.lengthHolders?.includes(group)) || warnedAtMs.has(group))
+        continue;
+      const holder = {
+        ...watchedTopic,
+        group,
+        fields: groupFields,
+        retentionMs: holdsExpired ? topic.retentionMs : null,
+        isDeclared: context.isDeclared?.(group) ?? false,
+      };
+      const result = await warnIfStopped(context, holder, context.suspects?.get(group));
       if (result === "warned") warnedAtMs.set(group, nowMs);
-      else nextInMs = Math.min(nextInMs, result);
+      else {
+        nextInMs = Math.min(nextInMs, result.inMs);
+        if (result.suspicion) suspects.set(group, result.suspicion);
+      }
     }
     const noneDueUntilMs = Math.min(
       ...[...groups.values()].map((group) => Number(group.get("delayed") ?? 0)),
@@ -155,6 +173,7 @@ export async function maintainTopic(
     unexpired,
     undelayedUntilMs,
     warnedAtMs: warnedAtMs.size > recentWarnings.length ? warnedAtMs : undefined,
+    suspects,
   };
 }
 
@@ -209,7 +228,7 @@ async function reassignDeadConsumers(
   return { moved, nextInMs };
 }
 
-/** Trims old messages, and returns when there will be more to trim, and which groups may hold expired ones. */
+/** Trims old messages, and returns when there will be more to trim, and which groups keep it from trimming more. */
 async function trimOldMessages(
   { redis, attempts, unexpired }: MaintenanceContext,
   keys: TopicKeys,
@@ -218,6 +237,7 @@ async function trimOldMessages(
   readonly nextInMs: number;
   readonly unexpired?: NextExpiry;
   readonly holders?: readonly string[];
+  readonly lengthHolders?: readonly string[];
 }> {
   if (maxLength === null && retentionMs === null) return { nextInMs: Number.POSITIVE_INFINITY };
   const nowMs = attempts.clock();
@@ -234,13 +254,13 @@ async function trimOldMessages(
     );
   let result = await trim();
   for (let trims = 1; result.hasMore && trims < TRIM_CALLS_MAX; trims += 1) result = await trim();
-  const { trimmed, tooOldInMs, hadOld, hasMore, holders } = result;
+  const { trimmed, tooOldInMs, hadOld, hasMore, ...holding } = result;
   if (hasMore) return { nextInMs: 0 };
   if (retentionMs === null || (trimmed === 0 && tooOldInMs === null)) {
-    return { nextInMs: Number.POSITIVE_INFINITY, holders };
+    return { nextInMs: Number.POSITIVE_INFINITY, ...holding };
   }
   const nextInMs = Math.max(tooOldInMs ?? 0, roundMs);
-  if (hadOld || tooOldInMs === null) return { nextInMs, holders };
+  if (hadOld || tooOldInMs === null) return { nextInMs, ...holding };
   return { nextInMs, unexpired: { config, untilMs: nowMs + tooOldInMs } };
 }
 
@@ -259,11 +279,19 @@ const runTrim = defineScript<
     readonly hadOld: boolean;
     readonly hasMore: boolean;
     readonly holders: readonly string[];
+    readonly lengthHolders: readonly string[];
   }
 >(withClock(trimmingSource(trimSource)), (reply) => {
-  const [kind, trimmed, tooOldInMs, hadOld, hasMore, holders] = list(reply);
+  const [kind, trimmed, tooOldInMs, hadOld, hasMore, holders, lengthHolders] = list(reply);
   if (kind === "stale")
-    return { trimmed: 0, tooOldInMs: 0, hadOld: true, hasMore: false, holders: [] };
+    return {
+      trimmed: 0,
+      tooOldInMs: 0,
+      hadOld: true,
+      hasMore: false,
+      holders: [],
+      lengthHolders: [],
+    };
   if (kind !== "trimmed") throw new MalformedReply();
   const inMs = integer(tooOldInMs);
   return {
@@ -272,5 +300,6 @@ const runTrim = defineScript<
     hadOld: hadOld === 1,
     hasMore: hasMore === 1,
     holders: list(holders).map(text),
+    lengthHolders: list(lengthHolders).map(text),
   };
 });

@@ -9,11 +9,11 @@
 -- ARGV[4]    approximate maximum number of messages to trim for length_max
 --
 -- Returns { 'trimmed', count, ms until the next message is too old or -1, whether any was too old, whether there is
---   more to trim, { group that may hold expired messages, ... } }, or { 'stale', topic } without any change. Sets
---   no TTL.
+--   more to trim, { group that may hold expired messages, ... }, { group that keeps a partition above length_max,
+--   ... } }, or { 'stale', topic } without any change. Sets no TTL.
 -- Retry: trims whatever is left.
 --
--- Needs from trim-floor.lua: find_trim_floor, next_id, parse_id
+-- Needs from trim-floor.lua: find_trim_floor, names_at_floor, next_id, parse_id
 -- Needs from trim-expired.lua: trim_expired
 -- Needs from scan.lua: scan
 -- Needs from clock.lua: now_ms
@@ -34,6 +34,7 @@ local trimmed = 0
 local next_ms = -1
 local found_old = 0
 local holders = {}
+local length_holders = {}
 
 local function note_holders(groups)
   for _, group in ipairs(groups) do
@@ -62,7 +63,13 @@ local function trim(stream, length, expired)
   if oldest.last_id then
     trimmed = trimmed + redis.call('XTRIM', stream, 'MINID', '=', next_id(oldest.last_id))
   end
-  return oldest.is_cut_short or trimmed >= trim_max
+  local has_more = oldest.is_cut_short or trimmed >= trim_max
+  if not has_more and length - oldest.count > length_max then
+    for _, name in ipairs(names_at_floor(groups, floor)) do
+      length_holders[#length_holders + 1] = name
+    end
+  end
+  return has_more
 end
 
 for i = 2, #KEYS do
@@ -73,10 +80,10 @@ for i = 2, #KEYS do
   if is_expired or length > length_max then
     found_old = 1
     if trim(KEYS[i], length, is_expired and first) then
-      return { 'trimmed', trimmed, next_ms, found_old, 1, holders }
+      return { 'trimmed', trimmed, next_ms, found_old, 1, holders, length_holders }
     end
   elseif expires_in_ms < math.huge and (next_ms < 0 or expires_in_ms < next_ms) then
     next_ms = expires_in_ms
   end
 end
-return { 'trimmed', trimmed, next_ms, found_old, 0, holders }
+return { 'trimmed', trimmed, next_ms, found_old, 0, holders, length_holders }

@@ -113,7 +113,8 @@ export async function settle(
   const silentMs = settlement.kind === "extend" ? settlement.visibilityMs : 0;
   context.note(topic, { kind: "settled", group: groupName, silentMs });
   const { statuses, deadLetters } = reply;
-  for (const id of deadLetters) console.warn(deadLetterNotice({ topic, group: groupName }, id));
+  for (const id of deadLetters)
+    console.warn(deadLetterNotice({ ...context.space, topic, group: groupName }, id));
   if (usedGroup && settlement.kind === "ack")
     countAcks(context, { topic, group: usedGroup, count: receipts.length });
   const isOrdered = usedGroup?.ordered ?? false;

@@ -27,8 +27,6 @@ import { withConsumerSlot } from "./reassignments.ts";
 
 /** Deadline of a fetch after a wake-up, unless the caller's own is longer. */
 const FETCH_TIMEOUT_MS = 2_000;
-/** The last fetch ends with the wait, but gets at least this multiple of the time that the previous one took. */
-const SLOW_FETCH_FACTOR = 3;
 /** Minimum deadline of a fetch. */
 const FETCH_TIMEOUT_MS_MIN = 300;
 /**
@@ -152,7 +150,6 @@ async function fetchUntil(
       mayBecomeIdle: isLastFetch && options.waitMs >= IDLE_AFTER_MS,
     };
     const fetcher = fetches === 1 ? fetchUnlessIdle : fetchMessages;
-    const startedMs = context.attempts.clock();
     const result: FetchResult = await fetchWithin(context, timeoutMs, (attempts) =>
       fetchWithSlot(context, fetchOptions, attempts, fetcher),
     ).catch((error: unknown) => {
@@ -161,7 +158,6 @@ async function fetchUntil(
       if (emptyResult !== null && isUpstreamSubrequestLimit(error)) return emptyResult;
       throw error;
     });
-    const tookMs = context.attempts.clock() - startedMs;
     if (result === emptyResult) return result;
     emptyResult = result;
     if (result.kind !== "messages") return result;
@@ -180,10 +176,8 @@ async function fetchUntil(
     if (signal.aborted || wake === "dismissed" || (wake === "over" && isFinalWait)) return result;
     if (wake === "unknown") return wake;
     isLastFetch ||= wake === "over";
-    timeoutMs =
-      wake === "over"
-        ? Math.max(remainingWaitMs(), LAST_FETCH_LEAD_MS, SLOW_FETCH_FACTOR * tookMs)
-        : Math.max(ownTimeoutMs, FETCH_TIMEOUT_MS);
+    // The last fetch may use all the time that the caller has left.
+    timeoutMs = wake === "over" ? Infinity : Math.max(ownTimeoutMs, FETCH_TIMEOUT_MS);
   }
 }
 

@@ -283,7 +283,7 @@ async function fetchPartitions(
     { timeoutMs },
   );
   for (const id of deadLetters) {
-    console.warn(deadLetterNotice({ topic, group: groupName }, id));
+    console.warn(deadLetterNotice({ ...context.space, topic, group: groupName }, id));
     context.note(topic, { kind: "dead_letters", group: groupName });
     onDeadLetter?.(id);
   }

@@ -257,7 +257,10 @@ async function storeDelayed(
   // The poll that later appends these messages does not trim, so maintenance has to.
   const scheduleTrim = (config: Topic) => {
     if (hasLimits(config))
-      scheduleMaintenance(context, name, { of: config, inMs: config.retentionMs ?? 0 });
+      scheduleMaintenance(context, name, {
+        of: config,
+        inMs: config.maxLength === null ? (config.retentionMs ?? 0) : 0,
+      });
   };
   scheduleTrim(topic);
   const groups = groupNames.get(topic) ?? "";

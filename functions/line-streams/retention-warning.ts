@@ -6,7 +6,9 @@
  *
  * The check reads the topic's stats, so it runs only once per `ACKS_PER_CHECK` acknowledgements, after the response.
  */
+import { originalName } from "../../shared/client/methods/stored-name.ts";
 import { attemptRead } from "../../shared/kernel/attempts.ts";
+import { libraryOf, tenantNote } from "../../shared/kernel/tenant-names.ts";
 import { warnOnce } from "../../shared/kernel/warnings.ts";
 import type { Group } from "../../shared/protocols/line-streams/group-config.ts";
 import { hasLimits } from "../../shared/protocols/line-streams/topic-config.ts";
@@ -54,7 +56,9 @@ async function warnIfRetaining(context: StreamsContext, name: string): Promise<v
   const { length = 0, groups = [] } = (await readStats(context, name)) ?? {};
   const unacknowledgedCount = Math.max(0, ...groups.map(({ lag, pending }) => lag + pending));
   if (length - unacknowledgedCount < RETAINED_WARNING_THRESHOLD) return;
+  const { tenant } = context.space;
+  const quotedName = JSON.stringify(originalName(name) ?? name);
   warnOnce(
-    `The topic "${name}" retains at least ${RETAINED_WARNING_THRESHOLD} acknowledged messages and has no retention, so it will grow until Redis is full. Set one: kv.topic("${name}", { retentionMs }).`,
+    `The topic ${quotedName}${tenantNote(tenant)} retains at least ${RETAINED_WARNING_THRESHOLD} acknowledged messages and has no retention, so it will grow until Redis is full. Set one: ${libraryOf(tenant)}.topic(${quotedName}, { retentionMs }).`,
   );
 }

@@ -4,8 +4,7 @@
  */
 import type { PatternId } from "../patterns.ts";
 
-/** The default tenant. All entry points use the same default, so that they see each other's data. */
-export const MAIN_TENANT = "main";
+export { MAIN_TENANT } from "../kernel/tenant-names.ts";
 
 /**
  * `read`, `write` and `admin` (which includes deleting) apply to the data of the caller's tenant. Resources that all

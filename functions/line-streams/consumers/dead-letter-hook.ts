@@ -8,8 +8,10 @@
  * 2. The hook is called only for a dead letter that Redis has. An ID can therefore be scheduled before the message has
  *    become one.
  */
+
 import { wakeBy } from "../../../durable-objects/set-alarm.ts";
 import { readRows, type Sql } from "../../../durable-objects/sql.ts";
+import { groupLabel } from "../../../shared/client/consumer/failure.ts";
 import { retryDelayMs } from "../../../shared/client/consumer/retry-delay.ts";
 import { runWithTimeout } from "../../../shared/client/consumer/watchdog.ts";
 import type { Clock } from "../../../shared/kernel/time.ts";
@@ -85,7 +87,7 @@ export class DeadLetterHook {
 
   async #attempt(id: string, attempts: number): Promise<void> {
     const { clock, createContext, onDeadLetter, timeoutMs = TIMEOUT_MS } = this.#host;
-    const { tenant, topic, group } = this.#group;
+    const { tenant } = this.#group;
     this.#save({ id, attempts, dueAtMs: clock() + retryDelayMs(RETRY_MS_FIRST, attempts) });
     // Leaves a call that was scheduled again in the meantime.
     const remove = () =>
@@ -102,7 +104,7 @@ export class DeadLetterHook {
       }
       remove();
     } catch (error) {
-      const failed = `${topic}.${group}: onDeadLetter has failed for message ${id}`;
+      const failed = `${groupLabel(this.#group)}: onDeadLetter has failed for message ${id}`;
       if (isLast) console.error(`${failed}, and will not be called again.`, error);
       else console.warn(`${failed}, and will be retried.`, error);
     }

@@ -7,7 +7,7 @@
  * become a dead letter.
  */
 
-import { toFailure } from "../../../shared/client/consumer/failure.ts";
+import { groupLabel, toFailure } from "../../../shared/client/consumer/failure.ts";
 import type { Message } from "../../../shared/client/consumer/poll-loop.ts";
 import { redeliveryDelayMs } from "../../../shared/client/consumer/retry-delay.ts";
 import { Watchdog } from "../../../shared/client/consumer/watchdog.ts";
@@ -93,8 +93,7 @@ export class Handler {
   }
 
   report(error: unknown, message?: Message, { advice = "", willRetry = false } = {}): void {
-    const { topic, group } = this.#group;
-    const failed = `${topic}.${group}: message ${message?.id} has failed`;
+    const failed = `${groupLabel(this.#group)}: message ${message?.id} has failed`;
     if (willRetry) console.warn(`${failed}, and will be retried.${advice}`, error);
     else console.error(`${failed}.${advice}`, error);
   }
@@ -166,7 +165,7 @@ export class Handler {
       return await fetcher.settle(message, nack);
     }
     warnOnce(
-      `${this.#group.topic}.${this.#group.group} ran out of subrequests (50 on the Workers Free plan) and now runs fewer calls at a time. The interrupted messages are redelivered, and that delivery does not count.`,
+      `${groupLabel(this.#group)} ran out of subrequests (50 on the Workers Free plan) and now runs fewer calls at a time. The interrupted messages are redelivered, and that delivery does not count.`,
     );
     await fetcher.settle(message, { kind: "return" });
   }

@@ -78,6 +78,10 @@ class DeliveringMonitor extends StreamMonitor implements ConsumerObject {
     await this.#pushConsumer.wake();
   }
 
+  protected override hasConsumer(group: ConsumedGroup): boolean {
+    return this.#pushConsumer.isDeclared(group);
+  }
+
   override async alarm(): Promise<void> {
     tracer.invoked?.(this);
     await (this.#pushConsumer.hasGroup ? this.#pushConsumer.alarm() : super.alarm());

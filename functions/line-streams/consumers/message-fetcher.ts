@@ -3,12 +3,13 @@
  * The consumer group behind a push consumer: stores its definition, fetches its messages and settles them.
  */
 
-import { type Failure, isFinal } from "../../../shared/client/consumer/failure.ts";
+import { type Failure, groupLabel, isFinal } from "../../../shared/client/consumer/failure.ts";
 import type { Message } from "../../../shared/client/consumer/poll-loop.ts";
 import { partitionsWarning } from "../../../shared/client/patterns/topic-definition.ts";
 import type { TopicOptions } from "../../../shared/config/webhooks.ts";
 import { assert } from "../../../shared/kernel/assert.ts";
 import { isUpstreamSubrequestLimit } from "../../../shared/kernel/errors.ts";
+import { tenantNote } from "../../../shared/kernel/tenant-names.ts";
 import { type TracedResult, traced } from "../../../shared/kernel/trace-hook.ts";
 import { warnOnce } from "../../../shared/kernel/warnings.ts";
 import {
@@ -171,7 +172,7 @@ export class MessageFetcher {
     if (putResult.kind === "too_many_topics") return null;
     if (!("group" in putResult))
       throw new NotConfigured(
-        `The group ${topic}.${name} cannot be created: ${putResult.kind}. Delete an unused group of the topic.`,
+        `The group ${groupLabel(this.#group)} cannot be created: ${putResult.kind}. Delete an unused group of the topic.`,
       );
     // The stored settings win if their revision is equal or higher, as after a rollback.
     if (findDifferences(putResult.group, this.declared).length > 0) {
@@ -179,7 +180,7 @@ export class MessageFetcher {
         putResult.kind === "differs"
           ? `Set from to ${putResult.group.from}`
           : `Raise revision above ${putResult.group.definitionRevision}`;
-      warnOnce(`${topic}.${name} keeps its stored settings. ${advice} to change them.`);
+      warnOnce(`${groupLabel(this.#group)} keeps its stored settings. ${advice} to change them.`);
     }
     const stored = { declaration: this.#serializeDeclaration(), config: putResult.group.text };
     this.#host.storage.put(DEFINITION_STORAGE_KEY, stored satisfies StoredDefinition);
@@ -247,7 +248,7 @@ export class MessageFetcher {
     this.#fullConsumerCount = 0;
     if (result.kind !== "messages")
       throw new NotConfigured(
-        `The group ${topic}.${group} cannot fetch messages: ${result.kind}. It will retry.`,
+        `The group ${groupLabel(this.#group)} cannot fetch messages: ${result.kind}. It will retry.`,
       );
     const admitted = await this.#admit(result.messages, capacity);
     // Messages that are blocked by a running handler are fetched when that handler finishes.
@@ -357,14 +358,14 @@ async function defineTopic(
   const limits = { maxLength: maxLength ?? null, retentionMs: retentionMs ?? null };
   let putResult = await putTopic(context, name, { ...limits, partitions }, revision);
   if (putResult.kind === "differs") {
-    warnOnce(partitionsWarning(name, partitions));
+    warnOnce(partitionsWarning({ ...context.space, topic: name }, partitions));
     putResult = await putTopic(context, name, limits, revision);
   }
   if (putResult.kind === "too_many_topics") return false;
   // The stored limits win if their revision is equal or higher, as after a rollback.
   if (limitDifferences(putResult.topic, limits).length > 0) {
     warnOnce(
-      `The topic "${name}" keeps its stored limits. Raise its revision above ${putResult.topic.definitionRevision} to change them.`,
+      `The topic "${name}"${tenantNote(context.space.tenant)} keeps its stored limits. Raise its revision above ${putResult.topic.definitionRevision} to change them.`,
     );
   }
   return true;

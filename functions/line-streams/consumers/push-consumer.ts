@@ -27,6 +27,7 @@ import type { WorkerEnv } from "../../../shared/config/read-binding.ts";
 import { exponentialDelayMs } from "../../../shared/kernel/backoff.ts";
 import { warnOnce } from "../../../shared/kernel/warnings.ts";
 import {
+  BACKOFF_MS_MAX,
   CONSUMER_NAME,
   CONSUMER_STATE_KEY,
 } from "../../../shared/protocols/line-streams/push-consumers.ts";
@@ -40,7 +41,7 @@ import { CrashIsolation } from "./crash-isolation.ts";
 import { DeadLetterHook } from "./dead-letter-hook.ts";
 import { Handler } from "./handler.ts";
 import { DEFINITION_STORAGE_KEY, MessageFetcher } from "./message-fetcher.ts";
-import { listConsumers } from "./registry.ts";
+import { groupsToWake, listConsumers } from "./registry.ts";
 import type { ConsumedGroup, WakeupResult } from "./schedule-wakeup.ts";
 import { WebhookPause } from "./webhook.ts";
 
@@ -57,7 +58,6 @@ interface StoredState {
 /** Maximum time between two alarms during a run. */
 const ALARM_INTERVAL_MS = 10_000;
 const BACKOFF_MS_FIRST = 1_000;
-const BACKOFF_MS_MAX = 300_000;
 /** Deadline of a fetch. */
 const FETCH_TIMEOUT_MS = 10_000;
 const OPERATION = "line-streams.deliver";
@@ -91,6 +91,12 @@ export class PushConsumer {
 
   get hasGroup(): boolean {
     return this.#loadState() !== undefined;
+  }
+
+  isDeclared(of: ConsumedGroup): boolean {
+    const { config } = this.#createDeps();
+    // With a malformed `WEBHOOKS`, no consumer of this Worker can run.
+    return config.faults.webhooks === null && groupsToWake(config, of).includes(of.group);
   }
 
   async expect(of: ConsumedGroup, forMs: number): Promise<WakeupResult> {

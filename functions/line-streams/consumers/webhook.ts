@@ -7,9 +7,11 @@
  * to 10% jitter. Without that header, 429, 502 and 504 pause the whole webhook for a second, and 503 does not pause it.
  * URLs come only from the secret, so callers cannot make the Worker send requests to a URL of their choice.
  */
+
 import { hmac } from "@noble/hashes/hmac.js";
 import { sha256 } from "@noble/hashes/sha2.js";
 import { utf8ToBytes } from "@noble/hashes/utils.js";
+import { groupLabel } from "../../../shared/client/consumer/failure.ts";
 import type { ConsumerSettings, Webhook } from "../../../shared/config/webhooks.ts";
 import { fromBase64, toBase64 } from "../../../shared/kernel/encoding/base64.ts";
 import { shortHash } from "../../../shared/kernel/encoding/short-hash.ts";
@@ -194,8 +196,7 @@ export class WebhookPause {
     if ("handle" in declared) return 0;
     const stored = this.#kv.get<StoredPause>(PAUSE_KEY);
     if (stored === undefined || stored.endpoint !== hashEndpoint(declared)) return 0;
-    if (stored.untilMs === Infinity)
-      warnOnce(`${declared.topic}.${declared.group}: ${GONE_ADVICE}`);
+    if (stored.untilMs === Infinity) warnOnce(`${groupLabel(declared)}: ${GONE_ADVICE}`);
     return stored.untilMs;
   }
 

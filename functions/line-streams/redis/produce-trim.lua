@@ -9,19 +9,9 @@
 -- unless the topic's maintenance has got to them first, so that few sends pay for it, even in cold isolates.
 --
 -- Needs from scan.lua: scan
--- Needs from trim-floor.lua: find_trim_floor, next_id, parse_id
+-- Needs from trim-floor.lua: find_trim_floor, names_at_floor, next_id, parse_id
 -- Needs from trim-expired.lua: trim_expired
 -- Defines: trim
-
-local function names_at_floor(groups, floor)
-  local names = {}
-  for _, group in ipairs(groups) do
-    if group.floor == floor then
-      names[#names + 1] = group.name
-    end
-  end
-  return names
-end
 
 local function trim(stream, length, count, now, limits)
   local needed = math.min(length + count - limits.length_max, limits.trim_max)

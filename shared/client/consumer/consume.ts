@@ -3,12 +3,13 @@
  * Processes the messages of a line-streams consumer group.
  */
 
+import { tenantNote } from "../../kernel/tenant-names.ts";
 import { TIMEOUT_MS_MAX } from "../../protocols/line-streams/limits.ts";
 import type { Service } from "../call.ts";
 import { PARALLEL_MAX, RETRY_MS } from "../limits.ts";
 import { badOption, checkOptions } from "../methods/unknown-options.ts";
 import { newId } from "../new-id.ts";
-import { isFinal, toFailure } from "./failure.ts";
+import { groupLabel, isFinal, toFailure } from "./failure.ts";
 import type { ConsumerGroup } from "./held-messages.ts";
 import {
   Consumer,
@@ -53,7 +54,8 @@ export type ConsumeWish = ConsumeOptions;
  * @throws Refused if no message can ever arrive: the group does not exist, the API key is wrong, …
  */
 export async function consume(
-  service: Pick<ConsumerGroup, "request" | "clock" | "heartbeatThread"> & Pick<Service, "perform">,
+  service: Pick<ConsumerGroup, "request" | "clock" | "heartbeatThread"> &
+    Pick<Service, "perform" | "tenant">,
   params: ConsumeOptions,
   work: Work,
 ): Promise<void> {
@@ -76,15 +78,18 @@ export async function consume(
   const path = { topic, group };
   const read = () =>
     service.request("GET /line-streams/topics/{topic}/groups/{group}", { path, signal });
-  const groupInfo = await retryUntilResponse(read, onError ?? console.warn, signal);
+  const { clock, perform, tenant } = service;
+  const logged = { ...path, tenant };
+  const prefix = tenantNote(tenant) === "" ? [] : [`${groupLabel(logged)}:`];
+  const warn = (error: unknown) => console.warn(...prefix, error);
+  const groupInfo = await retryUntilResponse(read, onError ?? warn, signal);
   if (!groupInfo) return;
-  const { clock, perform } = service;
-  const watchdog = new Watchdog({ ...path, timeoutMs, stalledMs: groupInfo.visibilityMs, clock });
+  const watchdog = new Watchdog({ ...logged, timeoutMs, stalledMs: groupInfo.visibilityMs, clock });
   const logFailure = (error: unknown, message?: Message) => {
-    if (message === undefined) console.warn(error);
+    if (message === undefined) warn(error);
     else if (isFinal(toFailure(error), message, groupInfo.maxDeliveries))
-      console.error(error, message);
-    else console.warn(error, message);
+      console.error(...prefix, error, message);
+    else console.warn(...prefix, error, message);
   };
   const options: ConsumerOptions = {
     consumer: params.consumer ?? newId(),

@@ -2,8 +2,10 @@
  * @module
  * Turns what a handler threw into the failure that is stored with its message.
  */
+
 import { asRecord } from "../../kernel/as-record.ts";
 import { BrandedError } from "../../kernel/isolate-wide.ts";
+import { tenantNote } from "../../kernel/tenant-names.ts";
 
 /**
  * Throw this from a message handler when no retry can help. The message becomes a dead letter at once.
@@ -48,12 +50,20 @@ export function isFinal(
   return permanent || deliveries >= maxDeliveries;
 }
 
+export interface LoggedGroup {
+  readonly tenant?: string | undefined;
+  readonly topic: string;
+  readonly group: string;
+}
+
+/** Begins a log line about a group. */
+export function groupLabel({ tenant, topic, group }: LoggedGroup): string {
+  return `${topic}.${group}${tenantNote(tenant)}`;
+}
+
 /** The log line for a new dead letter. It contains neither the payload nor the error. */
-export function deadLetterNotice(
-  { topic, group }: { readonly topic: string; readonly group: string },
-  id: string,
-): string {
-  return `${topic}.${group}: message ${id} became a dead letter. See its lastError with deadLetters() or in the console, then redrive or discard it.`;
+export function deadLetterNotice(group: LoggedGroup, id: string): string {
+  return `${groupLabel(group)}: message ${id} became a dead letter. See its lastError with deadLetters() or in the console, then redrive or discard it.`;
 }
 
 /** Truncates a text to `ERROR_CHARACTERS_MAX` characters, and replaces lone surrogates. */

@@ -4,7 +4,9 @@
  * handler would silently hold its slot forever. With `timeoutMs`, the call is aborted and fails. Without it, a warning
  * is logged when all running calls are stuck.
  */
+
 import { onAbort } from "../abortable.ts";
+import { groupLabel, type LoggedGroup } from "./failure.ts";
 
 /** A group whose handlers are merely slow must not flood the log. */
 const WARNING_INTERVAL_MS = 600_000;
@@ -18,9 +20,7 @@ class HandlerTimeout extends Error {
   }
 }
 
-export interface WatchdogOptions {
-  readonly topic: string;
-  readonly group: string;
+export interface WatchdogOptions extends LoggedGroup {
   readonly timeoutMs: number | undefined;
   /** If there is no `timeoutMs`, a warning is logged once every running call has taken this long. */
   readonly stalledMs: number;
@@ -61,11 +61,11 @@ export class Watchdog {
   }
 
   #warn(): void {
-    const { topic, group, stalledMs, clock } = this.#options;
+    const { stalledMs, clock } = this.#options;
     if (clock() < this.#nextWarningAtMs) return;
     this.#nextWarningAtMs = clock() + WARNING_INTERVAL_MS;
     console.warn(
-      `${topic}.${group}: every running handler (${this.#runningCount}) has taken more than ${stalledMs} ms and may be hanging. Set timeoutMs to abort such calls and retry their messages.`,
+      `${groupLabel(this.#options)}: every running handler (${this.#runningCount}) has taken more than ${stalledMs} ms and may be hanging. Set timeoutMs to abort such calls and retry their messages.`,
     );
   }
 }

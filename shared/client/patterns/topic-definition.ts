@@ -3,6 +3,7 @@
  * Stores the definitions of a topic and its groups. An earlier send may already have created the topic with another number of
  * partitions. That cannot change, and must not stop the topic from getting its retention, so it is logged.
  */
+import { tenantNote } from "../../kernel/tenant-names.ts";
 import { warnOnce } from "../../kernel/warnings.ts";
 import type { Service } from "../call.ts";
 import { type Definition, ensureDefinition } from "../methods/ensure-definition.ts";
@@ -21,8 +22,11 @@ export interface TopicDefinition extends Definition {
   partitions?: number | undefined;
 }
 
-export function partitionsWarning(topic: string, partitions: number | undefined): string {
-  return `The topic "${topic}" already exists and keeps its number of partitions, so partitions: ${partitions} does not apply. Its limits do. Remove the setting, or use a new topic name.`;
+export function partitionsWarning(
+  { tenant, topic }: { readonly tenant?: string; readonly topic: string },
+  partitions: number | undefined,
+): string {
+  return `The topic "${topic}"${tenantNote(tenant)} already exists and keeps its number of partitions, so partitions: ${partitions} does not apply. Its limits do. Remove the setting, or use a new topic name.`;
 }
 
 export function topicDispatcher(
@@ -42,7 +46,7 @@ export function topicDispatcher(
   return ensureDefinition(service, resource, async (route, input) => {
     const result = await dispatch(route, input);
     if (result.error?.code !== "topic_differs") return result;
-    warnOnce(partitionsWarning(topic, definition?.partitions));
+    warnOnce(partitionsWarning({ ...service, topic }, definition?.partitions));
     return await dispatch(route, {
       ...input,
       body: { ...Object(input.body), partitions: undefined },

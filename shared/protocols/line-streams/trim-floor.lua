@@ -2,7 +2,7 @@
 -- Fragment: finds the messages that groups still need, for every script that trims.
 --
 -- Needs from scan.lua: list_groups
--- Defines: find_trim_floor, is_before, next_id, parse_id
+-- Defines: find_trim_floor, is_before, names_at_floor, next_id, parse_id
 
 local function parse_id(id)
   local ms, sequence = string.match(id, '^(%d+)-(%d+)$')
@@ -33,4 +33,14 @@ local function find_trim_floor(stream)
     end
   end
   return floor, groups
+end
+
+local function names_at_floor(groups, floor)
+  local names = {}
+  for _, group in ipairs(groups) do
+    if group.floor == floor then
+      names[#names + 1] = group.name
+    end
+  end
+  return names
 end

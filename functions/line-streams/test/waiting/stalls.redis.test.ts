@@ -63,6 +63,8 @@ describe("a waiting poll", () => {
   it.for<[string, Trouble]>([
     ["a stall after a wake-up", { wake: "look", stallMs: 6_000 }],
     ["a stall in its last fetch", { wake: "over", stallMs: 3_000 }],
+    ["two stalls in its last fetch", { wake: "over", stallMs: 2_500, stalls: 2 }],
+    ["a short outage in its last fetch", { wake: "over", outageMs: 3_000 }],
     ["a short outage after a wake-up", { wake: "look", outageMs: 3_000 }],
     ["a short outage after the monitor restarts", { wake: "unknown", outageMs: 3_000 }],
   ])("receives its message despite %s", async ([, trouble], { expect }) => {
