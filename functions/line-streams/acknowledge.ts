@@ -24,6 +24,7 @@ import {
   type NoSuchGroup,
   notifyMonitor,
   type StreamsContext,
+  toPartialFailure,
   withGroup,
 } from "./context.ts";
 import { encodeReceipt, type Receipt, type ReceiptStatus } from "./identifiers/receipt.ts";
@@ -57,13 +58,35 @@ export type SettleResult =
     }
   | NoSuchGroup;
 
-/** Settles 1 to 100 receipts, and returns a status for each. One round trip if the group is cached. */
+/**
+ * Settles 1 to 100 receipts, and returns a status for each. One round trip if the group is cached, unless the call
+ * makes many large dead letters. Each further one stores at least another.
+ */
 export async function settle(
+  context: StreamsContext,
+  groupName: GroupName,
+  receipts: readonly Receipt[],
+  settlement: Settlement,
+): Promise<SettleResult> {
+  const deadLetters: string[] = [];
+  try {
+    for (;;) {
+      const result = await settleWithinBudget(context, groupName, receipts, settlement);
+      if (result.kind !== "settled") return result;
+      deadLetters.push(...result.deadLetters);
+      if (!result.isCutShort) return { kind: "settled", statuses: result.statuses, deadLetters };
+    }
+  } catch (error) {
+    throw toPartialFailure(error, deadLetters.length);
+  }
+}
+
+async function settleWithinBudget(
   context: StreamsContext,
   { topic, group: groupName }: GroupName,
   receipts: readonly Receipt[],
   settlement: Settlement,
-): Promise<SettleResult> {
+) {
   const keys = getTopicKeys(context, topic);
   const groupKeys = keys.group(groupName);
   const affectedPartitions = [...new Set(receipts.map(({ partition }) => partition))];
@@ -123,7 +146,7 @@ export async function settle(
   if (reply.isAwaited && dueInMs !== null && statuses.includes("ok")) {
     await notifyMonitor(context, (monitor) => monitor.due(topic, groupName, dueInMs));
   }
-  return { kind: "settled", statuses, deadLetters };
+  return reply;
 }
 
 function settlementDurationMs(settlement: Settlement): number {

@@ -10,12 +10,14 @@
  *    (`idle-poll.ts`).
  * 3. A poll notifies the monitor when it ends. The monitor then wakes another poll if there may be more messages.
  */
+
 import type { Attempts } from "../../shared/kernel/attempts.ts";
 import { deadlineAfter, WRITE_EXPIRY_MARGIN_MS } from "../../shared/kernel/deadline.ts";
 import { isUpstreamSubrequestLimit, UpstreamError } from "../../shared/kernel/errors.ts";
 import type { Waiter, WakeAction } from "../../shared/protocols/waiting/monitor.ts";
 import { settle } from "./acknowledge.ts";
 import type { GroupName, StreamsContext } from "./context.ts";
+import { repeatWhileCutShort } from "./cut-short.ts";
 import {
   type Delivery,
   type FetchOptions,
@@ -89,7 +91,11 @@ function fetchWithSlot(
   attempts: Attempts,
   fetcher = fetchMessages,
 ): Promise<FetchResult> {
-  return withConsumerSlot(context, options, attempts, () => fetcher(context, options, attempts));
+  return repeatWhileCutShort(
+    attempts,
+    () => withConsumerSlot(context, options, attempts, () => fetcher(context, options, attempts)),
+    (result) => result.kind === "messages" && !!result.isCutShort && result.messages.length === 0,
+  );
 }
 
 async function waitForMessages(

@@ -3,6 +3,7 @@
  * Creates and reads consumer groups, and changes their settings.
  */
 
+import { assert } from "../../shared/kernel/assert.ts";
 import { attemptRead, attemptWrite } from "../../shared/kernel/attempts.ts";
 import { RESULT_MARGIN_MS, workerOperationId } from "../../shared/kernel/idempotency.ts";
 import {
@@ -23,6 +24,7 @@ import {
   notifyMonitor,
   type StreamsContext,
 } from "./context.ts";
+import { repeatWhileCutShort } from "./cut-short.ts";
 import { streamIdBefore, toStreamId } from "./identifiers/start-position.ts";
 import { runPutGroup } from "./redis/group-scripts.ts";
 import { withTopic } from "./topics.ts";
@@ -31,6 +33,8 @@ export type PutGroupResult =
   | {
       readonly kind: "created" | "changed" | "unchanged" | "differs" | "same_revision";
       readonly group: StoredGroup;
+      /** With `countsMessages`, how many messages the topic had when the group was created. Otherwise 0. */
+      readonly messageCount: number;
     }
   | NoSuchTopic
   | { readonly kind: "too_many_groups" }
@@ -45,6 +49,7 @@ interface PutGroupOptions {
   readonly createdAtMs?: number | undefined;
   /** Leaves an existing group `unchanged`. */
   readonly ifAbsent?: boolean;
+  readonly countsMessages?: boolean;
 }
 
 /**
@@ -62,46 +67,61 @@ export async function putGroup(
   name: string,
   definition: GroupDefinition,
   definitionRevision?: number,
-  { createdAtMs, ifAbsent = false }: PutGroupOptions = {},
+  { createdAtMs, ifAbsent = false, countsMessages = false }: PutGroupOptions = {},
 ): Promise<PutGroupResult> {
   const keys = getTopicKeys(context, topic);
   const operation = keys.operation(workerOperationId(context.newId()));
   const revision = context.newId();
   const { group, due, held } = keys.group(name);
   const sinceMs = definition.from === "latest" ? (createdAtMs ?? 0) : 0;
-  const { reply } = await attemptWrite("redis", context.attempts, (attempt) =>
-    withTopic(context, topic, attempt, (topicConfig) =>
-      runPutGroup(
-        evenIfFull(context.redis),
-        [
-          operation,
-          keys.topic,
-          group,
-          keys.delayed,
-          keys.delayedMessages,
-          ...listPartitions(topicConfig).map(keys.stream),
-          ...(sinceMs > 0
-            ? listPartitions(topicConfig).flatMap((partition) => [due(partition), held(partition)])
-            : []),
-        ],
-        [
-          topicConfig.text,
-          name,
-          revision,
-          topicConfig.partitions,
-          encodeGroup(definition),
-          sinceMs > 0 ? streamIdBefore(sinceMs) : toStreamId(definition.from),
-          attempt.expiresAtMs,
-          attempt.expiresAtMs + RESULT_MARGIN_MS,
-          GROUPS_MAX,
-          definitionRevision ?? 0,
-          sinceMs,
-          ifAbsent ? "keep" : "change",
-        ],
-        { timeoutMs: attempt.timeoutMs },
+  const put = (mayEndEarly: boolean) =>
+    attemptWrite("redis", context.attempts, (attempt) =>
+      withTopic(context, topic, attempt, (topicConfig) =>
+        runPutGroup(
+          evenIfFull(context.redis),
+          [
+            operation,
+            keys.topic,
+            group,
+            keys.delayed,
+            keys.delayedMessages,
+            ...listPartitions(topicConfig).map(keys.stream),
+            ...(sinceMs > 0
+              ? listPartitions(topicConfig).flatMap((partition) => [
+                  due(partition),
+                  held(partition),
+                ])
+              : []),
+          ],
+          [
+            topicConfig.text,
+            name,
+            revision,
+            topicConfig.partitions,
+            encodeGroup(definition),
+            sinceMs > 0 ? streamIdBefore(sinceMs) : toStreamId(definition.from),
+            attempt.expiresAtMs,
+            attempt.expiresAtMs + RESULT_MARGIN_MS,
+            GROUPS_MAX,
+            definitionRevision ?? 0,
+            sinceMs,
+            ifAbsent ? "keep" : "change",
+            Number(mayEndEarly),
+            Number(countsMessages),
+          ],
+          { timeoutMs: attempt.timeoutMs },
+        ),
       ),
-    ),
+    );
+  // Delayed messages that are already due must be appended before a group that skips the existing ones is created.
+  const skipsExisting = definition.from === "latest" && sinceMs === 0;
+  const last = await repeatWhileCutShort(
+    context.attempts,
+    () => put(skipsExisting),
+    (written) => written.reply.kind === "cut_short",
   );
+  const { reply } = last.reply.kind === "cut_short" ? await put(false) : last;
+  assert(reply.kind !== "cut_short", "the last call may not end early");
   if (!("group" in reply)) return reply;
   cacheConfig(context, groupConfig(context, topic, name), reply.group.text);
   // Wake the waiting polls. A poll may still be waiting on a deleted group with this name, and must fetch again because

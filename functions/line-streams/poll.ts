@@ -81,6 +81,11 @@ export interface FetchOptions {
   readonly config?: string | undefined;
   /** Lets the consumer start an idle period if the group is idle (`idle-poll.ts`). */
   readonly mayBecomeIdle?: boolean;
+  /**
+   * Set in a backlog, to a number that grows by one with each fetch. It selects the partition that is offered the whole
+   * batch, which costs fewer commands than several partitions, and gives each of them its turn.
+   */
+  readonly backlogTurn?: number | undefined;
   /** A push consumer's option, which each fetch passes on to monitoring. */
   readonly alertOnDeadLetters?: boolean;
   /** Receives the id of each message that this fetch dead-letters. */
@@ -125,8 +130,8 @@ export async function fetchUnlessIdle(
 }
 
 /**
- * Checks the partitions, eight per round trip, until it finds messages. Starts at a random partition, so that no
- * partition is always served first.
+ * Checks the partitions, eight per round trip, until it finds messages. Starts at a different partition each time,
+ * so that none is always served first.
  */
 export async function fetchMessages(
   context: StreamsContext,
@@ -134,7 +139,7 @@ export async function fetchMessages(
   attempts: Attempts,
 ): Promise<FetchResult> {
   const nonces = new Map<number, string>();
-  const startOffset = Math.floor(context.random() * PARTITIONS_MAX);
+  const startOffset = options.backlogTurn ?? Math.floor(context.random() * PARTITIONS_MAX);
   let isOrdered = false;
   let dueAtMs: number | undefined;
   const { topic, group: groupName, mayBecomeIdle = false, alertOnDeadLetters } = options;
@@ -160,6 +165,7 @@ export async function fetchMessages(
         let rejection: FetchResult | null = null;
         let sinceMs: number | null = null;
         let isIdle = true;
+        let isCutShort = false;
         const chunks = toChunks(rotate(listPartitions(group), startOffset));
         for (const [index, partitions] of chunks.entries()) {
           const nonce = nonces.get(index) ?? context.newId();
@@ -177,8 +183,10 @@ export async function fetchMessages(
           }
           if (result.kind !== "messages") return result;
           dueAtMs = result.delayedUntilMs;
+          isCutShort ||= result.isCutShort === true;
           if (result.messages.length > 0) {
-            return { ...result, hasMore: result.hasMore || index + 1 < chunks.length };
+            const hasMore = result.hasMore || isCutShort || index + 1 < chunks.length;
+            return { ...result, hasMore };
           }
           dueInMs = minOrNull(dueInMs, result.dueInMs);
           isAwaited ||= result.isAwaited;
@@ -189,7 +197,7 @@ export async function fetchMessages(
         const { visibilityMs } = group;
         const empty = { messages: [], dueInMs, isAwaited, visibilityMs, claimedAtMs };
         if (!mayBecomeIdle || !isIdle || sinceMs === null) {
-          return { kind: "messages", ...empty, hasMore: false };
+          return { kind: "messages", ...empty, hasMore: isCutShort, isCutShort };
         }
         context.idle.set(key, { group, sinceMs, storeAheadMs: sinceMs - startedAtMs }, startedAtMs);
         return { kind: "messages", ...empty, hasMore: false, idlePeriod: "started" };
@@ -241,6 +249,7 @@ async function fetchPartitions(
     partitions,
     nonce,
     onDeadLetter,
+    backlogTurn,
     ...wait
   }: PartitionFetch,
   { timeoutMs, expiresAtMs }: WriteAttempt,
@@ -278,6 +287,7 @@ async function fetchPartitions(
       DEAD_LETTERS_MAX,
       groupName,
       WAIT_MS_MAX,
+      backlogTurn === undefined ? 0 : 1,
       ...partitions,
     ],
     { timeoutMs },

@@ -22,7 +22,7 @@ import { CONSUMER_NAME } from "../../../shared/protocols/line-streams/push-consu
 import { limitDifferences } from "../../../shared/protocols/line-streams/topic-config.ts";
 import { NotConfigured } from "../../http/problems/not-configured.ts";
 import { type Settlement, settle } from "../acknowledge.ts";
-import type { StreamsContext } from "../context.ts";
+import { getTopicKeys, type StreamsContext } from "../context.ts";
 import { putGroup, readGroup } from "../groups.ts";
 import { serializeMessage } from "../http/message-json.ts";
 import type { Receipt } from "../identifiers/receipt.ts";
@@ -100,6 +100,8 @@ export class MessageFetcher {
   #fullConsumerCount = 0;
   /** The group configuration that this run assumes. Cleared once the first fetch has confirmed it. */
   #assumedConfig: string | undefined;
+  /** When the group of the last run was created. */
+  #groupCreatedAtMs = Infinity;
   #isOrdered = false;
   /** The stored setting, which can differ from the declared one. */
   #maxDeliveries = Infinity;
@@ -148,6 +150,7 @@ export class MessageFetcher {
     const group = config === undefined ? await this.#storeDefinition() : parseGroup(config);
     if (group === null) return null;
     this.#assumedConfig = group.text;
+    this.#groupCreatedAtMs = group.createdAtMs;
     const { perKey } = this.declared;
     this.#isOrdered = group.ordered;
     this.#maxDeliveries = group.maxDeliveries;
@@ -168,6 +171,7 @@ export class MessageFetcher {
       name,
       this.declared,
       revision,
+      { countsMessages: this.declared.from === "earliest" },
     );
     if (putResult.kind === "too_many_topics") return null;
     if (!("group" in putResult))
@@ -182,9 +186,22 @@ export class MessageFetcher {
           : `Raise revision above ${putResult.group.definitionRevision}`;
       warnOnce(`${groupLabel(this.#group)} keeps its stored settings. ${advice} to change them.`);
     }
+    if (putResult.messageCount > 0) this.#warnOfOldMessages(putResult.messageCount);
     const stored = { declaration: this.#serializeDeclaration(), config: putResult.group.text };
     this.#host.storage.put(DEFINITION_STORAGE_KEY, stored satisfies StoredDefinition);
     return putResult.group;
+  }
+
+  /** Nobody may expect a new group to handle them: older code recreates a group that was deleted. */
+  #warnOfOldMessages(count: number): void {
+    const context = this.#host.createContext();
+    const key = getTopicKeys(context, this.#group.topic).topic;
+    const topic = context.topics.get(key, context.attempts.clock());
+    // If the topic was recreated too, its messages are new.
+    if (topic !== undefined && topic.createdAtMs > this.#groupCreatedAtMs) return;
+    console.warn(
+      `${groupLabel(this.#group)}: the group was created on a topic that already holds messages (${count}), and will handle all of them. If it was deleted and older code has recreated it, they are repeats: deploy without it, and only then delete it. To skip existing messages, give a new group from: "latest".`,
+    );
   }
 
   #serializeDeclaration(): string {

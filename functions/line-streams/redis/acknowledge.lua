@@ -22,11 +22,13 @@
 -- ARGV[12..] per receipt: index of the partition in KEYS (from 1), id, nonce
 --
 -- Returns { 'settled', one character per receipt: o(k), s(tale) or g(one), whether a poll may be waiting, ids of new
---   dead letters }; or, without any change, { 'stale', group } or { 'expired', now }.
--- Retry: returns the stored result, without the dead letters.
+--   dead letters, whether it was cut short }; or, without any change, { 'stale', group } or { 'expired', now }.
+-- Retry: returns the stored result, without the earlier dead letters. If the budget has cut the dead letters short, the
+--   other receipts are still valid, and a retry continues with them.
 --
 -- Needs from clock.lua: now_ms
 -- Needs from tuples.lua: tuples
+-- Needs from budget.lua: has_budget
 -- Needs from deliveries.lua: NO_NONCE, decode_delivery, encode_delivery, list_pending, remove_pending
 -- Needs from add.lua: add_letter
 
@@ -73,6 +75,7 @@ local function decode_call()
     letters_max = tonumber(ARGV[11]),
     receipts = receipts,
     new_letters = {},
+    is_cut_short = false,
   }
 end
 
@@ -141,7 +144,9 @@ local function record_failures(call, partition)
   for _, id in ipairs(partition.valid_ids) do
     local delivery = partition.deliveries[id]
     local is_final = call.is_permanent or delivery.count >= call.deliveries_max
-    if is_final and add_letter(call, partition, delivery) then
+    if is_final and not has_budget() and #call.new_letters > 0 then -- otherwise there is no room for them anyway
+      call.is_cut_short = true
+    elseif is_final and has_budget() and add_letter(call, partition, delivery) then
       delivery.is_dead = true
       dead_count = dead_count + 1
       remove_pending(partition, call.group_name, { id })
@@ -169,6 +174,9 @@ end
 local function requeue_or_dead_letter(call, partition, due_ms)
   local affected_ids = call.is_ordered and list_blocked(call, partition) or partition.valid_ids
   local dead_count = call.has_failed and record_failures(call, partition) or 0
+  if call.is_cut_short then
+    return
+  end
   local ids = {}
   local records = {}
   for _, id in ipairs(affected_ids) do
@@ -211,7 +219,8 @@ local has_waiter = tonumber(waiting_until_ms or 0) > call.now and 1 or 0
 read_deliveries(call)
 local statuses, count_by_holder = check_receipts(call)
 local stored_statuses = read_stored_result(call, statuses)
-if stored_statuses then
+local is_unfinished = call.has_failed and string.find(statuses, 'o', 1, true)
+if stored_statuses and not is_unfinished then
   return { 'settled', stored_statuses, has_waiter }
 end
 if call.now > call.expires_at_ms then
@@ -220,7 +229,7 @@ end
 
 -- 3. Apply the action to the messages with valid receipts. Every action except `extend` invalidates them, so it
 -- stores its result first: a retry could not work it out again.
-if call.action ~= 'extend' then
+if call.action ~= 'extend' and not stored_statuses then
   store_result(call, statuses)
 end
 local due_ms = call.now + call.delay_ms
@@ -228,7 +237,7 @@ if call.action ~= 'ack' and due_ms < tonumber(quiet_until_ms or 0) then
   redis.call('HDEL', call.group_key, 'quiet') -- polls would not look for due messages until then
 end
 for _, partition in ipairs(call.partitions) do
-  if #partition.valid_ids > 0 then
+  if #partition.valid_ids > 0 and not call.is_cut_short then
     if call.action == 'ack' then
       remove_pending(partition, call.group_name, partition.valid_ids)
     elseif call.action == 'extend' then
@@ -242,4 +251,4 @@ update_holders(call, count_by_holder)
 if call.action == 'extend' then
   store_result(call, statuses)
 end
-return { 'settled', statuses, has_waiter, call.new_letters }
+return { 'settled', stored_statuses or statuses, has_waiter, call.new_letters, call.is_cut_short and 1 or 0 }

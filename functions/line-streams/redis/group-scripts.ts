@@ -4,6 +4,7 @@ import {
   type StoredGroup,
   storedGroup,
 } from "../../../shared/protocols/line-streams/group-config.ts";
+import { withBudget } from "../../../shared/protocols/line-streams/script-parts.ts";
 import { decodeStaleOrExpired, type StaleConfig } from "../../../shared/redis/cached-config.ts";
 import { withClock } from "../../../shared/redis/clock.ts";
 import { integer, list, text } from "../../../shared/redis/reply.ts";
@@ -36,25 +37,35 @@ export const runPutGroup = defineScript<
     definitionRevision: number,
     sinceMs: number,
     mode: "change" | "keep",
+    mayEndEarly: number,
+    countsMessages: number,
   ],
   | {
       readonly kind: "created" | "changed" | "unchanged" | "differs" | "same_revision";
       readonly group: StoredGroup;
+      readonly messageCount: number;
     }
   | { readonly kind: "too_many_groups" }
+  | { readonly kind: "cut_short" }
   | StaleConfig
   | Expired
->(withClock(appendDueSource, putSource), (reply) => {
-  const [kind, definitionRevision, config] = list(reply);
+>(withClock(withBudget(appendDueSource, putSource)), (reply) => {
+  const [kind, definitionRevision, config, messageCount] = list(reply);
   switch (kind) {
     case "too_many":
       return { kind: "too_many_groups" };
+    case "cut_short":
+      return { kind };
     case "created":
     case "changed":
     case "unchanged":
     case "differs":
     case "same_revision":
-      return { kind, group: storedGroup(parseGroup(text(config)), integer(definitionRevision)) };
+      return {
+        kind,
+        group: storedGroup(parseGroup(text(config)), integer(definitionRevision)),
+        messageCount: integer(messageCount),
+      };
     default:
       return decodeStaleOrExpired(reply);
   }

@@ -1,5 +1,8 @@
 import type { Expired } from "../../../shared/kernel/attempts.ts";
-import { withPendingLimit } from "../../../shared/protocols/line-streams/script-parts.ts";
+import {
+  withBudget,
+  withPendingLimit,
+} from "../../../shared/protocols/line-streams/script-parts.ts";
 import { decodeStaleOrExpired, type StaleConfig } from "../../../shared/redis/cached-config.ts";
 import { withClock } from "../../../shared/redis/clock.ts";
 import type { RedisReply } from "../../../shared/redis/port.ts";
@@ -20,7 +23,7 @@ import waitSource from "./poll/poll-wait.lua";
 import { toRows } from "./reply-rows.ts";
 
 const POLL_SOURCE = withClock(
-  withTuples(withPendingLimit(deliveriesSource, addLetterSource, appendDueSource)),
+  withTuples(withPendingLimit(withBudget(deliveriesSource, addLetterSource, appendDueSource))),
   groupSource,
   batchSource,
   redeliverSource,
@@ -51,6 +54,8 @@ export interface PollResult {
   readonly claimedAtMs: number;
   /** Whether there may be more messages than were returned. */
   readonly hasMore: boolean;
+  /** Whether the script ran out of budget, so that another call may find messages that this one has not reached. */
+  readonly isCutShort?: boolean;
   /**
    * Whether these are the group's only new or unacknowledged messages. Determined only when `waitMs` is
    * `REPORT_NEXT_DUE`.
@@ -89,6 +94,7 @@ export const runPoll = defineScript<
     lettersMax: number,
     groupName: string,
     waitMsMax: number,
+    inBacklog: number,
     ...partitions: number[],
   ],
   { readonly result: PollReply; readonly deadLetters: readonly string[] }
@@ -99,7 +105,8 @@ export const runPoll = defineScript<
 });
 
 function decodePollReply(reply: RedisReply): PollReply {
-  const [kind, dueInMs, isAwaited, flat, nowMs, hasMore, isDrained, delayedUntilMs] = list(reply);
+  const [kind, dueInMs, isAwaited, flat, nowMs, hasMore, isDrained, delayedUntilMs, isCutShort] =
+    list(reply);
   if (kind === "too_many_pending" || kind === "too_many_consumers") return { kind };
   if (kind !== "messages") return decodeStaleOrExpired(reply);
   return {
@@ -107,7 +114,8 @@ function decodePollReply(reply: RedisReply): PollReply {
     dueInMs: integer(dueInMs) < 0 ? null : integer(dueInMs),
     isAwaited: integer(isAwaited) === 1,
     claimedAtMs: integer(nowMs),
-    hasMore: integer(hasMore) === 1,
+    hasMore: integer(hasMore) === 1 || integer(isCutShort) === 1,
+    isCutShort: integer(isCutShort) === 1,
     isDrained: integer(isDrained) === 1,
     delayedUntilMs: integer(delayedUntilMs),
     messages: toRows(list(flat), 5).map(decodeMessage),

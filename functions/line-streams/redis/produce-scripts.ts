@@ -1,5 +1,5 @@
 import type { Expired } from "../../../shared/kernel/attempts.ts";
-import { trimmingSource } from "../../../shared/protocols/line-streams/script-parts.ts";
+import { trimmingSource, withBudget } from "../../../shared/protocols/line-streams/script-parts.ts";
 import { parseTopic, type Topic } from "../../../shared/protocols/line-streams/topic-config.ts";
 import { decodeStaleOrExpired, type StaleConfig } from "../../../shared/redis/cached-config.ts";
 import { withClock } from "../../../shared/redis/clock.ts";
@@ -162,7 +162,7 @@ export const runDelay = defineScript<
     ...messages: (string | number)[],
   ],
   (AppendResult & GuessedTopicReply) | GroupNamesCorrection | StaleConfig | Expired
->(withClock(appendDueSource, produceSource, delaySource), (reply) => {
+>(withClock(withBudget(appendDueSource, produceSource, delaySource)), (reply) => {
   const [kind, names] = list(reply);
   return kind === "groups" ? { kind, names: text(names) } : decodeProduceReply(reply);
 });

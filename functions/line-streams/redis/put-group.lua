@@ -20,12 +20,17 @@
 -- ARGV[11]   original creation time of a restored group that starts from `latest`, or 0. A group that was created later
 --            is recreated, keeping only its dead letters
 -- ARGV[12]   'keep' to leave an existing group unchanged
+-- ARGV[13]   '1' if the call may end before it creates the group, when the budget does not cover the delayed messages
+--            that are due
+-- ARGV[14]   '1' to count the topic's messages if the group is created
 --
--- Returns { 'created' | 'changed' | 'unchanged' | 'differs' | 'same_revision', revision of its definition or 0, config
---   } or { 'too_many' }; or, without any change, { 'stale', topic } or { 'expired', now }.
+-- Returns { 'created' | 'changed' | 'unchanged' | 'differs' | 'same_revision', revision of its definition or 0, config,
+--   counted messages }, { 'too_many' } or { 'cut_short' }; or, without any change, { 'stale', topic } or
+--   { 'expired', now }.
 -- Retry: returns the stored result. It neither recreates a deleted group nor undoes a later change.
 --
 -- Needs from clock.lua: now_ms
+-- Needs from budget.lua: has_budget
 -- Needs from append-due.lua: append_due
 
 local operation_key = KEYS[1]
@@ -46,10 +51,21 @@ local requested_text = ARGV[10]
 local requested_revision = tonumber(requested_text)
 local restored_at_ms = tonumber(ARGV[11])
 local keeps_existing = ARGV[12] == 'keep'
+local may_end_early = ARGV[13] == '1'
+local counts_messages = ARGV[14] == '1'
+local last_stream = 5 + partitions
+
+local function reply_with(result, defined_revision, config)
+  local length = 0
+  for i = 6, counts_messages and result == 'created' and last_stream or 0 do
+    length = length + redis.call('XLEN', KEYS[i])
+  end
+  return { result, defined_revision, config, length }
+end
 
 local recorded = redis.call('GET', operation_key)
 if recorded then
-  return { string.match(recorded, '^(%S+) (%d+) (.*)$') }
+  return reply_with(string.match(recorded, '^(%S+) (%d+) (.*)$'))
 end
 local topic = redis.call('HGET', topic_key, 'config')
 if topic ~= cached_config then
@@ -66,7 +82,6 @@ local config = old_config
 local defined_revision = old_config and old_revision or '0'
 local is_newer = requested_revision > tonumber(defined_revision)
 local new_revision = is_newer and requested_text or defined_revision
-local last_stream = 5 + partitions
 if
   restored_at_ms > 0
   and not keeps_existing
@@ -112,9 +127,12 @@ else
       streams[tostring(i - 6)] = KEYS[i]
     end
     delayed_ms = append_due(delayed_key, messages_key, streams, last_stream - 5, now)
-    if delayed_ms > now then
+    if delayed_ms > now or not has_budget() then
       break
     end
+  end
+  if may_end_early and delayed_ms <= now and not has_budget() then
+    return { 'cut_short' }
   end
   for i = 6, last_stream do
     local created = rejection or redis.pcall('XGROUP', 'CREATE', KEYS[i], group_name, start_id, 'MKSTREAM')
@@ -143,4 +161,4 @@ else
   end
 end
 redis.pcall('SET', operation_key, result .. ' ' .. new_revision .. ' ' .. config, 'PXAT', result_until_ms)
-return { result, new_revision, config }
+return reply_with(result, new_revision, config)

@@ -1,4 +1,5 @@
 import type { Expired } from "../../../shared/kernel/attempts.ts";
+import { withBudget } from "../../../shared/protocols/line-streams/script-parts.ts";
 import { decodeStaleOrExpired, type StaleConfig } from "../../../shared/redis/cached-config.ts";
 import { withClock } from "../../../shared/redis/clock.ts";
 import { integer, list, MalformedReply, text } from "../../../shared/redis/reply.ts";
@@ -41,11 +42,13 @@ export const runSettle = defineScript<
       readonly isAwaited: boolean;
       /** The ids of the messages that were dead-lettered. */
       readonly deadLetters: readonly string[];
+      /** Whether the same call has to be repeated, to dead-letter the remaining messages. */
+      readonly isCutShort: boolean;
     }
   | StaleConfig
   | Expired
->(withClock(withTuples(deliveriesSource, addLetterSource, settleSource)), (reply) => {
-  const [kind, statusCodes, isAwaited, deadLetterIds] = list(reply);
+>(withClock(withTuples(withBudget(deliveriesSource, addLetterSource, settleSource))), (reply) => {
+  const [kind, statusCodes, isAwaited, deadLetterIds, isCutShort] = list(reply);
   if (kind !== "settled") return decodeStaleOrExpired(reply);
   const statuses = [...text(statusCodes)].map((code) => STATUSES.get(code) ?? malformed());
   return {
@@ -53,6 +56,7 @@ export const runSettle = defineScript<
     statuses,
     isAwaited: integer(isAwaited) === 1,
     deadLetters: list(deadLetterIds ?? []).map(text),
+    isCutShort: isCutShort === 1,
   };
 });
 

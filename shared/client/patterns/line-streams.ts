@@ -220,7 +220,7 @@ export type GroupStats = {
   group: string;
   /** Messages that the group has not received yet. */
   lag: number;
-  /** False if `lag` is only a lower bound. Where messages have to be counted, that stops at 1,000 per partition, or sooner if payloads exceed 2 KiB. */
+  /** False if `lag` is only a lower bound. Where messages have to be counted, that stops at 1,000 per partition, or after about 3 MB for all groups together. */
   lagIsExact: boolean;
   /** Messages that were delivered and not yet acknowledged. */
   pending: number;
@@ -245,7 +245,7 @@ export type DeadLetter<Payload = unknown> = {
   deliveries: number;
   /** The consumer that received it last. */
   consumer: string;
-  /** The same for a `permanent` failure. */
+  /** Always `max_deliveries`. Check `permanent`. */
   cause: "max_deliveries";
   /** The last error that a handler threw, with its causes, up to 1,000 characters. Absent if there was none, as after crashes. */
   lastError?: string;

@@ -1,30 +1,27 @@
 #!lua flags=allow-key-locking
 -- Fragment: counts a stream's entries. Redis cannot list ids without their payloads, and loading those into Lua blocks
--- it for milliseconds per megabyte. So all scans of a script read in pages, and share one budget for large payloads.
+-- it for milliseconds per megabyte. So all scans of a script read in pages, within its budget.
 --
+-- Needs from budget.lua: count_affordable, has_budget, spend_on_read
 -- Defines: count_unread, list_groups, scan
 
-local SMALL_PAYLOAD_BYTES_MAX = 2048
 local FIRST_PAGE_SIZE = 16
 local PAGE_SIZE_MAX = 64
 local UNREAD_COUNT_MAX = 1000
-local scan_bytes_left = 1000000
 
 -- Reads up to `limit` entries between two bounds of XRANGE. The first `required` are read whatever the budget. Returns
 -- their `count`, the `first` entry, the `last_id`, and `is_cut_short` if the budget ended the scan.
 local function scan(stream, from, to, limit, required)
   local found = { count = 0 }
-  local page_size = math.max(required, scan_bytes_left > 0 and FIRST_PAGE_SIZE or 0)
+  local page_size = math.max(required, has_budget() and FIRST_PAGE_SIZE or 0)
   while page_size > 0 do
     local start = found.last_id and '(' .. found.last_id or from
     local page = redis.call('XRANGE', stream, start, to, 'COUNT', math.min(page_size, limit - found.count))
-    local largest_bytes = 1
+    local largest_bytes = 0
     for _, entry in ipairs(page) do
-      local bytes = #entry[2][2]
-      if bytes > SMALL_PAYLOAD_BYTES_MAX then
-        scan_bytes_left = scan_bytes_left - bytes
-        largest_bytes = math.max(largest_bytes, bytes)
-      end
+      local payload = entry[2][2]
+      spend_on_read(payload)
+      largest_bytes = math.max(largest_bytes, #payload)
       found.first = found.first or entry
       found.last_id = entry[1]
     end
@@ -32,7 +29,7 @@ local function scan(stream, from, to, limit, required)
     if #page < page_size or found.count == limit then
       return found
     end
-    page_size = math.min(PAGE_SIZE_MAX, math.ceil(scan_bytes_left / largest_bytes))
+    page_size = math.min(PAGE_SIZE_MAX, count_affordable(largest_bytes))
   end
   found.is_cut_short = true
   return found

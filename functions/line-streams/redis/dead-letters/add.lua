@@ -8,6 +8,7 @@
 -- add_letter returns false if the group or the store has no room for the letter, and otherwise appends its name to
 -- call.new_letters.
 --
+-- Needs from budget.lua: spend_on_copy
 -- Needs from deliveries.lua: decode_message
 -- Defines: add_letter
 
@@ -21,6 +22,7 @@ local function add_letter(call, partition, delivery)
     return true
   end
   local message = decode_message(entry)
+  spend_on_copy(message.payload)
   local partition_number = string.match(partition.stream_key, '%d+$')
   local name = id .. '-' .. partition_number
   local last_error = call.error_text or redis.call('HGET', partition.held_key, 'e ' .. id) or ''

@@ -10,16 +10,34 @@
 -- other partitions.
 --
 -- append_due returns the time until which no message is due, at most RECHECK_MS ahead, and whether another partition
--- has a message to retry. If so, the poll of that partition has to check too.
+-- has a message to retry. If so, the poll of that partition has to check too. Once the budget is spent, the remaining
+-- messages stay due, in their order.
 --
+-- Needs from budget.lua: has_budget, spend_on_copy
 -- Defines: PARKED_OFFSET, append_due
 
 local DUE_MAX = 100
+local FIRST_PAGE_SIZE = 16
 local PARK_MAX = 1000
 local FULL_RETRY_MS = 5000
 -- A send does not tell the groups about a message that is due later than this, so all versions must agree on it.
 local RECHECK_MS = 604800000
 local PARKED_OFFSET = 1e13
+
+-- Returns a function that gives the stored text of ids[n]. Large messages spend the budget within the first page, so
+-- that the others are never loaded.
+local function text_reader(messages_key, ids)
+  local texts = {}
+  return function(n)
+    while #texts < n do
+      local last = #texts == 0 and math.min(#ids, FIRST_PAGE_SIZE) or #ids
+      for _, text in ipairs(redis.call('HMGET', messages_key, unpack(ids, #texts + 1, last))) do
+        texts[#texts + 1] = text
+      end
+    end
+    return texts[n]
+  end
+end
 
 local function append_due(delayed_key, messages_key, streams, partitions, now)
   local listed = redis.call('ZRANGE', delayed_key, 0, DUE_MAX - 1, 'WITHSCORES')
@@ -51,6 +69,7 @@ local function append_due(delayed_key, messages_key, streams, partitions, now)
       and type(redis.pcall('XADD', stream, '*', 'p', message[2], 'k', message[1])) ~= 'string'
     if not is_rejected then
       done[#done + 1] = id
+      spend_on_copy(text or '')
     end
     return not is_rejected
   end
@@ -67,10 +86,12 @@ local function append_due(delayed_key, messages_key, streams, partitions, now)
       0,
       limit
     )
-    for n, text in ipairs(#parked > 0 and redis.call('HMGET', messages_key, unpack(parked)) or {}) do
-      if n == limit or not append(parked[n], text) then
-        check_again_at(n == limit and now or now + FULL_RETRY_MS)
-        rescore(parked[n], score)
+    local read_text = text_reader(messages_key, parked)
+    for n, id in ipairs(parked) do
+      local is_left = n == limit or not has_budget()
+      if is_left or not append(id, read_text(n)) then
+        check_again_at(is_left and now or now + FULL_RETRY_MS)
+        rescore(id, score)
         return true
       end
     end
@@ -99,13 +120,15 @@ local function append_due(delayed_key, messages_key, streams, partitions, now)
       check_again_at(score)
     end
   end
-  for n, text in ipairs(#ids > 0 and redis.call('HMGET', messages_key, unpack(ids)) or {}) do
-    local id = ids[n]
-    local score = scores[ids[n]]
-    local partition = parse_partition(ids[n])
+  local read_text = text_reader(messages_key, ids)
+  for n, id in ipairs(ids) do
+    local score = scores[id]
+    local partition = parse_partition(id)
     if is_blocked[partition] then
       park(id, score)
-    elseif not append(id, text) then
+    elseif not has_budget() then
+      check_again_at(now)
+    elseif not append(id, read_text(n)) then
       is_blocked[partition] = true
       check_again_at(now + FULL_RETRY_MS)
       if score % 1 == 0 then

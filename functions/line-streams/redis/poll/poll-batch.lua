@@ -23,7 +23,6 @@ local function new_batch(poll, group)
     held_changes = {}, -- by consumer: the change in the number of messages that it holds
     is_over_size = false, -- whether a claimed message did not fit into the reply
     has_unread = false, -- whether a partition may have more new messages
-    is_cut_short = false, -- whether reading stopped after too many messages for other groups
     failure = false, -- the error of a rejected command
   }
 end

@@ -41,8 +41,8 @@ local function read_backlog(poll, group)
   if has_all_partitions and poll.is_sleeping and group.held_by_consumer == 0 then
     backlog.may_have_pending, backlog.may_have_delayed = probe_backlog(poll)
   end
-  local is_quiet = has_all_partitions and poll.wait_ms == 0 and group.quiet_until_ms > poll.now
-  if poll.is_ordered or is_quiet then
+  if poll.is_ordered or has_all_partitions and group.quiet_until_ms > poll.now then
+    backlog.has_unknown_dues = backlog.may_have_pending
     return backlog
   end
   local last_rank = string.format('%d', poll.messages_max - 1)

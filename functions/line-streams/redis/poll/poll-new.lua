@@ -1,6 +1,7 @@
 #!lua flags=allow-key-locking
 -- Fragment of poll.lua: claims messages that the group has not read yet.
 --
+-- Needs from budget.lua: has_budget, spend_on_read
 -- Needs from deliveries.lua: decode_message
 -- Needs from poll-batch.lua: add_to_batch
 -- Defines: claim_new_messages
@@ -45,20 +46,28 @@ local function claim_entries(poll, batch, partition, entries)
       table.insert(partition.new_ids, message.id)
       batch.capacity = batch.capacity - 1
     else
+      spend_on_read(message.payload)
       skipped = skipped + redis.call('XACK', partition.stream_key, poll.group_name, message.id)
     end
   end
   return skipped
 end
 
--- Reads in rounds. Each round divides the remaining room evenly among the partitions that may have more messages.
+-- Reads in rounds. Each round divides the remaining room evenly among the partitions that may have more messages. In
+-- an unordered backlog, the first partition is offered all of it, because each one in a batch costs six more commands.
 local function claim_new_messages(poll, batch, partitions)
   -- An ordered group delivers a message alone if this attempt is its last, or if it is for a push consumer.
   local is_one_per_partition = poll.is_ordered and (poll.deliveries_max == 1 or poll.is_sleeping)
+  local takes_first_alone = poll.is_in_backlog and not poll.is_ordered
   local skipped = 0
-  while #partitions > 0 and batch.room > 0 and batch.capacity > 0 and skipped < SKIPPED_MAX do
+  while #partitions > 0 and batch.room > 0 and batch.capacity > 0 do
+    if skipped >= SKIPPED_MAX or skipped > 0 and not has_budget() then
+      poll.is_cut_short = true
+      break
+    end
     local room = math.min(batch.room, batch.capacity)
-    local stream_count = math.min(#partitions, room)
+    local stream_count = takes_first_alone and 1 or math.min(#partitions, room)
+    takes_first_alone = false
     local share = is_one_per_partition and 1 or math.floor(room / stream_count)
     local entries_by_stream = read_streams(poll, batch, partitions, stream_count, share)
     if not entries_by_stream then
@@ -79,5 +88,4 @@ local function claim_new_messages(poll, batch, partitions)
     partitions = unfinished
   end
   batch.has_unread = #partitions > 0
-  batch.is_cut_short = skipped >= SKIPPED_MAX
 end

@@ -1,6 +1,7 @@
 #!lua flags=allow-key-locking
 -- Fragment of poll.lua: redelivers messages, and dead-letters those that have no deliveries left.
 --
+-- Needs from budget.lua: has_budget
 -- Needs from deliveries.lua: decode_delivery, decode_message, list_pending, remove_pending
 -- Needs from add.lua: add_letter
 -- Needs from poll-batch.lua: add_to_batch, count_held
@@ -11,8 +12,12 @@ local function drop_delivery(poll, batch, partition, delivery)
   remove_pending(partition, poll.group_name, { delivery.id })
 end
 
--- Returns false if the group or the store has no room for the letter. The message then stays pending.
+-- Returns false if the budget, the group or the store has no room for the letter. The message then stays pending.
 local function dead_letter(poll, batch, partition, delivery)
+  if not has_budget() then
+    poll.is_cut_short = true
+    return false
+  end
   if not add_letter(poll, partition, delivery) then
     redis.call('ZADD', partition.due_key, poll.now + poll.visibility_ms, delivery.id)
     return false

@@ -37,7 +37,7 @@ end
 -- Returns whether the group has no messages besides the batch. The consumer then need not poll again after it has
 -- acknowledged them.
 local function is_drained(poll, backlog, batch)
-  if backlog.may_have_pending or batch.has_unread or batch.is_over_size or batch.failure then
+  if backlog.may_have_pending or batch.has_unread or batch.is_over_size or poll.is_cut_short or batch.failure then
     return false
   end
   -- An ordered group has read only the first message of each partition.
@@ -71,7 +71,8 @@ local function encode_reply(poll, group, result)
   local due_in_ms = next_due_ms < math.huge and math.max(0, next_due_ms - poll.now) or -1
   local has_waiter = (result.is_waiting or group.waiting_until_ms > poll.now) and 1 or 0
   local has_more = result.has_more and 1 or 0
+  local is_cut = poll.is_cut_short and 1 or 0
   local is_last = result.is_drained and 1 or 0
   local delayed_ms = math.floor(group.next_delayed_ms)
-  return { 'messages', due_in_ms, has_waiter, rows, poll.now, has_more, is_last, delayed_ms, poll.new_letters }
+  return { 'messages', due_in_ms, has_waiter, rows, poll.now, has_more, is_last, delayed_ms, is_cut, poll.new_letters }
 end

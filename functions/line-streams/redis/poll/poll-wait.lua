@@ -9,10 +9,10 @@ local function has_delayed(poll, backlog)
 end
 
 -- Returns when the next message can be delivered even if nothing new is produced, or math.huge for never.
-local function find_next_due_ms(poll, group, backlog, batch)
+local function find_next_due_ms(poll, group, backlog)
   local due_ms = backlog.next_due_ms
-  -- An ordered group has not read the redelivery times yet, and this poll may have changed those that had passed.
-  if poll.is_ordered and backlog.may_have_pending or due_ms <= poll.now then
+  -- This poll may have changed the redelivery times that had passed.
+  if backlog.has_unknown_dues or due_ms <= poll.now then
     due_ms = math.huge
     for _, partition in ipairs(poll.partitions) do
       local _, first_ms = unpack(redis.call('ZRANGE', partition.due_key, 0, 0, 'WITHSCORES'))
@@ -24,7 +24,7 @@ local function find_next_due_ms(poll, group, backlog, batch)
   if poll.is_sleeping and has_delayed(poll, backlog) or not poll.is_sleeping and is_delayed_soon then
     due_ms = math.min(due_ms, group.next_delayed_ms)
   end
-  return batch.is_cut_short and poll.now or due_ms
+  return poll.is_cut_short and poll.now or due_ms
 end
 
 -- Extends `waiting`, the time until which writers assume that a poll is waiting, beyond this wait or idle period.

@@ -23,17 +23,19 @@
 -- ARGV[11..14]  limits: pending messages, consumers, bytes, dead letters
 -- ARGV[15]      group name
 -- ARGV[16]      wait_ms_max
--- ARGV[17..]    partitions to poll
+-- ARGV[17]      '1' if the consumer is working through a backlog
+-- ARGV[18..]    partitions to poll
 --
 -- Returns { 'messages', ms until the next one is due or -1, whether a poll may be waiting,
 --   { partition, id, deliveries, key, payload, ... }, now, whether there may be more, whether these are the last ones
---   (poll-result.lua), time until which no delayed message is due, ids of new dead letters }; or, without delivering
---   anything, { 'too_many_pending', ids of new dead letters }, { 'too_many_consumers' }, { 'stale', group } or
---   { 'expired', now }.
+--   (poll-result.lua), time until which no delayed message is due, whether it was cut short, ids of new dead letters };
+--   or, without delivering anything, { 'too_many_pending', ids of new dead letters }, { 'too_many_consumers' },
+--   { 'stale', group } or { 'expired', now }.
 -- Retry: returns the same messages, provided that the consumer still holds them, and no others.
 --
 -- Needs from clock.lua: now_ms
 -- Needs from tuples.lua: tuples
+-- Needs from budget.lua: has_budget
 -- Needs from poll-group.lua: append_due_delayed, read_backlog, read_group, register_poll
 -- Needs from poll-batch.lua: new_batch, release_batch, store_deliveries
 -- Needs from poll-redeliver.lua: redeliver_or_dead_letter
@@ -42,7 +44,7 @@
 -- Needs from poll-result.lua: batch_result, encode_reply, read_stored_result, store_result
 
 local function decode_poll()
-  local numbers = { unpack(ARGV, 17) }
+  local numbers = { unpack(ARGV, 18) }
   local last_partition_key = 4 + 3 * #numbers
   local partitions = {}
   for stream_key, due_key, held_key in tuples(3, KEYS, 5, last_partition_key) do
@@ -88,6 +90,8 @@ local function decode_poll()
     letters_max = tonumber(ARGV[14]),
     group_name = ARGV[15],
     wait_ms_max = tonumber(ARGV[16]),
+    is_in_backlog = ARGV[17] == '1',
+    is_cut_short = false, -- whether the budget, or the limit on skipped messages, left work for another call
     new_letters = {}, -- the ids of the dead letters that this poll creates
   }
 end
@@ -113,6 +117,7 @@ local backlog = read_backlog(poll, group)
 register_poll(poll, group, backlog) -- if Redis is full, this fails before any other change
 if group.next_delayed_ms <= poll.now then
   group.next_delayed_ms = append_due_delayed(poll)
+  poll.is_cut_short = group.next_delayed_ms <= poll.now and not has_budget()
 end
 
 -- 3. Fill the batch with redeliveries, then with new messages. In an ordered group, an unacknowledged message blocks
@@ -152,7 +157,7 @@ elseif #batch.messages > 0 or poll.wait_ms == 0 then
 end
 
 -- 6. With nothing to deliver, tell the consumer when to poll again, and ask producers to wake it.
-local next_due_ms = find_next_due_ms(poll, group, backlog, batch)
+local next_due_ms = find_next_due_ms(poll, group, backlog)
 if poll.wait_ms > 0 then
   announce_wait(poll, group, next_due_ms)
 end
