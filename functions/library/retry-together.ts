@@ -10,7 +10,7 @@
  */
 import { onAbort } from "../../shared/client/abortable.ts";
 import type { RetryPause } from "../../shared/client/call.ts";
-import { shareInTick } from "../../shared/kernel/batching/tick.ts";
+import { shareInTick } from "../../shared/kernel/batching/share-in-tick.ts";
 import { after, type Timer } from "../../shared/kernel/time.ts";
 
 /** A pause may grow by this much, or double if that is more, which covers the jitter of the backoff. */

@@ -8,7 +8,7 @@
 import { exportedNamespace } from "../../shared/config/exported-objects.ts";
 import { readLocationHint } from "../../shared/config/location-hint.ts";
 import { asRecord } from "../../shared/kernel/as-record.ts";
-import { shareInTick } from "../../shared/kernel/batching/tick.ts";
+import { shareInTick } from "../../shared/kernel/batching/share-in-tick.ts";
 import { type BoundedCache, boundedCache } from "../../shared/kernel/bounded-cache.ts";
 import type { Deadline } from "../../shared/kernel/deadline.ts";
 import {

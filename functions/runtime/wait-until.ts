@@ -13,7 +13,7 @@
 
 import { builtinModule } from "../../shared/client/builtin-module.ts";
 import { registeredRuntime } from "../../shared/config/exported-objects.ts";
-import { shareInTick } from "../../shared/kernel/batching/tick.ts";
+import { shareInTick } from "../../shared/kernel/batching/share-in-tick.ts";
 import { sleep } from "../../shared/kernel/time.ts";
 import { warnOnce } from "../../shared/kernel/warnings.ts";
 

@@ -20,7 +20,7 @@ import { readLetter } from "../dead-letters.ts";
 import { serializeDeadLetter } from "../http/message-json.ts";
 import type { ConsumedDeadLetter } from "./registry.ts";
 import type { ConsumedGroup } from "./schedule-wakeup.ts";
-import type { SubrequestBudget } from "./subrequest-budget.ts";
+import { reportsSubrequestLimit, type SubrequestBudget } from "./subrequest-budget.ts";
 
 const ATTEMPTS_MAX = 10;
 const RETRY_MS_FIRST = 1_000;
@@ -104,6 +104,7 @@ export class DeadLetterHook {
       }
       remove();
     } catch (error) {
+      if (reportsSubrequestLimit(error)) this.#host.budget.fallBack();
       const failed = `${groupLabel(this.#group)}: onDeadLetter has failed for message ${id}`;
       if (isLast) console.error(`${failed}, and will not be called again.`, error);
       else console.warn(`${failed}, and will be retried.`, error);

@@ -42,7 +42,7 @@ import { SubrequestBudget } from "./subrequest-budget.ts";
  */
 const CONSUMER_NAMES_MAX = 500;
 /**
- * Handler calls per alarm, unless `parallel` is higher. On the Free plan, this leaves six subrequests for each function
+ * Handler calls per alarm on the Free plan, unless `parallel` is higher. This leaves six subrequests for each function
  * call. A webhook call needs only one.
  */
 const FUNCTION_CALLS_PER_ALARM = 5;
@@ -51,7 +51,7 @@ const WEBHOOK_CALLS_PER_ALARM = 15;
  * Maximum number of alarms that a Redis request waits for when no subrequests are left. Each alarm resets the
  * subrequest count, but running handlers can use it up again.
  */
-const ALARM_WAITS_MAX = 10;
+export const ALARM_WAITS_MAX = 10;
 /** Pause before fetching again when a message in an ordered group is due but blocked by an earlier message. */
 const BLOCKED_REFETCH_MS = 250;
 /** By this time, a `nack` has taken effect or expired. */
@@ -80,6 +80,7 @@ export const DEFINITION_STORAGE_KEY = "defined";
 export interface FetcherHost {
   readonly storage: SyncKvStorage;
   readonly isolation: CrashIsolation | null;
+  readonly subrequestLimit: number;
   /** Creates a context with a fresh deadline. */
   createContext(): StreamsContext;
   /** Sets an immediate alarm, and resolves when it has fired. */
@@ -102,14 +103,25 @@ export class MessageFetcher {
   #assumedConfig: string | undefined;
   /** When the group of the last run was created. */
   #groupCreatedAtMs = Infinity;
+  /** Counts the fetches, so that the partitions take turns in a backlog. */
+  #turn = 0;
+  #hasBacklog = false;
   #isOrdered = false;
   /** The stored setting, which can differ from the declared one. */
   #maxDeliveries = Infinity;
   #keyLimit: KeyLimit | null = null;
 
   constructor(consumedGroup: ConsumedGroup, declared: ConsumerDefinition, host: FetcherHost) {
-    const calls = "handle" in declared ? FUNCTION_CALLS_PER_ALARM : WEBHOOK_CALLS_PER_ALARM;
-    this.budget = new SubrequestBudget(Math.max(calls, declared.parallel));
+    const { subrequestLimit } = host;
+    this.budget = new SubrequestBudget({
+      freeCalls: "handle" in declared ? FUNCTION_CALLS_PER_ALARM : WEBHOOK_CALLS_PER_ALARM,
+      parallel: declared.parallel,
+      subrequestLimit,
+      onFallback: () =>
+        console.warn(
+          `${groupLabel(consumedGroup)} ran out of subrequests although SUBREQUEST_LIMIT is ${subrequestLimit}, and now ignores that setting. Lower it, or remove it on the Workers Free plan.`,
+        ),
+    });
     this.declared = declared;
     this.#group = consumedGroup;
     this.#host = host;
@@ -234,6 +246,7 @@ export class MessageFetcher {
     const max = (await this.#keyLimit?.prepare(capacity)) ?? capacity;
     const consumer =
       this.#consumerIndex === 0 ? CONSUMER_NAME : `${CONSUMER_NAME}-${this.#consumerIndex + 1}`;
+    this.#turn += 1;
     const fetchOptions = {
       topic,
       group,
@@ -241,6 +254,7 @@ export class MessageFetcher {
       max,
       waitMs: REPORT_NEXT_DUE,
       config: this.#assumedConfig,
+      backlogTurn: this.#hasBacklog ? this.#turn : undefined,
       alertOnDeadLetters: this.declared.alertOnDeadLetters ?? false,
       onDeadLetter: (id: string) => {
         this.#host.isolation?.forget(id);
@@ -267,6 +281,7 @@ export class MessageFetcher {
       throw new NotConfigured(
         `The group ${groupLabel(this.#group)} cannot fetch messages: ${result.kind}. It will retry.`,
       );
+    this.#hasBacklog = result.hasMore;
     const admitted = await this.#admit(result.messages, capacity);
     // Messages that are blocked by a running handler are fetched when that handler finishes.
     const blockedMs = this.#isOrdered && !holdsNoMessages ? Infinity : BLOCKED_REFETCH_MS;
@@ -358,6 +373,7 @@ export class MessageFetcher {
       } finally {
         this.budget.spend(context.sent());
       }
+      this.budget.fallBack();
       await this.#host.nextAlarm();
     }
   }

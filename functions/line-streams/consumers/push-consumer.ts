@@ -23,7 +23,8 @@ import { wakeBy } from "../../../durable-objects/set-alarm.ts";
 import { call, type Service, send } from "../../../shared/client/call.ts";
 import { Consumer, type Message } from "../../../shared/client/consumer/poll-loop.ts";
 import { type Dispatch, requester } from "../../../shared/client/methods/invoke.ts";
-import type { WorkerEnv } from "../../../shared/config/read-binding.ts";
+import { valueOrNull, type WorkerEnv } from "../../../shared/config/read-binding.ts";
+import { FREE_SUBREQUESTS, readSubrequestLimit } from "../../../shared/config/subrequest-limit.ts";
 import { exponentialDelayMs } from "../../../shared/kernel/backoff.ts";
 import { warnOnce } from "../../../shared/kernel/warnings.ts";
 import {
@@ -33,6 +34,7 @@ import {
 } from "../../../shared/protocols/line-streams/push-consumers.ts";
 import { logFailure } from "../../http/log.ts";
 import { HUB_NOT_BOUND_MESSAGE } from "../../http/metrics/hub-binding.ts";
+import { isSubrequestProblem } from "../../http/problems/store-limits.ts";
 import { createDirectService } from "../../library/patterns-of.ts";
 import { type Deps, depsFor } from "../../runtime/deps.ts";
 import { createContext } from "../http/request-context.ts";
@@ -40,7 +42,7 @@ import { lineStreams } from "../index.ts";
 import { CrashIsolation } from "./crash-isolation.ts";
 import { DeadLetterHook } from "./dead-letter-hook.ts";
 import { Handler } from "./handler.ts";
-import { DEFINITION_STORAGE_KEY, MessageFetcher } from "./message-fetcher.ts";
+import { ALARM_WAITS_MAX, DEFINITION_STORAGE_KEY, MessageFetcher } from "./message-fetcher.ts";
 import { groupsToWake, listConsumers } from "./registry.ts";
 import type { ConsumedGroup, WakeupResult } from "./schedule-wakeup.ts";
 import { WebhookPause } from "./webhook.ts";
@@ -75,6 +77,7 @@ export class PushConsumer {
   #runController: AbortController | null = null;
   /** Set when messages may have become available since the last fetch started. */
   #shouldFetch = true;
+  #hasFetchFailed = false;
   /** Set while the last fetch is known to have drained the group. */
   #drainedState: { readonly fetchedAtMs: number; readonly dueAtMs: number } | null = null;
   /** Resumes a run that is waiting. */
@@ -167,7 +170,7 @@ export class PushConsumer {
       const dispatch: Dispatch = async (route, input) => {
         if (route.endsWith("/poll")) {
           const { max } = input.body as { readonly max: number };
-          return { data: { messages: await this.#poll(fetcher, max) } };
+          return { data: { messages: await this.#poll(fetcher, max, consumer.isIdle) } };
         }
         // After a failed extension, a message can be lost without `onError` being called.
         if (route.endsWith("/extend")) this.#drainedState = null;
@@ -184,7 +187,9 @@ export class PushConsumer {
         visibilityMs,
         maxDeliveries,
       });
-      await new Consumer(
+      // In other groups, a finished message makes no further one available.
+      const mayUnblock = isOrdered || fetcher.declared.perKey !== undefined;
+      const consumer: Consumer = new Consumer(
         { request: requester(dispatch), clock: service.clock, path, visibilityMs },
         {
           consumer: CONSUMER_NAME,
@@ -202,11 +207,13 @@ export class PushConsumer {
           },
           onReleased: (message) => {
             this.#isolation.release(fetcher.getDelivery(message));
-            if (this.#drainedState === null) this.#requestFetch();
+            const mayFindMore = mayUnblock || this.#hasFetchFailed;
+            if (mayFindMore && this.#drainedState === null) this.#requestFetch();
             else this.#resume();
           },
         },
-      ).run(stopSignal);
+      );
+      await consumer.run(stopSignal);
     } catch (error) {
       await this.#handleFailure(error, !stopSignal.aborted);
     }
@@ -223,27 +230,38 @@ export class PushConsumer {
   }
 
   /**
-   * Creates the service that acknowledges and extends messages. An attempt may fail for lack of subrequests, so an
-   * alarm is set before its retry.
+   * Creates the service that acknowledges and extends messages. A request that finds no subrequests left is repeated
+   * after the next alarm, or its messages would lose a delivery.
    */
   #createSettleService({ tenant }: ConsumedGroup): Service {
     const service = createService(this.#env, { tenant });
     return {
       ...service,
       perform: async (request, timeoutMs, signal) => {
-        const response = await send(service, request, { timeoutMs, signal });
-        if (response.error?.retryable) await this.#setAlarmNow();
-        return response;
+        for (let attempt = 1; ; attempt += 1) {
+          const response = await send(service, request, { timeoutMs, signal });
+          const { error } = response;
+          if (!error || !isSubrequestProblem(error) || attempt === ALARM_WAITS_MAX) {
+            // The failed attempts were not counted against the budget.
+            if (error?.retryable) await this.#setAlarmNow();
+            return response;
+          }
+          this.#fetcher?.budget.fallBack();
+          await this.#nextAlarm();
+        }
       },
     };
   }
 
   /** Handles a poll from the `Consumer`, which after an empty result polls again with its current capacity. */
-  async #poll(fetcher: MessageFetcher, freeSlots: number): Promise<readonly Message[]> {
+  async #poll(
+    fetcher: MessageFetcher,
+    freeSlots: number,
+    holdsNoMessages: boolean,
+  ): Promise<readonly Message[]> {
     const { storage } = this.#ctx;
     const { clock } = this.#createDeps();
     const { budget, declared } = fetcher;
-    const holdsNoMessages = freeSlots === declared.parallel;
     const pausedUntilMs = this.#pause.untilMs(declared);
     const isPaused = pausedUntilMs > clock();
     if (isPaused && holdsNoMessages) {
@@ -269,6 +287,7 @@ export class PushConsumer {
       return [];
     }
     this.#shouldFetch = false;
+    this.#hasFetchFailed = false;
     this.#drainedState = null;
     const fetchedAtMs = clock();
     try {
@@ -285,6 +304,7 @@ export class PushConsumer {
       if (dueAtMs < Infinity) await wakeBy(storage, dueAtMs);
       return messages;
     } catch (error) {
+      this.#hasFetchFailed = true;
       await this.#handleFailure(error, holdsNoMessages);
       return [];
     }
@@ -352,7 +372,10 @@ export class PushConsumer {
     const { storage } = this.#ctx;
     const { clock, isolate } = this.#createDeps();
     const createStreamsContext = () => createContext({ deps: this.#createDeps(), principal: of });
+    const limit = readSubrequestLimit({ ...this.#env });
+    if (limit.kind === "malformed") warnOnce(`${limit.sentence} The Free plan's limit applies.`);
     this.#fetcher = new MessageFetcher(of, declared, {
+      subrequestLimit: valueOrNull(limit) ?? FREE_SUBREQUESTS,
       createContext: createStreamsContext,
       nextAlarm: () => this.#nextAlarm(),
       expectDeadLetter: (id, inMs) => this.#expectDeadLetter(id, inMs),

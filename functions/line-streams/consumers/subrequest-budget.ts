@@ -4,14 +4,16 @@
  *
  * The Free plan allows 50 subrequests, and every alarm resets the count. A handler's requests cannot be counted from
  * here, so the budget limits how many calls run on one alarm, and halves that number when a call hits the limit anyway.
+ * `SUBREQUEST_LIMIT` scales the budget up, until the first such error.
  *
  * Invariant: at a limit of one call per alarm, that call is the only one running, so only its handler can have used up
  * the subrequests.
  */
+import { FREE_SUBREQUESTS } from "../../../shared/config/subrequest-limit.ts";
 import { isSubrequestLimit } from "../../../shared/kernel/errors.ts";
 import { isSubrequestProblem } from "../../http/problems/store-limits.ts";
 
-/** Maximum number of the object's own requests per alarm, excluding acknowledgements. */
+/** Maximum number of the object's own requests per alarm on the Free plan, excluding acknowledgements. */
 const OWN_REQUESTS_MAX = 10;
 /** How long a lowered limit lasts. One expensive message must not slow its group down permanently. */
 const LOWERED_LIMIT_TTL_MS = 600_000;
@@ -20,28 +22,47 @@ const CAUSE_DEPTH_MAX = 5;
 
 /** One call of a handler. */
 export interface BudgetedCall {
-  /** The limit under which the call started. 1 means that it ran alone. */
+  /** The limit of the alarm under which the call started. 1 means that it ran alone. */
   readonly callsPerAlarm: number;
   end(): void;
 }
 
+interface BudgetOptions {
+  /** Calls per alarm on the Free plan, unless `parallel` is higher. */
+  readonly freeCalls: number;
+  readonly parallel: number;
+  readonly subrequestLimit: number;
+  /** Called when the budget returns to that of the Free plan. */
+  readonly onFallback: () => void;
+}
+
 export class SubrequestBudget {
-  readonly #callsPerAlarmMax: number;
+  readonly #options: BudgetOptions;
+  /** The budget as a multiple of the Free plan's. */
+  #scale: number;
   #callsPerAlarm: number;
+  /** What `#callsPerAlarm` was at the last alarm. A call that was fetched before it was lowered may start afterwards. */
+  #callsAtAlarm: number;
   #loweredUntilMs = 0;
   #runningCalls = 0;
   /** Calls that have run since the last alarm, including those that started before it. */
   #callsSinceAlarm = 0;
   #ownRequests = 0;
 
-  constructor(callsPerAlarm: number) {
-    this.#callsPerAlarmMax = callsPerAlarm;
-    this.#callsPerAlarm = callsPerAlarm;
+  constructor(options: BudgetOptions) {
+    this.#options = options;
+    this.#scale = Math.max(1, options.subrequestLimit / FREE_SUBREQUESTS);
+    this.#callsPerAlarm = this.#callsPerAlarmMax;
+    this.#callsAtAlarm = this.#callsPerAlarm;
+  }
+
+  get #callsPerAlarmMax(): number {
+    return Math.max(Math.floor(this.#scale * this.#options.freeCalls), this.#options.parallel);
   }
 
   /** How many calls may start before the next alarm. */
   get room(): number {
-    if (this.#ownRequests >= OWN_REQUESTS_MAX) return 0;
+    if (this.#ownRequests >= this.#scale * OWN_REQUESTS_MAX) return 0;
     return Math.max(0, this.#callsPerAlarm - this.#callsSinceAlarm);
   }
 
@@ -53,6 +74,7 @@ export class SubrequestBudget {
   /** Resets the budget when an alarm fires. */
   renew(nowMs: number): void {
     if (nowMs >= this.#loweredUntilMs) this.#callsPerAlarm = this.#callsPerAlarmMax;
+    this.#callsAtAlarm = this.#callsPerAlarm;
     this.#callsSinceAlarm = this.#runningCalls;
     this.#ownRequests = 0;
   }
@@ -64,18 +86,27 @@ export class SubrequestBudget {
 
   /** Blocks further calls until the next alarm. */
   suspend(): void {
-    this.#ownRequests = OWN_REQUESTS_MAX;
+    this.#ownRequests = Infinity;
   }
 
   startCall(): BudgetedCall {
     this.#callsSinceAlarm += 1;
     this.#runningCalls += 1;
     return {
-      callsPerAlarm: this.#callsPerAlarm,
+      callsPerAlarm: this.#callsAtAlarm,
       end: () => {
         this.#runningCalls -= 1;
       },
     };
+  }
+
+  /** Call when any request has hit the limit. From then on, the budget is at most that of the Free plan. */
+  fallBack(): void {
+    this.suspend();
+    if (this.#scale === 1) return;
+    this.#scale = 1;
+    this.#callsPerAlarm = Math.min(this.#callsPerAlarm, this.#callsPerAlarmMax);
+    this.#options.onFallback();
   }
 
   /**
@@ -85,7 +116,7 @@ export class SubrequestBudget {
   lowerAfter({ callsPerAlarm }: BudgetedCall, nowMs: number): void {
     this.#callsPerAlarm = Math.min(this.#callsPerAlarm, Math.max(1, Math.floor(callsPerAlarm / 2)));
     this.#loweredUntilMs = nowMs + LOWERED_LIMIT_TTL_MS;
-    this.suspend();
+    this.fallBack();
   }
 
   /** Whether another call has hit the limit since this one started. */

@@ -18,6 +18,7 @@ const SETTINGS = [
   "RATE_LIMIT_STORE",
   "LOCK_STORE",
   "LOCATION_HINT",
+  "SUBREQUEST_LIMIT",
 ];
 
 /** The largest edit distance that counts as a typo. A name that differs more may be intentional. */

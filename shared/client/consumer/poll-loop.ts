@@ -1,8 +1,14 @@
 /**
  * @module
  * The consumer loop: polls while it has free slots, and runs the handler on each message.
+ *
+ * The next poll starts as soon as a handler returns, so that it overlaps the acknowledgement. Invariants:
+ * 1. A slot's next handler starts only when that acknowledgement has returned or failed. A crash therefore repeats the
+ *    work of at most `parallel` messages.
+ * 2. No poll starts while a message waits for its slot, so at most `parallel` more are held.
  */
 
+import { endOfTick } from "../../kernel/batching/tick.ts";
 import { traced } from "../../kernel/trace-hook.ts";
 import { PARTITIONS_MAX } from "../../protocols/line-streams/limits.ts";
 import { backoffMs, onAbort, pause } from "../abortable.ts";
@@ -51,7 +57,7 @@ export interface ConsumerOptions {
   /** Whether the consumer leaves the group (is removed from it) when it stops. */
   readonly leaves: boolean;
   readonly onError: (error: unknown, message?: Message) => void;
-  /** Called when a message has freed its slot, whether it succeeded, failed or was lost. */
+  /** Called when a message is no longer held, whether it succeeded, failed or was lost. */
   readonly onReleased?: (message: Message) => void;
   /**
    * Handles a message whose `work` has thrown. The default calls `onError`, and sends a `nack` with exponential
@@ -97,6 +103,10 @@ export class Consumer {
   readonly #lanes = new Set<Promise<void>>();
   /** Slots that hold no message, but are paused because of an outage. */
   #pausedSlots = 0;
+  /** Lanes that only wait for an acknowledgement. The next poll may take messages for their slots. */
+  #finishingLanes = 0;
+  /** Resumes the loop while it waits for a lane. */
+  #onLaneChange = () => {};
   /** Errors that stopped the consumer, such as those thrown by `onError`. */
   readonly #fatalErrors: unknown[] = [];
   /** Aborted to prevent further polls. */
@@ -114,6 +124,11 @@ export class Consumer {
     this.#options = options;
   }
 
+  /** Whether it holds no message, and no slot is paused. */
+  get isIdle(): boolean {
+    return this.#heldMessages.size + this.#pausedSlots === 0;
+  }
+
   /** Resolves when `signal` is aborted and the last message is finished. */
   async run(signal: AbortSignal | undefined): Promise<void> {
     const finished = new AbortController();
@@ -125,8 +140,10 @@ export class Consumer {
     try {
       while (!this.#stopPolling.signal.aborted) {
         const capacity = this.#pollCapacity();
-        if (capacity > 0) await this.#poll(capacity);
-        else await Promise.race(this.#lanes);
+        if (capacity > 0) await this.#startLanes(await this.#poll(capacity));
+        else await this.#nextLaneChange();
+        // Handlers that return together share the next poll.
+        await endOfTick();
       }
     } catch (error) {
       if (error !== this.#abortPoll.signal.reason) throw error;
@@ -140,22 +157,29 @@ export class Consumer {
     if (this.#fatalErrors.length > 0) throw this.#fatalErrors[0];
   }
 
-  /** How many messages the next poll may take. */
+  #nextLaneChange(): Promise<void> {
+    return new Promise((resolve) => {
+      this.#onLaneChange = resolve;
+    });
+  }
+
+  /** How many messages the next poll may take. One `extend` request must cover all held ones (`PARALLEL_MAX`). */
   #pollCapacity(): number {
     const { parallel, isOrdered, isOnePerPartition } = this.#options;
+    const room = PARALLEL_MAX - this.#heldMessages.size;
     if (!isOrdered || isOnePerPartition)
-      return parallel - this.#heldMessages.size - this.#pausedSlots;
-    // In an ordered group, each lane occupies one slot however many messages it has queued, so a slow partition does
-    // not block the others. One `extend` request must cover all held messages (`PARALLEL_MAX`), so this poll leaves
-    // capacity for one message per remaining free slot.
+      return Math.min(parallel - this.#lanes.size + this.#finishingLanes, room);
+    // Each lane occupies one slot however many messages it has queued, so a slow partition does not block the others.
+    // This poll leaves room for one message per remaining free slot. It does not overlap an acknowledgement, because
+    // that would find the partition still blocked, and wait.
     const freeSlots = Math.min(parallel, PARTITIONS_MAX) - this.#lanes.size;
-    return Math.min(freeSlots, PARALLEL_MAX - this.#heldMessages.size - (freeSlots - 1));
+    return Math.min(freeSlots, room - (freeSlots - 1));
   }
 
   /** @throws Refused, what `onError` throws, and the reason of `#abortPoll` */
-  async #poll(max: number): Promise<void> {
+  async #poll(max: number): Promise<readonly Message[]> {
     const { request, path, clock } = this.#group;
-    const { consumer, isOrdered, onError } = this.#options;
+    const { consumer, onError } = this.#options;
     const signal = this.#abortPoll.signal;
     const sentAtMs = clock();
     const send = () =>
@@ -165,19 +189,29 @@ export class Consumer {
         signal,
       });
     const polled = await retryUntilResponse(send, onError, this.#stopPolling.signal);
-    if (!polled) return;
+    if (!polled) return [];
     this.#heldMessages.add(polled.messages.map(({ receipt }) => receipt));
     // The event loop was blocked during the poll, so another consumer may already have these messages.
     if (this.#heldMessages.blockedAtMs >= sentAtMs) await this.#heldMessages.extend(signal);
+    return polled.messages;
+  }
+
+  /** Resolves when each message has a slot. */
+  async #startLanes(polled: readonly Message[]): Promise<void> {
+    const { isOrdered, parallel } = this.#options;
     const lanes = new Map<unknown, Message[]>();
-    for (const message of polled.messages) {
+    for (const message of polled) {
       const lane = isOrdered ? message.partition : message.id;
       lanes.set(lane, [...(lanes.get(lane) ?? []), message]);
     }
     for (const messages of lanes.values()) {
+      while (this.#lanes.size >= parallel) await this.#nextLaneChange();
       const lane = this.#runLane(messages)
         .catch((error: unknown) => this.#fail(error))
-        .finally(() => this.#lanes.delete(lane));
+        .finally(() => {
+          this.#lanes.delete(lane);
+          this.#onLaneChange();
+        });
       this.#lanes.add(lane);
     }
   }
@@ -224,7 +258,12 @@ export class Consumer {
       if (pauseMs > 0) await this.#pauseSlot(message, pauseMs);
       return false;
     }
-    const failure = await this.#acknowledge(message.receipt);
+    const acknowledged = this.#acknowledge(message.receipt);
+    this.#finishingLanes += 1;
+    this.#onLaneChange();
+    const failure = await acknowledged.finally(() => {
+      this.#finishingLanes -= 1;
+    });
     if (!failure) return true;
     this.#hasSettledAll = false;
     onError(failure, message);

@@ -1,7 +1,8 @@
 import { setImmediate as nextTick } from "node:timers/promises";
 import { describe, it } from "vitest";
 import { jitteredPause } from "./jittered-pause.ts";
-import { collectInTick, QUIET_MICROTASKS, shareInTick } from "./tick.ts";
+import { shareInTick } from "./share-in-tick.ts";
+import { collectInTick, QUIET_MICROTASKS } from "./tick.ts";
 
 async function microtasks(count: number): Promise<void> {
   for (let passed = 0; passed < count; passed += 1) await null;
