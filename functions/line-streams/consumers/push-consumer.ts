@@ -78,6 +78,8 @@ export class PushConsumer {
   /** Set when messages may have become available since the last fetch started. */
   #shouldFetch = true;
   #hasFetchFailed = false;
+  /** How many messages the last fetch returned. */
+  #batchSize = 0;
   /** Set while the last fetch is known to have drained the group. */
   #drainedState: { readonly fetchedAtMs: number; readonly dueAtMs: number } | null = null;
   /** Resumes a run that is waiting. */
@@ -276,7 +278,8 @@ export class PushConsumer {
     }
     const mayFetch = !isPaused && this.#isolation.allowsFetch;
     const needsFetch = mayFetch && (this.#shouldFetch || holdsNoMessages);
-    const capacity = Math.min(freeSlots, budget.room);
+    // An alarm costs less than fetching the rest of the budget by itself.
+    const capacity = Math.min(freeSlots, budget.roomFor(Math.min(freeSlots, this.#batchSize)));
     if (!needsFetch || capacity === 0) {
       const resumed = new Promise<void>((resolve) => {
         this.#resume = resolve;
@@ -298,6 +301,7 @@ export class PushConsumer {
       }
       const { messages, hasMore, dueInMs, isDrained } = batch;
       this.#shouldFetch ||= hasMore;
+      this.#batchSize = messages.length;
       const dueAtMs = clock() + dueInMs;
       if (isDrained || (messages.length === 0 && holdsNoMessages))
         this.#drainedState = { fetchedAtMs, dueAtMs };

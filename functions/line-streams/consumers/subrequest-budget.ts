@@ -66,6 +66,12 @@ export class SubrequestBudget {
     return Math.max(0, this.#callsPerAlarm - this.#callsSinceAlarm);
   }
 
+  /** Like `room`, but 0 if that is too little for a batch of this size, and an alarm would make more. */
+  roomFor(batchSize: number): number {
+    const hasEndedCalls = this.#callsSinceAlarm > this.#runningCalls;
+    return this.room < batchSize && hasEndedCalls ? 0 : this.room;
+  }
+
   /** Whether an alarm would free capacity. False if a running call has to end first. */
   get isRenewable(): boolean {
     return this.#runningCalls < this.#callsPerAlarm;
