@@ -1,5 +1,6 @@
 import { beforeEach, describe, inject, it, vi } from "vitest";
 import { produce } from "../../functions/line-streams/produce.ts";
+import { removeConsumer } from "../../functions/line-streams/reassignments.ts";
 import {
   ACK,
   type Calls,
@@ -33,27 +34,33 @@ beforeEach(async () => {
   return () => spy.mockRestore();
 });
 
-function roundAt(minutes: number, earlier?: MaintenanceResult | null) {
+function roundAt(minutes: number, earlier?: MaintenanceResult | null, isDeclared = false) {
   aheadMs = minutes * MINUTE_MS;
-  return maintainTopic(
-    {
-      ...fixture.request(),
-      warnedAtMs: earlier?.warnedAtMs,
-      undelayedUntilMs: earlier?.undelayedUntilMs,
-    },
-    { ...fixture.space, topic },
-  );
+  const context = { ...fixture.request(), ...earlier, isDeclared: () => isDeclared };
+  return maintainTopic(context, { ...fixture.space, topic });
 }
+
+/** The round that suspects a group with the default visibility timeout, and the one that confirms it. */
+const twoRoundsAt = async (minutes: number, earlier?: MaintenanceResult | null) =>
+  await roundAt(minutes + 1, await roundAt(minutes, earlier));
 
 describe("a group that holds expired messages", () => {
   it("is logged once an hour after it has stopped, and keeps them", async ({ expect }) => {
-    const first = await roundAt(10);
+    const first = await twoRoundsAt(10);
     expect(first?.nextInMs).toBe(null);
-    await roundAt(20, first);
+    await twoRoundsAt(20, first);
     expect(warnings).toEqual([expect.stringMatching(/"group".*DELETE.*: 3 unacknowledged/)]);
-    await roundAt(80, first);
+    await twoRoundsAt(80, first);
     expect(warnings).toHaveLength(2);
     expect(await calls.take(topic)).toHaveLength(3);
+  });
+
+  it("is logged with a command that deletes it in its own tenant", async ({ expect }) => {
+    await twoRoundsAt(10);
+    const { tenant } = fixture.space;
+    expect(tenant).not.toBe("main");
+    expect(warnings[0]).toContain(`(tenant "${tenant}")`);
+    expect(warnings[0]).toContain(`: patterns(env, { tenant: "${tenant}" }).request("DELETE `);
   });
 
   it("is not logged while it is only behind or new, and hides no other", async ({ expect }) => {
@@ -64,27 +71,80 @@ describe("a group that holds expired messages", () => {
       await calls.newGroup(topic, { name: group });
       await calls.settle(topic, await calls.take(topic, { group, max }), ACK, group);
     }
-    aheadMs = 10 * MINUTE_MS;
+    const first = await roundAt(10);
     await calls.newGroup(topic, { name: "new" });
     await calls.settle(topic, await calls.take(topic, { max: 1 }), ACK);
-    await roundAt(10);
+    await roundAt(11, first);
     expect(warnings).toEqual([expect.stringMatching(/"stopped".*: 2 unacknowledged/)]);
   });
 
   it("may sleep until its next retry, and is checked again then", async ({ expect }) => {
     await calls.settle(topic, await calls.take(topic, { max: 1 }), nack(15 * MINUTE_MS));
-    expect((await roundAt(10))?.nextInMs).toBeLessThan(6 * MINUTE_MS);
+    expect((await twoRoundsAt(10))?.nextInMs).toBeLessThan(5 * MINUTE_MS);
     expect(warnings).toEqual([]);
-    await roundAt(20);
+    await twoRoundsAt(20);
     expect(warnings).toHaveLength(1);
   });
+
+  it("gets the time of a handler's longest backoff, however long an outage has kept it waiting", async ({
+    expect,
+  }) => {
+    const first = await roundAt(600, null, true);
+    expect(first?.nextInMs).toBe(30_000);
+    const second = await roundAt(605, first, true);
+    expect(warnings).toEqual([]);
+    await roundAt(606, second, true);
+    expect(warnings).toHaveLength(1);
+  });
+
+  it("is not logged while a scheduled job makes progress within its visibilityMs", async ({
+    expect,
+  }) => {
+    topic = await calls.newTopic({ retentionMs: MINUTE_MS });
+    await calls.newGroup(topic, { visibilityMs: 60 * MINUTE_MS });
+    const add = ["1000-0", "2000-0"].map(
+      (id) => ["XADD", fixture.keys(topic).stream(0), id, "p", 1, "k", ""] as const,
+    );
+    for (const command of add) await fixture.inspect().command(command);
+    const waiting = await roundAt(59, await roundAt(10));
+    await calls.settle(topic, await calls.take(topic, { max: 1 }), ACK);
+    await removeConsumer(fixture.request(), { topic, group: GROUP }, "ann", "leave");
+    const progressed = await roundAt(100, waiting);
+    expect(warnings).toEqual([]);
+    await roundAt(161, progressed);
+    expect(warnings).toHaveLength(1);
+  });
+});
+
+it("a stopped group is named if delayed messages pass maxLength, and loses none", async ({
+  expect,
+}) => {
+  topic = await calls.newTopic({ maxLength: 2 });
+  for (const name of ["live", "retired"]) await calls.newGroup(topic, { name });
+  const messages = Array(5).fill({ key: null, payload: "1", delayMs: 20_000 });
+  await produce(fixture.request(), topic, messages, null);
+  aheadMs = MINUTE_MS;
+  await calls.settle(topic, await calls.take(topic, { group: "live" }), ACK, "live");
+  await twoRoundsAt(10);
+  expect(warnings).toEqual([expect.stringMatching(/"retired".*maxLength.*: 5 unacknowledged/)]);
+  expect(await calls.take(topic, { group: "retired" })).toHaveLength(5);
+});
+
+it("a delayed message is not overdue while a scheduled job may still come", async ({ expect }) => {
+  topic = await calls.newTopic();
+  await calls.newGroup(topic, { visibilityMs: 60 * MINUTE_MS });
+  await produce(fixture.request(), topic, [{ key: null, payload: "1", delayMs: 1 }], null);
+  expect((await roundAt(60))?.nextInMs).toBeLessThanOrEqual(MINUTE_MS);
+  expect(warnings).toEqual([]);
+  await roundAt(61);
+  expect(warnings).toEqual([expect.stringContaining("overdue delayed messages")]);
 });
 
 it("a group in a later version's format is skipped, and hides no other", async ({ expect }) => {
   await calls.newGroup(topic, { name: "a-later" });
   const { group } = fixture.keys(topic).group("a-later");
   await fixture.inspect().command(["HSET", group, "config", "2 unknown"]);
-  await roundAt(11, await roundAt(10));
+  await twoRoundsAt(10);
   expect(warnings).toEqual([expect.stringMatching(/"group".*: 3 unacknowledged/)]);
 });
 
@@ -96,7 +156,7 @@ it("a delayed message is logged when it is overdue and nobody polls", async ({ e
   expect((await roundAt(0, empty))?.undelayedUntilMs).toBeUndefined();
   const message = { key: null, payload: "1", delayMs: 15 * MINUTE_MS };
   await produce(fixture.request(), topic, [message], null);
-  expect((await roundAt(10, empty))?.nextInMs).toBeLessThan(6 * MINUTE_MS);
+  expect((await roundAt(10, empty))?.nextInMs).toBeLessThan(7 * MINUTE_MS);
   expect(warnings).toEqual([]);
   expect((await roundAt(30, await roundAt(20)))?.nextInMs).toBe(null);
   expect(warnings).toEqual([expect.stringContaining("overdue delayed messages")]);

@@ -117,6 +117,8 @@ export interface IncomingCall {
   readonly query: Readonly<Record<string, string>> | ErrorReply;
   /** Whether the caller is identified by an API key, rather than by the app that mounts the routes. */
   readonly isByKey: boolean;
+  /** Set for calls made through the library. */
+  readonly isInProcess?: boolean | undefined;
   /** Set only for calls made through the library. */
   readonly definition?: CarriedDefinition | undefined;
   /** Authenticates the caller. Called only if the endpoint requires a scope. */
@@ -139,7 +141,10 @@ export type IncomingBody = string | Uint8Array<ArrayBuffer> | ErrorReply;
 
 /** The argument of a handler: a call that has been validated against the endpoint's declaration. */
 export interface Call<Params = unknown, Query = unknown, Body = unknown>
-  extends Pick<IncomingCall, "deps" | "method" | "url" | "definition" | "header" | "signal"> {
+  extends Pick<
+    IncomingCall,
+    "deps" | "method" | "url" | "isInProcess" | "definition" | "header" | "signal"
+  > {
   readonly spec: EndpointSpec;
   /** The caller. If the endpoint requires no scope, this is an anonymous principal with an empty tenant. */
   readonly principal: Principal;

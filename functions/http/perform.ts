@@ -170,6 +170,7 @@ class CheckedCall implements Call {
   readonly deps: Deps;
   readonly method: string;
   readonly url: string;
+  readonly isInProcess: Call["isInProcess"];
   readonly definition: Call["definition"];
   principal = ANONYMOUS;
   credential: object | null = null;
@@ -190,6 +191,7 @@ class CheckedCall implements Call {
     this.deps = incoming.deps;
     this.method = incoming.method;
     this.url = incoming.url;
+    this.isInProcess = incoming.isInProcess;
     this.definition = incoming.definition;
     this.#incoming = incoming;
   }

@@ -142,6 +142,7 @@ class DirectCall implements IncomingCall {
   readonly params: IncomingCall["params"];
   readonly query: IncomingCall["query"];
   readonly isByKey = false;
+  readonly isInProcess = true;
   readonly definition: IncomingCall["definition"];
   readonly #request: ApiRequest;
   readonly #context: CallContext;

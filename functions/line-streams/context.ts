@@ -53,6 +53,8 @@ export interface StreamsContext {
   readonly monitor: Monitor;
   /** Whether this Worker has push consumers for the topic. */
   readonly hasConsumers: (topic: string) => boolean;
+  /** Whether the caller is the code of a Worker that declares a handler, for any topic. */
+  readonly isBesideHandlers?: boolean;
   /**
    * Runs a write that adds messages to the topic, and notifies this Worker's push consumers. Returns null if the topic
    * cannot be created.

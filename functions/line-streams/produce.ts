@@ -18,6 +18,7 @@
  *    rejected.
  * 8. A retry whose recomputed delay has shrunk also counts as a replay (`delayed-retry.ts`).
  */
+
 import { uploadMs } from "../../shared/client/limits.ts";
 import { attemptWrite, type Expired, type WriteAttempt } from "../../shared/kernel/attempts.ts";
 import { hash32 } from "../../shared/kernel/encoding/hash32.ts";
@@ -30,6 +31,8 @@ import {
   RESULT_MARGIN_MS,
   workerOperationId,
 } from "../../shared/kernel/idempotency.ts";
+import { tenantNote } from "../../shared/kernel/tenant-names.ts";
+import { warnOnce } from "../../shared/kernel/warnings.ts";
 import { LENGTH_MAX } from "../../shared/protocols/line-streams/limits.ts";
 import {
   hasLimits,
@@ -120,14 +123,19 @@ export async function produce(
   const uploadAllowanceMs = uploadMs(
     messages.reduce((sum, { payload }) => sum + payload.length, 0),
   );
+  const onCreated = () => warnIfUnread(context, name);
   const written = await context.announced(name, () =>
     attemptWrite("redis", context.attempts, (attempt) =>
-      withTopic(context, name, { timeoutMs: attempt.timeoutMs, mayGuess: true }, (topic) =>
-        send(
-          context,
-          { name, topic, messages, operation, keyless: keylessHash, startedAtMs },
-          { ...attempt, timeoutMs: attempt.timeoutMs + uploadAllowanceMs },
-        ),
+      withTopic(
+        context,
+        name,
+        { timeoutMs: attempt.timeoutMs, mayGuess: true, onCreated },
+        (topic) =>
+          send(
+            context,
+            { name, topic, messages, operation, keyless: keylessHash, startedAtMs },
+            { ...attempt, timeoutMs: attempt.timeoutMs + uploadAllowanceMs },
+          ),
       ),
     ),
   );
@@ -160,6 +168,14 @@ export async function produce(
     context.note(name, { kind: "sent", atMs: parseProducedAt(positions[0]?.streamId ?? "0-0") });
   }
   return hasDelays ? { kind: "delayed", positions, isReplay } : reply;
+}
+
+/** A misspelled name creates a topic that nobody reads. */
+function warnIfUnread(context: StreamsContext, name: string): void {
+  if (!context.isBesideHandlers || context.hasConsumers(name)) return;
+  warnOnce(
+    `A send has created the topic "${name}"${tenantNote(context.space.tenant)}, which has no handler, webhook or definition in this Worker. Check its name. If another program consumes it, pass a definition to kv.topic(), such as { retentionMs }.`,
+  );
 }
 
 /**

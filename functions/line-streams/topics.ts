@@ -83,6 +83,8 @@ const CREATIONS_MAX = 2;
 interface TopicCallOptions extends RedisCallOptions {
   /** Set if `send` accepts a guessed topic (`isGuess`), which saves a round trip when the topic is not cached. */
   readonly mayGuess?: true;
+  /** Called if this call has created the topic, with the default settings. */
+  readonly onCreated?: () => void;
 }
 
 /**
@@ -93,7 +95,7 @@ interface TopicCallOptions extends RedisCallOptions {
 export async function withTopic<Reply extends { readonly kind: string }>(
   context: StreamsContext,
   name: string,
-  { mayGuess, ...options }: TopicCallOptions,
+  { mayGuess, onCreated, ...options }: TopicCallOptions,
   send: (topic: Topic) => Promise<Reply | StaleConfig | RetrySignal>,
 ): Promise<Reply | NoSuchTopic | { readonly kind: "too_many_topics" }> {
   const { definition } = context;
@@ -116,6 +118,7 @@ export async function withTopic<Reply extends { readonly kind: string }>(
     if (definition !== undefined) return NO_SUCH_TOPIC;
     const created = await ensureTopic(context, name);
     if (created.kind === "too_many_topics") return created;
+    if (created.kind === "created") onCreated?.();
   }
   throw new UpstreamError({ dependency: "redis", fault: "refused", outcome: "not_applied" });
 }

@@ -42,10 +42,11 @@ export type { StreamMonitor };
  * - A minute or two after the last message, or later with a longer `visibilityMs`, no alarm is set and no command is
  *   sent. Only a topic with `retentionMs` stays active until its old messages are deleted.
  * - A deleted group is recreated, as is a deleted topic with the next send. With `from: "earliest"`, the group then
- *   receives all retained messages. With `"latest"`, it can skip those sent within 15 s of the deletion.
- * - A group starts five calls per alarm, or `parallel` if that is higher. When they run out of subrequests, it logs a
- *   warning and halves that number for ten minutes, down to one. Cloudflare also queues a Durable Object's requests,
- *   including acknowledgements, while six are waiting for a response.
+ *   receives all retained messages, and logs that. With `"latest"`, it can skip those sent within 15 s of the deletion.
+ * - A group starts five calls per alarm for every 50 of `SUBREQUEST_LIMIT`, or `parallel` if that is higher. When they
+ *   run out of subrequests, it logs a warning and ignores that setting until its object restarts. If they still do, it
+ *   halves that number for ten minutes, down to one.
+ * - Cloudflare queues a Durable Object's requests, including acknowledgements, while six are waiting for a response.
  * - Handlers may send to their own topic or to each other's. Such a chain does not count towards Cloudflare's limit of
  *   16 nested calls.
  *

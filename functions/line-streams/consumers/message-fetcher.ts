@@ -1,37 +1,31 @@
 /**
  * @module
- * The consumer group behind a push consumer: stores its definition, fetches its messages and settles them.
+ * The consumer group behind a push consumer: fetches its messages and settles them.
  */
 
+import { type Service, send } from "../../../shared/client/call.ts";
 import { type Failure, groupLabel, isFinal } from "../../../shared/client/consumer/failure.ts";
 import type { Message } from "../../../shared/client/consumer/poll-loop.ts";
-import { partitionsWarning } from "../../../shared/client/patterns/topic-definition.ts";
-import type { TopicOptions } from "../../../shared/config/webhooks.ts";
+import { valueOrNull, type WorkerEnv } from "../../../shared/config/read-binding.ts";
+import { FREE_SUBREQUESTS, readSubrequestLimit } from "../../../shared/config/subrequest-limit.ts";
 import { assert } from "../../../shared/kernel/assert.ts";
 import { isUpstreamSubrequestLimit } from "../../../shared/kernel/errors.ts";
-import { tenantNote } from "../../../shared/kernel/tenant-names.ts";
 import { type TracedResult, traced } from "../../../shared/kernel/trace-hook.ts";
 import { warnOnce } from "../../../shared/kernel/warnings.ts";
-import {
-  encodeGroup,
-  findDifferences,
-  type Group,
-  parseGroup,
-} from "../../../shared/protocols/line-streams/group-config.ts";
+import type { Group } from "../../../shared/protocols/line-streams/group-config.ts";
 import { CONSUMER_NAME } from "../../../shared/protocols/line-streams/push-consumers.ts";
-import { limitDifferences } from "../../../shared/protocols/line-streams/topic-config.ts";
 import { NotConfigured } from "../../http/problems/not-configured.ts";
+import { isSubrequestProblem } from "../../http/problems/store-limits.ts";
 import { type Settlement, settle } from "../acknowledge.ts";
-import { getTopicKeys, type StreamsContext } from "../context.ts";
-import { putGroup, readGroup } from "../groups.ts";
+import type { StreamsContext } from "../context.ts";
 import { serializeMessage } from "../http/message-json.ts";
 import type { Receipt } from "../identifiers/receipt.ts";
 import { type Delivery, fetchMessages, REPORT_NEXT_DUE } from "../poll.ts";
 import { withConsumerSlot } from "../reassignments.ts";
-import { putTopic, readTopic } from "../topics.ts";
 import type { CrashIsolation } from "./crash-isolation.ts";
+import { DeclaredGroup, type DefinitionHost } from "./declared-group.ts";
 import { KeyLimit } from "./key-concurrency.ts";
-import { type ConsumerDefinition, getTopicOptions } from "./registry.ts";
+import type { ConsumerDefinition } from "./registry.ts";
 import type { ConsumedGroup } from "./schedule-wakeup.ts";
 import { SubrequestBudget } from "./subrequest-budget.ts";
 
@@ -51,7 +45,7 @@ const WEBHOOK_CALLS_PER_ALARM = 15;
  * Maximum number of alarms that a Redis request waits for when no subrequests are left. Each alarm resets the
  * subrequest count, but running handlers can use it up again.
  */
-export const ALARM_WAITS_MAX = 10;
+const ALARM_WAITS_MAX = 10;
 /** Pause before fetching again when a message in an ordered group is due but blocked by an earlier message. */
 const BLOCKED_REFETCH_MS = 250;
 /** By this time, a `nack` has taken effect or expired. */
@@ -67,22 +61,11 @@ export interface FetchedBatch {
   readonly isDrained: boolean;
 }
 
-/** Records that a definition is stored in Redis, so that the object does not store it again after an eviction. */
-interface StoredDefinition {
-  /** The settings declared in the code. */
-  readonly declaration: string;
-  /** The resulting group configuration in Redis. */
-  readonly config: string;
-}
-
-export const DEFINITION_STORAGE_KEY = "defined";
-
-export interface FetcherHost {
-  readonly storage: SyncKvStorage;
+export interface FetcherHost extends DefinitionHost {
   readonly isolation: CrashIsolation | null;
-  readonly subrequestLimit: number;
-  /** Creates a context with a fresh deadline. */
-  createContext(): StreamsContext;
+  readonly env: WorkerEnv;
+  /** Sets an immediate alarm. */
+  setAlarmNow(): Promise<void>;
   /** Sets an immediate alarm, and resolves when it has fired. */
   nextAlarm(): Promise<void>;
   /** Records that this message may be a dead letter in `inMs`. */
@@ -91,6 +74,7 @@ export interface FetcherHost {
 
 export class MessageFetcher {
   readonly declared: ConsumerDefinition;
+  readonly definition: DeclaredGroup;
   readonly budget: SubrequestBudget;
   readonly #group: ConsumedGroup;
   readonly #host: FetcherHost;
@@ -101,8 +85,6 @@ export class MessageFetcher {
   #fullConsumerCount = 0;
   /** The group configuration that this run assumes. Cleared once the first fetch has confirmed it. */
   #assumedConfig: string | undefined;
-  /** When the group of the last run was created. */
-  #groupCreatedAtMs = Infinity;
   /** Counts the fetches, so that the partitions take turns in a backlog. */
   #turn = 0;
   #hasBacklog = false;
@@ -112,7 +94,9 @@ export class MessageFetcher {
   #keyLimit: KeyLimit | null = null;
 
   constructor(consumedGroup: ConsumedGroup, declared: ConsumerDefinition, host: FetcherHost) {
-    const { subrequestLimit } = host;
+    const limit = readSubrequestLimit({ ...host.env });
+    if (limit.kind === "malformed") warnOnce(`${limit.sentence} The Free plan's limit applies.`);
+    const subrequestLimit = valueOrNull(limit) ?? FREE_SUBREQUESTS;
     this.budget = new SubrequestBudget({
       freeCalls: "handle" in declared ? FUNCTION_CALLS_PER_ALARM : WEBHOOK_CALLS_PER_ALARM,
       parallel: declared.parallel,
@@ -123,29 +107,9 @@ export class MessageFetcher {
         ),
     });
     this.declared = declared;
+    this.definition = new DeclaredGroup(consumedGroup, declared, host);
     this.#group = consumedGroup;
     this.#host = host;
-  }
-
-  /**
-   * Stores the group's definition, unless this object has already done so. Returns false if the topic does not exist
-   * and the tenant has reached its topic limit.
-   *
-   * In two cases, the group is checked in Redis even if it was stored before. A deleted group that starts from `latest`
-   * would skip the message if it were recreated only after the send. And if the topic declares its number of
-   * partitions, a send must not create it with the default.
-   */
-  async define(): Promise<boolean> {
-    const { from } = this.declared;
-    const mustPrecedeSend =
-      from === "latest" || getTopicOptions(this.declared)?.partitions !== undefined;
-    const { topic, group } = this.#group;
-    const config = this.#getStoredConfig();
-    const isStored =
-      config !== undefined &&
-      (!mustPrecedeSend ||
-        (await readGroup(this.#host.createContext(), topic, group))?.text === config);
-    return isStored || (await this.#storeDefinition()) !== null;
   }
 
   /**
@@ -153,16 +117,9 @@ export class MessageFetcher {
    * does not exist.
    */
   async begin(): Promise<Group | null> {
-    const config = this.#getStoredConfig();
-    if (
-      config === undefined &&
-      (await readTopic(this.#host.createContext(), this.#group.topic)) === null
-    )
-      return null;
-    const group = config === undefined ? await this.#storeDefinition() : parseGroup(config);
+    const group = await this.definition.load();
     if (group === null) return null;
     this.#assumedConfig = group.text;
-    this.#groupCreatedAtMs = group.createdAtMs;
     const { perKey } = this.declared;
     this.#isOrdered = group.ordered;
     this.#maxDeliveries = group.maxDeliveries;
@@ -170,71 +127,6 @@ export class MessageFetcher {
     if (perKey === undefined || group.ordered) this.#keyLimit = null;
     else this.#keyLimit ??= new KeyLimit(perKey, this.#settleAll);
     return group;
-  }
-
-  async #storeDefinition(): Promise<Group | null> {
-    const { topic, group: name } = this.#group;
-    const { revision } = this.declared;
-    const options = getTopicOptions(this.declared);
-    if (options && !(await defineTopic(this.#host.createContext(), topic, options))) return null;
-    const putResult = await putGroup(
-      this.#host.createContext(),
-      topic,
-      name,
-      this.declared,
-      revision,
-      { countsMessages: this.declared.from === "earliest" },
-    );
-    if (putResult.kind === "too_many_topics") return null;
-    if (!("group" in putResult))
-      throw new NotConfigured(
-        `The group ${groupLabel(this.#group)} cannot be created: ${putResult.kind}. Delete an unused group of the topic.`,
-      );
-    // The stored settings win if their revision is equal or higher, as after a rollback.
-    if (findDifferences(putResult.group, this.declared).length > 0) {
-      const advice =
-        putResult.kind === "differs"
-          ? `Set from to ${putResult.group.from}`
-          : `Raise revision above ${putResult.group.definitionRevision}`;
-      warnOnce(`${groupLabel(this.#group)} keeps its stored settings. ${advice} to change them.`);
-    }
-    if (putResult.messageCount > 0) this.#warnOfOldMessages(putResult.messageCount);
-    const stored = { declaration: this.#serializeDeclaration(), config: putResult.group.text };
-    this.#host.storage.put(DEFINITION_STORAGE_KEY, stored satisfies StoredDefinition);
-    return putResult.group;
-  }
-
-  /** Nobody may expect a new group to handle them: older code recreates a group that was deleted. */
-  #warnOfOldMessages(count: number): void {
-    const context = this.#host.createContext();
-    const key = getTopicKeys(context, this.#group.topic).topic;
-    const topic = context.topics.get(key, context.attempts.clock());
-    // If the topic was recreated too, its messages are new.
-    if (topic !== undefined && topic.createdAtMs > this.#groupCreatedAtMs) return;
-    console.warn(
-      `${groupLabel(this.#group)}: the group was created on a topic that already holds messages (${count}), and will handle all of them. If it was deleted and older code has recreated it, they are repeats: deploy without it, and only then delete it. To skip existing messages, give a new group from: "latest".`,
-    );
-  }
-
-  #serializeDeclaration(): string {
-    const { declared } = this;
-    const { partitions, maxLength, retentionMs, revision } = getTopicOptions(declared) ?? {};
-    return [
-      encodeGroup(declared),
-      declared.revision,
-      partitions,
-      maxLength,
-      retentionMs,
-      revision,
-    ].join();
-  }
-
-  /**
-   * Returns the group's configuration, or undefined if this object has not stored the currently declared definition.
-   */
-  #getStoredConfig(): string | undefined {
-    const stored = this.#host.storage.get<StoredDefinition>(DEFINITION_STORAGE_KEY);
-    return stored?.declaration === this.#serializeDeclaration() ? stored.config : undefined;
   }
 
   /**
@@ -267,7 +159,7 @@ export class MessageFetcher {
       ),
     );
     if (result.kind === "no_such_group" && fetchOptions.config !== undefined) {
-      this.#host.storage.delete(DEFINITION_STORAGE_KEY);
+      this.definition.forget();
       return "changed";
     }
     this.#assumedConfig = undefined;
@@ -346,6 +238,27 @@ export class MessageFetcher {
     return result;
   }
 
+  /**
+   * Wraps the service that acknowledges and extends messages. A request that finds no subrequests left is repeated
+   * after the next alarm, or its messages would lose a delivery.
+   */
+  acrossAlarms(service: Service): Service {
+    const perform: Service["perform"] = async (request, timeoutMs, signal) => {
+      for (let attempt = 1; ; attempt += 1) {
+        const response = await send(service, request, { timeoutMs, signal });
+        const { error } = response;
+        if (!error || !isSubrequestProblem(error) || attempt === ALARM_WAITS_MAX) {
+          // The budget does not cover failed attempts.
+          if (error?.retryable) await this.#host.setAlarmNow();
+          return response;
+        }
+        this.budget.fallBack();
+        await this.#host.nextAlarm();
+      }
+    };
+    return { ...service, perform };
+  }
+
   readonly #settleAll = (receipts: readonly Receipt[], settlement: Settlement) =>
     this.#send(`line-streams.${settlement.kind}`, (context) =>
       settle(context, this.#group, receipts, settlement),
@@ -377,29 +290,4 @@ export class MessageFetcher {
       await this.#host.nextAlarm();
     }
   }
-}
-
-/**
- * Stores the topic definition of a push consumer. A conflict is logged, and never stops delivery. Returns false if the
- * topic does not exist and the tenant has reached its topic limit.
- */
-async function defineTopic(
-  context: StreamsContext,
-  name: string,
-  { partitions, maxLength, retentionMs, revision }: TopicOptions,
-): Promise<boolean> {
-  const limits = { maxLength: maxLength ?? null, retentionMs: retentionMs ?? null };
-  let putResult = await putTopic(context, name, { ...limits, partitions }, revision);
-  if (putResult.kind === "differs") {
-    warnOnce(partitionsWarning({ ...context.space, topic: name }, partitions));
-    putResult = await putTopic(context, name, limits, revision);
-  }
-  if (putResult.kind === "too_many_topics") return false;
-  // The stored limits win if their revision is equal or higher, as after a rollback.
-  if (limitDifferences(putResult.topic, limits).length > 0) {
-    warnOnce(
-      `The topic "${name}"${tenantNote(context.space.tenant)} keeps its stored limits. Raise its revision above ${putResult.topic.definitionRevision} to change them.`,
-    );
-  }
-  return true;
 }

@@ -20,42 +20,31 @@ import {
   warnIfStranded,
 } from "../../../durable-objects/line-streams/abandoned-groups.ts";
 import { wakeBy } from "../../../durable-objects/set-alarm.ts";
-import { call, type Service, send } from "../../../shared/client/call.ts";
+import { call } from "../../../shared/client/call.ts";
 import { Consumer, type Message } from "../../../shared/client/consumer/poll-loop.ts";
 import { type Dispatch, requester } from "../../../shared/client/methods/invoke.ts";
-import { valueOrNull, type WorkerEnv } from "../../../shared/config/read-binding.ts";
-import { FREE_SUBREQUESTS, readSubrequestLimit } from "../../../shared/config/subrequest-limit.ts";
+import type { WorkerEnv } from "../../../shared/config/read-binding.ts";
 import { exponentialDelayMs } from "../../../shared/kernel/backoff.ts";
 import { warnOnce } from "../../../shared/kernel/warnings.ts";
 import {
   BACKOFF_MS_MAX,
   CONSUMER_NAME,
-  CONSUMER_STATE_KEY,
 } from "../../../shared/protocols/line-streams/push-consumers.ts";
 import { logFailure } from "../../http/log.ts";
 import { HUB_NOT_BOUND_MESSAGE } from "../../http/metrics/hub-binding.ts";
-import { isSubrequestProblem } from "../../http/problems/store-limits.ts";
 import { createDirectService } from "../../library/patterns-of.ts";
 import { type Deps, depsFor } from "../../runtime/deps.ts";
 import { createContext } from "../http/request-context.ts";
 import { lineStreams } from "../index.ts";
+import { ConsumerState } from "./consumer-state.ts";
 import { CrashIsolation } from "./crash-isolation.ts";
 import { DeadLetterHook } from "./dead-letter-hook.ts";
+import { DEFINITION_STORAGE_KEY } from "./declared-group.ts";
 import { Handler } from "./handler.ts";
-import { ALARM_WAITS_MAX, DEFINITION_STORAGE_KEY, MessageFetcher } from "./message-fetcher.ts";
+import { MessageFetcher } from "./message-fetcher.ts";
 import { groupsToWake, listConsumers } from "./registry.ts";
 import type { ConsumedGroup, WakeupResult } from "./schedule-wakeup.ts";
 import { WebhookPause } from "./webhook.ts";
-
-interface StoredState {
-  readonly of: ConsumedGroup;
-  /** The time until which announced sends may still append messages. */
-  readonly expectedUntilMs: number;
-  /** Number of consecutive runs that ended in failure. */
-  readonly failures: number;
-  /** The time until which a group that the code does not declare is not logged. */
-  readonly quietUntilMs?: number;
-}
 
 /** Maximum time between two alarms during a run. */
 const ALARM_INTERVAL_MS = 10_000;
@@ -69,6 +58,7 @@ const createService = createDirectService([lineStreams]);
 export class PushConsumer {
   readonly #ctx: DurableObjectState;
   readonly #env: WorkerEnv;
+  readonly #state: ConsumerState;
   readonly #pause: WebhookPause;
   readonly #isolation: CrashIsolation;
   #fetcher: MessageFetcher | undefined;
@@ -90,12 +80,13 @@ export class PushConsumer {
   constructor(ctx: DurableObjectState, env: WorkerEnv) {
     this.#ctx = ctx;
     this.#env = env;
+    this.#state = new ConsumerState(ctx.storage.kv);
     this.#pause = new WebhookPause(ctx.storage.kv);
     this.#isolation = new CrashIsolation(ctx.storage, () => this.#createDeps().clock());
   }
 
   get hasGroup(): boolean {
-    return this.#loadState() !== undefined;
+    return this.#state.load() !== undefined;
   }
 
   isDeclared(of: ConsumedGroup): boolean {
@@ -107,7 +98,7 @@ export class PushConsumer {
   async expect(of: ConsumedGroup, forMs: number): Promise<WakeupResult> {
     // Define the group first. If that fails, the send fails too, and there is nothing to fetch.
     try {
-      if ((await this.#getFetcher(of)?.define()) === false) return "too_many_topics";
+      if ((await this.#getFetcher(of)?.definition.define()) === false) return "too_many_topics";
     } catch (error) {
       // Log the cause here, because it does not reach the sender.
       logFailure({
@@ -118,9 +109,9 @@ export class PushConsumer {
       });
       throw error;
     }
-    const { expectedUntilMs = 0, failures = 0, quietUntilMs = 0 } = this.#loadState() ?? {};
+    const { expectedUntilMs = 0, failures = 0, quietUntilMs = 0 } = this.#state.load() ?? {};
     const untilMs = this.#createDeps().clock() + forMs;
-    this.#saveState({
+    this.#state.save({
       of,
       expectedUntilMs: Math.max(expectedUntilMs, untilMs),
       failures,
@@ -141,7 +132,7 @@ export class PushConsumer {
     this.#fetcher?.budget.renew(this.#createDeps().clock());
     for (const resume of this.#alarmWaiters.splice(0)) resume();
     this.#requestFetch();
-    const state = this.#loadState();
+    const state = this.#state.load();
     if (this.#runController === null && state !== undefined) {
       this.#runController = new AbortController();
       this.#ctx.waitUntil(this.#run(state.of, this.#runController.signal));
@@ -164,11 +155,11 @@ export class PushConsumer {
         return await this.#endRun({ untilMs: pausedUntilMs, failures: 0 });
       const group = await fetcher?.begin();
       if (!fetcher || !group) {
-        const untilMs = this.#shouldFetch ? startedAtMs : this.#getAnnouncedUntilMs(startedAtMs);
+        const untilMs = this.#shouldFetch ? startedAtMs : this.#state.announcedUntilMs(startedAtMs);
         return await this.#endRun({ untilMs, failures: 0 });
       }
       const { visibilityMs, maxDeliveries, ordered: isOrdered } = group;
-      const service = this.#createSettleService(of);
+      const service = fetcher.acrossAlarms(createService(this.#env, { tenant: of.tenant }));
       const dispatch: Dispatch = async (route, input) => {
         if (route.endsWith("/poll")) {
           const { max } = input.body as { readonly max: number };
@@ -225,34 +216,10 @@ export class PushConsumer {
   async #warnIfRemoved(of: ConsumedGroup): Promise<void> {
     const deps = this.#createDeps();
     const isNew = this.#ctx.storage.kv.get(DEFINITION_STORAGE_KEY) === undefined;
-    if (isNew || deps.clock() < (this.#loadState()?.quietUntilMs ?? 0)) return;
+    if (isNew || deps.clock() < (this.#state.load()?.quietUntilMs ?? 0)) return;
     const hasWarned = await warnIfStranded(() => deps, { ...of, instance: deps.config.instance });
-    const state = hasWarned && this.#loadState();
-    if (state) this.#saveState({ ...state, quietUntilMs: deps.clock() + WARNING_INTERVAL_MS });
-  }
-
-  /**
-   * Creates the service that acknowledges and extends messages. A request that finds no subrequests left is repeated
-   * after the next alarm, or its messages would lose a delivery.
-   */
-  #createSettleService({ tenant }: ConsumedGroup): Service {
-    const service = createService(this.#env, { tenant });
-    return {
-      ...service,
-      perform: async (request, timeoutMs, signal) => {
-        for (let attempt = 1; ; attempt += 1) {
-          const response = await send(service, request, { timeoutMs, signal });
-          const { error } = response;
-          if (!error || !isSubrequestProblem(error) || attempt === ALARM_WAITS_MAX) {
-            // The failed attempts were not counted against the budget.
-            if (error?.retryable) await this.#setAlarmNow();
-            return response;
-          }
-          this.#fetcher?.budget.fallBack();
-          await this.#nextAlarm();
-        }
-      },
-    };
+    const state = hasWarned && this.#state.load();
+    if (state) this.#state.save({ ...state, quietUntilMs: deps.clock() + WARNING_INTERVAL_MS });
   }
 
   /** Handles a poll from the `Consumer`, which after an empty result polls again with its current capacity. */
@@ -272,7 +239,7 @@ export class PushConsumer {
     }
     if (holdsNoMessages && !this.#shouldFetch && this.#drainedState !== null) {
       const { dueAtMs, fetchedAtMs } = this.#drainedState;
-      const untilMs = Math.min(dueAtMs, this.#getAnnouncedUntilMs(fetchedAtMs));
+      const untilMs = Math.min(dueAtMs, this.#state.announcedUntilMs(fetchedAtMs));
       await this.#endRun({ untilMs, failures: 0 });
       return [];
     }
@@ -296,7 +263,7 @@ export class PushConsumer {
     try {
       const batch = await fetcher.take(capacity, holdsNoMessages);
       if (batch === "changed") {
-        await this.#endRun({ untilMs: clock(), failures: this.#loadState()?.failures ?? 0 });
+        await this.#endRun({ untilMs: clock(), failures: this.#state.load()?.failures ?? 0 });
         return [];
       }
       const { messages, hasMore, dueInMs, isDrained } = batch;
@@ -312,15 +279,6 @@ export class PushConsumer {
       await this.#handleFailure(error, holdsNoMessages);
       return [];
     }
-  }
-
-  /**
-   * Returns the time until which announced sends may still append messages, or Infinity if that time is not after
-   * `atMs`.
-   */
-  #getAnnouncedUntilMs(atMs: number): number {
-    const { expectedUntilMs = 0 } = this.#loadState() ?? {};
-    return expectedUntilMs > atMs ? expectedUntilMs : Infinity;
   }
 
   /** Sets an immediate alarm. No further handler call starts until it fires. */
@@ -348,7 +306,7 @@ export class PushConsumer {
     const { requestId, clock } = this.#createDeps();
     logFailure({ requestId, operation: OPERATION, code: "look_failed", error });
     if (!endsRun) return;
-    const { failures = 0 } = this.#loadState() ?? {};
+    const { failures = 0 } = this.#state.load() ?? {};
     const pauseMs = exponentialDelayMs(failures, {
       firstMs: BACKOFF_MS_FIRST,
       maxMs: BACKOFF_MS_MAX,
@@ -361,8 +319,9 @@ export class PushConsumer {
     const { storage } = this.#ctx;
     this.#runController?.abort();
     this.#runController = null;
-    const state = this.#loadState();
-    if (state !== undefined && state.failures !== failures) this.#saveState({ ...state, failures });
+    const state = this.#state.load();
+    if (state !== undefined && state.failures !== failures)
+      this.#state.save({ ...state, failures });
     const alarmAtMs = Math.min(untilMs, this.#hook?.dueAtMs ?? Infinity);
     return alarmAtMs === Infinity ? storage.deleteAlarm() : storage.setAlarm(alarmAtMs);
   }
@@ -376,10 +335,9 @@ export class PushConsumer {
     const { storage } = this.#ctx;
     const { clock, isolate } = this.#createDeps();
     const createStreamsContext = () => createContext({ deps: this.#createDeps(), principal: of });
-    const limit = readSubrequestLimit({ ...this.#env });
-    if (limit.kind === "malformed") warnOnce(`${limit.sentence} The Free plan's limit applies.`);
     this.#fetcher = new MessageFetcher(of, declared, {
-      subrequestLimit: valueOrNull(limit) ?? FREE_SUBREQUESTS,
+      env: this.#env,
+      setAlarmNow: () => this.#setAlarmNow(),
       createContext: createStreamsContext,
       nextAlarm: () => this.#nextAlarm(),
       expectDeadLetter: (id, inMs) => this.#expectDeadLetter(id, inMs),
@@ -409,10 +367,10 @@ export class PushConsumer {
   #expectDeadLetter(id: string, inMs: number): void {
     if (this.#hook) this.#ctx.waitUntil(this.#hook.schedule(id, inMs));
     // Each fetch notifies monitoring, but from memory. One more fetch makes up for a notification lost in a crash.
-    const state = this.#fetcher?.declared.alertOnDeadLetters && this.#loadState();
+    const state = this.#fetcher?.declared.alertOnDeadLetters && this.#state.load();
     const nowMs = this.#createDeps().clock();
     if (state && state.expectedUntilMs < nowMs + ALARM_INTERVAL_MS) {
-      this.#saveState({ ...state, expectedUntilMs: nowMs + 2 * ALARM_INTERVAL_MS });
+      this.#state.save({ ...state, expectedUntilMs: nowMs + 2 * ALARM_INTERVAL_MS });
     }
   }
 
@@ -423,13 +381,5 @@ export class PushConsumer {
       waitUntil,
       operation: () => OPERATION,
     });
-  }
-
-  #loadState(): StoredState | undefined {
-    return this.#ctx.storage.kv.get(CONSUMER_STATE_KEY);
-  }
-
-  #saveState(state: StoredState): void {
-    this.#ctx.storage.kv.put(CONSUMER_STATE_KEY, state);
   }
 }

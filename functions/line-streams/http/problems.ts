@@ -44,12 +44,13 @@ export const reject = defineProblems({
     outcome: "not_applied",
   },
   // @error no_such_message: No message to cancel was sent with this idempotency key, or the key has expired. Use the
-  //   key of the original send, which expires a day after its last message was due.
+  //   key of the original send, which expires a day after its last message was due, or within two days of a
+  //   cancellation.
   no_such_message: {
     status: 404,
     title: "No such message",
     detail:
-      "No message was sent with this idempotency key. A key expires a day after its last message was due.",
+      "No message was sent with this idempotency key. A key expires a day after its last message was due, or within two days of a cancellation.",
     outcome: "not_applied",
   },
   // @error already_cancelled: An earlier send with this idempotency key was canceled, so nothing was sent. Use a new

@@ -1,3 +1,4 @@
+import { declaredGroups } from "../../../shared/config/consumer-groups.ts";
 import type { BoundedCache } from "../../../shared/kernel/bounded-cache.ts";
 import { after } from "../../../shared/kernel/time.ts";
 import type { Group } from "../../../shared/protocols/line-streams/group-config.ts";
@@ -25,6 +26,7 @@ interface Caller {
   /** Set if the caller authenticated with a ticket. */
   readonly credential?: Call["credential"];
   readonly definition?: Call["definition"];
+  readonly isInProcess?: Call["isInProcess"];
 }
 
 /** Creates the context for a request. */
@@ -106,6 +108,11 @@ class RequestContext implements StreamsContext {
 
   hasConsumers(topic: string): boolean {
     return groupsToWake(this.#deps.config, { tenant: this.space.tenant, topic }).length > 0;
+  }
+
+  get isBesideHandlers(): boolean {
+    const hasHandler = () => [...declaredGroups.values()].some((groups) => groups.length > 0);
+    return this.#caller.isInProcess === true && hasHandler();
   }
 
   announced<Reply>(topic: string, write: () => Promise<Reply>): Promise<Reply | null> {

@@ -1,10 +1,12 @@
 import { beforeEach, describe, it } from "vitest";
 import { FaultyLink } from "../../../local/testing/faulty-link.ts";
+import { withStoppedClock } from "../../../local/testing/store-clock.ts";
 import { countCommands, countRoundTrips } from "../../../local/testing/store-costs.ts";
 import { useDirectRedis, useTestStores } from "../../../local/testing/use-test-stores.ts";
 import { discardAll, discardIds, readLetters, redriveIds } from "../dead-letters.ts";
 import { resume } from "../http/subscribe.ts";
 import { readPending } from "../pending.ts";
+import { type Delivery, fetchMessages, REPORT_NEXT_DUE } from "../poll.ts";
 import { produce } from "../produce.ts";
 import { reassign, removeConsumer } from "../reassignments.ts";
 import { readStats } from "../stats.ts";
@@ -125,6 +127,34 @@ describe("the commands that Redis runs", () => {
     await direct.hdel(fixture.keys(topic).group(OF.group).group, "delayed");
     await round();
     expect(await round()).toEqual({ produce: 5, poll: 9, ack: 9, "empty poll": 6 });
+  });
+
+  it("are 9 to fetch a batch from a backlog, and 9 to acknowledge it", async ({ expect }) => {
+    const topic = await calls.newTopic({ partitions: 4 });
+    await calls.newGroup(topic);
+    await calls.produce(
+      topic,
+      Array.from({ length: 100 }, (_, n) => [`k${n}`, "x"] as const),
+    );
+    // A fixed clock keeps the group quiet, however slow the machine is.
+    const stopped = createFixture(redis, { instance: fixture.instance, wrap: withStoppedClock });
+    const options = { ...OF, topic, consumer: "worker", max: 5, waitMs: REPORT_NEXT_DUE };
+    const batches: (readonly Delivery[])[] = [];
+    async function fetchBatch() {
+      const context = stopped.request();
+      const fetched = await fetchMessages(
+        context,
+        { ...options, backlogTurn: batches.length },
+        context.attempts,
+      );
+      if (fetched.kind === "messages") batches.push(fetched.messages);
+    }
+    const acknowledge = () => calls.settle(topic, batches.shift() ?? [], ACK);
+    await fetchBatch();
+    await fetchBatch();
+    await acknowledge();
+    // That clock takes the place of `TIME`.
+    expect([(await commands(fetchBatch)) + 1, await commands(acknowledge)]).toEqual([9, 9]);
   });
 
   it("are a few more for delayed messages, and for polls only when one is due", async ({

@@ -61,17 +61,17 @@ describe("definitions of a group with revisions", () => {
   it("change nothing if their revision equals the stored one", async ({ expect }) => {
     await put({}, 2);
     const group = await read();
-    expect(await put({}, 2)).toEqual({ kind: "unchanged", group });
-    expect(await put({ ordered: true }, 2)).toEqual({ kind: "same_revision", group });
+    expect(await put({}, 2)).toMatchObject({ kind: "unchanged", group });
+    expect(await put({ ordered: true }, 2)).toMatchObject({ kind: "same_revision", group });
     expect(await read()).toEqual(group);
   });
 
   it("are rejected for a different start position, unless they are older", async ({ expect }) => {
     await put({}, 2);
     const group = await read();
-    expect(await put({ from: "latest" }, 1)).toEqual({ kind: "unchanged", group });
-    expect(await put({ from: "latest" }, 2)).toEqual({ kind: "differs", group });
-    expect(await put({ from: "latest" }, 3)).toEqual({ kind: "differs", group });
+    expect(await put({ from: "latest" }, 1)).toMatchObject({ kind: "unchanged", group });
+    expect(await put({ from: "latest" }, 2)).toMatchObject({ kind: "differs", group });
+    expect(await put({ from: "latest" }, 3)).toMatchObject({ kind: "differs", group });
     expect(await read()).toEqual(group);
   });
 

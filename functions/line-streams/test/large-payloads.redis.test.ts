@@ -1,37 +1,66 @@
 /** Redis serves nobody else while a script runs, so these tests limit what one script may load and free. */
-import { beforeEach, describe, it } from "vitest";
+
+import { beforeEach, describe, it, onTestFinished, vi } from "vitest";
 import { maintainTopic } from "../../../durable-objects/line-streams/topic-maintenance.ts";
+import { withStoreClock } from "../../../local/testing/store-clock.ts";
 import { useTestStores } from "../../../local/testing/use-test-stores.ts";
+import { SUBREQUEST_LIMIT_CODE, UpstreamError } from "../../../shared/kernel/errors.ts";
+import type { RedisPort } from "../../../shared/redis/port.ts";
+import { settle } from "../acknowledge.ts";
 import { readLetters, redriveAll } from "../dead-letters.ts";
 import { decodeCursor } from "../identifiers/cursor.ts";
+import { produce } from "../produce.ts";
 import { readStats } from "../stats.ts";
-import { type Calls, createCalls, GROUP } from "./calls.ts";
+import { type Calls, createCalls, GROUP, PAST_VISIBILITY_MS, payloadsOf } from "./calls.ts";
 import { createFixture, type Fixture } from "./fixture.ts";
-import { withScripts } from "./injected-bugs.ts";
+import { withRejectedCommands, withScripts } from "./injected-bugs.ts";
 
 const stores = useTestStores("redis");
 const LARGE_BYTES = 60_000;
-/** Fails a script that loads more than 2.5 MB, or trims more than 500 messages. */
-const METER =
-  `local store, loaded, freed = redis, 0, 0 local redis = setmetatable({}, { __index = store })
+/** Fails a script that loads more than 4 MB, trims more than 500 messages, or converts more than `jsonMax` bytes. */
+const meter = () =>
+  `local store, json, loaded, freed, converted = redis, cjson, 0, 0, 0
+  local redis, cjson = setmetatable({}, { __index = store }), {}
   local function add(reply)
     if type(reply) == 'string' then loaded = loaded + #reply end
     for _, part in ipairs(type(reply) == 'table' and reply or {}) do add(part) end
   end
-  redis.call = function(name, ...)
-    local reply = store.call(name, ...) add(reply)
-    if name == 'XTRIM' then freed = freed + reply end
-    if loaded > 2500000 or freed > 500 then error('blocks Redis') end
+  local function check(reply)
+    if loaded > 4000000 or freed > 500 or converted > ${jsonMax} then error('blocks Redis') end
     return reply
-  end`.replaceAll("\n", " ");
+  end
+  for _, kind in ipairs({ 'call', 'pcall' }) do
+    redis[kind] = function(name, ...)
+      local reply = store[kind](name, ...) add(reply)
+      if name == 'XTRIM' then freed = freed + reply end
+      return check(reply)
+    end
+  end
+  cjson.encode = function(value) local text = json.encode(value) converted = converted + #text return check(text) end
+  cjson.decode = function(text) converted = converted + #text return check(json.decode(text)) end`.replaceAll(
+    "\n",
+    " ",
+  );
 
+let jsonMax: number;
+let aheadMs: number;
 let fixture: Fixture;
 let calls: Calls;
 
-beforeEach(() => {
-  fixture = createFixture(stores.redis, {
-    wrap: (port) => withScripts(port, (source) => source.replace("\n", () => `\n${METER}\n`)),
+function createMetered(wrap = (port: RedisPort) => port, instance?: string) {
+  const addMeter = (source: string) => source.replace("\n", () => `\n${meter()}\n`);
+  return createFixture(stores.redis, {
+    ...(instance && { instance }),
+    wrap: (port) => wrap(withStoreClock(withScripts(port, addMeter), () => aheadMs)),
+    clock: () => Date.now() + aheadMs,
   });
+}
+
+beforeEach(() => {
+  const warn = vi.spyOn(console, "warn").mockImplementation(() => {});
+  onTestFinished(() => warn.mockRestore());
+  [jsonMax, aheadMs] = [900_000, 0];
+  fixture = createMetered();
   calls = createCalls(fixture);
 });
 
@@ -84,14 +113,21 @@ describe("a lag that has to be counted", () => {
     ]);
   }
 
-  it("is exact for small payloads, whatever they add up to", async ({ expect }) => {
+  it("is exact within the budget", async ({ expect }) => {
     expect(await lagsOf({ count: 502, bytes: 1_000 })).toEqual(Array(2).fill([1_000, true]));
   });
 
   it("is a lower bound for large ones, but never 0", async ({ expect }) => {
-    expect(await lagsOf({ count: 50, bytes: LARGE_BYTES })).toEqual([
-      [17, false],
+    expect(await lagsOf({ count: 60, bytes: LARGE_BYTES })).toEqual([
+      [50, false],
       [1, false],
+    ]);
+  });
+
+  it("is a lower bound for many small ones too", async ({ expect }) => {
+    expect(await lagsOf({ count: 902, bytes: 2_000 })).toEqual([
+      [900, false],
+      [350, false],
     ]);
   });
 });
@@ -115,6 +151,169 @@ it("large dead letters are listed and redriven in several scripts", async ({ exp
     after: decodeCursor(first.cursor ?? ""),
   });
   expect(second).toMatchObject({ letters: { length: 50 - first.letters.length }, cursor: null });
+  jsonMax = 2_300_000;
   expect(await redriveAll(request(), of)).toEqual({ kind: "redriven", redriven: 50 });
   expect((await readStats(request(), topic))?.groups).toMatchObject([{ lag: 50, dead: 0 }]);
+});
+
+const groupStats = async (topic: string) => (await readStats(request(), topic))?.groups[0];
+const PERMANENT = { kind: "nack", delayMs: 0, failure: { error: "no", permanent: true } } as const;
+
+/** A topic whose group holds large messages on their last delivery. */
+async function holding({ count = 30, partitions = 2, ordered = false } = {}) {
+  const topic = await calls.newTopic({ partitions });
+  await calls.newGroup(topic, { maxDeliveries: ordered ? 2 : 1, ordered });
+  for (let partition = 0; partition < partitions; partition += 1)
+    await fill(topic, { count, partition });
+  const held = [];
+  while (held.length < count * partitions) held.push(...(await calls.take(topic, { max: 40 })));
+  return { topic, held };
+}
+
+describe("a poll that makes large dead letters", () => {
+  it("continues in further scripts, which share a budget between partitions", async ({
+    expect,
+  }) => {
+    const { topic } = await holding();
+    aheadMs = PAST_VISIBILITY_MS;
+    expect(await calls.take(topic)).toEqual([]);
+    expect(await groupStats(topic)).toMatchObject({ dead: 60, pending: 0 });
+  });
+
+  it("delivers a new message without waiting for the rest, and reports more", async ({
+    expect,
+  }) => {
+    const { topic } = await holding();
+    await calls.produce(topic, ["new"]);
+    aheadMs = PAST_VISIBILITY_MS;
+    expect(await calls.poll(topic)).toMatchObject({
+      messages: [{ payload: '"new"' }],
+      hasMore: true,
+    });
+    expect(await groupStats(topic)).toMatchObject({ dead: 13 });
+  });
+
+  it.for(["subrequests", "time"])(
+    "ends empty, not with an error, when its %s run out",
+    async (what, { expect }) => {
+      const { topic } = await holding();
+      aheadMs = PAST_VISIBILITY_MS;
+      let scripts = 0;
+      const limit = {
+        dependency: "redis",
+        fault: "refused",
+        outcome: "not_applied",
+        storeCode: SUBREQUEST_LIMIT_CODE,
+      } as const;
+      const limited = createMetered(
+        (port) => ({
+          command: port.command,
+          async script(...given) {
+            scripts += 1;
+            if (what === "subrequests" && scripts > 2) throw new UpstreamError(limit);
+            const reply = await port.script(...given);
+            if (what === "time") aheadMs += 10_000;
+            return reply;
+          },
+        }),
+        fixture.instance,
+      );
+      const polled = await createCalls(limited).poll(topic, { deadlineMs: 35_000 });
+      expect(polled).toMatchObject({ messages: [], hasMore: true });
+      expect(await groupStats(topic)).toMatchObject({ dead: 26 });
+    },
+  );
+});
+
+describe("a nack that makes large dead letters", () => {
+  it("reports them all, and the same statuses to a retry", async ({ expect }) => {
+    const { topic, held } = await holding();
+    const nack = () => settle(request(), { topic, group: GROUP }, held, PERMANENT);
+    const statuses = Array(60).fill("ok");
+    expect(await nack()).toMatchObject({ statuses, deadLetters: { length: 60 } });
+    expect(await nack()).toMatchObject({ statuses, deadLetters: [] });
+    expect(await groupStats(topic)).toMatchObject({ dead: 60, pending: 0 });
+  });
+
+  it("returns the messages behind them in an ordered group", async ({ expect }) => {
+    const { topic, held } = await holding({ partitions: 1, ordered: true });
+    await calls.settle(topic, held.slice(0, 28), PERMANENT);
+    expect(await groupStats(topic)).toMatchObject({ dead: 28, pending: 2 });
+    expect(await calls.take(topic)).toMatchObject([
+      { streamId: held[28]?.streamId, deliveries: 2 },
+    ]);
+  });
+
+  it("ends if the dead letters have no room", async ({ expect }) => {
+    const { topic, held } = await holding();
+    const isRefused = `name == 'HSET' and key == '${fixture.keys(topic).group(GROUP).letters}'`;
+    const full = createMetered((port) => withRejectedCommands(port, isRefused), fixture.instance);
+    await createCalls(full).settle(topic, held, PERMANENT);
+    expect(await groupStats(topic)).toMatchObject({ dead: 0, pending: 60 });
+  });
+});
+
+it("a poll skips another group's large redriven messages, and finds its own", async ({
+  expect,
+}) => {
+  const { topic, held } = await holding({ count: 100, partitions: 1 });
+  await calls.settle(topic, held, PERMANENT);
+  await calls.newGroup(topic, { name: "other", from: "latest" });
+  jsonMax = 2_300_000;
+  await redriveAll(request(), { topic, group: GROUP });
+  await calls.produce(topic, ["own"]);
+  expect(payloadsOf(await calls.take(topic, { group: "other", max: 10 }))).toEqual(["own"]);
+});
+
+describe("large delayed messages that are due", () => {
+  const NUMBERS = Array.from({ length: 80 }, (_, n) => n);
+
+  async function withDue() {
+    const topic = await calls.newTopic();
+    await calls.newGroup(topic);
+    const payloadOf = (n: number) => JSON.stringify(`${n} `.padEnd(LARGE_BYTES, "x"));
+    const messages = NUMBERS.map((n) => ({ key: null, payload: payloadOf(n), delayMs: 20_000 }));
+    await produce(
+      createFixture(stores.redis, { instance: fixture.instance }).request({ deadlineMs: 30_000 }),
+      topic,
+      messages,
+      null,
+    );
+    aheadMs = 60_000;
+    return topic;
+  }
+
+  async function takeAll(topic: string) {
+    const numbers: number[] = [];
+    for (let taken = await calls.take(topic); taken.length > 0; taken = await calls.take(topic))
+      numbers.push(...payloadsOf(taken).map((text) => Number.parseInt(text, 10)));
+    return numbers;
+  }
+
+  it("arrive in order, and no poll is empty before the last", async ({ expect }) => {
+    expect(await takeAll(await withDue())).toEqual(NUMBERS);
+  });
+
+  it("keep their order after their partition was full", async ({ expect }) => {
+    const topic = await withDue();
+    const full = createMetered(
+      (port) => withRejectedCommands(port, "name == 'XADD'"),
+      fixture.instance,
+    );
+    expect(await createCalls(full).take(topic)).toEqual([]);
+    aheadMs += 10_000;
+    expect(await takeAll(topic)).toEqual(NUMBERS);
+  });
+
+  it("are appended in parts by a send too", async ({ expect }) => {
+    const topic = await withDue();
+    await produce(request(), topic, [{ key: null, payload: "1", delayMs: 20_000 }], null);
+    expect(await lengthOf(topic)).toBe(13);
+  });
+
+  it("all precede a new group that starts from `latest`", async ({ expect }) => {
+    const topic = await withDue();
+    await calls.newGroup(topic, { name: "new", from: "latest" });
+    expect([await lengthOf(topic), await calls.take(topic, { group: "new" })]).toEqual([80, []]);
+  });
 });

@@ -142,8 +142,8 @@ export class Consumer {
         const capacity = this.#pollCapacity();
         if (capacity > 0) await this.#startLanes(await this.#poll(capacity));
         else await this.#nextLaneChange();
-        // Handlers that return together share the next poll.
-        await endOfTick();
+        // Handlers that return together share the next poll. It follows their acknowledgement, which waits once.
+        await endOfTick().then(endOfTick);
       }
     } catch (error) {
       if (error !== this.#abortPoll.signal.reason) throw error;

@@ -67,7 +67,7 @@ export interface Topic<Payload = unknown> {
   ): Promise<SentMessage[]>;
   /**
    * Cancels the delayed messages that were sent with this idempotency key. Returns `null` if nothing was sent with it.
-   * A retry returns the same counts. It does not stop a send that is still in flight: after the outcome `unknown`, retry the
+   * A retry returns the same counts, and `null` once the key has expired, one to two days later. It does not stop a send that is still in flight: after the outcome `unknown`, retry the
    * send first.
    *
    * It works until a message is due, but the key deduplicates sends for only a day. After a cancellation, the same send fails with

@@ -319,7 +319,9 @@ describe("a consumer in the Worker", () => {
     for (let n = 0; n < GROUPS_MAX; n += 1) await call("PUT", `${name}/groups/g${n}`, { body });
     expect((await call("POST", `${name}/messages`, { body: { payload: 1 } })).status).toBe(503);
     expect(await alarm()).toBeNull();
-    expect(logged.join()).toContain(`${name}.g cannot be created: too_many_groups`);
+    expect(logged.join()).toContain(
+      `${name}.g (tenant \\"test\\") cannot be created: too_many_groups`,
+    );
   });
 
   it("causes a send to be rejected with `too_many_topics` when its topic cannot be created", async ({
@@ -368,7 +370,9 @@ describe("a consumer in the Worker", () => {
     await call("PUT", `${name}/groups/g?revision=2`, { body });
     await topic.send(1);
     expect(warn.mock.calls).toEqual([
-      [`${name}.g keeps its stored settings. Raise revision above 2 to change them.`],
+      [
+        `${name}.g (tenant "test") keeps its stored settings. Raise revision above 2 to change them.`,
+      ],
     ]);
   });
 

@@ -26,6 +26,7 @@ describe("a handler in `consumers`", () => {
     ]);
     expect(seen).toHaveLength(1);
     expect(logged.join()).toMatch(/became a dead letter.*has failed.*PermanentError: secret/s);
+    for (const line of logged) expect(line).toContain('.g (tenant "test"): message');
   });
 
   it("is aborted after `timeoutMs`, which frees its slot and its key", async ({ expect }) => {

@@ -1,16 +1,21 @@
 /** Limits of Cloudflare and Upstash. The local runtime does not enforce Cloudflare's, so these tests imitate them. */
+
+import { runInDurableObject } from "cloudflare:test";
 import { env } from "cloudflare:workers";
 import { afterEach, beforeEach, describe, inject, it, vi } from "vitest";
 import { topicKeys } from "../../../../shared/protocols/line-streams/keys.ts";
 import { PARTITION_PENDING_MAX } from "../../../../shared/protocols/line-streams/limits.ts";
+import { consumers } from "../../consumers/index.ts";
 import { PushConsumer } from "../../consumers/push-consumer.ts";
 import { call, createConsumedTopic, gate, redis, until } from "./fixture.ts";
 
 let logged: unknown[] = [];
+let warned: string[] = [];
 beforeEach(() => {
   logged = [];
   vi.spyOn(console, "error").mockImplementation((line) => logged.push(line));
-  vi.spyOn(console, "warn").mockImplementation(() => {});
+  warned = [];
+  vi.spyOn(console, "warn").mockImplementation((line) => warned.push(String(line)));
 });
 afterEach(() => void vi.restoreAllMocks());
 
@@ -102,6 +107,100 @@ describe("a backlog on the Free plan", () => {
     // With a limit of five calls per alarm, then two, then one.
     expect(seen).toHaveLength(3);
   });
+});
+
+describe("an acknowledgement that finds no subrequests left", () => {
+  it("is repeated after the next alarm", async ({ expect }) => {
+    const { counts, end } = onFreePlan();
+    const { topic, stats, seen } = createConsumedTopic({
+      visibilityMs: 3_600_000,
+      handle() {
+        counts.sent = 50;
+      },
+    });
+    await topic.send(1);
+    await until(() => counts.rejected > 0);
+    end();
+    await until(async () => (await stats()).pending === 0);
+    expect(seen).toHaveLength(1);
+  });
+});
+
+describe("SUBREQUEST_LIMIT", () => {
+  /** Sends a backlog to a group whose object has this setting, and returns how many alarms it takes from then on. */
+  async function drain(limit: unknown, length: number, work = async () => {}) {
+    const { open, pass } = gate();
+    const done = new Set<unknown>();
+    const consumed = createConsumedTopic({
+      maxDeliveries: 1,
+      async handle({ payload }) {
+        await pass();
+        await work();
+        done.add(payload);
+      },
+    });
+    const setLimit = (value: unknown) =>
+      runInDurableObject(consumed.object(), (object) => {
+        Reflect.get(object, "env").SUBREQUEST_LIMIT = value;
+      });
+    await setLimit(limit);
+    for (let sent = 0; sent < length; sent += 100)
+      await consumed.topic.sendAll(numbered(length).slice(sent, sent + 100));
+    await until(() => consumed.seen.length === 5);
+    await setLimit(undefined);
+    const readAlarms = () =>
+      runInDurableObject(consumed.object(), (_, state) => alarms.get(state.id.toString()) ?? 0);
+    const before = await readAlarms();
+    open();
+    await until(() => done.size === length);
+    return { ...consumed, alarms: (await readAlarms()) - before };
+  }
+
+  const alarms = new Map<string, number>();
+  beforeEach(() => {
+    const prototype = consumers({}).prototype;
+    const original = prototype.alarm;
+    vi.spyOn(prototype, "alarm").mockImplementation(function (this: object) {
+      const id = Reflect.get(this, "ctx").id.toString();
+      alarms.set(id, (alarms.get(id) ?? 0) + 1);
+      return original.call(this);
+    });
+  });
+
+  it("drops the alarm after every five calls", async ({ expect }) => {
+    expect((await drain(10_000, 100)).alarms).toBeLessThan(5);
+  });
+
+  it("keeps that alarm if it is malformed, and says so", async ({ expect }) => {
+    expect((await drain("many", 50)).alarms).toBeGreaterThanOrEqual(9);
+    expect(warned).toContainEqual(expect.stringContaining("SUBREQUEST_LIMIT is malformed"));
+  });
+
+  it.for([
+    ["the object's own requests", 300, async () => {}],
+    ["a handler", 30, () => makeRequests(6)],
+    [
+      "a handler that hides the cause",
+      30,
+      () => makeRequests(6).catch(() => Promise.reject("No.")),
+    ],
+  ] as const)(
+    "costs no delivery if it is wrong, as found by %s",
+    async ([, length, work], { expect }) => {
+      let plan: ReturnType<typeof onFreePlan> | undefined;
+      const { name, seen, stats } = await drain("10000", length, () => {
+        plan ??= onFreePlan();
+        return work();
+      });
+      plan?.end();
+      await until(async () => (await stats()).pending === 0);
+      expect(await stats()).toMatchObject({ dead: 0 });
+      expect(seen.filter(({ deliveries }) => deliveries !== 1)).toEqual([]);
+      expect(
+        warned.filter((line) => line.includes(name) && line.includes("SUBREQUEST_LIMIT is 10000")),
+      ).toHaveLength(1);
+    },
+  );
 });
 
 describe("a handler that sends to its own topic", () => {

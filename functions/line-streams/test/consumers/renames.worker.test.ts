@@ -7,7 +7,7 @@ import { topicKeys } from "../../../../shared/protocols/line-streams/keys.ts";
 import { patterns } from "../../../library/patterns.ts";
 import { type ConsumedMessage, consumers, type Handlers } from "../../consumers/index.ts";
 import type { ConsumerObject } from "../../consumers/schedule-wakeup.ts";
-import { createConsumedTopic, redis, until } from "./fixture.ts";
+import { call, createConsumedTopic, redis, until } from "./fixture.ts";
 
 type Consumed = ReturnType<typeof createConsumedTopic>;
 
@@ -98,6 +98,44 @@ describe("a group that the code no longer declares", () => {
     );
     await runOut(added);
     expect(warningsOf(added)).toEqual([]);
+  });
+});
+
+describe("a handler's group that is created", () => {
+  async function afterDeleting(path: (name: string) => string) {
+    const old = createConsumedTopic();
+    await old.topic.sendAll([{ payload: 1 }, { payload: 2 }]);
+    await until(async () => old.seen.length === 2 && (await isDrained(old)));
+    await old.endAnnouncement();
+    await until(async () => (await old.alarm()) === null);
+    await call("DELETE", path(old.name));
+    await old.topic.send(3);
+    await until(() => old.payloads().includes(3));
+    return old;
+  }
+
+  it("is logged if it will repeat the topic's messages", async ({ expect }) => {
+    const old = await afterDeleting((name) => `${name}/groups/g`);
+    expect(warningsOf(old)).toEqual([expect.stringContaining("already holds messages (3)")]);
+  });
+
+  it("is not logged on a new or recreated topic", async ({ expect }) => {
+    expect(warningsOf(await afterDeleting((name) => name))).toEqual([]);
+  });
+});
+
+describe("a send that creates a topic", () => {
+  it("is logged once if the library sends it, and nothing in the Worker knows the topic", async ({
+    expect,
+  }) => {
+    const known = createConsumedTopic();
+    const [misspelled, defined, remote] = ["s", "-defined", "-http"].map((end) => known.name + end);
+    for (const name of [known.name, `${misspelled}`, `${misspelled}`]) await kv.topic(name).send(1);
+    await kv.topic(`${defined}`, { retentionMs: HOUR_MS }).send(1);
+    await call("POST", `${remote}/messages`, { body: { payload: 1 } });
+    expect(warningsOf(known)).toEqual([
+      expect.stringContaining(`"${misspelled}" (tenant "test"), which has no handler`),
+    ]);
   });
 });
 

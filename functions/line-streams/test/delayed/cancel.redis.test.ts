@@ -13,6 +13,7 @@ import { createFixture, type Fixture } from "../fixture.ts";
 import { withRejectedCommands } from "../injected-bugs.ts";
 
 const MINUTE_MS = 60_000;
+const DAY_MS = 86_400_000;
 const UNKNOWN = { kind: "no_such_message" };
 const REJECTED = { kind: "already_cancelled" };
 
@@ -129,9 +130,38 @@ describe("cancelling", () => {
   it("is possible for as long as a message waits", async ({ expect }) => {
     await send("order", { a: 20_000, b: DELAYED_MS_MAX });
     await send(`${MINUTE_KEY_PREFIX}1`, { c: DELAYED_MS_MAX });
-    await takeBack("order");
     expect(await store("PTTL", answerOf("order"))).toBeGreaterThan(DELAYED_MS_MAX);
     expect(await store("PTTL", answerOf(`${MINUTE_KEY_PREFIX}1`))).toBeLessThan(2 * MINUTE_MS);
+  });
+
+  it.for([
+    ["this version", (stored: string) => stored],
+    ["one that omits the longest delay", (stored: string) => stored.replace(/:\d+:/, ":")],
+  ] as const)(
+    "shortens the key of %s to two days, and rejects a retry during the first",
+    async ([, asStored], { expect }) => {
+      const key = answerOf("order");
+      await send("order", { a: 300 * DAY_MS });
+      await store("SET", key, asStored(`${await store("GET", key)}`), "KEEPTTL");
+      expect([await takeBack("order"), await takeBack("order")]).toEqual([
+        counts(1, 0),
+        counts(1, 0),
+      ]);
+      expect(Number(await store("PTTL", key)) / DAY_MS).toBeCloseTo(2);
+      await store("PEXPIRE", key, DAY_MS + MINUTE_MS);
+      storeAheadMs += 10 * MINUTE_MS;
+      for (const delayMs of [300 * DAY_MS, 300 * DAY_MS - 10 * MINUTE_MS])
+        expect(await send("order", { a: delayMs })).toEqual(REJECTED);
+      await store("PEXPIRE", key, DAY_MS);
+      expect(await send("order", { a: DAY_MS })).toMatchObject({ isReplay: false });
+    },
+  );
+
+  it("leaves a key for one more day if its deduplication has ended", async ({ expect }) => {
+    await send("order", { a: 300 * DAY_MS });
+    await store("PEXPIRE", answerOf("order"), 200 * DAY_MS);
+    expect(await takeBack("order")).toEqual(counts(1, 0));
+    expect(Number(await store("PTTL", answerOf("order"))) / DAY_MS).toBeCloseTo(1);
   });
 
   it("works in the last week of a year, after which another message arrives once", async ({
