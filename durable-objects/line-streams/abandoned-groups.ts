@@ -28,6 +28,8 @@ import {
 export const WARNING_INTERVAL_MS = 3_600_000;
 /** How long a sleeping consumer may take to wake up for a message. */
 const WAKE_UP_MS = 30_000;
+/** How late an external consumer may be. Shorter than the time between rounds, so that a second one can decide. */
+const RETURN_MARGIN_MS = 20_000;
 /** How late Cloudflare may run an alarm. */
 const ALARM_DELAY_MS_MAX = 60_000;
 
@@ -78,7 +80,7 @@ export async function warnIfStopped(
   const sinceMs = earlier?.deliverableAtMs === deliverableAtMs ? earlier.sinceMs : nowMs;
   const returnMs = isDeclared
     ? BACKOFF_MS_MAX + ALARM_DELAY_MS_MAX
-    : group.visibilityMs + WAKE_UP_MS;
+    : group.visibilityMs + RETURN_MARGIN_MS;
   const leftMs = sinceMs + returnMs - nowMs;
   if (leftMs > 0) {
     // Frequent rounds notice a further outage, after which a handler backs off again.

@@ -258,7 +258,7 @@ export const StatsResponse = z.strictObject({
       }),
       lagIsExact: z.boolean().meta({
         description:
-          "False when the lag is a lower bound. For a group that starts at an id or a time, at most 1,000 messages per partition are counted until it catches up",
+          "False when the lag is a lower bound. For a group that starts at an id or a time, at most 1,000 messages per partition are counted until it catches up, and about 3 MB for all groups together",
       }),
       pending: Count.meta({ description: "Messages delivered and not acknowledged" }),
       oldestPendingMs: Count.nullable().meta({
