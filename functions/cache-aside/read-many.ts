@@ -71,7 +71,7 @@ export async function readItems(
     await loadOrWait(context, missing, results);
   } catch (error) {
     if (!isRedisDown(error)) throw error;
-    warnOfFailure(BYPASS_WARNING, error);
+    warnOfFailure(BYPASS_WARNING, error, items[0]?.tenant);
     const remainingItems = missing.filter(({ item }) => !results.has(item.id));
     await readDirectly(context, serveStale(context, remainingItems, results), results);
   }
@@ -208,7 +208,7 @@ async function loadGranted(
     await finish((stores) => fillAll(context, stores, granted, loaded));
   } catch (error) {
     if (!(error instanceof UpstreamError)) throw error;
-    warnOfFailure(LOAD_WARNING, error);
+    warnOfFailure(LOAD_WARNING, error, items[0]?.tenant);
     for (const { id } of serveStale(context, granted, results)) {
       results.set(id, { kind: "failed" });
     }
@@ -253,7 +253,7 @@ async function readDirectly(
     }
   } catch (error) {
     if (!(error instanceof UpstreamError)) throw error;
-    warnOfFailure(LOAD_WARNING, error);
+    warnOfFailure(LOAD_WARNING, error, items[0]?.tenant);
     for (const { id } of items) results.set(id, { kind: "failed" });
   }
 }

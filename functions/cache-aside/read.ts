@@ -147,7 +147,7 @@ async function firstLookup(
     return await lookUp(context, item, { lease, ...fixedTimeout(timeoutMs) });
   } catch (error) {
     if (!(error instanceof UpstreamError)) throw error;
-    warnOfFailure(BYPASS_WARNING, error);
+    warnOfFailure(BYPASS_WARNING, error, item.tenant);
     return "down";
   }
 }
@@ -186,7 +186,7 @@ async function loadOrWait(
     return { kind: "waited" };
   } catch (error) {
     if (!isRedisDown(error)) throw error;
-    warnOfFailure(BYPASS_WARNING, error);
+    warnOfFailure(BYPASS_WARNING, error, item.tenant);
     return await readDirectly(context, item);
   }
 }
@@ -241,7 +241,7 @@ async function refreshNow(
     return serve(context, loaded.entry, "miss");
   } catch (error) {
     if (!(error instanceof UpstreamError)) throw error;
-    warnOfFailure("cache-aside: a reload failed, so a stale item is served", error);
+    warnOfFailure("cache-aside: a reload failed, so a stale item is served", error, item.tenant);
     // The grant is not released, so that no other read retries the load until the lease expires.
     return serve(context, stale, "stale");
   }

@@ -82,7 +82,11 @@ export async function write(
     await invalidate(context, item);
   } catch (error) {
     if (!(error instanceof UpstreamError)) throw error;
-    warnOfFailure("cache-aside: a write is stored, but its invalidation is pending", error);
+    warnOfFailure(
+      "cache-aside: a write is stored, but its invalidation is pending",
+      error,
+      item.tenant,
+    );
     afterReply((stores) => retryInvalidation(stores, item).then(scheduleOutboxRun));
     return { kind: "invalidation_pending", version };
   }

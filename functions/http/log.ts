@@ -2,18 +2,21 @@
  * @module
  * Logs one line for each failure (what failed, where, and in which request), and for a sample of the other requests.
  *
- * Invariant: no data from callers or stores reaches the log. Only an error's class and source location are logged,
+ * Invariant: no data from callers or stores reaches the log, except the tenant's name. Only an error's class and source location are logged,
  * because its message may contain a value, and its stack begins with the message.
  */
+
 import { LOG_SAMPLE_INTERVAL } from "../../shared/config/log-sample.ts";
 import { UpstreamError } from "../../shared/kernel/errors.ts";
 import { isolateWide } from "../../shared/kernel/isolate-wide.ts";
+import { MAIN_TENANT, tenantNote } from "../../shared/kernel/tenant-names.ts";
 import { type LogThrottle, logThrottle, throttledWarning } from "../../shared/kernel/warnings.ts";
 import { NotConfigured } from "./problems/not-configured.ts";
 
 export interface Failure {
   readonly requestId: string;
   readonly operation: string;
+  readonly tenant?: string | undefined;
   /** The problem's code, or the reason a job failed. */
   readonly code: string;
   readonly status?: number;
@@ -24,6 +27,8 @@ export interface FailureLine {
   readonly level: "error";
   readonly requestId: string;
   readonly operation: string;
+  /** Omitted for `main`, and if the caller is unknown. */
+  readonly tenant?: string;
   readonly code: string;
   readonly status?: number;
   readonly dependency?: string;
@@ -67,37 +72,55 @@ const failureWarnings = /* @__PURE__ */ isolateWide(
 
 /**
  * Logs a store failure that never reaches `logFailure` or the app, because it becomes a response or a fallback. Each
- * effect and cause is throttled separately, so that one failure never hides another.
+ * effect and cause is throttled separately, so that one failure never hides another. Tenants share a throttle, because
+ * an outage fails them all.
  */
-export function warnOfFailure(effect: string, cause: UpstreamError): void {
+export function warnOfFailure(effect: string, cause: UpstreamError, tenant?: string): void {
   const message = `${effect} (${cause.message})`;
   if (failureWarnings.size > FAILURE_KINDS_MAX) failureWarnings.clear();
   const warn = failureWarnings.get(message) ?? throttledWarning(() => Date.now());
   failureWarnings.set(message, warn);
-  warn(message);
+  warn(message + tenantNote(tenant));
 }
 
-export interface Sample extends Pick<Failure, "requestId" | "operation"> {
+export interface Sample extends Pick<Failure, "requestId" | "operation" | "tenant"> {
   readonly status: number;
   /** The problem code, or null on success. */
   readonly code: string | null;
   readonly durationMs: number;
 }
 
-export function logSample(sample: Sample): void {
-  console.log(JSON.stringify({ level: "info", ...sample, oneIn: LOG_SAMPLE_INTERVAL }));
+export function logSample({ tenant, ...sample }: Sample): void {
+  console.log(
+    JSON.stringify({
+      level: "info",
+      ...sample,
+      ...tenantField(tenant),
+      oneIn: LOG_SAMPLE_INTERVAL,
+    }),
+  );
 }
 
-export function failureLine({ requestId, operation, code, status, error }: Failure): FailureLine {
+export function failureLine({
+  requestId,
+  operation,
+  tenant,
+  code,
+  status,
+  error,
+}: Failure): FailureLine {
   return {
     level: "error",
     requestId,
     operation,
+    ...tenantField(tenant),
     code,
     ...(status === undefined ? {} : { status }),
     ...errorFields(error),
   };
 }
+
+const tenantField = (tenant = MAIN_TENANT) => (tenant === MAIN_TENANT ? {} : { tenant });
 
 function errorFields(error: unknown): Partial<FailureLine> {
   if (error instanceof UpstreamError) return upstreamErrorFields(error);

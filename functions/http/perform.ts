@@ -80,6 +80,7 @@ export async function perform(
       checkQuery(call, incoming) ??
       checkHeaders(call) ??
       rejectScriptLoad(call);
+    if (call.principal !== ANONYMOUS) call.deps.tenant = call.principal.tenant;
     if (rejection !== null) return toResult(call, rejection);
     if (spec.takesBytes || spec.body !== undefined) {
       memory = new RequestMemory(incoming.deps, call.principal.tenant);
@@ -119,7 +120,7 @@ async function readBody(incoming: IncomingCall, spec: EndpointSpec, memory: Requ
 
 /** Records a call in the metrics, and logs it if it or one of its keys ended in a server error. */
 export function recordMetrics(
-  { isolate, traffic, requestId, waitUntil }: Deps,
+  { isolate, traffic, requestId, tenant, waitUntil }: Deps,
   operation: string,
   outcome: CallOutcome,
   durationMs: number,
@@ -138,7 +139,7 @@ export function recordMetrics(
   // A multi-key response has status 200 even if a key failed.
   const failure = status >= 500 ? { status, code, error } : alertOutcome;
   if (failure && failure.status >= 500)
-    logFailure({ requestId, operation, ...failure, code: failure.code ?? "none" });
+    logFailure({ requestId, operation, tenant, ...failure, code: failure.code ?? "none" });
 }
 
 function toResult(call: CheckedCall, handlerReply: Reply, error?: unknown): CallResult {

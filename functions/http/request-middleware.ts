@@ -54,7 +54,8 @@ export function requestMiddleware(depsFor: DepsFor): MiddlewareHandler<AppEnv> {
     recordMetrics(deps, operation, outcome, durationMs);
     const { status, code } = outcome;
     if (status < 500 && deps.random() < 1 / LOG_SAMPLE_INTERVAL) {
-      logSample({ requestId: deps.requestId, operation, status, code, durationMs });
+      const { requestId, tenant } = deps;
+      logSample({ requestId, operation, tenant, status, code, durationMs });
     }
   };
 }

@@ -3,7 +3,9 @@
  * Runs one health check: fetches the failures that requests reported to the hub, and runs the store probes that the hub
  * assigns.
  */
+
 import { UpstreamError } from "../../shared/kernel/errors.ts";
+import { tenantNote } from "../../shared/kernel/tenant-names.ts";
 import { after } from "../../shared/kernel/time.ts";
 import { throttledWarning } from "../../shared/kernel/warnings.ts";
 import { topicKeys } from "../../shared/protocols/line-streams/keys.ts";
@@ -18,7 +20,7 @@ import { HUB_NOT_BOUND_MESSAGE, type MetricsHubStub } from "../http/metrics/hub-
 import { NotConfigured } from "../http/problems/not-configured.ts";
 import type { Deps, Stores } from "../runtime/deps.ts";
 import { callObject } from "../runtime/durable-object-call.ts";
-import { type Findings, listAlertLimits, markerKey, toLabels } from "./alerts.ts";
+import { type Findings, listAlertLimits, markerKey } from "./alerts.ts";
 import { collectStoreStats } from "./collect-store-stats.ts";
 import { PROBE_TIMEOUT_MS } from "./probe.ts";
 
@@ -48,7 +50,8 @@ export async function queryHub(
   );
   const { survey, unwatched } = result;
   const limits = listAlertLimits(result);
-  if (unwatched) limits.push(`Not watched: ${JSON.stringify(toLabels(unwatched, "topic"))}`);
+  const [tenant, topic] = unwatched?.split("/") ?? [];
+  if (topic) limits.push(`The last one left out was on the topic "${topic}"${tenantNote(tenant)}.`);
   if (limits.length > 0) warnOfLimits(`monitoring: ${limits.join(" ")}`);
   if (survey !== null) {
     deps.afterReply(async (backgroundStores) =>

@@ -38,13 +38,14 @@ export function monitoring(options?: MountOptions): Hono {
  */
 function recordOutcome(
   c: Invocation,
-  { operation, trips = 0, durationMs = 0, error }: MiddlewareOutcome,
+  { operation, tenant, trips = 0, durationMs = 0, error }: MiddlewareOutcome,
 ): void {
   if (c.env?.METRICS_HUB === undefined) return;
   const waitUntil = (work: Promise<unknown>) => getExecutionContext(c).waitUntil(work);
   const deps = depsFor(c.env, { deadlineMs: DEADLINE_MS_DEFAULT, waitUntil });
   const hasFailed = error instanceof UpstreamError || error instanceof NotConfigured;
   const { status, code } = hasFailed ? toProblem(error, deps) : { status: 200, code: null };
+  deps.tenant = tenant;
   deps.traffic.add({ trips, requests: trips });
   recordMetrics(deps, operation, { status, code, error }, durationMs);
 }

@@ -11,13 +11,16 @@
  *    store (`store-link.ts`), and the check is then allowed. When a policy is `closed`, the call times out shortly
  *    before the deadline, and the check then fails. A configured `timeoutMs` replaces both timeouts.
  */
+
 import { UpstreamError } from "../../shared/kernel/errors.ts";
 import { TIMEOUT_MAX_MS } from "../../shared/kernel/store-calls/round-trip-time.ts";
 import type { Timeouts } from "../../shared/kernel/store-calls/store-link.ts";
+import { tenantNote } from "../../shared/kernel/tenant-names.ts";
 import { warnOnce } from "../../shared/kernel/warnings.ts";
 import type { Hold, Rate } from "../../shared/protocols/rate-limiting/store-operations.ts";
 import { isTokenRejected } from "../../shared/redis/classify-error.ts";
 import { warnOfFailure } from "../http/log.ts";
+import { fromStoredTenant } from "../runtime/main-redis.ts";
 import { keepAliveFor } from "../runtime/wait-until.ts";
 import {
   type CachedRejection,
@@ -147,7 +150,7 @@ async function checkByStored(
       createTimeouts(context, fallbackPolicies, options),
     );
   } catch (error) {
-    return await onFailure(fallbackPolicies, error);
+    return await onFailure(context, fallbackPolicies, error);
   }
   const checks: Check[] = [];
   for (const [checkIndex, { key, cost }] of namedChecks.entries()) {
@@ -209,7 +212,7 @@ export async function check(
     results = await evaluate(context, { checks, storeChecks, hold }, timeout);
   } catch (error) {
     turn.end(null);
-    return await onFailure(policies, error);
+    return await onFailure(context, policies, error);
   }
   const outcome: CachedRejection = {
     results,
@@ -272,7 +275,7 @@ async function evaluate(
   });
   if (reply.wasStale) {
     for (const [i, { policy }] of checks.entries()) {
-      if (context.space.isInline) warnIfSuperseded(policy, reply.rates[i]);
+      if (context.space.isInline) warnIfSuperseded(context, policy, reply.rates[i]);
       else invalidatePolicy(context, policy.name);
     }
   }
@@ -286,11 +289,20 @@ async function evaluate(
  * Warns if the store applied a newer revision of an inline policy, as happens after a rollback. Unlike a stored policy,
  * it cannot be reloaded.
  */
-function warnIfSuperseded({ name, revision }: Policy, applied: Rate | undefined): void {
+function warnIfSuperseded(
+  context: LimiterContext,
+  { name, revision }: Policy,
+  applied: Rate | undefined,
+): void {
   if (applied === undefined || applied.revision <= revision) return;
   warnOnce(
-    `rateLimit: the policy "${name}" has revision ${revision} here, but callers counted by revision ${applied.revision} keep its limit of ${applied.limit}. This is expected during a deployment. After a rollback, deploy the policy with revision ${applied.revision + 1}.`,
+    `rateLimit: the policy "${name}"${tenantNote(tenantOf(context))} has revision ${revision} here, but callers counted by revision ${applied.revision} keep its limit of ${applied.limit}. This is expected during a deployment. After a rollback, deploy the policy with revision ${applied.revision + 1}.`,
   );
+}
+
+/** The tenant that log lines name. */
+export function tenantOf({ space }: LimiterContext): string | undefined {
+  return space.isInline ? fromStoredTenant(space.tenant) : space.tenant;
 }
 
 /** Whether a check is allowed while the store is unavailable. */
@@ -315,11 +327,19 @@ function createTimeouts(
   return () => ({ timeoutMs: baseTimeoutMs, timeoutMaxMs: leftMs(), failsOpen });
 }
 
-async function onFailure(policies: readonly Policy[], error: unknown): Promise<Decision> {
+async function onFailure(
+  context: LimiterContext,
+  policies: readonly Policy[],
+  error: unknown,
+): Promise<Decision> {
   if (!(error instanceof UpstreamError) || !allFailOpen(policies)) throw error;
   // A wrong token does not fix itself, so failing open would disable the limiter permanently.
   if (isTokenRejected(error)) throw error;
-  warnOfFailure("rate-limiting: a check failed, so the request is allowed without a limit", error);
+  warnOfFailure(
+    "rate-limiting: a check failed, so the request is allowed without a limit",
+    error,
+    tenantOf(context),
+  );
   // If the store has only become slower, its late response raises the adaptive timeout. Keep the request alive, or the
   // runtime would cancel that response.
   if (error.fault === "timeout") await keepAliveFor(TIMEOUT_MAX_MS);

@@ -15,7 +15,13 @@ import { runMonitored } from "../http/hono/monitoring-hook.ts";
 import { warnOfFailure } from "../http/log.ts";
 import { problemReply } from "../http/problems/problem-reply.ts";
 import { honoEnv } from "../runtime/assert-env.ts";
-import { CHECK_TIMEOUT_MS_MAX, check, type Decision, type InvalidCheck } from "./check.ts";
+import {
+  CHECK_TIMEOUT_MS_MAX,
+  check,
+  type Decision,
+  type InvalidCheck,
+  tenantOf,
+} from "./check.ts";
 import { clientKey, isUserKey, warnIfUnidentified } from "./client-key.ts";
 import type { LimiterContext } from "./context.ts";
 import { longestRetryAfterMs } from "./decision.ts";
@@ -161,7 +167,7 @@ export function rateLimit<E extends Env = AnyEnv>(options: RateLimitOptions<E>):
     const checks = policies.map((policy) => ({ policy, key, cost: units }));
     const constant = constantDecision(policies);
     if (!constant) warnIfUnidentified(caller);
-    const decision = constant ?? (await decide(c, () => check(inlineContext(c), checks)));
+    const decision = constant ?? (await decide(c, () => inlineContext(c), checks));
     const isCharged = decision?.kind === "judged" && decision.allowed;
     if (isCharged) charges.set(c, { policies, key, units, access: () => inlineContext(c) });
     const isAllowed = isCharged || decision?.kind === "let_pass";
@@ -237,9 +243,11 @@ async function settleCharge(
 ): Promise<boolean> {
   const difference = units - charged;
   if (difference === 0 || policies.length === 0) return true;
+  let tenant: string | undefined;
   try {
     await traced("rate-limiting.middleware-settle", async () => {
       const limiter = access();
+      tenant = tenantOf(limiter);
       const settled = policies.map((policy) =>
         settleUsage(limiter, { policy, key, units: difference }, null),
       );
@@ -252,6 +260,7 @@ async function settleCharge(
     warnOfFailure(
       "rate-limiting: a settlement failed, so the original cost may still apply",
       error,
+      tenant,
     );
     return false;
   }
@@ -287,12 +296,20 @@ function constantDecision(policies: readonly Policy[]): Decision | null {
 
 async function decide(
   c: Context,
-  runCheck: () => ReturnType<typeof check>,
+  access: () => LimiterContext,
+  checks: Parameters<typeof check>[1],
 ): Promise<MiddlewareDecision> {
+  const labels: { readonly operation: string; tenant?: string | undefined } = {
+    operation: CHECK_OPERATION,
+  };
+  // Building the context can fail too, so it is part of the monitored work.
+  const runCheck = () => {
+    const context = access();
+    labels.tenant = tenantOf(context);
+    return check(context, checks);
+  };
   try {
-    const decision = await runMonitored(c, { operation: CHECK_OPERATION }, () =>
-      traced(CHECK_OPERATION, runCheck),
-    );
+    const decision = await runMonitored(c, labels, () => traced(CHECK_OPERATION, runCheck));
     const { kind } = decision;
     assert(
       kind === "judged" || kind === "let_pass" || kind === "cost_too_high",
@@ -301,7 +318,11 @@ async function decide(
     return decision;
   } catch (error) {
     if (!(error instanceof UpstreamError)) throw error;
-    warnOfFailure("rate-limiting: a check failed, so the request is rejected with 503", error);
+    warnOfFailure(
+      "rate-limiting: a check failed, so the request is rejected with 503",
+      error,
+      labels.tenant,
+    );
     return null;
   }
 }

@@ -50,6 +50,8 @@ export interface Deps extends AllStores {
   readonly newId: () => string;
   /** The id of this request in its response and in log lines. */
   readonly requestId: string;
+  /** The caller's tenant, for log lines. It is set once the caller is known. */
+  tenant?: string | undefined;
   readonly caches: Caches;
   readonly isolate: Isolate;
   /** Keeps the Worker running until the work has finished, even after the response. */
@@ -177,7 +179,7 @@ class RequestDeps extends IsolateStores implements Deps {
 }
 
 async function runAfterReply(
-  { isolate, requestId }: Deps,
+  { isolate, requestId, tenant }: Deps,
   work: (stores: AllStores) => Promise<unknown>,
   operation: () => string,
 ): Promise<void> {
@@ -187,7 +189,7 @@ async function runAfterReply(
     await work(stores);
   } catch (error) {
     outcome = "failed";
-    logFailure({ requestId, operation: operation(), code: "after_reply_failed", error });
+    logFailure({ requestId, operation: operation(), tenant, code: "after_reply_failed", error });
   }
   isolate.metrics.countBackground(operation(), outcome, stores.traffic.spent().requests);
 }

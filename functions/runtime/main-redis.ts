@@ -9,6 +9,7 @@ import type { WorkerEnv } from "../../shared/config/read-binding.ts";
 import type { Attempts } from "../../shared/kernel/attempts.ts";
 import { deadlineAfter } from "../../shared/kernel/deadline.ts";
 import { type StoreTraffic, storeTraffic } from "../../shared/kernel/store-calls/store-traffic.ts";
+import { MAIN_TENANT } from "../../shared/kernel/tenant-names.ts";
 import { type Clock, type Random, type Sleep, sleep } from "../../shared/kernel/time.ts";
 import type { RedisPort } from "../../shared/redis/port.ts";
 import {
@@ -32,6 +33,11 @@ export interface AppRedis {
 
 /** The tenant under which rate-limit counters are stored if the app names none. */
 export const APP_TENANT = "app";
+
+/** The tenant that owns sessions or inline counters. Those under `app` belong to `main`, so `app` itself uses `app!`. */
+export function fromStoredTenant(stored: string | undefined): string | undefined {
+  return stored === APP_TENANT ? MAIN_TENANT : stored?.replace("!", "");
+}
 
 /** The real clock, random source and sleep, for code that takes them as arguments. */
 export const PLATFORM: { readonly clock: Clock; readonly random: Random; readonly sleep: Sleep } = {

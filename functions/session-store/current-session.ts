@@ -1,4 +1,5 @@
 import { traced } from "../../shared/kernel/trace-hook.ts";
+import { fromStoredTenant } from "../runtime/main-redis.ts";
 import { type Cart, SessionCart } from "./cart.ts";
 import type { Change } from "./changes.ts";
 import type { SessionAccess } from "./context.ts";
@@ -54,6 +55,7 @@ export class CurrentSession {
   #fields: Map<string, string>;
   readonly #changedFields = new Set<string>();
   #cookie: SessionCookie;
+  readonly #tenant: string | undefined;
   /** The cookie from the latest rotation in this request, or null if there was none. */
   #rotatedCookie: string | null = null;
   #isEnded = false;
@@ -71,9 +73,14 @@ export class CurrentSession {
     this.#ignoredCookies = ignoredCookies;
     this.#getAccess = access;
     this.#cookie = cookie;
+    this.#tenant = fromStoredTenant(cookie.tenant);
     this.#fields = new Map(readResult.session.data);
     this.#cart = new SessionCart(readResult.session, (options) =>
-      withFailureResponse("a cart change", () => this.#update(options), "unknown"),
+      withFailureResponse(
+        { action: "a cart change", tenant: this.#tenant },
+        () => this.#update(options),
+        "unknown",
+      ),
     );
     this.publicId = readResult.session.publicId;
     this.userId = readResult.session.userId;
@@ -135,7 +142,12 @@ export class CurrentSession {
   async rotate(reason: RotationReason): Promise<RotateResult["kind"]> {
     const { kind } = await this.#rotate(reason);
     if (kind !== "rotated")
-      logReturnedFailure("rotate()", kind, "Check the result, or use rotateOrThrow().");
+      logReturnedFailure(
+        "rotate()",
+        kind,
+        "Check the result, or use rotateOrThrow().",
+        this.#tenant,
+      );
     return kind;
   }
 
@@ -146,7 +158,7 @@ export class CurrentSession {
         `the reason must be "login" or "periodic", not ${JSON.stringify(reason)}`,
       );
     }
-    const rotated = await withFailureResponse("a rotation", () =>
+    const rotated = await withFailureResponse({ action: "a rotation", tenant: this.#tenant }, () =>
       traced("session-store.middleware-rotate", () =>
         rotateSession(this.#getAccess(), this.#cookie, reason),
       ),
@@ -176,13 +188,14 @@ export class CurrentSession {
         "end()",
         kind,
         "The session is still open. Check the result, or use endOrThrow().",
+        this.#tenant,
       );
     }
     return kind;
   }
 
   async #end(): Promise<EndSessionResult["kind"]> {
-    const { kind } = await withFailureResponse("a sign-out", () =>
+    const { kind } = await withFailureResponse({ action: "a sign-out", tenant: this.#tenant }, () =>
       traced("session-store.middleware-end", async () => {
         const access = this.#getAccess();
         await endSessions(access, this.#ignoredCookies);
@@ -225,7 +238,7 @@ export class CurrentSession {
       case "no_session":
       case "too_large":
       case "too_many_fields":
-        logReturnedFailure("save()", kind, "The changed fields were not stored.");
+        logReturnedFailure("save()", kind, "The changed fields were not stored.", this.#tenant);
         return kind;
       default:
         throw new TypeError(`unexpected result of a field update: ${kind}`);

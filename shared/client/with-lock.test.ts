@@ -476,7 +476,7 @@ describe("`holdUntilBodyEnds`", () => {
     expect(Date.now() - startedAtMs).toBe(1_000);
     await sleep(60_000);
     expect(log.mock.calls).toEqual([
-      [expect.stringContaining('The lock "hose" of tenant acme could not be released. no_answer')],
+      [expect.stringContaining('The lock "hose" (tenant "acme") could not be released. no_answer')],
     ]);
   });
 
@@ -520,7 +520,7 @@ describe("`holdUntilBodyEnds`", () => {
     await sleep(60_000);
     expect(events).toEqual(Array(3).fill("release at 0"));
     expect(log.mock.calls).toEqual([
-      [expect.stringMatching(/"a" of tenant acme .* holdUntilBodyEnds/)],
+      [expect.stringMatching(/"a" \(tenant "acme"\) .* holdUntilBodyEnds/)],
     ]);
   });
 });

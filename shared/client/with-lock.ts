@@ -3,6 +3,7 @@
  * The client side of the lock service: acquires a lease, renews it while work runs, and releases it.
  */
 
+import { tenantNote } from "../kernel/tenant-names.ts";
 import { backoffMs, onAbort, pause } from "./abortable.ts";
 import { call } from "./call.ts";
 import {
@@ -104,8 +105,7 @@ async function acquireAndRun<Result>(
     forwardAbort(abandon.signal, workController),
     forwardAbort(holdUntilBodyEnds ? visitorSignal : undefined, abandon),
   ];
-  const tenant = (service.tenant ?? "main") === "main" ? "" : ` of tenant ${service.tenant}`;
-  const subject = `The lock ${JSON.stringify(params.name)}${tenant}`;
+  const subject = `The lock ${JSON.stringify(params.name)}${tenantNote(service.tenant)}`;
   const release = async () => {
     for (const unlisten of listeners) unlisten();
     const error = await lease.release();

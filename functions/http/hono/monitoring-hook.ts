@@ -8,6 +8,7 @@ import type { Invocation } from "./execution-context.ts";
 
 export interface MiddlewareOutcome {
   readonly operation: string;
+  readonly tenant?: string | undefined;
   /** Round trips to Redis, if known. */
   readonly trips?: number;
   readonly durationMs?: number;
@@ -20,7 +21,7 @@ export const monitoringHook: { tell?: (c: Invocation, outcome: MiddlewareOutcome
 /** Runs work that calls a store, and reports its outcome. */
 export async function runMonitored<Result>(
   c: Invocation,
-  labels: Pick<MiddlewareOutcome, "operation" | "trips">,
+  labels: Pick<MiddlewareOutcome, "operation" | "tenant" | "trips">,
   work: () => Promise<Result>,
 ): Promise<Result> {
   const startedAtMs = Date.now();

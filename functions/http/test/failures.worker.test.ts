@@ -108,6 +108,7 @@ describe("a failure", () => {
     expect(logLines()).toEqual([
       {
         level: "error",
+        tenant: "test",
         requestId: answer.headers.get("Kv-Request-Id"),
         operation: "test.run",
         code: "postgres_unavailable",
@@ -131,6 +132,7 @@ describe("a failure", () => {
     expect(logLines()).toEqual([
       {
         level: "error",
+        tenant: "test",
         requestId: answer.headers.get("Kv-Request-Id"),
         operation: "test.run",
         code: "internal",
@@ -160,6 +162,7 @@ describe("a failure", () => {
     expect(logLines()).toEqual([
       {
         level: "error",
+        tenant: "test",
         requestId: answer.headers.get("Kv-Request-Id"),
         operation: "test.run",
         code: "after_reply_failed",
@@ -227,6 +230,7 @@ describe("the sample in the log", () => {
     const answer = await shell().call(path);
     const line = {
       level: "info",
+      tenant: "test",
       requestId: answer.headers.get("Kv-Request-Id"),
       operation: "test.run",
       status: 200,

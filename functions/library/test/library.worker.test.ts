@@ -177,7 +177,7 @@ describe("a definition in the code", () => {
         .group("g", { ...GROUP, revision })
         .deadLetters();
     }
-    const advice = "is stored with revision 2, so this code's revision 1 does not apply";
+    const advice = `(tenant "test") is stored with revision 2, so this code's revision 1 does not apply`;
     expect(warn.mock.calls).toEqual([
       [expect.stringContaining(`policy "${name}" ${advice}`)],
       [expect.stringContaining(`group "g" of the topic "${name}" ${advice}`)],

@@ -314,7 +314,7 @@ describe("the alert", () => {
       notPromised: expect.arrayContaining([expect.stringContaining("more consumer groups")]),
     });
     expect(JSON.stringify(await ready())).not.toContain("orders");
-    expect(warn).toHaveBeenCalledWith(expect.stringMatching(/groups.*"tenant":.*"topic":"orders"/));
+    expect(warn).toHaveBeenCalledWith(expect.stringMatching(/groups.*"orders" \(tenant "test"\)/));
   });
 });
 

@@ -59,6 +59,7 @@ export function upstashRoute(): Hono<AppEnv> {
           respond(c, toErrorResult(c, reject("rate_limited", { retryAfterMs }))),
       },
       (c) => createTenantLimiter(c.get("call")),
+      (c) => c.get("call").principal.tenant,
     ),
     (c) => c.json({ ok: true }, 200),
   );

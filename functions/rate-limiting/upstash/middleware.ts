@@ -5,6 +5,7 @@
 import type { Context, Env, MiddlewareHandler } from "hono";
 import { UpstreamError } from "../../../shared/kernel/errors.ts";
 import { PLAIN_NAME } from "../../../shared/kernel/name-rule.ts";
+import { tenantNote } from "../../../shared/kernel/tenant-names.ts";
 import { traced } from "../../../shared/kernel/trace-hook.ts";
 import { throttledWarning } from "../../../shared/kernel/warnings.ts";
 import { isTokenRejected } from "../../../shared/redis/classify-error.ts";
@@ -84,6 +85,7 @@ export function upstashRateLimit<E extends Env = AnyEnv>(
 export function sdkMiddleware<E extends Env>(
   options: MiddlewareOptions<E>,
   getLimiter: (c: Context<E>) => SdkLimiter,
+  tenantOf?: (c: Context<E>) => string,
 ): MiddlewareHandler<E> {
   const { name = DEFAULT_NAME, windowMs } = options;
   const countedRequests = new WeakSet<Context>();
@@ -107,7 +109,9 @@ export function sdkMiddleware<E extends Env>(
       const defaultOnError = result.fault === "timeout" ? "open" : "closed";
       const onError = isTokenRejected(result) ? "closed" : (options.onError ?? defaultOnError);
       const effect = onError === "open" ? "allowed without a limit" : "rejected with 503";
-      warn(`upstashRateLimit "${name}" failed (${result.message}), so requests are ${effect}.`);
+      warn(
+        `upstashRateLimit "${name}"${tenantNote(tenantOf?.(c))} failed (${result.message}), so requests are ${effect}.`,
+      );
       if (onError === "closed") return unavailableResponse(c);
       return await next().finally(() =>
         addHeaders(c, rateLimitHeaders({ kind: "let_pass", policies: [] })),

@@ -11,8 +11,10 @@
  * 4. A host-only cookie is copied rather than moved, so that a Worker without the setting still finds it. It is deleted
  *    once the two cookies differ.
  */
+
 import type { Config } from "../../../shared/config/config.ts";
 import { warnOnce } from "../../../shared/kernel/warnings.ts";
+import { fromStoredTenant } from "../../runtime/main-redis.ts";
 import type { SessionAccess } from "../context.ts";
 import {
   type CookieContext,
@@ -164,4 +166,9 @@ export function cookieHeaders(setCookieHeader: string, { outdatedBy }: RequestCo
     setCookieHeader.indexOf(";"),
   );
   return [setCookieHeader, ...outdatedBy(text).map(formatCookieDeletion)];
+}
+
+/** The tenant that log lines name. */
+export function tenantOfCookies({ candidates, ignored }: RequestCookies): string | undefined {
+  return fromStoredTenant((candidates[0]?.cookie ?? ignored[0])?.tenant);
 }

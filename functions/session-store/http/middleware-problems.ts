@@ -6,6 +6,7 @@
 
 import { HTTPException } from "hono/http-exception";
 import { type Outcome, UpstreamError } from "../../../shared/kernel/errors.ts";
+import { tenantNote } from "../../../shared/kernel/tenant-names.ts";
 import { warnOfFailure } from "../../http/log.ts";
 import { type Problem, problemParts } from "../../http/problems/problem-reply.ts";
 import {
@@ -128,9 +129,22 @@ export function rejectionError(
   return problemError({ code, ...REJECTIONS[code], ...details }, outcome);
 }
 
+/** Names a store call in the log. */
+export interface LoggedWork {
+  readonly action: string;
+  readonly tenant: string | undefined;
+}
+
 /** Logs the failure of a call that reports it only in its return value, which the app may ignore. */
-export function logReturnedFailure(call: string, kind: string, advice: string): void {
-  console.error(`session-store: ${call} failed and returned "${kind}". ${advice}`);
+export function logReturnedFailure(
+  call: string,
+  kind: string,
+  advice: string,
+  tenant?: string,
+): void {
+  console.error(
+    `session-store: ${call}${tenantNote(tenant)} failed and returned "${kind}". ${advice}`,
+  );
 }
 
 /** Builds the 400 error for an invalid argument, which a route has usually taken from its request. */
@@ -159,11 +173,10 @@ function problemError(problem: Problem, outcome: Outcome = "not_applied"): Error
  * Runs `work`, and attaches a 503 `store_unavailable` response to a store failure. Hono sends that response unless the
  * app has its own `onError`, and logs nothing, so the cause is logged here.
  *
- * @param action names the work in the log
  * @param requestOutcome the outcome that the response reports. Default: the outcome of `work`
  */
 export async function withFailureResponse<Result>(
-  action: string,
+  { action, tenant }: LoggedWork,
   work: () => Promise<Result>,
   requestOutcome?: Outcome,
 ): Promise<Result> {
@@ -171,7 +184,7 @@ export async function withFailureResponse<Result>(
     return await work();
   } catch (error) {
     if (!(error instanceof UpstreamError)) throw error;
-    warnOfFailure(`session-store: ${action} failed`, error);
+    warnOfFailure(`session-store: ${action} failed`, error, tenant);
     const getResponse = () =>
       problemResponse("store_unavailable", { outcome: requestOutcome ?? error.outcome });
     throw Object.assign(error, { status: 503, code: "store_unavailable", getResponse });

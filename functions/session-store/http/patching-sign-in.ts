@@ -52,6 +52,7 @@ export async function signIn(c: Context, ...args: SignInArguments): Promise<Sign
       "signIn()",
       result.kind,
       SIGN_IN_ADVICE + (result.kind === "bad_origin" ? ORIGIN_ADVICE : ""),
+      (args.length === 2 ? args[1] : args[0]).tenant,
     );
   }
   return result;

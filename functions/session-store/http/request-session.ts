@@ -24,6 +24,7 @@ import {
 } from "./domain-cookie.ts";
 import { envOrigins } from "./env-context.ts";
 import type { Exchange } from "./exchange.ts";
+import type { LoggedWork } from "./middleware-problems.ts";
 
 type Origins = readonly string[] | string;
 
@@ -123,26 +124,28 @@ export function preventCaching(exchange: Exchange): void {
  * Only logs store failures in work that runs after the response, since the next request repeats that work. In Node, an
  * unhandled rejection would end the process.
  */
-export function ignoreBackgroundFailures(context: SessionAccess): SessionAccess {
+export function ignoreBackgroundFailures(
+  context: SessionAccess,
+  tenant: string | undefined,
+): SessionAccess {
   return {
     ...context,
     afterReply: (work) =>
       context.afterReply((stores) =>
-        catchStoreFailure("work after the response", () => work(stores)),
+        catchStoreFailure({ action: "work after the response", tenant }, () => work(stores)),
       ),
   };
 }
 
-/** @param action names the work in the log */
 export async function catchStoreFailure<Result>(
-  action: string,
+  { action, tenant }: LoggedWork,
   work: () => Promise<Result>,
 ): Promise<Result | "store_unavailable"> {
   try {
     return await work();
   } catch (error) {
     if (!(error instanceof UpstreamError)) throw error;
-    warnOfFailure(`session-store: ${action} failed`, error);
+    warnOfFailure(`session-store: ${action} failed`, error, tenant);
     return "store_unavailable";
   }
 }

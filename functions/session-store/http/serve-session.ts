@@ -3,8 +3,10 @@
  * The steps around a route that uses sessions: check the origin, read the session, run the route, save its changes and
  * send the cookie. `../middleware.ts` adapts them to Hono, and `../with-session.ts` to other frameworks.
  */
+
 import { traced, tracer } from "../../../shared/kernel/trace-hook.ts";
 import { runMonitored } from "../../http/hono/monitoring-hook.ts";
+import { fromStoredTenant } from "../../runtime/main-redis.ts";
 import type { SessionAccess } from "../context.ts";
 import { setCookie } from "../cookie.ts";
 import { CurrentSession } from "../current-session.ts";
@@ -12,7 +14,7 @@ import { readSession } from "../read.ts";
 import { cookieLifetimeMs } from "../record.ts";
 import { endSessions } from "../revoke.ts";
 import { explainMissingOrigin, isSafeMethod } from "./csrf.ts";
-import { chooseCookie, type RequestCookies } from "./domain-cookie.ts";
+import { chooseCookie, type RequestCookies, tenantOfCookies } from "./domain-cookie.ts";
 import type { Exchange } from "./exchange.ts";
 import { logLateChanges } from "./late-changes.ts";
 import { problemResponse, type RejectionCode, rejectionError } from "./middleware-problems.ts";
@@ -54,10 +56,11 @@ export async function serveSession(
   getAccess: () => SessionAccess,
   runRoute: () => Promise<boolean>,
 ): Promise<void> {
-  const access = ignoreBackgroundFailures(getAccess());
+  const access = getAccess();
   const cookies = presentedCookies(exchange, access);
-  const found = await catchStoreFailure("reading a session", () =>
-    loadSession(exchange, access, cookies),
+  const tenant = tenantOfCookies(cookies);
+  const found = await catchStoreFailure({ action: "reading a session", tenant }, () =>
+    loadSession(exchange, ignoreBackgroundFailures(access, tenant), cookies),
   );
   if (found === "store_unavailable") return rejectBeforeRoute(exchange, found);
   const isOutermost = exchange.session === undefined;
@@ -72,23 +75,26 @@ export async function serveSession(
   const current = exchange.session;
   if (!current) return;
   logLateChanges(exchange, current);
-  const save = () => runMonitored(exchange, SAVE_OPERATION, () => current.save());
-  const saveFailure = hasSucceeded ? await catchStoreFailure("saving a session", save) : null;
+  const saving = {
+    action: "saving a session",
+    tenant: exchange.createdCookie ? tenantOfCookies(presentedCookies(exchange, access)) : tenant,
+  };
+  const save = () =>
+    runMonitored(exchange, { ...SAVE_OPERATION, tenant: saving.tenant }, () => current.save());
+  const saveFailure = hasSucceeded ? await catchStoreFailure(saving, save) : null;
   if (saveFailure !== null) rejectAfterRoute(exchange, saveFailure);
   const text = latestCookie(exchange, current, found?.successor ?? null);
   if (text !== null) sendCookie(exchange, text, cookies);
 }
 
 /** Returns null if the request has no open session. */
-async function loadSession(
-  exchange: Exchange,
-  access: SessionAccess,
-  { candidates }: RequestCookies,
-) {
+async function loadSession(exchange: Exchange, access: SessionAccess, cookies: RequestCookies) {
+  const { candidates } = cookies;
   if (candidates.length === 0) return null;
   // An explicit deadline means "keep trying", even in a known hang.
   access.attempts.deadline.isRead = exchange.deadlineMs === undefined;
-  const result = await runMonitored(exchange, READ_OPERATION, () =>
+  const labels = { ...READ_OPERATION, tenant: tenantOfCookies(cookies) };
+  const result = await runMonitored(exchange, labels, () =>
     traced(READ_OPERATION.operation, async () => {
       tracer.count?.(access.traffic);
       const chosen = await chooseCookie(access, candidates);
@@ -114,9 +120,12 @@ function endIgnoredSessionsAfter(
 ): Promise<boolean> {
   const finished = route.finally(async () => {
     if (exchange.createdCookie !== undefined) return;
+    const tenant = fromStoredTenant(ignored[0]?.tenant);
     const end = () =>
-      runMonitored(exchange, READ_OPERATION, () => endSessions(getAccess(), ignored));
-    const failure = await catchStoreFailure("a sign-out", end);
+      runMonitored(exchange, { ...READ_OPERATION, tenant }, () =>
+        endSessions(getAccess(), ignored),
+      );
+    const failure = await catchStoreFailure({ action: "a sign-out", tenant }, end);
     if (failure === "store_unavailable") rejectAfterRoute(exchange, failure);
   });
   exchange.executionCtx.waitUntil(finished.catch(() => undefined));

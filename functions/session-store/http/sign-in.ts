@@ -107,9 +107,8 @@ export async function trySignIn(
   args: SignInArguments,
   adjust: (options: ParsedSignInOptions) => ParsedSignInOptions = (options) => options,
 ): Promise<SignInResult> {
-  const getAccess = () =>
-    ignoreBackgroundFailures(args.length === 2 ? args[0] : contextFromEnv(exchange));
-  const access = getAccess();
+  const newAccess = () => (args.length === 2 ? args[0] : contextFromEnv(exchange));
+  const access = newAccess();
   const requested = adjust(
     args.length === 2 ? validateEncodedFields(args[1]) : parseSignInOptions(args[0]),
   );
@@ -119,10 +118,12 @@ export async function trySignIn(
   // not matter.
   const needsOriginCheck = adopt && presentedCookies(exchange, access).candidates.length > 0;
   if (needsOriginCheck && !isFromTrustedOrigin(exchange, origins)) return { kind: "bad_origin" };
-  const operationInfo = { operation: "session-store.middleware-sign-in", trips: 1 };
+  const { tenant } = options;
+  const getAccess = () => ignoreBackgroundFailures(newAccess(), tenant);
+  const operationInfo = { operation: "session-store.middleware-sign-in", tenant, trips: 1 };
   const create = () =>
     traced(operationInfo.operation, () => startSession(exchange, getAccess, options, adopt));
-  return await withFailureResponse("a sign-in", () =>
+  return await withFailureResponse({ action: "a sign-in", tenant }, () =>
     runMonitored(exchange, operationInfo, create),
   );
 }

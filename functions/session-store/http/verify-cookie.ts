@@ -7,7 +7,13 @@ import type { ErrorReply } from "../../http/problems/problem.ts";
 import { getSigningSecrets } from "../../runtime/signing-secrets.ts";
 import { toStoredTenant } from "../tenants.ts";
 import { explainMissingOrigin, isTrustedRequest } from "./csrf.ts";
-import { cookieContextFor, ofTenants, type RequestCookies, readCookies } from "./domain-cookie.ts";
+import {
+  cookieContextFor,
+  ofTenants,
+  type RequestCookies,
+  readCookies,
+  tenantOfCookies,
+} from "./domain-cookie.ts";
 import { reject } from "./problems.ts";
 
 export const SESSION_COOKIE = cookieCredential(({ candidates }) => candidates.length > 0);
@@ -26,6 +32,7 @@ function cookieCredential(isEnough: (cookies: RequestCookies) => boolean): Crede
       if (rejection !== null) return rejection;
       const cookies =
         tenant === undefined ? presented : ofTenants(presented, [toStoredTenant(tenant)]);
+      request.deps.tenant = tenantOfCookies(cookies);
       return isEnough(cookies) ? new CookieCredential(cookies) : reject("no_session");
     },
   };

@@ -7,6 +7,7 @@
  */
 
 import { jsonValue, toJson } from "../../kernel/json/opaque-values.ts";
+import { tenantNote } from "../../kernel/tenant-names.ts";
 import { throttledWarning } from "../../kernel/warnings.ts";
 import type { Service } from "../call.ts";
 import type { CallOptions, TypedCall } from "../call-types.ts";
@@ -60,7 +61,10 @@ export async function cached<Value>(
   rawId: string,
   load: () => Value | PromiseLike<Value>,
   input: CachedOptionsFor<Value> = {},
-  scope?: LocalScope & { readonly keepAlive?: Service["keepAlive"] | undefined },
+  scope?: LocalScope & {
+    readonly keepAlive?: Service["keepAlive"] | undefined;
+    readonly tenant?: string | undefined;
+  },
 ): Promise<JsonOf<Value>> {
   checkOptions("kv.cached", input, ["ttlMs", "maxStaleMs"]);
   const { ttlMs = CACHE_TTL_MS, maxStaleMs = 0, ...options } = input;
@@ -73,6 +77,7 @@ export async function cached<Value>(
   options.signal?.throwIfAborted();
   const local = scope && maxStaleMs > 0 ? readLocally(scope, id, maxStaleMs) : undefined;
   if (local?.json !== undefined) return JSON.parse(local.json).value;
+  const tenant = scope?.tenant;
   const withTtl = local && "true";
   const keepAlive = scope?.keepAlive ?? (<Work>(work: Work) => work);
   const readOrLoad = async (): Promise<JsonOf<Value>> => {
@@ -81,14 +86,14 @@ export async function cached<Value>(
       withTtl,
       keepAlive,
     });
-    warnOrThrow(error);
+    warnOrThrow(error, tenant);
     const isCached = data && data.grant === undefined && data.cursor === undefined;
     if (isCached && data.ttlMs) local?.keep(JSON.stringify({ value: data.value }), data.ttlMs);
     if (isCached) return data.value as JsonOf<Value>;
     const grant = data?.grant;
     // Without a grant, the cache is unavailable, the wait is over, or this caller may not store anything.
     const { json, keptMs } = grant
-      ? await loadAndStore(request, { id, grant, deadlineMs: options.deadlineMs }, loadJson)
+      ? await loadAndStore(request, { id, tenant, grant, deadlineMs: options.deadlineMs }, loadJson)
       : await loadJson();
     if (keptMs > 0) local?.keep(json, keptMs);
     return JSON.parse(json).value;
@@ -99,13 +104,14 @@ export async function cached<Value>(
 
 interface LoadGrant {
   readonly id: string;
+  readonly tenant: string | undefined;
   readonly grant: string;
   readonly deadlineMs: number | undefined;
 }
 
 async function loadAndStore(
   request: TypedCall,
-  { id, grant, deadlineMs }: LoadGrant,
+  { id, tenant, grant, deadlineMs }: LoadGrant,
   load: () => Promise<LoadResult>,
 ): Promise<LoadResult> {
   const startedAtMs = clock();
@@ -137,8 +143,9 @@ async function loadAndStore(
   const { json, keptMs } = loaded;
   const stored = await store(JSON.parse(json), keptMs);
   // The value cannot be stored, for example because it is too large, so notify the waiters to stop waiting.
-  if (stored.error?.retryable === false) warnOrThrow((await store({ grant: null }, keptMs)).error);
-  else warnOrThrow(stored.error);
+  const { error } =
+    stored.error?.retryable === false ? await store({ grant: null }, keptMs) : stored;
+  warnOrThrow(error, tenant);
   // A value that was invalidated during its load is known to be outdated.
   return stored.data?.stored === false ? { json, keptMs: 0 } : loaded;
 }
@@ -195,8 +202,10 @@ async function invalidate(request: TypedCall, ids: readonly string[]): Promise<v
 }
 
 /** Logs an outage, and throws any other failure. An older service without the operation counts as an outage. */
-function warnOrThrow(error: Problem | undefined): void {
+function warnOrThrow(error: Problem | undefined, tenant: string | undefined): void {
   if (!error) return;
   if (!isUnavailable(error) && !mayBeUnsupported("cachedValues", error)) throw new Refused(error);
-  warn(`kv.cached could not use the cache, so it runs its loader. ${error.detail}`);
+  warn(
+    `kv.cached${tenantNote(tenant)} could not use the cache, so it runs its loader. ${error.detail}`,
+  );
 }

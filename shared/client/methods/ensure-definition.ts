@@ -10,6 +10,7 @@
  */
 
 import { asRecord } from "../../kernel/as-record.ts";
+import { tenantNote } from "../../kernel/tenant-names.ts";
 import { warnOnce } from "../../kernel/warnings.ts";
 import type { Service } from "../call.ts";
 import {
@@ -84,12 +85,14 @@ export function ensureDefinition(
       isDeadlineImplicit,
       signal,
     });
-    if (error?.code === "same_revision") warnOnce(error.detail);
+    if (error?.code === "same_revision") warnOnce(`${error.detail}${tenantNote(service.tenant)}`);
     // Report `not_applied`, because the outcome refers to the caller's own write, which was not sent.
     else if (error) return { error: { ...error, outcome: "not_applied" } };
     const definitionRevision = Number(asRecord(data)["definitionRevision"]);
     if (definitionRevision > revision)
-      warnOnce(supersededWarning(path, { revision, definitionRevision }));
+      warnOnce(
+        supersededWarning(describeResource(path, service), { revision, definitionRevision }),
+      );
     setStatus(true, DEFINITION_TTL_MS);
     return undefined;
   };
@@ -112,7 +115,7 @@ export function ensureDefinition(
     }
     if (failure)
       warnOnce(
-        `Could not refresh the definition of the ${describeResource(path)}: ${failure.error?.code}. The stored one stays in use.`,
+        `Could not refresh the definition of the ${describeResource(path, service)}: ${failure.error?.code}. The stored one stays in use.`,
       );
     return undefined;
   };
@@ -164,14 +167,14 @@ function isMissing(result: ApiResult): result is ApiResult & { readonly error: P
   return /no_such_(board|policy|topic|group)/.test(`${result.error?.code}`);
 }
 
-function describeResource(path: Resource["path"]): string {
+function describeResource(path: Resource["path"], { tenant }: Service): string {
   const names = Object.entries(path).map(([kind, name]) => `${kind} "${name}"`);
-  return names.reverse().join(" of the ");
+  return names.reverse().join(" of the ") + tenantNote(tenant);
 }
 
 function supersededWarning(
-  path: Resource["path"],
+  resource: string,
   { revision, definitionRevision }: { revision: number; definitionRevision: number },
 ): string {
-  return `The ${describeResource(path)} is stored with revision ${definitionRevision}, so this code's revision ${revision} does not apply. This is expected during a deployment. After a rollback, deploy it with revision ${definitionRevision + 1}.`;
+  return `The ${resource} is stored with revision ${definitionRevision}, so this code's revision ${revision} does not apply. This is expected during a deployment. After a rollback, deploy it with revision ${definitionRevision + 1}.`;
 }

@@ -3,6 +3,7 @@
  * What a limiter with `onError: "open"` does when its call fails. The service fails open by itself only for checks and
  * reservations, and only if it is reachable and knows the policy.
  */
+
 import { asRecord } from "../../kernel/as-record.ts";
 import { boundedCache } from "../../kernel/bounded-cache.ts";
 import {
@@ -10,6 +11,7 @@ import {
   type RoundTripEstimator,
   roundTripEstimator,
 } from "../../kernel/store-calls/round-trip-time.ts";
+import { tenantNote } from "../../kernel/tenant-names.ts";
 import { throttledWarning } from "../../kernel/warnings.ts";
 import type { Service } from "../call.ts";
 import { FAIL_OPEN_MS } from "../limits.ts";
@@ -71,7 +73,7 @@ export function failOpen(
       const reason = result.error?.detail ?? "The store failed or did not respond in time.";
       warn(
         service,
-        `${route} failed and may not be counted. The policy's onError is "open", so the call continues. ${reason}`,
+        `${route}${tenantNote(service.tenant)} failed and may not be counted. The policy's onError is "open", so the call continues. ${reason}`,
       );
     }
     if (!hasFailed)

@@ -62,8 +62,8 @@ export interface Items<Stored = unknown> extends Values<object, object, Stored> 
 export function cacheAsideApi(service: Service): CacheAsideApi {
   const dispatch = dispatcher(service);
   const request = requester(dispatch);
-  const { url, key, database, clock, keepAlive } = service;
-  const scope = { name: () => JSON.stringify([url, key, database]), clock, keepAlive };
+  const { url, key, database, clock, keepAlive, tenant } = service;
+  const scope = { name: () => JSON.stringify([url, key, database]), clock, keepAlive, tenant };
   return {
     cached: (id, load, options) => cached(request, id, load, roundDurations(options), scope),
     forget: (ids) => forget(request, ids),

@@ -3,7 +3,6 @@
  * `kv.ring`, `kv.quorum` and `kv.shards`: keys in several Redis databases. Their methods are in `key-value.ts` and `watch.ts`.
  */
 import type { Service } from "../call.ts";
-import { dispatcher } from "../methods/invoke.ts";
 import {
   createValues,
   type KeyOptions,
@@ -69,5 +68,5 @@ function createReplicatedKeys(
   readDefaults?: ReplicaOptions,
 ) {
   const values = createValues(service, keyPath, { readDefaults });
-  return withTyped({ ...values, watch: createWatch(dispatcher(service), keyPath) });
+  return withTyped({ ...values, watch: createWatch(service, keyPath) });
 }

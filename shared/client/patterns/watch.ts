@@ -3,11 +3,13 @@
  * `watch`: follows the value of a key by long polling.
  */
 
+import { tenantNote } from "../../kernel/tenant-names.ts";
 import { pause } from "../abortable.ts";
+import type { Service } from "../call.ts";
 import { retryUntilResponse } from "../consumer/poll-loop.ts";
 import type { JsonOf } from "../json-of.ts";
 import { WATCH_PAUSE_MS, WATCH_WAIT_MS } from "../limits.ts";
-import type { Dispatch } from "../methods/invoke.ts";
+import { dispatcher } from "../methods/invoke.ts";
 import { checkOptions } from "../methods/unknown-options.ts";
 import type { ResponseLike } from "../response.ts";
 import { JSON_OR_BYTES, type Read, readValue, type ValueOf } from "./value-codec.ts";
@@ -40,10 +42,13 @@ export interface WatchOptions {
 export type WatchablePath =
   `/${"coordinator-ring" | "quorum-consistency" | "sharding-replica"}/keys/{key}`;
 
-export function createWatch(dispatch: Dispatch, keyPath: WatchablePath): Watching["watch"] {
+export function createWatch(service: Service, keyPath: WatchablePath): Watching["watch"] {
+  const dispatch = dispatcher(service);
+  const log = (error: unknown) =>
+    console.error(`watch${tenantNote(service.tenant)} will retry.`, error);
   return async (key, listener, options = {}) => {
     checkOptions("watch", options, ["onError"]);
-    const { signal, onError = console.error } = options;
+    const { signal, onError = log } = options;
     /**
      * The ETag of the value that the listener last received. Null if the key had no value, and undefined before the
      * first read.

@@ -128,7 +128,9 @@ describe("a limiter that changes with a deployment", () => {
       [200, 97],
     ]);
     expect(console.warn).toHaveBeenCalledExactlyOnceWith(
-      expect.stringMatching(/"api" has revision 1 .* limit of 100\..* with revision 3\./),
+      expect.stringMatching(
+        /"api" \(tenant "test"\) has revision 1 .* limit of 100\..* with revision 3\./,
+      ),
     );
   });
 });
