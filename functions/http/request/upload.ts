@@ -16,9 +16,10 @@ import type { RequestMemory } from "./memory-limit.ts";
 const DRAIN_BYTES_MAX = 16 * 1024 * 1024;
 const DRAIN_MS_MAX = 60_000;
 
-/** A body up to this size needs no reservation, and is read in one call. */
-const SMALL_BODY_BYTES = 8 * 1024;
-/** The buffer of one read, which is outside the memory budget. The runtime's default of 4 KiB is slow. */
+/**
+ * The size of one read, whose buffer is outside the memory budget. The runtime's default of 4 KiB is slow. A body of up
+ * to this size is read in one call, which is faster still.
+ */
 const READ_BYTES = 32 * 1024;
 
 /** `overloaded`: running requests hold the memory. `evicted`: the upload had to make room for another one. */
@@ -72,7 +73,7 @@ export class Upload {
   }
 
   async #read(): Promise<void> {
-    if (this.#announcedBytes <= SMALL_BODY_BYTES) {
+    if (this.#announcedBytes <= READ_BYTES) {
       return this.#add(new Uint8Array(await this.#request.arrayBuffer()));
     }
     if (this.#request.body === null) return;
@@ -113,7 +114,14 @@ function chunkReader(
 ): Pick<ReadableStreamDefaultReader<Uint8Array>, "read" | "cancel"> {
   try {
     const reader = body.getReader({ mode: "byob" });
-    return { read: () => reader.read(new Uint8Array(READ_BYTES)), cancel: () => reader.cancel() };
+    let buffer: ArrayBufferLike = new ArrayBuffer(READ_BYTES);
+    const read = async () => {
+      const result = await reader.read(new Uint8Array(buffer));
+      // A read takes the buffer over, and returns it for the next one.
+      if (!result.done) buffer = result.value.buffer;
+      return result;
+    };
+    return { read, cancel: () => reader.cancel() };
   } catch {
     // Only a byte stream takes a buffer. A decompressed body, or one that the app has built, is none.
     return body.getReader();
