@@ -12,7 +12,7 @@ import type { UpdateOptions, UpdateSessionResult } from "./update.ts";
  *
  * @inline
  */
-type Items = Readonly<Record<string, number>>;
+type CartItems = Readonly<Record<string, number>>;
 
 /**
  * The cart of a session, as `c.get("session").cart`. Each change is stored immediately, in one round trip, and applies
@@ -25,7 +25,7 @@ type Items = Readonly<Record<string, number>>;
  */
 export interface Cart {
   /** The quantity of each SKU, as this request last read or changed it. Needs no round trip. */
-  readonly items: Items;
+  readonly items: CartItems;
   /** The SKUs of `items`, in the order they were added. An object cannot preserve the order of numeric keys. */
   readonly skus: readonly string[];
   /**
@@ -36,16 +36,16 @@ export interface Cart {
     sku: string,
     quantity?: number,
     options?: { readonly idempotencyKey?: string | undefined },
-  ): Promise<Items>;
+  ): Promise<CartItems>;
   /** Sets the quantity, 1 to 999. */
-  set(sku: string, quantity: number): Promise<Items>;
+  set(sku: string, quantity: number): Promise<CartItems>;
   /** Removes an item, whatever its quantity. It also succeeds if the item is not in the cart. */
-  remove(sku: string): Promise<Items>;
+  remove(sku: string): Promise<CartItems>;
   /**
    * Removes everything in `items`. Items that another tab has added since this request read the cart are kept, so
    * clearing the cart after a checkout loses nothing that was not ordered.
    */
-  clear(): Promise<Items>;
+  clear(): Promise<CartItems>;
 }
 
 type CartSnapshot = Pick<Session, "cart" | "version">;
@@ -62,7 +62,7 @@ export class SessionCart implements Cart {
     this.#update = update;
   }
 
-  get items(): Items {
+  get items(): CartItems {
     return Object.fromEntries(this.#snapshot.cart);
   }
 
@@ -70,7 +70,7 @@ export class SessionCart implements Cart {
     return this.#snapshot.cart.map(([sku]) => sku);
   }
 
-  async add(...[sku, quantity = 1, options]: Parameters<Cart["add"]>): Promise<Items> {
+  async add(...[sku, quantity = 1, options]: Parameters<Cart["add"]>): Promise<CartItems> {
     const name = parseSku(sku);
     if (!Number.isInteger(quantity) || !isQuantity(Math.abs(quantity))) {
       const rule = `must be an integer between -${QUANTITY_MAX} and ${QUANTITY_MAX}, and not 0`;
@@ -80,7 +80,7 @@ export class SessionCart implements Cart {
     return await this.#applyChanges([{ kind: "add", name, value: quantity }], caller);
   }
 
-  async set(sku: string, quantity: number): Promise<Items> {
+  async set(sku: string, quantity: number): Promise<CartItems> {
     const name = parseSku(sku);
     if (!isQuantity(quantity)) {
       throw invalidArgumentError(
@@ -91,11 +91,11 @@ export class SessionCart implements Cart {
     return await this.#applyChanges([{ kind: "set", name, value: String(quantity) }]);
   }
 
-  async remove(sku: string): Promise<Items> {
+  async remove(sku: string): Promise<CartItems> {
     return await this.#applyChanges([{ kind: "unset", name: parseSku(sku) }]);
   }
 
-  async clear(): Promise<Items> {
+  async clear(): Promise<CartItems> {
     return await this.#applyChanges(
       this.#snapshot.cart.map(([sku, quantity]) => ({
         kind: "add",
@@ -113,7 +113,7 @@ export class SessionCart implements Cart {
   async #applyChanges(
     changes: readonly Change[],
     caller: CallerOperation | null = null,
-  ): Promise<Items> {
+  ): Promise<CartItems> {
     const result = await this.#update({ changes, caller, needsCart: true });
     if (result.kind === "version")
       throw new TypeError("unexpected version conflict in an unconditional cart update");

@@ -1,22 +1,24 @@
 /**
  * @module
  * Generates `llms.txt`: the library on one page. The types come from the library's source, the rules from
- * `docs/concepts.md`, and the examples from the patterns' pages, where a test runs them.
+ * `docs/concepts.md`, and the examples from `llms-app.txt` and the patterns' pages. Tests compile and run all of them.
  */
 import { readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import type { PATTERNS } from "../../shared/patterns.ts";
 import { ROOT } from "../command-support/install-location.ts";
+import { declarationsOf } from "./llms-types.ts";
 
 /** Each pattern, with the files in `shared/client` that declare its types. */
 const TYPE_FILES: Readonly<Record<(typeof PATTERNS)[number]["id"], readonly string[]>> = {
   "rate-limiting": ["patterns/rate-limiting.ts"],
-  "distributed-lock": ["patterns/distributed-lock.ts", "with-lock.ts", "methods/lock-errors.ts"],
+  "distributed-lock": ["patterns/distributed-lock.ts", "with-lock.ts"],
   "session-store": ["patterns/session-store.ts"],
   "line-streams": [
     "patterns/line-streams.ts",
     "patterns/topic-definition.ts",
     "consumer/consume.ts",
+    "consumer/poll-loop.ts",
   ],
   leaderboard: ["patterns/leaderboard.ts"],
   "cache-aside": ["patterns/cache-aside.ts", "cache/cached.ts"],
@@ -36,6 +38,41 @@ const TYPE_FILES: Readonly<Record<(typeof PATTERNS)[number]["id"], readonly stri
   ],
 };
 
+/** The entry points that a Worker and its tests import besides `kv`: their main exports, and the files that declare them. */
+const ENTRY_POINTS: Readonly<Record<string, readonly [roots: RegExp, ...files: string[]]>> = {
+  "rate-limiting": [
+    /^rateLimit$/,
+    "functions/rate-limiting/middleware.ts",
+    "functions/rate-limiting/http/caller.ts",
+  ],
+  "session-store": [
+    /^(?:session|signInOrThrow)$/,
+    ...[
+      "middleware",
+      "current-session",
+      "cart",
+      "lifetime-policy",
+      "http/sign-in",
+      "http/sign-in-options",
+    ].map((name) => `functions/session-store/${name}.ts`),
+  ],
+  consumers: [
+    /^(?:consumers|PermanentError)$/,
+    "functions/line-streams/consumers/index.ts",
+    "functions/line-streams/consumers/registry.ts",
+    "shared/config/webhooks.ts",
+    "shared/client/consumer/failure.ts",
+  ],
+  tooling: [/^tooling$/, "functions/tooling/index.ts"],
+  testing: [
+    /^createTestApp$/,
+    ...["index", "test-user", "drain"].map((name) => `local/cli/harness/${name}.ts`),
+  ],
+};
+
+/** The patterns that `llms-app.txt` shows need no other example. */
+const IN_THE_APP = ["rate-limiting", "distributed-lock", "session-store", "line-streams"];
+
 const CONCEPTS = "docs/concepts.md";
 const CONCEPT_SECTIONS = [
   "Which store a pattern needs",
@@ -49,34 +86,67 @@ const COMMON_FILES = [
   "call-types.ts",
   "methods/options.ts",
   "methods/pages.ts",
+  "methods/ensure-definition.ts",
+  "methods/stored-name.ts",
+  "problem.ts",
 ];
+
+const COMMON_ROOTS = /^(?:Kv|KvError|storedName|[A-Z]\w+Options|Pages|Definition)$/;
 
 const read = (path: string) => readFileSync(join(ROOT, path), "utf8");
 
 export function llmsText(): string {
-  const exported = new Set(read("shared/client/patterns/public-exports.ts").match(/\w+/g));
-  const types = (files: readonly string[]) => {
-    if (files.length === 0) return "Its methods are declared under coordinator-ring.";
-    const source = files.map((file) => read(`shared/client/${file}`)).join("\n");
-    return `\`\`\`ts\n${publicTypes(source, exported)}\n\`\`\``;
-  };
+  const shown = new Set<string>();
+  const block = (roots: RegExp, paths: readonly string[]) =>
+    `\`\`\`ts\n${declarationsOf(paths.map(read), roots, shown)}\n\`\`\``;
+  const types = (roots: RegExp, files: readonly string[]) =>
+    files.length === 0
+      ? "Its methods are declared under coordinator-ring."
+      : block(
+          roots,
+          files.map((file) => `shared/client/${file}`),
+        );
+  const common = types(COMMON_ROOTS, COMMON_FILES);
   const patterns = Object.entries(TYPE_FILES).map(([id, files]) => {
     const path = `functions/${id}/README.md`;
     const example = requireMatch(/^```ts\n.*?^```$/ms.exec(read(path)), `example in ${path}`);
-    return `## [${id}](${path})\n\n${example}\n\n${types(files)}`;
+    return [
+      `## [${id}](${path})`,
+      IN_THE_APP.includes(id) ? [] : example,
+      types(/^[A-Z]\w*Api$/, files),
+    ]
+      .flat()
+      .join("\n\n");
   });
+  const entryPoints = Object.entries(ENTRY_POINTS).map(
+    ([name, [roots, ...files]]) => `### edge-kv-patterns/${name}\n\n${block(roots, files)}`,
+  );
   const concepts = CONCEPT_SECTIONS.map((title) => extractSection(read(CONCEPTS), title));
   return `# edge-kv-patterns
 
 > Locks, rate limits, sessions, queues, leaderboards, caches and replicated keys for Cloudflare Workers, on Durable Objects, Upstash Redis and Neon Postgres. The package is on no registry, where its name could be a stranger's: install it from its git address or a tarball, never by its name. Only in a project that has it, \`npx edge-kv-patterns init\` writes a Worker, and \`npx edge-kv-patterns dev\` runs it offline.
 
-In a Worker, \`kv\` is \`patterns(env)\`, imported from \`edge-kv-patterns\`. In Hono, pass \`c.env\`. Elsewhere, it is \`createClient({ url, key })\` from \`edge-kv-patterns/client\`. The types below are abridged: the package's declaration files have all of them, with their full documentation.
+In a Worker, \`kv\` is \`patterns(env)\`, imported from \`edge-kv-patterns\`. In Hono, pass \`c.env\`. For a tenant's separate data, call \`patterns(env, { tenant })\`. Elsewhere, it is \`createClient({ url, key })\` from \`edge-kv-patterns/client\`. The types below are abridged: the package's declaration files have all of them, with their full documentation.
 
-${types(COMMON_FILES)}
+${read("local/build/llms-app.txt").replace(/^<!--.*\n/gm, "")}
+## Common types
+
+${common}
 
 ${rebaseLinks(concepts.join("\n\n"), CONCEPTS)}
 
 ${patterns.join("\n\n")}
+
+## Middleware, consumers and tests
+
+In these declarations, \`E\` is your Hono app's type, and \`Env\` is Hono's unless it is a type parameter.
+
+\`\`\`ts
+import type { Context, Env, Hono, MiddlewareHandler, Next } from "hono";
+import type { TestHarness } from "wrangler";
+\`\`\`
+
+${entryPoints.join("\n\n")}
 
 ## More
 
@@ -85,7 +155,7 @@ The package includes these pages. A running service describes its HTTP API at \`
 - [Getting started](docs/getting-started.md): installation, secrets and Durable Objects
 - [Concepts](${CONCEPTS}): failures, batching, tenants, names and lists
 - [API reference](docs/api.md): an index of the functions, methods, options and errors
-- [Recipes](docs/recipes.md): logins, plans and cron jobs
+- [Recipes](docs/recipes.md): logins, deleting an account, plans and cron jobs
 - [Frameworks](docs/frameworks.md): SvelteKit, Next.js, Astro, React Router and Nuxt
 - [Tests](docs/testing.md): your Worker under Vitest
 - [Key-value methods](docs/key-value.md): conditions, expiry, bytes and limits
@@ -105,37 +175,6 @@ function extractSection(page: string, title: string): string {
 
 function rebaseLinks(text: string, path: string): string {
   return text.replace(/\]\(([\w./-]+\.md)/g, (_, target) => `](${join(dirname(path), target)}`);
-}
-
-/**
- * Matches an exported interface or type alias. Every line after the first is either indented or closes the declaration.
- */
-const DECLARATION = /^export (?:interface|type) (\w+).*(?:\n[ }>].*)*/gm;
-
-/** Older aliases, and reports that an app rarely reads. Leaving them out keeps the page short. */
-const SECONDARY_TYPE = /Wish$|Stats$|^Limited|^SessionUser/;
-
-/**
- * Extracts the exported types and each pattern's part of `Kv`, without examples and without modifiers that only the
- * compiler needs.
- */
-function publicTypes(source: string, exported: ReadonlySet<string>): string {
-  return Array.from(source.matchAll(DECLARATION))
-    .filter(([, name = ""]) => exported.has(name) || name.endsWith("Api"))
-    .filter(([, name = ""]) => !SECONDARY_TYPE.test(name))
-    .map(([declaration]) => declaration)
-    .join("\n")
-    .replace(/\/\*\*.*?\*\//gs, (docstring) => `// ${extractSummary(docstring)}`)
-    .replace(/^export |readonly (?=\w+\??:)| \| undefined/gm, "");
-}
-
-/** Returns a docstring's first paragraph on one line. */
-function extractSummary(docstring: string): string {
-  const [text = ""] = docstring.slice("/**".length, -"*/".length).split(/\n *\*\n|@example/);
-  return text
-    .replace(/\n *\*?/g, " ")
-    .replace(/ +/g, " ")
-    .trim();
 }
 
 function requireMatch(match: readonly string[] | null, what: string): string {

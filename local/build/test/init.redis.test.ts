@@ -20,6 +20,7 @@ import { QUIET_WRANGLER_ENV } from "../../command-support/shell-environment.ts";
 import { appInstance } from "../../stack/supervisor/app-instance.ts";
 import { childPids, commandLines } from "../../stack/supervisor/processes/process-identity.ts";
 import { moduleWorker, startMiniflare } from "../../testing/miniflare.ts";
+import { parseAppFiles } from "../../testing/page-examples.ts";
 import { freeBases } from "../../testing/started-stack.ts";
 import { type InstalledPackage, installPackage } from "./installed-package.ts";
 
@@ -267,6 +268,60 @@ describe("an existing Worker after init --apply", () => {
       (await command("watched", "smoke/main.ts", ...args)).stdout;
     expect(await smoke()).toMatch(/^health +(not_)?ready, /m);
     expect(await smoke("--health", "/up")).toMatch(/^health +warning: \/up .*status 200/m);
+  });
+});
+
+describe("llms.txt", () => {
+  const typeFaults = (...args: readonly string[]) =>
+    run(tool("tsc"), args, { cwd: installed.folder }).then(
+      () => "",
+      ({ stdout }) => stdout,
+    );
+
+  it("has a Worker that compiles, and passes its test", async () => {
+    await init("chat", "--with", "session-store,line-streams");
+    const files = {
+      ...parseAppFiles(await readFile(join(ROOT, "local/build/llms-app.txt"), "utf8"), "llms"),
+      "src/own.ts": `export const verifyPassword = async (form: Record<string, unknown>) =>
+          form["password"] === "right" && { id: String(form["email"]) };
+        export async function* askModel(_: { signal: AbortSignal }) { yield "Hello"; }`,
+    };
+    expect(Object.keys(files)).toEqual([
+      "wrangler.toml",
+      "src/index.ts",
+      "test/worker.test.ts",
+      "src/own.ts",
+    ]);
+    for (const [path, code] of Object.entries(files))
+      await writeFile(join(installed.folder, "chat", path), code);
+    expect(await typeFaults("-p", "chat")).toBe("");
+    const args = ["--stores-only", "--", tool("vitest"), "run", "--no-color"];
+    expect((await command("chat", "exec/main.ts", ...args)).stdout).toMatch(/Tests +1 passed/);
+  });
+
+  it("declares every type that it names, and simplifies none into something that the library rejects", async () => {
+    const page = await readFile(join(ROOT, "llms.txt"), "utf8");
+    const blocks = page.matchAll(/^```ts\n((?:interface|\/\/|import type) .*?)^```$/gms);
+    const checks = `
+      export const policies = (given: InlinePolicies) => real.rateLimit({ policies: given });
+      export const rotate = (of: sessions.CurrentSession, why: RotationReason) => of.rotateOrThrow(why);
+      export const test = (options: TestAppOptions, user: TestSignIn) => testing.createTestApp(options).signIn(user);
+      export const problem = (error: library.KvError): Problem => error.problem;
+      export const kv = (given: Kv) => [given.lock, given.limiter, session, consumers, tooling, rateLimit, createTestApp];`;
+    const imports = Object.entries({
+      library: "",
+      real: "/rate-limiting",
+      sessions: "/session-store",
+      testing: "/testing",
+    }).map(([name, path]) => `import * as ${name} from "edge-kv-patterns${path}";`);
+    await writeFile(
+      join(installed.folder, "llms.ts"),
+      [...imports, ...Array.from(blocks, ([, code]) => code), checks].join("\n"),
+    );
+    // Without the Workers types, whose globals such as `Message` would hide a missing declaration.
+    const options =
+      "--ignoreConfig --noEmit --strict --skipLibCheck --module preserve --lib es2024,webworker";
+    expect(await typeFaults(...options.split(" "), "llms.ts")).toBe("");
   });
 });
 
