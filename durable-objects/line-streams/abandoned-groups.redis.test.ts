@@ -94,7 +94,8 @@ describe("a group that holds expired messages", () => {
     const second = await roundAt(605, first, true);
     expect(warnings).toEqual([]);
     await roundAt(606, second, true);
-    expect(warnings).toHaveLength(1);
+    expect(warnings).toEqual([expect.stringContaining("This Worker declares it")]);
+    expect(warnings[0]).not.toContain("DELETE");
   });
 
   it("is not logged while a scheduled job makes progress within its visibilityMs", async ({

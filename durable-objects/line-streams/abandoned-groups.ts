@@ -91,9 +91,11 @@ export async function warnIfStopped(
     retentionMs === null
       ? "holds more messages than the topic's maxLength, which does not stop delayed ones"
       : "holds expired messages, so the retention cannot delete them or any later ones";
-  console.warn(
-    `${describeGroup(holder)} has stopped consuming and ${effect}. Resume its consumer, or the topic will grow until it is full. ${describeDeletion(holder, backlog)}`,
-  );
+  // A declared group would only be recreated if it were deleted.
+  const advice = isDeclared
+    ? "This Worker declares it, so look for its errors or a paused webhook, and send a message to wake it."
+    : `Resume its consumer, or the topic will grow until it is full. ${describeDeletion(holder, backlog)}`;
+  console.warn(`${describeGroup(holder)} has stopped consuming and ${effect}. ${advice}`);
   return "warned";
 }
 

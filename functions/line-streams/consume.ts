@@ -92,7 +92,7 @@ function fetchWithSlot(
   fetcher = fetchMessages,
 ): Promise<FetchResult> {
   return repeatWhileCutShort(
-    attempts,
+    { attempts, subrequestLimit: context.subrequestLimit },
     () => withConsumerSlot(context, options, attempts, () => fetcher(context, options, attempts)),
     (result) => result.kind === "messages" && !!result.isCutShort && result.messages.length === 0,
   );

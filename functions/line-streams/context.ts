@@ -34,6 +34,8 @@ export interface StreamsContext {
   readonly redis: RedisPort;
   /** Returns the number of store requests sent through this context. */
   readonly sent: () => number;
+  /** How many the Worker may send in all. Default: as on the Free plan. */
+  readonly subrequestLimit?: number | undefined;
   readonly attempts: Attempts;
   readonly space: StreamSpace;
   /** Returns at least 128 random bits as base64url. */

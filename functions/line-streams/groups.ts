@@ -114,9 +114,10 @@ export async function putGroup(
       ),
     );
   // Delayed messages that are already due must be appended before a group that skips the existing ones is created.
+  // If there are more than this call can append, the group receives the rest.
   const skipsExisting = definition.from === "latest" && sinceMs === 0;
   const last = await repeatWhileCutShort(
-    context.attempts,
+    context,
     () => put(skipsExisting),
     (written) => written.reply.kind === "cut_short",
   );

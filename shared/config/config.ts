@@ -32,6 +32,7 @@ import {
 } from "./redis-stores.ts";
 import { readCookieDomain, SESSION_SECRETS, type SessionSecret } from "./session-settings.ts";
 import { type LimitStoreChoice, readLimitStore } from "./store-choice.ts";
+import { readSubrequestLimit } from "./subrequest-limit.ts";
 import { type Webhook, Webhooks } from "./webhooks.ts";
 
 /** Whether a deployment survives the loss of a Redis database: `replicated` needs both REDIS_NODES and REDIS_SHARDS. */
@@ -51,6 +52,7 @@ export interface Config
   readonly allowsLanHttp: boolean;
   readonly cookieDomain: Setting<string>;
   readonly limitStore: LimitStoreChoice;
+  readonly subrequestLimit: Setting<number>;
   /** Endpoints to which line-streams delivers messages. */
   readonly webhooks: readonly Webhook[];
   readonly durability: Durability;
@@ -73,8 +75,9 @@ export function listSettingErrors({
   limitStore,
   lockStore,
   cookieDomain,
+  subrequestLimit,
 }: Config): SettingError[] {
-  const choices = [limitStore, lockStore, cookieDomain].map((choice) =>
+  const choices = [limitStore, lockStore, cookieDomain, subrequestLimit].map((choice) =>
     choice?.kind === "malformed" ? choice : null,
   );
   return [...Object.values<SettingError | null>({ ...faults }), ...choices].filter(
@@ -100,6 +103,7 @@ export function readConfig(env: Bindings): Config {
     allowsLanHttp: allowsLanHttp(env),
     cookieDomain: readCookieDomain(env),
     limitStore: readLimitStore(env),
+    subrequestLimit: readSubrequestLimit(env),
     webhooks: valueOrNull(webhooks) ?? [],
     durability: isReplicated ? "replicated" : "single-database",
     faults: {

@@ -3,7 +3,13 @@
  * `SUBREQUEST_LIMIT`: how many subrequests the Worker's plan or `limits.subrequests` allows. A Worker cannot find that
  * out by itself.
  */
-import { type Bindings, defineRule, type Setting, textSetting } from "./read-binding.ts";
+import {
+  type Bindings,
+  defineRule,
+  type Setting,
+  textSetting,
+  valueOrNull,
+} from "./read-binding.ts";
 
 /** The Free plan's limit, which is the default. */
 export const FREE_SUBREQUESTS = 50;
@@ -17,4 +23,9 @@ const LIMIT_RULE = /* @__PURE__ */ defineRule((value) =>
 
 export function readSubrequestLimit(env: Bindings): Setting<number> {
   return textSetting(env, "SUBREQUEST_LIMIT", LIMIT_RULE);
+}
+
+/** A malformed setting counts as the lowest limit, because delivery must go on. */
+export function subrequestsOf(setting: Setting<number>): number {
+  return Math.max(FREE_SUBREQUESTS, valueOrNull(setting) ?? 0);
 }

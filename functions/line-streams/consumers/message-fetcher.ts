@@ -6,8 +6,8 @@
 import { type Service, send } from "../../../shared/client/call.ts";
 import { type Failure, groupLabel, isFinal } from "../../../shared/client/consumer/failure.ts";
 import type { Message } from "../../../shared/client/consumer/poll-loop.ts";
-import { valueOrNull, type WorkerEnv } from "../../../shared/config/read-binding.ts";
-import { FREE_SUBREQUESTS, readSubrequestLimit } from "../../../shared/config/subrequest-limit.ts";
+import type { Setting } from "../../../shared/config/read-binding.ts";
+import { subrequestsOf } from "../../../shared/config/subrequest-limit.ts";
 import { assert } from "../../../shared/kernel/assert.ts";
 import { isUpstreamSubrequestLimit } from "../../../shared/kernel/errors.ts";
 import { type TracedResult, traced } from "../../../shared/kernel/trace-hook.ts";
@@ -63,7 +63,7 @@ export interface FetchedBatch {
 
 export interface FetcherHost extends DefinitionHost {
   readonly isolation: CrashIsolation | null;
-  readonly env: WorkerEnv;
+  readonly subrequestLimit: Setting<number>;
   /** Sets an immediate alarm. */
   setAlarmNow(): Promise<void>;
   /** Sets an immediate alarm, and resolves when it has fired. */
@@ -94,9 +94,9 @@ export class MessageFetcher {
   #keyLimit: KeyLimit | null = null;
 
   constructor(consumedGroup: ConsumedGroup, declared: ConsumerDefinition, host: FetcherHost) {
-    const limit = readSubrequestLimit({ ...host.env });
+    const limit = host.subrequestLimit;
     if (limit.kind === "malformed") warnOnce(`${limit.sentence} The Free plan's limit applies.`);
-    const subrequestLimit = valueOrNull(limit) ?? FREE_SUBREQUESTS;
+    const subrequestLimit = subrequestsOf(limit);
     this.budget = new SubrequestBudget({
       freeCalls: "handle" in declared ? FUNCTION_CALLS_PER_ALARM : WEBHOOK_CALLS_PER_ALARM,
       parallel: declared.parallel,

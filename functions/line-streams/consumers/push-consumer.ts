@@ -61,6 +61,8 @@ export class PushConsumer {
   readonly #state: ConsumerState;
   readonly #pause: WebhookPause;
   readonly #isolation: CrashIsolation;
+  /** For log lines. Known once the object has been called for its group. */
+  #tenant: string | undefined;
   #fetcher: MessageFetcher | undefined;
   #hook: DeadLetterHook | undefined;
   /** Stops the current run. Null between runs. */
@@ -101,12 +103,7 @@ export class PushConsumer {
       if ((await this.#getFetcher(of)?.definition.define()) === false) return "too_many_topics";
     } catch (error) {
       // Log the cause here, because it does not reach the sender.
-      logFailure({
-        requestId: this.#createDeps().requestId,
-        operation: OPERATION,
-        code: "define_failed",
-        error,
-      });
+      this.#logFailure("define_failed", error);
       throw error;
     }
     const { expectedUntilMs = 0, failures = 0, quietUntilMs = 0 } = this.#state.load() ?? {};
@@ -303,8 +300,8 @@ export class PushConsumer {
    * its next alarm.
    */
   async #handleFailure(error: unknown, endsRun: boolean): Promise<void> {
-    const { requestId, clock } = this.#createDeps();
-    logFailure({ requestId, operation: OPERATION, code: "look_failed", error });
+    const { clock } = this.#createDeps();
+    this.#logFailure("look_failed", error);
     if (!endsRun) return;
     const { failures = 0 } = this.#state.load() ?? {};
     const pauseMs = exponentialDelayMs(failures, {
@@ -328,15 +325,16 @@ export class PushConsumer {
 
   /** Returns undefined if the Worker does not declare this consumer. */
   #getFetcher(of: ConsumedGroup): MessageFetcher | undefined {
+    this.#tenant = of.tenant;
     const declared = listConsumers(this.#createDeps().config, of).find(
       ({ group }) => group === of.group,
     );
     if (this.#fetcher !== undefined || declared === undefined) return this.#fetcher;
     const { storage } = this.#ctx;
-    const { clock, isolate } = this.#createDeps();
+    const { clock, config, isolate } = this.#createDeps();
     const createStreamsContext = () => createContext({ deps: this.#createDeps(), principal: of });
     this.#fetcher = new MessageFetcher(of, declared, {
-      env: this.#env,
+      subrequestLimit: config.subrequestLimit,
       setAlarmNow: () => this.#setAlarmNow(),
       createContext: createStreamsContext,
       nextAlarm: () => this.#nextAlarm(),
@@ -374,12 +372,19 @@ export class PushConsumer {
     }
   }
 
+  #logFailure(code: string, error: unknown): void {
+    const { requestId, tenant } = this.#createDeps();
+    logFailure({ requestId, operation: OPERATION, tenant, code, error });
+  }
+
   #createDeps(): Deps {
     const waitUntil = (work: Promise<unknown>) => this.#ctx.waitUntil(work);
-    return depsFor(this.#env, {
+    const deps = depsFor(this.#env, {
       deadlineMs: FETCH_TIMEOUT_MS,
       waitUntil,
       operation: () => OPERATION,
     });
+    deps.tenant = this.#tenant;
+    return deps;
   }
 }

@@ -51,7 +51,7 @@ export class SubrequestBudget {
 
   constructor(options: BudgetOptions) {
     this.#options = options;
-    this.#scale = Math.max(1, options.subrequestLimit / FREE_SUBREQUESTS);
+    this.#scale = options.subrequestLimit / FREE_SUBREQUESTS;
     this.#callsPerAlarm = this.#callsPerAlarmMax;
     this.#callsAtAlarm = this.#callsPerAlarm;
   }

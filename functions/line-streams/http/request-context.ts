@@ -1,4 +1,5 @@
 import { declaredGroups } from "../../../shared/config/consumer-groups.ts";
+import { subrequestsOf } from "../../../shared/config/subrequest-limit.ts";
 import type { BoundedCache } from "../../../shared/kernel/bounded-cache.ts";
 import { after } from "../../../shared/kernel/time.ts";
 import type { Group } from "../../../shared/protocols/line-streams/group-config.ts";
@@ -60,6 +61,10 @@ class RequestContext implements StreamsContext {
   }
 
   readonly sent = (): number => this.#stores.traffic.spent().requests;
+
+  get subrequestLimit(): number {
+    return subrequestsOf(this.#deps.config.subrequestLimit);
+  }
 
   get attempts(): StreamsContext["attempts"] {
     return this.#stores.attempts;

@@ -1,7 +1,8 @@
 import { runDurableObjectAlarm, runInDurableObject } from "cloudflare:test";
 import { env, exports } from "cloudflare:workers";
-import { describe, inject, it, vi } from "vitest";
+import { beforeEach, describe, inject, it, vi } from "vitest";
 import { topicKeys } from "../../../shared/protocols/line-streams/keys.ts";
+import { consumers } from "../consumers/index.ts";
 import { createHttpCalls } from "./http-calls.ts";
 
 const { call, newName, poll, topicWithGroup } = createHttpCalls(exports.default, inject("apiKey"));
@@ -213,5 +214,57 @@ describe("the monitor of a topic", () => {
     await call("DELETE", topic);
     await runRound(topic);
     expect(await runDurableObjectAlarm(monitorOf(topic))).toBe(false);
+  });
+});
+
+describe("a group that seems to have stopped", () => {
+  async function suspected(topic: string) {
+    await call("PUT", topic, { body: { partitions: 1, retentionMs: 60_000 } });
+    await call("PUT", `${topic}/groups/g`, { body: { from: "earliest", visibilityMs: 1_000 } });
+    await redis("XADD", topicKeys(space, topic).stream(0), "1-0", "p", 1, "k", "");
+    const round = () => runInDurableObject(monitorOf(topic), (object) => object.alarm());
+    await call("PUT", topic, { body: { retentionMs: 61_000 } });
+    await round();
+    /** Moves the suspicion into the past, and runs a round. */
+    return async (minutes: number) => {
+      await runInDurableObject(monitorOf(topic), (_, { storage: { kv } }) => {
+        const suspects = kv.get<Map<string, { sinceMs: number }>>("suspects") ?? new Map();
+        for (const suspicion of suspects.values()) suspicion.sinceMs -= minutes * 60_000;
+        kv.put("suspects", suspects);
+      });
+      await round();
+    };
+  }
+
+  let warnings: string[];
+  beforeEach(() => {
+    warnings = [];
+    vi.spyOn(console, "warn").mockImplementation((line) => void warnings.push(String(line)));
+    return () => void vi.restoreAllMocks();
+  });
+  const warningsOf = (topic: string) => warnings.filter((line) => line.includes(`"${topic}"`));
+
+  it("gets its time to return again after a round has failed", async ({ expect }) => {
+    const topic = newName();
+    const roundAfter = await suspected(topic);
+    const outage = vi
+      .spyOn(globalThis, "fetch")
+      .mockResolvedValue(Response.json({ error: "WRONGPASS" }, { status: 401 }));
+    await roundAfter(1);
+    outage.mockRestore();
+    await roundAfter(1);
+    expect(warningsOf(topic)).toEqual([]);
+    await roundAfter(1);
+    expect(warningsOf(topic)).toEqual([expect.stringContaining("has stopped consuming")]);
+  });
+
+  it("gets longer if this Worker has a handler for it", async ({ expect }) => {
+    const topic = newName();
+    consumers({ [topic]: { g() {} } });
+    const roundAfter = await suspected(topic);
+    await roundAfter(5);
+    expect(warningsOf(topic)).toEqual([]);
+    await roundAfter(1);
+    expect(warningsOf(topic)).toEqual([expect.stringContaining("This Worker declares it")]);
   });
 });

@@ -3,12 +3,10 @@
  * `npm run deploy`: checks the configuration, creates the tables in Postgres if requested, and runs `wrangler deploy`.
  * Nothing is changed anywhere before every check has passed.
  */
-
 import { neon } from "@neondatabase/serverless";
 import { listSettingErrors, readConfig } from "../../../shared/config/config.ts";
 import { readLocationHint } from "../../../shared/config/location-hint.ts";
 import type { SettingError } from "../../../shared/config/read-binding.ts";
-import { readSubrequestLimit } from "../../../shared/config/subrequest-limit.ts";
 import { readCommandLine } from "../../command-support/command-line.ts";
 import { commandText, IS_PACKAGE, pagePath, ROOT } from "../../command-support/install-location.ts";
 import { withArguments } from "../../command-support/suggest-command.ts";
@@ -247,9 +245,8 @@ async function findProblems(deployment: Deployment): Promise<readonly Problem[]>
 }
 
 function configFaults(values: Readonly<Record<string, string>>): readonly SettingError[] {
-  const optional = [readLocationHint(values), readSubrequestLimit(values)];
-  const malformed = optional.filter((setting) => setting.kind === "malformed");
-  return [...listSettingErrors(readConfig(values)), ...malformed];
+  const hint = readLocationHint(values);
+  return [...listSettingErrors(readConfig(values)), ...(hint.kind === "malformed" ? [hint] : [])];
 }
 
 function schemaProblems({ kind }: SchemaTarget): readonly Problem[] {

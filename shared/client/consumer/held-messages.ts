@@ -70,6 +70,12 @@ export class HeldMessages extends Map<string, HeldMessage> {
     this.#notifyHeartbeatThread();
   }
 
+  /** Whether half of the message's visibility timeout is left, as it always is while extensions succeed. */
+  hasTimeToSpare(receipt: string): boolean {
+    const { clock, visibilityMs } = this.#group;
+    return (this.get(receipt)?.untilMs ?? 0) - clock() > visibilityMs / 2;
+  }
+
   /** Keeps extending the visibility timeouts until `stopSignal` is aborted. */
   async keep(stopSignal: AbortSignal): Promise<void> {
     const { clock, visibilityMs } = this.#group;

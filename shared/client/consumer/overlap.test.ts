@@ -1,5 +1,7 @@
 /** The poll that overlaps an acknowledgement. Each request waits until the test responds, which orders the steps. */
+
 import { afterEach, beforeEach, describe, it, vi } from "vitest";
+import { sleep } from "../../kernel/time.ts";
 import type { TypedCall } from "../call-types.ts";
 import { consume } from "./consume.ts";
 
@@ -14,7 +16,7 @@ interface Sent {
 
 const LOST = { error: { code: "no_answer", detail: "", status: 0, retryable: true } };
 
-async function start({ parallel = 1, ordered = false } = {}) {
+async function start({ parallel = 1, ordered = false, handlerMs = 0 } = {}) {
   const events: string[] = [];
   const waiting = new Map<string, (result?: object) => void>();
   async function request(route: string, { signal, body, query }: Sent) {
@@ -32,7 +34,10 @@ async function start({ parallel = 1, ordered = false } = {}) {
   const consumed = consume(
     { request: request as unknown as TypedCall, clock: Date.now },
     { topic: "t", group: "g", parallel, signal: stop.signal, onError: () => events.push("error") },
-    async ({ id }) => events.push(`run ${id}`),
+    async ({ id }) => {
+      events.push(`run ${id}`);
+      if (handlerMs > 0) await sleep(handlerMs);
+    },
   );
   /** Responds, and returns what happens next. */
   async function respond(verb: string, result?: object) {
@@ -64,6 +69,14 @@ describe("a consumer", () => {
     await deliver("a");
     await deliver("b");
     expect(await respond("ack", LOST)).toEqual(["error", "run b", "ack b", "poll 1"]);
+  });
+
+  it("acknowledges first if its poll could take the message again", async ({ expect }) => {
+    const { deliver, respond, events } = await start({ handlerMs: 2_000_000 });
+    await deliver("a");
+    await vi.advanceTimersByTimeAsync(2_000_000);
+    expect(events).toEqual(["run a", "extend a", "ack a"]);
+    expect(await respond("ack")).toEqual(["poll 1"]);
   });
 
   it("keeps a batch together, and holds at most two while acknowledgements hang", async ({

@@ -258,16 +258,24 @@ export class Consumer {
       if (pauseMs > 0) await this.#pauseSlot(message, pauseMs);
       return false;
     }
-    const acknowledged = this.#acknowledge(message.receipt);
-    this.#finishingLanes += 1;
-    this.#onLaneChange();
-    const failure = await acknowledged.finally(() => {
-      this.#finishingLanes -= 1;
-    });
+    const failure = await this.#finish(message);
     if (!failure) return true;
     this.#hasSettledAll = false;
     onError(failure, message);
     return false;
+  }
+
+  /** Acknowledges a message, and lets the next poll start meanwhile, unless that could find the message overdue. */
+  async #finish({ receipt }: Message): Promise<Error | null> {
+    const acknowledged = this.#acknowledge(receipt);
+    if (!this.#heldMessages.hasTimeToSpare(receipt)) return await acknowledged;
+    this.#finishingLanes += 1;
+    this.#onLaneChange();
+    try {
+      return await acknowledged;
+    } finally {
+      this.#finishingLanes -= 1;
+    }
   }
 
   /** Reports the failure, and sends a `nack` so that the message is redelivered after a delay. */

@@ -23,7 +23,7 @@ local function add_letter(call, partition, delivery)
   end
   local message = decode_message(entry)
   spend_on_copy(message.payload)
-  local partition_number = string.match(partition.stream_key, '%d+$')
+  local partition_number = string.match(partition.stream_key, ':(%d+)$')
   local name = id .. '-' .. partition_number
   local last_error = call.error_text or redis.call('HGET', partition.held_key, 'e ' .. id) or ''
   local permanent = call.is_permanent and 1 or 0

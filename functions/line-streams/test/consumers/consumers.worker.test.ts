@@ -322,6 +322,7 @@ describe("a consumer in the Worker", () => {
     expect(logged.join()).toContain(
       `${name}.g (tenant \\"test\\") cannot be created: too_many_groups`,
     );
+    expect(logged.join()).toContain('"tenant":"test","code":"define_failed"');
   });
 
   it("causes a send to be rejected with `too_many_topics` when its topic cannot be created", async ({

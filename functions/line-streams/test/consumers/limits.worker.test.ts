@@ -3,8 +3,10 @@
 import { runInDurableObject } from "cloudflare:test";
 import { env } from "cloudflare:workers";
 import { afterEach, beforeEach, describe, inject, it, vi } from "vitest";
+import { readSubrequestLimit } from "../../../../shared/config/subrequest-limit.ts";
 import { topicKeys } from "../../../../shared/protocols/line-streams/keys.ts";
 import { PARTITION_PENDING_MAX } from "../../../../shared/protocols/line-streams/limits.ts";
+import { depsFor } from "../../../runtime/deps.ts";
 import { consumers } from "../../consumers/index.ts";
 import { PushConsumer } from "../../consumers/push-consumer.ts";
 import { call, createConsumedTopic, gate, redis, until } from "./fixture.ts";
@@ -139,9 +141,12 @@ describe("SUBREQUEST_LIMIT", () => {
         done.add(payload);
       },
     });
+    // All objects of this isolate share their configuration, and a group reads the setting once.
     const setLimit = (value: unknown) =>
       runInDurableObject(consumed.object(), (object) => {
-        Reflect.get(object, "env").SUBREQUEST_LIMIT = value;
+        const scope = { deadlineMs: 1, waitUntil() {} };
+        const subrequestLimit = readSubrequestLimit({ SUBREQUEST_LIMIT: value });
+        Object.assign(depsFor(Reflect.get(object, "env"), scope).config, { subrequestLimit });
       });
     await setLimit(limit);
     for (let sent = 0; sent < length; sent += 100)
