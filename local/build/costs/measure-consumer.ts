@@ -21,6 +21,8 @@ const SEND_INTERVAL_MS = 1_000;
 const SPACED_MESSAGES = 120;
 const BACKLOG_BATCHES = 10;
 const BATCH_SIZE = 100;
+/** Slow handlers finish one by one, so their messages share no request. */
+const SLOW_HANDLER_MS = 500;
 
 /**
  * Measures delivery, which takes about seven minutes.
@@ -32,15 +34,17 @@ export async function measureConsumer(
 ): Promise<CountsByPattern[string]> {
   const [one, many] = [sends["send a message"], sends[`send a message, ${BATCH_SIZE} at once`]];
   if (!one || !many) throw new Error("Measure the sends of line-streams first.");
-  const [lone, spaced, backlog] = await Promise.all([
+  const [lone, spaced, backlog, slow] = await Promise.all([
     measureDelivery({ sends: 1, size: 1, each: one }),
     measureDelivery({ sends: SPACED_MESSAGES, size: 1, each: one }),
     measureDelivery({ sends: BACKLOG_BATCHES, size: BATCH_SIZE, each: many }),
+    measureDelivery({ sends: 2, size: BATCH_SIZE, each: many, handlerMs: SLOW_HANDLER_MS }),
   ]);
   return {
     "deliver to consumers(), after a pause": lone,
     "deliver to consumers(), one at a time": spaced,
     "deliver to consumers(), in a backlog": backlog,
+    [`deliver to consumers(), in a backlog, ${SLOW_HANDLER_MS} ms handler`]: slow,
   };
 }
 
@@ -50,14 +54,18 @@ interface Traffic {
   readonly size: number;
   /** What sending one message costs without a consumer. */
   readonly each: OperationCounts;
+  /** The receiver takes from 0.5 to 1.5 times this long. */
+  readonly handlerMs?: number;
 }
 
 /** Measures the cost per message over a full cycle, from an idle consumer until it is idle again. */
-async function measureDelivery({ sends, size, each }: Traffic): Promise<OperationCounts> {
+async function measureDelivery({ sends, size, each, handlerMs = 0 }: Traffic): Promise<OperationCounts> {
   let delivered = 0;
   const receiver = createServer((request, response) => {
     delivered += 1;
-    request.resume().on("end", () => response.end());
+    const delayMs = handlerMs * (0.5 + ((delivered * 37) % 101) / 100);
+    const respond = () => response.end();
+    request.resume().on("end", handlerMs > 0 ? () => setTimeout(respond, delayMs) : respond);
   });
   await once(receiver.listen(0, "127.0.0.1"), "listening");
   const webhook = {
@@ -79,8 +87,8 @@ async function measureDelivery({ sends, size, each }: Traffic): Promise<Operatio
       await topic.sendAll(Array.from({ length: size }, (_, payload) => ({ payload })));
       await sleep(SEND_INTERVAL_MS);
     }
-    await sleep(WIND_DOWN_MS);
     const messages = sends * size;
+    await sleep(WIND_DOWN_MS + (messages * handlerMs) / 4);
     if (delivered !== 1 + messages) {
       throw new Error(`${1 + messages} messages were sent, but ${delivered} were delivered.`);
     }
