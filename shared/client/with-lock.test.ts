@@ -456,6 +456,21 @@ describe("`holdUntilBodyEnds`", () => {
     },
   );
 
+  it("leaves the body alone when a `signal` that limited the wait times out", async ({
+    expect,
+  }) => {
+    const { events, writer, write, work, lock } = scene();
+    const signal = AbortSignal.timeout(0);
+    const outlastTimeout = async (held: HeldLock) => {
+      if (!signal.aborted) await untilAborted(signal);
+      return work(held);
+    };
+    const body = (await lock(outlastTimeout, { ...HOLD, signal })).text();
+    write("whole");
+    writer.close();
+    expect([await body, events]).toEqual(["whole", ["release at 0"]]);
+  });
+
   it("lets timers run while it discards a body that is always ready", async ({ expect }) => {
     let chunks = 0;
     const pull = (controller: ReadableStreamDefaultController) =>

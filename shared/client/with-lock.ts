@@ -103,7 +103,10 @@ async function acquireAndRun<Result>(
   const listeners = [
     forwardAbort(workSignal, workController),
     forwardAbort(abandon.signal, workController),
-    forwardAbort(holdUntilBodyEnds ? visitorSignal : undefined, abandon),
+    onAbort(holdUntilBodyEnds ? visitorSignal : undefined, () => {
+      // A timeout is meant for the wait, and says nothing about the visitor.
+      if (visitorSignal?.reason?.name !== "TimeoutError") abandon.abort(visitorSignal?.reason);
+    }),
   ];
   const subject = `The lock ${JSON.stringify(params.name)}${tenantNote(service.tenant)}`;
   const release = async () => {
@@ -255,12 +258,12 @@ export type ClientLockWish = ClientLockOptions;
 export interface LockOptions {
   /** How long to wait for the lock before throwing `held`. With 0, it throws at once if the lock is taken. Default: until it is free. */
   readonly waitMs?: number | undefined;
-  /** Abort it to stop waiting. Work that has started continues, unless `holdUntilBodyEnds` is set: it has its own signal. */
+  /** Abort it to stop waiting. Work that has started continues: it has its own signal. But see `holdUntilBodyEnds`. */
   readonly signal?: AbortSignal | undefined;
   /**
    * For work that returns a streamed `Response`: `lock` returns it at once, and holds the lock until its body has ended,
-   * failed or been canceled. If the body is canceled or not read for 30 s, or `signal` is aborted, `held.signal` is aborted and
-   * the work has 5 s to save and end the body. Each nested lock needs the option too. Default: false.
+   * failed or been canceled. If the body is canceled or not read for 30 s, or `signal` is aborted other than by a timeout,
+   * `held.signal` is aborted and the work has 5 s to save and end the body. Each nested lock needs the option too. Default: false.
    *
    * A slow reader holds the lock, up to `maxHoldMs`. Work after the body's end is unprotected. A failed release is logged.
    */
