@@ -456,6 +456,36 @@ describe("`holdUntilBodyEnds`", () => {
     },
   );
 
+  it("lets the work save under a nested lock after the visitor has left", async ({ expect }) => {
+    const { events, writer, work, lock } = scene();
+    let saved: unknown;
+    const response = await lock((held) => {
+      saved = untilAborted(held.signal)
+        .then(() => held.lock("credits", ({ signal }) => signal.aborted || "saved"))
+        .finally(() => writer.close());
+      return work(held);
+    });
+    await response.body?.cancel();
+    expect(await saved).toBe("saved");
+    await sleep(1);
+    expect(events).toEqual(["AbortError at 0", "release at 0", "release at 0"]);
+  });
+
+  it("still ends such a nested wait if the outer lock is lost", async ({ expect }) => {
+    const held = () => json({ code: "held", retryable: true, retryAfterMs: 1_000 }, 423);
+    const { service } = serviceWith({
+      acquire: [() => json(GRANT), held],
+      heartbeat: [() => json({ code: "not_held" }, 409)],
+    });
+    const visitor = new AbortController();
+    const save = (outer: HeldLock) => {
+      visitor.abort();
+      return outer.lock("credits", () => "saved", { waitMs: 5_000 });
+    };
+    const options = { ...OPTIONS, ...HOLD, signal: visitor.signal };
+    await expect(withLock(service, options, save, Infinity)).rejects.toThrow(LockLost);
+  });
+
   it("leaves the body alone when a `signal` that limited the wait times out", async ({
     expect,
   }) => {

@@ -96,13 +96,13 @@ async function acquireAndRun<Result>(
   ]);
   const { owner = newId(), ttlMs = LEASE_MS, ...options } = roundDurations(params);
   const { holdUntilBodyEnds } = params;
+  const lost = new AbortController();
+  const lease = await holdLease(service, { ...options, owner, ttlMs }, limitMs, lost);
+  const abandon = new AbortController();
   /** Controls the signal that `work` receives. */
   const workController = new AbortController();
-  const lease = await holdLease(service, { ...options, owner, ttlMs }, limitMs, workController);
-  const abandon = new AbortController();
   const listeners = [
-    forwardAbort(workSignal, workController),
-    forwardAbort(abandon.signal, workController),
+    ...[lost.signal, workSignal, abandon.signal].map((from) => forwardAbort(from, workController)),
     onAbort(holdUntilBodyEnds ? visitorSignal : undefined, () => {
       // A timeout is meant for the wait, and says nothing about the visitor.
       if (visitorSignal?.reason?.name !== "TimeoutError") abandon.abort(visitorSignal?.reason);
@@ -118,7 +118,9 @@ async function acquireAndRun<Result>(
   let isRelayed = false;
   try {
     const { signal } = workController;
-    const lock = nestedLock(service, { space: params.space, owner, signal });
+    // After the visitor has left, the work may need another lock to save.
+    const getSignal = () => (abandon.signal.aborted ? lost.signal : signal);
+    const lock = nestedLock(service, { space: params.space, owner, getSignal });
     const result = await work({ ...lease.fencing, signal, lock });
     if (!holdUntilBodyEnds || !isResponse(result) || !result.body) {
       warnOfEarlyRelease(subject, result, holdUntilBodyEnds);
@@ -139,12 +141,12 @@ interface Lease {
   release(): Promise<Problem | undefined>;
 }
 
-/** Acquires a lease, and renews it until it is released. Aborts `workController` as soon as it may have ended. */
+/** Acquires a lease, and renews it until it is released. Aborts `lost` as soon as it may have ended. */
 async function holdLease(
   service: LockService,
   params: WithLockOptions,
   limitMs: number | undefined,
-  workController: AbortController,
+  lost: AbortController,
 ): Promise<Lease> {
   if (isEmptyList(params.name)) {
     params.signal?.throwIfAborted();
@@ -160,7 +162,7 @@ async function holdLease(
     service,
     granted,
     { path, body: { lease, ttlMs: params.ttlMs }, signal: workEnded.signal },
-    (reason) => workController.abort(new LockLost(`The lock is lost: ${reason}.`)),
+    (reason) => lost.abort(new LockLost(`The lock is lost: ${reason}.`)),
   );
   return {
     fencing: { fence, proof: `${space}/${path.name}/${fence}`, redisKey: `${redisKeys[0]}` },
@@ -191,23 +193,24 @@ function warnOfEarlyRelease(subject: string, result: unknown, holdUntilBodyEnds 
   console.warn(`${subject} ${mistake}`);
 }
 
-/** Creates `held.lock`. Aborting the outer work's signal ends the nested wait, and aborts the nested work's signal. */
+/** Creates `held.lock`. Aborting the outer signal ends the nested wait, and aborts the nested work's signal. */
 function nestedLock(
   service: LockService,
-  outer: { readonly space: string; readonly owner: string; readonly signal: AbortSignal },
+  outer: { readonly space: string; readonly owner: string; getSignal(): AbortSignal },
 ): HeldLock["lock"] {
   return async (
     name,
     work,
     { space = outer.space, waitMs = Infinity, signal, ...options } = {},
   ) => {
+    const workSignal = outer.getSignal();
     const waiting = new AbortController();
-    const listeners = [outer.signal, signal].map((source) => forwardAbort(source, waiting));
+    const listeners = [workSignal, signal].map((source) => forwardAbort(source, waiting));
     const params = { ...options, space, name, owner: outer.owner, signal: waiting.signal };
     try {
       return await acquireAndRun(service, params, work, {
         limitMs: waitMs,
-        workSignal: outer.signal,
+        workSignal,
         visitorSignal: signal,
       });
     } finally {
