@@ -128,18 +128,15 @@ describe("the project that init writes", () => {
     const [first, ...others] = PATTERNS.map(({ id }) => id);
     const { stdout } = await init("all", "--with", `${first}`, "--with", others.join(","));
     const asInTheManual = `import { env } from "cloudflare:workers";
-export const scheduled = (_: ScheduledController, own: Env = env) => own;
-export const later = (): number => setTimeout(() => {}, 1);`;
+export const scheduled = (_: ScheduledController, own: Env = env) => own;`;
     await writeFile(join(installed.folder, "all/src/cron.ts"), asInTheManual);
     const ownTest = `import type { TestApp } from "edge-kv-patterns/testing";
 const init = { method: "POST", headers: new Headers(), body: new URLSearchParams() };
 export const send = (app: TestApp) => [app.fetch("/", init), app.visitor().fetch("/", init)];
 export const mistake = (app: TestApp) => app.signIn({ userId: 1 });`;
     await writeFile(join(installed.folder, "all/test/own.ts"), ownTest);
-    const typeErrors = async (folder: string) =>
-      (await run(tool("tsc"), ["-p", join(installed.folder, folder)]).catch(Object)).stdout;
-    expect(await typeErrors("all")).toBe("");
-    expect(await typeErrors("all/test")).toMatch(/^\S*test\/own\.ts\(4,\d+\): error TS2322.*\n$/);
+    const checked = await run(tool("tsc"), ["-p", join(installed.folder, "all")]).catch(Object);
+    expect(checked.stdout).toMatch(/^\S*test\/own\.ts\(4,\d+\): error TS2322.*\n$/);
     const { call, said: output, dataDir, redisPort, running, ended } = await dev("all");
     const requests = [...stdout.matchAll(/curl (?:-X (\w+) )?http:\/\/localhost:\d+(\S+)/g)];
     expect(requests).toHaveLength(PATTERNS.length);

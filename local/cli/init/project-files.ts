@@ -82,13 +82,7 @@ export const TSCONFIG: string = json({
     skipLibCheck: true,
     noEmit: true,
   },
-  include: ["src"],
-});
-
-/** Separate, because Vitest brings in Node's types, with which `setTimeout` in the Worker would not return a number. */
-export const TEST_TSCONFIG: string = json({
-  extends: "../tsconfig.json",
-  include: [".", "../src/env.d.ts"],
+  include: ["src", "test"],
 });
 
 /** Written by hand, because the output of `wrangler types` changes while `dev` runs. */

@@ -77,7 +77,6 @@ export function writeProject(options: InitOptions): InitOutcome {
     plan.create("src/env.d.ts", files.ENV_TYPES);
   }
   if (hasNewTest) plan.create(files.TEST_MODULE, files.testModule(ids));
-  if (hasNewTest && hasNewTypes) plan.create("test/tsconfig.json", files.TEST_TSCONFIG);
   planGitignore(plan);
   adviseOnModuleResolution(plan);
   const setup = { project, ids, worker, source, needsNode, hasNewTest, hasNewTypes };
