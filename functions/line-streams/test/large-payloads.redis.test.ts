@@ -1,6 +1,6 @@
 /** Redis serves nobody else while a script runs, so these tests limit what one script may load and free. */
 
-import { beforeEach, describe, it, onTestFinished, vi } from "vitest";
+import { afterEach, beforeEach, describe, it, onTestFinished, vi } from "vitest";
 import { maintainTopic } from "../../../durable-objects/line-streams/topic-maintenance.ts";
 import { withStoreClock } from "../../../local/testing/store-clock.ts";
 import { useTestStores } from "../../../local/testing/use-test-stores.ts";
@@ -42,6 +42,7 @@ const meter = () =>
     " ",
   );
 
+let failedScripts: number;
 let jsonMax: number;
 let aheadMs: number;
 let fixture: Fixture;
@@ -49,9 +50,18 @@ let calls: Calls;
 
 function createMetered(wrap = (port: RedisPort) => port, instance?: string) {
   const addMeter = (source: string) => source.replace("\n", () => `\n${meter()}\n`);
+  // The retry of a failed script would find part of its work done, and succeed.
+  const noteFailures = (port: RedisPort): RedisPort => ({
+    command: port.command,
+    script: (...given) =>
+      port.script(...given).catch((error) => {
+        if (error.fault === "refused") failedScripts += 1;
+        throw error;
+      }),
+  });
   return createFixture(stores.redis, {
     ...(instance && { instance }),
-    wrap: (port) => wrap(withStoreClock(withScripts(port, addMeter), () => aheadMs)),
+    wrap: (port) => wrap(withStoreClock(withScripts(noteFailures(port), addMeter), () => aheadMs)),
     clock: () => Date.now() + aheadMs,
   });
 }
@@ -59,10 +69,12 @@ function createMetered(wrap = (port: RedisPort) => port, instance?: string) {
 beforeEach(() => {
   const warn = vi.spyOn(console, "warn").mockImplementation(() => {});
   onTestFinished(() => warn.mockRestore());
-  [jsonMax, aheadMs] = [900_000, 0];
+  [failedScripts, jsonMax, aheadMs] = [0, 900_000, 0];
   fixture = createMetered();
   calls = createCalls(fixture);
 });
+
+afterEach(({ expect }) => expect(failedScripts).toBe(0));
 
 const request = () => fixture.request({ deadlineMs: 30_000 });
 const lengthOf = async (topic: string) => (await readStats(request(), topic))?.length;

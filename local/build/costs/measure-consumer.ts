@@ -59,7 +59,12 @@ interface Traffic {
 }
 
 /** Measures the cost per message over a full cycle, from an idle consumer until it is idle again. */
-async function measureDelivery({ sends, size, each, handlerMs = 0 }: Traffic): Promise<OperationCounts> {
+async function measureDelivery({
+  sends,
+  size,
+  each,
+  handlerMs = 0,
+}: Traffic): Promise<OperationCounts> {
   let delivered = 0;
   const receiver = createServer((request, response) => {
     delivered += 1;
