@@ -22,6 +22,24 @@ const DRAIN_MS_MAX = 60_000;
  */
 const READ_BYTES = 32 * 1024;
 
+/** These can succeed after their deadline: they add a wait to it, fail open, or need no store. */
+export const LATE_OPERATIONS: ReadonlySet<string> = new Set([
+  "cache-aside.mget",
+  "distributed-lock.acquire",
+  "distributed-lock.acquire-all",
+  "line-streams.create-ticket",
+  "line-streams.poll",
+  "rate-limiting.check",
+  "rate-limiting.check-all",
+  "rate-limiting.limiter-check",
+  "rate-limiting.limiter-reserve",
+  "rate-limiting.reserve",
+]);
+
+/** Their body may arrive this late, unless it is larger than a valid one needs to be. */
+const GRACE_MS = 30_000;
+const GRACE_BYTES_MAX = 64 * 1024;
+
 /** `overloaded`: running requests hold the memory. `evicted`: the upload had to make room for another one. */
 export type UploadFault = "too_large" | "overloaded" | "evicted" | "late";
 
@@ -46,20 +64,27 @@ export class Upload {
     this.#announcedBytes = Number(request.headers.get("Content-Length") ?? Number.NaN);
   }
 
-  /** Returns the body or the reason for its rejection, at the request's deadline at the latest. */
-  async receive({
-    attempts: { deadline, clock },
-  }: Pick<Deps, "attempts">): Promise<Uint8Array<ArrayBuffer> | UploadFault> {
+  /** Returns the body or the reason for its rejection, by the request's deadline or the end of its grace period. */
+  async receive(
+    { attempts: { deadline, clock } }: Pick<Deps, "attempts">,
+    operation: string,
+  ): Promise<Uint8Array<ArrayBuffer> | UploadFault> {
     if (this.#announcedBytes > DRAIN_BYTES_MAX) return "too_large";
     // A stall of the isolate gives a read more time. A write's expiry is fixed.
     const timer = new StoreTimer({ clock, after, deadlines: deadline.isRead ? [deadline] : [] });
     this.#memory.setEvictable(() => this.#reject("evicted"));
     const reading = this.#read();
-    try {
-      const isLate = await new Promise((resolve, reject) => {
-        timer.start(Math.max(deadline.remainingMs(), UPLOAD_MS_MIN), () => resolve(true));
+    const isUnfinishedAfter = (ms: number) =>
+      new Promise((resolve, reject) => {
+        timer.start(ms, () => resolve(true));
         reading.then(() => resolve(false), reject);
       });
+    try {
+      let isLate = await isUnfinishedAfter(Math.max(deadline.remainingMs(), UPLOAD_MS_MIN));
+      const isSmall = (this.#announcedBytes || this.#sizeBytes) <= GRACE_BYTES_MAX;
+      if (isLate && isSmall && LATE_OPERATIONS.has(operation)) {
+        isLate = await isUnfinishedAfter(GRACE_MS);
+      }
       if (isLate) {
         this.#reject("late");
         this.draining = raceTimeout(after, DRAIN_MS_MAX, reading).catch(() => undefined);
