@@ -150,8 +150,9 @@ function toResult(call: CheckedCall, handlerReply: Reply, error?: unknown): Call
   const code = "code" in reply ? (reply.code ?? null) : null;
   const headers = Object.assign(call.replyHeaders, reply.headers);
   const alertOutcome = reply.kind === "json" ? reply.failedKey : undefined;
-  const [{ status }, { cookies }, storeTime] = [reply, call, call.readStoreTime?.()];
-  return { reply, status, code, error, alertOutcome, storeTime, headers, cookies };
+  const { status } = reply;
+  const storeTime = call.readStoreTime?.();
+  return { reply, status, code, error, alertOutcome, storeTime, headers, cookies: call.cookies };
 }
 
 /** A body that arrived just before the deadline leaves the store no time, which is not the store's fault. */
@@ -298,7 +299,8 @@ function checkBody(
     return invalid(code, fieldErrors("body", checked.error));
   }
   call.body = checked?.data;
-  call.bodyText = body;
+  // `parseJson` ignores a byte-order mark, but the handlers that parse the text again do not.
+  call.bodyText = body.startsWith("\ufeff") ? body.slice(1) : body;
   return null;
 }
 

@@ -91,6 +91,15 @@ describe("another tenant is served", () => {
   });
 });
 
+describe("a body with two byte-order marks", () => {
+  it.for([
+    [`POST ${TOPIC}`, '{"payload":1}'],
+    ["POST /session-store/sessions", '{"userId":"a","data":{"a":1.0}}'],
+  ] as const)("causes no internal error in %s", async ([route, body], { expect }) => {
+    expect((await send(route, `\ufeff\ufeff${body}`)).status).toBe(201);
+  });
+});
+
 describe("a body of many small values", () => {
   const numbers = (count: number) => repeated("1.0", count);
 
