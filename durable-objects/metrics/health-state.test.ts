@@ -356,6 +356,29 @@ describe("with more groups than the hub can watch", () => {
     expect(evaluate(86_402).unwatched).toBeUndefined();
   });
 
+  it("it probes inactive groups once a day, to find those that were deleted", ({ expect }) => {
+    const { at, note, evaluate } = hub();
+    const all = topics(WATCHED_MAX / 2, 1);
+    const probed = (seconds: number) => evaluate(seconds, false).survey?.topics.map(({ of }) => of);
+    // A consumer's isolate reports its last poll after another isolate has reported the deletion.
+    for (const topic of all.slice(0, 15)) note(0, { kind: "gone", of: topic }, poll(topic, 0));
+    note(0, ...all.slice(15).map((topic) => poll(topic, 0, { silentMs: 1e9 })));
+    expect(probed(100)).toBeUndefined();
+    note(100, poll("tenant-0/new", 100));
+    expect([101, 102, 103].map(probed)).toEqual([all.slice(0, 10), all.slice(10, 15), undefined]);
+    expect(probed(90_000)).toBeUndefined();
+    note(90_000, poll("tenant-0/new", 90_000));
+    expect(probed(90_001)).toEqual(all.slice(0, 10));
+    const signs = [{ kind: "gone", of: "tenant-0/topic-0", group: "mails" }] as const;
+    at(90_001, (watch, nowMs) => watch.report({ signs }, nowMs));
+    note(90_002, poll("tenant-0/new", 90_002), {
+      kind: "sent",
+      of: "tenant-0/new",
+      atMs: ms(90_003),
+    });
+    expect(evaluate(90_100).stopped).toEqual([{ of: "tenant-0/new", group: "mails" }]);
+  });
+
   it("it says for an hour that an isolate has dropped a signal", ({ expect }) => {
     const { note, evaluate } = hub();
     note(0, { kind: "dropped", of });

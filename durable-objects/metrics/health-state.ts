@@ -9,7 +9,8 @@
  *    Probes for dead letters have their own schedule (`dead-letter-groups.ts`).
  * 2. A resource is probed only if it was used since its last probe, so monitoring an idle deployment sends no commands.
  * 3. The main Redis counts as flushed if its marker key has disappeared. The marker never expires.
- * 4. A group is watched until it is deleted. If a bound keeps one from being watched, the snapshot says so.
+ * 4. A group is watched until it is deleted. If a bound keeps one from being watched, the snapshot says so, and for
+ *    the next hour inactive groups are probed, so that those that no longer exist make room.
  */
 
 import {
@@ -38,6 +39,7 @@ import {
   pruneDueTimes,
   type TrackedTopics,
   takePossiblyStalledTopics,
+  takeUnverifiedTopics,
 } from "./stalled-groups.ts";
 
 const STATS_INTERVAL_MS = 5 * 60_000;
@@ -184,8 +186,13 @@ export class HealthState {
   #findUnwatched(nowMs: number): ResourceName | undefined {
     const { unwatched, groups } = this.#state;
     if (unwatched === undefined) return undefined;
-    const isRecent = nowMs - unwatched.atMs < UNWATCHED_NOTICE_MS;
-    return isRecent || !groups.hasRoomFor(unwatched.of, WATCHED_MAX) ? unwatched.of : undefined;
+    const isFull = !groups.hasRoomFor(unwatched.of, WATCHED_MAX);
+    return isFull || this.#hasJustLostSignal(nowMs) ? unwatched.of : undefined;
+  }
+
+  #hasJustLostSignal(nowMs: number): boolean {
+    const { unwatched } = this.#state;
+    return unwatched !== undefined && nowMs - unwatched.atMs < UNWATCHED_NOTICE_MS;
   }
 
   #assignMarkerCheck(key: string, isEmptied: boolean, nowMs: number): HealthSnapshot["marker"] {
@@ -217,10 +224,13 @@ export class HealthState {
   }
 
   #statsRequestForSuspects(nowMs: number): StatsRequest | null {
-    const topics = this.#withGroups(
-      takePossiblyStalledTopics(this.#state, STATS_TARGETS_MAX, nowMs),
-    );
-    return topics.length === 0 ? null : { patterns: [], topics, stores: [] };
+    const state = this.#state;
+    let topics = takePossiblyStalledTopics(state, STATS_TARGETS_MAX, nowMs);
+    if (topics.length === 0 && this.#hasJustLostSignal(nowMs)) {
+      topics = takeUnverifiedTopics(state.groups, STATS_TARGETS_MAX, nowMs);
+    }
+    if (topics.length === 0) return null;
+    return { patterns: [], topics: this.#withGroups(topics), stores: [] };
   }
 
   #withGroups(topics: readonly ResourceName[]): StatsRequest["topics"] {

@@ -23,6 +23,7 @@ const PROBE_RETRY_MS = 20_000;
 const PROBES_MAX = 5;
 /** A due time is retained for at least this long after it has passed, because a group's first poll can be reported late. */
 const DUE_RETENTION_MS = 10 * 60_000;
+const VERIFY_INTERVAL_MS = 24 * 60 * 60_000;
 
 interface TrackedGroup extends StoppedGroup {
   readonly readAtMs: number;
@@ -42,6 +43,8 @@ interface TrackedGroup extends StoppedGroup {
   readonly probes?: { readonly count: number; readonly retryAtMs: number } | undefined;
   /** The earliest time at which a delayed message may fall due for the group. */
   readonly dueAtMs?: number | undefined;
+  /** When a stats request was last assigned to verify that the group exists. */
+  readonly verifiedAtMs?: number;
 }
 
 /** Keyed by `<tenant>/<topic>/<group>`, in the order of their last polls. */
@@ -138,6 +141,23 @@ export function takePossiblyStalledTopics(
     topics.groups.set(name, { ...tracked, backlog: "asked", probes });
   }
   return [...new Set(suspects.map(([, { of }]) => of))];
+}
+
+/**
+ * Returns the topics of up to `max` inactive groups that may no longer exist, each at most once per `VERIFY_INTERVAL_MS`.
+ * A deleted group stays tracked if its deletion was never reported, or was reported before its last poll.
+ */
+export function takeUnverifiedTopics(
+  groups: TrackedGroups,
+  max: number,
+  nowMs: number,
+): ResourceName[] {
+  const unverified = [...groups]
+    .filter(([, { verifiedAtMs = 0 }]) => nowMs - verifiedAtMs >= VERIFY_INTERVAL_MS)
+    .filter(([, tracked]) => isInactive(tracked, nowMs))
+    .slice(0, max);
+  for (const [name, tracked] of unverified) groups.set(name, { ...tracked, verifiedAtMs: nowMs });
+  return [...new Set(unverified.map(([, { of }]) => of))];
 }
 
 export function listPossiblyStalled(
