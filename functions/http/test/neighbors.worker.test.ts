@@ -61,6 +61,23 @@ describe("another tenant is served", () => {
     for (const { status } of await Promise.all(visits)) expect(status).toBe(401);
   });
 
+  it("beside large dead letters", async ({ expect }) => {
+    vi.spyOn(console, "warn").mockReturnValue(undefined);
+    const group = "/line-streams/topics/letters/groups/g";
+    await send(`PUT ${group}`, "{}");
+    await send(
+      "POST /line-streams/topics/letters/messages",
+      batchOf(`"${"x".repeat(60_000)}"`, 50),
+    );
+    const polled = await send(`POST ${group}/poll`, '{"consumer":"c","max":50,"waitMs":0}');
+    const receipts = JSON.parse(polled.text).messages.map(
+      ({ receipt }: { receipt: string }) => receipt,
+    );
+    const nack = send(`POST ${group}/nack`, JSON.stringify({ receipts, permanent: true }));
+    expect(await quietWork()).toEqual(SERVED);
+    expect(JSON.parse((await nack).text).results).toMatchObject(Array(50).fill({ dead: true }));
+  });
+
   it("beside two batches of small arrays, which are served too", async ({ expect }) => {
     const batch = batchOf(repeated("[1]", 16_000));
     const batches = [send(`POST ${TOPIC}`, batch), send(`POST ${TOPIC}`, batch)];
@@ -129,6 +146,14 @@ describe("a body of many small values", () => {
     const puts = ["a", "b", "c", "d"].map((key) => `{"put":{"key":"${key}","value":${value}}}`);
     expect((await send(`POST ${STORE}/batch`, `{"operations":[${puts}]}`)).status).toBe(200);
   });
+
+  it.for(['"p\\u0061yload":', '"payload":1,"payload":'])(
+    "is served if its payloads follow %s",
+    async (name, { expect }) => {
+      const batch = batchOf(repeated("[1]", 16_000)).replaceAll('"payload":', name);
+      expect((await send(`POST ${TOPIC}`, batch)).status).toBe(201);
+    },
+  );
 
   it("is parsed one payload at a time", async ({ expect }) => {
     const payload = repeated("[1]", 10_000);

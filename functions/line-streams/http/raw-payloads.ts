@@ -5,23 +5,29 @@
  * `JSON.parse`.
  */
 import { endOfString } from "../../../shared/kernel/json/measure-json.ts";
-import { BATCH_MAX } from "../produce.ts";
 import { PAYLOAD_BYTES_MAX } from "./message-schema.ts";
+
+/** JSON may escape any letter of a name. */
+const PAYLOAD_NAME =
+  /^"(?:p|\\u0070)(?:a|\\u0061)(?:y|\\u0079)(?:l|\\u006[cC])(?:o|\\u006[fF])(?:a|\\u0061)(?:d|\\u0064)"$/;
+
+/** Shorter payloads take little memory, and stay in the text. That also bounds the number of separate parses. */
+const SHORT_PAYLOAD_CHARACTERS = 1_024;
 
 /**
  * Validates the payloads one at a time and replaces each with `null`, so that they are never all in memory as parsed
- * values. It leaves the text from a malformed payload on, or beyond a full batch, as it is.
+ * values. It leaves the text from a malformed payload on as it is.
  */
 export function withoutPayloads(json: string): string {
   const kept: string[] = [];
   let keptFrom = 0;
-  let offset = json.indexOf('"');
-  for (; offset >= 0 && kept.length < BATCH_MAX; offset = json.indexOf('"', offset)) {
-    const isPayload = json.startsWith('"payload"', offset);
-    offset = skipSpace(json, endOfString(json, offset));
-    if (!isPayload || json[offset] !== ":") continue;
+  for (let offset = json.indexOf('"'); offset >= 0; offset = json.indexOf('"', offset)) {
+    const name = json.slice(offset, endOfString(json, offset));
+    offset = skipSpace(json, offset + name.length);
+    if (json[offset] !== ":" || !PAYLOAD_NAME.test(name)) continue;
     const start = skipSpace(json, offset + 1);
     offset = endOfValue(json, start);
+    if (offset - start <= SHORT_PAYLOAD_CHARACTERS) continue;
     // A larger payload is rejected later, whatever it contains.
     if (offset - start <= PAYLOAD_BYTES_MAX && !isJson(json.slice(start, offset))) break;
     kept.push(json.slice(keptFrom, start));

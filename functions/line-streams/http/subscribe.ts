@@ -34,7 +34,7 @@ import {
 } from "../context.ts";
 import { encodeConsumer } from "../identifiers/consumer-name.ts";
 import type { MessagePosition } from "../message-id.ts";
-import { type Delivery, type FetchedMessages, WAIT_MS_MAX } from "../poll.ts";
+import { type Delivery, type FetchedMessages, type FetchOptions, WAIT_MS_MAX } from "../poll.ts";
 import { type ResumeResult, runResume } from "../redis/settle-scripts.ts";
 import { serializeMessage } from "./message-json.ts";
 
@@ -175,15 +175,17 @@ async function* withHeartbeat(
 
 /** Like `consume`, but returns null if the request has run out of subrequests. In that case it holds no messages. */
 async function consumeUntilSubrequestLimit(
-  ...options: Parameters<typeof consume>
+  context: StreamsContext,
+  options: FetchOptions,
+  signal: AbortSignal,
 ): Promise<ConsumeResult | null> {
   try {
-    return await consume(...options);
+    return await consume(context, options, signal);
   } catch (error) {
     if (isUpstreamSubrequestLimit(error)) return null;
     // The response has started with 200, so nothing else reports the failure.
     if (error instanceof UpstreamError)
-      warnOfFailure("line-streams: a subscription was cut off", error);
+      warnOfFailure("line-streams: a subscription was cut off", error, context.space.tenant);
     throw error;
   }
 }
