@@ -24,6 +24,8 @@ export interface SessionStores {
 export interface SessionAccess extends SessionStores {
   /** Identifies the deployment. Other instances neither accept its cookies nor see its sessions. */
   readonly instance: string;
+  /** Any object that all calls with this `env` share. What they learn about the store is cached under it. */
+  readonly cacheKey: object;
   readonly policy: SessionPolicy;
   /** One or more secrets. The first signs new cookies. Cookies signed with the others stay valid. */
   readonly secrets: readonly [SessionSecret, ...SessionSecret[]];

@@ -1,5 +1,4 @@
 import { attemptRead } from "../../shared/kernel/attempts.ts";
-import { boundedCache } from "../../shared/kernel/bounded-cache.ts";
 import { integer, list, MalformedReply, nullable, text } from "../../shared/redis/reply.ts";
 import { defineScript } from "../../shared/redis/script.ts";
 import {
@@ -28,12 +27,13 @@ export interface SessionFound {
 
 /** A reply confirms the isolate's clock if the store's time is this close to it, both before and after the request. */
 const CLOCK_TOLERANCE_MS = 1_000;
+const CONFIRMATION_TTL_MS = 10_000;
 
 /**
- * How far the store's clock is ahead of the isolate's, by instance, if a recent reply has confirmed the latter. A read
+ * How far the store's clock is ahead of the isolate's, if a recent reply has confirmed the latter. A read
  * then saves the `TIME` command. Without that check, a slow clock would put off the renewal until the session expired.
  */
-const clockOffsets = /* @__PURE__ */ boundedCache<number>({ entriesMax: 16, ttlMs: 10_000 });
+const clockOffsets = new WeakMap<object, { readonly offsetMs: number; readonly atMs: number }>();
 
 /** Sends one attempt to read a session. */
 async function sendRead(
@@ -42,25 +42,25 @@ async function sendRead(
   timeoutMs: number,
 ): Promise<SessionFound | NoSession> {
   const keys = cookieKeys(context, cookie);
-  const { redis, instance, attempts } = context;
+  const { redis, cacheKey, attempts } = context;
   const sentAtMs = attempts.clock();
-  const offsetMs = clockOffsets.get(instance, sentAtMs);
-  const estimateMs = offsetMs === undefined ? 0 : Math.ceil(sentAtMs + offsetMs);
+  const { offsetMs = 0, atMs: confirmedAtMs = -Infinity } = clockOffsets.get(cacheKey) ?? {};
+  const isRecent = sentAtMs >= confirmedAtMs && sentAtMs < confirmedAtMs + CONFIRMATION_TTL_MS;
+  const estimateMs = isRecent ? Math.ceil(sentAtMs + offsetMs) : 0;
   const found = await runRead(
     redis,
     [keys.session, keys.user],
     [tokenHash(cookie.token), estimateMs],
-    {
-      timeoutMs,
-    },
+    { timeoutMs },
   );
   // A reply that only echoes the estimate confirms nothing.
   if (found.kind === "no_session" || found.nowMs === estimateMs) return found;
   const isConfirmed = [sentAtMs, attempts.clock()].every(
     (atMs) => Math.abs(found.nowMs - atMs) <= CLOCK_TOLERANCE_MS,
   );
-  if (isConfirmed) clockOffsets.set(instance, found.nowMs - sentAtMs, attempts.clock());
-  else clockOffsets.delete(instance);
+  if (isConfirmed)
+    clockOffsets.set(cacheKey, { offsetMs: found.nowMs - sentAtMs, atMs: attempts.clock() });
+  else clockOffsets.delete(cacheKey);
   return found;
 }
 

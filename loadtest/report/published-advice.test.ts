@@ -139,7 +139,7 @@ const DETAILS = [
   `the higher with ${lock.isolates} isolates`,
   `for ${percentText(readShare)} reads`,
   `On a single Redis, the lock costs ${listPrice("distributed-lock", "kv.lock")}`,
-  `costs ${listPrice("line-streams", "send a message", "deliver to consumers(), in a backlog")} in a backlog, and ${listPrice("line-streams", "send a message", "deliver to consumers(), after a pause")} after a pause`,
+  `costs ${listPrice("line-streams", "send a message", "deliver to consumers(), in a backlog")} in a backlog, ${listPrice("line-streams", "send a message", "deliver to consumers(), in a backlog, 500 ms handler")} if each call takes half a second, and ${listPrice("line-streams", "send a message", "deliver to consumers(), after a pause")} after a pause`,
   `Above ${FIXED_PLANS[0].usd / commandUsd} million Redis commands a month`,
   `two round trips of the holder's own work. With the handover, that allows at most ${twoDigits(1_000 / (LOCKED_ROUND_TRIPS * lock.delayMs))} turns a second`,
   `took ${ourLimiter} per check, and \`@upstash/ratelimit\` ${sdk}`,

@@ -94,6 +94,7 @@ function buildContext(exchange: Exchange): SessionAccess {
   return {
     ...stores,
     instance,
+    cacheKey: env,
     secrets: readSecrets(env),
     policy: SESSION_POLICY,
     newId,

@@ -18,6 +18,7 @@ export function createContext(call: Pick<Call, "deps">): SessionAccess {
     newId,
     afterReply,
     instance: config.instance,
+    cacheKey: config,
     secrets: getSigningSecrets(config),
     policy: SESSION_POLICY,
   };

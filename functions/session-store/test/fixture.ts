@@ -43,6 +43,7 @@ export function createFixture(database: IsolateDatabase, options: FixtureOptions
         redis,
         attempts,
         instance,
+        cacheKey: isolate,
         secrets,
         policy: { ...SESSION_POLICY, ...policy },
         newId: () => newId().slice(0, 22),

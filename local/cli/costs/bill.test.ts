@@ -7,7 +7,13 @@ import { billText } from "./bill-text.ts";
 import { readRecordedCounts } from "./recorded-counts.ts";
 import type { App } from "./usage.ts";
 
-const COUNTS = readRecordedCounts();
+const RECORDED = readRecordedCounts();
+const SESSIONS = RECORDED["session-store"];
+/** With a session read of 4 commands, warm or cold, the plans' limits fall on round numbers. */
+const COUNTS = {
+  ...RECORDED,
+  "session-store": { ...SESSIONS, read: { ...Object(SESSIONS?.["read"]), redisCommands: 4 } },
+};
 
 /** Each request reads each of the patterns once. */
 const app = (requestsPerDay: number, patterns: PatternId[], more: Partial<App> = {}): App => ({
@@ -31,7 +37,6 @@ const plans = ({ accounts }: Bill) =>
   );
 
 describe("the Upstash plan", () => {
-  // A read of a session is one request to Redis, with 4 commands.
   it.for([
     ["499,920 commands", 4_166, {}, "Free", 0],
     ["500,040 commands, which are all charged", 4_167, {}, "Pay as you go", 1],
