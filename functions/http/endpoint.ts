@@ -265,6 +265,8 @@ export interface EndpointSpec {
   readonly bodyBytesMax?: number;
   /** Maximum nesting depth of a JSON body. Default: 128. */
   readonly bodyDepthMax?: number;
+  /** Whether a call can succeed after its deadline, because it adds a wait, fails open or needs no store. */
+  readonly servesLate?: boolean;
   /**
    * Replaces the parts of a JSON body that the handler takes from `bodyText` with placeholders. It is applied to complex
    * bodies, whose parsed value could otherwise fill the isolate.

@@ -144,7 +144,7 @@ class HttpCall implements IncomingCall {
     const request = decodedRequest(this.#c.req.raw);
     if (request === null) return unsupportedEncoding();
     const upload = new Upload(request, bytesMax, memory);
-    const bytes = await upload.receive(this.deps, this.#spec.operation);
+    const bytes = await upload.receive(this.deps, this.#spec);
     if (upload.draining !== undefined) this.#c.set("draining", upload.draining);
     if (bytes === "too_large") return tooLarge({ what: "body", bytesMax });
     if (bytes === "late") return deadlineExceeded(LATE_BODY_DETAIL, "not_applied");

@@ -162,6 +162,7 @@ export const GET_ITEM = {
 
 export const MGET = {
   operation: "cache-aside.mget",
+  servesLate: true,
   summary: "Read several items through the cache. All misses are loaded with one query",
   scope: "read",
   mutates: false,

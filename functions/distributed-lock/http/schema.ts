@@ -104,6 +104,7 @@ const ACQUIRE_PROBLEMS = {
 
 export const ACQUIRE = {
   operation: "distributed-lock.acquire",
+  servesLate: true,
   summary: "Acquire a lock, optionally waiting for it",
   scope: "write",
   mutates: true,
@@ -116,6 +117,7 @@ export const ACQUIRE = {
 
 export const ACQUIRE_ALL = {
   operation: "distributed-lock.acquire-all",
+  servesLate: true,
   summary: "Acquire several locks together, all or none of them",
   scope: "write",
   mutates: true,

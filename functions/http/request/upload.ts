@@ -22,21 +22,7 @@ const DRAIN_MS_MAX = 60_000;
  */
 const READ_BYTES = 32 * 1024;
 
-/** These can succeed after their deadline: they add a wait to it, fail open, or need no store. */
-export const LATE_OPERATIONS: ReadonlySet<string> = new Set([
-  "cache-aside.mget",
-  "distributed-lock.acquire",
-  "distributed-lock.acquire-all",
-  "line-streams.create-ticket",
-  "line-streams.poll",
-  "rate-limiting.check",
-  "rate-limiting.check-all",
-  "rate-limiting.limiter-check",
-  "rate-limiting.limiter-reserve",
-  "rate-limiting.reserve",
-]);
-
-/** Their body may arrive this late, unless it is larger than a valid one needs to be. */
+/** With `servesLate`, a body may arrive this late, unless it is larger than a valid one needs to be. */
 const GRACE_MS = 30_000;
 const GRACE_BYTES_MAX = 64 * 1024;
 
@@ -67,7 +53,7 @@ export class Upload {
   /** Returns the body or the reason for its rejection, by the request's deadline or the end of its grace period. */
   async receive(
     { attempts: { deadline, clock } }: Pick<Deps, "attempts">,
-    operation: string,
+    { servesLate = false }: { readonly servesLate?: boolean },
   ): Promise<Uint8Array<ArrayBuffer> | UploadFault> {
     if (this.#announcedBytes > DRAIN_BYTES_MAX) return "too_large";
     // A stall of the isolate gives a read more time. A write's expiry is fixed.
@@ -82,7 +68,7 @@ export class Upload {
     try {
       let isLate = await isUnfinishedAfter(Math.max(deadline.remainingMs(), UPLOAD_MS_MIN));
       const isSmall = (this.#announcedBytes || this.#sizeBytes) <= GRACE_BYTES_MAX;
-      if (isLate && isSmall && LATE_OPERATIONS.has(operation)) {
+      if (isLate && isSmall && servesLate) {
         isLate = await isUnfinishedAfter(GRACE_MS);
       }
       if (isLate) {

@@ -1,9 +1,5 @@
 import { env } from "cloudflare:workers";
 import { afterEach, beforeEach, describe, inject, it, vi } from "vitest";
-import { createApp } from "../../app.ts";
-import { depsFor } from "../../runtime/deps.ts";
-import { getEndpointSpec } from "../hono-routes.ts";
-import { LATE_OPERATIONS } from "../request/upload.ts";
 import { createTestService, withOwnHub } from "./app-fixture.ts";
 import { stalledBody } from "./stalled-body.ts";
 
@@ -63,10 +59,5 @@ describe("a body that ends after the deadline is served, unless it is large,", (
     expect(setup.map(({ status }) => status)).toEqual([201, 201]);
     const body = { consumer: "ann", max: 1, waitMs: 10_000 };
     expect(await sendLate(`${TOPIC}/groups/g/poll`, body)).toEqual([200, 504]);
-  });
-
-  it("for operations that exist", ({ expect }) => {
-    const operations = createApp(depsFor).routes.map((route) => getEndpointSpec(route)?.operation);
-    expect(operations).toEqual(expect.arrayContaining([...LATE_OPERATIONS]));
   });
 });

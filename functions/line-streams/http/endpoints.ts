@@ -153,6 +153,7 @@ export const GET_GROUP = {
 
 export const POLL = {
   operation: "line-streams.poll",
+  servesLate: true,
   summary: "Receive messages; long-polls with waitMs",
   scope: "write",
   mutates: true,
@@ -221,6 +222,7 @@ export const EXTEND = {
 
 export const CREATE_TICKET = {
   operation: "line-streams.create-ticket",
+  servesLate: true,
   summary: "Create a ticket that lets a browser subscribe without an API key",
   scope: "write",
   mutates: false,

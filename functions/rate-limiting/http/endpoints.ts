@@ -114,6 +114,7 @@ export const LIST_POLICIES = {
 
 export const CHECK = {
   operation: "rate-limiting.check",
+  servesLate: true,
   summary: "Check a key, and count it if it is allowed. A retry counts again",
   scope: "write",
   mutates: true,
@@ -137,6 +138,7 @@ export const CHECK = {
 
 export const CHECK_ALL = {
   operation: "rate-limiting.check-all",
+  servesLate: true,
   summary:
     "Check 1 to 8 policies as one decision: all of them are charged, or none. Several must all be `gcra` or `quota`",
   scope: "write",
@@ -161,6 +163,7 @@ export const CHECK_ALL = {
 
 export const RESERVE = {
   operation: "rate-limiting.reserve",
+  servesLate: true,
   summary: "Reserve units of a `gcra` or `quota` until they are settled, or expire",
   scope: "write",
   mutates: true,
@@ -270,6 +273,7 @@ const LIMITER_EXAMPLE = {
  */
 export const LIMITER_CHECK = {
   operation: "rate-limiting.limiter-check",
+  servesLate: true,
   summary:
     "Check a key against the policy in the request, and count it if it is allowed. A retry counts again",
   scope: "write",
@@ -282,6 +286,7 @@ export const LIMITER_CHECK = {
 
 export const LIMITER_RESERVE = {
   operation: "rate-limiting.limiter-reserve",
+  servesLate: true,
   summary:
     "Reserve units of the `gcra` or `quota` policy in the request, until they are settled or expire",
   scope: "write",

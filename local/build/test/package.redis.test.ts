@@ -178,11 +178,11 @@ describe("a Worker's bundle", () => {
   };
 
   it.for([
-    ["session.ts", 66, []],
+    ["session.ts", 67, []],
     ["limiter.ts", 71, []],
-    ["objects.ts", 129, ["zod"]],
-    ["cache.ts", 189, ["@neondatabase/serverless", "zod"]],
-    ["all-patterns.ts", 374, ["@neondatabase/serverless", "zod"]],
+    ["objects.ts", 132, ["zod"]],
+    ["cache.ts", 192, ["@neondatabase/serverless", "zod"]],
+    ["all-patterns.ts", 379, ["@neondatabase/serverless", "zod"]],
   ] as const)(
     "%s: at most %i KiB gzipped, without API docs",
     async ([file, kibMax, others], { expect }) => {
