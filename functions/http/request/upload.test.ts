@@ -13,7 +13,7 @@ function receive(body: string | ReadableStream<Uint8Array>, announcedBytes?: num
   const headers = announcedBytes === undefined ? {} : { "Content-Length": `${announcedBytes}` };
   const init = { method: "POST", body, headers, duplex: "half" } as const;
   const received = new Upload(new Request("http://h/", init), BYTES_MAX, memory)
-    .receive(deps, "test.upload")
+    .receive(deps, {})
     .then((bytes) => (typeof bytes === "string" ? bytes : new TextDecoder().decode(bytes.buffer)))
     .finally(() => memory.release());
   return { received, reservations: () => take.mock.calls.flat() };

@@ -10,7 +10,7 @@ import type { App } from "./usage.ts";
 const RECORDED = readRecordedCounts();
 const SESSIONS = RECORDED["session-store"];
 /** With a session read of 4 commands, warm or cold, the plans' limits fall on round numbers. */
-const COUNTS = {
+const COUNTS: typeof RECORDED = {
   ...RECORDED,
   "session-store": { ...SESSIONS, read: { ...Object(SESSIONS?.["read"]), redisCommands: 4 } },
 };
