@@ -57,8 +57,8 @@ function startIsolate(beforeQuery: () => unknown = () => {}) {
   return { time, onLost, query, write };
 }
 
-const readUpgradesPage = () =>
-  readFile(new URL("../../../../docs/upgrades.md", import.meta.url), "utf8");
+const readDatabasesPage = () =>
+  readFile(new URL("../../../../docs/databases.md", import.meta.url), "utf8");
 
 const ABSENT = { kind: "absent" } as const;
 const REPLAYED_REJECTION = { kind: "refused", isReplayed: true };
@@ -226,7 +226,7 @@ describe("a dropped sequence", () => {
     await startIsolate().write("a");
     await sql("DROP SEQUENCE edge_kv_items_version");
     await sql(schemaOf060);
-    await sql(/SELECT setval[^;]*/.exec(await readUpgradesPage())?.[0] ?? "");
+    await sql(/SELECT setval[^;]*/.exec(await readDatabasesPage())?.[0] ?? "");
     await writeAs060("b");
     expect(await version()).toBeGreaterThan(1e15);
   });
@@ -331,7 +331,7 @@ describe("row-level security", () => {
     const expected = await securedTables();
     await sql("DROP TABLE edge_kv_items, edge_kv_items_outbox");
     await sql(schemaOf070);
-    await run(/CREATE POLICY[^`]*(?=;)/.exec(await readUpgradesPage())?.[0] ?? "");
+    await run(/CREATE POLICY[^`]*(?=;)/.exec(await readDatabasesPage())?.[0] ?? "");
     expect(await securedTables()).toEqual(expected);
   });
 
