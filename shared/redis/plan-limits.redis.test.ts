@@ -74,7 +74,7 @@ describe("a plan limit", () => {
     await expect(port.command(["PING"])).rejects.toMatchObject({ storeCode: "RATE_LIMITED" });
     const clock = () => 0;
     const next = { traffic: storeTraffic(clock), deadline: deadlineAfter(clock, 10_000) };
-    expect(await database.port(next).command(["PING"])).toBe("PONG");
+    expect(await database.port(next).command(["PING"], { timeoutMs: 10_000 })).toBe("PONG");
   });
 
   it("on commands is probed once a second by a call that has met it", async ({ expect }) => {
