@@ -490,9 +490,11 @@ describe("`holdUntilBodyEnds`", () => {
     expect,
   }) => {
     const { events, writer, write, work, lock } = scene();
-    const signal = AbortSignal.timeout(0);
+    // `AbortSignal.timeout` ignores fake timers.
+    const timeout = new AbortController();
+    const { signal } = timeout;
     const outlastTimeout = async (held: HeldLock) => {
-      if (!signal.aborted) await untilAborted(signal);
+      timeout.abort(new DOMException("The wait is over.", "TimeoutError"));
       return work(held);
     };
     const body = (await lock(outlastTimeout, { ...HOLD, signal })).text();

@@ -39,7 +39,7 @@ describe("the console", { tags: "browser" }, () => {
           value,
           metadata: { url: "new" },
         });
-        await page.getByText('{"url":"new"}', { exact: true }).waitFor();
+        await page.locator("code", { hasText: /^{"url":"new"}$/ }).waitFor();
         await save(page, { Value: "[2]" });
         expect(await links().get("docs", "json")).toEqual([2]);
         expect((await links().list({ prefix: "docs" })).keys).toEqual([

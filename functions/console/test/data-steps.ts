@@ -34,6 +34,8 @@ export async function command(
   button: string,
   fields: Readonly<Record<string, string>> = {},
 ): Promise<void> {
+  // An earlier dialog's `close` event comes a frame late, and would close this one.
+  await page.locator("dialog").waitFor({ state: "detached" });
   await press(page, button);
   const dialog = page.getByRole("dialog");
   for (const [label, text] of Object.entries(fields)) await dialog.getByLabel(label).fill(text);
