@@ -24,8 +24,11 @@ export interface SessionStores {
 export interface SessionAccess extends SessionStores {
   /** Identifies the deployment. Other instances neither accept its cookies nor see its sessions. */
   readonly instance: string;
-  /** Any object that all calls with this `env` share. What they learn about the store is cached under it. */
-  readonly cacheKey: object;
+  /**
+   * Any object that all calls to this database share, and no calls to another. The offset of the database's clock is
+   * cached under it. Without it, every read takes one more Redis command.
+   */
+  readonly cacheKey?: object | undefined;
   readonly policy: SessionPolicy;
   /** One or more secrets. The first signs new cookies. Cookies signed with the others stay valid. */
   readonly secrets: readonly [SessionSecret, ...SessionSecret[]];

@@ -42,7 +42,8 @@ async function sendRead(
   timeoutMs: number,
 ): Promise<SessionFound | NoSession> {
   const keys = cookieKeys(context, cookie);
-  const { redis, cacheKey, attempts } = context;
+  // Nothing else identifies the database, so a call without a key shares its clock with no other call.
+  const { redis, cacheKey = {}, attempts } = context;
   const sentAtMs = attempts.clock();
   const { offsetMs = 0, atMs: confirmedAtMs = -Infinity } = clockOffsets.get(cacheKey) ?? {};
   const isRecent = sentAtMs >= confirmedAtMs && sentAtMs < confirmedAtMs + CONFIRMATION_TTL_MS;

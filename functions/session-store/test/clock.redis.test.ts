@@ -1,5 +1,6 @@
 import { describe, inject, it } from "vitest";
 import { clockedRedis } from "../../../local/testing/store-clock.ts";
+import { readSession } from "../read.ts";
 import { sessionKeys } from "../redis/keys.ts";
 import { createCalls } from "./calls.ts";
 import { createFixture } from "./fixture.ts";
@@ -48,6 +49,16 @@ describe("a read estimates the store's time", () => {
       seen.push(await estimates(cookie));
     }
     expect(seen).toEqual([false, true, true, false, true]);
+  });
+
+  it("only if its access has a cacheKey", async ({ expect }) => {
+    const { begin, opened, fixture, network } = timed();
+    const cookie = opened(await begin());
+    const { cacheKey: _, ...access } = fixture.request();
+    for (const _read of [1, 2]) {
+      const { kind } = await readSession(access, cookie);
+      expect([kind, network.estimateMs]).toEqual(["session", 0]);
+    }
   });
 
   it.for([

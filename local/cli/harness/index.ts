@@ -90,6 +90,11 @@ export interface TestApp extends Omit<TestHarness, "update" | "fetch">, Callable
     input: Parameters<TestHarness["fetch"]>[0],
     init?: TestRequestInit,
   ): ReturnType<TestHarness["fetch"]>;
+  /** This overload comes last, so that `Parameters<TestApp["fetch"]>` has Wrangler's options. */
+  fetch(
+    input: Parameters<TestHarness["fetch"]>[0],
+    init?: Parameters<TestHarness["fetch"]>[1],
+  ): ReturnType<TestHarness["fetch"]>;
   /** Restarts the Worker with empty data in all patterns and in its own bindings. Its URL changes, and users are signed out. */
   reset(): Promise<void>;
   /** The app's data, through its tooling mount. Read this property again after a `reset`. */

@@ -25,6 +25,8 @@ export interface TestUser {
    * cookies that responses set, and does not follow redirects.
    */
   fetch(url: string | URL, init?: TestRequestInit): ReturnType<Fetch>;
+  /** This overload comes last, so that `Parameters<TestUser["fetch"]>` has Wrangler's options. */
+  fetch(url: string | URL, init?: Parameters<Fetch>[1]): ReturnType<Fetch>;
   /** The current `Cookie` header, for another client. */
   readonly cookie: string;
 }
