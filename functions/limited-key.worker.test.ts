@@ -3,6 +3,7 @@ import { sha256 } from "@noble/hashes/sha2.js";
 import { bytesToHex, utf8ToBytes } from "@noble/hashes/utils.js";
 import { Hono } from "hono";
 import { it } from "vitest";
+import { inOtherIsolate } from "../shared/testing/other-isolate.ts";
 import { cacheAside } from "./cache-aside/index.ts";
 import { leaderboard } from "./leaderboard/index.ts";
 import { monitoring } from "./monitoring/index.ts";
@@ -18,7 +19,7 @@ it("a limited key opens only its pattern in an app, whatever the paths are", asy
     .route("/", monitoring());
   const get = (path: string, more = {}) => {
     const headers = { Authorization: "Bearer page", "Kv-Deadline-Ms": "10000", ...more };
-    return app.request(path, { headers }, { ...env, API_KEYS }, CONTEXT);
+    return app.request(path, { headers }, inOtherIsolate({ ...env, API_KEYS }), CONTEXT);
   };
   expect((await get("/ranks/boards")).status).toBe(200);
   expect((await get("/ranks/boards", { "Kv-Tenant": "other" })).status).toBe(403);

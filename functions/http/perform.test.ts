@@ -1,6 +1,7 @@
 import { describe, it, vi } from "vitest";
 import * as z from "zod";
 import { UpstreamError } from "../../shared/kernel/errors.ts";
+import { inOtherIsolate } from "../../shared/testing/other-isolate.ts";
 import { depsFor } from "../runtime/deps.ts";
 import { type Call, endpoint, type IncomingCall } from "./endpoint.ts";
 import { perform, recordMetrics } from "./perform.ts";
@@ -31,7 +32,7 @@ const withScope = (scope: "read" | "write") => () => ({
 });
 
 const VALID: IncomingCall = {
-  deps: depsFor({}, { deadlineMs: 1_000, waitUntil: () => {} }),
+  deps: depsFor(inOtherIsolate({}), { deadlineMs: 1_000, waitUntil: () => {} }),
   method: "POST",
   url: "",
   isByKey: false,

@@ -6,6 +6,7 @@
 import { beforeAll, beforeEach, describe, it, vi } from "vitest";
 import { countCommands, countRoundTrips } from "../../../local/testing/store-costs.ts";
 import { useTestStores } from "../../../local/testing/use-test-stores.ts";
+import { inOtherIsolate } from "../../../shared/testing/other-isolate.ts";
 import { type PatternsOptions, patternsOf } from "../../library/patterns-of.ts";
 import { cacheAside } from "../index.ts";
 import { allKeys } from "../redis/keys.ts";
@@ -17,7 +18,11 @@ const patterns = patternsOf(cacheAside);
 
 const cold = (settings: object = {}, options?: PatternsOptions) =>
   patterns(
-    { UPSTASH_REDIS_REST_URL: redis.url, UPSTASH_REDIS_REST_TOKEN: redis.token, ...settings },
+    inOtherIsolate({
+      UPSTASH_REDIS_REST_URL: redis.url,
+      UPSTASH_REDIS_REST_TOKEN: redis.token,
+      ...settings,
+    }),
     { tenant: "acme", ...options },
   );
 

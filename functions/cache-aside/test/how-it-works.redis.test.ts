@@ -3,6 +3,7 @@
  * Plays through the example under "How it works" in `../README.md`, with the same steps and values.
  */
 import { inject, it, vi } from "vitest";
+import { inOtherIsolate } from "../../../shared/testing/other-isolate.ts";
 import { patternsOf } from "../../library/patterns-of.ts";
 import { cacheAside } from "../index.ts";
 
@@ -11,7 +12,7 @@ it("does not cache a price that was loaded before an invalidation", async ({ exp
   const tenant = crypto.randomUUID();
   const newIsolate = () =>
     patternsOf(cacheAside)(
-      { UPSTASH_REDIS_REST_URL: url, UPSTASH_REDIS_REST_TOKEN: token },
+      inOtherIsolate({ UPSTASH_REDIS_REST_URL: url, UPSTASH_REDIS_REST_TOKEN: token }),
       { tenant },
     );
   let price = 12;

@@ -1,6 +1,7 @@
 /** @module Runs the whole Worker in this process, over the stores of a test. */
 import { sha256 } from "@noble/hashes/sha2.js";
 import { bytesToHex, utf8ToBytes } from "@noble/hashes/utils.js";
+import { inOtherIsolate } from "../../../shared/testing/other-isolate.ts";
 import { createApp } from "../../app.ts";
 import { withLongDeadline } from "../../http/test/long-deadline.ts";
 import { createDepsFor } from "../../runtime/deps.ts";
@@ -54,7 +55,7 @@ export function envOf({ redis, postgres }: StoreAddresses) {
     const sha256Hex = bytesToHex(sha256(utf8ToBytes(key)));
     return { id: key, sha256: sha256Hex, tenant: "test", scopes };
   };
-  return {
+  return inOtherIsolate({
     INSTANCE: "routes",
     UPSTASH_REDIS_REST_URL: redis.url,
     UPSTASH_REDIS_REST_TOKEN: redis.token,
@@ -63,5 +64,5 @@ export function envOf({ redis, postgres }: StoreAddresses) {
       keyOf(KEY, ["read", "write", "admin"]),
       keyOf(READING_KEY, ["read"]),
     ]),
-  };
+  });
 }

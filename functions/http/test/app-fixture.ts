@@ -3,6 +3,7 @@
  * The whole app with the routes of a test, called without a socket.
  */
 import { type Sleep, sleep } from "../../../shared/kernel/time.ts";
+import { inOtherIsolate } from "../../../shared/testing/other-isolate.ts";
 import { createApp } from "../../app.ts";
 import { createDepsFor } from "../../runtime/deps.ts";
 import type { Endpoint } from "../endpoint.ts";
@@ -52,7 +53,7 @@ export function createTestService({
 }: TestServiceOptions): TestService {
   const app = createApp(createDepsFor(briefSleep));
   if (routes !== undefined) app.route("/t", toHono(routes));
-  const bound: Env = { ...env, ...bindings };
+  const bound: Env = inOtherIsolate({ ...env, ...bindings });
   const works: Promise<unknown>[] = [];
   const context = {
     waitUntil: (work: Promise<unknown>) => works.push(work),

@@ -11,6 +11,7 @@ import type {
   LeaderboardDefinition,
 } from "../../../shared/client/patterns/leaderboard.ts";
 import { partitionOfKey } from "../../../shared/protocols/line-streams/topic-config.ts";
+import { inOtherIsolate } from "../../../shared/testing/other-isolate.ts";
 import { leaderboard } from "../../leaderboard/index.ts";
 import { lineStreams } from "../../line-streams/index.ts";
 import { rateLimiting } from "../../rate-limiting/index.ts";
@@ -20,7 +21,9 @@ const { redis, direct } = useTestStores("redis");
 const patterns = patternsOf(leaderboard, lineStreams, rateLimiting);
 
 const cold = () =>
-  patterns({ UPSTASH_REDIS_REST_URL: redis.url, UPSTASH_REDIS_REST_TOKEN: redis.token });
+  patterns(
+    inOtherIsolate({ UPSTASH_REDIS_REST_URL: redis.url, UPSTASH_REDIS_REST_TOKEN: redis.token }),
+  );
 
 async function counted<Result>(work: () => PromiseLike<Result>) {
   let result: Result | undefined;

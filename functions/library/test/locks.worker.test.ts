@@ -1,6 +1,7 @@
 import { env } from "cloudflare:workers";
 import { describe, expect, it } from "vitest";
 import type { HeldLock } from "../../../shared/client/with-lock.ts";
+import { inOtherIsolate } from "../../../shared/testing/other-isolate.ts";
 import { clientOf, newName, TRANSPORTS } from "./transports.ts";
 
 /** A barrier that resolves once `count` callers have arrived. */
@@ -85,7 +86,7 @@ describe("LOCK_STORE", () => {
     ],
     [{ LOCK_STORE: "objects" }, expect.stringContaining("LOCK_STORE is malformed")],
   ])("decides which nodes vote: %o", async ([settings, expected], { expect }) => {
-    const { data, error } = await clientOf({ ...env, ...settings }).request(
+    const { data, error } = await clientOf(inOtherIsolate({ ...env, ...settings })).request(
       "GET /distributed-lock/{space}/locks/{name}",
       { path: { space: newName(), name: "a" } },
     );

@@ -5,6 +5,7 @@
 import { env, waitUntil } from "cloudflare:workers";
 import { inject } from "vitest";
 import { createClient } from "../../../shared/client/index.ts";
+import { inOtherIsolate } from "../../../shared/testing/other-isolate.ts";
 import service from "../../index.ts";
 import { type Kv, patterns } from "../index.ts";
 
@@ -28,7 +29,7 @@ export function clientOf(own: object = env) {
 /** An `env` whose requests to Redis name this client. It has its own outage record. */
 export function envOf(client: string): object {
   const { UPSTASH_REDIS_REST_URL: url } = inject("workerBindings");
-  return { ...env, UPSTASH_REDIS_REST_URL: `${url}/~${client}` };
+  return inOtherIsolate({ ...env, UPSTASH_REDIS_REST_URL: `${url}/~${client}` });
 }
 
 /** An `env` whose calls to a store pass through `intercept`. */

@@ -55,7 +55,10 @@ export interface MiddlewareOptions<E extends Env> extends CallerOptions<E> {
 /** Uses your own `Ratelimit`. Pass `limiter`, `prefix` and the SDK's other options to its constructor, not here. */
 export interface InstanceOptions<E extends Env>
   extends Partial<Record<keyof SdkConfig, undefined>> {
-  /** Your own instance, or a function that creates it. The function is called once per `env`, so in a Worker once per isolate. */
+  /**
+   * Your own instance, or a function that creates it. The function is called once per `env` object, which normally means
+   * once per isolate. Sentry and OpenTelemetry pass a new one with every request, so keep your instance in a variable there.
+   */
   readonly ratelimit: SdkLimiter | ((env: Context<E>["env"]) => SdkLimiter);
 }
 

@@ -4,6 +4,7 @@
  */
 import { sha256 } from "@noble/hashes/sha2.js";
 import { bytesToHex, utf8ToBytes } from "@noble/hashes/utils.js";
+import { inOtherIsolate } from "../../../shared/testing/other-isolate.ts";
 import { createApp } from "../../app.ts";
 import { createDepsFor } from "../../runtime/deps.ts";
 import type { Service } from "./browser.ts";
@@ -22,7 +23,7 @@ const CONTEXT = {
 /** Starts a new isolate with its own store clients and outage records. */
 export function startIsolate(redis: { readonly url: string; readonly token: string }): Service {
   const app = createApp(createDepsFor());
-  const env = {
+  const env = inOtherIsolate({
     INSTANCE,
     UPSTASH_REDIS_REST_URL: redis.url,
     UPSTASH_REDIS_REST_TOKEN: redis.token,
@@ -35,5 +36,5 @@ export function startIsolate(redis: { readonly url: string; readonly token: stri
     fetch: async (url, init) => await app.fetch(new Request(url, init), env, CONTEXT),
     origin: "https://sessions.test",
     key: KEY,
-  };
+  });
 }

@@ -1,8 +1,10 @@
 /** @module Runs inside the Worker: counts billable Durable Object usage, and serves the counts at `COUNTS_PATH`. */
+
+import { inOtherIsolate } from "../../../shared/testing/other-isolate.ts";
 import type { Counts } from "../../cli/costs/recorded-counts.ts";
 
 export const COUNTS_PATH = "/counts-of-objects";
-/** A request to this path empties the Worker's caches. They belong to its `env`, which is replaced by a copy. */
+/** A request to this path empties the Worker's caches. They belong to its `env`, which is replaced. */
 export const COLD_START_PATH = "/cold-start";
 
 export type ObjectCounts = Pick<Counts, "objectRequests" | "rowsRead" | "rowsWritten">;
@@ -48,7 +50,7 @@ export function counting(worker: Worker, exports: Readonly<Record<string, unknow
     fetch(request, env, ...rest) {
       const { pathname } = new URL(request.url);
       if (pathname === COLD_START_PATH) {
-        coldEnv = { ...env };
+        coldEnv = inOtherIsolate(env);
         return new Response();
       }
       if (pathname !== COUNTS_PATH) return worker.fetch(request, coldEnv ?? env, ...rest);

@@ -24,6 +24,7 @@ import { sleep } from "../../../../shared/kernel/time.ts";
 import { sqlOverHttp } from "../../../../shared/postgres/sql-over-http.ts";
 import { PARTITIONS } from "../../../../shared/protocols/coordinator-ring/partition.ts";
 import { SLOTS } from "../../../../shared/protocols/sharding-replica/shard-map.ts";
+import { inOtherIsolate } from "../../../../shared/testing/other-isolate.ts";
 import { createApp } from "../../../app.ts";
 import { createSpace } from "../../../distributed-lock/test/redis-space.ts";
 import { rateLimit } from "../../../rate-limiting/middleware.ts";
@@ -140,7 +141,7 @@ export class Site {
 
   /** Signs in through another isolate, so that this one stays cold. */
   async signIn(): Promise<void> {
-    const response = await this.#app.request("/sign-in", {}, { ...this.#env }, CONTEXT);
+    const response = await this.#app.request("/sign-in", {}, inOtherIsolate(this.#env), CONTEXT);
     this.#cookie = response.headers.get("Set-Cookie")?.split(";")[0] ?? "";
   }
 

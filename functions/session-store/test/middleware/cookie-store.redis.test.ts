@@ -1,6 +1,7 @@
 /** The contract with a framework's cookie store. `local/build/test/frameworks/` tests the real ones. */
 import { afterEach, describe, inject, it, vi } from "vitest";
 import { spyOnWarnings } from "../../../../local/testing/spy-on-warnings.ts";
+import { inOtherIsolate } from "../../../../shared/testing/other-isolate.ts";
 import { type CookieStore, type Visitor, withSession, withVisitor } from "../../index.ts";
 import { FRONT_END, ORIGIN, ownApp } from "../own-app.ts";
 import { withPatientSessions } from "../patient-sessions.ts";
@@ -28,7 +29,11 @@ function newRequest(sent: Record<string, string> = {}) {
         throw new Error("read-only");
       }),
     visit: <Result>(handler: (visitor: Visitor) => Result, bindings = {}) =>
-      withVisitor({ headers, cookies }, withPatientSessions({ ...env, ...bindings }), handler),
+      withVisitor(
+        { headers, cookies },
+        withPatientSessions(inOtherIsolate({ ...env, ...bindings })),
+        handler,
+      ),
     hook: (handler: (visitor: Visitor) => Promise<Response>) =>
       withSession(new Request(ORIGIN, { headers }), env, handler, { cookies }),
   };

@@ -2,6 +2,7 @@ import { env } from "cloudflare:workers";
 import { Hono } from "hono";
 import { beforeEach, describe, it } from "vitest";
 import { ignoreStalls } from "../../../../local/testing/ignore-stalls.ts";
+import { inOtherIsolate } from "../../../../shared/testing/other-isolate.ts";
 import { session, signIn } from "../../index.ts";
 import { withPatientSessions } from "../patient-sessions.ts";
 
@@ -27,7 +28,7 @@ const shop = new Hono()
   });
 
 function browserAt(origin: string, variables: object = {}) {
-  const bindings = withPatientSessions({ ...env, ...variables });
+  const bindings = withPatientSessions(inOtherIsolate({ ...env, ...variables }));
   let setCookie = "";
   return {
     setCookie: () => setCookie,
