@@ -235,6 +235,15 @@ const RULES: readonly Rule[] = [
     example: [{ path: "shared/x.test.ts", text: "it.only('x', () => {})" }],
   },
   {
+    name: "a test reads the console only through `spyOnLog`",
+    reason: "test files share a console, so a plain spy also sees the lines of other tests",
+    broken: perFile(
+      (path) => isCode(path) && !["tidy.test.ts", "local/testing/spy-on-log.ts"].includes(path),
+      matches(/\b(?:spyOn|mocked|expect)\(\s*console[,.].*/),
+    ),
+    example: [{ path: "shared/x.test.ts", text: 'vi.spyOn(console, "warn");' }],
+  },
+  {
     name: "the lock file contains no download URLs",
     reason: "the URL of a private mirror breaks installation for everyone else",
     broken: perFile(

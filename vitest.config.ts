@@ -83,7 +83,7 @@ const COMMON = {
     { name: EXHAUSTIVE_TAG },
     { name: RACE_TAG },
   ],
-  setupFiles: ["./local/testing/property-seed.ts"],
+  setupFiles: ["./local/testing/property-seed.ts", "./local/testing/log-scopes.ts"],
 };
 
 /**

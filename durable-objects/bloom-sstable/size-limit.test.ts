@@ -1,4 +1,5 @@
-import { it, onTestFinished, vi } from "vitest";
+import { it } from "vitest";
+import { spyOnLog } from "../../local/testing/spy-on-log.ts";
 import { nearestLimit, warnIfNearlyFull } from "./size-limit.ts";
 import { DEFAULT_SIZES, R2_SIZES } from "./size-settings.ts";
 
@@ -15,8 +16,7 @@ it.for([
 );
 
 it("warns from 80% of the limit, and again as the store grows", ({ expect }) => {
-  const warn = vi.spyOn(console, "warn").mockImplementation(() => {});
-  onTestFinished(() => warn.mockRestore());
+  const warn = spyOnLog("warn");
   for (const sizeBytes of [799, 800, 801, 849, 850])
     warnIfNearlyFull({ name: "growing" }, { sizeBytes, limitBytes: 1_000 });
   expect(warn.mock.calls.map(([message]) => /\d+%/.exec(message)?.[0])).toEqual(["80%", "85%"]);

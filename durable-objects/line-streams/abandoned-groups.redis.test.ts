@@ -1,4 +1,4 @@
-import { beforeEach, describe, inject, it, vi } from "vitest";
+import { beforeEach, describe, inject, it } from "vitest";
 import { produce } from "../../functions/line-streams/produce.ts";
 import { removeConsumer } from "../../functions/line-streams/reassignments.ts";
 import {
@@ -9,6 +9,7 @@ import {
   nack,
 } from "../../functions/line-streams/test/calls.ts";
 import { createFixture, type Fixture } from "../../functions/line-streams/test/fixture.ts";
+import { spyOnLog } from "../../local/testing/spy-on-log.ts";
 import { withStoreClock } from "../../local/testing/store-clock.ts";
 import { warnIfStranded } from "./abandoned-groups.ts";
 import { type MaintenanceResult, maintainTopic } from "./topic-maintenance.ts";
@@ -30,8 +31,7 @@ beforeEach(async () => {
   topic = await calls.newTopic({ retentionMs: MINUTE_MS });
   await calls.newGroup(topic, { ordered: true });
   await calls.produce(topic, ["a", "b", "c"]);
-  const spy = vi.spyOn(console, "warn").mockImplementation((line) => void warnings.push(line));
-  return () => spy.mockRestore();
+  spyOnLog("warn").mockImplementation((line) => void warnings.push(line));
 });
 
 function roundAt(minutes: number, earlier?: MaintenanceResult | null, isDeclared = false) {

@@ -1,5 +1,6 @@
-import { describe, it, vi } from "vitest";
+import { describe, it } from "vitest";
 import * as z from "zod";
+import { spyOnLog } from "../../local/testing/spy-on-log.ts";
 import { UpstreamError } from "../../shared/kernel/errors.ts";
 import { inOtherIsolate } from "../../shared/testing/other-isolate.ts";
 import { depsFor } from "../runtime/deps.ts";
@@ -98,7 +99,7 @@ describe("the compiler", () => {
 
 describe("recordMetrics", () => {
   it("logs the cause of a key that failed inside a 200 response", async ({ expect }) => {
-    const log = vi.spyOn(console, "error").mockReturnValue(undefined);
+    const log = spyOnLog("error");
     const error = new UpstreamError({ dependency: "redis", fault: "timeout", outcome: "unknown" });
     const failedKey = { status: 503, code: "redis_unavailable", error } as const;
     const batch = endpoint("POST /{name}", ADD, () => ({
@@ -108,7 +109,6 @@ describe("recordMetrics", () => {
     for (const route of [add, batch])
       recordMetrics(VALID.deps, "test.add", await perform(route, VALID), 1);
     const lines = log.mock.calls.map(([line]) => JSON.parse(line));
-    log.mockRestore();
     expect(lines).toMatchObject([{ code: "redis_unavailable", fault: "timeout" }]);
   });
 });

@@ -1,4 +1,5 @@
-import { describe, it, onTestFinished, vi } from "vitest";
+import { describe, it, vi } from "vitest";
+import { spyOnLog } from "../../local/testing/spy-on-log.ts";
 import { deadlineAfter } from "../../shared/kernel/deadline.ts";
 import { UpstreamError } from "../../shared/kernel/errors.ts";
 import { INITIAL_TIMEOUT_MS } from "../../shared/kernel/store-calls/round-trip-time.ts";
@@ -111,8 +112,7 @@ describe("a call to a Durable Object", () => {
   });
 
   it("logs Cloudflare's own errors, but not the object's", async ({ expect }) => {
-    const warn = vi.spyOn(console, "warn").mockImplementation(() => {});
-    onTestFinished(() => warn.mockRestore());
+    const warn = spyOnLog("warn");
     const message = "internal error; reference = 4f2a";
     for (const properties of [{ message }, { remote: true }]) {
       await errorOf(callObject(scope(), { outcome: "unknown" }, failing(properties)));

@@ -1,4 +1,5 @@
 import { afterEach, beforeEach, describe, it, vi } from "vitest";
+import { spyOnLog } from "../../local/testing/spy-on-log.ts";
 import { LockLost, LockRefused } from "./methods/lock-errors.ts";
 import { type HeldLock, type LockService, withLock } from "./with-lock.ts";
 
@@ -303,7 +304,7 @@ describe("`withLock`", () => {
   it("aborts work that blocked for longer than the lease, unless the heartbeat thread renewed it", async ({
     expect,
   }) => {
-    vi.spyOn(console, "warn").mockReturnValue(undefined);
+    spyOnLog("warn");
     for (const heartbeatThread of [() => true, () => false, undefined]) {
       const extended = () => new Promise((resolve) => setTimeout(resolve, 50, json(GRANT)));
       const { service } = serviceWith({ acquire: [() => json(GRANT)], heartbeat: [extended] });
@@ -516,7 +517,7 @@ describe("`holdUntilBodyEnds`", () => {
   });
 
   it("logs a failed release, which delays the body's end by only a second", async ({ expect }) => {
-    const log = vi.spyOn(console, "error").mockImplementation(() => {});
+    const log = spyOnLog("error");
     const { lock } = scene([() => new Promise(() => {})]);
     const startedAtMs = Date.now();
     expect(await (await lock(() => new Response("whole"))).text()).toBe("whole");
@@ -528,7 +529,7 @@ describe("`holdUntilBodyEnds`", () => {
   });
 
   it("does not log a release whose response was lost", async ({ expect }) => {
-    const log = vi.spyOn(console, "error");
+    const log = spyOnLog("error");
     const { lock, events } = scene([
       () => Promise.reject(new TypeError("fetch failed")),
       () => json({ code: "not_held", retryable: false, status: 409 }, 409),
@@ -540,7 +541,7 @@ describe("`holdUntilBodyEnds`", () => {
   it("releases at once if there is no body to wait for, and warns of a bare stream", async ({
     expect,
   }) => {
-    const log = vi.spyOn(console, "warn").mockImplementation(() => {});
+    const log = spyOnLog("warn");
     const { lock, events } = scene();
     await lock(() => new Response(null, { status: 204 }));
     await lock(() => null);
@@ -558,7 +559,7 @@ describe("`holdUntilBodyEnds`", () => {
   it("is off by default, which leaves the signal alone and warns once of an event stream", async ({
     expect,
   }) => {
-    const log = vi.spyOn(console, "warn").mockImplementation(() => {});
+    const log = spyOnLog("warn");
     const { lock, work, events } = scene();
     const plain = new Response("text");
     expect(await lock(() => plain, {})).toBe(plain);

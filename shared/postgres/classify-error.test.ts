@@ -1,4 +1,5 @@
-import { describe, it, onTestFinished, vi } from "vitest";
+import { describe, it } from "vitest";
+import { spyOnLog } from "../../local/testing/spy-on-log.ts";
 import { stoppedTime } from "../../local/testing/stopped-time.ts";
 import { useTestStores } from "../../local/testing/use-test-stores.ts";
 import { type Attempts, attemptWrite } from "../kernel/attempts.ts";
@@ -78,8 +79,7 @@ describe("an error that Neon returns before it sends the statement", () => {
 
 describe("an unrecognized error", () => {
   it("is logged without the statement's parameters", async ({ expect }) => {
-    const warn = vi.spyOn(console, "warn").mockImplementation(() => {});
-    onTestFinished(() => warn.mockRestore());
+    const warn = spyOnLog("warn");
     const scope = { traffic: storeTraffic(Date.now), deadline: deadlineAfter(Date.now, 30_000) };
     const port = neonDatabase(stores.databaseUrl, Date.now).port(scope);
     for (const [status, message] of [

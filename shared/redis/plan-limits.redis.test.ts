@@ -1,4 +1,5 @@
-import { describe, it, onTestFinished, vi } from "vitest";
+import { describe, it } from "vitest";
+import { spyOnLog } from "../../local/testing/spy-on-log.ts";
 import { useTestStores } from "../../local/testing/use-test-stores.ts";
 import { type Attempts, attemptWrite, type WriteAttempt } from "../kernel/attempts.ts";
 import { deadlineAfter } from "../kernel/deadline.ts";
@@ -110,8 +111,7 @@ describe("an unrecognized error", () => {
   it("is logged without the request's data, and is not passed to the caller", async ({
     expect,
   }) => {
-    const warn = vi.spyOn(console, "warn").mockImplementation(() => {});
-    onTestFinished(() => warn.mockRestore());
+    const warn = spyOnLog("warn");
     const { port } = connect();
     for (const message of [FULL, `Region is in maintenance: cart:ann, ${stores.token}`]) {
       stores.faults.add({ target: "main", kind: "error", status: 503, message, count: 1 });

@@ -1,4 +1,5 @@
 import { it, onTestFinished, vi } from "vitest";
+import { spyOnLog } from "../../../local/testing/spy-on-log.ts";
 import { r2Tables } from "./r2-tables.ts";
 
 it("times out every hanging R2 call, and a hanging body", async ({ expect }) => {
@@ -22,7 +23,7 @@ it("times out every hanging R2 call, and a hanging body", async ({ expect }) => 
 
 it("logs an outage by name and only once, but not a read beyond the end", async ({ expect }) => {
   vi.useFakeTimers();
-  const warn = vi.spyOn(console, "warn").mockImplementation(() => {});
+  const warn = spyOnLog("warn");
   onTestFinished(() => void vi.useRealTimers().restoreAllMocks());
   const failingWith = (message: string) => {
     const fail = () => Promise.reject(new Error(message));

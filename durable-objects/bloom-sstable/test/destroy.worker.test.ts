@@ -1,6 +1,7 @@
 import { runInDurableObject } from "cloudflare:test";
 import { env } from "cloudflare:workers";
 import { afterEach, describe, expect, it, vi } from "vitest";
+import { claimLinesAbout, spyOnLog } from "../../../local/testing/spy-on-log.ts";
 import { seededRandom } from "../../../shared/kernel/seeded-random.ts";
 import { objectSql } from "../rows/sql.ts";
 import { SstableStore } from "../sstable-store.ts";
@@ -29,6 +30,7 @@ class Fixture {
   constructor(state: DurableObjectState, name: string) {
     this.#state = state;
     this.#name = name;
+    claimLinesAbout(name);
     this.storage = state.storage;
     vi.spyOn(Date, "now").mockImplementation(() => this.nowMs);
     const deleteAll = this.storage.deleteAll.bind(this.storage);
@@ -238,7 +240,8 @@ describe("destroy", () => {
 
   it("keeps retrying through an outage, and after its alarm was lost", () =>
     withStore(async (store) => {
-      const warn = vi.spyOn(console, "warn").mockImplementation(() => {});
+      const warn = spyOnLog("warn");
+      claimLinesAbout("R2 is down");
       await store.fill();
       store.onStep = () => {
         throw new Error("R2 is down");

@@ -1,6 +1,7 @@
 import { runInDurableObject } from "cloudflare:test";
 import { env } from "cloudflare:workers";
 import { afterEach, it, vi } from "vitest";
+import { claimLinesAbout, spyOnLog } from "../../../local/testing/spy-on-log.ts";
 import { DEFAULT_SIZES } from "../size-settings.ts";
 import { SstableStore } from "../sstable-store.ts";
 
@@ -11,7 +12,8 @@ it("warns near the Free plan's limit, and reports the Paid plan's once it has ou
 }) =>
   runInDurableObject(env.SSTABLE_STORE.getByName("nearly full"), async (_, state) => {
     const object = new SstableStore(state, env);
-    const warn = vi.spyOn(console, "warn").mockImplementation(() => {});
+    const warn = spyOnLog("warn");
+    claimLinesAbout("nearly full");
     const databaseSize = vi.spyOn(state.storage.sql, "databaseSize", "get");
     for (const [sizeBytes, warnings, limitBytes] of [
       [799e6, 0, 1e9],

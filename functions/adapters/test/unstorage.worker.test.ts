@@ -1,5 +1,6 @@
 import { createStorage } from "unstorage";
-import { describe, it, vi } from "vitest";
+import { describe, it } from "vitest";
+import { spyOnLog } from "../../../local/testing/spy-on-log.ts";
 import { newName, TRANSPORTS } from "../../library/test/transports.ts";
 import storeDriver from "../unstorage/index.ts";
 
@@ -107,9 +108,8 @@ describe.for(Object.entries(TRANSPORTS))("the unstorage driver %s", ([, transpor
   });
 });
 
-it("the unstorage driver logs the options that it ignores", async ({ expect, onTestFinished }) => {
-  const warn = vi.spyOn(console, "warn").mockImplementation(() => {});
-  onTestFinished(() => warn.mockRestore());
+it("the unstorage driver logs the options that it ignores", async ({ expect }) => {
+  const warn = spyOnLog("warn");
   const store = TRANSPORTS["in a Worker"]().store(newName());
   const storage = createStorage({ driver: storeDriver({ store }) });
   await storage.setItem("a", 1, { ttlMs: 60_000, expiration: Date.now() });

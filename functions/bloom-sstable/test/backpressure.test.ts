@@ -6,6 +6,7 @@ import type {
   StoreWritten,
 } from "../../../durable-objects/bloom-sstable/write-types.ts";
 import { nodeSql } from "../../../local/testing/node-sql.ts";
+import { spyOnLog } from "../../../local/testing/spy-on-log.ts";
 import { patternsOf } from "../../library/patterns-of.ts";
 import { bloomSstable } from "../index.ts";
 
@@ -20,7 +21,6 @@ function storeBehind(answer: (batch: StoreBatch) => Promise<StoreWritten>) {
 
 afterEach(() => {
   vi.useRealTimers();
-  vi.restoreAllMocks();
 });
 
 describe("one writer that awaits each batch", () => {
@@ -63,7 +63,7 @@ describe("a stall", () => {
   /** Sends a write with a deadline of 50 s, in virtual time. */
   async function duringStall(stallMs: number) {
     vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout", "Date", "performance"] });
-    const logged = vi.spyOn(console, "error").mockImplementation(() => {});
+    const logged = spyOnLog("error");
     const startMs = Date.now();
     const store = storeBehind(async () => (Date.now() < startMs + stallMs ? STALLED : WRITTEN));
     const ended = store

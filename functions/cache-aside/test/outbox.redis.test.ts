@@ -1,5 +1,5 @@
 import { describe, it } from "vitest";
-import { spyOnWarnings } from "../../../local/testing/spy-on-warnings.ts";
+import { spyOnLog } from "../../../local/testing/spy-on-log.ts";
 import { useTestStores } from "../../../local/testing/use-test-stores.ts";
 import { buildOp } from "../../http/request/idempotency-key.ts";
 import { countPending, drainOutbox } from "../outbox.ts";
@@ -18,7 +18,7 @@ const pending = (service: Service, { instance }: { readonly instance: string }) 
 describe("a write whose invalidation Redis does not confirm", () => {
   it("is reported as applied, and invalidated as soon as Redis is back", async ({ expect }) => {
     const { item, service } = await cached("pending");
-    const warn = spyOnWarnings();
+    const warn = spyOnLog("warn");
     stores.redis.faults.add({ target: "main", kind: "refuse" });
     const outcome = await service.put(item, '"w"');
     expect(outcome).toEqual({ kind: "invalidation_pending", version: expect.any(String) });

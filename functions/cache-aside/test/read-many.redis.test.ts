@@ -1,6 +1,6 @@
 import { describe, it, vi } from "vitest";
 import { ignoreStalls } from "../../../local/testing/ignore-stalls.ts";
-import { spyOnWarnings } from "../../../local/testing/spy-on-warnings.ts";
+import { spyOnLog } from "../../../local/testing/spy-on-log.ts";
 import { useDirectRedis, useTestStores } from "../../../local/testing/use-test-stores.ts";
 import { inTime } from "../../../local/testing/within-deadline.ts";
 import { FRESH_MS, REVALIDATE_MS } from "../freshness.ts";
@@ -134,7 +134,7 @@ describe("a read of many items", () => {
     const { items, service } = await prepared("bug", 2);
     await seenBy(service, items);
     await service.settled();
-    const warn = spyOnWarnings();
+    const warn = spyOnLog("warn");
     const bug = new TypeError("a bug");
     const count = vi.fn().mockImplementationOnce(() => {
       throw bug;
@@ -159,7 +159,7 @@ describe("a read of many items while a store is unavailable", () => {
     expect,
   }) => {
     const { items, service } = await prepared("no-postgres", 3);
-    const warn = spyOnWarnings();
+    const warn = spyOnLog("warn");
     const [, second = named("-")] = items;
     await seenBy(service, items);
     await service.settled();

@@ -1,6 +1,6 @@
 import { describe, it } from "vitest";
 import { ignoreStalls } from "../../../local/testing/ignore-stalls.ts";
-import { spyOnWarnings } from "../../../local/testing/spy-on-warnings.ts";
+import { spyOnLog } from "../../../local/testing/spy-on-log.ts";
 import { useTestStores } from "../../../local/testing/use-test-stores.ts";
 import { createReadLimit } from "../postgres-read-limit.ts";
 import { createFixture, formatRead } from "./fixture.ts";
@@ -12,7 +12,7 @@ const { named, isolate, written, cached, asked } = createFixture("outage", () =>
 describe("without Redis", () => {
   it("a read logs why it bypasses the cache", async ({ expect }) => {
     const { item } = await cached("redis-logged");
-    const warn = spyOnWarnings();
+    const warn = spyOnLog("warn");
     stores.redis.faults.add({ target: "main", kind: "refuse" });
     await isolate().read(item);
     expect(warn).toHaveBeenCalledWith(expect.stringContaining("bypasses the cache (redis: "));

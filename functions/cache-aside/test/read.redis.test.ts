@@ -1,6 +1,6 @@
 import { describe, it } from "vitest";
 import { ignoreStalls } from "../../../local/testing/ignore-stalls.ts";
-import { spyOnWarnings } from "../../../local/testing/spy-on-warnings.ts";
+import { spyOnLog } from "../../../local/testing/spy-on-log.ts";
 import { useDirectRedis, useTestStores } from "../../../local/testing/use-test-stores.ts";
 import { inTime } from "../../../local/testing/within-deadline.ts";
 import { encodeEntry } from "../entry.ts";
@@ -171,7 +171,7 @@ describe("a stale entry", () => {
     expect,
   }) => {
     const { item, service } = await cached("stale-if-error", withLongLeases());
-    const warn = spyOnWarnings();
+    const warn = spyOnLog("warn");
     service.setAhead(FRESH_MS + REVALIDATE_MS + 1_000);
     stores.postgres.faults.add({ target: "postgres", kind: "refuse" });
     expect(formatRead(await service.read(item))).toBe('stale "v"');

@@ -1,5 +1,6 @@
 import { describe, it, onTestFinished, vi } from "vitest";
 import type { AcquireOutcome } from "../../../durable-objects/distributed-lock/queue/lock-queue.ts";
+import { spyOnLog } from "../../../local/testing/spy-on-log.ts";
 import { toHono } from "../../http/hono-routes.ts";
 import { createMountableApp } from "../../http/mountable-routes.ts";
 import { withLongDeadline } from "../../http/test/long-deadline.ts";
@@ -48,8 +49,7 @@ describe("an unusable setting", () => {
   ] as const)(
     "is named in the error, with no fallback to locks without Redis: %j",
     async ([settings, output], { expect }) => {
-      const logged = vi.spyOn(console, "error").mockImplementation(() => {});
-      onTestFinished(() => logged.mockRestore());
+      spyOnLog("error");
       const { call } = serviceOver({}, settings);
       const { body } = await call("POST", "/s/locks/a/acquire", { owner: "ann", ttlMs: 1_000 });
       expect(body).toMatchObject({

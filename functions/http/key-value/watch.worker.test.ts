@@ -1,6 +1,7 @@
 import { evictDurableObject, runInDurableObject } from "cloudflare:test";
 import { env } from "cloudflare:workers";
 import { describe, it, vi } from "vitest";
+import { spyOnLog } from "../../../local/testing/spy-on-log.ts";
 import { deadlineAfter } from "../../../shared/kernel/deadline.ts";
 import { storeTraffic } from "../../../shared/kernel/store-calls/store-traffic.ts";
 import { type After, after } from "../../../shared/kernel/time.ts";
@@ -236,7 +237,7 @@ describe.for(Object.entries(TRANSPORTS))("`watch` %s", ([, transport]) => {
   it("survives a failure and a lost wake-up, reports each value once, and deregisters when stopped", async ({
     expect,
   }) => {
-    vi.spyOn(console, "error").mockImplementation(() => {});
+    spyOnLog("error");
     const [key, stop, pattern] = [newKey(), new AbortController(), "quorum-consistency" as const];
     const [values, errors] = [[] as unknown[], [] as unknown[]];
     const own = envWith((stub) => ({

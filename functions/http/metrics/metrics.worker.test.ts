@@ -1,6 +1,7 @@
 import { evictDurableObject, runInDurableObject } from "cloudflare:test";
 import { env } from "cloudflare:workers";
-import { describe, inject, it, vi } from "vitest";
+import { describe, inject, it } from "vitest";
+import { spyOnLog } from "../../../local/testing/spy-on-log.ts";
 import {
   COUNTERS_MAX,
   OVERFLOW_LABEL,
@@ -52,7 +53,7 @@ const batchOf = (source: string, sequence: number, delta: Totals) => ({ source, 
 
 describe("/metrics", () => {
   it("includes all requests that the isolate has served, even failed ones", async ({ expect }) => {
-    vi.spyOn(console, "error").mockImplementation(() => undefined);
+    spyOnLog("error");
     const { call } = shellFor("counted");
     for (let i = 0; i < 3; i += 1) await call("/t/ok");
     await call("/t/ok?x=1");
@@ -135,7 +136,7 @@ describe("/metrics", () => {
   });
 
   it("reports that the hub is not bound", async ({ expect }) => {
-    vi.spyOn(console, "error").mockImplementation(() => undefined);
+    spyOnLog("error");
     const { METRICS_HUB: _, ...unbound } = env;
     const { call } = createTestService({ env: unbound as Env, key: inject("apiKey") });
     const answer = await call("/metrics");

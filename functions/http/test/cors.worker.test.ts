@@ -1,5 +1,6 @@
 import { env } from "cloudflare:workers";
-import { afterEach, beforeEach, describe, inject, it, vi } from "vitest";
+import { beforeEach, describe, inject, it } from "vitest";
+import { spyOnLog } from "../../../local/testing/spy-on-log.ts";
 import { createTestService, type TestServiceOptions } from "./app-fixture.ts";
 import { failingRoutes } from "./failing-routes.ts";
 
@@ -7,10 +8,8 @@ const shell = (options: Partial<TestServiceOptions> = {}) =>
   createTestService({ env, key: inject("apiKey"), routes: failingRoutes, ...options });
 
 beforeEach(() => {
-  vi.spyOn(console, "error").mockImplementation(() => undefined);
+  spyOnLog("error");
 });
-
-afterEach(() => vi.restoreAllMocks());
 
 describe("browsers of other origins", () => {
   const ORIGIN = "https://app.example";

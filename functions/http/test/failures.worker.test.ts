@@ -1,6 +1,7 @@
 import { env } from "cloudflare:workers";
 import { afterEach, beforeEach, describe, inject, it, type MockInstance, vi } from "vitest";
 import { ignoreStalls } from "../../../local/testing/ignore-stalls.ts";
+import { spyOnLog } from "../../../local/testing/spy-on-log.ts";
 import { RETRY_TIME_MIN_MS } from "../../../shared/kernel/attempts.ts";
 import { createTestService, type TestServiceOptions } from "./app-fixture.ts";
 import { CANARY, failingRoutes } from "./failing-routes.ts";
@@ -11,7 +12,7 @@ const shell = (options: Partial<TestServiceOptions> = {}) =>
 let logged: MockInstance<typeof console.error>;
 
 beforeEach(() => {
-  logged = vi.spyOn(console, "error").mockImplementation(() => undefined);
+  logged = spyOnLog("error");
 });
 
 afterEach(() => vi.restoreAllMocks());
@@ -225,7 +226,7 @@ describe("the sample in the log", () => {
     ["/t/raised/bug", 0, 0],
   ] as const)("for %s and the random number %d has %d lines", async (given, { expect }) => {
     const [path, random, count] = given;
-    const sampled = vi.spyOn(console, "log").mockImplementation(() => undefined);
+    const sampled = spyOnLog("log");
     vi.spyOn(Math, "random").mockReturnValue(random);
     const answer = await shell().call(path);
     const line = {

@@ -1,5 +1,6 @@
 import { env } from "cloudflare:workers";
-import { afterEach, beforeEach, describe, inject, it, vi } from "vitest";
+import { beforeEach, describe, inject, it } from "vitest";
+import { spyOnLog } from "../../../local/testing/spy-on-log.ts";
 import { createTestService, withOwnHub } from "./app-fixture.ts";
 import { stalledBody } from "./stalled-body.ts";
 
@@ -30,10 +31,9 @@ async function sendLate(path: string, body: object) {
 }
 
 beforeEach(() => {
-  vi.spyOn(console, "error").mockReturnValue(undefined);
-  vi.spyOn(console, "warn").mockReturnValue(undefined);
+  spyOnLog("error");
+  spyOnLog("warn");
 });
-afterEach(() => vi.restoreAllMocks());
 
 describe("a body that ends after the deadline is served, unless it is large,", () => {
   it("for a check that fails open", async ({ expect }) => {

@@ -6,6 +6,7 @@ import { env } from "cloudflare:workers";
 import { sha256 } from "@noble/hashes/sha2.js";
 import { bytesToHex, utf8ToBytes } from "@noble/hashes/utils.js";
 import { afterEach, beforeEach, describe, it, vi } from "vitest";
+import { spyOnLog } from "../../../local/testing/spy-on-log.ts";
 import { createTestService, withOwnHub } from "./app-fixture.ts";
 import { stalledBody } from "./stalled-body.ts";
 
@@ -49,7 +50,7 @@ async function quietWork() {
 const SERVED = ["served", "served", "served"];
 
 beforeEach(() => {
-  vi.spyOn(console, "error").mockReturnValue(undefined);
+  spyOnLog("error");
 });
 afterEach(() => vi.restoreAllMocks());
 
@@ -62,7 +63,7 @@ describe("another tenant is served", () => {
   });
 
   it("beside large dead letters", async ({ expect }) => {
-    vi.spyOn(console, "warn").mockReturnValue(undefined);
+    spyOnLog("warn");
     const group = "/line-streams/topics/letters/groups/g";
     await send(`PUT ${group}`, "{}");
     await send(

@@ -3,7 +3,8 @@
  * Definitions in a cold isolate: one request per call, and the same results as in a warm one. Each `env` object is a new
  * isolate.
  */
-import { beforeAll, beforeEach, describe, it, vi } from "vitest";
+import { beforeAll, beforeEach, describe, it, type Mock, vi } from "vitest";
+import { spyOnLog } from "../../../local/testing/spy-on-log.ts";
 import { countCommands, countRoundTrips } from "../../../local/testing/store-costs.ts";
 import { useTestStores } from "../../../local/testing/use-test-stores.ts";
 import type {
@@ -33,12 +34,12 @@ async function counted<Result>(work: () => PromiseLike<Result>) {
   return { result, requests };
 }
 
+let warn: Mock;
 beforeEach(() => {
-  const warn = vi.spyOn(console, "warn").mockReturnValue(undefined);
+  warn = spyOnLog("warn");
   // The clock stands still, ahead of the store's, so that no write expires and is counted again as a retry.
   vi.useFakeTimers({ toFake: ["Date", "performance"], now: Date.now() + 30_000 });
   return () => {
-    warn.mockRestore();
     vi.useRealTimers();
   };
 });
@@ -189,7 +190,7 @@ describe("a topic in a cold isolate", () => {
     await cold()
       .topic(await existing({ partitions: 2 }), { partitions: 8, revision: 2 })
       .send(1);
-    expect(console.warn).toHaveBeenCalledWith(expect.stringContaining("8 does not apply"));
+    expect(warn).toHaveBeenCalledWith(expect.stringContaining("8 does not apply"));
   });
 
   it("spreads messages without a key, and applies the stored limits", async ({ expect }) => {
@@ -322,7 +323,7 @@ describe.for([
   it("warns of a higher stored revision", async ({ expect }) => {
     await put(name, 10, { revision: 3 });
     await use(cold(), name, 2);
-    expect(console.warn).toHaveBeenCalledWith(expect.stringContaining("stored with revision 3"));
+    expect(warn).toHaveBeenCalledWith(expect.stringContaining("stored with revision 3"));
   });
 
   it("is restored a minute after old code has recreated it", async ({ expect }) => {
@@ -342,6 +343,6 @@ describe.for([
     passAMinute();
     await use(kv, name, 1);
     expect((await get(name)).data).toMatchObject(settingsOf(5));
-    expect(console.warn).toHaveBeenCalledWith(expect.stringContaining(name));
+    expect(warn).toHaveBeenCalledWith(expect.stringContaining(name));
   });
 });

@@ -1,5 +1,6 @@
 /** @module `ifUnchanged`, a batch's `checks`, and the mistakes with conditions, values and keys that would lose data. */
-import { beforeEach, describe, it, vi } from "vitest";
+import { beforeEach, describe, it } from "vitest";
+import { spyOnLog } from "../../../local/testing/spy-on-log.ts";
 import { isolateWide } from "../../../shared/kernel/isolate-wide.ts";
 import type { BatchKey, BatchOperation, KvError, Values } from "../index.ts";
 import { BOARD, intercepted, newName, POLICY, TRANSPORTS } from "./transports.ts";
@@ -21,8 +22,7 @@ let warnings: string[];
 beforeEach(() => {
   warnings = [];
   isolateWide("warnings@1", () => new Set()).clear();
-  const warn = vi.spyOn(console, "warn").mockImplementation((line) => void warnings.push(line));
-  return () => warn.mockRestore();
+  spyOnLog("warn").mockImplementation((line) => void warnings.push(line));
 });
 
 const logged = (text: string) => warnings.filter((line) => line.includes(text)).length;

@@ -1,7 +1,8 @@
 /** @module The warning that callers without an address share a rate limit, through every door. */
 import { env } from "cloudflare:workers";
 import { Hono, type MiddlewareHandler } from "hono";
-import { beforeEach, expect, it, vi } from "vitest";
+import { beforeEach, expect, it } from "vitest";
+import { spyOnLog } from "../../../local/testing/spy-on-log.ts";
 import { isolateWide } from "../../../shared/kernel/isolate-wide.ts";
 import type { Client } from "../../rate-limiting/client-key.ts";
 import { rateLimit } from "../../rate-limiting/middleware.ts";
@@ -13,10 +14,9 @@ let warningCount: number;
 beforeEach(() => {
   warningCount = 0;
   isolateWide("warnings@1", () => new Set()).clear();
-  const warn = vi.spyOn(console, "warn").mockImplementation((line) => {
+  spyOnLog("warn").mockImplementation((line) => {
     if (String(line).includes("without an address")) warningCount += 1;
   });
-  return () => warn.mockRestore();
 });
 
 const newPolicy = () => ({ ...POLICY, name: newName() });

@@ -1,6 +1,7 @@
 import { env } from "cloudflare:workers";
 import { Hono } from "hono";
-import { beforeEach, describe, it, vi } from "vitest";
+import { beforeEach, describe, it } from "vitest";
+import { spyOnLog } from "../../../local/testing/spy-on-log.ts";
 import { rateLimit } from "../../rate-limiting/index.ts";
 import { fieldJson } from "../../session-store/fields.ts";
 import { session } from "../../session-store/index.ts";
@@ -13,8 +14,7 @@ let warnings: string[];
 
 beforeEach(() => {
   warnings = [];
-  const warn = vi.spyOn(console, "warn").mockImplementation((line) => void warnings.push(line));
-  return () => warn.mockRestore();
+  spyOnLog("warn").mockImplementation((line) => void warnings.push(line));
 });
 
 const logged = (text: string) => warnings.filter((line) => line.includes(text)).length;

@@ -1,4 +1,5 @@
-import { afterEach, beforeEach, describe, inject, it, vi } from "vitest";
+import { beforeEach, describe, inject, it } from "vitest";
+import { spyOnLog } from "../../../local/testing/spy-on-log.ts";
 import type { Settlement } from "../acknowledge.ts";
 import { readLetters, redriveAll } from "../dead-letters.ts";
 import { messageId } from "../message-id.ts";
@@ -17,9 +18,8 @@ beforeEach(async () => {
   calls = createCalls(fixture);
   topic = await calls.newTopic();
   logged = [];
-  vi.spyOn(console, "warn").mockImplementation((line) => logged.push(line));
+  spyOnLog("warn").mockImplementation((line) => logged.push(line));
 });
-afterEach(() => void vi.restoreAllMocks());
 
 const failed = (error: string, delayMs = 0, permanent = false): Settlement => ({
   kind: "nack",

@@ -1,7 +1,8 @@
 /** Redis serves nobody else while a script runs, so these tests limit what one script may load and free. */
 
-import { afterEach, beforeEach, describe, it, onTestFinished, vi } from "vitest";
+import { afterEach, beforeEach, describe, it } from "vitest";
 import { maintainTopic } from "../../../durable-objects/line-streams/topic-maintenance.ts";
+import { spyOnLog } from "../../../local/testing/spy-on-log.ts";
 import { withStoreClock } from "../../../local/testing/store-clock.ts";
 import { useTestStores } from "../../../local/testing/use-test-stores.ts";
 import { SUBREQUEST_LIMIT_CODE, UpstreamError } from "../../../shared/kernel/errors.ts";
@@ -67,8 +68,7 @@ function createMetered(wrap = (port: RedisPort) => port, instance?: string) {
 }
 
 beforeEach(() => {
-  const warn = vi.spyOn(console, "warn").mockImplementation(() => {});
-  onTestFinished(() => warn.mockRestore());
+  spyOnLog("warn");
   [failedScripts, jsonMax, aheadMs] = [0, 900_000, 0];
   fixture = createMetered();
   calls = createCalls(fixture);

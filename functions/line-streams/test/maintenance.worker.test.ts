@@ -1,6 +1,7 @@
 import { runDurableObjectAlarm, runInDurableObject } from "cloudflare:test";
 import { env, exports } from "cloudflare:workers";
 import { beforeEach, describe, inject, it, vi } from "vitest";
+import { claimLinesAbout, spyOnLog } from "../../../local/testing/spy-on-log.ts";
 import { topicKeys } from "../../../shared/protocols/line-streams/keys.ts";
 import { consumers } from "../consumers/index.ts";
 import { createHttpCalls } from "./http-calls.ts";
@@ -219,6 +220,7 @@ describe("the monitor of a topic", () => {
 
 describe("a group that seems to have stopped", () => {
   async function suspected(topic: string) {
+    claimLinesAbout(topic);
     await call("PUT", topic, { body: { partitions: 1, retentionMs: 60_000 } });
     await call("PUT", `${topic}/groups/g`, { body: { from: "earliest", visibilityMs: 1_000 } });
     await redis("XADD", topicKeys(space, topic).stream(0), "1-0", "p", 1, "k", "");
@@ -239,7 +241,7 @@ describe("a group that seems to have stopped", () => {
   let warnings: string[];
   beforeEach(() => {
     warnings = [];
-    vi.spyOn(console, "warn").mockImplementation((line) => void warnings.push(String(line)));
+    spyOnLog("warn").mockImplementation((line) => void warnings.push(String(line)));
     return () => void vi.restoreAllMocks();
   });
   const warningsOf = (topic: string) => warnings.filter((line) => line.includes(`"${topic}"`));

@@ -3,6 +3,7 @@ import { Hono } from "hono";
 import { afterEach, beforeAll, beforeEach, describe, expect, inject, it, vi } from "vitest";
 import { METRICS_HUB_NAME } from "../../../durable-objects/metrics/ledger.ts";
 import { ignoreStalls } from "../../../local/testing/ignore-stalls.ts";
+import { spyOnLog } from "../../../local/testing/spy-on-log.ts";
 import { WATCHED_MAX } from "../../../shared/protocols/metrics/health-signals.ts";
 import { createTestService, withOwnHub } from "../../http/test/app-fixture.ts";
 import { withLongDeadline } from "../../http/test/long-deadline.ts";
@@ -25,7 +26,7 @@ let aheadMs: number;
 beforeAll(() => env.METRICS_HUB.getByName("first").ping());
 
 beforeEach(() => {
-  vi.spyOn(console, "error").mockImplementation(() => undefined);
+  spyOnLog("error");
   const [realFetch, realNow] = [fetch, Date.now];
   [sent, aheadMs] = [[], 0];
   vi.spyOn(globalThis, "fetch").mockImplementation((url, init) => {
@@ -300,7 +301,7 @@ describe("the alert", () => {
   });
 
   it("says in the log and in notPromised that it cannot watch a group", async ({ expect }) => {
-    const warn = vi.spyOn(console, "warn").mockImplementation(() => undefined);
+    const warn = spyOnLog("warn");
     const { send, ready } = isolateOf("crowded");
     const poll = { kind: "read", group: "g", atMs: 1, silentMs: 0, isBusy: false } as const;
     const signs = Array.from({ length: WATCHED_MAX }, (_, n) => ({ ...poll, of: `t${n}/jobs` }));

@@ -10,6 +10,7 @@ import {
   vi,
 } from "vitest";
 import { ignoreStalls } from "../../../local/testing/ignore-stalls.ts";
+import { spyOnLog } from "../../../local/testing/spy-on-log.ts";
 import { inTime } from "../../../local/testing/within-deadline.ts";
 import { VERSION } from "../../../shared/version.ts";
 import { createTestService, withOwnHub } from "../../http/test/app-fixture.ts";
@@ -36,7 +37,7 @@ beforeAll(async () => {
 });
 
 beforeEach(() => {
-  vi.spyOn(console, "error").mockImplementation(() => undefined);
+  spyOnLog("error");
   fetched = vi.spyOn(globalThis, "fetch");
 });
 
@@ -105,13 +106,12 @@ describe("/health/ready", () => {
   });
 
   it("warns here and in the log if two nodes have the same database", async ({ expect }) => {
-    const warn = vi.spyOn(console, "warn").mockImplementation(() => {});
+    const warn = spyOnLog("warn");
     const REDIS_NODES = JSON.stringify(["x", "y"].map((id) => ({ id, role: "voter", url, token })));
     const { status, notPromised } = (
       await shell({ REDIS_NODES }).call("/health/ready")
     ).json() as Readiness;
     const logged = warn.mock.calls.flat();
-    warn.mockRestore();
     const warning = expect.stringContaining("REDIS_NODES lists the same database for x and y");
     expect(status).toBe("ready");
     expect(notPromised).toContainEqual(warning);

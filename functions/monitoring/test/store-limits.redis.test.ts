@@ -1,4 +1,5 @@
-import { describe, it, onTestFinished, vi } from "vitest";
+import { describe, it } from "vitest";
+import { spyOnLog } from "../../../local/testing/spy-on-log.ts";
 import { useTestStores } from "../../../local/testing/use-test-stores.ts";
 import { endpoint } from "../../http/endpoint.ts";
 import { ErrorReply } from "../../http/problems/problem.ts";
@@ -17,8 +18,7 @@ const withoutMajority = endpoint("GET /nodes", spec, async ({ deps }) => {
 
 function newIsolate() {
   const bindings = { UPSTASH_REDIS_REST_URL: redis.url, UPSTASH_REDIS_REST_TOKEN: redis.token };
-  const logged = vi.spyOn(console, "error").mockImplementation(() => {});
-  onTestFinished(() => logged.mockRestore());
+  spyOnLog("error");
   return createTestService({ env: {} as Env, bindings, key: "", routes: [withoutMajority] });
 }
 

@@ -1,5 +1,6 @@
-import { describe, it, vi } from "vitest";
+import { describe, it } from "vitest";
 import { resetIsolate } from "../../../local/testing/reset-isolate.ts";
+import { spyOnLog } from "../../../local/testing/spy-on-log.ts";
 
 const REDIS = { UPSTASH_REDIS_REST_URL: "http://127.0.0.1:1", UPSTASH_REDIS_REST_TOKEN: "token" };
 const OBJECTS = { LIMIT_COUNTER: { getByName: () => ({}) } };
@@ -11,9 +12,8 @@ describe("a Worker that could count in either store", () => {
     ["it names the objects", 0, { ...REDIS, ...OBJECTS, RATE_LIMIT_STORE: "durable-objects" }],
     ["it has only Redis", 0, REDIS],
     ["it has only LimitCounter", 0, OBJECTS],
-  ] as const)("when %s, logs %i warnings", async ([, count, env], { expect, onTestFinished }) => {
-    const warn = vi.spyOn(console, "warn").mockReturnValue(undefined);
-    onTestFinished(() => warn.mockRestore());
+  ] as const)("when %s, logs %i warnings", async ([, count, env], { expect }) => {
+    const warn = spyOnLog("warn");
     resetIsolate();
     const { createLimiter } = await import("../limiter.ts");
     createLimiter({ env });

@@ -1,4 +1,5 @@
-import { describe, it, vi } from "vitest";
+import { describe, it } from "vitest";
+import { spyOnLog } from "../../../local/testing/spy-on-log.ts";
 import { inlinePolicies } from "./inline-policies.ts";
 
 /** Calls it as a JavaScript program would, without type checks. */
@@ -48,9 +49,8 @@ describe("an inline policy", () => {
     );
   });
 
-  it("logs once if it is too large to be exact", ({ expect, onTestFinished }) => {
-    const warn = vi.spyOn(console, "warn").mockReturnValue(undefined);
-    onTestFinished(() => warn.mockRestore());
+  it("logs once if it is too large to be exact", ({ expect }) => {
+    const warn = spyOnLog("warn");
     const bucket = { ...MINUTE, algorithm: "token-bucket", limit: 1 };
     for (let request = 0; request < 2; request += 1) {
       policiesOf({ ...MINUTE, name: "exact-1", limit: 75e9 });
@@ -67,9 +67,8 @@ describe("an inline policy", () => {
     ]);
   });
 
-  it("logs once that a setting has no effect with its algorithm", ({ expect, onTestFinished }) => {
-    const warn = vi.spyOn(console, "warn").mockReturnValue(undefined);
-    onTestFinished(() => warn.mockRestore());
+  it("logs once that a setting has no effect with its algorithm", ({ expect }) => {
+    const warn = spyOnLog("warn");
     for (let request = 0; request < 2; request += 1) {
       policiesOf({ ...MINUTE, name: "a", burst: 5 });
       policiesOf({ ...MINUTE, name: "b", algorithm: "sliding-window", burst: 100 });

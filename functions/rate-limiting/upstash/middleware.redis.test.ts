@@ -2,6 +2,7 @@ import { IpDenyList } from "@upstash/ratelimit";
 import { Redis } from "@upstash/redis";
 import { Hono } from "hono";
 import { describe, it, onTestFinished, vi } from "vitest";
+import { spyOnLog } from "../../../local/testing/spy-on-log.ts";
 import { countRoundTrips } from "../../../local/testing/store-costs.ts";
 import { useTestStores } from "../../../local/testing/use-test-stores.ts";
 import type { AnyEnv } from "../../http/hono/callbacks.ts";
@@ -34,8 +35,7 @@ function appOf(options: UpstashRateLimitOptions<AnyEnv>, token = database.token)
 }
 
 function warnings() {
-  const warn = vi.spyOn(console, "warn").mockImplementation(() => {});
-  onTestFinished(() => warn.mockRestore());
+  const warn = spyOnLog("warn");
   return warn.mock.calls;
 }
 

@@ -1,5 +1,6 @@
 import { env } from "cloudflare:workers";
-import { afterEach, beforeEach, describe, inject, it, vi } from "vitest";
+import { beforeEach, describe, inject, it } from "vitest";
+import { spyOnLog } from "../../../local/testing/spy-on-log.ts";
 import { createTestService } from "../../http/test/app-fixture.ts";
 
 const APP = "https://app.example";
@@ -9,10 +10,8 @@ const shell = (bindings: Readonly<Record<string, string>> = {}) =>
   createTestService({ env, key: inject("apiKey"), bindings });
 
 beforeEach(() => {
-  vi.spyOn(console, "error").mockImplementation(() => undefined);
+  spyOnLog("error");
 });
-
-afterEach(() => vi.restoreAllMocks());
 
 async function signedIn(bindings: Readonly<Record<string, string>> = {}) {
   const begun = await shell(bindings).call(`${HERE}/sessions`, {

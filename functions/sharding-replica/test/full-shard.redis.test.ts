@@ -1,5 +1,6 @@
-import { afterEach, beforeEach, describe, it, vi } from "vitest";
+import { afterEach, beforeEach, describe, it } from "vitest";
 import { memorySql } from "../../../local/testing/memory-sql.ts";
+import { spyOnLog } from "../../../local/testing/spy-on-log.ts";
 import { useBareRedis } from "../../../local/testing/use-test-stores.ts";
 import { createFixture, type Fixture, newSession } from "./fixture.ts";
 
@@ -34,7 +35,6 @@ beforeEach(async () => {
 });
 
 afterEach(async () => {
-  vi.restoreAllMocks();
   for (const { direct } of [old, added]) await direct.config("SET", "maxmemory", 0);
 });
 
@@ -50,7 +50,7 @@ describe("a migration", () => {
   });
 
   it("stalls at a full target and says why", async ({ expect }) => {
-    const warn = vi.spyOn(console, "warn").mockImplementation(() => {});
+    const warn = spyOnLog("warn");
     await fill(added);
     for (const _ of [1, 2]) await expect(finish()).rejects.toMatchObject({ storeCode: "OOM" });
     const reason = expect.stringContaining("The Redis database d is full");

@@ -1,7 +1,8 @@
-import { beforeEach, describe, it, onTestFinished, vi } from "vitest";
+import { beforeEach, describe, it } from "vitest";
 import { ROLLBACK_MS } from "../../../durable-objects/sharding-replica/migrate.ts";
 import { ignoreStalls } from "../../../local/testing/ignore-stalls.ts";
 import { memorySql } from "../../../local/testing/memory-sql.ts";
+import { spyOnLog } from "../../../local/testing/spy-on-log.ts";
 import { useDirectRedis } from "../../../local/testing/use-test-stores.ts";
 import { WRITE_EXPIRY_MARGIN_MS } from "../../../shared/kernel/deadline.ts";
 import { UpstreamError, type UpstreamFault } from "../../../shared/kernel/errors.ts";
@@ -89,8 +90,7 @@ async function finish(): Promise<string | undefined> {
 }
 
 function watchWarnings() {
-  const warn = vi.spyOn(console, "warn").mockImplementation(() => {});
-  onTestFinished(() => warn.mockRestore());
+  const warn = spyOnLog("warn");
   return warn;
 }
 

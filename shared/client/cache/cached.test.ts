@@ -1,4 +1,5 @@
-import { beforeEach, describe, expectTypeOf, it, vi } from "vitest";
+import { beforeEach, describe, expectTypeOf, it, type Mock, vi } from "vitest";
+import { spyOnLog } from "../../../local/testing/spy-on-log.ts";
 import type { TypedCall } from "../call-types.ts";
 import type { JsonOf } from "../json-of.ts";
 import { type Problem, Refused } from "../problem.ts";
@@ -33,9 +34,9 @@ const refusal = (code: string) => ({ error: { code, retryable: false } });
 const date = new Date("2026-03-29T01:30:00Z");
 
 describe("`cached`", () => {
+  let warn: Mock;
   beforeEach(() => {
-    const warn = vi.spyOn(console, "warn").mockReturnValue(undefined);
-    return () => warn.mockRestore();
+    warn = spyOnLog("warn");
   });
 
   it("gives the loader the same JSON round-tripped value as other callers", async ({ expect }) => {
@@ -66,7 +67,7 @@ describe("`cached`", () => {
     await cached(answering(down("No read.")).request, "a", () => 1);
     now.mockReturnValue(-10_000);
     await cached(answering(GRANTED, down("No write.")).request, "a", () => 1);
-    expect(vi.mocked(console.warn).mock.calls).toEqual([
+    expect(warn.mock.calls).toEqual([
       [expect.stringMatching(/^kv.cached could not use the cache.* No read/)],
       [expect.stringContaining("No write. (1 more")],
     ]);

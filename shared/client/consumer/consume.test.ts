@@ -1,4 +1,5 @@
 import { afterEach, beforeEach, describe, it, vi } from "vitest";
+import { spyOnLog } from "../../../local/testing/spy-on-log.ts";
 import { sleep } from "../../kernel/time.ts";
 import type { TypedCall } from "../call-types.ts";
 import { KvError } from "../problem.ts";
@@ -59,9 +60,7 @@ describe("`consume`", () => {
   });
 
   it("logs a warning for a failure that is retried, and otherwise an error", async ({ expect }) => {
-    const logs = (["warn", "error"] as const).map((level) =>
-      vi.spyOn(console, level).mockImplementation(() => {}),
-    );
+    const logs = (["warn", "error"] as const).map((level) => spyOnLog(level));
     const errors = [new Error("later"), new PermanentError("never")];
     const stop = new AbortController();
     const options = { ...GROUP, parallel: 2, signal: stop.signal };
@@ -103,7 +102,7 @@ describe("`consume`", () => {
   it.for([6_000, 10_000])(
     "shortens that pause by the %i ms that the handler took",
     async (handlerMs, { expect }) => {
-      vi.spyOn(console, "warn").mockReturnValue();
+      spyOnLog("warn");
       const { service, asked } = groupWith(1);
       const stop = new AbortController();
       const options = { ...GROUP, signal: stop.signal, onError: () => {} };
@@ -162,7 +161,7 @@ describe("`consume`", () => {
   });
 
   it("skips messages that it lost while the event loop was blocked", async ({ expect }) => {
-    vi.spyOn(console, "warn").mockReturnValue(undefined);
+    spyOnLog("warn");
     const answers: ((data: object) => void)[] = [];
     const request = async (route: string, { body }: Sent) => {
       if (route.startsWith("GET")) return { data: { visibilityMs: 1_000, ordered: false } };
@@ -192,7 +191,7 @@ describe("`consume`", () => {
   });
 
   it("stops extending unstarted messages when it stops", async ({ expect }) => {
-    vi.spyOn(console, "warn").mockReturnValue(undefined);
+    spyOnLog("warn");
     const answers: ((data: object) => void)[] = [];
     const request = async (route: string, { signal }: Sent) => {
       if (route.startsWith("GET")) return { data: { visibilityMs: 1_000, ordered: false } };
@@ -281,7 +280,7 @@ describe("`consume`", () => {
   });
 
   it("logs once that all its handlers hang", async ({ expect }) => {
-    const warn = vi.spyOn(console, "warn").mockReturnValue(undefined);
+    const warn = spyOnLog("warn");
     const stop = new AbortController();
     const work = () => new Promise((resolve) => stop.signal.addEventListener("abort", resolve));
     const consumed = consume(

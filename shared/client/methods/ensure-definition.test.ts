@@ -1,4 +1,5 @@
-import { beforeEach, describe, it, vi } from "vitest";
+import { beforeEach, describe, it, type Mock } from "vitest";
+import { spyOnLog } from "../../../local/testing/spy-on-log.ts";
 import type { Service } from "../call.ts";
 import { DEFINITION_TTL_MS, REFRESH_RETRY_MS, REFRESH_TIMEOUT_MS } from "../limits.ts";
 import type { Problem } from "../problem.ts";
@@ -13,9 +14,9 @@ const UNAVAILABLE = {
 } as const;
 const CONFLICT = { code: "board_differs", status: 409, retryable: false, detail: "" } as const;
 
+let warn: Mock;
 beforeEach(() => {
-  const warn = vi.spyOn(console, "warn").mockReturnValue(undefined);
-  return () => warn.mockRestore();
+  warn = spyOnLog("warn");
 });
 
 function board() {
@@ -52,7 +53,7 @@ describe("a definition that cannot be stored", () => {
     state.nowMs += DEFINITION_TTL_MS;
     expect(await Promise.all([top(), top()])).toEqual([{ data: "top" }, { data: "top" }]);
     expect(state.puts).toEqual([undefined, REFRESH_TIMEOUT_MS]);
-    expect(console.warn).toHaveBeenCalledExactlyOnceWith(expect.stringContaining('board "arena"'));
+    expect(warn).toHaveBeenCalledExactlyOnceWith(expect.stringContaining('board "arena"'));
     state.nowMs += REFRESH_RETRY_MS;
     await top();
     expect(state.puts).toHaveLength(3);

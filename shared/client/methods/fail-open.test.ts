@@ -1,4 +1,5 @@
-import { describe, it, vi } from "vitest";
+import { describe, it } from "vitest";
+import { spyOnLog } from "../../../local/testing/spy-on-log.ts";
 import type { Service } from "../call.ts";
 import type { ApiResult } from "../response.ts";
 import { failOpen } from "./fail-open.ts";
@@ -51,10 +52,8 @@ describe("a limiter that fails open", () => {
 
   it("also allows a call when the store is over its plan's limit, but not if it is misconfigured", async ({
     expect,
-    onTestFinished,
   }) => {
-    const warn = vi.spyOn(console, "warn").mockImplementation(() => {});
-    onTestFinished(() => warn.mockRestore());
+    spyOnLog("warn");
     const failure = (overQuota: boolean) => ({
       error: { code: "redis_unavailable", status: 503, retryable: false, detail: "", overQuota },
     });
@@ -63,20 +62,15 @@ describe("a limiter that fails open", () => {
     expect((await call(1, failure(false))).result).toEqual(failure(false));
   });
 
-  it("adds `failedOpen` to the result of an older service", async ({ expect, onTestFinished }) => {
-    const warn = vi.spyOn(console, "warn").mockImplementation(() => {});
-    onTestFinished(() => warn.mockRestore());
+  it("adds `failedOpen` to the result of an older service", async ({ expect }) => {
+    spyOnLog("warn");
     const response = new Response(null, { headers: { "Kv-Limiter": "fail-open" } });
     const { result } = await setUp()(1, { ...ALLOWED, response });
     expect(result.data).toMatchObject({ failedOpen: true });
   });
 
-  it("allows every call during an outage, and warns once in ten seconds", async ({
-    expect,
-    onTestFinished,
-  }) => {
-    const warn = vi.spyOn(console, "warn").mockImplementation(() => {});
-    onTestFinished(() => warn.mockRestore());
+  it("allows every call during an outage, and warns once in ten seconds", async ({ expect }) => {
+    const warn = spyOnLog("warn");
     const call = setUp();
     for (let i = 0; i <= 100; i += 1) {
       expect((await call(100, i % 2 === 0 ? DOWN : UNCOUNTED)).result).toEqual(UNCOUNTED);

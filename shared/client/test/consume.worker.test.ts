@@ -1,5 +1,6 @@
 import { exports } from "cloudflare:workers";
-import { describe, inject, it, vi } from "vitest";
+import { describe, inject, it } from "vitest";
+import { claimLinesAbout, spyOnLog } from "../../../local/testing/spy-on-log.ts";
 import {
   type ConsumeOptions,
   createClient,
@@ -122,7 +123,8 @@ describe("a consumer", () => {
       ordered: true,
       maxDeliveries: 2,
     });
-    const warn = vi.spyOn(console, "warn").mockReturnValue();
+    const warn = spyOnLog("warn");
+    claimLinesAbout(path.topic);
     const reasons: unknown[] = [];
     await consumeUntil({ ...path, retryMs: 0, timeoutMs: 20 }, async ({ payload }, signal) => {
       if (payload === "bad") throw new PermanentError("no such user");
@@ -138,7 +140,6 @@ describe("a consumer", () => {
     ]);
     // Each is logged by both the service and the consumer.
     expect(warn.mock.calls.join().match(/became a dead letter/g)).toHaveLength(4);
-    warn.mockRestore();
   });
 
   it("gets a failed message again, before those behind it in its partition", async ({ expect }) => {

@@ -1,5 +1,6 @@
 import { Readable } from "node:stream";
 import { describe, it, vi } from "vitest";
+import { spyOnLog } from "../../../local/testing/spy-on-log.ts";
 import { jsonValue, toJson } from "./opaque-values.ts";
 
 class Empty {}
@@ -51,9 +52,8 @@ describe("a value for JSON", () => {
     expect(toJson(jsonValue("value", new Attachment()))).toBe('{"name":"mug.png"}');
   });
 
-  it("has the path of each dropped part logged once", ({ expect, onTestFinished }) => {
-    const warn = vi.spyOn(console, "warn").mockImplementation(() => {});
-    onTestFinished(() => warn.mockRestore());
+  it("has the path of each dropped part logged once", ({ expect }) => {
+    const warn = spyOnLog("warn");
     const line = { tags: new Set("a"), empty: {}, own: { toJSON: () => 1, hidden: new Map() } };
     for (const _ of [1, 2]) toJson({ lines: [line, line], index: new Map() }, "order");
     expect(warn.mock.calls.flat()).toEqual([

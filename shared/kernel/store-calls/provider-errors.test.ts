@@ -1,5 +1,6 @@
 import { globSync, readFileSync } from "node:fs";
-import { describe, it, onTestFinished, vi } from "vitest";
+import { describe, it } from "vitest";
+import { spyOnLog } from "../../../local/testing/spy-on-log.ts";
 import { logProviderError, maskUserData } from "./provider-errors.ts";
 
 describe("an unrecognized error of a provider", () => {
@@ -51,8 +52,7 @@ describe("an unrecognized error of a provider", () => {
   });
 
   it("is logged once a minute, even if its numbers change", ({ expect }) => {
-    const warn = vi.spyOn(console, "warn").mockImplementation(() => {});
-    onTestFinished(() => warn.mockRestore());
+    const warn = spyOnLog("warn");
     for (const text of ["ERR usage 1", "ERR usage 2", "ERR moved"]) {
       logProviderError({ provider: "P", text }, 0);
     }

@@ -1,6 +1,7 @@
 import { readFile } from "node:fs/promises";
 import { beforeEach, describe, expect, it, vi } from "vitest";
 import { directPostgres } from "../../../../local/testing/direct-stores.ts";
+import { spyOnLog } from "../../../../local/testing/spy-on-log.ts";
 import { useStarted } from "../../../../local/testing/use-test-stores.ts";
 import { sleep } from "../../../../shared/kernel/time.ts";
 import type { PostgresPort } from "../../../../shared/postgres/port.ts";
@@ -153,11 +154,8 @@ describe("the database of 0.6.0", () => {
     expect(await write("lost1", ABSENT)).toMatchObject(REPLAYED_REJECTION);
   });
 
-  it("serves a role that cannot migrate it, and is migrated once that is possible", async ({
-    onTestFinished,
-  }) => {
-    const warn = vi.spyOn(console, "warn").mockImplementation(() => {});
-    onTestFinished(() => warn.mockRestore());
+  it("serves a role that cannot migrate it, and is migrated once that is possible", async () => {
+    const warn = spyOnLog("warn");
     await run(`CREATE ROLE worker; GRANT USAGE ON SCHEMA public TO worker;
       GRANT SELECT, INSERT, UPDATE, DELETE ON ALL TABLES IN SCHEMA public TO worker;
       GRANT USAGE ON edge_kv_items_version TO worker; SET ROLE worker`);

@@ -4,6 +4,7 @@
  */
 import { readFileSync } from "node:fs";
 import { describe, expect, it, vi } from "vitest";
+import { spyOnLog } from "../../../../local/testing/spy-on-log.ts";
 import { sleep } from "../../../../shared/kernel/time.ts";
 import * as waitUntil from "../../../runtime/wait-until.ts";
 import type { Kv } from "../../index.ts";
@@ -371,7 +372,7 @@ it.for<readonly [Store, Call]>([
   const site = new Site();
   site.states[store] = "dead";
   await learnOfOutage(site, call);
-  const log = vi.mocked(console.error).mockClear();
+  const log = spyOnLog("error");
   for (let n = 0; n < 20; n += 1) await site.measure(() => call(site));
   expect(log.mock.calls.length).toBeLessThanOrEqual(5);
   await learnOfOutage(site, call, -2_000);

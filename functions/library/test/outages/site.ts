@@ -13,6 +13,7 @@ import type { StoreWrite } from "../../../../durable-objects/bloom-sstable/write
 import { createNodes } from "../../../../durable-objects/distributed-lock/redis-node.ts";
 import { memorySql } from "../../../../local/testing/memory-sql.ts";
 import { nodeSql } from "../../../../local/testing/node-sql.ts";
+import { spyOnLog } from "../../../../local/testing/spy-on-log.ts";
 import { createClient } from "../../../../shared/client/index.ts";
 import { asRecord } from "../../../../shared/kernel/as-record.ts";
 import { once } from "../../../../shared/kernel/once.ts";
@@ -118,8 +119,7 @@ export class Site {
     });
     // The shortest pauses make for the most requests.
     vi.spyOn(Math, "random").mockReturnValue(0);
-    for (const level of ["log", "warn", "error"] as const)
-      vi.spyOn(console, level).mockReturnValue();
+    for (const level of ["log", "warn", "error"] as const) spyOnLog(level);
     vi.stubGlobal("fetch", (url: string, init: RequestInit) =>
       whenConnected(() => this.#fetch(new URL(url), init)),
     );

@@ -2,11 +2,12 @@
 
 import { runDurableObjectAlarm, runInDurableObject } from "cloudflare:test";
 import { afterEach, beforeEach, describe, it, vi } from "vitest";
+import { spyOnLog } from "../../../../local/testing/spy-on-log.ts";
 import { partitionOfKey } from "../../../../shared/protocols/line-streams/topic-config.ts";
 import { MessageFetcher } from "../../consumers/message-fetcher.ts";
 import { call, createConsumedTopic, gate, until } from "./fixture.ts";
 
-beforeEach(() => void vi.spyOn(console, "warn").mockImplementation(() => {}));
+beforeEach(() => void spyOnLog("warn"));
 afterEach(() => void vi.restoreAllMocks());
 
 type Consumed = ReturnType<typeof createConsumedTopic>;

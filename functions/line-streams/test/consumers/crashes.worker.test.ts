@@ -1,12 +1,13 @@
 import { runDurableObjectAlarm, runInDurableObject } from "cloudflare:test";
 import { afterEach, beforeEach, describe, it, vi } from "vitest";
+import { spyOnLog } from "../../../../local/testing/spy-on-log.ts";
 import { partitionOfKey } from "../../../../shared/protocols/line-streams/topic-config.ts";
 import { CrashIsolation } from "../../consumers/crash-isolation.ts";
 import { messageId } from "../../message-id.ts";
 import type { Delivery } from "../../poll.ts";
 import { createConsumedTopic, until } from "./fixture.ts";
 
-beforeEach(() => void vi.spyOn(console, "warn").mockImplementation(() => {}));
+beforeEach(() => void spyOnLog("warn"));
 afterEach(() => void vi.restoreAllMocks());
 
 const PARTITIONS = [0, 1, 2, 3];

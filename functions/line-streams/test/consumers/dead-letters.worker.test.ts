@@ -1,6 +1,7 @@
 import { runDurableObjectAlarm, runInDurableObject } from "cloudflare:test";
 import { env } from "cloudflare:workers";
 import { afterEach, beforeEach, describe, it, vi } from "vitest";
+import { spyOnLog } from "../../../../local/testing/spy-on-log.ts";
 import { monitoring } from "../../../monitoring/index.ts";
 import { type ConsumedDeadLetter, consumers, PermanentError } from "../../consumers/index.ts";
 import type { HandlerOptions } from "../../consumers/registry.ts";
@@ -10,7 +11,7 @@ let logged: string[];
 beforeEach(() => {
   logged = [];
   for (const level of ["error", "warn"] as const) {
-    vi.spyOn(console, level).mockImplementation((line) => logged.push(`${level} ${line}`));
+    spyOnLog(level).mockImplementation((line) => logged.push(`${level} ${line}`));
   }
 });
 afterEach(() => void vi.restoreAllMocks());

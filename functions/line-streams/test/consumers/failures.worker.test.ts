@@ -1,5 +1,6 @@
 import { env } from "cloudflare:workers";
 import { afterEach, beforeEach, describe, it, vi } from "vitest";
+import { claimLinesAbout, spyOnLog } from "../../../../local/testing/spy-on-log.ts";
 import { KvError } from "../../../../shared/client/problem.ts";
 import { patterns } from "../../../library/patterns.ts";
 import { consumers, PermanentError } from "../../consumers/index.ts";
@@ -9,7 +10,7 @@ let logged: string[];
 beforeEach(() => {
   logged = [];
   for (const level of ["error", "warn"] as const) {
-    vi.spyOn(console, level).mockImplementation((...parts) => logged.push(parts.join(" ")));
+    spyOnLog(level).mockImplementation((...parts) => logged.push(parts.join(" ")));
   }
 });
 afterEach(() => void vi.restoreAllMocks());
@@ -86,6 +87,7 @@ describe("a topic's definition in `consumers`", () => {
     expect,
   }) => {
     const name = `defined-${crypto.randomUUID()}`;
+    claimLinesAbout(name);
     await kv.topic(name).send(1);
     consumers({ [name]: { retentionMs: 60_000, partitions: 2, g: ({ id }) => id } });
     await kv.topic(name).send(2);

@@ -5,6 +5,7 @@
 import { runDurableObjectAlarm, runInDurableObject } from "cloudflare:test";
 import { env, exports } from "cloudflare:workers";
 import { inject, vi } from "vitest";
+import { claimLinesAbout } from "../../../../local/testing/spy-on-log.ts";
 import { topicKeys } from "../../../../shared/protocols/line-streams/keys.ts";
 import { patterns } from "../../../library/patterns.ts";
 import { type ConsumedMessage, consumers } from "../../consumers/index.ts";
@@ -23,6 +24,7 @@ export function createConsumedTopic({
   ...settings
 }: Partial<HandlerOptions<object>> = {}) {
   const name = http.newName();
+  claimLinesAbout(name);
   const seen: ConsumedMessage[] = [];
   const g: HandlerOptions<object> = {
     retryMs: 1,

@@ -3,6 +3,7 @@
 import { runInDurableObject } from "cloudflare:test";
 import { env } from "cloudflare:workers";
 import { afterEach, beforeEach, describe, inject, it, vi } from "vitest";
+import { claimLinesAbout, spyOnLog } from "../../../../local/testing/spy-on-log.ts";
 import { readSubrequestLimit } from "../../../../shared/config/subrequest-limit.ts";
 import { topicKeys } from "../../../../shared/protocols/line-streams/keys.ts";
 import { PARTITION_PENDING_MAX } from "../../../../shared/protocols/line-streams/limits.ts";
@@ -15,9 +16,9 @@ let logged: unknown[] = [];
 let warned: string[] = [];
 beforeEach(() => {
   logged = [];
-  vi.spyOn(console, "error").mockImplementation((line) => logged.push(line));
+  spyOnLog("error").mockImplementation((line) => logged.push(line));
   warned = [];
-  vi.spyOn(console, "warn").mockImplementation((line) => warned.push(String(line)));
+  spyOnLog("warn").mockImplementation((line) => warned.push(String(line)));
 });
 afterEach(() => void vi.restoreAllMocks());
 
@@ -177,6 +178,7 @@ describe("SUBREQUEST_LIMIT", () => {
   });
 
   it("keeps that alarm if it is malformed, and says so", async ({ expect }) => {
+    claimLinesAbout("SUBREQUEST_LIMIT is malformed");
     expect((await drain("many", 50)).alarms).toBeGreaterThanOrEqual(9);
     expect(warned).toContainEqual(expect.stringContaining("SUBREQUEST_LIMIT is malformed"));
   });

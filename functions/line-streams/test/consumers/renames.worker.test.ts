@@ -1,8 +1,9 @@
 /** Deployments that change the consumers, including the steps of "Rename or remove a consumer" in the manual. */
 import { runDurableObjectAlarm, runInDurableObject } from "cloudflare:test";
 import { env } from "cloudflare:workers";
-import { beforeEach, describe, it, vi } from "vitest";
+import { beforeEach, describe, it } from "vitest";
 import { StreamMonitor } from "../../../../durable-objects/line-streams/stream-monitor.ts";
+import { spyOnLog } from "../../../../local/testing/spy-on-log.ts";
 import { topicKeys } from "../../../../shared/protocols/line-streams/keys.ts";
 import { patterns } from "../../../library/patterns.ts";
 import { type ConsumedMessage, consumers, type Handlers } from "../../consumers/index.ts";
@@ -17,8 +18,7 @@ let lines: string[];
 
 beforeEach(() => {
   lines = [];
-  const spy = vi.spyOn(console, "warn").mockImplementation((line) => void lines.push(String(line)));
-  return () => spy.mockRestore();
+  spyOnLog("warn").mockImplementation((line) => void lines.push(String(line)));
 });
 
 const warningsOf = ({ name }: Consumed) => lines.filter((line) => line.includes(name));

@@ -1,5 +1,5 @@
 import { describe, inject, it } from "vitest";
-import { spyOnWarnings } from "../../../../local/testing/spy-on-warnings.ts";
+import { spyOnLog } from "../../../../local/testing/spy-on-log.ts";
 import { consume } from "../../consume.ts";
 import { decodeEventId, resume, streamEvents } from "../../http/subscribe.ts";
 import { ACK, createCalls, GROUP, payloadsOf } from "../calls.ts";
@@ -69,7 +69,7 @@ describe("on a plan that allows 50 subrequests", () => {
 
 describe("a subscription that another failure cuts off", () => {
   it("logs the cause", async ({ expect }) => {
-    const warn = spyOnWarnings();
+    const warn = spyOnLog("warn");
     const fixture = createFixture({ ...inject("redis"), token: "wrong" });
     const subscription = { topic: "orders", group: GROUP, consumer: "ann", revision: "" };
     const events = streamEvents(

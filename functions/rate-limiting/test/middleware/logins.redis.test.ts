@@ -1,6 +1,7 @@
 import { type Context, Hono } from "hono";
-import { beforeEach, describe, inject, it, vi } from "vitest";
+import { beforeEach, describe, inject, it } from "vitest";
 import { createTap } from "../../../../local/testing/redis-interceptor.ts";
+import { spyOnLog } from "../../../../local/testing/spy-on-log.ts";
 import type { InlinePolicies } from "../../inline/inline-policies.ts";
 import { rateLimit } from "../../middleware.ts";
 import { ALGORITHMS } from "../../policy.ts";
@@ -11,8 +12,7 @@ const LOGIN = { name: "login", algorithm: "gcra", limit: 3, windowMs: MONTH_MS }
 
 // These tests' sites use one policy name with different limits, which logs a warning.
 beforeEach(() => {
-  vi.spyOn(console, "warn").mockImplementation(() => {});
-  return () => vi.restoreAllMocks();
+  spyOnLog("warn");
 });
 
 /**

@@ -1,6 +1,6 @@
 import { type Context, Hono } from "hono";
 import { beforeEach, describe, it } from "vitest";
-import { spyOnWarnings } from "../../../../local/testing/spy-on-warnings.ts";
+import { spyOnLog } from "../../../../local/testing/spy-on-log.ts";
 import { stoppedTime } from "../../../../local/testing/stopped-time.ts";
 import { useTestStores } from "../../../../local/testing/use-test-stores.ts";
 import { sleep } from "../../../../shared/kernel/time.ts";
@@ -227,7 +227,7 @@ describe("the middleware", () => {
   });
 
   it("logs the cause of a 503, of failing open and of a failed settlement", async ({ expect }) => {
-    const warn = spyOnWarnings();
+    const warn = spyOnLog("warn");
     const access = () => fixture.request();
     const limiter = rateLimit({ access, policies: [policy()] });
     const app = new Hono().get("/", limiter, async (c) => {

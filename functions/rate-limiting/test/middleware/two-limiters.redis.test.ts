@@ -4,8 +4,9 @@
  * isolate does.
  */
 import { Hono } from "hono";
-import { beforeEach, describe, it, vi } from "vitest";
+import { beforeEach, describe, it, type Mock } from "vitest";
 import { resetIsolate } from "../../../../local/testing/reset-isolate.ts";
+import { spyOnLog } from "../../../../local/testing/spy-on-log.ts";
 import { useTestStores } from "../../../../local/testing/use-test-stores.ts";
 import type { InlinePolicy } from "../../inline/inline-policies.ts";
 import { createFixture, type Fixture } from "../fixture.ts";
@@ -18,10 +19,10 @@ const SIGN_IN = { limit: 2, windowMs: 24 * HOUR_MS };
 const { redis } = useTestStores("redis");
 let fixture: Fixture;
 
+let warn: Mock;
 beforeEach(() => {
   fixture = createFixture(redis);
-  vi.spyOn(console, "warn").mockImplementation(() => {});
-  return () => vi.restoreAllMocks();
+  warn = spyOnLog("warn");
 });
 
 type Numbers = Omit<InlinePolicy, "name" | "algorithm"> & Partial<InlinePolicy>;
@@ -56,8 +57,8 @@ describe("two limiters with one name", () => {
       expect(await other(1)).toEqual([200, 0]);
       expect(await other(1)).toEqual([429, 0]);
       expect(await other(0)).toEqual([200, 0]);
-      expect(console.warn).toHaveBeenCalledWith(expect.stringContaining('called "api"'));
-      expect(console.warn).toHaveBeenCalledTimes(2);
+      expect(warn).toHaveBeenCalledWith(expect.stringContaining('called "api"'));
+      expect(warn).toHaveBeenCalledTimes(2);
     },
   );
 
@@ -121,13 +122,13 @@ describe("a limiter that changes with a deployment", () => {
   itOnBothStores("logs once that the newer limit outlasts a rollback", async ({ expect }) => {
     const newer = await deployed({ limit: 100, windowMs: HOUR_MS, revision: 2 });
     await newer(0);
-    expect(console.warn).not.toHaveBeenCalled();
+    expect(warn).not.toHaveBeenCalled();
     const rolledBack = await deployed({ limit: 1, windowMs: HOUR_MS });
     expect([await rolledBack(0), await rolledBack(0)]).toEqual([
       [200, 98],
       [200, 97],
     ]);
-    expect(console.warn).toHaveBeenCalledExactlyOnceWith(
+    expect(warn).toHaveBeenCalledExactlyOnceWith(
       expect.stringMatching(
         /"api" \(tenant "test"\) has revision 1 .* limit of 100\..* with revision 3\./,
       ),

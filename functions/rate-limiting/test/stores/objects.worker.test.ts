@@ -11,8 +11,9 @@ import {
 } from "cloudflare:test";
 import { env } from "cloudflare:workers";
 import { Hono } from "hono";
-import { describe, it, vi } from "vitest";
+import { describe, it } from "vitest";
 import { SWEEP_ROWS_MAX } from "../../../../durable-objects/rate-limiting/rows.ts";
+import { spyOnLog } from "../../../../local/testing/spy-on-log.ts";
 import { hash32 } from "../../../../shared/kernel/encoding/hash32.ts";
 import { patterns } from "../../../library/index.ts";
 import { createObjectLookup, objectBinding } from "../../../runtime/durable-object-call.ts";
@@ -174,9 +175,8 @@ describe("the store of a deployment", () => {
     [{ INSTANCE: "a b" }, "INSTANCE is malformed"],
   ] as const)(
     "is missing if its settings are incomplete (%#)",
-    async ([settings, reported], { expect, onTestFinished }) => {
-      const log = vi.spyOn(console, "error").mockImplementation(() => {});
-      onTestFinished(() => log.mockRestore());
+    async ([settings, reported], { expect }) => {
+      spyOnLog("error");
       expect(() => createLimiter({ env: settings })).toThrow(reported);
       await expect(patterns(settings).rateLimit("api").check("ann")).rejects.toThrow(reported);
     },

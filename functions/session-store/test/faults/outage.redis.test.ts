@@ -1,12 +1,13 @@
 import { afterEach, beforeEach, describe, it, vi } from "vitest";
 import { ignoreStalls } from "../../../../local/testing/ignore-stalls.ts";
+import { spyOnLog } from "../../../../local/testing/spy-on-log.ts";
 import { startTestRedis } from "../../../../local/testing/stores.ts";
 import { useTestStores } from "../../../../local/testing/use-test-stores.ts";
 import { openBrowser } from "../browser.ts";
 import { startIsolate } from "../deployment.ts";
 
 beforeEach(() => {
-  vi.spyOn(console, "error").mockImplementation(() => undefined);
+  spyOnLog("error");
 });
 
 afterEach(() => vi.restoreAllMocks());

@@ -1,5 +1,6 @@
 import { type Context, Hono } from "hono";
-import { describe, inject, it, vi } from "vitest";
+import { describe, inject, it } from "vitest";
+import { spyOnLog } from "../../../../local/testing/spy-on-log.ts";
 import { withLongDeadline } from "../../../http/test/long-deadline.ts";
 import { session, sessionStore, signInOrThrow } from "../../index.ts";
 import { ORIGIN, ownApp } from "../own-app.ts";
@@ -196,10 +197,8 @@ describe.for(DOORS)("a browser behind $door", (paths) => {
 
   it("gets the host's cookie and logs a warning if the domain does not match", async ({
     expect,
-    onTestFinished,
   }) => {
-    const warn = vi.spyOn(console, "warn").mockImplementation(() => {});
-    onTestFinished(() => warn.mockRestore());
+    const warn = spyOnLog("warn");
     for (const domain of ["hop.test", "https://shop.test", `${crypto.randomUUID()}.test`]) {
       const { jar, setDomain, signIn } = open();
       setDomain(domain);

@@ -1,6 +1,6 @@
 /** The contract with a framework's cookie store. `local/build/test/frameworks/` tests the real ones. */
-import { afterEach, describe, inject, it, vi } from "vitest";
-import { spyOnWarnings } from "../../../../local/testing/spy-on-warnings.ts";
+import { describe, inject, it, vi } from "vitest";
+import { spyOnLog } from "../../../../local/testing/spy-on-log.ts";
 import { inOtherIsolate } from "../../../../shared/testing/other-isolate.ts";
 import { type CookieStore, type Visitor, withSession, withVisitor } from "../../index.ts";
 import { FRONT_END, ORIGIN, ownApp } from "../own-app.ts";
@@ -9,8 +9,6 @@ import { withPatientSessions } from "../patient-sessions.ts";
 const NAME = "__Host-sid";
 const REDIRECT = { status: 303, location: "/" };
 const { env, signedIn, isOpen } = ownApp(inject("redis"));
-
-afterEach(() => void vi.restoreAllMocks());
 
 const signIn = (visitor: Visitor) => visitor.signInOrThrow({ userId: "ann" });
 const userOf = ({ session }: Visitor) => session?.userId;
@@ -162,7 +160,7 @@ describe("withVisitor", () => {
   });
 
   it("throws if the save fails", async ({ expect }) => {
-    vi.spyOn(console, "error").mockImplementation(() => {});
+    spyOnLog("error");
     const { visit } = newRequest({ Cookie: await signedIn({ userId: "ann" }) });
     await expect(
       visit(({ session }) => session?.set("text", "x".repeat(17_000))),
@@ -172,7 +170,7 @@ describe("withVisitor", () => {
   it("throws the same status and code whether Redis fails a read or a sign-in", async ({
     expect,
   }) => {
-    spyOnWarnings();
+    spyOnLog("warn");
     for (const Cookie of [await signedIn({ userId: "ann" }), ""]) {
       await expect(
         newRequest({ Cookie }).visit(signIn, { UPSTASH_REDIS_REST_TOKEN: "wrong" }),

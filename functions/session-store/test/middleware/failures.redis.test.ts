@@ -1,7 +1,7 @@
 import { type Context, Hono } from "hono";
-import { afterEach, beforeEach, describe, inject, it, vi } from "vitest";
+import { beforeEach, describe, inject, it, vi } from "vitest";
 import { ignoreStalls } from "../../../../local/testing/ignore-stalls.ts";
-import { spyOnWarnings } from "../../../../local/testing/spy-on-warnings.ts";
+import { spyOnLog } from "../../../../local/testing/spy-on-log.ts";
 import { type CurrentSession, session, signIn, signInOrThrow } from "../../index.ts";
 import { createFixture } from "../fixture.ts";
 import { FRONT_END, ORIGIN, ownApp } from "../own-app.ts";
@@ -15,10 +15,9 @@ let log: string[] = [];
 beforeEach(() => {
   log = [];
   for (const level of ["error", "warn"] as const) {
-    vi.spyOn(console, level).mockImplementation((line) => void log.push(String(line)));
+    spyOnLog(level).mockImplementation((line) => void log.push(String(line)));
   }
 });
-afterEach(() => void vi.restoreAllMocks());
 
 const nested = (depth: number): unknown => JSON.parse("[".repeat(depth) + "]".repeat(depth));
 
@@ -88,7 +87,7 @@ describe("a failure of Redis", () => {
     async ([action, step], { expect }) => {
       const { env, signedIn } = ownApp(redis);
       const headers = { Cookie: await signedIn({ userId: "ann" }) };
-      const warn = spyOnWarnings();
+      const warn = spyOnLog("warn");
       const wrongEnv = { ...env, UPSTASH_REDIS_REST_TOKEN: "wrong" };
       const app = new Hono().get("/", session(), async (c) => {
         c.env = wrongEnv;
@@ -106,7 +105,7 @@ describe("a failure of Redis", () => {
   it("during a renewal is only logged", async ({ expect }) => {
     const { env, signedIn } = ownApp(redis);
     const headers = { Cookie: await signedIn({ userId: "ann" }) };
-    const warn = spyOnWarnings();
+    const warn = spyOnLog("warn");
     const access = createFixture(redis, { instance: env.INSTANCE }).request();
     const failing = createFixture({ ...redis, token: "wrong" }).request();
     const renewals: Promise<unknown>[] = [];

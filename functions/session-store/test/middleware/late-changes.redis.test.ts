@@ -1,14 +1,14 @@
 import { type Context, Hono } from "hono";
-import { afterEach, beforeEach, describe, inject, it, vi } from "vitest";
+import { beforeEach, describe, inject, it } from "vitest";
+import { spyOnLog } from "../../../../local/testing/spy-on-log.ts";
 import { session, signInOrThrow, type Visitor, withSession } from "../../index.ts";
 import { ORIGIN, ownApp } from "../own-app.ts";
 
 let log: string[] = [];
 beforeEach(() => {
   log = [];
-  vi.spyOn(console, "error").mockImplementation((line) => void log.push(line));
+  spyOnLog("error").mockImplementation((line) => void log.push(line));
 });
-afterEach(() => void vi.restoreAllMocks());
 
 const inHono: typeof withSession = async ({ url, headers }, env, handler) =>
   await new Hono()

@@ -1,14 +1,12 @@
 import { Hono } from "hono";
-import { afterEach, describe, inject, it, vi } from "vitest";
+import { describe, inject, it, vi } from "vitest";
 import { resetIsolate } from "../../../../local/testing/reset-isolate.ts";
-import { spyOnWarnings } from "../../../../local/testing/spy-on-warnings.ts";
+import { spyOnLog } from "../../../../local/testing/spy-on-log.ts";
 import { type Visitor, type WithSessionOptions, withSession } from "../../index.ts";
 import { FRONT_END, ORIGIN, ownApp } from "../own-app.ts";
 import { withPatientSessions } from "../patient-sessions.ts";
 
 type Handler = (visitor: Visitor) => Response | Promise<Response>;
-
-afterEach(() => void vi.restoreAllMocks());
 
 /** What SvelteKit's `redirect()` throws. */
 const REDIRECT = { status: 303, location: "/home" };
@@ -159,7 +157,7 @@ describe("withSession", () => {
     });
 
     it("stops a Next.js page after a failed save, which it logs", async ({ expect }) => {
-      const log = vi.spyOn(console, "error").mockImplementation(() => {});
+      const log = spyOnLog("error");
       const { send, signIn } = open();
       await signIn();
       await expect(send(guard([overfill]))).rejects.toBe(NEXT_REDIRECT);
@@ -167,7 +165,7 @@ describe("withSession", () => {
     });
 
     it("stops a Next.js page if another request ends the rotated session", async ({ expect }) => {
-      vi.spyOn(console, "error").mockImplementation(() => {});
+      spyOnLog("error");
       const { send, signIn } = open();
       await signIn();
       const steps = [
@@ -219,8 +217,8 @@ describe("withSession", () => {
     await expect(withSession(new Request(ORIGIN), undefined, () => new Response())).rejects.toThrow(
       /env, but got undefined.*cloudflare:workers/,
     );
-    vi.spyOn(console, "error").mockImplementation(() => {});
-    const warn = spyOnWarnings();
+    spyOnLog("error");
+    const warn = spyOnLog("warn");
     resetIsolate();
     const { session } = await import("../../index.ts");
     await new Hono().use(session()).request(ORIGIN);
@@ -238,13 +236,13 @@ describe("withSession", () => {
   });
 
   it("logs a cookie that an error keeps from being sent", async ({ expect }) => {
-    const log = vi.spyOn(console, "error").mockImplementation(() => {});
+    const log = spyOnLog("error");
     await expect(open().send(signInThen(throwing(new Error("broken"))))).rejects.toThrow("broken");
     expect(log).toHaveBeenCalledWith(expect.stringContaining("cookie was not sent"));
   });
 
   it("responds with the error of a failed save or sign-in", async ({ expect }) => {
-    vi.spyOn(console, "error").mockImplementation(() => {});
+    spyOnLog("error");
     const { send, read, signIn } = open();
     await signIn();
     const theme = "x".repeat(17_000);
