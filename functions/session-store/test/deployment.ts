@@ -31,10 +31,10 @@ export function startIsolate(redis: { readonly url: string; readonly token: stri
       { id: "k", sha256: bytesToHex(sha256(utf8ToBytes(KEY))), tenant: TENANT, scopes: ["write"] },
     ]),
     SESSION_SECRETS: JSON.stringify({ [SECRET.kid]: SECRET.secret }),
-  } as unknown as Env;
+  }) as unknown as Env;
   return {
     fetch: async (url, init) => await app.fetch(new Request(url, init), env, CONTEXT),
     origin: "https://sessions.test",
     key: KEY,
-  });
+  };
 }
