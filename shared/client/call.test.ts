@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, describe, it, vi } from "vitest";
 import { call, type Service, send } from "./call.ts";
-import { retryUntilResponse } from "./consumer/poll-loop.ts";
 import { buildRequest } from "./request.ts";
+import { retryUntilResponse } from "./retry-until-response.ts";
 import type { Route } from "./routes.ts";
 
 const SUBMIT = "POST /leaderboard/boards/{board}/scores";

@@ -7,8 +7,13 @@
  * become a dead letter.
  */
 
-import { groupLabel, toFailure } from "../../../shared/client/consumer/failure.ts";
-import type { Message } from "../../../shared/client/consumer/poll-loop.ts";
+import {
+  type FailureNotes,
+  groupLabel,
+  logFailedMessage,
+  toFailure,
+} from "../../../shared/client/consumer/failure.ts";
+import type { Message } from "../../../shared/client/consumer/message-source.ts";
 import { redeliveryDelayMs } from "../../../shared/client/consumer/retry-delay.ts";
 import { Watchdog } from "../../../shared/client/consumer/watchdog.ts";
 import { isUpstreamSubrequestLimit } from "../../../shared/kernel/errors.ts";
@@ -92,10 +97,8 @@ export class Handler {
     }
   }
 
-  report(error: unknown, message?: Message, { advice = "", willRetry = false } = {}): void {
-    const failed = `${groupLabel(this.#group)}: message ${message?.id} has failed`;
-    if (willRetry) console.warn(`${failed}, and will be retried.${advice}`, error);
-    else console.error(`${failed}.${advice}`, error);
+  report(error: unknown, message: Message, notes?: FailureNotes): void {
+    logFailedMessage(this.#group, message.id, error, notes);
   }
 
   /** Reports what the handler threw. */

@@ -14,7 +14,7 @@ import type { ConsumedGroup, ConsumerObject, WakeupResult } from "./schedule-wak
 
 export type { Bytes, Operations } from "../../../shared/client/api.ts";
 export { PermanentError } from "../../../shared/client/consumer/failure.ts";
-export type { Message } from "../../../shared/client/consumer/poll-loop.ts";
+export type { Message } from "../../../shared/client/consumer/message-source.ts";
 export type { JsonOf } from "../../../shared/client/json-of.ts";
 export type { DeadLetter } from "../../../shared/client/patterns/line-streams.ts";
 export type { TopicDefinition } from "../../../shared/client/patterns/topic-definition.ts";

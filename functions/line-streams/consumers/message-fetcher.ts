@@ -5,7 +5,7 @@
 
 import { type Service, send } from "../../../shared/client/call.ts";
 import { type Failure, groupLabel, isFinal } from "../../../shared/client/consumer/failure.ts";
-import type { Message } from "../../../shared/client/consumer/poll-loop.ts";
+import type { Message } from "../../../shared/client/consumer/message-source.ts";
 import type { Setting } from "../../../shared/config/read-binding.ts";
 import { subrequestsOf } from "../../../shared/config/subrequest-limit.ts";
 import { assert } from "../../../shared/kernel/assert.ts";

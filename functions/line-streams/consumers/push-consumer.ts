@@ -21,15 +21,15 @@ import {
 } from "../../../durable-objects/line-streams/abandoned-groups.ts";
 import { wakeBy } from "../../../durable-objects/set-alarm.ts";
 import { call } from "../../../shared/client/call.ts";
-import { Consumer, type Message } from "../../../shared/client/consumer/poll-loop.ts";
-import { type Dispatch, requester } from "../../../shared/client/methods/invoke.ts";
+import type { Message, MessageSource } from "../../../shared/client/consumer/message-source.ts";
+import { Consumer } from "../../../shared/client/consumer/poll-loop.ts";
+import { receiptCalls } from "../../../shared/client/consumer/service-source.ts";
+import { requester } from "../../../shared/client/methods/invoke.ts";
 import type { WorkerEnv } from "../../../shared/config/read-binding.ts";
 import { exponentialDelayMs } from "../../../shared/kernel/backoff.ts";
 import { warnOnce } from "../../../shared/kernel/warnings.ts";
-import {
-  BACKOFF_MS_MAX,
-  CONSUMER_NAME,
-} from "../../../shared/protocols/line-streams/push-consumers.ts";
+import type { Group } from "../../../shared/protocols/line-streams/group-config.ts";
+import { BACKOFF_MS_MAX } from "../../../shared/protocols/line-streams/push-consumers.ts";
 import { logFailure } from "../../http/log.ts";
 import { HUB_NOT_BOUND_MESSAGE } from "../../http/metrics/hub-binding.ts";
 import { createDirectService } from "../../library/patterns-of.ts";
@@ -155,58 +155,63 @@ export class PushConsumer {
         const untilMs = this.#shouldFetch ? startedAtMs : this.#state.announcedUntilMs(startedAtMs);
         return await this.#endRun({ untilMs, failures: 0 });
       }
-      const { visibilityMs, maxDeliveries, ordered: isOrdered } = group;
-      const service = fetcher.acrossAlarms(createService(this.#env, { tenant: of.tenant }));
-      const dispatch: Dispatch = async (route, input) => {
-        if (route.endsWith("/poll")) {
-          const { max } = input.body as { readonly max: number };
-          return { data: { messages: await this.#poll(fetcher, max, consumer.isIdle) } };
-        }
-        // After a failed extension, a message can be lost without `onError` being called.
-        if (route.endsWith("/extend")) this.#drainedState = null;
-        return await call(service, route, input);
-      };
-      const path = { topic: of.topic, group: of.group };
-      const { clock, random } = this.#createDeps();
-      const pause = (forMs: number) => this.#pause.set(fetcher.declared, clock() + forMs);
-      const handler = new Handler(of, fetcher, {
-        env: this.#env,
-        clock,
-        random,
-        pause,
-        visibilityMs,
-        maxDeliveries,
-      });
-      // In other groups, a finished message makes no further one available.
-      const mayUnblock = isOrdered || fetcher.declared.perKey !== undefined;
-      const consumer: Consumer = new Consumer(
-        { request: requester(dispatch), clock: service.clock, path, visibilityMs },
-        {
-          consumer: CONSUMER_NAME,
-          leaves: false,
-          isOrdered,
-          isOnePerPartition: true,
-          parallel: fetcher.declared.parallel,
-          retryMs: fetcher.declared.retryMs,
-          maxDeliveries,
-          work: (message, signal) => handler.handle(message, signal),
-          retry: (message, error) => handler.retry(message, error).then(() => this.#requestFetch()),
-          onError: (error, message) => {
-            this.#requestFetch();
-            handler.report(error, message);
-          },
-          onReleased: (message) => {
-            this.#isolation.release(fetcher.getDelivery(message));
-            const mayFindMore = mayUnblock || this.#hasFetchFailed;
-            if (mayFindMore && this.#drainedState === null) this.#requestFetch();
-            else this.#resume();
-          },
-        },
-      );
-      await consumer.run(stopSignal);
+      await this.#createConsumer(of, fetcher, group).run(stopSignal);
     } catch (error) {
       await this.#handleFailure(error, !stopSignal.aborted);
     }
+  }
+
+  #createConsumer(of: ConsumedGroup, fetcher: MessageFetcher, group: Group): Consumer {
+    const { visibilityMs, maxDeliveries, ordered: isOrdered } = group;
+    const service = fetcher.acrossAlarms(createService(this.#env, { tenant: of.tenant }));
+    const request = requester((route, input) => call(service, route, input));
+    const path = { topic: of.topic, group: of.group };
+    const { clock, random } = this.#createDeps();
+    const pause = (forMs: number) => this.#pause.set(fetcher.declared, clock() + forMs);
+    const handler = new Handler(of, fetcher, {
+      env: this.#env,
+      clock,
+      random,
+      pause,
+      visibilityMs,
+      maxDeliveries,
+    });
+    const { ack, extend } = receiptCalls(request, { path, visibilityMs });
+    const source: MessageSource = {
+      poll: (max) => this.#poll(fetcher, max, consumer.isIdle),
+      ack,
+      nack: async (message, thrown) => {
+        await handler.retry(message, thrown);
+        this.#requestFetch();
+        return null;
+      },
+      extend: (receipts, limits) => {
+        // After a failed extension, a message can be lost without `onError` being called.
+        this.#drainedState = null;
+        return extend(receipts, limits);
+      },
+    };
+    // In other groups, a finished message makes no further one available.
+    const mayUnblock = isOrdered || fetcher.declared.perKey !== undefined;
+    const consumer: Consumer = new Consumer(source, {
+      clock: service.clock,
+      visibilityMs,
+      isOrdered,
+      isOnePerPartition: true,
+      parallel: fetcher.declared.parallel,
+      work: (message, signal) => handler.handle(message, signal),
+      onError: (error, message) => {
+        this.#requestFetch();
+        handler.report(error, message);
+      },
+      onReleased: (message) => {
+        this.#isolation.release(fetcher.getDelivery(message));
+        const mayFindMore = mayUnblock || this.#hasFetchFailed;
+        if (mayFindMore && this.#drainedState === null) this.#requestFetch();
+        else this.#resume();
+      },
+    });
+    return consumer;
   }
 
   /** A group that this object has never defined is new, not removed. */

@@ -1,20 +1,19 @@
 import { it } from "vitest";
-import type { TypedCall } from "../call-types.ts";
 import { acknowledger } from "./acknowledge.ts";
 import { MessageLost } from "./held-messages.ts";
 
 it("batches receipts that become ready while a request is in flight", async ({ expect }) => {
   const sent: (readonly string[])[] = [];
-  const request = (async (_: string, { body }: { body: { receipts: readonly string[] } }) => {
-    sent.push(body.receipts);
+  const ack = async (receipts: readonly string[]) => {
+    sent.push(receipts);
     await new Promise((resolve) => setTimeout(resolve, 5));
-    const results = body.receipts.map((receipt) => ({
+    const results = receipts.map((receipt) => ({
       receipt,
       status: receipt === "late" ? "stale" : "ok",
     }));
     return { data: { results } };
-  }) as unknown as TypedCall;
-  const acknowledge = acknowledger({ request, path: { topic: "t", group: "g" } });
+  };
+  const acknowledge = acknowledger({ ack });
   const first = ["a", "b"].map(acknowledge);
   await new Promise((resolve) => setTimeout(resolve, 1));
   const second = ["c", "late"].map(acknowledge);

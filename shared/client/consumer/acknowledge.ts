@@ -5,23 +5,17 @@
 
 import { endOfTick } from "../../kernel/batching/tick.ts";
 import { Refused } from "../problem.ts";
-import { type ConsumerGroup, isOk, MessageLost } from "./held-messages.ts";
+import { MessageLost } from "./held-messages.ts";
+import { isOk, type MessageSource } from "./message-source.ts";
 
 /** Resolves to null if the message was acknowledged, or else to the error. */
 export type Acknowledge = (receipt: string) => Promise<Error | null>;
 
 /** Receipts that become ready in one tick, or while a request is in flight, share the next request. */
-export function acknowledger({
-  request,
-  path,
-}: Pick<ConsumerGroup, "request" | "path">): Acknowledge {
+export function acknowledger(source: Pick<MessageSource, "ack">): Acknowledge {
   /** The receipts for the next request. */
   const pendingReceipts: string[] = [];
-  const send = () =>
-    request("POST /line-streams/topics/{topic}/groups/{group}/ack", {
-      path,
-      body: { receipts: pendingReceipts.splice(0) },
-    });
+  const send = () => source.ack(pendingReceipts.splice(0));
   let nextRequest: ReturnType<typeof send> | undefined;
   return async (receipt) => {
     pendingReceipts.push(receipt);

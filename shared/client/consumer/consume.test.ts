@@ -70,9 +70,11 @@ describe("`consume`", () => {
     });
     await vi.runAllTimersAsync();
     await consumed;
-    expect(logs.map(({ mock }) => mock.calls.map(([error]) => error))).toEqual(
-      errors.map((error) => [error]),
-    );
+    // Only the ID is logged, because a payload may contain user data.
+    expect(logs.map(({ mock }) => mock.calls)).toEqual([
+      [["t.g: message 0 has failed, and will be retried.", errors[0]]],
+      [["t.g: message 1 has failed.", errors[1]]],
+    ]);
   });
 
   it.for([9_999, 10_000])(

@@ -5,19 +5,13 @@
 
 import { tenantNote } from "../../kernel/tenant-names.ts";
 import { TIMEOUT_MS_MAX } from "../../protocols/line-streams/limits.ts";
-import type { Service } from "../call.ts";
 import { PARALLEL_MAX, RETRY_MS } from "../limits.ts";
 import { badOption, checkOptions } from "../methods/unknown-options.ts";
-import { newId } from "../new-id.ts";
-import { groupLabel, isFinal, toFailure } from "./failure.ts";
-import type { ConsumerGroup } from "./held-messages.ts";
-import {
-  Consumer,
-  type ConsumerOptions,
-  type Message,
-  retryUntilResponse,
-  type Work,
-} from "./poll-loop.ts";
+import { retryUntilResponse } from "../retry-until-response.ts";
+import { groupLabel, isFinal, logFailedMessage, toFailure } from "./failure.ts";
+import type { Message } from "./message-source.ts";
+import { Consumer, type Work } from "./poll-loop.ts";
+import { type ConsumerService, serviceSource } from "./service-source.ts";
 import { Watchdog } from "./watchdog.ts";
 
 export interface ConsumeOptions {
@@ -35,7 +29,7 @@ export interface ConsumeOptions {
   readonly timeoutMs?: number | undefined;
   /** Abort it to stop: the consumer takes no more messages, and finishes those that it has. */
   readonly signal?: AbortSignal | undefined;
-  /** Receives what `work` throws, and each failed request that the consumer survives. If it throws, `consume` ends. Default: logs a warning, or an error if there will be no retry. */
+  /** Receives what `work` throws, and each failed request that the consumer survives. If it throws, `consume` ends. Default: logs a warning, or an error if there will be no retry, with the message's ID but not its payload. */
   readonly onError?: ((error: unknown, message?: Message) => void) | undefined;
 }
 
@@ -54,8 +48,7 @@ export type ConsumeWish = ConsumeOptions;
  * @throws Refused if no message can ever arrive: the group does not exist, the API key is wrong, …
  */
 export async function consume(
-  service: Pick<ConsumerGroup, "request" | "clock" | "heartbeatThread"> &
-    Pick<Service, "perform" | "tenant">,
+  service: ConsumerService,
   params: ConsumeOptions,
   work: Work,
 ): Promise<void> {
@@ -78,31 +71,34 @@ export async function consume(
   const path = { topic, group };
   const read = () =>
     service.request("GET /line-streams/topics/{topic}/groups/{group}", { path, signal });
-  const { clock, perform, tenant } = service;
+  const { clock, tenant } = service;
   const logged = { ...path, tenant };
   const prefix = tenantNote(tenant) === "" ? [] : [`${groupLabel(logged)}:`];
   const warn = (error: unknown) => console.warn(...prefix, error);
   const groupInfo = await retryUntilResponse(read, onError ?? warn, signal);
   if (!groupInfo) return;
-  const watchdog = new Watchdog({ ...logged, timeoutMs, stalledMs: groupInfo.visibilityMs, clock });
+  const { visibilityMs, maxDeliveries } = groupInfo;
+  const watchdog = new Watchdog({ ...logged, timeoutMs, stalledMs: visibilityMs, clock });
   const logFailure = (error: unknown, message?: Message) => {
-    if (message === undefined) warn(error);
-    else if (isFinal(toFailure(error), message, groupInfo.maxDeliveries))
-      console.error(...prefix, error, message);
-    else console.warn(...prefix, error, message);
+    if (message === undefined) return warn(error);
+    const willRetry = !isFinal(toFailure(error), message, maxDeliveries);
+    logFailedMessage(logged, message.id, error, { willRetry });
   };
-  const options: ConsumerOptions = {
-    consumer: params.consumer ?? newId(),
-    leaves: params.consumer === undefined,
-    isOrdered: groupInfo.ordered,
-    isRemote: perform === undefined,
-    parallel,
+  const source = serviceSource(service, {
+    path,
+    storedPath: { topic: groupInfo.topic, group: groupInfo.group },
+    consumer: params.consumer,
+    visibilityMs,
     retryMs,
-    maxDeliveries: groupInfo.maxDeliveries,
+    maxDeliveries,
+    onError: onError ?? logFailure,
+  });
+  await new Consumer(source, {
+    clock,
+    visibilityMs,
+    isOrdered: groupInfo.ordered,
+    parallel,
     onError: onError ?? logFailure,
     work: (message, lostSignal) => watchdog.run((signal) => work(message, signal), lostSignal),
-  };
-  const storedPath = { topic: groupInfo.topic, group: groupInfo.group };
-  const { visibilityMs } = groupInfo;
-  await new Consumer({ ...service, path, storedPath, visibilityMs }, options).run(signal);
+  }).run(signal);
 }

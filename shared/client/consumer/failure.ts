@@ -61,6 +61,23 @@ export function groupLabel({ tenant, topic, group }: LoggedGroup): string {
   return `${topic}.${group}${tenantNote(tenant)}`;
 }
 
+export interface FailureNotes {
+  readonly advice?: string;
+  readonly willRetry?: boolean;
+}
+
+/** Logs a failed message by its ID, because its payload and key may contain user data. */
+export function logFailedMessage(
+  group: LoggedGroup,
+  id: string,
+  error: unknown,
+  { advice = "", willRetry = false }: FailureNotes = {},
+): void {
+  const failed = `${groupLabel(group)}: message ${id} has failed`;
+  if (willRetry) console.warn(`${failed}, and will be retried.${advice}`, error);
+  else console.error(`${failed}.${advice}`, error);
+}
+
 /** The log line for a new dead letter. It contains neither the payload nor the error. */
 export function deadLetterNotice(group: LoggedGroup, id: string): string {
   return `${groupLabel(group)}: message ${id} became a dead letter. See its lastError with deadLetters() or in the console, then redrive or discard it.`;

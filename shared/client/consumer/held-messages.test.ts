@@ -1,5 +1,4 @@
 import { afterEach, beforeEach, it, vi } from "vitest";
-import type { TypedCall } from "../call-types.ts";
 import { HeldMessages } from "./held-messages.ts";
 
 beforeEach(() => void vi.useFakeTimers({ now: 0 }));
@@ -7,16 +6,14 @@ afterEach(() => void vi.useRealTimers());
 
 it("extends a message in time after an extension that has hung", async ({ expect }) => {
   const sentAtMs: number[] = [];
-  const request = (async (_: string, { deadlineMs }: { deadlineMs: number }) => {
+  const extend = async (_: unknown, { deadlineMs }: { deadlineMs: number }) => {
     sentAtMs.push(Date.now());
     if (sentAtMs.length > 1) return { data: { results: [{ receipt: "a", status: "ok" }] } };
     await new Promise((resolve) => setTimeout(resolve, deadlineMs - 1));
-    return { error: { code: "no_answer", retryable: true } };
-  }) as unknown as TypedCall;
+    return { error: { code: "no_answer", detail: "", status: 0, retryable: true } };
+  };
   const over = new AbortController();
-  const path = { topic: "t", group: "g" };
-  const group = { request, clock: Date.now, path, visibilityMs: 30_000 };
-  const held = new HeldMessages(group);
+  const held = new HeldMessages({ extend }, { clock: Date.now, visibilityMs: 30_000 });
   held.add(["a"]);
   const signal = held.get("a")?.lost.signal;
   const kept = held.keep(over.signal);

@@ -4,24 +4,15 @@
  */
 
 import { BrandedError } from "../../kernel/isolate-wide.ts";
-import type { Operations } from "../api.ts";
-import type { TypedCall } from "../call-types.ts";
 import { sleepUntilRenewal } from "../event-loop-lag.ts";
-import type { HeartbeatThread } from "../heartbeat-thread.ts";
 import { EXTENSIONS_PER_TIMEOUT } from "../limits.ts";
-import { newId } from "../new-id.ts";
+import { isOk, type MessageSource } from "./message-source.ts";
 
-export interface ConsumerGroup {
-  readonly request: TypedCall;
+export interface Reservation {
   /** A monotonic clock in milliseconds. */
   readonly clock: () => number;
-  readonly path: { readonly topic: string; readonly group: string };
   /** The visibility timeout: how long a message stays with its consumer unless it is extended. */
   readonly visibilityMs: number;
-  /** Extends visibility timeouts while a handler blocks the event loop. */
-  readonly heartbeatThread?: HeartbeatThread | undefined;
-  /** `path` with the names as they are stored. `request` escapes names by itself, but the heartbeat thread does not. */
-  readonly storedPath?: ConsumerGroup["path"] | undefined;
 }
 
 /** The message's visibility timeout has expired, and another consumer may have received it. */
@@ -43,27 +34,24 @@ interface HeldMessage {
   untilMs: number;
 }
 
-const EXTEND = "POST /line-streams/topics/{topic}/groups/{group}/extend";
+type Extender = Pick<MessageSource, "extend" | "extendInBackground">;
 
 /** The in-flight messages, keyed by receipt. */
 export class HeldMessages extends Map<string, HeldMessage> {
-  readonly #group: ConsumerGroup;
-  /**
-   * Identifies this consumer to the heartbeat thread. Its name is not enough, because consumers of two groups may share
-   * one.
-   */
-  readonly #id = newId();
+  readonly #source: Extender;
+  readonly #reservation: Reservation;
   /** When the event loop was last blocked for long enough that messages received in the meantime may have been lost. */
   blockedAtMs: number = -Infinity;
 
-  constructor(group: ConsumerGroup) {
+  constructor(source: Extender, reservation: Reservation) {
     super();
-    this.#group = group;
+    this.#source = source;
+    this.#reservation = reservation;
   }
 
   /** Must be called before any of these messages is handled, because a handler may block the event loop. */
   add(receipts: readonly string[]): void {
-    const untilMs = this.#group.clock() + this.#group.visibilityMs;
+    const untilMs = this.#reservation.clock() + this.#reservation.visibilityMs;
     for (const receipt of receipts) {
       this.set(receipt, { lost: new AbortController(), untilMs });
     }
@@ -72,13 +60,13 @@ export class HeldMessages extends Map<string, HeldMessage> {
 
   /** Whether half of the message's visibility timeout is left, as it always is while extensions succeed. */
   hasTimeToSpare(receipt: string): boolean {
-    const { clock, visibilityMs } = this.#group;
+    const { clock, visibilityMs } = this.#reservation;
     return (this.get(receipt)?.untilMs ?? 0) - clock() > visibilityMs / 2;
   }
 
   /** Keeps extending the visibility timeouts until `stopSignal` is aborted. */
   async keep(stopSignal: AbortSignal): Promise<void> {
-    const { clock, visibilityMs } = this.#group;
+    const { clock, visibilityMs } = this.#reservation;
     // Start the heartbeat thread now, so that it is running when the first message arrives.
     this.#notifyHeartbeatThread();
     try {
@@ -107,14 +95,14 @@ export class HeldMessages extends Map<string, HeldMessage> {
    * @throws the reason of `signal`
    */
   async extend(signal: AbortSignal): Promise<void> {
-    const { request, clock, path, visibilityMs } = this.#group;
+    const { clock, visibilityMs } = this.#reservation;
     this.#notifyHeartbeatThread();
     if (!this.size) return;
     const untilMs = clock() + visibilityMs;
-    const body = this.#buildExtendBody();
+    const receipts = [...this.keys()];
     const deadlineMs = visibilityMs / EXTENSIONS_PER_TIMEOUT;
-    const { data, error } = await request(EXTEND, { path, body, deadlineMs, signal });
-    for (const receipt of body.receipts) {
+    const { data, error } = await this.#source.extend(receipts, { deadlineMs, signal });
+    for (const receipt of receipts) {
       const message = this.get(receipt);
       if (!message) continue;
       const isRejected = !error?.retryable;
@@ -123,24 +111,7 @@ export class HeldMessages extends Map<string, HeldMessage> {
     }
   }
 
-  #buildExtendBody() {
-    return { receipts: [...this.keys()], visibilityMs: this.#group.visibilityMs };
-  }
-
   #notifyHeartbeatThread(): void {
-    const { heartbeatThread, storedPath, visibilityMs } = this.#group;
-    const path = storedPath ?? this.#group.path;
-    const heldMs = this.size && visibilityMs;
-    heartbeatThread?.(this.#id, heldMs, EXTEND, { path, body: this.#buildExtendBody() });
+    this.#source.extendInBackground?.([...this.keys()]);
   }
-}
-
-/** Whether an `ack` or `extend` succeeded for this receipt. */
-export function isOk(
-  data: Operations[typeof EXTEND]["data"] | undefined,
-  receipt: string,
-): boolean {
-  return (
-    data?.results.some((result) => result.receipt === receipt && result.status === "ok") ?? false
-  );
 }

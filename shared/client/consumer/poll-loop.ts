@@ -11,85 +11,28 @@
 import { endOfTick } from "../../kernel/batching/tick.ts";
 import { traced } from "../../kernel/trace-hook.ts";
 import { PARTITIONS_MAX } from "../../protocols/line-streams/limits.ts";
-import { backoffMs, onAbort, pause } from "../abortable.ts";
-import { PARALLEL_MAX, POLL_GRACE_MS, POLL_WAIT_MS } from "../limits.ts";
-import { mayBeUnsupported } from "../older-services.ts";
-import { random } from "../platform.ts";
-import { type Problem, Refused } from "../problem.ts";
+import { onAbort, pause } from "../abortable.ts";
+import { PARALLEL_MAX, POLL_GRACE_MS } from "../limits.ts";
 import { type Acknowledge, acknowledger } from "./acknowledge.ts";
-import { deadLetterNotice, toFailure } from "./failure.ts";
-import { type ConsumerGroup, HeldMessages } from "./held-messages.ts";
-import { redeliveryDelayMs, skippedRetriesMs } from "./retry-delay.ts";
+import { HeldMessages, type Reservation } from "./held-messages.ts";
+import type { Message, MessageSource } from "./message-source.ts";
+import { skippedRetriesMs } from "./retry-delay.ts";
 
-/** A delivered message. */
-export type Message = {
-  /** Unique within the topic, and the same for each redelivery. */
-  id: string;
-  /** Its partition, from 0. */
-  partition: number;
-  /** The key that it was sent with, or `null`. */
-  key: string | null;
-  /** The JSON that was sent. */
-  payload: unknown;
-  /** Starts at 1. */
-  deliveries: number;
-  /** Opaque, and valid for this delivery only. */
-  receipt: string;
-  /** When it entered the topic, in Unix milliseconds. */
-  producedAt: number;
-};
 export type Work = (message: Message, signal: AbortSignal) => Promise<unknown>;
 
-export interface ConsumerOptions {
-  readonly consumer: string;
+export interface ConsumerOptions extends Reservation {
   readonly parallel: number;
-  readonly retryMs: number;
-  readonly maxDeliveries: number;
   readonly isOrdered: boolean;
   /**
    * Whether polls return at most one message per partition of an ordered group, so that no message waits behind
    * another.
    */
   readonly isOnePerPartition?: boolean;
-  /** The service runs elsewhere, so this program does not see its log. */
-  readonly isRemote?: boolean;
   readonly work: Work;
-  /** Whether the consumer leaves the group (is removed from it) when it stops. */
-  readonly leaves: boolean;
-  readonly onError: (error: unknown, message?: Message) => void;
+  /** Receives the error of a message that could not be settled. */
+  readonly onError: (error: unknown, message: Message) => void;
   /** Called when a message is no longer held, whether it succeeded, failed or was lost. */
   readonly onReleased?: (message: Message) => void;
-  /**
-   * Handles a message whose `work` has thrown. The default calls `onError`, and sends a `nack` with exponential
-   * backoff.
-   */
-  readonly retry?: (message: Message, error: unknown) => Promise<void>;
-}
-
-/**
- * Retries `send` while the service is unavailable. Returns null if `signal` is aborted before there is a response, even
- * if the abort makes `send` throw.
- */
-export async function retryUntilResponse<Data>(
-  send: () => Promise<{ readonly data?: Data | undefined; readonly error?: Problem | undefined }>,
-  onError: ConsumerOptions["onError"],
-  signal: AbortSignal | undefined,
-): Promise<Data | null> {
-  for (let failures = 0; !signal?.aborted; failures += 1) {
-    const { data, error } = await send().catch(
-      (reason: unknown): Awaited<ReturnType<typeof send>> => {
-        if (signal?.aborted) return {};
-        throw reason;
-      },
-    );
-    if (!error) return data ?? null;
-    if (!error.retryable) throw new Refused(error);
-    onError(new Refused(error));
-    // The service rejects these calls at almost no cost, and a long backoff would delay the recovery.
-    const outagePauseMs = error.storeDown ? error.retryAfterMs : undefined;
-    await pause(outagePauseMs ?? backoffMs(failures), signal);
-  }
-  return null;
 }
 
 export class Consumer {
@@ -114,13 +57,13 @@ export class Consumer {
   /** Aborted to cancel the poll that is in flight. */
   readonly #abortPoll = new AbortController();
   readonly #acknowledge: Acknowledge;
-  readonly #group: ConsumerGroup;
+  readonly #source: MessageSource;
   readonly #options: ConsumerOptions;
 
-  constructor(group: ConsumerGroup, options: ConsumerOptions) {
-    this.#heldMessages = new HeldMessages(group);
-    this.#acknowledge = acknowledger(group);
-    this.#group = group;
+  constructor(source: MessageSource, options: ConsumerOptions) {
+    this.#heldMessages = new HeldMessages(source, options);
+    this.#acknowledge = acknowledger(source);
+    this.#source = source;
     this.#options = options;
   }
 
@@ -142,7 +85,8 @@ export class Consumer {
         const capacity = this.#pollCapacity();
         if (capacity > 0) await this.#startLanes(await this.#poll(capacity));
         else await this.#nextLaneChange();
-        // Handlers that return together share the next poll. It follows their acknowledgement, which waits once.
+        // Handlers that return together share the next poll. Wait two ticks: their acknowledgements take one, and must
+        // be sent first.
         await endOfTick().then(endOfTick);
       }
     } catch (error) {
@@ -152,7 +96,7 @@ export class Consumer {
       finished.abort();
       await extending;
       unlisten();
-      if (this.#options.leaves) await this.#leaveGroup();
+      await this.#source.leave?.(this.#hasSettledAll);
     }
     if (this.#fatalErrors.length > 0) throw this.#fatalErrors[0];
   }
@@ -176,24 +120,15 @@ export class Consumer {
     return Math.min(freeSlots, room - (freeSlots - 1));
   }
 
-  /** @throws Refused, what `onError` throws, and the reason of `#abortPoll` */
+  /** @throws what the source throws, and the reason of `#abortPoll` */
   async #poll(max: number): Promise<readonly Message[]> {
-    const { request, path, clock } = this.#group;
-    const { consumer, onError } = this.#options;
     const signal = this.#abortPoll.signal;
-    const sentAtMs = clock();
-    const send = () =>
-      request("POST /line-streams/topics/{topic}/groups/{group}/poll", {
-        path,
-        body: { consumer, max, waitMs: POLL_WAIT_MS },
-        signal,
-      });
-    const polled = await retryUntilResponse(send, onError, this.#stopPolling.signal);
-    if (!polled) return [];
-    this.#heldMessages.add(polled.messages.map(({ receipt }) => receipt));
+    const sentAtMs = this.#options.clock();
+    const messages = await this.#source.poll(max, { signal, stopSignal: this.#stopPolling.signal });
+    this.#heldMessages.add(messages.map(({ receipt }) => receipt));
     // The event loop was blocked during the poll, so another consumer may already have these messages.
     if (this.#heldMessages.blockedAtMs >= sentAtMs) await this.#heldMessages.extend(signal);
-    return polled.messages;
+    return messages;
   }
 
   /** Resolves when each message has a slot. */
@@ -245,24 +180,28 @@ export class Consumer {
 
   /** Handles and settles one message. Returns false if it will be redelivered. */
   async #processMessage(message: Message): Promise<boolean> {
-    const { work, onError, retry } = this.#options;
+    const { work, clock } = this.#options;
     const signal = this.#heldMessages.get(message.receipt)?.lost.signal;
     if (!signal || signal.aborted) return false;
-    const startedAtMs = this.#group.clock();
+    const startedAtMs = clock();
     try {
       await traced("line-streams.deliver", async () => void (await work(message, signal)));
     } catch (error) {
-      await (retry ? retry(message, error) : this.#nack(message, error));
+      const failure = await this.#source.nack(message, error);
+      if (failure) this.#reportUnsettled(failure, message);
       // The handler may have spent the time on retries already. A clock that was set back must not add to it.
-      const pauseMs = skippedRetriesMs(error) - Math.max(0, this.#group.clock() - startedAtMs);
+      const pauseMs = skippedRetriesMs(error) - Math.max(0, clock() - startedAtMs);
       if (pauseMs > 0) await this.#pauseSlot(message, pauseMs);
       return false;
     }
     const failure = await this.#finish(message);
-    if (!failure) return true;
+    if (failure) this.#reportUnsettled(failure, message);
+    return !failure;
+  }
+
+  #reportUnsettled(error: Error, message: Message): void {
     this.#hasSettledAll = false;
-    onError(failure, message);
-    return false;
+    this.#options.onError(error, message);
   }
 
   /** Acknowledges a message, and lets the next poll start meanwhile, unless that could find the message overdue. */
@@ -276,32 +215,5 @@ export class Consumer {
     } finally {
       this.#finishingLanes -= 1;
     }
-  }
-
-  /** Reports the failure, and sends a `nack` so that the message is redelivered after a delay. */
-  async #nack(message: Message, failure: unknown): Promise<void> {
-    const { request, path } = this.#group;
-    const { onError, isRemote } = this.#options;
-    onError(failure, message);
-    const delayMs = redeliveryDelayMs(failure, message, this.#options, random);
-    const nack = (failureFields: object) =>
-      request("POST /line-streams/topics/{topic}/groups/{group}/nack", {
-        path,
-        body: { receipts: [message.receipt], delayMs, ...failureFields },
-      });
-    const first = await nack(toFailure(failure));
-    const { data, error } = mayBeUnsupported("nackFailure", first.error) ? await nack({}) : first;
-    if (isRemote && data?.results[0]?.dead) console.warn(deadLetterNotice(path, message.id));
-    if (!error) return;
-    this.#hasSettledAll = false;
-    onError(new Refused(error), message);
-  }
-
-  async #leaveGroup(): Promise<void> {
-    const { request, path } = this.#group;
-    await request("DELETE /line-streams/topics/{topic}/groups/{group}/consumers/{consumer}", {
-      path: { ...path, consumer: this.#options.consumer },
-      query: { settled: `${this.#hasSettledAll}` },
-    });
   }
 }

@@ -7,7 +7,7 @@ export type { CallOptions } from "../call-types.ts";
 export type { ConsumeOptions, ConsumeWish } from "../consumer/consume.ts";
 export { PermanentError } from "../consumer/failure.ts";
 export { MessageLost } from "../consumer/held-messages.ts";
-export type { Message } from "../consumer/poll-loop.ts";
+export type { Message } from "../consumer/message-source.ts";
 export type { JsonOf } from "../json-of.ts";
 export { LockLost, LockRefused, LockRefused as LockRefusedError } from "../methods/lock-errors.ts";
 export type { IdempotentOptions } from "../methods/options.ts";

@@ -6,12 +6,12 @@
 import { tenantNote } from "../../kernel/tenant-names.ts";
 import { pause } from "../abortable.ts";
 import type { Service } from "../call.ts";
-import { retryUntilResponse } from "../consumer/poll-loop.ts";
 import type { JsonOf } from "../json-of.ts";
 import { WATCH_PAUSE_MS, WATCH_WAIT_MS } from "../limits.ts";
 import { dispatcher } from "../methods/invoke.ts";
 import { checkOptions } from "../methods/unknown-options.ts";
 import type { ResponseLike } from "../response.ts";
+import { retryUntilResponse } from "../retry-until-response.ts";
 import { JSON_OR_BYTES, type Read, readValue, type ValueOf } from "./value-codec.ts";
 
 export interface Watching<Stored = unknown> {
