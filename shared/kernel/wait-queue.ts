@@ -79,6 +79,10 @@ export class WaitQueue<Member extends Waiter = Waiter> {
     return this.#members.indexOf(member);
   }
 
+  behind({ ticket }: Member): readonly Member[] {
+    return this.#members.filter((member) => member.ticket > ticket);
+  }
+
   remove(member: Member): void {
     const position = this.position(member);
     if (position >= 0) this.#members.splice(position, 1);

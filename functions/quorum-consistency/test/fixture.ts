@@ -55,6 +55,7 @@ export class Fixture {
   after: After = after;
   random: Random = Math.random;
   #stoppedAtMs: number | null = null;
+  readonly #pending: Promise<unknown>[] = [];
   readonly #peers = new VoterHealth();
   readonly #databases: ReadonlyMap<string, Pick<RedisDatabase, "port">>;
   readonly #makeVoters = createVoterFactory(
@@ -115,6 +116,8 @@ export class Fixture {
 
   /** How many commands all nodes have run, those inside scripts included. */
   async commands(): Promise<number> {
+    // A call returns after two replies. Until the third node has caught up, the next call may cost more.
+    await Promise.all(this.#pending.splice(0));
     let calls = 0;
     for (const database of this.#databases.values()) {
       const stats = text(await inspect(database).command(["INFO", "commandstats"]));
@@ -138,7 +141,7 @@ export class Fixture {
       peers: this.#peers,
       onDataLost: () => {},
       onReturned: () => {},
-      waitUntil: () => {},
+      waitUntil: (work) => this.#pending.push(work),
     } satisfies MaintenanceQuorum;
   }
 

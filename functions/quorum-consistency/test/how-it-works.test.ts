@@ -24,11 +24,21 @@ it("sells a seat once, although two buyers have found it free", ({ expect }) => 
   const quorumOf = (name: string) => cluster.quorum(cluster.process(name), 5_000);
   let bobsBooking: ReturnType<typeof book> | undefined;
   const repliesToAnn: Record<string, string> = {};
+  const repliesOfBToBob: string[] = [];
+  const withRecordedPrepare = (voter: Voter): Voter => ({
+    ...voter,
+    async prepare(...request) {
+      const reply = await voter.prepare(...request);
+      if (voter.id === "b") repliesOfBToBob.push(reply.kind);
+      return reply;
+    },
+  });
   const withDelayedAccept = (voter: Voter): Voter => ({
     ...voter,
     async accept(...request) {
-      // 2 and 3. Before Ann's write arrives, B and C promise Bob's higher ballot, and accept his write.
-      bobsBooking ??= book(quorumOf("bob"), "bob");
+      // 2 and 3. B turns Bob away once. Then B and C promise Bob's higher ballot, and accept his write.
+      const bob = quorumOf("bob");
+      bobsBooking ??= book({ ...bob, voters: bob.voters.map(withRecordedPrepare) }, "bob");
       await bobsBooking;
       network.heal("ann", "c");
       const reply = await voter.accept(...request);
@@ -47,6 +57,7 @@ it("sells a seat once, although two buyers have found it free", ({ expect }) => 
     // 4 and 5. Only A accepts Ann's write, and she learns that the seat is taken.
     expect(await annsBooking).toMatchObject({ kind: "refused" });
     expect(await bobsBooking).toMatchObject({ kind: "written" });
+    expect(repliesOfBToBob).toEqual(["preempted", "promised"]);
     expect(repliesToAnn).toEqual({ a: "accepted", b: "preempted", c: "preempted" });
   };
   return world.run(scenario());

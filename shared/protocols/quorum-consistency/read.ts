@@ -92,13 +92,17 @@ export async function read(quorum: Quorum, name: string): Promise<QuorumRead> {
     }
     await backOff(attempts, attempt, attempts.clock() - startedMs);
   }
-  const keepUnchanged = (found: RecordHead, _ballot: string, nowMs: number | null) => {
-    const left = remainingTtlMs(versionOf(found), nowMs);
-    return { record: null, result: { record: found as VotedRecord, left } };
-  };
-  const { result, acks, wasChosen } = await agree(quorum, name, keepUnchanged, {
-    withContent: true,
+  const resultOf = (found: RecordHead, nowMs: number | null) => ({
+    record: found as VotedRecord,
+    left: remainingTtlMs(versionOf(found), nowMs),
   });
+  const { result, acks, wasChosen } = await agree(
+    quorum,
+    name,
+    (found, _ballot, nowMs) => ({ record: null, result: resultOf(found, nowMs) }),
+    // Any other proposer's record will do, so the read need not win a round of its own.
+    { withContent: true, decidedBy: resultOf },
+  );
   const { record, left } = result;
   // Stays positive even if one node's clock is past the expiry, because the quorum has decided that the value exists.
   const expiresInMs = left === null ? null : Math.max(1, left);

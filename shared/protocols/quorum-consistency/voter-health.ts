@@ -2,11 +2,13 @@
  * @module
  * Tracks each voter across calls: whether it responded in time, and its clock offset. A call uses this to query
  * responsive voters first, and to decide when to query an additional voter (hedged requests: Dean and Barroso, "The
- * Tail at Scale", 2013).
+ * Tail at Scale", 2013). It also remembers which of the voters' promises this isolate no longer needs.
  *
  * This only saves time and requests. No guarantee depends on it.
  */
+import { boundedCache } from "../../kernel/bounded-cache.ts";
 import type { Random } from "../../kernel/time.ts";
+import { NO_BALLOT } from "./ballot.ts";
 
 /** The timeout before any voter has responded. It is generous, because the voters may be on another continent. */
 const FIRST_TIMEOUT_MS = 500;
@@ -25,6 +27,8 @@ const LATE_VOTER_RETRY_MS = 1_000;
 const UNAVAILABLE_THRESHOLD_MS = 10_000;
 /** How long a measured clock offset stays valid. */
 const CLOCK_OFFSET_TTL_MS = 10_000;
+/** The number of keys whose last finished round is remembered. */
+const FINISHED_ROUNDS_MAX = 256;
 
 export interface VoterTime {
   /** The voter's time, read at some point between sending the request and receiving the reply. */
@@ -41,6 +45,10 @@ export class VoterHealth {
   /** For each unresponsive voter, when it first failed to respond. */
   readonly #failingSinceMs = new Map<string, number>();
   readonly #clockOffsets = new Map<string, { readonly aheadMs: number; readonly atMs: number }>();
+  readonly #finishedBallots = boundedCache<string>({
+    entriesMax: FINISHED_ROUNDS_MAX,
+    ttlMs: Number.POSITIVE_INFINITY,
+  });
 
   /** The average round-trip time to a voter, or 0 until a voter has responded. */
   get usualMs(): number {
@@ -107,6 +115,18 @@ export class VoterHealth {
   failed(voter: string, nowMs: number): void {
     if (!this.#lateVoters.has(voter)) this.#lateVoters.set(voter, nowMs);
     if (!this.#failingSinceMs.has(voter)) this.#failingSinceMs.set(voter, nowMs);
+  }
+
+  /**
+   * Returns the ballot of this isolate's last finished round for a key. A voter's promise for it is still open if the
+   * round needed no accept, or if the accept has not reached that voter.
+   */
+  finishedBallot(name: string): string {
+    return this.#finishedBallots.get(name, 0) ?? NO_BALLOT;
+  }
+
+  recordFinished(name: string, ballot: string): void {
+    this.#finishedBallots.set(name, ballot, 0);
   }
 
   /** Returns a lower bound on how far the voter's clock is ahead of ours, or null if that is unknown. */

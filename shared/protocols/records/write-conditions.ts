@@ -185,7 +185,7 @@ function fenceMark({ lock, number }: Fence): KnownOp {
   return { id: lock, body: "", nonce: "", untilMs, effect: "fenced", version: String(number) };
 }
 
-function isConditionMet(condition: Precondition, version: string | null): boolean {
+export function isConditionMet(condition: Precondition, version: string | null): boolean {
   switch (condition.kind) {
     case "none":
       return true;

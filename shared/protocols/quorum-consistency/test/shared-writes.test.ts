@@ -1,0 +1,171 @@
+import { describe, it } from "vitest";
+import { subrequestLimitError } from "../../../kernel/errors.ts";
+import { failure } from "../../../kernel/test/manual-clock.ts";
+import { RELIABLE_NETWORK } from "../../../testing/simulation/network.ts";
+import { Simulation } from "../../../testing/simulation/simulation.ts";
+import { read } from "../read.ts";
+import { versionOf } from "../record.ts";
+import { SharedWrites } from "../shared-writes.ts";
+import type { Voter } from "../voter.ts";
+import type { QuorumWrite } from "../write.ts";
+import { Cluster } from "./cluster.ts";
+
+interface SetOptions extends Partial<QuorumWrite> {
+  readonly deadlineMs?: number;
+  /** Changes how this request, and no other, reaches a voter. */
+  readonly fault?: (voter: Voter) => Partial<Voter>;
+}
+
+/** One isolate, 100 ms from the nodes. A write is already in flight, so the next ones queue up behind it. */
+function busyIsolate() {
+  const world = new Simulation(1, setImmediate);
+  const cluster = new Cluster(world);
+  cluster.network.conditions = { ...RELIABLE_NETWORK, travelMs: [50, 55] };
+  const [process, writes] = [cluster.process("p"), new SharedWrites()];
+  /** The writes that have sent a prepare themselves. */
+  const leaders = new Set<string>();
+  const set = (id: string, { deadlineMs = 2_250, fault, ...request }: SetOptions = {}) => {
+    const quorum = cluster.quorum(process, deadlineMs);
+    const voters = quorum.voters.map((voter): Voter => {
+      const faulty = { ...voter, ...fault?.(voter) };
+      const prepare: Voter["prepare"] = (...args) => {
+        leaders.add(id);
+        return faulty.prepare(...args);
+      };
+      return { ...faulty, prepare };
+    });
+    const content = { valueBase64: id, contentType: "" };
+    const op = { id, body: "", nonce: "" };
+    return writes
+      .write({ ...quorum, voters }, "k", { content, op, condition: { kind: "none" }, ...request })
+      .then(
+        ({ result }) => result,
+        (error) => error,
+      );
+  };
+  void set("first");
+  const all = (...sets: ReturnType<typeof set>[]) => world.run(Promise.all(sets));
+  const get = () => world.run(read(cluster.quorum(process, 2_250), "k"));
+  return { world, cluster, set, all, get, leaders };
+}
+
+const WRITTEN = { kind: "written", isReplayed: false };
+const keyed = (id: string, nonce = "1", body = "b") => ({ op: { id, body, nonce } });
+
+describe("the sets of one key in an isolate", () => {
+  it("all succeed at ten times the rate that taking turns allows", async ({ expect }) => {
+    const { world, set, all, leaders } = busyIsolate();
+    const sets = Array.from({ length: 250 }, (_, at) =>
+      world.sleep(world.between(0, 5_000)).then(() => set(`w${at}`, keyed(`w${at}`))),
+    );
+    expect(await all(...sets)).toMatchObject(Array(250).fill(WRITTEN));
+    expect(leaders.size).toBeLessThan(30);
+  });
+
+  it("get their own versions in order, and the last one sets the value and TTL", async ({
+    expect,
+  }) => {
+    const { set, all, get, leaders } = busyIsolate();
+    const results = await all(set("a"), set("b", { ttlMs: 1 }), set("c", { ttlMs: 60_000 }));
+    expect([...leaders]).toEqual(["first", "a"]);
+    const versions = results.map(({ version }) => version);
+    expect([...new Set(versions)].sort()).toEqual(versions);
+    const { record, expiresInMs } = await get();
+    expect([record.content?.valueBase64, versionOf(record)]).toEqual(["c", versions[2]]);
+    expect(expiresInMs).toBeGreaterThan(59_000);
+  });
+
+  it("keep their own idempotency keys and fencing tokens", async ({ expect }) => {
+    const { set, all, get, leaders } = busyIsolate();
+    const fenced = (number: number) =>
+      ({ condition: { kind: "none", fence: { lock: "s/l", number } } }) as const;
+    const [a, , ...others] = await all(
+      set("a", keyed("a")),
+      set("b", fenced(2)),
+      set("c", fenced(1)),
+      set("d", keyed("a", "2", "another body")),
+      set("e", keyed("a", "3")),
+    );
+    expect([...leaders]).toEqual(["first", "a"]);
+    const replay = { ...a, isReplayed: true };
+    expect(others).toEqual([{ kind: "stale_fence", highest: 2 }, { kind: "mismatch" }, replay]);
+    expect(await all(set("f", keyed("a", "4")))).toEqual([replay]);
+    expect((await get()).record.content?.valueBase64).toBe("b");
+  });
+
+  it("do not overtake a delete", async ({ expect }) => {
+    const { set, all } = busyIsolate();
+    const results = await all(set("a"), set("b", { content: null }), set("c"), set("d"));
+    expect(results.map(({ isCreated }) => isCreated)).toEqual([false, undefined, true, false]);
+  });
+
+  it("share a round only with a similar deadline that is no later", async ({ expect }) => {
+    const { set, all, leaders } = busyIsolate();
+    const [long, short] = [{ deadlineMs: 9_000 }, { deadlineMs: 2_000 }];
+    await all(set("a"), set("long", long), set("short", short), set("b"), set("long too", long));
+    expect([...leaders]).toEqual(["first", "a", "long", "short"]);
+  });
+
+  it("are not failed by a leader whose deadline is too short", async ({ expect }) => {
+    const { set, all } = busyIsolate();
+    const results = await all(set("a", { deadlineMs: 450 }), set("b"));
+    expect(results).toMatchObject([{ outcome: "unknown" }, WRITTEN]);
+  });
+});
+
+describe("the followers of a shared round", () => {
+  const outOfSubrequests = () => Promise.reject(subrequestLimitError("redis"));
+
+  it("start their own round if it was not applied", async ({ expect }) => {
+    const { set, all, leaders } = busyIsolate();
+    const fault = () => ({ accept: outOfSubrequests });
+    const results = await all(set("a", { fault }), set("b"), set("c"));
+    expect(results).toMatchObject([{ outcome: "not_applied" }, WRITTEN, WRITTEN]);
+    expect(leaders.size).toBeGreaterThan(2);
+  });
+
+  it("report an unknown outcome, and are not proposed again", async ({ expect }) => {
+    const { cluster, set, all, get, leaders } = busyIsolate();
+    const fault = ({ id }: Voter) => (id === "a" ? {} : { accept: outOfSubrequests });
+    // The last member is a replay, so the record's version is not the round's ballot.
+    const followers = () => [
+      set("b", { ...keyed("b"), deadlineMs: 4_000 }),
+      set("c", { deadlineMs: 4_000 }),
+      set("d", keyed("b", "2")),
+    ];
+    expect(await all(set("a", { fault }), ...followers())).toMatchObject([
+      { reason: "subrequest_limit", outcome: "unknown" },
+      ...Array(3).fill({ reason: "deadline", outcome: "unknown" }),
+    ]);
+    expect([...leaders]).toEqual(["first", "a"]);
+    cluster.network.stop("b");
+    expect((await get()).record.content?.valueBase64).toBe("c");
+    expect(await all(set("b", keyed("b", "3")))).toMatchObject([{ isReplayed: true }]);
+  });
+
+  it("are applied once if the responses to the accept are lost", async ({ expect }) => {
+    const { set, all, get } = busyIsolate();
+    const fault = (voter: Voter): Partial<Voter> => ({
+      accept: (...args) =>
+        voter.accept(...args).then(() => Promise.reject(failure("timeout", "unknown"))),
+    });
+    const [a, b] = await all(set("a", { fault }), set("b"));
+    expect([a, b]).toMatchObject([WRITTEN, WRITTEN]);
+    expect((await get()).record.history).toEqual(["", expect.any(String), b.version]);
+  });
+
+  it("report an unknown outcome at their deadline if the leader has died", async ({ expect }) => {
+    const { world, set, all } = busyIsolate();
+    const startedMs = world.clock();
+    void set("a", { fault: () => ({ accept: () => new Promise(() => {}) }) });
+    expect(await all(set("b"))).toMatchObject([{ outcome: "unknown" }]);
+    expect(world.clock() - startedMs).toBeCloseTo(2_250);
+  });
+
+  it("report that the nodes are down", async ({ expect }) => {
+    const { cluster, set, all } = busyIsolate();
+    for (const node of ["a", "b"]) cluster.network.stop(node);
+    const down = { reason: "too_few_nodes", outcome: "not_applied" };
+    expect(await all(set("a"), set("b"), set("c"))).toMatchObject([down, down, down]);
+  });
+});
