@@ -578,13 +578,40 @@ describe("the backup of a store", () => {
       ];
     };
     await bank.store.clear();
-    expect(await restore()).toEqual(["600 0", "batch batch batch"]);
+    expect(await restore()).toEqual(["600 0", "keys batch batch batch"]);
     await bank.store.clear({ prefix: "100" });
-    expect(await restore()).toEqual(["10 590", "batch keys batch keys keys"]);
+    expect(await restore()).toEqual(["10 590", "keys batch keys batch keys keys"]);
     await bank.store.clear({ prefix: "100" });
     // This writer wins the race against every batch, so the rest is written individually.
     const [counts] = await restore((count) => bank.store.set(`100${count}`, 2));
     expect([counts, await bank.total()]).toEqual(["6 594", 604]);
+  });
+
+  it("warns once about each store that is not empty, even if it has none of the backup's keys", async ({
+    expect,
+  }) => {
+    const bank = await createBank("in-use");
+    const [emptied, movedOn] = [bank.kv.store("emptied"), bank.kv.store("moved-on")];
+    for (const store of [emptied, movedOn]) await store.set("hold", 1);
+    await exportAll(bank.backup());
+    for (const store of [emptied, movedOn]) await store.delete("hold");
+    await movedOn.set("booking", 1);
+    const lines: string[] = [];
+    const backup = bank.backup(undefined, { log: (line) => lines.push(line) });
+    const warnings = () => lines.filter((line) => line.includes("not empty")).toSorted();
+    expect(await importAll(backup)).toMatchObject({ isComplete: true });
+    await replaceStores(backup, async () => true);
+    expect(warnings()).toEqual([
+      expect.stringContaining("--all --store 'auth0|1' --replace, which discards newer writes"),
+      expect.stringContaining("--all --store moved-on --replace"),
+    ]);
+
+    await client.store("in-use").set("booking", 1);
+    const file = getFilePath({ tenant: "in-use", pattern: "bloom-sstable", store: "moved-on" });
+    expect(spawnCommand("import", "--store", "in-use", join(backup.file, file))).toMatchObject({
+      status: 0,
+      stderr: expect.stringContaining("come back beside newer values"),
+    });
   });
 
   it("is skipped, and counted, only if no store can be restored", async ({ expect }) => {
@@ -602,7 +629,7 @@ describe("the backup of a store", () => {
     // Seven stores fail after b has been restored, while j is still waiting.
     const writes = holdRequests("/batch");
     const failOthers: Intercept = async (url) => {
-      if (/stores\/[bj]\//.test(url.pathname)) return undefined;
+      if (/stores\/[bj]\/|\/keys$/.test(url.pathname)) return undefined;
       await writes.intercept(url);
       if (url.pathname.includes("/i/")) return undefined;
       return unavailable();
@@ -623,7 +650,7 @@ describe("the backup of a store", () => {
     const calls: string[] = [];
     const { text } = await importAll(bank.backup(({ pathname }) => calls.push(basename(pathname))));
     expect([calls, text]).toEqual([
-      ["batch", "batch"],
+      ["keys", "batch", "batch"],
       expect.stringContaining("5 records were written"),
     ]);
   });

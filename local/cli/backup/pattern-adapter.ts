@@ -59,8 +59,6 @@ export interface AdapterOptions {
   readonly log?: (sentence: string) => void;
   /** Called with the number of records that a restore has left as they were. */
   readonly onKept?: (count: number) => void;
-  /** Tells the user how to overwrite those records. Default: `REPLACE_HINT`. */
-  readonly replaceHint?: string;
 }
 
 export interface Page {
@@ -198,14 +196,10 @@ export function getRejectionUnlessPresent(
 }
 
 /** Counts existing records that a restore did not overwrite, and notifies the user. */
-export function reportKept(
-  count: number,
-  records: string,
-  { log, onKept, replaceHint = REPLACE_HINT }: AdapterOptions,
-): void {
+export function reportKept(count: number, records: string, { log, onKept }: AdapterOptions): void {
   if (count === 0) return;
   onKept?.(count);
-  log?.(`Some ${records} already exist, and keep their current values. ${replaceHint}`);
+  log?.(`Some ${records} already exist, and keep their current values. ${REPLACE_HINT}`);
 }
 
 interface HasRevision {

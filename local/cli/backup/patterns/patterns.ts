@@ -14,7 +14,7 @@ import {
   type KeyValueTarget,
 } from "./key-values.ts";
 import { createPoliciesAdapter } from "./policies.ts";
-import { createBatchWriter } from "./store-batches.ts";
+import { createStoreImporter } from "./store-import.ts";
 import { createSnapshotReader } from "./store-pages.ts";
 import { assertStoreExists } from "./stores.ts";
 import { createTopicsAdapter } from "./topic-definitions.ts";
@@ -68,24 +68,21 @@ export function createTransfer(client: TargetClient, target: CopyTarget): FileTr
   const { pattern } = target;
   if (pattern in NON_KEY_VALUE_TRANSFERS)
     return NON_KEY_VALUE_TRANSFERS[pattern as NonKeyValuePattern](client, target);
-  if (pattern === "bloom-sstable") {
-    const replaceHint = "To roll a store back, add --store NAME --replace.";
-    return createStoreTransfer(client, { ...target, pattern, replaceHint });
-  }
+  if (pattern === "bloom-sstable") return createStoreTransfer(client, { ...target, pattern });
   return toFileTransfer(() =>
     createKeyValueAdapter(client, { ...target, pattern: pattern as KeyValuePattern }),
   );
 }
 
 function createStoreTransfer(client: TargetClient, target: KeyValueTarget): FileTransfer {
-  const adapter = createKeyValueAdapter(client, target, createBatchWriter(client, target));
+  const adapter = createKeyValueAdapter(client, target);
   return {
     async exportTo(copy) {
       if (!target.isBackup) await assertStoreExists(client, target.store);
       const withSnapshot = () => ({ ...adapter, read: createSnapshotReader(client, target) });
       return await exportFile(copy, withSnapshot);
     },
-    importFrom: (copy) => importFile(copy, adapter),
+    importFrom: (copy) => importFile(copy, createStoreImporter(client, target)),
   };
 }
 

@@ -1,0 +1,63 @@
+/**
+ * @module
+ * Imports into a store, and warns if it is in use. A key that a later batch has deleted comes back while that batch's other
+ * writes may stay, which leaves the store in a state that the app never produced.
+ */
+
+import { shellQuote } from "../../../command-support/suggest-command.ts";
+import { type PatternAdapter, ServiceFailed } from "../pattern-adapter.ts";
+import type { TargetClient } from "../target-client.ts";
+import type { KeyRecord } from "./key-record.ts";
+import { createKeyValueAdapter, type KeyValueTarget } from "./key-values.ts";
+import { createBatchWriter } from "./store-batches.ts";
+import { displayName } from "./stores.ts";
+
+export function createStoreImporter(
+  client: TargetClient,
+  target: KeyValueTarget,
+): PatternAdapter<KeyRecord> {
+  let hasWarned = false;
+  const warn = () => {
+    if (!hasWarned) target.log?.(describeRisk(target));
+    hasWarned = true;
+  };
+  // The only notice of a write is that its key exists, so the warning takes its place.
+  const options = { ...target, log: warn };
+  const writeBatches = createBatchWriter(client, options);
+  let needsCheck = target.log !== undefined;
+  return createKeyValueAdapter(client, options, async (lines) => {
+    if (needsCheck && (await hasKeys(client, target.store))) warn();
+    needsCheck = false;
+    return await writeBatches(lines);
+  });
+}
+
+function describeRisk({ store, isBackup }: KeyValueTarget): string {
+  const name = shellQuote(displayName(store));
+  return [
+    `Warning: the store ${name} is not empty, so keys that were deleted after the export come back beside newer values.`,
+    isBackup ? "Existing keys keep their values." : "Keys that are in the file are overwritten.",
+    `To return to a backup exactly, pause the store's writers and import the backup with --all --store ${name} --replace, which discards newer writes.`,
+  ].join(" ");
+}
+
+/**
+ * Returns false if the store cannot be listed, as with an API key that can only write.
+ *
+ * @throws ServiceFailed if it is unavailable, so that the first write does not wait for it all over again
+ */
+async function hasKeys(client: TargetClient, store: string): Promise<boolean> {
+  // A page can be empty if it has scanned only deleted keys.
+  for (let cursor: string | null = ""; cursor !== null; ) {
+    const page: { cursor: string; limit: number } = { cursor, limit: 1 };
+    const { data, error } = await client.request("GET /bloom-sstable/stores/{store}/keys", {
+      path: { store },
+      query: { ...page, values: "false" },
+    });
+    if (error?.retryable) throw new ServiceFailed(error);
+    if (data === undefined) return false;
+    if (data.items.length > 0) return true;
+    cursor = data.cursor;
+  }
+  return false;
+}
