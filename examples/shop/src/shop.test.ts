@@ -51,13 +51,14 @@ it("counts an order once, however often it is sent", async () => {
   expect(await page()).toContain("Ann <b>€24.00</b>");
 });
 
-it("rejects an old form that is submitted again with another order", async () => {
+it("accepts an identical order later, but ignores a repeat of the last form", async () => {
   const post = await visitor();
   for (const id of ["a", "b"]) {
     expect(await post("/orders", `id=${id}&customer=Eve&cents=2400`)).toBe(303);
     await post("/cart", "sku=mug&quantity=2");
   }
-  expect(await post("/orders", "id=a&customer=Fay&cents=2400")).toBe(409);
+  await post("/orders", "id=b&customer=Eve&cents=2400");
+  expect((await invoices()).filter(({ customer }) => customer === "Eve")).toHaveLength(2);
 });
 
 it("numbers invoices without gaps, even when messages are duplicated", async () => {

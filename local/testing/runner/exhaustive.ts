@@ -31,7 +31,7 @@ export const EXHAUSTIVE_FILES: readonly string[] = [
   "functions/coordinator-ring/test/operator.redis.test.ts",
   "functions/leaderboard/test/faults/full-store.redis.test.ts",
   "functions/library/test/full-stores.test.ts",
-  "functions/library/test/limited-stock/recipe.redis.test.ts",
+  "functions/library/test/interrupted/checkout.redis.test.ts",
   "functions/library/test/outages/healthy-stores.redis.test.ts",
   "functions/library/test/outages/hiccups.redis.test.ts",
   "functions/library/test/outages/outages.redis.test.ts",
