@@ -41,6 +41,31 @@ const OMITTED_MEMBER =
 const COMMENT_LENGTH_MIN = 40;
 const COMMENT_LENGTH_MAX = 150;
 
+/** Finds the `| undefined` of each optional member, which its `?` already implies. */
+function findImpliedUndefined(tree: unknown): (readonly [start: number, end: number])[] {
+  if (typeof tree !== "object" || tree === null) return [];
+  const nested = Object.values(tree).flatMap(findImpliedUndefined);
+  const node = tree as Node;
+  if (node.type !== "TSPropertySignature" || !node.optional) return nested;
+  const type = node.typeAnnotation?.typeAnnotation;
+  const [previous, last] = type?.type === "TSUnionType" ? type.types.slice(-2) : [];
+  if (last?.type !== "TSUndefinedKeyword") return nested;
+  return [...nested, [previous?.end ?? 0, last.end ?? 0]];
+}
+
+const parseStatements = (source: string) =>
+  parse(source, {
+    sourceType: "module",
+    plugins: ["typescript"],
+    createParenthesizedExpressions: true,
+  }).program.body;
+
+function withoutImpliedUndefined(source: string): string {
+  return findImpliedUndefined(parseStatements(source))
+    .sort(([one], [other]) => other - one)
+    .reduce((text, [start, end]) => text.slice(0, start) + text.slice(end), source);
+}
+
 /** Returns each top-level type, class and function by name, without bodies. */
 function parseDeclarations(source: string): Map<string, string> {
   const textOf = (node: Node, end = node.end) => source.slice(node.start ?? 0, end ?? 0);
@@ -51,8 +76,7 @@ function parseDeclarations(source: string): Map<string, string> {
     return text.replace(/^(?:async|declare) /, "").replace(/(?<=options)(: \w+) = \{\}/, "?$1");
   };
   const declarations = new Map<string, string>();
-  for (const statement of parse(source, { sourceType: "module", plugins: ["typescript"] }).program
-    .body) {
+  for (const statement of parseStatements(source)) {
     const node =
       (statement.type === "ExportNamedDeclaration" && statement.declaration) || statement;
     const name = "id" in node && node.id?.type === "Identifier" ? node.id.name : "";
@@ -91,7 +115,9 @@ export function declarationsOf(
   roots: RegExp,
   shown: Set<string>,
 ): string {
-  const own = new Map(sources.flatMap((source) => [...parseDeclarations(source)]));
+  const own = new Map(
+    sources.flatMap((source) => [...parseDeclarations(withoutImpliedUndefined(source))]),
+  );
   const all = new Map([...own, ...parseDeclarations(STAND_INS)]);
   const collect = (name: string): string[] => {
     const declaration = all.get(name);
@@ -112,7 +138,7 @@ function oneLine(code: string): string {
     .replace(/\/\*\*.*?\*\//gs, "")
     .replace(/(?<=[(<])\s*\n\s*(?:\| )?|,?\s*\n\s*(?=[)>])/g, "")
     .replace(/\s+/g, " ")
-    .replace(/readonly (?=\w+\??:)| \| undefined|(?<=[:=]) \||;(?= \})/g, "");
+    .replace(/readonly (?=\w+\??:)|(?<=[:=]) \||;(?= \})/g, "");
   return SIMPLIFICATIONS.reduce((text, [real, simple]) => text.replace(real, simple), joined);
 }
 

@@ -1,0 +1,13 @@
+import { expect, it } from "vitest";
+import { declarationsOf } from "./llms-types.ts";
+
+it.for([
+  ["key?: string | undefined;", "key?: string;"],
+  ["user?: (() => string | undefined) | undefined;", "user?: (() => string | undefined);"],
+  ["user?: () => string | undefined;", "user?: () => string | undefined;"],
+  ["key: string | undefined;", "key: string | undefined;"],
+  ["get(by: { id?: 1 | undefined }): 2 | undefined;", "get(by: { id?: 1 }): 2 | undefined;"],
+])("drops `undefined` only from the optional members of %s", ([member, shown]) => {
+  const text = declarationsOf([`interface Api { ${member} }`], /Api/, new Set());
+  expect(text).toBe(`interface Api {\n  ${shown}\n}`);
+});
