@@ -116,21 +116,21 @@ const FINDINGS = [
     "The shards and the cache have no automatic failover",
   ),
   `Start with ${cheapest} (\`kv.store\`)`,
-  onlyIf(
-    cheapest === fastest,
-    `the fastest and cheapest key-value pattern: ${roughTimeText(distance(fastest).far.meanMs.value)} per call, including ${distance(fastest).delayMs} ms of network delay, and ${price(cheapest)} per million`,
-  ),
+  onlyIf(cheapest === fastest, "the fastest and cheapest key-value pattern"),
+  `${price(cheapest)} per million calls`,
   onlyIf(
     incrementRate > Math.max(...KEY_VALUE_PATTERNS.flatMap(updateRates)),
-    `flash sale, use \`kv.store().increment\`. It handled ${twoDigits(incrementRate)} writes a second on one key from ${lock.callers} callers ${lock.delayMs} ms away, who could send at most about ${twoDigits((lock.callers * 1_000) / lock.delayMs)}`,
+    `flash sale, use \`kv.store().increment\`. It handled ${twoDigits(incrementRate)} writes a second on one key`,
   ),
-  `the same store managed only ${range(updateRates(madeFor("counters")))}`,
   `must stay available, use ${steadiest}`,
   `With ${defaultPasses(results, steadiest)[0]?.database} down, it lost nothing, returned no errors, and took at most ${roughTimeText(down(steadiest).longestMs)}`,
-  `It costs ${price(steadiest)} per million`,
 ];
 
 const DETAILS = [
+  `${roughTimeText(distance(fastest).far.meanMs.value)} per call, including ${distance(fastest).delayMs} ms of network delay`,
+  `from ${lock.callers} callers ${lock.delayMs} ms away, who could send at most about ${twoDigits((lock.callers * 1_000) / lock.delayMs)}`,
+  `the same store managed only ${range(updateRates(madeFor("counters")))}`,
+  `It costs ${price(steadiest)} per million`,
   `${cheaperSurvivor} also survived, and costs ${price(cheaperSurvivor)}, but paused for up to ${roughTimeText(down(cheaperSurvivor).longestMs)}`,
   `Choose ${madeFor("database-reads")} if the data belongs in Postgres, and ${madeFor("beyond-one-redis")} if it outgrows`,
   `covers ${freePerDay(cheapest, "write")} ${cheapest} writes a day`,
@@ -139,7 +139,7 @@ const DETAILS = [
   `the higher with ${lock.isolates} isolates`,
   `for ${percentText(readShare)} reads`,
   `On a single Redis, the lock costs ${listPrice("distributed-lock", "kv.lock")}`,
-  `costs ${listPrice("line-streams", "send a message", "deliver to consumers(), in a backlog")} in a backlog, ${listPrice("line-streams", "send a message", "deliver to consumers(), in a backlog, 500 ms handler")} if each call takes half a second, and ${listPrice("line-streams", "send a message", "deliver to consumers(), after a pause")} after a pause`,
+  `costs ${listPrice("line-streams", "send a message", "deliver to a webhook, in a backlog")} in a backlog, ${listPrice("line-streams", "send a message", "deliver to a webhook, in a backlog, 500 ms handler")} if each call takes half a second, and ${listPrice("line-streams", "send a message", "deliver to consumers(), after a pause")} after a pause`,
   `Above ${FIXED_PLANS[0].usd / commandUsd} million Redis commands a month`,
   `two round trips of the holder's own work. With the handover, that allows at most ${twoDigits(1_000 / (LOCKED_ROUND_TRIPS * lock.delayMs))} turns a second`,
   `took ${ourLimiter} per check, and \`@upstash/ratelimit\` ${sdk}`,

@@ -38,7 +38,7 @@ export function badPath(params: IncomingCall["params"], errors: readonly FieldEr
   // @error bad_key: The key, or a name in the same path, is too long or otherwise invalid. Follow the rule in `detail`.
   // @error bad_name: A name or id is empty, too long, or has characters that are not allowed. Follow the rule in
   //   `detail`, such as that for [plain names](docs/concepts.md#names-and-lists). With `kv.request`, convert a name
-  //   with `storedName` first.
+  //   with `storedName` first, unless it comes from a listing.
   const advised = errors.map(({ at, message }) => ({
     at,
     message: ESCAPED_NAME.test(at) ? `${message}. ${STORED_NAME_ADVICE}` : message,

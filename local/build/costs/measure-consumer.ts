@@ -43,8 +43,8 @@ export async function measureConsumer(
   return {
     "deliver to consumers(), after a pause": lone,
     "deliver to consumers(), one at a time": spaced,
-    "deliver to consumers(), in a backlog": backlog,
-    [`deliver to consumers(), in a backlog, ${SLOW_HANDLER_MS} ms handler`]: slow,
+    "deliver to a webhook, in a backlog": backlog,
+    [`deliver to a webhook, in a backlog, ${SLOW_HANDLER_MS} ms handler`]: slow,
   };
 }
 

@@ -30,7 +30,8 @@ export function needsEscaping(name: unknown): name is string {
  * Returns the name under which the methods store a board, topic, group, store, policy, space or lock, for `kv.request`.
  *
  * A plain name is unchanged. Other bytes are written as `=XX`, and if the result is too long, its end is replaced with its
- * SHA-256. Never pass the result to a method, which would escape it again.
+ * SHA-256. Never pass the result to a method, which would escape it again. Names that `kv.request` lists are already
+ * stored names, so do not convert them.
  *
  * @example
  * await storedName("auth0|62c1"); // "auth0=7C62c1"

@@ -54,7 +54,7 @@ export interface Kv
 export interface RequestApi<Id extends string> {
   /**
    * Calls any HTTP operation of the patterns, for what has no method. It returns `data` or `error` instead of throwing, and
-   * sends names as they are, so convert them with `await storedName(name)`.
+   * sends names as they are, so convert your own with `await storedName(name)`. Names that it lists need no conversion.
    * `docs/api/routes.md#operations` lists each route's input.
    *
    * @example
