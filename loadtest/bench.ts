@@ -2,7 +2,7 @@
  * @module
  * `npm run bench`: is the Worker slower than in an earlier commit? With `--steady`: does it get slower or larger over 50,000
  * requests? With `--slow-node`: how much does a slow voter slow down `quorum-consistency`? With `--store`: how does
- * `kv.store` compare with a plain Durable Object?
+ * `kv.store` compare with a plain Durable Object? With `--queue`: how fast does `consumers()` work through a backlog?
  */
 
 import { EXIT_FAILED } from "../local/command-support/command-error.ts";
@@ -15,6 +15,7 @@ import {
 import { stopSignal } from "../local/command-support/stop-signals.ts";
 import { resolveVersions } from "./bench/builds.ts";
 import { compareVersions, ROWS, type Row } from "./bench/compare-versions.ts";
+import { runQueueBench } from "./bench/queue-backlog.ts";
 import { classifyChange, formatComparison } from "./bench/regression-check.ts";
 import { runSoak } from "./bench/run-soak.ts";
 import { runSlowNode } from "./bench/slow-node.ts";
@@ -54,10 +55,11 @@ const COMMAND = {
     },
     store: { kind: "flag", help: "instead, compare kv.store with a plain Durable Object" },
     keys: { kind: "number", value: "N", help: "keys of 1,000 bytes for --store", default: 300_000 },
+    queue: { kind: "flag", help: "instead, measure how fast consumers() works through a backlog" },
     runs: {
       kind: "number",
       value: "N",
-      help: "measured runs of --steady and --slow-node",
+      help: "measured runs of --steady, --slow-node and --queue",
       default: SOAK_RUNS,
     },
     generator: {
@@ -98,6 +100,10 @@ async function main(): Promise<number> {
   const only = options.only === null ? null : options.only.split(",");
   const wantedGenerator = parseGenerator(options.generator);
   const signal = stopSignal();
+  if (options.queue) {
+    log(`\n${await runQueueBench({ runs, log, signal })}`);
+    return 0;
+  }
   if (options.store) {
     const { keys } = options;
     if (keys <= BATCH_KEYS || keys % BATCH_KEYS !== 0) {

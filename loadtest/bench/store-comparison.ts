@@ -4,12 +4,10 @@
  * a workerd of its own, whose CPU time includes the calling Worker and all background work. To tell the object's
  * share from the caller's, the calls of `kv.store` are repeated without the library.
  */
-import { mkdtemp, readdir, readFile, rm, stat, writeFile } from "node:fs/promises";
+import { mkdtemp, readdir, rm, stat } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { build } from "esbuild";
-import { ROOT } from "../../local/command-support/install-location.ts";
 import { throwIfStopped } from "../../local/command-support/stop-signals.ts";
 import {
   type HostedWorker,
@@ -18,6 +16,7 @@ import {
 import { markdownTable } from "../report/markdown-table.ts";
 import { processReader } from "../runner/sampler/processes.ts";
 import { median } from "../statistics/quantile.ts";
+import { writeAppBundle } from "./app-bundle.ts";
 import { BenchError } from "./compare-versions.ts";
 
 export const BATCH_KEYS = 500;
@@ -65,7 +64,10 @@ export async function compareStores(options: StoreComparison): Promise<readonly 
   const bundleDir = await mkdtemp(join(tmpdir(), "store-comparison-"));
   const subjects: StoreUnderTest[] = [];
   try {
-    await writeBundle(bundleDir);
+    await writeAppBundle(bundleDir, {
+      entry: "functions/bloom-sstable/test/comparison/index.ts",
+      objects: { SSTABLE_STORE: "SstableStore", PLAIN_STORE: "PlainStore" },
+    });
     for (const name of ["kv.store", "plain"]) {
       const persistDir = join(bundleDir, name);
       const worker = await hostWorker({ bundleDir, persistDir, bindings: { SUBJECT: name } });
@@ -198,25 +200,4 @@ class StoreUnderTest {
     const files = await Promise.all(names.map((name) => stat(join(persistDir, name))));
     return files.reduce((sum, { size }) => sum + size, 0) / 2 ** 20;
   }
-}
-
-async function writeBundle(dir: string): Promise<void> {
-  await build({
-    entryPoints: [join(ROOT, "functions/bloom-sstable/test/comparison/index.ts")],
-    outfile: join(dir, "index.js"),
-    bundle: true,
-    format: "esm",
-    conditions: ["workerd", "worker", "browser"],
-    loader: { ".lua": "text", ".sql": "text" },
-    external: ["cloudflare:*", "node:*"],
-  });
-  const config = await readFile(join(ROOT, "wrangler.toml"), "utf8");
-  const options = {
-    compatibilityDate: /^compatibility_date = "(.*)"/m.exec(config)?.[1],
-    durableObjects: {
-      SSTABLE_STORE: { className: "SstableStore", useSQLite: true },
-      PLAIN_STORE: { className: "PlainStore", useSQLite: true },
-    },
-  };
-  await writeFile(join(dir, "options.json"), JSON.stringify(options));
 }
