@@ -216,7 +216,7 @@ class CheckedCall implements Call {
 }
 
 function checkCaller(call: CheckedCall, incoming: IncomingCall): ErrorReply | null {
-  const { scope, credential, guest } = call.spec;
+  const { scope, additionalScope, credential, guest } = call.spec;
   if (scope === null) {
     const admitted = credential?.admit(incoming) ?? null;
     if (admitted instanceof ErrorReply) return admitted;
@@ -233,11 +233,12 @@ function checkCaller(call: CheckedCall, incoming: IncomingCall): ErrorReply | nu
   const principal = incoming.caller();
   if (principal instanceof ErrorReply) return principal;
   const operation = call.spec.onBehalfOf?.(incoming) ?? call.spec.operation;
-  if (!hasScope(principal.scopes, scope, operation)) {
+  for (const needed of [scope, additionalScope]) {
+    if (needed === undefined || hasScope(principal.scopes, needed, operation)) continue;
     const grantedScopes = [...principal.scopes];
     return grantedScopes.some(isPatternScope)
-      ? limitedKeyProblem(grantedScopes, scope, operation)
-      : missingScope(scope, incoming);
+      ? limitedKeyProblem(grantedScopes, needed, operation)
+      : missingScope(needed, incoming);
   }
   call.principal = principal;
   return null;

@@ -24,3 +24,9 @@ export function parseMessageId(id: string): MessagePosition | null {
 export function parseProducedAt(streamId: string): number {
   return Number(streamId.slice(0, streamId.indexOf("-")));
 }
+
+/** Identifies a delayed message, whose `streamId` consists of its due time and its number in the topic. */
+export function toDelayedJson({ partition, streamId }: MessagePosition) {
+  const [dueMs, number] = streamId.split("-");
+  return { id: `delayed-${number}-${partition}`, partition, deliverAt: Number(dueMs) };
+}

@@ -42,6 +42,8 @@ export interface GroupStats {
   /** Age of the oldest unacknowledged message, or null if there is none. */
   readonly oldestPendingMs: number | null;
   readonly dead: number;
+  /** Number of pending messages that have failed at least once, if they were counted. */
+  readonly failing?: number;
   readonly consumers: readonly ConsumerStats[];
 }
 
@@ -53,8 +55,15 @@ export interface TopicStats {
   readonly groups: readonly GroupStats[];
 }
 
-/** Returns null if the topic does not exist. Takes two round trips, the first of which lists the groups. */
-export async function readStats(context: StreamsContext, name: string): Promise<TopicStats | null> {
+/**
+ * Returns null if the topic does not exist. Takes two round trips, the first of which lists the groups.
+ * `countsFailing` costs up to two more commands for each partition in which a group has pending messages.
+ */
+export async function readStats(
+  context: StreamsContext,
+  name: string,
+  { countsFailing = false } = {},
+): Promise<TopicStats | null> {
   const keys = getTopicKeys(context, name);
   return await attemptRead(context.attempts, async (timeoutMs) => {
     for (let rounds = 0; rounds < READ_ATTEMPTS_MAX; rounds += 1) {
@@ -69,6 +78,9 @@ export async function readStats(context: StreamsContext, name: string): Promise<
           ...listPartitions(topic).map(keys.mark),
           ...groups.map(keys.group).flatMap(({ group, dead }) => [group, dead]),
           keys.delayed,
+          ...(countsFailing ? groups : []).flatMap((group) =>
+            listPartitions(topic).map(keys.group(group).held),
+          ),
         ],
         [topic.text, topic.partitions, ...groups],
         { timeoutMs },
@@ -114,7 +126,7 @@ function toGroupStats(
   row: readonly RedisReply[],
   { nowMs, partitions, due }: StatsReply,
 ): GroupStats {
-  const [reads, pending, oldestPendingId, dead, fields] = row;
+  const [reads, pending, oldestPendingId, dead, failing, fields] = row;
   const stored = new Map(
     toRows(list(fields), 2).map(([field, value]) => [text(field), text(value)] as const),
   );
@@ -136,6 +148,7 @@ function toGroupStats(
         ? null
         : Math.max(0, nowMs - parseProducedAt(text(oldestPendingId))),
     dead: integer(dead),
+    ...(failing !== "" && { failing: integer(failing) }),
     consumers: toConsumerStats(stored, group, nowMs),
   };
 }
@@ -175,7 +188,7 @@ interface StatsReply {
   readonly partitions: readonly PartitionReply[];
   /**
    * One row per group: its progress (`decodeProgress`), its pending count, the id of its oldest pending message or "", its
-   * dead-letter count, and the fields of its hash.
+   * dead-letter count, its failing count or "", and the fields of its hash.
    */
   readonly rows: readonly RedisReply[][];
   /** Number of delayed messages that have not been appended yet. */
@@ -203,7 +216,7 @@ const runStats = defineScript<
       length: integer(length),
       redriven: parseRedriven(text(redriven), text(firstId)),
     })),
-    rows: toRows(list(flat), 5),
+    rows: toRows(list(flat), 6),
     delayed: integer(delayed),
     due: integer(due),
   };

@@ -4,10 +4,7 @@ import { afterAll, beforeAll, describe, it } from "vitest";
 import { type RunningConsole, startConsole } from "../../../local/cli/console/server.ts";
 import { createClient } from "../../../shared/client/index.ts";
 import { useConsole, WAIT_MS } from "./in-browser.ts";
-import { LONG_VIEWS, layoutFaults, showView, storeLongData } from "./long-data.ts";
-
-const LAPTOP = { width: 1_360, height: 900 };
-const PHONE = { width: 390, height: 844 };
+import { LAPTOP, LONG_VIEWS, layoutFaults, PHONE, showView, storeLongData } from "./long-data.ts";
 
 describe("long names and values", { tags: "browser" }, () => {
   const { started, newPage, open } = useConsole();

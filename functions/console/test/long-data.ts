@@ -5,6 +5,9 @@ import type { Client } from "../../../shared/client/index.ts";
 import { unwrap } from "../view/unwrap.ts";
 import { WAIT_MS } from "./in-browser.ts";
 
+export const LAPTOP = { width: 1_360, height: 900 };
+export const PHONE = { width: 390, height: 844 };
+
 /** Contains no line-break opportunity. */
 const long = (start: string, length = 100) => start.padEnd(length, "_7f3a9c2e41b8d605");
 
@@ -26,6 +29,7 @@ export interface LongView {
 
 export const LONG_VIEWS = {
   "dead-letters": { place: `line-streams/data/${NAME}/${KEY}`, text: "TypeError" },
+  messages: { place: `line-streams/data/${NAME}/retrying`, text: "Running and retrying" },
   sessions: { place: `session-store/data/${KEY}`, text: "Mozilla" },
   limits: { place: `rate-limiting/data/${NAME}/${KEY}`, text: "It is limited" },
   store: { place: `bloom-sstable/data/${NAME}/${KEY}`, text: "Paid late" },
@@ -38,7 +42,7 @@ export const LONG_VIEWS = {
 } satisfies Record<string, LongView>;
 
 export async function storeLongData(kv: Client): Promise<void> {
-  await storeDeadLetters(kv);
+  await storeMessages(kv);
   const device = long("Mozilla/5.0", 128);
   await unwrap(kv.request("POST /session-store/sessions", { body: { userId: KEY, device } }));
   const path = { policy: NAME, space: long("space", 64), name: KEY };
@@ -60,16 +64,23 @@ export async function storeLongData(kv: Client): Promise<void> {
   }
 }
 
-async function storeDeadLetters(kv: Client): Promise<void> {
-  const group = "/line-streams/topics/{topic}/groups/{group}";
-  const path = { topic: NAME, group: KEY };
+async function storeMessages(kv: Client): Promise<void> {
   const topic = kv.topic(NAME, { partitions: 1 });
   await topic.send(VALUE, { key: KEY });
   await topic.send({ order: 7 }, { key: "ann" });
+  await failMessages(kv, KEY, 1);
+  await failMessages(kv, "retrying", 2);
+  await topic.send(VALUE, { key: KEY });
+  await topic.send(VALUE, { key: KEY, delayMs: 3_600_000 });
+}
+
+async function failMessages(kv: Client, name: string, maxDeliveries: number): Promise<void> {
+  const group = "/line-streams/topics/{topic}/groups/{group}";
+  const path = { topic: NAME, group: name };
   await unwrap(
     kv.request(`PUT ${group}`, {
       path,
-      body: { from: "earliest", visibilityMs: 60_000, maxDeliveries: 1 },
+      body: { from: "earliest", visibilityMs: 60_000, maxDeliveries },
     }),
   );
   const poll = { consumer: OWNER, max: 2, waitMs: 0 };

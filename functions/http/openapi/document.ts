@@ -82,7 +82,7 @@ export function openApiDocument(endpoints: readonly MountedEndpoint[]): OpenApiD
           type: "http",
           scheme: "bearer",
           description:
-            "An API key of this deployment with one of the scopes that the operation lists. A scope such as `leaderboard:read` applies only to that pattern's operations. `admin` can replace `operator`, and `read` can replace `operator:read`, only while all keys belong to one tenant. A key with the `operator` scope can use its other scopes in any tenant by sending the `Kv-Tenant` header",
+            "An API key of this deployment with all the scopes of one of the operation's security requirements. A scope such as `leaderboard:read` applies only to that pattern's operations. `admin` can replace `operator`, and `read` can replace `operator:read`, only while all keys belong to one tenant. A key with the `operator` scope can use its other scopes in any tenant by sending the `Kv-Tenant` header",
         },
         ticket: {
           type: "apiKey",
@@ -117,13 +117,14 @@ function findTag({ operation }: EndpointSpec): string {
   return PATTERNS.find(({ id }) => id === pattern)?.id ?? SERVICE_TAG;
 }
 
-function buildSecurity({ scope, credential, guest }: EndpointSpec): Record<string, string[]>[] {
+function buildSecurity(spec: EndpointSpec): Record<string, string[]>[] {
+  const { scope, additionalScope, credential, guest } = spec;
   if (credential !== undefined) return [{ [credential.scheme]: [] }];
   if (scope === null) return [];
   const singleTenantScope = SINGLE_TENANT_EQUIVALENTS.get(scope);
   return [
     ...(singleTenantScope === undefined ? [] : [{ apiKey: [singleTenantScope] }]),
-    { apiKey: [scope] },
+    { apiKey: additionalScope === undefined ? [scope] : [scope, additionalScope] },
     ...(guest === undefined ? [] : [{ [guest.scheme]: [] }]),
   ];
 }

@@ -26,7 +26,7 @@ import {
 } from "./schema.ts";
 
 const GROUP_PROBLEMS = { 404: ["no_such_group"], ...STORE_PROBLEMS } as const;
-const PAGE_PROBLEMS = { 400: ["bad_cursor"], ...GROUP_PROBLEMS } as const;
+export const PAGE_PROBLEMS = { 400: ["bad_cursor"], ...GROUP_PROBLEMS } as const;
 
 export const LIST_TOPICS = {
   operation: "line-streams.list-topics",

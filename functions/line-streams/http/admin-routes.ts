@@ -35,7 +35,7 @@ export const adminRoutes = [
     return json({ topics: topics.map((topic) => ({ topic })), cursor: next }, 200);
   }),
   endpoint("GET /topics/{topic}/stats", STATS, async (call) => {
-    const stats = await readStats(createContext(call), call.params.topic);
+    const stats = await readStats(createContext(call), call.params.topic, { countsFailing: true });
     return stats === null ? reject("no_such_topic") : json(stats, 200);
   }),
   endpoint("GET /topics/{topic}/groups/{group}/pending", PENDING, async (call) => {

@@ -4,6 +4,7 @@
  */
 
 import { encodeReceipt } from "../identifiers/receipt.ts";
+import type { ListedMessage } from "../listings.ts";
 import { messageId, parseProducedAt } from "../message-id.ts";
 import type { Delivery } from "../poll.ts";
 import type { DeadLetter } from "../redis/dead-letters/dead-letter-scripts.ts";
@@ -33,6 +34,11 @@ export function serializeDeadLetter(letter: DeadLetter): string {
     permanent: letter.isPermanent || undefined,
     ...times,
   });
+}
+
+export function serializeListedMessage(message: ListedMessage): string {
+  const { id, partition, key, payload, ...details } = message;
+  return withRawPayload({ id, partition, key }, payload, details);
 }
 
 function withRawPayload(head: object, payload: string, tail: object): string {

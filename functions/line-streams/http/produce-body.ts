@@ -63,9 +63,3 @@ function isTooLarge(text: string): boolean {
 export function toSentJson(position: MessagePosition) {
   return { id: messageId(position), partition: position.partition };
 }
-
-/** The response for a delayed message, whose `streamId` consists of its due time and its number in the topic. */
-export function toDelayedJson({ partition, streamId }: MessagePosition) {
-  const [dueMs, number] = streamId.split("-");
-  return { id: `delayed-${number}-${partition}`, partition, deliverAt: Number(dueMs) };
-}

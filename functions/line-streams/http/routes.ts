@@ -19,7 +19,7 @@ import { type GroupName, groupConfig } from "../context.ts";
 import { putGroup, readGroup } from "../groups.ts";
 import { decodeReceipt, type Receipt } from "../identifiers/receipt.ts";
 import { isTicketFor } from "../identifiers/ticket.ts";
-import { messageId } from "../message-id.ts";
+import { messageId, toDelayedJson } from "../message-id.ts";
 import { cancel, produce } from "../produce.ts";
 import { putTopic, readTopic } from "../topics.ts";
 import { adminRoutes } from "./admin-routes.ts";
@@ -37,6 +37,7 @@ import {
   PUT_TOPIC,
   SUBSCRIBE,
 } from "./endpoints.ts";
+import { listingRoutes } from "./listing-routes.ts";
 import { serializeMessages } from "./message-json.ts";
 import {
   describeDifferences,
@@ -47,7 +48,7 @@ import {
   reject,
   topicRevisionConflict,
 } from "./problems.ts";
-import { parseMessages, toDelayedJson, toSentJson } from "./produce-body.ts";
+import { parseMessages, toSentJson } from "./produce-body.ts";
 import { createContext, createContextWithDeadline } from "./request-context.ts";
 import { decodeEventId, resume, streamEvents } from "./subscribe.ts";
 import { getTicket, issueTicket } from "./tickets.ts";
@@ -225,6 +226,7 @@ export const lineStreamsRoutes = withWritesKeptAlive([
       ),
     );
   }),
+  ...listingRoutes,
   ...adminRoutes,
 ]);
 

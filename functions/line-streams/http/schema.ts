@@ -137,8 +137,8 @@ export const SettleResponse = z.strictObject({
 });
 
 const CURSOR_CHARACTERS_MAX = 64;
-const Cursor = z.string().min(1).max(CURSOR_CHARACTERS_MAX);
-const NextCursor = z
+export const Cursor = z.string().min(1).max(CURSOR_CHARACTERS_MAX);
+export const NextCursor = z
   .string()
   .nullable()
   .meta({ description: "Opaque. Send it to read the next page. Null on the last page" });
@@ -265,6 +265,10 @@ export const StatsResponse = z.strictObject({
         description: "Age of the oldest pending message. Null when there is none",
       }),
       dead: Count.meta({ description: "Dead letters" }),
+      failing: Count.optional().meta({
+        description:
+          "Pending messages that have failed at least once. A lower bound if some failed without a reported error, as in a crash. Absent before version 0.10",
+      }),
       consumers: z.array(
         z.strictObject({
           consumer: ForeignId,

@@ -15,9 +15,12 @@ export interface Cursor extends MessagePosition {
   readonly group: string | null;
 }
 
+/** The group whose messages are listed. For delayed messages, the topic takes its place. */
+type Owner = Pick<Group, "revision">;
+
 const CURSOR = /^(\d{1,2})\.(\d{1,15}-\d{1,15})(?:\.([A-Za-z0-9_-]{8}))?$/;
 
-export function encodeCursor({ partition, streamId }: MessagePosition, group: Group): string {
+export function encodeCursor({ partition, streamId }: MessagePosition, group: Owner): string {
   return `${partition}.${streamId}.${revisionPrefix(group)}`;
 }
 
@@ -30,10 +33,10 @@ export function decodeCursor(text: string): Cursor | null {
 }
 
 /** Whether the cursor belongs to this group rather than an earlier group with the same name. */
-export function isCursorOf({ group }: Cursor, current: Group): boolean {
+export function isCursorOf({ group }: Cursor, current: Owner): boolean {
   return group === null || group === revisionPrefix(current);
 }
 
-function revisionPrefix({ revision }: Group): string {
+function revisionPrefix({ revision }: Owner): string {
   return revision.slice(0, 8);
 }

@@ -7,8 +7,11 @@ import type { GroupDefinition } from "../../../shared/protocols/line-streams/gro
 import type { TopicDefinition } from "../../../shared/protocols/line-streams/topic-config.ts";
 import { type Settlement, settle } from "../acknowledge.ts";
 import { type ConsumeResult, consume } from "../consume.ts";
+import type { NoSuchGroup, NoSuchTopic } from "../context.ts";
 import { putGroup } from "../groups.ts";
+import { type Cursor, decodeCursor } from "../identifiers/cursor.ts";
 import type { ReceiptStatus } from "../identifiers/receipt.ts";
+import type { Listing } from "../listings.ts";
 import type { Delivery } from "../poll.ts";
 import { type NewMessage, type ProduceResult, produce } from "../produce.ts";
 import { putTopic } from "../topics.ts";
@@ -106,8 +109,26 @@ export function formatDeliveries(messages: readonly Delivery[]): string[] {
   return messages.map(({ payload, deliveries }) => `${JSON.parse(payload)} ${deliveries}`);
 }
 
-export function payloadsOf(messages: readonly Delivery[]): string[] {
+export function payloadsOf(messages: readonly Pick<Delivery, "payload">[]): string[] {
   return messages.map(({ payload }) => String(JSON.parse(payload)));
+}
+
+const PAGES_MAX = 100;
+
+/** Follows the cursors of a listing, and returns the messages of each page. */
+export async function readPages<Message>(
+  read: (after: Cursor | undefined) => Promise<Listing<Message> | NoSuchTopic | NoSuchGroup>,
+): Promise<(readonly Message[])[]> {
+  const pages: (readonly Message[])[] = [];
+  let after: Cursor | undefined;
+  while (pages.length < PAGES_MAX) {
+    const page = await read(after);
+    if (page.kind !== "page") throw new Error(`cannot list: ${page.kind}`);
+    pages.push(page.messages);
+    if (page.cursor === null) return pages;
+    after = decodeCursor(page.cursor) ?? undefined;
+  }
+  throw new Error("the listing does not end");
 }
 
 export const ACK: Settlement = { kind: "ack" };

@@ -10,9 +10,17 @@ import type { RedisPort } from "../../../shared/redis/port.ts";
 import { settle } from "../acknowledge.ts";
 import { readLetters, redriveAll } from "../dead-letters.ts";
 import { decodeCursor } from "../identifiers/cursor.ts";
+import { listDelayed, listInFlight, listWaiting } from "../listings.ts";
 import { produce } from "../produce.ts";
 import { readStats } from "../stats.ts";
-import { type Calls, createCalls, GROUP, PAST_VISIBILITY_MS, payloadsOf } from "./calls.ts";
+import {
+  type Calls,
+  createCalls,
+  GROUP,
+  PAST_VISIBILITY_MS,
+  payloadsOf,
+  readPages,
+} from "./calls.ts";
 import { createFixture, type Fixture } from "./fixture.ts";
 import { withRejectedCommands, withScripts } from "./injected-bugs.ts";
 
@@ -110,6 +118,39 @@ describe("large messages are trimmed in several scripts", () => {
     expect((await calls.produce(topic, ["a"])).kind).toBe("appended");
     await round(topic);
     expect(await lengthOf(topic)).toBe(5);
+  });
+});
+
+describe("a listing of large messages ends its page early", () => {
+  it.for([
+    ["delayed", 3_600_000],
+    ["waiting", 0],
+    ["inFlight", 0],
+  ] as const)("%s", async ([list, delayMs], { expect }) => {
+    jsonMax = 7_000_000; // for the delayed send
+    const name = { topic: await calls.newTopic({ partitions: 2 }), group: GROUP };
+    await calls.newGroup(name.topic);
+    // The small messages at the start must not make the script expect more of them.
+    const messages = Array.from({ length: 100 }, (_, n) => ({
+      key: `${n}`,
+      payload: "1".repeat(n < 20 ? 1 : LARGE_BYTES),
+      delayMs,
+    }));
+    await produce(request(), name.topic, messages, null);
+    for (let polls = 0; list === "inFlight" && polls < 10; polls += 1)
+      await calls.take(name.topic, { max: 10 });
+    const pages = await readPages<{ key: string | null }>((after) => {
+      const query = { limit: 100, after };
+      if (list === "delayed") return listDelayed(request(), name.topic, query);
+      return (list === "waiting" ? listWaiting : listInFlight)(request(), name, query);
+    });
+    expect(pages).toHaveLength(2);
+    expect(
+      pages
+        .flat()
+        .map(({ key }) => key)
+        .sort(),
+    ).toEqual(messages.map(({ key }) => key).sort());
   });
 });
 

@@ -229,6 +229,8 @@ export type GroupStats = {
   oldestPendingMs: number | null;
   /** The number of dead letters. */
   dead: number;
+  /** Pending messages that have failed at least once. A lower bound if some failed without a reported error, as in a crash. Absent if the service is older than 0.10. */
+  failing?: number;
   /** The consumers that were recently active (`alive`), or still hold messages. */
   consumers: { consumer: string; pending: number; idleMs: number; alive: boolean }[];
 };

@@ -1,20 +1,28 @@
-/** @module The topics and their groups: lag, consumers and dead letters. */
+/** @module The topics and their groups: lag, messages, consumers and dead letters. */
 
 import { useSignal } from "@preact/signals";
 import type { AnswerOf } from "../../../../shared/client/index.ts";
 import type { DataProps } from "../../app/panels.ts";
-import { Browser, type Query } from "../../view/data/browser.tsx";
+import { Browser, type ListEntry, type Query } from "../../view/data/browser.tsx";
 import { Command } from "../../view/data/command-button.tsx";
 import { Loaded, Paged, refresh } from "../../view/data/data-loader.tsx";
 import { parseJsonInput } from "../../view/data/format-value.ts";
-import { Facts, formatCount, formatTime, Table } from "../../view/data/layout-parts.tsx";
+import { Facts, Fold, formatCount, formatTime, Table } from "../../view/data/layout-parts.tsx";
 import { formatDuration } from "../../view/format.ts";
+import {
+  DelayedMessages,
+  formatPayloadPreview,
+  GROUP,
+  type GroupProps,
+  InFlightMessages,
+  MESSAGE_COLUMNS,
+  TOPIC,
+  type TopicProps,
+  WaitingMessages,
+} from "./messages.tsx";
 import { type Progress, redriveAll } from "./redrive-all.ts";
 
-const TOPIC = "/line-streams/topics/{topic}";
-const GROUP = `${TOPIC}/groups/{group}`;
 const MINUTE_MS = 60_000;
-const PREVIEW_LENGTH_MAX = 400;
 
 const MESSAGE_FIELDS = {
   payload: { label: "Message (JSON)", kind: "lines" },
@@ -22,19 +30,16 @@ const MESSAGE_FIELDS = {
   minutes: { label: "Delay in minutes", value: "0", kind: "number" },
 } as const;
 
-type TopicProps = Pick<DataProps, "kv"> & { readonly topic: string };
 type Group = NonNullable<AnswerOf<`GET ${typeof TOPIC}/stats`>["data"]>["groups"][number];
 
 export function Data({ kv }: DataProps) {
   /** A topic whose statistics fail is still listed, and shows the error when it is opened. */
   const loadEntry = async ({ topic }: { readonly topic: string }) => {
     const { data } = await kv.request(`GET ${TOPIC}/stats`, { path: { topic } });
-    const dead = data?.groups.reduce((sum, group) => sum + group.dead, 0) ?? 0;
-    return {
-      name: topic,
-      note: dead > 0 ? formatCount(dead, "dead letter") : undefined,
-      isBad: dead > 0,
-    };
+    const groups = data?.groups ?? [];
+    const note = describeFailures(groups);
+    const opens = groups.find(({ failing = 0 }) => failing > 0)?.group;
+    return { name: topic, note, isBad: note !== "", opens };
   };
   const load = async (query: Query) => {
     const { data, error } = await kv.request("GET /line-streams/topics", {
@@ -49,7 +54,7 @@ export function Data({ kv }: DataProps) {
     <Browser
       title="Topics"
       hasEscapedNames
-      about="Choose a topic to see its groups' lag and dead letters."
+      about="Choose a topic to see its groups and messages."
       load={load}
       entries={({ entries }) => entries}
     >
@@ -76,7 +81,8 @@ function Topic({ kv, topic }: TopicProps) {
         <>
           <p>
             {formatCount(length, "message")} in {formatCount(partitions.length, "partition")}.
-            {delayed > 0 && ` ${delayed} more ${delayed === 1 ? "is" : "are"} delayed.`}
+            {delayed > 0 &&
+              ` ${delayed.toLocaleString("en")} more ${delayed === 1 ? "is" : "are"} delayed.`}
           </p>
           <div class="actions">
             <Command
@@ -98,19 +104,18 @@ function Topic({ kv, topic }: TopicProps) {
               closes
             />
           </div>
+          {delayed > 0 && (
+            <Fold title="Delayed messages">
+              <DelayedMessages kv={kv} topic={topic} />
+            </Fold>
+          )}
           <Browser
             title="Groups"
             hasEscapedNames
-            about="Each group receives every message. Choose one to see its dead letters and consumers."
+            about="Each group receives every message. Choose one to see its messages, dead letters and consumers."
             load={stats}
             isStacked
-            entries={(page) =>
-              page.groups.map(({ group, lag, dead }) => ({
-                name: group,
-                note: dead > 0 ? formatCount(dead, "dead letter") : `${lag} behind`,
-                isBad: dead > 0,
-              }))
-            }
+            entries={(page) => page.groups.map(toGroupEntry)}
           >
             {(name) => {
               const group = groups.find((one) => one.group === name);
@@ -127,6 +132,24 @@ function Topic({ kv, topic }: TopicProps) {
   );
 }
 
+function toGroupEntry(stats: Group): ListEntry {
+  const { group, lag, pending } = stats;
+  const failures = describeFailures([stats]);
+  const progress = pending > 0 ? `${lag} behind, ${pending} in flight` : `${lag} behind`;
+  return { name: group, note: failures || progress, isBad: failures !== "" };
+}
+
+/** Returns "2 failing, 1 dead letter", or an empty string if the groups have neither. */
+function describeFailures(groups: readonly Group[]): string {
+  const failing = groups.reduce((sum, group) => sum + (group.failing ?? 0), 0);
+  const dead = groups.reduce((sum, group) => sum + group.dead, 0);
+  const parts = [
+    failing > 0 && `${failing.toLocaleString("en")} failing`,
+    dead > 0 && formatCount(dead, "dead letter"),
+  ];
+  return parts.filter(Boolean).join(", ");
+}
+
 function StoredGroup({ kv, topic, group, consumers, ...stats }: TopicProps & Group) {
   const { lag, lagIsExact, pending, oldestPendingMs } = stats;
   return (
@@ -140,6 +163,17 @@ function StoredGroup({ kv, topic, group, consumers, ...stats }: TopicProps & Gro
               : `${pending}, the oldest for ${formatDuration(oldestPendingMs)}`,
         }}
       />
+      {pending > 0 && (
+        <>
+          <h4>Running and retrying</h4>
+          <InFlightMessages kv={kv} topic={topic} group={group} />
+        </>
+      )}
+      {(lag > 0 || !lagIsExact) && (
+        <Fold title="Waiting messages">
+          <WaitingMessages kv={kv} topic={topic} group={group} />
+        </Fold>
+      )}
       <h4>Dead letters</h4>
       <DeadLetters kv={kv} topic={topic} group={group} />
       <h4>Consumers</h4>
@@ -171,7 +205,7 @@ function StoredGroup({ kv, topic, group, consumers, ...stats }: TopicProps & Gro
   );
 }
 
-function DeadLetters({ kv, ...path }: TopicProps & Pick<Group, "group">) {
+function DeadLetters({ kv, ...path }: GroupProps) {
   const redrive = (id: string) =>
     kv.request(`POST ${GROUP}/dead-letters/redrive`, { path, body: { ids: [id] } });
   const discard = (body: { readonly ids: readonly string[] } | { readonly all: true }) =>
@@ -191,13 +225,7 @@ function DeadLetters({ kv, ...path }: TopicProps & Pick<Group, "group">) {
             keyOf={({ id }) => id}
             empty="No dead letters."
             columns={{
-              ID: ({ id }) => <code class="id">{id}</code>,
-              Message: ({ payload, key }) => (
-                <>
-                  <code>{formatPayloadPreview(payload)}</code>
-                  {key && <small>Key: {key}</small>}
-                </>
-              ),
+              ...MESSAGE_COLUMNS,
               "Last error": ({ lastError, diedAt, deliveries, consumer, permanent }) => (
                 <>
                   {lastError === undefined ? "None reported" : <code>{lastError}</code>}
@@ -246,7 +274,7 @@ function DeadLetters({ kv, ...path }: TopicProps & Pick<Group, "group">) {
   );
 }
 
-function RedriveAll({ kv, ...path }: TopicProps & Pick<Group, "group">) {
+function RedriveAll({ kv, ...path }: GroupProps) {
   const progress = useSignal<Progress | null>(null);
   const run = async () => {
     try {
@@ -269,9 +297,4 @@ function RedriveAll({ kv, ...path }: TopicProps & Pick<Group, "group">) {
       )}
     </>
   );
-}
-
-function formatPayloadPreview(payload: unknown): string {
-  const text = JSON.stringify(payload);
-  return text.length > PREVIEW_LENGTH_MAX ? `${text.slice(0, PREVIEW_LENGTH_MAX)} …` : text;
 }

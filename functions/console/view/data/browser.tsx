@@ -27,6 +27,8 @@ export interface ListEntry {
   /** Shown below the name. */
   readonly preview?: string | undefined;
   readonly isBad?: boolean;
+  /** The entry of the nested list that opens along with this one. */
+  readonly opens?: string | undefined;
 }
 
 export interface Query {
@@ -98,10 +100,10 @@ export function Browser<Page extends object>(props: BrowserProps<Page>) {
     if (text === searched) refresh();
     search.value = text;
   };
-  const link = ({ name, label = name, note, preview, isBad }: ListEntry) => (
+  const link = ({ name, label = name, note, preview, isBad, opens }: ListEntry) => (
     <li key={name} class={name === exactName.value ? "exact" : undefined}>
       <a
-        href={linkTo(...listRoute, name)}
+        href={linkTo(...listRoute, name, ...(opens === undefined ? [] : [opens]))}
         aria-current={name === selectedName ? "true" : undefined}
       >
         <b>{display(label)}</b> <small class={isBad ? "bad" : undefined}>{note}</small>{" "}

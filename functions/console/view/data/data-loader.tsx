@@ -37,10 +37,12 @@ export interface LoadedProps<Data> {
   readonly load: () => Promise<LoadResult<Data>>;
   /** Returns the delay until the next poll, or undefined to stop. Polling pauses while the page is hidden. */
   readonly pollDelayMs?: (data: Data) => number | undefined;
+  /** The data is reloaded when this value changes. Unlike a new `key`, it keeps the old data and the focus meanwhile. */
+  readonly reloadsOn?: unknown;
   readonly children: (data: Data) => ComponentChildren;
 }
 
-export function Loaded<Data>({ load, pollDelayMs, children }: LoadedProps<Data>) {
+export function Loaded<Data>({ load, pollDelayMs, reloadsOn, children }: LoadedProps<Data>) {
   const lastResult = useSignal<LoadResult<Data>>({});
   useEffect(() => {
     let timer: ReturnType<typeof setTimeout> | undefined;
@@ -62,7 +64,7 @@ export function Loaded<Data>({ load, pollDelayMs, children }: LoadedProps<Data>)
       isActive = false;
       clearTimeout(timer);
     };
-  }, [refreshCount.value]);
+  }, [refreshCount.value, reloadsOn]);
   const outerError = useContext(OuterError);
   const { data, error } = lastResult.value;
   const isRepeated = data !== undefined && error?.code === outerError;

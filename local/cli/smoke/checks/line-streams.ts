@@ -53,9 +53,12 @@ async function deadLetters(fixture: Fixture): Promise<void> {
 }
 
 async function delayedMessages(fixture: Fixture): Promise<void> {
-  const { topic, tagged, receive, ack } = await setUpQueue(fixture, "delayed");
+  const { path, topic, tagged, receive, ack } = await setUpQueue(fixture, "delayed");
   const idempotencyKey = tagged.tag;
-  await topic.send({ tag: "cancelled" }, { delayMs: 60_000, idempotencyKey });
+  const later = { ...tagged, tag: `${tagged.tag}-cancelled` };
+  await topic.send(later, { delayMs: 60_000, idempotencyKey });
+  const delayed = await unwrap(fixture.kv.request(`GET ${TOPIC}/delayed`, { path }));
+  expectListed("delayed messages", delayed, later);
   const cancelled = await topic.cancel(idempotencyKey);
   expectEqual("result of a cancellation", cancelled, { cancelled: 1, tooLate: 0 });
   await topic.send(tagged, { delayMs: 300 });
@@ -71,9 +74,12 @@ async function handover(fixture: Fixture): Promise<void> {
     fixture.defer(() => unwrap(request(`DELETE ${GROUP}/consumers/{consumer}`, input)));
   }
   await topic.send(tagged);
+  expectListed("waiting messages", await unwrap(request(`GET ${GROUP}/waiting`, { path })), tagged);
   const body = { receipts: await receive({ consumer: from }), visibilityMs: 60_000 };
   const extended = await unwrap(request(`POST ${GROUP}/extend`, { path, body }));
   expectEqual("result of an extension", listStatuses(extended), ["ok"]);
+  const inFlight = await unwrap(request(`GET ${GROUP}/in-flight`, { path }));
+  expectListed("running messages", inFlight, tagged);
   const { groups } = await topic.stats();
   const holder = groups.flatMap(({ consumers }) => consumers).find((one) => one.consumer === from);
   expectEqual("number of pending messages in the stats", holder?.pending, 1);
@@ -141,6 +147,17 @@ async function readEvents(response: Response, tag: string, count: number) {
     if (events.length >= count) return events;
   }
   throw new Error("The subscription ended before its messages arrived.");
+}
+
+function expectListed(
+  what: string,
+  { messages }: { readonly messages: readonly { readonly payload: unknown }[] },
+  sent: { readonly tag: string },
+): void {
+  const ownPayloads = messages
+    .map(({ payload }) => payload)
+    .filter((payload) => asRecord(payload)["tag"] === sent.tag);
+  expectEqual(what, ownPayloads, [sent]);
 }
 
 const listStatuses = ({ results }: { results: readonly { status: string }[] }) =>

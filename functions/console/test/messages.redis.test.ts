@@ -1,0 +1,164 @@
+/**
+ * @module
+ * The messages of an app whose emails fail, in a real browser: through the app's tooling mount, and in the service's own
+ * console. Set `SCREENSHOTS` to a folder to keep a picture of each view.
+ */
+import { readFile } from "node:fs/promises";
+import { join } from "node:path";
+import { parseEnv } from "node:util";
+import type { Miniflare } from "miniflare";
+import type { Page } from "playwright-core";
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
+import { type RunningConsole, startConsole } from "../../../local/cli/console/server.ts";
+import { bundleSource } from "../../../local/testing/bundle-source.ts";
+import { moduleWorker, QUIET, startMiniflare } from "../../../local/testing/miniflare.ts";
+import { type Client, createClient } from "../../../shared/client/index.ts";
+import { unwrap } from "../view/unwrap.ts";
+import { press } from "./data-steps.ts";
+import { useConsole, violations, WAIT_MS } from "./in-browser.ts";
+import { LAPTOP, layoutFaults, PHONE } from "./long-data.ts";
+
+const ERROR = "550 The mailbox <b>ann@example.com</b> is full";
+const EMAIL = { to: "ann@example.com", html: "<img src=x> Your tickets" };
+const APP = `
+  import { Hono } from "hono";
+  import { consumers } from "../../line-streams/consumers/index.ts";
+  import { lineStreams } from "../../line-streams/index.ts";
+  import { tooling } from "../../tooling/index.ts";
+
+  export const StreamMonitor = consumers({
+    orders: { analytics() {}, emails() { throw new Error("${ERROR}"); } },
+  });
+  export default new Hono().route("/_kv", tooling({ patterns: [lineStreams] }));
+`;
+
+async function checkLayout(page: Page, name: string): Promise<void> {
+  const folder = process.env["SCREENSHOTS"];
+  for (const size of [PHONE, LAPTOP]) {
+    await page.setViewportSize(size);
+    if (folder) await page.screenshot({ path: join(folder, `${name}-${size.width}.png`) });
+    expect.soft(await layoutFaults(page), `at ${size.width} px`).toEqual([]);
+  }
+}
+
+describe("a queue in the console", { tags: "browser" }, () => {
+  const { dataDir, started, newPage, open } = useConsole();
+  let app: Miniflare;
+  let viewer: RunningConsole;
+  let kv: Client;
+
+  beforeAll(async () => {
+    const variables = await readFile(join(dataDir, "dev.vars"), "utf8");
+    const worker = {
+      ...moduleWorker(await bundleSource(APP, { dir: import.meta.dirname })),
+      // The service's instance, so that both consoles show the same data.
+      bindings: { ...parseEnv(variables), INSTANCE: "local" },
+      durableObjects: { STREAM_MONITOR: { className: "StreamMonitor", useSQLite: true } },
+    };
+    app = startMiniflare([worker], QUIET);
+    const mount = { url: `${(await app.ready).origin}/_kv`, key: started.stack.key };
+    viewer = await startConsole(mount);
+    kv = createClient({ ...mount, deadlineMs: WAIT_MS });
+  });
+  afterAll(() => Promise.all([viewer?.close(), app?.dispose()]));
+
+  async function openTopic(name: string): Promise<Page> {
+    const page = await newPage();
+    onTestFinished(() => page.close());
+    page.setDefaultTimeout(WAIT_MS);
+    await page.goto(viewer.link);
+    await page.getByRole("link", { name }).click();
+    return page;
+  }
+
+  it("shows why an email is failing within three clicks", async () => {
+    const orders = kv.topic("orders");
+    await orders.send(EMAIL, { key: "<i>order-7</i>" });
+    await expect
+      .poll(() => orders.stats(), { timeout: WAIT_MS })
+      .toMatchObject({
+        groups: [
+          { lag: 0, pending: 0 },
+          { failing: 1, dead: 0 },
+        ],
+      });
+
+    const page = await openTopic("orders 1 failing");
+    const row = await page.getByRole("row").filter({ hasText: ERROR }).innerText();
+    expect(row).toContain(JSON.stringify(EMAIL));
+    expect(row).toContain("Key: <i>order-7</i>");
+    expect(row).toMatch(/Deliveries: [1-9]/);
+    await page.getByRole("link", { name: "emails 1 failing" }).locator(".bad").waitFor();
+    await page.getByRole("link", { name: "analytics 0 behind" }).waitFor();
+    await checkLayout(page, "failing");
+    expect(await violations(page)).toEqual([]);
+
+    const home = await open();
+    onTestFinished(() => home.close());
+    await home.locator('.cards a[href="#/line-streams"]').click();
+    await home.getByRole("link", { name: "Data", exact: true }).click();
+    await home.getByRole("link", { name: "orders 1 failing" }).click();
+    await home.getByText(ERROR).waitFor();
+  });
+
+  it("shows running and waiting messages, and all of a long payload", async () => {
+    const path = { topic: "invoices", group: "print" };
+    const group = "/line-streams/topics/{topic}/groups/{group}";
+    const payloads = [{ invoice: 1 }, { invoice: 2 }, `${"x".repeat(500)}the end`];
+    await kv.topic(path.topic, { partitions: 1 }).sendAll(payloads.map((payload) => ({ payload })));
+    const definition = { from: "earliest", visibilityMs: 600_000, maxDeliveries: 3 };
+    await unwrap(kv.request(`PUT ${group}`, { path, body: definition }));
+    await unwrap(
+      kv.request(`POST ${group}/poll`, { path, body: { consumer: "ann", max: 1, waitMs: 0 } }),
+    );
+
+    const page = await openTopic("invoices");
+    await page.getByRole("link", { name: "print 2 behind, 1 in flight" }).click();
+    await page.getByRole("row", { name: '{"invoice":1}' }).getByText("Running now").waitFor();
+    await page.getByText("Waiting messages").click();
+    await page
+      .getByRole("region", { name: "Waiting messages" })
+      .getByText('{"invoice":2}')
+      .waitFor();
+    await press(page, "Show all");
+    await page.getByText("the end").waitFor();
+    await checkLayout(page, "waiting");
+  });
+
+  it("pages through 10,000 delayed messages, soonest first", { timeout: 300_000 }, async () => {
+    const pages = Array.from({ length: 100 }, (_, page) =>
+      Array.from({ length: 100 }, (_, row) => ({ remind: 100 * page + row })),
+    );
+    const tomorrowMs = Date.now() + 86_400_000;
+    for (const [index, payloads] of [...pages.entries()].reverse()) {
+      const deliverAt = tomorrowMs + index * 60_000;
+      const messages = payloads.map((payload) => ({
+        payload,
+        key: `user-${payload.remind}`,
+        deliverAt,
+      }));
+      await kv.topic("reminders").sendAll(messages);
+    }
+
+    const page = await openTopic("reminders");
+    await page.getByText("Delayed messages").click();
+    await page.getByRole("button", { name: "Next" }).focus();
+    await checkLayout(page, "delayed-first");
+    const expectPage = async (index: number) => {
+      await page.locator(`.pager span:text-is("Page ${index + 1}")`).waitFor();
+      const shown = await page.locator('[data-name="Message"] code').allTextContents();
+      expect(shown.map((text) => JSON.parse(text))).toEqual(pages[index]);
+    };
+    for (const index of pages.keys()) {
+      await expectPage(index);
+      // The button keeps the focus.
+      await page.keyboard.press("Enter");
+    }
+    expect(await page.getByRole("button", { name: "Next" }).isDisabled()).toBe(true);
+    await checkLayout(page, "delayed-last");
+    await press(page, "Previous");
+    await expectPage(98);
+    await press(page, "First");
+    await expectPage(0);
+  });
+});

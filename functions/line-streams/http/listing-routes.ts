@@ -1,0 +1,116 @@
+/**
+ * @module
+ * The routes that list delayed, waiting and in-flight messages. They need `write` as well as `read`, because only a key
+ * that may consume these messages may see their payloads.
+ */
+import { type Call, type EndpointSpec, endpoint } from "../../http/endpoint.ts";
+import { jsonText } from "../../http/reply.ts";
+import { withReplyMemory } from "../../http/request/reply-memory.ts";
+import type { NoSuchGroup, NoSuchTopic } from "../context.ts";
+import { decodeCursor } from "../identifiers/cursor.ts";
+import {
+  type ListedMessage,
+  type Listing,
+  type ListingQuery,
+  listDelayed,
+  listInFlight,
+  listWaiting,
+} from "../listings.ts";
+import { PAGE_PROBLEMS } from "./admin-endpoints.ts";
+import {
+  DelayedResponse,
+  InFlightResponse,
+  MessagesQuery,
+  WaitingResponse,
+} from "./listing-schema.ts";
+import { serializeListedMessage } from "./message-json.ts";
+import { reject } from "./problems.ts";
+import { createContext } from "./request-context.ts";
+import { GroupParams, TopicParams } from "./schema.ts";
+
+const DELAYED = {
+  operation: "line-streams.delayed",
+  summary: "List a topic's delayed messages with their due times",
+  scope: "read",
+  additionalScope: "write",
+  mutates: false,
+  params: TopicParams,
+  query: MessagesQuery,
+  replies: { 200: { description: "Soonest first", schema: DelayedResponse } },
+  problems: { ...PAGE_PROBLEMS, 404: ["no_such_topic"] },
+} as const satisfies EndpointSpec;
+
+const WAITING = {
+  operation: "line-streams.waiting",
+  summary: "List the messages that a group has not received yet",
+  scope: "read",
+  additionalScope: "write",
+  mutates: false,
+  params: GroupParams,
+  query: MessagesQuery,
+  replies: {
+    200: {
+      description: "Ordered by partition and id. A page can be empty without being the last",
+      schema: WaitingResponse,
+    },
+  },
+  problems: PAGE_PROBLEMS,
+} as const satisfies EndpointSpec;
+
+const IN_FLIGHT = {
+  operation: "line-streams.in-flight",
+  summary:
+    "List a group's running and retrying messages, each with its last error and next attempt",
+  scope: "read",
+  additionalScope: "write",
+  mutates: false,
+  params: GroupParams,
+  query: MessagesQuery,
+  replies: { 200: { description: "Oldest message first", schema: InFlightResponse } },
+  problems: PAGE_PROBLEMS,
+} as const satisfies EndpointSpec;
+
+export const listingRoutes = [
+  endpoint("GET /topics/{topic}/delayed", DELAYED, (call) =>
+    replyWithPage(call, call.query, (query) =>
+      listDelayed(createContext(call), call.params.topic, query),
+    ),
+  ),
+  endpoint("GET /topics/{topic}/groups/{group}/waiting", WAITING, (call) =>
+    replyWithPage(call, call.query, (query) =>
+      listWaiting(createContext(call), call.params, query),
+    ),
+  ),
+  endpoint("GET /topics/{topic}/groups/{group}/in-flight", IN_FLIGHT, (call) =>
+    replyWithPage(call, call.query, (query) =>
+      listInFlight(createContext(call), call.params, query),
+    ),
+  ),
+];
+
+type Page = Listing<ListedMessage> | NoSuchTopic | NoSuchGroup;
+
+/** The store's reply, the decoded messages, and the response as text and as bytes. */
+const PAGE_COPIES = 4;
+
+async function replyWithPage(
+  call: Call,
+  { limit, cursor }: { readonly limit: number; readonly cursor?: string | undefined },
+  read: (query: ListingQuery) => Promise<Page>,
+) {
+  const after = cursor === undefined ? undefined : decodeCursor(cursor);
+  // These lists never had the first version's cursors, which name no group.
+  if (after === null || after?.group === null) return reject("bad_cursor");
+  const page = await withReplyMemory(call, { copies: PAGE_COPIES, sizeOf }, () =>
+    read({ limit, after }),
+  );
+  if (page.kind !== "page") return reject(page.kind);
+  const messages = page.messages.map(serializeListedMessage).join(",");
+  return jsonText(`{"messages":[${messages}],"cursor":${JSON.stringify(page.cursor)}}`);
+}
+
+function sizeOf(page: Page): number {
+  return page.kind === "page"
+    ? page.messages.reduce((sum, { payload }) => sum + payload.length, 0)
+    : 0;
+}

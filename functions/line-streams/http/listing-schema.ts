@@ -1,0 +1,61 @@
+/**
+ * @module
+ * Query and response schemas for listing delayed, waiting and in-flight messages.
+ */
+import * as z from "zod";
+import { ForeignId, queryInteger } from "../../http/request/names.ts";
+import { LISTING_PAGE_MAX } from "../listings.ts";
+import { Key, MessageId, Partition, Payload } from "./message-schema.ts";
+import { Cursor, NextCursor } from "./schema.ts";
+
+export const MessagesQuery = z.strictObject({
+  limit: queryInteger({ min: 1, max: LISTING_PAGE_MAX }).default(LISTING_PAGE_MAX),
+  cursor: Cursor.optional(),
+});
+
+const Message = z.strictObject({
+  id: MessageId,
+  partition: Partition,
+  key: Key.nullable(),
+  payload: Payload,
+});
+
+export const DelayedResponse = z.strictObject({
+  messages: z.array(
+    Message.extend({
+      id: MessageId.meta({ description: "Temporary. The message gets a new id when it is due" }),
+      deliverAt: z.int().meta({ description: "When it is due, by the clock of the store" }),
+    }),
+  ),
+  cursor: NextCursor,
+});
+
+export const WaitingResponse = z.strictObject({
+  messages: z.array(Message.extend({ producedAt: z.int() })),
+  cursor: NextCursor,
+});
+
+export const InFlightResponse = z.strictObject({
+  messages: z.array(
+    Message.extend({
+      producedAt: z.int(),
+      state: z.enum(["running", "retrying"]).meta({
+        description:
+          "`running` while a consumer holds it, and `retrying` once it has failed, timed out or been returned",
+      }),
+      deliveries: z.int().min(0).meta({ description: "Includes a running delivery" }),
+      consumer: ForeignId.nullable().meta({
+        description: "Null if its last consumer was removed or has died",
+      }),
+      lastError: z.string().optional().meta({
+        description:
+          "The last error that a consumer reported. Absent if none did, as after crashes",
+      }),
+      nextAttemptAt: z.int().nullable().meta({
+        description:
+          "When it can be redelivered: after its backoff or, while it is running, its visibility timeout. Null if it has no deliveries left",
+      }),
+    }),
+  ),
+  cursor: NextCursor,
+});
