@@ -62,7 +62,7 @@ describe.for(LISTS)("GET %s", (list) => {
     ["read write", 200],
     ["line-streams:read line-streams:write", 200],
   ] as const)("with the scopes %s returns %i", async ([scopes, status]) => {
-    const [key] = JSON.parse(env.API_KEYS);
+    const [key] = JSON.parse(String(Reflect.get(env, "API_KEYS")));
     const API_KEYS = JSON.stringify([{ ...key, scopes: scopes.split(" ") }]);
     const init = { headers: { Authorization: `Bearer ${inject("apiKey")}` } };
     for (const mount of ["", "/_kv"]) {
