@@ -35,8 +35,9 @@ const WITH_STORES = "**/*.redis.test.ts";
 const ALONE = [
   // Drizzle changes how the Postgres driver parses dates for the whole process.
   "**/drizzle.test.ts",
-  // Its full garbage collections take seconds in a process that has run other files.
+  // Their full garbage collections take seconds in a process that has run other files.
   "durable-objects/bloom-sstable/write/memtable-size.test.ts",
+  "shared/kernel/json/repeated-shapes.test.ts",
   // These tests measure what their process does while idle.
   "functions/line-streams/test/cost.redis.test.ts",
   "functions/cache-aside/test/idle.redis.test.ts",
@@ -48,6 +49,7 @@ const ALONE = [
 const END_TO_END = [
   "functions/console/test/*.redis.test.ts",
   "functions/library/test/packed.redis.test.ts",
+  "functions/session-store/test/middleware/websocket.redis.test.ts",
   "functions/tooling/test/commands.redis.test.ts",
   "loadtest/{lab,run-lab}.test.ts",
   "loadtest/bench/compare-versions.redis.test.ts",

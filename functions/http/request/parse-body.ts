@@ -7,12 +7,16 @@ import * as z from "zod";
 import { asRecord } from "../../../shared/kernel/as-record.ts";
 import { measureJson } from "../../../shared/kernel/json/measure-json.ts";
 import { parseJson } from "../../../shared/kernel/json/parse-json.ts";
+import { bytesSavedByShapes } from "../../../shared/kernel/json/repeated-shapes.ts";
 import type { EndpointSpec } from "../endpoint.ts";
 import { malformedJson, tooManyValues } from "../problems/common-problems.ts";
 import type { ErrorReply } from "../problems/problem.ts";
 import { JSON_DEPTH_MAX } from "./json-depth.ts";
 import type { RequestMemory } from "./memory-limit.ts";
 import { Overloaded } from "./overloaded.ts";
+
+/** A smaller structure is not worth a second pass in search of repeated shapes. */
+const SHAPE_SEARCH_BYTES_MIN = 16 * 1024;
 
 /** A body with a smaller structure is parsed whole, which is faster. */
 const SMALL_STRUCTURE_BYTES = 1024 * 1024;
@@ -43,7 +47,9 @@ export function parseBody(
   const envelope = isComplex ? spec.envelopeOf?.(text) : undefined;
   const { structureBytes } = envelope === undefined ? shape : measureJson(envelope);
   if (structureBytes > STRUCTURE_BYTES_MAX) return tooManyValues();
-  if (!memory.takeMore(structureBytes)) throw new Overloaded();
+  const savedBytes =
+    structureBytes < SHAPE_SEARCH_BYTES_MIN ? 0 : bytesSavedByShapes(envelope ?? text);
+  if (!memory.takeMore(structureBytes - savedBytes)) throw new Overloaded();
   const parsed = parseJson(envelope ?? text);
   if (parsed.kind === "malformed") {
     // Only the text itself has the error's true position.

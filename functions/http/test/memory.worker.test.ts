@@ -129,6 +129,14 @@ describe("requests with large bodies", () => {
     expect([count, refusal.code]).toEqual([3, "overloaded"]);
   });
 
+  it("reserve it only once for a shape that their rows repeat", async ({ expect }) => {
+    const rows = Array.from({ length: 20_000 }, (_, id) => ({ id, a: 1, b: 2, c: 3, d: 4, e: 5 }));
+    const { count, finish } = await filled(JSON.stringify({ text: "", held: rows }));
+    await finish();
+    // Three would fit if every row paid for its names.
+    expect(count).toBe(9);
+  });
+
   it("release their memory however they end", async ({ expect }) => {
     const broken = JSON.stringify({ text: "x".repeat(LARGE), isBroken: true });
     for (const body of [broken, broken.slice(1), bodyOf(LARGE).replace("text", "other")]) {

@@ -9,12 +9,12 @@
  */
 const CONTAINER_BYTES = 56;
 const ELEMENT_BYTES = 16;
-const NAME_BYTES = 112;
+export const NAME_BYTES = 112;
 
 export interface JsonShape {
   /** The deepest nesting of arrays and objects. */
   readonly depth: number;
-  /** An estimate of the parsed value's memory, apart from the characters of its strings. */
+  /** An estimate of the parsed value's memory, apart from the characters of its strings, if no two objects share a shape. */
   readonly structureBytes: number;
 }
 
