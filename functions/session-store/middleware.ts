@@ -33,10 +33,11 @@ export interface SessionOptions<E extends SessionEnv> {
    */
   readonly deadlineMs?: number | undefined;
   /**
-   * Origins whose pages may send state-changing requests, besides the app's own. They may also sign in with `adopt`
-   * in the routes behind this middleware. Default: `SESSION_ORIGINS` in `env`. In Node behind a proxy that terminates TLS, list the
-   * app's own origin too, for browsers without `Sec-Fetch-Site` (Safari before 16.4): there the URLs of its requests begin with
-   * `http:`.
+   * Origins whose pages may send state-changing requests and open WebSockets, besides the app's own. They may also sign
+   * in with `adopt` in the routes behind this middleware. Default: `SESSION_ORIGINS` in `env`.
+   *
+   * Behind a proxy, list the app's own origin too. WebSockets need that if the proxy changes the `Host` header. Browsers
+   * without `Sec-Fetch-Site` (Safari before 16.4) need it for a POST even if the proxy only terminates TLS.
    */
   readonly origins?: readonly string[] | undefined;
   /**
@@ -93,7 +94,7 @@ type InferredEnv<E extends Env, Variables extends object> = 0 extends 1 & E
  * | status, `code` | when |
  * |---|---|
  * | 401 `no_session` | there is no valid session (but see `optional` and `onNoSession`), or it ended while the route ran |
- * | 403 `bad_origin` | the request may change state, and its `Origin` is not allowed |
+ * | 403 `bad_origin` | the request may change state or opens a WebSocket with the cookie, and its `Origin` is not allowed |
  * | 409 `too_many_fields`, 413 `too_large` | the changes exceed a limit in `functions/session-store/README.md#limits`; none is stored |
  * | 503 `store_unavailable` | Redis is unavailable; no user is signed out |
  *

@@ -30,7 +30,7 @@ export interface Visitor {
 }
 
 export interface WithSessionOptions {
-  /** Origins whose pages may send state-changing requests, besides the app's own. Default: `SESSION_ORIGINS` in `env`. */
+  /** Origins whose pages may send state-changing requests and open WebSockets, besides the app's own. Default: `SESSION_ORIGINS` in `env`. */
   readonly origins?: readonly string[] | undefined;
   /** How long each read or write of the session may take, from 200 to 10,000 ms. Default: 2 s. */
   readonly deadlineMs?: number | undefined;

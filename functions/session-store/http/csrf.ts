@@ -3,8 +3,13 @@
  * Protection against cross-site request forgery (OWASP, "Cross-Site Request Forgery Prevention"): browsers send the
  * cookie automatically, whichever page makes the request. `SameSite=Lax` keeps out pages of other sites; this check
  * also keeps out other origins of the same site.
+ *
+ * A WebSocket starts with a GET, but CORS does not apply to it, so the page that opens one can read and change whatever
+ * the socket can (cross-site WebSocket hijacking).
  */
 import { isOriginAllowed } from "../../../shared/config/origins.ts";
+import { warnOnce } from "../../../shared/kernel/warnings.ts";
+import { type CookieContext, cookieValues } from "../cookie.ts";
 
 const SAFE_METHODS = new Set(["GET", "HEAD", "OPTIONS"]);
 
@@ -23,12 +28,26 @@ export function isSafeMethod(method: string): boolean {
  * Whether the request only reads, or comes from the service's own origin or one of `origins`. For a form on a page with
  * `Referrer-Policy: no-referrer`, as Hono's `secureHeaders()` sets it, browsers send the origin `null`, and report in
  * `Sec-Fetch-Site` whether the request is same-origin.
+ *
+ * A WebSocket upgrade counts as a read only if it has no `Origin` or no session cookie.
  */
 export function isTrustedRequest(
-  { method, url, header }: RequestOrigin,
+  request: RequestOrigin,
   origins: readonly string[],
+  getCookieContext: () => CookieContext,
 ): boolean {
-  if (isSafeMethod(method)) return true;
+  if (!isSafeMethod(request.method)) return isFromAllowedPage(request, origins);
+  if (!isUpgradeFromPage(request) || !hasSessionCookie(request, getCookieContext())) return true;
+  if (isFromAllowedPage(request, origins) || isFromOwnHost(request)) return true;
+  // A browser does not show the page why its upgrade failed.
+  warnOnce(`session-store: ${BAD_UPGRADE_DETAIL}`);
+  return false;
+}
+
+const BAD_UPGRADE_DETAIL =
+  "A WebSocket with a session cookie was rejected, because its page has another origin. If the page is yours, or a proxy changes the Host header, list the page's origin in SESSION_ORIGINS or the `origins` option.";
+
+function isFromAllowedPage({ url, header }: RequestOrigin, origins: readonly string[]): boolean {
   const origin = header("Origin");
   const isAllowedOrigin =
     origin !== undefined &&
@@ -36,8 +55,31 @@ export function isTrustedRequest(
   return isAllowedOrigin || header("Sec-Fetch-Site") === "same-origin";
 }
 
-/** Returns the `detail` of the 403 for a request without `Origin`, which comes from a test or script, not a browser. */
-export function explainMissingOrigin({ url, header }: RequestOrigin): { readonly detail?: string } {
+function isUpgradeFromPage({ header }: RequestOrigin): boolean {
+  return /websocket/i.test(header("Upgrade") ?? "") && header("Origin") !== undefined;
+}
+
+function hasSessionCookie({ header }: RequestOrigin, context: CookieContext): boolean {
+  return [context, context.hostOnly ?? context].some(
+    ({ name }) => cookieValues(header("Cookie"), name).length > 0,
+  );
+}
+
+/**
+ * Stands in for `Sec-Fetch-Site`, which an upgrade may lack. Behind a proxy that terminates TLS, the app's own page is
+ * `https:` although the request's URL is `http:`. The reverse is not trusted, because anyone on the network can forge an
+ * `http:` page. A page cannot set `Host`.
+ */
+function isFromOwnHost({ url, header }: RequestOrigin): boolean {
+  const { protocol, host } = new URL(url);
+  const ownHost = header("Host") ?? host;
+  return ["https:", protocol].some((scheme) => header("Origin") === `${scheme}//${ownHost}`);
+}
+
+/** Returns the `detail` of the 403 for an upgrade, or for a request without `Origin`, which comes from a test or script. */
+export function explainBadOrigin(request: RequestOrigin): { readonly detail?: string } {
+  const { url, header } = request;
+  if (isUpgradeFromPage(request)) return { detail: BAD_UPGRADE_DETAIL };
   if (header("Origin") !== undefined) return {};
   return {
     detail: `This request changes state, but has no Origin header. Browsers add it automatically. In a test or script, send "Origin: ${parseOrigin(url)}", or "Sec-Fetch-Site: same-origin" if the address varies.`,

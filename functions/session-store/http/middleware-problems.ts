@@ -28,8 +28,9 @@ export const REJECTIONS = {
     detail:
       "The session cookie is missing, invalid or superseded, or the session has ended. Sign in again.",
   },
-  // @error bad_origin: A state-changing request has no `Origin` header, or one that is not allowed. Send the header,
-  //   and list other origins in `SESSION_ORIGINS` or the `origins` option.
+  // @error bad_origin: A state-changing request has no `Origin` header, or one that is not allowed. The latter also
+  //   applies to a WebSocket upgrade with a session cookie. Send the header, and list other origins in
+  //   `SESSION_ORIGINS` or the `origins` option.
   bad_origin: {
     status: 403,
     title: "Bad origin",

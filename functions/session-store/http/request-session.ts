@@ -40,7 +40,7 @@ export function isFromTrustedOrigin(
   origins: Origins = envOrigins(exchange.env ?? {}),
 ): boolean {
   const allowedOrigins = [origins].flat().flatMap((origin) => parseOrigins(origin ?? ""));
-  return isTrustedRequest(exchange.req, allowedOrigins);
+  return isTrustedRequest(exchange.req, allowedOrigins, () => requestCookieContext(exchange));
 }
 
 export function requestCookieContext(exchange: Exchange): CookieContext {

@@ -13,7 +13,7 @@ import { CurrentSession } from "../current-session.ts";
 import { readSession } from "../read.ts";
 import { cookieLifetimeMs } from "../record.ts";
 import { endSessions } from "../revoke.ts";
-import { explainMissingOrigin, isSafeMethod } from "./csrf.ts";
+import { explainBadOrigin, isSafeMethod } from "./csrf.ts";
 import { chooseCookie, type RequestCookies, tenantOfCookies } from "./domain-cookie.ts";
 import type { Exchange } from "./exchange.ts";
 import { logLateChanges } from "./late-changes.ts";
@@ -79,8 +79,9 @@ export async function serveSession(
     action: "saving a session",
     tenant: exchange.createdCookie ? tenantOfCookies(presentedCookies(exchange, access)) : tenant,
   };
-  const save = () =>
-    runMonitored(exchange, { ...SAVE_OPERATION, tenant: saving.tenant }, () => current.save());
+  const isExempt = current.changes().length === 0;
+  const labels = { ...SAVE_OPERATION, tenant: saving.tenant, isExempt };
+  const save = () => runMonitored(exchange, labels, () => current.save());
   const saveFailure = hasSucceeded ? await catchStoreFailure(saving, save) : null;
   if (saveFailure !== null) rejectAfterRoute(exchange, saveFailure);
   const text = latestCookie(exchange, current, found?.successor ?? null);
@@ -154,7 +155,7 @@ function latestCookie(
 /** Responds with an error before the route has run. */
 export function rejectBeforeRoute(exchange: Exchange, code: RejectionCode): void {
   const outcome = isSafeMethod(exchange.req.method) ? undefined : "not_applied";
-  const details = code === "bad_origin" ? explainMissingOrigin(exchange.req) : {};
+  const details = code === "bad_origin" ? explainBadOrigin(exchange.req) : {};
   reject(exchange, code, { outcome, ...details }, exchange.res.headers);
 }
 

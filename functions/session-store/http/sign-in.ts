@@ -14,7 +14,7 @@ import { readSession } from "../read.ts";
 import { cookieLifetimeMs, type Session } from "../record.ts";
 import { endSessions } from "../revoke.ts";
 import { visibleTenants } from "../tenants.ts";
-import { explainMissingOrigin } from "./csrf.ts";
+import { explainBadOrigin } from "./csrf.ts";
 import { chooseReplaced, ofTenants } from "./domain-cookie.ts";
 import { contextFromEnv } from "./env-context.ts";
 import type { Exchange } from "./exchange.ts";
@@ -96,7 +96,7 @@ export async function signInOrThrow(c: Context, ...args: SignInArguments): Promi
 export function requireNewSession({ req }: Exchange, result: SignInResult): NewSession {
   if (result.kind === "created") return result;
   if (result.kind === "bad_origin")
-    throw rejectionError(result.kind, "not_applied", explainMissingOrigin(req));
+    throw rejectionError(result.kind, "not_applied", explainBadOrigin(req));
   if (result.kind === "unknown_secret") throw rejectionError("signing_secret_unknown", "applied");
   throw rejectionError(result.kind, result.kind === "session_ended" ? "applied" : "not_applied");
 }

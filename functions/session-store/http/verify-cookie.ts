@@ -6,7 +6,7 @@ import type { Call, CredentialSpec } from "../../http/endpoint.ts";
 import type { ErrorReply } from "../../http/problems/problem.ts";
 import { getSigningSecrets } from "../../runtime/signing-secrets.ts";
 import { toStoredTenant } from "../tenants.ts";
-import { explainMissingOrigin, isTrustedRequest } from "./csrf.ts";
+import { explainBadOrigin, isTrustedRequest } from "./csrf.ts";
 import {
   cookieContextFor,
   ofTenants,
@@ -47,8 +47,10 @@ export function checkOrigin(call: CookieRequest): ErrorReply | null {
     url: call.url,
     header: (name: string) => call.header(name),
   };
-  if (isTrustedRequest(request, call.deps.config.sessionOrigins)) return null;
-  return reject("bad_origin", explainMissingOrigin(request));
+  const { config } = call.deps;
+  const getCookieContext = () => cookieContextFor(call.url, config);
+  if (isTrustedRequest(request, config.sessionOrigins, getCookieContext)) return null;
+  return reject("bad_origin", explainBadOrigin(request));
 }
 
 export function presentedCookies(call: CookieRequest): RequestCookies {
