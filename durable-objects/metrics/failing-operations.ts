@@ -7,11 +7,17 @@
  * without requests neither extends nor breaks a streak.
  *
  * Short timeouts form a streak without failures. It never raises an alert by itself, only if its store fails a probe.
+ *
+ * The Worker's own calls, through the library or a middleware, also have a streak of their own, in which short timeouts
+ * do count. It raises an alert when half of them have failed in three consecutive windows. HTTP requests choose their
+ * own timeouts, so they are no part of it.
  */
 
 import {
   FAILURE_COUNTER,
   type OngoingFailure,
+  OWN_CALL_COUNTER,
+  OWN_FAILURE_COUNTER,
   PERMANENT_CAUSES,
   SHORT_TIMEOUT_COUNTER,
 } from "../../shared/protocols/metrics/health-signals.ts";
@@ -20,6 +26,9 @@ import type { Counters } from "../../shared/protocols/metrics/totals.ts";
 const WINDOW_MS = 15_000;
 const FAILING_WINDOWS_MIN = 3;
 const FAILURE_RATE_THRESHOLD = 0.01;
+/** A healthy store misses a short timeout now and then, so this is much higher. */
+const OWN_FAILURE_RATE_THRESHOLD = 0.5;
+const OWN_SUFFIX = " own";
 /** An alert ends this long after its last failure, so a health check that runs every minute cannot miss it. */
 const ALERT_DURATION_MS = 2 * 60_000;
 /** Failures that are further apart than this are treated as unrelated. */
@@ -37,8 +46,8 @@ interface Streak {
 }
 
 /**
- * Streaks keyed by operation, or by `<operation> <cause>` for a persistent cause or short timeouts. The number of keys is bounded like
- * that of the counters.
+ * Streaks keyed by operation, by `<operation> own` for the Worker's own calls, or by `<operation> <cause>` for a
+ * persistent cause or short timeouts. The number of keys is bounded like that of the counters.
  */
 export type Streaks = Map<string, Streak>;
 
@@ -49,36 +58,49 @@ export function addFailures(
   counters: Counters,
   nowMs: number,
 ): void {
-  const newStreakFields = { firstAtMs: nowMs, lastAtMs: nowMs, badWindows: 0, openedAtMs: nowMs };
-  let [requests, failed, cause] = [0, 0, ""];
+  const all = { requests: 0, failed: 0, cause: "" };
+  const own = { ...all };
   for (const [name, count] of Object.entries(counters)) {
-    const [kind, label = ""] = name.split(":");
-    if (kind === "status") requests += count;
-    if (kind === SHORT_TIMEOUT_COUNTER) {
-      const key = `${operation} ${label}`;
+    const [kind, cause = ""] = name.split(":");
+    const key = `${operation} ${cause}`;
+    if (kind === "status") all.requests += count;
+    else if (kind === OWN_CALL_COUNTER) own.requests += count;
+    else if (kind === SHORT_TIMEOUT_COUNTER) {
       const earlier = streaks.get(key);
       const firstAtMs =
         earlier && nowMs - earlier.lastAtMs < STREAK_TTL_MS ? earlier.firstAtMs : nowMs;
-      streaks.set(key, { ...newStreakFields, firstAtMs, cause: label, failed: 0, requests: 0 });
+      streaks.set(key, { ...newStreak(cause, nowMs), firstAtMs });
+    } else if (PERMANENT_CAUSES.has(cause)) {
+      if (kind === FAILURE_COUNTER) streaks.set(key, { ...newStreak(cause, nowMs), failed: count });
+    } else if (kind === FAILURE_COUNTER || kind === OWN_FAILURE_COUNTER) {
+      const calls = kind === FAILURE_COUNTER ? all : own;
+      calls.failed += count;
+      calls.cause = cause;
     }
-    if (kind !== FAILURE_COUNTER) continue;
-    if (PERMANENT_CAUSES.has(label)) {
-      streaks.set(`${operation} ${label}`, {
-        ...newStreakFields,
-        cause: label,
-        failed: count,
-        requests: 0,
-      });
-    } else [failed, cause] = [failed + count, label];
   }
+  addCalls(streaks, operation, all, nowMs);
+  addCalls(streaks, operation + OWN_SUFFIX, own, nowMs);
+}
+
+function newStreak(cause: string, nowMs: number): Streak {
+  const times = { firstAtMs: nowMs, lastAtMs: nowMs, openedAtMs: nowMs };
+  return { ...times, cause, badWindows: 0, failed: 0, requests: 0 };
+}
+
+function addCalls(
+  streaks: Streaks,
+  key: string,
+  { requests, failed, cause }: Pick<Streak, "requests" | "failed" | "cause">,
+  nowMs: number,
+): void {
   if (requests === 0) return;
-  const activeStreak = advanceStreak(streaks.get(operation), nowMs);
+  const activeStreak = advanceStreak(key, streaks.get(key), nowMs);
   if (activeStreak === null && failed === 0) {
-    streaks.delete(operation);
+    streaks.delete(key);
     return;
   }
-  const baseStreak = activeStreak ?? { ...newStreakFields, cause, failed: 0, requests: 0 };
-  streaks.set(operation, {
+  const baseStreak = activeStreak ?? newStreak(cause, nowMs);
+  streaks.set(key, {
     ...baseStreak,
     ...(failed > 0 ? { cause, lastAtMs: nowMs } : {}),
     failed: baseStreak.failed + failed,
@@ -87,16 +109,17 @@ export function addFailures(
 }
 
 /** Advances a streak to the current window, or returns null if the streak has ended. */
-function advanceStreak(streak: Streak | undefined, nowMs: number): Streak | null {
+function advanceStreak(key: string, streak: Streak | undefined, nowMs: number): Streak | null {
   if (streak === undefined || nowMs - streak.lastAtMs >= STREAK_TTL_MS) return null;
   if (nowMs - streak.openedAtMs < WINDOW_MS) return streak;
-  if (!isFailingWindow(streak)) return null;
+  if (!isFailingWindow(key, streak)) return null;
   const badWindows = streak.badWindows + 1;
   return { ...streak, badWindows, openedAtMs: nowMs, failed: 0, requests: 0 };
 }
 
-function isFailingWindow({ failed, requests }: Streak): boolean {
-  return failed > 0 && failed >= FAILURE_RATE_THRESHOLD * requests;
+function isFailingWindow(key: string, { failed, requests }: Streak): boolean {
+  const threshold = key.endsWith(OWN_SUFFIX) ? OWN_FAILURE_RATE_THRESHOLD : FAILURE_RATE_THRESHOLD;
+  return failed > 0 && failed >= threshold * requests;
 }
 
 /** Deletes expired streaks, and returns the remaining ones. */
@@ -107,7 +130,7 @@ export function listFailing(streaks: Streaks, nowMs: number): OngoingFailure[] {
       streaks.delete(name);
       return [];
     }
-    const isSustained = badWindows + Number(isFailingWindow(streak)) >= FAILING_WINDOWS_MIN;
+    const isSustained = badWindows + Number(isFailingWindow(name, streak)) >= FAILING_WINDOWS_MIN;
     const isAlarm =
       nowMs - lastAtMs < ALERT_DURATION_MS && (isSustained || PERMANENT_CAUSES.has(cause));
     return [{ pattern: name.split(/[. ]/)[0] ?? "", cause, forMs: nowMs - firstAtMs, isAlarm }];

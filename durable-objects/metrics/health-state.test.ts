@@ -83,6 +83,35 @@ describe("failures", () => {
   });
 });
 
+describe("short timeouts of the Worker's own calls", () => {
+  /** Ten own calls, beside a thousand HTTP requests that succeed. */
+  const timedOut = (count: number) => ({
+    "status:200": 1_010 - count,
+    "status:504": count,
+    "short-timeout:redis_unavailable": count,
+    "own-call": 10,
+    "own-failure:redis_unavailable": count,
+  });
+
+  it.for([
+    { windows: [5, 5, 5], fires: true },
+    { windows: [10, 10], fires: false },
+    { windows: [10, 10, 4], fires: false },
+    { windows: [10, 4, 10, 10], fires: false },
+    { windows: [10, 10, 10, 1, 1], fires: false },
+  ])("raise an alert if $windows of ten fail: $fires", ({ windows, fires }, { expect }) => {
+    const { count, alarms } = hub();
+    for (const [index, failures] of windows.entries()) count(index * 15, timedOut(failures));
+    expect(alarms(windows.length * 15)).toEqual(fires ? ["redis_unavailable"] : []);
+  });
+
+  it("keep their streak through windows that have only HTTP requests", ({ expect }) => {
+    const { count, alarms } = hub();
+    for (let at = 0; at <= 120; at += 15) count(at, at % 60 === 0 ? timedOut(10) : FINE);
+    expect(alarms(120)).toEqual(["redis_unavailable"]);
+  });
+});
+
 describe("a group", () => {
   const of = "main/orders";
   const read = (atMs: number, silentMs = 30_000): HealthSignal => {

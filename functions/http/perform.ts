@@ -13,6 +13,7 @@ import type { Call, Endpoint, EndpointSpec, IncomingCall } from "./endpoint.ts";
 import { rejectScriptLoad } from "./key-value/content-security.ts";
 import { logFailure } from "./log.ts";
 import { classifyFailure, isShortTimeout, suspectedCause } from "./metrics/failure-cause.ts";
+import { failsOpen } from "./metrics/own-calls.ts";
 import { type StoreTime, startStoreTime } from "./metrics/store-time.ts";
 import {
   badHeader,
@@ -52,6 +53,7 @@ export interface CallOutcome {
   readonly alertOutcome?: CallOutcome | null | undefined;
   /** Default: the duration of the call. */
   readonly storeTime?: StoreTime | undefined;
+  readonly headers?: ReplyHeaders;
 }
 
 export interface CallResult extends CallOutcome {
@@ -118,23 +120,32 @@ async function readBody(incoming: IncomingCall, spec: EndpointSpec, memory: Requ
   }
 }
 
-/** Records a call in the metrics, and logs it if it or one of its keys ended in a server error. */
+/**
+ * Records a call in the metrics, and logs it if it or one of its keys ended in a server error.
+ *
+ * @param isOwnCall whether the Worker itself made the call and chose its timeout, rather than an HTTP caller. Pass
+ * false for a call that is exempt from the rule for such calls (`failing-operations.ts`)
+ */
 export function recordMetrics(
   { isolate, traffic, requestId, tenant, waitUntil }: Deps,
   operation: string,
   outcome: CallOutcome,
   durationMs: number,
+  isOwnCall = false,
 ): void {
   const { status, code, error, alertOutcome = outcome } = outcome;
   const { trips, requests } = traffic.spent();
   isolate.metrics.countReply(operation, { status, code, durationMs, trips, requests });
-  const cause = alertOutcome && classifyFailure(alertOutcome);
+  let cause = alertOutcome && classifyFailure(alertOutcome);
   if (alertOutcome && cause !== null) {
     const { storeTime = { allowedMs: durationMs, ranMs: durationMs } } = outcome;
-    const isShort = isShortTimeout(alertOutcome, storeTime);
-    if (isShort) isolate.metrics.countShortTimeout(operation, suspectedCause(alertOutcome));
-    else isolate.metrics.countFailure(operation, cause);
+    if (isShortTimeout(alertOutcome, storeTime)) {
+      cause = suspectedCause(alertOutcome);
+      isolate.metrics.countShortTimeout(operation, cause);
+    } else isolate.metrics.countFailure(operation, cause);
   }
+  if (isOwnCall && !failsOpen(operation, outcome.headers))
+    isolate.metrics.countOwnCall(operation, cause);
   isolate.flush?.plan(waitUntil);
   // A multi-key response has status 200 even if a key failed.
   const failure = status >= 500 ? { status, code, error } : alertOutcome;

@@ -58,7 +58,8 @@ export async function callEndpoint(
   const incoming = new DirectCall(request, { deps, principal, takesBytes, signal });
   const pending = perform(endpoint, incoming).then((outcome) => {
     const durationMs = performance.now() - startedAtMs;
-    const report = () => recordMetrics(deps, operation, outcome, durationMs);
+    const hasFailedOpen = request.input.failsOpen && outcome.status >= 500;
+    const report = () => recordMetrics(deps, operation, outcome, durationMs, !hasFailedOpen);
     // Defer the metrics of a stall: the method keeps waiting if its deadline allows, and a stall that ends in time must
     // not count as a failure.
     if (outcome.code === "stalled") return { ...toApiResult(outcome), report };

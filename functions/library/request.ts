@@ -9,6 +9,7 @@ import { call, type Service } from "../../shared/client/call.ts";
 import type { Dispatch } from "../../shared/client/methods/invoke.ts";
 import type { WorkerEnv } from "../../shared/config/read-binding.ts";
 import type { Pattern } from "../http/hono/pattern-type.ts";
+import { ownRequests } from "../http/metrics/own-calls.ts";
 import type { Caller } from "../http/request/principal.ts";
 import { findWaitUntil } from "../runtime/wait-until.ts";
 import { missingPattern } from "./missing-patterns.ts";
@@ -38,6 +39,8 @@ export function routeDispatcher(
     const fetch: Fetch = async (url, init) => {
       const request = new Request(url, init);
       callers.set(request, caller);
+      // A stream may be a visitor's upload, whose speed decides how much time the store has.
+      if (!(init.body instanceof ReadableStream)) ownRequests.add(request);
       return await getApp(pattern).fetch(request, env, context);
     };
     return await call({ ...service, url: ORIGIN, fetch }, route, input);

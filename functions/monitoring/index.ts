@@ -38,7 +38,7 @@ export function monitoring(options?: MountOptions): Hono {
  */
 function recordOutcome(
   c: Invocation,
-  { operation, tenant, trips = 0, durationMs = 0, error }: MiddlewareOutcome,
+  { operation, tenant, trips = 0, durationMs = 0, error, isExempt }: MiddlewareOutcome,
 ): void {
   if (c.env?.METRICS_HUB === undefined) return;
   const waitUntil = (work: Promise<unknown>) => getExecutionContext(c).waitUntil(work);
@@ -47,5 +47,5 @@ function recordOutcome(
   const { status, code } = hasFailed ? toProblem(error, deps) : { status: 200, code: null };
   deps.tenant = tenant;
   deps.traffic.add({ trips, requests: trips });
-  recordMetrics(deps, operation, { status, code, error }, durationMs);
+  recordMetrics(deps, operation, { status, code, error }, durationMs, !isExempt);
 }

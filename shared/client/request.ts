@@ -21,6 +21,8 @@ export interface Input {
   readonly deadlineMs?: number | undefined;
   /** The library chose `deadlineMs`, so it does not mean that the caller wants to wait out an outage. */
   readonly isDeadlineImplicit?: boolean | undefined;
+  /** The method carries on if this call fails, so a short timeout must not raise the alert. */
+  readonly failsOpen?: boolean | undefined;
   readonly signal?: AbortSignal | undefined;
   /** Return `contended` instead of retrying, if nothing was applied. The caller's condition is probably stale by then. */
   readonly failsOnContention?: true;

@@ -3,6 +3,7 @@
  * Reports the outcomes of middleware to monitoring. Only `monitoring()` listens, so a Worker without it bundles no
  * metrics code.
  */
+import { asRecord } from "../../../shared/kernel/as-record.ts";
 import { isolateWide } from "../../../shared/kernel/isolate-wide.ts";
 import type { Invocation } from "./execution-context.ts";
 
@@ -13,6 +14,8 @@ export interface MiddlewareOutcome {
   readonly trips?: number;
   readonly durationMs?: number;
   readonly error?: unknown;
+  /** The call fails open or needs no store, so the alert's rule for short timeouts leaves it out. */
+  readonly isExempt?: boolean;
 }
 
 export const monitoringHook: { tell?: (c: Invocation, outcome: MiddlewareOutcome) => void } =
@@ -21,17 +24,21 @@ export const monitoringHook: { tell?: (c: Invocation, outcome: MiddlewareOutcome
 /** Runs work that calls a store, and reports its outcome. */
 export async function runMonitored<Result>(
   c: Invocation,
-  labels: Pick<MiddlewareOutcome, "operation" | "tenant" | "trips">,
+  labels: Pick<MiddlewareOutcome, "operation" | "tenant" | "trips" | "isExempt">,
   work: () => Promise<Result>,
 ): Promise<Result> {
   const startedAtMs = Date.now();
   let error: unknown;
+  let { isExempt = false } = labels;
   try {
-    return await work();
+    const result = await work();
+    // This is the decision of a rate limit that has failed open.
+    isExempt ||= asRecord(result)["kind"] === "let_pass";
+    return result;
   } catch (thrown) {
     error = thrown;
     throw thrown;
   } finally {
-    monitoringHook.tell?.(c, { ...labels, error, durationMs: Date.now() - startedAtMs });
+    monitoringHook.tell?.(c, { ...labels, error, isExempt, durationMs: Date.now() - startedAtMs });
   }
 }

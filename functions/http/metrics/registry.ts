@@ -11,6 +11,8 @@
 import {
   FAILURE_COUNTER,
   type HealthSignal,
+  OWN_CALL_COUNTER,
+  OWN_FAILURE_COUNTER,
   SHORT_TIMEOUT_COUNTER,
 } from "../../../shared/protocols/metrics/health-signals.ts";
 import { TenantMap } from "../../../shared/protocols/metrics/tenant-map.ts";
@@ -58,6 +60,8 @@ export interface MetricsRegistry {
   countFailure(operation: string, cause: string): void;
   /** Counts a timeout that was too short to prove `cause`, so that the health check probes the store. */
   countShortTimeout(operation: string, cause: string): void;
+  /** Counts a call that the Worker itself made. `cause` is null unless it failed. */
+  countOwnCall(operation: string, cause: string | null): void;
   /** Records a health signal, replacing any earlier signal of the same kind and source. */
   note(sign: HealthSignal): void;
   /** Returns and clears the health signals, in the order in which they were last recorded. */
@@ -114,6 +118,11 @@ export function metricsRegistry(): MetricsRegistry {
     },
     countShortTimeout(operation, cause) {
       increment(getTally(operation).others, `${SHORT_TIMEOUT_COUNTER}:${cause}`, 1);
+    },
+    countOwnCall(operation, cause) {
+      const { others } = getTally(operation);
+      increment(others, OWN_CALL_COUNTER, 1);
+      if (cause !== null) increment(others, `${OWN_FAILURE_COUNTER}:${cause}`, 1);
     },
     note(sign) {
       const group = "group" in sign ? sign.group : "";

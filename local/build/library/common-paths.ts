@@ -18,7 +18,7 @@ const COMMON_PATHS: Readonly<Record<string, string>> = {
   "functions/runtime":
     "assert-env deps durable-object-call isolate-state main-redis new-id wait-until",
   "functions/http":
-    "client-disconnect definition-revision endpoint hono/ key-value/content- key-value/routes key-value/schema metrics/failure-cause metrics/registry metrics/store-time perform reply request/headers request/idempotency-key request/memory-limit request/names request/parse-body request/precondition request/principal request/reply-memory request/utf8-text",
+    "client-disconnect definition-revision endpoint hono/ key-value/content- key-value/routes key-value/schema metrics/failure-cause metrics/own-calls metrics/registry metrics/store-time perform reply request/headers request/idempotency-key request/memory-limit request/names request/parse-body request/precondition request/principal request/reply-memory request/utf8-text",
   "functions/bloom-sstable": "http/call-store http/routes sharing-stub store-calls",
   "functions/distributed-lock": "http/request-context http/routes http/schema lock-calls",
   "functions/cache-aside":

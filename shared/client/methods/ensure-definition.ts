@@ -76,13 +76,14 @@ export function ensureDefinition(
   };
   /** Stores the definition, and returns the failure if there is one. */
   const store = async (input: Input): Promise<ApiResult | undefined> => {
-    const { deadlineMs, isDeadlineImplicit, signal } = input;
+    const { deadlineMs, isDeadlineImplicit, failsOpen, signal } = input;
     const { data, error } = await dispatch(putRoute, {
       path,
       query: { revision },
       body,
       deadlineMs,
       isDeadlineImplicit,
+      failsOpen,
       signal,
     });
     if (error?.code === "same_revision") warnOnce(`${error.detail}${tenantNote(service.tenant)}`);
@@ -106,6 +107,7 @@ export function ensureDefinition(
     const failure = await store({
       deadlineMs: Math.min(REFRESH_TIMEOUT_MS, deadlineMs / 4),
       isDeadlineImplicit: true,
+      failsOpen: true,
       signal,
     });
     const { status = 0, retryable = false } = failure?.error ?? {};

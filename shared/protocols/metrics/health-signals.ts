@@ -55,6 +55,12 @@ export const FAILURE_COUNTER = "failure";
 /** The counter `short-timeout:<cause>` counts requests whose callers left a store too little time to blame it. */
 export const SHORT_TIMEOUT_COUNTER = "short-timeout";
 
+/** Counts the calls that the Worker itself made, through the library or a middleware. No visitor chooses their timeouts. */
+export const OWN_CALL_COUNTER = "own-call";
+
+/** The counter `own-failure:<cause>` counts those of the Worker's own calls that failed, however short their timeout. */
+export const OWN_FAILURE_COUNTER = "own-failure";
+
 /**
  * Causes that never resolve by themselves, so the first failure raises the alert. Other causes must persist for a
  * while.

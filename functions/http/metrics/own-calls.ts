@@ -1,0 +1,21 @@
+/**
+ * @module
+ * Selects the library's calls whose short timeouts can raise the alert. Their timeouts are the operator's choice, whereas
+ * any HTTP caller can make its own requests time out.
+ */
+import type { ReplyHeaders } from "../reply.ts";
+
+/** The requests that `kv.request` sends to the routes in this isolate. */
+export const ownRequests = /* @__PURE__ */ new WeakSet<Request>();
+
+/** When one of these fails, `kv.cached` still returns its loader's value. */
+const OPTIONAL_OPERATIONS: readonly string[] = [
+  "cache-aside.get-loaded",
+  "cache-aside.heartbeat-loaded",
+  "cache-aside.put-loaded",
+];
+
+/** Whether the caller carries on without the store. Such a call counts neither as failed nor as served. */
+export function failsOpen(operation: string, headers: ReplyHeaders = {}): boolean {
+  return headers["Kv-Limiter"] === "fail-open" || OPTIONAL_OPERATIONS.includes(operation);
+}
