@@ -45,8 +45,15 @@ export const HEARTBEAT_TIMEOUT_ROUND_TRIPS = 2;
 export const RESPONSE_TIMEOUT_MS_MIN = 1_000;
 /** With `holdUntilBodyEnds`, a reader that requests nothing for this long counts as gone. */
 export const BODY_IDLE_MS = 30_000;
+/**
+ * The same, before the first read. Cloudflare ends a request 30 s after its response, so this wait, the discarding, the
+ * grace period and the release must all fit into that time.
+ */
+export const BODY_FIRST_READ_MS = 15_000;
 /** How long the work may continue to write after its reader has gone. */
 export const BODY_DISCARD_MS = 5_000;
+/** How long the work may take to save after its body was canceled. The `cancel()` of a piped stream does not wait for that. */
+export const BODY_CANCEL_GRACE_MS = 3_000;
 /** Discarding pauses after this many chunks, because a body that is always ready would otherwise block all timers. */
 export const DISCARD_BATCH = 100;
 /** The longest that the release may delay the end of a body. */

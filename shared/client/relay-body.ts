@@ -4,7 +4,14 @@
  */
 
 import { onAbort, pause } from "./abortable.ts";
-import { BODY_DISCARD_MS, BODY_IDLE_MS, BODY_RELEASE_WAIT_MS, DISCARD_BATCH } from "./limits.ts";
+import {
+  BODY_CANCEL_GRACE_MS,
+  BODY_DISCARD_MS,
+  BODY_FIRST_READ_MS,
+  BODY_IDLE_MS,
+  BODY_RELEASE_WAIT_MS,
+  DISCARD_BATCH,
+} from "./limits.ts";
 
 /** Nested locks relay one another's bodies. The inner relay must learn at once that the outer one has lost its reader. */
 const abandonByBody = /* @__PURE__ */ new WeakMap<ReadableStream, AbortController>();
@@ -15,7 +22,8 @@ export function isResponse(value: unknown): value is Response {
 }
 
 /**
- * Returns a stream with the chunks of `source`, and calls `release` once `source` has ended, failed or been canceled.
+ * Returns a stream with the chunks of `source`, and calls `release` once `source` has ended or failed. If it had to
+ * be canceled, `release` follows after a grace period.
  *
  * @param abandon aborted, by the caller or by this function, when the reader is gone. The rest of `source` is then
  * discarded, and the returned stream fails, so that a truncated body never looks complete.
@@ -31,14 +39,19 @@ export function relayBody(
   const giveUp = (why: string) => abandon.abort(new DOMException(why, "AbortError"));
   let lastRead: Promise<ReadableStreamReadResult<unknown>> | undefined;
   let hasEnded = false;
-  const startIdleTimer = () =>
-    setTimeout(() => giveUp(`The response was not read for ${BODY_IDLE_MS} ms.`), BODY_IDLE_MS);
-  let idleTimer = startIdleTimer();
+  let grace: Promise<void> | undefined;
+  const startIdleTimer = (idleMs: number) =>
+    setTimeout(() => giveUp(`The response was not read for ${idleMs} ms.`), idleMs);
+  let idleTimer = startIdleTimer(BODY_FIRST_READ_MS);
   const unlisten = onAbort(abandoned, () => {
     abandonByBody.get(source)?.abort(abandoned.reason);
-    void discard(reader, lastRead, abandoned.reason);
+    void discard(reader, lastRead, () => {
+      grace = pause(BODY_CANCEL_GRACE_MS);
+      reader.cancel(abandoned.reason).catch(() => undefined);
+    });
   });
-  const ended = reader.closed.catch(() => undefined);
+  // The returned stream fails only after the grace period, so that an outer lock is held through it too.
+  const ended = reader.closed.catch(() => undefined).then(() => grace);
   const released = ended.then(() => {
     hasEnded = true;
     clearTimeout(idleTimer);
@@ -60,7 +73,7 @@ export function relayBody(
       const { done, value } = await lastRead;
       abandoned.throwIfAborted();
       if (!done) {
-        if (!hasEnded) idleTimer = startIdleTimer();
+        if (!hasEnded) idleTimer = startIdleTimer(BODY_IDLE_MS);
         return controller.enqueue(value);
       }
     } catch (error) {
@@ -77,13 +90,13 @@ export function relayBody(
   return { body, released };
 }
 
-/** Reads to the end, so that the stream's writer can finish, and cancels a stream that takes too long. Never rejects. */
+/** Reads to the end, so that the stream's writer can finish, and calls `cancel` if that takes too long. Never rejects. */
 async function discard(
   reader: ReadableStreamDefaultReader,
   lastRead: Promise<unknown> | undefined,
-  reason: unknown,
+  cancel: () => void,
 ): Promise<void> {
-  const timer = setTimeout(() => reader.cancel(reason).catch(() => undefined), BODY_DISCARD_MS);
+  const timer = setTimeout(cancel, BODY_DISCARD_MS);
   try {
     // workerd's own streams allow only one read at a time.
     await lastRead;

@@ -406,7 +406,7 @@ describe("`holdUntilBodyEnds`", () => {
     ["`held.lock`", ({ lock, work }) => lock((held) => held.lock("pump", work, HOLD))],
     ["`lock`", ({ lock, work }) => lock(() => lock(work))],
   ])(
-    "cancels after 5 s, and then releases both locks of a nested %s",
+    "cancels after 5 s, and releases both locks of a nested %s after a grace period",
     async ([, run], { expect }) => {
       const nested = scene();
       await (await run(nested)).body?.cancel();
@@ -414,27 +414,29 @@ describe("`holdUntilBodyEnds`", () => {
       expect(nested.events).toEqual([
         "AbortError at 0",
         "cancel at 5",
-        "release at 5",
-        "release at 5",
+        "release at 8",
+        "release at 8",
       ]);
     },
   );
 
-  it.for([0, 3])(
-    "gives up on a reader that stops after %i chunks, and fails its body",
-    async (chunks, { expect }) => {
+  it.for([
+    { does: "never starts", pausesMs: [], idleMs: 15_000, at: 15 },
+    { does: "stops", pausesMs: [14_000, 29_000, 29_000], idleMs: 30_000, at: 102 },
+  ])(
+    "gives up on a reader that $does, and fails its body",
+    async ({ pausesMs, idleMs, at }, { expect }) => {
       const { events, write, work, lock } = scene();
       const reader = (await lock(work)).body?.getReader();
       for (const text of "abcde") write(text);
-      for (let read = 0; read < chunks; read += 1) await sleep(29_000).then(() => reader?.read());
+      for (const pauseMs of pausesMs) await sleep(pauseMs).then(() => reader?.read());
       await sleep(60_000);
-      const at = chunks * 29 + 30;
       expect(events).toEqual([
         `AbortError at ${at}`,
         `cancel at ${at + 5}`,
-        `release at ${at + 5}`,
+        `release at ${at + 8}`,
       ]);
-      await expect(reader?.read()).rejects.toThrow("not read for 30000 ms");
+      await expect(reader?.read()).rejects.toThrow(`not read for ${idleMs} ms`);
     },
   );
 
@@ -453,9 +455,32 @@ describe("`holdUntilBodyEnds`", () => {
       };
       const response = await run(early, work, { ...HOLD, signal: visitor.signal });
       await expect(response.text()).rejects.toBe(visitor.signal.reason);
-      expect(early.events.slice(0, 3)).toEqual(["AbortError at 0", "cancel at 5", "release at 5"]);
+      expect(early.events.slice(0, 3)).toEqual(["AbortError at 0", "cancel at 5", "release at 8"]);
     },
   );
+
+  it("holds an outer lock through the grace period of an inner one", async ({ expect }) => {
+    const { events, work, lock } = scene();
+    const visitor = new AbortController();
+    const response = await lock(() => lock(work, { ...HOLD, signal: visitor.signal }));
+    visitor.abort();
+    await expect(response.text()).rejects.toBe(visitor.signal.reason);
+    expect(events).toEqual(["AbortError at 0", "cancel at 5", "release at 8", "release at 8"]);
+  });
+
+  it("stops the work and releases before it throws, if the response cannot be rebuilt", async ({
+    expect,
+  }) => {
+    const { events, writer, work, lock } = scene();
+    const withOddStatus = (held: HeldLock) => {
+      void untilAborted(held.signal)
+        .then(() => sleep(1_000))
+        .then(() => writer.close());
+      return Object.defineProperty(work(held), "status", { value: 999 });
+    };
+    await expect(lock(withOddStatus)).rejects.toThrow(RangeError);
+    expect(events).toEqual(["RangeError at 0", "release at 1"]);
+  });
 
   it("lets the work save under a nested lock after the visitor has left", async ({ expect }) => {
     const { events, writer, work, lock } = scene();

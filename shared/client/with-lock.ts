@@ -129,7 +129,14 @@ async function acquireAndRun<Result>(
     const { body, released } = relayBody(result.body, abandon, release);
     isRelayed = true;
     void service.keepAlive?.(released);
-    return new Response(body, result) as Result;
+    try {
+      return new Response(body, result) as Result;
+    } catch (error) {
+      // `fetch` can return a status that the constructor rejects, such as 999. Nobody will read this body.
+      abandon.abort(error);
+      await released;
+      throw error;
+    }
   } finally {
     if (!isRelayed) await release();
   }
@@ -265,8 +272,11 @@ export interface LockOptions {
   readonly signal?: AbortSignal | undefined;
   /**
    * For work that returns a streamed `Response`: `lock` returns it at once, and holds the lock until its body has ended,
-   * failed or been canceled. If the body is canceled or not read for 30 s, or `signal` is aborted other than by a timeout,
-   * `held.signal` is aborted and the work has 5 s to save and end the body. Each nested lock needs the option too. Default: false.
+   * failed or been canceled. Each nested lock needs the option too. Default: false.
+   *
+   * The visitor counts as gone if the body is canceled, if reading does not start within 15 s or pauses for 30 s, or if
+   * `signal` is aborted other than by a timeout. `held.signal` is then aborted, and the work has 5 s to save and end the
+   * body. After that, its stream is canceled, and the lock is held for another 3 s, for work that saves on cancellation.
    *
    * A slow reader holds the lock, up to `maxHoldMs`. Work after the body's end is unprotected. A failed release is logged.
    */

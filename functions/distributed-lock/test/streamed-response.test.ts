@@ -43,6 +43,18 @@ const APP = `import { Hono } from "hono";
     return new Response(readable, { status: 201, headers: { "X-Model": "small" } });
   }
 
+  /** Like the AI SDK's, this stream is piped, ignores the signal, and saves when it is canceled. */
+  const savingOnCancel = (c, held) => new Response(new ReadableStream({
+    pull: (controller) => scheduler.wait(20).then(() => controller.enqueue("word")),
+    async cancel() {
+      await scheduler.wait(200);
+      const chat = chatOf(c);
+      const isFree = await patterns(c.env).lock(c.req.param("id"), () => true, { waitMs: 0 }).catch(() => false);
+      await patterns(c.env).store("chats").set(c.req.param("id"), "saved", { held });
+      chat.events.push(isFree ? "saves without the lock" : "saves");
+    },
+  }).pipeThrough(new TextEncoderStream()));
+
   export default new Hono()
     .get("/:id/events", (c) => c.json(chatOf(c).events))
     .get("/:id/finish", (c) => c.json(++chatOf(c).finished))
@@ -51,9 +63,9 @@ const APP = `import { Hono } from "hono";
       return c.json((await patterns(c.env).request("GET /distributed-lock/{space}/locks/{name}", { path })).data);
     })
     .get("/:id/ask", (c) => {
-      const { nested, proxy, signal, options = "{}" } = c.req.query();
+      const { nested, piped, proxy, signal, options = "{}" } = c.req.query();
       const always = { holdUntilBodyEnds: true, ttlMs: 300_000, signal: signal && c.req.raw.signal };
-      const work = (held) => (proxy ? proxied(c) : answer(c, held));
+      const work = (held) => (proxy ? proxied(c) : (piped ? savingOnCancel : answer)(c, held));
       const outer = nested ? (held) => held.lock(c.req.param("id") + "-inner", work, always) : work;
       return patterns(c.env).lock(c.req.param("id"), outer, { ...always, ...JSON.parse(options) });
     })
@@ -152,6 +164,15 @@ it("cancels a proxied response that outlasts its visitor", { tags: ["exhaustive"
   response.socket.resetAndDestroy();
   await expect.poll(chat.lock, { timeout: 20_000 }).toMatchObject({ state: "free" });
   await chat.finish();
+});
+
+it("lets a stream save when it is canceled", { tags: ["exhaustive"] }, async () => {
+  const chat = newChat();
+  const response = await chat.ask("piped=1&signal=1");
+  await once(response, "data");
+  response.socket.resetAndDestroy();
+  await expect.poll(chat.lock, { timeout: 20_000 }).toMatchObject({ state: "free" });
+  await expect.poll(chat.events).toEqual(["saves"]);
 });
 
 it("holds the lock for a stream that outlasts `ttlMs`", { tags: ["exhaustive"] }, async () => {
