@@ -28,7 +28,7 @@ process.getBuiltinModule("node:worker_threads").parentPort.on("message", ({ id, 
   clearInterval(timers.get(id));
   timers.delete(id);
   if (!heldMs) return;
-  const everyMs = heldMs * 0.45;
+  const everyMs = Math.ceil(heldMs * 0.45);
   let timesLeft = 600_000 / everyMs;
   const timer = setInterval(() => {
     if (timesLeft < 1) return clearInterval(timer);

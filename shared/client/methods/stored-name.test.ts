@@ -1,5 +1,5 @@
 import fc from "fast-check";
-import { describe, it } from "vitest";
+import { describe, it, onTestFinished, vi } from "vitest";
 import { NAME, PLAIN_NAME } from "../../kernel/name-rule.ts";
 import { originalName, storedName } from "./stored-name.ts";
 
@@ -52,4 +52,11 @@ describe("storedName", () => {
     expect(stored.filter((name) => !NAME.test(name))).toEqual([]);
     expect(stored.filter((name, i) => name !== names[i] && PLAIN_NAME.test(name))).toEqual([]);
   });
+});
+
+it("names the cause when a page without HTTPS cannot hash a long name", async ({ expect }) => {
+  vi.stubGlobal("crypto", {});
+  onTestFinished(() => void vi.unstubAllGlobals());
+  expect(await storedName("auth0|62c1")).toBe("auth0=7C62c1");
+  await expect(storedName(LONG)).rejects.toThrow("a page without HTTPS");
 });

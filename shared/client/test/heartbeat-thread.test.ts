@@ -38,6 +38,7 @@ beforeEach(() => {
 });
 
 interface Program {
+  readonly heldMs?: number;
   readonly options?: readonly string[];
   readonly env?: Readonly<Record<string, string>>;
   /** Code that runs before the program holds a lease. */
@@ -49,13 +50,19 @@ interface Program {
 const BLOCKED = 'process.getBuiltinModule("node:fs").readFileSync(0);';
 
 /** Runs a program that holds a lease, and reports whether it had a heartbeat thread. */
-async function run({ options = [], env = {}, before = "", after = BLOCKED }: Program) {
+async function run({
+  heldMs = 1_000,
+  options = [],
+  env = {},
+  before = "",
+  after = BLOCKED,
+}: Program) {
   const program = `
     ${before}
     import(${JSON.stringify(THREAD_MODULE)}).then(async ({ newHeartbeatThread }) => {
       const heartbeatThread = newHeartbeatThread({ url: ${JSON.stringify(origin)}, key: "key" });
       const input = { path: { space: "s", name: "n" }, body: { lease: "l" } };
-      const isThere = heartbeatThread("a", 1_000, "POST /distributed-lock/{space}/locks/{name}/heartbeat", input);
+      const isThere = heartbeatThread("a", ${heldMs}, "POST /distributed-lock/{space}/locks/{name}/heartbeat", input);
       ${after}
       console.log(isThere);
     });
@@ -79,6 +86,11 @@ describe("the heartbeat thread", () => {
   it("sends only to the service, and lets the process exit", async ({ expect }) => {
     expect(await run({})).toEqual({ printed: "true", errors: "", code: 0 });
     expect(new Set(seen)).toEqual(new Set([HEARTBEAT]));
+  });
+
+  it("renews a lease whose duration is not a round number", async ({ expect }) => {
+    expect(await run({ heldMs: 1_025 })).toMatchObject({ code: 0 });
+    expect(seen).toContain(HEARTBEAT);
   });
 
   it("also runs as an ES module", async ({ expect }) => {
