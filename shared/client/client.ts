@@ -99,7 +99,10 @@ export function invalidAddress({
     return { option: "url", rule };
   }
   if (key === undefined || !/^$|[^!-~]/.test(key)) return null;
-  const rule = "must be an API key of the service, without spaces and line breaks.";
+  const rule =
+    typeof key === "string"
+      ? "must be an API key of the service, without spaces and line breaks."
+      : "must be a string. For a Secrets Store binding, await its get().";
   return { option: "key", rule };
 }
 

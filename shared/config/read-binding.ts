@@ -6,6 +6,7 @@
  * Small Workers also read their settings with this module, so it does not import zod.
  */
 import { parseJson } from "../kernel/json/parse-json.ts";
+import { asRecord } from "../kernel/as-record.ts";
 import { partNames } from "./split-variables.ts";
 
 /** The `env` of any Worker: its bindings, secrets and variables, named as in wrangler.toml. */
@@ -101,7 +102,11 @@ export function textSetting<Value>(
 ): Setting<Value> {
   const value = trimmed(env[name]);
   if (value === "") return { kind: "unset", name };
-  return detectPasteMistake(name, value) ?? validate(value, schema, pathUnder(name));
+  return (
+    detectAsyncValue(name, value) ??
+    detectPasteMistake(name, value) ??
+    validate(value, schema, pathUnder(name))
+  );
 }
 
 /** Reads a JSON binding, which is either a string (a secret) or an object (a `[vars]` table). */
@@ -112,7 +117,8 @@ export function jsonSetting<Value>(
 ): Setting<Value> {
   const value = trimmed(env[name]);
   if (value === "") return { kind: "unset", name };
-  if (typeof value !== "string") return validate(value, schema, pathUnder(name));
+  if (typeof value !== "string")
+    return detectAsyncValue(name, value) ?? validate(value, schema, pathUnder(name));
   const pasteError = detectPasteMistake(name, value);
   if (pasteError !== null) return pasteError;
   const parsed = parseJson(value);
@@ -163,10 +169,13 @@ export function textListSetting<Value>(
   list: string,
   schema: Rule<Value>,
 ): Setting<Value> {
-  const values = partNames(list).flatMap((name) => {
+  const values: unknown[] = [];
+  for (const name of partNames(list)) {
     const value = trimmed(env[name]);
-    return value === "" ? [] : [value];
-  });
+    const fault = detectAsyncValue(name, value);
+    if (fault !== null) return fault;
+    if (value !== "") values.push(value);
+  }
   return textSetting({ [list]: values.length > 1 ? values.join(" ") : values[0] }, list, schema);
 }
 
@@ -191,6 +200,16 @@ function validate<Value>(
   const at = locate((issue?.path ?? []).map(String));
   const [name = ""] = at;
   return { kind: "malformed", name, sentence: `${at.join(".")} is malformed: ${issue?.message}.` };
+}
+
+/** Detects a Secrets Store binding, or the promise that its `get()` returns. Settings are read synchronously. */
+function detectAsyncValue(name: string, value: unknown): MalformedSetting | null {
+  const isPromise = typeof asRecord(value)["then"] === "function";
+  if (!isPromise && typeof asRecord(value)["get"] !== "function") return null;
+  const rule = isPromise
+    ? "it is a promise, so await it first"
+    : "it is a binding, and Secrets Store bindings are not supported. Replace it with a Worker secret (`npx wrangler secret put`)";
+  return { kind: "malformed", name, sentence: `${name} is malformed: ${rule}.` };
 }
 
 const QUOTES = ['""', "''", "``", "“”", "„“", "‘’"];

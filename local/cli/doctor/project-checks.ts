@@ -326,7 +326,16 @@ async function checkSecrets(
   });
   return {
     isError: includesRequiredSecret(missing),
-    problem: `The deployed Worker lacks ${missing.join(", ")}.`,
+    problem: `The deployed Worker lacks ${missing.join(", ")}.${secretsStoreNote(project, missing)}`,
     fix: ["run these commands, or deploy with --secrets-file:", ...commands].join("\n"),
   };
+}
+
+/** Explains why a secret counts as missing although the configuration binds its name. */
+function secretsStoreNote(project: Project, missing: readonly string[]): string {
+  const bindings = [setting(project, "secrets_store_secrets")].flat();
+  const bound = missing.filter((name) => bindings.some((one) => asRecord(one)["binding"] === name));
+  return bound.length === 0
+    ? ""
+    : ` Secrets Store bindings are not supported, so first remove ${bound.join(", ")} from secrets_store_secrets.`;
 }

@@ -22,7 +22,7 @@ export interface Project {
 export const ASTRO_ADAPTER = "@astrojs/cloudflare";
 
 /** The settings that a named environment does not inherit from the top level. */
-const NOT_INHERITED = ["vars", "secrets", "durable_objects"];
+const NOT_INHERITED = ["secrets_store_secrets", "vars", "secrets", "durable_objects"];
 
 /**
  * Finds the project in the current folder or a parent folder.
