@@ -6,6 +6,7 @@
  * Long because every RPC must be a method of this class, including those that Workers of earlier releases call.
  */
 import { DurableObject } from "cloudflare:workers";
+import { asRecord } from "../../shared/kernel/as-record.ts";
 import { exportedNamespace } from "../../shared/config/exported-objects.ts";
 import type { WorkerEnv } from "../../shared/config/read-binding.ts";
 import { readStores } from "../../shared/config/redis-stores.ts";
@@ -118,7 +119,7 @@ interface StoreBindings {
 registerExportedClass("SstableStore");
 
 /** Holds the data of one `kv.store`. Bind it as `SSTABLE_STORE`. */
-export class SstableStore extends DurableObject<WorkerEnv> {
+export class SstableStore<Env extends WorkerEnv = WorkerEnv> extends DurableObject<Env> {
   /** The storage engine, or the location of the damage if a damaged log or manifest prevents the store from opening. */
   #store: LsmStore | CorruptLocation;
   /** Whether the database has the store's tables. The first write creates them. */
@@ -130,7 +131,7 @@ export class SstableStore extends DurableObject<WorkerEnv> {
   /** The engine's access to SQLite and R2. */
   #handles = new Revocable();
 
-  constructor(ctx: DurableObjectState, env: WorkerEnv) {
+  constructor(ctx: DurableObjectState, env: Env) {
     super(ctx, env);
     this.#isCreated = hasTable(objectSql(ctx.storage), "wal");
     this.#store = this.#open();
@@ -370,7 +371,7 @@ export class SstableStore extends DurableObject<WorkerEnv> {
   }
 
   #openR2Storage(bucket: R2Bucket): TableStorage {
-    const { instance, redis } = readStores({ ...this.env });
+    const { instance, redis } = readStores({ ...asRecord(this.env) });
     const tables = r2Tables(bucket, `${instance}/${this.ctx.id}/`);
     if (redis === null) return tables;
     const database = upstashDatabase(redis, clock);

@@ -87,11 +87,11 @@ export interface FailureReport extends ReportDetails {
 registerExportedClass("RingCoordinator");
 
 /** Elects the leaders of `kv.ring`, and brings its nodes up to date. Bind it as `RING_COORDINATOR`. */
-export class RingCoordinator extends DurableObject<WorkerEnv> {
+export class RingCoordinator<Env extends WorkerEnv = WorkerEnv> extends DurableObject<Env> {
   readonly #rows: RingRows;
   readonly #coordinator: Coordinator;
 
-  constructor(ctx: DurableObjectState, env: WorkerEnv) {
+  constructor(ctx: DurableObjectState, env: Env) {
     super(ctx, env);
     this.#rows = new RingRows(ctx.storage.sql);
     const stores = objectStores(env, clock);

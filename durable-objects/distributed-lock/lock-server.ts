@@ -76,7 +76,7 @@ interface SpaceRegistries {
 registerExportedClass("LockServer");
 
 /** Grants the locks of one space, and queues their waiters. Bind it as `LOCK_SERVER`. */
-export class LockServer extends DurableObject<WorkerEnv> {
+export class LockServer<Env extends WorkerEnv = WorkerEnv> extends DurableObject<Env> {
   readonly #rows: LockRows;
   readonly #forceLog: ForcedReleaseLog;
   readonly #commitWindow = new GroupCommitWindow(() => this.ctx.storage.sync());
@@ -84,7 +84,7 @@ export class LockServer extends DurableObject<WorkerEnv> {
   #space: LockSpace | null = null;
   #isRegistered = false;
 
-  constructor(ctx: DurableObjectState, env: WorkerEnv) {
+  constructor(ctx: DurableObjectState, env: Env) {
     super(ctx, env);
     const sql = createOnFirstWrite(ctx.storage.sql);
     this.#rows = new LockRows(sql, newId);

@@ -76,12 +76,15 @@ const clock = () => Date.now();
 registerExportedClass("StreamMonitor");
 
 /** Wakes waiting consumers and the watchers of keys. Bind it as `STREAM_MONITOR`. */
-export class StreamMonitor extends DurableObject<WorkerEnv> implements MonitorObject {
+export class StreamMonitor<Env extends WorkerEnv = WorkerEnv>
+  extends DurableObject<Env>
+  implements MonitorObject
+{
   readonly #polls = new WaitingPolls({ clock, after });
   readonly #stores: ObjectStores;
   readonly #sql: Sql;
 
-  constructor(ctx: DurableObjectState, env: WorkerEnv) {
+  constructor(ctx: DurableObjectState, env: Env) {
     super(ctx, env);
     this.#sql = createOnFirstWrite(ctx.storage.sql);
     this.#sql.exec(SCHEMA);

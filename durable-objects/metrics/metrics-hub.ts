@@ -31,12 +31,12 @@ import { createLedgerRows, readLedger, readLegacyRows, writeLedger } from "./led
 const PERSIST_INTERVAL_MS = 60_000;
 
 /** Sums the metrics of all isolates for `monitoring()`. Bind it as `METRICS_HUB`. */
-export class MetricsHub extends DurableObject<WorkerEnv> {
+export class MetricsHub<Env extends WorkerEnv = WorkerEnv> extends DurableObject<Env> {
   readonly #ledger: Ledger;
   #isStored: boolean;
   #storedAtMs = 0;
 
-  constructor(ctx: DurableObjectState, env: WorkerEnv) {
+  constructor(ctx: DurableObjectState, env: Env) {
     super(ctx, env);
     const { sql } = ctx.storage;
     createLedgerRows(sql);

@@ -35,7 +35,7 @@ const clock = () => Date.now();
 registerExportedClass("QuorumKeeper");
 
 /** Repairs the nodes of `kv.quorum` that have missed writes. Bind it as `QUORUM_KEEPER`. */
-export class QuorumKeeper extends DurableObject<WorkerEnv> {
+export class QuorumKeeper<Env extends WorkerEnv = WorkerEnv> extends DurableObject<Env> {
   readonly #rows: MaintenanceRows;
   readonly #maintenance: NodeMaintenance;
   readonly #addresses: string;
@@ -45,7 +45,7 @@ export class QuorumKeeper extends DurableObject<WorkerEnv> {
    */
   #requestedAtMs: number | null = null;
 
-  constructor(ctx: DurableObjectState, env: WorkerEnv) {
+  constructor(ctx: DurableObjectState, env: Env) {
     super(ctx, env);
     this.#rows = new MaintenanceRows(ctx.storage.sql);
     const { config, redisNamed } = objectStores(env, clock);

@@ -59,12 +59,12 @@ interface Peers {
 registerExportedClass("LimitCounter");
 
 /** Holds the counters of rate limits that do not use Redis. Bind it as `LIMIT_COUNTER`. */
-export class LimitCounter extends DurableObject<WorkerEnv> {
+export class LimitCounter<Env extends WorkerEnv = WorkerEnv> extends DurableObject<Env> {
   /** Counts writes since the last sweep, or since the object started. */
   #writes = 0;
   #nextFullSweepMs = 0;
 
-  constructor(ctx: DurableObjectState, env: WorkerEnv) {
+  constructor(ctx: DurableObjectState, env: Env) {
     super(ctx, env);
     createRows(ctx.storage.sql);
   }

@@ -53,10 +53,10 @@ const clock = () => Date.now();
 registerExportedClass("ShardDirectory");
 
 /** Holds the map of `kv.shards`, and moves slots between shards. Bind it as `SHARD_DIRECTORY`. */
-export class ShardDirectory extends DurableObject<WorkerEnv> {
+export class ShardDirectory<Env extends WorkerEnv = WorkerEnv> extends DurableObject<Env> {
   readonly #directory: Directory;
 
-  constructor(ctx: DurableObjectState, env: WorkerEnv) {
+  constructor(ctx: DurableObjectState, env: Env) {
     super(ctx, env);
     const stores = objectStores(env, clock);
     const { config } = stores;

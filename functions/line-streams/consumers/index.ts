@@ -66,7 +66,7 @@ export function consumers<Env = object>(handlers: Handlers<Env>): typeof StreamM
   return DeliveringMonitor;
 }
 
-class DeliveringMonitor extends StreamMonitor implements ConsumerObject {
+class DeliveringMonitor<Env extends object> extends StreamMonitor<Env> implements ConsumerObject {
   readonly #pushConsumer = new PushConsumer(this.ctx, this.env);
 
   async expect(group: ConsumedGroup, forMs: number): Promise<WakeupResult> {

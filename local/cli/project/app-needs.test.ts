@@ -1,5 +1,5 @@
 import { describe, it } from "vitest";
-import { mountPaths, neededStores } from "./app-needs.ts";
+import { detectUsage, mountPaths, neededStores } from "./app-needs.ts";
 import { unconfiguredProject } from "./project.ts";
 
 const configured = (config: object) => ({ ...unconfiguredProject(import.meta.dirname), config });
@@ -72,5 +72,37 @@ describe("the path of the tooling mount", () => {
       "/kv",
       "/_kv",
     ]);
+  });
+});
+
+describe("the classes that an app exports", () => {
+  const renamed = from("durable-objects", "LockServer as Base, MetricsHub as Unused");
+  const all = 'import * as objects from "edge-kv-patterns/durable-objects";';
+
+  it.for([
+    [
+      `${renamed}\nexport const LockServer = wrap((env) => {\n  const { dsn } = env;\n  return { dsn };\n}, Base);`,
+    ],
+    [`${renamed}\nexport class LockServer extends Base<Env> {}`],
+    [
+      `${renamed}\nclass Own extends Base {}\nconst Traced = wrap(Own);\nexport { Traced as LockServer };`,
+    ],
+    [`${renamed}\nconst LockServer = wrap(Base)\nexport { app, LockServer }`],
+    [
+      'export { Traced as LockServer } from "./traced";',
+      `${renamed}\nexport const Traced = wrap(Base);`,
+    ],
+    [`${all}\nexport const LockServer = wrap(objects.LockServer, options);`],
+  ])("include a wrapped one: %s", (sources, { expect }) => {
+    expect(detectUsage(sources).exportedObjects).toEqual(["LockServer"]);
+  });
+
+  it.for([
+    `${renamed}\nconst LockServer = wrap(Base);\nexport { LockServer as Locks };`,
+    `${renamed}\nexport const LockServer = wrap(OwnBase);\nexport const Locks = wrap(Base);`,
+    `${renamed}\nexport class LockServer extends DurableObject {\n  locks?: Base;\n}`,
+    `${all}\nexport const LockServer = wrap(objects.SstableStore);`,
+  ])("include neither a renamed one nor the app's own: %s", (source, { expect }) => {
+    expect(detectUsage([source]).exportedObjects).toEqual([]);
   });
 });

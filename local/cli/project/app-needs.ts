@@ -4,6 +4,7 @@
  * nothing, so it can miss what a dependency does. `--with` and `--mount` cover that.
  */
 import { PATTERNS, type PatternId } from "../../../shared/patterns.ts";
+import { exportsWrappedClass } from "./wrapped-classes.ts";
 import { TOOLING_PATH } from "../../../shared/tooling.ts";
 import { hasObject, type Project, variable } from "./project.ts";
 
@@ -77,7 +78,7 @@ const STORELESS_IMPORT =
 /** The parts of the package that an app uses. */
 export interface Usage {
   readonly patterns: readonly PatternId[];
-  /** The Durable Object classes that the app exports under their original names. */
+  /** The Durable Object classes that the app exports under their original names, wrapped or not. */
   readonly exportedObjects: readonly string[];
   /**
    * Whether the app needs Redis regardless of its settings. Rate limits and locks need it only with certain settings.
@@ -106,15 +107,25 @@ export function detectUsage(sources: readonly string[]): Usage {
       (importsAllPatterns &&
         (mentions(USAGE_REGEXES[id]) || mentions(new RegExp(`[A-Z] /${id}/`)))),
   );
-  const classes = imports
+  const objectImports = imports
     .filter(({ entry }) => entry === "durable-objects")
-    .flatMap(({ names }) => names.match(/(?<!\bas\s+)\b[A-Z]\w+\b(?!\s+as\b)/g) ?? []);
-  const hasConsumers = isImported("consumers");
+    .map(({ names }) => names);
+  const plainClasses = objectImports
+    .flatMap((names) => names.match(/(?<!\bas\s+)\b[A-Z]\w+\b(?!\s+as\b)/g) ?? [])
+    .concat(isImported("consumers") ? ["StreamMonitor"] : [])
+    .filter((name) =>
+      mentions(
+        new RegExp(
+          String.raw`\bexport\s*(?:const\s+|class\s+(?=\w+\s+extends\s+consumers\b)|\{[^}]*)\b${name}\b`,
+        ),
+      ),
+    );
+  const wrappedClasses = [...Object.values(OBJECT_CLASSES), "MetricsHub"].filter((name) =>
+    exportsWrappedClass(name, { sources, imports: objectImports }),
+  );
   return {
     patterns,
-    exportedObjects: [...new Set([...classes, ...(hasConsumers ? ["StreamMonitor"] : [])])].filter(
-      (name) => mentions(new RegExp(String.raw`\bexport\s*(?:const\s+|\{[^}]*)\b${name}\b`)),
-    ),
+    exportedObjects: [...new Set([...plainClasses, ...wrappedClasses])],
     needsRedis: patterns.some(needsRedis) || isImported("upstash-ratelimit"),
     callsRedis: mentions(/UPSTASH_REDIS_REST_URL|["']@upstash\/redis\b/),
     hasItems:
