@@ -86,7 +86,7 @@ export class LimitCounter<Env extends WorkerEnv = WorkerEnv> extends DurableObje
     guessedStep: GuessedStep<Name>,
   ): Promise<VerifiedReply<Name> | null> {
     const peers: Peers | undefined =
-      exportedNamespace<Peers>(BINDING) ?? Reflect.get(this.env, BINDING);
+      exportedNamespace<Peers>(BINDING) ?? Reflect.get<WorkerEnv, string>(this.env, BINDING);
     if (peers === undefined) return null;
     return await runIfExpected(guessedStep, {
       policies: (step, call) => peers.getByName(guessedStep.policiesObject).run(step, call),

@@ -78,7 +78,7 @@ assets.run_worker_first = ["/api/*"]
         ),
       );
     };
-    return { read, deploy };
+    return { read, write, deploy };
   }
 
   it("finds nothing in a new project, but checks each environment separately", async ({
@@ -124,6 +124,13 @@ assets.run_worker_first = ["/api/*"]
   it("warns about a KV_EXAMPLES that was uploaded earlier", async ({ expect }) => {
     const output = await scaffolded([...REDIS, "API_KEYS", "KV_EXAMPLES"]).deploy();
     expect(output).toMatch(/^0: warning .*secret delete KV_EXAMPLES/s);
+  });
+
+  it("explains that a Secrets Store binding is no secret", async ({ expect }) => {
+    const { read, write, deploy } = scaffolded([]);
+    const binding = '[[secrets_store_secrets]]\nbinding = "UPSTASH_REDIS_REST_TOKEN"';
+    write("wrangler.toml", `${read("wrangler.toml")}\n${binding}`);
+    expect(await deploy()).toContain("remove UPSTASH_REDIS_REST_TOKEN from secrets_store_secrets");
   });
 
   it("lets the deploy script run only if the Worker has its secrets", async ({ expect }) => {
