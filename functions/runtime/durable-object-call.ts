@@ -223,7 +223,9 @@ function toFailure(error: unknown, outcome: Outcome): UpstreamError {
   const { overloaded, durableObjectReset, remote } = asRecord(error);
   // An object may be reset after it has stored a write, whatever the reason for the reset.
   const outcomeIfRejected = durableObjectReset === true ? outcome : "not_applied";
-  if (isSubrequestLimit(error)) return subrequestLimitError("durable-object", outcomeIfRejected);
+  // A `remote` error reports the object's own limit, which it may have reached after a write. The caller can retry.
+  if (isSubrequestLimit(error) && remote !== true)
+    return subrequestLimitError("durable-object", outcomeIfRejected);
   if (isQuotaExhausted(error)) return failure("refused", outcomeIfRejected, "FREE_TIER");
   const tokenCode = error instanceof Error ? TOKEN_REJECTED.exec(error.message)?.[1] : undefined;
   if (tokenCode !== undefined) {

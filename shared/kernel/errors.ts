@@ -57,9 +57,15 @@ export class UpstreamError extends BrandedError {
  */
 export const SUBREQUEST_LIMIT_CODE = "SUBREQUESTS";
 
+/**
+ * `fetch` uses the first wording, and bindings such as D1 and KV use the second, often after a prefix of their own. Its
+ * last words distinguish it from another service's rate limit.
+ */
+const SUBREQUEST_LIMIT_MESSAGE = /too many (?:subrequests|API requests by single Worker)/i;
+
 /** Whether `error` is the runtime's own error for the subrequest limit. */
 export function isSubrequestLimit(error: unknown): boolean {
-  return error instanceof Error && error.message.includes("Too many subrequests");
+  return error instanceof Error && SUBREQUEST_LIMIT_MESSAGE.test(error.message);
 }
 
 /** The `storeCode` when a Durable Object has reached the storage limit of its plan. */

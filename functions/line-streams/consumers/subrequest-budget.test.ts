@@ -71,6 +71,10 @@ describe("a handler's error", () => {
     [new Error("No mail.", { cause: new Error("Too many subrequests.") }), true],
     [new Error("Subrequest depth limit exceeded."), true],
     [new KvError({ code: "redis_unavailable", status: 503, retryable: true, detail }), true],
+    [new Error("Too many API requests by single Worker invocation."), true],
+    [new Error("D1_ERROR: too many api requests by single worker invocation."), true],
+    [new Error("429 Too many requests"), false],
+    [new Error("Too many API requests. Try again in a minute."), false],
     [new Error("No mail."), false],
   ] as const)("%s reports a limit on subrequests: %s", ([error, isLimit], { expect }) => {
     expect(reportsSubrequestLimit(error)).toBe(isLimit);

@@ -48,3 +48,23 @@ describe("more subrequests than the plan allows", () => {
     expect(redis.outage.state()).toBe("dead");
   });
 });
+
+it.for([
+  ["the caller's", {}, { outcome: "not_applied", storeCode: "SUBREQUESTS" }],
+  ["the object's", { remote: true }, { outcome: "unknown", storeCode: null }],
+] as const)(
+  "a call that hits %s limit on bindings reports its true outcome",
+  async ([, flags, expected], { expect }) => {
+    const error = Object.assign(
+      new Error("Too many API requests by single worker invocation."),
+      flags,
+    );
+    const scope = {
+      traffic: storeTraffic(Date.now),
+      deadline: deadlineAfter(Date.now, 60_000),
+      after,
+    };
+    const called = callObject(scope, { outcome: "unknown" }, () => Promise.reject(error));
+    await expect(called).rejects.toMatchObject(expected);
+  },
+);

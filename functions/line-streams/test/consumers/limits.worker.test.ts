@@ -24,11 +24,25 @@ afterEach(() => void vi.restoreAllMocks());
 
 const numbered = (length: number) => Array.from({ length }, (_, payload) => ({ payload }));
 
-/** Calls `listen` whenever the object of a group receives this event. */
+/** The groups that this test has sent to. Those of earlier tests can still have alarms. */
+const ownGroups = new Set<PushConsumer>();
+beforeEach(() => {
+  ownGroups.clear();
+  const announce = PushConsumer.prototype.expect;
+  vi.spyOn(PushConsumer.prototype, "expect").mockImplementation(function (
+    this: PushConsumer,
+    ...given
+  ) {
+    ownGroups.add(this);
+    return announce.apply(this, given);
+  });
+});
+
+/** Calls `listen` whenever the object of such a group receives this event. */
 function onEvent(event: "alarm" | "wake", listen: () => void): void {
   const original = PushConsumer.prototype[event];
   vi.spyOn(PushConsumer.prototype, event).mockImplementation(function (this: PushConsumer) {
-    listen();
+    if (ownGroups.has(this)) listen();
     return original.call(this);
   });
 }
@@ -100,7 +114,6 @@ describe("a backlog on the Free plan", () => {
     const { end } = onFreePlan();
     const { topic, seen, stats } = createConsumedTopic({
       maxDeliveries: 1,
-      // Far more than 50, because the alarm of an earlier test's group also resets the count.
       handle: () => makeRequests(1_000),
     });
     await topic.send(1);
