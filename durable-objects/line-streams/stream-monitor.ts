@@ -47,7 +47,7 @@ import { FETCH_MS_MAX, WaitingPolls } from "./waiting-polls.ts";
 /** Deadline of one maintenance round. */
 const MAINTENANCE_DEADLINE_MS = 20_000;
 
-/** `backoffMs` is the backoff after a failed round. */
+/** The column `everyMs` holds the current backoff, which doubles with each failed round. */
 const SCHEMA = `
   CREATE TABLE IF NOT EXISTS watched (
     one INTEGER PRIMARY KEY CHECK (one = 1), instance TEXT NOT NULL, tenant TEXT NOT NULL, topic TEXT NOT NULL,

@@ -3,9 +3,10 @@
  * What the Durable Object of a push consumer remembers between runs.
  */
 import { CONSUMER_STATE_KEY } from "../../../shared/protocols/line-streams/push-consumers.ts";
+import type { GroupWatch } from "./lost-group.ts";
 import type { ConsumedGroup } from "./schedule-wakeup.ts";
 
-interface StoredState {
+interface StoredState extends GroupWatch {
   readonly of: ConsumedGroup;
   /** The time until which announced sends may still append messages. */
   readonly expectedUntilMs: number;

@@ -43,11 +43,17 @@ export class DeclaredGroup {
   readonly #host: DefinitionHost;
   /** When the group of the last run was created. */
   #groupCreatedAtMs = Infinity;
+  #revision: string | null | undefined;
 
   constructor(consumedGroup: ConsumedGroup, declared: ConsumerDefinition, host: DefinitionHost) {
     this.#group = consumedGroup;
     this.#declared = declared;
     this.#host = host;
+  }
+
+  /** Identifies the group that this instance last saw. Null if the topic did not exist, and undefined at first. */
+  get revision(): string | null | undefined {
+    return this.#revision;
   }
 
   /**
@@ -77,10 +83,13 @@ export class DeclaredGroup {
     if (
       config === undefined &&
       (await readTopic(this.#host.createContext(), this.#group.topic)) === null
-    )
+    ) {
+      this.#revision = null;
       return null;
+    }
     const group = config === undefined ? await this.#storeDefinition() : parseGroup(config);
     if (group !== null) this.#groupCreatedAtMs = group.createdAtMs;
+    this.#revision = group?.revision ?? null;
     return group;
   }
 
@@ -118,10 +127,11 @@ export class DeclaredGroup {
     if (putResult.messageCount > 0) this.#warnOfOldMessages(putResult.messageCount);
     const stored = { declaration: this.#serializeDeclaration(), config: putResult.group.text };
     this.#host.storage.put(DEFINITION_STORAGE_KEY, stored satisfies StoredDefinition);
+    this.#revision = putResult.group.revision;
     return putResult.group;
   }
 
-  /** Nobody may expect a new group to handle them: older code recreates a group that was deleted. */
+  /** Warns that a new group will handle the topic's existing messages. Older code may have recreated a deleted one. */
   #warnOfOldMessages(count: number): void {
     const context = this.#host.createContext();
     const key = getTopicKeys(context, this.#group.topic).topic;

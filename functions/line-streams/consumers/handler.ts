@@ -87,7 +87,7 @@ export class Handler {
     }
   }
 
-  /** Returns a failed message to its group. If Redis is unavailable, it is redelivered after `visibilityMs`. */
+  /** Returns a failed message to its group. If Redis stays unavailable, it is redelivered after `visibilityMs`. */
   async retry(message: Message, error: unknown): Promise<void> {
     try {
       if (error instanceof WebhookError) await this.#retryWebhook(message, error);
@@ -156,7 +156,7 @@ export class Handler {
       } catch (failure) {
         if (!isUpstreamSubrequestLimit(failure)) {
           this.#reportHandlerError(error, message);
-          throw failure;
+          return await fetcher.settle(message, nack);
         }
       }
     }

@@ -43,6 +43,8 @@ export type { StreamMonitor };
  *   sent. Only a topic with `retentionMs` stays active until its old messages are deleted.
  * - A deleted group is recreated, as is a deleted topic with the next send. With `from: "earliest"`, the group then
  *   receives all retained messages, and logs that. With `"latest"`, it can skip those sent within 15 s of the deletion.
+ * - If a group is deleted or lost while messages are waiting, its consumer logs that, and checks 100 times over about a
+ *   day whether Redis has been restored.
  * - A group starts five calls per alarm for every 50 of `SUBREQUEST_LIMIT`, or `parallel` if that is higher. When they
  *   run out of subrequests, it logs a warning and ignores that setting until its object restarts. If they still do, it
  *   halves that number for ten minutes, down to one.

@@ -6,17 +6,19 @@
 import { type Service, send } from "../../../shared/client/call.ts";
 import { type Failure, groupLabel, isFinal } from "../../../shared/client/consumer/failure.ts";
 import type { Message } from "../../../shared/client/consumer/message-source.ts";
+import { settleRetries } from "../../../shared/client/consumer/settle-retries.ts";
 import type { Setting } from "../../../shared/config/read-binding.ts";
 import { subrequestsOf } from "../../../shared/config/subrequest-limit.ts";
 import { assert } from "../../../shared/kernel/assert.ts";
-import { isUpstreamSubrequestLimit } from "../../../shared/kernel/errors.ts";
+import { isUpstreamSubrequestLimit, UpstreamError } from "../../../shared/kernel/errors.ts";
+import type { Clock } from "../../../shared/kernel/time.ts";
 import { type TracedResult, traced } from "../../../shared/kernel/trace-hook.ts";
 import { warnOnce } from "../../../shared/kernel/warnings.ts";
 import type { Group } from "../../../shared/protocols/line-streams/group-config.ts";
 import { CONSUMER_NAME } from "../../../shared/protocols/line-streams/push-consumers.ts";
 import { NotConfigured } from "../../http/problems/not-configured.ts";
-import { isSubrequestProblem } from "../../http/problems/store-limits.ts";
-import { type Settlement, settle } from "../acknowledge.ts";
+import { isSubrequestProblem, STORE_LIMITS } from "../../http/problems/store-limits.ts";
+import { type Settlement, type SettleResult, settle } from "../acknowledge.ts";
 import type { StreamsContext } from "../context.ts";
 import { serializeMessage } from "../http/message-json.ts";
 import type { Receipt } from "../identifiers/receipt.ts";
@@ -62,6 +64,7 @@ export interface FetchedBatch {
 }
 
 export interface FetcherHost extends DefinitionHost {
+  readonly clock: Clock;
   readonly isolation: CrashIsolation | null;
   readonly subrequestLimit: Setting<number>;
   /** Sets an immediate alarm. */
@@ -87,10 +90,11 @@ export class MessageFetcher {
   #assumedConfig: string | undefined;
   /** Counts the fetches, so that the partitions take turns in a backlog. */
   #turn = 0;
-  #hasBacklog = false;
+  #readsOnePartition = false;
   #isOrdered = false;
-  /** The stored setting, which can differ from the declared one. */
+  /** The stored settings, which can differ from the declared ones. */
   #maxDeliveries = Infinity;
+  #visibilityMs = 0;
   #keyLimit: KeyLimit | null = null;
 
   constructor(consumedGroup: ConsumedGroup, declared: ConsumerDefinition, host: FetcherHost) {
@@ -123,6 +127,7 @@ export class MessageFetcher {
     const { perKey } = this.declared;
     this.#isOrdered = group.ordered;
     this.#maxDeliveries = group.maxDeliveries;
+    this.#visibilityMs = group.visibilityMs;
     // Reused across runs, so that it still tracks the parked messages after a pause.
     if (perKey === undefined || group.ordered) this.#keyLimit = null;
     else this.#keyLimit ??= new KeyLimit(perKey, this.#settleAll);
@@ -146,7 +151,7 @@ export class MessageFetcher {
       max,
       waitMs: REPORT_NEXT_DUE,
       config: this.#assumedConfig,
-      backlogTurn: this.#hasBacklog ? this.#turn : undefined,
+      backlogTurn: this.#readsOnePartition ? this.#turn : undefined,
       alertOnDeadLetters: this.declared.alertOnDeadLetters ?? false,
       onDeadLetter: (id: string) => {
         this.#host.isolation?.forget(id);
@@ -173,7 +178,8 @@ export class MessageFetcher {
       throw new NotConfigured(
         `The group ${groupLabel(this.#group)} cannot fetch messages: ${result.kind}. It will retry.`,
       );
-    this.#hasBacklog = result.hasMore;
+    // A batch from a single partition has fewer distinct keys, so `perKey` would park more of it.
+    this.#readsOnePartition = result.hasMore && this.#keyLimit === null;
     const admitted = await this.#admit(result.messages, capacity);
     // Messages that are blocked by a running handler are fetched when that handler finishes.
     const blockedMs = this.#isOrdered && !holdsNoMessages ? Infinity : BLOCKED_REFETCH_MS;
@@ -216,12 +222,12 @@ export class MessageFetcher {
   }
 
   async settle(message: Message, settlement: Settlement): Promise<void> {
-    await this.#send(`line-streams.${settlement.kind}`, (context) =>
+    await this.#sendSettlement(settlement, this.#visibilityMs, (context) =>
       this.#settleOne(context, message, settlement),
     );
   }
 
-  /** Like `settle`, but throws if no subrequests are left, instead of waiting for the next alarm. */
+  /** Like `settle`, but waits neither for an outage to end nor for an alarm that renews the subrequests. */
   async settleOnce(message: Message, settlement: Settlement): Promise<void> {
     await traced(`line-streams.${settlement.kind}`, () =>
       this.#settleOne(this.#host.createContext(), message, settlement),
@@ -259,10 +265,34 @@ export class MessageFetcher {
     return { ...service, perform };
   }
 
+  /**
+   * Settles messages during a fetch. The rest of the batch waits meanwhile without being extended, so the retries leave
+   * it half of its visibility timeout.
+   */
   readonly #settleAll = (receipts: readonly Receipt[], settlement: Settlement) =>
-    this.#send(`line-streams.${settlement.kind}`, (context) =>
+    this.#sendSettlement(settlement, this.#visibilityMs / 2, (context) =>
       settle(context, this.#group, receipts, settlement),
     );
+
+  /** Retries for up to `forMs` while Redis is unavailable. */
+  async #sendSettlement(
+    { kind }: Settlement,
+    forMs: number,
+    request: (context: StreamsContext) => Promise<SettleResult>,
+  ): Promise<SettleResult> {
+    const pauseForRetry = settleRetries({ clock: this.#host.clock, visibilityMs: forMs });
+    for (;;) {
+      try {
+        return await this.#send(`line-streams.${kind}`, request);
+      } catch (error) {
+        const isOutage = error instanceof UpstreamError && !STORE_LIMITS.has(error.storeCode);
+        if (!isOutage && !isUpstreamSubrequestLimit(error)) throw error;
+        // The failed attempts have taken subrequests from the running handlers.
+        await this.#host.setAlarmNow();
+        if (!(await pauseForRetry())) throw error;
+      }
+    }
+  }
 
   /**
    * Sends a Redis request for the run. If the handlers have used up the subrequests, retries it after the next alarm.

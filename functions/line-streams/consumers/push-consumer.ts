@@ -6,7 +6,8 @@
  * 1. An alarm is set throughout a run, so a new instance takes over if this one is killed.
  * 2. A run ends only when it holds no message, no wake-up has arrived since its last fetch, and that fetch either was
  *    empty or took the group's last messages, which are now acknowledged. It leaves an alarm for the next due message,
- *    the end of a scheduled wake-up (`schedule-wakeup.ts`) or the next call of `onDeadLetter`, and otherwise none.
+ *    the end of a scheduled wake-up (`schedule-wakeup.ts`), the next call of `onDeadLetter` or the next check for a
+ *    lost group (`lost-group.ts`), and otherwise none.
  * 3. An alarm never waits for a handler, because the run continues in the background. A slow handler therefore blocks
  *    no other message, except after a crash (`crash-isolation.ts`).
  * 4. Every wake-up is followed by an alarm, and no fetch starts in between. Cloudflare allows 16 nested calls between
@@ -21,6 +22,7 @@ import {
 } from "../../../durable-objects/line-streams/abandoned-groups.ts";
 import { wakeBy } from "../../../durable-objects/set-alarm.ts";
 import { call } from "../../../shared/client/call.ts";
+import { groupLabel } from "../../../shared/client/consumer/failure.ts";
 import type { Message, MessageSource } from "../../../shared/client/consumer/message-source.ts";
 import { Consumer } from "../../../shared/client/consumer/poll-loop.ts";
 import { receiptCalls } from "../../../shared/client/consumer/service-source.ts";
@@ -41,6 +43,7 @@ import { CrashIsolation } from "./crash-isolation.ts";
 import { DeadLetterHook } from "./dead-letter-hook.ts";
 import { DEFINITION_STORAGE_KEY } from "./declared-group.ts";
 import { Handler } from "./handler.ts";
+import { type RunFindings, watchGroup } from "./lost-group.ts";
 import { MessageFetcher } from "./message-fetcher.ts";
 import { groupsToWake, listConsumers } from "./registry.ts";
 import type { ConsumedGroup, WakeupResult } from "./schedule-wakeup.ts";
@@ -52,6 +55,12 @@ const BACKOFF_MS_FIRST = 1_000;
 /** Deadline of a fetch. */
 const FETCH_TIMEOUT_MS = 10_000;
 const OPERATION = "line-streams.deliver";
+
+interface RunEnd extends Pick<RunFindings, "hasMessages"> {
+  /** When the next run must start, or Infinity. */
+  readonly untilMs: number;
+  readonly failures: number;
+}
 
 const createService = createDirectService([lineStreams]);
 
@@ -106,9 +115,11 @@ export class PushConsumer {
       this.#logFailure("define_failed", error);
       throw error;
     }
-    const { expectedUntilMs = 0, failures = 0, quietUntilMs = 0 } = this.#state.load() ?? {};
+    const state = this.#state.load();
+    const { expectedUntilMs = 0, failures = 0, quietUntilMs = 0 } = state ?? {};
     const untilMs = this.#createDeps().clock() + forMs;
     this.#state.save({
+      ...(state ?? { awaited: null }),
       of,
       expectedUntilMs: Math.max(expectedUntilMs, untilMs),
       failures,
@@ -236,13 +247,13 @@ export class PushConsumer {
     const pausedUntilMs = this.#pause.untilMs(declared);
     const isPaused = pausedUntilMs > clock();
     if (isPaused && holdsNoMessages) {
-      await this.#endRun({ untilMs: pausedUntilMs, failures: 0 });
+      await this.#endRun({ untilMs: pausedUntilMs, failures: 0, hasMessages: true });
       return [];
     }
     if (holdsNoMessages && !this.#shouldFetch && this.#drainedState !== null) {
       const { dueAtMs, fetchedAtMs } = this.#drainedState;
       const untilMs = Math.min(dueAtMs, this.#state.announcedUntilMs(fetchedAtMs));
-      await this.#endRun({ untilMs, failures: 0 });
+      await this.#endRun({ untilMs, failures: 0, hasMessages: dueAtMs < Infinity });
       return [];
     }
     const mayFetch = !isPaused && this.#isolation.allowsFetch;
@@ -313,19 +324,34 @@ export class PushConsumer {
       firstMs: BACKOFF_MS_FIRST,
       maxMs: BACKOFF_MS_MAX,
     });
-    await this.#endRun({ untilMs: clock() + pauseMs, failures: failures + 1 });
+    await this.#endRun({ untilMs: clock() + pauseMs, failures: failures + 1, hasMessages: true });
   }
 
   /** Ends the run. Nothing is awaited before the alarm is changed, so no wake-up can arrive in between. */
-  #endRun({ untilMs, failures }: { untilMs: number; failures: number }): Promise<void> {
+  #endRun(end: RunEnd): Promise<void> {
     const { storage } = this.#ctx;
     this.#runController?.abort();
     this.#runController = null;
-    const state = this.#state.load();
-    if (state !== undefined && state.failures !== failures)
-      this.#state.save({ ...state, failures });
-    const alarmAtMs = Math.min(untilMs, this.#hook?.dueAtMs ?? Infinity);
+    const checkAtMs = this.#recordRun(end);
+    const alarmAtMs = Math.min(end.untilMs, checkAtMs, this.#hook?.dueAtMs ?? Infinity);
     return alarmAtMs === Infinity ? storage.deleteAlarm() : storage.setAlarm(alarmAtMs);
+  }
+
+  /** Stores what the run has changed, if anything. Returns when to check for a lost group, or Infinity. */
+  #recordRun({ failures, hasMessages }: RunEnd): number {
+    const state = this.#state.load();
+    if (state === undefined) return Infinity;
+    const findings = { revision: this.#fetcher?.definition.revision, hasMessages };
+    const { awaited, lost, isNewLoss } = watchGroup(state, findings, this.#createDeps().clock());
+    if (failures !== state.failures || awaited !== state.awaited || lost !== state.lost)
+      this.#state.save({ ...state, failures, awaited, lost });
+    if (isNewLoss) {
+      console.warn(
+        `${groupLabel(state.of)}: the group was deleted or lost, along with any messages that were waiting. If Redis is restored within about a day, their delivery resumes by itself. After that, send a message to the topic to wake the consumer.`,
+      );
+    }
+    // A consumer that was removed from the code has nothing to resume.
+    return this.#fetcher && lost ? lost.checkAtMs : Infinity;
   }
 
   /** Returns undefined if the Worker does not declare this consumer. */
@@ -339,6 +365,7 @@ export class PushConsumer {
     const { clock, config, isolate } = this.#createDeps();
     const createStreamsContext = () => createContext({ deps: this.#createDeps(), principal: of });
     this.#fetcher = new MessageFetcher(of, declared, {
+      clock,
       subrequestLimit: config.subrequestLimit,
       setAlarmNow: () => this.#setAlarmNow(),
       createContext: createStreamsContext,

@@ -13,7 +13,7 @@ it("batches receipts that become ready while a request is in flight", async ({ e
     }));
     return { data: { results } };
   };
-  const acknowledge = acknowledger({ ack });
+  const acknowledge = acknowledger(ack);
   const first = ["a", "b"].map(acknowledge);
   await new Promise((resolve) => setTimeout(resolve, 1));
   const second = ["c", "late"].map(acknowledge);

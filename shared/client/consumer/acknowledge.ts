@@ -12,10 +12,10 @@ import { isOk, type MessageSource } from "./message-source.ts";
 export type Acknowledge = (receipt: string) => Promise<Error | null>;
 
 /** Receipts that become ready in one tick, or while a request is in flight, share the next request. */
-export function acknowledger(source: Pick<MessageSource, "ack">): Acknowledge {
+export function acknowledger(ack: MessageSource["ack"]): Acknowledge {
   /** The receipts for the next request. */
   const pendingReceipts: string[] = [];
-  const send = () => source.ack(pendingReceipts.splice(0));
+  const send = () => ack(pendingReceipts.splice(0));
   let nextRequest: ReturnType<typeof send> | undefined;
   return async (receipt) => {
     pendingReceipts.push(receipt);

@@ -42,7 +42,7 @@ export interface MessageSource {
   ): Promise<readonly Message[]>;
   ack(receipts: readonly string[]): Promise<ReceiptResults>;
   /** Reports what a handler threw, and returns its message to the group. Resolves to an error for the loop to report, or null. */
-  nack(message: Message, thrown: unknown): Promise<Error | null>;
+  nack(message: Message, thrown: unknown, stopSignal: AbortSignal): Promise<Error | null>;
   /** Restarts the visibility timeouts. */
   extend(
     receipts: readonly string[],

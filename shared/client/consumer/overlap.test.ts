@@ -36,6 +36,7 @@ async function start({ parallel = 1, ordered = false, handlerMs = 0 } = {}) {
     { topic: "t", group: "g", parallel, signal: stop.signal, onError: () => events.push("error") },
     async ({ id }) => {
       events.push(`run ${id}`);
+      if (id === "bad") throw new Error("The handler has failed.");
       if (handlerMs > 0) await sleep(handlerMs);
     },
   );
@@ -64,11 +65,38 @@ describe("a consumer", () => {
     expect(await deliver("c")).toEqual(["run c", "ack c", "poll 1"]);
   });
 
-  it("goes on when the acknowledgement is lost", async ({ expect }) => {
-    const { deliver, respond } = await start();
+  it("repeats a failed acknowledgement, and reports nothing if that succeeds", async ({
+    expect,
+  }) => {
+    const { deliver, respond, events } = await start();
     await deliver("a");
     await deliver("b");
-    expect(await respond("ack", LOST)).toEqual(["error", "run b", "ack b", "poll 1"]);
+    await vi.advanceTimersByTimeAsync(600_000);
+    await respond("ack", LOST);
+    await vi.advanceTimersByTimeAsync(100);
+    expect(events).toEqual(["ack a"]);
+    expect(await respond("ack")).toEqual(["run b", "ack b", "poll 1"]);
+  });
+
+  it.for([
+    ["has failed for a whole visibility timeout", 3_600_000, LOST.error],
+    ["is rejected", 0, { ...LOST.error, retryable: false }],
+    ["could be repeated only too late", 0, { ...LOST.error, retryAfterMs: 3_600_000 }],
+  ] as const)("goes on when the acknowledgement %s", async ([, afterMs, error], { expect }) => {
+    const { deliver, respond } = await start();
+    await deliver("a");
+    await vi.advanceTimersByTimeAsync(afterMs);
+    await deliver("b");
+    expect(await respond("ack", { error })).toEqual(["error", "run b", "ack b", "poll 1"]);
+  });
+
+  it("repeats a failed nack, and reports only the handler's error", async ({ expect }) => {
+    const { deliver, respond, events } = await start();
+    expect(await deliver("bad")).toEqual(["run bad", "error", "nack bad"]);
+    await respond("nack", LOST);
+    await vi.advanceTimersByTimeAsync(100);
+    expect(events).toEqual(["nack bad"]);
+    expect(await respond("nack")).toEqual(["poll 1"]);
   });
 
   it("acknowledges first if its poll could take the message again", async ({ expect }) => {
@@ -117,6 +145,17 @@ describe("a consumer that is stopped during both requests", () => {
     expect(await deliver("b")).toEqual([]);
     expect(await respond("ack")).toEqual(["run b", "ack b"]);
     expect(await respond("ack")).toEqual(["leave true"]);
+    await consumed;
+  });
+
+  it("repeats a failed acknowledgement for only five seconds", async ({ expect }) => {
+    const { deliver, respond, stop, consumed, events } = await start();
+    await deliver("a");
+    stop.abort();
+    await respond("ack", LOST);
+    await vi.advanceTimersByTimeAsync(5_000);
+    expect(events).toEqual(["ack a"]);
+    expect(await respond("ack", LOST)).toEqual(["error", "leave false"]);
     await consumed;
   });
 

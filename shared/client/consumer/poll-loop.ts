@@ -17,6 +17,7 @@ import { type Acknowledge, acknowledger } from "./acknowledge.ts";
 import { HeldMessages, type Reservation } from "./held-messages.ts";
 import type { Message, MessageSource } from "./message-source.ts";
 import { skippedRetriesMs } from "./retry-delay.ts";
+import { sendWhileReserved } from "./settle-retries.ts";
 
 export type Work = (message: Message, signal: AbortSignal) => Promise<unknown>;
 
@@ -62,7 +63,9 @@ export class Consumer {
 
   constructor(source: MessageSource, options: ConsumerOptions) {
     this.#heldMessages = new HeldMessages(source, options);
-    this.#acknowledge = acknowledger(source);
+    this.#acknowledge = acknowledger((receipts) =>
+      sendWhileReserved(() => source.ack(receipts), options, this.#stopPolling.signal),
+    );
     this.#source = source;
     this.#options = options;
   }
@@ -187,7 +190,7 @@ export class Consumer {
     try {
       await traced("line-streams.deliver", async () => void (await work(message, signal)));
     } catch (error) {
-      const failure = await this.#source.nack(message, error);
+      const failure = await this.#source.nack(message, error, this.#stopPolling.signal);
       if (failure) this.#reportUnsettled(failure, message);
       // The handler may have spent the time on retries already. A clock that was set back must not add to it.
       const pauseMs = skippedRetriesMs(error) - Math.max(0, clock() - startedAtMs);

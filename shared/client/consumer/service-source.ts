@@ -15,6 +15,7 @@ import { retryUntilResponse } from "../retry-until-response.ts";
 import { deadLetterNotice, toFailure } from "./failure.ts";
 import type { Message, MessageSource } from "./message-source.ts";
 import { redeliveryDelayMs } from "./retry-delay.ts";
+import { sendWhileReserved } from "./settle-retries.ts";
 
 export interface ConsumerService extends Pick<Service, "clock" | "perform" | "tenant"> {
   readonly request: TypedCall;
@@ -52,7 +53,7 @@ export function receiptCalls(
 }
 
 export function serviceSource(
-  { request, perform, heartbeatThread }: ConsumerService,
+  { request, clock, perform, heartbeatThread }: ConsumerService,
   options: SourceOptions,
 ): MessageSource {
   const { path, storedPath, visibilityMs, onError } = options;
@@ -72,14 +73,14 @@ export function serviceSource(
       const send = () => request("POST /line-streams/topics/{topic}/groups/{group}/poll", input);
       return (await retryUntilResponse(send, onError, stopSignal))?.messages ?? [];
     },
-    async nack(message, thrown) {
+    async nack(message, thrown, stopSignal) {
       onError(thrown, message);
       const delayMs = redeliveryDelayMs(thrown, message, options, random);
-      const send = (failureFields: object) =>
-        request("POST /line-streams/topics/{topic}/groups/{group}/nack", {
-          path,
-          body: { receipts: [message.receipt], delayMs, ...failureFields },
-        });
+      const send = (failureFields: object) => {
+        const input = { path, body: { receipts: [message.receipt], delayMs, ...failureFields } };
+        const nack = () => request("POST /line-streams/topics/{topic}/groups/{group}/nack", input);
+        return sendWhileReserved(nack, { clock, visibilityMs }, stopSignal);
+      };
       const first = await send(toFailure(thrown));
       const { data, error } = mayBeUnsupported("nackFailure", first.error) ? await send({}) : first;
       // A remote service logs this too, but the program does not see its log.

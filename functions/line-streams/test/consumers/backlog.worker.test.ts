@@ -4,6 +4,7 @@ import { runDurableObjectAlarm, runInDurableObject } from "cloudflare:test";
 import { afterEach, beforeEach, describe, it, vi } from "vitest";
 import { spyOnLog } from "../../../../local/testing/spy-on-log.ts";
 import { partitionOfKey } from "../../../../shared/protocols/line-streams/topic-config.ts";
+import { KeyLimit } from "../../consumers/key-concurrency.ts";
 import { MessageFetcher } from "../../consumers/message-fetcher.ts";
 import { call, createConsumedTopic, gate, until } from "./fixture.ts";
 
@@ -147,4 +148,15 @@ it("a backlog is read one partition at a time, and each gets its turn", async ({
     ...new Set(seen.slice(from, from + 5).map(({ partition }) => partition)),
   ]);
   expect(batches.sort()).toEqual([[0], [1], [2], [3]]);
+});
+
+it("a backlog with `perKey` is read from all partitions, so that a batch has distinct keys", async ({
+  expect,
+}) => {
+  const admit = vi.spyOn(KeyLimit.prototype, "admit");
+  const { topic, seen } = createConsumedTopic({ perKey: 1, parallel: 4 });
+  await topic.sendAll(Array.from({ length: 16 }, (_, n) => ({ payload: n, key: keyOf(n % 4, 4) })));
+  await until(() => seen.length === 16);
+  const [secondBatch = []] = admit.mock.calls[1] ?? [];
+  expect(new Set(secondBatch.map(({ key }) => key)).size).toBe(4);
 });
