@@ -40,7 +40,7 @@ import {
 } from "./inline/inline-policies.ts";
 import { getLimiter } from "./limiter.ts";
 import type { Policy } from "./policy.ts";
-import { settleUsage } from "./settle-usage.ts";
+import { clearUsage, type PolicyCharge, settleCharge } from "./policy-charge.ts";
 
 export interface RateLimitOptions<E extends Env> extends CallerOptions<E> {
   /**
@@ -83,6 +83,8 @@ export interface RateLimiter<E extends Env> extends MiddlewareHandler<E> {
    * Corrects the `cost` of a request when you know its actual usage, such as the tokens of a language model. Call it in the
    * route, or after the response with `c.executionCtx.waitUntil`. A refund is available at once. Usage above the
    * `cost` can overdraw the key: further requests are then rejected until the balance recovers.
+   *
+   * A refund applies to the quota period or window that was charged, so it never adds to the next one.
    *
    * @param units the request's total usage. A fraction is rounded up
    * @returns false if the store was unavailable, now or when the request arrived. Then the `cost` may stand
@@ -146,7 +148,7 @@ export function rateLimit<E extends Env = AnyEnv>(options: RateLimitOptions<E>):
   checkCallbacks(options, CALLBACKS);
   checkOptions("rateLimit", options, ["policies", "timeoutMs", ...CALLBACKS]);
   const getPolicies = policySource(options);
-  const charges = new WeakMap<Context, Charge>();
+  const charges = new WeakMap<Context, RequestCharge>();
   const countedRequests = new WeakSet<Context>();
   const inlineContext = (c: Context<E>): LimiterContext => {
     const baseContext = access(c);
@@ -167,9 +169,21 @@ export function rateLimit<E extends Env = AnyEnv>(options: RateLimitOptions<E>):
     const checks = policies.map((policy) => ({ policy, key, cost: units }));
     const constant = constantDecision(policies);
     if (!constant) warnIfUnidentified(caller);
-    const decision = constant ?? (await decide(c, () => inlineContext(c), checks));
+    let sentAtMs = 0;
+    const checkContext = () => {
+      const context = inlineContext(c);
+      sentAtMs = Math.floor(context.attempts.clock());
+      return context;
+    };
+    const decision = constant ?? (await decide(c, checkContext, checks));
     const isCharged = decision?.kind === "judged" && decision.allowed;
-    if (isCharged) charges.set(c, { policies, key, units, access: () => inlineContext(c) });
+    if (isCharged) {
+      const byPolicy = policies.map((policy, i) => {
+        const resetAtMs = sentAtMs + (decision.results[i]?.verdict.resetMs ?? 0);
+        return { policy, key, units, finalUnits: 0, resetAtMs };
+      });
+      charges.set(c, { byPolicy, key, access: () => inlineContext(c) });
+    }
     const isAllowed = isCharged || decision?.kind === "let_pass";
     try {
       if (isAllowed) await next();
@@ -187,18 +201,19 @@ export function rateLimit<E extends Env = AnyEnv>(options: RateLimitOptions<E>):
     const charge = charges.get(c);
     if (charge === undefined) return false;
     const units = parseUnits("units", used);
-    // Record the new cost first, so that a second call is relative to this one.
-    charges.set(c, { ...charge, units });
-    const isSettled = await settleCharge(charge, units);
+    if (charge.byPolicy.every((charged) => charged.units === units)) return true;
+    const isSettled = await correctAll(charge, (context, charged) =>
+      settleCharge(context, charged, units),
+    );
     if (!isSettled) charges.delete(c);
     return isSettled;
   };
-  const reset: RateLimiter<E>["reset"] = (c) => {
+  const reset: RateLimiter<E>["reset"] = async (c) => {
     const charge = charges.get(c);
-    // Pretend that this request was charged the maximum. The refund is capped at the key's usage, so it clears the key.
-    if (charge && isUserKey(charge.key))
-      charges.set(c, { ...charge, units: Number.MAX_SAFE_INTEGER });
-    return settle(c, 0);
+    if (!charge?.byPolicy.length || !isUserKey(charge.key)) return await settle(c, 0);
+    const isCleared = await correctAll(charge, clearUsage);
+    if (!isCleared) charges.delete(c);
+    return isCleared;
   };
   return Object.assign(limiter, { settle, reset });
 }
@@ -226,32 +241,23 @@ const CHECK_OPERATION = "rate-limiting.middleware";
 const CALLBACKS = ["access", "apiKey", "user", "address", "cost", "onLimited"] as const;
 
 /** What a request was charged. */
-interface Charge {
-  readonly policies: readonly Policy[];
+interface RequestCharge {
+  readonly byPolicy: readonly PolicyCharge[];
   readonly key: string;
-  readonly units: number;
   readonly access: () => LimiterContext;
 }
 
-/**
- * Charges or refunds the difference between `units` and the original charge. Returns false if the store was
- * unavailable.
- */
-async function settleCharge(
-  { policies, key, units: charged, access }: Charge,
-  units: number,
+/** Corrects the charge of each policy. Returns false if the store was unavailable. */
+async function correctAll(
+  { byPolicy, access }: RequestCharge,
+  correct: (context: LimiterContext, charge: PolicyCharge) => Promise<void>,
 ): Promise<boolean> {
-  const difference = units - charged;
-  if (difference === 0 || policies.length === 0) return true;
   let tenant: string | undefined;
   try {
     await traced("rate-limiting.middleware-settle", async () => {
       const limiter = access();
       tenant = tenantOf(limiter);
-      const settled = policies.map((policy) =>
-        settleUsage(limiter, { policy, key, units: difference }, null),
-      );
-      await Promise.all(settled);
+      await Promise.all(byPolicy.map((charge) => correct(limiter, charge)));
       return undefined;
     });
     return true;

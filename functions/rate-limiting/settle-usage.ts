@@ -5,8 +5,8 @@
  * Invariants:
  *
  * 1. A settlement takes effect at most once, however often and late its duplicates arrive.
- * 2. It counts when it arrives, as a check does. A refund never exceeds the usage that still counts against the key, so
- *    a key never has more remaining than an unused key.
+ * 2. It counts when it arrives, as a check does, unless it names a window. A refund never exceeds the usage that still
+ *    counts against the key, so a key never has more remaining than an unused key.
  * 3. A charge may exceed what remains. The key is then in debt, and its checks are rejected until that is paid off. It
  *    owes at most `limit` units, which refill in one window. Any excess is not charged.
  * 4. A reservation is settled once: the first settlement ends its hold and charges what was used, even if the hold has
@@ -44,6 +44,8 @@ export interface Settlement {
   readonly units: number;
   /** Only for `gcra` and quotas. The reservation replaces the idempotency key, and `units` is then the total usage. */
   readonly reservation?: string | undefined;
+  /** Only for fixed and sliding windows: a time within the window to correct. Default: now. */
+  readonly atMs?: number | undefined;
 }
 
 /** The outcome of a settlement. Its `facts` field holds the result that a check of cost 1 would now get. */
@@ -80,12 +82,13 @@ interface SettleAttempt {
   readonly settle: Settle;
   /** The id of the hold to release, or 0 for none. */
   readonly ends: number;
+  readonly atMs: Settlement["atMs"];
   readonly timeoutMs: number;
 }
 
 function buildCall(
   { space }: LimiterContext,
-  { policy, key, units, reservation }: Settlement,
+  { policy, key, units, reservation, atMs }: Settlement,
   { id, resultTtlMs, fingerprint, nonce }: Operation,
   attempt: WriteAttempt,
 ): SettleAttempt {
@@ -100,7 +103,7 @@ function buildCall(
     nonce,
   };
   const ends = reservation ? toHoldId(reservation) : 0;
-  return { policy, settle: { ...once, key, units }, ends, timeoutMs: attempt.timeoutMs };
+  return { policy, settle: { ...once, key, units }, ends, atMs, timeoutMs: attempt.timeoutMs };
 }
 
 /** Like a check (`gcra.ts`), this takes up to `CORRECTIONS_MAX` extra round trips. */
@@ -124,11 +127,11 @@ async function settleLevel(
 
 async function settleWindow(
   context: LimiterContext,
-  { policy, settle, timeoutMs }: SettleAttempt,
+  { policy, settle, atMs, timeoutMs }: SettleAttempt,
 ): Promise<SettleOutcome | Expired> {
   const { store, space, attempts } = context;
   const { algorithm, limit, windowMs, burst } = policy;
-  const nowMs = Math.floor(attempts.clock());
+  const nowMs = Math.floor(atMs ?? attempts.clock());
   const port = { keys: limitKeys(space), clock: () => nowMs };
   const [first = "", counter = ""] = windowKeys(port, { policy, key: settle.key });
   const call = { ...settle, limit, windowMs, nowMs };

@@ -78,7 +78,7 @@ export interface RateLimit<Key = string, ListedKey = string> {
   reserve(key: Key, cost: number, options?: ReserveOptions): Promise<ReserveResult>;
   /**
    * Records actual usage. With a `reservation`, `units` is the total that was used. Without one, a positive amount charges
-   * more and a negative one refunds.
+   * more and a negative one refunds. Both apply to the current period, so reserve if the work may outlast a quota's period.
    *
    * The total is charged even if it exceeds the reservation, or the reservation has expired or was ended by `reset`. Retries
    * within 24 hours return the first result. To charge a long response while it streams, settle each part without
