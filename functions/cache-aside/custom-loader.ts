@@ -4,7 +4,8 @@
  *
  * Invariants:
  * 1. A value is stored only with a grant that its caller obtained before the load began. An invalidation deletes the
- *    value and all grants (`redis/cache.ts`), so a value loaded before an invalidation is never read after it.
+ *    value and all grants (`redis/cache.ts`), so a value loaded before an invalidation never reaches a call that
+ *    starts after it. Callers that were already waiting for the load may still receive it.
  * 2. While the holder of a grant renews its lease, no other caller gets a grant, unless the id is invalidated.
  * 3. A value expires `ttlMs` after its grant, and calls that start later never receive it. Callers that were already
  *    waiting for a slow load do receive it, because otherwise each of them would repeat the load. The entry stays in
@@ -47,8 +48,9 @@ export interface LoadedPoll {
   /** Identifies the caller across its polls. */
   readonly token: string;
   /**
-   * The cursor from the previous poll: `loadedAtMs` of the expired entry that the first poll saw, or 0 if it saw no
-   * such entry.
+   * The cursor from the previous poll. The first poll returns the `loadedAtMs` of the expired entry that it saw, or 0,
+   * which released versions of `smoke` expect. Once there is no such entry, later polls return the grant that the caller
+   * waits for. A Worker of 0.9.0 or earlier returns that unchanged.
    */
   readonly cursor?: number | undefined;
 }
@@ -63,8 +65,8 @@ export async function pollLoaded(
   { mayStore, token, cursor }: LoadedPoll,
 ): Promise<LoadedResult> {
   const { redis, attempts, count } = context;
-  const lease = (expired: number, timeoutMs: number) =>
-    acquireLoaderLease(redis, item, { token, expired, timeoutMs });
+  const lease = (at: number, timeoutMs: number) =>
+    acquireLoaderLease(redis, item, { token, cursor: at, timeoutMs });
   const firstLookup =
     cursor === undefined
       ? await attemptRead(attempts, (timeoutMs) =>
@@ -77,14 +79,22 @@ export async function pollLoaded(
     return toValueResult(cached, attempts.clock());
   }
   if (!mayStore) return { kind: "none" };
-  const expired = cursor ?? cached?.loadedAtMs ?? 0;
+  const pollCursor = cursor ?? cached?.loadedAtMs ?? 0;
   const leaseResult =
     firstLookup?.kind === "granted" || firstLookup?.kind === "held"
       ? firstLookup
-      : await attemptRead(attempts, (timeoutMs) => lease(expired, timeoutMs));
+      : await attemptRead(attempts, (timeoutMs) => lease(pollCursor, timeoutMs));
   if (leaseResult.kind === "granted") {
     count("misses");
     return { kind: "granted", grant: { token, grant: leaseResult.grant } };
+  }
+  if (leaseResult.kind === "handoff") {
+    count("coalesced");
+    // Without a TTL, the client makes no local copy.
+    return { kind: "value", text: leaseResult.entry.value, ttlMs: 0 };
+  }
+  if (leaseResult.kind === "held" && cursor !== undefined) {
+    return { kind: "loading", cursor: Number(leaseResult.cursor) };
   }
   if (leaseResult.kind === "entry") {
     if (leaseResult.entry !== null) {
@@ -94,7 +104,7 @@ export async function pollLoaded(
     }
     await attemptRead(attempts, (timeoutMs) => dropEntry(redis, item, timeoutMs));
   }
-  return { kind: "loading", cursor: expired };
+  return { kind: "loading", cursor: pollCursor };
 }
 
 function toValueResult(

@@ -56,6 +56,8 @@ type Results = Map<string, BatchItemResult>;
 interface MissingItem {
   readonly item: ItemRef;
   readonly stale: CacheEntry | null;
+  /** Identifies the load that this read waits for. */
+  readonly cursor?: string | undefined;
 }
 
 /** Reads distinct items of one tenant. */
@@ -142,7 +144,8 @@ async function loadOrWait(
     for (const { item, stale, lease } of await leaseAll(context, pendingItems, token)) {
       if (lease.kind === "granted") granted.push({ item, stale, token, grant: lease.grant });
       else if (stale !== null) results.set(item.id, serve(context, stale, "stale"));
-      else if (lease.kind === "held" || lease.entry === null) leasedByOthers.push({ item, stale });
+      else if (lease.kind === "held") leasedByOthers.push({ item, stale, cursor: lease.cursor });
+      else if (lease.entry === null) leasedByOthers.push({ item, stale });
       else results.set(item.id, serve(context, lease.entry, poll === 0 ? "hit" : "collapsed"));
     }
     if (granted.length > 0) {
@@ -158,15 +161,15 @@ async function loadOrWait(
 }
 
 async function leaseAll(context: ReadContext, missing: readonly MissingItem[], token: string) {
-  const requests = missing.map(({ item, stale }) => {
-    return { item, mode: stale === null ? ("absent" as const) : ("refresh" as const) };
+  const requests = missing.map(({ item, stale, cursor }) => {
+    return { item, cursor, mode: stale === null ? ("absent" as const) : ("refresh" as const) };
   });
   const leases = await attemptRead(context.attempts, () =>
     leaseItems(context.redis, requests, { token, timeoutMs: halfRemainingMs(context) }),
   );
   return missing.map((missingItem, i) => ({
     ...missingItem,
-    lease: leases[i] ?? ({ kind: "held" } as const),
+    lease: leases[i] ?? ({ kind: "held", cursor: undefined } as const),
   }));
 }
 

@@ -4,9 +4,9 @@
  * Postgres while the others wait.
  *
  * Invariants:
- * 1. A read returns a value that was in the cache or in Postgres at some point after the read began. A write removes
- *    the old value from the cache before it returns a 2xx. A read therefore never returns a value older than an
- *    acknowledged write.
+ * 1. A read returns a value that was in the cache, in Postgres, or being loaded under a valid grant at some point after
+ *    the read began. A write removes the old value and all grants before it returns a 2xx. A read therefore never
+ *    returns a value older than a write that was acknowledged before it began.
  * 2. A read caches a value only if the item has not been invalidated since the read got its grant (`redis/cache.ts`).
  * 3. Reads work without Redis by querying Postgres, with at most `DIRECT_READS_MAX` concurrent reads per isolate.
  *    Cached items can be read without Postgres for up to `STALE_IF_ERROR_MS` after they become stale.
@@ -153,7 +153,7 @@ async function firstLookup(
 }
 
 /**
- * Loads the item, or waits until the read that holds the lease has cached it. After `LEASE_MS`, the next waiting read
+ * Loads the item, or waits until the read that holds the lease has loaded it. After `LEASE_MS`, the next waiting read
  * loads it too.
  *
  * @param firstResult the result of the first request. If it is an entry, that entry is unusable
@@ -165,9 +165,15 @@ async function loadOrWait(
   firstResult: LookupResult,
 ): Promise<ItemResult> {
   const { redis, attempts } = context;
+  let cursor: string | undefined;
   const lease = () =>
     attemptRead(attempts, () =>
-      leaseItem(redis, item, { token, mode: "absent", timeoutMs: halfRemainingMs(context) }),
+      leaseItem(redis, item, {
+        token,
+        mode: "absent",
+        cursor,
+        timeoutMs: halfRemainingMs(context),
+      }),
     );
   const hasLeased = firstResult.kind === "granted" || firstResult.kind === "held";
   try {
@@ -181,6 +187,8 @@ async function loadOrWait(
         expectHit(context, item, leaseResult.entry);
         return serve(context, leaseResult.entry, poll === 0 ? "hit" : "collapsed");
       }
+      if (leaseResult.kind === "handoff") return serve(context, leaseResult.entry, "collapsed");
+      if (leaseResult.kind === "held") cursor = leaseResult.cursor;
       if (!(await waitForLoader(context, poll))) break;
     }
     return { kind: "waited" };

@@ -14,14 +14,13 @@ import {
   type Fill,
   fillArguments,
   fixedTimeout,
-  GRANT_TTL_MS,
   type Grant,
-  LEASE_MS,
   type LeaseRequest,
   type LeaseResult,
+  leaseArguments,
 } from "./cache.ts";
 import fillSource from "./fill.lua";
-import { dataKey, type ItemRef, leaseKey } from "./keys.ts";
+import { dataKey, type ItemRef, leaseKey, loadKeys } from "./keys.ts";
 import leaseSource from "./lease.lua";
 import releaseSource from "./release.lua";
 
@@ -67,11 +66,11 @@ function forEachItem(
 }
 
 const runLeases = defineScript<string[], (string | number)[], readonly LeaseResult[]>(
-  forEachItem(leaseSource, { keys: 2, args: 4 }),
+  forEachItem(leaseSource, { keys: 4, args: 6 }),
   (reply) => list(reply).map(decodeLease),
 );
 
-export interface ItemLeaseRequest extends Pick<LeaseRequest, "mode"> {
+export interface ItemLeaseRequest extends Pick<LeaseRequest, "mode" | "cursor"> {
   readonly item: ItemRef;
 }
 
@@ -83,8 +82,8 @@ export function leaseItems(
 ): Promise<readonly LeaseResult[]> {
   return runLeases(
     redis,
-    requests.flatMap(({ item }) => [dataKey(item), leaseKey(item)]),
-    requests.flatMap(({ mode }) => [token, LEASE_MS, GRANT_TTL_MS, mode]),
+    requests.flatMap(({ item }) => loadKeys(item)),
+    requests.flatMap(({ mode, cursor }) => leaseArguments({ token, mode, cursor })),
     fixedTimeout(timeoutMs),
   );
 }
@@ -109,7 +108,7 @@ export async function releaseItems(redis: RedisPort, grants: readonly ItemGrant[
 }
 
 const runFills = defineScript<string[], (string | number)[], number>(
-  forEachItem(fillSource, { keys: 2, args: 5 }),
+  forEachItem(fillSource, { keys: 4, args: 5 }),
   (reply) =>
     list(reply)
       .map(integer)
@@ -124,7 +123,7 @@ export interface ItemFill extends Fill {
 export function fillItems(redis: RedisPort, fills: readonly ItemFill[]): Promise<number> {
   return runFills(
     redis,
-    fills.flatMap(({ item }) => [dataKey(item), leaseKey(item)]),
+    fills.flatMap(({ item }) => loadKeys(item)),
     fills.flatMap(fillArguments),
   );
 }

@@ -7,7 +7,12 @@
  * 1. An invalidation deletes the entry and all grants, so a value loaded before an invalidation is never cached after
  *    it. Because Redis issues the grants, a late duplicate of a lease request cannot restore an old grant.
  * 2. For `LEASE_MS` after a grant, no other read gets a grant. Concurrent reads of a missing item therefore cause only
- *    one query.
+ *    one query, and each invalidation causes at most one more.
+ * 3. A waiting read gets the result of the load that it waits for, or of a later load, even if the item has been
+ *    invalidated since. Without this handoff, frequent invalidations would make each load serve only its own caller.
+ * 4. A handoff is never too old for the read that gets it. That read saw the grant while it was valid, so the load began
+ *    after every invalidation that preceded the read. Redis lists the awaited grants in the order in which it saw them
+ *    valid, so "later" does not depend on a clock.
  */
 
 import { evenIfFull } from "../../../shared/redis/even-if-full.ts";
@@ -17,7 +22,7 @@ import { defineScript } from "../../../shared/redis/script.ts";
 import { type CacheEntry, decodeEntry, encodeEntry } from "../entry.ts";
 import fillSource from "./fill.lua";
 import invalidateSource from "./invalidate.lua";
-import { allKeys, dataKey, type ItemRef, leaseKey } from "./keys.ts";
+import { allKeys, dataKey, type ItemRef, type LoadKeys, leaseKey, loadKeys } from "./keys.ts";
 import leaseSource from "./lease.lua";
 import releaseSource from "./release.lua";
 import renewSource from "./renew.lua";
@@ -63,13 +68,17 @@ export async function dropEntry(redis: RedisPort, item: ItemRef, timeoutMs: numb
 export type LeaseResult =
   | { readonly kind: "entry"; readonly entry: CacheEntry | null }
   | { readonly kind: "granted"; readonly grant: string }
-  | { readonly kind: "held" };
+  /** The entry may have been invalidated. It is for this read only, and must not be cached anywhere. */
+  | { readonly kind: "handoff"; readonly entry: CacheEntry }
+  | { readonly kind: "held"; readonly cursor: string };
 
 export interface LeaseRequest {
   /** Identifies the read. A retry with the same token gets the same grant. */
   readonly token: string;
   /** `absent`: load only if nothing is cached. `refresh`: load to replace the cached entry. */
   readonly mode: "absent" | "refresh";
+  /** From the previous `held` result of the same read. */
+  readonly cursor?: string | undefined;
   readonly timeoutMs: number;
 }
 
@@ -79,20 +88,27 @@ export function leaseItem(
   item: ItemRef,
   request: LeaseRequest,
 ): Promise<LeaseResult> {
-  const { token, mode, timeoutMs } = request;
-  return runLease(
-    redis,
-    [dataKey(item), leaseKey(item)],
-    [token, LEASE_MS, GRANT_TTL_MS, mode],
-    fixedTimeout(timeoutMs),
-  );
+  return runLease(redis, loadKeys(item), leaseArguments(request), fixedTimeout(request.timeoutMs));
 }
 
-const runLease = defineScript<
-  [data: string, lease: string],
-  [token: string, waitMs: number, retentionMs: number, mode: string],
-  LeaseResult
->(leaseSource, decodeLease);
+type LeaseArguments = [
+  token: string,
+  waitMs: number,
+  retentionMs: number,
+  mode: string,
+  waitMsMax: number,
+  cursor: string,
+];
+
+export function leaseArguments({
+  token,
+  mode,
+  cursor = "none",
+}: Omit<LeaseRequest, "timeoutMs">): LeaseArguments {
+  return [token, LEASE_MS, GRANT_TTL_MS, mode, LEASE_MS, cursor];
+}
+
+const runLease = defineScript<LoadKeys, LeaseArguments, LeaseResult>(leaseSource, decodeLease);
 
 export function decodeLease(reply: RedisReply): LeaseResult {
   const [kind, detail] = list(reply);
@@ -101,8 +117,13 @@ export function decodeLease(reply: RedisReply): LeaseResult {
       return { kind: "entry", entry: decodeEntry(text(detail)) };
     case "granted":
       return { kind: "granted", grant: text(detail) };
+    case "handoff": {
+      const entry = decodeEntry(text(detail));
+      if (entry === null) throw new MalformedReply();
+      return { kind: "handoff", entry };
+    }
     case "held":
-      return { kind: "held" };
+      return { kind: "held", cursor: text(detail) };
     default:
       throw new MalformedReply();
   }
@@ -136,7 +157,7 @@ export interface Fill extends Grant {
 
 /** Stores a loaded item in the cache. Returns false if the grant is no longer valid. Safe to retry. */
 export async function fillItem(redis: RedisPort, item: ItemRef, fill: Fill): Promise<boolean> {
-  return (await runFill(redis, [dataKey(item), leaseKey(item)], fillArguments(fill))) === 1;
+  return (await runFill(redis, loadKeys(item), fillArguments(fill))) === 1;
 }
 
 type FillArguments = [
@@ -152,10 +173,7 @@ export function fillArguments({ token, grant, entry, retentionMs }: Fill): FillA
   return [token, grant, encodeEntry(entry), grantedAtMs + retentionMs, GRANT_TTL_MS];
 }
 
-const runFill = defineScript<[data: string, lease: string], FillArguments, number>(
-  fillSource,
-  integer,
-);
+const runFill = defineScript<LoadKeys, FillArguments, number>(fillSource, integer);
 
 /** Deletes all entries and grants for the ids of these items. Safe to retry. */
 export async function invalidateItems(
@@ -192,10 +210,10 @@ export interface LoaderLeaseRequest {
   /** Identifies the caller. A retry with the same token gets the same grant. */
   readonly token: string;
   /**
-   * `loadedAtMs` of an entry that the caller found expired, and that therefore counts as missing. 0 if there is no such
-   * entry.
+   * The grant that the caller waits for, or the `loadedAtMs` of an entry that it found expired, and that therefore
+   * counts as missing. 0 if there is neither.
    */
-  readonly expired: number;
+  readonly cursor: number;
   readonly timeoutMs: number;
 }
 
@@ -203,28 +221,15 @@ export interface LoaderLeaseRequest {
 export function acquireLoaderLease(
   redis: RedisPort,
   item: ItemRef,
-  { token, expired, timeoutMs }: LoaderLeaseRequest,
+  { token, cursor, timeoutMs }: LoaderLeaseRequest,
 ): Promise<LeaseResult> {
-  return runLoaderLease(
+  return runLease(
     redis,
-    [dataKey(item), leaseKey(item)],
-    [token, LOADER_LEASE_MS, GRANT_TTL_MS, "absent", LOADER_LEASE_MS_MAX, expired],
+    loadKeys(item),
+    [token, LOADER_LEASE_MS, GRANT_TTL_MS, "absent", LOADER_LEASE_MS_MAX, String(cursor)],
     { timeoutMs },
   );
 }
-
-const runLoaderLease = defineScript<
-  [data: string, lease: string],
-  [
-    token: string,
-    waitMs: number,
-    retentionMs: number,
-    mode: string,
-    waitMsMax: number,
-    expired: number,
-  ],
-  LeaseResult
->(leaseSource, decodeLease);
 
 export interface Renewal extends Grant {
   /** How long other callers wait, starting now. */

@@ -24,7 +24,20 @@ export function leaseKey(item: ItemRef): string {
   return buildKey(item, item.kind === "loaded" ? "loading" : "lease");
 }
 
-/** All Redis keys for an item's id. */
+export type LoadKeys = [data: string, lease: string, awaited: string, handoff: string];
+
+/** The keys of `lease.lua` and `fill.lua`. The last two exist only after a read has waited for another. */
+export function loadKeys(item: ItemRef): LoadKeys {
+  const { kind = "item" } = item;
+  return [
+    dataKey(item),
+    leaseKey(item),
+    buildKey(item, `awaited-${kind}`),
+    buildKey(item, `handoff-${kind}`),
+  ];
+}
+
+/** All Redis keys that an invalidation of the item's id deletes. */
 export function allKeys(item: ItemRef): readonly string[] {
   return ["data", "lease", "loaded", "loading"].map((type) => buildKey(item, type));
 }

@@ -63,7 +63,7 @@ describe("lease", () => {
     const item = named("one-reader");
     const first = await lease(item, "a");
     expect(first).toEqual(GRANTED);
-    expect(await lease(item, "b")).toEqual({ kind: "held" });
+    expect(await lease(item, "b")).toMatchObject({ kind: "held" });
     expect(await lease(item, "a")).toEqual(first);
   });
 

@@ -255,6 +255,12 @@ describe("maxStaleMs", () => {
     expect(await cold().cached(id, () => "new", STALE)).toBe("new");
   });
 
+  it("keeps nothing of such a load if it is too large to cache", async ({ expect }) => {
+    const overtaken = () => forgetElsewhere().then(() => "x".repeat(300_000));
+    await cold().cached(id, overtaken, STALE);
+    expect(await cold().cached(id, () => "new", STALE)).toHaveLength(3);
+  });
+
   it("stays within its memory limit", async ({ expect }) => {
     const large = "x".repeat(250_000);
     for (let n = 0; n < 17; n += 1) await cold().cached(`${id}-${n}`, () => large, STALE);

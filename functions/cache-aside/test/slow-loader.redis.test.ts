@@ -10,10 +10,11 @@ import { useDirectRedis, useTestStores } from "../../../local/testing/use-test-s
 import type { CachedOptions } from "../../../shared/client/cache/cached.ts";
 import { createClient } from "../../../shared/client/index.ts";
 import { storedCacheId, storedName } from "../../../shared/client/methods/stored-name.ts";
+import { seededRandom } from "../../../shared/kernel/seeded-random.ts";
 import type { RedisPort } from "../../../shared/redis/port.ts";
 import { createApp } from "../../app.ts";
 import { createDepsFor } from "../../runtime/deps.ts";
-import { dataKey } from "../redis/keys.ts";
+import { allKeys, dataKey } from "../redis/keys.ts";
 import { ageLease } from "./lease-age.ts";
 import { envOf, KEY } from "./whole-worker.ts";
 
@@ -200,6 +201,57 @@ describe("a slow loader", () => {
     const older = caller(() => "older service");
     expect([await run(older.read(40_000)), await run(older.read(0))]).toEqual([1, 1]);
     expect(older.sent).toEqual(["GET", "GET", "POST", "PUT", "PUT", "GET", "GET"]);
+  });
+});
+
+describe("a value that is forgotten during every load", () => {
+  const LOAD_MS = 600;
+  const sleep = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
+
+  it.for([1, 2])(
+    "is read within three loads, and is never too old (seed %i)",
+    async (seed, { expect }) => {
+      const random = seededRandom(seed);
+      const { kv } = caller();
+      let [version, forgotten] = [0, 0];
+      const load = async () => {
+        const loaded = version;
+        loads += 1;
+        await sleep(LOAD_MS);
+        return loaded;
+      };
+      const write = async () => {
+        while (version < 10) {
+          await sleep(200 + random() * 350);
+          version += 1;
+          await kv.forget(id);
+          forgotten = version;
+        }
+      };
+      const read = async () => {
+        await sleep(random() * 2_000);
+        const [startedAtMs, oldest] = [performance.now(), forgotten];
+        expect(await kv.cached(id, load)).toBeGreaterThanOrEqual(oldest);
+        return performance.now() - startedAtMs;
+      };
+      const [, ...waitsMs] = await run(Promise.all([write(), ...Array.from({ length: 20 }, read)]));
+      expect(Math.max(...waitsMs)).toBeLessThan(3 * LOAD_MS);
+      expect(loads).toBeLessThan(10);
+    },
+  );
+
+  it("is not copied into the memory of a caller that waited for it", async ({ expect }) => {
+    const options = { maxStaleMs: 60_000 };
+    const forgetElsewhere = () =>
+      port.command(["DEL", ...allKeys({ instance: "routes", tenant: "test", id })]);
+    const loaded = Promise.withResolvers<number>();
+    const holder = caller().kv.cached(id, () => loaded.promise);
+    const waiter = caller().read(0, options);
+    await pass(500);
+    await forgetElsewhere();
+    loaded.resolve(0);
+    expect([await holder, await run(waiter)]).toEqual([0, 0]);
+    expect(await run(caller().read(0, options))).toBe(1);
   });
 });
 

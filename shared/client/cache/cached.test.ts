@@ -118,6 +118,16 @@ describe("`cached`", () => {
     expect(sent.at(-1)).toBe('PUT g 60000 {"grant":null}');
   });
 
+  it("logs why a large or slow value is not cached", async ({ expect, onTestFinished }) => {
+    const now = vi.spyOn(performance, "now").mockReturnValue(-1_000_000);
+    onTestFinished(() => now.mockRestore());
+    const tooLarge = { error: { retryable: false, detail: "Too large." } };
+    await cached(answering(GRANTED, tooLarge, STORED).request, "a", () => "long");
+    await cached(answering(GRANTED, STORED).request, "a", () => void now.mockReturnValue(-699_999));
+    for (const reason of ["every call runs its loader. Too large.", "over five minutes"])
+      expect(warn).toHaveBeenCalledWith(expect.stringContaining(reason));
+  });
+
   it("throws if the TTL is invalid", async ({ expect }) => {
     const { request } = answering(GRANTED, refusal("bad_query"), refusal("bad_query"));
     const reading = cached(request, "a", async () => 1, { ttlMs: 1e9 });

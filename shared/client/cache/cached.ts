@@ -23,6 +23,8 @@ import { evicting, type LocalScope, readLocally } from "./local-copies.ts";
 import { loadScope } from "./nested-loads.ts";
 
 const warn = /* @__PURE__ */ throttledWarning(clock);
+/** Throttled separately, so that one large value cannot hide an outage. */
+const warnOfRejection = /* @__PURE__ */ throttledWarning(clock);
 
 export interface CachedOptions extends CallOptions {
   /** How long the value is cached, counted from the start of its load. At most 366 days. Default: a minute. */
@@ -141,13 +143,23 @@ async function loadAndStore(
     throw reason;
   }
   const { json, keptMs } = loaded;
+  if (clock() - startedAtMs > LOAD_MS_MAX)
+    warnOfRejection(
+      `kv.cached${tenantNote(tenant)} cannot cache a value that takes over five minutes to load.`,
+    );
   const stored = await store(JSON.parse(json), keptMs);
+  const rejection = stored.error?.retryable === false ? stored.error : undefined;
   // The value cannot be stored, for example because it is too large, so notify the waiters to stop waiting.
-  const { error } =
-    stored.error?.retryable === false ? await store({ grant: null }, keptMs) : stored;
+  const { data, error } = rejection ? await store({ grant: null }, keptMs) : stored;
   warnOrThrow(error, tenant);
+  if (rejection && !error) {
+    // The message omits the id, which may be a secret.
+    warnOfRejection(
+      `kv.cached${tenantNote(tenant)} cannot cache a value of ${json.length} characters, so every call runs its loader. ${rejection.detail}`,
+    );
+  }
   // A value that was invalidated during its load is known to be outdated.
-  return stored.data?.stored === false ? { json, keptMs: 0 } : loaded;
+  return data?.stored === false ? { json, keptMs: 0 } : loaded;
 }
 
 function badMaxStale(input: unknown): Refused {

@@ -16,8 +16,9 @@ export interface CacheAsideApi {
    * If the cache is unavailable, every call without a copy in memory loads: at once, or after a timeout, which is 2.5 s for a
    * service that does not respond.
    *
-   * Callers that wait for a load receive its result even if it took longer than `ttlMs`. A loader that blocks the event
-   * loop for more than 3 s cannot renew its lease, so another caller may load too.
+   * Callers that wait for a load receive its result even if it took longer than `ttlMs`, and may receive it if `forget`
+   * was called after they began. A loader that blocks the event loop for more than 3 s cannot renew its lease, so
+   * another caller may load too. A value of more than 256 KiB is not cached, which logs a warning.
    *
    * If `load` throws, its caller gets the error and a waiting caller loads. After a second failure, the others all run
    * their own loaders. A client whose API key is read-only cannot fill the cache, so it loads on every miss.

@@ -86,8 +86,15 @@ function labelOf(statement: string): string {
 }
 
 /** Replaces the times in the arguments of `lease.lua`, so that a grant ages only through the `age` event. */
-function withoutTime([token = "", , , mode = ""]: readonly RedisArgument[]): RedisArgument[] {
-  return [token, GRANT_TTL_MS, GRANT_TTL_MS, mode];
+function withoutTime([
+  token = "",
+  ,
+  ,
+  mode = "",
+  ,
+  cursor = "",
+]: readonly RedisArgument[]): RedisArgument[] {
+  return [token, GRANT_TTL_MS, GRANT_TTL_MS, mode, GRANT_TTL_MS, cursor];
 }
 
 /**

@@ -1,5 +1,6 @@
+import { list } from "../../../../shared/redis/reply.ts";
 import { decodeEntry } from "../../entry.ts";
-import { dataKey, type ItemRef, leaseKey } from "../../redis/keys.ts";
+import { dataKey, type ItemRef, loadKeys } from "../../redis/keys.ts";
 import { GRANT_TTL_MS, type RealStores } from "./stepping-stores.ts";
 
 /** Upper bound on the number of versions that a run creates. */
@@ -35,16 +36,14 @@ export async function cachedKeys(
   item: ItemRef,
   held: ReadonlyMap<string, string>,
 ) {
-  const [data, lease] = [dataKey(item), leaseKey(item)];
-  const [entry, stored] = await Promise.all([
-    redis.command(["GET", data]),
-    redis.command(["GET", lease]),
-  ]);
+  const [entry, stored, awaited, handoff] = list(await redis.command(["MGET", ...loadKeys(item)]));
   const [newest = "", ...grants] = typeof stored === "string" ? stored.split(" ") : [];
   const nowUs = Date.now() * 1_000;
   const isYoung = (grant: string) => Math.abs(nowUs - Number(grant)) < GRANT_TTL_MS * 500;
   return [
     entry,
+    awaited,
+    handoff,
     newest === "" ? null : isYoung(newest),
     grants.map((text, place) => {
       const token = grants[place - 1];
