@@ -67,6 +67,7 @@ export async function read(quorum: Quorum, name: string): Promise<QuorumRead> {
   const { attempts } = quorum;
   let readsMax = READ_ATTEMPTS_MAX;
   let isExpired = false;
+  let expiredBallot: string | undefined;
   for (let attempt = 0; attempt < readsMax; attempt += 1) {
     const startedMs = attempts.clock();
     const decision = await queryRecord(quorum, name);
@@ -88,7 +89,9 @@ export async function read(quorum: Quorum, name: string): Promise<QuorumRead> {
         Math.max(PROPOSER_TIMEOUT_MS, quorum.peers.timeoutMs)
       )
         break;
-      readsMax = EXPIRY_READ_ATTEMPTS_MAX;
+      // Waiting is pointless if the next value has already expired too.
+      expiredBallot ??= ballot;
+      readsMax = ballot === expiredBallot ? EXPIRY_READ_ATTEMPTS_MAX : READ_ATTEMPTS_MAX;
     }
     await backOff(attempts, attempt, attempts.clock() - startedMs);
   }

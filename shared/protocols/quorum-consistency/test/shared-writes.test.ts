@@ -106,9 +106,16 @@ describe("the sets of one key in an isolate", () => {
     expect([...leaders]).toEqual(["first", "a", "long", "short"]);
   });
 
+  it("keep large and small values apart", async ({ expect }) => {
+    const { set, all, leaders } = busyIsolate();
+    const large = { content: { valueBase64: "x".repeat(100_000), contentType: "" } };
+    await all(set("a"), set("large", large), set("large too", large), set("b"));
+    expect([...leaders]).toEqual(["first", "a", "large", "b"]);
+  });
+
   it("are not failed by a leader whose deadline is too short", async ({ expect }) => {
     const { set, all } = busyIsolate();
-    const results = await all(set("a", { deadlineMs: 450 }), set("b"));
+    const results = await all(set("a", { deadlineMs: 500 }), set("b", { deadlineMs: 770 }));
     expect(results).toMatchObject([{ outcome: "unknown" }, WRITTEN]);
   });
 });
