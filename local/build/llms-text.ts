@@ -18,6 +18,7 @@ const TYPE_FILES: Readonly<Record<(typeof PATTERNS)[number]["id"], readonly stri
     "patterns/line-streams.ts",
     "patterns/topic-definition.ts",
     "consumer/consume.ts",
+    "consumer/message-source.ts",
     "consumer/poll-loop.ts",
   ],
   leaderboard: ["patterns/leaderboard.ts"],
