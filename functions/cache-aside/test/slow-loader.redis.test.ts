@@ -244,12 +244,15 @@ describe("a value that is forgotten during every load", () => {
     const options = { maxStaleMs: 60_000 };
     const forgetElsewhere = () =>
       port.command(["DEL", ...allKeys({ instance: "routes", tenant: "test", id })]);
-    const loaded = Promise.withResolvers<number>();
-    const holder = caller().kv.cached(id, () => loaded.promise);
+    let finish = (_: number) => {};
+    const loaded = new Promise<number>((resolve) => {
+      finish = resolve;
+    });
+    const holder = caller().kv.cached(id, () => loaded);
     const waiter = caller().read(0, options);
     await pass(500);
     await forgetElsewhere();
-    loaded.resolve(0);
+    finish(0);
     expect([await holder, await run(waiter)]).toEqual([0, 0]);
     expect(await run(caller().read(0, options))).toBe(1);
   });
