@@ -65,7 +65,7 @@ export function failOpen(
       deadlineMs = Math.max(defaultDeadlineMs, isLibraryCheck ? LIBRARY_CHECK_DEADLINE_MS : 0),
     } = input;
     const limited = { ...input, deadlineMs, isDeadlineImplicit: input.deadlineMs === undefined };
-    const result = await dispatch(route, limited);
+    const result = await dispatch(route, { ...limited, failsOpen: true });
     // A rejection may have been served from memory, so it is no measure of the round trip.
     if (asRecord(result.data)["allowed"]) recordRoundTrip(service, service.clock() - startedAtMs);
     const hasFailed = result.error !== undefined && isUnavailable(result.error);
