@@ -2,8 +2,10 @@
  * @module
  * What the Durable Object of a push consumer remembers between runs.
  */
+
+import { groupLabel } from "../../../shared/client/consumer/failure.ts";
 import { CONSUMER_STATE_KEY } from "../../../shared/protocols/line-streams/push-consumers.ts";
-import type { GroupWatch } from "./lost-group.ts";
+import { type GroupWatch, type RunFindings, watchGroup } from "./lost-group.ts";
 import type { ConsumedGroup } from "./schedule-wakeup.ts";
 
 interface StoredState extends GroupWatch {
@@ -14,6 +16,12 @@ interface StoredState extends GroupWatch {
   readonly failures: number;
   /** The time until which a group that the code does not declare is not logged. */
   readonly quietUntilMs?: number;
+}
+
+export interface RunEnd extends Pick<RunFindings, "hasMessages"> {
+  /** When the next run must start, or Infinity. */
+  readonly untilMs: number;
+  readonly failures: number;
 }
 
 export class ConsumerState {
@@ -30,6 +38,44 @@ export class ConsumerState {
 
   save(state: StoredState): void {
     this.#kv.put(CONSUMER_STATE_KEY, state);
+  }
+
+  /** Stores that a send may append messages until `untilMs`. */
+  recordAnnouncement(
+    of: ConsumedGroup,
+    { untilMs, isDeclared }: { untilMs: number; isDeclared: boolean },
+  ): void {
+    const state = this.load();
+    const { expectedUntilMs = 0, failures = 0, quietUntilMs = 0 } = state ?? {};
+    this.save({
+      ...(state ?? { awaited: null }),
+      of,
+      expectedUntilMs: Math.max(expectedUntilMs, untilMs),
+      failures,
+      // The sender declares the group, so a deployment that brings it back may be about to reach this object.
+      quietUntilMs: isDeclared ? 0 : Math.max(quietUntilMs, untilMs),
+    });
+  }
+
+  /** Stores what the run has changed, if anything. Returns when to check for a lost group, or Infinity. */
+  recordRun(
+    { failures, hasMessages }: RunEnd,
+    group: Pick<RunFindings, "revision"> | undefined,
+    nowMs: number,
+  ): number {
+    const state = this.load();
+    if (state === undefined) return Infinity;
+    const findings = { revision: group?.revision, hasMessages };
+    const { awaited, lost, isNewLoss } = watchGroup(state, findings, nowMs);
+    if (failures !== state.failures || awaited !== state.awaited || lost !== state.lost)
+      this.save({ ...state, failures, awaited, lost });
+    if (isNewLoss) {
+      console.warn(
+        `${groupLabel(state.of)}: the group was deleted or lost, along with any messages that were waiting. If Redis is restored within about a day, their delivery resumes by itself. After that, send a message to the topic to wake the consumer.`,
+      );
+    }
+    // A consumer that was removed from the code has nothing to resume.
+    return group && lost ? lost.checkAtMs : Infinity;
   }
 
   /** Returns the time until which announced sends may still append messages, or Infinity if that is not after `atMs`. */

@@ -22,7 +22,6 @@ import {
 } from "../../../durable-objects/line-streams/abandoned-groups.ts";
 import { wakeBy } from "../../../durable-objects/set-alarm.ts";
 import { call } from "../../../shared/client/call.ts";
-import { groupLabel } from "../../../shared/client/consumer/failure.ts";
 import type { Message, MessageSource } from "../../../shared/client/consumer/message-source.ts";
 import { Consumer } from "../../../shared/client/consumer/poll-loop.ts";
 import { receiptCalls } from "../../../shared/client/consumer/service-source.ts";
@@ -38,12 +37,11 @@ import { createDirectService } from "../../library/patterns-of.ts";
 import { type Deps, depsFor } from "../../runtime/deps.ts";
 import { createContext } from "../http/request-context.ts";
 import { lineStreams } from "../index.ts";
-import { ConsumerState } from "./consumer-state.ts";
+import { ConsumerState, type RunEnd } from "./consumer-state.ts";
 import { CrashIsolation } from "./crash-isolation.ts";
 import { DeadLetterHook } from "./dead-letter-hook.ts";
 import { DEFINITION_STORAGE_KEY } from "./declared-group.ts";
 import { Handler } from "./handler.ts";
-import { type RunFindings, watchGroup } from "./lost-group.ts";
 import { MessageFetcher } from "./message-fetcher.ts";
 import { groupsToWake, listConsumers } from "./registry.ts";
 import type { ConsumedGroup, WakeupResult } from "./schedule-wakeup.ts";
@@ -55,12 +53,6 @@ const BACKOFF_MS_FIRST = 1_000;
 /** Deadline of a fetch. */
 const FETCH_TIMEOUT_MS = 10_000;
 const OPERATION = "line-streams.deliver";
-
-interface RunEnd extends Pick<RunFindings, "hasMessages"> {
-  /** When the next run must start, or Infinity. */
-  readonly untilMs: number;
-  readonly failures: number;
-}
 
 const createService = createDirectService([lineStreams]);
 
@@ -115,17 +107,8 @@ export class PushConsumer {
       this.#logFailure("define_failed", error);
       throw error;
     }
-    const state = this.#state.load();
-    const { expectedUntilMs = 0, failures = 0, quietUntilMs = 0 } = state ?? {};
     const untilMs = this.#createDeps().clock() + forMs;
-    this.#state.save({
-      ...(state ?? { awaited: null }),
-      of,
-      expectedUntilMs: Math.max(expectedUntilMs, untilMs),
-      failures,
-      // The sender declares the group, so a deployment that brings it back may be about to reach this object.
-      quietUntilMs: this.#fetcher ? 0 : Math.max(quietUntilMs, untilMs),
-    });
+    this.#state.recordAnnouncement(of, { untilMs, isDeclared: this.#fetcher !== undefined });
     await wakeBy(this.#ctx.storage, untilMs);
     return "expected";
   }
@@ -332,26 +315,10 @@ export class PushConsumer {
     const { storage } = this.#ctx;
     this.#runController?.abort();
     this.#runController = null;
-    const checkAtMs = this.#recordRun(end);
+    const nowMs = this.#createDeps().clock();
+    const checkAtMs = this.#state.recordRun(end, this.#fetcher?.definition, nowMs);
     const alarmAtMs = Math.min(end.untilMs, checkAtMs, this.#hook?.dueAtMs ?? Infinity);
     return alarmAtMs === Infinity ? storage.deleteAlarm() : storage.setAlarm(alarmAtMs);
-  }
-
-  /** Stores what the run has changed, if anything. Returns when to check for a lost group, or Infinity. */
-  #recordRun({ failures, hasMessages }: RunEnd): number {
-    const state = this.#state.load();
-    if (state === undefined) return Infinity;
-    const findings = { revision: this.#fetcher?.definition.revision, hasMessages };
-    const { awaited, lost, isNewLoss } = watchGroup(state, findings, this.#createDeps().clock());
-    if (failures !== state.failures || awaited !== state.awaited || lost !== state.lost)
-      this.#state.save({ ...state, failures, awaited, lost });
-    if (isNewLoss) {
-      console.warn(
-        `${groupLabel(state.of)}: the group was deleted or lost, along with any messages that were waiting. If Redis is restored within about a day, their delivery resumes by itself. After that, send a message to the topic to wake the consumer.`,
-      );
-    }
-    // A consumer that was removed from the code has nothing to resume.
-    return this.#fetcher && lost ? lost.checkAtMs : Infinity;
   }
 
   /** Returns undefined if the Worker does not declare this consumer. */
