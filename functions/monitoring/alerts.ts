@@ -59,7 +59,7 @@ export function evaluateAlerts(
     ...stopped.map(({ of, group }) => ({
       cause: "consumer_stopped",
       detail:
-        "A consumer group has a backlog, but its consumers have stopped polling. Find the group in /metrics, and restart its consumers.",
+        "A consumer group has a backlog, but its consumers have stopped polling. Find the group in /metrics. To wake a handler or webhook, send a message to its topic through the Worker that declares it. Restart any other consumer.",
       labels: { ...toLabels(of, "topic"), group },
     })),
     ...withDeadLetters.map(({ of, group }) => ({

@@ -3,11 +3,13 @@ import { env } from "cloudflare:workers";
 import { Hono } from "hono";
 import { afterEach, beforeAll, beforeEach, describe, expect, it, vi } from "vitest";
 import { spyOnLog } from "../../../local/testing/spy-on-log.ts";
+import { DEFINITION_TTL_MS } from "../../../shared/client/limits.ts";
 import { withOwnHub } from "../../http/test/app-fixture.ts";
 import { withLongDeadline } from "../../http/test/long-deadline.ts";
 import { leaderboard } from "../../leaderboard/index.ts";
 import { patterns } from "../../library/index.ts";
 import { rateLimit } from "../../rate-limiting/index.ts";
+import { Ratelimit, upstashRateLimit } from "../../rate-limiting/upstash/index.ts";
 import { session, signInOrThrow } from "../../session-store/index.ts";
 import { monitoring } from "../index.ts";
 
@@ -23,11 +25,15 @@ const limited = (onError: OnError) =>
     policies: [{ ...POLICY, name: onError, onError }],
   });
 
+const SDK = { user: () => "ann", limiter: Ratelimit.fixedWindow(1_000, "1 s"), timeout: 50 };
+
 const app = new Hono()
   .route("/", monitoring({ caller: () => ({}) }))
   .route("/http", leaderboard({ caller: () => ({}) }))
   .use("/open", limited("open"))
   .use("/closed", limited("closed"))
+  .use("/sdk-open", upstashRateLimit(SDK))
+  .use("/sdk-closed", upstashRateLimit({ ...SDK, onError: "closed" }))
   .use("/session", session(SHORT))
   .get("/sign-in", session({ optional: true, deadlineMs: 10_000 }), async (c) =>
     c.json(await signInOrThrow(c, { userId: "ann" })),
@@ -60,13 +66,16 @@ async function alertsAfter(calls: () => Promise<unknown>[], results: readonly un
   let metrics = "";
   for (const _window of [1, 2, 3]) {
     aheadMs += 15_000;
-    const callsEnded = Promise.withResolvers<void>();
+    let release = () => {};
+    const callsEnded = new Promise<void>((resolve) => {
+      release = resolve;
+    });
     const slowFetch = vi.spyOn(globalThis, "fetch").mockImplementation(async (url, init) => {
-      await callsEnded.promise;
+      await callsEnded;
       return await realFetch(url, init);
     });
     const seen = await Promise.all(calls().map((call) => call.catch(() => "failed")));
-    callsEnded.resolve();
+    release();
     slowFetch.mockRestore();
     expect(seen).toEqual(results);
     metrics = await (await get("/metrics", withLongDeadline())).text();
@@ -76,8 +85,8 @@ async function alertsAfter(calls: () => Promise<unknown>[], results: readonly un
 }
 
 const check = async (onError: OnError) => {
-  const limit = patterns(bindings, SHORT).rateLimit(onError, { ...POLICY, onError });
-  return (await limit.check("ann")).allowed;
+  const limit = patterns(bindings).rateLimit(onError, { ...POLICY, onError });
+  return (await limit.check("ann", SHORT)).allowed;
 };
 
 describe("short timeouts raise the alert", () => {
@@ -89,6 +98,11 @@ describe("short timeouts raise the alert", () => {
   it("in kv.rateLimit, even if more checks fail open", async () => {
     const calls = () => [check("closed"), check("open"), check("open")];
     expect(await alertsAfter(calls, ["failed", true, true])).toEqual(["rate-limiting"]);
+  });
+
+  it("in upstashRateLimit(), but only if it fails closed", async () => {
+    expect(await alertsAfter(() => [statusOf("/sdk-open")], [200])).toEqual([]);
+    expect(await alertsAfter(() => [statusOf("/sdk-closed")], [503])).toEqual(["rate-limiting"]);
   });
 
   it("in session()", async () => {
@@ -127,10 +141,58 @@ describe("short timeouts raise no alert", () => {
     expect(await alertsAfter(() => [statusOf("/open"), check("open")], [200, true])).toEqual([]);
   });
 
+  it("if a settlement fails open", async () => {
+    const limiter = patterns(bindings).limiter({ ...POLICY, name: "tokens", onError: "open" });
+    const calls = () => [limiter.settle("ann", 1, SHORT).then(({ settled }) => settled)];
+    expect(await alertsAfter(calls, [0])).toEqual([]);
+  });
+
   it("if kv.cached falls back to its loader", async () => {
     const calls = () => [
       patterns(bindings, SHORT).cached("page", () => "loaded", { ttlMs: 1_000 }),
     ];
     expect(await alertsAfter(calls, ["loaded"])).toEqual([]);
+  });
+});
+
+describe("the Worker's own calls do not include", () => {
+  /** Returns how many calls of the operation ended, and how many of them count as the Worker's own. */
+  async function countCalls(operation: string) {
+    await (await get("/metrics", withLongDeadline())).text();
+    const counters = (await bindings.METRICS_HUB.getByName("hub").read())[operation] ?? {};
+    const statuses = Object.entries(counters).filter(([name]) => name.startsWith("status:"));
+    const all = statuses.reduce((sum, [, count]) => sum + count, 0);
+    return { all, own: counters["own-call"] ?? 0 };
+  }
+
+  it("a session's save that has nothing to write", async () => {
+    await get("/sign-in");
+    expect(await countCalls("session-store.middleware-save")).toEqual({ all: 1, own: 0 });
+  });
+
+  it("an upload that kv.request passes on as a stream", async () => {
+    const path = { store: "photos", key: "one" };
+    // @ts-expect-error Only a JavaScript caller can pass a stream.
+    const body: string = new Blob(["a photo"]).stream();
+    await patterns(bindings).request("PUT /bloom-sstable/stores/{store}/keys/{key}", {
+      path,
+      body,
+    });
+    expect(await countCalls("bloom-sstable.put")).toEqual({
+      all: expect.toSatisfy(Boolean),
+      own: 0,
+    });
+  });
+
+  it("a failed refresh of a definition, which stays in use", async () => {
+    const limit = patterns(bindings).rateLimit("pages", POLICY);
+    await limit.usage("ann");
+    const { all, own } = await countCalls("rate-limiting.put-policy");
+    const realNow = performance.now.bind(performance);
+    vi.spyOn(performance, "now").mockImplementation(() => realNow() + DEFINITION_TTL_MS);
+    const hanging = vi.spyOn(globalThis, "fetch").mockReturnValue(new Promise(() => {}));
+    await expect(limit.usage("ann", SHORT)).rejects.toThrow();
+    hanging.mockRestore();
+    expect(await countCalls("rate-limiting.put-policy")).toEqual({ all: all + 1, own });
   });
 });
