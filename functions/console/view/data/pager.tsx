@@ -30,7 +30,9 @@ export function Pager<Page extends { readonly cursor: string | null }>(props: Pa
   const button = (label: string, cursors: readonly string[] | false) => {
     const turn = async () => {
       if (cursors) trail.value = cursors;
-      container.current?.scrollIntoView();
+      // Scrolling a list whose start is in view would move the button away from the pointer.
+      const list = container.current;
+      if (list !== null && list.getBoundingClientRect().top < 0) list.scrollIntoView();
     };
     return (
       <Action run={turn} disabled={!cursors}>
