@@ -6,10 +6,10 @@
  * Long because every RPC must be a method of this class, including those that Workers of earlier releases call.
  */
 import { DurableObject } from "cloudflare:workers";
-import { asRecord } from "../../shared/kernel/as-record.ts";
 import { exportedNamespace } from "../../shared/config/exported-objects.ts";
 import type { WorkerEnv } from "../../shared/config/read-binding.ts";
 import { readStores } from "../../shared/config/redis-stores.ts";
+import { asRecord } from "../../shared/kernel/as-record.ts";
 import { deadlineAfter } from "../../shared/kernel/deadline.ts";
 import { storeTraffic } from "../../shared/kernel/store-calls/store-traffic.ts";
 import { after, sleep } from "../../shared/kernel/time.ts";

@@ -5,8 +5,9 @@
  *
  * Small Workers also read their settings with this module, so it does not import zod.
  */
-import { parseJson } from "../kernel/json/parse-json.ts";
+
 import { asRecord } from "../kernel/as-record.ts";
+import { parseJson } from "../kernel/json/parse-json.ts";
 import { partNames } from "./split-variables.ts";
 
 /** The `env` of any Worker: its bindings, secrets and variables, named as in wrangler.toml. */

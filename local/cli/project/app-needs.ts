@@ -4,9 +4,9 @@
  * nothing, so it can miss what a dependency does. `--with` and `--mount` cover that.
  */
 import { PATTERNS, type PatternId } from "../../../shared/patterns.ts";
-import { exportsWrappedClass } from "./wrapped-classes.ts";
 import { TOOLING_PATH } from "../../../shared/tooling.ts";
 import { hasObject, type Project, variable } from "./project.ts";
+import { exportsWrappedClass } from "./wrapped-classes.ts";
 
 /** `redis-nodes` are the independent databases of `REDIS_NODES` and `REDIS_SHARDS`. They imply `redis`. */
 export const STORES = ["redis", "redis-nodes", "postgres"] as const;
