@@ -1,5 +1,5 @@
 import { env, exports } from "cloudflare:workers";
-import { describe, inject, it } from "vitest";
+import { describe, inject, it, vi } from "vitest";
 import { createTestService, withOwnHub } from "../test/app-fixture.ts";
 import { tryExamples } from "../test/examples.ts";
 
@@ -36,17 +36,25 @@ async function prepare(url: string, { headers, body }: RequestInit): Promise<voi
   }
 }
 
+/** A probe has one second, whatever the request's deadline, so a store that stalls is rightly reported as down. */
+function untilReady(url: string): Promise<Response> {
+  const { call } = createTestService({ env: withOwnHub(env), key: "" });
+  return vi.waitFor(
+    async () => {
+      const { text, status, headers } = await call(url);
+      if (status === 503) throw new Error(text);
+      return new Response(text, { status, headers });
+    },
+    { timeout: 30_000, interval: 1_000 },
+  );
+}
+
 describe("the examples of the OpenAPI document", () => {
   it("work in sequence, and change only what they created", async ({ expect }) => {
     const answers = await tryExamples({
       async fetch(url, init) {
         await prepare(url, init);
-        if (!url.endsWith("/health/ready")) return exports.default.fetch(url, init);
-        const { text, status, headers } = await createTestService({
-          env: withOwnHub(env),
-          key: "",
-        }).call(url);
-        return new Response(text, { status, headers });
+        return url.endsWith("/health/ready") ? untilReady(url) : exports.default.fetch(url, init);
       },
       key: inject("apiKey"),
     });

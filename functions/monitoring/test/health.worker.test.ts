@@ -54,9 +54,12 @@ describe("/health/live", () => {
 
 describe("/health/ready", () => {
   it("is 200 when everything responds, and lists the missing guarantees", async ({ expect }) => {
-    const answer = await shell().call("/health/ready");
-    expect(answer.status).toBe(200);
-    const readiness = answer.json() as Readiness;
+    // A store that stalls for a second fails its probe.
+    const readiness = await vi.waitFor(async () => {
+      const answer = await shell().call("/health/ready");
+      expect(answer.status).toBe(200);
+      return answer.json() as Readiness;
+    }, 30_000);
     expect(readiness).toMatchObject({
       status: "ready",
       durability: "single-database",
