@@ -20,6 +20,17 @@ updates:
         update-types: ["version-update:semver-major"]
       - dependency-name: hono
         update-types: ["version-update:semver-major"]
+  - package-ecosystem: npm
+    directory: /local/build/api-reference
+    schedule:
+      interval: weekly
+    groups:
+      typedoc:
+        patterns: ["*"]
+    ignore:
+      # TypeDoc needs TypeScript 6.
+      - dependency-name: typescript
+        update-types: ["version-update:semver-major"]
   - package-ecosystem: github-actions
     directory: /
     schedule:
