@@ -4,7 +4,7 @@
  * files that violate it.
  */
 
-import { basename, dirname, relative } from "node:path";
+import { basename, dirname, join, relative } from "node:path";
 import {
   describeRules,
   matches,
@@ -264,6 +264,23 @@ const RULES: readonly Rule[] = [
       },
     ),
     example: [{ path: "package.json", text: '{"dependencies":{"hono": "^4.0.0"}}' }],
+  },
+  {
+    name: "each lock file has an .npmrc that makes npm follow the two rules above",
+    reason: "by default, npm writes download URLs and carets, so every update would fail the tests",
+    broken: (files) =>
+      files
+        .filter(
+          ({ path }) => basename(path) === "package-lock.json" && !path.startsWith("examples/"),
+        )
+        .flatMap((lockFile) => {
+          const path = join(dirname(lockFile.path), ".npmrc");
+          const lines = files.find((file) => file.path === path)?.text.split("\n") ?? [];
+          return ["save-exact=true", "omit-lockfile-registry-resolved=true"]
+            .filter((line) => !lines.includes(line))
+            .map((line) => `${path}: lacks ${line}`);
+        }),
+    example: [{ path: "package-lock.json", text: "{}" }],
   },
   {
     name: "install scripts of dependencies are allowed or denied by name",

@@ -3,9 +3,8 @@
  * Runs repository-wide rules as tests. Each rule has a reason, and is also tested against example files that violate
  * it.
  */
-import { execFileSync } from "node:child_process";
-import { readFileSync } from "node:fs";
 import { describe, it } from "vitest";
+import { readRepositoryFile, repositoryPaths } from "./repository-files.ts";
 
 export interface SourceFile {
   readonly path: string;
@@ -52,23 +51,9 @@ export function describeRules(name: string, rules: readonly Rule[]): void {
 const RESULTS = /^loadtest\/results\//;
 
 function repositoryFiles(): SourceFile[] {
-  const listed = execFileSync(
-    "git",
-    ["ls-files", "-z", "--cached", "--others", "--exclude-standard"],
-    {
-      encoding: "utf8",
-      maxBuffer: 16 * 1024 * 1024,
-    },
-  );
-  return listed
-    .split("\0")
-    .filter((path) => path !== "")
-    .flatMap((path) => {
-      const isText = /\.(?:tsx?|lua|md|json|toml|sql|txt|ya?ml)$/.test(path) && !RESULTS.test(path);
-      try {
-        return [{ path, text: isText ? readFileSync(path, "utf8") : "" }];
-      } catch {
-        return [];
-      }
-    });
+  return repositoryPaths().map((path) => {
+    const isText =
+      /\.(?:tsx?|lua|md|json|toml|sql|txt|ya?ml|npmrc)$/.test(path) && !RESULTS.test(path);
+    return { path, text: isText ? readRepositoryFile(path) : "" };
+  });
 }

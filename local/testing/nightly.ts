@@ -3,10 +3,10 @@
  * `npm run nightly`: runs the manual's examples in the real frameworks and generated clients, and the randomised tests
  * with many more seeds and steps. Then it tests the patterns that guarantee linearizability under real faults.
  */
-import { execFileSync } from "node:child_process";
 import { randomInt } from "node:crypto";
 import { join } from "node:path";
 import { readCommandLine } from "../command-support/command-line.ts";
+import { readRepositoryFile, repositoryPaths } from "./repository-files.ts";
 import { runSteps, type Step } from "./run-steps.ts";
 
 const ROOT = join(import.meta.dirname, "../..");
@@ -62,8 +62,12 @@ const tests = (
 
 /** Lists the test files that contain one of these words. Throws if there are none. */
 function testsWith(words: readonly string[]): readonly string[] {
-  const args = ["grep", "-lw", ...words.flatMap((word) => ["-e", word]), "--", "*.test.ts"];
-  return execFileSync("git", args, { cwd: ROOT, encoding: "utf8" }).trim().split("\n");
+  const pattern = new RegExp(`(?<!\\w)(?:${words.join("|")})(?!\\w)`);
+  const files = repositoryPaths().filter(
+    (path) => path.endsWith(".test.ts") && pattern.test(readRepositoryFile(path)),
+  );
+  if (files.length === 0) throw new Error(`No test file contains ${words.join(" or ")}.`);
+  return files;
 }
 
 const CHECKERS = "shared/histories/";

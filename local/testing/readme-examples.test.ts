@@ -1,36 +1,19 @@
-import { execFileSync } from "node:child_process";
 import { once } from "node:events";
-import { resolve } from "node:path";
 import { afterAll, beforeAll, describe, it } from "vitest";
 import { prepareDataDir } from "./prepared-data.ts";
 import { countCurlCommands, expectLinesWork, readCurlExamples } from "./readme-examples.ts";
+import { readRepositoryFile, repositoryPaths } from "./repository-files.ts";
 import { freeBases, type StartedStack, startStack } from "./started-stack.ts";
 import { useTempDir } from "./temp-dir.ts";
 
-const ROOT = resolve(import.meta.dirname, "../..");
 /**
  * The curl commands in examples/ need their apps, which another test starts. The one in the backup workflow calls the
  * user's monitoring service.
  */
-const PAGES = execFileSync(
-  "git",
-  [
-    "grep",
-    "-l",
-    "curl ",
-    "--",
-    "*.md",
-    "*/curl-examples.sh",
-    ":!examples",
-    ":!docs/nightly-backups.md",
-  ],
-  {
-    cwd: ROOT,
-    encoding: "utf8",
-  },
-)
-  .trim()
-  .split("\n");
+const PAGES = repositoryPaths()
+  .filter((path) => path.endsWith(".md") || path.endsWith("/curl-examples.sh"))
+  .filter((path) => !path.startsWith("examples/") && path !== "docs/nightly-backups.md")
+  .filter((path) => readRepositoryFile(path).includes("curl "));
 
 const dataDir = useTempDir();
 let running: StartedStack;

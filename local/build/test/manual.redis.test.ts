@@ -1,5 +1,4 @@
 /** The TypeScript examples of every page, with the installed package. `PAGES="a.md b.md"` tests only those. */
-import { execFileSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { symlink, writeFile } from "node:fs/promises";
 import { join, resolve } from "node:path";
@@ -9,6 +8,7 @@ import { afterAll, beforeAll, describe, inject, it } from "vitest";
 import { ROOT } from "../../command-support/install-location.ts";
 import { moduleWorker, startMiniflare } from "../../testing/miniflare.ts";
 import { buildModules, getExpectedOutput, parseExamples } from "../../testing/page-examples.ts";
+import { repositoryPaths } from "../../testing/repository-files.ts";
 import { type InstalledPackage, installPackage } from "./installed-package.ts";
 
 const OBJECTS = [
@@ -21,10 +21,8 @@ const OBJECTS = [
 ];
 
 const read = (path: string) => readFileSync(resolve(ROOT, path), "utf8");
-const listed = () => execFileSync("git", ["ls-files", "*.md"], { cwd: ROOT, encoding: "utf8" });
-const PAGES = (process.env["PAGES"] ?? listed())
-  .trim()
-  .split(/\s+/)
+const allPages = () => repositoryPaths().filter((path) => path.endsWith(".md"));
+const PAGES = (process.env["PAGES"]?.trim().split(/\s+/) ?? allPages())
   .map((path) => {
     const name = path.replace(/\W+/g, "-").replace(/^-/, "").toLowerCase();
     return { path, name, examples: parseExamples(read(path)) };

@@ -1,9 +1,9 @@
-import { execFileSync } from "node:child_process";
 import { createHash } from "node:crypto";
 import { statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, it } from "vitest";
 import { allowsLanHttp } from "../../../../shared/config/origins.ts";
+import { readRepositoryFile } from "../../../testing/repository-files.ts";
 import { createTempDir } from "../../../testing/temp-dir.ts";
 import { loadSecrets } from "../secrets.ts";
 import { allRedis, topology } from "../topology.ts";
@@ -113,8 +113,7 @@ describe("secrets", () => {
 
 describe(".dev.vars", () => {
   it("is never committed", ({ expect }) => {
-    const root = join(import.meta.dirname, "../../../..");
-    const ignored = execFileSync("git", ["check-ignore", ".dev.vars", ".local"], { cwd: root });
-    expect(ignored.toString().trim().split("\n")).toEqual([".dev.vars", ".local"]);
+    const ignored = readRepositoryFile(".gitignore").split("\n");
+    expect(ignored).toEqual(expect.arrayContaining([".dev.vars", ".local/"]));
   });
 });
