@@ -1,4 +1,5 @@
 import { dirname, join, matchesGlob, normalize } from "node:path";
+import { headingAnchor } from "../local/testing/heading-anchor.ts";
 import {
   describeRules,
   matches,
@@ -26,10 +27,7 @@ const findLinks = ({ path, text }: SourceFile) =>
 function findAnchors(page: SourceFile): string[] {
   const counts = new Map<string, number>();
   return [...page.text.matchAll(/^#+ (.+)$/gm)].map(([, heading = ""]) => {
-    const anchor = heading
-      .toLowerCase()
-      .replace(/[^\p{L}\p{N}\s_-]/gu, "")
-      .replaceAll(" ", "-");
+    const anchor = headingAnchor(heading);
     const count = counts.get(anchor) ?? 0;
     counts.set(anchor, count + 1);
     return count === 0 ? anchor : `${anchor}-${count}`;

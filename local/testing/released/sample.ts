@@ -1,0 +1,117 @@
+/**
+ * @module
+ * The data that a release stores in its fixture, and that `stored-data.test.ts` expects to find. Only data in the main
+ * Redis database may expire or wait for a time, because `stored-data.ts` adjusts no other timestamps.
+ */
+import { type Client, createClient } from "../../../shared/client/index.ts";
+import type { StackFile } from "../../stack/stack-file.ts";
+
+/** What the release returned, and a program may still hold after the upgrade. */
+export interface Sample {
+  /** The version of the key `profile`, by pattern. */
+  readonly versions: Readonly<Record<string, string>>;
+  readonly fence: number;
+  readonly cookie: string;
+}
+
+const DAY_MS = 86_400_000;
+
+export const PROFILE = { name: "Zoë", tags: ["a", 1, null] };
+export const RULE = { algorithm: "gcra", limit: 10, windowMs: DAY_MS } as const;
+export const GROUP = { topic: "orders", group: "mails" };
+export const RESOURCE = { space: "billing", resource: "ledger" };
+
+export const clientOf = ({ url, key }: StackFile): Client =>
+  createClient({ url, key, deadlineMs: 60_000 });
+
+export const keyValuePatterns = (kv: Client) => ({
+  "bloom-sstable": kv.store("users"),
+  "cache-aside": kv.items,
+  "coordinator-ring": kv.ring,
+  "quorum-consistency": kv.quorum,
+  "sharding-replica": kv.shards,
+});
+
+export async function storeSample(stack: StackFile): Promise<Sample> {
+  const kv = clientOf(stack);
+  const versions = await storeValues(kv);
+  await kv.cached("price", () => 12, { ttlMs: DAY_MS });
+
+  const fence = await kv.lock("invoices", (held) => held.fence);
+  const check = { path: RESOURCE, body: { fence } };
+  dataOf(await kv.request("POST /distributed-lock/{space}/fences/{resource}/check", check));
+
+  await kv.rateLimit("stored", RULE).check("ann", { cost: 3 });
+  await kv.limiter({ name: "inline", ...RULE }).check("ann", { cost: 4 });
+
+  const arena = kv.leaderboard("arena", { mode: "increment", tie: "earliest" });
+  for (const [member, score] of Object.entries({ zoe: 20, ann: 20, bob: 5 }))
+    await arena.submit(member, score);
+
+  await storeMessages(kv);
+  return { versions, fence, cookie: await storeSession(stack) };
+}
+
+async function storeValues(kv: Client): Promise<Sample["versions"]> {
+  const versions: Record<string, string> = {};
+  const patterns = Object.entries(keyValuePatterns(kv));
+  for (const [id, values] of patterns) {
+    versions[id] = (await values.set("profile", PROFILE)).version;
+    await values.set("deleted", 1);
+  }
+  // The sorted store now has these keys in a table, and gets the following writes in its log.
+  dataOf(
+    await kv.request("POST /bloom-sstable/stores/{store}/flush", { path: { store: "users" } }),
+  );
+  for (const [, values] of patterns) {
+    await values.delete("deleted");
+    await values.set("visits", 7);
+  }
+  return versions;
+}
+
+/** Leaves one message in each state. Its payload names the state. */
+async function storeMessages(kv: Client): Promise<void> {
+  const path = GROUP;
+  const route = "/line-streams/topics/{topic}/groups/{group}";
+  const topic = kv.topic(path.topic, { partitions: 2 });
+  const deliver = async (payload: string) => {
+    await topic.send(payload);
+    const { messages } = dataOf(
+      await kv.request(`POST ${route}/poll`, {
+        path,
+        body: { consumer: "old", max: 1, waitMs: 0 },
+      }),
+    );
+    return { receipts: messages.map(({ receipt }) => receipt) };
+  };
+  await topic.send("delayed", { delayMs: DAY_MS, idempotencyKey: "reminder" });
+  const definition = { from: "earliest", visibilityMs: 5_000 } as const;
+  dataOf(await kv.request(`PUT ${route}`, { path, body: definition }));
+  dataOf(await kv.request(`POST ${route}/ack`, { path, body: await deliver("acknowledged") }));
+  const failure = { ...(await deliver("dead")), permanent: true, error: "no such user" };
+  dataOf(await kv.request(`POST ${route}/nack`, { path, body: failure }));
+  await deliver("pending");
+  await topic.send("unread");
+}
+
+/** Signs a user in, fills her cart, and returns her cookie. */
+async function storeSession({ url, key }: StackFile): Promise<string> {
+  const post = async (path: string, given: Record<string, string>, body: object) => {
+    const headers = { ...given, "Content-Type": "application/json", Origin: url };
+    const init = { method: "POST", headers, body: JSON.stringify(body) };
+    const response = await fetch(`${url}/session-store/${path}`, init);
+    if (!response.ok) throw new Error(await response.text());
+    return response.headers;
+  };
+  const session = { userId: "ann", device: "phone", data: PROFILE };
+  const created = await post("sessions", { Authorization: `Bearer ${key}` }, session);
+  const cookie = created.get("Set-Cookie")?.split(";")[0] ?? "";
+  await post("session/cart/pen/add", { Cookie: cookie }, { quantity: 2 });
+  return cookie;
+}
+
+function dataOf<Data>({ data, error }: { data?: Data | undefined; error?: unknown }): Data {
+  if (data === undefined) throw new Error(`The sample was not stored: ${JSON.stringify(error)}`);
+  return data;
+}

@@ -1,0 +1,121 @@
+/** Starts this version on the data of each recorded release, reads it, and goes on working with it. */
+import { statSync } from "node:fs";
+import { afterAll, beforeAll, describe, it } from "vitest";
+import type { Client } from "../../../shared/client/index.ts";
+import { VERSION } from "../../../shared/version.ts";
+import { freeBases, type StartedStack, startStack } from "../started-stack.ts";
+import { useTempDir } from "../temp-dir.ts";
+import {
+  clientOf,
+  GROUP,
+  keyValuePatterns,
+  PROFILE,
+  RESOURCE,
+  RULE,
+  type Sample,
+} from "./sample.ts";
+import { fixturePath, recordedVersions, restoreFixture } from "./stored-data.ts";
+
+it("has a small fixture of the latest release", ({ expect }) => {
+  expect(recordedVersions(), "Run: npm run record-release").toContain(VERSION);
+  expect(statSync(fixturePath(VERSION)).size).toBeLessThan(1e6);
+});
+
+describe.for(recordedVersions())("the data of %s", (version) => {
+  const dataDir = useTempDir();
+  let sample: Sample;
+  let running: StartedStack;
+  let kv: Client;
+
+  beforeAll(async () => {
+    sample = await restoreFixture(fixturePath(version), dataDir);
+    running = await startStack({ bases: await freeBases(), dataDir });
+    kv = clientOf(running.stack);
+  });
+  afterAll(() => running?.stop());
+
+  it.for([
+    "bloom-sstable",
+    "cache-aside",
+    "coordinator-ring",
+    "quorum-consistency",
+    "sharding-replica",
+  ] as const)("%s has its values, versions and deletions", async (id, { expect }) => {
+    const values = keyValuePatterns(kv)[id];
+    const ifVersion = sample.versions[id];
+    expect(await values.entry("profile")).toMatchObject({ value: PROFILE, version: ifVersion });
+    expect(await values.getMany(["deleted", "visits"])).toEqual([null, 7]);
+    const keys: string[] = [];
+    for await (const { key } of values.list()) keys.push(key);
+    expect(keys.sort()).toEqual(["profile", "visits"]);
+    const written = await values.set("profile", "new", { ifVersion });
+    expect(written.version).not.toBe(ifVersion);
+    expect(await values.get("profile")).toBe("new");
+  });
+
+  it("cache-aside serves a cached value until it is forgotten", async ({ expect }) => {
+    const price = () => kv.cached("price", () => 15, { ttlMs: 86_400_000 });
+    expect(await price()).toBe(12);
+    await kv.forget("price");
+    expect(await price()).toBe(15);
+  });
+
+  it("distributed-lock rejects an older fencing token, and grants a newer one", async ({
+    expect,
+  }) => {
+    const stale = { path: RESOURCE, body: { fence: sample.fence - 1 } };
+    const { error } = await kv.request(
+      "POST /distributed-lock/{space}/fences/{resource}/check",
+      stale,
+    );
+    expect(error).toMatchObject({ code: "stale_fence", highest: sample.fence });
+    expect(await kv.lock("invoices", (held) => held.fence)).toBeGreaterThan(sample.fence);
+  });
+
+  it("rate-limiting has its policy, and goes on counting", async ({ expect }) => {
+    expect(await kv.rateLimit("stored").check("ann")).toMatchObject({ limit: 10, remaining: 6 });
+    expect(await kv.limiter({ name: "inline", ...RULE }).check("ann")).toMatchObject({
+      remaining: 5,
+    });
+  });
+
+  it("leaderboard adds to its scores, and remembers who was first", async ({ expect }) => {
+    const arena = kv.leaderboard("arena");
+    await arena.submit("bob", 25);
+    expect((await arena.top()).entries).toMatchObject([
+      { rank: 1, member: "bob", score: 30 },
+      { rank: 2, member: "zoe", score: 20 },
+      { rank: 3, member: "ann", score: 20 },
+    ]);
+  });
+
+  it("line-streams has each message in the state in which it was left", async ({ expect }) => {
+    const topic = kv.topic(GROUP.topic);
+    const group = topic.group(GROUP.group);
+    expect(await topic.cancel("reminder")).toMatchObject({ cancelled: 1 });
+    expect((await group.deadLetters()).deadLetters).toMatchObject([
+      { payload: "dead", lastError: "no such user" },
+    ]);
+    await group.redrive();
+    await topic.send("new");
+    const handled = new Set<unknown>();
+    const stop = new AbortController();
+    const consuming = group.consume(({ payload }) => handled.add(payload), { signal: stop.signal });
+    try {
+      await expect.poll(() => [...handled].sort()).toEqual(["dead", "new", "pending", "unread"]);
+    } finally {
+      stop.abort();
+      await consuming;
+    }
+  });
+
+  it("session-store accepts the cookie until the user is signed out", async ({ expect }) => {
+    const headers = { Cookie: sample.cookie, "Kv-Deadline-Ms": "10000" };
+    const read = async () =>
+      (await fetch(`${running.stack.url}/session-store/session`, { headers })).json();
+    await expect.poll(read).toMatchObject({ userId: "ann", data: PROFILE, cart: { pen: 2 } });
+    expect(await kv.sessions("ann").list()).toMatchObject([{ device: "phone" }]);
+    await kv.sessions("ann").endAll();
+    await expect.poll(read).toMatchObject({ code: "no_session" });
+  });
+});
