@@ -3,6 +3,7 @@
  * `npm run bench`: is the Worker slower than in an earlier commit? With `--steady`: does it get slower or larger over 50,000
  * requests? With `--slow-node`: how much does a slow voter slow down `quorum-consistency`? With `--store`: how does
  * `kv.store` compare with a plain Durable Object? With `--queue`: how fast does `consumers()` work through a backlog?
+ * With `--popular-key`: how many sets does one key take?
  */
 
 import { EXIT_FAILED } from "../local/command-support/command-error.ts";
@@ -15,6 +16,7 @@ import {
 import { stopSignal } from "../local/command-support/stop-signals.ts";
 import { resolveVersions } from "./bench/builds.ts";
 import { compareVersions, ROWS, type Row } from "./bench/compare-versions.ts";
+import { runPopularKey } from "./bench/popular-key.ts";
 import { runQueueBench } from "./bench/queue-backlog.ts";
 import { classifyChange, formatComparison } from "./bench/regression-check.ts";
 import { runSoak } from "./bench/run-soak.ts";
@@ -56,6 +58,7 @@ const COMMAND = {
     store: { kind: "flag", help: "instead, compare kv.store with a plain Durable Object" },
     keys: { kind: "number", value: "N", help: "keys of 1,000 bytes for --store", default: 300_000 },
     queue: { kind: "flag", help: "instead, measure how fast consumers() works through a backlog" },
+    "popular-key": { kind: "flag", help: "instead, measure how many sets one key takes" },
     runs: {
       kind: "number",
       value: "N",
@@ -100,6 +103,7 @@ async function main(): Promise<number> {
   const only = options.only === null ? null : options.only.split(",");
   const wantedGenerator = parseGenerator(options.generator);
   const signal = stopSignal();
+  if (options["popular-key"]) return (await runPopularKey({ log, signal })) ? 0 : EXIT_FAILED;
   if (options.queue) {
     log(`\n${await runQueueBench({ runs, log, signal })}`);
     return 0;
