@@ -60,6 +60,31 @@ function writeScript(body: string, { head = "", scenario = {}, options = {} } = 
 const printedBy = async (path: string, hooks: RunHooks = {}) =>
   (await generator.run({ path, env: { URL } }, hooks)).notes.toSorted();
 
+describe("the settings of a script that runs without the lab", () => {
+  const settingsPath = join(import.meta.dirname, "../journeys/lib/settings.ts");
+  const path = writeScript(
+    `const open = globalThis.open;
+    globalThis.open = () => '{"url":"http://127.0.0.1:1","key":"local"}';
+    try { const { url, key, isRemote } = readSettings(); console.log([url, key, isRemote].join(" ")); }
+    catch (error) { console.log(error.message); }
+    globalThis.open = open;`,
+    { head: `import { readSettings } from ${JSON.stringify(settingsPath)};` },
+  );
+
+  it.for([
+    [undefined, undefined, "http://127.0.0.1:1 local false"],
+    ["http://localhost:1/", undefined, "http://127.0.0.1:1 local false"],
+    ["http://localhost:2", "k", "http://localhost:2 k false"],
+    ["https://localhost.example/", "k", "https://localhost.example k true"],
+    ["https://kv.example", "", "KV_LAB_URL needs KV_LAB_KEY"],
+    ["http://localhost:2", undefined, "KV_LAB_URL needs KV_LAB_KEY"],
+    ["", "k", "KV_LAB_URL is empty"],
+  ] as const)("follow from the URL %s and the key %s", async ([url, key, text], { expect }) => {
+    const { notes } = await generator.run({ path, env: { KV_LAB_URL: url, KV_LAB_KEY: key } });
+    expect(notes.join()).toContain(text);
+  });
+});
+
 describe("the built-in generator", () => {
   it("runs users concurrently, each with its own module variables, which no later job sees", async ({
     expect,

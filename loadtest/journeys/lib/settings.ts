@@ -7,6 +7,8 @@
 import type { Task } from "../../protocol/tasks.ts";
 
 const STACK_FILE = "../../../.local/stack.json";
+/** k6 has no `URL` class. */
+const LOOPBACK_HOST = /^https?:\/\/(?:localhost|127\.0\.0\.1|\[::1\])(?=[:/]|$)/i;
 
 export interface Settings {
   readonly url: string;
@@ -26,14 +28,13 @@ export interface Settings {
 }
 
 export function readSettings(): Settings {
-  const { KV_LAB_URL, KV_LAB_KEY, KV_LAB_RUN, KV_LAB_SEED, KV_LAB_TASK } = __ENV;
-  const { url, key } =
-    KV_LAB_URL && KV_LAB_KEY ? { url: KV_LAB_URL, key: KV_LAB_KEY } : runningStack();
+  const { KV_LAB_REMOTE, KV_LAB_RUN, KV_LAB_SEED, KV_LAB_TASK } = __ENV;
+  const { url, key } = readTarget();
   return {
     url,
     key,
     accessHeaders: readAccessHeaders(),
-    isRemote: __ENV["KV_LAB_REMOTE"] === "true",
+    isRemote: KV_LAB_REMOTE ? KV_LAB_REMOTE === "true" : !LOOPBACK_HOST.test(url),
     runId: KV_LAB_RUN || `k6-${Date.now().toString(36)}`,
     seed: Number(KV_LAB_SEED || 1),
     callers: Number(__ENV["KV_LAB_VUS"] || 16),
@@ -49,12 +50,30 @@ function readAccessHeaders(): Record<string, string> {
   return id && secret ? { "CF-Access-Client-Id": id, "CF-Access-Client-Secret": secret } : {};
 }
 
-function runningStack(): { readonly url: string; readonly key: string } {
+type Target = Pick<Settings, "url" | "key">;
+
+function readTarget(): Target {
+  const url = __ENV["KV_LAB_URL"]?.replace(/\/+$/, "");
+  const key = __ENV["KV_LAB_KEY"];
+  if (url && key) return { url, key };
+  if (url === "" && key)
+    throw new Error("KV_LAB_URL is empty. Set it to the service that KV_LAB_KEY belongs to.");
+  const stack = runningStack();
+  if (stack !== null && (!url || isSameServer(url, stack.url))) return stack;
+  throw new Error(
+    url
+      ? `KV_LAB_URL needs KV_LAB_KEY. Set it to an API key of ${url}.`
+      : "This scenario needs a service. Start the local stack with `npm start`, or pass a deployment: KV_LAB_URL=https://kv.example.com KV_LAB_KEY=<API key> k6 run <this file>",
+  );
+}
+
+const isSameServer = (url: string, other: string): boolean =>
+  url.replace(LOOPBACK_HOST, "") === other.replace(LOOPBACK_HOST, "");
+
+function runningStack(): Target | null {
   try {
     return JSON.parse(open(import.meta.resolve(STACK_FILE)));
   } catch {
-    throw new Error(
-      "This scenario needs a service. Start the local stack with `npm start`, or pass a deployment: KV_LAB_URL=https://kv.example.com KV_LAB_KEY=<API key> k6 run <this file>",
-    );
+    return null;
   }
 }
