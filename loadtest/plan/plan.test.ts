@@ -66,22 +66,23 @@ describe("the plan of a run", () => {
 describe("the search for a sustained rate", () => {
   const [blank] = syntheticRun({ patterns: ["leaderboard"], repeats: 1, plannedMs: 50 }).sessions;
 
-  /** A service with a peak of about 1,000 requests a second, which is too slow above `limitPerSecond`. */
-  async function search(limitPerSecond: number, isRemote = false) {
+  /** A service with a peak of about 1,000 requests a second, which is too slow above `limitPerSecond`, and in the loads at `stalls`. */
+  async function search(limitPerSecond: number, isRemote = false, { stalls = [-1], vus = 2 } = {}) {
     const loads: Load[] = [];
-    const plan = planSessions(journeys(1), options, isRemote).find(
+    const plan = planSessions(journeys(1), { ...options, vus }, isRemote).find(
       ({ kind }) => kind === "throughput",
     );
     assert(plan !== undefined && blank !== undefined);
     await sendLoads(
       async ({ kind, callers, requests, perSecond = null, part = null, forMs = 0 }) => {
         const column = (value: number) => Array(kind === "steady" ? requests : 600).fill(value);
+        const isStalled = stalls.includes(loads.length);
         const load: Load = {
           ...{ kind: kind === "steady" ? kind : "capacity", callers, perSecond, part },
           ...{ tier: null, plannedMs: forMs, startMs: 0 },
           requests: {
-            endStepMs: column(1),
-            durationUs: column((perSecond ?? 0) > limitPerSecond ? 80_000 : 2_000),
+            endStepMs: column(isStalled ? 2 : 1),
+            durationUs: column(isStalled || (perSecond ?? 0) > limitPerSecond ? 80_000 : 2_000),
             outcome: column(0),
             outcomes: [{ operation: 0, status: 200, error: null }],
           },
@@ -101,14 +102,26 @@ describe("the search for a sustained rate", () => {
   }
 
   it("steps down until the limit holds for three seconds", async ({ expect }) => {
-    expect((await search(750)).steps).toEqual(["0.7:3000", "0.9:3000", "0.5:1000"]);
+    expect((await search(750)).steps).toEqual(["0.7:3000", "0.9:3000", "0.9:3000", "0.5:1000"]);
     expect((await search(300)).steps).toEqual([
+      "0.7:3000",
       "0.7:3000",
       "0.9:1000",
       "0.5:3000",
+      "0.5:3000",
+      "0.35:3000",
       "0.35:3000",
       "0.25:3000",
     ]);
+  });
+
+  it.for([
+    ["a stall in a level of callers", [1], 900],
+    ["a stall in each of two steps", [3, 6], 900],
+    ["a pause in every second load", [3, 5], 500],
+  ] as const)("counts only pauses that recur: %s", async ([, stalls, rate], { expect }) => {
+    const { session } = await search(2_000, false, { stalls: [...stalls], vus: 4 });
+    expect(computeSustainedRate([session], DEFAULT_LIMIT)?.perSecond).toBe(rate);
   });
 
   it("reports the lowest rate of the repeats, and none if one of them had none", async ({

@@ -92,6 +92,11 @@ const STEADY_MS_MAX = 4_000;
 const STEADY_PER_SECOND_MAX = 2_000;
 /** The further fractions of the peak throughput to try, until one is sustained. */
 const LOWER_FRACTIONS = [0.35, 0.25, 0.15, 0.1];
+/**
+ * Locally, a rate that failed still counts if it then holds this many times in a row. A single retry could fall between
+ * two pauses that recur.
+ */
+const CONFIRMATIONS = 2;
 
 /**
  * Plans the repeats one after another. Only the lightest tier is repeated. The heavier tiers run in separate sessions at
@@ -186,11 +191,8 @@ const referenceRequestCount = ({ kind, hasReference, tiers }: PlannedSession): n
   kind === "response" && hasReference ? requestCount(tiers) / REQUESTS_PER_REFERENCE : 0;
 
 /** Doubles the callers until the service is overloaded, and returns the peak throughput. */
-async function findPeak(
-  send: SendLoad,
-  { vus, limit }: PlannedSession,
-  responseMs: number,
-): Promise<number> {
+async function findPeak(send: SendLoad, plan: PlannedSession, responseMs: number): Promise<number> {
+  const { vus, limit } = plan;
   const overloadUs = (OVERLOAD_LATENCY_MS + responseMs) * 1_000;
   const levels: Load[] = [];
   for (const callers of levelsUpTo(vus)) {
@@ -200,7 +202,7 @@ async function findPeak(
     const isOverloaded = level.requests.durationUs.some((us) => us > overloadUs);
     if (isOverloaded && !meetsLimit([computeLoadStats(level)], limit)) break;
   }
-  return estimateCapacity(levels, limit);
+  return estimateCapacity(levels, plan);
 }
 
 /**
@@ -226,17 +228,18 @@ async function sendSteadyLoads(send: SendLoad, peak: number, plan: PlannedSessio
     const forMs = Math.min(STEADY_MS_MAX, Math.max(shortestMs, tailMs));
     const requests = countFor(forMs);
     if (isLower) requestsForLowerRates -= requests;
-    const load = await send({
-      kind: "steady",
-      callers: plan.vus,
-      part,
-      perSecond,
-      forMs,
-      requests,
-    });
-    if (isSustained(load, plan.limit)) highestHeld = Math.max(highestHeld, part);
+    const spec: LoadSpec = { kind: "steady", callers: plan.vus, part, perSecond, forMs, requests };
+    const holds = async () => isSustained(await send(spec), plan.limit);
+    const mayRetry = isUndecided && !plan.isRemote;
+    if ((await holds()) || (mayRetry && (await holdsRepeatedly(holds))))
+      highestHeld = Math.max(highestHeld, part);
     else lowestFailed = Math.min(lowestFailed, part);
   }
+}
+
+async function holdsRepeatedly(holds: () => Promise<boolean>): Promise<boolean> {
+  for (let held = 0; held < CONFIRMATIONS; held += 1) if (!(await holds())) return false;
+  return true;
 }
 
 /** The maximum number of requests for each of the `STEADY_FRACTIONS`, and for all lower rates together. */
@@ -253,7 +256,9 @@ export function maxRequestCount(plan: PlannedSession): number {
   if (kind !== "throughput") return warmup + requestCount(tiers) + referenceRequestCount(plan);
   const levels = sumBy(levelsUpTo(vus), (callers) => callers + LEVEL_REQUESTS_MAX);
   const connections = vus * (STEADY_FRACTIONS.length + LOWER_FRACTIONS.length);
-  return warmup + levels + connections + (STEADY_FRACTIONS.length + 1) * steadyRequestsMax(plan);
+  const steady = connections + (STEADY_FRACTIONS.length + 1) * steadyRequestsMax(plan);
+  if (plan.isRemote) return levels + steady;
+  return warmup + levels + (1 + CONFIRMATIONS) * steady;
 }
 
 export const toPlannedLoad = (session: PlannedSession): PlannedLoad => ({
@@ -312,15 +317,18 @@ function levelsUpTo(callersMax: number): number[] {
 }
 
 /**
- * Computes the capacity as the report defines it, but from this session's loads only. If even the fewest callers
- * miss the limit, returns their throughput.
+ * Computes the capacity from this session's loads only. If even the fewest callers miss the limit, returns their
+ * throughput. Locally, a level above the first miss counts too if it meets the limit, because that miss was a stall.
  */
-function estimateCapacity(loads: readonly Load[], limit: Run["limit"]): number {
+function estimateCapacity(loads: readonly Load[], { limit, isRemote }: PlannedSession): number {
   const levels = loads
     .filter(({ requests }) => requests.durationUs.length > 0)
     .map(computeLoadStats);
   const firstMissIndex = levels.findIndex((level) => !meetsLimit([level], limit));
-  const levelsWithinLimit =
-    firstMissIndex === -1 ? levels : levels.slice(0, Math.max(1, firstMissIndex));
+  const levelsWithinLimit = levels.filter(
+    (level, at) =>
+      at === 0 ||
+      (isRemote && firstMissIndex !== -1 ? at < firstMissIndex : meetsLimit([level], limit)),
+  );
   return highest(levelsWithinLimit, ({ perSecond }) => perSecond)?.perSecond ?? 0;
 }

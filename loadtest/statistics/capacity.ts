@@ -119,6 +119,11 @@ export function isSustained(load: Load, limit: Run["limit"]): boolean {
   return isLongSteadyLoad(load) && isComplete && meetsLimit([computeLoadStats(load)], limit);
 }
 
+/** A rate is sent again until it is decided, so its last attempt has the verdict. */
+const lastAttempts = (loads: readonly Load[]): Load[] => [
+  ...new Map(loads.map((load) => [load.part, load])).values(),
+];
+
 /** Returns the lowest of the rates that the repeats sustained, or `null` if one of them sustained none. */
 export function computeSustainedRate(
   sessions: readonly Session[],
@@ -129,7 +134,7 @@ export function computeSustainedRate(
     .filter(({ loads }) => loads.some(({ kind }) => kind === "steady"))
     .map(({ loads }) =>
       highest(
-        loads.filter((load) => isSustained(load, limit)),
+        lastAttempts(loads).filter((load) => isSustained(load, limit)),
         rate,
       ),
     );
