@@ -36,6 +36,7 @@ import {
   RUN_FORMAT,
   RUN_VERSION,
   type Run,
+  THROUGHPUT_RUN_VERSION,
 } from "./run-file/schema.ts";
 import { BASELINE_FILE, RUN_FILE, readRun, writeRun } from "./run-file/store.ts";
 import { codeSha256 } from "./runner/code-hash.ts";
@@ -277,9 +278,10 @@ function emptyRun(
   },
 ): Run {
   const { isQuick, tiers, scenarios, repeats, vus, isLimitGiven, failOnWorse } = options;
+  const version = isQuick || tiers.length === 0 ? RUN_VERSION : THROUGHPUT_RUN_VERSION;
   return {
     format: RUN_FORMAT,
-    ...(target?.kind === "remote" ? CONCURRENT_RUN : { version: RUN_VERSION }),
+    ...(target?.kind === "remote" ? CONCURRENT_RUN : { version }),
     id,
     startedAt: new Date().toISOString(),
     seed: options.seed,

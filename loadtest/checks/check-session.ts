@@ -22,6 +22,7 @@ import {
   type Resources,
   type Run,
   type Session,
+  testsOverload,
 } from "../run-file/schema.ts";
 import { formatInteger, percent } from "../statistics/format.ts";
 import { computeLoadStats, loadSpan, type Span, sumBy } from "../statistics/load-numbers.ts";
@@ -57,7 +58,7 @@ interface SessionResults {
   /** Findings of the history check, which takes rejected requests into account. */
   readonly history: Session["findings"];
   readonly operations: JourneyMeta["operations"];
-  /** The rejected requests, if the journey was told about them. Its findings then allow for them, and are conclusive. */
+  /** The rejected requests that the journey was told about. Its findings already allow for these. */
   readonly unknown?: readonly number[] | undefined;
 }
 
@@ -80,12 +81,16 @@ export function checkResponses({
   const singleCallerRejected = singleCaller.filter(isRejection);
   const hasTooManyRejections =
     singleCallerRejected.length > singleCaller.length * SINGLE_CALLER_REJECTED_MAX;
+  const allowedFor = new Set(unknown);
   // Rejected reads change nothing, so they cannot explain lost data.
   const rejectedWrites = records.filter(
-    (record) => isRejection(record) && operations[record.operation]?.kind !== "read",
+    (record) =>
+      isRejection(record) &&
+      !allowedFor.has(record.index) &&
+      operations[record.operation]?.kind !== "read",
   ).length;
   // If writes were rejected, the stored data may legitimately differ from the expected result.
-  const isInconclusive = unknown === undefined && rejectedWrites > 0 && wrongResponses.length === 0;
+  const isInconclusive = rejectedWrites > 0 && wrongResponses.length === 0;
   return {
     failures: [
       ...(wrongResponses.length > 0
@@ -192,7 +197,10 @@ function findResourceDoubts(loads: readonly Load[], resources: Resources): (stri
   const pinnedBusy = allowedCpus < machineCpus ? (allowedCpusBusy ?? 0) : 0;
   const endMs = Math.max(0, ...spans.map(({ toMs }) => toMs));
   // Ignore gaps between loads, when the lab itself is busy. An interleaved load is sampled only between its turns.
-  const timedSpans = loads.filter(({ slices }) => slices === undefined).map(loadSpan);
+  // An overload may starve the sampler too.
+  const timedSpans = loads
+    .filter((load) => load.slices === undefined && !testsOverload(load))
+    .map(loadSpan);
   const gapMs = timesMs.reduce((longestMs, atMs, index) => {
     const overlapMs = ({ fromMs, toMs }: Span) =>
       Math.min(atMs, toMs) - Math.max(timesMs[index - 1] ?? atMs, fromMs);

@@ -132,7 +132,7 @@ function request(service: Client, run: Run, index: number) {
     return { operation, reply, violation: null, event: "write" };
   }
   const values = operation === GET ? [reply.json()] : parseValues(reply);
-  const items = run.isRemote && operation === MGET ? readListField(reply, "items") : [];
+  const items = service.mayReject && operation === MGET ? readListField(reply, "items") : [];
   const unavailable = items.filter(({ status }) => status === 503).length;
   const event = /(?:primary|replica)$/.exec(reply.header("Kv-Served-By") ?? "")?.[0];
   return {

@@ -2,7 +2,7 @@
  * @module
  * Plans the loads of a run. A session is one repeat of one pattern. It consists of a warm-up, a single caller
  * (`response`), increasing numbers of callers (`capacity`), and constant rates below the capacity just measured
- * (`steady`).
+ * (`steady`). `overload.ts` adds the last loads.
  */
 
 import { REQUESTS_PER_REFERENCE } from "../protocol/reference.ts";
@@ -14,13 +14,14 @@ import {
   TIERS,
   type TierId,
 } from "../protocol/tiers.ts";
-import type { Load, Run } from "../run-file/schema.ts";
+import { type Load, type Run, testsOverload } from "../run-file/schema.ts";
 import { highest, isSustained, meetsLimit } from "../statistics/capacity.ts";
 import { computeLoadStats, sumBy } from "../statistics/load-numbers.ts";
 import { SDK_NAME } from "../statistics/sdk-comparison.ts";
 import type { PlannedLoad } from "./cost.ts";
 import type { DiscoveredJourney } from "./discover.ts";
 import { defaultRepeats, type LabOptions } from "./options.ts";
+import { holdOverload, overloadRequestsMax } from "./overload.ts";
 
 export interface LoadSpec {
   /** The responses of a warm-up are checked, but not measured. */
@@ -162,7 +163,9 @@ export async function sendLoads(
   for (const warmup of warmupOf(plan)) await send(warmup);
   if (kind === "throughput") {
     const sendAtDistance: SendLoad = (spec) => send({ ...spec, responseMs });
-    await sendSteadyLoads(sendAtDistance, await findPeak(sendAtDistance, plan, responseMs), plan);
+    const levels = await sendLevels(sendAtDistance, plan, responseMs);
+    await sendSteadyLoads(sendAtDistance, estimateCapacity(levels, plan), plan);
+    await holdOverload(send, plan, levels);
   } else await send({ kind: "response", tiers, callers: 1, requests: requestCount(tiers) });
 }
 
@@ -190,9 +193,10 @@ export async function sendReferenceLoads(
 const referenceRequestCount = ({ kind, hasReference, tiers }: PlannedSession): number =>
   kind === "response" && hasReference ? requestCount(tiers) / REQUESTS_PER_REFERENCE : 0;
 
-/** Doubles the callers until the service is overloaded, and returns the peak throughput. */
-async function findPeak(send: SendLoad, plan: PlannedSession, responseMs: number): Promise<number> {
-  const { vus, limit } = plan;
+/** Doubles the callers until the service is overloaded. */
+async function sendLevels(
+  send: SendLoad,
+  { vus, limit }: PlannedSession, responseMs: number): Promise<Load[]> {
   const overloadUs = (OVERLOAD_LATENCY_MS + responseMs) * 1_000;
   const levels: Load[] = [];
   for (const callers of levelsUpTo(vus)) {
@@ -202,7 +206,7 @@ async function findPeak(send: SendLoad, plan: PlannedSession, responseMs: number
     const isOverloaded = level.requests.durationUs.some((us) => us > overloadUs);
     if (isOverloaded && !meetsLimit([computeLoadStats(level)], limit)) break;
   }
-  return estimateCapacity(levels, plan);
+  return levels;
 }
 
 /**
@@ -258,7 +262,7 @@ export function maxRequestCount(plan: PlannedSession): number {
   const connections = vus * (STEADY_FRACTIONS.length + LOWER_FRACTIONS.length);
   const steady = connections + (STEADY_FRACTIONS.length + 1) * steadyRequestsMax(plan);
   if (plan.isRemote) return levels + steady;
-  return warmup + levels + (1 + CONFIRMATIONS) * steady;
+  return warmup + levels + (1 + CONFIRMATIONS) * steady + overloadRequestsMax(plan);
 }
 
 export const toPlannedLoad = (session: PlannedSession): PlannedLoad => ({
@@ -303,6 +307,7 @@ export function toSchedule(spec: LoadSpec, first: number, target: Run["target"][
     perSecond: perSecond ?? null,
     ...(forMs === undefined ? TIME_LIMIT[target] : { withinMs: forMs + lateMs, moreMsEach: 0 }),
     leadMs: leadMs(spec, target),
+    ...(testsOverload(spec) && { expectsRejections: true }),
   };
 }
 

@@ -34,6 +34,8 @@ export interface Schedule {
   readonly leadMs: number;
   /** Where a single caller asks for its turns, if its load is interleaved with others. */
   readonly turnUrl?: string;
+  /** Whether the load overloads the service on purpose, or follows one that did. */
+  readonly expectsRejections?: boolean;
 }
 
 /** The lab responds to a request for a turn with the number of requests to send, or with one of these. */

@@ -7,6 +7,7 @@ import { type CapacityResult, ERROR_RATE_MAX } from "../statistics/capacity.ts";
 import {
   formatInteger,
   limitText,
+  percent,
   percentText,
   quantileText,
   rateText,
@@ -48,13 +49,13 @@ export function patternsToAvoid(
       when: describeFailingLoad(result),
       reason: failureText(result),
     })),
-    ...passed.flatMap(({ pattern: { id }, capacity }) => {
+    ...passed.flatMap(({ pattern: { id }, capacity, overload: held }) => {
       const overload = isTrustworthy ? findOverloadReasons(capacity, limit) : [];
       // Errors already explain a loss of throughput.
       const degraded = degradations.filter(
         ({ pattern, cause }) => pattern === id && (cause !== "callers" || overload.length === 0),
       );
-      return [...overload, ...degraded].map(({ when, reason }) => ({
+      return [...findHeldLoadReasons(held), ...overload, ...degraded].map(({ when, reason }) => ({
         pattern: id,
         isFailed: false,
         when,
@@ -87,6 +88,18 @@ function describeFailingLoad({ capacity, violations }: PatternResult): string {
   return violations > 0 || first < 1 || callers === undefined
     ? ""
     : `with ${callers} or more callers`;
+}
+
+function findHeldLoadReasons(held: PatternResult["overload"]): Reason[] {
+  if (held === null) return [];
+  const { callers, seconds, failedShare, errorCodes, hasRecovered, isMachineBusy } = held;
+  const codes = errorCodes.slice(0, LISTED_CODES_MAX).join(", ");
+  const problems = [
+    failedShare > ERROR_RATE_MAX && `${percent(failedShare, 1)} of the requests failed (${codes})`,
+    !hasRecovered && "it did not recover afterwards",
+  ].filter((problem) => problem !== false);
+  const when = `with ${callers} callers for ${seconds} seconds${isMachineBusy ? " on a busy machine" : ""}`;
+  return problems.length === 0 ? [] : [{ when, reason: problems.join(", and ") }];
 }
 
 function findOverloadReasons(capacity: CapacityResult | null, limit: Limit): Reason[] {

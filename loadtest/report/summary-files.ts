@@ -18,6 +18,7 @@ import {
   scenarioTables,
   type TextTable,
 } from "../recommendations/scenario-tables.ts";
+import { throughputTables } from "../recommendations/throughput-tables.ts";
 import type { Comparison } from "../statistics/compare.ts";
 import { markdownTable } from "./markdown-table.ts";
 import { buildSummary, type PatternSummary, type Summary } from "./summary-json.ts";
@@ -52,7 +53,7 @@ function summaryMarkdown(guide: Guide): string {
     list(statements(conclusions).map(({ label, text }) => `${label}: ${text}`)),
     avoid.length === 0 ? "" : `**Avoid**\n\n${list(avoid.map(avoidText))}`,
     conclusions.hasLoads ? escapeMarkdown(figuresNote(guide)) : "",
-    ...scenarioTables(results).map(formatTable),
+    ...[...throughputTables(results), ...scenarioTables(results)].map(formatTable),
     `Run \`${run.id}\`, ${escapeMarkdown(run.target.name)}.`,
   ];
   return `${paragraphs.filter((text) => text !== "").join("\n\n")}\n`;
@@ -92,7 +93,9 @@ type Cell = string | number | boolean | null;
 /** Rows end with CRLF (RFC 4180). */
 const ROW_END = "\r\n";
 
-const COLUMNS: Readonly<Record<string, (pattern: PatternSummary, summary: Summary) => Cell>> = {
+type Columns = Readonly<Record<string, (pattern: PatternSummary, summary: Summary) => Cell>>;
+
+const COLUMNS: Columns = {
   run: (_, { run }) => run,
   target: (_, { target }) => target,
   pattern: ({ pattern }) => pattern,
@@ -128,12 +131,21 @@ const COLUMNS: Readonly<Record<string, (pattern: PatternSummary, summary: Summar
   disturbed: (_, { disturbed }) => disturbed,
 };
 
+/** Appended if the run held an overload. */
+const THROUGHPUT_COLUMNS: Columns = {
+  overload_failed_share: ({ overload }) => overload?.failedShare ?? null,
+  overload_retained_throughput: ({ overload }) => overload?.retainedThroughput ?? null,
+  overload_recovered: ({ overload }) => overload?.hasRecovered ?? null,
+};
+
 /** One row for each pattern, for spreadsheets. */
 function summaryCsv(summary: Summary): string {
+  const hasOverload = summary.patterns.some(({ overload }) => overload !== undefined);
+  const columns = { ...COLUMNS, ...(hasOverload && THROUGHPUT_COLUMNS) };
   const rows: Cell[][] = [
-    Object.keys(COLUMNS),
+    Object.keys(columns),
     ...summary.patterns.map((pattern) =>
-      Object.values(COLUMNS).map((getCell) => getCell(pattern, summary)),
+      Object.values(columns).map((getCell) => getCell(pattern, summary)),
     ),
   ];
   return rows.map((row) => row.map(csvCell).join(",") + ROW_END).join("");

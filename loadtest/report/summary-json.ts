@@ -3,6 +3,7 @@
  * The content of `summary.json`. Other people's programs read it, so fields are only added. Changing or removing one
  * increments `version`. Unless a field says otherwise, `null` means not measured or not applicable.
  */
+
 import type { PatternId } from "../../shared/patterns.ts";
 import type { Conclusions } from "../recommendations/conclusions.ts";
 import type { Guide } from "../recommendations/guide.ts";
@@ -13,6 +14,7 @@ import type { OutageResult } from "../scenarios/outage/results.ts";
 import type { Comparison, MetricComparison } from "../statistics/compare.ts";
 import type { Estimate } from "../statistics/interval.ts";
 import { longestOutageMs, summarizeOutages } from "../statistics/outage-summary.ts";
+import type { OverloadResult } from "../statistics/overload.ts";
 import { atTargetUtilization, type PatternResult, type Results } from "../statistics/results.ts";
 
 const FORMAT = "edge-kv-patterns/summary";
@@ -91,6 +93,8 @@ export interface PatternSummary {
   readonly p99AtWorkMs: number | null;
   readonly answers: number;
   readonly wrongAnswers: number;
+  /** The held overload, whose rejections are not `wrongAnswers`. Absent if not measured. */
+  readonly overload?: OverloadResult;
   /**
    * List price of a million requests of the lab's mix, without Postgres, CPU time and storage. Redis commands are counted by
    * the local stores, or estimated from the responses in a quick run and on a deployment.
@@ -206,6 +210,7 @@ function patternSummary(
   { hasReference }: Conclusions,
 ): PatternSummary {
   const [response] = result.response;
+  const { overload } = result;
   const outageMs = longestOutageMs(result, results);
   return {
     pattern: result.pattern.id,
@@ -223,6 +228,13 @@ function patternSummary(
     p99AtWorkMs: roundOrNull(atTargetUtilization(result)?.p99Ms?.value),
     answers: result.answers,
     wrongAnswers: result.wrongAnswers,
+    ...(overload && {
+      overload: {
+        ...overload,
+        failedShare: roundToFourDigits(overload.failedShare),
+        retainedThroughput: roundToFourDigits(overload.retainedThroughput),
+      },
+    }),
     usdPerMillion: roundOrNull(result.usdPerMillion),
     longestOutageMs: outageMs === null ? null : Math.round(outageMs),
     ...scenarioSummaries(results, result.pattern.id),

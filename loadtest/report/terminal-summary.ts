@@ -16,6 +16,7 @@ import {
 } from "../recommendations/headlines.ts";
 import { rankingTable } from "../recommendations/ranking-table.ts";
 import { scenarioTables, type TextTable } from "../recommendations/scenario-tables.ts";
+import { throughputTables } from "../recommendations/throughput-tables.ts";
 import type { Comparison } from "../statistics/compare.ts";
 import { timeText } from "../statistics/format.ts";
 import type { Results } from "../statistics/results.ts";
@@ -42,7 +43,7 @@ export function guideText(guide: Guide): string {
         ]
       : []),
     ...rankingLines(guide),
-    ...scenarioTables(results).flatMap(tableLines),
+    ...[...throughputTables(results), ...scenarioTables(results)].flatMap(tableLines),
     ...wrapWithLabel(
       "RESULTS",
       statements(conclusions).map(({ label, text }) => `${label}: ${text}`),

@@ -16,8 +16,10 @@ import { SCENARIO_IDS, scenariosSchema } from "./scenarios.ts";
 
 export const RUN_FORMAT = "edge-kv-patterns/run";
 export const RUN_VERSION = 6;
-/** Only runs against a deployment need version 7, so earlier releases can still read local runs. */
+/** Runs against a deployment. A run gets the lowest version that it needs, so that earlier releases can read it. */
 export const CONCURRENT_RUN = { version: 7, method: "concurrent" } as const;
+/** Local runs that measure throughput. Their method differs from that of earlier versions, so the rates do too. */
+export const THROUGHPUT_RUN_VERSION = 8;
 
 /** The doubt of a session that the daily limit or a bot challenge ended. It concerns the run, and not the pattern. */
 export const CUT_SHORT =
@@ -79,9 +81,15 @@ const requests = z.strictObject({
  * - `response`: a fixed number of requests (`tier`), each sent after the previous response;
  * - `capacity`: `callers` send as many requests as they can for `plannedMs`;
  * - `steady`: requests are sent at the constant rate `perSecond` for `plannedMs`, whether or not earlier requests have
- *   finished.
+ *   finished;
+ * - `overload` (since version 8): like `capacity`, but with the most callers, and held for much longer;
+ * - `recovery` (since version 8): like `capacity`, but with a few callers, after the overload.
  */
-const LOAD_KINDS = ["response", "capacity", "steady"] as const;
+const LOAD_KINDS = ["response", "capacity", "steady", "overload", "recovery"] as const;
+
+/** Whether a load's rejections are a result of the measurement, rather than errors. */
+export const testsOverload = ({ kind }: { readonly kind: string }): boolean =>
+  kind === "overload" || kind === "recovery";
 
 /**
  * How a `response` load was interleaved with those of other patterns. The columns have one entry for each round. The
@@ -294,7 +302,7 @@ const discardedAttempt = plannedSession.extend({ part: count, reason: z.string()
 
 export const runSchema = z.strictObject({
   format: z.literal(RUN_FORMAT),
-  version: z.literal([2, 3, 4, 5, RUN_VERSION, CONCURRENT_RUN.version]),
+  version: z.literal([2, 3, 4, 5, RUN_VERSION, CONCURRENT_RUN.version, THROUGHPUT_RUN_VERSION]),
   /** Since version 7: the patterns sent the slices of each round at the same time, instead of taking turns. */
   method: z.literal(CONCURRENT_RUN.method).optional(),
   id: z.string().regex(/^[\w.-]+$/),

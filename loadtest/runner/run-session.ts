@@ -13,7 +13,13 @@ import { type LoadSpec, type SendLoad, toSchedule } from "../plan/plan.ts";
 import type { Output, RequestRecord } from "../protocol/k6-output.ts";
 import { isRejection } from "../protocol/rejections.ts";
 import { toColumns } from "../run-file/requests.ts";
-import { CUT_SHORT, type Load, type Resources, type Session } from "../run-file/schema.ts";
+import {
+  CUT_SHORT,
+  type Load,
+  type Resources,
+  type Session,
+  testsOverload,
+} from "../run-file/schema.ts";
 import { callersText } from "../statistics/format.ts";
 import { mean } from "../statistics/quantile.ts";
 import {
@@ -105,17 +111,21 @@ function nullIfLoadFailed(error: unknown): null {
   throw error;
 }
 
+const indexesOf = (records: readonly RequestRecord[]) => records.map(({ index }) => index);
+
 async function measure(
   options: SessionOptions,
   tasks: TaskRunner,
   setupOutput: Output,
 ): Promise<FinishedSession> {
-  const { journey, repeat, isFreshProcess, signal, target } = options;
+  const { journey, repeat, isFreshProcess, signal } = options;
   const { obtained } = setupOutput;
-  const { loads, outputs, gaps, resources, stores } = await sendLoads(options, tasks, obtained);
+  const { loads, outputs, unknown, gaps, resources, stores } = await sendLoads(
+    options,
+    tasks,
+    obtained,
+  );
   const records = outputs.flatMap((output) => output.records);
-  const indexesOf = (some: readonly RequestRecord[]) => some.map(({ index }) => index);
-  const unknown = target.kind === "remote" ? indexesOf(records.filter(isRejection)) : undefined;
   const task = { kind: "verify", obtained, indexes: indexesOf(records), unknown } as const;
   let isBlocked = false;
   const verifyOutput = await tasks.run(task, { signal }).catch((error: unknown) => {
@@ -173,6 +183,7 @@ async function sendLoads(options: SessionOptions, tasks: TaskRunner, obtained: r
   const loads: Load[] = [];
   const outputs: Output[] = [];
   const gaps: string[] = [];
+  const expectedRejections: RequestRecord[][] = [];
   let first = 0;
   let generatorPid: number | null = null;
   const onStart = (pid: number) => {
@@ -197,6 +208,8 @@ async function sendLoads(options: SessionOptions, tasks: TaskRunner, obtained: r
     const output = await tasks.run(task, { signal, onStart, onOutput });
     first += spec.requests;
     outputs.push(output);
+    if (target.kind === "remote" || testsOverload(spec))
+      expectedRejections.push(output.records.filter(isRejection));
     gaps.push(...findGaps(spec, output.records.length));
     const load = turns ? toSlicedLoad(spec, output.records, turns) : toLoad(spec, output.records);
     if (spec.kind !== "warm-up") loads.push(load);
@@ -220,6 +233,7 @@ async function sendLoads(options: SessionOptions, tasks: TaskRunner, obtained: r
   const zeroMs = loads[0]?.startMs ?? 0;
   return {
     outputs,
+    unknown: indexesOf(expectedRejections.flat()),
     gaps,
     resources,
     stores,

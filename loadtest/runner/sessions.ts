@@ -268,6 +268,8 @@ function progressText(done: number, { kind, callers, requests, perSecond }: Load
     "warm-up": "warming up",
     response: `${formatInteger(done)} of ${formatInteger(requests)} requests, one caller`,
     capacity: `${callers} callers`,
+    overload: `holding ${callers} callers`,
+    recovery: "checking the recovery",
     steady: `${formatInteger(perSecond ?? 0)} requests a second`,
   }[kind];
 }

@@ -6,11 +6,17 @@
  * intervals do not overlap, and the difference is large. The bench finds smaller ones.
  */
 import type { PatternId } from "../../shared/patterns.ts";
-import { generatorOf, type Run } from "../run-file/schema.ts";
+import { generatorOf, type Run, THROUGHPUT_RUN_VERSION } from "../run-file/schema.ts";
 import { ERROR_RATE_MAX } from "./capacity.ts";
 import { type Estimate, isSignificantlyBetter } from "./interval.ts";
 import { isInterleaved } from "./load-numbers.ts";
-import { atTargetUtilization, callerCount, type PatternResult, type Results } from "./results.ts";
+import {
+  atTargetUtilization,
+  callerCount,
+  hasThroughput,
+  type PatternResult,
+  type Results,
+} from "./results.ts";
 
 /** The smallest ratio between two values that is reported as a difference. */
 const REPORTED_RATIOS_MIN = { response: 1.25, capacity: 1.25, tail: 2 } as const;
@@ -61,9 +67,11 @@ export function compareRuns(now: Results, before: Results): Comparison {
   const skipped = pairs
     .filter(({ result, earlier }) => workload(result) !== workload(earlier))
     .map(({ id }) => id);
-  const rows = pairs.flatMap(({ id, result, earlier }) =>
-    skipped.includes(id) ? [] : comparePattern(result, earlier, canDiffer),
-  );
+  const rows = pairs
+    .flatMap(({ id, result, earlier }) =>
+      skipped.includes(id) ? [] : comparePattern(result, earlier, canDiffer),
+    )
+    .filter(({ metric }) => metric === "response" || isSameThroughputMethod(now.run, before.run));
   const count = (kind: MetricComparison["difference"]) =>
     rows.filter(({ difference }) => difference === kind).length;
   return {
@@ -145,6 +153,9 @@ function classifyDifference(metric: ComparedMetric, now: Estimate, before: Estim
 const isSameMethod = (a: Run, b: Run): boolean =>
   a.method === b.method && a.sessions.some(isInterleaved) === b.sessions.some(isInterleaved);
 
+const isSameThroughputMethod = (a: Run, b: Run): boolean =>
+  a.version < THROUGHPUT_RUN_VERSION === b.version < THROUGHPUT_RUN_VERSION;
+
 /** Whether anything other than the patterns may have affected the run's measurements. */
 const isDoubtful = ({ sessions }: Run): boolean => sessions.some(({ doubts }) => doubts.length > 0);
 
@@ -163,6 +174,9 @@ function findCaveats({ run, patterns }: Results, before: Results): string[] {
       `The runs are not compared, because their load generators differ: ${generatorOf(run)} in this run, ${generatorOf(baseline)} in the other. Measure a new baseline.`,
     !isSameMethod(run, baseline) &&
       `Differences in response time are not reported, because ${methodDifference}. Measure a new baseline.`,
+    !isSameThroughputMethod(run, baseline) &&
+      [patterns, before.patterns].every(hasThroughput) &&
+      "Peak throughput and its P99 are not compared, because the runs measured them with different methods. Measure a new baseline.",
     doubtful.length > 0 &&
       `Speed is not compared, because the numbers of ${doubtful.join(" and ")} cannot be trusted. Measure again.`,
     [run, baseline].some((one) => !one.verdict.valid && !isDoubtful(one)) &&

@@ -3,9 +3,16 @@
  * A run's results for each pattern. The report, guide, summaries and comparisons use only these numbers, so they always
  * agree.
  */
+import { isRejection } from "../protocol/rejections.ts";
 import { STEADY_FRACTIONS, TARGET_UTILIZATION, TIERS, type TierId } from "../protocol/tiers.ts";
 import { scenarioFailures } from "../run-file/scenarios.ts";
-import type { Load, MeasuredPattern, Run, Session } from "../run-file/schema.ts";
+import {
+  type Load,
+  type MeasuredPattern,
+  type Run,
+  type Session,
+  testsOverload,
+} from "../run-file/schema.ts";
 import { computeDistanceResults, type DistanceResult } from "../scenarios/distance/results.ts";
 import { computeHotKeyResults, type HotKeyResult } from "../scenarios/hot-key/results.ts";
 import { computeOutageResults, type OutageResult } from "../scenarios/outage/results.ts";
@@ -24,6 +31,7 @@ import {
   type SessionLoadStats,
   sumBy,
 } from "./load-numbers.ts";
+import { computeOverload, type OverloadResult } from "./overload.ts";
 import { computeMeanRatios, computeSlowdown, type MeanRatio, referenceMeanUs } from "./paired.ts";
 import { usdPerMillion } from "./price.ts";
 import { mean } from "./quantile.ts";
@@ -60,6 +68,8 @@ export interface PatternResult {
   readonly roundTrips: RoundTrips | null;
   readonly capacity: CapacityResult | null;
   readonly sustained: SustainedRate | null;
+  /** Its rejections count towards neither `wrongAnswers` nor `errors`. */
+  readonly overload: OverloadResult | null;
   /** The time per request at the end of the longest series divided by that at its start, relative to the reference. */
   readonly slowdown: Estimate | null;
   /** At 50, 70 and 90% of the capacity. */
@@ -165,6 +175,7 @@ function computePatternResult(run: Run, pattern: MeasuredPattern): PatternResult
     roundTrips: computeRoundTrips(sessions),
     capacity: computeCapacity(groups, run.limit),
     sustained: run.version < 5 ? null : computeSustainedRate(sessions, run.limit),
+    overload: computeOverload(sessions),
     slowdown: computeSlowdown(loadsOf(tiers.at(-1))),
     steady: STEADY_FRACTIONS.flatMap((part) =>
       groups.filter(({ load }) => load.part === part).flatMap(toSteadyResult),
@@ -262,6 +273,7 @@ function countErrors({ operations }: MeasuredPattern, sessions: readonly Session
     for (const [index, { operation, status, error: code }] of outcomes.entries()) {
       const count = times[index] ?? 0;
       if (code === null || count === 0) continue;
+      if (testsOverload(load) && isRejection({ status, error: code })) continue;
       const error = {
         load: describeLoad(load),
         operation: operations[operation]?.label ?? "",

@@ -35,6 +35,8 @@ const VERSION = "k6 v1.8.1 (stand-in)";
 /** Every load takes the same time. */
 const LOAD_MS = 100;
 const SLICE_MS = 5;
+/** What callers that send as fast as they can get through in that time. */
+const LOAD_REQUESTS_MAX = 1_000;
 
 type Slice = Pick<Schedule, "first" | "requests">;
 
@@ -77,8 +79,13 @@ async function carryOut(task: Task): Promise<string[]> {
       if (FAKE_K6 === "throws") return [exceptionLine(new TypeError("held is undefined"))];
       if (hangs && !existsSync(FAKE_K6_PID)) writeFileSync(FAKE_K6_PID, String(process.pid));
       await sleep(hangs ? 1e9 : 0);
-      return task.load.turnUrl === undefined ? sendSlice(task.load, LOAD_MS) : takeTurns(task.load);
+      if (task.load.turnUrl !== undefined) return takeTurns(task.load);
+      return sendSlice(task.load.perSecond === null ? withinTime(task.load) : task.load, LOAD_MS);
   }
+}
+
+function withinTime({ first, requests }: Slice): Slice {
+  return { first, requests: Math.min(requests, LOAD_REQUESTS_MAX) };
 }
 
 async function sendSlice(slice: Slice, durationMs: number): Promise<string[]> {

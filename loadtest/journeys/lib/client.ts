@@ -63,7 +63,9 @@ export interface Client {
   sendAll(calls: readonly Call[]): HttpResponse[];
   /** Like `sendAll`, but without retries. */
   sendAllOnce(calls: readonly Call[]): HttpResponse[];
-  /** Whether a request to a deployment may or may not have been applied. Never true for a local service. */
+  /** Whether the service is a deployment, or is being overloaded on purpose. */
+  readonly mayReject: boolean;
+  /** Whether a request may or may not have been applied. Never true unless `mayReject` is. */
   isUnknown(response: HttpResponse): boolean;
 }
 
@@ -82,14 +84,17 @@ function inspect({ task, isRemote }: Service, response: HttpResponse): HttpRespo
 }
 
 export function createClient(service: Service): Client {
+  const { isRemote, task } = service;
+  const mayReject = isRemote || (task?.kind === "load" && task.load.expectsRejections === true);
   return {
+    mayReject,
     send(call) {
       const { method, url, body, params } = buildRequest(service, call);
       return inspect(service, reply(http.request(method, url, body, params)));
     },
     sendAll: (calls) => sendWithRetries(service, calls),
     sendAllOnce: (calls) => sendInBatches(service, calls),
-    isUnknown: (response) => service.isRemote && isBusy(response),
+    isUnknown: (response) => mayReject && isBusy(response),
   };
 }
 
