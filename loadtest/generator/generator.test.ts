@@ -100,6 +100,12 @@ describe("the built-in generator", () => {
     expect(pids.size).toBe(1);
   });
 
+  it("evaluates the modules that a script imports only once", async ({ expect }) => {
+    writeFileSync(join(generator.folder, "imported.ts"), 'console.log("evaluated");');
+    const path = writeScript("", { head: 'import "./imported.ts";' });
+    expect([await printedBy(path), await printedBy(path)]).toEqual([["evaluated"], []]);
+  });
+
   it("sends a User-Agent", async ({ expect }) => {
     const [agent] = await printedBy(writeScript('console.log(get("/agent").body);'));
     expect(agent).toMatch(/^edge-kv-patterns-lab\/\d/);

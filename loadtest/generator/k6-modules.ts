@@ -60,7 +60,11 @@ export function strict<Members extends object>(name: string, members: Members): 
 /** Returns the exports of each module, by its name. */
 export function createK6Modules(host: Host): Record<string, Readonly<Record<string, unknown>>> {
   const execution = strict("exec", {
-    vu: strict("exec.vu", { idInTest: host.id }),
+    vu: strict("exec.vu", {
+      get idInTest() {
+        return host.id;
+      },
+    }),
     get scenario() {
       return strict("exec.scenario", host.scenario());
     },

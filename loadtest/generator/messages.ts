@@ -49,7 +49,7 @@ export interface ThreadData {
 export const SHARED = { hasReply: 0, never: 1 } as const;
 
 export type Command =
-  /** Evaluates the script from scratch, and returns its options. Setup and teardown have the `id` 0. */
+  /** Evaluates the script again, and returns its options. Setup and teardown have the `id` 0. */
   | { readonly kind: "load"; readonly job: Job; readonly id: number }
   /** Calls an exported function with the result of the setup, as JSON. Returns the function's result. */
   | { readonly kind: "call"; readonly name: string; readonly data: string }

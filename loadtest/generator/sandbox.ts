@@ -1,7 +1,9 @@
 /**
  * @module
- * Evaluates a k6 script in a new JavaScript context. Like a virtual user in k6, it has its own module variables, and
- * none of Node's globals or modules.
+ * Evaluates k6 scripts in a JavaScript context that has none of Node's globals or modules.
+ *
+ * Each evaluation gives the script fresh module variables, as in k6. The modules that it imports are evaluated only once,
+ * because compiling them again costs about as much CPU time as a short load. They must therefore hold no state.
  */
 import { readFileSync } from "node:fs";
 import { pathToFileURL } from "node:url";
@@ -18,15 +20,14 @@ export interface SandboxHost extends Host {
   print(line: string): void;
 }
 
-/** Returns the script's exports. */
-export async function evaluateScript({ path, env }: Job, host: SandboxHost): Promise<object> {
-  const scriptUrl = pathToFileURL(path);
+/** Returns a function that evaluates a script, and returns its exports. */
+export function createSandbox(host: SandboxHost): (job: Job) => Promise<object> {
+  let scriptUrl = "";
   // Without this option, every access to a global such as `Math` would go through a slow interceptor.
   const context = createContext(constants.DONT_CONTEXTIFY);
   for (const name of V8_GLOBALS) delete context[name];
   const print = (line: unknown) => host.print(String(line));
   Object.assign(context, {
-    __ENV: { ...env },
     console: strict("console", { log: print, warn: print }),
     open(file: string, mode?: string) {
       if (mode !== undefined) throw unsupported("opening a binary file");
@@ -65,10 +66,14 @@ export async function evaluateScript({ path, env }: Job, host: SandboxHost): Pro
     return module;
   }
 
-  const script = getModule(scriptUrl.href);
-  await script.link((specifier, { identifier }) =>
-    getModule(/^\.{0,2}\//.test(specifier) ? new URL(specifier, identifier).href : specifier),
-  );
-  await script.evaluate();
-  return script.namespace;
+  return async ({ path, env }) => {
+    scriptUrl = pathToFileURL(path).href;
+    context["__ENV"] = { ...env };
+    const script = createModule(scriptUrl);
+    await script.link((specifier, { identifier }) =>
+      getModule(/^\.{0,2}\//.test(specifier) ? new URL(specifier, identifier).href : specifier),
+    );
+    await script.evaluate();
+    return script.namespace;
+  };
 }

@@ -28,7 +28,7 @@ const optionsSchema = z.strictObject({
 
 type Scenario = z.infer<typeof optionsSchema>["scenarios"]["load"];
 
-/** Runs one script after another. It reuses its threads, but no script sees the state of an earlier one. */
+/** Runs one script after another. It reuses its threads, but no script sees the variables of an earlier one. */
 export class ScriptRunner {
   readonly #users: VirtualUser[] = [];
   readonly #iterations = sharedIntegers(1);

@@ -16,7 +16,7 @@ import {
   type ThreadMessage,
   type ThreadRequest,
 } from "./messages.ts";
-import { evaluateScript, type SandboxHost } from "./sandbox.ts";
+import { createSandbox, type SandboxHost } from "./sandbox.ts";
 
 const { replies, shared, iterations }: ThreadData = workerData;
 const sources = new Map<string, string>();
@@ -24,6 +24,8 @@ const lines: string[] = [];
 let script: object = {};
 let scenario: ReturnType<SandboxHost["scenario"]> | null = null;
 let failedChecks = 0;
+let userId = 0;
+const evaluateScript = createSandbox(createHost());
 
 // With this module in the cache, the other threads start without loading the type stripper.
 flushCompileCache();
@@ -55,7 +57,8 @@ function postAndWait<Value>(request: ThreadRequest): Value {
 async function perform(command: Command): Promise<unknown> {
   scenario = null;
   if (command.kind === "load") {
-    script = await evaluateScript(command.job, createHost(command.id));
+    userId = command.id;
+    script = await evaluateScript(command.job);
     return Reflect.get(script, "options");
   }
   const data: unknown = JSON.parse(command.data);
@@ -76,9 +79,11 @@ function callExport(name: string, data: unknown): unknown {
   return exported(data);
 }
 
-function createHost(id: number): SandboxHost {
+function createHost(): SandboxHost {
   return {
-    id,
+    get id() {
+      return userId;
+    },
     scenario() {
       if (scenario === null) throw unsupported("exec.scenario outside the scenario");
       return scenario;

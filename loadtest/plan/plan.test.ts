@@ -124,6 +124,13 @@ describe("the search for a sustained rate", () => {
     expect(computeSustainedRate([session], DEFAULT_LIMIT)?.perSecond).toBe(rate);
   });
 
+  it("uses only the callers that a rate needs, except against a deployment", async ({ expect }) => {
+    const callersAtHalf = async (isRemote: boolean) =>
+      (await search(2_000, isRemote, { vus: 64 })).session.loads.find(({ part }) => part === 0.5)
+        ?.callers;
+    expect([await callersAtHalf(false), await callersAtHalf(true)]).toEqual([29, 64]);
+  });
+
   it("reports the lowest rate of the repeats, and none if one of them had none", async ({
     expect,
   }) => {

@@ -72,6 +72,9 @@ export interface PlannedSession extends Pick<LabOptions, "tiers" | "vus" | "limi
 const WARMUP: LoadSpec = { kind: "warm-up", callers: 8, requests: 2_000, forMs: 800 };
 /** Interleaved sessions warm up at the same time. They get more time, so that each sends the same number of requests. */
 const SHARED_WARMUP: LoadSpec = { ...WARMUP, callers: 2, forMs: 120_000 };
+/** A Worker reaches its full speed only after about 2,500 requests. */
+const THROUGHPUT_WARMUP: LoadSpec = { ...WARMUP, requests: 3_000, forMs: 20_000 };
+const WARMUPS = { response: SHARED_WARMUP, throughput: THROUGHPUT_WARMUP, sdk: WARMUP };
 const SDK_TIERS: TierId[] = ["light"];
 const LEVEL_DURATION_MS = 600;
 /** Against a deployment, a level also lasts long enough for each caller to receive this many responses. */
@@ -91,6 +94,7 @@ const TAIL_SAMPLE_SIZE = 340;
 const STEADY_MS_MIN = 1_000;
 const STEADY_MS_MAX = 4_000;
 const STEADY_PER_SECOND_MAX = 2_000;
+const SPARE_CALLERS = 4;
 /** The further fractions of the peak throughput to try, until one is sustained. */
 const LOWER_FRACTIONS = [0.35, 0.25, 0.15, 0.1];
 /**
@@ -147,7 +151,7 @@ export function planSessions(
 }
 
 const warmupOf = ({ isRemote, kind }: PlannedSession): LoadSpec[] =>
-  isRemote ? [] : [kind === "response" ? SHARED_WARMUP : WARMUP];
+  isRemote ? [] : [WARMUPS[kind]];
 
 /**
  * Sends the loads of a session.
@@ -196,7 +200,9 @@ const referenceRequestCount = ({ kind, hasReference, tiers }: PlannedSession): n
 /** Doubles the callers until the service is overloaded. */
 async function sendLevels(
   send: SendLoad,
-  { vus, limit }: PlannedSession, responseMs: number): Promise<Load[]> {
+  { vus, limit }: PlannedSession,
+  responseMs: number,
+): Promise<Load[]> {
   const overloadUs = (OVERLOAD_LATENCY_MS + responseMs) * 1_000;
   const levels: Load[] = [];
   for (const callers of levelsUpTo(vus)) {
@@ -232,13 +238,22 @@ async function sendSteadyLoads(send: SendLoad, peak: number, plan: PlannedSessio
     const forMs = Math.min(STEADY_MS_MAX, Math.max(shortestMs, tailMs));
     const requests = countFor(forMs);
     if (isLower) requestsForLowerRates -= requests;
-    const spec: LoadSpec = { kind: "steady", callers: plan.vus, part, perSecond, forMs, requests };
+    const callers = steadyCallers(perSecond, plan);
+    const spec: LoadSpec = { kind: "steady", callers, part, perSecond, forMs, requests };
     const holds = async () => isSustained(await send(spec), plan.limit);
     const mayRetry = isUndecided && !plan.isRemote;
     if ((await holds()) || (mayRetry && (await holdsRepeatedly(holds))))
       highestHeld = Math.max(highestHeld, part);
     else lowestFailed = Math.min(lowestFailed, part);
   }
+}
+
+/**
+ * Each caller takes CPU time from a local service. With this many, a request starts late only if its caller's previous
+ * one took longer than the limit.
+ */
+function steadyCallers(perSecond: number, { vus, limit, isRemote }: PlannedSession): number {
+  return isRemote ? vus : Math.min(vus, Math.ceil((perSecond * limit.ms) / 1_000) + SPARE_CALLERS);
 }
 
 async function holdsRepeatedly(holds: () => Promise<boolean>): Promise<boolean> {

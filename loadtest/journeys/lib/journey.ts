@@ -10,6 +10,7 @@
  *    no request lines, so they are never counted as load.
  *
  * Use only the k6 features in `../../generator/k6-modules.ts`, because the built-in generator runs the same scripts.
+ * Keep a virtual user's state in the script itself, because that generator evaluates imported modules only once.
  *
  * k6 interprets JavaScript slowly: a loop of ten iterations takes a tenth as long as a request, and printing the
  * request lines costs about a tenth of k6's CPU time. Keep `request` simple, and compute expected results in

@@ -17,7 +17,7 @@ import {
 } from "./generator.ts";
 
 const NODE_FLAGS = ["--experimental-vm-modules", "--disable-warning=ExperimentalWarning"];
-/** Enough for one repeat. A script's context is never freed, so a session with 64 callers leaves about 140 MiB behind. */
+/** Enough for one repeat. An evaluated script is never freed, so each load leaves some memory behind. */
 const SESSIONS_PER_PROCESS_MAX = 12;
 
 export function builtInGenerator(): Generator {
