@@ -170,7 +170,7 @@ describe("a long series of two patterns", () => {
   it("is interleaved with each other and with the reference", async ({ expect }) => {
     const out = join(folder, "interleaved");
     const args = ["--pattern", "leaderboard,quorum-consistency", "--tier", "medium", "--out", out];
-    await start("lab.ts", [...args, ...SMALL]).ended;
+    await start("lab.ts", ["--quick", ...args, ...TARGET]).ended;
     const { patterns, ratios, run } = computeResults(runIn(out));
     const sliced = run.sessions.flatMap(({ loads }) => loads.flatMap(({ slices }) => slices ?? []));
     expect(sliced.map(({ group }) => group)).toEqual(

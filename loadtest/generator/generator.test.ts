@@ -111,7 +111,7 @@ describe("the built-in generator", () => {
     expect(agent).toMatch(/^edge-kv-patterns-lab\/\d/);
   });
 
-  it("passes its process on to the next session, up to a limit", async ({
+  it("passes its process on to the next session, up to a limit, or shares it", async ({
     expect,
     onTestFinished,
   }) => {
@@ -130,6 +130,12 @@ describe("the built-in generator", () => {
       tasks.close();
     }
     expect(pids.map((pid) => pid === pids[0])).toEqual([...Array(12).fill(true), false]);
+
+    for (const tasks of [1, 2].map(() => open({ ...script, sharesProcess: true }))) {
+      await tasks.run({ kind: "setup", obtained: [] }, { onStart: (pid) => pids.push(pid) });
+      tasks.close();
+    }
+    expect(new Set(pids.slice(12)).size).toBe(1);
   });
 
   it("divides shared iterations among the users", async ({ expect }) => {

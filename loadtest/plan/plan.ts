@@ -56,9 +56,10 @@ export interface PlannedSession extends Pick<LabOptions, "tiers" | "vus" | "limi
   /**
    * - `response`: one caller, whose requests are interleaved with those of the other patterns in the same `group`;
    * - `throughput`: many callers, and then constant rates, while nothing else runs;
+   * - `peak`: the best number of callers, in turns with the other patterns;
    * - `sdk`: one caller that alternates between our limiter and `@upstash/ratelimit`.
    */
-  readonly kind: "response" | "throughput" | "sdk";
+  readonly kind: "response" | "throughput" | "peak" | "sdk";
   /** Display name of the sessions that are measured together, such as `response times, repeat 2`. */
   readonly group: string;
   /** Whether this is the single series for the heavier tiers. */
@@ -74,8 +75,16 @@ const WARMUP: LoadSpec = { kind: "warm-up", callers: 8, requests: 2_000, forMs: 
 const SHARED_WARMUP: LoadSpec = { ...WARMUP, callers: 2, forMs: 120_000 };
 /** A Worker reaches its full speed only after about 2,500 requests. */
 const THROUGHPUT_WARMUP: LoadSpec = { ...WARMUP, requests: 3_000, forMs: 20_000 };
-const WARMUPS = { response: SHARED_WARMUP, throughput: THROUGHPUT_WARMUP, sdk: WARMUP };
+const WARMUPS = {
+  response: SHARED_WARMUP,
+  throughput: THROUGHPUT_WARMUP,
+  peak: THROUGHPUT_WARMUP,
+  sdk: WARMUP,
+};
 const SDK_TIERS: TierId[] = ["light"];
+export const PEAK_TURN = { forMs: 500, requests: 10_000 } as const;
+/** The measured rounds of the `peak` sessions, which follow one unmeasured round. */
+export const PEAK_ROUNDS = 10;
 const LEVEL_DURATION_MS = 600;
 /** Against a deployment, a level also lasts long enough for each caller to receive this many responses. */
 const LEVEL_RESPONSES_MIN = 10;
@@ -122,11 +131,15 @@ export function planSessions(
   const [lightest, heavier] = [chosenTiers.slice(0, 1), chosenTiers.slice(1)];
   const sessionsOf = (kind: PlannedSession["kind"], repeat: number, tiers: readonly TierId[]) => {
     const [isSdk, isLong] = [kind === "sdk", tiers === heavier];
-    const when = isLong ? "heavier tiers" : `repeat ${repeat + 1}`;
+    const when = isLong
+      ? "heavier tiers"
+      : kind === "peak"
+        ? "peak throughput"
+        : `repeat ${repeat + 1}`;
     return (isSdk ? sdkJourneys : journeys).map((journey) => {
       const subject = isSdk ? SDK_NAME : journey.meta.pattern;
       const name = `${subject}${kind === "throughput" ? ", throughput" : ""}, ${when}`;
-      const group = kind === "response" ? `response times, ${when}` : name;
+      const group = kind === "response" ? `response times, ${when}` : kind === "peak" ? when : name;
       return { journey, kind, repeat, tiers, name, group, isSdk, isLong };
     });
   };
@@ -143,6 +156,7 @@ export function planSessions(
       ...throughputOf(repeat),
       ...sessionsOf("sdk", repeat, SDK_TIERS),
     ]),
+    ...(isRemote || journeys.length < 2 ? [] : sessionsOf("peak", 0, [])),
     ...(heavier.length === 0 ? [] : sessionsOf("response", 0, heavier)),
   ].filter(({ kind }) => kind === "response" || !options.isQuick);
   const hasReference = chosenTiers.some((tier) => tier !== "light");
@@ -154,7 +168,7 @@ const warmupOf = ({ isRemote, kind }: PlannedSession): LoadSpec[] =>
   isRemote ? [] : [WARMUPS[kind]];
 
 /**
- * Sends the loads of a session.
+ * Sends the loads of a session. A `peak` session only warms up here, because its turns depend on the other sessions.
  *
  * @param responseMs how long a deployment took to respond to a single caller of this pattern, or 0 for a local target
  */
@@ -165,6 +179,7 @@ export async function sendLoads(
 ): Promise<void> {
   const { kind, tiers } = plan;
   for (const warmup of warmupOf(plan)) await send(warmup);
+  if (kind === "peak") return;
   if (kind === "throughput") {
     const sendAtDistance: SendLoad = (spec) => send({ ...spec, responseMs });
     const levels = await sendLevels(sendAtDistance, plan, responseMs);
@@ -272,6 +287,7 @@ const steadyRequestsMax = ({ isRemote }: PlannedSession): number =>
 export function maxRequestCount(plan: PlannedSession): number {
   const { kind, tiers, vus } = plan;
   const warmup = sumBy(warmupOf(plan), ({ requests, callers }) => requests + callers);
+  if (kind === "peak") return warmup + (1 + PEAK_ROUNDS) * (PEAK_TURN.requests + vus);
   if (kind !== "throughput") return warmup + requestCount(tiers) + referenceRequestCount(plan);
   const levels = sumBy(levelsUpTo(vus), (callers) => callers + LEVEL_REQUESTS_MAX);
   const connections = vus * (STEADY_FRACTIONS.length + LOWER_FRACTIONS.length);

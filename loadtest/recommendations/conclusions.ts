@@ -3,12 +3,13 @@
  * Decides what a run shows. The report and the summaries take every winner, degradation and bottleneck from here,
  * so they cannot disagree.
  *
- * 1. One pattern has a lower mean time than another only if the 95% interval of their paired ratio excludes 1. For other
- *    measures, and in runs without slices, their own intervals must not overlap. Patterns that nothing beats are tied.
+ * 1. One pattern has a lower mean time or a higher peak than another only if the 95% interval of their paired ratio
+ *    excludes 1. For other measures, and if they took no turns, their own intervals must not overlap.
+ *    Patterns that nothing beats are tied.
  * 2. A pattern slows down with its data only if it does so relative to a reference that ran in the same rounds.
  * 3. A bottleneck is the run's only if more than half of the patterns have it.
  * 4. Outages are measured once, so one is shorter only if the other takes over twice as long.
- * 5. An untrustworthy run shows none of these, except paired ratios, which survive a busy machine. A pattern that
+ * 5. An untrustworthy run shows none of these, except the ratios of mean times, which survive a busy machine. A pattern that
  *    failed takes no part.
  */
 import type { PatternId } from "../../shared/patterns.ts";
@@ -144,9 +145,16 @@ export function drawConclusions(results: Results): Conclusions {
   };
 }
 
-function beats(measure: Measure, one: Entry, other: Entry, { ratios }: Results): boolean {
+function beats(
+  measure: Measure,
+  one: Entry,
+  other: Entry,
+  { ratios, peakRatios }: Results,
+): boolean {
   const [a, b] = [one.estimate, other.estimate];
   if (measure === "mean" && ratios.length > 0) return isFaster(one.pattern, other.pattern, ratios);
+  if (measure === "capacity" && peakRatios.length > 0 && a.value > 0 && b.value > 0)
+    return isFaster(one.pattern, other.pattern, peakRatios);
   if (measure === "outage") return 2 * Math.max(OUTAGE_MS_MIN, a.value) < b.value;
   return isSignificantlyBetter(a, b, MEASURES[measure].better);
 }

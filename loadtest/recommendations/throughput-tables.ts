@@ -1,11 +1,41 @@
 /** @module The results with many callers as tables of plain text, for the report, the terminal and the summary. */
-import { percent, percentText } from "../statistics/format.ts";
+import { percent, percentText, quantileText, rateText, timeText } from "../statistics/format.ts";
 import type { Results } from "../statistics/results.ts";
 import type { TextTable } from "./scenario-tables.ts";
 
+const BUSY_NOTE = "The machine was busy, so these figures may differ on a quiet one.";
+
 /** Leaves out the tables whose loads the run did not send. */
 export const throughputTables = (results: Results): TextTable[] =>
-  [overloadTable(results)].filter(({ rows }) => rows.length > 0);
+  [peakTable(results), overloadTable(results)].filter(({ rows }) => rows.length > 0);
+
+function peakTable({ patterns, peakRatios, limit, trust }: Results): TextTable {
+  return {
+    id: "peak",
+    title: "Peak throughput",
+    columns: ["Pattern", "Peak", "Callers", quantileText(limit.quantile), "Generator's CPU"],
+    rows: patterns.flatMap(({ pattern, capacity }) => {
+      if (!capacity?.perSecond || !capacity.atPeak) return [];
+      const { limitMs, generatorCpuShare: share } = capacity.atPeak;
+      return [
+        [
+          pattern.id,
+          rateText(capacity.perSecond.value),
+          String(capacity.callers),
+          timeText(limitMs),
+          share === null ? "–" : percentText(share),
+        ],
+      ];
+    }),
+    notes: [
+      "Each pattern is measured at its best number of callers. The last column is the load generator's share of the machine's CPU, which the service could not use.",
+      ...(peakRatios.length > 0
+        ? ["The patterns took turns, and are compared round by round."]
+        : []),
+      ...(trust.isDisturbed ? [BUSY_NOTE] : []),
+    ],
+  };
+}
 
 function overloadTable({ patterns }: Results): TextTable {
   const held = patterns.flatMap(({ pattern, overload }) =>
@@ -23,9 +53,7 @@ function overloadTable({ patterns }: Results): TextTable {
     ]),
     notes: [
       `${held[0]?.callers} callers sent requests for ${held[0]?.seconds} seconds. Their throughput is relative to the fastest level before. A pattern has recovered if a few callers then get at least half of their earlier rate, and at most 1% errors.`,
-      ...(held.some(({ isMachineBusy }) => isMachineBusy)
-        ? ["The machine was busy, so these figures may differ on a quiet one."]
-        : []),
+      ...(held.some(({ isMachineBusy }) => isMachineBusy) ? [BUSY_NOTE] : []),
     ],
   };
 }

@@ -133,6 +133,7 @@ const COLUMNS: Columns = {
 
 /** Appended if the run held an overload. */
 const THROUGHPUT_COLUMNS: Columns = {
+  generator_cpu_share: ({ generatorCpuShare }) => generatorCpuShare ?? null,
   overload_failed_share: ({ overload }) => overload?.failedShare ?? null,
   overload_retained_throughput: ({ overload }) => overload?.retainedThroughput ?? null,
   overload_recovered: ({ overload }) => overload?.hasRecovered ?? null,

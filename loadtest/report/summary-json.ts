@@ -83,6 +83,8 @@ export interface PatternSummary {
    * the limit. `null` if even one caller misses the limit, or if it was not measured.
    */
   readonly capacityPerSecond: Interval | null;
+  /** The load generator's share of the machine's CPU at that rate. Absent for deployments and older runs. */
+  readonly generatorCpuShare?: number | null;
   /** The arrival rate at which the limit held in every repeat, timed from the scheduled start. `null` if none did. */
   readonly sustainedPerSecond: number | null;
   /** Time per request in the last fifth of the longest series divided by that in the first, corrected for drift. */
@@ -210,7 +212,7 @@ function patternSummary(
   { hasReference }: Conclusions,
 ): PatternSummary {
   const [response] = result.response;
-  const { overload } = result;
+  const { capacity, overload } = result;
   const outageMs = longestOutageMs(result, results);
   return {
     pattern: result.pattern.id,
@@ -222,6 +224,7 @@ function patternSummary(
     p99Ms: roundOrNull(response?.p99Ms?.value),
     roundTrips: result.roundTrips?.isLowerBound ? null : roundOrNull(result.roundTrips?.mean),
     capacityPerSecond: interval(result.capacity?.perSecond),
+    ...(capacity?.atPeak && { generatorCpuShare: roundOrNull(capacity.atPeak.generatorCpuShare) }),
     sustainedPerSecond: roundOrNull(result.sustained?.perSecond),
     slowdown: interval(result.slowdown),
     drift: hasReference ? roundOrNull(result.response.at(-1)?.drift) : null,

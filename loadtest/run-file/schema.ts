@@ -82,10 +82,11 @@ const requests = z.strictObject({
  * - `capacity`: `callers` send as many requests as they can for `plannedMs`;
  * - `steady`: requests are sent at the constant rate `perSecond` for `plannedMs`, whether or not earlier requests have
  *   finished;
+ * - `peak` (since version 8): one turn at the best `capacity` level. The nth turns of all patterns form a round;
  * - `overload` (since version 8): like `capacity`, but with the most callers, and held for much longer;
  * - `recovery` (since version 8): like `capacity`, but with a few callers, after the overload.
  */
-const LOAD_KINDS = ["response", "capacity", "steady", "overload", "recovery"] as const;
+const LOAD_KINDS = ["response", "capacity", "steady", "peak", "overload", "recovery"] as const;
 
 /** Whether a load's rejections are a result of the measurement, rather than errors. */
 export const testsOverload = ({ kind }: { readonly kind: string }): boolean =>
@@ -198,7 +199,7 @@ const session = z.strictObject({
   ),
   /**
    * Counters of the stores and their endpoints, from before the warm-up until after the last load. `null` for a remote
-   * target, for an interleaved session, or if an endpoint restarted. `commands` is `null` if the store itself was not counted.
+   * target, for a session that took turns, or if an endpoint restarted. `commands` is `null` if the store itself was not counted.
    */
   stores: z
     .array(z.strictObject({ id: z.string(), requests: count, commands: count.nullable() }))

@@ -27,7 +27,7 @@ describe("the progress of a run", () => {
       vi.advanceTimersByTime(48_000);
     }
     expect(written).toHaveLength(21);
-    expect(written.at(-1)).toBe("[16:00 elapsed, about 7 min left] step 21\n");
+    expect(written.at(-1)).toBe("[16:00 elapsed, about 8 min left] step 21\n");
   });
 
   it("follows a deployment's round trip at first, and then the pace of its load", ({ expect }) => {
@@ -51,7 +51,7 @@ describe("the progress of a run", () => {
     progress.beginSessions("step 1", sessions);
     progress.update("warming up", 0);
     vi.advanceTimersByTime(2_000);
-    expect(written.at(-1)).toBe("\r\x1b[K[0:02 elapsed, about 8 min left] step 1: warming ");
+    expect(written.at(-1)).toBe("\r\x1b[K[0:02 elapsed, about 12 min left] step 1: warming");
     progress.end();
     expect(vi.getTimerCount()).toBe(0);
   });

@@ -10,7 +10,7 @@ import { sumBy } from "../statistics/load-numbers.ts";
 import { DeploymentPace } from "./deployment-pace.ts";
 
 /** Rough durations on two cores. Only the first estimate relies on them, because the run's own pace corrects them. */
-const TYPICAL_MS = { request: 2.5, throughputSession: 16_000 } as const;
+const TYPICAL_MS = { request: 2.5, throughput: 24_000, peak: 14_000 } as const;
 /** A scenario's duration per pattern, which hardly depends on the machine. */
 const SCENARIO_MS: Readonly<Record<ScenarioId, number>> = {
   outage: 42_000,
@@ -24,8 +24,8 @@ const CLEAR_LINE = "\r\x1b[K";
 
 const typicalMs = (sessions: readonly PlannedSession[]): number =>
   sumBy(sessions, (session) =>
-    session.kind === "throughput"
-      ? TYPICAL_MS.throughputSession
+    session.kind === "throughput" || session.kind === "peak"
+      ? TYPICAL_MS[session.kind]
       : maxRequestCount(session) * TYPICAL_MS.request,
   );
 

@@ -59,6 +59,8 @@ export interface SessionOptions extends Script {
   readonly signal: AbortSignal;
   /** Given if the session's `response` load is interleaved with those of other sessions. */
   readonly turnTaking?: TurnTaking;
+  /** Given if the session shares the machine with others, so that the caller samples all of them. */
+  readonly sampling?: SharedSampling;
 }
 
 interface TurnTaking {
@@ -66,8 +68,12 @@ interface TurnTaking {
   readonly group: string;
   /** Filled in while the load is sent. */
   readonly turns: readonly Turn[];
+}
+
+interface SharedSampling {
   onStart(generatorPid: number): void;
-  resources(): Promise<Resources>;
+  /** @param startMs the start of the session's first load */
+  resources(startMs: number): Promise<Resources>;
 }
 
 export interface FinishedSession {
@@ -178,7 +184,7 @@ async function measure(
 }
 
 async function sendLoads(options: SessionOptions, tasks: TaskRunner, obtained: readonly string[]) {
-  const { target, signal, drive, onProgress, onNote, turnTaking } = options;
+  const { target, signal, drive, onProgress, onNote, turnTaking, sampling } = options;
   const stack = target.stack();
   const loads: Load[] = [];
   const outputs: Output[] = [];
@@ -188,7 +194,7 @@ async function sendLoads(options: SessionOptions, tasks: TaskRunner, obtained: r
   let generatorPid: number | null = null;
   const onStart = (pid: number) => {
     generatorPid = pid;
-    turnTaking?.onStart(pid);
+    sampling?.onStart(pid);
   };
   const send: SendLoad = async (spec) => {
     throwIfStopped(signal);
@@ -225,9 +231,12 @@ async function sendLoads(options: SessionOptions, tasks: TaskRunner, obtained: r
     const resources = sampler.resources(loads[0]?.startMs ?? Date.now());
     return { resources, stores: diffStoreCounters(before, await countStores()) };
   };
-  const { resources, stores } = await (turnTaking === undefined
+  const { resources, stores } = await (sampling === undefined
     ? sampleAlone()
-    : drive(send).then(async () => ({ resources: await turnTaking.resources(), stores: null })));
+    : drive(send).then(async () => ({
+        resources: await sampling.resources(loads[0]?.startMs ?? 0),
+        stores: null,
+      })));
   // The processes of an unknown local service cannot be distinguished from other programs.
   if (target.kind === "local" && stack === null) resources.machineCpuMs = null;
   const zeroMs = loads[0]?.startMs ?? 0;

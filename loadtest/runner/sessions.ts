@@ -2,6 +2,7 @@
  * @module
  * Measures all sessions of a run. A step is one session, or a group of sessions that take turns.
  */
+
 import { execFile } from "node:child_process";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -20,9 +21,10 @@ import { needsMeasuring } from "../plan/resume.ts";
 import { hash32 } from "../protocol/random.ts";
 import { TIERS } from "../protocol/tiers.ts";
 import type { Journal } from "../run-file/journal.ts";
-import { isCutShort, type Session } from "../run-file/schema.ts";
+import { isCutShort, type Run, type Session } from "../run-file/schema.ts";
+import { computeCapacity } from "../statistics/capacity.ts";
 import { formatInteger } from "../statistics/format.ts";
-import { computeLoadStats, sumBy } from "../statistics/load-numbers.ts";
+import { computeLoadStats, groupRepeats, sumBy } from "../statistics/load-numbers.ts";
 import { SDK_NAME } from "../statistics/sdk-comparison.ts";
 import {
   type Generator,
@@ -32,6 +34,7 @@ import {
 } from "./generators/generator.ts";
 import { BlockedError, stopOnRefusal } from "./generators/stop-on-refusal.ts";
 import { interleave, type Participant } from "./interleaving/interleave.ts";
+import { takePeakTurns } from "./interleaving/peak-turns.ts";
 import { requireReachable } from "./probe-target.ts";
 import { type MeasuredStep, remeasureDisturbed } from "./remeasure.ts";
 import type { RunProgress } from "./run-progress.ts";
@@ -233,6 +236,13 @@ async function measureOnce(
   };
   const [first] = members;
   if (first === undefined) return [];
+  if (first.kind === "peak") {
+    const patterns = members.map((one) => ({
+      ...toParticipant(one),
+      callers: bestCallers(one, journal.saved),
+    }));
+    return takePeakTurns({ target, seed: hash32(seed, first.step), patterns });
+  }
   if (first.kind !== "response") {
     await target.restartWorker?.();
     const isFreshProcess = target.restartWorker !== null;
@@ -255,6 +265,11 @@ async function measureOnce(
   });
 }
 
+function bestCallers({ journey }: PlannedSession, run: Run): number {
+  const own = run.sessions.filter(({ pattern }) => pattern === journey.meta.pattern);
+  return computeCapacity(groupRepeats(own), run)?.bestLevel?.callers ?? 1;
+}
+
 /** The pattern's mean response time with a single caller, or 0 if that has not been measured. */
 function typicalResponseMs({ journey }: PlannedSession, measured: readonly Session[]): number {
   const load = measured
@@ -268,6 +283,7 @@ function progressText(done: number, { kind, callers, requests, perSecond }: Load
     "warm-up": "warming up",
     response: `${formatInteger(done)} of ${formatInteger(requests)} requests, one caller`,
     capacity: `${callers} callers`,
+    peak: `taking turns, ${callers} callers`,
     overload: `holding ${callers} callers`,
     recovery: "checking the recovery",
     steady: `${formatInteger(perSecond ?? 0)} requests a second`,
@@ -298,7 +314,7 @@ function createEmptySession({ journey, repeat }: PlannedSession, error: LoadFail
 /** The result of one session as text for the terminal. */
 function describeSession(
   session: Session,
-  { repeat, repeats, isLong, isSdk }: PlannedSession,
+  { kind, repeat, repeats, isLong, isSdk }: PlannedSession,
 ): string {
   const { pattern, loads, failures, disturbances = [] } = session;
   const doubts = isCutShort(session)
@@ -308,9 +324,12 @@ function describeSession(
     .filter(({ requests }) => requests.durationUs.length > 0)
     .map(computeLoadStats);
   const singleCaller = numbers.find(({ load }) => load.kind === "response");
-  const rates = numbers.flatMap((one) => (one.load.kind === "capacity" ? [one.perSecond] : []));
+  const rates = numbers.flatMap((one) =>
+    ["capacity", "peak"].includes(one.load.kind) ? [one.perSecond] : [],
+  );
+  const when = kind === "peak" ? "in turns" : `repeat ${repeat + 1} of ${repeats}`;
   const parts = [
-    `  ${(isSdk ? SDK_NAME : pattern).padEnd(20)} ${isLong ? "heavier tiers" : `repeat ${repeat + 1} of ${repeats}`}`,
+    `  ${(isSdk ? SDK_NAME : pattern).padEnd(20)} ${isLong ? "heavier tiers" : when}`,
     ...(singleCaller === undefined ? [] : [`one caller ${singleCaller.meanMs.toFixed(2)} ms`]),
     ...(rates.length === 0 ? [] : [`at most ${formatInteger(Math.max(...rates))}/s`]),
   ];

@@ -8,7 +8,7 @@
  */
 import { EDGE_ERROR } from "../protocol/k6-output.ts";
 import { SUSTAINED_MS } from "../protocol/tiers.ts";
-import type { Load, Run, Session } from "../run-file/schema.ts";
+import { type Load, type Run, type Session, THROUGHPUT_RUN_VERSION } from "../run-file/schema.ts";
 import { type Estimate, estimateFromRepeats } from "./interval.ts";
 import {
   computeLoadStats,
@@ -20,8 +20,8 @@ import {
   type RepeatedLoad,
   sumBy,
 } from "./load-numbers.ts";
-import { hasEnoughSamples } from "./quantile.ts";
-import { findBottleneck } from "./resources.ts";
+import { hasEnoughSamples, mean } from "./quantile.ts";
+import { findBottleneck, generatorCpuShare } from "./resources.ts";
 
 /** Maximum error rate at which the limit still counts as met. */
 export const ERROR_RATE_MAX = 0.01;
@@ -39,9 +39,16 @@ interface CapacityLevel {
 }
 
 export interface CapacityResult {
-  /** The highest rate of correct responses before the limit is first missed, or `null` if even one caller misses it. */
+  /**
+   * The rate of correct responses at the best level, from the pattern's turns if it took any. `null` if even one caller
+   * misses the limit.
+   */
   readonly perSecond: Estimate | null;
   readonly callers: number | null;
+  /** The fastest level within the limit. Before version 8, it precedes the first miss. */
+  readonly bestLevel: CapacityLevel | null;
+  /** Since version 8: the tail latency, and the generator's share of the machine's CPU, while `perSecond` was measured. */
+  readonly atPeak: { readonly limitMs: number; readonly generatorCpuShare: number | null } | null;
   /** Fewest callers first. */
   readonly levels: readonly CapacityLevel[];
   /**
@@ -61,7 +68,7 @@ export interface CapacityResult {
  */
 export function computeCapacity(
   groups: readonly RepeatedLoad[],
-  limit: Run["limit"],
+  { limit, version }: Pick<Run, "limit" | "version">,
 ): CapacityResult | null {
   if (!groups.some(({ load }) => load.kind === "capacity")) return null;
   const singleCallerLoads = groups.filter(
@@ -87,14 +94,30 @@ export function computeCapacity(
   const firstMissIndex = levels.findIndex(({ holds }) => !holds);
   const limitingLoad = measured.at(firstMissIndex);
   if (limitingLoad === undefined) return null;
+  const isCurrentMethod = version >= THROUGHPUT_RUN_VERSION;
+  // A miss below a level that holds was only a stall.
+  const endsAtMiss = isCurrentMethod ? firstMissIndex === 0 : firstMissIndex !== -1;
   const knee = highest(
-    firstMissIndex === -1 ? levels : levels.slice(0, firstMissIndex),
+    endsAtMiss ? levels.slice(0, firstMissIndex) : levels.filter(({ holds }) => holds),
     ({ perSecond }) => perSecond.value,
   );
+  const turns = knee && groups.find(({ load }) => load.kind === "peak");
+  const peak = turns ?? (knee && measured[levels.indexOf(knee)]);
   const peakPerSecond = Math.max(...levels.map(({ perSecond }) => perSecond.value));
   return {
-    perSecond: knee?.perSecond ?? null,
-    callers: knee?.callers ?? null,
+    // All turns use the same Worker process, so they count as one repeat.
+    perSecond: turns
+      ? estimateFromRepeats([mean(turns.repeats.map(({ perSecond }) => perSecond))])
+      : (knee?.perSecond ?? null),
+    callers: peak?.load.callers ?? null,
+    bestLevel: knee ?? null,
+    atPeak:
+      isCurrentMethod && peak
+        ? {
+            limitMs: quantileMs(mergeDurationsUs(peak.repeats), limit.quantile),
+            generatorCpuShare: generatorCpuShare(peak.repeats),
+          }
+        : null,
     levels,
     retainedThroughput:
       peakPerSecond === 0 ? 0 : (levels.at(-1)?.perSecond.value ?? 0) / peakPerSecond,

@@ -124,8 +124,9 @@ function comparePattern(
     .find((one) => before.response.map(loadKey).includes(one));
   const metrics: [ComparedMetric, (result: PatternResult) => Estimate | null | undefined][] = [
     ["response", ({ response }) => response.find((one) => loadKey(one) === commonLoadKey)?.meanMs],
+    // Only the levels are repeated, and a run of one pattern has no turns.
     // If even one caller misses the limit, use the throughput of one caller.
-    ["capacity", ({ capacity }) => capacity?.perSecond ?? capacity?.levels[0]?.perSecond],
+    ["capacity", ({ capacity }) => (capacity?.bestLevel ?? capacity?.levels[0])?.perSecond],
     ["tail", (result) => atTargetUtilization(result)?.p99Ms],
   ];
   const [isWrong, wasWrong] = [now, before].map(

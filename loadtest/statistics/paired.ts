@@ -6,7 +6,7 @@
 import type { PatternId } from "../../shared/patterns.ts";
 import type { Load, Session } from "../run-file/schema.ts";
 import { type Estimate, estimateFromLog, studentT95 } from "./interval.ts";
-import { sumBy } from "./load-numbers.ts";
+import { computeLoadStats, sumBy } from "./load-numbers.ts";
 import { mean } from "./quantile.ts";
 
 /** The mean response time of `pattern` divided by that of `other`. */
@@ -103,6 +103,31 @@ export function computeMeanRatios(sessions: readonly Session[], tier: Load["tier
     const ratio = estimateFromLog(mean(logs), Math.max(halfWidth, betweenRepeats));
     return { pattern, other, ratio };
   });
+}
+
+/** Returns the ratio of the time per correct response, which is the inverse of the rate, for each pair that took turns at its peak. */
+export function computePeakRatios(sessions: readonly Session[]): MeanRatio[] {
+  const series = sessions.flatMap(({ pattern, loads, failures }) => {
+    const slices = loads
+      .filter(({ kind }) => kind === "peak")
+      .map((load) => (load.requests.outcome.length === 0 ? 0 : computeLoadStats(load).perSecond))
+      .map((requests): Slice => ({ requests, totalUs: 1_000_000, referenceUs: 0 }));
+    return failures.length === 0 && slices.some(({ requests }) => requests > 0)
+      ? { pattern, slices }
+      : [];
+  });
+  return series.flatMap((one, at) =>
+    series.slice(at + 1).flatMap((other) => {
+      const compared = comparePair([[one.slices, other.slices]]);
+      if (compared === null) return [];
+      const halfWidth = Math.max(compared.halfWidth, SINGLE_REPEAT_HALF_WIDTH);
+      return {
+        pattern: one.pattern,
+        other: other.pattern,
+        ratio: estimateFromLog(mean(compared.logs), halfWidth),
+      };
+    }),
+  );
 }
 
 /** Returns the logarithm of the ratio in each repeat, and the half-width of their mean's interval from the rounds. */

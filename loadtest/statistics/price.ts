@@ -135,7 +135,8 @@ function countedCommands(sessions: readonly Usage[]): number | null {
   let commands = 0;
   let requests = 0;
   // Interleaved sessions share the stores with each other.
-  for (const { stores, loads, warmupRequests } of sessions.filter((one) => !isInterleaved(one))) {
+  const ranAlone = (one: Usage) => !isInterleaved(one) && one.loads[0]?.kind !== "peak";
+  for (const { stores, loads, warmupRequests } of sessions.filter(ranAlone)) {
     for (const store of stores ?? [{ id: "", commands: null }]) {
       if (store.id === POSTGRES_ID) continue;
       if (store.commands === null) return null;

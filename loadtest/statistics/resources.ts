@@ -99,6 +99,13 @@ function meanOver(repeats: readonly SessionLoadStats[], measure: Measure): numbe
   return values.length === 0 ? null : mean(values);
 }
 
+/** The fraction of the machine's CPU time that the generator used during the loads, or `null` if it was not sampled. */
+export const generatorCpuShare = (loads: readonly SessionLoadStats[]): number | null =>
+  meanOver(loads, (resources, { span }) => {
+    const cpus = cpusUsedBy(resources, "generator", [span]);
+    return cpus && cpus / resources.generator.limits.machineCpus;
+  });
+
 /** Resource usage, averaged over the repeats of a load. `null` means not sampled. */
 export interface Usage {
   /** CPU time per request in microseconds, by role. */

@@ -32,7 +32,13 @@ import {
   sumBy,
 } from "./load-numbers.ts";
 import { computeOverload, type OverloadResult } from "./overload.ts";
-import { computeMeanRatios, computeSlowdown, type MeanRatio, referenceMeanUs } from "./paired.ts";
+import {
+  computeMeanRatios,
+  computePeakRatios,
+  computeSlowdown,
+  type MeanRatio,
+  referenceMeanUs,
+} from "./paired.ts";
 import { usdPerMillion } from "./price.ts";
 import { mean } from "./quantile.ts";
 import { computeUsage, type Usage } from "./resources.ts";
@@ -46,6 +52,8 @@ export interface Results {
   readonly patterns: readonly PatternResult[];
   /** The ratio of mean times in the lightest tier for each pair of patterns. Empty if they were not interleaved. */
   readonly ratios: readonly MeanRatio[];
+  /** The same for the time per response at peak throughput. */
+  readonly peakRatios: readonly MeanRatio[];
   /** The limit that defines the capacity: the fraction `quantile` of the requests must be faster than `ms`. */
   readonly limit: Run["limit"];
   /** Whether the target was a deployment. Rates and times from a test machine do not apply to production. */
@@ -135,6 +143,7 @@ export function computeResults(run: Run): Results {
     run,
     patterns,
     ratios: computeMeanRatios(run.sessions, lightestTier?.id ?? null),
+    peakRatios: computePeakRatios(run.sessions),
     limit,
     isDeployment: target.kind === "remote",
     trust: assessTrust(run, patterns),
@@ -173,7 +182,7 @@ function computePatternResult(run: Run, pattern: MeasuredPattern): PatternResult
     pattern,
     response,
     roundTrips: computeRoundTrips(sessions),
-    capacity: computeCapacity(groups, run.limit),
+    capacity: computeCapacity(groups, run),
     sustained: run.version < 5 ? null : computeSustainedRate(sessions, run.limit),
     overload: computeOverload(sessions),
     slowdown: computeSlowdown(loadsOf(tiers.at(-1))),

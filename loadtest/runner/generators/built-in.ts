@@ -34,7 +34,7 @@ export function builtInGenerator(): Generator {
     close: () => setSpare(null),
     open(script) {
       const generator = spare ?? new GeneratorProcess();
-      spare = null;
+      spare = script.sharesProcess ? generator : null;
       generator.sessions += 1;
       const taskPath = join(generator.folder, "task.json");
       const job = { path: script.journey.path, env: journeyEnvironment(script, taskPath) };
@@ -43,8 +43,11 @@ export function builtInGenerator(): Generator {
           writeFileSync(taskPath, JSON.stringify(task));
           return generator.run(job, hooks);
         },
-        close: () =>
-          generator.sessions < SESSIONS_PER_PROCESS_MAX ? setSpare(generator) : generator.close(),
+        close() {
+          if (script.sharesProcess) return;
+          if (generator.sessions < SESSIONS_PER_PROCESS_MAX) setSpare(generator);
+          else generator.close();
+        },
       };
     },
   };

@@ -28,6 +28,8 @@ export interface Script {
   /** Unique ID that the journey includes in the name of everything that it creates. */
   readonly runId: string;
   readonly seed: number;
+  /** Lets open scripts share one process, to save memory. Their tasks must then never overlap. */
+  readonly sharesProcess?: boolean;
 }
 
 /** Runs the tasks of one session, one at a time. */

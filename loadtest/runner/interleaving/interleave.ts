@@ -11,7 +11,10 @@ import { type Player, playConcurrentRounds, playRounds } from "./rounds.ts";
 import { Seat } from "./seat.ts";
 import { startTurnSampler, type TurnSampler } from "./turn-sampler.ts";
 
-export type Participant = Omit<SessionOptions, "target" | "isFreshProcess" | "turnTaking">;
+export type Participant = Omit<
+  SessionOptions,
+  "target" | "isFreshProcess" | "turnTaking" | "sampling"
+>;
 
 export interface Interleaving {
   readonly target: Target;
@@ -141,6 +144,8 @@ async function runMember(
         url: await seat.open(),
         group,
         turns: seat.turns,
+      },
+      sampling: {
         onStart(pid) {
           member.generatorPid = pid;
         },

@@ -10,6 +10,8 @@ import type { ProcessInfo } from "./processes.ts";
 export interface KnownProcesses {
   readonly labPid: number;
   readonly generatorPid: number | null;
+  /** Workers that run beside the stack's own. */
+  readonly extraWorkerPids?: readonly number[];
   /** `null` if the target is not a stack on this machine. */
   readonly stack: {
     readonly supervisorPid: number;
@@ -59,6 +61,7 @@ export function nameProcesses(
     for (const { pid } of descendants(workerPid, processes)) name(pid, "worker", "workerd");
     for (const { id, pid } of redis) name(pid, "redis", `redis ${id}`);
   }
+  for (const pid of knownProcesses.extraWorkerPids ?? []) name(pid, "worker", "workerd");
   if (knownProcesses.generatorPid !== null) {
     name(knownProcesses.generatorPid, "generator", "generator");
     for (const { pid } of descendants(knownProcesses.generatorPid, processes))

@@ -15,7 +15,7 @@ import { cpuTicks, watchLimits } from "./limits.ts";
 import { type ProcessReader, processReader } from "./processes.ts";
 import { type KnownProcesses, type NamedProcess, nameProcesses } from "./roles.ts";
 
-/** The sampling interval, which is short enough for the shortest loads (600 ms). */
+/** The sampling interval, which is short enough for the shortest loads (500 ms). */
 const SAMPLE_INTERVAL_MS = 200;
 const DISCOVERY_INTERVAL_MS = 1_000;
 /**
