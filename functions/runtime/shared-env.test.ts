@@ -41,6 +41,22 @@ describe("`sharedEnv`", () => {
     expect(sharedEnv(inOtherIsolate({ USER: "ann" }))).not.toHaveProperty("USER");
   });
 
+  it("ignores an inherited or non-enumerable setting, as a spread does", ({ expect }) => {
+    const hidden = Object.defineProperty({}, "INSTANCE", { value: "prod" });
+    for (const env of [Object.create({ INSTANCE: "prod" }), hidden])
+      expect(readConfig({ ...sharedEnv(env) }).instance).toBe("main");
+  });
+
+  it.for(["LOCK_SERVER", "LOCATION_HINT", "SESSION_ORIGINS_2"])(
+    "shows an inherited %s only to code that reads it directly",
+    (name, { expect }) => {
+      const own = { [name]: "value" };
+      expect({ ...sharedEnv(own) }).toEqual(own);
+      const copy = sharedEnv(Object.create(own));
+      expect([Reflect.get(copy, name), { ...copy }]).toEqual(["value", {}]);
+    },
+  );
+
   it("compares a JSON setting by its contents", ({ expect }) => {
     const withSecret = (k1: string) => sharedEnv({ SESSION_SECRETS: { k1 } });
     expect(withSecret("a")).toBe(withSecret("a"));

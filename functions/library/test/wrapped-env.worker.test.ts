@@ -40,7 +40,7 @@ const isolateOf = (own: object) => depsFor(own, { deadlineMs: 1, waitUntil() {} 
 describe.for<[string, (own: object) => object]>([
   ["a proxy", (own) => new Proxy(own, {})],
   ["a copy with another binding", (own) => ({ ...own, OAUTH_KV: {} })],
-  ["a proxy that wraps namespaces", (own) => rewrapping(own, prefixed(""))],
+  ["OpenTelemetry's proxy", (own) => rewrapping(own, bound)],
   ["a copy of OpenTelemetry's proxy", (own) => ({ ...rewrapping(own, bound) })],
 ])("with %s in each request", ([, wrap]) => {
   it("the routes, the library and the middleware keep their state", ({ expect }) => {
@@ -92,6 +92,11 @@ it("keeps the data of different instances and namespaces apart", async ({ expect
   ].map((own) => patterns(own, { deadlineMs: 50_000 }).store(name));
   for (const [index, store] of stores.entries()) await store.set("owner", index);
   expect(await Promise.all(stores.map((store) => store.get("owner")))).toEqual([0, 1, 2, 3]);
+});
+
+it("does not reuse the wrapper that the app's proxy created for another request", ({ expect }) => {
+  const [first, second] = [1, 2].map(() => isolateOf(rewrapping(env, prefixed(""))));
+  expect(first === second).toBe(false);
 });
 
 it("does not replace a namespace that the app has wrapped for one request", ({ expect }) => {
