@@ -13,7 +13,7 @@ import {
   DISCARD_BATCH,
 } from "./limits.ts";
 
-/** Nested locks relay one another's bodies. The inner relay must learn at once that the outer one has lost its reader. */
+/** If one relay reads directly from another, the inner one learns at once that the reader is gone, even without `held.lock`. */
 const abandonByBody = /* @__PURE__ */ new WeakMap<ReadableStream, AbortController>();
 
 /** Also true where a framework has replaced the global `Response`, but `fetch` still returns the original. */
@@ -21,17 +21,26 @@ export function isResponse(value: unknown): value is Response {
   return value instanceof Response || Object.prototype.toString.call(value) === "[object Response]";
 }
 
+/** The two steps that end a body early. Either the relay or its caller can abort them. */
+interface RelayControllers {
+  /**
+   * The reader is gone. The rest of the source is discarded, and the relayed body fails, so that a truncated body never
+   * looks complete.
+   */
+  readonly abandon: AbortController;
+  /** The source has had its time to end, and is canceled. */
+  readonly cutOff: AbortController;
+}
+
 /**
  * Returns a stream with the chunks of `source`, and calls `release` once `source` has ended or failed. If it had to
  * be canceled, `release` follows after a grace period.
  *
- * @param abandon aborted, by the caller or by this function, when the reader is gone. The rest of `source` is then
- * discarded, and the returned stream fails, so that a truncated body never looks complete.
  * @param release must not reject
  */
 export function relayBody(
   source: ReadableStream,
-  abandon: AbortController,
+  { abandon, cutOff }: RelayControllers,
   release: () => Promise<void>,
 ): { readonly body: ReadableStream; readonly released: Promise<void> } {
   const reader = source.getReader();
@@ -45,10 +54,12 @@ export function relayBody(
   let idleTimer = startIdleTimer(BODY_FIRST_READ_MS);
   const unlisten = onAbort(abandoned, () => {
     abandonByBody.get(source)?.abort(abandoned.reason);
-    void discard(reader, lastRead, () => {
-      grace = pause(BODY_CANCEL_GRACE_MS);
-      reader.cancel(abandoned.reason).catch(() => undefined);
-    });
+    void discard(reader, lastRead, () => cutOff.abort(abandoned.reason));
+  });
+  onAbort(cutOff.signal, () => {
+    abandon.abort(cutOff.signal.reason);
+    grace = pause(BODY_CANCEL_GRACE_MS);
+    reader.cancel(abandoned.reason).catch(() => undefined);
   });
   // The returned stream fails only after the grace period, so that an outer lock is held through it too.
   const ended = reader.closed.catch(() => undefined).then(() => grace);

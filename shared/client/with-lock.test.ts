@@ -459,6 +459,42 @@ describe("`holdUntilBodyEnds`", () => {
     },
   );
 
+  const piped =
+    (work: (held: HeldLock) => Response | Promise<Response>, flush = () => {}) =>
+    async (held: HeldLock) => {
+      const { body } = await held.lock("pump", work, HOLD);
+      return new Response(body?.pipeThrough(new TransformStream({ flush })));
+    };
+
+  it.for([
+    { fate: "canceled", at: 0 },
+    { fate: "never read", at: 15 },
+  ])(
+    "gives nested locks one grace period if their piped body is $fate",
+    async ({ fate, at }, { expect }) => {
+      const { events, work, lock } = scene();
+      const response = await lock(piped(piped(work)));
+      if (fate === "canceled") await response.body?.cancel();
+      await sleep(60_000);
+      expect(events).toEqual([
+        `AbortError at ${at}`,
+        `cancel at ${at + 5}`,
+        ...Array(3).fill(`release at ${at + 8}`),
+      ]);
+    },
+  );
+
+  it("lets a pipe between nested locks finish after the visitor has left", async ({ expect }) => {
+    const { events, writer, work, lock } = scene();
+    const save = vi.fn();
+    await (await lock(piped(work, save))).body?.cancel();
+    await sleep(2_000);
+    writer.close();
+    await sleep(60_000);
+    expect(save).toHaveBeenCalledOnce();
+    expect(events).toEqual(["AbortError at 0", "release at 2", "release at 2"]);
+  });
+
   it("holds an outer lock through the grace period of an inner one", async ({ expect }) => {
     const { events, work, lock } = scene();
     const visitor = new AbortController();

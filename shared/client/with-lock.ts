@@ -76,13 +76,15 @@ interface HoldOptions {
   readonly workSignal: AbortSignal | undefined;
   /** The caller's own `signal`. With `holdUntilBodyEnds`, its abort means that the visitor has left. */
   readonly visitorSignal: AbortSignal | undefined;
+  /** Aborted when the outer lock cancels its body. This lock then cancels its own, so both grace periods end together. */
+  readonly outerCutOff?: AbortSignal | undefined;
 }
 
 async function acquireAndRun<Result>(
   service: LockService,
   params: ClientLockOptions,
   work: (held: HeldLock) => Result | Promise<Result>,
-  { limitMs, workSignal, visitorSignal }: HoldOptions,
+  { limitMs, workSignal, visitorSignal, outerCutOff }: HoldOptions,
 ): Promise<Result> {
   checkOptions("lock", params, [
     "space",
@@ -99,10 +101,12 @@ async function acquireAndRun<Result>(
   const lost = new AbortController();
   const lease = await holdLease(service, { ...options, owner, ttlMs }, limitMs, lost);
   const abandon = new AbortController();
+  const cutOff = new AbortController();
   /** Controls the signal that `work` receives. */
   const workController = new AbortController();
   const listeners = [
     ...[lost.signal, workSignal, abandon.signal].map((from) => forwardAbort(from, workController)),
+    forwardAbort(outerCutOff, cutOff),
     onAbort(holdUntilBodyEnds ? visitorSignal : undefined, () => {
       // A timeout is meant for the wait, and says nothing about the visitor.
       if (visitorSignal?.reason?.name !== "TimeoutError") abandon.abort(visitorSignal?.reason);
@@ -120,13 +124,18 @@ async function acquireAndRun<Result>(
     const { signal } = workController;
     // After the visitor has left, the work may need another lock to save.
     const getSignal = () => (abandon.signal.aborted ? lost.signal : signal);
-    const lock = nestedLock(service, { space: params.space, owner, getSignal });
+    const lock = nestedLock(service, {
+      space: params.space,
+      owner,
+      getSignal,
+      cutOff: cutOff.signal,
+    });
     const result = await work({ ...lease.fencing, signal, lock });
     if (!holdUntilBodyEnds || !isResponse(result) || !result.body) {
       warnOfEarlyRelease(subject, result, holdUntilBodyEnds);
       return result;
     }
-    const { body, released } = relayBody(result.body, abandon, release);
+    const { body, released } = relayBody(result.body, { abandon, cutOff }, release);
     isRelayed = true;
     void service.keepAlive?.(released);
     try {
@@ -203,7 +212,12 @@ function warnOfEarlyRelease(subject: string, result: unknown, holdUntilBodyEnds 
 /** Creates `held.lock`. Aborting the outer signal ends the nested wait, and aborts the nested work's signal. */
 function nestedLock(
   service: LockService,
-  outer: { readonly space: string; readonly owner: string; getSignal(): AbortSignal },
+  outer: {
+    readonly space: string;
+    readonly owner: string;
+    readonly cutOff: AbortSignal;
+    getSignal(): AbortSignal;
+  },
 ): HeldLock["lock"] {
   return async (
     name,
@@ -219,6 +233,8 @@ function nestedLock(
         limitMs: waitMs,
         workSignal,
         visitorSignal: signal,
+        // A lock that is taken during the grace period is needed for saving.
+        outerCutOff: outer.cutOff.aborted ? undefined : outer.cutOff,
       });
     } finally {
       for (const unlisten of listeners) unlisten();
@@ -272,7 +288,8 @@ export interface LockOptions {
   readonly signal?: AbortSignal | undefined;
   /**
    * For work that returns a streamed `Response`: `lock` returns it at once, and holds the lock until its body has ended,
-   * failed or been canceled. Each nested lock needs the option too. Default: false.
+   * failed or been canceled. Each nested lock needs the option too. If you pipe its body through another stream, take it
+   * with `held.lock`, or the outer lock may be released first. Default: false.
    *
    * The visitor counts as gone if the body is canceled, if reading does not start within 15 s or pauses for 30 s, or if
    * `signal` is aborted other than by a timeout. `held.signal` is then aborted, and the work has 5 s to save and end the
