@@ -59,15 +59,10 @@ end
 local time = redis.call('TIME')
 local now_us = time[1] * 1000000 + time[2]
 
--- If the remaining wait exceeds the maximum, the clock was set back, so nobody waits.
-local function is_recent(since_us)
-  local left_us = since_us + wait_ms * 1000 - now_us
-  return left_us > 0 and left_us <= max_wait_ms * 1000
-end
-
 -- 3. Wait for the holder of the lease. A refresh does not poll again, and a read that skips an expired entry still
--- needs its cursor for that.
-if is_recent(newest) then
+-- needs its cursor for that. If the remaining wait exceeds the maximum, the clock was set back, so nobody waits.
+local left_us = newest + wait_ms * 1000 - now_us
+if left_us > 0 and left_us <= max_wait_ms * 1000 then
   if mode == 'refresh' or entry then
     return { 'held', cursor }
   end
@@ -79,13 +74,7 @@ if is_recent(newest) then
   return { 'held', cursor_end and cursor or current }
 end
 
--- 4. After an invalidation, do not start a third load if two are running that will serve this read.
-local next_awaited = cursor_end and string.match(awaited, '%d+', cursor_end)
-if not lease and next_awaited and is_recent(next_awaited) then
-  return { 'held', cursor }
-end
-
--- 5. Issue a grant.
+-- 4. Issue a grant.
 local valid_grants = ''
 for other_token, other_grant in string.gmatch(grants, '(%S+) (%d+)') do
   if now_us - other_grant < grant_ttl_ms * 1000 then

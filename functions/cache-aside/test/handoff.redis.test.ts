@@ -5,7 +5,7 @@
 import { describe, inject, it } from "vitest";
 import { clockedRedis } from "../../../local/testing/store-clock.ts";
 import type { RedisPort } from "../../../shared/redis/port.ts";
-import { fillItem, invalidateItems, LEASE_MS, leaseItem, releaseItem } from "../redis/cache.ts";
+import { fillItem, invalidateItems, leaseItem, releaseItem } from "../redis/cache.ts";
 import { loadKeys } from "../redis/keys.ts";
 import { formatRead } from "./fixture.ts";
 import { itemsOf } from "./names.ts";
@@ -119,19 +119,15 @@ describe("the result of a revoked load", () => {
   });
 });
 
-describe("a read that two running loads will serve", () => {
-  it.for(["dies", "fails"])("starts a third only if the second %s", async (fate, { expect }) => {
-    const { time, invalidate, startLoad, startWaiter } = busyItem();
-    await startLoad("first");
-    const poll = await startWaiter();
-    const second = await startLoad("second");
-    await poll();
-    if (fate === "fails") await second.release();
-    else {
-      await invalidate();
-      expect(await poll()).toBe("held");
-      time.nowMs += LEASE_MS;
-    }
-    expect(await poll()).toBe("granted");
-  });
+it("a waiting read takes a revoked lease at once, because a handoff may never come", async ({
+  expect,
+}) => {
+  const { invalidate, startLoad, startWaiter } = busyItem();
+  const first = await startLoad("first");
+  const poll = await startWaiter();
+  const second = await startLoad("second");
+  await poll();
+  await invalidate();
+  await Promise.all([first.release(), second.release()]);
+  expect(await poll()).toBe("granted");
 });
