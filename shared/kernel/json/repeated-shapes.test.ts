@@ -58,6 +58,7 @@ describe("the estimate of a parsed value's memory", () => {
         objects(2_000, () => times(127, (name) => `"n${name}":1.5`)),
       "small arrays": () => times(100_000, () => "[1]"),
       "indexes as names": () => objects(30_000, () => '"1000":1,"2000":1'),
+      "an index among other names": () => objects(30_000, () => '"30":1,"a":1,"b":1'),
       "escaped indexes": () => objects(30_000, () => '"\\u0031000":1,"2\\u003000":1'),
       "rows after too many shapes": () => objects(50_000, (row) => `"n${Math.min(row, 2_000)}":1`),
       "integers that become doubles": () =>

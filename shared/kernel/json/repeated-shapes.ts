@@ -23,6 +23,8 @@ interface ScannedObject {
   /** The names with their quotes, joined. */
   shape: string;
   names: number;
+  /** One index can take more memory than its own estimate, so such an object gets no discount. */
+  hasIndex: boolean;
   /** The positions of the members whose values match `DOUBLE`. */
   readonly doubles: number[];
 }
@@ -34,13 +36,13 @@ interface ScannedObject {
 export function bytesSavedByShapes(json: string): number {
   const doublesByShape = new Map<string, Set<number>>();
   let savedBytes = 0;
-  for (const { shape, names, doubles } of scanObjects(json)) {
+  for (const { shape, names, hasIndex, doubles } of scanObjects(json)) {
     if (names > NAMES_MAX) continue;
     if (doublesByShape.size > SHAPES_MAX || shape.length > SHAPE_CHARACTERS_MAX) break;
     const known = doublesByShape.get(shape);
     // The first double in a member that held integers makes V8 replace the hidden class.
     if (known && doubles.every((position) => known.has(position)))
-      savedBytes += names * (NAME_BYTES - SLOT_BYTES);
+      savedBytes += hasIndex ? 0 : names * (NAME_BYTES - SLOT_BYTES);
     else doublesByShape.set(shape, new Set([...(known ?? []), ...doubles]));
   }
   return savedBytes;
@@ -56,13 +58,17 @@ function* scanObjects(json: string): Generator<ScannedObject> {
       stringStart = offset;
       stringEnd = endOfString(json, offset);
       offset = stringEnd - 1;
-    } else if (character === "{") open.push({ shape: "", names: 0, doubles: [] });
+    } else if (character === "{") open.push({ shape: "", names: 0, hasIndex: false, doubles: [] });
     else if (character === "}") {
       const object = open.pop();
       if (object) yield object;
     } else if (character === ":") {
       const object = open.at(-1);
-      if (!object || object.names > NAMES_MAX || matchesAt(INDEX_NAME, json, stringStart)) continue;
+      if (!object || object.names > NAMES_MAX) continue;
+      if (matchesAt(INDEX_NAME, json, stringStart)) {
+        object.hasIndex = true;
+        continue;
+      }
       if (matchesAt(DOUBLE, json, offset + 1)) object.doubles.push(object.names);
       object.shape += json.slice(stringStart, stringEnd);
       object.names += 1;
