@@ -5,8 +5,8 @@
  * Invariants:
  *
  * 1. A settlement takes effect at most once, however often and late its duplicates arrive.
- * 2. It counts when it arrives, as a check does, unless it names a window. A refund never exceeds the usage that still
- *    counts against the key, so a key never has more remaining than an unused key.
+ * 2. It counts when it arrives, as a check does, unless it names a window or period. A refund never exceeds the usage
+ *    that still counts against the key, so a key never has more remaining than an unused key.
  * 3. A charge may exceed what remains. The key is then in debt, and its checks are rejected until that is paid off. It
  *    owes at most `limit` units, which refill in one window. Any excess is not charged.
  * 4. A reservation is settled once: the first settlement ends its hold and charges what was used, even if the hold has
@@ -26,6 +26,7 @@ import type { CheckResult } from "./decision.ts";
 import {
   buildLevel,
   CORRECTIONS_MAX,
+  type Level,
   toHoldId,
   toLevelRules,
   tooManyCorrections,
@@ -44,7 +45,10 @@ export interface Settlement {
   readonly units: number;
   /** Only for `gcra` and quotas. The reservation replaces the idempotency key, and `units` is then the total usage. */
   readonly reservation?: string | undefined;
-  /** Only for fixed and sliding windows: a time within the window to correct. Default: now. */
+  /**
+   * The last millisecond of the window or quota period to correct, by the Worker's clock. If it reaches the store after
+   * that period, a quota's settlement changes nothing. Default: the current window or period.
+   */
   readonly atMs?: number | undefined;
 }
 
@@ -106,15 +110,28 @@ function buildCall(
   return { policy, settle: { ...once, key, units }, ends, atMs, timeoutMs: attempt.timeoutMs };
 }
 
-/** Like a check (`gcra.ts`), this takes up to `CORRECTIONS_MAX` extra round trips. */
+/** Like a check (`gcra.ts`), this takes up to `CORRECTIONS_MAX` extra round trips, and one more if it misses its period. */
 async function settleLevel(
   context: LimiterContext,
-  { policy, settle, ends, timeoutMs }: SettleAttempt,
+  { policy, settle, ends, atMs, timeoutMs }: SettleAttempt,
 ): Promise<SettleOutcome | Expired> {
   let level = buildLevel(context, policy, settle.key);
+  const endMs = periodEndMs(level, atMs);
+  const expiresAtMs = Math.min(settle.expiresAtMs, endMs - 1);
   for (let corrections = 0; corrections <= CORRECTIONS_MAX; corrections += 1) {
-    const call = { ...settle, ...toLevelRules(level), ends };
+    const call = { ...settle, ...toLevelRules(level), ends, expiresAtMs };
     const reply = await context.store.run("settleLevel", call, timeoutMs);
+    if (reply.kind === "expired" && reply.storeNowMs >= endMs) {
+      // Nothing is left to correct, but the caller still needs the key's current state.
+      const empty = { ...settle, units: 0 };
+      return await settleLevel(context, {
+        policy,
+        settle: empty,
+        ends,
+        atMs: undefined,
+        timeoutMs,
+      });
+    }
     if (reply.kind === "clock") level = withStoreClock(level, reply.storeNowMs);
     else if (reply.kind !== "stale") return reply;
     else {
@@ -123,6 +140,15 @@ async function settleLevel(
     }
   }
   throw tooManyCorrections(context.store);
+}
+
+/** Returns the quota's period boundary that is nearest to `atMs`, which removes the error of the Worker's clock. */
+function periodEndMs({ periods }: Level, atMs: number | undefined): number {
+  if (periods === undefined || atMs === undefined) return Infinity;
+  const [, ...startsMs] = periods(atMs);
+  return startsMs.reduce((nearest, startMs) =>
+    Math.abs(startMs - atMs) < Math.abs(nearest - atMs) ? startMs : nearest,
+  );
 }
 
 async function settleWindow(

@@ -14,10 +14,10 @@ const QUOTA = { name: "day", algorithm: "quota", limit: 10, period: "day" } as c
 const WINDOW = { name: "day", algorithm: "fixed-window", limit: 10, windowMs: DAY_MS } as const;
 
 async function slowRequest(policies: InlinePolicies, workerBehindMs = 0) {
-  const time = { nowMs: Date.UTC(2040, 0, 15) - 30_000 };
+  const time = { nowMs: Date.UTC(2040, 0, 15) - 30_000, transitMs: 0 };
   const fixture = createFixture(inject("redis"), {
     clock: () => time.nowMs - workerBehindMs,
-    storeClock: () => time.nowMs,
+    storeClock: () => time.nowMs + time.transitMs,
   });
   const limiter = rateLimit({
     access: () => fixture.request(),
@@ -64,6 +64,17 @@ describe.for([QUOTA, WINDOW])("a refund of a $algorithm", (policy) => {
     expect([await spend(), await settle(0), await spend()]).toEqual([7, true, 3]);
     await settle(11);
     time.nowMs += DAY_MS;
+    expect([await spend(), await settle(0), await spend()]).toEqual([10, true, 0]);
+  });
+});
+
+describe.for([0, 20_000, -20_000])("with the Worker's clock %i ms behind, a refund", (behindMs) => {
+  itOnBothStores("applies only if it reaches the store before midnight", async ({ expect }) => {
+    const { time, settle, spend } = await slowRequest([QUOTA], behindMs);
+    time.nowMs += 29_999;
+    expect(await settle(7)).toBe(true);
+    expect([await spend(), await settle(6)]).toEqual([3, true]);
+    time.transitMs = 1;
     expect([await spend(), await settle(0), await spend()]).toEqual([10, true, 0]);
   });
 });
