@@ -12,7 +12,7 @@ import type { Deps, DepsFor } from "../runtime/deps.ts";
 import type { AppEnv } from "./app-env.ts";
 import { applyCors, applySessionCors } from "./cors.ts";
 import { logSample } from "./log.ts";
-import { ownRequests } from "./metrics/own-calls.ts";
+import { neededNoStore, ownRequests } from "./metrics/own-calls.ts";
 import { UNMATCHED } from "./metrics/registry.ts";
 import { recordMetrics } from "./perform.ts";
 import { badHeader, uriTooLong } from "./problems/common-problems.ts";
@@ -52,7 +52,8 @@ export function requestMiddleware(depsFor: DepsFor): MiddlewareHandler<AppEnv> {
     const outcome = c.get("performed") ?? { status: c.res.status, code: null, error: c.error };
     const operation = operationName(c);
     const durationMs = performance.now() - startedAtMs;
-    recordMetrics(deps, operation, outcome, durationMs, ownRequests.has(c.req.raw));
+    const isOwnCall = ownRequests.has(c.req.raw) && !neededNoStore(deps.traffic, outcome);
+    recordMetrics(deps, operation, outcome, durationMs, isOwnCall);
     const { status, code } = outcome;
     if (status < 500 && deps.random() < 1 / LOG_SAMPLE_INTERVAL) {
       const { requestId, tenant } = deps;

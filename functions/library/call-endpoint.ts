@@ -9,6 +9,7 @@ import type { ApiRequest } from "../../shared/client/request.ts";
 import type { ApiResult, ResponseLike } from "../../shared/client/response.ts";
 import type { WorkerEnv } from "../../shared/config/read-binding.ts";
 import type { Endpoint, IncomingBody, IncomingCall } from "../http/endpoint.ts";
+import { neededNoStore } from "../http/metrics/own-calls.ts";
 import { type CallResult, perform, recordMetrics } from "../http/perform.ts";
 import { tooLarge } from "../http/problems/common-problems.ts";
 import { type Problem, problemParts } from "../http/problems/problem-reply.ts";
@@ -59,7 +60,8 @@ export async function callEndpoint(
   const pending = perform(endpoint, incoming).then((outcome) => {
     const durationMs = performance.now() - startedAtMs;
     const hasFailedOpen = request.input.failsOpen && outcome.status >= 500;
-    const report = () => recordMetrics(deps, operation, outcome, durationMs, !hasFailedOpen);
+    const isExempt = hasFailedOpen || neededNoStore(deps.traffic, outcome);
+    const report = () => recordMetrics(deps, operation, outcome, durationMs, !isExempt);
     // Defer the metrics of a stall: the method keeps waiting if its deadline allows, and a stall that ends in time must
     // not count as a failure.
     if (outcome.code === "stalled") return { ...toApiResult(outcome), report };

@@ -88,6 +88,8 @@ export interface CheckOptions {
   readonly hold?: Hold | undefined;
   /** The time that was left until the deadline when the decision began. Default: the time left now. */
   readonly leftAtStartMs?: number;
+  /** Called if the store made the decision, rather than a cached rejection or `onError`. */
+  readonly onStoreReply?: () => void;
 }
 
 /**
@@ -222,6 +224,7 @@ export async function check(
     receivedAtMs: clock(),
   };
   turn.end(outcome);
+  options.onStoreReply?.();
   const allowed = results.every(({ verdict }) => verdict.allowed);
   if (allowed) {
     // This charge makes cached retry delays too short, so invalidate them. That is unnecessary if every window ends at

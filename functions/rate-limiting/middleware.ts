@@ -308,14 +308,23 @@ async function decide(
   const labels: { readonly operation: string; tenant?: string | undefined } = {
     operation: CHECK_OPERATION,
   };
+  let hasStoreReplied = false;
+  const onStoreReply = () => {
+    hasStoreReplied = true;
+  };
   // Building the context can fail too, so it is part of the monitored work.
   const runCheck = () => {
     const context = access();
     labels.tenant = tenantOf(context);
-    return check(context, checks);
+    return check(context, checks, { onStoreReply });
   };
   try {
-    const decision = await runMonitored(c, labels, () => traced(CHECK_OPERATION, runCheck));
+    const decision = await runMonitored(
+      c,
+      labels,
+      () => traced(CHECK_OPERATION, runCheck),
+      () => !hasStoreReplied,
+    );
     const { kind } = decision;
     assert(
       kind === "judged" || kind === "let_pass" || kind === "cost_too_high",

@@ -3,7 +3,6 @@
  * Reports the outcomes of middleware to monitoring. Only `monitoring()` listens, so a Worker without it bundles no
  * metrics code.
  */
-import { asRecord } from "../../../shared/kernel/as-record.ts";
 import { isolateWide } from "../../../shared/kernel/isolate-wide.ts";
 import type { Invocation } from "./execution-context.ts";
 
@@ -21,19 +20,23 @@ export interface MiddlewareOutcome {
 export const monitoringHook: { tell?: (c: Invocation, outcome: MiddlewareOutcome) => void } =
   /* @__PURE__ */ isolateWide("middleware-watcher@1", () => ({}));
 
-/** Runs work that calls a store, and reports its outcome. */
+/**
+ * Runs work that calls a store, and reports its outcome.
+ *
+ * @param isExemptResult whether the work reached its result without the store
+ */
 export async function runMonitored<Result>(
   c: Invocation,
   labels: Pick<MiddlewareOutcome, "operation" | "tenant" | "trips" | "isExempt">,
   work: () => Promise<Result>,
+  isExemptResult?: (result: Result) => boolean,
 ): Promise<Result> {
   const startedAtMs = Date.now();
   let error: unknown;
   let { isExempt = false } = labels;
   try {
     const result = await work();
-    // This is the decision of a rate limit that has failed open.
-    isExempt ||= asRecord(result)["kind"] === "let_pass";
+    if (isExemptResult?.(result)) isExempt = true;
     return result;
   } catch (thrown) {
     error = thrown;

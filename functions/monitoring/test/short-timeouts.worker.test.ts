@@ -165,6 +165,46 @@ describe("the Worker's own calls do not include", () => {
     return { all, own: counters["own-call"] ?? 0 };
   }
 
+  const ONCE = {
+    name: "once",
+    algorithm: "gcra",
+    limit: 1,
+    windowMs: 3_600_000,
+    onError: "closed",
+  } as const;
+
+  it.for(
+    Object.entries({
+      rateLimit: () => rateLimit({ user: () => "ann", timeoutMs: 9_000, policies: [ONCE] }),
+      upstashRateLimit: () =>
+        upstashRateLimit({
+          ...SDK,
+          prefix: crypto.randomUUID(),
+          limiter: Ratelimit.tokenBucket(1, "1 h", 1),
+          timeout: 9_000,
+          onError: "closed",
+        }),
+    }),
+  )("a request that %s() rejects from memory", async ([, create]) => {
+    const flooded = new Hono().use(create());
+    const send = async () => (await flooded.request("/", {}, bindings)).status;
+    vi.spyOn(Date, "now").mockReturnValue(Date.now());
+    expect([await send(), await send(), await send()]).toEqual([404, 429, 429]);
+    expect(await countCalls("rate-limiting.middleware")).toEqual({ all: 3, own: 2 });
+  });
+
+  it("a check that the library rejects from memory", async () => {
+    const kv = patterns(bindings);
+    const { name, ...policy } = ONCE;
+    const limit = kv.rateLimit(name, policy);
+    await limit.usage("ann");
+    vi.spyOn(Date, "now").mockReturnValue(Date.now());
+    for (const _call of [1, 2, 3]) await limit.check("ann");
+    const input = { path: { policy: name }, body: { key: "ann" } };
+    await kv.request("POST /rate-limiting/policies/{policy}/check", input);
+    expect(await countCalls("rate-limiting.check")).toEqual({ all: 4, own: 2 });
+  });
+
   it("a session's save that has nothing to write", async () => {
     await get("/sign-in");
     expect(await countCalls("session-store.middleware-save")).toEqual({ all: 1, own: 0 });
