@@ -181,20 +181,26 @@ it("the shop invoices each item once if the visitor changes the cart after a cra
   expect(outcomes).toEqual(new Set(["303: 1890", "409: 1200,690", "303: 1200,690"]));
 });
 
-it("the recipe gives a cart one order ID, and an identical cart another", async () => {
+/** An order is stored as its number of pens. The score is negated, so that a repeat with more pens changes nothing. */
+function startRecipe() {
   const recipe = parseExamples(read("docs/recipes.md")).find(({ code }) =>
     code.includes("placeOrder"),
   );
-  const newVisitor = await start(
+  return start(
     `${recipe?.code.replace("export default", "const app =")}
     import { env } from "cloudflare:workers";
     import { patterns } from "edge-kv-patterns";
     const ordersOf = (userId) => patterns(env).leaderboard(userId, { mode: "best" });
     const authenticate = async (request) => ({ id: await request.text() });
-    const placeOrder = (userId, items, id) => ordersOf(userId).submit(id, items.pen);
-    const placed = async (_, userId) => (await ordersOf(userId).top()).entries.map(({ score }) => score);`,
+    const placeOrder = async (userId, items, id) =>
+      ({ items: { ...items, pen: -(await ordersOf(userId).submit(id, -items.pen)).score } });
+    const placed = async (_, userId) => (await ordersOf(userId).top()).entries.map(({ score }) => -score);`,
     {},
   );
+}
+
+it("the recipe gives a cart one order ID, and an identical cart another", async () => {
+  const newVisitor = await startRecipe();
   await atEachStep(async (steps) => {
     const [send, user] = [newVisitor(), `user-${steps}`];
     await send("/cart/pen");
@@ -207,4 +213,29 @@ it("the recipe gives a cart one order ID, and an identical cart another", async 
     expect((await send("/placed", user)).text).toBe("[1,1]");
     return status;
   });
+});
+
+it("the recipe tells the visitor if an item added after a crash was not ordered", async () => {
+  const newVisitor = await startRecipe();
+  const outcomes = new Set<string>();
+  await atEachStep(async (steps) => {
+    const [send, user] = [newVisitor(), `user-${steps}`];
+    await send("/sign-in", user);
+    await send("/cart/pen");
+    const { status } = await send("/order", null, steps);
+    await send("/cart/pen");
+    outcomes.add(`${(await send("/order")).status}: ${(await send("/placed", user)).text}`);
+    return status;
+  });
+  expect(outcomes).toEqual(new Set(["200: [2]", "409: [1]", "200: [1,1]"]));
+});
+
+it("the recipe can order a full cart", async () => {
+  const send = (await startRecipe())();
+  await send("/sign-in", "ann");
+  await Promise.all(Array.from({ length: 98 }, (_, sku) => send(`/cart/${sku}`)));
+  const statuses: number[] = [];
+  for (const path of ["/cart/pen", "/cart/mug", "/cart/pen", "/order"])
+    statuses.push((await send(path)).status);
+  expect(statuses).toEqual([200, 409, 200, 200]);
 });

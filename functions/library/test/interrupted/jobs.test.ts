@@ -51,10 +51,10 @@ describe("Sell limited stock", () => {
   const openSale = (stock: number) => startRecipe("Sell limited stock", "stock", stock);
 
   it.for([
-    ["/buy?", ["batch", "email", "delete", 201]],
-    ["/buy?mailDown", ["batch", "email", "batch", 201]],
+    ["/buy?", ["batch", "batch", "email", "delete", 201]],
+    ["/buy?mailDown", ["batch", "batch", "email", "batch", 201]],
     ["/cron?", ["list", "batch", "email", "delete", 200]],
-    ["/cron?mailDown", ["list", "batch", "email", 200]],
+    ["/cron?mailDown", ["list", "batch", "email", "batch", 200]],
   ] as const)("sells one ticket and emails it, wherever %s dies", async ([path, steps]) => {
     const { post, state, values, cronAfter } = await openSale(steps.length);
     for (const [index, last] of steps.entries()) {
@@ -71,6 +71,14 @@ describe("Sell limited stock", () => {
     }
     expect(await values("order:")).toHaveLength(steps.length);
     expect(await values("stock")).toEqual([0]);
+  });
+
+  it("emails with the next trigger if the Worker dies after the sale, but respects a claim", async () => {
+    const { post, state } = await openSale(2);
+    await post("/buy?user=unclaimed&steps=1");
+    await post("/buy?user=claimed&steps=2");
+    await post("/cron");
+    expect((await state()).emailed).toEqual(["unclaimed"]);
   });
 
   it("sells and emails each ticket once, if a crowd clicks twice and triggers overlap", async () => {
