@@ -57,9 +57,16 @@ export class ConsumerState {
     });
   }
 
+  /** Stores that messages are waiting, so that their loss is noticed even if the run is killed. */
+  recordWaiting(group: Pick<RunFindings, "revision">, nowMs: number): void {
+    const state = this.load();
+    if (state && state.awaited !== group.revision)
+      this.recordRun({ failures: state.failures, hasMessages: true }, group, nowMs);
+  }
+
   /** Stores what the run has changed, if anything. Returns when to check for a lost group, or Infinity. */
   recordRun(
-    { failures, hasMessages }: RunEnd,
+    { failures, hasMessages }: Omit<RunEnd, "untilMs">,
     group: Pick<RunFindings, "revision"> | undefined,
     nowMs: number,
   ): number {

@@ -37,6 +37,16 @@ describe("a group that had messages", () => {
     expect(restored).toEqual({ awaited: null, isNewLoss: false });
   });
 
+  it("is still recognized, and not reported again, if its replacement is lost too", ({
+    expect,
+  }) => {
+    const replaced = watchGroup({ awaited: "old" }, { ...REPLACED, hasMessages: true }, 0);
+    const emptied = watchGroup(replaced, GONE, 1);
+    expect(emptied.isNewLoss).toBe(false);
+    const restored = watchGroup(emptied, { revision: "old", hasMessages: false }, 2);
+    expect(restored).toEqual({ awaited: null, isNewLoss: false });
+  });
+
   it("is not checked after a fetch that is merely empty", ({ expect }) => {
     const watch = watchGroup({ awaited: "old" }, { revision: "old", hasMessages: false }, 0);
     expect(watch).toEqual({ awaited: null, isNewLoss: false });

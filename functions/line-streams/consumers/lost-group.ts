@@ -14,7 +14,7 @@ const CHECKS_MAX = 100;
 
 /** Groups are identified by their `revision`, which changes when one is recreated but not when it is restored. */
 export interface GroupWatch {
-  /** The group in which the last run left messages, or null if it left none. Earlier versions do not store this. */
+  /** The group in which messages were last seen waiting, or null if none were. Earlier versions do not store this. */
   readonly awaited?: string | null | undefined;
   readonly lost?: LostGroup | undefined;
 }
@@ -48,8 +48,9 @@ export function watchGroup(
   if (revision === undefined) return { awaited: previous, lost: stillLost, isNewLoss: false };
   const awaited = (hasMessages ?? previous === revision) ? revision : null;
   if (revision === lost?.revision) return { awaited, lost: undefined, isNewLoss: false };
+  // A restore also wipes the replacement of a lost group, but it is the original that comes back.
   if (previous && previous !== revision)
-    return { awaited, lost: scheduleCheck(previous, 0, nowMs), isNewLoss: true };
+    return { awaited, lost: scheduleCheck(lost?.revision ?? previous, 0, nowMs), isNewLoss: !lost };
   return { awaited, lost: stillLost, isNewLoss: false };
 }
 

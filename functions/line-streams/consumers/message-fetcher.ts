@@ -7,6 +7,7 @@ import { type Service, send } from "../../../shared/client/call.ts";
 import { type Failure, groupLabel, isFinal } from "../../../shared/client/consumer/failure.ts";
 import type { Message } from "../../../shared/client/consumer/message-source.ts";
 import { settleRetries } from "../../../shared/client/consumer/settle-retries.ts";
+import { isUnavailable } from "../../../shared/client/problem.ts";
 import type { Setting } from "../../../shared/config/read-binding.ts";
 import { subrequestsOf } from "../../../shared/config/subrequest-limit.ts";
 import { assert } from "../../../shared/kernel/assert.ts";
@@ -61,6 +62,8 @@ export interface FetchedBatch {
   readonly dueInMs: number;
   /** Whether a fetch would find nothing before `dueInMs`, once these messages are acknowledged. */
   readonly isDrained: boolean;
+  /** Whether the group seems to have messages besides those that this consumer is handling. */
+  readonly leavesMessages: boolean;
 }
 
 export interface FetcherHost extends DefinitionHost {
@@ -90,7 +93,7 @@ export class MessageFetcher {
   #assumedConfig: string | undefined;
   /** Counts the fetches, so that the partitions take turns in a backlog. */
   #turn = 0;
-  #readsOnePartition = false;
+  #wasLastBatchFull = false;
   #isOrdered = false;
   /** The stored settings, which can differ from the declared ones. */
   #maxDeliveries = Infinity;
@@ -151,7 +154,8 @@ export class MessageFetcher {
       max,
       waitMs: REPORT_NEXT_DUE,
       config: this.#assumedConfig,
-      backlogTurn: this.#readsOnePartition ? this.#turn : undefined,
+      // A batch from a single partition has fewer distinct keys, so `perKey` would park more of it.
+      backlogTurn: this.#wasLastBatchFull && this.#keyLimit === null ? this.#turn : undefined,
       alertOnDeadLetters: this.declared.alertOnDeadLetters ?? false,
       onDeadLetter: (id: string) => {
         this.#host.isolation?.forget(id);
@@ -171,15 +175,24 @@ export class MessageFetcher {
     if (result.kind === "too_many_pending" && this.#fullConsumerCount < CONSUMER_NAMES_MAX) {
       this.#consumerIndex = (this.#consumerIndex + 1) % CONSUMER_NAMES_MAX;
       this.#fullConsumerCount += 1;
-      return { messages: [], hasMore: true, dueInMs: Infinity, isDrained: false };
+      return {
+        messages: [],
+        hasMore: true,
+        dueInMs: Infinity,
+        isDrained: false,
+        leavesMessages: true,
+      };
     }
     this.#fullConsumerCount = 0;
     if (result.kind !== "messages")
       throw new NotConfigured(
         `The group ${groupLabel(this.#group)} cannot fetch messages: ${result.kind}. It will retry.`,
       );
-    // A batch from a single partition has fewer distinct keys, so `perKey` would park more of it.
-    this.#readsOnePartition = result.hasMore && this.#keyLimit === null;
+    // A lone message fills a batch of one, so it takes two of those to show a backlog.
+    const isBacklog = result.hasMore && (max > 1 || this.#wasLastBatchFull);
+    this.#wasLastBatchFull = result.hasMore;
+    // Unless the group is drained, the due time may be just the visibility timeout of a running message.
+    const hasDelayed = result.isDrained === true && (result.dueInMs ?? Infinity) < Infinity;
     const admitted = await this.#admit(result.messages, capacity);
     // Messages that are blocked by a running handler are fetched when that handler finishes.
     const blockedMs = this.#isOrdered && !holdsNoMessages ? Infinity : BLOCKED_REFETCH_MS;
@@ -188,6 +201,7 @@ export class MessageFetcher {
       hasMore: result.hasMore || admitted.length < result.messages.length,
       dueInMs: result.dueInMs === 0 ? blockedMs : (result.dueInMs ?? Infinity),
       isDrained: result.isDrained === true && result.dueInMs !== 0,
+      leavesMessages: isBacklog || hasDelayed || admitted.length < result.messages.length,
     };
   }
 
@@ -255,7 +269,7 @@ export class MessageFetcher {
         const { error } = response;
         if (!error || !isSubrequestProblem(error) || attempt === ALARM_WAITS_MAX) {
           // The budget does not cover failed attempts.
-          if (error?.retryable) await this.#host.setAlarmNow();
+          if (error && isUnavailable(error)) await this.#host.setAlarmNow();
           return response;
         }
         this.budget.fallBack();
@@ -285,8 +299,7 @@ export class MessageFetcher {
       try {
         return await this.#send(`line-streams.${kind}`, request);
       } catch (error) {
-        const isOutage = error instanceof UpstreamError && !STORE_LIMITS.has(error.storeCode);
-        if (!isOutage && !isUpstreamSubrequestLimit(error)) throw error;
+        if (!isOutage(error) && !isUpstreamSubrequestLimit(error)) throw error;
         // The failed attempts have taken subrequests from the running handlers.
         await this.#host.setAlarmNow();
         if (!(await pauseForRetry())) throw error;
@@ -320,4 +333,11 @@ export class MessageFetcher {
       await this.#host.nextAlarm();
     }
   }
+}
+
+/** Whether the failure can end by itself. As in `isUnavailable`, that includes an exhausted quota. */
+function isOutage(error: unknown): boolean {
+  if (!(error instanceof UpstreamError)) return false;
+  const limit = STORE_LIMITS.get(error.storeCode);
+  return limit === undefined || limit.members?.["overQuota"] === true;
 }

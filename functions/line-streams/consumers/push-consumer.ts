@@ -175,6 +175,7 @@ export class PushConsumer {
       poll: (max) => this.#poll(fetcher, max, consumer.isIdle),
       ack,
       nack: async (message, thrown) => {
+        this.#state.recordWaiting(fetcher.definition, clock());
         await handler.retry(message, thrown);
         this.#requestFetch();
         return null;
@@ -262,7 +263,8 @@ export class PushConsumer {
         await this.#endRun({ untilMs: clock(), failures: this.#state.load()?.failures ?? 0 });
         return [];
       }
-      const { messages, hasMore, dueInMs, isDrained } = batch;
+      const { messages, hasMore, dueInMs, isDrained, leavesMessages } = batch;
+      if (leavesMessages) this.#state.recordWaiting(fetcher.definition, clock());
       this.#shouldFetch ||= hasMore;
       this.#batchSize = messages.length;
       const dueAtMs = clock() + dueInMs;

@@ -23,3 +23,23 @@ it("extends a message in time after an extension that has hung", async ({ expect
   expect(sentAtMs).toEqual([10_000, 20_000, 30_000, 40_000]);
   expect(signal?.aborted).toBe(false);
 });
+
+it("holds a message through a store's rate limit, until its visibility timeout", async ({
+  expect,
+}) => {
+  const error = {
+    code: "redis_unavailable",
+    detail: "",
+    status: 503,
+    retryable: false,
+    overQuota: true,
+  };
+  const extend = async () => ({ error });
+  const held = new HeldMessages({ extend }, { clock: Date.now, visibilityMs: 30_000 });
+  held.add(["a"]);
+  for (const isLost of [false, true]) {
+    vi.advanceTimersByTime(15_000);
+    await held.extend(new AbortController().signal);
+    expect(held.get("a")?.lost.signal.aborted).toBe(isLost);
+  }
+});

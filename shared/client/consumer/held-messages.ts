@@ -6,6 +6,7 @@
 import { BrandedError } from "../../kernel/isolate-wide.ts";
 import { sleepUntilRenewal } from "../event-loop-lag.ts";
 import { EXTENSIONS_PER_TIMEOUT } from "../limits.ts";
+import { isUnavailable } from "../problem.ts";
 import { isOk, type MessageSource } from "./message-source.ts";
 
 export interface Reservation {
@@ -105,7 +106,7 @@ export class HeldMessages extends Map<string, HeldMessage> {
     for (const receipt of receipts) {
       const message = this.get(receipt);
       if (!message) continue;
-      const isRejected = !error?.retryable;
+      const isRejected = !error || !isUnavailable(error);
       if (isOk(data, receipt)) message.untilMs = untilMs;
       else if (isRejected || message.untilMs <= clock()) message.lost.abort(new MessageLost());
     }

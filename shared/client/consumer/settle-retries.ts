@@ -7,6 +7,7 @@
  */
 
 import { backoffMs, pause } from "../abortable.ts";
+import { isUnavailable } from "../problem.ts";
 import type { Reservation } from "./held-messages.ts";
 import type { ReceiptResults } from "./message-source.ts";
 
@@ -39,7 +40,7 @@ export function settleRetries(
   };
 }
 
-/** Repeats `send` while its error is retryable and there is time, and returns its last result. */
+/** Repeats `send` while the store is unavailable and there is time, and returns its last result. */
 export async function sendWhileReserved<Result extends ReceiptResults>(
   send: () => Promise<Result>,
   reservation: Reservation,
@@ -49,6 +50,8 @@ export async function sendWhileReserved<Result extends ReceiptResults>(
   for (;;) {
     const result = await send();
     const { error } = result;
-    if (!error?.retryable || !(await pauseForRetry(error.retryAfterMs))) return result;
+    if (!error || !isUnavailable(error)) return result;
+    // A quota always asks for a minute, which can outlast the reservation, although a rate limit may end sooner.
+    if (!(await pauseForRetry(error.overQuota ? 0 : error.retryAfterMs))) return result;
   }
 }

@@ -132,3 +132,41 @@ it("a topic that is deleted without messages leaves no alarm and no warning", as
   await until(async () => (await consumed.alarm()) === null);
   expect(losses).toEqual([]);
 });
+
+describe("a run that has not ended", () => {
+  const hang = () => new Promise(() => {});
+  const handle = ({ payload }: { payload: unknown }) =>
+    payload === "fails" ? Promise.reject(new Error("Not now")) : payload === "hangs" && hang();
+  const HANGS = { payload: "hangs", key: "ann" };
+
+  it.for([
+    ["a backlog", { parallel: 2 }, [HANGS, HANGS, HANGS]],
+    ["a serial backlog", { parallel: 1 }, [{ ...HANGS, payload: "ends" }, HANGS, HANGS]],
+    ["a parked message", { perKey: 1 }, [HANGS, HANGS]],
+    ["a retry", { retryMs: 60_000 }, [HANGS, { payload: "fails" }]],
+    ["a delayed message", {}, [HANGS, { ...HANGS, delayMs: HOUR_MS }]],
+  ] as const)(
+    "notices the loss of %s after being killed",
+    async ([, settings, messages], { expect }) => {
+      const consumed = createConsumedTopic({ ...settings, handle });
+      await consumed.topic.sendAll([...messages]);
+      await until(async () => (await readState(consumed))?.awaited);
+      await loseTopic(consumed);
+      await restartAndWake(consumed);
+      await until(async () => (await countChecks(consumed)) >= 0);
+      expect(losses).toHaveLength(1);
+    },
+  );
+
+  it.for([{}, { parallel: 1 }, { ordered: true }])(
+    "stores nothing for a plain delivery: %j",
+    async (settings, { expect }) => {
+      const consumed = createConsumedTopic({ ...settings, handle });
+      await consumed.topic.send("hangs");
+      await until(() => consumed.seen.length > 0);
+      await runDurableObjectAlarm(consumed.object());
+      await consumed.stats();
+      expect(await readState(consumed)).toMatchObject({ awaited: null });
+    },
+  );
+});

@@ -55,3 +55,22 @@ it("a message that must wait for its key loses no delivery", async ({ expect }) 
   await until(() => requests.left === 0 && seen.length === 2);
   expect(seen).toMatchObject([{ deliveries: 1 }, { deliveries: 1 }]);
 });
+
+it.for(["ack", "nack"])("%s outlasts a temporary rate limit", async (kind, { expect }) => {
+  const handle = () => kind === "nack" && Promise.reject(new PermanentError("No mailbox"));
+  // Shorter than the error's `retryAfterMs`.
+  const { name, topic, seen, stats } = createConsumedTopic({ visibilityMs: 59_000, handle });
+  const error = "Your database has been temporarily rate-limited, please contact support.";
+  let rejectionsLeft = 2;
+  const original = globalThis.fetch;
+  vi.spyOn(globalThis, "fetch").mockImplementation(async (input, init) => {
+    const body = String(init?.body);
+    if (rejectionsLeft === 0 || !body.includes(name) || !body.includes(`"${kind}"`))
+      return original(input, init);
+    rejectionsLeft -= 1;
+    return Response.json({ error }, { status: 400 });
+  });
+  await topic.send(1);
+  await until(async () => rejectionsLeft === 0 && (await stats()).pending === 0);
+  expect(seen).toHaveLength(1);
+});
