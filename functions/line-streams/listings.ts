@@ -54,7 +54,7 @@ interface WaitingMessage extends ListedMessage {
 
 /** `http/listing-schema.ts` describes the fields. */
 interface InFlightMessage extends WaitingMessage {
-  readonly state: "running" | "retrying";
+  readonly state: "running" | "retrying" | "waiting";
   readonly deliveries: number;
   readonly consumer: string | null;
   readonly lastError: string | undefined;
@@ -175,12 +175,15 @@ function decodeWaiting(row: Row): WaitingMessage {
 
 function decodeInFlight(row: Row, { maxDeliveries }: Group): InFlightMessage {
   const [isRunning, deliveries, holder, dueAtMs, lastError] = row.slice(4);
+  // It was given back unseen. Its due time is only a fallback, because it runs as soon as its key is free.
+  const isWaiting = integer(deliveries) === 0;
+  const idleState = isWaiting ? "waiting" : "retrying";
   return {
     ...decodeWaiting(row),
-    state: integer(isRunning) === 1 ? "running" : "retrying",
+    state: integer(isRunning) === 1 ? "running" : idleState,
     deliveries: integer(deliveries),
     consumer: text(holder).startsWith(PLACEHOLDER_CONSUMER) ? null : decodeConsumer(text(holder)),
     lastError: text(lastError) || undefined,
-    nextAttemptAt: integer(deliveries) < maxDeliveries ? integer(dueAtMs) : null,
+    nextAttemptAt: !isWaiting && integer(deliveries) < maxDeliveries ? integer(dueAtMs) : null,
   };
 }

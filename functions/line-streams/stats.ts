@@ -57,7 +57,7 @@ export interface TopicStats {
 
 /**
  * Returns null if the topic does not exist. Takes two round trips, the first of which lists the groups.
- * `countsFailing` costs up to two more commands for each partition in which a group has pending messages.
+ * `countsFailing` costs up to three more commands for each partition in which a group has pending messages.
  */
 export async function readStats(
   context: StreamsContext,
@@ -78,9 +78,11 @@ export async function readStats(
           ...listPartitions(topic).map(keys.mark),
           ...groups.map(keys.group).flatMap(({ group, dead }) => [group, dead]),
           keys.delayed,
-          ...(countsFailing ? groups : []).flatMap((group) =>
-            listPartitions(topic).map(keys.group(group).held),
-          ),
+          ...(countsFailing ? groups : [])
+            .map(keys.group)
+            .flatMap(({ due, held }) =>
+              listPartitions(topic).flatMap((partition) => [due(partition), held(partition)]),
+            ),
         ],
         [topic.text, topic.partitions, ...groups],
         { timeoutMs },

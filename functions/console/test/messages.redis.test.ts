@@ -28,6 +28,7 @@ const APP = `
 
   export const StreamMonitor = consumers({
     orders: { analytics() {}, emails() { throw new Error("${ERROR}"); } },
+    reports: { render: { perKey: 1, handle: () => new Promise(() => {}) } },
   });
   export default new Hono().route("/_kv", tooling({ patterns: [lineStreams] }));
 `;
@@ -123,6 +124,21 @@ describe("a queue in the console", { tags: "browser" }, () => {
     await press(page, "Show all");
     await page.getByText("the end").waitFor();
     await checkLayout(page, "waiting");
+  });
+
+  it("shows a message whose key is busy as waiting, not as failing", async () => {
+    await kv.topic("reports").sendAll([1, 2].map((payload) => ({ payload, key: "ann" })));
+    const path = { topic: "reports", group: "render" };
+    const list = () =>
+      unwrap(kv.request("GET /line-streams/topics/{topic}/groups/{group}/in-flight", { path }));
+    await expect
+      .poll(list, { timeout: WAIT_MS })
+      .toMatchObject({ messages: [{ deliveries: 1 }, { deliveries: 0 }] });
+
+    const page = await openTopic("reports");
+    await page.getByRole("link", { name: "render 0 behind, 2 in flight" }).click();
+    await page.getByText("Running now").waitFor();
+    expect(await page.getByText("Waiting for its turn").count()).toBe(1);
   });
 
   it("pages through 10,000 delayed messages, soonest first", { timeout: 300_000 }, async () => {

@@ -39,9 +39,9 @@ export const InFlightResponse = z.strictObject({
   messages: z.array(
     Message.extend({
       producedAt: z.int(),
-      state: z.enum(["running", "retrying"]).meta({
+      state: z.enum(["running", "retrying", "waiting"]).meta({
         description:
-          "`running` while a consumer holds it, and `retrying` once it has failed, timed out or been returned",
+          "`running` while a consumer holds it, `retrying` once it has failed or timed out, and `waiting` if it was set aside before its first delivery, as by `perKey`",
       }),
       deliveries: z.int().min(0).meta({ description: "Includes a running delivery" }),
       consumer: ForeignId.nullable().meta({
@@ -53,7 +53,7 @@ export const InFlightResponse = z.strictObject({
       }),
       nextAttemptAt: z.int().nullable().meta({
         description:
-          "When it can be redelivered: after its backoff or, while it is running, its visibility timeout. Null if it has no deliveries left",
+          "When it can be redelivered: after its backoff or, while it is running, its visibility timeout. Null if it is `waiting` or has no deliveries left",
       }),
     }),
   ),

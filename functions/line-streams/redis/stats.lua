@@ -3,7 +3,8 @@
 --
 -- KEYS[1]    topic (hash): the topic's config and groups
 -- KEYS[2..]  the partitions' streams, then their marks, then per group: its hash and its dead-letter ids (dead). Then
---            `delayed`, see delayed/append-due.lua. To count failing messages, `held` follows per group and partition
+--            `delayed`, see delayed/append-due.lua. To count failing messages, `due` and `held` follow per group
+--            and partition
 -- ARGV[1]    topic config as cached by the Worker
 -- ARGV[2]    number of partitions
 -- ARGV[3..]  group names
@@ -31,15 +32,17 @@ local SAMPLE_MAX = 1000
 
 -- Returns how many of a partition's pending messages have failed. `held` has a field for each message and one for each
 -- reported error, so its length counts those. Failures without an error, such as crashes, are only found in the sample.
-local function count_failing(held_key, pending, sample)
+local function count_failing(key_index, pending, sample, now)
+  local due_key, held_key = KEYS[key_index], KEYS[key_index + 1]
   local ids = {}
   for n, entry in ipairs(sample) do
     ids[n] = entry[1]
   end
   local failed = 0
-  for _, record in ipairs(redis.call('HMGET', held_key, unpack(ids))) do
+  local dues_ms = redis.call('ZMSCORE', due_key, unpack(ids))
+  for n, record in ipairs(redis.call('HMGET', held_key, unpack(ids))) do
     local nonce, deliveries = string.match(record or '- 0', '^(%S+) (%S+)')
-    local running = nonce == '-' and 0 or 1
+    local running = nonce ~= '-' and (dues_ms[n] or now) + 0 > now and 1 or 0 -- an expired delivery keeps its nonce
     failed = failed + (tonumber(deliveries) > running and 1 or 0)
   end
   return #ids == pending and failed or math.max(failed, redis.call('HLEN', held_key) - pending)
@@ -53,9 +56,9 @@ local streams = {}
 local group_rows = {}
 local totals = {}
 local sample_size = counts_failing and math.ceil(SAMPLE_MAX / (partitions * group_count)) or 1
-local held_offsets = {}
+local key_offsets = {}
 for n = 1, counts_failing and group_count or 0 do
-  held_offsets[ARGV[2 + n]] = delayed_index + (n - 1) * partitions
+  key_offsets[ARGV[2 + n]] = delayed_index + 2 * (n - 1) * partitions
 end
 for i = 1, partitions do
   local stream = KEYS[1 + i]
@@ -76,8 +79,8 @@ for i = 1, partitions do
     end
     total.pending = total.pending + fields.pending
     local sample = fields.pending > 0 and redis.call('XPENDING', stream, fields.name, '-', '+', sample_size)
-    if sample and held_offsets[fields.name] then
-      total.failing = total.failing + count_failing(KEYS[held_offsets[fields.name] + i], fields.pending, sample)
+    if sample and key_offsets[fields.name] then
+      total.failing = total.failing + count_failing(key_offsets[fields.name] + 2 * i - 1, fields.pending, sample, now)
     end
     local oldest = sample and sample[1][1]
     local is_older = oldest

@@ -175,9 +175,9 @@ describe("in-flight messages", () => {
 
   it("show a failure, and count as failing, until they succeed", async ({ expect }) => {
     const topic = await newQueue(4);
-    await calls.newGroup(topic, { name: "a-healthy" });
+    await calls.newGroup(topic, { name: "another" });
     await calls.produce(topic, ["a"]);
-    await calls.take(topic, { group: "a-healthy" });
+    await calls.take(topic, { group: "another" });
     const first = await calls.take(topic);
     expect(await inFlight(topic)).toMatchObject([[{ state: "running", lastError: undefined }]]);
     expect(await failing(topic)).toEqual([0, 0]);
@@ -194,10 +194,11 @@ describe("in-flight messages", () => {
     expect(await inFlight(topic)).toMatchObject([
       [{ state: "running", deliveries: 2, lastError: "Full", nextAttemptAt: null }],
     ]);
-    expect(await failing(topic)).toEqual([0, 1]);
+    // By now, the other group's only delivery has timed out.
+    expect(await failing(topic)).toEqual([1, 1]);
     expect(await calls.settle(topic, last, ACK)).toEqual(["ok"]);
     expect(await inFlight(topic)).toEqual([[]]);
-    expect(await failing(topic)).toEqual([0, 0]);
+    expect(await failing(topic)).toEqual([1, 0]);
   });
 
   it("count as failing after a crash, but not after being returned unseen", async ({ expect }) => {
@@ -208,8 +209,23 @@ describe("in-flight messages", () => {
     await calls.take(topic);
     aheadMs = PAST_VISIBILITY_MS;
     expect(await inFlight(topic)).toMatchObject([[{ state: "retrying", lastError: undefined }]]);
+    expect(await failing(topic)).toEqual([1]);
     await calls.take(topic);
     expect(await failing(topic)).toEqual([1]);
+  });
+
+  it("are waiting, and never failing, while they are parked for their key", async ({ expect }) => {
+    const topic = await newQueue(64);
+    await calls.produce(
+      topic,
+      numbers(40).map((text) => ["same key", text]),
+    );
+    await calls.settle(topic, await calls.take(topic), { kind: "return", delayMs: HOUR_MS });
+    const parked = { state: "waiting", deliveries: 0, nextAttemptAt: null };
+    for (aheadMs of [0, 2 * HOUR_MS]) {
+      expect(await inFlight(topic)).toMatchObject([Array(40).fill(parked)]);
+      expect(await failing(topic)).toEqual([0]);
+    }
   });
 
   it("count as failing behind more running messages than the stats examine", async ({ expect }) => {

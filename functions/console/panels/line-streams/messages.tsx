@@ -75,6 +75,7 @@ export function InFlightMessages({ kv, ...path }: GroupProps) {
 }
 
 function describeNextAttempt({ state, consumer, nextAttemptAt }: InFlight) {
+  if (state === "waiting") return "Waiting for its turn";
   if (state === "running") {
     return (
       <>
