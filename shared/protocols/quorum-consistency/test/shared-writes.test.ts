@@ -43,7 +43,7 @@ function busyIsolate() {
         (error) => error,
       );
   };
-  void set("first");
+  void set("first", { condition: { kind: "absent" } });
   const all = (...sets: ReturnType<typeof set>[]) => world.run(Promise.all(sets));
   const get = () => world.run(read(cluster.quorum(process, 2_250), "k"));
   return { world, cluster, set, all, get, leaders };
@@ -91,6 +91,16 @@ describe("the sets of one key in an isolate", () => {
     expect(others).toEqual([{ kind: "stale_fence", highest: 2 }, { kind: "mismatch" }, replay]);
     expect(await all(set("f", keyed("a", "4")))).toEqual([replay]);
     expect((await get()).record.content?.valueBase64).toBe("b");
+  });
+
+  it("join a round until its promises have arrived, unless they need the nodes' time", async ({
+    expect,
+  }) => {
+    const { world, set, all, get, leaders } = busyIsolate();
+    await world.run(world.sleep(500));
+    await all(set("a"), set("b"), set("expiring", { ttlMs: 60_000 }));
+    expect([...leaders]).toEqual(["first", "a", "expiring"]);
+    expect((await get()).expiresInMs).toBeGreaterThan(59_000);
   });
 
   it("do not overtake a delete", async ({ expect }) => {
