@@ -93,12 +93,10 @@ describe("the sets of one key in an isolate", () => {
     expect((await get()).record.content?.valueBase64).toBe("b");
   });
 
-  it("join a round until its promises have arrived, unless they need the nodes' time", async ({
-    expect,
-  }) => {
+  it("join a round until its promises have arrived, unless they have a TTL", async ({ expect }) => {
     const { world, set, all, get, leaders } = busyIsolate();
     await world.run(world.sleep(500));
-    await all(set("a"), set("b"), set("expiring", { ttlMs: 60_000 }));
+    await all(set("a", { ttlMs: 1_000 }), set("b"), set("expiring", { ttlMs: 60_000 }));
     expect([...leaders]).toEqual(["first", "a", "expiring"]);
     expect((await get()).expiresInMs).toBeGreaterThan(59_000);
   });
@@ -114,6 +112,15 @@ describe("the sets of one key in an isolate", () => {
     const [long, short] = [{ deadlineMs: 9_000 }, { deadlineMs: 2_000 }];
     await all(set("a"), set("long", long), set("short", short), set("b"), set("long too", long));
     expect([...leaders]).toEqual(["first", "a", "long", "short"]);
+  });
+
+  it("follow a leader without time for a retry only if they have its timeout", async ({
+    expect,
+  }) => {
+    const { set, all, leaders } = busyIsolate();
+    const short = { deadlineMs: 650 };
+    await all(set("a", short), set("longer", { deadlineMs: 950 }), set("b", short));
+    expect([...leaders]).toEqual(["first", "a", "longer"]);
   });
 
   it("keep large and small values apart", async ({ expect }) => {
