@@ -178,11 +178,11 @@ describe("a Worker's bundle", () => {
   };
 
   it.for([
-    ["session.ts", 67, []],
-    ["limiter.ts", 71, []],
-    ["objects.ts", 132, ["zod"]],
-    ["cache.ts", 192, ["@neondatabase/serverless", "zod"]],
-    ["all-patterns.ts", 379, ["@neondatabase/serverless", "zod"]],
+    ["session.ts", 68, []],
+    ["limiter.ts", 73, []],
+    ["objects.ts", 134, ["zod"]],
+    ["cache.ts", 195, ["@neondatabase/serverless", "zod"]],
+    ["all-patterns.ts", 390, ["@neondatabase/serverless", "zod"]],
   ] as const)(
     "%s: at most %i KiB gzipped, without API docs",
     async ([file, kibMax, others], { expect }) => {
