@@ -269,6 +269,8 @@ export interface EndpointSpec {
   readonly bodyDepthMax?: number;
   /** Whether a call can succeed after its deadline, because it adds a wait, fails open or needs no store. */
   readonly servesLate?: boolean;
+  /** The library carries on if the call fails, as `kv.cached` does, so its short timeouts raise no alert. */
+  readonly isOptional?: boolean;
   /**
    * Replaces the parts of a JSON body that the handler takes from `bodyText` with placeholders. It is applied to complex
    * bodies, whose parsed value could otherwise fill the isolate.

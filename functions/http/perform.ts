@@ -54,6 +54,7 @@ export interface CallOutcome {
   /** Default: the duration of the call. */
   readonly storeTime?: StoreTime | undefined;
   readonly headers?: ReplyHeaders;
+  readonly isOptional?: EndpointSpec["isOptional"];
 }
 
 export interface CallResult extends CallOutcome {
@@ -144,8 +145,7 @@ export function recordMetrics(
       isolate.metrics.countShortTimeout(operation, cause);
     } else isolate.metrics.countFailure(operation, cause);
   }
-  if (isOwnCall && !failsOpen(operation, outcome.headers))
-    isolate.metrics.countOwnCall(operation, cause);
+  if (isOwnCall && !failsOpen(outcome)) isolate.metrics.countOwnCall(operation, cause);
   isolate.flush?.plan(waitUntil);
   // A multi-key response has status 200 even if a key failed.
   const failure = status >= 500 ? { status, code, error } : alertOutcome;
@@ -163,7 +163,8 @@ function toResult(call: CheckedCall, handlerReply: Reply, error?: unknown): Call
   const alertOutcome = reply.kind === "json" ? reply.failedKey : undefined;
   const { status } = reply;
   const storeTime = call.readStoreTime?.();
-  return { reply, status, code, error, alertOutcome, storeTime, headers, cookies: call.cookies };
+  const outcome = { status, code, error, alertOutcome, storeTime, headers };
+  return { ...outcome, reply, isOptional: call.spec.isOptional, cookies: call.cookies };
 }
 
 /** A body that arrived just before the deadline leaves the store no time, which is not the store's fault. */

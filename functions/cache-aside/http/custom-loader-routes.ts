@@ -50,6 +50,7 @@ const PROBLEMS = { 503: ["redis_unavailable"], 504: ["deadline"] } as const;
 
 const GET_LOADED = {
   operation: "cache-aside.get-loaded",
+  isOptional: true,
   summary:
     "Read a value that callers load themselves, or get a grant to load it. Without `token`, waits while another caller loads it",
   scope: "read",
@@ -95,6 +96,7 @@ const GET_LOADED = {
 
 const HEARTBEAT_LOADED = {
   operation: "cache-aside.heartbeat-loaded",
+  isOptional: true,
   summary: `Keep other callers waiting for a slow load. Without a heartbeat, the next one loads after ${LOADER_LEASE_MS} ms`,
   scope: "write",
   mutates: true,
@@ -120,6 +122,7 @@ const HEARTBEAT_LOADED = {
 
 const PUT_LOADED = {
   operation: "cache-aside.put-loaded",
+  isOptional: true,
   summary: "Store a value that was loaded with a grant, unless its id was invalidated since then",
   scope: "write",
   mutates: true,

@@ -9,13 +9,6 @@ import type { ReplyHeaders } from "../reply.ts";
 /** The requests that `kv.request` sends to the routes in this isolate. */
 export const ownRequests = /* @__PURE__ */ new WeakSet<Request>();
 
-/** When one of these fails, `kv.cached` still returns its loader's value. */
-const OPTIONAL_OPERATIONS: readonly string[] = [
-  "cache-aside.get-loaded",
-  "cache-aside.heartbeat-loaded",
-  "cache-aside.put-loaded",
-];
-
 /** Whether a call was served or rejected from memory. A flood of those must not hide that all other calls time out. */
 export function neededNoStore(
   traffic: StoreTraffic,
@@ -26,6 +19,9 @@ export function neededNoStore(
 }
 
 /** Whether the caller carries on without the store. Such a call counts neither as failed nor as served. */
-export function failsOpen(operation: string, headers: ReplyHeaders = {}): boolean {
-  return headers["Kv-Limiter"] === "fail-open" || OPTIONAL_OPERATIONS.includes(operation);
+export function failsOpen(outcome: {
+  readonly isOptional?: boolean | undefined;
+  readonly headers?: ReplyHeaders;
+}): boolean {
+  return outcome.isOptional === true || outcome.headers?.["Kv-Limiter"] === "fail-open";
 }
