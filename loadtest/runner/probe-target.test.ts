@@ -66,8 +66,8 @@ describe("a run against a distant deployment without databases, behind Cloudflar
       "rate-limiting",
     ]);
     expect(said).toMatch(/has no Redis and no Postgres, so it does not serve coordinator-ring, /);
-    // The comparison with the SDK would be a seventh.
-    expect(said).toContain("Measuring 3 of 3 patterns, in 6 sessions");
+    // A loopback target also gets the turns at the peak. The comparison with the SDK would be a tenth.
+    expect(said).toContain("Measuring 3 of 3 patterns, in 9 sessions");
     expect(run.networkMs).toBeGreaterThanOrEqual(NETWORK_MS - 1);
     expect(run.limit).toEqual({ quantile: 0.99, ms: 50 + (run.networkMs ?? 0) });
   });

@@ -191,7 +191,11 @@ describe("while Postgres is down", () => {
 /** Makes the Worker's reads respect another read's lease for as long as its grant lasts, which outlasts any stall. */
 function lengthenLeases(): void {
   const realFetch = fetch;
-  const leaseArgument = new RegExp(`${LEASE_MS}(?="?,"?${GRANT_TTL_MS})`, "g");
+  // Matches the wait and its maximum.
+  const leaseArgument = new RegExp(
+    `${LEASE_MS}(?="?,"?${GRANT_TTL_MS})|(?<="absent","?)${LEASE_MS}`,
+    "g",
+  );
   const spy = vi.spyOn(globalThis, "fetch").mockImplementation((url, init) =>
     realFetch(url, {
       ...init,

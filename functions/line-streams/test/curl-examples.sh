@@ -35,7 +35,7 @@ curl -s "$URL/line-streams/topics/demo/groups/mails/pending?consumer=bob" -H "Au
 # prints: {"pending":[{"id":"…","partition":…,"consumer":"bob","deliveries":1,"idleMs":…}],"cursor":null}
 
 curl -s "$URL/line-streams/topics/demo/stats" -H "Authorization: Bearer $KEY"
-# prints: {"length":3,"partitions":[…],"delayed":0,"groups":[{"group":"mails","lag":0,"lagIsExact":true,"pending":1,"oldestPendingMs":…,"dead":1,"failing":0,"consumers":[{"consumer":"ann","pending":0,"idleMs":…,"alive":true},{"consumer":"bob","pending":1,"idleMs":…,"alive":true}]}]}
+# prints: {"length":3,"partitions":[…],"delayed":0,"groups":[{"group":"mails","lag":0,"lagIsExact":true,"pending":1,"oldestPendingMs":…,"dead":1,"failing":…,"consumers":[{"consumer":"ann","pending":0,"idleMs":…,"alive":true},{"consumer":"bob","pending":1,"idleMs":…,"alive":true}]}]}
 
 curl -s -X POST "$URL/line-streams/topics/demo/groups/mails/reassign" -H "Authorization: Bearer $KEY" -H "Content-Type: application/json" -d '{"from":"bob","to":"ann","minIdleMs":0}'
 # prints: {"moved":1}

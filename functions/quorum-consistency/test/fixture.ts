@@ -15,7 +15,7 @@ import {
   type StoreTraffic,
   storeTraffic,
 } from "../../../shared/kernel/store-calls/store-traffic.ts";
-import { type After, after, type Random, sleep } from "../../../shared/kernel/time.ts";
+import { type After, after, sleep } from "../../../shared/kernel/time.ts";
 import type { ConsensusResult } from "../../../shared/protocols/quorum-consistency/agree.ts";
 import { newBallot } from "../../../shared/protocols/quorum-consistency/ballot.ts";
 import { read } from "../../../shared/protocols/quorum-consistency/read.ts";
@@ -44,6 +44,7 @@ let ops = 0;
 export interface PutOptions {
   readonly condition?: Precondition;
   readonly deadlineMs?: number;
+  readonly quorum?: MaintenanceQuorum;
   readonly ttlMs?: number;
 }
 
@@ -53,7 +54,6 @@ export class Fixture {
   /** How much the clock of this process is ahead. */
   laterMs = 0;
   after: After = after;
-  random: Random = Math.random;
   #stoppedAtMs: number | null = null;
   readonly #pending: Promise<unknown>[] = [];
   readonly #peers = new VoterHealth();
@@ -136,7 +136,7 @@ export class Fixture {
     };
     return {
       voters: this.#makeVoters(redisNamed, { timeoutMs: () => nodeMs }),
-      attempts: { deadline, clock: ownClock, random: this.random, sleep },
+      attempts: { deadline, clock: ownClock, random: Math.random, sleep },
       after: this.after,
       peers: this.#peers,
       onDataLost: () => {},
@@ -156,13 +156,13 @@ export class Fixture {
   write(
     key: string,
     value: string | null,
-    { condition = { kind: "none" }, deadlineMs = DEADLINE_MS, ...expiry }: PutOptions = {},
+    { condition = { kind: "none" }, deadlineMs = DEADLINE_MS, quorum, ...expiry }: PutOptions = {},
     traffic?: StoreTraffic,
   ): Promise<ConsensusResult<RecordWritten>> {
     const content = value === null ? null : { valueBase64: btoa(value), contentType: "text/plain" };
     const op = { id: String(++ops).padStart(32, "0"), body: "", nonce: "" };
-    const quorum = this.quorum({ deadlineMs, ...(traffic === undefined ? {} : { traffic }) });
-    return write(quorum, key, { content, condition, op, ...expiry });
+    const options = { deadlineMs, ...(traffic === undefined ? {} : { traffic }) };
+    return write(quorum ?? this.quorum(options), key, { content, condition, op, ...expiry });
   }
 
   async get(key: string, traffic?: StoreTraffic): Promise<string | null> {

@@ -137,14 +137,17 @@ describe("while nodes fail", () => {
   it("a write that is delayed beyond its expiry changes nothing", async ({ expect }) => {
     ignoreStalls();
     await fixture.put("late", "1");
-    // Only the promises of the first two nodes arrive in time.
-    fixture.random = () => 0;
-    for (const target of NODES) {
-      nodes.faults.add({ target, kind: "delay", delayMs: 900, skip: target === "node-3" ? 0 : 1 });
+    // Only the promises arrive in time, whichever two nodes give them.
+    const quorum = fixture.quorum({ deadlineMs: 500 });
+    for (const voter of quorum.voters) {
+      const accept = voter.accept.bind(voter);
+      voter.accept = (...request) => {
+        nodes.faults.add({ target: voter.id, kind: "delay", delayMs: 900 });
+        return accept(...request);
+      };
     }
-    const put = fixture.put("late", "2", { deadlineMs: 500 });
+    const put = fixture.put("late", "2", { quorum });
     await expect(put).rejects.toMatchObject({ outcome: "unknown" });
-    fixture.random = Math.random;
     nodes.faults.clear();
     await sleep(1_500);
     expect(await fixture.held("late")).toEqual(["1", "1", "1"]);

@@ -3,6 +3,7 @@
  * An app in a cold isolate, on fake timers, whose connections to its stores can be broken. Requests that get through
  * reach the real Redis and Postgres, and the clock stands still until they return.
  */
+
 import { AsyncLocalStorage } from "node:async_hooks";
 import { setImmediate } from "node:timers/promises";
 import { Hono } from "hono";
@@ -24,6 +25,7 @@ import {
 import { sleep } from "../../../../shared/kernel/time.ts";
 import { sqlOverHttp } from "../../../../shared/postgres/sql-over-http.ts";
 import { PARTITIONS } from "../../../../shared/protocols/coordinator-ring/partition.ts";
+import { ROTATION_MS } from "../../../../shared/protocols/quorum-consistency/round.ts";
 import { SLOTS } from "../../../../shared/protocols/sharding-replica/shard-map.ts";
 import { inOtherIsolate } from "../../../../shared/testing/other-isolate.ts";
 import { createApp } from "../../../app.ts";
@@ -112,9 +114,10 @@ export class Site {
     this.#env = { ...this.#createEnv(), ...bindings };
     // Drops the timers of an earlier site in the same test.
     vi.useRealTimers();
-    // Ahead of the stores' clocks, which keep running, so that no write expires on its way.
+    // Ahead of the stores' clocks, which keep running, so that no write expires on its way. The time also selects
+    // the nodes that a quorum write calls first, so it always starts at the same point of that rotation.
     vi.useFakeTimers({
-      now: Date.now() + 30_000,
+      now: Math.ceil((Date.now() + 30_000) / ROTATION_MS) * ROTATION_MS,
       toFake: ["Date", "performance", "setTimeout", "clearTimeout"],
     });
     // The shortest pauses make for the most requests.
