@@ -8,7 +8,8 @@ import { prepareDataDir } from "../../../local/testing/prepared-data.ts";
 import { freeBases, type StartedStack, startStack } from "../../../local/testing/started-stack.ts";
 import { useTempDir } from "../../../local/testing/temp-dir.ts";
 
-export const WAIT_MS = 30_000;
+/** This only detects a hang. On a busy machine, a demo that redraws after each request can take over half a minute. */
+export const WAIT_MS = 90_000;
 
 const AXE = readFileSync(new URL(import.meta.resolve("axe-core/axe.min.js")), "utf8");
 /** Report only violations, because describing the passes would take most of the time. */

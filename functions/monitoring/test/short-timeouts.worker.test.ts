@@ -125,6 +125,8 @@ describe("short timeouts raise the alert", () => {
     const calls = () => [
       patterns(bindings, SHORT)
         .request("GET /leaderboard/boards/{board}/top", { path: { board: "arena" } })
+        // On a busy machine, the client gives up before the route has timed out and counted the call.
+        .finally(() => scheduler.wait(2 * SHORT.deadlineMs))
         .then(({ error }) => error !== undefined),
     ];
     expect(await alertsAfter(calls, [true])).toEqual(["leaderboard"]);
