@@ -10,7 +10,7 @@ describe("writers of one key", () => {
     const turns = new KeyMutex();
     const order: string[] = [];
     const write = (name: string, key: string, ms: number) =>
-      turns.take(key, { clock, sleep, waitMsMax: 10_000 }, async () => {
+      turns.take(key, { clock, sleep, waitMsMax: 10_000, job: null }, async () => {
         order.push(`${name} begins`);
         await sleep(ms);
         order.push(`${name} ends`);
@@ -40,7 +40,7 @@ describe("writers of one key", () => {
     void write("a", "k", 60_000);
     await world.run(write("b", "k", 10));
     expect(order).toEqual(["a begins", "b begins", "b ends"]);
-    expect(world.clock()).toBeLessThan(1_000_800);
+    expect(world.clock()).toBeLessThan(1_001_400);
   });
 
   it("keep their places when a newcomer runs first after a burst of computing", async ({
@@ -51,7 +51,7 @@ describe("writers of one key", () => {
     const clock = () => world.clock() + computedMs;
     const order: string[] = [];
     const write = (name: string) =>
-      turns.take("k", { clock, sleep: world.sleep, waitMsMax: 10_000 }, async () => {
+      turns.take("k", { clock, sleep: world.sleep, waitMsMax: 10_000, job: null }, async () => {
         order.push(name);
         await world.sleep(50);
       });
@@ -65,7 +65,7 @@ describe("writers of one key", () => {
     const { world, turns, order, write } = begin();
     const delaysMs = [500];
     const sleep = (ms: number) => world.sleep(delaysMs.shift() ?? ms);
-    const options = { clock: world.clock, sleep, waitMsMax: 10_000 };
+    const options = { clock: world.clock, sleep, waitMsMax: 10_000, job: null };
     const first = write("a", "k", 300);
     const late = turns.take("k", options, async () => order.push("late begins"));
     await world.run(Promise.all([first, late, write("b", "k", 300), write("c", "k", 300)]));

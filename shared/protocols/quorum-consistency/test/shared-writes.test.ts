@@ -16,11 +16,11 @@ interface SetOptions extends Partial<QuorumWrite> {
   readonly fault?: (voter: Voter) => Partial<Voter>;
 }
 
-/** One isolate, 100 ms from the nodes. A write is already in flight, so the next ones queue up behind it. */
-function busyIsolate() {
+/** One isolate, by default 100 ms from the nodes. A write is already in flight, so the next ones queue up behind it. */
+function busyIsolate(travelMs: [number, number] = [50, 55]) {
   const world = new Simulation(1, setImmediate);
   const cluster = new Cluster(world);
-  cluster.network.conditions = { ...RELIABLE_NETWORK, travelMs: [50, 55] };
+  cluster.network.conditions = { ...RELIABLE_NETWORK, travelMs };
   const [process, writes] = [cluster.process("p"), new SharedWrites()];
   /** The writes that have sent a prepare themselves. */
   const leaders = new Set<string>();
@@ -60,6 +60,24 @@ describe("the sets of one key in an isolate", () => {
     );
     expect(await all(...sets)).toMatchObject(Array(250).fill(WRITTEN));
     expect(leaders.size).toBeLessThan(30);
+  });
+
+  it("all succeed when their timeout allows fewer than three round trips", async ({ expect }) => {
+    const { world, cluster, set, all } = busyIsolate([380, 385]);
+    cluster.timeoutMs = 2_000;
+    const sets = Array.from({ length: 100 }, (_, at) =>
+      world.sleep(world.between(2_000, 10_000)).then(() => set(`w${at}`)),
+    );
+    expect(await all(...sets)).toMatchObject(Array(100).fill(WRITTEN));
+  });
+
+  it("wait for a leader whose round trips are suddenly much slower", async ({ expect }) => {
+    const { cluster, set, all, leaders } = busyIsolate([5, 6]);
+    await all(set("fast"));
+    cluster.timeoutMs = 2_000;
+    cluster.network.conditions = { ...RELIABLE_NETWORK, travelMs: [450, 455] };
+    expect(await all(set("a"), set("b"))).toMatchObject([WRITTEN, WRITTEN]);
+    expect([...leaders]).toEqual(["first", "fast", "a"]);
   });
 
   it("get their own versions in order, and the last one sets the value and TTL", async ({
