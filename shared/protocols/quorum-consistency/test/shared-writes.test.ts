@@ -80,6 +80,31 @@ describe("the sets of one key in an isolate", () => {
     expect([...leaders]).toEqual(["first", "fast", "a"]);
   });
 
+  it("do not risk overtaking a slow accept if they have time to wait", async ({ expect }) => {
+    const { world, cluster, set, all } = busyIsolate([300, 305]);
+    cluster.timeoutMs = 2_000;
+    await world.run(world.sleep(2_000));
+    const order: string[] = [];
+    const fault = (voter: Voter): Partial<Voter> => ({
+      prepare(...args) {
+        order.push("next prepare");
+        return voter.prepare(...args);
+      },
+    });
+    const leading = set("a").then(() => order.push("leader ends"));
+    await all(leading, set("b", { fault, deadlineMs: 9_000 }));
+    expect(order).toEqual(["leader ends", "next prepare", "next prepare"]);
+  });
+
+  it("share a round before their short timeouts if the leader hangs", async ({ expect }) => {
+    const { set, all, leaders } = busyIsolate([5, 6]);
+    await all(set("fast"));
+    const short = { deadlineMs: 1_300 };
+    void set("hanging", { ...short, fault: () => ({ prepare: () => new Promise(() => {}) }) });
+    await all(set("a", short), set("b", short), set("c", short));
+    expect([...leaders]).toEqual(["first", "fast", "hanging", "a"]);
+  });
+
   it("get their own versions in order, and the last one sets the value and TTL", async ({
     expect,
   }) => {
