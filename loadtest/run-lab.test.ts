@@ -3,7 +3,7 @@ import { chmodSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync
 import { tmpdir } from "node:os";
 import { delimiter, dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { afterAll, describe, it, onTestFinished, vi } from "vitest";
+import { afterAll, assert, describe, it, onTestFinished, vi } from "vitest";
 import { ROOT, TOOLS_DIR } from "../local/command-support/install-location.ts";
 import { freeBases } from "../local/testing/started-stack.ts";
 import type { LabOptions } from "./plan/options.ts";
@@ -12,6 +12,7 @@ import { Journal } from "./run-file/journal.ts";
 import { RUN_FILE, writeRun } from "./run-file/store.ts";
 import { runLab } from "./run-lab.ts";
 import { currentCommit } from "./runner/machine-info.ts";
+import { computeResults } from "./statistics/results.ts";
 import { startCountingServer } from "./test/counting-server.ts";
 import { syntheticRun } from "./test/synthetic-run.ts";
 
@@ -82,6 +83,29 @@ describe("a run whose registers are not linearizable", () => {
     const page = readFileSync(join(result?.folder ?? "", file), "utf8");
     expect(page).toContain("these results contradict each other");
     expect(page).toContain("request 0");
+  });
+});
+
+describe("a local run of several patterns", () => {
+  it("holds an overload on each, and ends with turns at its best level", async ({ expect }) => {
+    vi.stubEnv("PATH", `${folder}${delimiter}${process.env["PATH"]}`);
+    vi.stubEnv("FAKE_K6", "");
+    const journeys = (["quorum-consistency", "leaderboard"] as const).map((pattern) => ({
+      path: "journey.ts",
+      meta: { ...META, pattern },
+    }));
+    const { signal } = new AbortController();
+    const result = await runLab(
+      options,
+      () => {},
+      signal,
+      async () => journeys,
+    );
+    assert(result);
+    const { patterns, peakRatios } = computeResults(result.run);
+    expect(peakRatios).toHaveLength(1);
+    const measured = { overload: { callers: 2 }, capacity: { callers: 2 } };
+    expect(patterns).toMatchObject([measured, measured]);
   });
 });
 

@@ -10,6 +10,9 @@ export const throughputTables = (results: Results): TextTable[] =>
   [peakTable(results), overloadTable(results)].filter(({ rows }) => rows.length > 0);
 
 function peakTable({ patterns, peakRatios, limit, trust }: Results): TextTable {
+  const overLimit = patterns.flatMap(({ pattern, capacity }) =>
+    (capacity?.atPeak?.limitMs ?? 0) >= limit.ms ? pattern.id : [],
+  );
   return {
     id: "peak",
     title: "Peak throughput",
@@ -31,6 +34,11 @@ function peakTable({ patterns, peakRatios, limit, trust }: Results): TextTable {
       "Each pattern is measured at its best number of callers. The last column is the load generator's share of the machine's CPU, which the service could not use.",
       ...(peakRatios.length > 0
         ? ["The patterns took turns, and are compared round by round."]
+        : []),
+      ...(overLimit.length > 0
+        ? [
+            `These met the limit of ${timeText(limit.ms)} when their callers were chosen, but not in their turns: ${overLimit.join(", ")}.`,
+          ]
         : []),
       ...(trust.isDisturbed ? [BUSY_NOTE] : []),
     ],

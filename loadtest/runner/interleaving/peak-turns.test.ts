@@ -54,6 +54,17 @@ describe("peak throughput", () => {
     expect(guide.comparison).toMatchObject({ worse: 0, better: 0 });
   });
 
+  it("names a pattern whose turns missed the limit", async ({ expect }) => {
+    const results = await takeTurns((_, { journey }) => ({
+      gapMs: journey.path === "leaderboard" ? 100 : 5,
+    }));
+    const turns = results.flatMap((one) =>
+      one instanceof Error ? [] : { ...one.session, doubts: [] },
+    );
+    const guide = buildGuideForRun({ ...levels, sessions: [...levels.sessions, ...turns] });
+    expect(guideText(guide).replace(/\s+/g, " ")).toContain("but not in their turns: leaderboard.");
+  });
+
   it("is still measured for the others if one generator fails, unless the run is stopped", async ({
     expect,
   }) => {
