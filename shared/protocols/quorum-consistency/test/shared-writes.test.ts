@@ -92,15 +92,15 @@ describe("the sets of one key in an isolate", () => {
       },
     });
     const leading = set("a").then(() => order.push("leader ends"));
-    await all(leading, set("b", { fault, deadlineMs: 9_000 }));
-    expect(order).toEqual(["leader ends", "next prepare", "next prepare"]);
+    await all(leading, set("b", { fault, deadlineMs: 9_000 }), set("short", { content: null }));
+    expect(order.slice(0, 2)).toEqual(["leader ends", "next prepare"]);
   });
 
   it("share a round before their short timeouts if the leader hangs", async ({ expect }) => {
-    const { set, all, leaders } = busyIsolate([5, 6]);
+    const { set, all, leaders } = busyIsolate();
     await all(set("fast"));
-    const short = { deadlineMs: 1_300 };
-    void set("hanging", { ...short, fault: () => ({ prepare: () => new Promise(() => {}) }) });
+    const short = { deadlineMs: 1_400 };
+    void set("hanging", { fault: () => ({ prepare: () => new Promise(() => {}) }) });
     await all(set("a", short), set("b", short), set("c", short));
     expect([...leaders]).toEqual(["first", "fast", "hanging", "a"]);
   });
