@@ -81,8 +81,9 @@ describe("stopLeftovers", () => {
     const dir = createTempDir();
     const argv0 = "/home/ada/My Projects/native/bin/postgres";
     const asked = `process.on("SIGINT",()=>fs.writeFileSync(${JSON.stringify(join(dir, "asked"))},""))`;
+    const slowToExit = "globalThis.memory=Buffer.alloc(5e8,1)";
     const pids = await Promise.all([
-      running(asked, { argv0, title: clusterName(dir) }),
+      running(`${asked};${slowToExit}`, { argv0, title: clusterName(dir) }),
       running("", { argv0, title: clusterName(createTempDir()) }),
       running("", { argv0: "grep", title: clusterName(dir) }),
     ]);

@@ -44,7 +44,8 @@ export async function stopLeftovers(folder: string): Promise<readonly string[]> 
   const leftovers = findLeftovers(folder);
   // Signal only process group leaders. workerd is stopped by its host, which would otherwise replace it.
   for (const { pid } of findRecorded(folder)) if (signal(-pid, "SIGCONT")) signal(pid, STOP_SIGNAL);
-  for (let remaining = leftovers; remaining.length > 0; remaining = findLeftovers(folder)) {
+  let remaining = leftovers;
+  while (remaining.length > 0) {
     if (findRecorded(folder).length === 0) killPostgres(folder);
     const pids = remaining.map(({ pid }) => pid);
     const waitedMs = performance.now() - startMs;
@@ -56,6 +57,9 @@ export async function stopLeftovers(folder: string): Promise<readonly string[]> 
     if (waitedMs > GRACE_MS)
       for (const pid of pids) if (!signal(-pid, "SIGKILL")) signal(pid, "SIGKILL");
     await sleep(POLL_MS);
+    // A killed process loses its command line before it has released its memory and files, so a search would miss it.
+    const newcomers = findLeftovers(folder).filter(({ pid }) => !pids.includes(pid));
+    remaining = [...remaining.filter(isRunning), ...newcomers];
   }
   removeRecord(folder);
   return leftovers.map(({ id }) => id);
