@@ -123,17 +123,20 @@ describe("a run", () => {
     expect(report.faults.length).toBeGreaterThan(0);
   });
 
-  it.for(["empty", "move"] as const)(
-    "finds the writes that the fault %s loses",
-    async (kind, { expect }) => {
-      const { violations, lost } = await run({
-        pattern: "one-node",
-        kinds: [kind],
-        durationMs: 3_000,
-      });
-      expect(violations.length + lost.length).toBeGreaterThan(0);
-    },
-  );
+  it.for([
+    ["empty", 600],
+    // Each stage of a move restarts the Worker, which must have time to acknowledge writes before the next one.
+    ["move", 20_000],
+  ] as const)("finds the writes that the fault %s loses", async ([kind, lastsMs], { expect }) => {
+    // The run ends at its first violation.
+    const { violations, lost } = await run({
+      pattern: "one-node",
+      kinds: [kind],
+      lastsMs,
+      durationMs: 30_000,
+    });
+    expect(violations.length + lost.length).toBeGreaterThan(0);
+  });
 
   it("clears its fault when it is stopped, and does not count as a pass", async ({ expect }) => {
     const command = spawn(process.execPath, [
