@@ -85,6 +85,27 @@ describe("the settings of a script that runs without the lab", () => {
   });
 });
 
+describe("a script's client", () => {
+  const clientPath = join(import.meta.dirname, "../journeys/lib/client.ts");
+
+  it.for([
+    ["in an ordinary local load", false, false, []],
+    ["in the held overload", false, true, [429, 503, 504]],
+    ["against a deployment", true, false, [429, 503, 504]],
+  ] as const)(
+    "knows which statuses leave a write's outcome open %s",
+    async ([, isRemote, expectsRejections, statuses], { expect }) => {
+      const service = { isRemote, task: { kind: "load", load: { expectsRejections } } };
+      const path = writeScript(
+        `const { isUnknown } = createClient(${JSON.stringify(service)});
+        console.log("open: " + [200, 412, 429, 500, 503, 504].filter((status) => isUnknown({ status })));`,
+        { head: `import { createClient } from ${JSON.stringify(clientPath)};` },
+      );
+      expect(await printedBy(path)).toEqual([`open: ${statuses}`]);
+    },
+  );
+});
+
 describe("the built-in generator", () => {
   it("runs users concurrently, each with its own module variables, which no later job sees", async ({
     expect,
