@@ -35,6 +35,7 @@ export const keyValuePatterns = (kv: Client) => ({
 export async function storeSample(stack: StackFile): Promise<Sample> {
   const kv = clientOf(stack);
   const versions = await storeValues(kv);
+  await storeIdlePromise(stack);
   await kv.cached("price", () => 12, { ttlMs: DAY_MS });
 
   const fence = await kv.lock("invoices", (held) => held.fence);
@@ -68,6 +69,14 @@ async function storeValues(kv: Client): Promise<Sample["versions"]> {
     await values.set("visits", 7);
   }
   return versions;
+}
+
+/** A rejected write without an idempotency key leaves an idle promise on the quorum's key `profile`. */
+async function storeIdlePromise({ url, key }: StackFile): Promise<void> {
+  const headers = { Authorization: `Bearer ${key}`, "If-None-Match": "*" };
+  const init = { method: "PUT", headers, body: "rejected" };
+  const response = await fetch(`${url}/quorum-consistency/keys/profile`, init);
+  if (response.status !== 412) throw new Error(await response.text());
 }
 
 /** Leaves one message in each state. Its payload names the state. */

@@ -1,8 +1,9 @@
 /** Starts this version on the data of each recorded release, reads it, and goes on working with it. */
 import { statSync } from "node:fs";
-import { afterAll, beforeAll, describe, it } from "vitest";
+import { afterAll, assert, beforeAll, describe, it } from "vitest";
 import type { Client } from "../../../shared/client/index.ts";
 import { VERSION } from "../../../shared/version.ts";
+import { callRedis } from "../stack-calls.ts";
 import { freeBases, type StartedStack, startStack } from "../started-stack.ts";
 import { useTempDir } from "../temp-dir.ts";
 import {
@@ -33,6 +34,18 @@ describe.for(recordedVersions())("the data of %s", (version) => {
     kv = clientOf(running.stack);
   });
   afterAll(() => running?.stop());
+
+  // The following tests read and replace this record.
+  if (version !== "0.9.0") {
+    it("quorum-consistency has a record with an idle promise", async ({ expect }) => {
+      const [node] = running.stack.redis.nodes;
+      assert(node);
+      const record = String(await callRedis(node, "KEYS", "*quorum-consistency*profile*"));
+      const promised = await callRedis(node, "HGET", record, "promised");
+      expect(promised).toBeTypeOf("string");
+      expect(await callRedis(node, "HGET", record, "idle")).toBe(promised);
+    });
+  }
 
   it.for([
     "bloom-sstable",
