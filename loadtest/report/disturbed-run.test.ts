@@ -44,8 +44,9 @@ describe("a disturbed run", () => {
 
   it("prints no rate or tail, and marks its times and charts", ({ expect }) => {
     const text = guideText(disturbed);
-    expect(guideText(quiet)).toMatch(/Highest peak throughput/);
+    expect(guideText(quiet)).toMatch(/Generator's CPU.*Highest peak throughput/s);
     expect(text).not.toMatch(/Highest peak throughput|\d\/s/);
+    expect(text).toContain("UNDER A HELD OVERLOAD");
     expect(text).toContain("absolute times are disturbed");
     expect(text).toMatch(/baseline +~[\d.]+ ms +– /);
     expect(text.split("\n").filter((line) => line.length > COLUMNS_MAX)).toEqual([]);

@@ -95,6 +95,7 @@ const beaten = entries.filter((one) => !best.some(({ pattern }) => pattern === o
 const peaks = best.filter((one) =>
   beaten.every(({ estimate }) => estimate.value < one.estimate.value),
 );
+const overloads = patterns.map(({ overload }) => defined(overload));
 const [ourLimiter, sdk] = results.limiters.map(({ meanMs }) => roughTimeText(meanMs.value));
 const hang = defined(scenarios.outage.find(({ fault }) => fault === "hang"));
 const cacheErrors = new Set(
@@ -107,7 +108,7 @@ const commandUsd = defined(PRICES.find(({ count }) => count === "redisCommands")
 const LOCKED_ROUND_TRIPS = 3;
 
 /** The release that the published run measured. */
-const RELEASE = "0.7.0";
+const RELEASE = "0.10.0";
 
 const FINDINGS = [
   `measured with version ${RELEASE}`,
@@ -160,6 +161,10 @@ const DETAILS = [
   ),
   `Throughput: ${LIST.format(peaks.map(({ pattern }) => pattern))} peaked highest, at ${range(peaks.map(({ estimate }) => estimate.value))} requests a second`,
   `they sustained ${range(peaks.map(({ pattern }) => sustained(pattern)))}`,
+  onlyIf(
+    overloads.every(({ failedShare, hasRecovered }) => failedShare === 0 && hasRecovered),
+    `with ${overloads[0]?.callers} callers at once, no request failed, and every pattern kept at least ${percentText(Math.min(...overloads.map((one) => one.retainedThroughput)))} of its throughput and recovered`,
+  ),
   `Strong consistency: with ${survivors.join(" or ")},`,
   onlyIf(
     conclusions.hasReference && conclusions.degradations.length === 0,
@@ -172,7 +177,8 @@ const DETAILS = [
     `Mutual exclusion: ${lock.pattern} lost no update, and no caller waited over ${roughTimeText(lock.longestWaitMs)}`,
   ),
   `tiers of ${TIERS.map(({ requests }) => formatInteger(requests)).join(" → ")} requests`,
-  `require a ${limitText(results.limit)}`,
+  `chosen for a ${limitText(results.limit)}`,
+  `${overloads[0]?.callers} callers sent requests for ${overloads[0]?.seconds} seconds`,
   `on ${run.startedAt.slice(0, 10)} with ${generatorText(run)}`,
   `(${run.fingerprint.cpuModel}, ${run.fingerprint.cpus} CPUs, ${formatInteger(run.fingerprint.memoryMib / 1_024)} GiB)`,
   `Its ${REFERENCE_ERRORS.pattern} collapsed in the ${REFERENCE_ERRORS.tier} tier`,

@@ -7,6 +7,7 @@ import { dollarsPerMillion } from "../../local/cli/costs/docs-table.ts";
 import { readRecordedCounts } from "../../local/cli/costs/recorded-counts.ts";
 import type { PatternId } from "../../shared/patterns.ts";
 import { scenarioTables } from "../recommendations/scenario-tables.ts";
+import { throughputTables } from "../recommendations/throughput-tables.ts";
 import { KEY_VALUE_PATTERNS } from "../recommendations/use-cases.ts";
 import { type HotKeyResult, withVariants } from "../scenarios/hot-key/results.ts";
 import { percent, roughRateText, roughTimeText, twoDigits } from "../statistics/format.ts";
@@ -25,11 +26,14 @@ export function resultsPageBlocks(results: Results): Record<string, string> {
     scenarioTables(results).find(({ id }) => id === "outage"),
     "outage scenario",
   );
+  const overload = throughputTables(results).find(({ id }) => id === "overload");
   return {
     "key-value": overviewTable(KEY_VALUE_PATTERNS, results),
     others: overviewTable(others, results),
     outage: markdownTable(outage.columns, outage.rows),
     figures: tiersTable(results),
+    throughput: ratesTable(results),
+    overload: overload ? markdownTable(overload.columns, overload.rows, isFigure) : "",
     article: articleTable(results),
   };
 }
@@ -105,11 +109,23 @@ function tiersTable({ patterns }: Results): string {
     result.pattern.id,
     trendCell(result.response.map(correctedMeanMs)),
     twoDigits(required(heavyTier(result).p99Ms, "P99").value),
-    rateCell(result.capacity?.perSecond?.value),
-    rateCell(result.sustained?.perSecond),
   ]);
+  return markdownTable(["Pattern", "Mean by tier, ms", "P99 of 50,000, ms"], rows, isFigure);
+}
+
+function ratesTable({ patterns }: Results): string {
+  const rows = patterns.map(({ pattern, capacity, sustained }) => {
+    const { limitMs, generatorCpuShare } = capacity?.atPeak ?? {};
+    return [
+      pattern.id,
+      rateCell(capacity?.perSecond?.value),
+      limitMs ? twoDigits(limitMs) : "–",
+      generatorCpuShare ? percent(generatorCpuShare) : "–",
+      rateCell(sustained?.perSecond),
+    ];
+  });
   return markdownTable(
-    ["Pattern", "Mean by tier, ms", "P99 of 50,000, ms", "Peak", "Sustained"],
+    ["Pattern", "Peak", "P99 at the peak, ms", "Generator's CPU", "Sustained"],
     rows,
     isFigure,
   );

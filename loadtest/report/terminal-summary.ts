@@ -43,7 +43,9 @@ export function guideText(guide: Guide): string {
         ]
       : []),
     ...rankingLines(guide),
-    ...[...throughputTables(results), ...scenarioTables(results)].flatMap(tableLines),
+    ...[...throughputTables(results), ...scenarioTables(results)]
+      .filter(({ id }) => id !== "peak" || !results.trust.isDisturbed)
+      .flatMap(tableLines),
     ...wrapWithLabel(
       "RESULTS",
       statements(conclusions).map(({ label, text }) => `${label}: ${text}`),
