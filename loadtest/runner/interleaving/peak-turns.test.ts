@@ -42,7 +42,7 @@ describe("peak throughput", () => {
       return { gapMs: (journey.path === "leaderboard" ? 4 : 5) * (loads > 14 ? 4 : 1) };
     });
     const turns = results.flatMap((one) =>
-      one instanceof Error ? [] : { ...one.session, doubts: [] },
+      one instanceof Error ? [] : { ...one.session, doubts: [], disturbances: [] },
     );
     const run = { ...levels, sessions: [...levels.sessions, ...turns] };
     const guide = buildGuideForRun(run, levels);
@@ -59,7 +59,7 @@ describe("peak throughput", () => {
       gapMs: journey.path === "leaderboard" ? 100 : 5,
     }));
     const turns = results.flatMap((one) =>
-      one instanceof Error ? [] : { ...one.session, doubts: [] },
+      one instanceof Error ? [] : { ...one.session, doubts: [], disturbances: [] },
     );
     const guide = buildGuideForRun({ ...levels, sessions: [...levels.sessions, ...turns] });
     expect(guideText(guide).replace(/\s+/g, " ")).toContain("but not in their turns: leaderboard.");
