@@ -14,7 +14,7 @@ async function remeasured(...results: Session[][]) {
   await remeasureDisturbed(
     Array.from({ length: 12 }, (_, index) => ({
       durationMs: 100,
-      sessions: () => results[index]?.slice(0, 1) ?? [],
+      verdicts: () => results[index]?.slice(0, 1) ?? [],
       async measureAgain() {
         results[index]?.shift();
         indexes.push(index);

@@ -106,7 +106,7 @@ export async function measureSessions(
     };
     measured.push({
       durationMs: await attempt(label),
-      sessions: () => group.filter(isOpen).flatMap((planned) => journal.getSession(planned) ?? []),
+      verdicts: () => group.filter(isOpen).flatMap((planned) => journal.getSession(planned) ?? []),
       measureAgain: () => attempt(`${label}, again`),
     });
   }

@@ -5,10 +5,10 @@ import type { ScenarioId, Scenarios } from "../run-file/scenarios.ts";
 import { measureDistance } from "./distance/measure.ts";
 import { measureHotKey } from "./hot-key/measure.ts";
 import { measureOutage } from "./outage/measure.ts";
-import type { ScenarioContext } from "./scenario.ts";
+import type { ScenarioAttempt, ScenarioContext } from "./scenario.ts";
 
 const MEASURE: {
-  readonly [Id in ScenarioId]: (context: ScenarioContext) => Promise<NonNullable<Scenarios[Id]>>;
+  readonly [Id in ScenarioId]: (attempt: ScenarioAttempt) => Promise<NonNullable<Scenarios[Id]>>;
 } = { outage: measureOutage, distance: measureDistance, "hot-key": measureHotKey };
 
 export async function measureScenarios(
@@ -22,7 +22,12 @@ export async function measureScenarios(
     const earlierAttempts = journal.beginScenario(id);
     onBegin(id);
     const runId = `${context.runId}-${id}-${earlierAttempts}`;
-    const record = await MEASURE[id]({ ...context, runId });
+    const onDiscard = (reason: string) => {
+      context.log(`  Measuring again, because ${reason}`);
+      journal.discard(reason);
+      journal.beginScenario(id);
+    };
+    const record = await MEASURE[id]({ ...context, runId, onDiscard });
     journal.keepScenario(id, record);
     for (const { pattern, reason } of record.failures) context.log(`  ${pattern}: ${reason}`);
     for (const doubt of record.doubts) context.log(`  ${doubt}`);

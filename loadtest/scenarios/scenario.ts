@@ -13,3 +13,8 @@ export interface ScenarioContext {
   /** Aborting stops everything that the scenario started, and makes it throw `RunStoppedError`. */
   readonly signal: AbortSignal;
 }
+
+export interface ScenarioAttempt extends ScenarioContext {
+  /** Called when the scenario discards a part of its results, to measure that part again. */
+  readonly onDiscard: (reason: string) => void;
+}

@@ -11,7 +11,7 @@ async function measure(patterns: readonly string[], faultsMs: OutageSettings["fa
   await prepareDataDir(dataDir);
   const journeys = (await discoverJourneys()).filter(({ meta }) => patterns.includes(meta.pattern));
   const record = await measureOutage(
-    { journeys, seed: 1, log() {}, signal: new AbortController().signal },
+    { journeys, seed: 1, log() {}, onDiscard() {}, signal: new AbortController().signal },
     { dataDir, faultsMs, warmUpWrites: 10, beforeMs: 300, afterMs: 1_000 },
   );
   const { failures, series } = outageRecordSchema.parse(record);

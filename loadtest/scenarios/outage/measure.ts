@@ -9,8 +9,9 @@
 import { throwIfStopped } from "../../../local/command-support/stop-signals.ts";
 import { type OwnStackOptions, startOwnStack } from "../../runner/stack/own-stack.ts";
 import { formatInteger, percent } from "../../statistics/format.ts";
-import type { ScenarioContext } from "../scenario.ts";
+import type { ScenarioAttempt } from "../scenario.ts";
 import { canHaveFault } from "./databases.ts";
+import { measurePasses } from "./measure-passes.ts";
 import { measurePass, type Pass } from "./pass.ts";
 import { OUTAGE_FAULTS, type OutageFault, type OutageRecord, type OutageSeries } from "./record.ts";
 import { subjectName, toResult } from "./results.ts";
@@ -33,31 +34,40 @@ const SETTINGS: OutageSettings = {
   afterMs: 10_000,
 };
 
-type Context = Pick<ScenarioContext, "journeys" | "seed" | "log" | "signal">;
+type Context = Pick<ScenarioAttempt, "journeys" | "seed" | "log" | "signal" | "onDiscard">;
 
 export async function measureOutage(
   context: Context,
   settings: OutageSettings = SETTINGS,
 ): Promise<OutageRecord> {
-  const { seed, log, signal } = context;
+  const { seed, log, signal, onDiscard } = context;
   const passes = planPasses(chooseSubjects(context), settings);
-  const series: OutageSeries[] = [];
-  if (passes.length === 0) return { ...judgeOutage(series), series };
-  const own = await startOwnStack(() => {}, signal, { ...settings, isEmptied: true });
-  const common = { ...settings, stack: own.stack(), startWorker: own.startWorker, seed, signal };
-  try {
-    for (const { subjects, ...pass } of passes) {
-      const measured = await measurePass(subjects, { ...common, ...pass });
+  if (passes.length === 0) return { ...judgeOutage([]), series: [] };
+  const startStack = () => startOwnStack(() => {}, signal, { ...settings, isEmptied: true });
+  let own = await startStack();
+  const planned = passes.map(({ subjects, ...pass }) => ({
+    durationMs: settings.beforeMs + pass.faultMs + settings.afterMs,
+    async measure() {
+      const running = { stack: own.stack(), startWorker: own.startWorker, seed, signal };
+      const measured = await measurePass(subjects, { ...settings, ...running, ...pass });
       for (const one of measured) log(describe(one));
-      series.push(...measured);
-    }
+      return measured;
+    },
+  }));
+  try {
+    const series = await measurePasses(planned, async (reason) => {
+      onDiscard(`one pass was disturbed (${reason})`);
+      // The wipes have damaged the stack: a primary that comes back empty stays cut off from its replicas.
+      await own.stop();
+      own = await startStack();
+    });
+    return { ...judgeOutage(series), series };
   } catch (error) {
     throwIfStopped(signal);
     throw error;
   } finally {
     await own.stop();
   }
-  return { ...judgeOutage(series), series };
 }
 
 function chooseSubjects({ journeys, log }: Context): Subject[] {

@@ -1,6 +1,7 @@
 import { describe, it } from "vitest";
 import { PATTERNS } from "../../../shared/patterns.ts";
 import { planPasses } from "./measure.ts";
+import { measurePasses } from "./measure-passes.ts";
 import { type OutageSeries, outageRecordSchema } from "./record.ts";
 import { computeOutageResults, subjectName, toResult } from "./results.ts";
 import { judgeOutage } from "./verdict.ts";
@@ -51,6 +52,43 @@ describe("the passes", () => {
       ],
     );
   });
+});
+
+describe("a pass that fell behind its schedule", () => {
+  const late = series({ lateMs: 400 });
+
+  /** The first of eight passes has these attempts. The others are undisturbed. */
+  async function measure(...attempts: OutageSeries[][]) {
+    const discarded: string[] = [];
+    const passes = range(0, 8).map((index) => ({
+      durationMs: 100,
+      measure: async () => (index === 0 ? (attempts.shift() ?? []) : [series()]),
+    }));
+    const all = await measurePasses(passes, async (reason) => {
+      discarded.push(reason);
+    });
+    return { kept: all.slice(0, -7), discarded };
+  }
+
+  it("is measured again, and keeps its position", async ({ expect }) => {
+    const punctual = series({ lateMs: 9 });
+    expect(await measure([late], [punctual])).toEqual({
+      kept: [punctual],
+      discarded: ["coordinator-ring, kill: the generator fell 400 ms behind its schedule"],
+    });
+  });
+
+  it("is kept if it is still late when the budget runs out", async ({ expect }) => {
+    expect(await measure([late], [late], [late], [series()])).toMatchObject({ kept: [late] });
+  });
+
+  it.for(["lostWrites", "unreadableWrites"])(
+    "is kept if any of its patterns has %s",
+    async (count, { expect }) => {
+      const first = [late, series({ pattern: "quorum-consistency", [count]: 1 })];
+      expect(await measure(first, [series()])).toEqual({ kept: first, discarded: [] });
+    },
+  );
 });
 
 describe("the figures of an outage", () => {
