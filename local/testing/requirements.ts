@@ -4,7 +4,12 @@
  */
 import { existsSync } from "node:fs";
 
-export const CHROMIUM: string = process.env["CHROMIUM_PATH"] || "/usr/bin/chromium";
+/** Preferred, because it takes less CPU time than the full browser. */
+const HEADLESS_SHELL = "/usr/bin/chromium-headless-shell";
+
+export const CHROMIUM: string =
+  process.env["CHROMIUM_PATH"] ||
+  (existsSync(HEADLESS_SHELL) ? HEADLESS_SHELL : "/usr/bin/chromium");
 
 export interface Requirement {
   readonly tag: string;
