@@ -5,7 +5,8 @@
  */
 import { type MeasuredStep, remeasureDisturbed } from "../../runner/remeasure.ts";
 import type { OutageSeries } from "./record.ts";
-import { judgeOutage } from "./verdict.ts";
+import { toResult } from "./results.ts";
+import { judgeOutage, needsOperator } from "./verdict.ts";
 
 interface PlannedPass {
   /** How long it sends calls, without the startup, warm-up and read-back. */
@@ -25,7 +26,11 @@ export async function measurePasses(
     steps.push({
       durationMs,
       series: () => series,
-      verdicts: () => (hasOnlyDisturbances(allSeries()) ? [judgeOutage(series)] : []),
+      // A retry must not hide a lost write, or a pattern that never recovered.
+      verdicts: () =>
+        hasOnlyDisturbances(allSeries()) && series.every(endedAsExpected)
+          ? [judgeOutage(series)]
+          : [],
       async measureAgain() {
         await beforeRetry(judgeOutage(series).doubts.join("; "));
         series = await measure();
@@ -37,7 +42,9 @@ export async function measurePasses(
   return allSeries();
 }
 
-/** A retry must not hide what a busy machine cannot explain, such as a lost write or a pattern that never recovered. */
+const endedAsExpected = (series: OutageSeries): boolean =>
+  needsOperator(series) || toResult(series).normalAfterMs !== null;
+
 function hasOnlyDisturbances(series: readonly OutageSeries[]): boolean {
   const { failures, doubts, disturbances = [] } = judgeOutage(series);
   return failures.length === 0 && doubts.every((doubt) => disturbances.includes(doubt));

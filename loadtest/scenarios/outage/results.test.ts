@@ -78,6 +78,13 @@ describe("a pass that fell behind its schedule", () => {
     });
   });
 
+  it("is kept if a pattern did not recover, unless that takes an operator", async ({ expect }) => {
+    const stuck = { ...late, failed: { unavailable: range(50, 200) } };
+    expect((await measure([stuck], [series()])).kept).toEqual([stuck]);
+    const wiped = series({ ...stuck, pattern: "sharding-replica", fault: "wipe" });
+    expect((await measure([wiped], [series()])).kept).toEqual([series()]);
+  });
+
   it("is kept if it is still late when the budget runs out", async ({ expect }) => {
     expect(await measure([late], [late], [late], [series()])).toMatchObject({ kept: [late] });
   });

@@ -71,13 +71,16 @@ function findOverload(series: OutageSeries): string[] {
   ].filter((doubt) => doubt !== false);
 }
 
+/** A shard whose primary comes back empty stays down until an operator recovers it. */
+export const needsOperator = ({ pattern, fault }: OutageSeries): boolean =>
+  pattern === "sharding-replica" && fault === "wipe";
+
 function findMissingEvidence(series: OutageSeries): string[] {
-  const { pattern, database, fault, hasOccurred, unreadableWrites } = series;
-  const needsOperator = pattern === "sharding-replica" && fault === "wipe";
+  const { database, fault, hasOccurred, unreadableWrites } = series;
   return [
     !hasOccurred && `${database} ${MISSING_EVIDENCE[fault]}`,
     unreadableWrites > 0 &&
-      !needsOperator &&
+      !needsOperator(series) &&
       `${unreadableWrites} acknowledged writes could not be read back`,
   ].filter((doubt) => doubt !== false);
 }

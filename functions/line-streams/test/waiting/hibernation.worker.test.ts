@@ -7,7 +7,7 @@ import type { After } from "../../../../shared/kernel/time.ts";
 import { createObjectLookup, type ObjectLookup } from "../../../runtime/durable-object-call.ts";
 import { streamMonitor } from "../../../runtime/stream-monitors.ts";
 
-/** Its odd milliseconds distinguish the timers derived from it from those of other objects in this isolate. */
+/** Not a round number, so that a test can tell this poll's timers from those of other objects. */
 const WAIT_MS = 19_873;
 
 /** A topic's monitor, with Worker timers that the test fires manually. */
