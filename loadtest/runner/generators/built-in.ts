@@ -16,7 +16,13 @@ import {
   type RunHooks,
 } from "./generator.ts";
 
-const NODE_FLAGS = ["--experimental-vm-modules", "--disable-warning=ExperimentalWarning"];
+const NODE_FLAGS = [
+  "--experimental-vm-modules",
+  "--disable-warning=ExperimentalWarning",
+  // Otherwise, V8 compacts each thread's heap eight seconds after the thread starts. Dozens of threads start together,
+  // so this would stall a later load, and count against its pattern.
+  "--no-memory-reducer",
+];
 /** Enough for one repeat. An evaluated script is never freed, so each load leaves some memory behind. */
 const SESSIONS_PER_PROCESS_MAX = 12;
 
