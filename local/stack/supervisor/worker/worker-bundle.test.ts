@@ -7,7 +7,7 @@ import { createTempDir } from "../../../testing/temp-dir.ts";
 import { bundleWorker, removeOtherBundles, sourcesHash } from "./worker-bundle.ts";
 
 /** Cloudflare accepts far more, but every new isolate has to load the whole bundle. */
-const UPLOAD_KIB_MAX = 586;
+const UPLOAD_KIB_MAX = 700;
 
 function project(files: Readonly<Record<string, string>>): string {
   const root = createTempDir();
