@@ -11,6 +11,8 @@
  *    waiting for a slow load do receive it, because otherwise each of them would repeat the load. The entry stays in
  *    Redis a little longer for these callers. Such an entry has a nonzero `loadMs`, and its `freshUntilMs` must be
  *    checked for expiry.
+ * 4. The only exception to 3 is a call with `staleWhileRevalidateMs`. A value that is stored with that option stays in
+ *    Redis for that much longer, also with a nonzero `loadMs`. Its refresh is an ordinary load, so 1 and 2 apply.
  */
 import { attemptRead } from "../../shared/kernel/attempts.ts";
 import type { CacheEntry } from "./entry.ts";
@@ -31,6 +33,8 @@ const maxPollDelayMs = (loadMs: number) => Math.ceil(loadMs / 4) + 2_000;
 export type LoadedResult =
   /** The JSON text exactly as its loader sent it, and its remaining TTL. */
   | { readonly kind: "value"; readonly text: string; readonly ttlMs: number }
+  /** An expired value that this caller accepts. A poll with `cursor` competes for the grant to refresh it. */
+  | { readonly kind: "stale"; readonly text: string; readonly cursor: number }
   /** This caller must load the value. */
   | { readonly kind: "granted"; readonly grant: Grant }
   /** Nothing is cached, and this caller may not store anything. */
@@ -53,6 +57,8 @@ export interface LoadedPoll {
    * waits for. A Worker of 0.9.0 or earlier returns that unchanged.
    */
   readonly cursor?: number | undefined;
+  /** How long after its expiry the first poll accepts a value. Needs `mayStore`, or nobody might refresh the value. */
+  readonly staleWhileRevalidateMs: number;
 }
 
 /**
@@ -62,7 +68,7 @@ export interface LoadedPoll {
 export async function pollLoaded(
   context: LoaderContext,
   item: ItemRef,
-  { mayStore, token, cursor }: LoadedPoll,
+  { mayStore, token, cursor, staleWhileRevalidateMs }: LoadedPoll,
 ): Promise<LoadedResult> {
   const { redis, attempts, count } = context;
   const lease = (at: number, timeoutMs: number) =>
@@ -74,11 +80,16 @@ export async function pollLoaded(
         )
       : undefined;
   const cached = firstLookup?.kind === "entry" ? firstLookup.entry : null;
-  if (cached !== null && (cached.loadMs === 0 || cached.freshUntilMs > attempts.clock())) {
+  const nowMs = attempts.clock();
+  if (cached !== null && (cached.loadMs === 0 || cached.freshUntilMs > nowMs)) {
     count("hits");
-    return toValueResult(cached, attempts.clock());
+    return toValueResult(cached, nowMs);
   }
   if (!mayStore) return { kind: "none" };
+  if (cached !== null && cached.freshUntilMs + staleWhileRevalidateMs > nowMs) {
+    count("stale");
+    return { kind: "stale", text: cached.value, cursor: cached.loadedAtMs };
+  }
   const pollCursor = cursor ?? cached?.loadedAtMs ?? 0;
   const leaseResult =
     firstLookup?.kind === "granted" || firstLookup?.kind === "held"
@@ -119,13 +130,13 @@ function toValueResult(
 export async function waitForLoaded(
   context: LoaderContext,
   item: ItemRef,
-  { mayStore }: Pick<LoadedPoll, "mayStore">,
+  read: Omit<LoadedPoll, "token" | "cursor">,
 ): Promise<LoadedResult> {
   const token = context.newId();
-  let result = await pollLoaded(context, item, { mayStore, token });
+  let result = await pollLoaded(context, item, { ...read, token });
   for (let poll = 0; result.kind === "loading" && poll < POLLS_MAX; poll += 1) {
     if (!(await waitForLoader(context, poll))) break;
-    result = await pollLoaded(context, item, { mayStore, token, cursor: result.cursor });
+    result = await pollLoaded(context, item, { ...read, token, cursor: result.cursor });
   }
   return result;
 }
@@ -137,13 +148,15 @@ export interface LoadedValue {
   readonly ttlMs: number;
   /** How long the load took. */
   readonly loadMs: number;
+  /** How long the value is retained after its TTL, for callers that accept a stale value. */
+  readonly staleWhileRevalidateMs: number;
 }
 
 /** Stores a value. Returns false if the id was invalidated since the load began, or another caller has stored a value. */
 export async function storeLoaded(
   context: Omit<LoaderContext, "random" | "newId">,
   item: ItemRef,
-  { grant, text, ttlMs, loadMs }: LoadedValue,
+  { grant, text, ttlMs, loadMs, staleWhileRevalidateMs }: LoadedValue,
 ): Promise<boolean> {
   const { redis, attempts, count } = context;
   if (ttlMs === 0) {
@@ -153,14 +166,16 @@ export async function storeLoaded(
   const loadedAtMs = Math.floor(Number(grant.grant) / 1_000);
   // After a slow load, the entry is retained beyond its TTL so that waiting callers still receive it. This is
   // unnecessary if more than half of the TTL is left, because they all poll again before the value expires.
-  const retentionMs = 2 * loadMs > ttlMs ? Math.max(ttlMs, loadMs + maxPollDelayMs(loadMs)) : ttlMs;
+  const awaitedMs = 2 * loadMs > ttlMs ? loadMs + maxPollDelayMs(loadMs) : 0;
+  const usableMs = ttlMs + staleWhileRevalidateMs;
+  const retentionMs = Math.max(usableMs, awaitedMs);
   const entry = {
     version: PLACEHOLDER_VERSION,
     value: text,
     loadedAtMs,
-    // A value that has already expired must count as expired on a Worker whose clock is behind, too.
-    freshUntilMs: loadMs < ttlMs ? loadedAtMs + ttlMs : 0,
-    loadMs: retentionMs > ttlMs ? loadMs : 0,
+    // A value that is already too old for every caller must count as expired on a Worker whose clock is behind, too.
+    freshUntilMs: loadMs < usableMs ? loadedAtMs + ttlMs : 0,
+    loadMs: retentionMs > ttlMs ? Math.max(1, loadMs) : 0,
   };
   const isStored = await attemptRead(attempts, () =>
     fillItem(redis, item, { ...grant, entry, retentionMs }),

@@ -74,6 +74,12 @@ const ENTRY_POINTS: Readonly<Record<string, readonly [roots: RegExp, ...files: s
 /** The patterns that `llms-app.txt` shows need no other example. */
 const IN_THE_APP = ["rate-limiting", "distributed-lock", "session-store", "line-streams"];
 
+/** The pitfalls that a pattern's example and abridged types do not show. */
+const PITFALLS: Readonly<Record<string, string>> = {
+  "cache-aside":
+    "The loader must read fresh data. Hyperdrive's query cache, a read replica or Workers KV can return the old value after `forget`, and it is then cached for the whole TTL. `forget` has no wildcards: to invalidate many values, put a random generation, cached with a long TTL, into each ID, and forget the generation. If you use `staleWhileRevalidateMs`, pass it in every call for the ID, and do not use the request's connection or signal in the loader.",
+};
+
 const CONCEPTS = "docs/concepts.md";
 const CONCEPT_SECTIONS = [
   "Which store a pattern needs",
@@ -114,6 +120,7 @@ export function llmsText(): string {
     return [
       `## [${id}](${path})`,
       IN_THE_APP.includes(id) ? [] : example,
+      PITFALLS[id] ?? [],
       types(/^[A-Z]\w*Api$/, files),
     ]
       .flat()

@@ -45,6 +45,7 @@ const GrantText = z
     description: "From `GET /cache-aside/loaded/{id}`",
     examples: ["docs-example.1767225600000000"],
   });
+const StaleWindow = queryInteger({ min: 0, max: TTL_MS_MAX }).default(0);
 
 const PROBLEMS = { 503: ["redis_unavailable"], 504: ["deadline"] } as const;
 
@@ -67,11 +68,17 @@ const GET_LOADED = {
       }),
     cursor: queryInteger({ min: 0, max: Number.MAX_SAFE_INTEGER })
       .optional()
-      .meta({ description: "The `cursor` of the previous poll with this `token`" }),
+      .meta({
+        description: "The `cursor` of the previous poll with this `token`, or a `staleCursor`",
+      }),
     peek: z.literal("true").optional().meta({
       description: "Only read. A miss returns a null `grant`, and makes no other caller wait",
     }),
     withTtl: z.literal("true").optional().meta({ description: "Return `ttlMs` with the value" }),
+    staleWhileRevalidateMs: StaleWindow.meta({
+      description:
+        "Accept a value that expired less than this long ago. Ignored with `peek`, or if the API key may not write",
+    }),
   }),
   replies: {
     200: {
@@ -87,6 +94,10 @@ const GET_LOADED = {
         }),
         cursor: z.int().optional().meta({
           description: "Another caller is loading the value. Pause, then poll again with this",
+        }),
+        staleCursor: z.int().optional().meta({
+          description:
+            "The value has expired. Use it, then poll once with a `token` and this `cursor`, and refresh the value if you get a `grant`",
         }),
       }),
     },
@@ -137,6 +148,9 @@ const PUT_LOADED = {
       description:
         "How long the load took. With it, callers that are already waiting get the value even if the load used up `ttlMs`",
     }),
+    staleWhileRevalidateMs: StaleWindow.meta({
+      description: "How long the value is retained after `ttlMs`, for reads that accept it",
+    }),
   }),
   body: z.strictObject({
     value: Value,
@@ -162,15 +176,20 @@ const PUT_LOADED = {
 export const loadedRoutes = [
   endpoint("GET /{id}", GET_LOADED, async (call) => {
     const item = toLoadedRef(call, call.params.id);
-    const { token, cursor, peek, withTtl } = call.query;
+    const { token, cursor, peek, withTtl, staleWhileRevalidateMs } = call.query;
     const mayStore = !peek && hasScope(call.principal.scopes, "write", call.spec.operation);
+    const read = { mayStore, staleWhileRevalidateMs };
     const result =
       token === undefined
-        ? await waitForLoaded(createReadContext(call.deps), item, { mayStore })
-        : await pollLoaded(createReadContext(call.deps), item, { mayStore, token, cursor });
+        ? await waitForLoaded(createReadContext(call.deps), item, read)
+        : await pollLoaded(createReadContext(call.deps), item, { ...read, token, cursor });
     switch (result.kind) {
       case "value":
-        return jsonText(withTtl ? textWithTtl(result) : result.text);
+        return jsonText(withTtl ? withField(result.text, "ttlMs", result.ttlMs) : result.text);
+      case "stale": {
+        const text = withField(result.text, "staleCursor", result.cursor);
+        return jsonText(withTtl ? withField(text, "ttlMs", 0) : text);
+      }
       case "granted":
         return json({ grant: `${result.grant.token}.${result.grant.grant}` }, 200);
       case "none":
@@ -202,9 +221,9 @@ function toLoadedRef(call: Call, id: string): ItemRef {
 }
 
 /** Adds a field to the stored JSON object without parsing its value. */
-function textWithTtl({ text, ttlMs }: { readonly text: string; readonly ttlMs: number }): string {
+function withField(text: string, name: "ttlMs" | "staleCursor", value: number): string {
   const fields = text.slice(text.indexOf("{") + 1).trimStart();
-  return `{"ttlMs":${ttlMs}${fields.startsWith("}") ? "" : ","}${fields}`;
+  return `{"${name}":${value}${fields.startsWith("}") ? "" : ","}${fields}`;
 }
 
 function parseGrant(text: string): Grant {

@@ -7,7 +7,7 @@ import { withLongDeadline } from "../../http/test/long-deadline.ts";
 import { createDepsFor } from "../../runtime/deps.ts";
 
 export const KEY = "key-of-this-test";
-const READING_KEY = "key-that-may-only-read";
+export const READING_KEY = "key-that-may-only-read";
 /** Headers of a caller who may only read. */
 export const READER = { Authorization: `Bearer ${READING_KEY}` };
 

@@ -13,14 +13,16 @@ import type { Service } from "../call.ts";
 import type { CallOptions, TypedCall } from "../call-types.ts";
 import type { JsonOf } from "../json-of.ts";
 import { CACHE_TTL_MS, CACHE_TTL_MS_MAX, FORGET_BATCH_MAX } from "../limits.ts";
+import { roundDurations } from "../methods/options.ts";
 import { storedCacheId } from "../methods/stored-name.ts";
 import { checkOptions } from "../methods/unknown-options.ts";
 import { mayBeUnsupported } from "../older-services.ts";
 import { clock } from "../platform.ts";
 import { isUnavailable, type Problem, Refused } from "../problem.ts";
-import { awaitValueOrGrant, holdLease, LOAD_MS_MAX } from "./lease.ts";
+import { awaitValueOrGrant, holdLease, LOAD_MS_MAX, releaseLease } from "./lease.ts";
 import { evicting, type LocalScope, readLocally } from "./local-copies.ts";
 import { loadScope } from "./nested-loads.ts";
+import { refresh } from "./refresh.ts";
 
 const warn = /* @__PURE__ */ throttledWarning(clock);
 /** Throttled separately, so that one large value cannot hide an outage. */
@@ -29,6 +31,16 @@ const warnOfRejection = /* @__PURE__ */ throttledWarning(clock);
 export interface CachedOptions extends CallOptions {
   /** How long the value is cached, counted from the start of its load. At most 366 days. Default: a minute. */
   readonly ttlMs?: number | undefined;
+  /**
+   * For this long after `ttlMs`, returns the expired value at once, while one caller refreshes it in the background. Pass it
+   * in every call for the ID. Unlike `maxStaleMs`, it never delays a `forget`. At most 366 days. Default: 0.
+   *
+   * The refresh outlives the request, by up to 30 seconds in a Worker, so `load` must not use the request's connection or
+   * signal. A failed refresh is logged and stores nothing, and this isolate does not repeat it for 5 seconds. A result that
+   * is too large, or whose TTL is 0, removes the expired value. The option has no effect with a read-only API key, or with
+   * a service older than 0.11.0.
+   */
+  readonly staleWhileRevalidateMs?: number | undefined;
   /**
    * Lets the call return a copy from this isolate's memory, without any request, if the copy was read less than this long ago. A
    * `forget` in another isolate then takes up to this long to show; one in this isolate shows at once. A copy also ends with the
@@ -68,34 +80,40 @@ export async function cached<Value>(
     readonly tenant?: string | undefined;
   },
 ): Promise<JsonOf<Value>> {
-  checkOptions("kv.cached", input, ["ttlMs", "maxStaleMs"]);
-  const { ttlMs = CACHE_TTL_MS, maxStaleMs = 0, ...options } = input;
-  if (!Number.isFinite(maxStaleMs) || maxStaleMs < 0) throw badMaxStale(maxStaleMs);
-  if (typeof ttlMs !== "function") checkTtl(ttlMs);
+  const { ttlMs, maxStaleMs, staleWhileRevalidateMs, deadlineMs, signal } = parseOptions(input);
   const nesting = loadScope(rawId, scope?.name);
   const loadJson = async () => toLoadResult(await nesting.run(load), ttlMs);
   if (nesting.isNested) return JSON.parse((await loadJson()).json).value;
   const id = await storedCacheId(rawId);
-  options.signal?.throwIfAborted();
+  signal?.throwIfAborted();
   const local = scope && maxStaleMs > 0 ? readLocally(scope, id, maxStaleMs) : undefined;
   if (local?.json !== undefined) return JSON.parse(local.json).value;
   const tenant = scope?.tenant;
   const withTtl = local && "true";
   const keepAlive = scope?.keepAlive ?? (<Work>(work: Work) => work);
+  const target = { id, tenant, deadlineMs, staleWhileRevalidateMs };
+  const refreshInBackground = (cursor: number) => {
+    const reload = (grant: string) =>
+      loadAndStore(request, { ...target, grant, isRefresh: true }, loadJson);
+    void keepAlive(refresh(request, { ...target, cursor, cache: scope?.name() }, reload));
+  };
   const readOrLoad = async (): Promise<JsonOf<Value>> => {
     const { data, error } = await awaitValueOrGrant(request, id, {
-      ...options,
+      deadlineMs,
+      signal,
+      staleWhileRevalidateMs,
       withTtl,
       keepAlive,
     });
     warnOrThrow(error, tenant);
     const isCached = data && data.grant === undefined && data.cursor === undefined;
     if (isCached && data.ttlMs) local?.keep(JSON.stringify({ value: data.value }), data.ttlMs);
+    if (isCached && data.staleCursor !== undefined) refreshInBackground(data.staleCursor);
     if (isCached) return data.value as JsonOf<Value>;
     const grant = data?.grant;
     // Without a grant, the cache is unavailable, the wait is over, or this caller may not store anything.
     const { json, keptMs } = grant
-      ? await loadAndStore(request, { id, tenant, grant, deadlineMs: options.deadlineMs }, loadJson)
+      ? await loadAndStore(request, { ...target, grant, isRefresh: false }, loadJson)
       : await loadJson();
     if (keptMs > 0) local?.keep(json, keptMs);
     return JSON.parse(json).value;
@@ -104,33 +122,58 @@ export async function cached<Value>(
   return await keepAlive(readOrLoad());
 }
 
+/** @throws Refused if an option is invalid */
+function parseOptions<Value>(input: CachedOptionsFor<Value>) {
+  checkOptions("kv.cached", input, ["ttlMs", "maxStaleMs", "staleWhileRevalidateMs"]);
+  const options = roundDurations(input);
+  const { ttlMs = CACHE_TTL_MS, maxStaleMs = 0, staleWhileRevalidateMs = 0 } = options;
+  if (!Number.isFinite(maxStaleMs) || maxStaleMs < 0) throw badMaxStale(maxStaleMs);
+  if (typeof ttlMs !== "function") checkDuration("ttlMs", ttlMs);
+  checkDuration("staleWhileRevalidateMs", staleWhileRevalidateMs);
+  // Rounding raises an elapsed TTL to 1 ms, after which the value would be served stale.
+  const hasElapsed = typeof input.ttlMs === "number" && input.ttlMs <= 0;
+  return {
+    ...options,
+    ttlMs: hasElapsed ? 0 : ttlMs,
+    maxStaleMs,
+    // 0 is not sent, because an older service would reject it.
+    staleWhileRevalidateMs: Number(staleWhileRevalidateMs) || undefined,
+  };
+}
+
 interface LoadGrant {
   readonly id: string;
   readonly tenant: string | undefined;
   readonly grant: string;
   readonly deadlineMs: number | undefined;
+  readonly staleWhileRevalidateMs: number | undefined;
+  readonly isRefresh: boolean;
 }
 
 async function loadAndStore(
   request: TypedCall,
-  { id, tenant, grant, deadlineMs }: LoadGrant,
+  { id, tenant, grant, deadlineMs, staleWhileRevalidateMs, isRefresh }: LoadGrant,
   load: () => Promise<LoadResult>,
 ): Promise<LoadResult> {
   const startedAtMs = clock();
   /** With a TTL of 0, only the callers that are already waiting get the body. */
   const store = async (body: { value?: unknown; grant?: null }, keptMs: number) => {
-    const put = (loadMs?: number) =>
+    const put = (durations?: { loadMs: number; staleWhileRevalidateMs?: number }) =>
       request("PUT /cache-aside/loaded/{id}", {
         path: { id },
-        query: { grant, ttlMs: keptMs || 1, ...(loadMs && { loadMs }) },
+        query: { grant, ttlMs: Math.max(1, keptMs), ...durations },
         body,
         deadlineMs,
       });
     const loadMs = Math.min(Math.ceil(clock() - startedAtMs) || 1, LOAD_MS_MAX);
+    if (staleWhileRevalidateMs && keptMs > 0 && body.grant !== null) {
+      const result = await put({ loadMs, staleWhileRevalidateMs });
+      if (!mayBeUnsupported("cacheStale", result.error)) return result;
+    }
     // Report the load time only if it used up much of the TTL, because only then can the value expire before the
     // waiters poll.
     if (2 * loadMs <= keptMs) return await put();
-    const result = await put(loadMs);
+    const result = await put({ loadMs });
     return mayBeUnsupported("cacheLoadTime", result.error) ? await put() : result;
   };
   const stopHeartbeats = holdLease(request, id, grant);
@@ -138,8 +181,10 @@ async function loadAndStore(
   try {
     loaded = await load().finally(stopHeartbeats);
   } catch (reason) {
-    // Notifies the waiters of the failure (`lease.ts`). Even if that fails, this caller must get its loader's error.
-    await store({ grant: null }, 0).catch(() => undefined);
+    // A null grant notifies the waiters of the failure (`lease.ts`), but would replace a stale value.
+    const released = isRefresh ? releaseLease(request, id, grant) : store({ grant: null }, 0);
+    // Even if that fails, this caller must get its loader's error.
+    await released.catch(() => undefined);
     throw reason;
   }
   const { json, keptMs } = loaded;
@@ -169,10 +214,10 @@ function badMaxStale(input: unknown): Refused {
 }
 
 /** @throws Refused with the error that the service would return after the load */
-function checkTtl(ttlMs: number): void {
+function checkDuration(name: "ttlMs" | "staleWhileRevalidateMs", ms: number): void {
   // Checked as text, like the query that it becomes: it may come from an environment variable.
-  if (/^\d+$/.test(String(ttlMs)) && ttlMs <= CACHE_TTL_MS_MAX) return;
-  const [at, message] = ["query.ttlMs", `must be an integer between 0 and ${CACHE_TTL_MS_MAX}`];
+  if (/^\d+$/.test(String(ms)) && ms <= CACHE_TTL_MS_MAX) return;
+  const [at, message] = [`query.${name}`, `must be an integer between 0 and ${CACHE_TTL_MS_MAX}`];
   const [detail, errors] = [`${at} ${message}.`, [{ at, message }]];
   throw new Refused({ code: "bad_query", status: 400, retryable: false, detail, errors });
 }
@@ -190,7 +235,7 @@ function toLoadResult<Value>(value: Value, ttlMs: number | ((value: Value) => nu
   // Clamp to 0, because the TTL may have been computed from a time that has passed.
   const keptMs =
     typeof chosenTtlMs === "number" ? Math.max(0, Math.ceil(chosenTtlMs)) : chosenTtlMs;
-  checkTtl(keptMs);
+  checkDuration("ttlMs", keptMs);
   return { json, keptMs };
 }
 

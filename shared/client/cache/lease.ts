@@ -56,6 +56,7 @@ type Lookup = AnswerOf<"GET /cache-aside/loaded/{id}">;
 
 interface LookupOptions extends CallOptions, Required<Pick<Service, "keepAlive">> {
   readonly withTtl?: "true" | undefined;
+  readonly staleWhileRevalidateMs?: number | undefined;
 }
 
 /**
@@ -67,14 +68,20 @@ export async function awaitValueOrGrant(
   id: string,
   options: LookupOptions,
 ): Promise<Lookup> {
-  const { deadlineMs, signal, withTtl } = options;
+  const { deadlineMs, signal, withTtl, staleWhileRevalidateMs } = options;
   const startedAtMs = clock();
   const token = newId();
   let cursor: number | undefined;
   let failures = 0;
   let restartedAtMs: number | undefined;
   for (let poll = 0; ; poll += 1) {
-    const result = await lookUp(request, id, { token, cursor, withTtl }, options);
+    const query = { token, cursor, withTtl, staleWhileRevalidateMs };
+    const result = await lookUp(request, id, query, options);
+    if (staleWhileRevalidateMs && mayBeUnsupported("cacheStale", result.error))
+      return await awaitValueOrGrant(request, id, {
+        ...options,
+        staleWhileRevalidateMs: undefined,
+      });
     // An older service does not support `withTtl`. Retry without it, in which case no local copy is made.
     if (withTtl && mayBeUnsupported("cacheTtl", result.error))
       return await awaitValueOrGrant(request, id, { ...options, withTtl: undefined });
@@ -119,8 +126,7 @@ function lookUp(
   const lookup = request("GET /cache-aside/loaded/{id}", { path, query, deadlineMs });
   const giveBack = async () => {
     const grant = (await lookup).data?.grant;
-    if (grant)
-      await request("PUT /cache-aside/loaded/{id}", { path, query: { grant, ttlMs: 0 }, body: {} });
+    if (grant) await releaseLease(request, id, grant);
   };
   return new Promise((resolve, reject) => {
     const unlisten = onAbort(signal, () => {
@@ -129,6 +135,12 @@ function lookUp(
     });
     lookup.finally(unlisten).then(resolve, reject);
   });
+}
+
+/** Lets the next caller load at once, and leaves the cached value as it is. If this fails, the lease expires. */
+export async function releaseLease(request: TypedCall, id: string, grant: string): Promise<void> {
+  const query = { grant, ttlMs: 0 };
+  await request("PUT /cache-aside/loaded/{id}", { path: { id }, query, body: {} });
 }
 
 /** Renews the lease until the returned function is called. A load of less than a second sends nothing. */

@@ -6,7 +6,6 @@ import { type CachedOptionsFor, cached, forget } from "../cache/cached.ts";
 import type { Service } from "../call.ts";
 import type { JsonOf } from "../json-of.ts";
 import { dispatcher, requester } from "../methods/invoke.ts";
-import { roundDurations } from "../methods/options.ts";
 import { createValues, type Values, withTyped } from "./key-value.ts";
 
 export interface CacheAsideApi {
@@ -31,6 +30,7 @@ export interface CacheAsideApi {
    * const user = await kv.cached(`user:${id}`, () => db.findUser(id), { ttlMs: 300_000 });
    * const profile = await kv.cached(name, () => db.findProfile(name), { ttlMs: (found) => (found ? 3_600_000 : 0) });
    * const flags = await kv.cached("flags", () => db.flags(), { maxStaleMs: 5_000 }); // may come from memory
+   * const rates = await kv.cached("rates", fetchRates, { staleWhileRevalidateMs: 3_600_000 }); // refreshed in the background
    */
   cached<Value>(
     id: string,
@@ -39,7 +39,8 @@ export interface CacheAsideApi {
   ): Promise<JsonOf<Value>>;
   /**
    * Invalidates cached values. Call it after changing the data that `load` reads: no later read gets an older value,
-   * except in another isolate within its `maxStaleMs`.
+   * except in another isolate within its `maxStaleMs`. This requires that `load` reads fresh data, which Hyperdrive's query
+   * cache, read replicas and Workers KV do not guarantee. IDs are matched exactly, so `"p*"` is not a wildcard.
    *
    * @example
    * await db.updateUser(id, changes);
@@ -66,7 +67,7 @@ export function cacheAsideApi(service: Service): CacheAsideApi {
   const { url, key, database, clock, keepAlive, tenant } = service;
   const scope = { name: () => JSON.stringify([url, key, database]), clock, keepAlive, tenant };
   return {
-    cached: (id, load, options) => cached(request, id, load, roundDurations(options), scope),
+    cached: (id, load, options) => cached(request, id, load, options, scope),
     forget: (ids) => forget(request, ids),
     items: withTyped(createValues(service, "/cache-aside/items/{id}")),
   };
