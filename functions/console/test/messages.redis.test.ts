@@ -141,6 +141,54 @@ describe("a queue in the console", { tags: "browser" }, () => {
     expect(await page.getByText("Waiting for its turn").count()).toBe(1);
   });
 
+  it("keeps dead letters within a phone's reach during a backlog, and describes retries correctly", async () => {
+    const path = { topic: "texts", group: "send" };
+    const group = "/line-streams/topics/{topic}/groups/{group}";
+    await unwrap(kv.request(`PUT ${group}`, { path, body: { from: "earliest" } }));
+    for (const failure of [{ permanent: true }, { delayMs: 3_000_000 }]) {
+      await kv
+        .topic(path.topic)
+        .sendAll(Array.from({ length: 25 }, () => ({ payload: EMAIL, key: "ann" })));
+      const poll = { consumer: "ann", max: 25, waitMs: 0 };
+      const { messages } = await unwrap(kv.request(`POST ${group}/poll`, { path, body: poll }));
+      const body = { ...failure, error: ERROR, receipts: messages.map(({ receipt }) => receipt) };
+      await unwrap(kv.request(`POST ${group}/nack`, { path, body }));
+    }
+
+    const page = await openTopic("texts 25 failing, 25 dead letters");
+    await page.setViewportSize(PHONE);
+    const retries = page.getByRole("region", { name: "Running and retrying" });
+    await retries.waitFor();
+    await page.getByRole("region", { name: "Dead letters" }).waitFor();
+    await page.evaluate("scrollTo(0, 0)");
+    const redriveAll = await page.getByRole("button", { name: "Redrive all" }).boundingBox();
+    expect(redriveAll?.y).toBeLessThan(PHONE.height);
+    await press(page, "Skip to the messages in flight");
+    expect((await retries.boundingBox())?.y).toBeLessThan(PHONE.height);
+    await page.evaluate("scrollTo(0, 0)");
+    await checkLayout(page, "backlog");
+
+    // The statistics say this only after a minute without a poll.
+    await page.route("**/texts/stats", async (route) => {
+      const response = await route.fetch();
+      const body = (await response.text()).replace('"alive":true', '"alive":false');
+      await route.fulfill({ response, body });
+    });
+    await press(page, "Refresh");
+    await page.getByText("may just be asleep").waitFor();
+    expect(await page.getByRole("region", { name: "Consumers" }).innerText()).not.toContain("dead");
+
+    const dueTimes = await retries.locator("time").allTextContents();
+    await press(page, "Remove");
+    await page.getByText("waiting for a retry keep their delay").waitFor();
+    await page.getByRole("dialog").getByRole("button", { name: "Remove" }).click();
+    await page.getByText("This group has no consumers.").waitFor();
+    await page.getByRole("banner").getByText("Loading …").waitFor({ state: "detached" });
+    expect(dueTimes).toHaveLength(20);
+    expect(await retries.locator("time").allTextContents()).toEqual(dueTimes);
+    await page.unrouteAll({ behavior: "wait" });
+  });
+
   it("pages through 10,000 delayed messages, soonest first", { timeout: 300_000 }, async () => {
     const pages = Array.from({ length: 100 }, (_, page) =>
       Array.from({ length: 100 }, (_, row) => ({ remind: 100 * page + row })),

@@ -1,6 +1,7 @@
 /** @module The topics and their groups: lag, messages, consumers and dead letters. */
 
 import { useSignal } from "@preact/signals";
+import { useRef } from "preact/hooks";
 import type { AnswerOf } from "../../../../shared/client/index.ts";
 import type { DataProps } from "../../app/panels.ts";
 import { Browser, type ListEntry, type Query } from "../../view/data/browser.tsx";
@@ -151,7 +152,12 @@ function describeFailures(groups: readonly Group[]): string {
 }
 
 function StoredGroup({ kv, topic, group, consumers, ...stats }: TopicProps & Group) {
-  const { lag, lagIsExact, pending, oldestPendingMs } = stats;
+  const { lag, lagIsExact, pending, oldestPendingMs, dead } = stats;
+  const inFlightHeading = useRef<HTMLHeadingElement>(null);
+  const skipDeadLetters = () => {
+    inFlightHeading.current?.scrollIntoView();
+    inFlightHeading.current?.focus();
+  };
   return (
     <>
       <Facts
@@ -163,9 +169,21 @@ function StoredGroup({ kv, topic, group, consumers, ...stats }: TopicProps & Gro
               : `${pending}, the oldest for ${formatDuration(oldestPendingMs)}`,
         }}
       />
+      {dead > 1 && pending > 0 && (
+        <div class="actions">
+          <button type="button" class="action" onClick={skipDeadLetters}>
+            Skip to the messages in flight
+          </button>
+        </div>
+      )}
+      {/* These need a decision, so they come before a backlog, which fills many screens of a phone. */}
+      <h4>Dead letters</h4>
+      <DeadLetters kv={kv} topic={topic} group={group} />
       {pending > 0 && (
         <>
-          <h4>Running and retrying</h4>
+          <h4 ref={inFlightHeading} tabIndex={-1}>
+            Running and retrying
+          </h4>
           <InFlightMessages kv={kv} topic={topic} group={group} />
         </>
       )}
@@ -174,8 +192,6 @@ function StoredGroup({ kv, topic, group, consumers, ...stats }: TopicProps & Gro
           <WaitingMessages kv={kv} topic={topic} group={group} />
         </Fold>
       )}
-      <h4>Dead letters</h4>
-      <DeadLetters kv={kv} topic={topic} group={group} />
       <h4>Consumers</h4>
       <Table
         title={`Consumers of ${group}`}
@@ -185,14 +201,13 @@ function StoredGroup({ kv, topic, group, consumers, ...stats }: TopicProps & Gro
         columns={{
           Consumer: ({ consumer }) => consumer,
           "In flight": (one) => one.pending,
-          "Last seen": ({ idleMs, alive }) =>
-            `${formatDuration(idleMs)} ago${alive ? "" : " (presumed dead)"}`,
+          "Last seen": ({ idleMs }) => `${formatDuration(idleMs)} ago`,
         }}
-        actions={({ consumer, pending }) => (
+        actions={({ consumer }) => (
           <Command
             label="Remove"
             isHarmful
-            description={`The ${formatCount(pending, "message")} of ${consumer} will be redelivered immediately. Any that it is still processing will be processed twice.`}
+            description={`Any message that ${consumer} is still processing is redelivered if it has attempts left, so it may be processed twice. Messages that are waiting for a retry keep their delay. If the consumer is still running, it rejoins with its next poll.`}
             run={() =>
               kv.request(`DELETE ${GROUP}/consumers/{consumer}`, {
                 path: { topic, group, consumer },
@@ -201,6 +216,12 @@ function StoredGroup({ kv, topic, group, consumers, ...stats }: TopicProps & Gro
           />
         )}
       />
+      {consumers.some(({ alive }) => !alive) && (
+        <p class="soft">
+          A consumer that has not been seen for a while may just be asleep: one that runs in your
+          Worker wakes up when a message arrives or a retry is due.
+        </p>
+      )}
     </>
   );
 }
@@ -219,6 +240,18 @@ function DeadLetters({ kv, ...path }: GroupProps) {
     >
       {({ rows }, more) => (
         <>
+          {rows.length > 1 && (
+            <div class="actions">
+              <RedriveAll kv={kv} {...path} />
+              <Command
+                label="Discard all"
+                isHarmful
+                description={`All dead letters of ${path.group} will be permanently deleted, including those on other pages.`}
+                run={() => discard({ all: true })}
+                done={({ discarded }) => `Discarded ${formatCount(discarded, "dead letter")}.`}
+              />
+            </div>
+          )}
           <Table
             title={`Dead letters of ${path.group}`}
             rows={rows}
@@ -255,19 +288,7 @@ function DeadLetters({ kv, ...path }: GroupProps) {
               </>
             )}
           />
-          {rows.length > 1 && (
-            <div class="actions">
-              {more}
-              <RedriveAll kv={kv} {...path} />
-              <Command
-                label="Discard all"
-                isHarmful
-                description={`All dead letters of ${path.group} will be permanently deleted, including those on other pages.`}
-                run={() => discard({ all: true })}
-                done={({ discarded }) => `Discarded ${formatCount(discarded, "dead letter")}.`}
-              />
-            </div>
-          )}
+          {more && <div class="actions">{more}</div>}
         </>
       )}
     </Paged>

@@ -10,7 +10,7 @@ import { formatDuration } from "../../view/format.ts";
 export const TOPIC = "/line-streams/topics/{topic}";
 export const GROUP = `${TOPIC}/groups/{group}`;
 const PREVIEW_LENGTH_MAX = 400;
-/** Fewer than in the other lists, because this one is always open and has the dead letters below it. */
+/** Fewer than in the other lists, because this one is always open and has the consumers below it. */
 const IN_FLIGHT_PAGE_SIZE = 20;
 
 export type TopicProps = Pick<DataProps, "kv"> & { readonly topic: string };
