@@ -9,6 +9,7 @@ import { unwrap } from "../view/unwrap.ts";
 import { command, dismissErrorDialog, press } from "./data-steps.ts";
 import { useConsole, violations } from "./in-browser.ts";
 
+const BOARD = "/leaderboard/boards/{board}";
 const GROUP = "/line-streams/topics/{topic}/groups/{group}";
 
 describe("the console", { tags: "browser" }, () => {
@@ -99,6 +100,61 @@ describe("the console", { tags: "browser" }, () => {
         metadata: { url: "new" },
       });
     });
+  });
+
+  it("corrects the score in the ranking on screen, and nothing else", async ({ expect }) => {
+    const [kv, path] = [client(), { board: "puzzle", member: "ann" }];
+    // Midnight is hours away in this time zone.
+    const timeZone = Math.abs(new Date().getUTCHours() - 12) < 6 ? "UTC" : "Pacific/Fiji";
+    const windows = ["daily", "weekly", "monthly"] as const;
+    const board = kv.leaderboard(path.board, { mode: "best", windows, timeZone });
+    await board.submit("ann", 900, { metadata: "Ann" });
+    for (const window of windows) {
+      const query = { window, period: "previous" } as const;
+      const { endsAt } = await unwrap(kv.request(`GET ${BOARD}/top`, { path, query }));
+      const body = { window, endsAt, scores: [{ member: "ann", score: 900 }] };
+      await unwrap(kv.request(`POST ${BOARD}/restore`, { path, body }));
+    }
+    const periods = ["current", "previous"] as const;
+    const queries = [
+      {},
+      ...windows.flatMap((window) => periods.map((period) => ({ window, period }))),
+    ];
+    const labels = [
+      "All time",
+      "Today",
+      "Yesterday",
+      "This week",
+      "Last week",
+      "This month",
+      "Last month",
+    ];
+    const expected = labels.map(() => 900);
+
+    const page = await show("leaderboard/data/puzzle/all-time/ann");
+    await command(page, "Set the score", { "New score": "1e20" });
+    await dismissErrorDialog(page, "A score must be an integer");
+    for (const [index, label] of labels.entries()) {
+      await page.locator("dialog").waitFor({ state: "detached" });
+      await page.getByRole("link", { name: label }).click();
+      await page.getByRole("row", { name: "1 ann 900" }).waitFor();
+      await press(page, "Set the score");
+      await page
+        .getByText(new RegExp(`ranking “${label}”.* other rankings keep their scores`))
+        .waitFor();
+      await unwrap(
+        kv.request(`PATCH ${BOARD}/members/{member}`, { path, body: { metadata: index } }),
+      );
+      expected[index] = Number.MIN_SAFE_INTEGER + index;
+      await page.getByLabel("New score").fill(`${expected[index]}`);
+      await page.keyboard.press("Enter");
+      await page.getByRole("link", { name: `ann #1 · ${expected[index]} ${index}` }).waitFor();
+      await page.getByRole("row", { name: `1 ann ${expected[index]}` }).waitFor();
+      for (const [at, query] of queries.entries()) {
+        const { entries } = await unwrap(kv.request(`GET ${BOARD}/top`, { path, query }));
+        expect(entries).toMatchObject([{ score: expected[at] }]);
+      }
+    }
   });
 
   describe("redrives all dead letters", () => {

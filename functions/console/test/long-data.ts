@@ -55,7 +55,7 @@ export async function storeLongData(kv: Client): Promise<void> {
   await unwrap(
     kv.request("POST /distributed-lock/{space}/locks/{name}/acquire", { path, body: lease }),
   );
-  await kv.leaderboard(NAME, { mode: "best" }).submitAll([
+  await kv.leaderboard(NAME, { mode: "best", windows: ["daily", "weekly", "monthly"] }).submitAll([
     { member: KEY, score: 1_234_567_890, metadata: VALUE },
     { member: "ann", score: 7, metadata: { team: "red" } },
   ]);

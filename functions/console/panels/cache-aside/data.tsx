@@ -3,6 +3,7 @@
  * The cache's data view: cached values, items in Postgres, and statistics.
  */
 import { useContext } from "preact/hooks";
+import { storedCacheId } from "../../../../shared/client/methods/stored-name.ts";
 import { linkTo } from "../../app/hash-route.ts";
 import type { DataProps } from "../../app/panels.ts";
 import { Browser } from "../../view/data/browser.tsx";
@@ -128,14 +129,25 @@ function Item({ kv, id }: Pick<DataProps, "kv"> & { readonly id: string }) {
 
 type KvProps = Pick<DataProps, "kv">;
 
+/** Reads a cached value without taking its lease. On a miss, `grant` is null. */
+function peek(kv: DataProps["kv"], id: string) {
+  return kv.request("GET /cache-aside/loaded/{id}", { path: { id }, query: { peek: "true" } });
+}
+
 /** Lists the values that `kv.cached` has stored. */
 function CachedValues({ kv }: KvProps) {
+  const lookUp = async (id: string) => {
+    const name = await storedCacheId(id);
+    const { data, error } = await peek(kv, name);
+    return data === undefined || data.grant === null ? { error } : { data: { name } };
+  };
   return (
     <Browser
       title="Cached values"
       about="The values that kv.cached has stored. Choose one to read or invalidate it."
       load={({ prefix: _, ...query }) => kv.request("GET /cache-aside/loaded", { query })}
       entries={({ ids }) => ids.toSorted().map((name) => ({ name }))}
+      lookUp={lookUp}
       under="cached"
       isExpensive
       opensAnyName
@@ -146,9 +158,8 @@ function CachedValues({ kv }: KvProps) {
 }
 
 function CachedValue({ kv, id }: KvProps & { readonly id: string }) {
-  const input = { path: { id }, query: { peek: "true" } } as const;
   return (
-    <Loaded load={() => kv.request("GET /cache-aside/loaded/{id}", input)}>
+    <Loaded load={() => peek(kv, id)}>
       {({ value, grant }) =>
         grant === null ? (
           <p>Nothing is cached under this id. It may have expired.</p>

@@ -1,13 +1,13 @@
 /**
  * @module
- * The leaderboard's data view: boards and their members, which can be edited or removed.
+ * The leaderboard's data view: boards and their members, whose scores and metadata can be corrected.
  */
 
 import { useSignal } from "@preact/signals";
 import type { AnswerOf } from "../../../../shared/client/index.ts";
 import { linkTo } from "../../app/hash-route.ts";
 import type { DataProps } from "../../app/panels.ts";
-import { Browser } from "../../view/data/browser.tsx";
+import { Browser, type ListEntry } from "../../view/data/browser.tsx";
 import { Command } from "../../view/data/command-button.tsx";
 import { Loaded } from "../../view/data/data-loader.tsx";
 import { parseJsonInput } from "../../view/data/format-value.ts";
@@ -15,11 +15,10 @@ import { Fold, formatCount, formatTime, Table } from "../../view/data/layout-par
 import { formatDuration } from "../../view/format.ts";
 
 const BOARD = "/leaderboard/boards/{board}";
-const RANKINGS = {
-  "all-time": "All time",
-  daily: "Today",
-  weekly: "This week",
-  monthly: "This month",
+const WINDOW_LABELS = {
+  daily: { current: "Today", previous: "Yesterday" },
+  weekly: { current: "This week", previous: "Last week" },
+  monthly: { current: "This month", previous: "Last month" },
 } as const;
 const MODES = {
   set: "A submission replaces the score.",
@@ -30,13 +29,37 @@ const MODES = {
 type Board = NonNullable<AnswerOf<`GET ${typeof BOARD}`>["data"]>;
 type Entries = NonNullable<AnswerOf<`GET ${typeof BOARD}/top`>["data"]>["entries"];
 
-interface Ranking extends Pick<DataProps, "kv"> {
-  readonly path: { readonly board: string };
-  /** Omit `window` for the all-time ranking. */
-  readonly query: { readonly window?: Board["windows"][number] };
+interface Ranking {
+  /** Its segment of the URL. */
+  readonly id: string;
+  readonly label: string;
+  readonly query: { readonly window?: Board["windows"][number]; readonly period?: "previous" };
 }
 
-export function Data({ kv, at: [, ranking] }: DataProps) {
+interface RankingProps extends Pick<DataProps, "kv"> {
+  readonly path: { readonly board: string };
+  readonly ranking: Ranking;
+}
+
+const ALL_TIME: Ranking = { id: "all-time", label: "All time", query: {} };
+
+function listRankings({ windows }: Board): readonly Ranking[] {
+  const periods = windows.flatMap((window): Ranking[] => {
+    const { current, previous } = WINDOW_LABELS[window];
+    return [
+      { id: window, label: current, query: { window } },
+      { id: `previous-${window}`, label: previous, query: { window, period: "previous" } },
+    ];
+  });
+  return [ALL_TIME, ...periods];
+}
+
+export function Data({ kv, at }: DataProps) {
+  const read = (board: string) => kv.request(`GET ${BOARD}`, { path: { board } });
+  const lookUp = async (name: string) => {
+    const { data, error } = await read(name);
+    return { error, data: data && { name } };
+  };
   return (
     <Browser
       title="Boards"
@@ -44,10 +67,11 @@ export function Data({ kv, at: [, ranking] }: DataProps) {
       about="Choose a board to see who is on it."
       load={(query) => kv.request("GET /leaderboard/boards", { query })}
       entries={({ boards }) => boards.map(({ board }) => ({ name: board }))}
+      lookUp={lookUp}
     >
       {(board) => (
-        <Loaded load={() => kv.request(`GET ${BOARD}`, { path: { board } })}>
-          {(found) => <StoredBoard kv={kv} found={found} ranking={ranking} />}
+        <Loaded load={() => read(board)}>
+          {(found) => <StoredBoard kv={kv} at={at} found={found} />}
         </Loaded>
       )}
     </Browser>
@@ -56,30 +80,38 @@ export function Data({ kv, at: [, ranking] }: DataProps) {
 
 function StoredBoard({
   kv,
+  at: [, rankingId, ...openMember],
   found,
-  ranking,
-}: Pick<DataProps, "kv"> & { readonly found: Board; readonly ranking: string | undefined }) {
+}: Pick<DataProps, "kv" | "at"> & { readonly found: Board }) {
   const { board, windows, order, mode } = found;
-  const window = windows.find((one) => one === ranking);
-  const activeRanking = window ?? "all-time";
-  const [path, query] = [{ board }, window === undefined ? {} : { window }];
+  const rankings = listRankings(found);
+  const ranking = rankings.find(({ id }) => id === rankingId) ?? ALL_TIME;
+  const [path, { query }] = [{ board }, ranking];
+  const lookUp = async (member: string) => {
+    // Unlike the member's own route, this one returns the metadata.
+    const { data, error } = await kv.request(`GET ${BOARD}/members/{member}/around`, {
+      path: { board, member },
+      query: { ...query, radius: 0 },
+    });
+    return { error, data: data?.entries.map(toListEntry)[0] };
+  };
   return (
     <>
       {windows.length > 0 && (
         <nav class="tabs" aria-label="Rankings">
-          {(["all-time", ...windows] as const).map((name) => (
+          {rankings.map(({ id, label }) => (
             <a
-              key={name}
-              href={linkTo("leaderboard", "data", board, name)}
-              aria-current={name === activeRanking ? "page" : undefined}
+              key={id}
+              href={linkTo("leaderboard", "data", board, id, ...openMember)}
+              aria-current={id === ranking.id ? "page" : undefined}
             >
-              {RANKINGS[name]}
+              {label}
             </a>
           ))}
         </nav>
       )}
       <Loaded
-        key={activeRanking}
+        key={ranking.id}
         load={() => kv.request(`GET ${BOARD}/top`, { path, query: { ...query, limit: 1 } })}
       >
         {({ total, endsAt }) => (
@@ -87,27 +119,28 @@ function StoredBoard({
             {formatCount(total, "member")}. The {order === "desc" ? "highest" : "lowest"} score is
             the best. {MODES[mode]}
             {endsAt !== undefined &&
-              ` This ranking ends in ${formatDuration(Math.max(0, endsAt - Date.now()))}: ${formatTime(endsAt)}.`}
+              (query.period === "previous"
+                ? ` This ranking ended on ${formatTime(endsAt)}.`
+                : ` This ranking ends in ${formatDuration(Math.max(0, endsAt - Date.now()))}: ${formatTime(endsAt)}.`)}
           </p>
         )}
       </Loaded>
       <Browser
         title="Members"
-        about="Best first. Choose a member to see its neighbours."
+        about="Best first. Search for a full ID to find a member at any rank. Choose one to see its neighbours or correct its score."
         opensAnyName
-        under={activeRanking}
-        order={activeRanking}
+        under={ranking.id}
+        order={ranking.id}
         load={({ prefix: _, ...from }) =>
           kv.request(`GET ${BOARD}/top`, { path, query: { ...query, ...from, limit: 100 } })
         }
-        entries={({ entries }) =>
-          entries.map(({ member, rank, score }) => ({ name: member, note: `#${rank} · ${score}` }))
-        }
+        entries={({ entries }) => entries.map(toListEntry)}
+        lookUp={lookUp}
       >
-        {(member) => <Member {...{ kv, path, query, member }} />}
+        {(member) => <Member key={ranking.id} {...{ kv, path, ranking, member }} />}
       </Browser>
       <Fold title="Rank friends against each other">
-        <Friends key={activeRanking} {...{ kv, path, query }} />
+        <Friends key={ranking.id} {...{ kv, path, ranking }} />
       </Fold>
       <Fold title="Empty or delete the board">
         <div class="actions">
@@ -130,7 +163,16 @@ function StoredBoard({
   );
 }
 
-function Member({ kv, path: { board }, query, member }: Ranking & { readonly member: string }) {
+function toListEntry({ member, rank, score, metadata }: Entries[number]): ListEntry {
+  return { name: member, note: `#${rank} · ${score}`, preview: JSON.stringify(metadata) };
+}
+
+type MemberProps = RankingProps & { readonly member: string };
+
+function Member(props: MemberProps) {
+  const { kv, member } = props;
+  const { board } = props.path;
+  const { query } = props.ranking;
   const path = { board, member };
   return (
     <Loaded
@@ -138,10 +180,15 @@ function Member({ kv, path: { board }, query, member }: Ranking & { readonly mem
         kv.request(`GET ${BOARD}/members/{member}/around`, { path, query: { ...query, radius: 2 } })
       }
     >
-      {({ entries }) => (
+      {({ entries, endsAt }) => (
         <>
           {renderRankTable(`${member} and its neighbours`, entries, member)}
           <div class="actions">
+            <SetScore
+              {...props}
+              score={entries.find((one) => one.member === member)?.score}
+              endsAt={endsAt}
+            />
             <Command
               label="Change the metadata"
               fields={{
@@ -171,7 +218,32 @@ function Member({ kv, path: { board }, query, member }: Ranking & { readonly mem
   );
 }
 
-function Friends({ kv, path, query }: Ranking) {
+interface SetScoreProps extends MemberProps {
+  readonly score: number | undefined;
+  /** The end of the period whose score is shown. It still identifies that period if the user confirms after midnight. */
+  readonly endsAt: number | undefined;
+}
+
+function SetScore({ kv, path, ranking: { label, query }, member, score, endsAt }: SetScoreProps) {
+  const ends = query.period === "previous" ? "ended" : "ends";
+  const period = endsAt === undefined ? "" : `, which ${ends} on ${formatTime(endsAt)}`;
+  return (
+    <Command
+      label="Set the score"
+      description={`This replaces the score of ${member} in the ranking “${label}”${period}, even if the new score is worse. The other rankings keep their scores.`}
+      fields={{ score: { label: "New score", value: score?.toString(), kind: "integer" } }}
+      run={(text) => {
+        // Without metadata, the stored metadata is retained, even if it has changed since it was shown.
+        const scores = [{ member, score: Number(text("score")) }];
+        const body = { window: query.window, endsAt, scores };
+        return kv.request(`POST ${BOARD}/restore`, { path, body });
+      }}
+      done={`The score of ${member} in “${label}” is saved.`}
+    />
+  );
+}
+
+function Friends({ kv, path, ranking: { query } }: RankingProps) {
   const names = useSignal("");
   const members = names.value.split(",").flatMap((name) => name.trim() || []);
   return (

@@ -7,7 +7,7 @@ import { useSignal } from "@preact/signals";
 import { useContext } from "preact/hooks";
 import type { AnswerOf } from "../../../../shared/client/index.ts";
 import type { DataProps } from "../../app/panels.ts";
-import { Browser, type Query } from "../../view/data/browser.tsx";
+import { Browser, type ListEntry, type Query } from "../../view/data/browser.tsx";
 import { Command } from "../../view/data/command-button.tsx";
 import { Loaded } from "../../view/data/data-loader.tsx";
 import { Facts } from "../../view/data/layout-parts.tsx";
@@ -83,6 +83,10 @@ function StoredPolicy({ kv, stored }: KvProps & { readonly stored: Policy }) {
     const body = { ...rest, ...span, limit, ...(burst !== rest.limit && { burst }) };
     return kv.request(`PUT ${POLICY}`, { path, body });
   };
+  const lookUp = async (key: string) => {
+    const { data, error } = await kv.request(`GET ${POLICY}/keys/{key}`, { path: { policy, key } });
+    return data?.allowed === false ? { data: toKeyEntry({ ...data, key }) } : { error };
+  };
   return (
     <>
       <Facts
@@ -117,12 +121,8 @@ function StoredPolicy({ kv, stored }: KvProps & { readonly stored: Policy }) {
         title="Limited keys"
         about="These keys have reached the limit. Search for any other key to see its usage."
         load={({ prefix: _, ...query }) => kv.request(`GET ${POLICY}/limited`, { path, query })}
-        entries={({ keys }) =>
-          keys.map(({ key, retryAfterMs }) => ({
-            name: key,
-            note: `for ${formatDuration(retryAfterMs)}`,
-          }))
-        }
+        entries={({ keys }) => keys.map(toKeyEntry)}
+        lookUp={lookUp}
         isExpensive
         opensAnyName
       >
@@ -130,6 +130,10 @@ function StoredPolicy({ kv, stored }: KvProps & { readonly stored: Policy }) {
       </Browser>
     </>
   );
+}
+
+function toKeyEntry(limited: { readonly key: string; readonly retryAfterMs: number }): ListEntry {
+  return { name: limited.key, note: `for ${formatDuration(limited.retryAfterMs)}` };
 }
 
 function KeyUsage({

@@ -51,6 +51,16 @@ export function InlinePolicy({ kv, listed }: KvProps & { readonly listed: Listed
     if (result.error === undefined) enteredPolicy.value = changed;
     return result;
   };
+  const toCallerEntry = (key: Caller, retryAfterMs: number): ListEntry => ({
+    name: formatCaller(key),
+    note: isLimitKnown ? `for ${formatDuration(retryAfterMs)}` : undefined,
+    isBad: isLimitKnown,
+  });
+  const lookUp = async (name: string) => {
+    const key = parseCaller(name);
+    const { data, error } = await kv.request(`POST ${LIMITER}/usage`, { body: { policy, key } });
+    return data?.allowed === false ? { data: toCallerEntry(key, data.retryAfterMs) } : { error };
+  };
   return (
     <>
       <Facts
@@ -103,12 +113,9 @@ export function InlinePolicy({ kv, listed }: KvProps & { readonly listed: Listed
           kv.request(`POST ${LIMITER}/limited`, { body: { ...from, policy } })
         }
         entries={({ keys }) =>
-          keys.map(({ key, retryAfterMs }) => ({
-            name: formatCaller(key),
-            note: isLimitKnown ? `for ${formatDuration(retryAfterMs)}` : undefined,
-            isBad: isLimitKnown,
-          }))
+          keys.map(({ key, retryAfterMs }) => toCallerEntry(key, retryAfterMs))
         }
+        lookUp={lookUp}
         order={JSON.stringify(policy)}
         isExpensive
         opensAnyName

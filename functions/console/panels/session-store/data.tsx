@@ -11,6 +11,11 @@ import { formatCount, formatTime, Table } from "../../view/data/layout-parts.tsx
 const SESSIONS = "/session-store/users/{userId}/sessions";
 
 export function Data({ kv }: DataProps) {
+  const lookUp = async (userId: string) => {
+    const { data, error } = await kv.request(`GET ${SESSIONS}`, { path: { userId } });
+    if (!data?.sessions.length) return { error };
+    return { data: { name: userId, note: formatCount(data.sessions.length, "session") } };
+  };
   return (
     <Browser
       title="Users"
@@ -22,6 +27,7 @@ export function Data({ kv }: DataProps) {
           note: guest ? "guest" : formatCount(sessions, "session"),
         }))
       }
+      lookUp={lookUp}
       isExpensive
       opensAnyName
     >

@@ -44,6 +44,11 @@ export interface BrowserProps<Page> {
   /** Loads one page. It may ignore the prefix, because the loaded entries are also filtered in the browser. */
   readonly load: (query: Query) => Promise<LoadResult<Page>>;
   readonly entries: (page: Page) => readonly ListEntry[];
+  /**
+   * Reads the entry with exactly this name, and returns no data if there is none. A search lists that entry first. Every
+   * long list that is not sorted by name needs this, because a search reads only its first pages.
+   */
+  readonly lookUp?: ((name: string) => Promise<LoadResult<ListEntry>>) | undefined;
   /** Identifies the list's sort order. The list resets when this value changes. */
   readonly order?: string;
   /** An extra URL segment before the selected name. */
@@ -68,7 +73,7 @@ export interface BrowserProps<Page> {
 }
 
 export function Browser<Page extends object>(props: BrowserProps<Page>) {
-  const { title, about, load, entries, order, under, opensAnyName, isExpensive, tools } = props;
+  const { title, about, load, entries, lookUp, order, under, opensAnyName, isExpensive } = props;
   const parentRoute = useContext(RouteContext);
   const top = [currentRoute.value[0] ?? "", "data"];
   const listRoute = [...(parentRoute ?? top), ...(under === undefined ? [] : [under])];
@@ -100,8 +105,8 @@ export function Browser<Page extends object>(props: BrowserProps<Page>) {
     if (text === searched) refresh();
     search.value = text;
   };
-  const link = ({ name, label = name, note, preview, isBad, opens }: ListEntry) => (
-    <li key={name} class={name === exactName.value ? "exact" : undefined}>
+  const link = ({ name, label = name, note, preview, isBad, opens }: ListEntry, exact: string) => (
+    <li key={name} class={name === exact ? "exact" : undefined}>
       <a
         href={linkTo(...listRoute, name, ...(opens === undefined ? [] : [opens]))}
         aria-current={name === selectedName ? "true" : undefined}
@@ -112,10 +117,12 @@ export function Browser<Page extends object>(props: BrowserProps<Page>) {
     </li>
   );
   const found = (pages: Pages<ListEntry>, more: ComponentChildren) => {
-    const matches = [...new Map(pages.rows.filter(isFound).map((row) => [row.name, row])).values()];
+    const { exact } = pages;
+    const rows = [...(exact === undefined ? [] : [exact]), ...pages.rows.filter(isFound)];
+    const matches = [...new Map(rows.map((row) => [row.name, row])).values()];
     return (
       <>
-        <ul>{matches.map(link)}</ul>
+        <ul>{matches.map((row) => link(row, exact?.name ?? exactName.value))}</ul>
         <footer>
           <p role="status">{describeResults(pages, matches.length, searched ?? "", isFound)}</p>
           {more}
@@ -134,13 +141,13 @@ export function Browser<Page extends object>(props: BrowserProps<Page>) {
       <section class="names" aria-label={title} ref={list} tabIndex={-1}>
         <div class="top">
           <Title>{title}</Title>
-          <RouteContext.Provider value={listRoute}>{tools}</RouteContext.Provider>
+          <RouteContext.Provider value={listRoute}>{props.tools}</RouteContext.Provider>
         </div>
         <form onSubmit={submit}>
           <input
             name="prefix"
             type="search"
-            placeholder="Prefix"
+            placeholder="ID or prefix"
             aria-label={`Search ${title.toLowerCase()}`}
             autocapitalize="off"
             spellcheck={false}
@@ -153,10 +160,11 @@ export function Browser<Page extends object>(props: BrowserProps<Page>) {
           <footer>Leave the search empty to list everything.</footer>
         ) : (
           <Paged
-            key={`${order} ${prefix}`}
+            key={`${order} ${searched}`}
             load={(from) => load({ prefix, ...from })}
             rows={entries}
             isFound={isFound}
+            lookUp={lookUp && prefix ? () => lookUp(exactName.value) : undefined}
           >
             {found}
           </Paged>
@@ -200,7 +208,7 @@ export function Browser<Page extends object>(props: BrowserProps<Page>) {
 
 /** Describes the results, and makes clear whether the search is complete. */
 function describeResults(
-  { rows, requests, cursor }: Pages<ListEntry>,
+  { rows, exact, requests, cursor }: Pages<ListEntry>,
   found: number,
   prefix: string,
   isFound: (entry: ListEntry) => boolean,
@@ -208,6 +216,7 @@ function describeResults(
   const prefixClause = prefix === "" ? "" : ` ${found > 1 ? "begin" : "begins"} with “${prefix}”`;
   if (cursor === null)
     return `${found || "None"}${prefixClause || (found > 0 ? " in total" : "")}.`;
+  if (exact !== undefined) return `${found} found so far. More may begin with “${prefix}”.`;
   const pages = requests === 1 ? "page" : `${requests} pages`;
   const searchedText = !rows.every(isFound) ? rows.length.toLocaleString("en") : pages;
   return `${found || "None"} in the first ${searchedText}${prefixClause}. There may be more.`;

@@ -12,7 +12,8 @@ export interface Field {
   readonly label: string;
   /** The field's initial value. */
   readonly value?: string | undefined;
-  readonly kind?: "number" | "lines";
+  /** A `number` may have a fraction, and an `integer` may be negative. */
+  readonly kind?: "number" | "integer" | "lines";
   readonly isOptional?: boolean;
 }
 
@@ -35,6 +36,11 @@ export interface CommandProps<Name extends string, Data> {
   /** The field whose value names the entry to open after the command succeeds. */
   readonly opens?: NoInfer<Name>;
 }
+
+const NUMBER_INPUTS = {
+  number: { type: "number", min: 0, step: "any" },
+  integer: { type: "number", step: 1 },
+} as const;
 
 const notice = signal("");
 
@@ -172,10 +178,7 @@ function renderField([name, { label, value, kind, isOptional }]: readonly [strin
       {kind === "lines" ? (
         <textarea {...common} />
       ) : (
-        <input
-          {...common}
-          {...(kind === "number" ? { type: "number", min: 0, step: "any" } : {})}
-        />
+        <input {...common} {...(kind && NUMBER_INPUTS[kind])} />
       )}
     </label>
   );

@@ -85,6 +85,8 @@ export function Loaded<Data>({ load, pollDelayMs, reloadsOn, children }: LoadedP
 /** The pages of a list that have been loaded so far. */
 export interface Pages<Row> {
   readonly rows: readonly Row[];
+  /** The row that `lookUp` has found. It may also be among `rows`. */
+  readonly exact: Row | undefined;
   readonly requests: number;
   /** Null if the list is complete. */
   readonly cursor: string | null;
@@ -96,6 +98,8 @@ export interface PagedProps<Page, Row> {
   readonly rows: (page: Page) => readonly Row[];
   /** Whether the row is shown. Default: all are. */
   readonly isFound?: (row: Row) => boolean;
+  /** Reads the wanted row directly. If it exists, only one page is loaded until the user asks for more. */
+  readonly lookUp?: (() => Promise<LoadResult<Row>>) | undefined;
   /** @param more the "Load more" button, unless the list is complete */
   readonly children: (pages: Pages<Row>, more: ComponentChildren) => ComponentChildren;
 }
@@ -108,11 +112,14 @@ const LOAD_MORE_LIMITS = { found: 20, requestsMax: 20 };
 
 /** Loads a paginated list. */
 export function Paged<Page extends object, Row>(props: PagedProps<Page, Row>) {
-  const { load, rows: rowsOf, isFound = () => true, children } = props;
+  const { load, rows: rowsOf, isFound = () => true, lookUp, children } = props;
   const extraPages = useSignal<{ readonly first: Pages<Row>; readonly all: Pages<Row> } | null>(
     null,
   );
-  const loadPages = async (before: Pages<Row>): Promise<LoadResult<Pages<Row>>> => {
+  const loadPages = async (
+    before: Pages<Row>,
+    requestsMax = LOAD_MORE_LIMITS.requestsMax,
+  ): Promise<LoadResult<Pages<Row>>> => {
     let { rows, requests, cursor } = before;
     const targetCount = rows.filter(isFound).length + LOAD_MORE_LIMITS.found;
     while (cursor !== null && rows.filter(isFound).length < targetCount) {
@@ -125,12 +132,19 @@ export function Paged<Page extends object, Row>(props: PagedProps<Page, Row>) {
       rows = [...uniqueRows.values()];
       cursor = "cursor" in data && typeof data.cursor === "string" ? data.cursor : null;
       requests += 1;
-      if (requests - before.requests === LOAD_MORE_LIMITS.requestsMax) break;
+      if (requests - before.requests === requestsMax) break;
     }
-    return { data: { rows, requests, cursor } };
+    return { data: { ...before, rows, requests, cursor } };
+  };
+  const loadFirstPages = async (): Promise<LoadResult<Pages<Row>>> => {
+    const { data: exact, error } = (await lookUp?.()) ?? {};
+    // Other errors are expected, because a prefix need not be an existing or even a valid name.
+    if (error !== undefined && (error.retryable || error.status >= 500)) return { error };
+    const start = { rows: [], exact, requests: 0, cursor: "" };
+    return exact === undefined ? loadPages(start) : loadPages(start, 1);
   };
   return (
-    <Loaded load={() => loadPages({ rows: [], requests: 0, cursor: "" })}>
+    <Loaded load={loadFirstPages}>
       {(first) => {
         const pages = extraPages.value?.first === first ? extraPages.value.all : first;
         const loadMore = async () => {

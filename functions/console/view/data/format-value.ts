@@ -54,7 +54,11 @@ export function isEditable(bytes: Uint8Array, type: string): boolean {
 /** The beginning of a value, for a list. */
 export function formatPreview(base64: string): string {
   const start = atob(base64.slice(0, (PREVIEW_BYTES / 3) * 4));
-  const bytes = Uint8Array.from(start, (character) => character.charCodeAt(0));
+  return formatBytesPreview(Uint8Array.from(start, (character) => character.charCodeAt(0)));
+}
+
+export function formatBytesPreview(value: Uint8Array): string {
+  const bytes = value.subarray(0, PREVIEW_BYTES);
   return decodeText(bytes, { stream: bytes.length === PREVIEW_BYTES }) ?? "(bytes)";
 }
 

@@ -10,7 +10,7 @@ import { formatDuration } from "../format.ts";
 import { Browser } from "./browser.tsx";
 import { Command } from "./command-button.tsx";
 import { Loaded } from "./data-loader.tsx";
-import { formatPreview, isJson } from "./format-value.ts";
+import { formatBytesPreview, formatPreview, isJson } from "./format-value.ts";
 import { throwOnConflict, toValue, ValueEditor } from "./value-editor.tsx";
 
 export interface KeysProps {
@@ -52,6 +52,12 @@ export function Keys(props: KeysProps) {
     });
     return throwOnConflict(`${key} already exists and was not changed.`, write);
   };
+  const lookUp = async (name: string) => {
+    const { data, error } = await readValue(props, name);
+    if (data === undefined) return { error };
+    const leftMs = data.expiresAtMs && Math.round(data.expiresAtMs - performance.now());
+    return { data: { name, note: formatTtl(leftMs), preview: formatBytesPreview(data.bytes) } };
+  };
   return (
     <Browser
       title="Keys"
@@ -66,11 +72,12 @@ export function Keys(props: KeysProps) {
         (store === "" ? items.toSorted((a, b) => (a.key < b.key ? -1 : 1)) : items).map(
           ({ key, valueBase64 = "", expiresInMs }) => ({
             name: key,
-            note: expiresInMs === undefined ? undefined : `${formatDuration(expiresInMs)} left`,
+            note: formatTtl(expiresInMs),
             preview: formatPreview(valueBase64),
           }),
         )
       }
+      lookUp={store === "" || isReversed.value ? lookUp : undefined}
       order={order.reverse ?? ""}
       opensAnyName
       isExpensive={store === ""}
@@ -104,15 +111,8 @@ export function Keys(props: KeysProps) {
 
 function Key({ kv, of, store = "", placement, name: key }: KeysProps & { readonly name: string }) {
   const path = { store, key };
-  const read = async () => {
-    const { data, error } = await kv.request(`GET ${of}/keys/{key}`, {
-      path,
-      query: readOptions(of),
-    });
-    return { error, data: data && toValue(new Uint8Array(await data.arrayBuffer()), data) };
-  };
   return (
-    <Loaded load={read}>
+    <Loaded load={() => readValue({ kv, of, store }, key)}>
       {(value) => (
         <ValueEditor
           name={key}
@@ -131,6 +131,18 @@ function Key({ kv, of, store = "", placement, name: key }: KeysProps & { readonl
       )}
     </Loaded>
   );
+}
+
+async function readValue({ kv, of, store = "" }: Omit<KeysProps, "placement">, key: string) {
+  const { data, error } = await kv.request(`GET ${of}/keys/{key}`, {
+    path: { store, key },
+    query: readOptions(of),
+  });
+  return { error, data: data && toValue(new Uint8Array(await data.arrayBuffer()), data) };
+}
+
+function formatTtl(leftMs: number | undefined): string | undefined {
+  return leftMs === undefined ? undefined : `${formatDuration(leftMs)} left`;
 }
 
 /** Read shards from the primary, because a replica may lack a recent change. */
