@@ -133,3 +133,19 @@ describe("a lease that holds several locks", () => {
     expect(new LockRows(sql, () => "object").lease("a")).toEqual(lease);
   });
 });
+
+describe("old queue positions", () => {
+  it("are deleted in steps, as new ones are saved", ({ expect }) => {
+    const sql = memorySql();
+    const rows = new LockRows(sql, () => "object");
+    const ref = (request: string) => ({ lock: "a", owner: "ann", request });
+    for (let at = 0; at < 2_500; at += 1) rows.savePosition(ref(`old-${at}`), 1, 1_000);
+    const counts = ["x", "y", "z"].map((request) => {
+      rows.savePosition(ref(request), 2, 600_000);
+      expect(rows.findPosition(ref(request), 600_000)).toBe(2);
+      expect(rows.findPosition(ref("old-999"), 600_000)).toBeNull();
+      return readRows(sql, "SELECT 1 FROM places").length;
+    });
+    expect(counts).toEqual([1_501, 502, 3]);
+  });
+});

@@ -182,13 +182,7 @@ export class LockRows {
 
   /** Stores the queue position of a request whose wait has ended, so that the position also survives a restart. */
   savePosition({ lock, owner, request }: RequestRef, arrivedAtMs: number, nowMs: number): void {
-    if (Math.abs(nowMs - this.#positionsPrunedAtMs) > POSITION_RETENTION_MS) {
-      this.#positionsPrunedAtMs = nowMs;
-      this.#sql.exec("DELETE FROM places WHERE endedAtMs < ?", nowMs - POSITION_RETENTION_MS);
-      const query = "SELECT COUNT(*) AS count FROM places";
-      this.#positionCount = readRows<{ count: number }>(this.#sql, query)[0]?.count ?? 0;
-    }
-    if (this.#positionCount >= RESERVED_POSITIONS_MAX) return;
+    if (!this.#makeRoomForPosition(nowMs)) return;
     const upsert = "INSERT OR REPLACE INTO places VALUES (?, ?, ?, ?, ?)";
     this.#sql.exec(upsert, lock, owner, request, arrivedAtMs, nowMs);
     this.#positionCount += 1;
@@ -333,6 +327,22 @@ export class LockRows {
     this.#requestsSincePrune += 1;
     const insert = "INSERT OR REPLACE INTO requests VALUES (?, ?, ?, ?)";
     this.#sql.exec(insert, slotToLock(lock), owner, request, endedAtMs);
+  }
+
+  /** Deletes old queue positions if that is due, and returns whether another one fits. */
+  #makeRoomForPosition(nowMs: number): boolean {
+    if (Math.abs(nowMs - this.#positionsPrunedAtMs) > POSITION_RETENTION_MS) {
+      const oldPositionsQuery =
+        "SELECT lock, owner, request FROM places WHERE endedAtMs < ? LIMIT ?";
+      const query = `DELETE FROM places WHERE (lock, owner, request) IN (${oldPositionsQuery}) RETURNING 1`;
+      const deleted = readRows(this.#sql, query, nowMs - POSITION_RETENTION_MS, CLEANUP_BATCH_SIZE);
+      // The cleanup stays due, so the next position continues it.
+      if (deleted.length === CLEANUP_BATCH_SIZE) return true;
+      this.#positionsPrunedAtMs = nowMs;
+      const countQuery = "SELECT COUNT(*) AS count FROM places";
+      this.#positionCount = readRows<{ count: number }>(this.#sql, countQuery)[0]?.count ?? 0;
+    }
+    return this.#positionCount < RESERVED_POSITIONS_MAX;
   }
 
   /** Returns the number of deleted requests. */

@@ -11,7 +11,7 @@ import {
 } from "../../../shared/protocols/records/write-conditions.ts";
 import { Corrupt } from "../corruption.ts";
 import type { KeyedEntry } from "../table/entry.ts";
-import { MIRRORED_COLUMNS, MirroredRows } from "./mirrored-rows.ts";
+import { IS_EXPIRED, MIRRORED_COLUMNS, MirroredRows } from "./mirrored-rows.ts";
 import type { Sql } from "./sql.ts";
 
 /** `until_ms` is 0 while the key exists and its value does not expire. */
@@ -19,6 +19,10 @@ const SCHEMA = `
   CREATE TABLE IF NOT EXISTS fences (${MIRRORED_COLUMNS}) WITHOUT ROWID;
   CREATE INDEX IF NOT EXISTS fences_that_end ON fences (until_ms) WHERE until_ms > 0;
 `;
+
+/** Number of keys whose expired tokens one step deletes. All calls wait for the step. */
+const FORGET_STEP_KEYS = 100;
+const ROWS_PER_KEY = 2;
 
 const TOKENS_LOST_MESSAGE =
   "the fencing tokens of this key are damaged: it accepts only writes without Kv-Fence, until a day after it is deleted";
@@ -50,8 +54,8 @@ export class FencingTokenRows {
   }
 
   /** Returns a key's tokens, or `Corrupt` if they are damaged, because a stale token could then not be detected. */
-  of(key: string): readonly KnownOp[] | Corrupt {
-    const text = this.rows.get(key);
+  of(key: string, nowMs: number): readonly KnownOp[] | Corrupt {
+    const text = this.rows.get(key, nowMs);
     return text instanceof Corrupt ? text : parseOps(text ?? "");
   }
 
@@ -71,14 +75,25 @@ export class FencingTokenRows {
       if (keyEndsAtMs !== undefined) this.#hasExpiringTokens = true;
       if (!this.#hasExpiringTokens) continue;
       const untilMs = keyEndsAtMs === undefined ? 0 : keyEndsAtMs + FENCE_RETENTION_MS;
-      this.#sql.run("UPDATE fences SET until_ms = ? WHERE name = ?", untilMs, key);
+      const update = `UPDATE fences SET until_ms = ?2 WHERE name = ?3 AND NOT ${IS_EXPIRED}`;
+      this.#sql.run(update, nowMs, untilMs, key);
     }
   }
 
-  forget(nowMs: number): void {
-    if (!this.#hasExpiringTokens) return;
-    this.#sql.run("DELETE FROM fences WHERE until_ms > 0 AND until_ms < ?", nowMs);
+  /**
+   * Deletes some expired tokens, and returns whether more may be left.
+   *
+   * @param addedKeys enlarges the step, so that it keeps up with batches that save the tokens of many keys
+   */
+  forget(nowMs: number, addedKeys: number): boolean {
+    if (!this.#hasExpiringTokens) return false;
+    const rowsMax = ROWS_PER_KEY * (FORGET_STEP_KEYS + addedKeys);
+    const names = `SELECT name FROM fences WHERE ${IS_EXPIRED} LIMIT ?2`;
+    // The plus sign makes SQLite look up the names, instead of scanning all expired rows.
+    const statement = `DELETE FROM fences WHERE name IN (${names}) AND +${IS_EXPIRED} RETURNING 1`;
+    const deleted = this.#sql.all(statement, nowMs, rowsMax);
     this.#hasExpiringTokens = this.#queryHasExpiringTokens();
+    return deleted.length >= rowsMax;
   }
 
   #queryHasExpiringTokens(): boolean {

@@ -12,7 +12,7 @@ describe("the stored results of a flushed log", () => {
     const rows = new OpRows(nodeSql());
     rows.keep([opUntil(10, "before")], []);
     const ops = Array.from({ length: 501 }, (_, at) => opUntil(at < 500 ? 10 : 20, `w${at}`));
-    const copied = await rows.copy(ops, async () => rows.forget(15));
+    const copied = await rows.copy(ops, async () => void rows.forget(15));
     rows.replace(copied);
     expect([...rows.known(15)].flat().map(({ id }) => id)).toEqual(["w500"]);
   });

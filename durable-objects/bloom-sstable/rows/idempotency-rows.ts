@@ -21,6 +21,11 @@ import { pagedRows } from "./sql.ts";
 /** How many batches with an Idempotency-Key are remembered. The oldest are deleted first. */
 const BATCHES_MAX = 1_000_000;
 const ROWS_PER_BATCH = 2;
+/**
+ * Number of expired rows that one step deletes. All calls wait for the step, and a whole day's results can be due at
+ * once. `ops` has larger steps, because the first write after each wake reads what is left of it.
+ */
+const FORGET_STEP_ROWS = { ops: 1_000, batches: 100 * ROWS_PER_BATCH };
 /** Page size for reading. It is small because a row holds many writes, at a few hundred bytes each. */
 const READ_PAGE_SIZE = 10;
 /** Number of writes per row when results are copied out of the log. */
@@ -116,28 +121,21 @@ export class OpRows {
    * Returns a batch's stored result: null for a new batch, or `Corrupt` if the batch was applied but its result is
    * damaged.
    */
-  batch(id: string): KnownOp | Corrupt | null {
-    const known = this.batches.get(id);
+  batch(id: string, nowMs: number): KnownOp | Corrupt | null {
+    const known = this.batches.get(id, nowMs);
     return known instanceof Corrupt ? known : (parseOps(known ?? "")[0] ?? null);
   }
 
-  /**
-   * Deletes expired rows. Rows expire roughly in insertion order, so this only searches for the first row that is still
-   * needed.
-   */
-  forget(nowMs: number): void {
-    for (const table of ["ops", "batches"]) {
-      const firstLiveRowQuery = `SELECT rowid FROM ${table} WHERE until_ms BETWEEN ? AND ? ORDER BY rowid LIMIT 1`;
-      const firstLiveRowid = `COALESCE((${firstLiveRowQuery}), ${Number.MAX_SAFE_INTEGER})`;
-      this.#sql.run(
-        `DELETE FROM ${table} WHERE rowid < ${firstLiveRowid}`,
-        nowMs,
-        nowMs + RETENTION_MS_MAX,
-      );
-    }
-    const newest = "SELECT MAX(rowid) FROM batches";
-    const rowsMax = ROWS_PER_BATCH * BATCHES_MAX;
-    this.#sql.run(`DELETE FROM batches WHERE rowid <= (${newest}) - ?`, rowsMax);
+  /** Deletes some expired rows, and returns whether more are left. */
+  forget(nowMs: number): boolean {
+    const isLive = `until_ms BETWEEN ?1 AND ?1 + ${RETENTION_MS_MAX}`;
+    const isWithinLimit = `rowid > (SELECT MAX(rowid) FROM batches) - ${ROWS_PER_BATCH * BATCHES_MAX}`;
+    const hasMoreOps = this.#forgetOldest("ops", nowMs, { isNeeded: isLive });
+    const hasMoreBatches = this.#forgetOldest("batches", nowMs, {
+      isNeeded: `${isLive} AND ${isWithinLimit}`,
+      isFirstCopy: "copy = 0",
+    });
+    return hasMoreOps || hasMoreBatches;
   }
 
   /** Lists the damaged rows of `ops`. The `batches` table is checked separately. */
@@ -152,6 +150,29 @@ export class OpRows {
       damaged.push({ table: "ops", block: Number(place), detail });
     }
     return damaged;
+  }
+
+  /**
+   * Rows expire roughly in insertion order, so a step ends at the first row that is still needed, or at its size limit.
+   * It never separates two copies, which `verify` would report as damage.
+   */
+  #forgetOldest(
+    table: keyof typeof FORGET_STEP_ROWS,
+    nowMs: number,
+    {
+      isNeeded,
+      isFirstCopy = "TRUE",
+    }: { readonly isNeeded: string; readonly isFirstCopy?: string },
+  ): boolean {
+    const isPastStep = `rowid >= (SELECT MIN(rowid) FROM ${table}) + ${FORGET_STEP_ROWS[table]}`;
+    const [end] = this.#sql.all<{ id: string; is_needed: number }>(
+      `SELECT CAST(rowid AS TEXT) AS id, (${isNeeded}) AS is_needed FROM ${table}
+        WHERE is_needed OR (${isPastStep} AND ${isFirstCopy}) ORDER BY rowid LIMIT 1`,
+      nowMs,
+    );
+    const statement = `DELETE FROM ${table} WHERE rowid < CAST(? AS INTEGER)`;
+    this.#sql.run(statement, end?.id ?? Number.MAX_SAFE_INTEGER);
+    return end?.is_needed === 0;
   }
 
   #insert(ops: readonly KnownOp[], untilMs: number): void {

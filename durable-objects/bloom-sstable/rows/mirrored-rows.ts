@@ -11,6 +11,9 @@ import type { Sql } from "./sql.ts";
 export const MIRRORED_COLUMNS =
   "name TEXT NOT NULL, copy INTEGER NOT NULL, until_ms INTEGER NOT NULL, known TEXT NOT NULL, PRIMARY KEY (name, copy)";
 
+/** Whether a row has expired at the time `?1`. A row whose `until_ms` is 0 never expires. */
+export const IS_EXPIRED = "(until_ms > 0 AND until_ms < ?1)";
+
 const CHECK_PAGE_SIZE = 1_000;
 
 interface NamedText {
@@ -40,12 +43,18 @@ export class MirroredRows {
     for (const { name, until_ms, text } of legacyRows) this.put({ name, text }, until_ms);
   }
 
-  /** Returns the stored string: null if there is none, or `Corrupt` if both of its rows are damaged. */
-  get(name: string): string | Corrupt | null {
-    const rows = this.#sql.all<{ known: string }>(
-      `SELECT known FROM ${this.table} WHERE name = ?`,
+  /**
+   * Returns the stored string: null if there is none or it has expired, or `Corrupt` if both of its rows are damaged.
+   * Expired rows are deleted in steps, so they may linger.
+   */
+  get(name: string, nowMs: number): string | Corrupt | null {
+    const rows = this.#sql.all<{ known: string; is_expired: number }>(
+      `SELECT known, ${IS_EXPIRED} AS is_expired FROM ${this.table} WHERE name = ?2`,
+      nowMs,
       name,
     );
+    // No checksum covers the expiry, so the copies must agree.
+    if (rows.every(({ is_expired }) => is_expired === 1)) return null;
     let isLost = false;
     for (const { known } of rows) {
       const namedText = decodeSingleCopy<NamedText>(known);

@@ -239,10 +239,14 @@ export class StoreRows {
     }
   }
 
-  /** Deletes the write results and fencing tokens that are no longer needed. */
-  forgetOps(nowMs: number): void {
-    this.ops.forget(nowMs);
-    this.fences.forget(nowMs);
+  /**
+   * Deletes some of the expired write results and fencing tokens, and returns whether more may be left.
+   *
+   * @param fencedKeys the number of keys whose tokens are about to be saved
+   */
+  forgetExpired(nowMs: number, fencedKeys = 0): boolean {
+    const hasMoreResults = this.ops.forget(nowMs);
+    return this.fences.forget(nowMs, fencedKeys) || hasMoreResults;
   }
 
   /** @throws Corrupt */

@@ -259,10 +259,12 @@ describe("a full store", () => {
   }) => {
     const app = new Deployed();
     app.limitTo(1_024 * KIB);
-    while (app.sql.sizeBytes() < 600 * KIB) await app.deleteAll(["a"], "b".repeat(4_000));
+    while (app.sql.sizeBytes() < 600 * KIB) await app.deleteAll(["a"], "b");
     expect(await app.put("more", "1")).toBe("full");
     app.nowMs += 25 * HOUR_MS;
-    expect(await app.put("more", "1")).toBe("written");
+    // One step frees too little for this value, and the write takes no more steps than it needs.
+    expect((await app.store.put("more", LARGE.repeat(6))).kind).toBe("written");
+    expect(app.sql.all("SELECT 1 FROM batches").length).toBeGreaterThan(0);
   });
 
   it("whose database has no room at all reports that, and serves reads", async ({ expect }) => {

@@ -38,7 +38,7 @@ import { StagedGroup } from "./staged-group.ts";
  * A new log row starts after this many bytes. A Durable Object's row can hold 2 MB, and a single batch may take 1.5 MB.
  */
 const ROW_BYTES = 500_000;
-/** How often the expired rows of write results are deleted. */
+/** How often the expired rows of write results are deleted. While there is a backlog, each commit deletes some. */
 const CLEANUP_INTERVAL_MS = 10_000;
 
 export type PendingWrite =
@@ -130,13 +130,13 @@ export class Committer {
   }
 
   hasSeenBatch(op: Op): boolean {
-    return this.#findBatchResult(op) !== null;
+    return this.#findBatchResult(op, this.#clock()) !== null;
   }
 
-  #findBatchResult(op: Op): KnownOp | Corrupt | null {
+  #findBatchResult(op: Op, nowMs: number): KnownOp | Corrupt | null {
     // Check the applied batches first, so that a rejection under the same Idempotency-Key cannot hide an applied batch.
     return (
-      (op.body === "" ? null : this.#rows.ops.batch(op.id)) ??
+      (op.body === "" ? null : this.#rows.ops.batch(op.id, nowMs)) ??
       this.#idempotencyCache.get(op) ??
       null
     );
@@ -152,10 +152,6 @@ export class Committer {
   commit(group: readonly PendingWrite[]): readonly CommitResult[] {
     const nowMs = this.#clock();
     this.#idempotencyCache.release(nowMs);
-    if (nowMs >= this.#cleanupAtMs) {
-      this.#cleanupAtMs = nowMs + CLEANUP_INTERVAL_MS;
-      this.#rows.forgetOps(nowMs);
-    }
     const previousSequence = Math.max(this.#state.sequence, this.#firstSequence);
     const staged = new StagedGroup(previousSequence, this.#expiry.nowMs());
     const results = group.map((pending) =>
@@ -165,6 +161,10 @@ export class Committer {
           : this.#evaluateBatch(pending, staged, nowMs),
       ),
     );
+    if (nowMs >= this.#cleanupAtMs) {
+      this.#cleanupAtMs = nowMs + CLEANUP_INTERVAL_MS;
+      if (this.#rows.forgetExpired(nowMs, staged.fences.size)) this.#cleanupAtMs = nowMs;
+    }
     if (staged.ops.length === 0 && staged.batches.length === 0) return results;
     const logged = this.#save(staged, nowMs);
     // A single writer never waits for others, so it need not pay for measuring the disk.
@@ -202,7 +202,7 @@ export class Committer {
     if (keyState === null) return { kind: "retry" };
     const version = liveVersion(keyState.entry, staged.nowMs);
     const isFenced = write.condition.fence !== undefined;
-    const fences = isFenced ? this.#currentFences(key, staged) : [];
+    const fences = isFenced ? this.#currentFences(key, staged, nowMs) : [];
     if (fences instanceof Corrupt) return fences;
     const ops = recordedOp === undefined ? fences : [recordedOp, ...fences];
     const decision = evaluateWrite({ version, ops }, write, nowMs);
@@ -244,7 +244,7 @@ export class Committer {
       id === op.id &&
       (effect !== "refused" || conditionSuffix(nonce) === conditionSuffix(op.nonce));
     const recordedOp =
-      staged.batches.find(isSame) ?? staged.ops.find(isSame) ?? this.#findBatchResult(op);
+      staged.batches.find(isSame) ?? staged.ops.find(isSame) ?? this.#findBatchResult(op, nowMs);
     if (recordedOp instanceof Corrupt) return recordedOp;
     const unconditional = { ...batch, condition: { kind: "none" } } as const;
     const decision = evaluateWrite(
@@ -282,7 +282,7 @@ export class Committer {
           ? { entry: null }
           : this.#currentEntry(key, lookup.get(key), staged);
       if (keyState === null) return { kind: "retry" };
-      const ops = condition.fence === undefined ? [] : this.#currentFences(key, staged);
+      const ops = condition.fence === undefined ? [] : this.#currentFences(key, staged, nowMs);
       if (ops instanceof Corrupt) return ops;
       const write = { op, condition, expiresAtMs };
       const version = liveVersion(keyState.entry, staged.nowMs);
@@ -329,8 +329,8 @@ export class Committer {
     return lookup === undefined ? null : this.#state.revalidate(key, lookup);
   }
 
-  #currentFences(key: string, staged: StagedGroup): readonly KnownOp[] | Corrupt {
-    return staged.fences.get(key) ?? this.#rows.fences.of(key);
+  #currentFences(key: string, staged: StagedGroup, nowMs: number): readonly KnownOp[] | Corrupt {
+    return staged.fences.get(key) ?? this.#rows.fences.of(key, nowMs);
   }
 }
 
