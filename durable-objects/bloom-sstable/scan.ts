@@ -15,6 +15,8 @@ const ENTRY_OVERHEAD_BYTES = 100;
 const SKIPPED_BYTES_MAX = 8 * 1_024 * 1_024;
 /** A page that reads this many bytes of deleted, expired and replaced values triggers garbage collection. */
 const GARBAGE_BYTES_MAX = SKIPPED_BYTES_MAX / 2;
+/** A flush is worthwhile if the memtables account for this share of the keys or bytes that trigger garbage collection. */
+const FLUSH_SHARE_MIN = 1 / 16;
 /** The maximum size of a page while memory is scarce. */
 const LOW_MEMORY_PAGE_BYTES = 256 * 1_024;
 
@@ -43,12 +45,18 @@ const sizeInJson = (key: string, type: string) => JSON.stringify([key, byteKey(t
 /** What a scan reads: the store's current state, or a snapshot of it. */
 export type ScanSource = Pick<StoreState, "levels" | "reader" | "pins" | "recent">;
 
+export interface SkippedGarbage {
+  readonly range: KeyRange;
+  /** Whether much of it is in the memtables or hidden by them, so that compactions cannot remove it before a flush. */
+  readonly needsFlush: boolean;
+}
+
 export interface ScanDeps {
   readonly account: Pick<MemoryAccount, "add" | "pressure">;
   readonly expiry: Expiry;
   readonly settings: Pick<SizeSettings, "goneMax">;
-  /** Called when a page has skipped a lot of garbage in this range. */
-  readonly onGarbage: (range: KeyRange) => void;
+  /** Called when a page has skipped a lot of garbage. */
+  readonly onGarbage: (garbage: SkippedGarbage) => void;
 }
 
 /**
@@ -59,12 +67,12 @@ export interface ScanDeps {
  */
 export async function scan(state: ScanSource, range: Range, deps: ScanDeps): Promise<Page> {
   const nowMs = deps.expiry.nowMs();
-  const page = new PageBuilder(range, { ...deps, nowMs });
+  const memtableEntries = state.recent(range, { liveMax: range.entriesMax + 1, nowMs });
+  const page = new PageBuilder(range, memtableEntries, { ...deps, nowMs });
   const read = async () => {
     const { levels, reader } = state;
     const [flushed = [], ...deeper] = levels;
     const runs = [...flushed.map((table) => [table]), ...deeper];
-    const memtableEntries = state.recent(range, { liveMax: range.entriesMax + 1, nowMs });
     const allRuns = [
       ...memtableEntries.map(createRun),
       ...runs.map((tables) => page.metered(tableIterator(reader, tables, range))),
@@ -79,8 +87,8 @@ export async function scan(state: ScanSource, range: Range, deps: ScanDeps): Pro
   const { entries, after } = page;
   if (page.hasSkippedMuch) {
     const { from, end, isReversed } = range;
-    if (after === null) deps.onGarbage({ from, end });
-    else deps.onGarbage(isReversed ? { from: after, end } : { from, end: `${after}\0` });
+    const lastKeyBound = after === null ? {} : isReversed ? { from: after } : { end: `${after}\0` };
+    deps.onGarbage({ range: { from, end, ...lastKeyBound }, needsFlush: page.needsFlush });
   }
   return { entries, after };
 }
@@ -90,6 +98,9 @@ class PageBuilder {
   readonly entries: KeyedEntry[] = [];
   readonly #range: Range;
   readonly #deps: ScanDeps & { readonly nowMs: number };
+  readonly #memtableKeys = new Set<string>();
+  /** The dead keys in the memtables, and the size of the values that the memtables hide. */
+  readonly #unflushed = { deadKeys: 0, hiddenBytes: 0 };
   #heldBytes = 0;
   #bytes = 0;
   #deadKeys = 0;
@@ -103,9 +114,14 @@ class PageBuilder {
   #lastKey = "";
   #isRangeComplete = true;
 
-  constructor(range: Range, deps: ScanDeps & { readonly nowMs: number }) {
+  constructor(
+    range: Range,
+    memtables: readonly (readonly KeyedEntry[])[],
+    deps: ScanDeps & { readonly nowMs: number },
+  ) {
     this.#range = range;
     this.#deps = deps;
+    for (const entries of memtables) for (const { key } of entries) this.#memtableKeys.add(key);
   }
 
   get after(): string | null {
@@ -114,6 +130,12 @@ class PageBuilder {
 
   get hasSkippedMuch(): boolean {
     return this.#deadKeys > this.#deps.settings.goneMax || this.#garbageBytes > GARBAGE_BYTES_MAX;
+  }
+
+  get needsFlush(): boolean {
+    const { deadKeys, hiddenBytes } = this.#unflushed;
+    const share = Math.max(deadKeys / this.#deps.settings.goneMax, hiddenBytes / GARBAGE_BYTES_MAX);
+    return share >= FLUSH_SHARE_MIN;
   }
 
   get #garbageBytes(): number {
@@ -133,7 +155,10 @@ class PageBuilder {
     let part: readonly KeyedEntry[] | null = null;
     return {
       next: async () => {
-        for (const entry of part ?? []) this.#readBytes += sizeOfValue(entry);
+        for (const entry of part ?? []) {
+          this.#readBytes += sizeOfValue(entry);
+          if (this.#memtableKeys.has(entry.key)) this.#unflushed.hiddenBytes += sizeOfValue(entry);
+        }
         part = await run.next();
         return part;
       },
@@ -149,7 +174,10 @@ class PageBuilder {
     if (isLive) {
       this.#liveBytes += sizeOfValue(entry);
       this.#omittedValueBytes += sizeOfValue(entry) - sizeOfValue(listedEntry);
-    } else this.#deadKeys += 1;
+    } else {
+      this.#deadKeys += 1;
+      if (this.#memtableKeys.has(entry.key)) this.#unflushed.deadKeys += 1;
+    }
     this.#isRangeComplete =
       this.#deadKeys <= this.#deps.settings.goneMax &&
       this.#garbageBytes + this.#omittedValueBytes <= SKIPPED_BYTES_MAX &&

@@ -7,7 +7,6 @@
  * cover in the target level. The inputs from the level above remain until the end, and shadow the copies of their
  * entries.
  */
-import type { Sleep } from "../../../shared/kernel/time.ts";
 import { Corrupt } from "../corruption.ts";
 import type { Expiry } from "../expiry.ts";
 import type { Headroom } from "../rows/headroom.ts";
@@ -34,6 +33,7 @@ import {
   withCompactionApplied,
 } from "./levels.ts";
 import { merge, type Run } from "./merge.ts";
+import type { Pause } from "./pacing.ts";
 import { tableIterator } from "./table-iterator.ts";
 
 /**
@@ -41,8 +41,8 @@ import { tableIterator } from "./table-iterator.ts";
  * of them.
  */
 const OVERLAP_MAX = 10;
-/** Number of blocks to merge before yielding to requests. */
-const BLOCKS_PER_YIELD = 16;
+/** Number of blocks to merge in one slice (see `pacing.ts`). */
+const BLOCKS_PER_SLICE = 16;
 /**
  * Once a compaction's pending outputs reach the size of this many tables, they are added to the manifest at the end of
  * the next input table.
@@ -56,7 +56,7 @@ export interface CompactorDeps {
   readonly expiry: Expiry;
   readonly headroom: Headroom;
   readonly storage: TableStorage;
-  readonly sleep: Sleep;
+  readonly pause: Pause;
   readonly newId: () => string;
 }
 
@@ -280,17 +280,25 @@ export class Compactor {
   }
 
   #openRuns({ after }: RunningCompaction, inputs: readonly TableMeta[]): readonly Run[] {
-    const { state, sleep } = this.#deps;
+    const { state, settings, pause } = this.#deps;
     const range = after === null ? ALL_KEYS : { ...ALL_KEYS, from: `${after}\0` };
     const options = { skipsDamage: this.#dropsDamage };
-    let blocks = 0;
+    const sliceBytes = BLOCKS_PER_SLICE * settings.blockBytes;
+    let [blocks, valueBytes] = [0, 0];
     return groupIntoRuns(state.levels, inputs).map((tables) => {
       const run = tableIterator(state.reader, tables, range, options);
       return {
         async next() {
           blocks += 1;
-          if (blocks % BLOCKS_PER_YIELD === 0) await sleep(0);
-          return await run.next();
+          if (blocks % BLOCKS_PER_SLICE === 0) {
+            // A large value makes its block many times the usual size.
+            const slices = Math.max(1, valueBytes / sliceBytes);
+            valueBytes = 0;
+            await pause(slices);
+          }
+          const entries = await run.next();
+          for (const { content } of entries ?? []) valueBytes += content?.value.length ?? 0;
+          return entries;
         },
       };
     });

@@ -1,4 +1,4 @@
-import type { After } from "../../../shared/kernel/time.ts";
+import type { After, Sleep } from "../../../shared/kernel/time.ts";
 import type { Precondition } from "../../../shared/protocols/records/write-types.ts";
 import { GroupCommitWindow } from "../../group-commit-window.ts";
 import { LsmStore } from "../lsm-store.ts";
@@ -22,6 +22,7 @@ export interface TestStoreOptions {
   readonly ledger?: IsolateMemory;
   readonly settings?: SizeSettings;
   readonly clock?: () => number;
+  readonly sleep?: Sleep;
   /** Default: timers never fire, so that results do not depend on the machine's speed. */
   readonly after?: After;
   readonly onWork?: () => void;
@@ -58,7 +59,7 @@ export class TestStore {
       account: ledger.open(() => this.lsm.flush()),
       settings,
       clock,
-      sleep: () => new Promise((resolve) => setImmediate(resolve)),
+      sleep: options.sleep ?? (() => new Promise((resolve) => setImmediate(resolve))),
       after: options.after ?? (() => ({ cancel() {} })),
       newId: () => crypto.randomUUID(),
       onWork,

@@ -1,6 +1,6 @@
-import type { Sleep } from "../../../shared/kernel/time.ts";
 import { type EntrySize, entrySize, withHiddenBytes } from "../compaction/garbage.ts";
 import { withFlushedTable } from "../compaction/levels.ts";
+import type { Pause } from "../compaction/pacing.ts";
 import type { Expiry } from "../expiry.ts";
 import type { StoreRows } from "../rows/store-rows.ts";
 import type { SizeSettings } from "../size-settings.ts";
@@ -11,8 +11,8 @@ import { withoutExpired } from "../table/entry.ts";
 import { TableWriter } from "../table/table.ts";
 import type { Committer } from "./committer.ts";
 
-/** Number of entries that a flush writes before yielding to requests. */
-const ENTRIES_PER_YIELD = 1_000;
+/** Number of entries that a flush writes in one slice (see `pacing.ts`). */
+const ENTRIES_PER_SLICE = 1_000;
 
 export interface FlushDeps {
   readonly state: StoreState;
@@ -21,13 +21,13 @@ export interface FlushDeps {
   readonly expiry: Expiry;
   readonly storage: TableStorage;
   readonly settings: SizeSettings;
-  readonly sleep: Sleep;
+  readonly pause: Pause;
   readonly newId: () => string;
 }
 
 /** Writes a memtable to a level 0 table, and deletes the memtable's log rows. */
 export async function flush({ memtable, through }: FrozenMemtable, deps: FlushDeps): Promise<void> {
-  const { state, rows, committer, expiry, storage, settings, sleep, newId } = deps;
+  const { state, rows, committer, expiry, storage, settings, pause, newId } = deps;
   const writer = new TableWriter({ ...settings, tableBytes: memtable.bytes });
   const nowMs = expiry.nowMs();
   const entries = memtable.list(ALL_KEYS, { liveMax: Number.POSITIVE_INFINITY, nowMs });
@@ -36,7 +36,7 @@ export async function flush({ memtable, through }: FrozenMemtable, deps: FlushDe
     const entry = withoutExpired(memtableEntry, nowMs);
     writer.add(entry.key, entry);
     sizes.push(entrySize(entry));
-    if (index % ENTRIES_PER_YIELD === ENTRIES_PER_YIELD - 1) await sleep(0);
+    if (index % ENTRIES_PER_SLICE === ENTRIES_PER_SLICE - 1) await pause();
   }
   const table = writer.finish(newId());
   await storage.write(table.meta.id, table.bytes);
@@ -44,7 +44,7 @@ export async function flush({ memtable, through }: FrozenMemtable, deps: FlushDe
     older: state.levels,
     reader: state.reader,
   });
-  const checkpoint = await rows.ops.copy(committer.remembered(), () => sleep(0));
+  const checkpoint = await rows.ops.copy(committer.remembered(), pause);
   const { userBytes, loggedBytes } = committer.takeBytes();
   const { metadata } = rows;
   rows.flushed(meta, through, checkpoint, {

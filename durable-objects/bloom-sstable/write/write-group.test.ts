@@ -33,14 +33,13 @@ describe("a group of writes", () => {
     expect(commits.map(({ length }) => length)).toEqual([1, 3, 10, 1, 1]);
   });
 
-  it("ends at its maximum size, and the next group waits again", async ({ expect }) => {
-    const { group, commits, wake } = newGroup();
+  it("ends at its maximum size, and the next group takes over its timer", async ({ expect }) => {
+    const { group, waitsMs, commits, wake } = newGroup();
     await Promise.all(numbers(32).map((item) => group.add(item)));
     const next = group.add(7);
-    wake();
-    await Promise.resolve();
     expect(commits.map(({ length }) => length)).toEqual([32]);
     wake();
     expect(await next).toBe(7);
+    expect(waitsMs).toHaveLength(1);
   });
 });
