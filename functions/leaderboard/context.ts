@@ -75,7 +75,7 @@ export function differsFromDefinition({ definition }: LeaderboardContext, board:
 
 interface BoardCallOptions extends RedisCallOptions {
   /** Set if `send` accepts a guessed board, which saves a round trip when the board is not cached. */
-  readonly mayGuess?: true;
+  readonly mayGuess?: boolean;
 }
 
 /**
@@ -94,7 +94,7 @@ export async function withBoard<Reply extends { readonly kind: string }>(
   let nowMs = context.attempts.clock();
   const config = {
     ...boardConfig(context, name),
-    guess: mayGuess && (() => guessBoard(definition)),
+    guess: mayGuess ? () => guessBoard(definition) : undefined,
   };
   const cached = boards.get(config.key, nowMs);
   // A mismatch must be confirmed by the store, because the board may have been recreated.

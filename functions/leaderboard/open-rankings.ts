@@ -4,7 +4,14 @@
  */
 import type { Board } from "./board-config.ts";
 import { ALL_TIME } from "./redis/keys.ts";
-import { getPeriod, getPreviousPeriod, type Period, WINDOWS, type Window } from "./time-windows.ts";
+import {
+  findRecentPeriod,
+  getPeriod,
+  getPreviousPeriod,
+  type Period,
+  WINDOWS,
+  type Window,
+} from "./time-windows.ts";
 
 export interface Ranking {
   /** `all`, or the id of a period. */
@@ -22,15 +29,25 @@ export interface RankingChoice {
   readonly period: (typeof PERIODS)[number];
 }
 
-/** The rankings that a submit changes: the all-time ranking first, then the board's windows in order. */
+/**
+ * The rankings that a submit changes: the all-time ranking first, then the board's windows in order.
+ *
+ * @param atMs when the scores were earned. A window that no longer retains that period is left out. Default: on `day`
+ */
 export function openRankings(
   { windows, timeZone }: Pick<Board, "windows" | "timeZone">,
   day: number,
+  atMs?: number,
 ): Ranking[] {
   return [
     { id: ALL_TIME, expiresAtMs: null },
     ...windows
-      .map((window) => getPeriod(window, day, timeZone))
+      .map((window) =>
+        atMs === undefined
+          ? getPeriod(window, day, timeZone)
+          : findRecentPeriod(window, { day, atMs }, timeZone),
+      )
+      .filter((period) => period !== null)
       .map(({ id, expiresAtMs }) => ({ id, expiresAtMs })),
   ];
 }
@@ -38,6 +55,22 @@ export function openRankings(
 /** The ids of the periods that have ended but can still be read. */
 export function closedRankingIds({ windows }: Pick<Board, "windows">, day: number): string[] {
   return windows.map((window) => getPreviousPeriod(window, day).id);
+}
+
+/**
+ * The ids of the readable rankings besides `updated`. A write must retain them in the member's record, or the next
+ * write to one of them would add the member a second time.
+ */
+export function otherRankingIds(
+  board: Pick<Board, "windows" | "timeZone">,
+  day: number,
+  updated: readonly Ranking[],
+): string[] {
+  const readable = [
+    ...openRankings(board, day).map(({ id }) => id),
+    ...closedRankingIds(board, day),
+  ];
+  return readable.filter((id) => !updated.some((ranking) => ranking.id === id));
 }
 
 /** A period of a window, identified by its end time. */

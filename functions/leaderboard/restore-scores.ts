@@ -6,12 +6,10 @@
 import { attemptWrite, type Expired } from "../../shared/kernel/attempts.ts";
 import { createOperation } from "../../shared/kernel/idempotency.ts";
 import { decodedRead, integer, list } from "../../shared/redis/reply.ts";
-import type { Board } from "./board-config.ts";
 import { type LeaderboardContext, type NoSuchBoard, withBoard } from "./context.ts";
 import {
-  closedRankingIds,
   findPeriodRanking,
-  openRankings,
+  otherRankingIds,
   type PeriodRef,
   type Ranking,
 } from "./open-rankings.ts";
@@ -77,7 +75,7 @@ export async function restoreScores(
           day,
           mode,
           rankings: [ranking],
-          otherRankingIds: retainedRankingIds(board, day).filter((id) => id !== ranking.id),
+          otherRankingIds: otherRankingIds(board, day, [ranking]),
           submissions,
           operation,
           membersMax: MEMBERS_MAX,
@@ -91,11 +89,6 @@ export async function restoreScores(
 }
 
 const ALL_TIME_RANKING: Ranking = { id: ALL_TIME, expiresAtMs: null };
-
-const retainedRankingIds = (board: Board, day: number): readonly string[] => [
-  ...openRankings(board, day).map(({ id }) => id),
-  ...closedRankingIds(board, day),
-];
 
 /** Reads the store's clock, because the Worker's clock alone must not decide that a period has ended. */
 async function readStoreClock({ redis }: LeaderboardContext, timeoutMs: number): Promise<number> {

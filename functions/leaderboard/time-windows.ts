@@ -68,6 +68,21 @@ export function getPreviousPeriod(window: Window, day: number, timeZone?: string
   return getPeriod(window, first - 1, timeZone);
 }
 
+/**
+ * Returns whichever of the current and the previous period contains a time, or null if it is older. A future time
+ * belongs to the current period.
+ */
+export function findRecentPeriod(
+  window: Window,
+  { day, atMs }: { readonly day: number; readonly atMs: number },
+  timeZone?: string,
+): Period | null {
+  const [current] = periodBounds(window, day);
+  const [previous] = periodBounds(window, current - 1);
+  const first = [current, previous].find((start) => dayStartMs(start, timeZone) <= atMs);
+  return first === undefined ? null : getPeriod(window, first, timeZone);
+}
+
 /** Returns the first day of the period that contains `day`, and the first day of the next period. */
 function periodBounds(window: Window, day: number): readonly [first: number, next: number] {
   switch (window) {

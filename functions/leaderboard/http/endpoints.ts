@@ -26,9 +26,9 @@ import {
   RanksResponse,
   ResetResponse,
   RestoreBody,
-  ScoreBody,
-  ScoresBody,
+  SubmitBatchBody,
   SubmitBatchResponse,
+  SubmitBody,
   SubmitResponse,
   TopQuery,
   TopResponse,
@@ -130,7 +130,7 @@ export const SUBMIT = {
   scope: "write",
   mutates: true,
   params: BoardParams,
-  body: ScoreBody,
+  body: SubmitBody,
   example: { member: "ann", score: 120 },
   headers: [IDEMPOTENCY_KEY],
   replies: {
@@ -149,7 +149,7 @@ export const SUBMIT_BATCH = {
   scope: "write",
   mutates: true,
   params: BoardParams,
-  body: ScoresBody,
+  body: SubmitBatchBody,
   example: { scores: ["ben", "cleo"].map((member) => ({ member, score: 90 })) },
   headers: [IDEMPOTENCY_KEY],
   replies: {
@@ -165,7 +165,7 @@ export const SUBMIT_BATCH = {
 export const RESTORE = {
   operation: "leaderboard.restore",
   summary:
-    "Restore 1 to 100 entries of a backup into one ranking atomically, regardless of the board's mode",
+    "Restore or correct 1 to 100 scores in one ranking atomically, regardless of the board's mode",
   scope: "write",
   mutates: true,
   params: BoardParams,

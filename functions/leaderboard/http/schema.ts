@@ -12,6 +12,7 @@ import {
   queryInteger,
   TimeZone,
 } from "../../http/request/names.ts";
+import { Time } from "../../http/request/time.ts";
 import { MODES, ORDERS, RANK_MODES, TIES } from "../board-config.ts";
 import { decodePosition } from "../board-list.ts";
 import { PERIODS } from "../open-rankings.ts";
@@ -19,6 +20,7 @@ import { PAGE_ENTRIES_MAX, RADIUS_MAX, RANKS_MAX } from "../read-ranking.ts";
 import { RESTORE_MODES } from "../restore-scores.ts";
 import { SCORE_MAX } from "../score-encoding.ts";
 import { METADATA_BYTES_MAX } from "../submission.ts";
+import { AHEAD_MINUTES_MAX } from "../submit-scores.ts";
 import { WINDOWS } from "../time-windows.ts";
 import { CURSOR_CHARACTERS_MAX } from "./cursor.ts";
 
@@ -128,7 +130,7 @@ const Metadata = z.unknown().meta({
   description: `Any JSON value of at most ${METADATA_BYTES_MAX} bytes`,
 });
 
-export const ScoreBody = z.strictObject({
+const ScoreBody = z.strictObject({
   member: ForeignId,
   score: ScoreInput.meta({
     description: "With mode `increment`: the amount to add to the member's score",
@@ -144,9 +146,17 @@ export const MetadataBody = z.strictObject({
   }),
 });
 
-export const ScoresBody = z.strictObject({
+const ScoresBody = z.strictObject({
   scores: z.array(ScoreBody).min(1).max(SCORES_MAX),
 });
+
+const EarnedAt = Time.meta({
+  description: `When the scores were earned, in Unix milliseconds or ISO 8601. They count for all time, and in each window whose current or previous period contains this time. Up to ${AHEAD_MINUTES_MAX} minutes ahead counts as now, and a later time is rejected. Default: now`,
+}).optional();
+
+export const SubmitBody = ScoreBody.extend({ at: EarnedAt });
+
+export const SubmitBatchBody = ScoresBody.extend({ at: EarnedAt });
 
 const ALL_TIME_HINT = "Omit both for the all-time ranking";
 

@@ -8,6 +8,7 @@ import { idempotencyMismatch, invalid } from "../../http/problems/common-problem
 import { ErrorReply } from "../../http/problems/problem.ts";
 import { empty, json } from "../../http/reply.ts";
 import { IDEMPOTENCY_KEY } from "../../http/request/headers.ts";
+import { toTimeMs } from "../../http/request/time.ts";
 import type { SubmitResult } from "../redis/submit-script.ts";
 import { type RestoreResult, restoreScores } from "../restore-scores.ts";
 import { SCORE_MAX } from "../score-encoding.ts";
@@ -17,13 +18,19 @@ import {
   type SubmissionInput,
   validateSubmission,
 } from "../submission.ts";
-import { type AmbiguousOutcome, type SubmitScoresResult, submitScores } from "../submit-scores.ts";
+import {
+  AHEAD_MINUTES_MAX,
+  type AmbiguousOutcome,
+  type SubmitScoresResult,
+  submitScores,
+} from "../submit-scores.ts";
 import { RESTORE, SUBMIT, SUBMIT_BATCH } from "./endpoints.ts";
 import { findNonIntegerScores, withExactMetadata } from "./exact-numbers.ts";
 import { reject } from "./problems.ts";
 import { createContext } from "./request-context.ts";
 
 const SUM_OUT_OF_RANGE = `must not take the score of the member below -${SCORE_MAX} or above ${SCORE_MAX}`;
+const TOO_FAR_AHEAD = `must be at most ${AHEAD_MINUTES_MAX} minutes in the future`;
 
 /** Returns the path of a score in the request, for error messages. */
 type ScorePath = (index: number) => string;
@@ -32,8 +39,9 @@ const batchScorePath: ScorePath = (index) => `body.scores.${index}`;
 export const scoreRoutes = [
   endpoint("POST /boards/{board}/scores", SUBMIT, async (call) => {
     const { board } = call.params;
+    const { at } = call.body;
     const given = [call.body];
-    const results = await submit(call, { board, scope: "scores", given, at: () => "body" });
+    const results = await submit(call, { board, scope: "scores", given, at, path: () => "body" });
     if (results instanceof ErrorReply) return results;
     const [result] = results;
     assert(result !== undefined, "a submit has a result for each score");
@@ -41,8 +49,14 @@ export const scoreRoutes = [
   }),
   endpoint("POST /boards/{board}/scores/batch", SUBMIT_BATCH, async (call) => {
     const { board } = call.params;
-    const { scores: given } = call.body;
-    const results = await submit(call, { board, scope: "scores/batch", given, at: batchScorePath });
+    const { scores: given, at } = call.body;
+    const results = await submit(call, {
+      board,
+      scope: "scores/batch",
+      given,
+      at,
+      path: batchScorePath,
+    });
     return results instanceof ErrorReply ? results : json({ results }, 200);
   }),
   endpoint("POST /boards/{board}/restore", RESTORE, async (call) => {
@@ -63,39 +77,45 @@ interface SubmitCall {
   /** The scope within which an idempotency key is unique: the last part of the path. */
   readonly scope: string;
   readonly given: readonly SubmissionInput[];
-  readonly at: ScorePath;
+  readonly at: number | string | undefined;
+  readonly path: ScorePath;
 }
 
 /** Submits the scores, and returns their results or the rejection. */
 async function submit(
   call: Call,
-  { board, scope, given, at }: SubmitCall,
+  { board, scope, given, at, path }: SubmitCall,
 ): Promise<readonly SubmitResult[] | ErrorReply> {
-  const submissions = validateSubmissions(call, given, at);
+  const submissions = validateSubmissions(call, given, path);
   if (submissions instanceof ErrorReply) return submissions;
+  const context = createContext(call);
+  const atMs = at === undefined ? undefined : toTimeMs(at);
+  if (atMs !== undefined && atMs > context.attempts.clock() + AHEAD_MINUTES_MAX * 60_000) {
+    return invalid("bad_body", [{ at: "body.at", message: TOO_FAR_AHEAD }]);
+  }
   const idempotencyKey = call.header(IDEMPOTENCY_KEY.name);
   const caller = idempotencyKey === undefined ? null : { idempotencyKey, scope };
-  const submitted = await submitScores(createContext(call), board, submissions, caller);
+  const submitted = await submitScores(context, board, submissions, caller, atMs);
   if ("isReplay" in submitted && submitted.isReplay) call.setHeader("Idempotency-Replayed", "true");
-  return submitted.kind === "done" ? submitted.results : rejectScores(submitted, at);
+  return submitted.kind === "done" ? submitted.results : rejectScores(submitted, path);
 }
 
 /** Validates the submissions, and returns them in storable form or the rejection of the first invalid one. */
 function validateSubmissions(
   call: Call,
   given: readonly SubmissionInput[],
-  at: ScorePath,
+  path: ScorePath,
 ): readonly Submission[] | ErrorReply {
   const submissions: Submission[] = [];
   for (const [index, score] of withExactMetadata(given, call.bodyText).entries()) {
     const submission = validateSubmission(score);
-    if ("kind" in submission) return rejectInvalid(at(index), submission);
+    if ("kind" in submission) return rejectInvalid(path(index), submission);
     submissions.push(submission);
   }
   const [nonIntegerIndex] = findNonIntegerScores(call.bodyText);
   if (nonIntegerIndex === undefined) return submissions;
   return reject("score_range", {
-    errors: [{ at: `${at(nonIntegerIndex)}.score`, message: "must be an integer" }],
+    errors: [{ at: `${path(nonIntegerIndex)}.score`, message: "must be an integer" }],
   });
 }
 
@@ -104,11 +124,11 @@ type Rejection = Exclude<
   { readonly kind: "done" }
 >;
 
-function rejectScores(rejection: Rejection, at: ScorePath): ErrorReply {
+function rejectScores(rejection: Rejection, path: ScorePath): ErrorReply {
   switch (rejection.kind) {
     case "score_range":
       return reject("score_range", {
-        errors: [{ at: `${at(rejection.index)}.score`, message: SUM_OUT_OF_RANGE }],
+        errors: [{ at: `${path(rejection.index)}.score`, message: SUM_OUT_OF_RANGE }],
       });
     case "idempotency_mismatch":
       return idempotencyMismatch();

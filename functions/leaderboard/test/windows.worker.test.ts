@@ -38,4 +38,17 @@ describe("boards with windows", () => {
     expect(before.body.endsAt).toBe(endsAt.daily - 86_400_000);
     expect((await call("GET", `${board}/top`)).body).not.toHaveProperty("endsAt");
   });
+
+  it("accept `at` for a whole batch, but not in its entries or in a restore", async ({
+    expect,
+  }) => {
+    const board = await newBoard({ windows: ["daily"] });
+    const [score, at] = [{ member: "ann", score: 1 }, Date.now()];
+    const statuses = [];
+    for (const route of ["scores/batch", "restore"]) {
+      for (const body of [{ scores: [score], at }, { scores: [{ ...score, at }] }])
+        statuses.push((await call("POST", `${board}/${route}`, { body })).status);
+    }
+    expect(statuses).toEqual([200, 400, 400, 400]);
+  });
 });

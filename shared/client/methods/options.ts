@@ -45,6 +45,13 @@ export function roundDurations<Fields>(fields: Fields): Fields {
   return { ...fields, ...rounded };
 }
 
+/** Sends a `Date` as a number, so that the service rejects one that was built from seconds. */
+export function toWireTime(
+  time: object | string | number | undefined,
+): string | number | undefined {
+  return typeof time === "object" ? Number(time) : time;
+}
+
 /** False for anything but an array, which JavaScript callers can pass and the service rejects. */
 export function isEmptyList(list: unknown): boolean {
   return Array.isArray(list) && list.length === 0;

@@ -7,7 +7,12 @@ import type { Service } from "../call.ts";
 import type { CallOptions } from "../call-types.ts";
 import { type Definition, ensureDefinition } from "../methods/ensure-definition.ts";
 import { invoker, nullOnErrorCode } from "../methods/invoke.ts";
-import { type IdempotentOptions, isEmptyList, splitOptions } from "../methods/options.ts";
+import {
+  type IdempotentOptions,
+  isEmptyList,
+  splitOptions,
+  toWireTime,
+} from "../methods/options.ts";
 import { type PageOptions, type Pages, paginate } from "../methods/pages.ts";
 
 export interface LeaderboardApi {
@@ -35,7 +40,7 @@ export interface Leaderboard {
    * @example
    * await arena.submitAll([{ member: "ada", score: 3 }, { member: "bob", score: 1 }]);
    */
-  submitAll(scores: readonly Score[], options?: IdempotentOptions): Promise<SubmitResult[]>;
+  submitAll(scores: readonly Score[], options?: SubmitAllOptions): Promise<SubmitResult[]>;
   /**
    * Lists the entries, best first.
    *
@@ -109,7 +114,21 @@ export interface Score {
   metadata?: unknown;
 }
 
-export interface SubmitOptions extends IdempotentOptions, Pick<Score, "metadata"> {}
+/** @inline */
+// biome-ignore lint/style/noRestrictedGlobals: a type, which does not read the clock
+type Time = Date | string | number;
+
+export interface SubmitAllOptions extends IdempotentOptions {
+  /**
+   * When the scores were earned: a `Date`, Unix milliseconds, or ISO 8601 with a zone. Default: now.
+   *
+   * They count for all time, and in each window whose current or previous period contains this time. That can change a
+   * finished period, so never take it from a player. Up to five minutes ahead counts as now, and a later time is rejected.
+   */
+  readonly at?: Time | undefined;
+}
+
+export interface SubmitOptions extends SubmitAllOptions, Pick<Score, "metadata"> {}
 
 export interface RankingOptions extends CallOptions {
   /** One of the board's `windows`. Default: the all-time ranking. */
@@ -209,7 +228,7 @@ function leaderboard(
       return await invoke(`POST ${BOARD}/scores`, {
         ...call,
         path,
-        body: { ...fields, member, score },
+        body: { ...fields, member, score, at: toWireTime(fields.at) },
       });
     },
 
@@ -217,7 +236,7 @@ function leaderboard(
       if (isEmptyList(scores)) return [];
       const [call, fields] = splitOptions(options);
       for (const one of [scores].flat()) jsonValue("metadata", one?.metadata);
-      const body = { ...fields, scores };
+      const body = { ...fields, scores, at: toWireTime(fields.at) };
       return (await invoke(`POST ${BOARD}/scores/batch`, { ...call, path, body })).results;
     },
 

@@ -56,6 +56,7 @@ export type {
   Ranking,
   RankingOptions,
   Score,
+  SubmitAllOptions,
   SubmitOptions,
   SubmitResult,
   TopOptions,
