@@ -112,7 +112,7 @@ export const NackBody = z.strictObject({
   delayMs: delay(DELAY_MS_MAX).default(0),
   error: z
     .string()
-    .overwrite(truncateError)
+    .overwrite((text) => truncateError(text))
     .optional()
     .meta({
       description: `Why the messages failed. The first ${ERROR_CHARACTERS_MAX} characters become the \`lastError\` of their dead letters, and are never logged. With it, a message that has used up \`maxDeliveries\` becomes a dead letter at once, not after \`delayMs\``,

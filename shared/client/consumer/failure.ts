@@ -21,6 +21,7 @@ export class PermanentError extends BrandedError {
 export const ERROR_CHARACTERS_MAX = 1_000;
 /** How deep to follow `error.cause`. */
 const CAUSES_MAX = 3;
+const CAUSE_SEPARATOR = ", caused by ";
 
 export interface Failure {
   /** May contain user data: it is stored, and never logged. */
@@ -35,10 +36,19 @@ export function toFailure(thrown: unknown): Failure {
   for (; cause !== undefined && parts.length <= CAUSES_MAX; { cause } = asRecord(cause)) {
     parts.push(describe(cause));
   }
-  return {
-    error: truncateError(parts.join(", caused by ")),
-    permanent: thrown instanceof PermanentError,
-  };
+  return { error: joinCauses(parts), permanent: thrown instanceof PermanentError };
+}
+
+/** Keeps the short parts whole, and divides the rest of the limit evenly, so that no long message hides its cause. */
+function joinCauses(parts: readonly string[]): string {
+  let room = ERROR_CHARACTERS_MAX - CAUSE_SEPARATOR.length * (parts.length - 1);
+  let sharers = parts.length;
+  for (const length of parts.map((part) => part.length).sort((a, b) => a - b)) {
+    if (sharers === 1 || length > room / sharers) break;
+    room -= length;
+    sharers -= 1;
+  }
+  return parts.map((part) => truncateError(part, Math.floor(room / sharers))).join(CAUSE_SEPARATOR);
 }
 
 /** Whether this failure makes the message a dead letter. */
@@ -83,17 +93,17 @@ export function deadLetterNotice(group: LoggedGroup, id: string): string {
   return `${groupLabel(group)}: message ${id} became a dead letter. See its lastError with deadLetters() or in the console, then redrive or discard it.`;
 }
 
-/** Truncates a text to `ERROR_CHARACTERS_MAX` characters, and replaces lone surrogates. */
-export function truncateError(text: string): string {
-  const isLong = text.length > ERROR_CHARACTERS_MAX;
-  const short = isLong ? `${text.slice(0, ERROR_CHARACTERS_MAX - 1)}…` : text;
+/** Truncates a text to `lengthMax` characters, and replaces lone surrogates. */
+export function truncateError(text: string, lengthMax: number = ERROR_CHARACTERS_MAX): string {
+  const isLong = text.length > lengthMax;
+  const short = isLong ? `${text.slice(0, lengthMax - 1)}…` : text;
   return short.replace(/[\ud800-\udfff]/gu, "\uFFFD");
 }
 
 function describe(thrown: unknown): string {
   try {
     const text = String(thrown);
-    return text === "[object Object]" ? JSON.stringify(thrown) : text;
+    return text === "[object Object]" ? (JSON.stringify(thrown) ?? text) : text;
   } catch {
     return "(an error that cannot be converted to a string)";
   }

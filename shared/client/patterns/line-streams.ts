@@ -250,7 +250,7 @@ export type DeadLetter<Payload = unknown> = {
   consumer: string;
   /** Always `max_deliveries`. Check `permanent`. */
   cause: "max_deliveries";
-  /** The last error that a handler threw, with its causes, up to 1,000 characters. Absent if there was none, as after crashes. */
+  /** The last error that a handler threw, and its causes, which share 1,000 characters. Absent if there was none, as after crashes. */
   lastError?: string;
   /** Present if the handler declared the failure permanent. */
   permanent?: true;
