@@ -55,6 +55,8 @@ export interface StreamsContext {
   readonly monitor: Monitor;
   /** Whether this Worker has push consumers for the topic. */
   readonly hasConsumers: (topic: string) => boolean;
+  /** Whether this Worker runs a push consumer for the group. */
+  readonly hasPushConsumer: (groupName: GroupName) => boolean;
   /** Whether the caller is the code of a Worker that declares a handler, for any topic. */
   readonly isBesideHandlers?: boolean;
   /**

@@ -104,11 +104,24 @@ async function moveMessages(
       ),
     ),
   );
-  if (reply.kind !== "moved" || !reply.isAwaited) return reply;
+  if (reply.kind !== "moved") return reply;
+  // Even if nothing was moved, because this may be the retry of a call that failed after its write.
+  wakePushConsumer(context, { topic, group: name });
+  if (!reply.isAwaited) return reply;
   if (dismissedConsumer !== undefined)
     await notifyMonitor(context, (monitor) => monitor.dismiss(topic, name, dismissedConsumer));
   if (reply.moved > 0) await notifyMonitor(context, (monitor) => monitor.due(topic, name, 0));
   return reply;
+}
+
+/**
+ * Wakes the group's handler or webhook, which sleeps until the previous due time. Unlike a send, a move is announced
+ * only afterwards, because an announcement creates missing groups, and can fail. If it is lost, the messages still run
+ * at that time.
+ */
+function wakePushConsumer(context: StreamsContext, groupName: GroupName): void {
+  if (!context.hasPushConsumer(groupName)) return;
+  context.afterReply((later) => later.announced(groupName.topic, async () => {}));
 }
 
 /** Number of slots that are freed at once, so that only one new consumer in a hundred has to wait for an eviction. */

@@ -43,7 +43,7 @@ import { DeadLetterHook } from "./dead-letter-hook.ts";
 import { DEFINITION_STORAGE_KEY } from "./declared-group.ts";
 import { Handler } from "./handler.ts";
 import { MessageFetcher } from "./message-fetcher.ts";
-import { groupsToWake, listConsumers } from "./registry.ts";
+import { hasPushConsumer, listConsumers } from "./registry.ts";
 import type { ConsumedGroup, WakeupResult } from "./schedule-wakeup.ts";
 import { WebhookPause } from "./webhook.ts";
 
@@ -93,9 +93,7 @@ export class PushConsumer {
   }
 
   isDeclared(of: ConsumedGroup): boolean {
-    const { config } = this.#createDeps();
-    // With a malformed `WEBHOOKS`, no consumer of this Worker can run.
-    return config.faults.webhooks === null && groupsToWake(config, of).includes(of.group);
+    return hasPushConsumer(this.#createDeps().config, of, of.group);
   }
 
   async expect(of: ConsumedGroup, forMs: number): Promise<WakeupResult> {

@@ -192,3 +192,8 @@ export function groupsToWake(config: Config, name: TopicName): readonly string[]
   const localGroups = listConsumers(config, name).map(({ group }) => group);
   return [...new Set([...localGroups, ...(declaredGroups.get(name.topic) ?? [])])];
 }
+
+/** Whether this Worker runs a handler or webhook for the group. With a malformed `WEBHOOKS`, it runs none. */
+export function hasPushConsumer(config: Config, name: TopicName, group: string): boolean {
+  return config.faults.webhooks === null && groupsToWake(config, name).includes(group);
+}

@@ -93,7 +93,8 @@ export const REASSIGN = {
   example: { from: "docs-example", to: "docs-example-2" },
   replies: {
     200: {
-      description: "How many messages were moved. They are due at once, for whoever polls first",
+      description:
+        "How many messages were moved. They are due at once, for whoever polls first. This also wakes the group's handler or webhook in this Worker",
       schema: ReassignResponse,
     },
   },
@@ -102,7 +103,8 @@ export const REASSIGN = {
 
 export const REMOVE_CONSUMER = {
   operation: "line-streams.remove-consumer",
-  summary: "Remove a consumer; its unacknowledged messages are redelivered immediately",
+  summary:
+    "Remove a consumer; its unacknowledged messages are redelivered immediately, but those that await a retry keep their delay",
   scope: "write",
   mutates: true,
   params: ConsumerParams,

@@ -10,10 +10,11 @@ import type { RedisPort } from "../../../shared/redis/port.ts";
 import type { Call } from "../../http/endpoint.ts";
 import type { Deps, Stores } from "../../runtime/deps.ts";
 import { streamMonitor } from "../../runtime/stream-monitors.ts";
-import { groupsToWake } from "../consumers/registry.ts";
+import { groupsToWake, hasPushConsumer } from "../consumers/registry.ts";
 import { withWakeup } from "../consumers/schedule-wakeup.ts";
 import {
   GROUP_CACHE,
+  type GroupName,
   IDLE_CACHE,
   type IdleState,
   type StreamsContext,
@@ -113,6 +114,10 @@ class RequestContext implements StreamsContext {
 
   hasConsumers(topic: string): boolean {
     return groupsToWake(this.#deps.config, { tenant: this.space.tenant, topic }).length > 0;
+  }
+
+  hasPushConsumer({ topic, group }: GroupName): boolean {
+    return hasPushConsumer(this.#deps.config, { tenant: this.space.tenant, topic }, group);
   }
 
   get isBesideHandlers(): boolean {

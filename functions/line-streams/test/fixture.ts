@@ -73,6 +73,7 @@ export function createFixture(database: IsolateDatabase, options: FixtureOptions
     monitor,
     note: () => {},
     hasConsumers: () => false,
+    hasPushConsumer: () => false,
     announced: (_, write) => write(),
     afterReply: (work) => later.push(work(request())),
   });
