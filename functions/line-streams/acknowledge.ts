@@ -9,6 +9,8 @@
  * 2. An `ack` or `nack` that is retried with the same receipts returns the first result for `SETTLED_RESULT_TTL_MS`,
  *    regardless of the sender, unless the group was recreated. This is safe because these receipts can never become
  *    valid again.
+ * 3. In an ordered group, a `nack` also returns the messages behind those that it names. If they came in the same poll,
+ *    that delivery does not count for them.
  */
 
 import { deadLetterNotice, type Failure } from "../../shared/client/consumer/failure.ts";

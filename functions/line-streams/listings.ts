@@ -175,7 +175,7 @@ function decodeWaiting(row: Row): WaitingMessage {
 
 function decodeInFlight(row: Row, { maxDeliveries }: Group): InFlightMessage {
   const [isRunning, deliveries, holder, dueAtMs, lastError] = row.slice(4);
-  // It was given back unseen. Its due time is only a fallback, because it runs as soon as its key is free.
+  // It was given back unseen. It runs when its key or partition is free, which its due time does not predict.
   const isWaiting = integer(deliveries) === 0;
   const idleState = isWaiting ? "waiting" : "retrying";
   return {

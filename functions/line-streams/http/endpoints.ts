@@ -183,7 +183,7 @@ const SETTLE_SPEC_BASE = {
   replies: {
     200: {
       description:
-        "The status of each receipt: `ok`; `stale` if the message has been redelivered; `gone` if it was acknowledged or became a dead letter. A retried ack or nack returns the same statuses until 30 s after its deadline. In an ordered group, a nack also returns the messages behind it, and a failing message is retried alone before it becomes a dead letter",
+        "The status of each receipt: `ok`; `stale` if the message has been redelivered; `gone` if it was acknowledged or became a dead letter. A retried ack or nack returns the same statuses until 30 s after its deadline. In an ordered group, a nack also returns the messages behind it without counting their delivery, so pass only the receipt of the one that failed. A failing message is retried alone before it becomes a dead letter",
       schema: SettleResponse,
     },
   },

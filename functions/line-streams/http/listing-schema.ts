@@ -41,7 +41,7 @@ export const InFlightResponse = z.strictObject({
       producedAt: z.int(),
       state: z.enum(["running", "retrying", "waiting"]).meta({
         description:
-          "`running` while a consumer holds it, `retrying` once it has failed or timed out, and `waiting` if it was set aside before its first delivery, as by `perKey`",
+          "`running` while a consumer holds it, `retrying` once it has failed or timed out, and `waiting` if it was set aside without using up a delivery, by `perKey` or behind a failed message of an ordered group",
       }),
       deliveries: z.int().min(0).meta({ description: "Includes a running delivery" }),
       consumer: ForeignId.nullable().meta({

@@ -169,6 +169,16 @@ local function list_blocked(call, partition)
   return ids
 end
 
+-- Whether a requeued delivery does not count. `first` is the first delivery that is requeued in its partition. A
+-- message that the caller did not name is refunded if it came in the same poll. With any other nonce, it has already
+-- been requeued, or its delivery has timed out.
+local function is_refunded(call, partition, delivery, first)
+  if partition.is_valid[delivery.id] then
+    return call.action == 'return'
+  end
+  return delivery.nonce == first.nonce
+end
+
 -- Invalidates the receipts and schedules the redeliveries. An ordered group also requeues the messages behind these, so
 -- that they cannot overtake them. They are due immediately if all that failed were dead-lettered.
 local function requeue_or_dead_letter(call, partition, due_ms)
@@ -177,15 +187,16 @@ local function requeue_or_dead_letter(call, partition, due_ms)
   if call.is_cut_short then
     return
   end
+  local first = partition.deliveries[affected_ids[1]]
   local ids = {}
   local records = {}
   for _, id in ipairs(affected_ids) do
     local delivery = partition.deliveries[id] or decode_delivery(id, redis.call('HGET', partition.held_key, id))
     if not delivery.is_dead then
-      local is_undelivered = call.action == 'return' and partition.is_valid[id]
+      local refund = is_refunded(call, partition, delivery, first) and 1 or 0
       ids[#ids + 1] = id
       records[#records + 1] = id
-      records[#records + 1] = encode_delivery(NO_NONCE, delivery.count - (is_undelivered and 1 or 0), delivery.holder)
+      records[#records + 1] = encode_delivery(NO_NONCE, delivery.count - refund, delivery.holder)
     end
   end
   if #ids > 0 then

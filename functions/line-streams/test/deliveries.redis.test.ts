@@ -1,6 +1,8 @@
 import { beforeEach, describe, inject, it } from "vitest";
 import { withStoreClock } from "../../../local/testing/store-clock.ts";
 import { putGroup } from "../groups.ts";
+import { listInFlight } from "../listings.ts";
+import { readStats } from "../stats.ts";
 import {
   ACK,
   type Calls,
@@ -188,14 +190,54 @@ describe("an ordered group", () => {
     expect(await calls.settle(topic, first.slice(0, 1), ACK)).toEqual(["ok"]);
     expect(await calls.take(topic)).toEqual([]);
     aheadMs += 15_000;
-    expect(formatDeliveries(await calls.take(topic))).toEqual(["b 2", "c 2"]);
+    expect(formatDeliveries(await calls.take(topic))).toEqual(["b 2", "c 1"]);
   });
 
-  it("retries a poison message alone before it becomes a dead letter", async ({ expect }) => {
+  it("refunds a message behind a failing one once per delivery", async ({ expect }) => {
+    const topic = await topicOf(["a", "b", "c"], { ordered: true, maxDeliveries: 4 });
+    const batches: string[] = [];
+    for (const max of [3, 2, 1, 3, 3]) {
+      const batch = await calls.take(topic, { max });
+      batches.push(formatDeliveries(batch).join(", "));
+      const fail = () => calls.settle(topic, batch.slice(0, 1), nack());
+      expect([await fail(), await fail()]).toEqual([["ok"], ["ok"]]);
+    }
+    expect(batches).toEqual(["a 1, b 1, c 1", "a 2, b 1", "a 3", "a 4", "b 1, c 1"]);
+  });
+
+  it("counts the delivery of every message that a nack names", async ({ expect }) => {
+    const topic = await topicOf(["a", "b", "c", "d", "e"], { ordered: true });
+    const batch = await calls.take(topic);
+    await calls.settle(topic, [...batch.slice(3, 4), ...batch.slice(1, 2)], nack());
+    await calls.settle(topic, batch.slice(0, 1), nack());
+    expect(formatDeliveries(await calls.take(topic))).toEqual(["a 2", "b 2", "c 1", "d 2", "e 1"]);
+  });
+
+  it("does not list a message behind a failing one as failing", async ({ expect }) => {
+    const topic = await topicOf(["a", "b"], { ordered: true });
+    const batch = await calls.take(topic);
+    const failure = { error: "busy", permanent: false };
+    await calls.settle(topic, batch.slice(0, 1), { kind: "nack", delayMs: 60_000, failure });
+    expect(await readStats(fixture.request(), topic, { countsFailing: true })).toMatchObject({
+      groups: [{ pending: 2, failing: 1 }],
+    });
+    expect(
+      await listInFlight(fixture.request(), { topic, group: GROUP }, { limit: 9 }),
+    ).toMatchObject({
+      messages: [
+        { state: "retrying", deliveries: 1, lastError: "busy" },
+        { state: "waiting", deliveries: 0, lastError: undefined, nextAttemptAt: null },
+      ],
+    });
+  });
+
+  it("counts a timeout for the whole batch, and runs each last attempt alone", async ({
+    expect,
+  }) => {
     const topic = await topicOf(["a", "b", "c"], { ordered: true, maxDeliveries: 2 });
     const first = await calls.take(topic);
     expect(formatDeliveries(first)).toEqual(["a 1", "b 1", "c 1"]);
-    await calls.settle(topic, first.slice(0, 1), nack());
+    aheadMs += PAST_VISIBILITY_MS;
     const last = await calls.take(topic);
     expect(formatDeliveries(last)).toEqual(["a 2"]);
     await calls.settle(topic, last, nack());

@@ -102,7 +102,7 @@ describe("a failed message", () => {
     await calls.settle(topic, taken.slice(0, 1), failed("no such user", HOUR_MS, true));
     expect(await letters()).toMatchObject([{ payload: '"a"', deliveries: 1, isPermanent: true }]);
     const behind = await calls.take(topic);
-    expect(formatDeliveries(behind)).toEqual(["b 2"]);
+    expect(formatDeliveries(behind)).toEqual(["b 1"]);
     await calls.settle(topic, behind, ACK);
     await redriveAll(fixture.request(), { topic, group: GROUP });
     expect(formatDeliveries(await calls.take(topic))).toEqual(["a 1"]);

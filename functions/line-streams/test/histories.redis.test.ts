@@ -29,7 +29,7 @@ function workload(options: Partial<WorkloadOptions> = {}): WorkloadOptions {
 }
 
 /** So that some messages use up their deliveries. */
-const HARD = { maxDeliveries: 3, putsBack: 0.2 };
+const HARD = { maxDeliveries: 3, putsBack: 0.3 };
 
 /** The same store, which applies every write but loses some of the responses. */
 function losingAnswers(probability: number): RedisPort {
@@ -120,6 +120,13 @@ const PLANTED: Readonly<Record<string, Planted>> = {
     wrong: "NO_NONCE, 1, poll.consumer)",
     // The bug appears on the third delivery of a message.
     options: { putsBack: 0.4 },
+    caught: /delivered twice as delivery/,
+  },
+  "refunds a delivery more than once": {
+    script: "acknowledge.lua",
+    right: "delivery.count - refund",
+    wrong: "delivery.count - 2 * refund",
+    options: { isOrdered: true, putsBack: 0.4 },
     caught: /delivered twice as delivery/,
   },
   "loses dead letters": {

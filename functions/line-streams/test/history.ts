@@ -76,11 +76,12 @@ const WAKE_MS_MAX = 300;
 /** Describes each violation. Empty for a correct history. */
 export function violations(history: History): string[] {
   const lives = livesOf(history);
+  const refundable = new Set(history.isOrdered ? returnedBehindNacks(history) : []);
   const found: string[] = [];
   for (const [payload, life] of lives) {
     for (const violation of [
       ...lostOrDoubled(life, history),
-      ...miscounted(life),
+      ...miscounted(life, refundable),
       ...wronglySettled(life),
       ...deadWrongly(life, history),
     ]) {
@@ -130,8 +131,32 @@ function* lostOrDoubled(life: Life, { stored, isQuiet }: History): Generator<str
   if (isQuiet && produced.isAnswered && !isAnybodys) yield "was never delivered";
 }
 
-function* miscounted({ deliveries }: Life): Generator<string> {
-  const sorted = [...deliveries].sort((a, b) => a.seen.deliveries - b.seen.deliveries);
+/** The deliveries that may not count, because an earlier message of their poll and partition was nacked. */
+function* returnedBehindNacks({ events }: History): Generator<SeenMessage> {
+  const nacks = events
+    .filter((event) => event.kind === "settled")
+    .filter(({ what }) => what === "nack");
+  const receiptsWith = (wanted: SettledEvent["status"]) =>
+    new Set(nacks.filter(({ status }) => status === wanted).map(({ receipt }) => receipt));
+  const [nacked, perhapsNacked] = [receiptsWith("ok"), receiptsWith(null)];
+  for (const { messages } of events.filter((event) => event.kind === "delivered")) {
+    const blockedPartitions = new Set<string | undefined>();
+    for (const seen of messages) {
+      const partition = seen.id.split("-").at(-1);
+      if (blockedPartitions.has(partition) && !nacked.has(seen.receipt)) yield seen;
+      if (nacked.has(seen.receipt) || perhapsNacked.has(seen.receipt))
+        blockedPartitions.add(partition);
+    }
+  }
+}
+
+function* miscounted(
+  { deliveries }: Life,
+  refundable: ReadonlySet<SeenMessage>,
+): Generator<string> {
+  const sorted = deliveries
+    .filter(({ seen }) => !refundable.has(seen))
+    .sort((a, b) => a.seen.deliveries - b.seen.deliveries);
   for (const [which, later] of sorted.entries()) {
     const earlier = sorted[which - 1];
     if (earlier === undefined) continue;
@@ -150,7 +175,7 @@ function* wronglySettled({ deliveries, settled }: Life): Generator<string> {
     const later = deliveries.find(
       ({ seen, event: delivery }) =>
         own !== undefined &&
-        seen.deliveries > own.seen.deliveries &&
+        (seen.deliveries > own.seen.deliveries || delivery.startMs > own.event.endMs) &&
         delivery.endMs < event.startMs,
     );
     if (later !== undefined)

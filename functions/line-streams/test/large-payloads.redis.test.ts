@@ -293,7 +293,8 @@ describe("a nack that makes large dead letters", () => {
     await calls.settle(topic, held.slice(0, 28), PERMANENT);
     expect(await groupStats(topic)).toMatchObject({ dead: 28, pending: 2 });
     expect(await calls.take(topic)).toMatchObject([
-      { streamId: held[28]?.streamId, deliveries: 2 },
+      { streamId: held[28]?.streamId, deliveries: 1 },
+      { streamId: held[29]?.streamId, deliveries: 1 },
     ]);
   });
 

@@ -150,7 +150,7 @@ describe("a consumer", () => {
       if (payload === 2 && deliveries === 1) throw new Error("not yet");
       return payload === 3;
     });
-    expect(seen.map((line) => line[0])).toEqual(["1", "2", "2", "3"]);
+    expect(seen).toEqual(["1 1", "2 1", "2 2", "3 1"]);
   });
 
   it("does not count a delivery for a message that is in flight when it stops", async ({

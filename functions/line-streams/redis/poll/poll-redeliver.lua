@@ -54,7 +54,7 @@ local function triage(poll, batch, partition, ids)
     local id = ids[n]
     local delivery = decode_delivery(id, record) or { id = id, count = 0, holder = '-' }
     local is_due = not poll.is_ordered or tonumber(redis.call('ZSCORE', partition.due_key, id) or 0) <= poll.now
-    -- In an ordered group, a message's final attempt is delivered alone, so that its failure does not use up the
+    -- In an ordered group, a message's final attempt is delivered alone, so that a crash does not use up the
     -- attempts of the messages behind it.
     local is_alone = poll.is_ordered and delivery.count + 1 == poll.deliveries_max
     if not is_due or is_alone and #chosen_ids > 0 then
