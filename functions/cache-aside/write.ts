@@ -20,6 +20,7 @@ import {
   DISK_FULL,
   type ItemWrite,
   type ItemWriteResult,
+  probeWrite,
   purgeItem,
   writeItem,
 } from "./postgres/items.ts";
@@ -71,7 +72,7 @@ export async function write(
     );
   if (result.kind === "refused") {
     // A rejected write to a missing item leaves a tombstone, which must be cleaned up.
-    if (version === null) scheduleOutboxRun();
+    if (version === null && !change.isProbe) scheduleOutboxRun();
     return result;
   }
   if (invalidation === "async") {
@@ -102,7 +103,8 @@ async function applyWrite(
     const { reply } = await attemptWrite("postgres", attempts, ({ timeoutMs, expiresAtMs }) => {
       // A database that scales to zero takes about half a second to wake.
       const halfRemainingMs = Math.floor(attempts.deadline.remainingMs() / 2);
-      return writeOrPurge(postgres, change, {
+      const send = change.isProbe ? probeWrite : writeOrPurge;
+      return send(postgres, change, {
         timeoutMs: Math.max(timeoutMs, halfRemainingMs),
         expiresAtMs,
       });

@@ -93,6 +93,28 @@ export async function writeAll(
   return results;
 }
 
+/**
+ * `writeAll` for a late retry: probes every key, and writes those that certainly have not been written. A key whose earlier
+ * attempt may have been forgotten keeps the rejection of its probe.
+ */
+export async function retryAll(
+  context: ShardingContext,
+  session: Session,
+  request: Writes,
+  probe: Omit<Writes, "writes">,
+): Promise<ReadonlyMap<string, KeyWriteResult>> {
+  const probed = await writeAll(context, session, { ...request, ...probe });
+  const writes = request.writes.filter(({ member }) => {
+    const result = probed.get(member);
+    return (
+      result?.kind === "decided" &&
+      result.written.kind === "refused" &&
+      !result.written.mayHaveForgotten
+    );
+  });
+  return new Map([...probed, ...(await writeAll(context, session, { ...request, writes }))]);
+}
+
 function isUnknown(written: KeyWriteResult): boolean {
   if (written.kind === "decided") return false;
   return (written.kind === "failed" ? written.error : written).outcome === "unknown";

@@ -3,7 +3,8 @@
  * Calls an operation, and retries it where that is safe until it gets a response or reaches its deadline.
  *
  * Invariants:
- * 1. All attempts of a write carry the same idempotency key, so it takes effect at most once.
+ * 1. All attempts of a write carry the same idempotency key, so it takes effect at most once. `retry-window.ts`
+ *    upholds this on a busy key, which soon forgets a write.
  * 2. A write that may have taken effect is retried only if it has such a key, or if it is naturally idempotent.
  * 3. Once an attempt may have taken effect, a later rejection does not mean `not_applied`, unless it has
  *    `neverApplied`.
@@ -24,11 +25,20 @@ import {
   TRANSIT_MS,
   uploadMs,
 } from "./limits.ts";
+import { mayBeUnsupported } from "./older-services.ts";
 import { checkParameters, withoutNullCursor } from "./parameter-check.ts";
 import type { Problem } from "./problem.ts";
-import { type ApiRequest, buildRequest, type Input, unusableParameter } from "./request.ts";
-import { type ApiResult, noResponse, readResponse } from "./response.ts";
 import {
+  type ApiRequest,
+  type AttemptsInDoubt,
+  buildRequest,
+  type Input,
+  unusableParameter,
+} from "./request.ts";
+import { type ApiResult, noResponse, readResponse } from "./response.ts";
+import { asLateRetry, needsRetryWindow, retryWindow, waitForWindowMs } from "./retry-window.ts";
+import {
+  isKeyValueWrite,
   isRead,
   isSafeToRetry,
   isStream,
@@ -108,13 +118,17 @@ async function callWithRetries(service: Service, route: Route, input: Input): Pr
   const mayRetry = isSafeToRetry(route, input.body);
   const uploadTimeMs = typeof request.body === "string" ? uploadMs(request.body.length) : 0;
   const sharedPause = service.retryTogether?.();
-  let mayHaveApplied = false;
+  const inDoubt = needsRetryWindow(request) ? (input.attemptsInDoubt ?? new Set()) : null;
+  let mayHaveApplied = Boolean(inDoubt?.size);
   for (let attempt = 0; ; attempt += 1) {
     const leftMs = endsAtMs - service.clock();
     const attemptTimeoutMs =
       request.waitMs + uploadTimeMs + FIRST_ATTEMPT_TIMEOUT_MS * 2 ** attempt;
     const timeoutMs = mayRetry ? Math.min(leftMs, attemptTimeoutMs) : leftMs;
-    const result = await send(service, request, { timeoutMs, signal });
+    const timeout = { timeoutMs, signal };
+    const result = await (inDoubt
+      ? sendInWindow(service, request, timeout, inDoubt)
+      : send(service, request, timeout));
     const { error } = result;
     if (!error) return result;
     mayHaveApplied ||= error.outcome === "unknown";
@@ -124,7 +138,9 @@ async function callWithRetries(service: Service, route: Route, input: Input): Pr
     // These attempts fail at once, so the usual number would be used up long before the deadline.
     const isWaitingOut = isStoreDown && !(failsFast && isRead(route));
     const delayMs = isWaitingOut ? budgetMs / OUTAGE_ATTEMPTS_MAX : backoffMs(attempt) * jitter;
-    const pauseMs = Math.max(error.retryAfterMs ?? 0, delayMs);
+    let pauseMs = Math.max(error.retryAfterMs ?? 0, delayMs);
+    if (inDoubt)
+      pauseMs += waitForWindowMs(inDoubt, { retryAtMs: service.clock() + pauseMs, endsAtMs });
     // A retry needs time beyond the pause and the long-poll wait. Otherwise it would only time out, and hide the real
     // error.
     const spareMs = endsAtMs - service.clock() - (pauseMs + request.waitMs + backoffMs(0));
@@ -150,6 +166,30 @@ async function callWithRetries(service: Service, route: Route, input: Input): Pr
     // The pause ends late if the event loop was blocked or the machine was asleep.
     if (endsAtMs - service.clock() <= request.waitMs) return giveUp();
   }
+}
+
+/** Sends one attempt of a write by the rules of `retry-window.ts`. */
+async function sendInWindow(
+  service: Service,
+  request: ApiRequest,
+  { timeoutMs, signal }: Timeout,
+  inDoubt: AttemptsInDoubt,
+): Promise<ApiResult> {
+  const nowMs = service.clock();
+  const { leftMs, isLate } = retryWindow(inDoubt, nowMs);
+  const allowedMs = Math.min(timeoutMs, leftMs);
+  const attempt = { endsAtMs: nowMs + Math.min(allowedMs, SERVICE_DEADLINE_MS_MAX + TRANSIT_MS) };
+  // Added in advance, because this request may be canceled, and another one may resend the write.
+  inDoubt.add(attempt);
+  const sent = isLate ? asLateRetry(request) : request;
+  let result = await send(service, sent, { timeoutMs: allowedMs, signal });
+  if (isLate && mayBeUnsupported("lateRetry", result.error)) {
+    const restMs = nowMs + allowedMs - service.clock();
+    result = await send(service, request, { timeoutMs: restMs, signal });
+  }
+  const { error } = result;
+  if (error && (error.outcome ?? "not_applied") === "not_applied") inDoubt.delete(attempt);
+  return result;
 }
 
 /**
@@ -226,11 +266,15 @@ function finalProblem(
   mayHaveApplied: boolean,
 ): Problem {
   const isUnknown = mayHaveApplied && error.outcome !== "applied" && !error.neverApplied;
+  // The key may have forgotten the write, so another retry could not settle it, and might apply it again.
+  const mayBeForgotten =
+    error.code === "retry_too_late" ||
+    (isUnknown && error.status === 412 && isKeyValueWrite(route));
   const isUnsupported = error.code === "no_such_endpoint" || error.code === "method_not_allowed";
   return {
     ...error,
     ...(isUnknown && { outcome: "unknown" }),
-    ...(idempotencyKey !== undefined && { idempotencyKey }),
+    ...(idempotencyKey !== undefined && !mayBeForgotten && { idempotencyKey }),
     ...(isUnsupported && {
       detail: `${new URL(url).origin} has no operation "${route}". Update the service, add the pattern to its tooling mount, or check the address.`,
     }),

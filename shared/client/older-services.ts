@@ -29,6 +29,8 @@ const UNSUPPORTED_ERROR_CODES = {
   tenantsWithStores: "bad_query",
   /** 0.10.0 does not accept `staleWhileRevalidateMs` when reading or storing a cached value. */
   cacheStale: "bad_query",
+  /** 0.10.0 does not accept `lateRetry` on a write. */
+  lateRetry: "bad_query",
 } as const;
 
 /** Whether a request that used the feature may have failed because the service is too old. If so, retry without it. */

@@ -69,7 +69,7 @@ export class KvError extends BrandedError {
   declare readonly status: number;
   /** Whether the same call may succeed later. */
   declare readonly retryable: boolean;
-  /** For a failed write. After `unknown`, retry the call with `idempotencyKey`: it is applied once. */
+  /** For a failed write. After `unknown`, retry the call with `idempotencyKey`. If there is none, or the written key is busy, read instead. */
   declare readonly outcome?: Problem["outcome"];
   /** The key that the write was sent with. A generated key is valid for a minute. */
   declare readonly idempotencyKey?: string;

@@ -3,6 +3,7 @@
  * Builds the HTTP request of a call.
  */
 import { asRecord } from "../kernel/as-record.ts";
+import { MINUTE_KEY_PREFIX } from "../kernel/idempotency.ts";
 import { jsonValue, toJson } from "../kernel/json/opaque-values.ts";
 import { trimEnd } from "../kernel/trim.ts";
 import { newId } from "./new-id.ts";
@@ -10,6 +11,9 @@ import { isRaw, type Route, takesIdempotencyKey } from "./routes.ts";
 
 /** Undefined values are omitted from the request. */
 type Values = Readonly<Record<string, unknown>>;
+
+/** The attempts of a write that may have been applied, and when each ends by `Service.clock` (`retry-window.ts`). */
+export type AttemptsInDoubt = Set<{ readonly endsAtMs: number }>;
 
 /** The untyped input of a call. Each operation's own type says which parts it takes. */
 export interface Input {
@@ -26,6 +30,8 @@ export interface Input {
   readonly signal?: AbortSignal | undefined;
   /** Return `contended` instead of retrying, if nothing was applied. The caller's condition is probably stale by then. */
   readonly failsOnContention?: true;
+  /** Shared by calls that resend one write with the same idempotency key. Each call adds its own attempts. */
+  readonly attemptsInDoubt?: AttemptsInDoubt | undefined;
   /** Passed only to an endpoint that runs in this process. */
   readonly definition?: CarriedDefinition;
 }
@@ -61,12 +67,6 @@ export interface ApiRequest {
   /** How long the service may wait for messages, a lock or a change, in addition to its processing time. */
   readonly waitMs: number;
 }
-
-/**
- * The prefix of an idempotency key that the service retains for only a minute. By then the client has sent its last
- * retry.
- */
-const MINUTE_KEY_PREFIX = "kv-minute-";
 
 const PARAMETER = /{(\w+)}/g;
 /** Segments that URL parsers remove, which would address a different resource, or that cannot be encoded. */

@@ -80,6 +80,9 @@ const RAW_READS: ReadonlySet<string> = new Set<Route>([
 ]);
 
 export const takesIdempotencyKey = (route: string): boolean => IDEMPOTENCY_KEY_ROUTES.has(route);
+/** Whether the operation writes to one of the five key-value patterns, which forget a write early if they are busy. */
+export const isKeyValueWrite = (route: string): boolean =>
+  takesIdempotencyKey(route) && /\/(keys|items|stores|mset)\b/.test(route);
 export const isRead = (route: string): boolean =>
   route.startsWith("GET ") || READ_ONLY_POSTS.has(route);
 export const isRaw = (route: string): boolean => RAW_READS.has(route);

@@ -13,7 +13,12 @@ import { fromBase64 } from "../../../shared/kernel/encoding/base64.ts";
 import { shortHashAsync } from "../../../shared/kernel/encoding/short-hash.ts";
 import { MINUTE_KEY_PREFIX } from "../../../shared/kernel/idempotency.ts";
 import { mayChangeNumbers, parseExactly } from "../../../shared/kernel/json/lossless-numbers.ts";
-import type { Fence, Precondition } from "../../../shared/protocols/records/write-types.ts";
+import type {
+  Fence,
+  Precondition,
+  RecordWrite,
+} from "../../../shared/protocols/records/write-types.ts";
+import { type RetriedCall, writeUnlessForgotten } from "../../http/key-value/late-retry.ts";
 import { neverApplied, rejectKey } from "../../http/key-value/problems.ts";
 import { idempotencyMismatch, invalid, staleFence } from "../../http/problems/common-problems.ts";
 import { ErrorReply } from "../../http/problems/problem.ts";
@@ -31,7 +36,7 @@ const ENCODER = new TextEncoder();
  * A stored rejection is replayed only for an identical batch, so `idempotency_mismatch` always means that a batch was
  * applied.
  */
-export async function writeBatch(call: StoreCall, requestBody: Batch) {
+export async function writeBatch(call: StoreCall & RetriedCall, requestBody: Batch) {
   const parsed = withExactNumbers(requestBody, call.bodyText).map(toBatchOperation);
   const tooLargeIndex = parsed.findIndex(
     ({ content }) => (content?.value.length ?? 0) > VALUE_BYTES_MAX,
@@ -54,17 +59,30 @@ export async function writeBatch(call: StoreCall, requestBody: Batch) {
   const operations = parsed.map((item) => withFence(item, fence));
   const increments = counters.map((item) => withFence(item, fence));
   const isExpiring = operations.some(({ content }) => content?.ttlMs !== undefined);
-  const reply = await writeUntilKnown(call, (stub, expiresAtMs) => {
-    const batch = { operations, op, isBrief, expiresAtMs };
-    if (checks.length > 0) {
-      return orOutdated(() => stub.writeBatchChecking({ ...batch, increments, checks }));
-    }
-    if (increments.length > 0) {
-      return orOutdated(() => stub.writeBatchIncrementing({ ...batch, increments }));
-    }
-    if (hasConditions || fence !== null) return stub.writeBatchIf(batch);
-    return isExpiring ? stub.writeBatchExpiring(batch) : stub.writeBatch(batch);
-  });
+  const sendBatch = () =>
+    writeUntilKnown(call, (stub, expiresAtMs) => {
+      const batch = { operations, op, isBrief, expiresAtMs };
+      if (checks.length > 0) {
+        return orOutdated(() => stub.writeBatchChecking({ ...batch, increments, checks }));
+      }
+      if (increments.length > 0) {
+        return orOutdated(() => stub.writeBatchIncrementing({ ...batch, increments }));
+      }
+      if (hasConditions || fence !== null) return stub.writeBatchIf(batch);
+      return isExpiring ? stub.writeBatchExpiring(batch) : stub.writeBatch(batch);
+    });
+  const sendProbe = (probe: Pick<RecordWrite, "op" | "condition">) =>
+    writeUntilKnown(call, (stub, expiresAtMs) => {
+      const { key = "" } = operations[0] ?? increments[0] ?? {};
+      const deletion = { key, content: null, condition: probe.condition };
+      return stub.writeBatchIf({ operations: [deletion], op: probe.op, isBrief, expiresAtMs });
+    });
+  const isRetainedForADay = idempotencyKey !== undefined && !isBrief;
+  const reply = isRetainedForADay
+    ? await sendBatch()
+    : await writeUnlessForgotten(call, { op, condition: { kind: "none" } }, (sent, isProbe) =>
+        isProbe ? sendProbe(sent) : sendBatch(),
+      );
   if (reply instanceof ErrorReply) return reply;
   // As for a single increment, a rejection means that no earlier attempt took effect either.
   const written = reply.kind === "ambiguous" && increments.length > 0 ? reply.rejection : reply;

@@ -8,7 +8,7 @@ import {
   decodeIncrementFailure,
 } from "../../../durable-objects/bloom-sstable/write-results.ts";
 import { shortHash } from "../../../shared/kernel/encoding/short-hash.ts";
-import type { Call } from "../../http/endpoint.ts";
+import { type RetriedCall, writeUnlessForgotten } from "../../http/key-value/late-retry.ts";
 import { neverApplied, rejectKey } from "../../http/key-value/problems.ts";
 import { idempotencyMismatch, staleFence } from "../../http/problems/common-problems.ts";
 import { ErrorReply } from "../../http/problems/problem.ts";
@@ -20,7 +20,7 @@ import { reject } from "./problems.ts";
 import type { INCREMENT } from "./schema.ts";
 
 export async function incrementKey(
-  call: Call<z.output<typeof INCREMENT.params>>,
+  call: RetriedCall<z.output<typeof INCREMENT.params>>,
   { by, min, max, ttlMs }: z.output<typeof INCREMENT.body>,
 ) {
   const { key } = call.params;
@@ -34,10 +34,12 @@ export async function incrementKey(
   const id = idempotencyKey === undefined ? op.id : shortHash(`${op.id} ${key}`);
   const fence = parseFence(call);
   const condition = { kind: "none", ...(fence !== null && { fence }) } as const;
-  const reply = await writeUntilKnown(call, (stub, expiresAtMs) => {
-    const write = { key, by, min, max, ttlMs, op: { ...op, id }, condition, expiresAtMs };
-    return orOutdated(() => (isBounded ? stub.incrementBounded(write) : stub.increment(write)));
-  });
+  const reply = await writeUnlessForgotten(call, { op: { ...op, id }, condition }, (sent) =>
+    writeUntilKnown(call, (stub, expiresAtMs) => {
+      const write = { key, by, min, max, ttlMs, ...sent, expiresAtMs };
+      return orOutdated(() => (isBounded ? stub.incrementBounded(write) : stub.increment(write)));
+    }),
+  );
   if (reply instanceof ErrorReply) return reply;
   // The store remembers applied increments, so a rejection means that no earlier attempt took effect either.
   const written = reply.kind === "ambiguous" ? reply.rejection : reply;

@@ -7,6 +7,7 @@ import type { Increment } from "../../../durable-objects/bloom-sstable/write-typ
 import { NAME } from "../../../shared/kernel/name-rule.ts";
 import type { EndpointSpec } from "../../http/endpoint.ts";
 import { TtlMs } from "../../http/key-value/expiry.ts";
+import { LateRetryQuery } from "../../http/key-value/late-retry.ts";
 import {
   ListQuery,
   ListReply,
@@ -94,6 +95,7 @@ export const INCREMENT = {
   mutates: true,
   params: StoreParams.extend({ key: Key.meta({ examples: ["docs-example-counter"] }) }),
   headers: [IDEMPOTENCY_KEY, KV_FENCE],
+  query: LateRetryQuery,
   isBodyOptional: true,
   body: z.strictObject(INCREMENT_FIELDS).refine(hasOrderedBounds, BOUNDS_RULE),
   example: { by: 1, ttlMs: 60_000 },
@@ -110,6 +112,7 @@ export const INCREMENT = {
       "store_destroyed",
       "stale_fence",
       "too_many_fences",
+      "retry_too_late",
     ],
     422: ["idempotency_mismatch"],
     ...OBJECT_PROBLEMS,
@@ -243,6 +246,7 @@ export const BATCH = {
   mutates: true,
   params: StoreParams,
   headers: [IDEMPOTENCY_KEY, KV_FENCE],
+  query: LateRetryQuery,
   body: BatchFields.superRefine(checkBatch).meta(
     implicitConstraint({
       anyOf: [
@@ -272,6 +276,7 @@ export const BATCH = {
       "store_destroyed",
       "stale_fence",
       "too_many_fences",
+      "retry_too_late",
     ],
     412: ["precondition_failed"],
     422: ["idempotency_mismatch"],

@@ -4,11 +4,13 @@ import { UpstreamError } from "../../../shared/kernel/errors.ts";
 import { NAME } from "../../../shared/kernel/name-rule.ts";
 import { surviveDisconnect } from "../../http/client-disconnect.ts";
 import { type Call, endpoint, withErrorHandler, withPrefix } from "../../http/endpoint.ts";
+import { type RetriedCall, writeUnlessForgotten } from "../../http/key-value/late-retry.ts";
 import {
   badHeader,
   idempotencyMismatch,
   preconditionFailed,
 } from "../../http/problems/common-problems.ts";
+import { ErrorReply } from "../../http/problems/problem.ts";
 import { empty, json, jsonText } from "../../http/reply.ts";
 import { buildOpAsync } from "../../http/request/idempotency-key.ts";
 import { isUnchanged, parsePrecondition } from "../../http/request/precondition.ts";
@@ -119,7 +121,7 @@ interface WriteCall {
   readonly invalidate: Invalidation;
 }
 
-async function handleWrite(call: Call, { method, id, value, invalidate }: WriteCall) {
+async function handleWrite(call: RetriedCall, { method, id, value, invalidate }: WriteCall) {
   const condition = parsePrecondition(call);
   if (condition === null) {
     const message = "must be * on a write, and cannot be combined with If-Match";
@@ -131,10 +133,15 @@ async function handleWrite(call: Call, { method, id, value, invalidate }: WriteC
   const { outboxScheduler } = getIsolateState(deps);
   const afterReply = createAfterReply(deps);
   const context = { ...getCacheStores(deps), afterReply, outboxScheduler };
-  const change = { item: toItemRef(call, id), value, op, condition };
+  const item = toItemRef(call, id);
   try {
-    const pendingWrite = withLocalEviction(call, [id], () => write(context, change, invalidate));
-    return toWriteResponse(call, id, await surviveDisconnect(call.deps, pendingWrite));
+    const pendingWrite = writeUnlessForgotten(call, { op, condition }, (sent, isProbe) =>
+      withLocalEviction(call, [id], () =>
+        write(context, { item, value, ...sent, isProbe }, invalidate),
+      ),
+    );
+    const outcome = await surviveDisconnect(call.deps, pendingWrite);
+    return outcome instanceof ErrorReply ? outcome : toWriteResponse(call, id, outcome);
   } catch (error) {
     if (!(error instanceof UpstreamError) || error.storeCode !== TOO_MANY_OPS) throw error;
     return reject("too_many_ops", { outcome: error.outcome });

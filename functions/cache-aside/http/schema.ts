@@ -1,6 +1,7 @@
 import * as z from "zod";
 import { NAME } from "../../../shared/kernel/name-rule.ts";
 import type { EndpointSpec } from "../../http/endpoint.ts";
+import { LateRetryQuery } from "../../http/key-value/late-retry.ts";
 import { VALUE_BYTES_MAX } from "../../http/request/body.ts";
 import {
   IDEMPOTENCY_KEY,
@@ -40,7 +41,7 @@ export const MGET_IDS_MAX = 100;
 
 const ItemParams = z.strictObject({ id: Name });
 
-const WriteQuery = z.strictObject({
+const WriteQuery = LateRetryQuery.extend({
   invalidate: z.literal("async").optional().meta({
     description:
       "Respond before the cached value is invalidated. Until it is, reads can return the old value.",
@@ -63,6 +64,7 @@ const ITEM_IDEMPOTENCY_KEY = {
 const WRITE_REQUEST_HEADERS = [ITEM_IDEMPOTENCY_KEY, IF_MATCH, IF_NONE_MATCH_ANY];
 
 const WRITE_PROBLEMS = {
+  409: ["retry_too_late"],
   412: ["precondition_failed"],
   422: ["idempotency_mismatch"],
   503: ["invalidation_pending", "too_many_ops", "postgres_unavailable"],

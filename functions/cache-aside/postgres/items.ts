@@ -18,6 +18,8 @@ export interface ItemWrite {
   readonly value: string | null;
   readonly op: Op;
   readonly condition: Precondition;
+  /** Only looks for the result of an earlier attempt (`probeWrite`). */
+  readonly isProbe?: boolean;
 }
 
 export type ItemWriteResult =
@@ -31,7 +33,13 @@ export type ItemWriteResult =
   /** `version` is null when there was nothing to delete. */
   | { readonly kind: "deleted"; readonly version: string | null; readonly isReplayed: boolean }
   /** The precondition failed. `version` is the item's current version, or null if the item does not exist. */
-  | { readonly kind: "refused"; readonly version: string | null; readonly isReplayed: boolean }
+  | {
+      readonly kind: "refused";
+      readonly version: string | null;
+      readonly isReplayed: boolean;
+      /** For a probe: an earlier attempt may have been applied and then evicted. */
+      readonly mayHaveForgotten?: boolean;
+    }
   | { readonly kind: "mismatch" }
   | { readonly kind: "expired"; readonly storeNowMs: number };
 
@@ -74,6 +82,38 @@ export async function writeItem(
   );
   return decodeWriteResult(rows[0]);
 }
+
+/**
+ * An item evicts a write only for 127 later ones. Up to `UNEXPIRED_WRITES_MAX` of those may lack an idempotency key, and
+ * are soon dropped. The others stay for a minute.
+ */
+const KEYED_WRITES_AFTER_EVICTION_MIN = 127 - UNEXPIRED_WRITES_MAX;
+
+/** The lock waits for an attempt that is still committing. References the outbox for the same reason as `PURGE_SQL`. */
+const PROBE_SQL = `WITH item AS (
+  SELECT ops FROM edge_kv_items WHERE instance = $1 AND tenant = $2 AND id = $3
+    AND NOT EXISTS (SELECT queued_at FROM edge_kv_items_outbox WHERE false)
+  FOR SHARE
+), recent AS (
+  SELECT op.key, op.value FROM item, jsonb_each(ops) op
+  WHERE op.value ->> 'b' <> ''
+    AND (op.value ->> 'u')::bigint + ${IDEMPOTENCY_TTL_MS} > extract(epoch FROM now()) * 1000
+)
+SELECT keyed_writes, CASE WHEN value ->> 'b' <> $5 THEN 'mismatch' ELSE value ->> 'k' END AS kind,
+  value ->> 'v' AS at_version, (value ->> 'c')::boolean AS created, true AS replayed
+FROM (SELECT count(*) AS keyed_writes FROM recent) total LEFT JOIN recent ON key = $4`;
+
+/**
+ * The probe of a late retry. Returns the result of an applied attempt, or else a rejection. It stores nothing, because an
+ * item would replay a stored rejection to the write that follows, whatever its condition.
+ */
+export const probeWrite: typeof writeItem = async (postgres, { item, op }, { timeoutMs }) => {
+  const parameters = [item.instance, item.tenant, item.id, op.id, op.body];
+  const [row] = await postgres.query(PROBE_SQL, parameters, { timeoutMs });
+  if (row?.["kind"] !== null) return decodeWriteResult(row);
+  const mayHaveForgotten = Number(row["keyed_writes"]) >= KEYED_WRITES_AFTER_EVICTION_MIN;
+  return { kind: "refused", version: null, isReplayed: false, mayHaveForgotten };
+};
 
 /** Error code (`disk_full`) for a statement that needs more space than the database has left. */
 export const DISK_FULL = "53100";

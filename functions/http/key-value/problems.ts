@@ -35,6 +35,15 @@ export const rejectKey = defineProblems({
     detail: `A key accepts at most ${OPS_MAX} writes within one deadline. Spread the writes over more keys, or send a shorter Kv-Deadline-Ms.`,
     outcome: "not_applied",
   },
+  // @error retry_too_late: An attempt's outcome is unknown, and the key or store is too busy to remember whether it was
+  //   applied. The retry wrote nothing. Read the current state before you write again.
+  retry_too_late: {
+    status: 409,
+    title: "Too late to retry",
+    detail:
+      "An earlier attempt of this write may have taken effect, but there have been too many other writes to tell. It was not repeated. Read the key before you write again.",
+    outcome: "unknown",
+  },
   // @error ambiguous: An attempt's response was lost and the data has changed since, so the write may or may not have
   //   taken effect. Read the current state before you write again.
   ambiguous: {

@@ -28,6 +28,7 @@ import { withReplyMemory } from "../request/reply-memory.ts";
 import { inertHeaders } from "./content-security.ts";
 import { parseContentType } from "./content-type.ts";
 import { EXPIRES_IN_HEADER } from "./expiry.ts";
+import { type RetriedCall, writeUnlessForgotten } from "./late-retry.ts";
 import { neverApplied, rejectKey } from "./problems.ts";
 import type { keyValueSpecs } from "./schema.ts";
 
@@ -35,7 +36,9 @@ import type { keyValueSpecs } from "./schema.ts";
  * The result of a write. `ambiguous` means that the write was rejected, but perhaps only because an earlier attempt of
  * the same write succeeded.
  */
-export type WriteOutcome = RecordWritten | { readonly kind: "ambiguous" };
+export type WriteOutcome =
+  | RecordWritten
+  | { readonly kind: "ambiguous"; readonly rejection?: RecordWritten };
 
 /** A record of a pattern that stores values as bytes, not as base64. */
 export interface StoredBytes {
@@ -124,7 +127,7 @@ export function readReply(call: Call, result: ReadResult) {
 }
 
 async function write<Params>(
-  call: Call<Params>,
+  call: RetriedCall<Params>,
   send: KeyValuePattern<never, Params>["write"],
   request: Pick<RecordWrite, "key" | "content" | "ttlMs"> & { method: "PUT" | "DELETE" },
 ) {
@@ -143,7 +146,9 @@ async function write<Params>(
   );
   const fence = parseFence(call);
   const fenced = fence === null ? condition : { ...condition, fence };
-  const outcome = await send(call, { ...record, op, condition: fenced });
+  const outcome = await writeUnlessForgotten(call, { op, condition: fenced }, (sent) =>
+    send(call, { ...record, ...sent }),
+  );
   return outcome instanceof ErrorReply ? outcome : writeReply(call, outcome);
 }
 

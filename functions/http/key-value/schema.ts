@@ -18,6 +18,7 @@ import { EXAMPLE, type Name } from "../request/names.ts";
 import { isUtf8Within } from "../request/utf8-text.ts";
 import { KV_CONTENT_TYPE } from "./content-type.ts";
 import { EXPIRES_IN_DESCRIPTION, EXPIRES_IN_HEADER, ExpiryQuery } from "./expiry.ts";
+import { LateRetryQuery } from "./late-retry.ts";
 
 export const KEY_BYTES_MAX: number = LIMITS.keyBytes;
 
@@ -62,7 +63,7 @@ export const Version = z.string().meta({ description: "Opaque: compare it for eq
 const WriteResponse = z.object({ version: Version });
 
 const WRITE_PROBLEMS = {
-  409: ["stale_fence", "too_many_fences"],
+  409: ["stale_fence", "too_many_fences", "retry_too_late"],
   412: ["precondition_failed"],
   422: ["idempotency_mismatch"],
   503: ["ambiguous", "too_many_ops"],
@@ -144,7 +145,7 @@ export function keyValueSpecs<ReadQuery extends z.ZodType, Param extends string 
       ...write,
       operation: `${pattern}.put`,
       summary: "Write the value of a key",
-      query: ExpiryQuery,
+      query: ExpiryQuery.extend(LateRetryQuery.shape),
       headers: [...write.headers, KV_CONTENT_TYPE],
       takesBytes: true,
       bodyBytesMax: VALUE_BYTES_MAX,
@@ -161,6 +162,7 @@ export function keyValueSpecs<ReadQuery extends z.ZodType, Param extends string 
       ...write,
       operation: `${pattern}.delete`,
       summary: "Delete a key. Succeeds even if the key does not exist",
+      query: LateRetryQuery,
       replies: {
         204: {
           description: "The key does not exist",

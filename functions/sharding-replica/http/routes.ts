@@ -5,6 +5,7 @@
 
 import { tenantKey } from "../../../shared/redis/keys.ts";
 import { type Call, endpoint, withErrorHandler } from "../../http/endpoint.ts";
+import { buildProbe, missingIdempotencyKey } from "../../http/key-value/late-retry.ts";
 import { describeKeyFailure, fitIntoResponse } from "../../http/key-value/mget-and-list-schema.ts";
 import { rejectKey } from "../../http/key-value/problems.ts";
 import { type ScanResult, skipEmptyPages } from "../../http/key-value/skip-empty-pages.ts";
@@ -19,7 +20,7 @@ import { findPage, type ListPosition, type ShardPageRequest, START_POSITION } fr
 import type { UnservedResult } from "../query-shards.ts";
 import { type ReadResults, readAll, type ShardReadResult } from "../read.ts";
 import { NO_VALUES, toMember } from "../redis/records.ts";
-import { type KeyWriteResult, writeAll } from "../write.ts";
+import { type KeyWriteResult, retryAll, writeAll } from "../write.ts";
 import {
   decodeCursor,
   encodeCursor,
@@ -126,16 +127,23 @@ export const shardingReplicaRoutes = withErrorHandler(explainDataLost, [
       ttlMs,
     }));
     const callersKey = call.header("Idempotency-Key");
+    const { lateRetry } = call.query;
+    if (lateRetry && callersKey === undefined) return missingIdempotencyKey();
     // A caller may reuse this Idempotency-Key for a single write to one of these keys, which is a different operation.
     // The prefix keeps the two apart, because a caller's key cannot contain a space.
     const idempotencyKey = callersKey === undefined ? undefined : `mset ${callersKey}`;
     const body = call.bodyText;
     const op = await buildOpAsync({ method: "PUT", idempotencyKey, body }, call.deps.newId);
-    const pendingWrites = writeAll(context, session, { writes, op, condition: { kind: "none" } });
+    const request = { writes, op, condition: { kind: "none" } } as const;
+    const pendingWrites = lateRetry
+      ? retryAll(context, session, request, buildProbe(call, request))
+      : writeAll(context, session, request);
     const written = await notifyWatchers(call, items, pendingWrites);
     setSessionHeaders(call, session, servedBy([...written.values()]));
-    const toItem = ({ key }: { key: string }, index: number) =>
-      toWrittenItem(key, written.get(writes[index]?.member ?? ""));
+    const toItem = ({ key }: { key: string }, index: number) => {
+      const item = toWrittenItem(key, written.get(writes[index]?.member ?? ""));
+      return lateRetry && item.status === 503 ? { ...item, outcome: "unknown" as const } : item;
+    };
     const failedKey = findFailedKey(call, [...written.values()]);
     return { ...json({ items: items.map(toItem) }, 200), failedKey };
   }),

@@ -166,7 +166,7 @@ export interface WriteOptions extends CallOptions {
   readonly ifUnchanged?: { readonly version: string; readonly value?: unknown } | null;
   /** Write only if the stored value has this version or, with `"*"`, exists. `undefined` is no condition, so prefer `ifUnchanged`. */
   readonly ifVersion?: string | undefined;
-  /** Identifies the write, so that retries within a minute are applied once. Default: a new key for each call. */
+  /** Identifies the write, so that retries within a minute are applied once. A busy key forgets it sooner. Default: a new key for each call. */
   readonly idempotencyKey?: string | undefined;
 }
 
@@ -188,7 +188,7 @@ type AnyOptions = KeyOptions &
   SetOptions &
   UpdateOptions &
   ReplicaOptions &
-  Pick<Input, "failsOnContention">;
+  Pick<Input, "failsOnContention" | "attemptsInDoubt">;
 
 const READ_OPTIONS = ["read"];
 const WRITE_OPTIONS = ["ttlMs", "held", "ifUnchanged", "ifVersion", "ifAbsent", "idempotencyKey"];
@@ -317,12 +317,14 @@ export function createValues(
         const isLarge = content.body.length > UPDATE_SHARED_LENGTH_MAX;
         return { value, content, mayBeRejected: isLarge || (!isBytes && isInvalidItem(content)) };
       },
-      async write({ content, version, remainingTtlMs, idempotencyKey, isResent }, writeSignal) {
+      async write(write, writeSignal) {
+        const { content, version, remainingTtlMs, idempotencyKey, isResent } = write;
         const conditional: AnyOptions = {
           ...options,
           signal: writeSignal,
           idempotencyKey: options.idempotencyKey ?? idempotencyKey,
           ttlMs: (keepTtl ? remainingTtlMs : undefined) ?? ttlMs,
+          attemptsInDoubt: write.attemptsInDoubt,
           ifVersion: version,
           ifAbsent: version === undefined,
           ...(!isResent && { failsOnContention: true }),

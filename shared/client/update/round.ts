@@ -14,6 +14,7 @@ import type { Waiter } from "../../kernel/wait-queue.ts";
 import { UPDATE_ATTEMPTS_MAX, UPDATE_GROUP_MAX } from "../limits.ts";
 import type { Content } from "../patterns/value-codec.ts";
 import { KvError } from "../problem.ts";
+import type { AttemptsInDoubt } from "../request.ts";
 
 export type Result =
   | { readonly value: unknown; readonly content: Content; readonly mayBeRejected?: boolean }
@@ -45,6 +46,7 @@ export interface ConditionalWrite {
   readonly version: string | undefined;
   readonly remainingTtlMs: number | undefined;
   readonly idempotencyKey: string;
+  readonly attemptsInDoubt: AttemptsInDoubt;
   /** Whether another member has sent it before, so that it may already have been applied. */
   readonly isResent?: boolean;
 }
@@ -134,7 +136,13 @@ export class Round {
     // Measured from before the read, to compensate for the time that the write spends in transit.
     const remainingTtlMs = expiresInMs && expiresInMs - (nowMs - this.#startedAtMs);
     if (!this.draft) throw new Error("A round with members has a draft");
-    this.#write = { content: this.draft, version, remainingTtlMs, idempotencyKey };
+    this.#write = {
+      content: this.draft,
+      version,
+      remainingTtlMs,
+      idempotencyKey,
+      attemptsInDoubt: new Set(),
+    };
     return this.#write;
   }
 

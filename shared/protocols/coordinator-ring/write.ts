@@ -44,7 +44,9 @@ export interface RingWrite extends KeyLocation {
 }
 
 export interface RingWriteResult {
-  readonly written: RecordWritten | { readonly kind: "ambiguous" };
+  readonly written:
+    | RecordWritten
+    | { readonly kind: "ambiguous"; readonly rejection: RecordWritten };
   readonly configuration: Configuration;
 }
 
@@ -84,7 +86,9 @@ async function writeUntilDeadline(client: RingClient, write: RingWrite): Promise
   };
   const { reply, wasAmbiguous } = await attemptWrite("redis", attempts, attempt);
   const isAmbiguous = wasAmbiguous && isRejection(reply.written);
-  return isAmbiguous ? { ...reply, written: { kind: "ambiguous" } } : reply;
+  return isAmbiguous
+    ? { ...reply, written: { kind: "ambiguous", rejection: reply.written } }
+    : reply;
 }
 
 interface Attempt extends WriteAttempt {

@@ -54,7 +54,7 @@ local function evaluate_write(version, ops)
     or (kind == 'absent' and not version)
     or (kind == 'version' and version == expected_version)
   local live = {}
-  local stored_count = 0
+  local recent_count = 0
   local live_count = 0
   local active_count = 0
   local rejection_count = 0
@@ -67,8 +67,11 @@ local function evaluate_write(version, ops)
   for op, id, body, nonce, until_ms, effect, recorded_value in
     string.gmatch(ops or '', '(([^,;]*),([^,;]*),([^,;]*),([^,;]*),([^,;]*),([^,;]*);)')
   do
-    stored_count = stored_count + 1
-    if tonumber(until_ms) >= now then
+    local is_live = tonumber(until_ms) >= now
+    if is_live or (body == '' and until_ms + 59000 >= now) then
+      recent_count = recent_count + 1
+    end
+    if is_live then
       if id == operation_id and not replay then
         if body ~= operation_body then
           return { 'mismatch' }
@@ -99,7 +102,7 @@ local function evaluate_write(version, ops)
       end
     end
   end
-  local may_have_forgotten = stored_count >= DEDUP_ENTRIES_MAX - 1 and 1 or 0
+  local may_have_forgotten = recent_count >= DEDUP_ENTRIES_MAX - 1 and 1 or 0
   if replay then
     replay[5] = may_have_forgotten
     return replay

@@ -171,14 +171,14 @@ describe("the write conditions in Redis", () => {
     expect(retriedAfter(100, "b")).toEqual([doubtful, doubtful]);
   });
 
-  it("allow for earlier versions, which evict a write to make room for any other", async ({
-    expect,
-  }) => {
-    // What earlier versions leave of the write "mine" after 64 writes without an Idempotency-Key, which have since
-    // expired.
-    const ops = Array.from({ length: DEDUP_ENTRIES_MAX }, (_, at) => `w${at},,n,1,updated,v;`).join(
-      "",
-    );
+  // Earlier versions evicted a write to make room for any other, even for one without an Idempotency-Key.
+  it.for([
+    { body: "", droppedAgoMs: 5_000, isBusy: true },
+    { body: "", droppedAgoMs: 60_000, isBusy: false },
+    { body: "b", droppedAgoMs: 5_000, isBusy: false },
+  ])("suspect an eviction only after many writes in the last minute: %o", async ({ body, droppedAgoMs, isBusy }, { expect }) => {
+    const entry = (_: unknown, at: number) => `w${at},${body},n,${Date.now() - droppedAgoMs},updated,v;`;
+    const ops = Array.from({ length: DEDUP_ENTRIES_MAX }, entry).join("");
     const key = `judge-${crypto.randomUUID()}`;
     await redis.command(["HSET", key, "version", "v", "ops", ops]);
     const request = {
@@ -190,7 +190,8 @@ describe("the write conditions in Redis", () => {
       modelled({ version: "v", ops: parseOps(ops) }, request, "next", Date.now()),
       await write(redis, [key], [...conditionArgs(request), "updated", "next"]),
     ];
-    expect(replies).toMatchObject(Array(2).fill({ kind: "refused", mayHaveForgotten: true }));
+    const rejection = { kind: "refused", version: "v", isReplayed: false };
+    expect(replies).toEqual(Array(2).fill({ ...rejection, ...(isBusy && { mayHaveForgotten: true }) }));
   });
 
   it("accept writes while the maximum number of rejections is remembered, and vice versa", ({

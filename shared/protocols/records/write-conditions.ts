@@ -88,10 +88,11 @@ export function evaluateWrite(
   nowMs: number,
 ): WriteDecision {
   const unexpired = ops.filter(({ untilMs }) => untilMs >= nowMs);
-  // Whether an earlier attempt of this write may have been evicted. All entries count, because earlier versions evicted
-  // entries to make room for any kind of write.
+  // Whether an earlier attempt of this write may have been evicted. All writes of the last minute count, because earlier
+  // versions evicted entries to make room for any kind of write.
+  const recent = ops.filter((op) => op.untilMs - retentionMs(op) + DEDUP_WINDOW_MS >= nowMs);
   const evictionFlag =
-    ops.length >= DEDUP_ENTRIES_MAX - 1 ? ({ mayHaveForgotten: true } as const) : {};
+    recent.length >= DEDUP_ENTRIES_MAX - 1 ? ({ mayHaveForgotten: true } as const) : {};
   const rememberedOp = unexpired.find((op) => isReplay(op, write.op));
   if (rememberedOp !== undefined) {
     const written = replayResult(rememberedOp, write.op);

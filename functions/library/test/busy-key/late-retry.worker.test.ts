@@ -1,0 +1,123 @@
+import { describe, expect, it } from "vitest";
+import type { Dispatch } from "../../../../shared/client/methods/invoke.ts";
+import type { Input } from "../../../../shared/client/request.ts";
+import type { Route } from "../../../../shared/client/routes.ts";
+import { DEDUP_ENTRIES_MAX } from "../../../../shared/protocols/records/write-conditions.ts";
+import { clientOf, intercepted, newName, TRANSPORTS } from "../transports.ts";
+import { fillStore } from "./fill-store.ts";
+
+const kv = clientOf();
+const request = kv.request as Dispatch;
+const LATE = { query: { lateRetry: "true" } } as const;
+const TOO_LATE = { code: "retry_too_late", outcome: "unknown", retryable: false };
+const STORE = "/bloom-sstable/stores/{store}";
+
+describe.for([
+  ["store", `${STORE}/keys/{key}`],
+  ["ring", "/coordinator-ring/keys/{key}"],
+  ["quorum", "/quorum-consistency/keys/{key}"],
+  ["shards", "/sharding-replica/keys/{key}"],
+  ["items", "/cache-aside/items/{id}"],
+] as const)("a late retry on a quiet key of kv.%s", ([pattern, keyPath]) => {
+  it.for(["PUT", "DELETE"] as const)("applies a %s once", async (method) => {
+    const key = newName();
+    const keys = pattern === "store" ? kv.store(key) : kv[pattern];
+    const value = method === "PUT" ? "1" : undefined;
+    const input = { ...LATE, path: { store: key, key, id: key }, idempotencyKey: "k" };
+    const retry = (body = value) => request(`${method} ${keyPath}`, { ...input, body });
+    if (method === "DELETE") await keys.set(key, "old");
+    const first = await retry();
+    expect(first.error).toBeUndefined();
+    expect((await keys.entry(key)) === null).toBe(method === "DELETE");
+    await keys.set(key, "newer");
+    const second = await retry();
+    expect([second.data, second.response?.headers.get("Idempotency-Replayed")]).toEqual([first.data, "true"]);
+    if (method === "PUT") expect((await retry("2")).error?.code).toBe("idempotency_mismatch");
+    expect(await keys.get(key)).toBe("newer");
+  });
+
+  it("keeps its condition", async () => {
+    const key = newName();
+    const input = { ...LATE, path: { store: key, key, id: key }, body: "1" };
+    const { error } = await request(`PUT ${keyPath}`, { ...input, headers: { "If-Match": "*" } });
+    expect(error?.code).toBe("precondition_failed");
+  });
+});
+
+it.for<[Route, unknown]>([
+  ["PUT /sharding-replica/keys/{key}", "1"],
+  ["POST /sharding-replica/mset", { items: [{ key: "a", valueBase64: "" }] }],
+])("a late retry of %s needs an idempotency key", async ([route, body]) => {
+  const headers = { "Idempotency-Key": undefined };
+  const { error } = await request(route, { ...LATE, path: { key: "a" }, headers, body });
+  expect(error).toMatchObject({ code: "bad_header", errors: [{ at: "header.Idempotency-Key" }] });
+});
+
+it("a late retry finds a write that was applied after an earlier probe, although the key is busy by now", async () => {
+  const key = newName();
+  const input = { ...LATE, path: { key }, body: "1", idempotencyKey: "k" };
+  const retry = () => request("PUT /sharding-replica/keys/{key}", input);
+  const { data } = await retry();
+  await Promise.all(Array.from({ length: DEDUP_ENTRIES_MAX - 3 }, () => kv.shards.set(key, 2)));
+  expect(await retry()).toMatchObject({ data });
+});
+
+it("a late retry of mset writes its quiet keys once, and leaves a busy one alone", async () => {
+  const [quiet, busy] = [newName(), newName()];
+  await Promise.all(Array.from({ length: DEDUP_ENTRIES_MAX }, () => kv.shards.set(busy, "newer")));
+  const body = { items: [quiet, busy].map((key) => ({ key, valueBase64: "MQ==" })) };
+  const retry = () => request("POST /sharding-replica/mset", { ...LATE, body, idempotencyKey: "k" });
+  const { data } = await retry();
+  expect(data).toMatchObject({ items: [{ status: 201 }, { status: 503, outcome: "unknown" }] });
+  expect((await retry()).data).toEqual(data);
+  expect(await kv.shards.get(busy)).toBe("newer");
+});
+
+describe("a late retry of an increment or a batch", () => {
+  const WRITES: readonly [Route, unknown][] = [
+    [`POST ${STORE}/keys/{key}/increment`, { max: 9 }],
+    [`POST ${STORE}/batch`, { operations: [], increments: [{ key: "n" }] }],
+  ];
+  const retryBoth = (store: string, input: Input = {}) =>
+    Promise.all(WRITES.map(async ([route, body]) => {
+      const { data, error } = await request(route, { ...LATE, ...input, path: { store, key: "n" }, body });
+      return error ?? data;
+    }));
+
+  it("counts once in a quiet store", async () => {
+    const store = newName();
+    const first = await retryBoth(store, { idempotencyKey: "kv-minute-1" });
+    expect(await retryBoth(store, { idempotencyKey: "kv-minute-1" })).toEqual(first);
+    expect(await kv.store(store).get("n")).toBe(2);
+  });
+
+  it("writes nothing to a busy store, unless its key lasts a day", { tags: ["exhaustive"], timeout: 120_000 }, async () => {
+    const store = newName();
+    await fillStore(store);
+    expect(await retryBoth(store)).toMatchObject([TOO_LATE, TOO_LATE]);
+
+    // The library marks its own retry, here after a first attempt that never reaches the store.
+    let firstCallAtMs: number | undefined;
+    const env = intercepted((method, send) => {
+      firstCallAtMs ??= Date.now();
+      return Date.now() - firstCallAtMs < 2_400 ? new Promise(() => {}) : send(method);
+    });
+    await expect(TRANSPORTS["in a Worker"](env).store(store).increment("n")).rejects.toMatchObject(TOO_LATE);
+    expect(await kv.store(store).get("n")).toBeNull();
+
+    await retryBoth(store, { idempotencyKey: "mine" });
+    expect(await kv.store(store).get("n")).toBe(1);
+  });
+});
+
+it("a late retry goes ahead although the first response to its probe is lost", async () => {
+  let calls = 0;
+  const env = intercepted(async (method, send) => {
+    const reply = await send(method);
+    return ++calls === 1 ? new Promise(() => {}) : reply;
+  });
+  const path = { store: newName(), key: "n" };
+  const { data } = await clientOf(env).request(`POST ${STORE}/keys/{key}/increment`, { ...LATE, path, body: {} });
+  expect(data).toEqual({ value: 1 });
+  expect(calls).toBeGreaterThanOrEqual(3);
+});
