@@ -1,11 +1,11 @@
-/** @module Hosts a recipe for jobs, supplies what it leaves to the reader, and can stop it for good after any step. */
+/** @module Hosts a recipe for jobs, supplies what it leaves to the reader, and can pause it or stop it for good after any step. */
 import { patterns as realPatterns } from "../../index.ts";
 
-export { KvError } from "../../index.ts";
+export { KvError, storedName } from "../../index.ts";
 
 interface Recipe {
   fetch(request: Request, env: object, ctx: Pick<ExecutionContext, "waitUntil">): Promise<Response>;
-  scheduled(controller: null, env: object): Promise<void>;
+  scheduled(controller: { scheduledTime: number }, env: object): Promise<void>;
 }
 
 type Step = (name: string, work: () => Promise<unknown>) => Promise<unknown>;
@@ -13,34 +13,73 @@ type Step = (name: string, work: () => Promise<unknown>) => Promise<unknown>;
 const survive: Step = (_, work) => work();
 let step = survive;
 let isMailDown = false;
+let openCalls = 0;
+let simulatedMs = 0;
 const emailed: string[] = [];
+const emailedAtMs: number[] = [];
 const errors: string[] = [];
 
-const openStore = (env: object) => realPatterns(env, { deadlineMs: 30_000 }).store("recipe");
+const openKv = (env: object) => realPatterns(env, { deadlineMs: 30_000 });
+const openStore = (env: object) => openKv(env).store("recipe");
 
-/** Each call to the real store is atomic, and counts as one step. */
-export function patterns(env: object) {
-  const store = openStore(env);
+/** Each call to a real store is atomic, and counts as one step. */
+function inSteps<Target extends object>(target: Target): Target {
   const get =
     (_: object, method: string) =>
     (...args: unknown[]) =>
-      step(method, async () => await Reflect.get(store, method).apply(store, args));
-  return { store: () => new Proxy({}, { get }) };
+      step(method, async () => {
+        openCalls += 1;
+        try {
+          return await Reflect.get<object, string>(target, method).apply(target, args);
+        } finally {
+          openCalls -= 1;
+        }
+      });
+  return new Proxy(Object.create(null), { get });
 }
+
+export function patterns(env: object) {
+  const kv = openKv(env);
+  return {
+    store: () => inSteps(openStore(env)),
+    leaderboard: (...args: Parameters<typeof kv.leaderboard>) => inSteps(kv.leaderboard(...args)),
+    request: inSteps(kv).request,
+  };
+}
+
+const TICK_MS = 50;
+
+/** Waits in simulated time, which stands still during calls to a store. */
+export const scheduler = {
+  async wait(ms: number) {
+    const endsAtMs = simulatedMs + ms;
+    for (let leftMs = ms; leftMs > 0; leftMs -= TICK_MS) {
+      do await new Promise((resolve) => setTimeout(resolve, 1));
+      while (openCalls > 0);
+    }
+    simulatedMs = Math.max(simulatedMs, endsAtMs);
+  },
+};
 
 export const emailTicket = ({ userId }: { userId: string }) =>
   step("email", async () => {
     if (isMailDown || userId.startsWith("bounces")) throw new Error("The email was rejected.");
+    if (userId.startsWith("hangs")) await scheduler.wait(20_000);
     emailed.push(userId);
+    emailedAtMs.push(simulatedMs);
   });
 
 export const authenticate = ({ url }: Request) => ({ id: new URL(url).searchParams.get("user") });
+export const verifyGame = ({ url }: Request) =>
+  JSON.parse(`${new URL(url).searchParams.get("game")}`);
 export const log = { warn() {}, error: (line: string) => errors.push(line) };
 
 export function host(recipe: Recipe): ExportedHandler<object> {
   /** Returns the status, once the work after the response has ended too. */
   async function run(request: Request, env: object): Promise<number> {
-    if (request.url.includes("/cron")) return recipe.scheduled(null, env).then(() => 200);
+    const { pathname, searchParams } = new URL(request.url);
+    const scheduledTime = Number(searchParams.get("at") ?? Date.now());
+    if (pathname === "/cron") return recipe.scheduled({ scheduledTime }, env).then(() => 200);
     const background: Promise<unknown>[] = [];
     const { status } = await recipe.fetch(request, env, {
       waitUntil: (work) => void background.push(work),
@@ -52,11 +91,31 @@ export function host(recipe: Recipe): ExportedHandler<object> {
   async function handle(request: Request, env: object): Promise<unknown> {
     const { pathname, searchParams } = new URL(request.url);
     const number = (name: string) => Number(searchParams.get(name));
-    if (pathname === "/set") return openStore(env).set(`${searchParams.get("key")}`, number("to"));
+    const text = (name: string) => `${searchParams.get(name)}`;
+    if (pathname === "/set") return openStore(env).set(text("key"), JSON.parse(text("to")));
+    if (pathname === "/board")
+      return openKv(env)
+        .leaderboard(text("name"))
+        .top()
+        .then(
+          ({ total }) => total,
+          ({ code }) => code,
+        );
     if (pathname === "/state")
-      return { ...(await openStore(env).list({ limit: 1_000 })), emailed, errors };
+      return { ...(await openStore(env).list({ limit: 1_000 })), emailed, emailedAtMs, errors };
     if (pathname === "/advance") return advanceClock(number("ms"));
     isMailDown = searchParams.has("mailDown");
+    if (searchParams.has("meanwhile")) {
+      let pausedAfter: string | undefined;
+      step = pauseAfter(number("steps"), async (name) => {
+        pausedAfter = name;
+        for (const path of searchParams.getAll("meanwhile"))
+          await handle(new Request(new URL(path, request.url), { method: "POST" }), env);
+        step = survive;
+      });
+      const status = await run(request, env);
+      return pausedAfter ?? status;
+    }
     return new Promise((resolve, reject) => {
       step = searchParams.has("steps") ? dieAfter(number("steps"), resolve) : survive;
       run(request, env).then(resolve, reject);
@@ -69,6 +128,15 @@ export function host(recipe: Recipe): ExportedHandler<object> {
 function advanceClock(ms: number): void {
   const { now } = Date;
   Date.now = () => now() + ms;
+}
+
+/** The last step takes effect, but returns only after `meanwhile`, which gets its name. */
+function pauseAfter(steps: number, meanwhile: (name: string) => Promise<void>): Step {
+  let count = 0;
+  return (name, work) => {
+    count += 1;
+    return count === steps ? work().finally(() => meanwhile(name)) : work();
+  };
 }
 
 /** The last step takes effect but never returns, so not even a `catch` runs. `onDeath` gets its name. */

@@ -1,54 +1,19 @@
 /** The recipes for an outbox and for delayed jobs, as they stand on their page, stopped after each step in turn. There is no Redis. */
-import { readFileSync } from "node:fs";
-import { join } from "node:path";
-import { transform } from "esbuild";
-import { describe, expect, it, onTestFinished } from "vitest";
-import { ROOT } from "../../../../local/command-support/install-location.ts";
-import { bundleSource } from "../../../../local/testing/bundle-source.ts";
-import { moduleWorker, startMiniflare } from "../../../../local/testing/miniflare.ts";
-import { parseExamples } from "../../../../local/testing/page-examples.ts";
+import { describe, expect, it } from "vitest";
+import { startRecipe } from "./start-recipe.ts";
 
 const MINUTE_MS = 60_000;
 const HOLD_MS = 10 * MINUTE_MS;
 const DAY_MS = 86_400_000;
 
-type State = { items: { key: string; value: unknown }[]; emailed: string[]; errors: string[] };
-
-async function startRecipe(heading: string, counter: string, initial: number) {
-  const [, section = ""] = readFileSync(join(ROOT, "docs/recipes.md"), "utf8").split(
-    `## ${heading}`,
-  );
-  const recipe = parseExamples(section)[0]
-    ?.code.replace("edge-kv-patterns/durable-objects", "../../../../durable-objects/index.ts")
-    .replace("edge-kv-patterns", "./host.ts")
-    .replace("export default", "const recipe =");
-  const source = `import { authenticate, emailTicket, host, log as console } from "./host.ts";
-    ${recipe}
-    export default host(recipe);`;
-  const { code } = await transform(source, { loader: "ts" });
-  const script = await bundleSource(code, { dir: import.meta.dirname });
-  const durableObjects = { SSTABLE_STORE: { className: "SstableStore", useSQLite: true } };
-  const miniflare = startMiniflare([{ ...moduleWorker(script), durableObjects }]);
-  onTestFinished(() => miniflare.dispose());
-  /** With `?steps=`, returns the name of the last step, or the status if the recipe needed fewer steps. */
-  const post = async (path: string) =>
-    (await miniflare.dispatchFetch(`http://app${path}`, { method: "POST" })).json();
-  const state = async () => (await post("/state")) as State;
-  await post(`/set?key=${counter}&to=${initial}`);
-  return {
-    post,
-    state,
-    values: async (prefix: string) =>
-      (await state()).items.filter(({ key }) => key.startsWith(prefix)).map(({ value }) => value),
-    async cronAfter(ms: number, query = "") {
-      await post(`/advance?ms=${ms}`);
-      return await post(`/cron${query}`);
-    },
-  };
+async function startWithCounter(heading: string, counter: string, initial: number) {
+  const app = await startRecipe(heading);
+  await app.post(`/set?key=${counter}&to=${initial}`);
+  return app;
 }
 
 describe("Sell limited stock", () => {
-  const openSale = (stock: number) => startRecipe("Sell limited stock", "stock", stock);
+  const openSale = (stock: number) => startWithCounter("Sell limited stock", "stock", stock);
 
   it.for([
     ["/buy?", ["batch", "batch", "email", "delete", 201]],
@@ -92,6 +57,22 @@ describe("Sell limited stock", () => {
     expect(await values("stock")).toEqual([0]);
   });
 
+  it("retries at most four emails a second", async () => {
+    const { post, state } = await openSale(6);
+    for (let index = 0; index < 6; index += 1) await post(`/buy?user=user-${index}&mailDown`);
+    await post("/cron");
+    expect((await state()).emailedAtMs).toEqual([0, 250, 500, 750, 1_000, 1_250]);
+  });
+
+  it("moves on from emails that hang, but finishes them before the trigger ends", async () => {
+    const { post, state, values } = await openSale(3);
+    for (const user of ["hangs-1", "hangs-2", "ann"]) await post(`/buy?user=${user}&mailDown`);
+    await post("/cron");
+    const { emailed, emailedAtMs } = await state();
+    expect([emailed, emailedAtMs[0]]).toEqual([["ann", "hangs-1", "hangs-2"], 4_500]);
+    expect(await values("outbox:")).toEqual([]);
+  });
+
   it("reaches a row behind 50 stuck ones, with at most 20 emails per trigger", async () => {
     const { post, state, values, cronAfter } = await openSale(51);
     await Promise.all(Array.from({ length: 50 }, (_, index) => post(`/buy?user=bounces-${index}`)));
@@ -105,7 +86,7 @@ describe("Sell limited stock", () => {
 });
 
 describe("Run a job later", () => {
-  const openConcert = () => startRecipe("Run a job later", "seats", 5);
+  const openConcert = (seats = 5) => startWithCounter("Run a job later", "seats", seats);
 
   it("releases a hold once and on time, wherever the Worker dies", async () => {
     const { post, state, values, cronAfter } = await openConcert();
@@ -128,10 +109,47 @@ describe("Run a job later", () => {
     expect(await cronAfter(HOLD_MS, "?steps=4")).toBe("batch");
     expect(await post("/hold?user=ann")).toBe(201);
     await cronAfter(MINUTE_MS);
-    expect(await post("/book?user=ann&steps=1")).toBe("batch");
+    expect(await post("/book?user=ann&steps=2")).toBe("batch");
     await cronAfter(DAY_MS);
     expect([await post("/book?user=ann"), await post("/hold?user=ann")]).toEqual([200, 200]);
     expect([await values("seats"), await values("job:")]).toEqual([[4], []]);
+  });
+
+  it("cancels the jobs of booked seats, and releases 50 other holds with one trigger", async () => {
+    const { post, values, cronAfter } = await openConcert(55);
+    const users = Array.from({ length: 55 }, (_, index) => `user-${index}`);
+    await Promise.all(users.map((user) => post(`/hold?user=${user}`)));
+    await Promise.all(users.slice(0, 5).map((user) => post(`/book?user=${user}`)));
+    expect(await values("job:")).toHaveLength(50);
+    await cronAfter(HOLD_MS);
+    expect([await values("seats"), await values("job:")]).toEqual([[50], []]);
+  });
+
+  it.for([
+    ["/book?user=ann&steps=1&meanwhile=/cron", "get", 0],
+    ["/cron?steps=1&meanwhile=/book?user=ann", "list", 1],
+    ["/cron?steps=3&meanwhile=/book?user=ann", "entry", 1],
+  ] as const)("either books a seat or releases it in %s", async ([path, last, booked]) => {
+    const { post, values, cronAfter } = await openConcert();
+    await post("/hold?user=ann");
+    await post(`/advance?ms=${HOLD_MS}`);
+    expect(await post(path)).toBe(last);
+    await cronAfter(MINUTE_MS);
+    expect(await values("booking:")).toHaveLength(booked);
+    expect([await values("seats"), await values("job:")]).toEqual([[5 - booked], []]);
+  });
+
+  it("books and releases the holds of 0.10.0's recipe, whose IDs are not job keys", async () => {
+    const { post, values, cronAfter } = await openConcert(0);
+    for (const userId of ["ann", "bob"]) {
+      const holdId = crypto.randomUUID();
+      const queued = JSON.stringify({ job: { userId, holdId }, attempts: 0 });
+      await post(`/set?key=hold:${userId}&to="${holdId}"`);
+      await post(`/set?key=job:${Date.now()}:${crypto.randomUUID()}&to=${queued}`);
+    }
+    expect(await post("/book?user=ann")).toBe(200);
+    await cronAfter(HOLD_MS);
+    expect([await values("seats"), await values("job:")]).toEqual([[1], []]);
   });
 
   it("sets a job aside and logs it, once it has crashed ten times", async () => {
