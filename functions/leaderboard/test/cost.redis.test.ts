@@ -100,6 +100,23 @@ describe("a submit with three windows", () => {
 });
 
 describe("the number of commands that Redis runs", () => {
+  it("matches docs/backups.md for each restored entry", async ({ expect }) => {
+    const { endsAtMs } = getPeriod("monthly", toDay(Date.now()));
+    const perEntry = [];
+    for (const rankMode of ["ordinal", "dense"] as const) {
+      for (const period of [null, { window: "monthly", endsAtMs } as const]) {
+        const board = await calls().newBoard({ tie: "earliest", windows: ["monthly"], rankMode });
+        const restore = (...members: string[]) => {
+          const entries = members.map((member) => ({ ...ENTRY, member }));
+          return commands(() => restoreScores(fixture.request(), board, entries, period));
+        };
+        await restore("ann");
+        perEntry.push((await restore("bob", "cid")) - (await restore("dan")));
+      }
+    }
+    expect(perEntry).toEqual([3, 4, 4, 6]);
+  });
+
   it("matches docs/costs.md", async ({ expect }) => {
     const all = {
       submit: (board: string) => calls().submit(board, [["ann", 5]], withIdempotencyKey("k")),

@@ -2,6 +2,8 @@
 
 /** How many stores are exported or restored at a time. */
 export const STORE_CONCURRENCY = 8;
+/** How many boards are exported or imported at a time. */
+export const BOARD_CONCURRENCY = 16;
 
 /**
  * Calls `work` for each item, at most `limit` at a time. After a failure it starts no more, and throws once the running

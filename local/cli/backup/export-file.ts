@@ -90,6 +90,7 @@ export async function exportFile<Entry>(
       throw error;
     });
     warning = page.snapshotWarning;
+    if (page.warning) options.log?.(`Warning: ${file}: ${page.warning}`);
     if (page.isVoid) {
       // The saved progress describes the old lines, so a run that is killed now must not resume from it.
       deleteProgress(file);

@@ -11,7 +11,7 @@ import { COPY_OPTIONS, FILE_OPERAND, RETRY_HELP, runCopy } from "./shared-option
 const { options, operands } = readCommandLine({
   usage: commandText("export"),
   summary:
-    "Exports a pattern's data to a file, or with --all a full backup to a folder. Run the command again to resume an interrupted export.",
+    "Exports a pattern's data to a file, or with --all a full backup to a folder. After an interruption, run the command again: one file resumes, but --all starts over.",
   options: {
     ...COPY_OPTIONS,
     prefix: {
@@ -25,6 +25,7 @@ const { options, operands } = readCommandLine({
 
 Each store of bloom-sstable is exported from one snapshot, so its batches stay whole. The other
 patterns have no snapshot: records that change during the export may not agree with each other.
+If a board keeps changing and may be missing members, the export warns and exits with 0.
 
 Content types and the digits of numbers are copied exactly. Items lose their white space, escapes,
 duplicate fields and the order of fields with numeric names. If SQL has made an item larger or
@@ -37,7 +38,7 @@ the same file or folder.
 ${RETRY_HELP}
 
 A file gets its name only when it is complete. A repeated export of one file resumes if the earlier
-lines are unchanged, and otherwise starts over; --all always starts over. With --unchecked, both
+lines are unchanged, and otherwise starts over; --all starts over. With --unchecked, both
 keep what was exported, so the result has values from both runs. A store is the exception: it
 continues in its snapshot, and starts over if that has ended and the store has changed.`,
 });

@@ -4,18 +4,15 @@ import { hash32 } from "../../../shared/kernel/encoding/hash32.ts";
 import { exceedsDepth } from "../../../shared/kernel/json/exceeds-depth.ts";
 import { parseJson } from "../../../shared/kernel/json/parse-json.ts";
 import { LIMITS } from "../../../shared/limits.ts";
+import { forEachConcurrently } from "./concurrently.ts";
 import { escapeControls } from "./escape-controls.ts";
 import type { TransferOptions } from "./export-file.ts";
-import { EntryRejectedError, type Line, type PatternAdapter } from "./pattern-adapter.ts";
+import { type HashedLine, splitIntoRounds, writeRound } from "./import-steps.ts";
+import { EntryRejectedError, type PatternAdapter } from "./pattern-adapter.ts";
 import { deleteProgress, type Progress, readProgress, writeProgress } from "./progress-file.ts";
 import { detectOtherFormat, readLines } from "./read-lines.ts";
 import { reportRepeats } from "./repeated-records.ts";
 import { canResume, hasImportedLines } from "./resume-check.ts";
-
-/** Records per step. Steps are written sequentially, and an interrupted import resumes at a step boundary. */
-const RECORDS_PER_STEP = 256;
-/** Large records end a step early, which bounds the memory of stores that are restored together. */
-const STEP_CHARACTERS_MAX = 8_000_000;
 
 export interface ImportResult {
   /** The number of records written, including those written before an interruption. */
@@ -29,14 +26,8 @@ export interface ImportResult {
 
 type LineReader<Entry> = Pick<
   PatternAdapter<Entry>,
-  "convertLines" | "parse" | "nameIfSkippable" | "check"
+  "convertLines" | "parse" | "nameIfSkippable" | "check" | "sections"
 >;
-
-interface HashedLine<Entry> extends Line<Entry> {
-  /** Hash of all lines up to and including this one. */
-  readonly hash: number;
-  readonly characters: number;
-}
 
 /** @throws ServiceFailed, or an Error with a user-facing message */
 export async function importFile<Entry>(
@@ -63,14 +54,25 @@ export async function importFile<Entry>(
   const entries = readEntries(file, adapter, (sentence) => invalid.push(sentence));
   // A full backup repeats only the records that changed while it was taken.
   const lines = copy === null ? entries : reportRepeats(entries, adapter, options.log);
-  for await (const step of splitIntoSteps(lines, adapter, doneLines)) {
-    if (signal.aborted) return { records, expired, isComplete: false };
-    const skipped = await writeStep(file, step, adapter);
-    expired += skipped;
-    records += step.length - skipped;
-    const { number, hash } = step.at(-1) ?? { number: 0, hash: 0 };
-    recordProgress(options, { records, bytes: 0, next: String(number), hash });
-    onProgress(records);
+  for await (const round of splitIntoRounds(lines, adapter, doneLines)) {
+    let doneSteps = 0;
+    await writeRound(round, adapter, {
+      signal,
+      onStep(step, skipped) {
+        doneSteps += 1;
+        expired += skipped;
+        records += step.length - skipped;
+        const { number, hash } = step.at(-1) ?? { number: 0, hash: 0 };
+        recordProgress(options, { records, bytes: 0, next: String(number), hash });
+        onProgress(records);
+      },
+    }).catch((error: unknown) => {
+      // Validation cannot rule out a full store or concurrent changes.
+      const rest = round.slice(doneSteps).flat();
+      const state = `Everything before line ${rest[0]?.number} was imported, and possibly some of the next ${rest.length} records. Fix the cause, then run the command again.`;
+      throw explainRejection(file, error, state);
+    });
+    if (doneSteps < round.length) return { records, expired, isComplete: false };
   }
   recordProgress(options, null);
   return { records, expired, isComplete: true, ...(invalid.length > 0 && { invalid }) };
@@ -104,7 +106,7 @@ export async function checkFile<Entry>(
 ): Promise<Progress | null> {
   let matchesProgress = false;
   try {
-    for await (const line of readEntries(file, adapter)) {
+    for await (const line of readPrefetched(file, adapter)) {
       await adapter.check?.(line);
       matchesProgress ||= String(line.number) === progress?.next && line.hash === progress.hash;
     }
@@ -112,6 +114,20 @@ export async function checkFile<Entry>(
     throw explainRejection(file, error, "Nothing was imported.");
   }
   return matchesProgress ? progress : null;
+}
+
+async function* readPrefetched<Entry>(
+  file: string,
+  adapter: LineReader<Entry>,
+): AsyncGenerator<HashedLine<Entry>> {
+  const { sections } = adapter;
+  if (sections === undefined) return yield* readEntries(file, adapter);
+  for await (const round of splitIntoRounds(readEntries(file, adapter), { sections })) {
+    const lines = round.flat();
+    const names = new Set(lines.map(({ entry }) => sections.nameOf(entry)));
+    await forEachConcurrently(names, sections.concurrency, sections.prefetch);
+    yield* lines;
+  }
 }
 
 const explainRejection = (file: string, error: unknown, state: string): unknown =>
@@ -155,39 +171,4 @@ function findDeepField(json: unknown): string | undefined {
     exceedsDepth(value, LIMITS.jsonDepth),
   );
   return field && `${escapeControls(field[0])} is nested too deeply`;
-}
-
-async function* splitIntoSteps<Entry>(
-  lines: AsyncIterable<HashedLine<Entry>>,
-  { canSplit = () => true }: Pick<PatternAdapter<Entry>, "canSplit">,
-  doneLines: number,
-): AsyncGenerator<HashedLine<Entry>[]> {
-  let step: HashedLine<Entry>[] = [];
-  let characters = 0;
-  for await (const line of lines) {
-    if (line.number <= doneLines) continue;
-    const last = step.at(-1);
-    const isFull = step.length >= RECORDS_PER_STEP || characters >= STEP_CHARACTERS_MAX;
-    if (last !== undefined && isFull && canSplit(last.entry, line.entry)) {
-      yield step;
-      [step, characters] = [[], 0];
-    }
-    step.push(line);
-    characters += line.characters;
-  }
-  if (step.length > 0) yield step;
-}
-
-async function writeStep<Entry>(
-  file: string,
-  step: readonly Line<Entry>[],
-  adapter: PatternAdapter<Entry>,
-): Promise<number> {
-  try {
-    return await adapter.write(step);
-  } catch (error) {
-    // Validation cannot rule out a full store or concurrent changes.
-    const state = `Everything before line ${step[0]?.number} was imported, and possibly some of the next ${step.length} records. Fix the cause, then run the command again.`;
-    throw explainRejection(file, error, state);
-  }
 }

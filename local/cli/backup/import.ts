@@ -15,7 +15,7 @@ import { COPY_OPTIONS, FILE_OPERAND, RETRY_HELP, runCopy } from "./shared-option
 const { options, operands } = readCommandLine({
   usage: commandText("import"),
   summary:
-    "Imports a file into a pattern, overwriting records with the same name. --all restores a backup and keeps newer writes. Run the command again to resume an interrupted import.",
+    "Imports a file into a pattern, overwriting records with the same name. --all restores a backup and keeps newer writes. After an interruption, run the command again: one file resumes, but --all starts over.",
   options: {
     ...COPY_OPTIONS,
     store: {

@@ -33,6 +33,13 @@ export interface PatternAdapter<Entry> {
    * @throws EntryRejectedError, ServiceFailed
    */
   check?(line: Line<Entry>): Promise<void>;
+  /** Set if the file consists of independent sections, which can be imported concurrently. */
+  readonly sections?: {
+    readonly concurrency: number;
+    nameOf(entry: Entry): string;
+    /** Loads what `check` needs from the service. Called at least once before a section's lines are checked. */
+    prefetch(name: string): Promise<void>;
+  };
   /** Whether a step may end between these two entries. If not, an interrupted import resumes before `entry`. */
   canSplit?(entry: Entry, next: Entry): boolean;
   /**
@@ -70,6 +77,8 @@ export interface Page {
   readonly isStart?: boolean;
   /** If true, the current section is out of date, and must be removed from the file. */
   readonly isVoid?: boolean;
+  /** Says what the export may lack. */
+  readonly warning?: string;
   /** Set if the pages should have come from one snapshot, but do not. */
   readonly snapshotWarning?: string | undefined;
 }

@@ -481,3 +481,164 @@ describe("export and import", () => {
     ).rejects.toThrow(/line 2: the service rejected this record/);
   });
 });
+
+/** A transfer of boards whose requests pass through `intercept`. */
+function interceptedBoards(
+  prefix: string,
+  intercept: (url: string, send: (url: string) => Promise<Response>) => Promise<Response>,
+) {
+  const intercepted = createClient({
+    ...service,
+    deadlineMs: 50_000,
+    fetch: (url, init) => intercept(url, async (sent) => withCachedBody(await fetch(sent, init))),
+  });
+  return createTransfer(intercepted, { pattern: "leaderboard", store: "", prefix });
+}
+
+const linesOf = (file: string) => readFileSync(file, "utf8").trimEnd().split("\n");
+
+describe("many boards", () => {
+  const leagues = (prefix: string) =>
+    Array.from({ length: 20 }, (_, n) => `${prefix}-${10 + n}`).flatMap((board, n) => [
+      boardLine(board, n % 2 === 0 ? "earliest" : "latest"),
+      ...Array.from({ length: 30 }, (_, at) => entryLine(board, `m${at}`, at < 15 ? 2 : 1)),
+    ]);
+
+  it("are copied 16 at a time, with their ties in order", async ({ expect }) => {
+    let [open, peak] = [0, 0];
+    const peaks: number[] = [];
+    const transfer = interceptedBoards("league", async (url, send) => {
+      if (url.includes("/validate")) peaks.push(peak);
+      open += 1;
+      peak = url.includes("/validate") ? 0 : Math.max(peak, open);
+      return await send(url).finally(() => {
+        open -= 1;
+      });
+    });
+    const [input, output] = [copying("leagues-in.jsonl"), copying("leagues-out.jsonl")];
+    writeFileSync(input.file, leagues("league").join("\n"));
+    await transfer.importFrom(input);
+    const [checking, writing] = [peaks[0], peak];
+    peak = 0;
+    await transfer.exportTo(output);
+    expect({ checking, writing, reading: peak, validations: peaks.length }).toEqual({
+      checking: 16,
+      writing: 16,
+      reading: 16,
+      validations: 2,
+    });
+    expect(linesOf(output.file)).toEqual(leagues("league"));
+  });
+
+  it("resume before a board that failed, although later ones were finished", async ({ expect }) => {
+    const lines = leagues("resumed");
+    const lastWritten = Promise.withResolvers<void>();
+    let isBroken = true;
+    const transfer = interceptedBoards("resumed", async (url, send) => {
+      if (isBroken && url.endsWith("resumed-20/restore")) {
+        await lastWritten.promise;
+        return await send(url.replace("resumed-20", "missing"));
+      }
+      const response = await send(url);
+      if (url.endsWith("resumed-29/restore")) lastWritten.resolve();
+      return response;
+    });
+    const log = vi.fn();
+    const input = { ...copying("resumed-in.jsonl"), log };
+    writeFileSync(input.file, lines.join("\n"));
+    await expect(transfer.importFrom(input)).rejects.toThrow(
+      "Everything before line 257 was imported",
+    );
+    isBroken = false;
+    expect(await transfer.importFrom(input)).toMatchObject({ records: lines.length });
+    expect(log).toHaveBeenLastCalledWith(expect.stringContaining("Resuming at line 257."));
+
+    const stopping = new AbortController();
+    const output = {
+      ...copying("resumed-out.jsonl", (count) => count > 62 && stopping.abort()),
+      log,
+    };
+    await transfer.exportTo({ ...output, signal: stopping.signal });
+    await transfer.exportTo(output);
+    expect(log).toHaveBeenLastCalledWith(expect.stringContaining("Resuming at line 64."));
+    expect(linesOf(output.file)).toEqual(lines);
+  });
+});
+
+describe("a ranking of two pages", () => {
+  const fill = async (name: string, { isLastMonth = false } = {}) => {
+    const board = client.leaderboard(name, {
+      mode: "set",
+      windows: isLastMonth ? ["monthly"] : [],
+    });
+    const { endsAt } = isLastMonth
+      ? await board.top({ window: "monthly", period: "previous" })
+      : {};
+    for (let first = 1; first <= 1_100; first += 100) {
+      const scores = Array.from({ length: 100 }, (_, n) => ({
+        member: `m${first + n}`,
+        score: first + n,
+      }));
+      await board.submitAll(scores, { at: endsAt && endsAt - 1 });
+    }
+    return board;
+  };
+
+  it.for([
+    { misses: 0, leaver: null, pages: 4, members: 1_100 },
+    { misses: 2, leaver: null, pages: 5, members: 1_100 },
+    { misses: 2, leaver: "m1100", pages: 5, members: 1_100 },
+    { misses: 5, leaver: null, pages: 10, members: 1_099 },
+  ])(
+    "takes $pages requests if a member is missed $misses times and $leaver leaves",
+    async ({ misses, leaver, ...expected }, { expect }) => {
+      const name = `climbed-${misses}-${leaver}`;
+      const board = await fill(name);
+      let pages = 0;
+      const transfer = interceptedBoards(name, async (url, send) => {
+        if (!url.includes("/top")) return await send(url);
+        pages += 1;
+        // The member is always on the page that is not being read.
+        if (pages <= 2 * misses) await board.submit("m1", url.includes("cursor=") ? 9_000 : 1);
+        if (leaver && pages === 2) await board.remove(leaver);
+        return await send(url);
+      });
+      const output = { ...copying(`${name}.jsonl`), log: vi.fn() };
+      expect(await transfer.exportTo(output)).toMatchObject({ isComplete: true });
+      expect({ pages, members: linesOf(output.file).length - 1 }).toEqual(expected);
+      const warning = expect.stringContaining(`the board ${name} may be missing members`);
+      expect(output.log.mock.calls).toEqual(expected.members < 1_100 ? [[warning]] : []);
+    },
+  );
+
+  it("is exported once if its period ends between two passes", async ({ expect }) => {
+    await (await fill("midnight", { isLastMonth: true })).submit("early", 1);
+    let pages = 0;
+    const transfer = interceptedBoards("midnight", (url, send) => {
+      const isBeforeMidnight = url.includes("period=current") && ++pages <= 2;
+      return send(isBeforeMidnight ? url.replace("period=current", "period=previous") : url);
+    });
+    expect(await transfer.exportTo(copying("midnight.jsonl"))).toMatchObject({
+      records: 1 + 2 * 1_101,
+    });
+    expect(pages).toBe(4);
+  });
+
+  it("is read ahead only in part if its entries are large", async ({ expect }) => {
+    const metadata = "x".repeat(1_000);
+    const entries = Array.from({ length: 1_001 }, (_, n) =>
+      JSON.stringify({ board: "heavy", member: `m${n}`, score: 1, metadata }),
+    );
+    await imported("leaderboard", [boardLine("heavy", "earliest"), ...entries]);
+    let pages = 0;
+    const transfer = interceptedBoards("heavy", (url, send) => {
+      if (url.includes("/top")) pages += 1;
+      return send(url);
+    });
+    const pagesRead: number[] = [];
+    const output = copying("heavy.jsonl", (count) => count > 0 && pagesRead.push(pages));
+    await transfer.exportTo(output);
+    expect(pagesRead).toEqual([1, 1, 2, 3, 4]);
+    expect(linesOf(output.file).slice(1)).toEqual(entries);
+  });
+});

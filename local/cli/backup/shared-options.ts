@@ -124,15 +124,20 @@ export async function runCopy(params: CopyArguments, handlers: CopyHandlers): Pr
       onProgress,
       signal: stopping.signal,
     });
-    log(isComplete ? text : `${text} Stopped. Run the command again to resume.`);
+    log(isComplete ? text : `${text} Stopped. ${describeRerun(params)}`);
     if (!isComplete) process.exitCode = 1;
   } catch (error) {
     if (!(error instanceof Error)) throw error;
     const isTransient = error instanceof ServiceFailed && error.isTransient;
-    log(isTransient ? `${error.message} Run the command again to resume.` : error.message);
+    log(isTransient ? `${error.message} ${describeRerun(params)}` : error.message);
     process.exitCode =
       error instanceof CopyArgumentError || error instanceof ServiceNotFoundError ? EXIT_USAGE : 1;
   }
+}
+
+function describeRerun({ command, options: { all, anew, unchecked } }: CopyArguments): string {
+  const startsOver = anew || (all && (command === "import" || !unchecked));
+  return `Run the command again to ${startsOver ? "start over" : "resume"}.`;
 }
 
 async function runTransfer(

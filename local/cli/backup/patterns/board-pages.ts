@@ -1,22 +1,15 @@
 /**
  * @module
- * Reads all boards of a running service with their entries, page by page.
- *
- * While a ranking is being read, a member whose score improves can move past the cursor and be missed. A ranking with
- * several pages is therefore read twice, and the second pass adds the entries that the first pass missed.
+ * Reads the list of boards and each board's entries, page by page.
  *
  * If a board is reset or one of its periods ends during the export, the board is read again from the start.
  */
 
 import { exactData } from "../../../../shared/kernel/json/lossless-numbers.ts";
-import {
-  type AdapterOptions,
-  type Page,
-  type PatternAdapter,
-  ServiceFailed,
-} from "../pattern-adapter.ts";
+import { type AdapterOptions, type Page, ServiceFailed } from "../pattern-adapter.ts";
 import { hash52 } from "../resume-check.ts";
 import type { TargetClient } from "../target-client.ts";
+import { createMemberTally, type MemberTally, PASSES_MAX } from "./member-tally.ts";
 
 export const WINDOWS = ["daily", "weekly", "monthly"] as const;
 
@@ -30,7 +23,7 @@ type Ranking =
     };
 
 /** The position of the next page. Serialized as JSON, it is the export's cursor. */
-interface BoardCursor {
+export interface BoardCursor {
   /** The cursor for the next page of the board list, or null after the last page. */
   readonly list: string | null;
   /** The boards that remain to be read. The first may be partly read. */
@@ -39,60 +32,46 @@ interface BoardCursor {
   readonly rankings: readonly Ranking[] | null;
   /** The cursor within the first remaining ranking. */
   readonly cursor: string | null;
-  /** True during the second pass over the ranking. */
-  readonly isAgain?: boolean;
+  /** When that ranking's period ends, once a page of it has been read. */
+  readonly endsAt?: number | undefined;
 }
 
-const INITIAL_CURSOR: BoardCursor = { list: "", boards: [], rankings: null, cursor: null };
+export const INITIAL_CURSOR: BoardCursor = { list: "", boards: [], rankings: null, cursor: null };
 
-export function createBoardReader(
-  client: TargetClient,
-  adapterOptions: AdapterOptions,
-): Required<Pick<PatternAdapter<unknown>, "read" | "resume">> {
-  const written = createWrittenBoards();
-  return {
-    async read(text) {
-      const position = text === "" ? INITIAL_CURSOR : (JSON.parse(text) as BoardCursor);
-      const { next, lines, ...page } = await readPage(
-        { ...adapterOptions, client, written },
-        position,
-      );
-      const isLast = next.list === null && next.boards.length === 0;
-      const newLines = lines.filter((line) => written.add(line));
-      return { ...page, lines: newLines, next: isLast ? null : JSON.stringify(next) };
-    },
-    resume: written.add,
-  };
-}
-
-type BoardPage = Omit<Page, "next"> & { readonly next: BoardCursor };
+export type BoardPage = Omit<Page, "next"> & { readonly next: BoardCursor };
 
 interface ReaderContext extends AdapterOptions {
   readonly client: TargetClient;
   readonly written: WrittenBoards;
 }
 
-async function readPage(source: ReaderContext, position: BoardCursor): Promise<BoardPage> {
-  const { client } = source;
-  const [board] = position.boards;
-  if (board === undefined) return await readNames(source, position);
-  const [ranking] = position.rankings ?? [];
-  if (ranking === undefined) return await readDefinition(source, board, position);
-  return await readEntries(client, { board, ranking, place: position });
+/** Reads the page at a position. Each call must continue where the last one ended. */
+export type PageReader = (position: BoardCursor) => Promise<BoardPage>;
+
+export function createPageReader(source: ReaderContext, board: string): PageReader {
+  let tally = createMemberTally();
+  return async (position) => {
+    const [ranking] = position.rankings ?? [];
+    if (ranking === undefined) return await readDefinition(source, board, position);
+    const page = await readEntries(source.client, { board, ranking, position, tally });
+    if (page.next.rankings?.[0] !== ranking) tally = createMemberTally();
+    return page;
+  };
 }
 
 /**
  * Reads the next page of board names. In a large database, a board can appear on two pages, so exported boards are
  * skipped.
  */
-async function readNames(
+export async function readNames(
   { client, prefix, written }: ReaderContext,
   { list }: BoardCursor,
 ): Promise<BoardPage> {
   const query = { prefix, cursor: list ?? "", limit: PAGE_SIZE };
   const { data, error } = await client.request("GET /leaderboard/boards", { query });
   if (data === undefined) throw new ServiceFailed(error);
-  const boards = data.boards.map(({ board }) => board).filter((board) => !written.has(board));
+  const names = new Set(data.boards.map(({ board }) => board));
+  const boards = [...names].filter((board) => !written.has(board));
   return { lines: [], next: { ...INITIAL_CURSOR, list: data.cursor, boards } };
 }
 
@@ -141,7 +120,8 @@ export function getResetTime(board: {
 interface RankingPageRequest {
   readonly board: string;
   readonly ranking: Ranking;
-  readonly place: BoardCursor;
+  readonly position: BoardCursor;
+  readonly tally: MemberTally;
 }
 
 /** Error codes which mean that the board was deleted, recreated or reset, or that a period ended between two pages. */
@@ -149,19 +129,23 @@ const BOARD_CHANGED_CODES: readonly string[] = ["no_such_board", "no_such_window
 
 async function readEntries(
   client: TargetClient,
-  { board, ranking, place: position }: RankingPageRequest,
+  { board, ranking, position, tally }: RankingPageRequest,
 ): Promise<BoardPage> {
-  const { cursor, rankings, isAgain = false } = position;
+  const { list, boards, cursor, rankings } = position;
   const response = await client.request("GET /leaderboard/boards/{board}/top", {
     path: { board },
     query: { ...ranking, limit: PAGE_SIZE, ...(cursor === null ? {} : { cursor }) },
   });
-  if (BOARD_CHANGED_CODES.includes(response.error?.code ?? "")) {
-    const { list, boards } = position;
+  // A new pass starts without a cursor, so the service cannot tell that the period has ended since the last one.
+  const hasPeriodEnded =
+    response.data !== undefined &&
+    position.endsAt !== undefined &&
+    position.endsAt !== response.data.endsAt;
+  if (hasPeriodEnded || BOARD_CHANGED_CODES.includes(response.error?.code ?? "")) {
     return { isVoid: true, lines: [], next: { ...INITIAL_CURSOR, list, boards } };
   }
   if (response.data === undefined) throw new ServiceFailed(response.error);
-  const { entries, endsAt, cursor: next } = await exactData(response);
+  const { entries, total, endsAt, cursor: next } = await exactData(response);
   const period =
     endsAt === undefined
       ? {}
@@ -169,13 +153,20 @@ async function readEntries(
   const lines = entries.map(({ member, score, metadata }) =>
     JSON.stringify({ board, ...period, member, score, ...(endsAt === undefined && { metadata }) }),
   );
-  if (next !== null) return { lines, next: { ...position, cursor: next } };
-  const hasMultiplePages = cursor !== null;
-  if (hasMultiplePages && !isAgain)
-    return { lines, next: { ...position, cursor: null, isAgain: true } };
+  const members = entries.map(({ member }) => member);
+  const verdict = tally({ members, total, isFirst: cursor === null, isLast: next === null });
+  if (verdict === "continue") return { lines, next: { ...position, cursor: next, endsAt } };
   const rest = rankings?.slice(1) ?? [];
-  const nextRankingCursor = { ...position, rankings: rest, cursor: null, isAgain: false };
-  return { lines, next: rest.length > 0 ? nextRankingCursor : advanceToNextBoard(position) };
+  return {
+    lines,
+    next:
+      rest.length > 0
+        ? { list, boards, rankings: rest, cursor: null }
+        : advanceToNextBoard(position),
+    ...(verdict === "incomplete" && {
+      warning: `the board ${board} may be missing members, because it kept changing while it was read ${PASSES_MAX} times. Export it again when it is less busy.`,
+    }),
+  };
 }
 
 /**

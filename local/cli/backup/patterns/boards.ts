@@ -13,6 +13,8 @@ import type { Operations } from "../../../../shared/client/index.ts";
 import { asRecord } from "../../../../shared/kernel/as-record.ts";
 import { parseExactly } from "../../../../shared/kernel/json/lossless-numbers.ts";
 import { LIMITS } from "../../../../shared/limits.ts";
+import { BOARD_CONCURRENCY } from "../concurrently.ts";
+import { groupAdjacent } from "../group-adjacent.ts";
 import {
   type AdapterOptions,
   describeConflict,
@@ -24,7 +26,8 @@ import {
   validate,
 } from "../pattern-adapter.ts";
 import type { TargetClient } from "../target-client.ts";
-import { createBoardReader, WINDOWS } from "./board-pages.ts";
+import { WINDOWS } from "./board-pages.ts";
+import { createBoardReader } from "./board-reader.ts";
 import { type BoardHistory, createScoreWriter } from "./board-scores.ts";
 import {
   anyText,
@@ -86,6 +89,11 @@ export function createBoardsAdapter(
       return hasPeriodEnded ? null : [`${getRankingId(entry)} ${entry.member}`, `${entry.score}`];
     },
     check: validator.check,
+    sections: {
+      concurrency: BOARD_CONCURRENCY,
+      nameOf: ({ board }) => board,
+      prefetch: validator.loadBoard,
+    },
     // On a board with `tie: "latest"`, equal scores are written in reverse order, so they must stay in one step.
     canSplit: (entry, next) =>
       validator.boards.get(entry.board)?.tie !== TIE_LATEST ||
@@ -93,11 +101,11 @@ export function createBoardsAdapter(
       entry["score"] !== next["score"],
     async write(lines) {
       let skipped = 0;
-      for (const group of groupByRanking(
-        lines.filter(({ number }) => !validator.replaced.has(number)),
+      const current = lines.filter(({ number }) => !validator.replaced.has(number));
+      for (const group of groupAdjacent(current, (one, next) =>
+        isSameRanking(one.entry, next.entry),
       )) {
         const [first] = group;
-        if (first === undefined) continue;
         if (!isEntryLine(first)) {
           await createBoard(client, first, adapterOptions);
           continue;
@@ -129,21 +137,22 @@ function createValidator(client: TargetClient, adapterOptions: AdapterOptions) {
   /** Numbers of the backup's lines that a later line for the same member supersedes. Their scores must not be added. */
   const replaced = new Set<number>();
   let members = { of: "", lines: new Map<string, number>() };
+  /** Thousands of boards may share a definition, which the service needs to see only once. */
+  const validDefinitions = new Set<string>();
+  const loadBoard = async (board: string) => {
+    if (boards.has(board)) return;
+    const response = await client.request("GET /leaderboard/boards/{board}", { path: { board } });
+    boards.set(board, getStored(response, adapterOptions));
+  };
   const check = async (line: Line<LeaderboardLine>) => {
     const { board } = line.entry;
-    if (!boards.has(board)) {
-      boards.set(
-        board,
-        getStored(
-          await client.request("GET /leaderboard/boards/{board}", { path: { board } }),
-          adapterOptions,
-        ),
-      );
-    }
     const stored = boards.get(board) ?? null;
     if (!isEntryLine(line)) {
       const body = toDefinition(line.entry);
-      await validate(client, line, { operation: "leaderboard.put-board", body });
+      const text = JSON.stringify(body);
+      if (!validDefinitions.has(text))
+        await validate(client, line, { operation: "leaderboard.put-board", body });
+      validDefinitions.add(text);
       const windows = WINDOWS.filter((window) => body.windows?.includes(window));
       const wanted = { rankMode: "ordinal" as const, ...body, windows };
       const withDefaultTimeZone = (one: object) => ({ timeZone: "UTC", ...one });
@@ -177,7 +186,7 @@ function createValidator(client: TargetClient, adapterOptions: AdapterOptions) {
     replaced.add(members.lines.get(member) ?? 0);
     members.lines.set(member, line.number);
   };
-  return { boards, replaced, check };
+  return { boards, replaced, loadBoard, check };
 }
 
 function toDefinition(line: Record<string, unknown>): Definition {
@@ -207,18 +216,6 @@ const isSameRanking = (one: LeaderboardLine, other: LeaderboardLine): boolean =>
   other.member !== undefined &&
   getRankingId(one) === getRankingId(other);
 
-/** Groups consecutive lines of the same ranking. A board definition forms its own group. */
-function groupByRanking(lines: readonly Line<LeaderboardLine>[]): Line<LeaderboardLine>[][] {
-  const groups: Line<LeaderboardLine>[][] = [];
-  for (const line of lines) {
-    const last = groups.at(-1);
-    const before = last?.at(-1);
-    if (last && before && isSameRanking(before.entry, line.entry)) last.push(line);
-    else groups.push([line]);
-  }
-  return groups;
-}
-
 async function createBoard(
   client: TargetClient,
   line: Line<LeaderboardLine>,
@@ -237,11 +234,6 @@ async function createBoard(
  * is otherwise preserved: a member whose score changed during the export has a second line, which must be written last.
  */
 function toSubmissionOrder(lines: readonly Line<EntryLine>[]): readonly Line<EntryLine>[] {
-  const runs: Line<EntryLine>[][] = [];
-  for (const line of lines) {
-    const run = runs.at(-1);
-    if (run?.[0]?.entry.score === line.entry.score) run.push(line);
-    else runs.push([line]);
-  }
+  const runs = groupAdjacent(lines, (one, next) => one.entry.score === next.entry.score);
   return runs.flatMap((run) => run.toReversed());
 }
