@@ -290,10 +290,10 @@ export class Compactor {
       return {
         async next() {
           blocks += 1;
-          if (blocks % BLOCKS_PER_SLICE === 0) {
+          if (blocks === BLOCKS_PER_SLICE || valueBytes >= sliceBytes) {
             // A large value makes its block many times the usual size.
             const slices = Math.max(1, valueBytes / sliceBytes);
-            valueBytes = 0;
+            [blocks, valueBytes] = [0, 0];
             await pause(slices);
           }
           const entries = await run.next();

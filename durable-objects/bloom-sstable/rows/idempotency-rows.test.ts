@@ -33,3 +33,28 @@ describe("the stored results of a flushed log", () => {
     expect(await placesAfterFlush(ops.slice(500))).toEqual([3, 5]);
   });
 });
+
+describe("the cleanup of results", () => {
+  it("deletes a burst of rejections in steps", ({ expect }) => {
+    const sql = nodeSql();
+    const rows = new OpRows(sql);
+    for (let at = 0; at < 1_500; at += 1) rows.keep([opUntil(10, `w${at}`)], []);
+    rows.keep([opUntil(30, "live")], []);
+    const step = () => [rows.forget(20), sql.all("SELECT 1 FROM ops").length];
+    expect([...step(), ...step()]).toEqual([true, 501, false, 1]);
+  });
+
+  it("retains only the last million batches", ({ expect }) => {
+    const sql = nodeSql();
+    const rows = new OpRows(sql);
+    const ids = ["first", "second", "last"];
+    rows.keep(
+      [],
+      ids.map((id) => opUntil(30, id)),
+    );
+    // Moves the last batch to number 1,000,001.
+    sql.run("UPDATE batches SET rowid = 2000001 + copy WHERE name = 'last'");
+    rows.forget(20);
+    expect(ids.filter((id) => rows.batch(id, 20) !== null)).toEqual(["second", "last"]);
+  });
+});

@@ -49,6 +49,22 @@ describe("while the clock is frozen, as on Cloudflare", () => {
     );
   });
 
+  it("a compaction of a few large values yields between them", async ({ expect }) => {
+    let yields = 0;
+    const sleep = async () => {
+      yields += 1;
+    };
+    const store = new TestStore({ sql: nodeSql(), clock, sleep });
+    for (const letter of "ab") {
+      for (const key of KEYS.slice(0, 3)) await store.put(key, letter.repeat(200 * KIB));
+      await store.lsm.flush();
+    }
+    store.lsm.compactAll({ dropsDamage: false });
+    yields = 0;
+    await store.rest();
+    expect(yields).toBe(6);
+  });
+
   it("verify stops at its byte limit, and later calls check the rest", async ({ expect }) => {
     const { store } = await uncompacted();
     await store.rest();

@@ -18,7 +18,11 @@ const JOBS = Array.from({ length: 330 }, (_, at) => `job:${1_000 + at}`);
 async function storeWithDeadJobs(how: "deleted" | "expired") {
   let nowMs = 1_000_000;
   const random = seededRandom(2);
-  const store = new TestStore({ sql: nodeSql(), settings, clock: () => nowMs });
+  let isAlarmSet = false;
+  const onWork = () => {
+    isAlarmSet = true;
+  };
+  const store = new TestStore({ sql: nodeSql(), settings, clock: () => nowMs, onWork });
   for (let at = 0; at < 300; at += 1) {
     await store.put(`${at % 2 ? "booking" : "user"}:${random()}`, "x".repeat(4 * KIB));
     await store.rest();
@@ -27,6 +31,7 @@ async function storeWithDeadJobs(how: "deleted" | "expired") {
   if (how === "expired") nowMs += 2_000;
   else for (const key of JOBS) await store.put(key, null);
   await store.rest();
+  isAlarmSet = false;
   const { state, rows } = store.lsm.internals;
   /** Visits arrive as fast as compaction takes steps. Returns the number of flushes. */
   const visit = async (count: number, deletedKeys: readonly string[] = []) => {
@@ -38,7 +43,9 @@ async function storeWithDeadJobs(how: "deleted" | "expired") {
         ...deletedKeys.map((key) => store.put(key, null)),
       ]);
       await store.list("job:", "job;", 20);
-      await store.lsm.work();
+      // Waits for the list's background task.
+      await store.lsm.removeOrphans();
+      if (isAlarmSet) isAlarmSet = await store.lsm.work();
     }
     return state.generation - before;
   };
@@ -73,10 +80,34 @@ describe("a range that is listed after every write", () => {
     expect(rows.metadata.compactions).toBeGreaterThan(compactions);
   });
 
+  it("is cleared of large deleted values, although other values keep expiring", async ({
+    expect,
+  }) => {
+    let nowMs = 1_000_000;
+    // As in a large store, the deletes hide too little to cause a flush.
+    const large = { ...DEFAULT_SIZES, tableBytes: 8_192 * KIB };
+    const store = new TestStore({ sql: nodeSql(), settings: large, clock: () => nowMs });
+    const jobs = JOBS.slice(0, 19);
+    for (const key of jobs) await store.put(key, "x".repeat(250_000));
+    for (let at = 1; at <= 50; at += 1)
+      await store.write({ key: `session:${at}`, text: "1", ttlMs: at * 1_000 });
+    await store.lsm.flush();
+    store.lsm.compactAll({ dropsDamage: false });
+    for (const key of jobs) await store.put(key, null);
+    for (let at = 0; at < 8; at += 1) {
+      nowMs += 1_000;
+      await store.list("job:", "job;", 20);
+      await store.lsm.work();
+    }
+    expect(store.lsm.internals.state.tableBytes).toBeLessThan(10 * KIB);
+  });
+
   it("does not fill level 0 while damage halts compaction", async ({ expect }) => {
     const { store, state, rows, visit, skipsManyKeys } = await storeWithDeadJobs("deleted");
-    const table = state.levels[1]?.at(-1)?.id ?? "";
+    const table = state.levels[2]?.[0]?.id ?? "";
     await store.storage.remove([table]);
+    await store.put("a", "1");
+    await store.lsm.flush();
     store.lsm.compactAll({ dropsDamage: false });
     await store.rest();
     expect(rows.metadata.damage).toMatchObject({ table });

@@ -56,6 +56,12 @@ export class SpaceGuard {
     this.#deps = deps;
   }
 
+  /** Whether writes that add data have to wait for garbage collection, according to the last measurement. */
+  get isExhausted(): boolean {
+    const { state, headroom, settings } = this.#deps;
+    return headroom.isShort || state.tableBytes >= settings.storeBytes;
+  }
+
   /** Returns why the write must be rejected, or null if it may proceed. */
   async rejection(incoming: IncomingWrite): Promise<Stalled | StoreFull | null> {
     const { state, rows, headroom, compactor, clock, sleep, collect, freeTables, onWork } =
