@@ -100,14 +100,14 @@ describe("the lab's arguments", () => {
       ),
     ).toBe(false);
     const target = await resolveTarget(
-      { url: "https://kv.example.com/path", key: "k", dataDir: "/nonexistent" },
+      { url: "https://kv.example.com/api/kv/", key: "k", dataDir: "/nonexistent" },
       () => {},
       running,
     );
     expect(target).toMatchObject({
       kind: "remote",
-      name: "kv.example.com",
-      url: "https://kv.example.com",
+      name: "kv.example.com/api/kv",
+      url: "https://kv.example.com/api/kv",
     });
   });
 });

@@ -11,7 +11,7 @@ import { type OwnStack, startOwnStack } from "./stack/own-stack.ts";
 
 export interface Target {
   readonly kind: "local" | "remote";
-  /** Display name: `local stack`, or the host and port of any other target. */
+  /** Display name: `local stack`, or the host, port and path of any other target. */
   readonly name: string;
   readonly url: string;
   readonly key: string;
@@ -102,6 +102,8 @@ function createUrlTarget(url: string, options: TargetOptions): Target {
     return running !== null && isSameServer(running.url, origin) ? running : null;
   };
   const matchingStack = stack();
+  // A gateway may serve the service below a path. The local stack never does.
+  const path = matchingStack === null ? parsed.pathname.replace(/(?<!\/)\/+$/, "") : "";
   const key = options.key ?? matchingStack?.key;
   if (key === undefined) {
     throw new TargetError(
@@ -110,8 +112,8 @@ function createUrlTarget(url: string, options: TargetOptions): Target {
   }
   return {
     kind: isLoopback(url) ? "local" : "remote",
-    name: matchingStack === null ? parsed.host : LOCAL_STACK_NAME,
-    url: origin,
+    name: matchingStack === null ? parsed.host + path : LOCAL_STACK_NAME,
+    url: origin + path,
     key,
     stack,
     restartWorker: null,
