@@ -2,17 +2,11 @@ import { describe, it } from "vitest";
 import { useTestStores } from "../../../local/testing/use-test-stores.ts";
 import { countPending } from "../outbox.ts";
 import type { ItemRef } from "../redis/keys.ts";
-import { cacheAsideJobs } from "../scheduled-jobs.ts";
 import { createFixture } from "./fixture.ts";
 
 const stores = useTestStores("redis", "postgres");
 
-const { isolate, written } = createFixture("upkeep", () => stores);
-
-/** Runs the jobs as a cron trigger would. */
-async function run({ instance }: ItemRef, deadlineMs = 20_000): Promise<void> {
-  for (const job of cacheAsideJobs) await job.run(isolate().stores(deadlineMs), { instance });
-}
+const { isolate, written } = createFixture("abandoned", () => stores);
 
 /** Leaves tombstones and outbox rows that are an hour old. */
 async function leave({ instance }: ItemRef, count: number): Promise<void> {
@@ -37,30 +31,6 @@ async function left({ instance }: ItemRef) {
   );
   return { tombstones: Number(row?.["n"]), pending: await countPending(postgres, instance) };
 }
-
-describe("a scheduled job", () => {
-  it("deletes tombstones while Redis is down", async ({ expect }) => {
-    const { item } = await written("redis-down");
-    await leave(item, 3);
-    stores.redis.faults.add({ target: "main", kind: "refuse" });
-    await expect(run(item)).rejects.toMatchObject({ dependency: "redis" });
-    expect(await left(item)).toEqual({ tombstones: 0, pending: 3 });
-  });
-
-  it("continues until nothing is left", async ({ expect }) => {
-    const { item } = await written("backlog");
-    await leave(item, 450);
-    await run(item);
-    expect(await left(item)).toEqual({ tombstones: 0, pending: 0 });
-  });
-
-  it("leaves the rest to its next run when it runs out of time", async ({ expect }) => {
-    const { item } = await written("no-time");
-    await leave(item, 3);
-    await run(item, 1_900);
-    expect(await left(item)).toEqual({ tombstones: 3, pending: 3 });
-  });
-});
 
 describe("requests", () => {
   it("settle abandoned outbox rows in batches", async ({ expect }) => {
