@@ -8,6 +8,8 @@ import { exportedNames } from "./exported-names.ts";
 import type { CurrentNames } from "./names.ts";
 
 const COMMENT = /^\s*(?:\/\/|\/?\*)/;
+/** Matches `textSetting(env, "NAME"`, `env["NAME"]` and `env.NAME`. */
+const SETTING_READ = /\benv\)?(?:,\s+"|\["|\??\.)([A-Z_]+)/g;
 
 const captures = (text: string, pattern: RegExp) =>
   [...text.matchAll(pattern)].map(([, captured = ""]) => captured);
@@ -16,7 +18,13 @@ export function currentNames(): CurrentNames {
   const manual = manualNames();
   const mentioned = manual.filter(({ isMentioned }) => isMentioned).map(({ name }) => name);
   return {
-    promised: [...exportedNames(), ...errorCodes(), ...commandNames(), ...mentioned],
+    promised: [
+      ...exportedNames(),
+      ...errorCodes(),
+      ...settingNames(),
+      ...commandNames(),
+      ...mentioned,
+    ],
     manual: manual.map(({ name }) => name),
   };
 }
@@ -25,6 +33,23 @@ export function currentNames(): CurrentNames {
 function errorCodes(): string[] {
   const page = readRepositoryFile("docs/errors.md");
   return captures(page, /^\| \*\*`(\w+)`\*\*/gm).map((code) => `error ${code}`);
+}
+
+/** A setting counts if the manual lists it and the code reads it, so renaming it in either place is a break. */
+function settingNames(): string[] {
+  const code = productLines(/^(?:shared\/config|local\/cli\/init\/templates)\//).join("\n");
+  const read = new Set(captures(code, SETTING_READ));
+  const firstCells = captures(readRepositoryFile("docs/configuration.md"), /^\| ([^|]+)/gm);
+  const listed = captures(firstCells.join(), /`(\w+)`/g);
+  return listed.filter((name) => read.has(name)).map((name) => `setting ${name}`);
+}
+
+/** Returns the product's lines of code, without comments. */
+function productLines(pathPattern: RegExp): string[] {
+  return repositoryPaths()
+    .filter((path) => pathPattern.test(path) && !/\btest(?:ing)?\b|^local\/build\//.test(path))
+    .flatMap((path) => readRepositoryFile(path).split("\n"))
+    .filter((line) => !COMMENT.test(line));
 }
 
 function commandNames(): string[] {
@@ -38,13 +63,8 @@ function commandNames(): string[] {
 
 /** A message mentions a heading as `"Lost nodes" in docs/recovery.md`, or as `docs/recovery.md#lost-nodes`. */
 function manualNames(): { name: string; isMentioned: boolean }[] {
-  const paths = repositoryPaths();
-  const lines = paths
-    .filter((path) => /\.(?:tsx?|sql|toml)$/.test(path))
-    .filter((path) => !/\btest(?:ing)?\b|^local\/build\//.test(path))
-    .flatMap((path) => readRepositoryFile(path).split("\n"))
-    .filter((line) => line.includes(".md") && !COMMENT.test(line));
-  return paths
+  const lines = productLines(/\.(?:tsx?|sql|toml)$/).filter((line) => line.includes(".md"));
+  return repositoryPaths()
     .filter((path) => path.endsWith(".md") && path.includes("/"))
     .flatMap((page) => {
       const mentions = lines.filter((line) => line.includes(page)).join("\n");

@@ -1,9 +1,10 @@
-/** @module Asks the compiler for the package's exports, and for the members of its interfaces and type aliases. */
+/** @module Asks the compiler for the package's exports, and for the members of its types. */
 import { join } from "node:path";
 import {
   API,
   type Checker,
   SymbolFlags,
+  type Type,
   type Symbol as TypeSymbol,
 } from "typescript/unstable/sync";
 import { entryPoints } from "../../build/entry-points.ts";
@@ -13,6 +14,8 @@ const CONFIG = join(ROOT, "local/build/api-reference/tsconfig.library.json");
 
 /** The members of this interface are the service's routes. Nobody implements it, so it may grow. */
 const ROUTES = "Operations";
+/** Leaves out the path's parameters, which are part of the route's name. */
+const ROUTE_FIELD = /^(?:input\.(?:query|headers|body)|data)\./;
 
 /** Returns lines of `names.txt`. */
 export function exportedNames(): string[] {
@@ -44,22 +47,46 @@ function typeNames(checker: Checker, entry: string, exported: TypeSymbol): strin
   const symbol = exported.flags & SymbolFlags.Alias ? checker.getAliasedSymbol(exported) : exported;
   if (!(symbol.flags & SymbolFlags.Type)) return [];
   const owner = `${entry} ${exported.name}`;
-  const members = symbol.flags & SymbolFlags.Class ? [] : ownMembers(checker, symbol);
+  const members = ownMembers(checker, checker.getDeclaredTypeOfSymbol(symbol));
   return [
     `type ${owner}`,
-    ...members.map(({ name, flags }) => {
-      if (exported.name === ROUTES) return `route ${name}`;
+    ...members.flatMap((member) => {
+      const { name, flags } = member;
+      if (exported.name === ROUTES) {
+        const paths = fieldPaths(checker, checker.getTypeOfSymbol(member));
+        const fields = paths.filter((path) => ROUTE_FIELD.test(path));
+        return [`route ${name}`, ...fields.map((path) => `field ${name} ${path}`)];
+      }
       // The compiler's name for a symbol key ends with an ID that changes between runs.
       const key = name.replace(/^__@(\w+)@\d+$/, "[$1]");
+      if (symbol.flags & SymbolFlags.Class)
+        return key.includes("#") ? [] : `member ${owner}.${key}`;
       return `${flags & SymbolFlags.Optional ? "optional" : "required"} ${owner}.${key}`;
     }),
   ];
 }
 
+/** Lists the paths to a type's fields, such as `data.items.key`, through its arrays, records and unions. */
+function fieldPaths(checker: Checker, type: Type | undefined): string[] {
+  const pathsOf = (types: readonly Type[]) => types.flatMap((one) => fieldPaths(checker, one));
+  if (type === undefined) return [];
+  if (type.isUnionType() || type.isIntersectionType()) return pathsOf(type.getTypes() ?? []);
+  if (!type.isObjectType()) return [];
+  const elements = checker.getIndexInfosOfType(type).map(({ valueType }) => valueType);
+  const fields = checker.isArrayLikeType(type) ? [] : ownMembers(checker, type);
+  return [
+    ...pathsOf(elements),
+    ...fields.flatMap((field) => [
+      field.name,
+      ...fieldPaths(checker, checker.getTypeOfSymbol(field)).map((path) => `${field.name}.${path}`),
+    ]),
+  ];
+}
+
 /** Leaves out what a type inherits from a dependency, whose updates would otherwise count as breaks. */
-function ownMembers(checker: Checker, symbol: TypeSymbol): TypeSymbol[] {
+function ownMembers(checker: Checker, type: Type): TypeSymbol[] {
   return checker
-    .getPropertiesOfType(checker.getDeclaredTypeOfSymbol(symbol))
+    .getPropertiesOfType(type)
     .filter(
       ({ declarations }) => !declarations.some(({ path }) => path.includes("/node_modules/")),
     );

@@ -7,6 +7,9 @@
  * | `value ./client createClient`, `type ./client Kv` | The entry point exports it |
  * | `required ./client Kv.lock` | The member exists. A listed type has no other required members |
  * | `optional ./client CallOptions.signal` | The member exists, and is optional |
+ * | `member ./session-store CurrentSession.end` | The class has this public member |
+ * | `field GET /tenants data.cursor` | The route has this field in its `input` or `data` |
+ * | `setting LOCK_STORE` | The code reads it, and `docs/configuration.md` lists it |
  * | `route GET /metrics`, `error no_leader` | The service has it |
  * | `command import`, `option import --scale` | `--help` shows it |
  * | `page docs/recovery.md`, `heading docs/recovery.md Lost nodes` | It exists, because a message refers to it |
