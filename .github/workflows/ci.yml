@@ -13,7 +13,17 @@ concurrency:
   cancel-in-progress: ${{ github.event_name == 'pull_request' }}
 
 jobs:
+  # Together, these jobs do what .ci/run does on one machine.
   test:
+    name: ${{ matrix.command }}
+    strategy:
+      fail-fast: false
+      matrix:
+        command:
+          - npm run check -- --no-tests
+          - npm test -- --all -- --shard=1/3
+          - npm test -- --all -- --shard=2/3
+          - npm test -- --all -- --shard=3/3
     runs-on: ubuntu-24.04
     timeout-minutes: 30
     steps:
@@ -26,6 +36,8 @@ jobs:
           node-version: 20
           cache: npm
       - run: sudo apt-get update && sudo apt-get install -y --no-install-recommends redis-server
-      - run: .ci/run
+      - run: npm install
+      - run: ${{ matrix.command }}
         env:
           CHROMIUM_PATH: /usr/bin/google-chrome
+          REQUIRE_BROWSER: "1"

@@ -24,12 +24,13 @@ const LONG_RUNS = {
   REDLOCK_TURNS: "1000",
   COOKIES: "10000",
   EDITS: "10000",
+  DAY_STEP: "1",
 };
 
 const { options } = readCommandLine({
   usage: "npm run nightly",
   summary:
-    "Runs tests for hours: real frameworks, generated clients, Hono 5, simulations, checkers, long runs and real faults.",
+    "Runs tests for hours: real frameworks, generated clients, migration tools, Hono 5, simulations, checkers, long runs and real faults.",
   options: {
     seeds: { kind: "number", value: "N", default: 10_000, help: "seeds for each simulation" },
     minutes: {
@@ -95,6 +96,17 @@ const torture = (pattern: string): Step => ({
 process.exitCode = await runSteps([
   tests("frameworks", ["test/frameworks/"], { FRAMEWORKS: "all" }),
   tests("generated clients", ["test/generated-clients/"], { GENERATED_CLIENTS: "1" }),
+  {
+    name: "migration tools",
+    command: [
+      process.execPath,
+      join(ROOT, "local/cli/exec/main.ts"),
+      "--single-database",
+      "--",
+      "sh",
+      join(ROOT, "local/stack/neon-http/test/tools.sh"),
+    ],
+  },
   tests("Hono 5", honoTests, { HONO: "5" }),
   tests("properties", testsWith(["fast-check"]), { PROPERTY_SEED: String(randomInt(2 ** 31)) }),
   tests("checkers", [CHECKERS], { SEEDS: String(HISTORIES) }),

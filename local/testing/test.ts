@@ -4,16 +4,18 @@
  * the exit code is 0 only if none failed.
  */
 import { readCommandLine } from "../command-support/command-line.ts";
+import { ROOT } from "../command-support/install-location.ts";
 import { ensureRedisServer } from "../stack/dependencies/redis-server.ts";
 import { REQUIREMENTS } from "./requirements.ts";
 import { EXHAUSTIVE_TAG } from "./runner/exhaustive.ts";
-import { rerunFailedFiles } from "./runner/rerun.ts";
+import { rerunFailedFiles, withoutShard } from "./runner/rerun.ts";
 import { runVitest } from "./runner/run-vitest.ts";
 import {
   CRASHED_RUN,
   countTests,
   type RunResult,
   skippedLines,
+  slowestFileLines,
   summaryLine,
 } from "./runner/test-count.ts";
 
@@ -56,6 +58,7 @@ const omitsSlowTests = !all && project === null && testName === null && operands
 const run = (await ensureRedisServer(log)) ? await runTests() : CRASHED_RUN;
 const count = countTests(run);
 process.exitCode = count.failed === 0 ? 0 : 1;
+if (all && run.files.length > 0) log(["Slowest files:", ...slowestFileLines(run, ROOT)].join("\n"));
 logWhatDidNotRun(run);
 log(summaryLine(count));
 
@@ -75,7 +78,8 @@ async function runTests(): Promise<RunResult> {
   // The files come first, because an option without a value would consume the next argument.
   const first = await runVitest([...operands, ...args]);
   if (strict) return first;
-  return await rerunFailedFiles(first, { runAlone: (path) => runVitest([path, ...args]), log });
+  const runAlone = (path: string) => runVitest([path, ...withoutShard(args)]);
+  return await rerunFailedFiles(first, { runAlone, log });
 }
 
 function logWhatDidNotRun(result: RunResult): void {

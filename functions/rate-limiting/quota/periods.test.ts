@@ -113,6 +113,8 @@ describe("months that start on a named day", () => {
   const NOVEMBER_2027 = 2027 * 12 + 10;
   const pad = (number: number) => String(number).padStart(2, "0");
 
+  // The cache has a TTL of one day, so each midnight computes its periods again. The weekly run checks them all.
+  const DAY_STEP = Number(process.env["DAY_STEP"] ?? 13);
   // Santiago and Havana change their clocks at midnight, and Lord Howe by half an hour.
   const ZONES = [
     "Europe/Berlin",
@@ -131,11 +133,14 @@ describe("months that start on a named day", () => {
     for (const resetDay of DAYS) {
       const starts = midnights.map((days) => days[resetDay - 1] ?? days.at(-1) ?? 0);
       const calendar = { period: "month", timeZone, resetDay } as const;
-      // Each period from December 2027 to January 2029, at its first and last millisecond and at every midnight.
+      // Each period from December 2027 to January 2029, at its first and last millisecond and at some of its midnights.
       for (let i = 1; i <= 14; i += 1) {
         const [fromMs = 0, untilMs = 0] = starts.slice(i);
         const expected = { first: NOVEMBER_2027 + i - 1, startsMs: starts.slice(i - 1, i + 4) };
-        const inside = midnights.flat().filter((ms) => fromMs <= ms && ms < untilMs);
+        const inside = midnights
+          .flat()
+          .filter((ms) => fromMs <= ms && ms < untilMs)
+          .filter((_, day) => day % DAY_STEP === 0);
         expect(periodsAround(calendar, untilMs - 1), `${resetDay}`).toEqual(expected);
         // Another customer's day must not be served from the cache.
         cachedPeriods({ ...calendar, resetDay: 32 - resetDay }, fromMs);

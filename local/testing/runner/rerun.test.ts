@@ -17,14 +17,25 @@ const failOnce = () => expect(isFirst, "the store stalled").toBe(false);
 const PASSES = `it("passes", () => {});\n`;
 const FAILS_ONCE = `it("fails once", failOnce);\n`;
 
-function start(files: readonly string[], { options = [] as string[], config = {} } = {}) {
+function start(
+  files: readonly string[],
+  { options = [] as string[], passedOn = [] as string[], config = {} } = {},
+) {
   const dir = createTempDir();
   symlinkSync(join(ROOT, "node_modules"), join(dir, "node_modules"));
   const test = { tags: [{ name: "race" }], cache: false, maxWorkers: 1, isolate: false, ...config };
   writeFileSync(join(dir, "vitest.config.mjs"), `export default ${JSON.stringify({ test })};`);
   const pathOf = (index: number) => join(dir, `sample-${index}.test.ts`);
   for (const [index, code] of files.entries()) writeFileSync(pathOf(index), HEAD + code);
-  const args = [join(ROOT, "local/testing/test.ts"), "--all", ...options, "--", "--root", dir];
+  const args = [
+    join(ROOT, "local/testing/test.ts"),
+    "--all",
+    ...options,
+    "--",
+    "--root",
+    dir,
+    ...passedOn,
+  ];
   const child = spawn(process.execPath, args, { env: { ...process.env, NO_COLOR: "1" } });
   onTestFinished(() => void child.kill());
   const printed = { stdout: "", stderr: "" };
@@ -57,6 +68,11 @@ describe("npm test", () => {
     expect(result.stdout.match(/Passed only.*/g)).toEqual([
       "Passed only the second time: sample-0.test.ts > fails once",
     ]);
+  });
+
+  it("reruns a file of a shard", async ({ expect }) => {
+    const result = await run([FAILS_ONCE, FAILS_ONCE], { passedOn: ["--shard", "2/2"] });
+    expect([result.lastLine, result.runs.sort()]).toEqual(["1 passed, 0 failed", [0, 2]]);
   });
 
   it("reruns five files, and fails if one test always fails", async ({ expect }) => {

@@ -35,6 +35,11 @@ export async function rerunFailedFiles(
   return run;
 }
 
+/** Removes `--shard` and its value from Vitest's arguments, because it rejects more shards than files. */
+export function withoutShard(args: readonly string[]): readonly string[] {
+  return args.filter((arg, at) => !/^--shard(?:=|$)/.test(arg) && args[at - 1] !== "--shard");
+}
+
 function failedFiles({ files }: RunResult): readonly FileResult[] {
   return files.filter((file) => failedTests(file).length > 0);
 }

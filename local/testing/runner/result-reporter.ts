@@ -27,6 +27,7 @@ function fileResult(file: TestModule): FileResult {
     path: file.moduleId,
     hasError: [file, ...file.children.allSuites()].some((suite) => suite.errors().length > 0),
     tests: [...file.children.allTests()].map(testResult),
+    durationMs: file.diagnostic().duration,
   };
 }
 

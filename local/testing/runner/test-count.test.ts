@@ -4,6 +4,7 @@ import {
   countTests,
   type FileResult,
   skippedLines,
+  slowestFileLines,
   summaryLine,
   type TestResult,
 } from "./test-count.ts";
@@ -65,4 +66,16 @@ describe("summaryLine", () => {
   it("is the summary line that CI parses", ({ expect }) => {
     expect(summaryLine({ passed: 12, failed: 3 })).toBe("12 passed, 3 failed");
   });
+});
+
+it("lists the twenty slowest files, slowest first", ({ expect }) => {
+  const files = Array.from({ length: 25 }, (_, at) => {
+    return { path: `/root/${at}.test.ts`, hasError: false, tests: [], durationMs: 1_000 * at };
+  });
+  const lines = slowestFileLines({ files, hasError: false, wasInterrupted: false }, "/root");
+  expect([lines.length, lines[0], lines.at(-1)]).toEqual([
+    20,
+    "  24 s  24.test.ts",
+    "   5 s  5.test.ts",
+  ]);
 });

@@ -2,6 +2,7 @@
  * @module
  * Counts passed, failed and skipped tests. Any error that prevents a test from running counts as a failure.
  */
+import { relative } from "node:path";
 
 export interface TestResult {
   readonly name: string;
@@ -16,6 +17,8 @@ export interface FileResult {
   /** Whether the file failed to load, or a `beforeAll` or `afterAll` hook threw. */
   readonly hasError: boolean;
   readonly tests: readonly TestResult[];
+  /** The time of its tests and hooks, beside the files that ran with it. */
+  readonly durationMs?: number;
 }
 
 export interface RunResult {
@@ -62,6 +65,17 @@ export function skippedLines(
     counts.set(reason, (counts.get(reason) ?? 0) + 1);
   }
   return [...counts].map(([reason, count]) => `${count} skipped: ${reason}.`);
+}
+
+const SLOWEST_FILES = 20;
+
+/** Lists the slowest files, with paths relative to `root`. */
+export function slowestFileLines({ files }: RunResult, root: string): readonly string[] {
+  return files
+    .map(({ path, durationMs = 0 }) => ({ path: relative(root, path), durationMs }))
+    .sort((a, b) => b.durationMs - a.durationMs)
+    .slice(0, SLOWEST_FILES)
+    .map(({ path, durationMs }) => `${(durationMs / 1_000).toFixed(0).padStart(4)} s  ${path}`);
 }
 
 export function summaryLine({ passed, failed }: TestCount): string {

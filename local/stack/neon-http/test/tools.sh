@@ -1,14 +1,15 @@
 #!/bin/sh
-# Tries the tools that are too large to be installed with the project against a running stack: drizzle-kit and Prisma, with
-# two migrations each, and psql if there is one. Takes a minute or two, needs the network, and leaves two tables.
+# Tests the local Postgres with tools that are too large to install with the project: drizzle-kit and Prisma, with two
+# migrations each, and psql if it is installed. It needs the network, so only `npm run nightly` runs it.
 #
-#   npm start                               in one shell
-#   sh local/stack/neon-http/test/tools.sh        in another
+#   npm run exec -- --single-database -- sh local/stack/neon-http/test/tools.sh
 set -eu
-stack=$(cd "$(dirname "${1:-.local/stack.json}")" && pwd)/stack.json
-DATABASE_URL=$(node -p 'require(process.argv[1]).postgres.url' "$stack")
+case $DATABASE_URL in
+  *@127.0.0.1:* | *@localhost:*) ;;
+  *) echo "This script changes tables, so DATABASE_URL must be that of a local stack." >&2 && exit 1 ;;
+esac
 CHECKPOINT_DISABLE=1
-export DATABASE_URL CHECKPOINT_DISABLE
+export CHECKPOINT_DISABLE
 folder=$(mktemp -d)
 trap 'rm -rf "$folder"' EXIT
 cd "$folder"
