@@ -163,7 +163,7 @@ The package includes these pages. A running service describes its HTTP API at \`
 - [Getting started](docs/getting-started.md): installation, secrets and Durable Objects
 - [Concepts](${CONCEPTS}): failures, batching, tenants, names and lists
 - [API reference](docs/api.md): an index of the functions, methods, options and errors
-- [Recipes](docs/recipes.md): logins, deleting an account, plans, an outbox and delayed jobs
+- [Recipes](docs/recipes.md): logins, deleting an account, plans, an outbox, delayed jobs and weekly prizes
 - [Frameworks](docs/frameworks.md): SvelteKit, Next.js, Astro, React Router and Nuxt
 - [Tests](docs/testing.md): your Worker under Vitest
 - [Key-value methods](docs/key-value.md): conditions, expiry, bytes and limits
