@@ -6,6 +6,7 @@ import * as z from "zod";
 import { PARTITIONS_MAX } from "../../../shared/protocols/line-streams/limits.ts";
 import { implicitConstraint } from "../../http/openapi/implicit-constraint.ts";
 import { IDEMPOTENCY_KEY } from "../../http/request/headers.ts";
+import { Time } from "../../http/request/time.ts";
 import { BATCH_MAX, DELAYED_MS_MAX } from "../produce.ts";
 import { delay } from "./durations.ts";
 
@@ -35,27 +36,10 @@ const DelayMs = delay(DELAYED_MS_MAX).meta({
     "How long the message waits before any group receives it. It is then appended after everything sent so far. A negative delay counts as 0. Default: 0",
 });
 
-const TIME_FORMAT_ERROR = {
-  error: "must be a time in Unix milliseconds, or in ISO 8601 with a zone: 2026-12-24T18:00:00Z",
-};
-/**
- * The earliest accepted `deliverAt`, in the year 2001. A lower value is most likely in seconds, and its message would
- * be delivered immediately by mistake.
- */
-const TIME_MS_MIN = 1e12;
-
-const DeliverAt = z
-  .union(
-    [
-      z.number(TIME_FORMAT_ERROR).min(TIME_MS_MIN, TIME_FORMAT_ERROR),
-      z.iso.datetime({ offset: true, ...TIME_FORMAT_ERROR }),
-    ],
-    TIME_FORMAT_ERROR,
-  )
-  .meta({
-    description:
-      "Instead of `delayMs`: when the message is due, in Unix milliseconds or ISO 8601. At most 366 days ahead. A time in the past means now",
-  });
+const DeliverAt = Time.meta({
+  description:
+    "Instead of `delayMs`: when the message is due, in Unix milliseconds or ISO 8601. At most 366 days ahead. A time in the past means now",
+});
 
 const hasAtMostOneDueTime = (message: {
   readonly delayMs?: unknown;

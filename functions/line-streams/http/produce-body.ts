@@ -2,6 +2,7 @@
  * @module
  * Converts the body of a produce request into messages, and their positions into a response.
  */
+import { toTimeMs } from "../../http/request/time.ts";
 import { type MessagePosition, messageId } from "../message-id.ts";
 import { DELAYED_MS_MAX, type NewMessage } from "../produce.ts";
 import { PAYLOAD_BYTES_MAX } from "./message-schema.ts";
@@ -36,7 +37,7 @@ export function parseMessages(
     key: key ?? null,
     payload: payloads[index] ?? "null",
     delayMs,
-    deliverAtMs: deliverAt === undefined ? undefined : toTimeMs(deliverAt),
+    deliverAtMs: deliverAt === undefined ? undefined : Math.ceil(toTimeMs(deliverAt)),
   }));
   const messagePath = (index: number) => (body.messages ? `body.messages.${index}` : "body");
   const oversizedIndex = messages.findIndex(({ payload }) => isTooLarge(payload));
@@ -47,10 +48,6 @@ export function parseMessages(
   if (tooFarAheadIndex >= 0)
     return { kind: "too_late", at: `${messagePath(tooFarAheadIndex)}.deliverAt` };
   return { kind: "messages", messages };
-}
-
-function toTimeMs(time: number | string): number {
-  return typeof time === "string" ? Date.parse(time) : Math.ceil(time);
 }
 
 function isTooLarge(text: string): boolean {

@@ -17,6 +17,7 @@ import {
   mapList,
   roundDurations,
   splitOptions,
+  toWireTime,
 } from "../methods/options.ts";
 import { type PageOptions, type Pages, paginate } from "../methods/pages.ts";
 import { groupDispatcher, type TopicDefinition, topicDispatcher } from "./topic-definition.ts";
@@ -319,8 +320,7 @@ function createTopic(
 
 function toWire({ deliverAt, ...message }: OutgoingMessage) {
   jsonValue("The payload", message.payload);
-  const time = typeof deliverAt === "object" ? Number(deliverAt) : deliverAt;
-  return { ...roundDurations(message), deliverAt: time };
+  return { ...roundDurations(message), deliverAt: toWireTime(deliverAt) };
 }
 
 function createGroup(
