@@ -42,7 +42,7 @@ describe("a sleeping consumer", () => {
   });
 });
 
-it("a reassignment does not create a declared group", async ({ expect }) => {
+it("a reassignment fails before a declared group's first message", async ({ expect }) => {
   const { name } = createConsumedTopic();
   const { body } = await call("POST", `${name}/groups/g/reassign`, {
     body: { from: "worker", to: "now" },
