@@ -143,6 +143,7 @@ it.for(["store", "ring", "quorum", "shards", "items"] as const)(
     const evictable = scheduler.wait(2 * FIRST_ATTEMPT_TIMEOUT_MS + RESULT_MARGIN_MS);
 
     if (pattern === "store") await fillStore(key);
+    await evictable;
     let writes = 0;
     const keepBusy = async (_: unknown, caller: number) => {
       const random = seededRandom(inject("propertySeed") + caller);
@@ -152,8 +153,7 @@ it.for(["store", "ring", "quorum", "shards", "items"] as const)(
         if ((await run(keys, kind)) === "done" && kind !== "read") writes += 1;
       }
     };
-    await Promise.all([evictable, ...Array.from({ length: CALLERS }, keepBusy)]);
-    await run(direct, "set");
+    await Promise.all(Array.from({ length: CALLERS }, keepBusy));
     // If the key still remembered the witness, which is newer than the held writes, this would be a mismatch.
     await expect(direct.set(key, "other", { idempotencyKey: "witness", ifVersion: "none" })).rejects.toMatchObject({ code: "precondition_failed" });
 

@@ -12,6 +12,12 @@ const LATE = { query: { lateRetry: "true" } } as const;
 const TOO_LATE = { code: "retry_too_late", outcome: "unknown", retryable: false };
 const STORE = "/bloom-sstable/stores/{store}";
 
+/** Adds exactly this many entries to the writes that a key of the shards remembers. */
+async function addRejections(key: string, count: number) {
+  const reject = () => expect(kv.shards.set(key, 0, { ifVersion: "none" })).rejects.toMatchObject({ status: 412 });
+  await Promise.all(Array.from({ length: count }, reject));
+}
+
 describe.for([
   ["store", `${STORE}/keys/{key}`],
   ["ring", "/coordinator-ring/keys/{key}"],
@@ -58,13 +64,14 @@ it("a late retry finds a write that was applied after an earlier probe, although
   const input = { ...LATE, path: { key }, body: "1", idempotencyKey: "k" };
   const retry = () => request("PUT /sharding-replica/keys/{key}", input);
   const { data } = await retry();
-  await Promise.all(Array.from({ length: DEDUP_ENTRIES_MAX - 3 }, () => kv.shards.set(key, 2)));
+  await addRejections(key, DEDUP_ENTRIES_MAX - 3);
   expect(await retry()).toMatchObject({ data });
 });
 
 it("a late retry of mset writes its quiet keys once, and leaves a busy one alone", async () => {
   const [quiet, busy] = [newName(), newName()];
-  await Promise.all(Array.from({ length: DEDUP_ENTRIES_MAX }, () => kv.shards.set(busy, "newer")));
+  await kv.shards.set(busy, "newer");
+await addRejections(busy, DEDUP_ENTRIES_MAX);
   const body = { items: [quiet, busy].map((key) => ({ key, valueBase64: "MQ==" })) };
   const retry = () => request("POST /sharding-replica/mset", { ...LATE, body, idempotencyKey: "k" });
   const { data } = await retry();
