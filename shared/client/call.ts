@@ -36,9 +36,14 @@ import {
   unusableParameter,
 } from "./request.ts";
 import { type ApiResult, noResponse, readResponse } from "./response.ts";
-import { asLateRetry, needsRetryWindow, retryWindow, waitForWindowMs } from "./retry-window.ts";
 import {
-  isKeyValueWrite,
+  asLateRetry,
+  mayBeForgotten,
+  needsRetryWindow,
+  retryWindow,
+  waitForWindowMs,
+} from "./retry-window.ts";
+import {
   isRead,
   isSafeToRetry,
   isStream,
@@ -260,21 +265,15 @@ export async function send(
 }
 
 /** Returns the last attempt's problem, with an outcome that accounts for all attempts. */
-function finalProblem(
-  error: Problem,
-  { idempotencyKey, route, url }: ApiRequest,
-  mayHaveApplied: boolean,
-): Problem {
+function finalProblem(error: Problem, request: ApiRequest, mayHaveApplied: boolean): Problem {
+  const { idempotencyKey, route, url } = request;
   const isUnknown = mayHaveApplied && error.outcome !== "applied" && !error.neverApplied;
-  // The key may have forgotten the write, so another retry could not settle it, and might apply it again.
-  const mayBeForgotten =
-    error.code === "retry_too_late" ||
-    (isUnknown && error.status === 412 && isKeyValueWrite(route));
+  const isRetryUnsafe = isUnknown && mayBeForgotten(request, error);
   const isUnsupported = error.code === "no_such_endpoint" || error.code === "method_not_allowed";
   return {
     ...error,
     ...(isUnknown && { outcome: "unknown" }),
-    ...(idempotencyKey !== undefined && !mayBeForgotten && { idempotencyKey }),
+    ...(isRetryUnsafe ? { retryable: false } : idempotencyKey !== undefined && { idempotencyKey }),
     ...(isUnsupported && {
       detail: `${new URL(url).origin} has no operation "${route}". Update the service, add the pattern to its tooling mount, or check the address.`,
     }),

@@ -14,10 +14,14 @@ afterEach(() => void vi.useRealTimers());
 type Step = () => Promise<Response>;
 
 const hang: Step = () => new Promise(() => {});
-const dropAfter = (ms: number): Step => () =>
-  new Promise((_, reject) => setTimeout(reject, ms, new TypeError("fetch failed")));
-const fail = (status: number, members: object): Step => async () =>
-  Response.json({ status, detail: "", retryable: status >= 500, ...members }, { status });
+const dropAfter =
+  (ms: number): Step =>
+  () =>
+    new Promise((_, reject) => setTimeout(reject, ms, new TypeError("fetch failed")));
+const fail =
+  (status: number, members: object): Step =>
+  async () =>
+    Response.json({ status, detail: "", retryable: status >= 500, ...members }, { status });
 
 /** A service without keys, whose writes take these steps in order, and then succeed. */
 function scripted(steps: readonly Step[]) {
@@ -84,6 +88,7 @@ it.for<[Route, Input, boolean]>([
 
 it.for([
   fail(409, { code: "retry_too_late", outcome: "unknown" }),
+  fail(503, { code: "too_many_ops", outcome: "not_applied", retryAfterMs: 9_000 }),
   fail(412, { code: "precondition_failed", outcome: "not_applied" }),
 ])("a write that may have been forgotten invites no further retry: %#", async (rejection) => {
   const { error } = await write([hang, rejection]);

@@ -10,6 +10,7 @@
  */
 import { MINUTE_KEY_PREFIX } from "../kernel/idempotency.ts";
 import { RETRY_WINDOW_MS_MIN, TIMER_SLACK_MS } from "./limits.ts";
+import type { Problem } from "./problem.ts";
 import type { ApiRequest, AttemptsInDoubt } from "./request.ts";
 import { isKeyValueWrite } from "./routes.ts";
 
@@ -39,6 +40,17 @@ export function waitForWindowMs(
   const { leftMs } = retryWindow(inDoubt, retryAtMs - TIMER_SLACK_MS);
   const afterwardsMs = endsAtMs - retryAtMs - leftMs;
   return leftMs < Math.min(RETRY_WINDOW_MS_MIN, afterwardsMs) ? leftMs : 0;
+}
+
+/**
+ * Whether the last error of a write with an unknown outcome suggests that its key may forget it. The caller's own retry
+ * could then apply it again, or would settle nothing.
+ */
+export function mayBeForgotten(request: ApiRequest, { code }: Problem): boolean {
+  if (code === "too_many_ops" || code === "contended") return needsRetryWindow(request);
+  return (
+    code === "retry_too_late" || (code === "precondition_failed" && isKeyValueWrite(request.route))
+  );
 }
 
 export function asLateRetry(request: ApiRequest): ApiRequest {

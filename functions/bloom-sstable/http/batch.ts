@@ -78,11 +78,13 @@ export async function writeBatch(call: StoreCall & RetriedCall, requestBody: Bat
       return stub.writeBatchIf({ operations: [deletion], op: probe.op, isBrief, expiresAtMs });
     });
   const isRetainedForADay = idempotencyKey !== undefined && !isBrief;
-  const reply = isRetainedForADay
-    ? await sendBatch()
-    : await writeUnlessForgotten(call, { op, condition: { kind: "none" } }, (sent, isProbe) =>
-        isProbe ? sendProbe(sent) : sendBatch(),
-      );
+  const canMatchOnlyOnce = operations.some((item) => item.condition?.kind === "version");
+  const reply =
+    isRetainedForADay || canMatchOnlyOnce
+      ? await sendBatch()
+      : await writeUnlessForgotten(call, { op, condition: { kind: "none" } }, (sent, isProbe) =>
+          isProbe ? sendProbe(sent) : sendBatch(),
+        );
   if (reply instanceof ErrorReply) return reply;
   // As for a single increment, a rejection means that no earlier attempt took effect either.
   const written = reply.kind === "ambiguous" && increments.length > 0 ? reply.rejection : reply;

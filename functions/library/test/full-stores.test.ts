@@ -115,13 +115,20 @@ async function dataOf<Data>(
 }
 
 describe("a full Redis", () => {
-  for (const pattern of ["ring", "quorum", "shards"] as const) {
+  for (const [pattern, id] of [
+    ["ring", "coordinator-ring"],
+    ["quorum", "quorum-consistency"],
+    ["shards", "sharding-replica"],
+  ] as const) {
     it(`accepts writes again after keys of the ${pattern} are deleted`, async () => {
       const space = kv[pattern];
       const write: Write = (options) => space.set("new", 1, options);
       await inTurn(KEYS, (key) => space.set(key, LARGE));
       await fillRedis(write);
       expect(await space.get("k0")).toBe(LARGE);
+      const lateRetry = { path: { key: "k1" }, query: { lateRetry: "true" } } as const;
+      await dataOf(kv.request(`DELETE /${id}/keys/{key}`, lateRetry));
+      expect(await space.get("k1")).toBeNull();
       await inTurn(KEYS, (key) => space.delete(key));
       await expectFreed(write);
       expect(await space.get("k0")).toBeNull();

@@ -88,6 +88,8 @@ export interface KeyedRecord {
 
 export interface RecordsRequest extends ExpiringRequest {
   readonly records: readonly KeyedRecord[];
+  /** The records belong to a delete, so a full node accepts them. If it was rejected, they still have a value. */
+  readonly isDeletion?: boolean | undefined;
 }
 
 export type AcceptReply =

@@ -76,6 +76,8 @@ export interface RingClient {
   readonly subrequestLimit?: { isReached: boolean };
   /** Records whether a full node has rejected part of this call. */
   readonly sizeLimit?: { isReached: boolean };
+  /** Whether the call deletes a key, which must also work on full nodes. */
+  readonly isDeletion?: boolean;
 }
 
 /**

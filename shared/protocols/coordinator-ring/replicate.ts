@@ -28,7 +28,12 @@ export async function replicate(
   const send = async (node: string) => {
     const minEpoch = minEpochOf(configuration, node);
     const reply = await sendWithSkewRetry(client.attempts, expiresAtMs, (expiresAtMs) =>
-      client.nodes.accept(node, { ...request, minEpoch, expiresAtMs }),
+      client.nodes.accept(node, {
+        ...request,
+        minEpoch,
+        expiresAtMs,
+        isDeletion: client.isDeletion,
+      }),
     );
     if (reply.kind === "forked") client.map.reportRollback(partition, configuration);
     return reply;

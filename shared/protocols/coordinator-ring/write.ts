@@ -58,7 +58,10 @@ export interface RingWriteResult {
 export async function writeRecord(client: RingClient, write: RingWrite): Promise<RingWriteResult> {
   const sizeLimit = { isReached: false };
   try {
-    return await writeUntilDeadline({ ...client, sizeLimit }, write);
+    return await writeUntilDeadline(
+      { ...client, sizeLimit, isDeletion: write.content === null },
+      write,
+    );
   } catch (error) {
     // Report a full node only after the write has failed for good, because a node with free space may take over before
     // the deadline.

@@ -11,7 +11,12 @@ import { FIRST_ATTEMPT_TIMEOUT_MS } from "../../../../shared/client/limits.ts";
 import type { Values } from "../../../../shared/client/patterns/key-value.ts";
 import { History, type PendingCall } from "../../../../shared/histories/history.ts";
 import { checkLinearizable } from "../../../../shared/histories/linearizability.ts";
-import { type Condition, type KeyValueCall, type KeyValueResult, registerModel } from "../../../../shared/histories/register-model.ts";
+import {
+  type Condition,
+  type KeyValueCall,
+  type KeyValueResult,
+  registerModel,
+} from "../../../../shared/histories/register-model.ts";
 import { RESULT_MARGIN_MS } from "../../../../shared/kernel/idempotency.ts";
 import { seededRandom } from "../../../../shared/kernel/seeded-random.ts";
 import service from "../../../index.ts";
@@ -96,7 +101,11 @@ function createRecorder(key: string) {
       async update() {
         await keys.update<string>(key, (old) => {
           pending?.notApplied();
-          begin({ kind: "write", value, only: old === null ? { kind: "absent" } : { kind: "value", value: old } });
+          begin({
+            kind: "write",
+            value,
+            only: old === null ? { kind: "absent" } : { kind: "value", value: old },
+          });
           return value;
         });
         pending?.ended({ kind: "done" });
@@ -122,7 +131,12 @@ it.for(["store", "ring", "quorum", "shards", "items"] as const)(
   async (pattern, { annotate }) => {
     const key = newName();
     const open = (fetch: Fetch): Keys => {
-      const kv = createClient({ url: "http://x", key: inject("apiKey"), fetch, deadlineMs: 50_000 });
+      const kv = createClient({
+        url: "http://x",
+        key: inject("apiKey"),
+        fetch,
+        deadlineMs: 50_000,
+      });
       return pattern === "store" ? kv.store(key) : kv[pattern];
     };
     const { history, run } = createRecorder(key);
@@ -155,7 +169,9 @@ it.for(["store", "ring", "quorum", "shards", "items"] as const)(
     };
     await Promise.all(Array.from({ length: CALLERS }, keepBusy));
     // If the key still remembered the witness, which is newer than the held writes, this would be a mismatch.
-    await expect(direct.set(key, "other", { idempotencyKey: "witness", ifVersion: "none" })).rejects.toMatchObject({ code: "precondition_failed" });
+    await expect(
+      direct.set(key, "other", { idempotencyKey: "witness", ifVersion: "none" }),
+    ).rejects.toMatchObject({ code: "precondition_failed" });
 
     for (const { kind, link, outcome } of held) {
       await prepareFor(kind);
@@ -167,7 +183,9 @@ it.for(["store", "ring", "quorum", "shards", "items"] as const)(
     const operations = history.operations();
     const unknown = operations.filter(({ ended }) => ended === null).length;
     await annotate(`${pattern}: ${unknown} of ${operations.length} outcomes are unknown`);
-    expect(checkLinearizable(registerModel, operations, { stepsMax: 1_000_000 })).toEqual({ kind: "linearizable" });
+    expect(checkLinearizable(registerModel, operations, { stepsMax: 1_000_000 })).toEqual({
+      kind: "linearizable",
+    });
     for (const { outcome } of held) expect(await outcome).toBe("unknown");
   },
 );

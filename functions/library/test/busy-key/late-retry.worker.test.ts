@@ -14,7 +14,8 @@ const STORE = "/bloom-sstable/stores/{store}";
 
 /** Adds exactly this many entries to the writes that a key of the shards remembers. */
 async function addRejections(key: string, count: number) {
-  const reject = () => expect(kv.shards.set(key, 0, { ifVersion: "none" })).rejects.toMatchObject({ status: 412 });
+  const reject = () =>
+    expect(kv.shards.set(key, 0, { ifVersion: "none" })).rejects.toMatchObject({ status: 412 });
   await Promise.all(Array.from({ length: count }, reject));
 }
 
@@ -37,7 +38,10 @@ describe.for([
     expect((await keys.entry(key)) === null).toBe(method === "DELETE");
     await keys.set(key, "newer");
     const second = await retry();
-    expect([second.data, second.response?.headers.get("Idempotency-Replayed")]).toEqual([first.data, "true"]);
+    expect([second.data, second.response?.headers.get("Idempotency-Replayed")]).toEqual([
+      first.data,
+      "true",
+    ]);
     if (method === "PUT") expect((await retry("2")).error?.code).toBe("idempotency_mismatch");
     expect(await keys.get(key)).toBe("newer");
   });
@@ -71,9 +75,10 @@ it("a late retry finds a write that was applied after an earlier probe, although
 it("a late retry of mset writes its quiet keys once, and leaves a busy one alone", async () => {
   const [quiet, busy] = [newName(), newName()];
   await kv.shards.set(busy, "newer");
-await addRejections(busy, DEDUP_ENTRIES_MAX);
+  await addRejections(busy, DEDUP_ENTRIES_MAX);
   const body = { items: [quiet, busy].map((key) => ({ key, valueBase64: "MQ==" })) };
-  const retry = () => request("POST /sharding-replica/mset", { ...LATE, body, idempotencyKey: "k" });
+  const retry = () =>
+    request("POST /sharding-replica/mset", { ...LATE, body, idempotencyKey: "k" });
   const { data } = await retry();
   expect(data).toMatchObject({ items: [{ status: 201 }, { status: 503, outcome: "unknown" }] });
   expect((await retry()).data).toEqual(data);
@@ -86,10 +91,17 @@ describe("a late retry of an increment or a batch", () => {
     [`POST ${STORE}/batch`, { operations: [], increments: [{ key: "n" }] }],
   ];
   const retryBoth = (store: string, input: Input = {}) =>
-    Promise.all(WRITES.map(async ([route, body]) => {
-      const { data, error } = await request(route, { ...LATE, ...input, path: { store, key: "n" }, body });
-      return error ?? data;
-    }));
+    Promise.all(
+      WRITES.map(async ([route, body]) => {
+        const { data, error } = await request(route, {
+          ...LATE,
+          ...input,
+          path: { store, key: "n" },
+          body,
+        });
+        return error ?? data;
+      }),
+    );
 
   it("counts once in a quiet store", async () => {
     const store = newName();
@@ -98,7 +110,10 @@ describe("a late retry of an increment or a batch", () => {
     expect(await kv.store(store).get("n")).toBe(2);
   });
 
-  it("writes nothing to a busy store, unless its key lasts a day", { tags: ["exhaustive"], timeout: 120_000 }, async () => {
+  it("writes nothing to a busy store, unless it cannot be applied twice", {
+    tags: ["exhaustive"],
+    timeout: 120_000,
+  }, async () => {
     const store = newName();
     await fillStore(store);
     expect(await retryBoth(store)).toMatchObject([TOO_LATE, TOO_LATE]);
@@ -109,11 +124,17 @@ describe("a late retry of an increment or a batch", () => {
       firstCallAtMs ??= Date.now();
       return Date.now() - firstCallAtMs < 2_400 ? new Promise(() => {}) : send(method);
     });
-    await expect(TRANSPORTS["in a Worker"](env).store(store).increment("n")).rejects.toMatchObject(TOO_LATE);
+    await expect(TRANSPORTS["in a Worker"](env).store(store).increment("n")).rejects.toMatchObject(
+      TOO_LATE,
+    );
     expect(await kv.store(store).get("n")).toBeNull();
 
     await retryBoth(store, { idempotencyKey: "mine" });
     expect(await kv.store(store).get("n")).toBe(1);
+    const ifVersion = (await kv.store(store).entry("n"))?.version;
+    const body = { operations: [{ delete: { key: "n", ifVersion } }] };
+    await request(`POST ${STORE}/batch`, { ...LATE, path: { store }, body });
+    expect(await kv.store(store).get("n")).toBeNull();
   });
 });
 
@@ -124,7 +145,11 @@ it("a late retry goes ahead although the first response to its probe is lost", a
     return ++calls === 1 ? new Promise(() => {}) : reply;
   });
   const path = { store: newName(), key: "n" };
-  const { data } = await clientOf(env).request(`POST ${STORE}/keys/{key}/increment`, { ...LATE, path, body: {} });
+  const { data } = await clientOf(env).request(`POST ${STORE}/keys/{key}/increment`, {
+    ...LATE,
+    path,
+    body: {},
+  });
   expect(data).toEqual({ value: 1 });
   expect(calls).toBeGreaterThanOrEqual(3);
 });

@@ -130,7 +130,9 @@ export function redisNodes(parts: RedisNodesOptions): RingNodes {
     },
     accept: (node, request) =>
       runAccept(
-        request.records.every(isTombstone) ? evenIfFull(redisOf(node)) : redisOf(node),
+        request.isDeletion || request.records.every(isTombstone)
+          ? evenIfFull(redisOf(node))
+          : redisOf(node),
         recordKeys(keysOf(node), request.partition, request.records),
         [request.expiresAtMs, ...epochArgs(request), ...request.records.flatMap(recordArgs)],
         options(node),
