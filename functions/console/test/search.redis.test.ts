@@ -104,6 +104,15 @@ describe("a search for a full ID", { tags: "browser" }, () => {
     },
   );
 
+  it("offers to invalidate an ID that has no fresh value, because it may have a stale one", async () => {
+    const page = await show("cache-aside/data");
+    await search(page, "Cached values", "expired");
+    await page.getByRole("link", { name: "Open exactly" }).click();
+    await page.getByText("No fresh value").waitFor();
+    await press(page, "Invalidate");
+    await page.getByText("The next read loads it again.").waitFor();
+  });
+
   it("treats an invalid ID as a prefix, but reports a lookup that failed", async () => {
     await kv.leaderboard("dots", { mode: "best" }).submit("...", 1);
     const page = await show("leaderboard/data/dots");

@@ -160,23 +160,26 @@ function CachedValues({ kv }: KvProps) {
 function CachedValue({ kv, id }: KvProps & { readonly id: string }) {
   return (
     <Loaded load={() => peek(kv, id)}>
-      {({ value, grant }) =>
-        grant === null ? (
-          <p>Nothing is cached under this id. It may have expired.</p>
-        ) : (
-          <>
+      {({ value, grant }) => (
+        <>
+          {grant === null ? (
+            <p>
+              No fresh value is cached under this ID. Calls with <code>staleWhileRevalidateMs</code>{" "}
+              may still get an expired one.
+            </p>
+          ) : (
             <figure class="value">
               <pre>{JSON.stringify(value, null, 2) ?? "undefined"}</pre>
             </figure>
-            <Command
-              label="Invalidate"
-              run={() => kv.request("POST /cache-aside/invalidate", { body: { ids: [id] } })}
-              done="The next read loads it again."
-              closes
-            />
-          </>
-        )
-      }
+          )}
+          <Command
+            label="Invalidate"
+            run={() => kv.request("POST /cache-aside/invalidate", { body: { ids: [id] } })}
+            done="The next read loads it again."
+            closes
+          />
+        </>
+      )}
     </Loaded>
   );
 }

@@ -182,7 +182,6 @@ function Member(props: MemberProps) {
     >
       {({ entries, endsAt }) => (
         <>
-          {renderRankTable(`${member} and its neighbours`, entries, member)}
           <div class="actions">
             <SetScore
               {...props}
@@ -212,6 +211,7 @@ function Member(props: MemberProps) {
               closes
             />
           </div>
+          {renderRankTable(`${member} and its neighbours`, entries, member)}
         </>
       )}
     </Loaded>
