@@ -109,6 +109,7 @@ export async function runCopy(params: CopyArguments, handlers: CopyHandlers): Pr
   const stopping = new AbortController();
   onStopSignal(() => stopping.abort());
   const progress = progressLine(params.options.pattern ?? "backup");
+  const rerun = describeRerun(params.command, params.options);
   const printed = new Set<string>();
   const log = (line: string) => {
     if (printed.has(line)) return;
@@ -124,18 +125,22 @@ export async function runCopy(params: CopyArguments, handlers: CopyHandlers): Pr
       onProgress,
       signal: stopping.signal,
     });
-    log(isComplete ? text : `${text} Stopped. ${describeRerun(params)}`);
+    log(isComplete ? text : `${text} Stopped. ${rerun}`);
     if (!isComplete) process.exitCode = 1;
   } catch (error) {
     if (!(error instanceof Error)) throw error;
     const isTransient = error instanceof ServiceFailed && error.isTransient;
-    log(isTransient ? `${error.message} ${describeRerun(params)}` : error.message);
+    log(isTransient ? `${error.message} ${rerun}` : error.message);
     process.exitCode =
       error instanceof CopyArgumentError || error instanceof ServiceNotFoundError ? EXIT_USAGE : 1;
   }
 }
 
-function describeRerun({ command, options: { all, anew, unchecked } }: CopyArguments): string {
+/** Says what the same command does after an interruption. */
+export function describeRerun(
+  command: CopyArguments["command"],
+  { all, anew, unchecked }: Partial<Options>,
+): string {
   const startsOver = anew || (all && (command === "import" || !unchecked));
   return `Run the command again to ${startsOver ? "start over" : "resume"}.`;
 }

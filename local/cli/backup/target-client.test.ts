@@ -16,7 +16,7 @@ function connectThrough(
   { fromMs = 0, untilMs = Infinity, hasResponded = true } = {},
 ) {
   const startMs = Date.now();
-  const attempts: { atMs: number; key: string | null }[] = [];
+  const attempts: { atMs: number; key: string | null; isLate: boolean }[] = [];
   const log = vi.fn();
   const stopping = new AbortController();
   const connection = {
@@ -26,9 +26,13 @@ function connectThrough(
     log,
     signal: stopping.signal,
   };
-  const clientOf = connect(connection, async (_, { headers }) => {
+  const clientOf = connect(connection, async (url, { headers }) => {
     const atMs = Date.now() - startMs;
-    attempts.push({ atMs, key: new Headers(headers).get("Idempotency-Key") });
+    attempts.push({
+      atMs,
+      key: new Headers(headers).get("Idempotency-Key"),
+      isLate: url.includes("lateRetry"),
+    });
     return atMs >= fromMs && atMs < untilMs ? await fail() : respond(200);
   });
   const write = async () => {
@@ -49,6 +53,7 @@ it.for([
   const { write, attempts, log } = connectThrough(fail, { untilMs: 45_000 });
   expect(await write()).toBe("ok");
   expect([...new Set(attempts.map(({ key }) => key))]).toEqual([expect.any(String)]);
+  expect(attempts.filter(({ atMs, isLate }) => atMs > 2_500 && !isLate)).toEqual([]);
   expect(log).toHaveBeenCalledWith(expect.stringContaining("50 seconds"));
 });
 

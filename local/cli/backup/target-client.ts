@@ -12,6 +12,7 @@ import type { Client } from "../../../shared/client/index.ts";
 import { DEADLINE_MS_MAX } from "../../../shared/client/limits.ts";
 import { requester } from "../../../shared/client/methods/invoke.ts";
 import { clock, random } from "../../../shared/client/platform.ts";
+import type { AttemptsInDoubt } from "../../../shared/client/request.ts";
 import { isSafeToRetry } from "../../../shared/client/routes.ts";
 import { withCachedBody } from "../../../shared/kernel/json/lossless-numbers.ts";
 import { targetFetch } from "../../command-support/target-fetch.ts";
@@ -55,7 +56,8 @@ export function connect(
   const requestWith = (service: Service) =>
     requester(async (route, input) => {
       const endsAtMs = clock() + DEADLINE_MS_MAX;
-      let result = await call(service, route, input);
+      const attemptsInDoubt: AttemptsInDoubt = new Set();
+      let result = await call(service, route, { ...input, attemptsInDoubt });
       while (hasResponded && result.error?.retryable && isSafeToRetry(route, input.body)) {
         const { idempotencyKey, outcome, retryAfterMs = 0 } = result.error;
         const pauseMs = Math.max(PAUSE_MS, retryAfterMs);
@@ -64,7 +66,12 @@ export function connect(
         await pause(pauseMs, signal);
         const deadlineMs = endsAtMs - clock();
         if (signal.aborted || deadlineMs < RETRY_TIME_MS_MIN) break;
-        result = await call(service, route, { ...input, idempotencyKey, deadlineMs });
+        result = await call(service, route, {
+          ...input,
+          idempotencyKey,
+          deadlineMs,
+          attemptsInDoubt,
+        });
       }
       return result;
     });
