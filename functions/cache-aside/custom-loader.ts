@@ -40,7 +40,7 @@ export type LoadedResult =
   /** Nothing is cached, and this caller may not store anything. */
   | { readonly kind: "none" }
   /** Another caller is loading the value. Pass `cursor` to the next poll. */
-  | { readonly kind: "loading"; readonly cursor: number };
+  | { readonly kind: "loading"; readonly cursor: number; readonly loadId?: string | undefined };
 
 type LoaderContext = Pick<
   ReadContext,
@@ -104,17 +104,16 @@ export async function pollLoaded(
     // Without a TTL, the client makes no local copy.
     return { kind: "value", text: leaseResult.entry.value, ttlMs: 0 };
   }
-  if (leaseResult.kind === "held" && cursor !== undefined) {
-    return { kind: "loading", cursor: Number(leaseResult.cursor) };
+  if (leaseResult.kind === "held") {
+    const nextCursor = cursor === undefined ? pollCursor : Number(leaseResult.cursor);
+    return { kind: "loading", cursor: nextCursor, loadId: leaseResult.loadId };
   }
-  if (leaseResult.kind === "entry") {
-    if (leaseResult.entry !== null) {
-      count("coalesced");
-      expectHit(context, item, leaseResult.entry);
-      return toValueResult(leaseResult.entry, attempts.clock());
-    }
-    await attemptRead(attempts, (timeoutMs) => dropEntry(redis, item, timeoutMs));
+  if (leaseResult.entry !== null) {
+    count("coalesced");
+    expectHit(context, item, leaseResult.entry);
+    return toValueResult(leaseResult.entry, attempts.clock());
   }
+  await attemptRead(attempts, (timeoutMs) => dropEntry(redis, item, timeoutMs));
   return { kind: "loading", cursor: pollCursor };
 }
 

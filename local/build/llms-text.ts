@@ -77,7 +77,7 @@ const IN_THE_APP = ["rate-limiting", "distributed-lock", "session-store", "line-
 /** The pitfalls that a pattern's example and abridged types do not show. */
 const PITFALLS: Readonly<Record<string, string>> = {
   "cache-aside":
-    "The loader must read fresh data. Hyperdrive's query cache, a read replica or Workers KV can return the old value after `forget`, and it is then cached for the whole TTL. `forget` has no wildcards: to invalidate many values, put a random generation, cached with a long TTL, into each ID, and forget the generation. If you use `staleWhileRevalidateMs`, pass it in every call for the ID, and do not use the request's connection or signal in the loader.",
+    "The loader must read fresh data. Hyperdrive's query cache, a read replica or Workers KV can return the old value after `forget`, and it is then cached for the whole TTL. `forget` has no wildcards: to invalidate many values, put a random generation, cached with a long TTL, into each ID, and forget the generation. If you use `staleWhileRevalidateMs`, pass it in every call for the ID, and do not use the request's connection or signal in the loader, which a Worker runs for up to 30 seconds after the response.",
 };
 
 const CONCEPTS = "docs/concepts.md";

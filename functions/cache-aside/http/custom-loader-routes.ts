@@ -66,11 +66,9 @@ const GET_LOADED = {
         description:
           "A random id, the same for all polls of one read. With it, the request returns `cursor` instead of waiting, and a retry gets the same grant",
       }),
-    cursor: queryInteger({ min: 0, max: Number.MAX_SAFE_INTEGER })
-      .optional()
-      .meta({
-        description: "The `cursor` of the previous poll with this `token`, or a `staleCursor`",
-      }),
+    cursor: queryInteger({ min: 0, max: Number.MAX_SAFE_INTEGER }).optional().meta({
+      description: "The `cursor` of the previous poll with this `token`, or a `staleCursor`",
+    }),
     peek: z.literal("true").optional().meta({
       description: "Only read. A miss returns a null `grant`, and makes no other caller wait",
     }),
@@ -94,6 +92,10 @@ const GET_LOADED = {
         }),
         cursor: z.int().optional().meta({
           description: "Another caller is loading the value. Pause, then poll again with this",
+        }),
+        loadId: z.string().optional().meta({
+          description:
+            "With `cursor`: identifies the load that is replacing an expired value. If it changes between polls, the earlier load has failed",
         }),
         staleCursor: z.int().optional().meta({
           description:
@@ -195,7 +197,8 @@ export const loadedRoutes = [
       case "none":
         return json({ grant: null }, 200);
       case "loading":
-        return token === undefined ? reject("deadline") : json({ cursor: result.cursor }, 200);
+        if (token === undefined) return reject("deadline");
+        return json({ cursor: result.cursor, loadId: result.loadId }, 200);
     }
   }),
   endpoint("POST /{id}/heartbeat", HEARTBEAT_LOADED, async (call) => {

@@ -70,7 +70,8 @@ export type LeaseResult =
   | { readonly kind: "granted"; readonly grant: string }
   /** The entry may have been invalidated. It is for this read only, and must not be cached anywhere. */
   | { readonly kind: "handoff"; readonly entry: CacheEntry }
-  | { readonly kind: "held"; readonly cursor: string };
+  /** `loadId` identifies the load that is replacing an expired entry. */
+  | { readonly kind: "held"; readonly cursor: string; readonly loadId?: string };
 
 export interface LeaseRequest {
   /** Identifies the read. A retry with the same token gets the same grant. */
@@ -111,7 +112,7 @@ export function leaseArguments({
 const runLease = defineScript<LoadKeys, LeaseArguments, LeaseResult>(leaseSource, decodeLease);
 
 export function decodeLease(reply: RedisReply): LeaseResult {
-  const [kind, detail] = list(reply);
+  const [kind, detail, holder] = list(reply);
   switch (text(kind)) {
     case "entry":
       return { kind: "entry", entry: decodeEntry(text(detail)) };
@@ -123,7 +124,7 @@ export function decodeLease(reply: RedisReply): LeaseResult {
       return { kind: "handoff", entry };
     }
     case "held":
-      return { kind: "held", cursor: text(detail) };
+      return { kind: "held", cursor: text(detail), ...(holder ? { loadId: text(holder) } : {}) };
     default:
       throw new MalformedReply();
   }

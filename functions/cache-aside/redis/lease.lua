@@ -16,7 +16,8 @@
 --          missing. Any other value has no effect
 --
 -- Returns { 'entry', entry }, { 'handoff', entry }, { 'granted', grant }, or { 'held', cursor } while another read is
---   loading. A grant is its time of issue in microseconds.
+--   loading. A grant is its time of issue in microseconds. If the read skips an expired entry, 'held' also returns the
+--   holder's grant.
 -- Retry: safe, even when late: a token that has a grant gets the same one again. After an invalidation it gets a new
 --   one, and a read that holds the old one cannot store with it. The two grants differ because the invalidation ran in
 --   between; only a clock set back to the same microsecond could repeat a grant.
@@ -63,10 +64,13 @@ local now_us = time[1] * 1000000 + time[2]
 -- needs its cursor for that. If the remaining wait exceeds the maximum, the clock was set back, so nobody waits.
 local left_us = newest + wait_ms * 1000 - now_us
 if left_us > 0 and left_us <= max_wait_ms * 1000 then
-  if mode == 'refresh' or entry then
+  if mode == 'refresh' then
     return { 'held', cursor }
   end
   local current = string.match(grants, '%d+$')
+  if entry then
+    return { 'held', cursor, current }
+  end
   if not string.find(awaited, ' ' .. current .. ' ', 1, true) then
     redis.call('SET', awaited_key, string.sub(awaited .. current, -AWAITED_LENGTH_MAX) .. ' ', 'PX', grant_ttl_ms)
     redis.call('SET', lease_key, newest .. ' * ' .. current .. grants, 'KEEPTTL')

@@ -51,10 +51,10 @@ const refreshed = () => Promise.allSettled(keptAlive);
 const failing = () => vi.fn(() => Promise.reject(new Error("down")));
 
 /** A caller with its own isolate. `rewrite` may change the URL of a request, or throw to lose it. */
-function isolate({ key = KEY, rewrite = (url: string) => url } = {}) {
+function isolate({ key = KEY, rewrite = async (url: string) => url } = {}) {
   const [env, name] = [envOf({ redis }), crypto.randomUUID()];
   const fetch = vi.fn(async (url: string, init: RequestInit) =>
-    app.request(rewrite(url), init, env, { waitUntil() {} } as never),
+    app.request(await rewrite(url), init, env, { waitUntil() {} } as never),
   );
   const kv = createClient({ url: "http://service", key, fetch, deadlineMs: 10_000 });
   const keepAlive = <Result>(work: Promise<Result>) => {
@@ -75,7 +75,7 @@ function heldLoader() {
     start.resolve();
     return result.promise;
   });
-  return { load, started: start.promise, finish: result.resolve };
+  return { load, started: start.promise, finish: result.resolve, fail: result.reject };
 }
 
 describe("an expired value", () => {
@@ -143,8 +143,30 @@ describe("an expired value", () => {
     expect(fetch).toHaveBeenCalledTimes(2);
   });
 
+  it("makes such a caller wait for at most two failed refreshes", async ({ expect }) => {
+    let polls = 0;
+    let failRefresh = async () => {};
+    // Before every other poll, the refresh fails and another isolate takes the lease.
+    const rewrite = async (url: string) => {
+      if (++polls % 2 === 0) return url;
+      await failRefresh();
+      const { load, started, fail } = heldLoader();
+      await isolate().read(load);
+      const running = keptAlive.slice(-2);
+      await started;
+      failRefresh = async () => {
+        fail(new Error("down"));
+        await Promise.all(running);
+      };
+      return url;
+    };
+    expect(await isolate({ rewrite }).read(() => "own", {})).toBe("own");
+    expect(polls).toBe(5);
+    await failRefresh();
+  });
+
   it("is returned if the request for the lease fails", async ({ expect }) => {
-    const rewrite = (url: string) => {
+    const rewrite = async (url: string) => {
       if (url.includes("cursor=")) throw new TypeError("Network connection lost.");
       return url;
     };
@@ -195,7 +217,7 @@ describe("an expired value", () => {
   });
 
   it("is replaced by an ordinary load if the service is older", async ({ expect }) => {
-    const { read } = isolate({ rewrite: (url) => url.replace("staleWhile", "unknown") });
+    const { read } = isolate({ rewrite: async (url) => url.replace("staleWhile", "unknown") });
     expect([await read(() => "new"), await read(failing())]).toEqual(["new", "new"]);
   });
 });

@@ -38,7 +38,7 @@ export interface CachedOptions extends CallOptions {
    * The refresh outlives the request, by up to 30 seconds in a Worker, so `load` must not use the request's connection or
    * signal. A failed refresh is logged and stores nothing, and this isolate does not repeat it for 5 seconds. A result that
    * is too large, or whose TTL is 0, removes the expired value. The option has no effect with a read-only API key, or with
-   * a service older than 0.11.0.
+   * a service older than 0.11.0. The statistics count each such read as `stale`, and its refresh as a miss.
    */
   readonly staleWhileRevalidateMs?: number | undefined;
   /**

@@ -16,7 +16,8 @@
  *
  * A failed load leaves a null grant, which only its waiters see. After the first failure they start over, and one of
  * them loads. After the second they all load, so no caller waits for more than two failures, however many callers there
- * are.
+ * are. A failed refresh leaves no null grant, which would replace the stale value, and another refresh may take the
+ * lease before any waiter polls. Waiters count those failures by the changes of `loadId`.
  */
 
 import { exponentialDelayMs } from "../../kernel/backoff.ts";
@@ -37,6 +38,8 @@ export const LOAD_MS_MAX = 300_000;
 const EARLY_POLL_BACKOFF = { firstMs: 40, maxMs: 200 };
 /** Consecutive failed polls after which a waiter gives up on the cache, and loads. */
 const POLL_FAILURES_MAX = 3;
+/** How many loads a caller waits for while an expired value stays in the cache. */
+const AWAITED_LOADS_MAX = 2;
 /**
  * A first request that got no response is retried only if it failed within this time, so that the retry barely delays
  * the load.
@@ -74,6 +77,7 @@ export async function awaitValueOrGrant(
   let cursor: number | undefined;
   let failures = 0;
   let restartedAtMs: number | undefined;
+  const loadIds = new Set<string>();
   for (let poll = 0; ; poll += 1) {
     const query = { token, cursor, withTtl, staleWhileRevalidateMs };
     const result = await lookUp(request, id, query, options);
@@ -103,7 +107,8 @@ export async function awaitValueOrGrant(
         restartedAtMs = clock();
         continue;
       }
-      if (cursor === undefined) return result;
+      if (result.data.loadId) loadIds.add(result.data.loadId);
+      if (cursor === undefined || loadIds.size > AWAITED_LOADS_MAX) return result;
     }
     if (waitedMs > LONG_WAIT_MS) warnIfMaybeNested();
     const leftMs = (deadlineMs ?? LOAD_MS_MAX) - waitedMs;
