@@ -36,7 +36,7 @@ it("sells a seat once, although two buyers have found it free", ({ expect }) => 
   const withDelayedAccept = (voter: Voter): Voter => ({
     ...voter,
     async accept(...request) {
-      // 2 and 3. B turns Bob away once. Then B and C promise Bob's higher ballot, and accept his write.
+      // 2 and 3. B turns Bob away until Ann's lease ends. Then B and C promise Bob's higher ballot, and accept his write.
       const bob = quorumOf("bob");
       bobsBooking ??= book({ ...bob, voters: bob.voters.map(withRecordedPrepare) }, "bob");
       await bobsBooking;
@@ -57,7 +57,7 @@ it("sells a seat once, although two buyers have found it free", ({ expect }) => 
     // 4 and 5. Only A accepts Ann's write, and she learns that the seat is taken.
     expect(await annsBooking).toMatchObject({ kind: "refused" });
     expect(await bobsBooking).toMatchObject({ kind: "written" });
-    expect(repliesOfBToBob).toEqual(["preempted", "promised"]);
+    expect([...new Set(repliesOfBToBob)]).toEqual(["preempted", "promised"]);
     expect(repliesToAnn).toEqual({ a: "accepted", b: "preempted", c: "preempted" });
   };
   return world.run(scenario());

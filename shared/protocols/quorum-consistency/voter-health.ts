@@ -2,7 +2,7 @@
  * @module
  * Tracks each voter across calls: whether it responded in time, and its clock offset. A call uses this to query
  * responsive voters first, and to decide when to query an additional voter (hedged requests: Dean and Barroso, "The
- * Tail at Scale", 2013). It also remembers which of the voters' promises this isolate no longer needs.
+ * Tail at Scale", 2013). It also remembers the isolate's last round for each key.
  *
  * This only saves time and requests. No guarantee depends on it.
  */
@@ -37,6 +37,11 @@ export interface VoterTime {
   readonly receivedAtMs: number;
 }
 
+interface FinishedRound {
+  readonly ballot: string;
+  readonly tookMs: number;
+}
+
 export class VoterHealth {
   /** Null until a voter has responded. */
   #averageRttMs: number | null = null;
@@ -45,7 +50,7 @@ export class VoterHealth {
   /** For each unresponsive voter, when it first failed to respond. */
   readonly #failingSinceMs = new Map<string, number>();
   readonly #clockOffsets = new Map<string, { readonly aheadMs: number; readonly atMs: number }>();
-  readonly #finishedBallots = boundedCache<string>({
+  readonly #lastRounds = boundedCache<FinishedRound>({
     entriesMax: FINISHED_ROUNDS_MAX,
     ttlMs: Number.POSITIVE_INFINITY,
   });
@@ -118,15 +123,15 @@ export class VoterHealth {
   }
 
   /**
-   * Returns the ballot of this isolate's last finished round for a key. A voter's promise for it is still open if the
+   * Returns this isolate's last finished round for a key. A voter's promise for it is still open if the
    * round needed no accept, or if the accept has not reached that voter.
    */
-  finishedBallot(name: string): string {
-    return this.#finishedBallots.get(name, 0) ?? NO_BALLOT;
+  lastRound(name: string): FinishedRound {
+    return this.#lastRounds.get(name, 0) ?? { ballot: NO_BALLOT, tookMs: 0 };
   }
 
-  recordFinished(name: string, ballot: string): void {
-    this.#finishedBallots.set(name, ballot, 0);
+  recordRound(name: string, round: FinishedRound): void {
+    this.#lastRounds.set(name, round, 0);
   }
 
   /** Returns a lower bound on how far the voter's clock is ahead of ours, or null if that is unknown. */

@@ -34,6 +34,8 @@ export interface Call<Reply> {
   readonly from: string;
   readonly to: string;
   readonly timeoutMs: number;
+  /** Extra travel time in each direction. */
+  readonly delayMs?: { readonly request: number; readonly response: number };
   /** The callee's request handler. It runs zero, one or two times. */
   readonly action: () => Reply;
 }
@@ -83,7 +85,13 @@ export class Network {
     this.#slowMs.set(node, ms);
   }
 
-  call<Reply>({ from, to, timeoutMs, action }: Call<Reply>): Promise<Reply> {
+  call<Reply>({
+    from,
+    to,
+    timeoutMs,
+    action,
+    delayMs = { request: 0, response: 0 },
+  }: Call<Reply>): Promise<Reply> {
     const simulation = this.#simulation;
     const { conditions } = this;
     return new Promise((resolve, reject) => {
@@ -91,7 +99,7 @@ export class Network {
         this.#deliver(from, ms, () => reject(failure(fault)));
       const respond = (reply: Reply) => {
         if (!simulation.chance(conditions.lostResponse) && !this.#cuts.has(linkKey(from, to))) {
-          this.#deliver(from, this.#travelMs(), () => resolve(reply));
+          this.#deliver(from, this.#travelMs() + delayMs.response, () => resolve(reply));
         }
       };
       const arrive = (isFirst: boolean) => {
@@ -106,7 +114,8 @@ export class Network {
       fail("timeout", timeoutMs);
       if (simulation.chance(conditions.lostRequest)) return;
       const isLate = simulation.chance(conditions.late);
-      const ms = this.#travelMs() + (isLate ? simulation.random() * conditions.lateMs : 0);
+      const ms =
+        this.#travelMs() + delayMs.request + (isLate ? simulation.random() * conditions.lateMs : 0);
       this.#deliver(to, ms + (this.#slowMs.get(to) ?? 0), () => arrive(true));
       if (simulation.chance(conditions.duplicated)) {
         this.#deliver(to, ms + simulation.random() * conditions.lateMs, () => arrive(false));

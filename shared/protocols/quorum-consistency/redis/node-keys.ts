@@ -9,7 +9,7 @@ const PATTERN = "quorum-consistency";
 
 /** The name of a record is its `tenantKey`. */
 export interface NodeKeys {
-  /** hash: promised, accepted, history, ops, type, value, idle (`prepare.lua`). */
+  /** hash: promised, accepted, history, ops, type, value, idle, lease (`prepare.lua`). */
   record(name: string): string;
   /** hash: members, epoch, born (ballot of the epoch in which the node got its vote), floor (`collect-tombstones.ts`). */
   mark(stripe: number): string;

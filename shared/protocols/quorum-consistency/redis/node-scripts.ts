@@ -97,7 +97,10 @@ export const runPrepare = defineScript<Keys, (string | number)[], PrepareResult>
   withClock(prepareSource),
   (reply) => {
     const [kind, epoch, ballot, history, ops, type, value, now] = list(reply);
-    if (kind === "outbid") return { kind: "preempted", ballot: text(epoch) };
+    if (kind === "outbid") {
+      const [, promised, leaseMs] = list(reply);
+      return { kind: "preempted", ballot: text(promised), leaseMs: integer(leaseMs) };
+    }
     if (kind === "absent") return { kind, epoch: text(epoch) };
     if (kind !== "promised") return decodeNoVote(kind);
     const record = decodeRecord(history, ops, type, value);

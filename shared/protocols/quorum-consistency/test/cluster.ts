@@ -56,10 +56,20 @@ export class Cluster {
 
   #node(process: Process, id: string, node: ModelNode): Node {
     const nowMs = () => this.world.clock() + (this.aheadMs.get(id) ?? 0);
-    const send = <Result>(action: () => Result): Promise<Result> => {
+    const send = <Result>(action: () => Result, uploadMs = 0): Promise<Result> => {
       if (this.requests >= this.requestsMax) return Promise.reject(subrequestLimitError("redis"));
       this.requests += 1;
-      return this.network.call({ from: process.name, to: id, timeoutMs: this.timeoutMs, action });
+      const delayMs = {
+        request: process.distanceMs / 2 + uploadMs,
+        response: process.distanceMs / 2,
+      };
+      return this.network.call({
+        from: process.name,
+        to: id,
+        timeoutMs: this.timeoutMs,
+        action,
+        delayMs,
+      });
     };
     return {
       id,
@@ -73,7 +83,8 @@ export class Cluster {
           this.onPrepared(process, id);
           return result;
         }),
-      accept: (name, request) => send(() => node.accept(MEMBERS, name, request, nowMs())),
+      accept: (name, request) =>
+        send(() => node.accept(MEMBERS, name, request, nowMs()), process.uploadMs),
       standing: () => send(() => node.standing(MEMBERS)),
       join: (nonce) => send(() => node.join(nonce, nowMs())),
       admit: (candidate, epoch) => send(() => node.admit(MEMBERS, candidate, epoch)),

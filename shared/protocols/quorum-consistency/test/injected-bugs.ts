@@ -3,6 +3,7 @@
  * Implementations that are wrong, each in one way. A simulation that does not find these faults would prove nothing.
  */
 import type { RecordWritten } from "../../records/write-types.ts";
+import { toFullRecord } from "../agree.ts";
 import { maxBallot, NO_BALLOT, newBallot } from "../ballot.ts";
 import { hasExpired } from "../expiry.ts";
 import { MAJORITY, type Quorum, queryVoters, type VoterReply } from "../query-voters.ts";
@@ -64,7 +65,8 @@ const writeUnpromised =
     const found = await newest(quorum, name);
     const ballot = newBallot(clock, random, isAboveFound ? found.ballot : NO_BALLOT);
     const write = { ...request, expiresAtMs: deadline.expiresAtMs };
-    const { record, result } = applyWrite(found.record, ballot, write, clock());
+    const { record: head, result } = applyWrite(found.record, ballot, write, clock());
+    const record = head && toFullRecord(head);
     if (record === null) return result;
     const proposed = { ballot, epoch: found.epoch, record, expiresAtMs: write.expiresAtMs };
     const accepted = await accept(quorum, name, proposed);

@@ -13,6 +13,10 @@ import { VoterHealth } from "../voter-health.ts";
 export class Process {
   readonly name: string;
   readonly peers = new VoterHealth();
+  /** Added to each of its round trips. */
+  distanceMs = 0;
+  /** Added to each of its accepts, as if the value were large. */
+  uploadMs = 0;
   readonly #world: Simulation;
   readonly #network: Network;
   #aheadMs = 0;

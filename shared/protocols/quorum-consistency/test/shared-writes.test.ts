@@ -7,7 +7,7 @@ import { read } from "../read.ts";
 import { versionOf } from "../record.ts";
 import { SharedWrites } from "../shared-writes.ts";
 import type { Voter } from "../voter.ts";
-import type { QuorumWrite } from "../write.ts";
+import { type QuorumWrite, write } from "../write.ts";
 import { Cluster } from "./cluster.ts";
 
 interface SetOptions extends Partial<QuorumWrite> {
@@ -43,7 +43,8 @@ function busyIsolate(travelMs: [number, number] = [50, 55]) {
         (error) => error,
       );
   };
-  void set("first", { condition: { kind: "absent" } });
+  // Nobody follows a leader with a later deadline.
+  void set("first", { deadlineMs: 10_000 });
   const all = (...sets: ReturnType<typeof set>[]) => world.run(Promise.all(sets));
   const get = () => world.run(read(cluster.quorum(process, 2_250), "k"));
   return { world, cluster, set, all, get, leaders };
@@ -177,6 +178,107 @@ describe("the sets of one key in an isolate", () => {
     const { set, all } = busyIsolate();
     const results = await all(set("a", { deadlineMs: 500 }), set("b", { deadlineMs: 770 }));
     expect(results).toMatchObject([{ outcome: "unknown" }, WRITTEN]);
+  });
+});
+
+describe("deletes and conditional writes", () => {
+  const ifAbsent = { condition: { kind: "absent" } } as const;
+  const REJECTED = { kind: "refused" };
+
+  it("share a round, in which each sees the writes before it", async ({ expect }) => {
+    const { set, all, get, leaders } = busyIsolate();
+    const results = await all(
+      set("a", ifAbsent),
+      set("b", { content: null }),
+      set("c", { ...ifAbsent, ttlMs: 0 }),
+      set("d", ifAbsent),
+      set("e", { ...ifAbsent, ...keyed("e") }),
+    );
+    const { version } = results[3];
+    expect(results).toMatchObject([
+      REJECTED,
+      { kind: "deleted" },
+      WRITTEN,
+      WRITTEN,
+      { ...REJECTED, version },
+    ]);
+    expect([...leaders]).toEqual(["first", "a"]);
+    expect((await get()).record.history).toEqual(["", results[0].version, version]);
+  });
+
+  it("store a rejection although the leader did not fetch the value", async ({ expect }) => {
+    const { set, all, get, leaders } = busyIsolate();
+    await all(set("a", ifAbsent), set("b", { ...ifAbsent, ...keyed("b") }));
+    expect([...leaders]).toEqual(["first", "a"]);
+    expect((await get()).record).toMatchObject({
+      content: { valueBase64: "first" },
+      ops: [{ id: "b", effect: "refused" }],
+    });
+  });
+
+  it.for(["deleted", "expired", "created"] as const)(
+    "see that the key was %s after their leader's prepare",
+    async (event, { expect }) => {
+      const { world, cluster, set, all } = busyIsolate([1, 2]);
+      await all(set("old", event === "expired" ? { ttlMs: 100 } : {}));
+      await world.run(world.sleep(20));
+      if (event === "created") for (const node of cluster.nodes.values()) node.registers.clear();
+      const condition = { kind: event === "created" ? "exists" : "absent" } as const;
+      const fault = (voter: Voter): Partial<Voter> => ({
+        prepare: (...args) => voter.prepare(...args).finally(() => world.sleep(300)),
+      });
+      const leading = set("a", { condition, fault, ...(event === "expired" && keyed("a")) });
+      await world.run(world.sleep(150));
+      const content = event === "created" ? { valueBase64: "other", contentType: "" } : null;
+      const other = cluster.quorum(cluster.process("other"), 2_250);
+      if (event !== "expired")
+        await world.run(
+          write(other, "k", { content, condition: { kind: "none" }, ...keyed("other") }),
+        );
+      expect(await all(leading, set("b", { condition }))).toContainEqual(
+        expect.objectContaining(WRITTEN),
+      );
+    },
+  );
+
+  it("free space on full nodes, whatever waits behind them", async ({ expect }) => {
+    const { set, all } = busyIsolate();
+    const fault = (voter: Voter): Partial<Voter> => ({
+      accept: (name, request) =>
+        request.record.content === null
+          ? voter.accept(name, request)
+          : Promise.reject(failure("unreachable", "not_applied")),
+    });
+    const [deleted] = await all(set("a", { content: null, fault }), set("b", { fault }));
+    expect(deleted).toMatchObject({ kind: "deleted" });
+  });
+
+  it("do not share the unknown outcome of a round that rejected them", async ({ expect }) => {
+    const { set, all } = busyIsolate();
+    const fault = () => ({ accept: () => Promise.reject(failure("timeout", "unknown")) });
+    const results = await all(
+      set("a", { ...ifAbsent, fault }),
+      set("b"),
+      set("c", { ...ifAbsent, deadlineMs: 4_000 }),
+    );
+    expect(results).toMatchObject([{ outcome: "not_applied" }, { outcome: "unknown" }, REJECTED]);
+  });
+
+  it("settle an earlier attempt on one node before rejecting a version that never existed", async ({
+    expect,
+  }) => {
+    const { cluster, set, all, get } = busyIsolate();
+    const fault = ({ id }: Voter) =>
+      id === "a" ? {} : { accept: () => Promise.reject(subrequestLimitError("redis")) };
+    expect(await all(set("a", { ...keyed("a"), fault }))).toMatchObject([{ outcome: "unknown" }]);
+    cluster.network.stop("a");
+    const condition = { kind: "version", version: "0" } as const;
+    expect(await all(set("a", { ...keyed("a", "2.0"), condition, isBrief: true }))).toMatchObject([
+      REJECTED,
+    ]);
+    cluster.network.start("a");
+    cluster.network.stop("b");
+    expect((await get()).record.content?.valueBase64).toBe("first");
   });
 });
 

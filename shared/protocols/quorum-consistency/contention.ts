@@ -1,0 +1,81 @@
+/**
+ * @module
+ * Decides who goes first when proposers compete for a key. Safety depends on none of this, because a node may always
+ * reject a prepare. These are all the rules. Between isolates:
+ *
+ * 1. **Yield to a lease.** A node rejects other prepares until a promise's accept arrives or its lease ends. Otherwise,
+ *    no round would finish once prepares arrive more often than rounds end. The holder sets the lease, because only it
+ *    knows how long its rounds take. Clocks differ, so a waiter also ends a lease by its own clock. There is no lease
+ *    if no accept is expected (`isIdleIfUnmet`), and none against the isolate that has finished the round.
+ * 2. **A current version goes first.** A write that expects the current version displaces an unconditional one, which
+ *    loses nothing by going second. It does so only once, or updates would starve distant sets.
+ * 3. **Insist after a split.** A proposer with only one of its two promises is in everyone's way, so it retries at once
+ *    without yielding. To keep splits rare, all proposers of a key query the same two nodes (`round.ts`).
+ * 4. **A loser reads,** if the winner's record may decide its call (`agree.ts`). Otherwise it backs off, or gives up if
+ *    the deadline would cut another round short and so make its outcome unknown.
+ *
+ * Within an isolate (`shared-writes.ts`):
+ *
+ * 5. **Waiting writes share the next round,** in order, unless one's size, deadline or TTL would harm another.
+ * 6. **A write that is short of time stops waiting** for its turn (`key-mutex.ts`).
+ */
+import { backOff, backOffAfterNoResponse } from "./back-off.ts";
+import { maxBallot, NO_BALLOT } from "./ballot.ts";
+import type { Quorum } from "./query-voters.ts";
+import type { RoundFailure } from "./round-failure.ts";
+import type { Prepare } from "./voter.ts";
+
+/** A lease covers this multiple of the isolate's last round for the key, up to `LEASE_MS_MAX`. */
+const LEASE_FACTOR = 1.5;
+const LEASE_MS_MAX = 1_500;
+/** The minimum lease after meeting a rival. It allows for an upload whose duration is not known yet. */
+const CONTENDED_LEASE_MS = 500;
+/** The first back-off spans at least this fraction of the rival's lease, so that waiting takes few requests. */
+const LEASE_POLL_FRACTION = 1 / 8;
+
+/** What one call has learned about its rivals. */
+export class Contention {
+  isInsisting = false;
+  readonly #quorum: Quorum;
+  #rival = { ballot: NO_BALLOT, untilMs: 0 };
+  #leaseMsMin = 0;
+
+  constructor(quorum: Quorum) {
+    this.#quorum = quorum;
+  }
+
+  /** Returns the lease that the next prepare requests, and the leases that it respects. */
+  terms(name: string): Pick<Prepare, "leaseMs" | "yieldsAbove"> {
+    const { peers, attempts } = this.#quorum;
+    const { ballot, tookMs } = peers.lastRound(name);
+    const neededMs = Math.min(LEASE_MS_MAX, LEASE_FACTOR * tookMs);
+    const ended = attempts.clock() >= this.#rival.untilMs ? this.#rival.ballot : NO_BALLOT;
+    return {
+      leaseMs: Math.max(this.#leaseMsMin, peers.timeoutMs, neededMs),
+      yieldsAbove: this.isInsisting ? undefined : maxBallot(ballot, ended),
+    };
+  }
+
+  recordFailure(
+    { ballot, leaseMs, isSplit }: RoundFailure,
+    ownBallot: string,
+    startedMs: number,
+  ): void {
+    this.isInsisting = isSplit === true && !this.isInsisting;
+    // If nobody preempted the round, only its own promises can be in the way of the next one.
+    if (ballot === NO_BALLOT) this.#rival = { ballot: ownBallot, untilMs: 0 };
+    else this.#leaseMsMin = CONTENDED_LEASE_MS;
+    if (leaseMs && ballot !== this.#rival.ballot)
+      this.#rival = { ballot, untilMs: startedMs + leaseMs };
+  }
+
+  async wait(
+    { isSilent, leaseMs }: RoundFailure,
+    { round, roundMs }: Record<"round" | "roundMs", number>,
+  ): Promise<void> {
+    const { attempts } = this.#quorum;
+    if (isSilent) await backOffAfterNoResponse(attempts, round);
+    else if (!this.isInsisting && leaseMs !== 0)
+      await backOff(attempts, round, Math.max(roundMs, LEASE_POLL_FRACTION * (leaseMs ?? 0)));
+  }
+}
