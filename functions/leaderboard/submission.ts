@@ -38,6 +38,18 @@ export function validateSubmission(input: SubmissionInput): Submission | Invalid
   return { member, score: score + 0, metadata };
 }
 
+/** How far ahead of the Worker's clock the time of a score may be, to allow for the caller's clock skew. */
+export const AHEAD_MINUTES_MAX = 5;
+
+/** Returns why a score cannot have been earned at this time, or null. */
+export function findTimeProblem(atMs: number, nowMs: number): string | null {
+  // A `Date` that was built from seconds arrives as a valid string if it has passed through JSON, as in a queue.
+  const looksLikeSeconds = atMs >= 1e9 && atMs < 1e10;
+  if (looksLikeSeconds) return "must be a time computed from milliseconds, not from seconds";
+  const isTooLate = atMs > nowMs + AHEAD_MINUTES_MAX * 60_000;
+  return isTooLate ? `must be at most ${AHEAD_MINUTES_MAX} minutes in the future` : null;
+}
+
 /** Validates metadata, and returns the JSON text to store. */
 export function validateMetadata(input: unknown): string | InvalidSubmission {
   const metadata = encodeMetadata(input);

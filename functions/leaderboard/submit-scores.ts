@@ -29,9 +29,6 @@ import type { Submission } from "./submission.ts";
  */
 export const MEMBERS_MAX = 1_000_000;
 
-/** How far ahead of the Worker's clock the time of a score may be, to allow for the caller's clock skew. */
-export const AHEAD_MINUTES_MAX = 5;
-
 export type SubmitScoresResult = SubmitOutcome | NoSuchBoard;
 
 /** The board no longer exists, and an earlier attempt whose reply was lost may have been applied to it. */

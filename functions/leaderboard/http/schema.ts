@@ -19,8 +19,7 @@ import { PERIODS } from "../open-rankings.ts";
 import { PAGE_ENTRIES_MAX, RADIUS_MAX, RANKS_MAX } from "../read-ranking.ts";
 import { RESTORE_MODES } from "../restore-scores.ts";
 import { SCORE_MAX } from "../score-encoding.ts";
-import { METADATA_BYTES_MAX } from "../submission.ts";
-import { AHEAD_MINUTES_MAX } from "../submit-scores.ts";
+import { AHEAD_MINUTES_MAX, METADATA_BYTES_MAX } from "../submission.ts";
 import { WINDOWS } from "../time-windows.ts";
 import { CURSOR_CHARACTERS_MAX } from "./cursor.ts";
 

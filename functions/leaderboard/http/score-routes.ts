@@ -13,24 +13,19 @@ import type { SubmitResult } from "../redis/submit-script.ts";
 import { type RestoreResult, restoreScores } from "../restore-scores.ts";
 import { SCORE_MAX } from "../score-encoding.ts";
 import {
+  findTimeProblem,
   type InvalidSubmission,
   type Submission,
   type SubmissionInput,
   validateSubmission,
 } from "../submission.ts";
-import {
-  AHEAD_MINUTES_MAX,
-  type AmbiguousOutcome,
-  type SubmitScoresResult,
-  submitScores,
-} from "../submit-scores.ts";
+import { type AmbiguousOutcome, type SubmitScoresResult, submitScores } from "../submit-scores.ts";
 import { RESTORE, SUBMIT, SUBMIT_BATCH } from "./endpoints.ts";
 import { findNonIntegerScores, withExactMetadata } from "./exact-numbers.ts";
 import { reject } from "./problems.ts";
 import { createContext } from "./request-context.ts";
 
 const SUM_OUT_OF_RANGE = `must not take the score of the member below -${SCORE_MAX} or above ${SCORE_MAX}`;
-const TOO_FAR_AHEAD = `must be at most ${AHEAD_MINUTES_MAX} minutes in the future`;
 
 /** Returns the path of a score in the request, for error messages. */
 type ScorePath = (index: number) => string;
@@ -90,9 +85,8 @@ async function submit(
   if (submissions instanceof ErrorReply) return submissions;
   const context = createContext(call);
   const atMs = at === undefined ? undefined : toTimeMs(at);
-  if (atMs !== undefined && atMs > context.attempts.clock() + AHEAD_MINUTES_MAX * 60_000) {
-    return invalid("bad_body", [{ at: "body.at", message: TOO_FAR_AHEAD }]);
-  }
+  const message = atMs === undefined ? null : findTimeProblem(atMs, context.attempts.clock());
+  if (message !== null) return invalid("bad_body", [{ at: "body.at", message }]);
   const idempotencyKey = call.header(IDEMPOTENCY_KEY.name);
   const caller = idempotencyKey === undefined ? null : { idempotencyKey, scope };
   const submitted = await submitScores(context, board, submissions, caller, atMs);

@@ -31,7 +31,14 @@ describe.for(Object.entries(TRANSPORTS))("%s", ([, transport]) => {
     const board = newBoard();
     await board.submit("ann", 1, { at: Date.now() + 5 * MINUTE_MS - 1_000 });
     const seconds = Math.floor(Date.now() / 1_000);
-    const malformed = [seconds, new Date(seconds), new Date(Number.NaN), "2026-01-01T00:00:00", 0];
+    const malformed = [
+      seconds,
+      new Date(seconds),
+      new Date(seconds).toISOString(),
+      new Date(Number.NaN),
+      "2026-01-01T00:00:00",
+      0,
+    ];
     for (const at of [Date.now() + 6 * MINUTE_MS, 1e300, ...malformed]) {
       const message = malformed.includes(at) ? /at must be a time/ : /at must be at most 5 minutes/;
       await expect(board.submit("ann", 1, { at })).rejects.toThrow(message);
