@@ -63,6 +63,13 @@ async function* splitIntoSteps<Entry>(
   if (step.length > 0) yield step;
 }
 
+interface StepProgress<Entry> {
+  readonly lines: Step<Entry>;
+  /** How many of its lines have yet to be written. */
+  left: number;
+  skipped: number;
+}
+
 interface RoundOptions<Entry> {
   readonly signal: AbortSignal;
   /** Called for each step, in order, once it and all earlier steps are complete. */
@@ -77,16 +84,24 @@ export async function writeRound<Entry>(
 ): Promise<void> {
   const { nameOf = () => "", concurrency = 1 } = adapter.sections ?? {};
   const unfinished = round.map((lines) => ({ lines, left: lines.length, skipped: 0 }));
-  const runs = unfinished.flatMap((step) =>
-    groupAdjacent(step.lines, (one, next) => nameOf(one.entry) === nameOf(next.entry)).map(
-      (lines) => ({ step, lines }),
-    ),
-  );
-  const sections = Map.groupBy(runs, ({ lines }) => nameOf(lines[0].entry));
+  const sections = new Map<string, { step: StepProgress<Entry>; lines: Step<Entry> }[]>();
+  for (const step of unfinished) {
+    const runs = groupAdjacent(step.lines, (one, next) => nameOf(one.entry) === nameOf(next.entry));
+    for (const lines of runs) {
+      const name = nameOf(lines[0].entry);
+      const section = sections.get(name) ?? [];
+      section.push({ step, lines });
+      sections.set(name, section);
+    }
+  }
+  let hasFailed = false;
   await forEachConcurrently(sections.values(), concurrency, async (section) => {
     for (const { step, lines } of section) {
-      if (signal.aborted) return;
-      const skipped = await adapter.write(lines);
+      if (signal.aborted || hasFailed) return;
+      const skipped = await adapter.write(lines).catch((error: unknown) => {
+        hasFailed = true;
+        throw error;
+      });
       step.skipped += skipped;
       step.left -= lines.length;
       while (unfinished[0]?.left === 0) {

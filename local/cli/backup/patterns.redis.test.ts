@@ -1,3 +1,4 @@
+import { EventEmitter, once } from "node:events";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { beforeAll, describe, type ExpectStatic, inject, it, vi } from "vitest";
@@ -532,15 +533,16 @@ describe("many boards", () => {
 
   it("resume before a board that failed, although later ones were finished", async ({ expect }) => {
     const lines = leagues("resumed");
-    const lastWritten = Promise.withResolvers<void>();
+    const events = new EventEmitter();
+    const lastWritten = once(events, "written");
     let isBroken = true;
     const transfer = interceptedBoards("resumed", async (url, send) => {
       if (isBroken && url.endsWith("resumed-20/restore")) {
-        await lastWritten.promise;
+        await lastWritten;
         return await send(url.replace("resumed-20", "missing"));
       }
       const response = await send(url);
-      if (url.endsWith("resumed-29/restore")) lastWritten.resolve();
+      if (url.endsWith("resumed-29/restore")) events.emit("written");
       return response;
     });
     const log = vi.fn();
