@@ -70,12 +70,18 @@ function isolate({ key = KEY, rewrite = async (url: string) => url } = {}) {
 
 /** A loader that runs until the test finishes it. */
 function heldLoader() {
-  const [start, result] = [Promise.withResolvers<void>(), Promise.withResolvers<string>()];
-  const load = vi.fn(() => {
-    start.resolve();
-    return result.promise;
+  let [start, finish, fail] = [() => {}, (_: string) => {}, (_: Error) => {}];
+  const started = new Promise<void>((resolve) => {
+    start = resolve;
   });
-  return { load, started: start.promise, finish: result.resolve, fail: result.reject };
+  const result = new Promise<string>((resolve, reject) => {
+    [finish, fail] = [resolve, reject];
+  });
+  const load = vi.fn(() => {
+    start();
+    return result;
+  });
+  return { load, started, finish, fail };
 }
 
 describe("an expired value", () => {
