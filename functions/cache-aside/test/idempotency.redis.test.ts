@@ -1,11 +1,17 @@
 import { describe, inject, it } from "vitest";
 import type { UpstreamError } from "../../../shared/kernel/errors.ts";
-import { IDEMPOTENCY_TTL_MS, TOO_MANY_OPS, UNEXPIRED_WRITES_MAX } from "../postgres/items.ts";
+import { buildOp } from "../../http/request/idempotency-key.ts";
+import {
+  IDEMPOTENCY_TTL_MS,
+  probeWrite,
+  TOO_MANY_OPS,
+  UNEXPIRED_WRITES_MAX,
+} from "../postgres/items.ts";
 import { createArrivals } from "./arrivals.ts";
 import { itemsOf } from "./names.ts";
 
 const addresses = { redis: inject("redis"), databaseUrl: inject("postgres").databaseUrl };
-const { arrive, written, storedValue, setBack, opsOf } = createArrivals(addresses);
+const { postgres, arrive, written, storedValue, setBack, opsOf } = createArrivals(addresses);
 const named = itemsOf("ops");
 
 describe("the operation ID of a write", () => {
@@ -80,5 +86,24 @@ describe("the operation IDs of an item", () => {
     expect(await opsOf(item)).toBe(2 * UNEXPIRED_WRITES_MAX);
     expect(await written(item, { key: "2 0" })).toMatchObject({ isReplayed: true });
     expect(await written(item, { key: "0 63" })).toMatchObject({ isReplayed: false });
+  });
+
+  it("make a probe suspect an eviction for a minute, even if half of the later writes had no key", async ({
+    expect,
+  }) => {
+    const item = named("probed");
+    const op = buildOp({ method: "PUT", idempotencyKey: "k", body: "1" }, () => "n");
+    const write = { item, value: "1", op, condition: { kind: "none" } } as const;
+    const probe = () => probeWrite(postgres, write, { timeoutMs: 10_000, expiresAtMs: 0 });
+    await written(item, { key: "k" });
+    expect(await probe()).toMatchObject({ kind: "written", isCreated: true });
+    for (const copy of [{}, { key: null }]) {
+      await setBack(item, 13_000);
+      for (let n = 0; n < UNEXPIRED_WRITES_MAX; n += 1)
+        await written(item, { ...copy, expiresInMs: 13_000 });
+    }
+    expect(await probe()).toMatchObject({ kind: "refused", mayHaveForgotten: true });
+    await setBack(item, IDEMPOTENCY_TTL_MS);
+    expect(await probe()).toMatchObject({ kind: "refused", mayHaveForgotten: false });
   });
 });

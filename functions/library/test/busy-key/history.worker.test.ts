@@ -45,9 +45,17 @@ function lossyLink(random: () => number): Fetch {
   };
 }
 
+function deferred() {
+  let resolve = () => {};
+  const promise = new Promise<void>((done) => {
+    resolve = done;
+  });
+  return { promise, resolve };
+}
+
 /** Delivers requests until a write has been applied. Its response, and all later requests, then wait for `release`. */
 function stallingLink() {
-  const [applied, released] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+  const [applied, released] = [deferred(), deferred()];
   let isStalled = false;
   const fetch: Fetch = async (url, init) => {
     if (isStalled) await released.promise;
