@@ -6,17 +6,19 @@
  * 1. **Yield to a lease.** A node rejects other prepares until a promise's accept arrives or its lease ends. Otherwise,
  *    no round would finish once prepares arrive more often than rounds end. The holder sets the lease, because only it
  *    knows how long its rounds take. Clocks differ, so a waiter also ends a lease by its own clock. There is no lease
- *    if no accept is expected (`isIdleIfUnmet`), and none against the isolate that has finished the round.
+ *    if no accept is expected, and none against the isolate that has finished the round.
  * 2. **A current version goes first.** A write that expects the current version displaces an unconditional one, which
- *    loses nothing by going second. It does so only once, or updates would starve distant sets.
+ *    can still succeed afterwards. It does so only once, or updates would starve distant sets.
  * 3. **Insist after a split.** A proposer with only one of its two promises is in everyone's way, so it retries at once
- *    without yielding. To keep splits rare, all proposers of a key query the same two nodes (`round.ts`).
- * 4. **A loser reads,** if the winner's record may decide its call (`agree.ts`). Otherwise it backs off, or gives up if
- *    the deadline would cut another round short and so make its outcome unknown.
+ *    without yielding, unless the rival has the longer lease. To keep splits rare, all proposers of a key query the
+ *    same two nodes (`round.ts`).
+ * 4. **A loser reads,** if the winner's record may decide its call (`agree.ts`). It then backs off while the winner is
+ *    busy, or gives up if the deadline would cut another round short and so make its outcome unknown.
  *
  * Within an isolate (`shared-writes.ts`):
  *
- * 5. **Waiting writes share the next round,** in order, unless one's size, deadline or TTL would harm another.
+ * 5. **Waiting writes share the next round,** in order except for rule 2, unless one's size, deadline or TTL would harm
+ *    another. Only deletes follow a delete, because its round may use full nodes.
  * 6. **A write that is short of time stops waiting** for its turn (`key-mutex.ts`).
  */
 import { backOff, backOffAfterNoResponse } from "./back-off.ts";
@@ -30,14 +32,19 @@ const LEASE_FACTOR = 1.5;
 const LEASE_MS_MAX = 1_500;
 /** The minimum lease after meeting a rival. It allows for an upload whose duration is not known yet. */
 const CONTENDED_LEASE_MS = 500;
+/** Leases within this factor count as equally long. */
+const LEASE_TOLERANCE = 1.1;
 /** The first back-off spans at least this fraction of the rival's lease, so that waiting takes few requests. */
 const LEASE_POLL_FRACTION = 1 / 8;
+
+const leaseFor = (roundMs: number) => Math.min(LEASE_MS_MAX, LEASE_FACTOR * roundMs);
 
 /** What one call has learned about its rivals. */
 export class Contention {
   isInsisting = false;
   readonly #quorum: Quorum;
   #rival = { ballot: NO_BALLOT, untilMs: 0 };
+  #leaseMs = 0;
   #leaseMsMin = 0;
 
   constructor(quorum: Quorum) {
@@ -47,25 +54,32 @@ export class Contention {
   /** Returns the lease that the next prepare requests, and the leases that it respects. */
   terms(name: string): Pick<Prepare, "leaseMs" | "yieldsAbove"> {
     const { peers, attempts } = this.#quorum;
-    const { ballot, tookMs } = peers.lastRound(name);
-    const neededMs = Math.min(LEASE_MS_MAX, LEASE_FACTOR * tookMs);
+    const { ballot, tookMs, isLeaseUnused } = peers.lastRound(name);
+    // Replays and stale fencing tokens send no accept, so a stream of them would otherwise hold the key forever.
+    const neededMs = isLeaseUnused ? 0 : Math.max(peers.timeoutMs, leaseFor(tookMs));
     const ended = attempts.clock() >= this.#rival.untilMs ? this.#rival.ballot : NO_BALLOT;
+    this.#leaseMs = Math.max(this.#leaseMsMin, neededMs);
     return {
-      leaseMs: Math.max(this.#leaseMsMin, peers.timeoutMs, neededMs),
+      leaseMs: this.#leaseMs,
       yieldsAbove: this.isInsisting ? undefined : maxBallot(ballot, ended),
     };
   }
 
   recordFailure(
-    { ballot, leaseMs, isSplit }: RoundFailure,
+    { ballot, leaseMs = 0, isSplit }: RoundFailure,
     ownBallot: string,
     startedMs: number,
   ): void {
-    this.isInsisting = isSplit === true && !this.isInsisting;
+    const mustYield = leaseMs > LEASE_TOLERANCE * this.#leaseMs;
+    this.isInsisting = isSplit === true && !mustYield && !this.isInsisting;
     // If nobody preempted the round, only its own promises can be in the way of the next one.
-    if (ballot === NO_BALLOT) this.#rival = { ballot: ownBallot, untilMs: 0 };
-    else this.#leaseMsMin = CONTENDED_LEASE_MS;
-    if (leaseMs && ballot !== this.#rival.ballot)
+    if (ballot === NO_BALLOT || ballot === ownBallot) {
+      this.#rival = { ballot: ownBallot, untilMs: 0 };
+      return;
+    }
+    const roundMs = this.#quorum.attempts.clock() - startedMs;
+    this.#leaseMsMin = Math.max(this.#leaseMsMin, CONTENDED_LEASE_MS, leaseFor(roundMs));
+    if (leaseMs > 0 && ballot !== this.#rival.ballot)
       this.#rival = { ballot, untilMs: startedMs + leaseMs };
   }
 

@@ -84,6 +84,7 @@ export async function reproposeRecord(
   const keepUnchanged = (found: RecordHead) => ({ record: toFullRecord(found), result: null });
   const { missed } = await agree(quorum, name, keepUnchanged, {
     withContent,
+    // If the key was just created again, full nodes may get that one value.
     isDeletion: !withContent,
   });
   return (await missed).length === 0;

@@ -40,6 +40,8 @@ export interface VoterTime {
 interface FinishedRound {
   readonly ballot: string;
   readonly tookMs: number;
+  /** It had a lease, but sent no accept. */
+  readonly isLeaseUnused?: boolean;
 }
 
 export class VoterHealth {

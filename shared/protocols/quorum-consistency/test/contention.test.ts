@@ -68,6 +68,22 @@ describe("a lease", () => {
     expect(tookMs).toBeLessThan(3.5 * uploadMs);
   });
 
+  it("is not renewed forever by a former lock holder's stale writes", async ({ expect }) => {
+    const { world, isolate, durationMs } = unequalIsolates();
+    const [holder, former] = [await isolate(), await isolate({ distanceMs: 150 })];
+    const fenced = (number: number) =>
+      ({ condition: { kind: "none", fence: { lock: "s/l", number } } }) as const;
+    await world.run(holder.set(fenced(2)));
+    const kinds = new Set<string>();
+    const keepSetting = async () => {
+      for (;;) kinds.add(await former.set(fenced(1)));
+    };
+    void keepSetting();
+    await world.run(world.sleep(1_000));
+    expect(await durationMs(() => holder.set(fenced(2)))).toBeLessThan(100);
+    expect([...kinds]).toEqual(["stale_fence"]);
+  });
+
   it("that a nearby replay leaves behind is short", async ({ expect }) => {
     const { world, isolate, durationMs } = unequalIsolates();
     const [one, other] = [await isolate(), await isolate()];

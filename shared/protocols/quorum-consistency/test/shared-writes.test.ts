@@ -206,6 +206,16 @@ describe("deletes and conditional writes", () => {
     expect((await get()).record.history).toEqual(["", results[0].version, version]);
   });
 
+  it("go before the sets of their round if they expect the current version", async ({ expect }) => {
+    const { set, all, get } = busyIsolate();
+    const [{ version }] = await all(set("old"));
+    const update = { condition: { kind: "version", version } } as const;
+    const results = await all(set("a"), set("b", update), set("c", update));
+    expect(results).toMatchObject([WRITTEN, WRITTEN, REJECTED]);
+    expect(results[1].version < results[0].version).toBe(true);
+    expect(versionOf((await get()).record)).toBe(results[0].version);
+  });
+
   it("store a rejection although the leader did not fetch the value", async ({ expect }) => {
     const { set, all, get, leaders } = busyIsolate();
     await all(set("a", ifAbsent), set("b", { ...ifAbsent, ...keyed("b") }));
