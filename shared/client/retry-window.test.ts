@@ -109,3 +109,9 @@ it("an update that resends the write of its group knows about the earlier attemp
   expect((await results).map(({ status }) => status).sort()).toEqual(["fulfilled", "rejected"]);
   expect(attempts.map(({ isLate }) => isLate)).toEqual([false, true, true]);
 });
+
+it("a contended write still offers its idempotency key, because its key may be quiet", async () => {
+  const contended = fail(409, { code: "contended", retryable: true, retryAfterMs: 9_000 });
+  const { error } = await write([hang, contended]);
+  expect(error).toMatchObject({ outcome: "unknown", idempotencyKey: expect.any(String) });
+});

@@ -47,7 +47,7 @@ export function waitForWindowMs(
  * could then apply it again, or would settle nothing.
  */
 export function mayBeForgotten(request: ApiRequest, { code }: Problem): boolean {
-  if (code === "too_many_ops" || code === "contended") return needsRetryWindow(request);
+  if (code === "too_many_ops") return needsRetryWindow(request);
   return (
     code === "retry_too_late" || (code === "precondition_failed" && isKeyValueWrite(request.route))
   );
