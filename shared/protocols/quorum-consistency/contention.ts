@@ -6,7 +6,7 @@
  * 1. **Yield to a lease.** A node rejects other prepares until a promise's accept arrives or its lease ends. Otherwise,
  *    no round would finish once prepares arrive more often than rounds end. The holder sets the lease, because only it
  *    knows how long its rounds take. Clocks differ, so a waiter also ends a lease by its own clock. There is no lease
- *    if no accept is expected, and none against the isolate that has finished the round.
+ *    if no accept will follow, and none against the isolate that has finished the round.
  * 2. **A current version goes first.** A write that expects the current version displaces an unconditional one, which
  *    can still succeed afterwards. It does so only once, or updates would starve distant sets.
  * 3. **Insist after a split.** A proposer with only one of its two promises is in everyone's way, so it retries at once
@@ -22,8 +22,9 @@
  * 6. **A write that is short of time stops waiting** for its turn (`key-mutex.ts`).
  */
 import { backOff, backOffAfterNoResponse } from "./back-off.ts";
-import { maxBallot, NO_BALLOT } from "./ballot.ts";
+import { maxBallot, NO_BALLOT, newBallot } from "./ballot.ts";
 import type { Quorum } from "./query-voters.ts";
+import { prepare } from "./round.ts";
 import type { RoundFailure } from "./round-failure.ts";
 import type { Prepare } from "./voter.ts";
 
@@ -81,6 +82,17 @@ export class Contention {
     this.#leaseMsMin = Math.max(this.#leaseMsMin, CONTENDED_LEASE_MS, leaseFor(roundMs));
     if (leaseMs > 0 && ballot !== this.#rival.ballot)
       this.#rival = { ballot, untilMs: startedMs + leaseMs };
+  }
+
+  /** If rivals are waiting for an accept that will not come, replaces the promise with one that has no lease. */
+  releaseUnused(name: string, { ballot, epoch }: Prepare): void {
+    const quorum = this.#quorum;
+    const last = quorum.peers.lastRound(name);
+    if (this.#leaseMsMin === 0 || last.ballot !== ballot || !last.isLeaseUnused) return;
+    // The ballot is only just above ours, so that a late release displaces no later promise.
+    const next = newBallot(() => 0, quorum.attempts.random, ballot);
+    const request = { epoch, withContent: false, needsRecord: false, yieldsAbove: ballot };
+    quorum.waitUntil(prepare(quorum, name, { ...request, ballot: next }));
   }
 
   async wait(

@@ -32,7 +32,7 @@ function unequalIsolates() {
     const update = async () =>
       set({ condition: { kind: "version", version: versionOf((await get()).record) ?? "" } });
     await world.run(world.sleep(100).then(get));
-    return { get, set, update };
+    return { set, update, peers: process.peers };
   }
   const durationMs = async (call: () => Promise<unknown>) => {
     const startedMs = world.clock();
@@ -54,6 +54,18 @@ describe("a lease", () => {
       expect(cluster.requests).toBeLessThan(30);
     },
   );
+
+  it("holds against a nearby writer that has the third node's promise", async ({ expect }) => {
+    const { world, cluster, isolate, durationMs } = unequalIsolates();
+    const [near, far] = [await isolate(), await isolate({ distanceMs: 300 })];
+    const prepared = new Set<string>();
+    cluster.onPrepared = (_process, node) => {
+      if (prepared.add(node).size === 1) near.peers.failed(node, world.clock());
+    };
+    const nearSet = world.sleep(200).then(() => near.set());
+    expect(await durationMs(far.set)).toBeLessThan(750);
+    expect([await world.run(nearSet), prepared.size]).toEqual(["written", 3]);
+  });
 
   it.for([300, 800])("grows to cover an upload of %i ms", async (uploadMs, { expect }) => {
     const { world, isolate, durationMs } = unequalIsolates();
@@ -82,6 +94,15 @@ describe("a lease", () => {
     await world.run(world.sleep(1_000));
     expect(await durationMs(() => holder.set(fenced(2)))).toBeLessThan(100);
     expect([...kinds]).toEqual(["stale_fence"]);
+  });
+
+  it("is released if many isolates replay one write", async ({ expect }) => {
+    const { isolate, durationMs } = unequalIsolates();
+    const isolates: Awaited<ReturnType<typeof isolate>>[] = [];
+    while (isolates.length < 30) isolates.push(await isolate());
+    const op = { id: "a", body: "b", nonce: "" };
+    const replays = () => Promise.all(isolates.map(({ set }) => set({ op })));
+    expect(await durationMs(replays)).toBeLessThan(2_000);
   });
 
   it("that a nearby replay leaves behind is short", async ({ expect }) => {
