@@ -176,23 +176,29 @@ describe("the write conditions in Redis", () => {
     { body: "", droppedAgoMs: 5_000, isBusy: true },
     { body: "", droppedAgoMs: 60_000, isBusy: false },
     { body: "b", droppedAgoMs: 5_000, isBusy: false },
-  ])("suspect an eviction only after many writes in the last minute: %o", async ({ body, droppedAgoMs, isBusy }, { expect }) => {
-    const entry = (_: unknown, at: number) => `w${at},${body},n,${Date.now() - droppedAgoMs},updated,v;`;
-    const ops = Array.from({ length: DEDUP_ENTRIES_MAX }, entry).join("");
-    const key = `judge-${crypto.randomUUID()}`;
-    await redis.command(["HSET", key, "version", "v", "ops", ops]);
-    const request = {
-      op: { id: "mine", body: "b", nonce: "n" },
-      condition: { kind: "absent" },
-      expiresAtMs: Date.now() + 10_000,
-    } as const;
-    const replies = [
-      modelled({ version: "v", ops: parseOps(ops) }, request, "next", Date.now()),
-      await write(redis, [key], [...conditionArgs(request), "updated", "next"]),
-    ];
-    const rejection = { kind: "refused", version: "v", isReplayed: false };
-    expect(replies).toEqual(Array(2).fill({ ...rejection, ...(isBusy && { mayHaveForgotten: true }) }));
-  });
+  ])(
+    "suspect an eviction only after many writes in the last minute: %o",
+    async ({ body, droppedAgoMs, isBusy }, { expect }) => {
+      const entry = (_: unknown, at: number) =>
+        `w${at},${body},n,${Date.now() - droppedAgoMs},updated,v;`;
+      const ops = Array.from({ length: DEDUP_ENTRIES_MAX }, entry).join("");
+      const key = `judge-${crypto.randomUUID()}`;
+      await redis.command(["HSET", key, "version", "v", "ops", ops]);
+      const request = {
+        op: { id: "mine", body: "b", nonce: "n" },
+        condition: { kind: "absent" },
+        expiresAtMs: Date.now() + 10_000,
+      } as const;
+      const replies = [
+        modelled({ version: "v", ops: parseOps(ops) }, request, "next", Date.now()),
+        await write(redis, [key], [...conditionArgs(request), "updated", "next"]),
+      ];
+      const rejection = { kind: "refused", version: "v", isReplayed: false };
+      expect(replies).toEqual(
+        Array(2).fill({ ...rejection, ...(isBusy && { mayHaveForgotten: true }) }),
+      );
+    },
+  );
 
   it("accept writes while the maximum number of rejections is remembered, and vice versa", ({
     expect,
