@@ -5,6 +5,7 @@
 
 import { UsageError } from "../../local/command-support/command-error.ts";
 import { readStack, type StackFile } from "../../local/stack/stack-file.ts";
+import { trimEnd } from "../../shared/kernel/trim.ts";
 import { controlStack } from "./stack/control-stack.ts";
 import type { ExtraWorker } from "./stack/extra-workers.ts";
 import { type OwnStack, startOwnStack } from "./stack/own-stack.ts";
@@ -103,7 +104,7 @@ function createUrlTarget(url: string, options: TargetOptions): Target {
   };
   const matchingStack = stack();
   // A gateway may serve the service below a path. The local stack never does.
-  const path = matchingStack === null ? parsed.pathname.replace(/(?<!\/)\/+$/, "") : "";
+  const path = matchingStack === null ? trimEnd(parsed.pathname, "/") : "";
   const key = options.key ?? matchingStack?.key;
   if (key === undefined) {
     throw new TargetError(
