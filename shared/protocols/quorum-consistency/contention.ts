@@ -6,7 +6,8 @@
  * 1. **Yield to a lease.** A node rejects other prepares until a promise's accept arrives or its lease ends. Otherwise,
  *    no round would finish once prepares arrive more often than rounds end. The holder sets the lease, because only it
  *    knows how long its rounds take. Clocks differ, so a waiter also ends a lease by its own clock. There is no lease
- *    if no accept will follow, and none against the isolate that has finished the round.
+ *    if no accept is expected, and none against the isolate that has finished the round. A call that has met a rival
+ *    releases a lease that it did not use.
  * 2. **A current version goes first.** A write that expects the current version displaces an unconditional one, which
  *    can still succeed afterwards. It does so only once, or updates would starve distant sets.
  * 3. **Insist after a split.** A proposer with only one of its two promises is in everyone's way, so it retries at once
@@ -84,15 +85,15 @@ export class Contention {
       this.#rival = { ballot, untilMs: startedMs + leaseMs };
   }
 
-  /** If rivals are waiting for an accept that will not come, replaces the promise with one that has no lease. */
-  releaseUnused(name: string, { ballot, epoch }: Prepare): void {
+  /** If this call has met a rival and sent no accept, replaces its promise with one that has no lease. */
+  releaseUnused(name: string, { ballot, epoch, isDeletion = false }: Prepare): void {
     const quorum = this.#quorum;
     const last = quorum.peers.lastRound(name);
     if (this.#leaseMsMin === 0 || last.ballot !== ballot || !last.isLeaseUnused) return;
     // The ballot is only just above ours, so that a late release displaces no later promise.
     const next = newBallot(() => 0, quorum.attempts.random, ballot);
     const request = { epoch, withContent: false, needsRecord: false, yieldsAbove: ballot };
-    quorum.waitUntil(prepare(quorum, name, { ...request, ballot: next }));
+    quorum.waitUntil(prepare(quorum, name, { ...request, isDeletion, ballot: next }));
   }
 
   async wait(

@@ -1,9 +1,10 @@
-import { describe, it } from "vitest";
+import { describe, it, vi } from "vitest";
 import { Simulation } from "../../../testing/simulation/simulation.ts";
 import { read } from "../read.ts";
 import { versionOf } from "../record.ts";
 import { type QuorumWrite, write } from "../write.ts";
 import { Cluster } from "./cluster.ts";
+import { ModelNode } from "./model-node.ts";
 import type { Process } from "./process.ts";
 
 function unequalIsolates() {
@@ -103,6 +104,18 @@ describe("a lease", () => {
     const op = { id: "a", body: "b", nonce: "" };
     const replays = () => Promise.all(isolates.map(({ set }) => set({ op })));
     expect(await durationMs(replays)).toBeLessThan(2_000);
+  });
+
+  it("of a delete is released with a prepare that full nodes accept", async ({ expect }) => {
+    const { world, isolate } = unequalIsolates();
+    const isolates = [await isolate(), await isolate(), await isolate()] as const;
+    await world.run(isolates[0].set());
+    using prepare = vi.spyOn(ModelNode.prototype, "prepare");
+    const op = { id: "a", body: "b", nonce: "" };
+    await world.run(Promise.all(isolates.map(({ set }) => set({ op, content: null }))));
+    await world.run(world.sleep(100));
+    const releases = prepare.mock.calls.filter(([, , { leaseMs }]) => leaseMs === undefined);
+    expect(new Set(releases.map(([, , { isDeletion }]) => isDeletion))).toEqual(new Set([true]));
   });
 
   it("that a nearby replay leaves behind is short", async ({ expect }) => {
