@@ -16,7 +16,8 @@ export interface Problem<Code extends string = string> {
   readonly retryable: boolean;
   /**
    * For a failed write: whether it took effect. If absent, the request was rejected before anything changed.
-   * After `unknown`, send the same request again with `idempotencyKey`, if there is one.
+   * After `unknown`, send the same request again with `idempotencyKey`. If there is none, or the written key is busy,
+   * read instead.
    */
   readonly outcome?: "not_applied" | "applied" | "unknown";
   /** The key that the request was sent with. A generated key is valid for a minute. */
