@@ -12,32 +12,30 @@ export const RUNS = Number(SEEDS ?? 100);
 /** The maximum number of seeds that are tried to detect a planted bug. */
 export const SEEDS_MAX = Number(SEEDS ?? 300);
 
+/** These are enough to show a detection rate. Each of the many planted bugs would otherwise cost a whole long run. */
+const COUNTED_SEEDS = Math.min(100, SEEDS_MAX);
+
 export interface DetectingSeeds {
   /** The first seed that detects the bug, or null if none does. */
   readonly first: number | null;
-  readonly count: number;
 }
 
 /**
- * Runs a simulation with a planted bug until a seed detects it, starting with the `known` seed. If `SEEDS` is set, runs
- * all seeds and prints how many detect the bug.
+ * Runs a simulation with a planted bug until a seed detects it, starting with the `known` seed. If `SEEDS` is set, also
+ * prints how many of the first seeds detect the bug.
  */
 export async function findDetectingSeeds(
   name: string,
   detectsBug: (seed: number) => Promise<boolean>,
   known = 1,
 ): Promise<DetectingSeeds> {
-  const isCounted = SEEDS !== undefined;
-  const [from, to] = isCounted ? [1, SEEDS_MAX] : [known, Math.max(known, SEEDS_MAX)];
-  let first: number | null = null;
-  let count = 0;
-  for (let seed = from; seed <= to && (isCounted || first === null); seed += 1) {
-    if (!(await runSeed(() => detectsBug(seed)))) continue;
-    first ??= seed;
-    count += 1;
+  const detects = (seed: number) => runSeed(() => detectsBug(seed));
+  if (SEEDS !== undefined) {
+    let count = 0;
+    for (let seed = 1; seed <= COUNTED_SEEDS; seed += 1) if (await detects(seed)) count += 1;
+    console.info(`found by ${count} of ${COUNTED_SEEDS} seeds: ${name}`);
   }
-  if (isCounted) {
-    console.info(`found by ${count} of ${SEEDS_MAX} seeds, first ${first}: ${name}`);
-  }
-  return { first, count };
+  for (let seed = known; seed <= Math.max(known, SEEDS_MAX); seed += 1)
+    if (await detects(seed)) return { first: seed };
+  return { first: null };
 }
