@@ -1,5 +1,6 @@
 /** @module A run's conclusions in words, which are the same in the report, the terminal and the summary. */
 import { limitText, percentText, rateText, timeText } from "../statistics/format.ts";
+import { intervalsText } from "../statistics/interval.ts";
 import type { PatternResult, Results } from "../statistics/results.ts";
 import type { Conclusions, Measure, Standing } from "./conclusions.ts";
 
@@ -32,9 +33,13 @@ function endText(measure: Measure, standing: Standing, end: "best" | "worst"): s
   const values = group.map(({ estimate }) => estimate.value);
   const format = measure === "capacity" ? rateText : timeText;
   const range = [...new Set([Math.min(...values), Math.max(...values)].map(format))].join(" to ");
-  if (standing.pairs.length === 0) return `no clear difference between the patterns (${range}).`;
+  const basis = group.some(({ estimate }) => estimate.isAssumed)
+    ? " This comparison uses assumed intervals."
+    : "";
+  if (standing.pairs.length === 0)
+    return `no clear difference between the patterns (${range}).${basis}`;
   const names = LIST.format(group.map(({ pattern }) => pattern));
-  return `${group.length > 1 ? "a tie between " : ""}${names} (${range}).`;
+  return `${group.length > 1 ? "a tie between " : ""}${names} (${range}).${basis}`;
 }
 
 /** Covers longer series of requests. */
@@ -53,12 +58,13 @@ export function resolutionText(conclusions: Conclusions, { ratios }: Results): s
   const { entries, pairs } = conclusions.standing("mean");
   const allPairs = (entries.length * (entries.length - 1)) / 2;
   const count = `${pairs.length} of the ${allPairs} pairs of patterns differ in mean time`;
-  if (ratios.length === 0) return `${count} by more than their 95% confidence intervals.`;
+  if (ratios.length === 0)
+    return `${count} by more than their ${intervalsText(entries.map(({ estimate }) => estimate))}.`;
   const halfWidths = ratios
     .map(({ ratio }) => Math.sqrt(ratio.high / ratio.low) - 1)
     .toSorted((a, b) => a - b);
   const [median, worst] = [halfWidths[Math.floor(halfWidths.length / 2)], halfWidths.at(-1)];
-  return `Compared round by round, ${count} by at least 5%. The 95% confidence intervals of their ratios are ±${percentText(median ?? 0)} at the median and ±${percentText(worst ?? 0)} at worst.`;
+  return `Compared round by round, ${count} by at least 5%. The ${intervalsText(ratios.map(({ ratio }) => ratio))} of their ratios are ±${percentText(median ?? 0)} at the median and ±${percentText(worst ?? 0)} at worst.`;
 }
 
 /** Goes with the intervals of single patterns, which do not decide a paired comparison. */

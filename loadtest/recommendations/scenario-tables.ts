@@ -11,7 +11,7 @@ import {
   roughRateText,
   timeText,
 } from "../statistics/format.ts";
-import type { Estimate } from "../statistics/interval.ts";
+import { type Estimate, intervalsText } from "../statistics/interval.ts";
 import { defaultPasses } from "../statistics/outage-summary.ts";
 import type { Results } from "../statistics/results.ts";
 import { LIST } from "./conclusion-texts.ts";
@@ -239,7 +239,7 @@ function distanceTable({ scenarios: { distance } }: Results): TextTable {
       priceText(one.usdPerMillion),
     ]),
     notes: [
-      "Times are means for one caller, with 95% confidence intervals in parentheses. Round trips are per read / write, and prices per million requests.",
+      "Times are means for one caller, with 95% intervals in parentheses, which assume a typical variation between Worker processes. Round trips are per read / write, and prices per million requests.",
       common.length > 0 && `On the ring's workload: ${LIST.format(common)}.`,
       own.length > 0 && `On a workload of their own, and so not comparable: ${LIST.format(own)}.`,
       ...busyNote(distance),
@@ -273,7 +273,7 @@ function hotKeyTables({ scenarios: { hotKey } }: Results): TextTable[] {
       title: `${callers} callers want one key`,
       ...hotKeyCells(sharing),
       notes: [
-        `The callers run in ${isolates} isolates, ${delayMs} ms from the stores. Parentheses give 95% confidence intervals.`,
+        `The callers run in ${isolates} isolates, ${delayMs} ms from the stores. Parentheses give ${intervalsText(all.map(({ perSecond }) => perSecond))}.`,
         ...groupByText(
           sharing,
           (one) => `each caller ${one.operation}. Conflicts are ${one.conflictLabel}.`,

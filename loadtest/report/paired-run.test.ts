@@ -55,9 +55,10 @@ const results: Results = {
   })),
 };
 const guide = buildGuide(results);
-const { scenarios } = computeResults(
+const example = computeResults(
   readRun(join(import.meta.dirname, "../results/example/run.json.gz")),
 );
+const { scenarios } = example;
 const page = Object.values(resultsPageBlocks({ ...results, scenarios }))
   .join()
   .replaceAll("&nbsp;", " ");
@@ -119,5 +120,29 @@ describe("a run without them", () => {
     const text = guideText(buildGuide(older));
     expect(text).toContain("Peak throughput:");
     expect(text).not.toMatch(/sustained|corrected|round by round|capacity/i);
+  });
+});
+
+describe("an interval is called assumed", () => {
+  it.for([1, 3])("only if it lacks repeats, in a run with %i", (repeats, { expect }) => {
+    const light = computeResults(syntheticRun({ patterns: [A, B], repeats, plannedMs: 50 }));
+    const advice = buildGuide(light);
+    const texts = [
+      ...buildCharts(light, advice.conclusions)
+        .slice(0, 2)
+        .map(({ note }) => note),
+      pairsDetails(advice)?.markup,
+      numbersSections(advice)[1]?.markup,
+      statements(advice.conclusions)[0]?.text,
+      summaryFiles(advice).get("summary.json"),
+    ];
+    expect(texts.map((text) => text?.includes("assumed"))).toEqual(texts.map(() => repeats === 1));
+  });
+
+  it("at the peak and at a distance, however many repeats the run has", ({ expect }) => {
+    expect(example.ratios[0]?.ratio).not.toHaveProperty("isAssumed");
+    expect(example.peakRatios[0]?.ratio.isAssumed).toBe(true);
+    expect(example.patterns[0]?.capacity?.perSecond?.isAssumed).toBe(true);
+    expect(scenarios.distance[0]?.far.meanMs.isAssumed).toBe(true);
   });
 });

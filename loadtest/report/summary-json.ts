@@ -64,7 +64,10 @@ export interface Summary {
 }
 
 /** A measured number with its 95% interval. */
-type Interval = Readonly<Record<"value" | "low" | "high", number>>;
+interface Interval extends Readonly<Record<"value" | "low" | "high", number>> {
+  /** Present if the interval relies on a typical variation, because only one Worker process was measured. */
+  readonly assumed?: true;
+}
 
 export interface PatternSummary {
   readonly pattern: PatternId;
@@ -289,10 +292,11 @@ function changeSummary({ baselineId, rows, caveats, ...counts }: Comparison): Ch
   };
 }
 
-const roundInterval = ({ value, low, high }: Estimate): Interval => ({
+const roundInterval = ({ value, low, high, isAssumed }: Estimate): Interval => ({
   value: roundToFourDigits(value),
   low: roundToFourDigits(low),
   high: roundToFourDigits(high),
+  ...(isAssumed && { assumed: true }),
 });
 
 const interval = (estimate: Estimate | null | undefined): Interval | null =>

@@ -11,6 +11,8 @@ export interface Estimate {
   readonly value: number;
   readonly low: number;
   readonly high: number;
+  /** Set if the interval relies on a typical variation, because only one Worker process was measured. */
+  readonly isAssumed?: true;
 }
 
 /** Student's t for 95% and 1, 2, 3 … degrees of freedom. */
@@ -30,6 +32,18 @@ export const estimateFromLog = (log: number, halfWidth: number): Estimate => ({
   high: Math.exp(log + halfWidth),
 });
 
+export const assumedEstimate = (log: number, halfWidth: number): Estimate => ({
+  ...estimateFromLog(log, halfWidth),
+  isAssumed: true,
+});
+
+/** Names the kind of these intervals, for a caption. */
+export function intervalsText(estimates: readonly Estimate[]): string {
+  const assumed = estimates.filter(({ isAssumed }) => isAssumed).length;
+  if (assumed === 0) return "95% confidence intervals";
+  return `${assumed < estimates.length ? "partly " : ""}assumed 95% intervals`;
+}
+
 /**
  * Returns the geometric mean and its interval, because the noise between repeats is multiplicative. Requires at least
  * one value.
@@ -42,9 +56,9 @@ export function estimateFromRepeats(
   const logs = values.map(Math.log);
   const middle = mean(logs);
   const degrees = logs.length - 1;
+  if (degrees === 0) return assumedEstimate(middle, Z_95 * typicalDeviation);
   const error = Math.sqrt(sumBy(logs, (log) => (log - middle) ** 2) / degrees / logs.length);
-  const halfWidth = degrees === 0 ? Z_95 * typicalDeviation : studentT95(degrees) * error;
-  return estimateFromLog(middle, halfWidth);
+  return estimateFromLog(middle, studentT95(degrees) * error);
 }
 
 /**

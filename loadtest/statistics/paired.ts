@@ -5,7 +5,7 @@
  */
 import type { PatternId } from "../../shared/patterns.ts";
 import type { Load, Session } from "../run-file/schema.ts";
-import { type Estimate, estimateFromLog, studentT95 } from "./interval.ts";
+import { assumedEstimate, type Estimate, estimateFromLog, studentT95 } from "./interval.ts";
 import { computeLoadStats, sumBy } from "./load-numbers.ts";
 import { mean } from "./quantile.ts";
 
@@ -96,10 +96,8 @@ export function computeMeanRatios(sessions: readonly Session[], tier: Load["tier
   const processVariance = sumBy(repeated, ({ logs }) => variance(logs) / repeated.length);
   return pairs.map(({ pattern, other, logs, halfWidth }) => {
     const degrees = (ids.length - 1) * (logs.length - 1);
-    const betweenRepeats =
-      degrees === 0
-        ? SINGLE_REPEAT_HALF_WIDTH
-        : studentT95(degrees) * Math.sqrt(processVariance / logs.length);
+    if (degrees === 0) return { pattern, other, ratio: singleRepeatRatio(mean(logs), halfWidth) };
+    const betweenRepeats = studentT95(degrees) * Math.sqrt(processVariance / logs.length);
     const ratio = estimateFromLog(mean(logs), Math.max(halfWidth, betweenRepeats));
     return { pattern, other, ratio };
   });
@@ -120,15 +118,14 @@ export function computePeakRatios(sessions: readonly Session[]): MeanRatio[] {
     series.slice(at + 1).flatMap((other) => {
       const compared = comparePair([[one.slices, other.slices]]);
       if (compared === null) return [];
-      const halfWidth = Math.max(compared.halfWidth, SINGLE_REPEAT_HALF_WIDTH);
-      return {
-        pattern: one.pattern,
-        other: other.pattern,
-        ratio: estimateFromLog(mean(compared.logs), halfWidth),
-      };
+      const ratio = singleRepeatRatio(mean(compared.logs), compared.halfWidth);
+      return { pattern: one.pattern, other: other.pattern, ratio };
     }),
   );
 }
+
+const singleRepeatRatio = (log: number, halfWidth: number): Estimate =>
+  assumedEstimate(log, Math.max(halfWidth, SINGLE_REPEAT_HALF_WIDTH));
 
 /** Returns the logarithm of the ratio in each repeat, and the half-width of their mean's interval from the rounds. */
 function comparePair(repeats: readonly (readonly [readonly Slice[], readonly Slice[]])[]) {

@@ -20,6 +20,7 @@ import {
   percent,
   rateText,
 } from "../../statistics/format.ts";
+import { intervalsText } from "../../statistics/interval.ts";
 import { STORES } from "../../statistics/resources.ts";
 import {
   callerCount,
@@ -46,11 +47,13 @@ export function buildCharts(results: Results, conclusions: Conclusions): Chart[]
   const keyValue = keyValueChart(results);
   if (!conclusions.hasLoads) return keyValue ? [keyValue] : [];
   const ifSampled = (chart: Chart) => (hasResourceSamples(patterns) ? chart : null);
+  const means = patterns.flatMap(({ response }) => response[0]?.meanMs ?? []);
+  const linesNote = `Thin lines are ${intervalsText(means)}.`;
   return [
     barChart(patterns, {
       id: "1-throughput",
       title: `Responses per second with ${callersText(callerCount(patterns))}`,
-      note: "Correct responses only. Thin lines are 95% confidence intervals.",
+      note: `Correct responses only. ${linesNote}`,
       better: "higher",
       row: ({ perSecond }) => estimateRow(perSecond, rateText),
       reference: ({ perSecond }) => [perSecond],
@@ -58,7 +61,7 @@ export function buildCharts(results: Results, conclusions: Conclusions): Chart[]
     barChart(patterns, {
       id: "2-response-time",
       title: "Mean response time",
-      note: `Milliseconds per request with ${callersText(callerCount(patterns))}, on each pattern's own workload.${overlapNote(results)}`,
+      note: `Milliseconds per request with ${callersText(callerCount(patterns))}, on each pattern's own workload. ${linesNote}${overlapNote(results)}`,
       better: "lower",
       row: ({ meanMs }) => estimateRow(meanMs, (value) => `${ms(value)} ms`),
       reference: ({ meanMs }) => [meanMs],

@@ -88,7 +88,7 @@ export function keyValueChart(results: Results): Chart | null {
   return {
     id: "11-key-value",
     title: "Where the key-value patterns differ",
-    note: "Thin lines are 95% confidence intervals. An outage is the slowest successful call, or the time for which calls failed, while the database was dead or hung. Without automatic failover, it lasts until the database returns. A range of updates spans callers in separate and in shared isolates.",
+    note: "Thin lines are assumed 95% intervals. An outage is the slowest successful call, or the time for which calls failed, while the database was dead or hung. Without automatic failover, it lasts until the database returns. A range of updates spans callers in separate and in shared isolates.",
     alternative: parts.map(({ heading, alternative }) => `${heading}. ${alternative}.`).join(" "),
     referenceMark: null,
     wide: stack("wide"),

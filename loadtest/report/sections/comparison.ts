@@ -91,7 +91,7 @@ export function comparisonSection(comparison: Comparison): Markup {
     `Comparison with run ${baselineId}`,
     caveats.length === 0 ? null : list(caveats),
     paragraph(
-      "A difference is reported only if the 95% intervals do not overlap and one number is 1.25 times the other, or twice for the P99. For smaller differences, benchmark both commits: npm run bench.",
+      "A difference is reported only if the 95% intervals do not overlap and one number is 1.25 times the other, or twice for the P99. A run with one repeat has assumed intervals. For smaller differences, benchmark both commits: npm run bench.",
     ),
     table(
       null,
@@ -124,7 +124,7 @@ export function sdkSection({ limiters }: Results): Markup | null {
     "limiters",
     `rate-limiting compared with ${SDK_NAME}`,
     paragraph(
-      "One caller alternates between two routes of the service: a check of a stored policy, and a route behind the SDK's middleware. Both allow 100 requests per minute in a sliding window, and every request is allowed. The ranges are 95% confidence intervals.",
+      "One caller alternates between two routes of the service: a check of a stored policy, and a route behind the SDK's middleware. Both allow 100 requests per minute in a sliding window, and every request is allowed. The ranges are 95% confidence intervals, unless marked as assumed.",
     ),
     table(
       null,

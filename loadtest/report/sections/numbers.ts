@@ -21,8 +21,11 @@ const TOO_FEW_REQUESTS = "too few requests";
 const NOT_SAMPLED = "not sampled";
 
 /** Renders a value with its confidence interval below it. */
-export const withInterval = ({ value, low, high }: Estimate): Markup =>
-  join([compact(value), element("small", {}, `${compact(low)} to ${compact(high)}`)]);
+export const withInterval = ({ value, low, high, isAssumed }: Estimate): Markup =>
+  join([
+    compact(value),
+    element("small", {}, `${compact(low)} to ${compact(high)}${isAssumed ? ", assumed" : ""}`),
+  ]);
 
 export const percentile = (estimate: Estimate | null): Child =>
   estimate === null ? TOO_FEW_REQUESTS : withInterval(estimate);
@@ -36,7 +39,7 @@ export function numbersSections({ results, conclusions }: Guide): (Markup | null
     details(
       "All numbers: response time",
       paragraph(
-        "The ranges are 95% confidence intervals, from the variation between repeats. With one repeat, a typical variation is assumed. A percentile is shown only if at least ten requests were slower.",
+        "The ranges are 95% confidence intervals, from the variation between repeats. Those marked as assumed have only one repeat, and use a typical variation instead. A percentile is shown only if at least ten requests were slower.",
         overlapNote(results),
       ),
       table(

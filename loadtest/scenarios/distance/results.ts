@@ -1,6 +1,6 @@
 /** @module What the distance scenario shows for each pattern. */
 import type { PatternId } from "../../../shared/patterns.ts";
-import { type Estimate, estimateFromLog, studentT95 } from "../../statistics/interval.ts";
+import { assumedEstimate, type Estimate, studentT95 } from "../../statistics/interval.ts";
 import { sumBy } from "../../statistics/load-numbers.ts";
 import { SINGLE_REPEAT_HALF_WIDTH } from "../../statistics/paired.ts";
 import { usdPerMillion } from "../../statistics/price.ts";
@@ -91,7 +91,7 @@ function computeTimes(
     // The delay is the same in every process. Only the rest of the time varies.
     const processUs = Math.max(0, us.value - delayUs) * PROCESS_HALF_WIDTH;
     const halfWidth = Math.hypot(us.halfWidth, processUs) / us.value;
-    return estimateFromLog(Math.log(us.value / 1_000), halfWidth);
+    return assumedEstimate(Math.log(us.value / 1_000), halfWidth);
   };
   const meanMs = estimate();
   return meanMs && { readMs: estimate("read"), writeMs: estimate("write"), meanMs };
