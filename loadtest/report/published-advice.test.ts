@@ -154,7 +154,11 @@ describe("the prose has exactly the figures of the published run", () => {
         ...results.limiters.map(({ meanMs }) => roughTimeText(meanMs.value)),
       ],
       "When a database fails": [roughTimeText(hang.faultEndMs - hang.faultStartMs), "status 503"],
-      "Selection guide": [roughTimeText(lock.longestWaitMs)],
+      "Selection guide": [
+        overloads[0]?.callers,
+        formatInteger(defined(TIERS.at(-1)).requests),
+        roughTimeText(lock.longestWaitMs),
+      ],
       "Current figures": [
         ...TIERS.map(({ requests }) => formatInteger(requests)),
         results.limit.ms,

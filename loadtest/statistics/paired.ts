@@ -170,7 +170,7 @@ export function computeSlowdown(repeats: readonly Load[]): Estimate | null {
   const logVariance = sumBy(ends, ({ start, end }) => (variance(start) + variance(end)) / BATCHES);
   const halfWidth = (studentT95(BATCHES - 1) * Math.sqrt(logVariance)) / ends.length;
   const driftError = DRIFT_ERROR_SHARE * mean(ends.map(({ drift }) => drift));
-  return estimateFromLog(log, Math.hypot(halfWidth, driftError));
+  return assumedEstimate(log, Math.hypot(halfWidth, driftError));
 }
 
 /** Splits the slices into batches, and returns the logarithm of each one's time relative to the reference. */
