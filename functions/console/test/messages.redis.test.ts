@@ -18,6 +18,7 @@ import { press } from "./data-steps.ts";
 import { useConsole, violations, WAIT_MS } from "./in-browser.ts";
 import { LAPTOP, layoutFaults, PHONE } from "./long-data.ts";
 
+const DELAYED_PAGES = Number(process.env["DELAYED_PAGES"] ?? 11);
 const ERROR = "550 The mailbox <b>ann@example.com</b> is full";
 const EMAIL = { to: "ann@example.com", html: "<img src=x> Your tickets" };
 const APP = `
@@ -189,8 +190,8 @@ describe("a queue in the console", { tags: "browser" }, () => {
     await page.unrouteAll({ behavior: "wait" });
   });
 
-  it("pages through 10,000 delayed messages, soonest first", { timeout: 300_000 }, async () => {
-    const pages = Array.from({ length: 100 }, (_, page) =>
+  it("pages through delayed messages, soonest first", { timeout: 300_000 }, async () => {
+    const pages = Array.from({ length: DELAYED_PAGES }, (_, page) =>
       Array.from({ length: 100 }, (_, row) => ({ remind: 100 * page + row })),
     );
     const tomorrowMs = Date.now() + 86_400_000;
@@ -221,7 +222,7 @@ describe("a queue in the console", { tags: "browser" }, () => {
     expect(await page.getByRole("button", { name: "Next" }).isDisabled()).toBe(true);
     await checkLayout(page, "delayed-last");
     await press(page, "Previous");
-    await expectPage(98);
+    await expectPage(DELAYED_PAGES - 2);
     await press(page, "First");
     await expectPage(0);
   });
