@@ -169,7 +169,7 @@ export default defineConfig({
       },
       {
         test: {
-          ...COMMON,
+          ...IN_NODE,
           name: "end-to-end",
           include: END_TO_END,
           exclude: EXCLUDED,

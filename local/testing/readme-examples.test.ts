@@ -1,6 +1,5 @@
 import { once } from "node:events";
 import { afterAll, beforeAll, describe, it } from "vitest";
-import { prepareDataDir } from "./prepared-data.ts";
 import { countCurlCommands, expectLinesWork, readCurlExamples } from "./readme-examples.ts";
 import { readRepositoryFile, repositoryPaths } from "./repository-files.ts";
 import { freeBases, type StartedStack, startStack } from "./started-stack.ts";
@@ -19,7 +18,6 @@ const dataDir = useTempDir();
 let running: StartedStack;
 
 beforeAll(async () => {
-  await prepareDataDir(dataDir);
   running = await startStack({ bases: await freeBases(), dataDir });
 });
 

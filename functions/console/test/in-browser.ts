@@ -4,7 +4,6 @@ import { readFileSync } from "node:fs";
 import type { Browser, BrowserContext, Page } from "playwright-core";
 import { afterAll, beforeAll } from "vitest";
 import { launchBrowser } from "../../../local/testing/browser.ts";
-import { prepareDataDir } from "../../../local/testing/prepared-data.ts";
 import { freeBases, type StartedStack, startStack } from "../../../local/testing/started-stack.ts";
 import { useTempDir } from "../../../local/testing/temp-dir.ts";
 
@@ -29,7 +28,6 @@ export function useConsole() {
   const newProfile = () => browser.newContext({ reducedMotion: "reduce" });
 
   beforeAll(async () => {
-    await prepareDataDir(dataDir);
     [started, browser] = await Promise.all([
       startStack({ bases: await freeBases(), dataDir }),
       launchBrowser(),

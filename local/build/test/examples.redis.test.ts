@@ -15,7 +15,7 @@ import { copyPostgresTemplate } from "../../stack/neon-http/test/temporary-postg
 import { derivePageKey } from "../../stack/supervisor/secrets.ts";
 import { launchBrowser } from "../../testing/browser.ts";
 import { moduleWorker, startMiniflare } from "../../testing/miniflare.ts";
-import { copyBundle, prepareDataDir } from "../../testing/prepared-data.ts";
+import { copyBundle } from "../../testing/prepared-data.ts";
 import { expectLinesWork, readCodeBlocks } from "../../testing/readme-examples.ts";
 import { freeBases, type StartedStack, startStack } from "../../testing/started-stack.ts";
 import { type InstalledPackage, installPackage } from "./installed-package.ts";
@@ -39,7 +39,6 @@ beforeAll(async () => {
     await symlink(join(ROOT, place), join(installed.folder, place));
   }
   const dataDir = join(installed.folder, ".edge-kv-patterns");
-  await prepareDataDir(dataDir);
   running = await startStack({ bases: await freeBases(), dataDir });
 });
 

@@ -119,7 +119,8 @@ describe("the project that init writes", () => {
     // Only the Durable Objects show which instance the project has used.
     expect(await appInstance({ dataDir: projectDir, projectDir })).toBe("dev");
     await rm(join(projectDir, ".dev.vars"));
-    const env = { PATH: process.env["PATH"], ...QUIET_WRANGLER_ENV, NO_COLOR: "1" };
+    const { PATH, NODE_COMPILE_CACHE } = process.env;
+    const env = { PATH, NODE_COMPILE_CACHE, ...QUIET_WRANGLER_ENV, NO_COLOR: "1" };
     const { stdout } = await run(tool("vitest"), ["run"], { cwd: projectDir, env });
     expect(stdout).toMatch(/Tests +1 passed/);
   });

@@ -15,7 +15,6 @@ import { basename, join } from "node:path";
 import { afterAll, beforeAll, describe, it } from "vitest";
 import { type Client, createClient } from "../../../shared/client/index.ts";
 import { MINUTE_KEY_PREFIX } from "../../../shared/kernel/idempotency.ts";
-import { prepareDataDir } from "../../testing/prepared-data.ts";
 import { freeBases, type StartedStack, startStack } from "../../testing/started-stack.ts";
 import { useTempDir } from "../../testing/temp-dir.ts";
 import { type BackupOptions, getFilePath, writeIndex } from "./backup-folder.ts";
@@ -32,7 +31,6 @@ let running: StartedStack;
 let client: Client;
 
 beforeAll(async () => {
-  await prepareDataDir(dataDir);
   running = await startStack({ bases: await freeBases(), dataDir });
   client = createClient(running.stack);
 });

@@ -30,6 +30,8 @@ export async function runVitest(args: readonly string[]): Promise<RunResult> {
       stdio: "inherit",
       env: {
         NODE_COMPILE_CACHE: COMPILE_CACHE,
+        // esbuild is written in Go, and bundles faster with fewer garbage collections.
+        GOGC: "400",
         ...process.env,
         ...CLOUD_LOCALE_ENV,
         ...QUIET_WRANGLER_ENV,
