@@ -9,7 +9,7 @@ import { moduleWorker, QUIET, startMiniflare } from "../../../../local/testing/m
 import { parseExamples } from "../../../../local/testing/page-examples.ts";
 
 /** More requests than a checkout makes in a cold isolate. Each death uses up an isolate. */
-const STEPS_MAX = 12;
+const STEPS_MAX = 10;
 const DIED = 599;
 
 /** The last request takes effect but never returns, and no other follows it. */
@@ -61,12 +61,15 @@ async function bundle(contents: string) {
   return withLongFirstAttempt(await bundleSource(source, { dir: ROOT }));
 }
 
+const bundles = new Map<string, string>();
+
 /** Returns a function that creates visitors. A request with `steps` goes to the isolate that dies after that many. */
-async function start(source: string, options: object) {
-  const worker = moduleWorker(await bundle(source + HOST));
+async function start(source: string, options: object, stepsMax = STEPS_MAX) {
+  const script = bundles.get(source) ?? (await bundle(source + HOST));
+  bundles.set(source, script);
   const INSTANCE = `checkout-${crypto.randomUUID().slice(0, 8)}`;
-  const workers = Array.from({ length: STEPS_MAX + 1 }, (_, STEPS) => ({
-    ...worker,
+  const workers = Array.from({ length: stepsMax + 1 }, (_, STEPS) => ({
+    ...moduleWorker(script),
     ...options,
     name: `app-${STEPS}`,
     routes: [`app-${STEPS}/*`],
@@ -182,7 +185,7 @@ it("the shop invoices each item once if the visitor changes the cart after a cra
 });
 
 /** An order is stored as its number of pens. The score is negated, so that a repeat with more pens changes nothing. */
-function startRecipe() {
+function startRecipe(stepsMax = STEPS_MAX) {
   const recipe = parseExamples(read("docs/recipes.md")).find(({ code }) =>
     code.includes("placeOrder"),
   );
@@ -196,6 +199,7 @@ function startRecipe() {
       ({ items: { ...items, pen: -(await ordersOf(userId).submit(id, -items.pen)).score } });
     const placed = async (_, userId) => (await ordersOf(userId).top()).entries.map(({ score }) => -score);`,
     {},
+    stepsMax,
   );
 }
 
@@ -231,7 +235,7 @@ it("the recipe tells the visitor if an item added after a crash was not ordered"
 });
 
 it("the recipe can order a full cart", async () => {
-  const send = (await startRecipe())();
+  const send = (await startRecipe(0))();
   await send("/sign-in", "ann");
   await Promise.all(Array.from({ length: 98 }, (_, sku) => send(`/cart/${sku}`)));
   const statuses: number[] = [];

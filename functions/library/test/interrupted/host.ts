@@ -15,6 +15,7 @@ let step = survive;
 let isMailDown = false;
 let openCalls = 0;
 let simulatedMs = 0;
+let testEnv: object = {};
 const emailed: string[] = [];
 const emailedAtMs: number[] = [];
 const errors: string[] = [];
@@ -122,7 +123,19 @@ export function host(recipe: Recipe): ExportedHandler<object> {
     });
   }
 
-  return { fetch: async (request, env) => Response.json((await handle(request, env)) ?? null) };
+  return {
+    async fetch(request, env) {
+      const result = request.url.endsWith("/reset") ? reset(env) : await handle(request, testEnv);
+      return Response.json(result ?? null);
+    },
+  };
+}
+
+/** Starts a test with empty stores. The clock is not set back. */
+function reset(env: object): void {
+  testEnv = { ...env, INSTANCE: `recipe-${crypto.randomUUID().slice(0, 8)}` };
+  [openCalls, simulatedMs] = [0, 0];
+  for (const list of [emailed, emailedAtMs, errors]) list.length = 0;
 }
 
 function advanceClock(ms: number): void {

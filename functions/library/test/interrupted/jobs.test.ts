@@ -1,19 +1,14 @@
 /** The recipes for an outbox and for delayed jobs, as they stand on their page, stopped after each step in turn. There is no Redis. */
 import { describe, expect, it } from "vitest";
-import { startRecipe } from "./start-recipe.ts";
+import { useRecipe } from "./use-recipe.ts";
 
 const MINUTE_MS = 60_000;
 const HOLD_MS = 10 * MINUTE_MS;
 const DAY_MS = 86_400_000;
 
-async function startWithCounter(heading: string, counter: string, initial: number) {
-  const app = await startRecipe(heading);
-  await app.post(`/set?key=${counter}&to=${initial}`);
-  return app;
-}
-
 describe("Sell limited stock", () => {
-  const openSale = (stock: number) => startWithCounter("Sell limited stock", "stock", stock);
+  const { post, state, values, cronAfter } = useRecipe("Sell limited stock");
+  const openSale = (stock: number) => post(`/set?key=stock&to=${stock}`);
 
   it.for([
     ["/buy?", ["batch", "batch", "email", "delete", 201]],
@@ -21,7 +16,7 @@ describe("Sell limited stock", () => {
     ["/cron?", ["list", "batch", "email", "delete", 200]],
     ["/cron?mailDown", ["list", "batch", "email", "batch", 200]],
   ] as const)("sells one ticket and emails it, wherever %s dies", async ([path, steps]) => {
-    const { post, state, values, cronAfter } = await openSale(steps.length);
+    await openSale(steps.length);
     for (const [index, last] of steps.entries()) {
       const user = `user-${index}`;
       if (path.startsWith("/cron")) expect(await post(`/buy?user=${user}&mailDown`)).toBe(201);
@@ -39,7 +34,7 @@ describe("Sell limited stock", () => {
   });
 
   it("emails with the next trigger if the Worker dies after the sale, but respects a claim", async () => {
-    const { post, state } = await openSale(2);
+    await openSale(2);
     await post("/buy?user=unclaimed&steps=1");
     await post("/buy?user=claimed&steps=2");
     await post("/cron");
@@ -47,7 +42,7 @@ describe("Sell limited stock", () => {
   });
 
   it("sells and emails each ticket once, if a crowd clicks twice and triggers overlap", async () => {
-    const { post, state, values } = await openSale(10);
+    await openSale(10);
     const crowd = Array.from({ length: 40 }, (_, index) => `user-${index >> 1}`);
     const statuses = await Promise.all(crowd.map((user) => post(`/buy?user=${user}&mailDown`)));
     const buyers = crowd.filter((_, index) => statuses[index] === 201);
@@ -58,14 +53,14 @@ describe("Sell limited stock", () => {
   });
 
   it("retries at most four emails a second", async () => {
-    const { post, state } = await openSale(6);
+    await openSale(6);
     for (let index = 0; index < 6; index += 1) await post(`/buy?user=user-${index}&mailDown`);
     await post("/cron");
     expect((await state()).emailedAtMs).toEqual([0, 250, 500, 750, 1_000, 1_250]);
   });
 
   it("moves on from emails that hang, but finishes them before the trigger ends", async () => {
-    const { post, state, values } = await openSale(3);
+    await openSale(3);
     for (const user of ["hangs-1", "hangs-2", "ann"]) await post(`/buy?user=${user}&mailDown`);
     await post("/cron");
     const { emailed, emailedAtMs } = await state();
@@ -74,7 +69,7 @@ describe("Sell limited stock", () => {
   });
 
   it("reaches a row behind 50 stuck ones, with at most 20 emails per trigger", async () => {
-    const { post, state, values, cronAfter } = await openSale(51);
+    await openSale(51);
     await Promise.all(Array.from({ length: 50 }, (_, index) => post(`/buy?user=bounces-${index}`)));
     await post("/buy?user=ann&mailDown");
     for (const emailed of [[], [], ["ann"]]) {
@@ -86,10 +81,11 @@ describe("Sell limited stock", () => {
 });
 
 describe("Run a job later", () => {
-  const openConcert = (seats = 5) => startWithCounter("Run a job later", "seats", seats);
+  const { post, state, values, cronAfter } = useRecipe("Run a job later");
+  const openConcert = (seats = 5) => post(`/set?key=seats&to=${seats}`);
 
   it("releases a hold once and on time, wherever the Worker dies", async () => {
-    const { post, state, values, cronAfter } = await openConcert();
+    await openConcert();
     for (const [index, last] of ["list", "batch", "entry", "batch", "delete", 200].entries()) {
       expect(await post("/hold?user=ann&steps=1")).toBe("batch");
       expect(await post("/hold?user=ann")).toBe(200);
@@ -104,7 +100,7 @@ describe("Run a job later", () => {
   });
 
   it("releases neither a newer hold nor a booked seat", async () => {
-    const { post, values, cronAfter } = await openConcert();
+    await openConcert();
     await post("/hold?user=ann");
     expect(await cronAfter(HOLD_MS, "?steps=4")).toBe("batch");
     expect(await post("/hold?user=ann")).toBe(201);
@@ -116,7 +112,7 @@ describe("Run a job later", () => {
   });
 
   it("cancels the jobs of booked seats, and releases 50 other holds with one trigger", async () => {
-    const { post, values, cronAfter } = await openConcert(55);
+    await openConcert(55);
     const users = Array.from({ length: 55 }, (_, index) => `user-${index}`);
     await Promise.all(users.map((user) => post(`/hold?user=${user}`)));
     await Promise.all(users.slice(0, 5).map((user) => post(`/book?user=${user}`)));
@@ -130,7 +126,7 @@ describe("Run a job later", () => {
     ["/cron?steps=1&meanwhile=/book?user=ann", "list", 1],
     ["/cron?steps=3&meanwhile=/book?user=ann", "entry", 1],
   ] as const)("either books a seat or releases it in %s", async ([path, last, booked]) => {
-    const { post, values, cronAfter } = await openConcert();
+    await openConcert();
     await post("/hold?user=ann");
     await post(`/advance?ms=${HOLD_MS}`);
     expect(await post(path)).toBe(last);
@@ -140,7 +136,7 @@ describe("Run a job later", () => {
   });
 
   it("books and releases the holds of 0.10.0's recipe, whose IDs are not job keys", async () => {
-    const { post, values, cronAfter } = await openConcert(0);
+    await openConcert(0);
     for (const userId of ["ann", "bob"]) {
       const holdId = crypto.randomUUID();
       const queued = JSON.stringify({ job: { userId, holdId }, attempts: 0 });
@@ -153,7 +149,7 @@ describe("Run a job later", () => {
   });
 
   it("sets a job aside and logs it, once it has crashed ten times", async () => {
-    const { post, state, values, cronAfter } = await openConcert();
+    await openConcert();
     await post("/hold?user=ann");
     for (let attempt = 0; attempt < 10; attempt += 1) {
       expect(await cronAfter(DAY_MS, "?steps=3")).toBe("entry");

@@ -1,6 +1,6 @@
 /** The recipe "Pay weekly prizes", as it stands on its page, stopped or paused after each step in turn. */
 import { expect, inject, it } from "vitest";
-import { startRecipe } from "./start-recipe.ts";
+import { useRecipe } from "./use-recipe.ts";
 
 const MINUTE_MS = 60_000;
 const WEEK_ENDS_AT = Date.parse("2026-03-09T00:00Z");
@@ -24,41 +24,36 @@ const cron = (minutes = 0) => `/cron?at=${DUE_AT + minutes * MINUTE_MS}`;
 const meanwhile = (...paths: string[]) =>
   paths.map((path) => `meanwhile=${encodeURIComponent(path)}`).join("&");
 
-async function startGame() {
-  const INSTANCE = `prizes-${crypto.randomUUID().slice(0, 8)}`;
-  const app = await startRecipe("Pay weekly prizes", { ...inject("workerBindings"), INSTANCE });
+const { post, state, values } = useRecipe("Pay weekly prizes", inject("workerBindings"));
 
-  /** A league with players of its own, and a name that needs `storedName`. */
-  function league(id: number) {
-    const name = `Süd ${id}`;
-    const board = `league:${name}:2026-03-02`;
-    const score = (player: string, points: number, endedAtMs = WEEK_ENDS_AT - 1) =>
-      `/scores?game=${JSON.stringify({ league: name, userId: `${id}/${player}`, score: points, endedAtMs })}`;
-    async function coins() {
-      const wallets = (await app.state()).items.filter(({ key }) => key.startsWith(`coins:${id}/`));
-      return Object.fromEntries(wallets.map(({ key, value }) => [key.split("/")[1], value]));
-    }
-    async function play() {
-      for (const [points, player] of ["dee", "cid", "bob", "ann"].entries()) {
-        expect(await app.post(score(player, points))).toBe(200);
-      }
-      expect(await app.post(`/board?name=${board}`)).toBe(4);
-    }
-    async function expectSettled(prizes: object) {
-      expect(await coins()).toEqual(prizes);
-      expect(await app.post(`/board?name=${board}`)).toBe("no_such_board");
-      expect(await app.values("due:")).toEqual([]);
-    }
-    return { board, score, coins, play, expectSettled };
+/** A league with players of its own, and a name that needs `storedName`. */
+function league(id: number) {
+  const name = `Süd ${id}`;
+  const board = `league:${name}:2026-03-02`;
+  const score = (player: string, points: number, endedAtMs = WEEK_ENDS_AT - 1) =>
+    `/scores?game=${JSON.stringify({ league: name, userId: `${id}/${player}`, score: points, endedAtMs })}`;
+  async function coins() {
+    const wallets = (await state()).items.filter(({ key }) => key.startsWith(`coins:${id}/`));
+    return Object.fromEntries(wallets.map(({ key, value }) => [key.split("/")[1], value]));
   }
-  return { ...app, league };
+  async function play() {
+    for (const [points, player] of ["dee", "cid", "bob", "ann"].entries()) {
+      expect(await post(score(player, points))).toBe(200);
+    }
+    expect(await post(`/board?name=${board}`)).toBe(4);
+  }
+  async function expectSettled(prizes: object) {
+    expect(await coins()).toEqual(prizes);
+    expect(await post(`/board?name=${board}`)).toBe("no_such_board");
+    expect(await values("due:")).toEqual([]);
+  }
+  return { board, score, coins, play, expectSettled };
 }
 
 it.for(["no score", "a better score"])(
   "pays once, wherever the Worker dies, if %s arrives next",
   { tags: "exhaustive" },
   async (next) => {
-    const { post, league } = await startGame();
     const hasLateScore = next !== "no score";
     for (const [index, last] of [...STEPS, 200].entries()) {
       const { play, score, expectSettled } = league(index);
@@ -76,7 +71,6 @@ it.for(["a score", "a score and a second run"])(
   "pays once, wherever a run is overtaken by %s",
   { tags: "exhaustive" },
   async (others) => {
-    const { post, league } = await startGame();
     const hasSecondRun = others !== "a score";
     for (const [index, last] of STEPS.entries()) {
       const { play, score, expectSettled } = league(index);
@@ -92,7 +86,6 @@ it.for(["a score", "a score and a second run"])(
 );
 
 it("pays for an interrupted score that is retried, and deletes the board that a late one recreates", async () => {
-  const { post, league } = await startGame();
   for (const [index, last] of ["submit", "set"].entries()) {
     const { score, expectSettled } = league(index);
     expect(await post(`${score("ann", 1)}&steps=${index + 1}`)).toBe(last);
@@ -106,7 +99,6 @@ it("pays for an interrupted score that is retried, and deletes the board that a 
 });
 
 it("ends each week by the trigger's time, an hour after Monday begins", async () => {
-  const { post, league } = await startGame();
   const { score, coins, expectSettled } = league(0);
   await post(score("ann", 1));
   await post(score("bob", 2, WEEK_ENDS_AT));
@@ -120,7 +112,6 @@ it("ends each week by the trigger's time, an hour after Monday begins", async ()
 });
 
 it("logs 20 lost boards, reaches the league behind them, and pays one that is restored", async () => {
-  const { post, state, league } = await startGame();
   for (let id = 10; id < 30; id += 1) {
     const { board } = league(id);
     await post(`/set?key=due:${DUE_AT}:${board}&to="${board}"`);
@@ -135,7 +126,6 @@ it("logs 20 lost boards, reaches the league behind them, and pays one that is re
 });
 
 it("retries a payment that failed", async () => {
-  const { post, league } = await startGame();
   const { play, coins, expectSettled } = league(0);
   await play();
   await post(`/set?key=coins:0/bob&to="frozen"`);

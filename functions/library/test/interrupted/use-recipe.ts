@@ -2,11 +2,12 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { transform } from "esbuild";
-import { onTestFinished } from "vitest";
+import { beforeEach } from "vitest";
 import { ROOT } from "../../../../local/command-support/install-location.ts";
 import { bundleSource } from "../../../../local/testing/bundle-source.ts";
 import { moduleWorker, startMiniflare } from "../../../../local/testing/miniflare.ts";
 import { parseExamples } from "../../../../local/testing/page-examples.ts";
+import { useStarted } from "../../../../local/testing/use-test-stores.ts";
 
 type State = {
   items: { key: string; value: unknown }[];
@@ -15,7 +16,7 @@ type State = {
   errors: string[];
 };
 
-const bundles = new Map<string, string>();
+const UNCOMPRESSED_POST = { method: "POST", headers: { "Accept-Encoding": "identity" } };
 
 async function bundleRecipe(heading: string): Promise<string> {
   const [, section = ""] = readFileSync(join(ROOT, "docs/recipes.md"), "utf8").split(
@@ -32,16 +33,18 @@ async function bundleRecipe(heading: string): Promise<string> {
   return await bundleSource(code, { dir: import.meta.dirname });
 }
 
-/** Starts the recipe with an empty store, until the end of the test. */
-export async function startRecipe(heading: string, bindings = {}) {
-  const script = bundles.get(heading) ?? (await bundleRecipe(heading));
-  bundles.set(heading, script);
+/** Runs the recipe for a file or suite. Each test starts with empty stores. */
+export function useRecipe(heading: string, bindings = {}) {
   const durableObjects = { SSTABLE_STORE: { className: "SstableStore", useSQLite: true } };
-  const miniflare = startMiniflare([{ ...moduleWorker(script), durableObjects, bindings }]);
-  onTestFinished(() => miniflare.dispose());
+  const miniflare = useStarted(
+    async () =>
+      startMiniflare([{ ...moduleWorker(await bundleRecipe(heading)), durableObjects, bindings }]),
+    (started) => started.dispose(),
+  );
   /** With `?steps=`, returns the name of the last step, or the status if the recipe needed fewer steps. */
   const post = async (path: string) =>
-    (await miniflare.dispatchFetch(`http://app${path}`, { method: "POST" })).json();
+    (await miniflare.dispatchFetch(`http://app${path}`, UNCOMPRESSED_POST)).json();
+  beforeEach(() => post("/reset"));
   const state = async () => (await post("/state")) as State;
   return {
     post,
