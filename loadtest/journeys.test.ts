@@ -1,10 +1,11 @@
 import { once } from "node:events";
-import { writeFileSync } from "node:fs";
-import { join } from "node:path";
+import { readFileSync, writeFileSync } from "node:fs";
+import { basename, dirname, join } from "node:path";
 import { afterAll, afterEach, assert, beforeAll, describe, it, vi } from "vitest";
 import { freeBases, type StartedStack, startStack } from "../local/testing/started-stack.ts";
 import { useTempDir } from "../local/testing/temp-dir.ts";
 import { PATTERNS, type PatternId } from "../shared/patterns.ts";
+import { replaceOrThrow } from "../shared/testing/program-edits.ts";
 import { checkConsistency } from "./checks/check-consistency.ts";
 import { checkResponses } from "./checks/check-session.ts";
 import {
@@ -145,7 +146,21 @@ describe("a journey against a real stack", TIMEOUT, () => {
 describe("a journey against a deployment", TIMEOUT, () => {
   afterEach(() => proxy.loseRequests(null));
 
+  /** Copies a journey that sends several requests per key, with fewer keys. The tests above run the original. */
+  function withFewerKeys({ path, meta }: DiscoveredJourney): string {
+    const source = readFileSync(path, "utf8").replaceAll('from ".', `from "${dirname(path)}/.`);
+    if (process.env["ALL_JOURNEY_KEYS"] || !source.includes("keyValueJourney(")) return path;
+    const copy = join(generator.folder, basename(path));
+    const edited =
+      meta.pattern === "cache-aside"
+        ? replaceOrThrow(source, /(?<=ITEM_COUNT = ).*/, "100;")
+        : replaceOrThrow(source, /(?<=keyValueJourney\(meta, )\{/, "{ keys: 50,");
+    writeFileSync(copy, edited);
+    return copy;
+  }
+
   function openRemote(journey: DiscoveredJourney, runId: string) {
+    const path = withFewerKeys(journey);
     const taskPath = join(generator.folder, "task.json");
     const target = { kind: "remote", url: proxy.url, key: running.stack.key } as const;
     const env = {
@@ -154,7 +169,7 @@ describe("a journey against a deployment", TIMEOUT, () => {
     };
     return (task: Task, hooks?: RunHooks) => {
       writeFileSync(taskPath, JSON.stringify(task));
-      return generator.run({ path: journey.path, env }, hooks);
+      return generator.run({ path, env }, hooks);
     };
   }
 

@@ -25,6 +25,7 @@ const LONG_RUNS = {
   COOKIES: "10000",
   EDITS: "10000",
   DAY_STEP: "1",
+  ALL_JOURNEY_KEYS: "1",
 };
 
 const { options } = readCommandLine({
