@@ -1,6 +1,7 @@
 import fc from "fast-check";
 import { expect, inject, it, vi } from "vitest";
 import { clockedRedis } from "../../../local/testing/store-clock.ts";
+import { useBareRedis } from "../../../local/testing/use-test-stores.ts";
 import {
   type BoardDefinition,
   encodeDefinition,
@@ -21,6 +22,8 @@ import { createOracle } from "./oracle.ts";
 const MINUTE_MS = 60_000;
 const DAY_MS = 86_400_000;
 const MEMBERS = ["ann", "bob", "cid"];
+
+const { port: redis } = useBareRedis();
 
 /** Local midnights shortly before a new week and month. Some precede a new year or a daylight saving change. */
 const STARTS = [
@@ -68,7 +71,7 @@ async function play(
   reached: Set<string>,
 ) {
   let [midnightMs, nowMs, aheadMs] = [startMs, startMs - DAY_MS, 0];
-  const warm = createFixture(inject("redis"), {
+  const warm = createFixture(redis, {
     clock: () => nowMs + aheadMs,
     wrap: (port) => clockedRedis(port, () => nowMs),
   });
@@ -151,7 +154,7 @@ it("scores count in the periods in which they were earned, on every kind of boar
 
 it("a late score takes one round trip, or two in a cold isolate without a definition", async () => {
   const nowMs = Date.parse("2040-06-06T12:00Z");
-  const warm = createFixture(inject("redis"), {
+  const warm = createFixture(redis, {
     clock: () => nowMs,
     wrap: (port) => clockedRedis(port, () => nowMs),
   });

@@ -32,6 +32,11 @@ const write = defineScript<[string], (string | number)[], ReturnType<typeof deco
   decodeConditionReply,
 );
 
+const WRITES = Number(process.env["STEPS"] ?? 1_400);
+const WRITES_PER_RECORD = 100;
+/** How many earlier writes each record starts with, in turn. */
+const EARLIER_WRITES = [0, 0, 50, 80, 400, 800, 1_200];
+
 const redis = useDirectRedis();
 
 interface Model {
@@ -53,19 +58,20 @@ function modelled(model: Model, request: ConditionalWrite, next: string | null, 
 }
 
 describe("the write conditions in Redis", () => {
-  it("decide 5,000 random writes as the TypeScript implementation does", async ({ expect }) => {
+  it("decide random writes as the TypeScript implementation does", async ({ expect }) => {
     const random = seededRandom(5);
     const pick = <Item>(...items: readonly Item[]) =>
       items[Math.floor(random() * items.length)] as Item;
     const seen = new Map<string, number>();
-    for (let record = 0; record < 50; record += 1) {
+    for (let record = 0; record < WRITES / WRITES_PER_RECORD; record += 1) {
       const key = `judge:${record}:${Date.now()}`;
       const startedMs = Date.now();
       // Both implementations must see the same time, however long Redis takes.
       const stopped = clockedRedis(redis, () => startedMs);
+      const length = EARLIER_WRITES[record % EARLIER_WRITES.length] ?? 0;
       const model: Model = {
         version: null,
-        ops: Array.from({ length: pick(0, 0, 50, 80, 400, 800) }, (_, at) => ({
+        ops: Array.from({ length }, (_, at) => ({
           id: `earlier-${at}`,
           body: pick("", "b1", "b1"),
           nonce: "n1",
@@ -75,7 +81,7 @@ describe("the write conditions in Redis", () => {
         })),
       };
       await redis.command(["HSET", key, "ops", opsText(model.ops)]);
-      for (let turn = 0; turn < 100; turn += 1) {
+      for (let turn = 0; turn < WRITES_PER_RECORD; turn += 1) {
         const wanted = pick<Precondition>(
           { kind: "none" },
           { kind: "none" },

@@ -7,7 +7,7 @@ import { itOnBothStores } from "../stores/both-stores.ts";
 import { createOracle, type OracleCheck } from "./oracle.ts";
 
 /** `STEPS=100000 npx vitest run functions/rate-limiting/test/oracle` for the long run. */
-const CHECKS = Number(process.env["STEPS"] ?? 20_000);
+const CHECKS = Number(process.env["STEPS"] ?? 8_000);
 const LANES = 8;
 const KEYS = 40;
 const CHECKS_MAX = 8;

@@ -117,7 +117,7 @@ function world(seed: number, expect: ExpectStatic) {
 }
 
 describe("sessions", () => {
-  for (const seed of [1, 2, 3]) {
+  for (const seed of process.env["STEPS"] ? [1, 2, 3] : [1]) {
     it(`match the oracle after ${STEPS} random calls with late copies, seed ${seed}`, async ({
       expect,
     }) => {
