@@ -30,8 +30,6 @@ export class Callers {
   readonly #fixture: Fixture;
   readonly #later: Defer;
   readonly #sleepers: (() => void)[] = [];
-  /** The turns that wait for a caller to finish or to fall asleep. */
-  readonly #turns: (() => void)[] = [];
   #random: () => number = () => 0;
   #sessions = new Map<Caller, ReturnType<typeof newSession>>();
   /** The lowest position that a read may return, by caller and key. */
@@ -62,7 +60,6 @@ export class Callers {
 
   /** Sleeps until the next `turn`, however long that takes. */
   sleep(_ms: number): Promise<void> {
-    this.#resumeTurns();
     return new Promise((wake) => this.#sleepers.push(wake));
   }
 
@@ -80,12 +77,11 @@ export class Callers {
         })
         .finally(() => {
           caller.isBusy = false;
-          this.#resumeTurns();
         });
     }
     const busy = () => this.#callers.filter(({ isBusy }) => isBusy).length;
     while (busy() > this.#sleepers.length) {
-      await new Promise<void>((resume) => this.#turns.push(resume));
+      await new Promise<void>((next) => this.#later(next));
     }
   }
 
@@ -103,10 +99,6 @@ export class Callers {
       }
     }
     return this.#wrong;
-  }
-
-  #resumeTurns(): void {
-    for (const resume of this.#turns.splice(0)) this.#later(resume);
   }
 
   async #ask(caller: Caller, index: number): Promise<void> {
