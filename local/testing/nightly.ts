@@ -26,6 +26,7 @@ const LONG_RUNS = {
   EDITS: "10000",
   DAY_STEP: "1",
   ALL_JOURNEY_KEYS: "1",
+  DELAYED_PAGES: "100",
 };
 
 const { options } = readCommandLine({
