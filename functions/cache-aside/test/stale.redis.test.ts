@@ -274,21 +274,25 @@ describe("staleWhileRevalidateMs", () => {
     const options = { ...STALE, ttlMs: 1 };
     await read(() => version, options);
     for (let round = 0; round < 15; round += 1) {
+      // Chance alone might never let `forget` overtake a load.
+      const held = round % 5 === 0 ? heldLoader() : null;
       const load = async () => {
         const loaded = version;
+        if (loaded === round) await held?.load();
         await yieldToOthers();
         if (loaded < version) overtaken += 1;
         return loaded;
       };
       expect(await read(load, options)).toBe(version);
-      await yieldToOthers();
+      await (held?.started ?? yieldToOthers());
       version += 1;
       await kv.forget(id);
+      held?.finish("");
       if (random() < 0.5) await refreshed();
       expect(await read(load, options)).toBe(version);
       await refreshed();
     }
-    expect(overtaken).toBeGreaterThan(0);
+    expect(overtaken).toBeGreaterThanOrEqual(3);
   });
 
   it.for([-1, Number.NaN, Number.POSITIVE_INFINITY, "1 h", null, true])(
