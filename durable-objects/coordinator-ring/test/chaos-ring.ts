@@ -11,6 +11,7 @@ import { deadlineAfter } from "../../../shared/kernel/deadline.ts";
 import { UpstreamError } from "../../../shared/kernel/errors.ts";
 import { nodesOf } from "../../../shared/protocols/coordinator-ring/configuration.ts";
 import type { RingMaintenance } from "../../../shared/protocols/coordinator-ring/node-interface.ts";
+import { indexMember } from "../../../shared/protocols/coordinator-ring/partition.ts";
 import type { RingClient } from "../../../shared/protocols/coordinator-ring/protocol-context.ts";
 import { readRecord } from "../../../shared/protocols/coordinator-ring/read.ts";
 import { modelPort } from "../../../shared/protocols/coordinator-ring/test/model-port.ts";
@@ -23,7 +24,7 @@ import { RetriedWrites } from "./retried-writes.ts";
 import { type FinishedSimulation, type RingHistory, recordWriteResult } from "./ring-history.ts";
 import { SimulatedCoordinator } from "./simulated-coordinator.ts";
 import { SimulatedMap } from "./simulated-map.ts";
-import { saveState } from "./simulated-rollback.ts";
+import { type RunningRead, saveState } from "./simulated-rollback.ts";
 
 const NODES = ["a", "b", "c", "d"];
 const MOVING = "a";
@@ -86,6 +87,8 @@ class ChaosRing {
   readonly #hasMoves: boolean;
   readonly #hasRollbacks: boolean;
   #rollbacks = 0;
+  /** By the name of their client. */
+  readonly #reads = new Map<string, RunningRead>();
   /** The database that each caller has configured for `MOVING`. */
   readonly #addresses = new Map<string, string>();
   #ids = 0;
@@ -148,10 +151,15 @@ class ChaosRing {
 
   #portOf(from: string): RingMaintenance {
     const address = this.#addresses.get(from);
+    const read = this.#reads.get(from);
     return modelPort((to, action) => {
       const model = this.#modelOf(to, address);
-      const timeoutMs = NODE_TIMEOUT_MS;
-      return this.#network.call({ from, to, timeoutMs, action: () => action(model) });
+      const deliver = () => {
+        const reply = action(model);
+        read?.seen.set(model, model.records.get(PARTITION)?.get(read.member));
+        return reply;
+      };
+      return this.#network.call({ from, to, timeoutMs: NODE_TIMEOUT_MS, action: deliver });
     });
   }
 
@@ -223,8 +231,10 @@ class ChaosRing {
   /** Returns the version in the response, if there is one. */
   async #call(name: string, key: string, call: KeyValueCall): Promise<string | null> {
     const pending = this.#history.begin(name, key, call);
-    const client = this.#ringClient(name, call.kind === "read" ? "reader" : "writer");
     const at = { partition: PARTITION, key: { tenant: "t", key } };
+    if (call.kind === "read")
+      this.#reads.set(name, { member: indexMember(at.key), seen: new Map() });
+    const client = this.#ringClient(name, call.kind === "read" ? "reader" : "writer");
     try {
       if (call.kind === "read") {
         const { record } = await readRecord(client, at);
@@ -251,6 +261,8 @@ class ChaosRing {
       if (!(error instanceof UpstreamError)) throw error;
       if (call.kind === "read" || error.outcome === "not_applied") pending.notApplied();
       else pending.unknown();
+    } finally {
+      this.#reads.delete(name);
     }
     return null;
   }
@@ -298,7 +310,7 @@ class ChaosRing {
       for (let tries = 0; tries < 20; tries += 1) {
         const current = this.#coordinator.current();
         const others = current && nodesOf(current).filter((other) => other !== node);
-        if (others !== null && restore(others.map(this.#deployed))) {
+        if (others !== null && restore(others.map(this.#deployed), [...this.#reads.values()])) {
           this.#rollbacks += 1;
           // A failover takes time, during which the node's clock passes the ballots that it has lost.
           this.#network.pause(node, 2);

@@ -28,6 +28,8 @@ const LONG_RUN_MS = 4 * 3_600_000;
 const STEPS_MAX = 200_000;
 /** A seed that exposes `FORGETS_REJECTIONS`. */
 const REJECTED_AGAIN = 23;
+/** A seed whose rollback must wait for a read that has reached a follower before the write did. */
+const READ_BEFORE_COPY = 2_380;
 
 /** Every run includes the seeds that expose the planted bugs, so it would find each of those bugs in the real code. */
 function seedsOf(count: number, known: readonly number[]): readonly number[] {
@@ -93,7 +95,7 @@ describe("a simulated ring with further failures", { tags: "exhaustive" }, () =>
   it("stays linearizable when nodes lose writes that the other nodes hold", {
     timeout: LONG_RUN_MS,
   }, async ({ expect }) => {
-    const seeds = seedsOf(RUNS, seedsIn(PLANTED_ROLLBACKS));
+    const seeds = seedsOf(RUNS, [...seedsIn(PLANTED_ROLLBACKS), READ_BEFORE_COPY]);
     const total = { caused: 0, detected: 0 };
     for (const seed of seeds) {
       const options = { hasRollbacks: true, hasRepeats: seed % 3 === 1, hasExpiry: seed % 3 === 2 };
