@@ -15,20 +15,15 @@ export const SEEDS_MAX = Number(SEEDS ?? 300);
 /** These are enough to show a detection rate. Each of the many planted bugs would otherwise cost a whole long run. */
 const COUNTED_SEEDS = Math.min(100, SEEDS_MAX);
 
-export interface DetectingSeeds {
-  /** The first seed that detects the bug, or null if none does. */
-  readonly first: number | null;
-}
-
 /**
- * Runs a simulation with a planted bug until a seed detects it, starting with the `known` seed. If `SEEDS` is set, also
- * prints how many of the first seeds detect the bug.
+ * Runs a simulation with a planted bug until a seed detects it, starting with the `known` seed. Returns that seed, or
+ * null if none does. If `SEEDS` is set, also prints how many of the first seeds detect the bug.
  */
-export async function findDetectingSeeds(
+export async function findDetectingSeed(
   name: string,
   detectsBug: (seed: number) => Promise<boolean>,
   known = 1,
-): Promise<DetectingSeeds> {
+): Promise<number | null> {
   const detects = (seed: number) => runSeed(() => detectsBug(seed));
   if (SEEDS !== undefined) {
     let count = 0;
@@ -36,6 +31,6 @@ export async function findDetectingSeeds(
     console.info(`found by ${count} of ${COUNTED_SEEDS} seeds: ${name}`);
   }
   for (let seed = known; seed <= Math.max(known, SEEDS_MAX); seed += 1)
-    if (await detects(seed)) return { first: seed };
-  return { first: null };
+    if (await detects(seed)) return seed;
+  return null;
 }

@@ -4,7 +4,7 @@
  * killed, and responses are lost. The recorded history must be linearizable.
  */
 import { describe, it } from "vitest";
-import { findDetectingSeeds, RUNS } from "../../../local/testing/bug-detection-rate.ts";
+import { findDetectingSeed, RUNS } from "../../../local/testing/bug-detection-rate.ts";
 import { nodeSql } from "../../../local/testing/node-sql.ts";
 import { History } from "../../../shared/histories/history.ts";
 import { checkLinearizable } from "../../../shared/histories/linearizability.ts";
@@ -232,6 +232,6 @@ describe("transfers between the keys of a store that is killed", { timeout: 3_60
   it.for(Object.entries(PLANTED))("reveal %s", async ([name, planted], { expect }) => {
     const shows = async (seed: number) =>
       (await scenario(seed, planted)).verdict.kind === "violation";
-    expect((await findDetectingSeeds(name, shows)).first).not.toBeNull();
+    expect(await findDetectingSeed(name, shows)).not.toBeNull();
   });
 });

@@ -6,7 +6,7 @@
  *     SEEDS=10000 npx vitest run durable-objects/coordinator-ring/test/chaos.test.ts
  */
 import { describe, it } from "vitest";
-import { findDetectingSeeds, RUNS } from "../../../local/testing/bug-detection-rate.ts";
+import { findDetectingSeed, RUNS } from "../../../local/testing/bug-detection-rate.ts";
 import { runSeed } from "../../../local/testing/run-seed.ts";
 import { findReadAfterExpiry, withExpiries } from "../../../shared/histories/expiry.ts";
 import { checkLinearizable } from "../../../shared/histories/linearizability.ts";
@@ -146,12 +146,12 @@ describe("a simulated ring with further failures", { tags: "exhaustive" }, () =>
       const ran = await runChaos(storm, setImmediate, FORGETS_REJECTIONS, { hasRepeats: true });
       return ran.contradictions.length > 0;
     };
-    const found = await findDetectingSeeds(
+    const found = await findDetectingSeed(
       "a refusal that only its leader remembers",
       shows,
       REJECTED_AGAIN,
     );
-    expect(found.first).not.toBeNull();
+    expect(found).not.toBeNull();
   });
 
   for (const [all, options] of [
@@ -166,7 +166,7 @@ describe("a simulated ring with further failures", { tags: "exhaustive" }, () =>
           const { verdict: result, late, isSettled } = await judged(storm, planted, options);
           return result.kind === "violation" || late !== null || (stalls && !isSettled);
         };
-        expect((await findDetectingSeeds(name, shows, seed)).first).not.toBeNull();
+        expect(await findDetectingSeed(name, shows, seed)).not.toBeNull();
       });
     }
   }

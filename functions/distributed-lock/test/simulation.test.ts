@@ -1,6 +1,6 @@
 import { describe, it } from "vitest";
 import { LockRows } from "../../../durable-objects/distributed-lock/lock-rows.ts";
-import { findDetectingSeeds } from "../../../local/testing/bug-detection-rate.ts";
+import { findDetectingSeed } from "../../../local/testing/bug-detection-rate.ts";
 import { memorySql } from "../../../local/testing/memory-sql.ts";
 import { runSeed } from "../../../local/testing/run-seed.ts";
 import type { LockServerStub } from "../lock-calls.ts";
@@ -190,11 +190,11 @@ const PLANTED: readonly (readonly [
 describe.for(STORE_MODES)("%s, the simulation finds", { tags: "exhaustive" }, (form) => {
   for (const [name, says, options] of PLANTED) {
     it(name, { timeout: LONG_MS }, async ({ expect }) => {
-      const found = await findDetectingSeeds(`${name}, ${form}`, async (seed) => {
+      const found = await findDetectingSeed(`${name}, ${form}`, async (seed) => {
         const { violations } = await simulatedRun(seed, { sql: memorySql(), form, ...options });
         return violations.some((wrong) => wrong.startsWith(says));
       });
-      expect(found.first).not.toBeNull();
+      expect(found).not.toBeNull();
     });
   }
 });
@@ -261,7 +261,7 @@ describe.for(STORE_MODES)(
 
     for (const [name, says, options] of PLANTED_IN_SHARED) {
       it(`reveal ${name}`, { timeout: LONG_MS }, async ({ expect }) => {
-        const found = await findDetectingSeeds(`${name}, ${form}`, async (seed) => {
+        const found = await findDetectingSeed(`${name}, ${form}`, async (seed) => {
           const { violations } = await simulatedRun(seed, {
             sql: memorySql(),
             form,
@@ -270,7 +270,7 @@ describe.for(STORE_MODES)(
           });
           return violations.some((wrong) => wrong.startsWith(says));
         });
-        expect(found.first).not.toBeNull();
+        expect(found).not.toBeNull();
       });
     }
   },

@@ -4,7 +4,7 @@
  * fail and lose their responses. Set `SEEDS` for more runs.
  */
 import { afterEach, describe, it, vi } from "vitest";
-import { findDetectingSeeds, RUNS } from "../../../../local/testing/bug-detection-rate.ts";
+import { findDetectingSeed, RUNS } from "../../../../local/testing/bug-detection-rate.ts";
 import { runSeed } from "../../../../local/testing/run-seed.ts";
 import { History } from "../../../histories/history.ts";
 import { checkLinearizable } from "../../../histories/linearizability.ts";
@@ -169,7 +169,7 @@ describe("simulated updates of one key", { timeout: 60_000 + 500 * RUNS }, () =>
 
   it.for(Object.entries(BUGS))("reveal the planted bug: %s", async ([name, plant], { expect }) => {
     plant();
-    const { first } = await findDetectingSeeds(name, async (seed) => {
+    const first = await findDetectingSeed(name, async (seed) => {
       vi.clearAllMocks();
       return (await simulate(seed)).kind === "violation";
     });
