@@ -156,7 +156,8 @@ class ChaosRing {
       const model = this.#modelOf(to, address);
       const deliver = () => {
         const reply = action(model);
-        read?.seen.set(model, model.records.get(PARTITION)?.get(read.member));
+        if (read !== undefined && !read.seen.has(model))
+          read.seen.set(model, model.records.get(PARTITION)?.get(read.member));
         return reply;
       };
       return this.#network.call({ from, to, timeoutMs: NODE_TIMEOUT_MS, action: deliver });

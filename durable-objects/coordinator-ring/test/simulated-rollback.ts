@@ -10,7 +10,7 @@ import type { NodeModel } from "../../../shared/protocols/coordinator-ring/test/
 export interface RunningRead {
   /** Its key, as an `indexMember`. */
   readonly member: string;
-  /** The record that each node had when the read last reached it. */
+  /** The record that each node had when the read first reached it. */
   readonly seen: Map<NodeModel, RingRecord | undefined>;
 }
 

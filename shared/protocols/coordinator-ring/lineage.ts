@@ -25,6 +25,9 @@
  * complete, a follower that missed the copy cannot expose it: that follower's newer record, from an earlier epoch, looks
  * like a write that was never acknowledged.
  *
+ * A read cannot detect the loss if it reaches a follower before the write does, and the leader after the rollback. It
+ * returns the older record, but the write survives. Querying the two in turn would double the latency of every read.
+ *
  * Earlier releases write no lineage. A record without one skips nothing.
  */
 import { type Ballot, compareBallots } from "./ballot.ts";

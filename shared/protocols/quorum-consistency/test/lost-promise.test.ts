@@ -13,10 +13,12 @@ const DEADLINE_MS = 5_000;
 const ASLEEP_MS = 1_500;
 
 /**
- * Two callers create one key. The first gets promises from a and b, and is paused. Node a loses its data, including its
- * promise, and is readmitted. The second caller writes to a and c. Then the first one continues.
+ * Two callers create one key. The first gets promises from a and b, and is paused. Node a loses its promise, either in
+ * a wipe, after which it is readmitted, or in a rollback, which nobody notices. The second caller writes to a and c. Then
+ * the first one continues.
  */
 async function twoCreations(
+  fault: "wipe" | "rollback",
   makeNode?: (id: string) => ModelNode,
 ): Promise<readonly RecordWritten[]> {
   const world = new Simulation(1, setImmediate);
@@ -47,6 +49,10 @@ async function twoCreations(
   });
   const meanwhile = async () => {
     await isAsleep;
+    if (fault === "rollback") {
+      cluster.nodes.get("a")?.registers.clear();
+      return await create(second);
+    }
     cluster.nodes.get("a")?.lose();
     const quorum = cluster.quorum(keeper, DEADLINE_MS);
     for (const node of quorum.voters.slice(0, 1)) await recover(quorum, node, "nonce");
@@ -57,14 +63,23 @@ async function twoCreations(
 
 describe("a promise that a node has lost", () => {
   it("no longer counts when the node has its vote back", async ({ expect }) => {
-    const kinds = (await twoCreations()).map(({ kind }) => kind);
+    const kinds = (await twoCreations("wipe")).map(({ kind }) => kind);
     expect(kinds).toEqual(["refused", "written"]);
   });
 
   it("would let two callers create the same key if accepts counted in every epoch", async ({
     expect,
   }) => {
-    const kinds = (await twoCreations((id) => new NodeIgnoringEpochs(id))).map(({ kind }) => kind);
+    const kinds = (await twoCreations("wipe", (id) => new NodeIgnoringEpochs(id))).map(
+      ({ kind }) => kind,
+    );
+    expect(kinds).toEqual(["written", "written"]);
+  });
+
+  it("lets two callers create the same key after a rollback, as docs/recovery.md warns", async ({
+    expect,
+  }) => {
+    const kinds = (await twoCreations("rollback")).map(({ kind }) => kind);
     expect(kinds).toEqual(["written", "written"]);
   });
 });
