@@ -18,6 +18,8 @@ const DAY_MS = 86_400_000;
 
 export const PROFILE = { name: "Zoë", tags: ["a", 1, null] };
 export const RULE = { algorithm: "gcra", limit: 10, windowMs: DAY_MS } as const;
+/** A value that is cached with these options expires at once, and can be served stale for a day. */
+export const STALE_FOR_A_DAY = { ttlMs: 1, staleWhileRevalidateMs: DAY_MS };
 export const GROUP = { topic: "orders", group: "mails" };
 export const RESOURCE = { space: "billing", resource: "ledger" };
 
@@ -37,6 +39,7 @@ export async function storeSample(stack: StackFile): Promise<Sample> {
   const versions = await storeValues(kv);
   await storeIdlePromise(stack);
   await kv.cached("price", () => 12, { ttlMs: DAY_MS });
+  await kv.cached("rate", () => 3, STALE_FOR_A_DAY);
 
   const fence = await kv.lock("invoices", (held) => held.fence);
   const check = { path: RESOURCE, body: { fence } };

@@ -1,6 +1,6 @@
 /** Starts this version on the data of each recorded release, reads it, and goes on working with it. */
 import { statSync } from "node:fs";
-import { afterAll, assert, beforeAll, describe, it } from "vitest";
+import { afterAll, beforeAll, describe, it } from "vitest";
 import type { Client } from "../../../shared/client/index.ts";
 import { VERSION } from "../../../shared/version.ts";
 import { callRedis } from "../stack-calls.ts";
@@ -14,6 +14,7 @@ import {
   RESOURCE,
   RULE,
   type Sample,
+  STALE_FOR_A_DAY,
 } from "./sample.ts";
 import { fixturePath, recordedVersions, restoreFixture } from "./stored-data.ts";
 
@@ -35,15 +36,33 @@ describe.for(recordedVersions())("the data of %s", (version) => {
   });
   afterAll(() => running?.stop());
 
+  /** Reads a field of the quorum's record `profile` on every node, because a round may prepare on any two. */
+  const quorumFields = (field: string) =>
+    Promise.all(
+      running.stack.redis.nodes.map(async (node) => {
+        const record = String(await callRedis(node, "KEYS", "*quorum-consistency*profile*"));
+        return await callRedis(node, "HGET", record, field);
+      }),
+    );
+
   // The following tests read and replace this record.
   if (version !== "0.9.0") {
     it("quorum-consistency has a record with an idle promise", async ({ expect }) => {
-      const [node] = running.stack.redis.nodes;
-      assert(node);
-      const record = String(await callRedis(node, "KEYS", "*quorum-consistency*profile*"));
-      const promised = await callRedis(node, "HGET", record, "promised");
-      expect(promised).toBeTypeOf("string");
-      expect(await callRedis(node, "HGET", record, "idle")).toBe(promised);
+      const idle = (await quorumFields("idle")).find((ballot) => ballot !== null);
+      expect(idle).toBeTypeOf("string");
+      expect(await quorumFields("promised")).toContain(idle);
+    });
+  }
+
+  if (!["0.9.0", "0.10.0"].includes(version)) {
+    it("quorum-consistency has a record with a lease", async ({ expect }) => {
+      expect(await quorumFields("lease")).toContainEqual(expect.stringMatching(/^\d+ \d+ [a-z]+$/));
+    });
+
+    it("cache-aside serves an expired value while it refreshes it", async ({ expect }) => {
+      const rate = () => kv.cached("rate", () => 4, STALE_FOR_A_DAY);
+      expect(await rate()).toBe(3);
+      await expect.poll(rate).toBe(4);
     });
   }
 
