@@ -29,11 +29,13 @@ interface Granted {
 interface Wait {
   readonly lock: string;
   /**
-   * Other requests may overtake this one in two cases. If it is for several locks, others may take the rest while one
+   * Other requests may overtake this one in three cases. If it is for several locks, others may take the rest while one
    * lock is unavailable. If it was granted the lock but the response is lost until the lease ends, others get the lock
-   * next.
+   * next. The third is described at `restarted`.
    */
   mayBePassed: boolean;
+  /** Whether the lock had room for this request, and no other waiter, when it was sent. */
+  readonly wasUncontended: boolean;
   readonly owner: string;
   readonly holders: number;
   readonly sinceMs: number;
@@ -76,9 +78,23 @@ export class InvariantChecker {
 
   waits(owner: string, lock: string, forMs: number, mayBePassed = false, holders = 1): Wait {
     const sinceMs = this.#clock();
-    const wait = { owner, lock, holders, mayBePassed, sinceMs, untilMs: sinceMs + forMs };
+    const held = this.#holds.filter(({ untilMs }) => untilMs > sinceMs);
+    const wasUncontended = !isFull({ lock, holders }, held) && this.#countWaits(lock) === 0;
+    const untilMs = sinceMs + forMs;
+    const wait = { owner, lock, holders, mayBePassed, wasUncontended, sinceMs, untilMs };
     this.#waits.add(wait);
     return wait;
+  }
+
+  /** Records a restart. The object stores no wait for an uncontended request, so it does not wait for its retry. */
+  restarted(): void {
+    for (const wait of this.#waits) {
+      if (wait.wasUncontended && this.#countWaits(wait.lock) === 1) wait.mayBePassed = true;
+    }
+  }
+
+  #countWaits(lock: string): number {
+    return [...this.#waits].filter((wait) => wait.lock === lock).length;
   }
 
   /** The same request is retried as soon as its wait has ended, so it keeps its position. */

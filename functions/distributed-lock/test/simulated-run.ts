@@ -285,6 +285,7 @@ class LockStory {
           break;
         case 2:
           this.#space.restart();
+          this.checker.restarted();
           break;
         default:
           if (!this.#kept.areClocksTrue)
