@@ -65,7 +65,7 @@ describe(`a board under ${UPDATES} random updates`, () => {
     for (const times of [lost, twice, repeats, refused]) {
       expect(times).toBeGreaterThan(UPDATES / 1_000);
     }
-  }, 300_000);
+  });
 });
 
 async function runBoard(expect: ExpectStatic, definition: BoardDefinition, seed: number) {

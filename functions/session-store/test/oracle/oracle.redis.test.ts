@@ -1,7 +1,7 @@
 import { describe, type ExpectStatic, inject, it } from "vitest";
 import { directRedis } from "../../../../local/testing/direct-stores.ts";
 import { seededRandom } from "../../../../shared/kernel/seeded-random.ts";
-import { PREDECESSORS_MAX } from "../../lifetime-policy.ts";
+import { PREDECESSORS_MAX, SESSION_POLICY } from "../../lifetime-policy.ts";
 import { createCalls, nextCookie } from "../calls.ts";
 import { createDelayedNetwork } from "../delayed-network.ts";
 import { createFixture } from "../fixture.ts";
@@ -21,7 +21,9 @@ function world(seed: number, expect: ExpectStatic) {
     lateMax: 30,
     direct: () => redis,
   });
-  const fixture = createFixture(inject("redis"), { wrap: () => lateness.wrap(redis) });
+  // The oracle has no clock, so nothing may expire, however slowly the test runs.
+  const policy = { graceMs: SESSION_POLICY.absoluteMs, idleMs: SESSION_POLICY.absoluteMs };
+  const fixture = createFixture(inject("redis"), { policy, wrap: () => lateness.wrap(redis) });
   const calls = createCalls(fixture);
   const oracle = createOracle({ predecessors: PREDECESSORS_MAX });
   const known: string[] = [];
