@@ -39,6 +39,13 @@ export class LockQueues {
     return this.#waiterCount;
   }
 
+  /** Unlike `waiting`, this includes a waiter whose turn has come, but whose lock has not been granted yet. */
+  hasWaiters(): boolean {
+    return (
+      this.#waiterCount > 0 || [...this.#queues.values()].some(({ taking }) => taking?.hasWaited)
+    );
+  }
+
   locks(): readonly string[] {
     return [...this.#queues.keys()];
   }

@@ -9,8 +9,8 @@
  * 3. Waiters exist only in memory. After a restart, the callers retry and report how long they have waited. No lock is
  *    granted until they have had time to do so, so that later arrivals are not served first. The storage records
  *    whether any request was waiting, so a space without waiters resumes immediately. A request that finds its lock free
- *    does not count as waiting, which saves uncontended locks a write. If a restart interrupts its grant, a later
- *    arrival may be served first.
+ *    does not count as waiting, which avoids a storage write for uncontended locks. If a restart interrupts its grant,
+ *    a later arrival may be served first.
  * 4. Waiting costs no request to a node. The first waiter polls the nodes only when another Redlock client holds the
  *    lock.
  * 5. Queue positions are persisted when a wait ends, so a request that is retried soon afterwards gets its position
@@ -239,7 +239,7 @@ export class LockScheduler {
     if (this.#queues.waiting > 0 || rows.waitsUntilMs <= clock()) return;
     this.#idleTimer ??= after(IDLE_MS, () => {
       this.#idleTimer = null;
-      if (this.#queues.waiting === 0) rows.clearWaits();
+      if (!this.#queues.hasWaiters()) rows.clearWaits();
     });
   }
 

@@ -31,11 +31,11 @@ interface Wait {
   /**
    * Other requests may overtake this one in three cases. If it is for several locks, others may take the rest while one
    * lock is unavailable. If it was granted the lock but the response is lost until the lease ends, others get the lock
-   * next. The third is described at `restarted`.
+   * next. The third is described at `restartedWithoutWaits`.
    */
   mayBePassed: boolean;
   /** Whether the lock had room for this request, and no other waiter, when it was sent. */
-  readonly wasUncontended: boolean;
+  wasUncontended: boolean;
   readonly owner: string;
   readonly holders: number;
   readonly sinceMs: number;
@@ -86,8 +86,8 @@ export class InvariantChecker {
     return wait;
   }
 
-  /** Records a restart. The object stores no wait for an uncontended request, so it does not wait for its retry. */
-  restarted(): void {
+  /** Records a restart while the object has stored no wait. It stores none for an uncontended request. */
+  restartedWithoutWaits(): void {
     for (const wait of this.#waits) {
       if (wait.wasUncontended && this.#countWaits(wait.lock) === 1) wait.mayBePassed = true;
     }
@@ -100,6 +100,7 @@ export class InvariantChecker {
   /** The same request is retried as soon as its wait has ended, so it keeps its position. */
   waitsOn(wait: Wait, forMs: number): void {
     wait.untilMs = this.#clock() + forMs;
+    wait.wasUncontended = false;
   }
 
   waitsNoMore(wait: Wait): void {

@@ -284,8 +284,8 @@ class LockStory {
           this.#network.slow(node, 0);
           break;
         case 2:
+          if (!this.#space.hasStoredWait()) this.checker.restartedWithoutWaits();
           this.#space.restart();
-          this.checker.restarted();
           break;
         default:
           if (!this.#kept.areClocksTrue)

@@ -65,6 +65,7 @@ export class SimulatedSpace {
   readonly #network: Network;
   readonly #options: SimulatedSpaceOptions;
   #life: Life | null = null;
+  #rows: LockRows | null = null;
   #hasRedis: boolean;
   #ids = 0;
 
@@ -86,6 +87,11 @@ export class SimulatedSpace {
     if (this.#options.form === "while Redis is added and removed") this.#hasRedis = !this.#hasRedis;
     life.isOver = true;
     for (const fail of life.open) fail();
+  }
+
+  /** Whether the object would let its waiters reconnect first if it restarted now. */
+  hasStoredWait(): boolean {
+    return (this.#rows?.waitsUntilMs ?? 0) > this.#world.clock() + this.clockStepMs;
   }
 
   /** Reads a lock's state once, and returns null if too few nodes respond. */
@@ -124,6 +130,7 @@ export class SimulatedSpace {
     const world = this.#world;
     const { sql, rowsOf, disguise } = this.#options;
     const rows = rowsOf?.(sql, this.newId) ?? new LockRows(sql, this.newId);
+    this.#rows = rows;
     const clock = () => Math.floor(world.clock() + this.clockStepMs);
     const open = new Set<() => void>();
     const isOver = () => life.isOver;

@@ -50,13 +50,6 @@ describe.for(ANSWERS_OF_NODES)("locks in a simulated world, %s,", ([form, ofNode
   });
 });
 
-it("allows a newcomer to overtake an uncontended request whose grant a restart interrupts", async ({
-  expect,
-}) => {
-  const { violations } = await runSeed(() => simulatedRun(8_173, { sql: memorySql() }));
-  expect(violations).toEqual([]);
-});
-
 /** Takes the locks of a request one after the other, in any order, and holds them while it waits for the next one. */
 function oneByOne(stub: LockServerStub, givesBack: boolean): LockServerStub["acquireAll"] {
   return async (of, { locks = [], ...sent }) => {

@@ -1,9 +1,9 @@
-import { describe, it } from "vitest";
+import { describe, it, vi } from "vitest";
 import { memorySql } from "../../../local/testing/memory-sql.ts";
 import { failure } from "../../../shared/kernel/test/manual-clock.ts";
 import { acquire } from "../lock-calls.ts";
 import { NODES, STORE_MODES } from "./simulated-space.ts";
-import { createScenarioRunner, newSpace, SPACE, TTL_MS } from "./space-fixture.ts";
+import { createScenarioRunner, newSpace, SPACE, type Space, TTL_MS } from "./space-fixture.ts";
 
 describe.for(STORE_MODES)("%s, waiting for a lock", (form) => {
   it("is counted exactly, even when only the first thousand waiters are listed", async ({
@@ -348,5 +348,55 @@ describe.for(STORE_MODES)("%s, after a restart", (form) => {
       space.restart();
       await Promise.all([give(lease), turn("newcomer"), waiter]);
       expect(order).toEqual(["waiter", "newcomer"]);
+    }));
+});
+
+describe("a restart before the nodes have granted a lock", () => {
+  const tell = createScenarioRunner(memorySql, "with Redis");
+  const waiting = { waitMs: 30_000 };
+
+  /** The next request to each node gets no response, and does not time out. */
+  function hangOnce({ network }: Space) {
+    const call = vi.spyOn(network, "call");
+    for (const _ of NODES) call.mockReturnValueOnce(new Promise(() => {}));
+  }
+
+  function firstAfterRestart({ space, take }: Space, earlier: Promise<unknown>) {
+    space.restart();
+    const newcomer = take("newcomer", waiting);
+    return Promise.race([earlier.then(() => "earlier"), newcomer.then(() => "newcomer")]);
+  }
+
+  it("keeps the place of a waiter, however long its grant has taken", ({ expect }) =>
+    tell(async (fixture) => {
+      const { world, take, granted, give } = fixture;
+      const { lease } = await granted(take("ann"));
+      const earlier = granted(take("bob", waiting));
+      await world.sleep(100);
+      hangOnce(fixture);
+      await give(lease);
+      // This closes a queue, so the space checks whether it is idle.
+      await granted(take("cid", { lock: "b" }));
+      await world.sleep(2_000);
+      expect(await firstAfterRestart(fixture, earlier)).toBe("earlier");
+    }));
+
+  it("keeps the place of a request that the nodes have rejected", ({ expect }) =>
+    tell(async (fixture) => {
+      const { world, take, granted, foreign } = fixture;
+      foreign("set");
+      const earlier = granted(take("bob", waiting));
+      await world.sleep(500);
+      foreign("delete");
+      expect(await firstAfterRestart(fixture, earlier)).toBe("earlier");
+    }));
+
+  it("lets a newcomer overtake a request that found the lock free", ({ expect }) =>
+    tell(async (fixture) => {
+      const { world, take, granted } = fixture;
+      hangOnce(fixture);
+      const earlier = granted(take("bob", waiting));
+      await world.sleep(100);
+      expect(await firstAfterRestart(fixture, earlier)).toBe("newcomer");
     }));
 });
