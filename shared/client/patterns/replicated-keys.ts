@@ -35,7 +35,10 @@ export interface CoordinatorRingApi {
 }
 
 export interface QuorumConsistencyApi {
-  /** Replicated keys that stay available, with no failover pause, when a database is lost (quorum-consistency). */
+  /**
+   * Replicated keys that stay available, with no failover pause, when a database is lost (quorum-consistency). A
+   * provider's own failover can still lose a recent write.
+   */
   readonly quorum: ReplicatedKeys;
 }
 
