@@ -39,6 +39,8 @@ interface Wait {
   readonly owner: string;
   readonly holders: number;
   readonly sinceMs: number;
+  /** When it was last resent after its wait had ended. */
+  resentAtMs?: number;
   /** The end of its `waitMs`. */
   untilMs: number;
 }
@@ -100,6 +102,7 @@ export class InvariantChecker {
   /** The same request is retried as soon as its wait has ended, so it keeps its position. */
   waitsOn(wait: Wait, forMs: number): void {
     wait.untilMs = this.#clock() + forMs;
+    wait.resentAtMs = this.#clock();
     wait.wasUncontended = false;
   }
 
@@ -107,15 +110,19 @@ export class InvariantChecker {
     this.#waits.delete(wait);
   }
 
-  /** Records that a wait got the lock. No earlier waiter may still be waiting. */
-  served(wait: Wait): void {
+  /**
+   * Records that a wait got the lock. No earlier waiter may still be waiting, unless it was resent after the lease
+   * began, because a lock is not always held back between two waits (`reserved-positions.ts`).
+   */
+  served(wait: Wait, leaseAgeMs: number): void {
     this.#waits.delete(wait);
     if (!this.#areClocksTrue) return;
     const nowMs = this.#clock();
-    for (const { lock, owner, sinceMs, untilMs, mayBePassed } of this.#waits) {
+    for (const { lock, owner, sinceMs, untilMs, mayBePassed, resentAtMs = 0 } of this.#waits) {
       if (
         lock === wait.lock &&
         !mayBePassed &&
+        resentAtMs + ORDER_SLACK_MS < nowMs - leaseAgeMs &&
         sinceMs + ORDER_SLACK_MS < wait.sinceMs &&
         untilMs > nowMs
       ) {

@@ -178,7 +178,7 @@ class LockStory {
     }
     this.answers.push(isSeveral ? `all ${result.kind}` : result.kind);
     for (const wait of waits) {
-      if (result.kind === "granted") this.checker.served(wait);
+      if (result.kind === "granted") this.checker.served(wait, maxHoldMs - result.holdDeadlineInMs);
       else this.checker.waitsNoMore(wait);
     }
     if (result.kind !== "granted") return;
