@@ -17,7 +17,7 @@ import { createOracle, type Oracle } from "./oracle.ts";
 import { createDelayedNetwork, randomSubmission } from "./traffic.ts";
 
 const SEED = 20_261_023;
-/** `STEPS=100000 npx vitest run functions/leaderboard/test/oracle` for the long run. */
+/** `STEPS=100000 npx vitest run functions/leaderboard/test/oracle --testTimeout 0` for the long run. */
 const UPDATES = Number(process.env["STEPS"] ?? 4_000);
 const MEMBERS = 60;
 /** Simulated days of a run. Each has an equal share of the updates. */

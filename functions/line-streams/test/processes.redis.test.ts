@@ -15,7 +15,8 @@ import { type HistoryEvent, violations } from "./history.ts";
 
 /** `STREAM_MESSAGES=100000 npx vitest run functions/line-streams/test/processes` for the long run. */
 const MESSAGES = Number(process.env["STREAM_MESSAGES"] ?? 2_000);
-const RUN_MS_MAX = 120_000 + MESSAGES * 5;
+/** This only detects a hang, so it leaves room for the other long runs on the same machine. */
+const RUN_MS_MAX = 120_000 + MESSAGES * 30;
 const KEY = "key";
 const TOPIC = "work";
 const PARTITIONS = 4;

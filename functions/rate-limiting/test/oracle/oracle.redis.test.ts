@@ -6,7 +6,7 @@ import { createFixture, storeOverride } from "../fixture.ts";
 import { itOnBothStores } from "../stores/both-stores.ts";
 import { createOracle, type OracleCheck } from "./oracle.ts";
 
-/** `STEPS=100000 npx vitest run functions/rate-limiting/test/oracle` for the long run. */
+/** `STEPS=100000 npx vitest run functions/rate-limiting/test/oracle --testTimeout 0` for the long run. */
 const CHECKS = Number(process.env["STEPS"] ?? 8_000);
 const LANES = 8;
 const KEYS = 40;

@@ -7,7 +7,7 @@ import { createDelayedNetwork } from "../delayed-network.ts";
 import { createFixture } from "../fixture.ts";
 import { createOracle } from "./oracle.ts";
 
-/** `STEPS=100000 npx vitest run functions/session-store/test/oracle` for the long run. */
+/** `STEPS=100000 npx vitest run functions/session-store/test/oracle --testTimeout 0` for the long run. */
 const STEPS = Number(process.env["STEPS"] ?? 1_000);
 const SESSIONS_MAX = 6;
 
