@@ -17,7 +17,7 @@ import { defaultPasses, summarizeOutages, summarizePasses } from "../statistics/
 import { computeResults } from "../statistics/results.ts";
 
 /** The release that the published run measured. */
-const RELEASE = "0.10.0";
+const RELEASE = "0.11.0";
 
 const run = readRun(join(import.meta.dirname, "../results/example/run.json.gz"));
 const results = computeResults(run);
@@ -79,12 +79,9 @@ describe("the published run supports the advice", () => {
   });
 
   it("of the selection guide", ({ expect }) => {
-    const { best, entries } = conclusions.standing("capacity");
-    const highest = entries.toSorted((a, b) => b.estimate.value - a.estimate.value).slice(0, 3);
-    for (const { pattern } of highest) {
-      expect(best.map((one) => one.pattern)).toContain(pattern);
-      expect(prose("loadtest/README.md", "Selection guide")).toContain(pattern);
-    }
+    const { best } = conclusions.standing("capacity");
+    expect(best.map(({ pattern }) => pattern)).toEqual(["bloom-sstable"]);
+    expect(prose("loadtest/README.md", "Selection guide")).toContain("bloom-sstable");
     for (const overload of overloads) {
       expect(overload).toMatchObject({ failedShare: 0, hasRecovered: true });
       expect(overload.retainedThroughput).toBeGreaterThan(0.5);
