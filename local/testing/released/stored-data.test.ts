@@ -48,9 +48,11 @@ describe.for(recordedVersions())("the data of %s", (version) => {
   // The following tests read and replace this record.
   if (version !== "0.9.0") {
     it("quorum-consistency has a record with an idle promise", async ({ expect }) => {
-      const idle = (await quorumFields("idle")).find((ballot) => ballot !== null);
-      expect(idle).toBeTypeOf("string");
-      expect(await quorumFields("promised")).toContain(idle);
+      const idle = await quorumFields("idle");
+      const node = idle.findIndex((ballot) => ballot !== null);
+      const promised = (await quorumFields("promised"))[node];
+      expect(promised).toBeTypeOf("string");
+      expect(idle[node]).toBe(promised);
     });
   }
 
