@@ -80,7 +80,7 @@ export class InvariantChecker {
 
   waits(owner: string, lock: string, forMs: number, mayBePassed = false, holders = 1): Wait {
     const sinceMs = this.#clock();
-    const held = this.#holds.filter(({ untilMs }) => untilMs > sinceMs);
+    const held = this.#liveHolds();
     const wasUncontended = !isFull({ lock, holders }, held) && this.#countWaits(lock) === 0;
     const untilMs = sinceMs + forMs;
     const wait = { owner, lock, holders, mayBePassed, wasUncontended, sinceMs, untilMs };
@@ -93,6 +93,11 @@ export class InvariantChecker {
     for (const wait of this.#waits) {
       if (wait.wasUncontended && this.#countWaits(wait.lock) === 1) wait.mayBePassed = true;
     }
+  }
+
+  #liveHolds(): Hold[] {
+    const nowMs = this.#clock();
+    return this.#holds.filter(({ untilMs }) => untilMs > nowMs);
   }
 
   #countWaits(lock: string): number {
@@ -153,7 +158,7 @@ export class InvariantChecker {
   holds(hold: Omit<Hold, "untilMs" | "limitMs">, forMs: number, maxHoldMs = forMs): number {
     const { lock, holder } = hold;
     const nowMs = this.#clock();
-    this.#holds = this.#holds.filter(({ untilMs }) => untilMs > nowMs);
+    this.#holds = this.#liveHolds();
     const others = this.#holds.filter((held) => held.lock === lock);
     if (isFull(hold, others) && this.#areClocksTrue) {
       const names = others.map((other) => other.holder).join(" and ");
@@ -201,7 +206,7 @@ export class InvariantChecker {
    */
   look(partial: readonly Held[]): void {
     const nowMs = this.#clock();
-    const believed = [...this.#holds.filter(({ untilMs }) => untilMs > nowMs), ...partial];
+    const believed = [...this.#liveHolds(), ...partial];
     // After a clock change, a former holder may still believe that it has the lock, although it no longer blocks any
     // waiter.
     const latest = [...new Map(believed.map((one) => [one.lock, one])).values()];
