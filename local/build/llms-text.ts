@@ -78,6 +78,8 @@ const IN_THE_APP = ["rate-limiting", "distributed-lock", "session-store", "line-
 const PITFALLS: Readonly<Record<string, string>> = {
   "cache-aside":
     "The loader must read fresh data. Hyperdrive's query cache, a read replica or Workers KV can return the old value after `forget`, and it is then cached for the whole TTL. `forget` has no wildcards: to invalidate many values, put a random generation, cached with a long TTL, into each ID, and forget the generation. If you use `staleWhileRevalidateMs`, pass it in every call for the ID, and do not use the request's connection or signal in the loader, which a Worker runs for up to 30 seconds after the response.",
+  "quorum-consistency":
+    "The quorum survives the loss of one of its three databases, but a provider's failover can roll a database back. A write that had reached only two nodes can then be lost, as in the ring, and two competing conditional writes or updates can both succeed. Keep data that must never be lost in `kv.store` or Postgres.",
 };
 
 const CONCEPTS = "docs/concepts.md";
