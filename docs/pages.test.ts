@@ -9,7 +9,7 @@ import {
 } from "../local/testing/house-rules.ts";
 
 const isPage = ({ path }: SourceFile) => path.endsWith(".md");
-const isSource = (path: string) => /\.(?:tsx?|lua)$/.test(path);
+const isSource = (path: string) => /\.(?:tsx?|lua|sh)$/.test(path);
 
 /** Finds a page's links to files in this repository, each with its anchor, and its label if that is a name in backticks. */
 const findLinks = ({ path, text }: SourceFile) =>

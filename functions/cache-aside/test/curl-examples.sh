@@ -22,7 +22,7 @@ curl -s -o /dev/null -w '%{http_code}' -X PUT "$URL/cache-aside/items/book-1" -H
 curl -s -X PUT "$URL/cache-aside/items/book-1" -H "Authorization: Bearer $KEY" -H "Idempotency-Key: sale-42" -H "Content-Type: application/json" -d '{"title":"Dune","stock":2}'
 # prints: {"id":"book-1","version":"…"}
 
-curl -s "$URL/cache-aside/loaded/price-mug" -H "Authorization: Bearer $KEY"
+curl -s "$URL/cache-aside/loaded/price-mug" -H "Authorization: Bearer $KEY" -H "Kv-Deadline-Ms: 10000"
 # prints: {"grant":"…"}
 
 curl -s -X POST "$URL/cache-aside/invalidate" -H "Authorization: Bearer $KEY" -H "Content-Type: application/json" -d '{"ids":["book-1"]}'

@@ -10,19 +10,19 @@ import { write } from "../../../shared/protocols/quorum-consistency/write.ts";
 import { RELIABLE_NETWORK } from "../../../shared/testing/simulation/network.ts";
 import { Simulation } from "../../../shared/testing/simulation/simulation.ts";
 
-async function book(quorum: Quorum, name: string) {
+async function claim(quorum: Quorum, name: string) {
   const content = { valueBase64: btoa(name), contentType: "text/plain" };
   const op = { id: name, body: "", nonce: "" };
-  return (await write(quorum, "seat-12a", { content, op, condition: { kind: "absent" } })).result;
+  return (await write(quorum, "task-12", { content, op, condition: { kind: "absent" } })).result;
 }
 
-it("sells a seat once, although two buyers have found it free", ({ expect }) => {
+it("assigns a task once, although two people have found it free", ({ expect }) => {
   const world = new Simulation(1, setImmediate);
   const cluster = new Cluster(world);
   const { network } = cluster;
   network.conditions = RELIABLE_NETWORK;
   const quorumOf = (name: string) => cluster.quorum(cluster.process(name), 5_000);
-  let bobsBooking: ReturnType<typeof book> | undefined;
+  let bobsClaim: ReturnType<typeof claim> | undefined;
   const repliesToAnn: Record<string, string> = {};
   const repliesOfBToBob: string[] = [];
   const withRecordedPrepare = (voter: Voter): Voter => ({
@@ -38,8 +38,8 @@ it("sells a seat once, although two buyers have found it free", ({ expect }) => 
     async accept(...request) {
       // 2 and 3. B turns Bob away until Ann's lease ends. Then B and C promise Bob's higher ballot, and accept his write.
       const bob = quorumOf("bob");
-      bobsBooking ??= book({ ...bob, voters: bob.voters.map(withRecordedPrepare) }, "bob");
-      await bobsBooking;
+      bobsClaim ??= claim({ ...bob, voters: bob.voters.map(withRecordedPrepare) }, "bob");
+      await bobsClaim;
       network.heal("ann", "c");
       const reply = await voter.accept(...request);
       repliesToAnn[voter.id] ??= reply.kind;
@@ -52,11 +52,11 @@ it("sells a seat once, although two buyers have found it free", ({ expect }) => 
     network.cut("ann", "c");
     network.cut("bob", "a");
     const ann = quorumOf("ann");
-    const annsBooking = book({ ...ann, voters: ann.voters.map(withDelayedAccept) }, "ann");
+    const annsClaim = claim({ ...ann, voters: ann.voters.map(withDelayedAccept) }, "ann");
 
-    // 4 and 5. Only A accepts Ann's write, and she learns that the seat is taken.
-    expect(await annsBooking).toMatchObject({ kind: "refused" });
-    expect(await bobsBooking).toMatchObject({ kind: "written" });
+    // 4 and 5. Only A accepts Ann's write, and she learns that the task is taken.
+    expect(await annsClaim).toMatchObject({ kind: "refused" });
+    expect(await bobsClaim).toMatchObject({ kind: "written" });
     expect([...new Set(repliesOfBToBob)]).toEqual(["preempted", "promised"]);
     expect(repliesToAnn).toEqual({ a: "accepted", b: "preempted", c: "preempted" });
   };
