@@ -9,7 +9,8 @@ import { llmsText } from "../../local/build/llms-text.ts";
 import { ROOT } from "../../local/command-support/install-location.ts";
 import { replaceBlocks } from "../testing/program-edits.ts";
 import { createClient } from "./index.ts";
-import { isRaw, isRead, isSafeToRetry, isStream, takesIdempotencyKey } from "./routes.ts";
+import { isRead, isSafeToRetry, retryRules, takesIdempotencyKey } from "./retry-rules.ts";
+import { isRaw, isStream } from "./routes.ts";
 
 const RENEW = "npx vitest run shared/client/api.test.ts --update";
 const CONTEXT = { waitUntil: () => undefined, passThroughOnException: () => undefined, props: {} };
@@ -100,6 +101,26 @@ describe("the client's description of the service", () => {
     );
     const known = all.filter(({ route }) => takesIdempotencyKey(route));
     expect(known.map(({ route }) => route)).toEqual(declared.map(({ route }) => route));
+  });
+
+  it("lists the writes that take lateRetry", async ({ expect }) => {
+    const all = await operations();
+    const declared = all.filter(({ operation: { parameters = [] } }) =>
+      parameters.some(({ name }) => name === "lateRetry"),
+    );
+    const known = all.filter(({ route }) => retryRules(route).forgetsWhenBusy);
+    expect(known.map(({ route }) => route)).toEqual(declared.map(({ route }) => route));
+  });
+
+  it.for([
+    ["waitsOutOutages", /^POST \/distributed-lock\/|\/(ack|nack|extend)$/],
+    ["isCacheCall", /\/loaded\//],
+    ["retainsOwnKeys", /\/stores\/{store}\/batch$/],
+    ["unsafeAfter", /^DELETE \/distributed-lock\//],
+  ] as const)("sets %s for the routes that match %s", async ([rule, pattern], { expect }) => {
+    const routes = (await operations()).map(({ route }) => route);
+    const known = routes.filter((route) => retryRules(route)[rule]);
+    expect(known).toEqual(routes.filter((route) => pattern.test(route)));
   });
 
   it("lists the POST requests that only read", async ({ expect }) => {

@@ -9,22 +9,20 @@
  * 3. Once an attempt may have taken effect, a later rejection does not mean `not_applied`, unless it has
  *    `neverApplied`.
  *
- * Only `retryable` errors are retried, and never a write that is `applied`. The backoff grows exponentially, and is at
- * least the service's `Retry-After`. A call that starts during a known outage is not retried, unless it has an explicit
- * deadline or `waitsOutOutages`.
+ * `next-retry.ts` decides whether to retry, by the rules in `retry-rules.ts`.
  */
 
 import { asRecord } from "../kernel/as-record.ts";
-import { backoffMs, type Fetch, fetchWithTimeout, pause, type Timeout } from "./abortable.ts";
+import { type Fetch, fetchWithTimeout, pause, type Timeout } from "./abortable.ts";
 import { badHeader, headerProblem } from "./header-check.ts";
 import {
-  ATTEMPTS_MAX,
   DEADLINE_MS_MAX,
   FIRST_ATTEMPT_TIMEOUT_MS,
   SERVICE_DEADLINE_MS_MAX,
   TRANSIT_MS,
   uploadMs,
 } from "./limits.ts";
+import { nextRetry, type Retry } from "./next-retry.ts";
 import { mayBeUnsupported } from "./older-services.ts";
 import { checkParameters, withoutNullCursor } from "./parameter-check.ts";
 import type { Problem } from "./problem.ts";
@@ -36,31 +34,14 @@ import {
   unusableParameter,
 } from "./request.ts";
 import { type ApiResult, noResponse, readResponse } from "./response.ts";
-import {
-  asLateRetry,
-  mayBeForgotten,
-  needsRetryWindow,
-  retryWindow,
-  waitForWindowMs,
-} from "./retry-window.ts";
-import {
-  isRead,
-  isSafeToRetry,
-  isStream,
-  isUnsafeAfter,
-  type Route,
-  waitsOutOutages,
-} from "./routes.ts";
+import { isRead, isSafeToRetry, retryRules } from "./retry-rules.ts";
+import { asLateRetry, mayBeForgotten, needsRetryWindow, retryWindow } from "./retry-window.ts";
+import { isStream, type Route } from "./routes.ts";
 
-/** A call that waits out a known outage spreads at most this many more attempts over its deadline. */
-const OUTAGE_ATTEMPTS_MAX = 10;
-
-/** Pauses for at least `pauseMs`, and less than `spareMs` longer. Resolves early if the signal is aborted. */
-export type RetryPause = (retry: {
-  readonly pauseMs: number;
-  readonly spareMs: number;
-  readonly signal: AbortSignal | undefined;
-}) => Promise<void>;
+/** Pauses until the retry is due. Resolves early if the signal is aborted. */
+export type RetryPause = (
+  retry: Retry & { readonly signal: AbortSignal | undefined },
+) => Promise<void>;
 
 export interface Service {
   /** The base URL, without a trailing slash. */
@@ -119,7 +100,8 @@ async function callWithRetries(service: Service, route: Route, input: Input): Pr
   const budgetMs = Math.min(deadlineMs, DEADLINE_MS_MAX);
   const endsAtMs = service.clock() + request.waitMs + budgetMs;
   const hasOwnDeadline = input.deadlineMs !== undefined && !input.isDeadlineImplicit;
-  const failsFast = service.failsFast && !hasOwnDeadline && !waitsOutOutages(route);
+  const failsFast =
+    service.failsFast === true && !hasOwnDeadline && !retryRules(route).waitsOutOutages;
   const mayRetry = isSafeToRetry(route, input.body);
   const uploadTimeMs = typeof request.body === "string" ? uploadMs(request.body.length) : 0;
   const sharedPause = service.retryTogether?.();
@@ -137,36 +119,14 @@ async function callWithRetries(service: Service, route: Route, input: Input): Pr
     const { error } = result;
     if (!error) return result;
     mayHaveApplied ||= error.outcome === "unknown";
-    // Equal jitter (Brooker, "Exponential Backoff And Jitter"), so that callers do not all retry at the same moment.
-    const jitter = 0.5 + service.random() / 2;
-    const isStoreDown = error.storeDown === true;
-    // These attempts fail at once, so the usual number would be used up long before the deadline.
-    const isWaitingOut = isStoreDown && !(failsFast && isRead(route));
-    const delayMs = isWaitingOut ? budgetMs / OUTAGE_ATTEMPTS_MAX : backoffMs(attempt) * jitter;
-    let pauseMs = Math.max(error.retryAfterMs ?? 0, delayMs);
-    if (inDoubt)
-      pauseMs += waitForWindowMs(inDoubt, { retryAtMs: service.clock() + pauseMs, endsAtMs });
-    // A retry needs time beyond the pause and the long-poll wait. Otherwise it would only time out, and hide the real
-    // error.
-    const spareMs = endsAtMs - service.clock() - (pauseMs + request.waitMs + backoffMs(0));
-    const isLast = (attempt + 1 >= ATTEMPTS_MAX && !isWaitingOut) || spareMs <= 0;
-    const isRetryPointless =
-      !error.retryable ||
-      (failsFast && isStoreDown && attempt === 0 && !mayHaveApplied) ||
-      isCacheFailure(request, error);
-    const isRetryUnsafe =
-      error.outcome === "applied" ||
-      (error.outcome === "unknown" && !mayRetry) ||
-      isUnsafeAfter(route, error.code);
-    const isConditionStale =
-      input.failsOnContention && error.code === "contended" && !mayHaveApplied;
+    const state = { request, attempt, budgetMs, endsAtMs, failsFast, mayHaveApplied, inDoubt };
+    const retry = nextRetry({ ...state, nowMs: service.clock(), random: service.random() }, error);
     const giveUp = () => {
       result.report?.();
       return { ...result, error: finalProblem(error, request, mayHaveApplied) };
     };
-    if (isLast || service.isFinal?.(error) || isRetryPointless || isRetryUnsafe || isConditionStale)
-      return giveUp();
-    await (sharedPause?.({ pauseMs, spareMs, signal }) ?? pause(pauseMs, signal));
+    if (!retry || service.isFinal?.(error)) return giveUp();
+    await (sharedPause?.({ ...retry, signal }) ?? pause(retry.pauseMs, signal));
     signal?.throwIfAborted();
     // The pause ends late if the event loop was blocked or the machine was asleep.
     if (endsAtMs - service.clock() <= request.waitMs) return giveUp();
@@ -195,16 +155,6 @@ async function sendInWindow(
   const { error } = result;
   if (error && (error.outcome ?? "not_applied") === "not_applied") inDoubt.delete(attempt);
   return result;
-}
-
-/**
- * The cache is only an optimization, so its failures are not retried. For a read without a `token`, the service waits
- * for another caller's load, and `deadline` may only mean that this load is still running.
- */
-function isCacheFailure({ route, input }: ApiRequest, { code }: Problem): boolean {
-  const isStillLoading =
-    code === "deadline" && isRead(route) && input.query?.["token"] === undefined;
-  return route.includes("/loaded/") && !isStillLoading;
 }
 
 /**

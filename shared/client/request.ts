@@ -7,7 +7,8 @@ import { MINUTE_KEY_PREFIX } from "../kernel/idempotency.ts";
 import { jsonValue, toJson } from "../kernel/json/opaque-values.ts";
 import { trimEnd } from "../kernel/trim.ts";
 import { newId } from "./new-id.ts";
-import { isRaw, type Route, takesIdempotencyKey } from "./routes.ts";
+import { takesIdempotencyKey } from "./retry-rules.ts";
+import { isRaw, type Route } from "./routes.ts";
 
 /** Undefined values are omitted from the request. */
 type Values = Readonly<Record<string, unknown>>;

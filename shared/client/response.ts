@@ -6,7 +6,8 @@ import { asRecord } from "../kernel/as-record.ts";
 import { isSameZoneError, SAME_ZONE_ADVICE } from "../kernel/same-zone-fetch.ts";
 import type { ClientCode, Problem } from "./problem.ts";
 import type { ApiRequest } from "./request.ts";
-import { isRaw, isRead, isStream } from "./routes.ts";
+import { isRead } from "./retry-rules.ts";
+import { isRaw, isStream } from "./routes.ts";
 
 export interface ApiResult {
   readonly data?: unknown;

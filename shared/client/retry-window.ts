@@ -12,15 +12,15 @@ import { MINUTE_KEY_PREFIX } from "../kernel/idempotency.ts";
 import { RETRY_WINDOW_MS_MIN, TIMER_SLACK_MS } from "./limits.ts";
 import type { Problem } from "./problem.ts";
 import type { ApiRequest, AttemptsInDoubt } from "./request.ts";
-import { isKeyValueWrite } from "./routes.ts";
+import { retryRules } from "./retry-rules.ts";
 
 /** Whether the write could be applied again once a busy key has forgotten it. */
 export function needsRetryWindow({ route, headers, idempotencyKey }: ApiRequest): boolean {
+  const { forgetsWhenBusy = false, retainsOwnKeys } = retryRules(route);
   // Versions never repeat, so at most one attempt can match.
   const expectsVersion = (headers["If-Match"] || "*") !== "*";
-  const isRetainedForADay =
-    route.endsWith("/batch") && !`${idempotencyKey}`.startsWith(MINUTE_KEY_PREFIX);
-  return isKeyValueWrite(route) && !expectsVersion && !isRetainedForADay;
+  const isRetainedForADay = retainsOwnKeys && !`${idempotencyKey}`.startsWith(MINUTE_KEY_PREFIX);
+  return forgetsWhenBusy && !expectsVersion && !isRetainedForADay;
 }
 
 /** Returns how long an attempt that starts now may take, and whether it is a late retry. */
@@ -48,9 +48,8 @@ export function waitForWindowMs(
  */
 export function mayBeForgotten(request: ApiRequest, { code }: Problem): boolean {
   if (code === "too_many_ops") return needsRetryWindow(request);
-  return (
-    code === "retry_too_late" || (code === "precondition_failed" && isKeyValueWrite(request.route))
-  );
+  const { forgetsWhenBusy = false } = retryRules(request.route);
+  return code === "retry_too_late" || (code === "precondition_failed" && forgetsWhenBusy);
 }
 
 export function asLateRetry(request: ApiRequest): ApiRequest {

@@ -13,7 +13,7 @@ import { DEADLINE_MS_MAX } from "../../../shared/client/limits.ts";
 import { requester } from "../../../shared/client/methods/invoke.ts";
 import { clock, random } from "../../../shared/client/platform.ts";
 import type { AttemptsInDoubt } from "../../../shared/client/request.ts";
-import { isSafeToRetry } from "../../../shared/client/routes.ts";
+import { isSafeToRetry } from "../../../shared/client/retry-rules.ts";
 import { withCachedBody } from "../../../shared/kernel/json/lossless-numbers.ts";
 import { targetFetch } from "../../command-support/target-fetch.ts";
 import { probeUrl, type SendProbe } from "../target/find-target.ts";
