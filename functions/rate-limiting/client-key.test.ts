@@ -25,6 +25,23 @@ describe("the caller that a limit counts", () => {
     expect(of("0:0:0:0:0:ffff:192.0.2.1")).toBe("ip:192.0.2.1");
   });
 
+  it.for([
+    "::ffff:c000:201",
+    "0000:0000:0000:0000:0000:FFFF:C000:0201",
+    "[0::ffff:c000:201]:443",
+    "::ffff:0:192.0.2.1",
+    "64:ff9b::c000:201",
+    "64:ff9b::192.0.2.1",
+    "::192.0.2.1",
+  ])("is the IPv4 address that %s stands for", (address, { expect }) => {
+    expect(of(address)).toBe("ip:192.0.2.1");
+  });
+
+  it("is not an IPv4 address that a subscriber has put into its own network", ({ expect }) => {
+    for (const address of ["2001:db8::ffff:c000:201", "2001:db8::ffff:192.0.2.1"])
+      expect(of(address)).toBe("ip:2001:db8:0:0::/64");
+  });
+
   it("is the address that the nearest proxy has added, without its port or the rest of the list", ({
     expect,
   }) => {

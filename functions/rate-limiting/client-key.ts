@@ -55,7 +55,13 @@ export function isUserKey(key: string): boolean {
   return key.startsWith("user:");
 }
 
-const IPV4_IN_IPV6 = /^(?:0{0,4}:)*:?ffff:(\d{1,3}(?:\.\d{1,3}){3})$/i;
+/**
+ * The eight hextets of an IPv6 address that stands for an IPv4 caller: IPv4-mapped, IPv4-translated, NAT64's well-known
+ * prefix, or IPv4-compatible, which excludes `::1`. Counted by their /64, all such callers would share one limit.
+ */
+const IPV4_IN_IPV6 =
+  /^(?:0:0:0:0:0:ffff|0:0:0:0:ffff:0|64:ff9b:0:0:0:0|0:0:0:0:0:0(?!:0:))(?::[\da-f]{1,4}){2}$/;
+const DOTTED_QUAD = /^\d{1,3}(?:\.\d{1,3}){3}$/;
 
 /**
  * Returns the last address of a list. Strips the port that some proxies add, because it changes with each connection.
@@ -65,20 +71,25 @@ export function lastAddress(text: string): string {
   return /^(?:\[(?<v6>.+)\]|(?<v4>[\d.]+))(?::\d+)?$/.exec(last)?.slice(1).find(Boolean) ?? last;
 }
 
-/** Returns an IPv4 address unchanged, and the /64 prefix of an IPv6 address. */
+/** Returns an IPv4 address in dotted form, and the /64 prefix of an IPv6 address. */
 function toNetwork(text: string): string {
   const address = lastAddress(text);
   if (!address.includes(":")) return address;
-  const v4 = IPV4_IN_IPV6.exec(address)?.[1];
-  if (v4 !== undefined) return v4;
   const [head = "", tail] = address.toLowerCase().split("::", 2);
   const left = parseHextets(head);
   const right = tail === undefined ? [] : parseHextets(tail);
   const zeros = Array.from({ length: Math.max(0, 8 - left.length - right.length) }, () => "0");
   const hextets = [...left, ...(tail === undefined ? [] : zeros), ...right];
-  return `${hextets.slice(0, 4).join(":")}::/64`;
+  if (!IPV4_IN_IPV6.test(hextets.join(":"))) return `${hextets.slice(0, 4).join(":")}::/64`;
+  const halves = hextets.slice(6).map((hextet) => Number.parseInt(hextet, 16));
+  return halves.flatMap((half) => [half >> 8, half & 0xff]).join(".");
 }
 
 function parseHextets(text: string): string[] {
-  return text === "" ? [] : text.split(":").map((group) => group.replace(/^0+(?=.)/, ""));
+  if (text === "") return [];
+  return text.split(":").flatMap((group) => {
+    if (!DOTTED_QUAD.test(group)) return group.replace(/^0+(?=.)/, "");
+    const [a = 0, b = 0, c = 0, d = 0] = group.split(".").map(Number);
+    return [a * 256 + b, c * 256 + d].map((half) => half.toString(16));
+  });
 }
