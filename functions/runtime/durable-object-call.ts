@@ -226,7 +226,8 @@ function toFailure(error: unknown, outcome: Outcome): UpstreamError {
   // A `remote` error reports the object's own limit, which it may have reached after a write. The caller can retry.
   if (isSubrequestLimit(error) && remote !== true)
     return subrequestLimitError("durable-object", outcomeIfRejected);
-  if (isQuotaExhausted(error)) return failure("refused", outcomeIfRejected, "FREE_TIER");
+  const limitCode = accountLimitCode(error);
+  if (limitCode !== null) return failure("refused", outcomeIfRejected, limitCode);
   const tokenCode = error instanceof Error ? TOKEN_REJECTED.exec(error.message)?.[1] : undefined;
   if (tokenCode !== undefined) {
     return new UpstreamError({
@@ -259,14 +260,14 @@ const TOKEN_REJECTED = /\bredis: refused (WRONGPASS|NOAUTH|NOPERM)$/;
 const TURNED_AWAY_MESSAGE = /\b(?:is overloaded|too much load)\b/;
 
 /**
- * Whether the account has exhausted a daily quota of the Free plan, such as requests or written rows. An object saves
- * each change in one transaction, so nothing was applied.
+ * Returns the `storeCode` if the account has reached its spending limit, or a daily quota of the Free plan such as
+ * requests or written rows. An object saves each change in one transaction, so nothing was applied.
  */
-function isQuotaExhausted(error: unknown): boolean {
-  return error instanceof Error && QUOTA_EXHAUSTED_MESSAGE.test(error.message);
+function accountLimitCode(error: unknown): string | null {
+  const message = error instanceof Error ? error.message : "";
+  if (/^Exceeded allowed .+ in Durable Objects free tier/.test(message)) return "FREE_TIER";
+  return /^Exceeded .+ spending cap for Durable Objects/.test(message) ? "SPENDING_LIMIT" : null;
 }
-
-const QUOTA_EXHAUSTED_MESSAGE = /^Exceeded allowed .+ in Durable Objects free tier/;
 
 function failure(fault: UpstreamFault, outcome: Outcome, storeCode?: string): UpstreamError {
   return new UpstreamError({ dependency: "durable-object", fault, outcome, storeCode });

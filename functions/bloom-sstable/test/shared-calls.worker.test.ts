@@ -126,6 +126,23 @@ describe("parallel calls to a store", () => {
     expect(requests).toEqual(["many 2"]);
   });
 
+  it("name the account's spending limit, and are not retried", async ({ expect }) => {
+    const blocked = new Error("Exceeded the account's spending cap for Durable Objects.");
+    let isBlocked = false;
+    const { store, requests } = await open((method, send) =>
+      isBlocked ? Promise.reject(blocked) : send(method),
+    );
+    isBlocked = true;
+    const expected = {
+      outcome: "not_applied",
+      message: expect.stringContaining("spending limit"),
+      problem: { overQuota: true, retryable: false },
+    };
+    const results = await Promise.all([caught(store.set("a", 1)), caught(store.set("b", 1))]);
+    expect(results).toMatchObject([expected, expected]);
+    expect(requests).toEqual(["many 2"]);
+  });
+
   it.for<[string, (send: Send) => Promise<unknown>]>([
     ["the response is lost", (send) => send("many").then(() => Promise.reject(new Error("lost")))],
     ["the object is of an earlier version", (send) => send("noSuchMethod")],

@@ -51,6 +51,12 @@ export const STORE_LIMITS: ReadonlyMap<string | null, StoreLimit> = new Map([
     ),
   ],
   [
+    "SPENDING_LIMIT",
+    overQuota(
+      "The Cloudflare account has reached its spending limit for Durable Objects. Raise or remove it under Billing > Spend Management, or wait for the next billing period. If the block lasts a week, wake the consumers of your topics afterwards.",
+    ),
+  ],
+  [
     SQLITE_FULL,
     {
       detail:
