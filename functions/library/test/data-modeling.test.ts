@@ -21,9 +21,18 @@ beforeAll(async () => {
     .match(/^(?:import|const key) [^\n]*|^(?:async )?function .*?^}/gms);
   const live = readExamples("recipes.md").find((code) => code.includes("class Viewers"));
   const source = `${forum?.join("\n")}
-    ${live?.replace("export default", "const app =")}
+    ${live?.replace("export default", "const app =").replace(/^import { patterns }.*/m, "")}
     const values = async (db, kind) => (await db.list({ prefix: key(kind) })).items.map(({ value }) => value);
-    const functions = { signUp, addPost, deletePost, postsBy, vote, transfer, addTags, values };
+    const transferNextWeek = (db, fields) => transfer({
+      get: (name) => db.get(name),
+      batch: (operations, { idempotencyKey, ...options }) => db.batch(operations, options),
+    }, fields);
+    const batch = (db, ...args) => db.batch(...args);
+    const functions = { signUp, addPost, deletePost, postsBy, vote, transfer, transferNextWeek, addCredits, addTags, values, batch };
+    app.post("/deliver", async (c) => {
+      await onPayment(await c.req.json(), c.env);
+      return c.json(await values(patterns(c.env).store("forum:acme"), "credits"));
+    });
     export default app.post("/call", async (c) => {
       const [store, name, ...args] = await c.req.json();
       const db = patterns(c.env, { deadlineMs: 30_000 }).store(store);
@@ -74,7 +83,7 @@ describe("the forum", () => {
     const voteForAll = () => inParallel(10, (index) => call("vote", "u0", posts[index]));
     expect(await voteForAll()).toEqual(Array(10).fill("ok"));
     expect(await voteForAll()).toEqual(Array(10).fill(null));
-    expect(await call("vote", "u0", "missing")).toBeNull();
+    expect(await call("vote", "u0", "missing")).toBe("precondition_failed");
     expect(await call("values", "score")).toEqual(Array(10).fill(1));
   });
 
@@ -105,6 +114,7 @@ describe("the forum", () => {
   });
 
   it.for<[what: string, fields: object, error: string]>([
+    ["without an ID", { id: undefined }, "TypeError"],
     ["to oneself", { to: "u0" }, "RangeError"],
     ["to a missing account", { to: "nobody" }, "precondition_failed"],
     ["from a missing account", { from: "nobody" }, "out_of_range"],
@@ -115,6 +125,59 @@ describe("the forum", () => {
       error,
     );
     expect(await call("values", "credits")).toEqual([100, 100]);
+    expect(await call("values", "transfer")).toEqual([]);
+  });
+
+  const GIFT = { id: "t", from: "u0", to: "u1", amount: 100 };
+
+  it("transfers once per ID, also after the idempotency key is forgotten", async ({ expect }) => {
+    const call = await openForum(3);
+    expect(await inParallel(3, () => call("transfer", GIFT))).toEqual(["ok", "ok", "ok"]);
+    expect(await call("transferNextWeek", GIFT)).toBe("ok");
+    for (const other of [{ amount: 1 }, { from: "u2" }, { to: "u2" }, { to: "nobody" }]) {
+      expect(await call("transfer", { ...GIFT, ...other })).toBe("idempotency_mismatch");
+      expect(await call("transferNextWeek", { ...GIFT, ...other })).toBe("RangeError");
+    }
+    expect(await call("values", "credits")).toEqual([0, 200, 100]);
+  });
+
+  it("does not repeat a transfer of 0.11.0's example, which left no record", async ({ expect }) => {
+    const call = await openForum(2);
+    const increments = [
+      { key: "credits:u0:", by: -30, min: 0 },
+      { key: "credits:u1:", by: 30 },
+    ];
+    expect(await call("batch", [], { increments, idempotencyKey: GIFT.id })).toBe("ok");
+    expect(await call("transfer", { ...GIFT, amount: 30 })).toBe("idempotency_mismatch");
+    expect(await call("values", "credits")).toEqual([70, 130]);
+  });
+
+  const PAYMENT = { id: "p", userId: "u0", amount: 5 };
+
+  it("credits a payment once, and keeps it if the user signs up later", async ({ expect }) => {
+    const call = await openForum(0);
+    expect(await inParallel(3, () => call("addCredits", PAYMENT))).toEqual(["ok", "ok", "ok"]);
+    expect(await call("signUp", "u0", "Ann")).toBe("ok");
+    expect(await call("signUp", "u0", "Unused name")).toBe("precondition_failed");
+    expect(await call("values", "credits")).toEqual([105]);
+  });
+
+  it.for(Object.keys(PAYMENT))("rejects a payment without its %s", async (field, { expect }) => {
+    const call = await openForum(1);
+    for (const missing of [undefined, null, ""])
+      expect(await call("addCredits", { ...PAYMENT, [field]: missing })).toBe("TypeError");
+    expect(await call("values", "credits")).toEqual([100]);
+  });
+
+  it("credits each queued payment once, with or without an ID of its own", async ({ expect }) => {
+    const deliveries = [["1-0"], ["2-0"], ["2-0"], ["3-0", "p"], ["redriven", "p"]];
+    const balances = [];
+    for (const [id, paymentId] of deliveries) {
+      const body = JSON.stringify({ id, payload: { ...PAYMENT, id: paymentId } });
+      const reply = await miniflare.dispatchFetch("http://app/deliver", { method: "POST", body });
+      balances.push(await reply.json());
+    }
+    expect(balances.flat()).toEqual([5, 10, 10, 15, 15]);
   });
 
   it("deletes a post together with its index key", async ({ expect }) => {
