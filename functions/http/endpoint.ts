@@ -121,6 +121,8 @@ export interface IncomingCall {
   readonly isInProcess?: boolean | undefined;
   /** Set only for calls made through the library. */
   readonly definition?: CarriedDefinition | undefined;
+  /** Identifies an HTTP request to the app's own middleware. To read a header, use `header`. */
+  readonly requestHeaders?: Headers | undefined;
   /** Authenticates the caller. Called only if the endpoint requires a scope. */
   caller(): Principal | ErrorReply;
   /** @param name spelled as in the declarations, such as `Idempotency-Key` */
@@ -143,7 +145,14 @@ export type IncomingBody = string | Uint8Array<ArrayBuffer> | ErrorReply;
 export interface Call<Params = unknown, Query = unknown, Body = unknown>
   extends Pick<
     IncomingCall,
-    "deps" | "method" | "url" | "isInProcess" | "definition" | "header" | "signal"
+    | "deps"
+    | "method"
+    | "url"
+    | "isInProcess"
+    | "definition"
+    | "requestHeaders"
+    | "header"
+    | "signal"
   > {
   readonly spec: EndpointSpec;
   /** The caller. If the endpoint requires no scope, this is an anonymous principal with an empty tenant. */

@@ -127,6 +127,10 @@ class HttpCall implements IncomingCall {
       : unauthorized(authentication.kind, this.header("Authorization"));
   }
 
+  get requestHeaders(): Headers {
+    return this.#c.req.raw.headers;
+  }
+
   header(name: string): string | undefined {
     return this.#c.req.header(name);
   }

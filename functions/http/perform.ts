@@ -210,6 +210,10 @@ class CheckedCall implements Call {
     this.#incoming = incoming;
   }
 
+  get requestHeaders(): Headers | undefined {
+    return this.#incoming.requestHeaders;
+  }
+
   header(name: string): string | undefined {
     return this.#incoming.header(name);
   }

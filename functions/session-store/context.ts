@@ -41,6 +41,12 @@ export interface SessionAccess extends SessionStores {
   readonly afterReply: (work: (stores: SessionStores) => Promise<unknown>) => void;
 }
 
+/** The context of an operation that only reads. */
+export interface ReadAccess extends SessionAccess {
+  /** Whether the read postpones the idle timeout. Default: true. */
+  readonly renew?: boolean | undefined;
+}
+
 /** There is no such session, it has ended, or the token is no longer valid for it. */
 export interface NoSession {
   readonly kind: "no_session";

@@ -2,7 +2,7 @@ import { attemptRead } from "../../shared/kernel/attempts.ts";
 import {
   linkedCookieKeys,
   type NoSession,
-  type SessionAccess,
+  type ReadAccess,
   type SuccessorCookie,
   successorCookie,
 } from "./context.ts";
@@ -27,7 +27,7 @@ export type DeviceListResult =
 
 /** Lists where the user is signed in, in one round trip. Counts as use of the session, like a read. */
 export async function listSessions(
-  context: SessionAccess,
+  context: ReadAccess,
   cookie: SessionCookie,
   legacyOwner?: LegacyOwner,
 ): Promise<DeviceListResult> {
@@ -36,7 +36,7 @@ export async function listSessions(
     sendList(context, cookie, { linked, timeoutMs }),
   );
   if (reply.kind === "no_session") return reply;
-  touchIfDue(context, cookie, reply);
+  if (context.renew !== false) touchIfDue(context, cookie, reply);
   const devices = filterActiveSessions(reply).map(({ expiresAtMs: _, ...device }) => ({
     ...device,
     isCurrent: device.publicId === cookie.publicId,

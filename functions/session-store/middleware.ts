@@ -11,6 +11,7 @@ import type { SessionAccess } from "./context.ts";
 import type { CurrentSession } from "./current-session.ts";
 import { checkDeadline, contextFromEnv } from "./http/env-context.ts";
 import { honoExchange } from "./http/hono-exchange.ts";
+import { withRenewal } from "./http/renewal.ts";
 import { preventCaching } from "./http/request-session.ts";
 import { admitRequest, rejectBeforeRoute, serveSession } from "./http/serve-session.ts";
 
@@ -40,6 +41,14 @@ export interface SessionOptions<E extends SessionEnv> {
    * without `Sec-Fetch-Site` (Safari before 16.4) need it for a POST even if the proxy only terminates TLS.
    */
   readonly origins?: readonly string[] | undefined;
+  /**
+   * Whether reading the session postpones its idle timeout. Default: `true`. Pass `false` on routes that a page polls, so
+   * that an unattended tab is signed out. Writes and rotations still renew the session, and a rotated cookie is still replaced.
+   *
+   * The outermost `session()` or `withSession` decides for the whole request, including mounted `sessionStore()` routes.
+   * A different value behind it is ignored, with one warning.
+   */
+  readonly renew?: boolean | undefined;
   /**
    * Handles a request without a session, for example by redirecting to the sign-in page. Default: 401. If it calls
    * `next`, the routes still run, and `c.get("session")` is undefined until a sign-in creates one.
@@ -160,7 +169,7 @@ export function session<E extends SessionEnv>(
   // Identifies the stores. The default is a string, so that it is the same in each copy of the package.
   const source = access ?? "env";
   checkDeadline(options);
-  checkOptions("session", options, ["access", "origins", "optional", "onNoSession"]);
+  checkOptions("session", options, ["access", "origins", "optional", "onNoSession", "renew"]);
   const runRoutes: SessionOptions<E>["onNoSession"] = (_, next) => next();
   const onNoSession = options.onNoSession ?? (optional === true ? runRoutes : undefined);
   checkCallbacks(options, ["access", "onNoSession"]);
@@ -182,13 +191,12 @@ export function session<E extends SessionEnv>(
     if (admitRequest(exchange, options)) {
       exchange.source = source;
       // An outer `session()` with the same stores has already read the session, and will store it.
-      if (outer.session && outer.source === source) await runRoute();
-      else
-        await serveSession(
-          exchange,
-          () => (access ? access(c) : contextFromEnv(exchange)),
-          runRoute,
-        );
+      const isRead = outer.session && outer.source === source;
+      const getAccess = () => (access ? access(c) : contextFromEnv(exchange));
+      await withRenewal(c.req.raw.headers, options.renew, async (renew) => {
+        if (isRead) await runRoute();
+        else await serveSession(exchange, getAccess, runRoute, { renew });
+      });
     }
     preventCaching(exchange);
     if (outer.session === undefined || outer.source === source) return;

@@ -4,6 +4,7 @@ import { defineScript } from "../../shared/redis/script.ts";
 import {
   cookieKeys,
   type NoSession,
+  type ReadAccess,
   type SessionAccess,
   type SuccessorCookie,
   successorCookie,
@@ -88,10 +89,10 @@ export type ReadSessionResult =
 
 /**
  * Reads a session in one round trip. Once a tenth of the idle timeout has passed, it also renews the session after the
- * response.
+ * response, unless `renew` is false.
  */
 export async function readSession(
-  context: SessionAccess,
+  context: ReadAccess,
   cookie: SessionCookie,
 ): Promise<ReadSessionResult> {
   const found = await attemptRead(context.attempts, (timeoutMs) =>
@@ -99,7 +100,7 @@ export async function readSession(
   );
   if (found.kind === "no_session") return found;
   const { session, nowMs, kid, idleMs } = found;
-  touchIfDue(context, cookie, { nowMs, idleMs, ...session });
+  if (context.renew !== false) touchIfDue(context, cookie, { nowMs, idleMs, ...session });
   const successor = successorCookie(context, cookie, { kid, lifeMs: cookieLifetimeMs(session) });
   return { kind: "session", session, ...successor };
 }

@@ -10,6 +10,7 @@ import { assertCookieStore, type CookieStore, parseSetCookie } from "./http/cook
 import { checkDeadline, contextFromEnv } from "./http/env-context.ts";
 import { inferRequest } from "./http/infer-request.ts";
 import { type PlainExchange, plainExchange } from "./http/plain-exchange.ts";
+import { shouldRenew, withRenewal } from "./http/renewal.ts";
 import {
   openSession,
   preventCaching,
@@ -34,6 +35,14 @@ export interface WithSessionOptions {
   readonly origins?: readonly string[] | undefined;
   /** How long each read or write of the session may take, from 200 to 10,000 ms. Default: 2 s. */
   readonly deadlineMs?: number | undefined;
+  /**
+   * Whether reading the session postpones its idle timeout. Default: `true`. Pass `false` for requests that a page polls.
+   * Writes and rotations still renew the session.
+   *
+   * An outer `session()` or `withSession` that got the same request object decides instead, and a different value here
+   * logs one warning. Calls of `withVisitor` are independent of each other, so pass it to each.
+   */
+  readonly renew?: boolean | undefined;
   /**
    * The framework's cookie store, such as `event.cookies` in SvelteKit. With it, the framework sends a thrown redirect
    * itself, and an internal `fetch` sees a session that this request has created.
@@ -73,11 +82,13 @@ export async function withSession(
   options: WithSessionOptions = {},
 ): Promise<Response> {
   assertEnv(env, "withSession(request, env, handler)");
-  checkOptions("withSession", options, ["origins", "cookies"]);
+  checkOptions("withSession", options, ["origins", "cookies", "renew"]);
   const { cookies } = options;
   if (cookies !== undefined) assertCookieStore(cookies);
   const exchange = plainExchange(request, env, cookies);
-  const thrown = await serveVisitor(exchange, handler, options);
+  const thrown = await withRenewal(request.headers, options.renew, (renew) =>
+    serveVisitor(exchange, handler, { ...options, renew }),
+  );
   preventCaching(exchange);
   if (thrown?.kind === "error") {
     if (hasNewCookie(exchange)) console.error(COOKIE_NOT_SENT);
@@ -119,7 +130,7 @@ export async function withVisitor<Result>(
   options: Omit<WithSessionOptions, "cookies"> = {},
 ): Promise<Result> {
   assertEnv(env, "withVisitor({ headers, cookies }, env, handler)");
-  checkOptions("withVisitor", options, ["origins"]);
+  checkOptions("withVisitor", options, ["origins", "renew"]);
   assertCookieStore(cookies);
   const exchange = plainExchange(inferRequest(headers, env), env, cookies);
   let returned: { readonly result: Result } | undefined;
@@ -127,7 +138,9 @@ export async function withVisitor<Result>(
     returned = { result: await handler(visitor) };
     return new Response(null);
   };
-  const thrown = await serveVisitor(exchange, keepResult, options);
+  // A page's components run concurrently with the same headers, so none of them may decide for the others.
+  const renew = shouldRenew(headers, options.renew);
+  const thrown = await serveVisitor(exchange, keepResult, { ...options, renew });
   if (exchange.rejection) throw exchange.rejection;
   if (hasNewCookie(exchange) && exchange.storeError !== undefined) throw exchange.storeError;
   if (returned === undefined) throw thrown?.error;
@@ -170,7 +183,7 @@ async function serveVisitor(
     return response.status < (thrown ? 400 : 500);
   };
   if (admitRequest(exchange, options))
-    await serveSession(exchange, () => contextFromEnv(exchange), runHandler);
+    await serveSession(exchange, () => contextFromEnv(exchange), runHandler, options);
   await Promise.all(exchange.registrations);
   return thrown;
 }

@@ -15,7 +15,7 @@
 import type { Config } from "../../../shared/config/config.ts";
 import { warnOnce } from "../../../shared/kernel/warnings.ts";
 import { fromStoredTenant } from "../../runtime/main-redis.ts";
-import type { SessionAccess } from "../context.ts";
+import type { ReadAccess } from "../context.ts";
 import {
   type CookieContext,
   type CookieSigningConfig,
@@ -123,7 +123,7 @@ export function readCookies(
  * If none is open, any of them will do.
  */
 export async function chooseCookie(
-  access: SessionAccess,
+  access: ReadAccess,
   candidates: readonly Candidate[],
 ): Promise<Candidate | null> {
   if (candidates.length <= 1) return candidates[0] ?? null;
@@ -145,7 +145,7 @@ export async function chooseCookie(
 
 /** Returns the cookie whose session a sign-in replaces and may adopt, after ending the browser's other sessions. */
 export async function chooseReplaced(
-  access: SessionAccess,
+  access: ReadAccess,
   { candidates, ignored }: RequestCookies,
 ): Promise<SessionCookie | null> {
   const replaced = (await chooseCookie(access, candidates))?.cookie ?? null;

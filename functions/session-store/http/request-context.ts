@@ -1,16 +1,17 @@
 import { MAIN_TENANT } from "../../../shared/config/scopes-and-tenants.ts";
 import type { Call } from "../../http/endpoint.ts";
 import { getSigningSecrets } from "../../runtime/signing-secrets.ts";
-import type { SessionAccess } from "../context.ts";
+import type { ReadAccess } from "../context.ts";
 import { SESSION_POLICY } from "../lifetime-policy.ts";
 import { LEGACY_TENANT, type LegacyOwner } from "../tenants.ts";
+import { shouldRenew } from "./renewal.ts";
 
 /**
  * Builds the session context for this request.
  *
  * @throws NotConfigured if the signing secrets are missing or invalid
  */
-export function createContext(call: Pick<Call, "deps">): SessionAccess {
+export function createContext(call: Pick<Call, "deps" | "requestHeaders">): ReadAccess {
   const { redis, attempts, newId, config, afterReply } = call.deps;
   return {
     redis,
@@ -21,6 +22,7 @@ export function createContext(call: Pick<Call, "deps">): SessionAccess {
     cacheKey: config,
     secrets: getSigningSecrets(config),
     policy: SESSION_POLICY,
+    renew: call.requestHeaders && shouldRenew(call.requestHeaders),
   };
 }
 

@@ -7,7 +7,7 @@
 import { traced, tracer } from "../../../shared/kernel/trace-hook.ts";
 import { runMonitored } from "../../http/hono/monitoring-hook.ts";
 import { fromStoredTenant } from "../../runtime/main-redis.ts";
-import type { SessionAccess } from "../context.ts";
+import type { ReadAccess, SessionAccess } from "../context.ts";
 import { setCookie } from "../cookie.ts";
 import { CurrentSession } from "../current-session.ts";
 import { readSession } from "../read.ts";
@@ -55,12 +55,13 @@ export async function serveSession(
   exchange: Exchange,
   getAccess: () => SessionAccess,
   runRoute: () => Promise<boolean>,
+  { renew }: Pick<ReadAccess, "renew">,
 ): Promise<void> {
   const access = getAccess();
   const cookies = presentedCookies(exchange, access);
   const tenant = tenantOfCookies(cookies);
   const found = await catchStoreFailure({ action: "reading a session", tenant }, () =>
-    loadSession(exchange, ignoreBackgroundFailures(access, tenant), cookies),
+    loadSession(exchange, { ...ignoreBackgroundFailures(access, tenant), renew }, cookies),
   );
   if (found === "store_unavailable") return rejectBeforeRoute(exchange, found);
   const isOutermost = exchange.session === undefined;
@@ -89,7 +90,7 @@ export async function serveSession(
 }
 
 /** Returns null if the request has no open session. */
-async function loadSession(exchange: Exchange, access: SessionAccess, cookies: RequestCookies) {
+async function loadSession(exchange: Exchange, access: ReadAccess, cookies: RequestCookies) {
   const { candidates } = cookies;
   if (candidates.length === 0) return null;
   // An explicit deadline means "keep trying", even in a known hang.

@@ -75,6 +75,7 @@ const ofSession: LeftOut<SessionOptions<{ Variables: SessionVariables }>> = {
   access: none,
   origins: none,
   onNoSession: none,
+  renew: none,
   deadlineMs: none,
 };
 const ofSignIn: LeftOut<SignIn> = {
