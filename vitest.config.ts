@@ -49,7 +49,7 @@ const ALONE = [
 const END_TO_END = [
   "functions/console/test/*.redis.test.ts",
   "functions/library/test/packed.redis.test.ts",
-  "functions/session-store/test/middleware/websocket.redis.test.ts",
+  "functions/session-store/test/middleware/{cross-site-forms,websocket}.redis.test.ts",
   "functions/tooling/test/commands.redis.test.ts",
   "loadtest/{lab,run-lab}.test.ts",
   "loadtest/bench/compare-versions.redis.test.ts",

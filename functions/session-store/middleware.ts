@@ -35,7 +35,8 @@ export interface SessionOptions<E extends SessionEnv> {
   readonly deadlineMs?: number | undefined;
   /**
    * Origins whose pages may send state-changing requests and open WebSockets, besides the app's own. They may also sign
-   * in with `adopt` in the routes behind this middleware. Default: `SESSION_ORIGINS` in `env`.
+   * in with `adopt` in the routes behind this middleware. Default: `SESSION_ORIGINS` in `env`. List only your own front
+   * ends, never an identity or payment provider.
    *
    * Behind a proxy, list the app's own origin too. WebSockets need that if the proxy changes the `Host` header. Browsers
    * without `Sec-Fetch-Site` (Safari before 16.4) need it for a POST even if the proxy only terminates TLS.
@@ -53,14 +54,17 @@ export interface SessionOptions<E extends SessionEnv> {
    * Handles a request without a session, for example by redirecting to the sign-in page. Default: 401. If it calls
    * `next`, the routes still run, and `c.get("session")` is undefined until a sign-in creates one.
    *
+   * **Create guests only on the route that adds to the cart.** A signed-in user's request can arrive without a valid cookie,
+   * as from a payment page, or from a second tab during a sign-in. A new guest's cookie would then replace theirs.
+   *
    * @example
-   * // Every visitor has a cart.
-   * app.use(session({
+   * const guest = session({
    *   async onNoSession(c, next) {
    *     await signInOrThrow(c, { userId: crypto.randomUUID(), guest: true });
    *     await next();
    *   },
-   * }));
+   * });
+   * app.post("/cart/:sku", guest, async (c) => c.json(await c.get("session").cart.add(c.req.param("sku"))));
    */
   readonly onNoSession?:
     | ((c: Context<E>, next: Next) => Response | ReturnType<MiddlewareHandler<E>>)

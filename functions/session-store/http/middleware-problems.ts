@@ -29,13 +29,13 @@ export const REJECTIONS = {
       "The session cookie is missing, invalid or superseded, or the session has ended. Sign in again.",
   },
   // @error bad_origin: A state-changing request has no `Origin` header, or one that is not allowed. The latter also
-  //   applies to a WebSocket upgrade with a session cookie. Send the header, and list other origins in
+  //   applies to a WebSocket upgrade with a session cookie. Send the header, and list only your own front ends in
   //   `SESSION_ORIGINS` or the `origins` option.
   bad_origin: {
     status: 403,
     title: "Bad origin",
     detail:
-      "A state-changing request needs an Origin header with this app's origin, or one listed in the `origins` option or in SESSION_ORIGINS. Browsers send the header automatically.",
+      "A state-changing request needs an Origin header with this app's origin, or one listed in the `origins` option or in SESSION_ORIGINS. List only your own front ends there. An identity or payment provider's form carries no session cookie: see docs/recipes/cross-site-forms.md.",
   },
   too_large: {
     status: 413,

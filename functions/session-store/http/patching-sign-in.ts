@@ -59,7 +59,8 @@ export async function signIn(c: Context, ...args: SignInArguments): Promise<Sign
 }
 
 const SIGN_IN_ADVICE = "Nobody was signed in. Check the result, or use signInOrThrow().";
-const ORIGIN_ADVICE = " To let another origin adopt a session, add it to SESSION_ORIGINS.";
+const ORIGIN_ADVICE =
+  " To let one of your own front ends adopt a session, add its origin to SESSION_ORIGINS.";
 
 /**
  * Cleans and shortens an invalid `device` instead of rejecting it, so that apps that pass arbitrary text can still sign

@@ -11,7 +11,7 @@ export const reject = defineProblems({
     status: 403,
     title: "Bad origin",
     detail:
-      "A request that changes a session needs an Origin header with this service's origin or one listed in SESSION_ORIGINS. Browsers send the header automatically.",
+      "A request that changes a session needs an Origin header with this service's origin or one listed in SESSION_ORIGINS. List only your own front ends there, never an identity or payment provider.",
     outcome: "not_applied",
   },
   too_large: { ...REJECTIONS.too_large, outcome: "not_applied" },

@@ -71,8 +71,9 @@ export type SignInArguments = readonly [SignIn] | readonly [SessionAccess, Parse
  * const dayMs = 86_400_000;
  * await signInOrThrow(c, { userId: "ann", idleMs: 30 * dayMs, absoluteMs: 365 * dayMs });
  * @example
- * // A guest fills a cart, and still has it after the sign-in.
+ * // Only in the route that adds to the cart, and only if there is no session:
  * await signInOrThrow(c, { userId: crypto.randomUUID(), guest: true });
+ * // In the sign-in route, which keeps the guest's cart:
  * await signInOrThrow(c, { userId: "ann", adopt: true });
  */
 export function signInOrThrow(c: Context, user: SignIn): Promise<NewSession>;
