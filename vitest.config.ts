@@ -59,7 +59,7 @@ const END_TO_END = [
   "loadtest/scenarios/distance/measure.test.ts",
   "loadtest/scenarios/hot-key/measure.test.ts",
   "loadtest/torture/run-torture.test.ts",
-  "local/cli/{start,costs/main,exec/exec,smoke/smoke}.test.ts",
+  "local/cli/{start,costs/main,dev/bare-wrangler/wrangler-dev,exec/exec,smoke/smoke}.test.ts",
   "local/testing/{readme-examples,runner/rerun}.test.ts",
   "local/testing/released/{current-names,stored-data}.test.ts",
   "local/stack/{neon,redis}-http/cli.test.ts",

@@ -11,7 +11,7 @@ import { CORS_OPTION } from "../command-support/cors-option.ts";
 import { commandText, DATA_DIR, ROOT } from "../command-support/install-location.ts";
 import { withArguments } from "../command-support/suggest-command.ts";
 import { HOST_OPTION } from "../stack/supervisor/host-forwarding.ts";
-import { ISOLATES_MAX } from "../stack/supervisor/ports.ts";
+import { DEFAULT_BASES, ISOLATES_MAX } from "../stack/supervisor/ports.ts";
 
 /** The emulators, loaded on demand. Each parses its own options. */
 const PARTS: Readonly<Record<string, (argv: readonly string[]) => Promise<void>>> = {
@@ -24,13 +24,13 @@ const OPTIONS = {
   port: {
     kind: "number",
     value: "N",
-    default: 8787,
+    default: DEFAULT_BASES.port,
     help: "port of the Worker; the next 3 are also used",
   },
   "redis-port": {
     kind: "number",
     value: "N",
-    default: 7400,
+    default: DEFAULT_BASES.redisPort,
     help: "first of 32 ports for Redis, Postgres and fault injection",
   },
   data: {

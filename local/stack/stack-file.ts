@@ -42,7 +42,7 @@ export interface StackFile {
    * Objects.
    */
   readonly isolates: readonly string[];
-  /** The workerd process or, with `npm run dev`, the wrangler process that started it. */
+  /** The workerd process or, under `wrangler dev`, the wrangler process that started it. */
   readonly worker: { readonly pid: number };
   readonly redis: {
     readonly main: StackRedis;

@@ -11,7 +11,7 @@ import { useMemo } from "preact/hooks";
 import type { PatternId } from "../../../shared/patterns.ts";
 import { buildScene } from "../panels/coordinator-ring/demo.tsx";
 import { writeAndReadBack } from "../panels/coordinator-ring/scenario.ts";
-import { openFaults } from "../stack/faults.ts";
+import { canKillWorker, openFaults } from "../stack/faults.ts";
 import { Action } from "../view/action-button.tsx";
 import { key } from "./api-key.ts";
 import { linkTo } from "./hash-route.ts";
@@ -68,7 +68,9 @@ export function TourBar({ at }: { readonly at: PatternId }) {
 
 /** The button to the next stop. It repairs all stores first, so that the next demo starts with none down. */
 function NextStop({ after }: { readonly after: PatternId }) {
-  const stops = Object.entries(STOPS);
+  const stops = Object.entries(
+    canKillWorker.value ? STOPS : { ...STOPS, "bloom-sstable": "fill a sorted store" },
+  );
   const [id, what] = stops[stops.findIndex(([id]) => id === after) + 1] ?? [];
   const go = async () => {
     await openFaults(key.value ?? "")?.repairAll();

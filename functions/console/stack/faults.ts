@@ -61,6 +61,9 @@ export const broken = signal<BrokenStores | null>(null);
 /** Whether all nodes share one Redis process, so that they cannot be killed individually. */
 export const isSingleDatabase = signal(false);
 
+/** False under a bare `wrangler dev`, where the stack runs only the stores. */
+export const canKillWorker = signal(true);
+
 /** The address of the endpoint, if the stack has put it into the page. */
 export function faultsUrl(): string | undefined {
   return document.querySelector<HTMLMetaElement>('meta[name="faults"]')?.content;
@@ -82,6 +85,7 @@ export function openFaults(key: string): Faults | null {
     const state = await read();
     broken.value = findBrokenStores(state);
     isSingleDatabase.value = !state.processes.some(({ id }) => id.startsWith("node-"));
+    canKillWorker.value = state.processes.some(({ id }) => id === "worker");
   };
   const sendAndRefresh = async (
     ...calls: readonly (readonly [method: string, path: string, body?: object])[]

@@ -65,7 +65,7 @@ function withRemedy({ kind, name, sentence }: SettingError): string {
   const localAdvice =
     option === undefined
       ? "and for `wrangler dev` in .dev.vars."
-      : `or for local development run \`npx edge-kv-patterns dev${option}\`, which provides it.`;
+      : `or for local development run \`npx edge-kv-patterns dev${option}\`, which provides it. In a clone of edge-kv-patterns, run \`npm start\` instead.`;
   // A missing database usually means that the app has just started to use another pattern.
   const mountAdvice = option ? ` ${MOUNT_ADVICE}` : "";
   return `${sentence} Set it with \`npx wrangler secret put ${name}\` (for Previews, \`npx wrangler preview base-config secret put ${name}\`), ${localAdvice}${mountAdvice}`;

@@ -11,6 +11,7 @@ import type { Invocation } from "../../command-support/suggest-command.ts";
 import { installParts } from "../../stack/dependencies/install-dependencies.ts";
 import { ensureRedisServer } from "../../stack/dependencies/redis-server.ts";
 import {
+  DEFAULT_BASES,
   type PortBases,
   sqlPort,
   takenPorts,
@@ -30,9 +31,6 @@ import {
   sqlUrl,
 } from "../../stack/supervisor/worker/worker-bindings.ts";
 import type { Store } from "../project/app-needs.ts";
-
-/** The same ports as for `start`, so that URLs copied from its output keep working. */
-const DEFAULT_BASES: PortBases = { port: 8787, redisPort: 7400 };
 
 export interface StoresOptions {
   readonly dataDir: string;

@@ -10,11 +10,9 @@ import { readCommandLine } from "../../command-support/command-line.ts";
 import { CORS_OPTION } from "../../command-support/cors-option.ts";
 import { DATA_DIR, ROOT } from "../../command-support/install-location.ts";
 import { readStack } from "../../stack/stack-file.ts";
-import { devPort } from "../../stack/supervisor/ports.ts";
+import { DEFAULT_BASES, devPort } from "../../stack/supervisor/ports.ts";
 import { runStack } from "../../stack/supervisor/run-stack.ts";
 import { runWranglerDev, wranglerDevPlan } from "../../stack/supervisor/worker/wrangler-dev.ts";
-
-const PORT_DEFAULT = 8787;
 
 const { options, given, passedOn } = readCommandLine({
   usage: "npm run dev",
@@ -24,9 +22,14 @@ const { options, given, passedOn } = readCommandLine({
     port: {
       kind: "number",
       value: "N",
-      help: `port of the Worker (default ${PORT_DEFAULT}, or the next port if a stack is running)`,
+      help: `port of the Worker (default ${DEFAULT_BASES.port}, or the next port if a stack is running)`,
     },
-    "redis-port": { kind: "number", value: "N", default: 7400, help: "same as in npm start" },
+    "redis-port": {
+      kind: "number",
+      value: "N",
+      default: DEFAULT_BASES.redisPort,
+      help: "same as in npm start",
+    },
     data: { kind: "text", value: "DIR", help: "same as in npm start (default .local)" },
     "single-database": { kind: "flag", help: "same as in npm start" },
     cors: CORS_OPTION,
@@ -36,7 +39,7 @@ const { options, given, passedOn } = readCommandLine({
 const dataDir = resolve(options.data ?? DATA_DIR);
 const runningStack = readStack(dataDir);
 if (runningStack === null) {
-  const port = options.port ?? PORT_DEFAULT;
+  const port = options.port ?? DEFAULT_BASES.port;
   await runStack({
     root: ROOT,
     dataDir,

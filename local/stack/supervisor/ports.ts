@@ -29,6 +29,9 @@ export interface PortBases {
   readonly redisPort: number;
 }
 
+/** Every command prefers the same ports, so that URLs copied from one command's output work with the others. */
+export const DEFAULT_BASES: PortBases = { port: 8787, redisPort: 7400 };
+
 export interface PortUse {
   readonly port: number;
   readonly use: string;
@@ -140,15 +143,15 @@ export async function findFreePortRange(
 
 export async function arePortsFree(first: number, count: number): Promise<boolean> {
   const ports = Array.from({ length: count }, (_, index) => first + index);
-  return !(await Promise.all(ports.map(isPortInUse))).includes(true);
+  return !(await Promise.all(ports.map((port) => isPortInUse(port)))).includes(true);
 }
 
 /** Whether the port is unusable, because something is listening on it or the system denies access. */
-export function isPortInUse(port: number): Promise<boolean> {
+export function isPortInUse(port: number, host = "127.0.0.1"): Promise<boolean> {
   return new Promise((resolve) => {
     const server = createServer();
     server.once("error", () => resolve(true));
-    server.listen({ port, host: "127.0.0.1", exclusive: true }, () => {
+    server.listen({ port, host, exclusive: true }, () => {
       server.close(() => resolve(false));
     });
   });

@@ -67,9 +67,10 @@ export function planStack(
   };
 }
 
-/** Builds the contents of `stack.json`, with the pids from `getSnapshot`. */
+/** Builds the contents of `stack.json`, with the stores' pids from `getSnapshot`. */
 export function describeStack(
   stackConfig: StackConfig,
+  worker: { readonly url: string; readonly pid: number },
   getSnapshot: (id: string) => ProcessSnapshot,
 ): StackFile {
   const { topology: shape, secrets, tenant, bases, isolates, host } = stackConfig;
@@ -81,12 +82,12 @@ export function describeStack(
     pid: getSnapshot(node.id).pid,
   });
   return {
-    url: workerUrl(bases, host),
-    isolates: [bases, ...isolates].map((isolate) => workerUrl(isolate, host)),
+    url: worker.url,
+    isolates: [worker.url, ...isolates.map((isolate) => workerUrl(isolate, host))],
     key: secrets.key,
     tenant,
     pid: process.pid,
-    worker: { pid: getSnapshot("worker").workerPid },
+    worker: { pid: worker.pid },
     redis: {
       main: redis(shape.main),
       nodes: shape.nodes.map(redis),

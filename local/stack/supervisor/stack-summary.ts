@@ -36,8 +36,13 @@ export function stackSummary(options: {
 ${lines.join("\n")}
 
 To call this service as in the manual's examples, paste this line into another shell:
-export URL=${file.url} KEY=${file.key} CONTROL=${file.faults.url} PAGE_KEY=${derivePageKey(file.key)}
+${exportLine(file)}
 `;
+}
+
+/** The shell command that sets the variables of the manual's examples. */
+export function exportLine({ url, key, faults }: StackFile): string {
+  return `export URL=${url} KEY=${key} CONTROL=${faults.url} PAGE_KEY=${derivePageKey(key)}`;
 }
 
 /** Points out a legacy tenant, because a program that uses the default tenant would not find this folder's data. */

@@ -48,6 +48,12 @@ const REPLICA_SYNC_TIMEOUT_MS = 3000;
 const REPLICA_SYNC_POLL_MS = 50;
 const STOPPED_EARLY = "The stack was stopped while starting.";
 
+/** A Worker that the stack neither starts nor controls. */
+export interface ExternalWorker {
+  readonly url: string;
+  readonly pid: number;
+}
+
 export interface StackOptions {
   /** The root of the project whose Worker is run. */
   readonly root: string;
@@ -67,9 +73,9 @@ export interface StackOptions {
   readonly devInstance?: string | null;
   /**
    * Creates the plan for the Worker's process while the stores start. `ended` is aborted when the plan is no longer
-   * needed.
+   * needed. With an external Worker, only the stores start, and `bases.port` is not used.
    */
-  readonly worker: (plan: StackPlan, ended: AbortSignal) => Promise<ProcessPlan>;
+  readonly worker: ((plan: StackPlan, ended: AbortSignal) => Promise<ProcessPlan>) | ExternalWorker;
   /** The command that the user typed, for suggestions in error messages. */
   readonly typed?: Invocation;
   readonly stopped: AbortSignal;
@@ -89,14 +95,20 @@ export async function serveStack(options: StackOptions): Promise<void> {
   const portError = validatePortBases(bases);
   if (portError !== null) throw new Error(portError);
   if (dataDir !== DATA_DIR) checkDataFolder(dataDir);
-  const lock = await lockDataFolder(dataDir, workerUrl(bases));
+  const external = typeof options.worker === "function" ? null : options.worker;
+  const lock = await lockDataFolder(
+    dataDir,
+    external === null ? workerUrl(bases) : `started by wrangler dev at ${external.url}`,
+  );
   let host: HostForwarder | null = null;
   try {
     removeStackFile(dataDir);
     const leftovers = await stopLeftovers(dataDir);
     if (leftovers.length > 0)
       log(`Stopped processes left over from a killed stack: ${leftovers.join(", ")}`);
-    const uses = portUses(bases, isSingleDatabase, isolatesAheadMs.length);
+    const uses = portUses(bases, isSingleDatabase, isolatesAheadMs.length).filter(
+      ({ option }) => external === null || option !== "--port",
+    );
     const taken = await takenPorts(uses);
     if (taken.length > 0) throw new Error(await takenPortsMessage(taken, bases, typed));
     if (options.stopped.aborted) throw new Error(STOPPED_EARLY);
@@ -117,7 +129,7 @@ async function serve(
   advertised: StackConfig,
   options: StackOptions,
 ): Promise<void> {
-  const { root, dataDir, devVarsPath, stopped, log } = options;
+  const { root, dataDir, devVarsPath, worker, stopped, log } = options;
   const { stackConfig } = plan;
   const untilStopped = once(stopped, "abort");
   const processes = new StackProcesses(plan, postgresPlans({ stackConfig, dataDir }), dataDir);
@@ -128,7 +140,8 @@ async function serve(
     const starting = Promise.all([
       processes.startRedis(),
       processes.startPostgres().then(applySchema),
-      options.worker(plan, processes.ended).then((worker) => processes.startWorker(worker)),
+      typeof worker === "function" &&
+        worker(plan, processes.ended).then((planned) => processes.startWorker(planned)),
     ]).then(() => waitForReplicas(stackConfig, processes.ended));
     await Promise.race([starting, untilStopped]);
     if (stopped.aborted) throw new Error(STOPPED_EARLY);
@@ -148,7 +161,14 @@ async function serve(
     });
     const isWritten = writeDevVars(advertised, options);
     const publishStackFile = () => {
-      const file = describeStack(advertised, (id) => processes.snapshot(id));
+      const address =
+        typeof worker === "function"
+          ? {
+              url: workerUrl(advertised.bases, advertised.host),
+              pid: processes.snapshot("worker").workerPid,
+            }
+          : worker;
+      const file = describeStack(advertised, address, (id) => processes.snapshot(id));
       writeStackFile(dataDir, file);
       return file;
     };

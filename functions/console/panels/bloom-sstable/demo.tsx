@@ -3,6 +3,7 @@
  * The sorted store's demo: writes 10,000 orders, and lets the user kill the Worker that holds them in memory.
  */
 
+import { canKillWorker } from "../../stack/faults.ts";
 import { defineDemo, type Figure } from "../../view/demo-layout.tsx";
 import { Frame, Label, Picture, WIDTH } from "../../view/drawing-parts.tsx";
 import { formatSeconds, formatSize } from "../../view/format.ts";
@@ -34,7 +35,9 @@ export const Demo = defineDemo(
       broken:
         !!scenario.lost.value && `${scenario.lost} confirmed orders did not come back as written.`,
       buttons: [
-        LOCAL_STACK && faults !== null && { label: "Kill the Worker while it writes", ...kill },
+        LOCAL_STACK &&
+          faults !== null &&
+          canKillWorker.value && { label: "Kill the Worker while it writes", ...kill },
         { label: "Write 10,000 orders", run: () => scenario.write(), disabled: scenario.isBusy },
       ],
       figures: buildFigures(scenario),
@@ -53,7 +56,7 @@ function describeState({ phase, wasKilled }: Orders, isDown: boolean): string {
     checking: "All 10,000 orders are confirmed. Reading each one back …",
     checked: wasKilled.value
       ? "**All 10,000 confirmed orders are there,** although the Worker was killed while it wrote them."
-      : `All 10,000 confirmed orders are there.${LOCAL_STACK ? " Kill the Worker while it writes: none may be missing." : ""}`,
+      : `All 10,000 confirmed orders are there.${LOCAL_STACK && canKillWorker.value ? " Kill the Worker while it writes: none may be missing." : ""}`,
   }[phase.value];
 }
 

@@ -41,11 +41,11 @@ interface Stack extends ProcessIdentity {
  * user-facing error.
  */
 export async function lockDataFolder(dataDir: string, url: string): Promise<FolderLock> {
-  const path = join(dataDir, "lock.json");
+  const path = lockFilePath(dataDir);
   // Check the lock file first, because stacks of the first 0.1.0 release write only that file and hold no socket.
-  const lock = runningStackIn(path) === null ? await tryLockFolder(dataDir) : null;
+  const lock = dataFolderHolder(dataDir) === null ? await tryLockFolder(dataDir) : null;
   if (lock === null) {
-    const other = runningStackIn(path);
+    const other = dataFolderHolder(dataDir);
     const holderText = other === null ? "" : ` (${other.url}, pid ${other.pid})`;
     const kill = other === null ? "" : ` or "kill ${other.pid}"`;
     throw new Error(
@@ -61,13 +61,15 @@ export async function lockDataFolder(dataDir: string, url: string): Promise<Fold
   };
 }
 
+const lockFilePath = (dataDir: string) => join(dataDir, "lock.json");
+
 /**
- * Returns the stack recorded in the lock file if it is still running. The pid of a killed stack may have been reused,
+ * Returns the stack that is starting, running or stopping on this folder. The pid of a killed stack may have been reused,
  * so its start time is checked too.
  */
-function runningStackIn(path: string): Stack | null {
+export function dataFolderHolder(dataDir: string): Stack | null {
   try {
-    const stack = JSON.parse(readFileSync(path, "utf8")) as Stack;
+    const stack = JSON.parse(readFileSync(lockFilePath(dataDir), "utf8")) as Stack;
     return isRunning(stack) ? stack : null;
   } catch {
     return null;

@@ -67,10 +67,20 @@ function linuxPids(): readonly number[] {
     .map(Number);
 }
 
-/** Returns the parent's pid, or `null` if there is no such process or the system has no /proc. */
+/** Returns the parent's pid, or `null` if there is no such process. */
 export function parentPid(pid: number): number | null {
-  const parent = statFields(pid)?.[PARENT_FIELD];
-  return parent === undefined ? null : Number(parent);
+  const parent =
+    process.platform === "linux" ? statFields(pid)?.[PARENT_FIELD] : psColumns(pid, "ppid=");
+  return parent ? Number(parent) : null;
+}
+
+/** Returns a process's program and arguments. Outside Linux, an argument that contains spaces is split. */
+export function processArguments(pid: number): readonly string[] {
+  const words =
+    process.platform === "linux"
+      ? procFile(`${pid}/cmdline`).split("\0")
+      : psColumns(pid, "command=").split(" ");
+  return words.filter((word) => word !== "");
 }
 
 /** Returns the process group, or `null` if there is no such process or the system has no /proc. */
@@ -116,15 +126,19 @@ function startTimeFromPs(
   pid: number,
   locale: NodeJS.Dict<string> = CLOUD_LOCALE_ENV,
 ): string | null {
+  const text = psColumns(pid, "stat=,lstart=", locale);
+  return text === "" || text.startsWith("Z") ? null : text.slice(text.indexOf(" ")).trim();
+}
+
+/** Returns "" if there is no such process. */
+function psColumns(pid: number, format: string, locale: NodeJS.Dict<string> = {}): string {
   try {
-    const line = execFileSync("ps", ["-o", "stat=,lstart=", "-p", String(pid)], {
+    return execFileSync("ps", ["-ww", "-o", format, "-p", String(pid)], {
       encoding: "utf8",
       env: { ...process.env, ...locale },
-    });
-    const text = line.trim();
-    return text === "" || text.startsWith("Z") ? null : text.slice(text.indexOf(" ")).trim();
+    }).trim();
   } catch {
-    return null;
+    return "";
   }
 }
 
