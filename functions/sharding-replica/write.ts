@@ -95,21 +95,24 @@ export async function writeAll(
 
 /**
  * `writeAll` for a late retry: probes every key, and writes those that certainly have not been written. A key whose earlier
- * attempt may have been forgotten keeps the rejection of its probe.
+ * attempt may have been forgotten keeps the rejection of its probe, unless the caller lists its position in `notApplied`.
  */
 export async function retryAll(
   context: ShardingContext,
   session: Session,
   request: Writes,
-  probe: Omit<Writes, "writes">,
+  {
+    probe,
+    notApplied,
+  }: { readonly probe: Omit<Writes, "writes">; readonly notApplied: readonly number[] },
 ): Promise<ReadonlyMap<string, KeyWriteResult>> {
   const probed = await writeAll(context, session, { ...request, ...probe });
-  const writes = request.writes.filter(({ member }) => {
+  const writes = request.writes.filter(({ member }, position) => {
     const result = probed.get(member);
     return (
       result?.kind === "decided" &&
       result.written.kind === "refused" &&
-      !result.written.mayHaveForgotten
+      (!result.written.mayHaveForgotten || notApplied.includes(position))
     );
   });
   return new Map([...probed, ...(await writeAll(context, session, { ...request, writes }))]);

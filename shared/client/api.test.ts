@@ -103,12 +103,15 @@ describe("the client's description of the service", () => {
     expect(known.map(({ route }) => route)).toEqual(declared.map(({ route }) => route));
   });
 
-  it("lists the writes that take lateRetry", async ({ expect }) => {
+  it.for([
+    ["lateRetry", "forgetsWhenBusy"],
+    ["notApplied", "hasItemOutcomes"],
+  ] as const)("lists the writes that take %s", async ([parameter, rule], { expect }) => {
     const all = await operations();
     const declared = all.filter(({ operation: { parameters = [] } }) =>
-      parameters.some(({ name }) => name === "lateRetry"),
+      parameters.some(({ name }) => name === parameter),
     );
-    const known = all.filter(({ route }) => retryRules(route).forgetsWhenBusy);
+    const known = all.filter(({ route }) => retryRules(route)[rule]);
     expect(known.map(({ route }) => route)).toEqual(declared.map(({ route }) => route));
   });
 

@@ -7,7 +7,7 @@
  *    upholds this on a busy key, which soon forgets a write.
  * 2. A write that may have taken effect is retried only if it has such a key, or if it is naturally idempotent.
  * 3. Once an attempt may have taken effect, a later rejection does not mean `not_applied`, unless it has
- *    `neverApplied`.
+ *    `neverApplied`, or a `remembersMs` that reaches back to that attempt.
  *
  * `next-retry.ts` decides whether to retry, by the rules in `retry-rules.ts`.
  */
@@ -23,19 +23,12 @@ import {
   uploadMs,
 } from "./limits.ts";
 import { nextRetry, type Retry } from "./next-retry.ts";
-import { mayBeUnsupported } from "./older-services.ts";
 import { checkParameters, withoutNullCursor } from "./parameter-check.ts";
 import type { Problem } from "./problem.ts";
-import {
-  type ApiRequest,
-  type AttemptsInDoubt,
-  buildRequest,
-  type Input,
-  unusableParameter,
-} from "./request.ts";
+import { type ApiRequest, buildRequest, type Input, unusableParameter } from "./request.ts";
 import { type ApiResult, noResponse, readResponse } from "./response.ts";
 import { isRead, isSafeToRetry, retryRules } from "./retry-rules.ts";
-import { asLateRetry, mayBeForgotten, needsRetryWindow, retryWindow } from "./retry-window.ts";
+import { mayBeForgotten, needsRetryWindow, sendInWindow } from "./retry-window.ts";
 import { isStream, type Route } from "./routes.ts";
 
 /** Pauses until the retry is due. Resolves early if the signal is aborted. */
@@ -106,21 +99,30 @@ async function callWithRetries(service: Service, route: Route, input: Input): Pr
   const uploadTimeMs = typeof request.body === "string" ? uploadMs(request.body.length) : 0;
   const sharedPause = service.retryTogether?.();
   const inDoubt = needsRetryWindow(request) ? (input.attemptsInDoubt ?? new Set()) : null;
-  let mayHaveApplied = Boolean(inDoubt?.size);
+  const sender = {
+    clock: service.clock,
+    isInProcess: service.perform !== undefined,
+    send: (sent: ApiRequest, timeoutMs: number) => send(service, sent, { timeoutMs, signal }),
+  };
+  const [inherited] = inDoubt ?? [];
+  let inDoubtSinceMs = inherited?.sentAtMs;
   for (let attempt = 0; ; attempt += 1) {
-    const leftMs = endsAtMs - service.clock();
+    const sentAtMs = service.clock();
+    const leftMs = endsAtMs - sentAtMs;
     const attemptTimeoutMs =
       request.waitMs + uploadTimeMs + FIRST_ATTEMPT_TIMEOUT_MS * 2 ** attempt;
     const timeoutMs = mayRetry ? Math.min(leftMs, attemptTimeoutMs) : leftMs;
-    const timeout = { timeoutMs, signal };
     const result = await (inDoubt
-      ? sendInWindow(service, request, timeout, inDoubt)
-      : send(service, request, timeout));
+      ? sendInWindow(sender, request, timeoutMs, inDoubt)
+      : sender.send(request, timeoutMs));
     const { error } = result;
     if (!error) return result;
-    mayHaveApplied ||= error.outcome === "unknown";
+    if (error.outcome === "unknown") inDoubtSinceMs ??= sentAtMs;
+    const nowMs = service.clock();
+    const mayHaveApplied =
+      inDoubtSinceMs !== undefined && !rulesOutWrite(error, nowMs - inDoubtSinceMs);
     const state = { request, attempt, budgetMs, endsAtMs, failsFast, mayHaveApplied, inDoubt };
-    const retry = nextRetry({ ...state, nowMs: service.clock(), random: service.random() }, error);
+    const retry = nextRetry({ ...state, nowMs, random: service.random() }, error);
     const giveUp = () => {
       result.report?.();
       return { ...result, error: finalProblem(error, request, mayHaveApplied) };
@@ -131,30 +133,6 @@ async function callWithRetries(service: Service, route: Route, input: Input): Pr
     // The pause ends late if the event loop was blocked or the machine was asleep.
     if (endsAtMs - service.clock() <= request.waitMs) return giveUp();
   }
-}
-
-/** Sends one attempt of a write by the rules of `retry-window.ts`. */
-async function sendInWindow(
-  service: Service,
-  request: ApiRequest,
-  { timeoutMs, signal }: Timeout,
-  inDoubt: AttemptsInDoubt,
-): Promise<ApiResult> {
-  const nowMs = service.clock();
-  const { leftMs, isLate } = retryWindow(inDoubt, nowMs);
-  const allowedMs = Math.min(timeoutMs, leftMs);
-  const attempt = { endsAtMs: nowMs + Math.min(allowedMs, SERVICE_DEADLINE_MS_MAX + TRANSIT_MS) };
-  // Added in advance, because this request may be canceled, and another one may resend the write.
-  inDoubt.add(attempt);
-  const sent = isLate ? asLateRetry(request) : request;
-  let result = await send(service, sent, { timeoutMs: allowedMs, signal });
-  if (isLate && mayBeUnsupported("lateRetry", result.error)) {
-    const restMs = nowMs + allowedMs - service.clock();
-    result = await send(service, request, { timeoutMs: restMs, signal });
-  }
-  const { error } = result;
-  if (error && (error.outcome ?? "not_applied") === "not_applied") inDoubt.delete(attempt);
-  return result;
 }
 
 /**
@@ -214,10 +192,16 @@ export async function send(
   }
 }
 
+/** Whether a rejection proves that an attempt of this age was not applied. */
+function rulesOutWrite({ outcome, neverApplied, remembersMs }: Problem, ageMs: number): boolean {
+  const isRemembered = remembersMs !== undefined && ageMs < remembersMs;
+  return outcome !== "unknown" && (neverApplied === true || isRemembered);
+}
+
 /** Returns the last attempt's problem, with an outcome that accounts for all attempts. */
 function finalProblem(error: Problem, request: ApiRequest, mayHaveApplied: boolean): Problem {
   const { idempotencyKey, route, url } = request;
-  const isUnknown = mayHaveApplied && error.outcome !== "applied" && !error.neverApplied;
+  const isUnknown = mayHaveApplied && error.outcome !== "applied";
   const isRetryUnsafe = isUnknown && mayBeForgotten(request, error);
   const isUnsupported = error.code === "no_such_endpoint" || error.code === "method_not_allowed";
   return {

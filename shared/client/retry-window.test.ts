@@ -1,4 +1,4 @@
-import { afterEach, beforeEach, expect, it, vi } from "vitest";
+import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import { call, type Service } from "./call.ts";
 import { createValues } from "./patterns/key-value.ts";
 import type { Input } from "./request.ts";
@@ -22,10 +22,16 @@ const fail =
   (status: number, members: object): Step =>
   async () =>
     Response.json({ status, detail: "", retryable: status >= 500, ...members }, { status });
+const tooLate = (remembersMs?: number) =>
+  fail(409, { code: "retry_too_late", outcome: "unknown", remembersMs });
+const delayed =
+  (ms: number, step: Step): Step =>
+  () =>
+    new Promise((resolve) => setTimeout(resolve, ms)).then(step);
 
 /** A service without keys, whose writes take these steps in order, and then succeed. */
 function scripted(steps: readonly Step[]) {
-  const attempts: { expiresAtMs: number; isLate: boolean }[] = [];
+  const attempts: { expiresAtMs: number; isLate: boolean; notApplied?: string }[] = [];
   const service: Service = {
     url: "http://x",
     key: "key",
@@ -35,7 +41,12 @@ function scripted(steps: readonly Step[]) {
     async fetch(url, { method, headers }) {
       if (method === "GET") return await fail(404, { code: "not_found" })();
       const expiresAtMs = Date.now() + Number(new Headers(headers).get("Kv-Deadline-Ms"));
-      attempts.push({ expiresAtMs, isLate: new URL(url).searchParams.has("lateRetry") });
+      const { lateRetry, notApplied } = Object.fromEntries(new URL(url).searchParams);
+      attempts.push({
+        expiresAtMs,
+        isLate: lateRetry === "true",
+        ...(notApplied && { notApplied }),
+      });
       return (await steps[attempts.length - 1]?.()) ?? Response.json({ version: "1" });
     },
   };
@@ -52,7 +63,17 @@ async function write(steps: readonly Step[], input: Input = {}, route: Route = S
 
 it("prompt retries expire with the attempt that is in doubt", async () => {
   const { attempts } = await write([dropAfter(10), dropAfter(900)]);
-  expect(attempts).toEqual(Array(3).fill({ expiresAtMs: 2_250, isLate: false }));
+  expect(attempts).toMatchObject(Array(3).fill({ expiresAtMs: 2_250 }));
+});
+
+it("a prompt retry is checked over HTTP, where it can be delayed, but not in process", async () => {
+  expect((await write([dropAfter(10)])).lateness).toEqual([false, true]);
+
+  const error = { code: "", status: 503, detail: "", retryable: true, outcome: "unknown" };
+  const perform = vi.fn().mockResolvedValueOnce({ error }).mockResolvedValue({});
+  void call({ ...scripted([]).service, perform }, SET, { path: { key: "k" } });
+  await vi.runAllTimersAsync();
+  expect(perform.mock.calls.map(([{ input }]) => input.query)).toEqual([undefined, undefined]);
 });
 
 it("a late retry gets its full time, and its own prompt retry expires with it", async () => {
@@ -61,14 +82,15 @@ it("a late retry gets its full time, and its own prompt retry expires with it", 
 });
 
 it("a retry waits for a short window to end, unless the call ends too", async () => {
-  expect((await write([dropAfter(2_000)])).lateness).toEqual([false, true]);
-  expect((await write([dropAfter(10)], { deadlineMs: 400 })).lateness).toEqual([false, false]);
+  expect((await write([dropAfter(2_000)])).attempts[1]?.expiresAtMs).toBe(7_255);
+  vi.setSystemTime(0);
+  expect((await write([dropAfter(10)], { deadlineMs: 400 })).attempts[1]?.expiresAtMs).toBe(315);
 });
 
 it("attempts that were not applied neither raise nor settle any doubt", async () => {
   const down = fail(503, { outcome: "not_applied", retryAfterMs: 3_000 });
   expect((await write([down, down])).lateness).toEqual([false, false, false]);
-  expect((await write([dropAfter(10), down])).lateness).toEqual([false, false, true]);
+  expect((await write([dropAfter(10), down])).lateness).toEqual([false, true, true]);
 });
 
 it.for<[Route, Input, boolean]>([
@@ -94,6 +116,57 @@ it.for([
   const { error } = await write([hang, rejection]);
   expect(error).toMatchObject({ outcome: "unknown", retryable: false });
   expect(error).not.toHaveProperty("idempotencyKey");
+});
+
+it.for<[string, Step[], boolean]>([
+  ["remembers further back than the attempt", [hang, tooLate(2_600)], true],
+  ["remembers less", [hang, tooLate(2_500)], false],
+  [
+    "remembers less, once the retry's delay is counted",
+    [hang, delayed(3_000, tooLate(5_000))],
+    false,
+  ],
+  ["remembers only the second attempt", [hang, hang, tooLate(6_000)], false],
+  ["reports no span", [hang, tooLate()], false],
+  ["reports no span while the attempt is still running", [dropAfter(10), tooLate()], true],
+])("a retry on a busy key that %s", async ([, steps, isWritten]) => {
+  const { error, lateness } = await write(steps);
+  expect(error?.code).toBe(isWritten ? undefined : "retry_too_late");
+  expect(lateness.slice(steps.length)).toEqual(isWritten ? [false] : []);
+});
+
+it("a caller's own lateRetry is never ruled out, because its first attempt has an unknown age", async () => {
+  const { error } = await write([hang, tooLate(30_000)], { query: { lateRetry: "true" } });
+  expect(error).toMatchObject({ code: "retry_too_late", outcome: "unknown", remembersMs: 30_000 });
+});
+
+it.for([
+  [2_600, "not_applied"],
+  [2_500, "unknown"],
+])("a failed condition on a key that remembers %i ms is %s", async ([remembersMs, outcome]) => {
+  const conflict = fail(412, { code: "precondition_failed", outcome: "not_applied", remembersMs });
+  const { error } = await write([hang, conflict], { headers: { "If-Match": '"7"' } });
+  expect(error?.outcome).toBe(outcome);
+});
+
+describe("a retry of mset", () => {
+  const MSET = "POST /sharding-replica/mset";
+  const busy = (remembersMs?: number) => ({ status: 503, outcome: "unknown", remembersMs });
+  const items = [busy(9_000), { status: 200 }, busy(1_000), busy(), busy(9_000)];
+  const checked: Step = async () => Response.json({ items });
+  const unsupported = fail(400, { code: "bad_query" });
+
+  it("writes only the items whose keys would remember the attempt", async () => {
+    const { attempts } = await write([hang, checked], {}, MSET);
+    expect(attempts.slice(2)).toMatchObject([{ isLate: true, notApplied: "0,4" }]);
+  });
+
+  it("goes to 0.11.0 unchecked only while the attempt is still running", async () => {
+    const late = await write([hang, checked, unsupported], {}, MSET);
+    expect([late.data, late.lateness]).toEqual([{ items }, [false, true, true]]);
+    const prompt = await write([dropAfter(10), checked, unsupported], {}, MSET);
+    expect(prompt.lateness).toEqual([false, true, true, false]);
+  });
 });
 
 it("an older service gets a plain retry", async () => {

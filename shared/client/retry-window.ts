@@ -5,13 +5,24 @@
  *
  * An attempt is in doubt from when it is sent until a response shows that it was not applied. Invariants:
  * 1. While such an attempt may still be running, a retry ends no later than it does, so the store still remembers it.
- * 2. Once such an attempt has ended, a retry carries `lateRetry`, and the service writes only if it can prove that no
- *    attempt was applied (`functions/http/key-value/late-retry.ts`).
+ * 2. A retry that may arrive after such an attempt has ended carries `lateRetry`. Over HTTP, where a request can be
+ *    delayed, that is every retry. The service then writes only if it can prove that no attempt was applied
+ *    (`functions/http/key-value/late-retry.ts`).
+ * 3. If it cannot, the write is sent without that check only if the store would have remembered every attempt. Their age
+ *    is measured after the response, so it includes any delay of the check.
  */
+import { asRecord } from "../kernel/as-record.ts";
 import { MINUTE_KEY_PREFIX } from "../kernel/idempotency.ts";
-import { RETRY_WINDOW_MS_MIN, TIMER_SLACK_MS } from "./limits.ts";
+import {
+  RETRY_WINDOW_MS_MIN,
+  SERVICE_DEADLINE_MS_MAX,
+  TIMER_SLACK_MS,
+  TRANSIT_MS,
+} from "./limits.ts";
+import { mayBeUnsupported } from "./older-services.ts";
 import type { Problem } from "./problem.ts";
 import type { ApiRequest, AttemptsInDoubt } from "./request.ts";
+import type { ApiResult } from "./response.ts";
 import { retryRules } from "./retry-rules.ts";
 
 /** Whether the write could be applied again once a busy key has forgotten it. */
@@ -23,8 +34,68 @@ export function needsRetryWindow({ route, headers, idempotencyKey }: ApiRequest)
   return forgetsWhenBusy && !expectsVersion && !isRetainedForADay;
 }
 
+interface Sender {
+  readonly clock: () => number;
+  readonly isInProcess: boolean;
+  readonly send: (request: ApiRequest, timeoutMs: number) => Promise<ApiResult>;
+}
+
+/** Sends one attempt of a write, and records in `inDoubt` whether it may have been applied. */
+export async function sendInWindow(
+  { clock, isInProcess, send }: Sender,
+  request: ApiRequest,
+  timeoutMs: number,
+  inDoubt: AttemptsInDoubt,
+): Promise<ApiResult> {
+  const sentAtMs = clock();
+  const { leftMs, isLate } = retryWindow(inDoubt, sentAtMs);
+  const allowedMs = Math.min(timeoutMs, leftMs);
+  const endsAtMs = sentAtMs + Math.min(allowedMs, SERVICE_DEADLINE_MS_MAX + TRANSIT_MS);
+  const attempt = { sentAtMs, endsAtMs };
+  const [oldest] = inDoubt;
+  // Added in advance, because this request may be canceled, and another one may resend the write.
+  inDoubt.add(attempt);
+  // A caller that sets `lateRetry` itself has made attempts of unknown age.
+  const needsCheck = oldest && (isLate || !isInProcess) && !request.input.query?.["lateRetry"];
+  const result = await (needsCheck
+    ? sendChecked(request, {
+        send: (sent) => send(sent, sentAtMs + allowedMs - clock()),
+        isRemembered: (remembersMs = 0) =>
+          clock() - oldest.sentAtMs < remembersMs || !retryWindow(inDoubt, clock()).isLate,
+      })
+    : send(request, allowedMs));
+  const { error } = result;
+  if (error && (error.outcome ?? "not_applied") === "not_applied") inDoubt.delete(attempt);
+  return result;
+}
+
+interface Check {
+  readonly send: (request: ApiRequest) => Promise<ApiResult>;
+  /** Whether a store that has just reported this span would remember every attempt. 0.11.0 reports none. */
+  readonly isRemembered: (remembersMs?: number) => boolean;
+}
+
+async function sendChecked(request: ApiRequest, { send, isRemembered }: Check): Promise<ApiResult> {
+  const lateRetry = withParameter(request, ["lateRetry", "true"]);
+  const checked = await send(lateRetry);
+  const { error, data } = checked;
+  const wasNotApplied = error?.code === "retry_too_late" && isRemembered(error.remembersMs);
+  if (wasNotApplied || mayBeUnsupported("lateRetry", error)) return await send(request);
+
+  const { items } = asRecord(data);
+  if (!retryRules(request.route).hasItemOutcomes || !Array.isArray(items)) return checked;
+  const positions = items.flatMap(({ outcome, remembersMs }: Partial<Problem>, position) =>
+    outcome === "unknown" && isRemembered(remembersMs) ? position : [],
+  );
+  if (positions.length === 0) return checked;
+  // The other items are checked again, because their keys may forget them before this request arrives.
+  const resent = await send(withParameter(lateRetry, ["notApplied", positions.join()]));
+  if (!mayBeUnsupported("msetNotApplied", resent.error)) return resent;
+  return isRemembered() ? await send(request) : checked;
+}
+
 /** Returns how long an attempt that starts now may take, and whether it is a late retry. */
-export function retryWindow(
+function retryWindow(
   inDoubt: AttemptsInDoubt,
   nowMs: number,
 ): { readonly leftMs: number; readonly isLate: boolean } {
@@ -52,11 +123,11 @@ export function mayBeForgotten(request: ApiRequest, { code }: Problem): boolean 
   return code === "retry_too_late" || (code === "precondition_failed" && forgetsWhenBusy);
 }
 
-export function asLateRetry(request: ApiRequest): ApiRequest {
+function withParameter(request: ApiRequest, [name, value]: readonly [string, string]): ApiRequest {
   const { url, input } = request;
   return {
     ...request,
-    url: input.query?.["lateRetry"] ? url : `${url}${url.includes("?") ? "&" : "?"}lateRetry=true`,
-    input: { ...input, query: { ...input.query, lateRetry: "true" } },
+    url: `${url}${url.includes("?") ? "&" : "?"}${name}=${value}`,
+    input: { ...input, query: { ...input.query, [name]: value } },
   };
 }

@@ -94,10 +94,7 @@ export class Committer {
     if (this.#loadedCache !== null) return this.#loadedCache;
     const cache = new IdempotencyCache(this.#account);
     const nowMs = this.#clock();
-    for (const ops of this.#rows.known(nowMs)) {
-      for (const op of ops) cache.add(op);
-      cache.release(nowMs);
-    }
+    cache.load(this.#rows.known(nowMs), nowMs);
     this.#loadedCache = cache;
     return cache;
   }
@@ -117,16 +114,13 @@ export class Committer {
     const recordedOp = this.#idempotencyCache.get(write.op);
     if (recordedOp === undefined) return null;
     const decision = evaluateWrite({ version: null, ops: [recordedOp] }, write, this.#clock());
-    return decision.kind === "answered" ? this.#flagIfForgotten(decision.written) : null;
+    return decision.kind === "answered" ? this.#withRetention(decision.written) : null;
   }
 
-  /**
-   * Adds `mayHaveForgotten` to a rejection: an earlier attempt may have been applied and then evicted from the
-   * idempotency cache.
-   */
-  #flagIfForgotten<Result extends CommitResult>(committed: Result): Result {
+  /** Tells a rejected write whether an earlier attempt may have been applied and then evicted. */
+  #withRetention<Result extends CommitResult>(committed: Result): Result {
     if (committed instanceof Corrupt || committed.kind !== "refused") return committed;
-    return { ...committed, mayHaveForgotten: this.#idempotencyCache.mayHaveForgotten() };
+    return { ...committed, ...this.#idempotencyCache.retention(this.#clock()) };
   }
 
   hasSeenBatch(op: Op): boolean {
@@ -155,7 +149,7 @@ export class Committer {
     const previousSequence = Math.max(this.#state.sequence, this.#firstSequence);
     const staged = new StagedGroup(previousSequence, this.#expiry.nowMs());
     const results = group.map((pending) =>
-      this.#flagIfForgotten(
+      this.#withRetention(
         pending.kind === "write"
           ? this.#evaluate(pending, staged, nowMs)
           : this.#evaluateBatch(pending, staged, nowMs),

@@ -1,20 +1,30 @@
 /**
  * @module
  * Holds the operation ids and results of a store's recent writes in memory, to deduplicate retries.
+ *
+ * Invariants:
+ * 1. A write that had expired before another arrived comes before it, and is evicted first. So while it remains, the
+ *    other does too.
+ * 2. This survives a restart, although the stored rows are in no reliable order, and may still hold an evicted write
+ *    after a newer one is gone. The newer one was evicted for `CALLER_OPS_MAX` others, which all expire later than the
+ *    older one. Loading sorts by expiry, and so evicts the older one again.
  */
 import {
   conditionSuffix,
   isNoLongerInFlight,
   isReplay,
   type KnownOp,
+  sinceExpiryMs,
 } from "../../../shared/protocols/records/write-conditions.ts";
-import type { Op } from "../../../shared/protocols/records/write-types.ts";
+import type { Op, Retention } from "../../../shared/protocols/records/write-types.ts";
 import type { MemoryAccount, MemoryHolder } from "./isolate-memory.ts";
 
 /** The store rejects new writes while the cache holds this many results. */
 export const OPS_MAX = 60_000;
 /** Limit on the writes that are retained only for callers' own retries. Beyond it, the oldest are evicted. */
 export const CALLER_OPS_MAX = 20_000;
+/** Loading evicts after this many results, which bounds its memory. */
+const UNSORTED_OPS_MAX = 20_000;
 const OP_BYTES = 320;
 
 export class IdempotencyCache implements MemoryHolder {
@@ -35,9 +45,23 @@ export class IdempotencyCache implements MemoryHolder {
     return this.#workerOps.size + this.#callerOps.size >= OPS_MAX;
   }
 
-  /** Whether a write from the last minute may have been evicted to make room. */
-  mayHaveForgotten(): boolean {
-    return this.#callerOps.size >= CALLER_OPS_MAX;
+  /** Fills an empty cache from stored groups of results, which may be out of order and contain duplicates. */
+  load(groups: Iterable<readonly KnownOp[]>, nowMs: number): void {
+    let unsorted = 0;
+    for (const ops of groups) {
+      for (const op of ops) this.add(op);
+      unsorted += ops.length;
+      if (unsorted < UNSORTED_OPS_MAX) continue;
+      this.#sortAndRelease(nowMs);
+      unsorted = 0;
+    }
+    this.#sortAndRelease(nowMs);
+  }
+
+  retention(nowMs: number): Retention {
+    if (this.#callerOps.size < CALLER_OPS_MAX) return { mayHaveForgotten: false };
+    const [oldest] = this.#callerOps.values();
+    return { mayHaveForgotten: true, remembersMs: oldest ? sinceExpiryMs(oldest, nowMs) : 0 };
   }
 
   /** Returns the cached result that applies to `op`, if any. */
@@ -67,6 +91,13 @@ export class IdempotencyCache implements MemoryHolder {
         (this.#callerOps.size > CALLER_OPS_MAX && isNoLongerInFlight(op, nowMs))
       );
     });
+  }
+
+  #sortAndRelease(nowMs: number): void {
+    const sorted = [...this.#callerOps].sort(([, a], [, b]) => a.untilMs - b.untilMs);
+    this.#callerOps.clear();
+    for (const [name, op] of sorted) this.#callerOps.set(name, op);
+    this.release(nowMs);
   }
 
   #evict(ops: Map<string, KnownOp>, isEvictable: (op: KnownOp) => boolean): void {

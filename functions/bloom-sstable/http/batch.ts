@@ -19,7 +19,7 @@ import type {
   RecordWrite,
 } from "../../../shared/protocols/records/write-types.ts";
 import { type RetriedCall, writeUnlessForgotten } from "../../http/key-value/late-retry.ts";
-import { neverApplied, rejectKey } from "../../http/key-value/problems.ts";
+import { proofOfNoWrite, rejectKey } from "../../http/key-value/problems.ts";
 import { idempotencyMismatch, invalid, staleFence } from "../../http/problems/common-problems.ts";
 import { ErrorReply } from "../../http/problems/problem.ts";
 import { json } from "../../http/reply.ts";
@@ -96,7 +96,7 @@ export async function writeBatch(call: StoreCall & RetriedCall, requestBody: Bat
       const { reason, index } = decodeBatchFailure(written);
       const all = [...operations, ...increments, ...checks];
       const failed = (reason === "precondition_failed" ? all : increments)[index];
-      return reject(reason, { members: { key: failed?.key, ...neverApplied(call, written) } });
+      return reject(reason, { members: { key: failed?.key, ...proofOfNoWrite(call, written) } });
     }
     case "mismatch":
       return idempotencyMismatch();

@@ -9,7 +9,7 @@ import {
 } from "../../../durable-objects/bloom-sstable/write-results.ts";
 import { shortHash } from "../../../shared/kernel/encoding/short-hash.ts";
 import { type RetriedCall, writeUnlessForgotten } from "../../http/key-value/late-retry.ts";
-import { neverApplied, rejectKey } from "../../http/key-value/problems.ts";
+import { proofOfNoWrite, rejectKey } from "../../http/key-value/problems.ts";
 import { idempotencyMismatch, staleFence } from "../../http/problems/common-problems.ts";
 import { ErrorReply } from "../../http/problems/problem.ts";
 import { json } from "../../http/reply.ts";
@@ -49,7 +49,7 @@ export async function incrementKey(
       return json({ value: decodeCounter(written) }, 200);
     case "refused":
       return reject(decodeIncrementFailure(written), {
-        members: { key, ...neverApplied(call, written) },
+        members: { key, ...proofOfNoWrite(call, written) },
       });
     case "deleted":
     case "mismatch":

@@ -8,7 +8,7 @@ import type {
   PostgresPort,
   PostgresRow,
 } from "../../../shared/postgres/port.ts";
-import type { Op, Precondition } from "../../../shared/protocols/records/write-types.ts";
+import type { Op, Precondition, Retention } from "../../../shared/protocols/records/write-types.ts";
 import type { ItemRef } from "../redis/keys.ts";
 import { isSchemaMissing } from "./auto-migrate.ts";
 
@@ -32,14 +32,15 @@ export type ItemWriteResult =
     }
   /** `version` is null when there was nothing to delete. */
   | { readonly kind: "deleted"; readonly version: string | null; readonly isReplayed: boolean }
-  /** The precondition failed. `version` is the item's current version, or null if the item does not exist. */
-  | {
+  /**
+   * The precondition failed. `version` is the item's current version, or null if the item does not exist. Only a probe
+   * reports the retention.
+   */
+  | ({
       readonly kind: "refused";
       readonly version: string | null;
       readonly isReplayed: boolean;
-      /** For a probe: an earlier attempt may have been applied and then evicted. */
-      readonly mayHaveForgotten?: boolean;
-    }
+    } & Retention)
   | { readonly kind: "mismatch" }
   | { readonly kind: "expired"; readonly storeNowMs: number };
 
@@ -89,7 +90,10 @@ export async function writeItem(
  */
 const KEYED_WRITES_AFTER_EVICTION_MIN = 127 - UNEXPIRED_WRITES_MAX;
 
-/** The lock waits for an attempt that is still committing. References the outbox for the same reason as `PURGE_SQL`. */
+/**
+ * The lock waits for an attempt that is still committing. References the outbox for the same reason as `PURGE_SQL`.
+ * Applied writes are evicted in the order of their expiry, so the earliest one shows how far back the item remembers.
+ */
 const PROBE_SQL = `WITH item AS (
   SELECT ops FROM edge_kv_items WHERE instance = $1 AND tenant = $2 AND id = $3
     AND NOT EXISTS (SELECT queued_at FROM edge_kv_items_outbox WHERE false)
@@ -99,9 +103,13 @@ const PROBE_SQL = `WITH item AS (
   WHERE op.value ->> 'b' <> ''
     AND (op.value ->> 'u')::bigint + ${IDEMPOTENCY_TTL_MS} > extract(epoch FROM now()) * 1000
 )
-SELECT keyed_writes, CASE WHEN value ->> 'b' <> $5 THEN 'mismatch' ELSE value ->> 'k' END AS kind,
+SELECT keyed_writes, remembers_ms, CASE WHEN value ->> 'b' <> $5 THEN 'mismatch' ELSE value ->> 'k' END AS kind,
   value ->> 'v' AS at_version, (value ->> 'c')::boolean AS created, true AS replayed
-FROM (SELECT count(*) AS keyed_writes FROM recent) total LEFT JOIN recent ON key = $4`;
+FROM (
+  SELECT count(*) AS keyed_writes,
+    extract(epoch FROM now()) * 1000 - min((value ->> 'u')::bigint) FILTER (WHERE value ->> 'k' <> 'refused') AS remembers_ms
+  FROM recent
+) total LEFT JOIN recent ON key = $4`;
 
 /**
  * The probe of a late retry. Returns the result of an applied attempt, or else a rejection. It stores nothing, because an
@@ -112,7 +120,8 @@ export const probeWrite: typeof writeItem = async (postgres, { item, op }, { tim
   const [row] = await postgres.query(PROBE_SQL, parameters, { timeoutMs });
   if (row?.["kind"] !== null) return decodeWriteResult(row);
   const mayHaveForgotten = Number(row["keyed_writes"]) >= KEYED_WRITES_AFTER_EVICTION_MIN;
-  return { kind: "refused", version: null, isReplayed: false, mayHaveForgotten };
+  const remembersMs = Number(row["remembers_ms"] ?? 0);
+  return { kind: "refused", version: null, isReplayed: false, mayHaveForgotten, remembersMs };
 };
 
 /** Error code (`disk_full`) for a statement that needs more space than the database has left. */

@@ -92,6 +92,7 @@ describe("the operation IDs of an item", () => {
     expect,
   }) => {
     const item = named("probed");
+    const startedAtMs = Date.now();
     const op = buildOp({ method: "PUT", idempotencyKey: "k", body: "1" }, () => "n");
     const write = { item, value: "1", op, condition: { kind: "none" } } as const;
     const probe = () => probeWrite(postgres, write, { timeoutMs: 10_000, expiresAtMs: 0 });
@@ -102,7 +103,12 @@ describe("the operation IDs of an item", () => {
       for (let n = 0; n < UNEXPIRED_WRITES_MAX; n += 1)
         await written(item, { ...copy, expiresInMs: 13_000 });
     }
-    expect(await probe()).toMatchObject({ kind: "refused", mayHaveForgotten: true });
+    await setBack(item, 5_000);
+    // The oldest remaining write expired 5 s ago, plus the time that this test has taken.
+    const remembersMs = expect.toSatisfy(
+      (ms) => ms >= 5_000 && ms <= 5_000 + Date.now() - startedAtMs,
+    );
+    expect(await probe()).toMatchObject({ kind: "refused", mayHaveForgotten: true, remembersMs });
     await setBack(item, IDEMPOTENCY_TTL_MS);
     expect(await probe()).toMatchObject({ kind: "refused", mayHaveForgotten: false });
   });

@@ -1,23 +1,25 @@
 /**
  * @module
- * Late retries: writes that are sent again after the deadline of an attempt that may have been applied. A busy key may
+ * Late retries: writes that may arrive after the deadline of an attempt that may have been applied. A busy key may
  * have forgotten that attempt, so the write is preceded by a probe: the same operation, with a condition that cannot hold.
  *
  * - If the store remembers an applied attempt, the probe gets its result.
  * - If the store has evicted nothing in the last minute, no attempt was applied, and the write goes ahead.
- * - Otherwise the outcome is unknown, and nothing is written.
+ * - Otherwise nothing is written, and the response says how far back the store remembers. Only the caller can compare
+ *   that with its attempt's age, because only it sees how long the retry was in transit (`shared/client/retry-window.ts`).
  */
 import * as z from "zod";
-import type { RecordWrite } from "../../../shared/protocols/records/write-types.ts";
+import { PROBE_VERSION } from "../../../shared/protocols/records/write-conditions.ts";
+import type { RecordWrite, Retention } from "../../../shared/protocols/records/write-types.ts";
 import type { Call } from "../endpoint.ts";
 import { badHeader } from "../problems/common-problems.ts";
 import type { ErrorReply } from "../problems/problem.ts";
-import { rejectKey } from "./problems.ts";
+import { proofOfNoWrite, rejectKey } from "./problems.ts";
 
 export const LateRetryQuery = z.strictObject({
   lateRetry: z.literal("true").optional().meta({
     description:
-      "Marks a retry that is sent after the deadline of an attempt with an unknown outcome, and within a minute of that attempt. Needs the same Idempotency-Key. If a busy key may have forgotten the attempt, nothing is written, and the outcome stays `unknown`. The library sets this on its own retries",
+      "Marks a retry that may arrive after the deadline of an attempt with an unknown outcome, and within a minute of that attempt. Needs the same Idempotency-Key. If a busy key may have forgotten the attempt, nothing is written, and the outcome stays `unknown` unless `remembersMs` covers the attempt. The library sets this on its own retries",
   }),
 });
 
@@ -25,15 +27,11 @@ export type RetriedCall<Params = unknown> = Call<Params, z.output<typeof LateRet
 
 type Write = Pick<RecordWrite, "op" | "condition">;
 
-interface WriteResult {
+interface WriteResult extends Retention {
   readonly kind: string;
-  readonly mayHaveForgotten?: boolean;
   /** With `ambiguous`: the rejection that followed a lost response. */
   readonly rejection?: WriteResult;
 }
-
-/** No store issues this version. It sorts after all others, so the quorum never takes it for an outdated one. */
-const IMPOSSIBLE_VERSION = "~";
 
 /** Sends a write. If it is a late retry, sends its probe first. */
 export async function writeUnlessForgotten<Result extends WriteResult>(
@@ -45,16 +43,17 @@ export async function writeUnlessForgotten<Result extends WriteResult>(
   if (write.op.body === "") return missingIdempotencyKey();
   const probed = await send(buildProbe(call, write), true);
   // A probe cannot be applied, so its rejection is never ambiguous.
-  const { kind, mayHaveForgotten } = probed.rejection ?? probed;
-  if (kind !== "refused") return probed;
-  return mayHaveForgotten ? rejectKey("retry_too_late") : await send(write, false);
+  const rejection = probed.rejection ?? probed;
+  if (rejection.kind !== "refused") return probed;
+  if (!rejection.mayHaveForgotten) return await send(write, false);
+  return rejectKey("retry_too_late", { members: proofOfNoWrite(call, rejection) });
 }
 
 export function buildProbe({ deps }: Call, { op }: Pick<Write, "op">): Write {
   // Each probe needs its own condition suffix. Otherwise it would get the stored rejection of an earlier probe, and
   // overlook a write that was applied in between.
   const nonce = `.${deps.newId()}`;
-  return { op: { ...op, nonce }, condition: { kind: "version", version: IMPOSSIBLE_VERSION } };
+  return { op: { ...op, nonce }, condition: { kind: "version", version: PROBE_VERSION } };
 }
 
 export function missingIdempotencyKey(): ErrorReply {

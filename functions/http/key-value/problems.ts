@@ -1,4 +1,10 @@
-import { FENCES_MAX, OPS_MAX } from "../../../shared/protocols/records/write-conditions.ts";
+import { RESULT_MARGIN_MS } from "../../../shared/kernel/idempotency.ts";
+import {
+  DEDUP_WINDOW_MS,
+  FENCES_MAX,
+  OPS_MAX,
+} from "../../../shared/protocols/records/write-conditions.ts";
+import type { Retention } from "../../../shared/protocols/records/write-types.ts";
 import type { Call } from "../endpoint.ts";
 import { defineProblems } from "../problems/problem.ts";
 
@@ -56,14 +62,17 @@ export const rejectKey = defineProblems({
 });
 
 /**
- * Builds the `neverApplied` member of a 412, which confirms that no request with this Idempotency-Key was applied in
- * the last minute. It settles the outcome for a caller whose earlier attempt got no response.
+ * Builds the members of a rejection that settle the outcome for a caller whose earlier attempt got no response. They
+ * confirm that no request with this Idempotency-Key was applied in the last minute or, on a busy key, in the last
+ * `remembersMs`.
  */
-export function neverApplied(
+export function proofOfNoWrite(
   call: Pick<Call, "header">,
-  { mayHaveForgotten }: { readonly mayHaveForgotten?: boolean },
-): { readonly neverApplied?: true } {
-  return call.header("Idempotency-Key") === undefined || mayHaveForgotten
-    ? {}
-    : { neverApplied: true };
+  { mayHaveForgotten, remembersMs = 0 }: Retention,
+): { readonly neverApplied?: true; readonly remembersMs?: number } {
+  if (call.header("Idempotency-Key") === undefined) return {};
+  if (!mayHaveForgotten) return { neverApplied: true };
+  // The span was measured by one clock, but another may have timed the writes, as before a failover.
+  const certainMs = Math.floor(Math.min(remembersMs, DEDUP_WINDOW_MS) - RESULT_MARGIN_MS);
+  return certainMs > 0 ? { remembersMs: certainMs } : {};
 }

@@ -29,7 +29,7 @@ import { inertHeaders } from "./content-security.ts";
 import { parseContentType } from "./content-type.ts";
 import { EXPIRES_IN_HEADER } from "./expiry.ts";
 import { type RetriedCall, writeUnlessForgotten } from "./late-retry.ts";
-import { neverApplied, rejectKey } from "./problems.ts";
+import { proofOfNoWrite, rejectKey } from "./problems.ts";
 import type { keyValueSpecs } from "./schema.ts";
 
 /**
@@ -171,7 +171,7 @@ function writeReply(call: Call, outcome: WriteOutcome) {
     case "deleted":
       return empty(204);
     case "refused":
-      return preconditionFailed(call, "key", outcome.version, neverApplied(call, outcome));
+      return preconditionFailed(call, "key", outcome.version, proofOfNoWrite(call, outcome));
     case "mismatch":
       return idempotencyMismatch();
     case "stale_fence":

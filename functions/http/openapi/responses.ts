@@ -33,6 +33,10 @@ export const ProblemSchema = z
       description:
         "For a failed condition or increment: no request with this Idempotency-Key was applied in the last minute",
     }),
+    remembersMs: z.int().optional().meta({
+      description:
+        "With `retry_too_late`, or in place of `neverApplied` on a busy key: no request with this Idempotency-Key was applied in this many milliseconds. If you sent your first attempt more recently than that, counted up to the arrival of this response, it was not applied",
+    }),
     retryAfterMs: z
       .int()
       .optional()

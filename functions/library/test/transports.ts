@@ -4,6 +4,7 @@
  */
 import { env, waitUntil } from "cloudflare:workers";
 import { inject } from "vitest";
+import type { Fetch } from "../../../shared/client/abortable.ts";
 import { createClient } from "../../../shared/client/index.ts";
 import { inOtherIsolate } from "../../../shared/testing/other-isolate.ts";
 import service from "../../index.ts";
@@ -20,10 +21,15 @@ export const TRANSPORTS = {
   "over HTTP": (own: object = env): Kv => clientOf(own),
 };
 
-export function clientOf(own: object = env) {
-  const fetch = async (url: string, init: RequestInit) =>
+export function clientOf(own: object = env, link = (deliver: Fetch) => deliver) {
+  const deliver = async (url: string, init: RequestInit) =>
     await service.fetch(new Request(url, init) as never, own as never, CONTEXT);
-  return createClient({ url: "http://x", key: inject("apiKey"), fetch, deadlineMs: DEADLINE_MS });
+  return createClient({
+    url: "http://x",
+    key: inject("apiKey"),
+    fetch: link(deliver),
+    deadlineMs: DEADLINE_MS,
+  });
 }
 
 /** An `env` whose requests to Redis name this client. It has its own outage record. */

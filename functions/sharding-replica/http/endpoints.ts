@@ -4,7 +4,6 @@
  */
 
 import type { EndpointSpec } from "../../http/endpoint.ts";
-import { LateRetryQuery } from "../../http/key-value/late-retry.ts";
 import { ListReply, MgetBody, MgetReply } from "../../http/key-value/mget-and-list-schema.ts";
 import { keyValueSpecs } from "../../http/key-value/schema.ts";
 import { PAGE_END_DESCRIPTION } from "../../http/key-value/skip-empty-pages.ts";
@@ -19,6 +18,7 @@ import {
   MigrationParams,
   MigrationReply,
   MsetBody,
+  MsetQuery,
   MsetReply,
   ReadQuery,
   ShardBody,
@@ -110,7 +110,7 @@ export const MSET = {
   scope: "write",
   mutates: true,
   headers: [SESSION_HEADER, IDEMPOTENCY_KEY],
-  query: LateRetryQuery,
+  query: MsetQuery,
   body: MsetBody,
   example: {
     items: [{ key: "docs-example", valueBase64: "SGVsbG8=", contentType: "text/plain" }],

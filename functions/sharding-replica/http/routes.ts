@@ -7,7 +7,7 @@ import { tenantKey } from "../../../shared/redis/keys.ts";
 import { type Call, endpoint, withErrorHandler } from "../../http/endpoint.ts";
 import { buildProbe, missingIdempotencyKey } from "../../http/key-value/late-retry.ts";
 import { describeKeyFailure, fitIntoResponse } from "../../http/key-value/mget-and-list-schema.ts";
-import { rejectKey } from "../../http/key-value/problems.ts";
+import { proofOfNoWrite, rejectKey } from "../../http/key-value/problems.ts";
 import { type ScanResult, skipEmptyPages } from "../../http/key-value/skip-empty-pages.ts";
 import { notifyWatchers, watchedKeyRoutes } from "../../http/key-value/watch.ts";
 import type { ErrorReply } from "../../http/problems/problem.ts";
@@ -127,7 +127,7 @@ export const shardingReplicaRoutes = withErrorHandler(explainDataLost, [
       ttlMs,
     }));
     const callersKey = call.header("Idempotency-Key");
-    const { lateRetry } = call.query;
+    const { lateRetry, notApplied } = call.query;
     if (lateRetry && callersKey === undefined) return missingIdempotencyKey();
     // A caller may reuse this Idempotency-Key for a single write to one of these keys, which is a different operation.
     // The prefix keeps the two apart, because a caller's key cannot contain a space.
@@ -136,13 +136,23 @@ export const shardingReplicaRoutes = withErrorHandler(explainDataLost, [
     const op = await buildOpAsync({ method: "PUT", idempotencyKey, body }, call.deps.newId);
     const request = { writes, op, condition: { kind: "none" } } as const;
     const pendingWrites = lateRetry
-      ? retryAll(context, session, request, buildProbe(call, request))
+      ? retryAll(context, session, request, {
+          probe: buildProbe(call, request),
+          notApplied: notApplied?.split(",").map(Number) ?? [],
+        })
       : writeAll(context, session, request);
     const written = await notifyWatchers(call, items, pendingWrites);
     setSessionHeaders(call, session, servedBy([...written.values()]));
     const toItem = ({ key }: { key: string }, index: number) => {
-      const item = toWrittenItem(key, written.get(writes[index]?.member ?? ""));
-      return lateRetry && item.status === 503 ? { ...item, outcome: "unknown" as const } : item;
+      const result = written.get(writes[index]?.member ?? "");
+      const item = toWrittenItem(key, result);
+      if (!lateRetry || item.status !== 503) return item;
+      const isBusy = result?.kind === "decided" && result.written.kind === "refused";
+      return {
+        ...item,
+        outcome: "unknown" as const,
+        ...(isBusy && proofOfNoWrite(call, result.written)),
+      };
     };
     const failedKey = findFailedKey(call, [...written.values()]);
     return { ...json({ items: items.map(toItem) }, 200), failedKey };

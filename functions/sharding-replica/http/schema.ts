@@ -4,6 +4,7 @@
  */
 import * as z from "zod";
 import { TtlMs } from "../../http/key-value/expiry.ts";
+import { LateRetryQuery } from "../../http/key-value/late-retry.ts";
 import { ListQuery } from "../../http/key-value/mget-and-list-schema.ts";
 import { ContentType, Key, ValueBase64, Version } from "../../http/key-value/schema.ts";
 import { implicitConstraint } from "../../http/openapi/implicit-constraint.ts";
@@ -39,6 +40,17 @@ export const MsetBody = z.strictObject({
     .meta(implicitConstraint({ uniqueItems: true })),
 });
 
+export const MsetQuery = LateRetryQuery.extend({
+  notApplied: z
+    .string()
+    .regex(/^\d{1,2}(,\d{1,2}){0,99}$/, "must be item positions from 0 to 99, separated by commas")
+    .optional()
+    .meta({
+      description:
+        "With `lateRetry`: the items whose `remembersMs` has just ruled out an earlier write, as comma-separated positions from 0. They are written even if their keys are busy. The library sets this on its own retries",
+    }),
+});
+
 export const MsetReply = z.object({
   items: z.array(
     z.object({
@@ -46,6 +58,10 @@ export const MsetReply = z.object({
       status: z.union([z.literal(200), z.literal(201), z.literal(422), z.literal(503)]),
       version: Version.optional(),
       outcome: z.enum(["not_applied", "unknown"]).optional(),
+      remembersMs: z.int().optional().meta({
+        description:
+          "For a busy key with `lateRetry`: no request with this Idempotency-Key was applied in this many milliseconds. If you sent your first attempt more recently than that, counted up to the arrival of this response, it was not applied",
+      }),
     }),
   ),
 });

@@ -9,7 +9,7 @@ import type { RedisReply } from "../../redis/port.ts";
 import { expired, integer, list, MalformedReply, text } from "../../redis/reply.ts";
 import conditionsSource from "./write-conditions.lua";
 import { type ConditionalWrite, retentionMs } from "./write-conditions.ts";
-import type { RecordWritten } from "./write-types.ts";
+import type { RecordWritten, Retention } from "./write-types.ts";
 
 /** Prepends `clock.lua` and `write-conditions.lua` to a script, for `defineScript`. */
 export function conditionalScript(source: string): string {
@@ -42,7 +42,7 @@ export function decodeConditionReply(reply: RedisReply): RecordWritten | Expired
         kind,
         version: decodeVersion(fields[0]),
         isReplayed: false,
-        ...decodeForgotten(fields[1]),
+        ...decodeRetention(fields[1]),
       };
     case "result": {
       const written = decodeResult(
@@ -50,7 +50,7 @@ export function decodeConditionReply(reply: RedisReply): RecordWritten | Expired
         decodeVersion(fields[1]),
         integer(fields[2]) === 1,
       );
-      return written.kind === "refused" ? { ...written, ...decodeForgotten(fields[3]) } : written;
+      return written.kind === "refused" ? { ...written, ...decodeRetention(fields[3]) } : written;
     }
     default:
       return null;
@@ -64,8 +64,9 @@ function decodeResult(effect: string, version: string | null, isReplayed: boolea
   return { kind: "written", version, isCreated: effect === "created", isReplayed };
 }
 
-function decodeForgotten(reply: RedisReply | undefined): { readonly mayHaveForgotten?: true } {
-  return integer(reply) === 1 ? { mayHaveForgotten: true } : {};
+function decodeRetention(reply: RedisReply | undefined): Retention {
+  const remembersMs = integer(reply);
+  return remembersMs < 0 ? {} : { mayHaveForgotten: true, remembersMs };
 }
 
 function decodeVersion(reply: RedisReply | undefined): string | null {

@@ -13,8 +13,8 @@
 -- evaluate_write(version or false, ops or false) returns nil and the operations to save if the write should be applied.
 -- Otherwise it returns a reply: { 'expired', now }, { 'result', effect, version, replayed }, { 'mismatch' },
 -- { 'too_many_ops' }, { 'stale_fence', highest }, { 'too_many_fences' }, or { 'refused', version } together with the
--- operations to save. 'result' and 'refused' end with 1 if a write from the last minute may have been evicted from
--- `ops`, else 0.
+-- operations to save. 'result' and 'refused' end with -1 if no write from the last minute has been evicted from `ops`.
+-- If one may have been, they end with the number of milliseconds for which that is ruled out.
 --
 -- append_operation(ops, effect, version) returns the operations to save, with this one added.
 --
@@ -29,10 +29,11 @@ local operation_nonce = ARGV[5]
 local condition = ARGV[6]
 local expected_version = ARGV[7]
 
--- write-conditions.ts explains these limits.
+-- write-conditions.ts explains these constants.
 local OPS_MAX = 256
 local DEDUP_ENTRIES_MAX = 64
 local FENCES_MAX = 4
+local PROBE_VERSION = '~'
 
 local now = now_ms()
 
@@ -59,15 +60,17 @@ local function evaluate_write(version, ops)
   local active_count = 0
   local rejection_count = 0
   local keyed_count = 0
+  local oldest_until_ms = now + 60000
   local replay = nil
   local evictable = {}
   local fence_count = 0
   local own_fence_index = nil
   local highest_fence = 0
-  for op, id, body, nonce, until_ms, effect, recorded_value in
+  for op, id, body, nonce, until_text, effect, recorded_value in
     string.gmatch(ops or '', '(([^,;]*),([^,;]*),([^,;]*),([^,;]*),([^,;]*),([^,;]*);)')
   do
-    local is_live = tonumber(until_ms) >= now
+    local until_ms = tonumber(until_text)
+    local is_live = until_ms >= now
     if is_live or (body == '' and until_ms + 59000 >= now) then
       recent_count = recent_count + 1
     end
@@ -84,6 +87,9 @@ local function evaluate_write(version, ops)
       live[live_count] = op
       if body ~= '' then
         keyed_count = keyed_count + 1
+        if until_ms < oldest_until_ms then
+          oldest_until_ms = until_ms
+        end
       end
       -- An older write with an idempotency key can be evicted: no duplicate is still in flight, so only its caller
       -- could resend it.
@@ -102,15 +108,18 @@ local function evaluate_write(version, ops)
       end
     end
   end
-  local may_have_forgotten = recent_count >= DEDUP_ENTRIES_MAX - 1 and 1 or 0
+  local remembers_ms = recent_count >= DEDUP_ENTRIES_MAX - 1 and now + 60000 - oldest_until_ms or -1
   if replay then
-    replay[5] = may_have_forgotten
+    replay[5] = remembers_ms
     return replay
   end
   if now > expires_at_ms then
     return { 'expired', now }
   end
-  for i = 1, math.min(keyed_count - (DEDUP_ENTRIES_MAX - 1), #evictable) do
+  -- A probe neither evicts other writes nor joins them, because the next probe relies on the oldest.
+  local is_probe = expected_version == PROBE_VERSION
+  local excess = is_probe and 0 or keyed_count - (DEDUP_ENTRIES_MAX - 1)
+  for i = 1, math.min(excess, #evictable) do
     live[evictable[i]] = ''
   end
   local used = is_met and active_count or rejection_count
@@ -134,5 +143,9 @@ local function evaluate_write(version, ops)
     end
     return nil, table.concat(live) .. lock .. ',,,9007199254740991,fenced,' .. fence .. ';'
   end
-  return { 'refused', version or '', may_have_forgotten }, append_operation(table.concat(live), 'refused', version)
+  local retained = table.concat(live)
+  if not is_probe or live_count == 0 then
+    retained = append_operation(retained, 'refused', version)
+  end
+  return { 'refused', version or '', remembers_ms }, retained
 end

@@ -12,9 +12,10 @@ import {
   knownOp,
   OPS_MAX,
   opsText,
+  PROBE_VERSION,
   parseOps,
 } from "./write-conditions.ts";
-import type { Precondition } from "./write-types.ts";
+import type { Precondition, Retention } from "./write-types.ts";
 
 /** The simplest use of `write-conditions.lua`: a record with a version and no value. */
 const WRITE = `#!lua flags=allow-key-locking
@@ -89,6 +90,7 @@ describe("the write conditions in Redis", () => {
           { kind: "absent" },
           { kind: "version", version: model.version ?? "v0" },
           { kind: "version", version: "v1" },
+          { kind: "version", version: PROBE_VERSION },
         );
         const fence = { lock: `s/${pick("a", "a", "b", "c", "d", "e")}`, number: pick(8, 9, 10) };
         const condition = random() < 0.3 ? { ...wanted, fence } : wanted;
@@ -171,10 +173,41 @@ describe("the write conditions in Redis", () => {
       { kind: "written" },
       { kind: "refused", version: expect.any(String), isReplayed: false },
     ];
-    const doubtful = { ...certain, mayHaveForgotten: true };
+    const doubtful = { ...certain, mayHaveForgotten: true, remembersMs: 3_000 };
     expect(retriedAfter(10, "b")).toEqual([expect.objectContaining(replayed), certain]);
     expect(retriedAfter(100, "")[0]).toMatchObject(replayed);
     expect(retriedAfter(100, "b")).toEqual([doubtful, doubtful]);
+  });
+
+  it("never claim to remember as far back as a write that they have evicted", ({ expect }) => {
+    const random = seededRandom(7);
+    const model: Model = { version: null, ops: [] };
+    const arrivals = new Map<string, number>();
+    let [nowMs, longestMs] = [0, 0];
+    const send = (id: string, condition: Precondition) => {
+      const expiresAtMs = nowMs + 10_000 * random() ** 3;
+      return modelled(
+        model,
+        { op: { id, body: "b", nonce: "n" }, condition, expiresAtMs },
+        id,
+        nowMs,
+      );
+    };
+    for (let index = 0; index < 500; index += 1) {
+      nowMs += 300 * random() ** 2;
+      send(`${index}`, { kind: "none" });
+      arrivals.set(`${index}`, nowMs);
+      const remembered = new Set(model.ops.map(({ id }) => id));
+      const [, evictedMs = -60_000] = [...arrivals].findLast(([id]) => !remembered.has(id)) ?? [];
+      const { remembersMs = 60_000 } = send("probe", {
+        kind: "version",
+        version: PROBE_VERSION,
+      }) as Retention;
+      expect(remembersMs).toBeLessThanOrEqual(nowMs - evictedMs);
+      expect(model.ops.map(({ id }) => id)).toEqual([...remembered]);
+      if (evictedMs > 0) longestMs = Math.max(longestMs, remembersMs);
+    }
+    expect(longestMs).toBeGreaterThan(5_000);
   });
 
   // Earlier versions evicted a write to make room for any other, even for one without an Idempotency-Key.
@@ -201,7 +234,7 @@ describe("the write conditions in Redis", () => {
       ];
       const rejection = { kind: "refused", version: "v", isReplayed: false };
       expect(replies).toEqual(
-        Array(2).fill({ ...rejection, ...(isBusy && { mayHaveForgotten: true }) }),
+        Array(2).fill({ ...rejection, ...(isBusy && { mayHaveForgotten: true, remembersMs: 0 }) }),
       );
     },
   );

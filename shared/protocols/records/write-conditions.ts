@@ -19,14 +19,15 @@
  *    capacity for applied writes.
  * 5. A write that can no longer be in flight, but that its caller could still retry, is remembered for a minute, unless
  *    newer such writes need the space. As long as none has been evicted, a rejection proves that no earlier attempt was
- *    applied.
+ *    applied. Otherwise it proves that only for attempts within `remembersMs`: a write that had expired before another
+ *    arrived is evicted first, so while it remains, the other does too.
  * 6. A record remembers the highest fencing token of each lock under which it was written, even after it was deleted. A
  *    write with a lower token of that lock changes nothing. The tokens are stored among the remembered writes, so they
  *    are copied wherever the record is copied.
  */
 import type { Expired } from "../../kernel/attempts.ts";
 import { RESULT_MARGIN_MS } from "../../kernel/idempotency.ts";
-import type { Fence, Op, Precondition, RecordWritten } from "./write-types.ts";
+import type { Fence, Op, Precondition, RecordWritten, Retention } from "./write-types.ts";
 
 export const OPS_MAX = 256;
 
@@ -41,6 +42,12 @@ export const DEDUP_ENTRIES_MAX = 64;
  * `Retry-After`.
  */
 export const DEDUP_WINDOW_MS = 60_000;
+
+/**
+ * The version that the probe of a retry expects. No store issues it. It sorts after all others, so the quorum never
+ * takes it for an outdated one.
+ */
+export const PROBE_VERSION = "~";
 
 /** How many locks can guard one record. */
 export const FENCES_MAX = 4;
@@ -88,21 +95,18 @@ export function evaluateWrite(
   nowMs: number,
 ): WriteDecision {
   const unexpired = ops.filter(({ untilMs }) => untilMs >= nowMs);
-  // Whether an earlier attempt of this write may have been evicted. All writes of the last minute count, because earlier
-  // versions evicted entries to make room for any kind of write.
-  const recent = ops.filter((op) => op.untilMs - retentionMs(op) + DEDUP_WINDOW_MS >= nowMs);
-  const evictionFlag =
-    recent.length >= DEDUP_ENTRIES_MAX - 1 ? ({ mayHaveForgotten: true } as const) : {};
   const rememberedOp = unexpired.find((op) => isReplay(op, write.op));
   if (rememberedOp !== undefined) {
     const written = replayResult(rememberedOp, write.op);
     return {
       kind: "answered",
-      written: written.kind === "refused" ? { ...written, ...evictionFlag } : written,
+      written: written.kind === "refused" ? { ...written, ...retentionOf(ops, nowMs) } : written,
     };
   }
   if (nowMs > write.expiresAtMs) return { kind: "expired", storeNowMs: nowMs };
-  const evictable = evictableOps(unexpired, nowMs);
+  // A probe neither evicts other writes nor joins them, because the next probe relies on the oldest.
+  const isProbe = write.condition.kind === "version" && write.condition.version === PROBE_VERSION;
+  const evictable = evictableOps(isProbe ? [] : unexpired, nowMs);
   const live = evictable.size === 0 ? unexpired : unexpired.filter((op) => !evictable.has(op));
   const isAccepted = isConditionMet(write.condition, version);
   const inFlightOps = live.filter((op) => !isNoLongerInFlight(op, nowMs));
@@ -115,8 +119,27 @@ export function evaluateWrite(
   if (isAccepted) {
     return { kind: "accepted", ops: fence === undefined ? live : withFence(live, fence) };
   }
-  const written = { kind: "refused", version, isReplayed: false, ...evictionFlag } as const;
+  const written = {
+    kind: "refused",
+    version,
+    isReplayed: false,
+    ...retentionOf(ops, nowMs),
+  } as const;
+  if (isProbe && live.length > 0) return { kind: "refused", written, ops: live };
   return { kind: "refused", written, ops: [...live, knownOp(write, "refused", version)] };
+}
+
+function retentionOf(ops: readonly KnownOp[], nowMs: number): Retention {
+  // All writes of the last minute count, because earlier versions evicted entries to make room for any kind of write.
+  const recent = ops.filter((op) => sinceExpiryMs(op, nowMs) <= DEDUP_WINDOW_MS);
+  if (recent.length < DEDUP_ENTRIES_MAX - 1) return {};
+  const agesMs = recent.filter(({ body }) => body !== "").map((op) => sinceExpiryMs(op, nowMs));
+  return { mayHaveForgotten: true, remembersMs: Math.max(0, ...agesMs) };
+}
+
+/** How long ago a remembered write expired. Negative if it has not expired yet. */
+export function sinceExpiryMs(op: KnownOp, nowMs: number): number {
+  return nowMs - (op.untilMs - retentionMs(op));
 }
 
 /** Whether this write is a replay of the remembered write, and therefore gets its result. */

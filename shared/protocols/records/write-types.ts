@@ -57,6 +57,17 @@ export interface RecordWrite {
   readonly condition: Precondition;
 }
 
+/** With a rejection: what the store can tell about earlier attempts of the write, none of which it remembers applying. */
+export interface Retention {
+  /** There have been so many writes in the last minute that an attempt may have been applied and then evicted. */
+  readonly mayHaveForgotten?: boolean;
+  /**
+   * With `mayHaveForgotten`: no write that arrived less than this long ago has been evicted. A Durable Object of 0.11.0
+   * omits it.
+   */
+  readonly remembersMs?: number;
+}
+
 /** The result of a write. `isReplayed`: this is the result of an earlier request with the same id. */
 export type RecordWritten =
   | {
@@ -67,16 +78,11 @@ export type RecordWritten =
     }
   | { readonly kind: "deleted"; readonly isReplayed: boolean }
   /** The condition does not hold. `version` is the record's current version, or null if the record does not exist. */
-  | {
+  | ({
       readonly kind: "refused";
       readonly version: string | null;
       readonly isReplayed: boolean;
-      /**
-       * The record has had so many writes in the last minute that an earlier attempt of this write may have been
-       * applied and then forgotten.
-       */
-      readonly mayHaveForgotten?: boolean;
-    }
+    } & Retention)
   /** An earlier write with the same ID had a different body. */
   | { readonly kind: "mismatch" }
   /** The record already remembers `OPS_MAX` writes whose duplicates could still arrive. */

@@ -70,6 +70,36 @@ function stallingLink() {
   return { fetch, applied: applied.promise, release: released.resolve };
 }
 
+/** Drops the response to the first write. Its retries stay in transit until `release`, even if they time out. */
+function delayingLink() {
+  const [applied, released] = [deferred(), deferred()];
+  const retries: Promise<Response>[] = [];
+  let isApplied = false;
+  const fetch: Fetch = async (url, init) => {
+    if (isApplied) {
+      const retry = released.promise.then(() => deliver(url, { ...init, signal: null }));
+      retries.push(retry);
+      return await retry;
+    }
+    const response = await deliver(url, init);
+    if (!response.ok) return response;
+    isApplied = true;
+    applied.resolve();
+    throw new TypeError("fetch failed");
+  };
+  const release = async () => {
+    released.resolve();
+    await Promise.all(retries);
+  };
+  return { fetch, applied: applied.promise, release };
+}
+
+const HELD_WRITES = [
+  ...HELD_KINDS.map((kind) => [kind, stallingLink] as const),
+  ["set", delayingLink],
+  ["delete", delayingLink],
+] as const;
+
 /** Runs operations on a key, and records them. */
 function createRecorder(key: string) {
   let ticks = 0;
@@ -153,9 +183,9 @@ it.for(["store", "ring", "quorum", "shards", "items"] as const)(
     const prepareFor = (kind: string) => run(direct, kind === "create" ? "delete" : "set");
 
     const held = [];
-    for (const kind of HELD_KINDS) {
+    for (const [kind, createLink] of HELD_WRITES) {
       expect(await prepareFor(kind)).toBe("done");
-      const link = stallingLink();
+      const link = createLink();
       held.push({ kind, link, outcome: run(open(link.fetch), kind) });
       await link.applied;
       await run(direct, "read");
@@ -184,7 +214,7 @@ it.for(["store", "ring", "quorum", "shards", "items"] as const)(
     for (const { kind, link, outcome } of held) {
       await prepareFor(kind);
       expect(await Promise.race([outcome, "pending"])).toBe("pending");
-      link.release();
+      await link.release();
       await outcome;
       await run(direct, "read");
     }

@@ -118,11 +118,14 @@ describe("a late retry of an increment or a batch", () => {
     await fillStore(store);
     expect(await retryBoth(store)).toMatchObject([TOO_LATE, TOO_LATE]);
 
-    // The library marks its own retry, here after a first attempt that never reaches the store.
+    // The library marks its own retry, here after a first attempt that never reaches the store. Like an object of
+    // 0.11.0, this one does not say how far back it remembers.
     let firstCallAtMs: number | undefined;
-    const env = intercepted((method, send) => {
+    const env = intercepted(async (method, send) => {
       firstCallAtMs ??= Date.now();
-      return Date.now() - firstCallAtMs < 2_400 ? new Promise(() => {}) : send(method);
+      if (Date.now() - firstCallAtMs < 2_400) await new Promise(() => {});
+      const reply = (await send(method)) as { answer: object };
+      return { ...reply, answer: { ...reply.answer, remembersMs: undefined } };
     });
     await expect(TRANSPORTS["in a Worker"](env).store(store).increment("n")).rejects.toMatchObject(
       TOO_LATE,
