@@ -3,7 +3,7 @@
  * Generates `llms.txt`: the library on one page. The types come from the library's source, the rules from
  * `docs/concepts.md`, and the examples from `llms-app.txt` and the patterns' pages. Tests compile and run all of them.
  */
-import { readFileSync } from "node:fs";
+import { globSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import type { PATTERNS } from "../../shared/patterns.ts";
 import { ROOT } from "../command-support/install-location.ts";
@@ -165,14 +165,22 @@ The package includes these pages. A running service describes its HTTP API at \`
 - [Getting started](docs/getting-started.md): installation, secrets and Durable Objects
 - [Concepts](${CONCEPTS}): failures, batching, tenants, names and lists
 - [API reference](docs/api.md): an index of the functions, methods, options and errors
-- [Recipes](docs/recipes.md): logins, deleting an account, plans, an outbox, delayed jobs and weekly prizes
-- [Frameworks](docs/frameworks.md): SvelteKit, Next.js, Astro, React Router and Nuxt
+- Recipes: ${linkPages("docs/recipes")}
+- [Frameworks](docs/frameworks.md): ${linkPages("docs/frameworks")}
 - [Tests](docs/testing.md): your Worker under Vitest
 - [Key-value methods](docs/key-value.md): conditions, expiry, bytes and limits
 - [Data modeling](docs/data-modeling.md): compound keys, indexes, pages and transfers in a store
 - [Moving from Workers KV](docs/workers-kv.md): a store as a \`KVNamespace\`
 - [The shop](examples/shop/README.md): a complete app
 `;
+}
+
+/** Links to each page of a folder by its title. */
+function linkPages(folder: string): string {
+  return globSync(`${folder}/*.md`, { cwd: ROOT })
+    .sort()
+    .map((path) => `[${requireMatch(/(?<=^# ).*/.exec(read(path)), `title of ${path}`)}](${path})`)
+    .join(", ");
 }
 
 /** Extracts a section's heading and prose, without the examples and their test directives. */

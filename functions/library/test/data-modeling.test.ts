@@ -19,7 +19,7 @@ beforeAll(async () => {
   const forum = readExamples("data-modeling.md")
     .join("\n")
     .match(/^(?:import|const key) [^\n]*|^(?:async )?function .*?^}/gms);
-  const live = readExamples("recipes.md").find((code) => code.includes("class Viewers"));
+  const [live] = readExamples("recipes/live-updates.md");
   const source = `${forum?.join("\n")}
     ${live?.replace("export default", "const app =").replace(/^import { patterns }.*/m, "")}
     const values = async (db, kind) => (await db.list({ prefix: key(kind) })).items.map(({ value }) => value);

@@ -1,4 +1,4 @@
-/** @module Runs the recipe "Delete an account" of `docs/recipes.md` in workerd. */
+/** @module Runs the recipe of `docs/recipes/delete-account.md` in workerd. */
 import { readFileSync } from "node:fs";
 import { transform } from "esbuild";
 import type { Miniflare } from "miniflare";
@@ -57,8 +57,11 @@ const [EVERYTHING, NOTHING] = [true, false].map((exists) => Array(7).fill(exists
 let worker: Miniflare;
 
 beforeAll(async () => {
-  const page = readFileSync(new URL("../../../docs/recipes.md", import.meta.url), "utf8");
-  const recipe = parseExamples(page).find(({ code }) => code.includes("deleteAccount"))?.code ?? "";
+  const page = readFileSync(
+    new URL("../../../docs/recipes/delete-account.md", import.meta.url),
+    "utf8",
+  );
+  const recipe = parseExamples(page)[0]?.code ?? "";
   const source = recipe.replace("edge-kv-patterns", "../index.ts").replace("export ", "") + APP;
   const { code } = await transform(source, { loader: "ts" });
   const classes = ["RingCoordinator", "SstableStore", "StreamMonitor"];

@@ -399,10 +399,9 @@ describe("the README's example", () => {
   });
 });
 
-/** The example of docs/recipes.md that contains `text`. */
-async function recipeWith(text: string): Promise<string> {
-  const recipes = await readCodeBlocks("docs/recipes.md");
-  return recipes.find((code) => code.includes(text)) ?? "";
+async function readRecipe(page: string): Promise<string> {
+  const blocks = await readCodeBlocks(`docs/recipes/${page}`);
+  return blocks.find((code) => code.includes("export default")) ?? "";
 }
 
 describe("the recipe for a cron job, without any secret", () => {
@@ -422,7 +421,7 @@ describe("the recipe for a cron job, without any secret", () => {
     };`;
 
   it("runs once for duplicate triggers, and catches up after a failure", async ({ expect }) => {
-    const code = `// @ts-nocheck\n${APP}\n${await recipeWith("async scheduled(")}`;
+    const code = `// @ts-nocheck\n${APP}\n${await readRecipe("cron-job.md")}`;
     await writeFile(join(installed.folder, "cron.ts"), code);
     const origin = await start("cron.ts", {}, ["LockServer", "SstableStore"]);
     const trigger = async (ms: number) => await (await fetch(`${origin}/${ms}`)).json();
@@ -462,7 +461,7 @@ describe("the recipe for a token budget, without any secret", () => {
     ] as const;
     const code = edits.reduce(
       (text, [before, after]) => replaceOrThrow(text, before, after),
-      [MODEL, app, await recipeWith(".reserve(")].join("\n"),
+      [MODEL, app, await readRecipe("token-budget.md")].join("\n"),
     );
     await writeFile(join(installed.folder, "budget.ts"), `// @ts-nocheck\n${code}`);
     const origin = await start("budget.ts", {}, ["LimitCounter"]);

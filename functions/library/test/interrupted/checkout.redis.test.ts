@@ -186,9 +186,7 @@ it("the shop invoices each item once if the visitor changes the cart after a cra
 
 /** An order is stored as its number of pens. The score is negated, so that a repeat with more pens changes nothing. */
 function startRecipe(stepsMax = STEPS_MAX) {
-  const recipe = parseExamples(read("docs/recipes.md")).find(({ code }) =>
-    code.includes("placeOrder"),
-  );
+  const [recipe] = parseExamples(read("docs/recipes/cart.md"));
   return start(
     `${recipe?.code.replace("export default", "const app =")}
     import { env } from "cloudflare:workers";

@@ -1,4 +1,4 @@
-/** The recipes for an outbox and for delayed jobs, as they stand on their page, stopped after each step in turn. There is no Redis. */
+/** The recipes for an outbox and for delayed jobs, as they stand on their pages, stopped after each step in turn. There is no Redis. */
 import { describe, expect, it } from "vitest";
 import { useRecipe } from "./use-recipe.ts";
 
@@ -7,7 +7,7 @@ const HOLD_MS = 10 * MINUTE_MS;
 const DAY_MS = 86_400_000;
 
 describe("Sell limited stock", () => {
-  const { post, state, values, cronAfter } = useRecipe("Sell limited stock");
+  const { post, state, values, cronAfter } = useRecipe("limited-stock.md");
   const openSale = (stock: number) => post(`/set?key=stock&to=${stock}`);
 
   it.for([
@@ -81,7 +81,7 @@ describe("Sell limited stock", () => {
 });
 
 describe("Run a job later", () => {
-  const { post, state, values, cronAfter } = useRecipe("Run a job later");
+  const { post, state, values, cronAfter } = useRecipe("delayed-jobs.md");
   const openConcert = (seats = 5) => post(`/set?key=seats&to=${seats}`);
 
   it("releases a hold once and on time, wherever the Worker dies", async () => {

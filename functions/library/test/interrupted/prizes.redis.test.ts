@@ -24,7 +24,7 @@ const cron = (minutes = 0) => `/cron?at=${DUE_AT + minutes * MINUTE_MS}`;
 const meanwhile = (...paths: string[]) =>
   paths.map((path) => `meanwhile=${encodeURIComponent(path)}`).join("&");
 
-const { post, state, values } = useRecipe("Pay weekly prizes", inject("workerBindings"));
+const { post, state, values } = useRecipe("weekly-prizes.md", inject("workerBindings"));
 
 /** A league with players of its own, and a name that needs `storedName`. */
 function league(id: number) {

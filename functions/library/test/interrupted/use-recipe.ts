@@ -1,4 +1,4 @@
-/** @module Runs a recipe of `docs/recipes.md`, as it stands, in the Worker of `host.ts`. */
+/** @module Runs a recipe of `docs/recipes/`, as it stands, in the Worker of `host.ts`. */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { transform } from "esbuild";
@@ -18,11 +18,8 @@ type State = {
 
 const UNCOMPRESSED_POST = { method: "POST", headers: { "Accept-Encoding": "identity" } };
 
-async function bundleRecipe(heading: string): Promise<string> {
-  const [, section = ""] = readFileSync(join(ROOT, "docs/recipes.md"), "utf8").split(
-    `## ${heading}`,
-  );
-  const recipe = parseExamples(section)[0]
+async function bundleRecipe(page: string): Promise<string> {
+  const recipe = parseExamples(readFileSync(join(ROOT, "docs/recipes", page), "utf8"))[0]
     ?.code.replace("edge-kv-patterns/durable-objects", "../../../../durable-objects/index.ts")
     .replace("edge-kv-patterns", "./host.ts")
     .replace("export default", "const recipe =");
@@ -34,11 +31,11 @@ async function bundleRecipe(heading: string): Promise<string> {
 }
 
 /** Runs the recipe for a file or suite. Each test starts with empty stores. */
-export function useRecipe(heading: string, bindings = {}) {
+export function useRecipe(page: string, bindings = {}) {
   const durableObjects = { SSTABLE_STORE: { className: "SstableStore", useSQLite: true } };
   const miniflare = useStarted(
     async () =>
-      startMiniflare([{ ...moduleWorker(await bundleRecipe(heading)), durableObjects, bindings }]),
+      startMiniflare([{ ...moduleWorker(await bundleRecipe(page)), durableObjects, bindings }]),
     (started) => started.dispose(),
   );
   /** With `?steps=`, returns the name of the last step, or the status if the recipe needed fewer steps. */

@@ -17,7 +17,7 @@ const readExamples = (page: string) =>
 
 async function bundleShop(): Promise<string> {
   const [signIn, payment] = readExamples("docs/recipes/cross-site-forms.md");
-  const cart = readExamples("docs/recipes.md").find((code) => code.includes("/cart/:sku"));
+  const [cart] = readExamples("docs/recipes/cart.md");
   const [, reference] =
     /`onNoSession`:\n\n```ts fragment\n(.*?)```/s.exec(
       readRepositoryFile("docs/api/sessions.md"),

@@ -1,6 +1,6 @@
 /**
  * @module
- * Installs and builds a framework's app, from the examples of docs/frameworks.md and the packed package.
+ * Installs and builds a framework's app, from the examples of docs/frameworks/ and the packed package.
  */
 import { exec } from "node:child_process";
 import { hash } from "node:crypto";
@@ -27,7 +27,7 @@ export async function buildApp(app: App, folder: string): Promise<void> {
     ...Object.fromEntries(shared),
     "edge-kv-patterns": `file:${tarballName}`,
   };
-  const page = await readFile(join(ROOT, "docs/frameworks.md"), "utf8");
+  const page = await readFile(join(ROOT, "docs/frameworks", app.page ?? `${app.name}.md`), "utf8");
   const files = {
     "package.json": JSON.stringify({
       private: true,

@@ -1,4 +1,4 @@
-/** The apps of docs/frameworks.md, built by the real frameworks and served in workerd. */
+/** The apps of docs/frameworks/, built by the real frameworks and served in workerd. */
 import { once } from "node:events";
 import { globSync, readFileSync } from "node:fs";
 import { createServer } from "node:http";

@@ -1,6 +1,6 @@
 /**
  * @module
- * What a framework's app needs besides the examples of docs/frameworks.md: its scaffold's settings, without styling,
+ * What a framework's app needs besides the examples of docs/frameworks/: its scaffold's settings, without styling,
  * linting and deployment options, the files that the page leaves to the reader, and routes that only the tests use.
  *
  * Every app guards `/private`, and signs the user out if the query has `banned`. Its page `/links` links to both, and
@@ -11,6 +11,8 @@ type Files = Readonly<Record<string, string>>;
 
 export interface App {
   readonly name: string;
+  /** Its file in docs/frameworks/, if that is not named after the app. */
+  readonly page?: string;
   /** Tells several apps of one framework apart. Examples marked `app: NAME-VARIANT` replace the shared ones. */
   readonly variant?: string;
   readonly dependencies: Readonly<Record<string, string>>;

@@ -57,6 +57,7 @@ const TSCONFIG = {
 
 export const next = ({ cacheComponents }: { cacheComponents: boolean }): App => ({
   name: "next",
+  page: "nextjs.md",
   ...(cacheComponents ? {} : { variant: "no-cache-components" }),
   endpoint: "/callback",
   dependencies: {
