@@ -42,7 +42,7 @@ describe("the advice for a job", () => {
       ["messages", "line-streams"],
       ["many small writes to sorted keys", "bloom-sstable"],
       ["more data than one Redis holds", "sharding-replica"],
-      ["a busy counter, or limited stock", "bloom-sstable"],
+      ["a busy counter, money or limited stock", "bloom-sstable"],
     ]);
   });
 

@@ -24,6 +24,8 @@ function describeAlternative(pattern: PatternId, condition: string): string {
 
 /** What the ring and the quorum need to survive the loss of a database. A new deployment has only one database. */
 const DATABASE_REQUIREMENT = "three independent databases in REDIS_NODES";
+/** A provider's failover can roll a database back, which can lose an update in both. */
+const NOT_FOR_MONEY = "Neither the quorum nor the ring suits money or stock.";
 const REDIS_GB_MAX = Math.max(...FIXED_PLANS.map(({ gb }) => gb));
 
 /** The patterns that can replace each other, with what each guarantees. */
@@ -82,11 +84,11 @@ export const JOBS: readonly Job[] = [
     patterns: [
       [
         "quorum-consistency",
-        `Calls continue on the other two when a database fails. Needs ${DATABASE_REQUIREMENT}.`,
+        `Calls continue on the other two when a database fails. Needs ${DATABASE_REQUIREMENT}. ${NOT_FOR_MONEY}`,
       ],
       [
         "coordinator-ring",
-        `Writes wait up to a few seconds when a leader fails. Needs ${DATABASE_REQUIREMENT}.`,
+        `Writes wait up to a few seconds when a leader fails. Needs ${DATABASE_REQUIREMENT}. ${NOT_FOR_MONEY}`,
       ],
     ],
     otherwise: describeAlternative("coordinator-ring", "one provider is enough, as for most apps"),
@@ -134,14 +136,14 @@ export const JOBS: readonly Job[] = [
   },
   {
     id: "counters",
-    need: "a busy counter, or limited stock",
+    need: "a busy counter, money or limited stock",
     patterns: [
       [
         "bloom-sstable",
-        "Use kv.store().increment, which never conflicts. Its min option prevents overselling. These figures are for mixed reads and writes; the hot-key scenario measures increments.",
+        "Use kv.store().increment, which never conflicts. Its min option prevents overselling, and a batch transfers atomically. These figures are for mixed reads and writes; the hot-key scenario measures increments.",
       ],
     ],
     otherwise:
-      "A conditional UPDATE in Postgres, if the stock is already there. A retry can apply it twice.",
+      "A conditional UPDATE in Postgres, if the data is already there. A retry can apply it twice.",
   },
 ];

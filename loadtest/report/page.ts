@@ -20,7 +20,7 @@ import { numbersSections } from "./sections/numbers.ts";
 import { discardedSection, machineSection, partsSection } from "./sections/run-details.ts";
 import { chartGrid, scenarioSections } from "./sections/scenarios.ts";
 import { firstScreen } from "./sections/summary.ts";
-import { section } from "./sections/table.ts";
+import { details, section } from "./sections/table.ts";
 import {
   errorsSection,
   evidenceSection,
@@ -31,6 +31,16 @@ import { pageCss, themeCss } from "./styles.ts";
 import { summaryFiles } from "./summary-files.ts";
 
 const OPENING_CHARTS = ["11-key-value", "2-response-time", "10-price"];
+/** The article's seven charts: four of the lightest tier, then three across the tiers. */
+const TIER_CHARTS = [
+  "1-throughput",
+  "2-response-time",
+  "4-cpu",
+  "5-tail-latency",
+  "3-throughput-by-load",
+  "7-response-time-by-load",
+  "6-memory",
+];
 
 export interface Report {
   readonly html: string;
@@ -80,24 +90,34 @@ function pageBody(
   const { results, conclusions, comparison } = guide;
   const { run, patterns } = results;
   const aboutLoads = (...parts: (Markup | null)[]) => (conclusions.hasLoads ? parts : []);
-  const opening = OPENING_CHARTS.flatMap((id) => charts.others.filter((chart) => chart.id === id));
-  const more = charts.others.filter((chart) => !opening.includes(chart));
+  const pick = (ids: readonly string[]) =>
+    ids.flatMap((id) => charts.others.filter((chart) => chart.id === id));
+  const remaining = charts.others.filter(
+    ({ id }) => ![...OPENING_CHARTS, ...TIER_CHARTS].includes(id),
+  );
+  const { expanded, collapsed } = scenarioSections(guide, charts.outages);
+  const more = [
+    ...collapsed,
+    remaining.length === 0 ? null : details("Charts with several callers", chartGrid(remaining)),
+    ...aboutLoads(sdkSection(results)),
+  ].filter((part) => part !== null);
   return element(
     "main",
     {},
-    firstScreen(guide, opening),
-    ...scenarioSections(guide, charts.outages),
-    ...aboutLoads(...guideSections(guide), sdkSection(results)),
-    more.length === 0
-      ? null
-      : section("charts", "More charts", chartsNote(results), chartGrid(more)),
-    evidenceSection(patterns),
+    firstScreen(guide, pick(OPENING_CHARTS)),
+    ...aboutLoads(
+      ...guideSections(guide),
+      section("charts", "Results by tier", chartsNote(results), chartGrid(pick(TIER_CHARTS))),
+    ),
+    ...expanded,
+    more.length === 0 ? null : section("more", "More measurements", ...more),
     section(
       "details",
       "Details",
       comparison && comparisonSection(comparison),
       partsSection(results),
       discardedSection(results),
+      evidenceSection(patterns),
       ...aboutLoads(
         errorsSection(patterns),
         reliabilitySection(guide),

@@ -69,7 +69,7 @@ describe("a run with paired rounds, a reference workload and sustained rates", (
       /2 of the 3 pairs .* ±4% at the median and ±9% at worst/,
     );
     expect(buildCharts(results, guide.conclusions)[1]?.note).toContain(
-      "can overlap even if a pair differs",
+      "compares patterns round by round",
     );
     expect(pairsDetails(guide)?.markup).toMatch(
       /"Faster than">distributed-lock \(1.25×\), leaderboard \(1.30×\)<.*"Tied with">leaderboard</,
@@ -83,7 +83,6 @@ describe("a run with paired rounds, a reference workload and sustained rates", (
     expect(chart("7-response-time-by-load")?.alternative).toContain("2.0 → 2.0 → 2.0 ms");
     expect(chart("7-response-time-by-load")?.note).toContain("corrected for the machine's drift");
     expect(page).toContain("| 2.0 → 2.0 → 2.0 |");
-    expect(page).toContain("| 500 → 500 → 500 |");
     expect(numbersSections(guide)[0]?.markup).toMatch(/1.00 → 2.00 → 2.00<.*?"Slowdown">1.02</);
     expect(statements(guide.conclusions).at(-1)?.text).toContain("counts from about 10%");
   });

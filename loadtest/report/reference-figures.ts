@@ -1,14 +1,15 @@
 /**
  * @module
- * The reference figures: published measurements of the same ten patterns in Python with Flask and Redis, one request
- * after the other. The figures come from another machine and another stack, so the charts show them only as reference
- * markers, and they are left out of all rankings.
+ * The article's figures for the same ten patterns, from its author's raw results:
+ * `key_value_store/analysis/data/comprehensive_test_20250912_131633.csv` in the repository below. They come from another
+ * workload and machine, so the charts show only their trend, and they are left out of all rankings.
  */
 import type { PatternId } from "../../shared/patterns.ts";
 import type { TierId } from "../protocol/tiers.ts";
 
 export const REFERENCE_SOURCE = {
   url: "https://qiita.com/sugiyama404/items/4e0d566ec729a2ef73da",
+  dataUrl: "https://github.com/sugiyama404/practice_infra_arch",
   stack: "Python with Flask and Redis",
 } as const;
 

@@ -11,6 +11,7 @@ import {
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { parseHTML } from "linkedom";
 import sharp from "sharp";
 import { afterAll, describe, it } from "vitest";
 import { RESULTS_DIR, ROOT } from "../../local/command-support/install-location.ts";
@@ -21,6 +22,7 @@ import { limitText } from "../statistics/format.ts";
 import { syntheticRun } from "../test/synthetic-run.ts";
 import { element, escapeHtml } from "./markup.ts";
 import { buildReport } from "./page.ts";
+import { withPlainColors } from "./styles.ts";
 import { writeReport } from "./write-report.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "kv-report-"));
@@ -54,7 +56,7 @@ describe("the report", () => {
     const { html, svgs } = buildReport(run, null);
     expect(svgs.get("1-throughput.svg")).toContain("counter");
     expect(html).not.toMatch(NO_NUMBER);
-    const beside = html.slice(html.indexOf("This run compared with the reference figures"));
+    const beside = html.slice(html.indexOf("This run compared with the article's figures"));
     expect(beside.match(/>(leaderboard|counter)</g)).toEqual([">leaderboard<"]);
   });
 
@@ -149,7 +151,8 @@ describe("the report", () => {
           "g",
         ),
       );
-      expect(drawings).toHaveLength(svgs.size);
+      // The first screen repeats one chart.
+      expect(drawings).toHaveLength(svgs.size + 1);
     }
     for (const svg of svgs.values()) expect(svg).not.toMatch(NO_NUMBER);
   });
@@ -253,6 +256,50 @@ describe("the report", () => {
     const { html, svgs } = buildReport({ ...small, patterns }, null);
     expect(html).toContain(escapeHtml(evil));
     for (const text of [html, ...svgs.values()]) expect(text).not.toContain("<script");
+  });
+});
+
+describe("the layout and charts of the published report", () => {
+  const published = files(join(RESULTS_DIR, "example"));
+  const chartsWith = (text: string) =>
+    Object.keys(published)
+      .filter((name) => name.endsWith(".svg") && published[name]?.includes(text))
+      .sort();
+
+  it("put the seven charts right after the guide, and collapse the timelines", ({ expect }) => {
+    const { document } = parseHTML(published["report.html"] ?? "");
+    expect(
+      document.querySelectorAll("#first + #conclusions + #production + #charts figure"),
+    ).toHaveLength(7);
+    const collapsed = [...document.querySelectorAll("details:not([open]) h3")];
+    expect(
+      collapsed.filter(({ textContent }) => textContent.startsWith("Calls over")),
+    ).toHaveLength(4);
+  });
+
+  it("show the article's figures only by tier, with a label", ({ expect }) => {
+    const byTier = ["3-throughput-by-load.svg", "6-memory.svg", "7-response-time-by-load.svg"];
+    expect(chartsWith(withPlainColors('="var(--reference)"').svg)).toEqual(byTier);
+    expect(chartsWith("another workload and machine")).toEqual(byTier);
+  });
+
+  it.for([
+    ["4-cpu.svg", "Stores"],
+    ["5-tail-latency.svg", "P99"],
+    ["10-price.svg", "Most expensive"],
+    ["11-key-value.svg", "Shared isolates"],
+  ] as const)("explain the second tone of %s", ([name, label], { expect }) => {
+    const swatch = withPlainColors('fill="var(--second)"/>').svg;
+    expect(published[name]).toMatch(new RegExp(`${swatch}<text[^>]*>${label}<`));
+  });
+
+  it("have no whiskers, unlike a run whose ranking rests on them", ({ expect }) => {
+    const whisker = withPlainColors('stroke="var(--ink)"').svg;
+    const unpaired = buildReport(small, null).svgs;
+    for (const name of ["1-throughput.svg", "2-response-time.svg"]) {
+      expect(published[name]).not.toContain(whisker);
+      expect(unpaired.get(name)).toContain(whisker);
+    }
   });
 });
 

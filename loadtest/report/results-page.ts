@@ -13,9 +13,8 @@ import { type HotKeyResult, withVariants } from "../scenarios/hot-key/results.ts
 import { percent, roughRateText, roughTimeText, twoDigits } from "../statistics/format.ts";
 import { sumBy } from "../statistics/load-numbers.ts";
 import type { PatternResult, Results } from "../statistics/results.ts";
-import { correctedMeanMs, correctedPerSecond } from "./drift.ts";
+import { correctedMeanMs } from "./drift.ts";
 import { markdownTable } from "./markdown-table.ts";
-import { findReference, REFERENCE_ERRORS } from "./reference-figures.ts";
 
 /** Returns each table by the name in its marker comment. */
 export function resultsPageBlocks(results: Results): Record<string, string> {
@@ -34,7 +33,6 @@ export function resultsPageBlocks(results: Results): Record<string, string> {
     figures: tiersTable(results),
     throughput: ratesTable(results),
     overload: overload ? markdownTable(overload.columns, overload.rows, isFigure) : "",
-    article: articleTable(results),
   };
 }
 
@@ -126,35 +124,6 @@ function ratesTable({ patterns }: Results): string {
   });
   return markdownTable(
     ["Pattern", "Peak", "P99 at the peak, ms", "Generator's CPU", "Sustained"],
-    rows,
-    isFigure,
-  );
-}
-
-function articleTable({ patterns }: Results): string {
-  const rows = (["bloom-sstable", "distributed-lock"] as const).flatMap((id) => {
-    const ours = required(
-      patterns.find(({ pattern }) => pattern.id === id),
-      id,
-    );
-    const theirs = ours.response.flatMap(({ tier }) => findReference(id, tier));
-    return [
-      [
-        `${id}, article`,
-        trendCell(theirs.map(({ perSecond }) => perSecond)),
-        trendCell(theirs.map(({ memoryMib }) => memoryMib)),
-        id === REFERENCE_ERRORS.pattern ? percent(REFERENCE_ERRORS.rate, 1) : "–",
-      ],
-      [
-        `${id}, **ours**`,
-        trendCell(ours.response.map(correctedPerSecond)),
-        trendCell(ours.response.map(({ workerMib }) => required(workerMib, "memory samples"))),
-        percent(heavyTier(ours).errorRate, 1),
-      ],
-    ];
-  });
-  return markdownTable(
-    ["By tier", "Requests per second", "Memory, MiB", "Errors at 50,000"],
     rows,
     isFigure,
   );

@@ -131,6 +131,7 @@ const CHARTS = [
   "figure.whole{grid-column:1/-1}",
   "h3{font-size:16px;margin:0}",
   "figcaption p{margin:0 0 6px}",
+  "figcaption p.article{color:var(--reference)}",
   "svg.chart{display:block;width:100%;height:auto}",
   "svg.narrow{display:none}",
 ];

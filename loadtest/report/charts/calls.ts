@@ -28,9 +28,8 @@ function summary({ calls, failedShare, slowestSuccessMs, isMachineBusy }: Outage
 
 export const callsChart = (
   passes: readonly OutageResult[],
-): Pick<Chart, "alternative" | "referenceMark" | "wide" | "narrow"> => ({
+): Pick<Chart, "alternative" | "wide" | "narrow"> => ({
   alternative: passes.map((pass) => `${subjectName(pass)}: ${summary(pass)}`).join("; "),
-  referenceMark: null,
   wide: drawPasses(passes, WIDE_WIDTH, 3),
   narrow: drawPasses(passes, NARROW_WIDTH, 2),
 });

@@ -1,16 +1,17 @@
 /**
  * @module
- * The charts of the report. Seven show what one caller gets, with the reference figures as marks.
+ * The charts of the report. Seven show what one caller gets. The article measured another workload, so its figures
+ * appear only in the charts by tier, where the trend counts.
  *
  * To add a chart, add an entry to `buildCharts`: `barChart` draws a bar per pattern, and `tierChart` a line over the three tiers.
- * Both take their numbers from `ResponseResult`. Preview it with
+ * Both take their numbers from `ResponseResult`, and `../page.ts` decides where a chart goes. Preview it with
  * `npx node loadtest/report.ts loadtest/results/example/run.json.gz --out .local/report`.
  */
 
 import { costRange, dollarsPerMillion } from "../../../local/cli/costs/docs-table.ts";
 import { readRecordedCounts } from "../../../local/cli/costs/recorded-counts.ts";
 import { TIERS, type TierId } from "../../protocol/tiers.ts";
-import { overlapNote, peakNote } from "../../recommendations/conclusion-texts.ts";
+import { peakNote } from "../../recommendations/conclusion-texts.ts";
 import type { Conclusions } from "../../recommendations/conclusions.ts";
 import {
   callersText,
@@ -20,7 +21,7 @@ import {
   percent,
   rateText,
 } from "../../statistics/format.ts";
-import { intervalsText } from "../../statistics/interval.ts";
+import { type Estimate, intervalsText } from "../../statistics/interval.ts";
 import { STORES } from "../../statistics/resources.ts";
 import {
   callerCount,
@@ -33,7 +34,7 @@ import { correctedMeanMs, correctedPerSecond, driftNote } from "../drift.ts";
 import { findReference, type ReferenceFigures } from "../reference-figures.ts";
 import type { Chart } from "./draw.ts";
 import { type Line, type Panel, panelsChart } from "./panels.ts";
-import { estimateRow, type Row, rowsChart } from "./rows.ts";
+import { estimateRow, type Legend, type Row, rowsChart } from "./rows.ts";
 import { keyValueChart } from "./scenario-charts.ts";
 
 const TIER_LABELS: Readonly<Record<TierId, string>> = { light: "1k", medium: "10k", heavy: "50k" };
@@ -41,30 +42,36 @@ const TIER_LABELS: Readonly<Record<TierId, string>> = { light: "1k", medium: "10
 const UNTIMED_CHARTS = ["6-memory", "10-price"];
 const NOT_SAMPLED = { ends: [], label: "not sampled" };
 
-/** Builds the charts in page order, omitting those for which the run has no data. */
+/** Builds the charts, omitting those for which the run has no data. */
 export function buildCharts(results: Results, conclusions: Conclusions): Chart[] {
   const { patterns, limit } = results;
   const keyValue = keyValueChart(results);
   if (!conclusions.hasLoads) return keyValue ? [keyValue] : [];
   const ifSampled = (chart: Chart) => (hasResourceSamples(patterns) ? chart : null);
   const means = patterns.flatMap(({ response }) => response[0]?.meanMs ?? []);
-  const linesNote = `Thin lines are ${intervalsText(means)}.`;
+  // Patterns that took turns are ranked by their ratios. Their own intervals mostly show the machine's drift.
+  const isPaired = results.ratios.length > 0;
+  const rankingNote = isPaired
+    ? "The ranking compares patterns round by round, and close bars may be tied."
+    : `Thin lines are ${intervalsText(means)}.`;
+  const rankedRow = (estimate: Estimate, text: (value: number) => string) =>
+    isPaired
+      ? { ends: [estimate.value], label: text(estimate.value) }
+      : estimateRow(estimate, text);
   return [
     barChart(patterns, {
       id: "1-throughput",
       title: `Responses per second with ${callersText(callerCount(patterns))}`,
-      note: `Correct responses only. ${linesNote}`,
+      note: `Correct responses only, on each pattern's own workload. ${rankingNote}`,
       better: "higher",
-      row: ({ perSecond }) => estimateRow(perSecond, rateText),
-      reference: ({ perSecond }) => [perSecond],
+      row: ({ perSecond }) => rankedRow(perSecond, rateText),
     }),
     barChart(patterns, {
       id: "2-response-time",
       title: "Mean response time",
-      note: `Milliseconds per request with ${callersText(callerCount(patterns))}, on each pattern's own workload. ${linesNote}${overlapNote(results)}`,
+      note: `Milliseconds per request with ${callersText(callerCount(patterns))}, on each pattern's own workload. ${rankingNote}`,
       better: "lower",
-      row: ({ meanMs }) => estimateRow(meanMs, (value) => `${ms(value)} ms`),
-      reference: ({ meanMs }) => [meanMs],
+      row: ({ meanMs }) => rankedRow(meanMs, (value) => `${ms(value)} ms`),
     }),
     tierChart(patterns, {
       id: "3-throughput-by-load",
@@ -79,9 +86,10 @@ export function buildCharts(results: Results, conclusions: Conclusions): Chart[]
       barChart(patterns, {
         id: "4-cpu",
         title: "CPU time per request",
-        note: "Milliseconds of CPU time: first the Worker, then all stores.",
+        note: "Milliseconds of CPU time in the Worker and in all stores.",
         better: "lower",
         row: cpuRow,
+        legend: ["Worker", "Stores"],
       }),
     ),
     barChart(patterns, {
@@ -90,13 +98,13 @@ export function buildCharts(results: Results, conclusions: Conclusions): Chart[]
       note: "Milliseconds within which 95% and 99% of the requests completed.",
       better: "lower",
       row: tailRow,
-      reference: ({ p95Ms, p99Ms }) => [p95Ms, p99Ms],
+      legend: ["P95", "P99"],
     }),
     ifSampled(
       tierChart(patterns, {
         id: "6-memory",
         title: "Memory of the whole workerd process by number of requests",
-        note: "Peak resident memory of workerd, and of the reference's largest container. It includes the runtime and all Durable Objects, while Cloudflare's 128 MB limit is per isolate. The scale is logarithmic.",
+        note: "Peak resident memory of workerd, and of the article's largest container. It includes the runtime and all Durable Objects, while Cloudflare's 128 MB limit is per isolate. The scale is logarithmic.",
         value: ({ workerMib }) => workerMib,
         reference: ({ memoryMib }) => memoryMib,
         unit: " MiB",
@@ -133,21 +141,18 @@ export function hasResourceSamples(patterns: readonly PatternResult[]): boolean 
 interface BarChart extends Pick<Chart, "id" | "title" | "note"> {
   readonly better: "higher" | "lower";
   row(response: ResponseResult): Omit<Row, "name">;
-  reference?(figures: ReferenceFigures): number[];
+  readonly legend?: Legend;
 }
 
 /** Draws one bar per pattern, from its lightest single-caller load. */
 function barChart(patterns: readonly PatternResult[], chart: BarChart): Chart {
-  const rows = patterns.flatMap(({ pattern, response: [response] }) => {
-    if (response === undefined) return [];
-    const figures = findReference(pattern.id, response.tier, response.callers);
-    const reference = figures.flatMap((one) => chart.reference?.(one) ?? []);
-    return { name: pattern.id, ...chart.row(response), reference };
-  });
+  const rows = patterns.flatMap(({ pattern, response: [response] }) =>
+    response === undefined ? [] : { name: pattern.id, ...chart.row(response) },
+  );
   const { id, note } = chart;
   const tier = TIERS.find((one) => patterns.some(({ response }) => response[0]?.tier === one.id));
   const title = tier ? `${chart.title}, ${tier.id} tier` : chart.title;
-  return { id, title, note, ...rowsChart(sortBestFirst(rows, chart.better)) };
+  return { id, title, note, ...rowsChart(sortBestFirst(rows, chart.better), chart.legend) };
 }
 
 /** Sorts the rows best first, with unmeasured patterns last. */
@@ -168,8 +173,8 @@ function priceChart(patterns: readonly PatternResult[]): Chart {
   return {
     id: "10-price",
     title: "Price per million operations",
-    note: "From the cheapest operation to the most expensive, at list prices beyond the free allowances.",
-    ...rowsChart(sortBestFirst(rows, "lower")),
+    note: "Dollars, at list prices beyond the free allowances.",
+    ...rowsChart(sortBestFirst(rows, "lower"), ["Cheapest operation", "Most expensive"]),
   };
 }
 

@@ -16,8 +16,8 @@ export interface Chart {
   readonly note: string;
   /** Alt text that lists the chart's values. */
   readonly alternative: string;
-  /** How the chart marks the reference figures, if it has any. */
-  readonly referenceMark: "◆" | "– –" | null;
+  /** Whether the chart shows the article's figures as dashed lines. */
+  readonly hasArticleLines?: boolean;
   readonly wide: Drawing;
   readonly narrow: Drawing;
 }

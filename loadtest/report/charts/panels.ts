@@ -51,14 +51,14 @@ const [TOP_PX, BOTTOM_PX] = [34, 34];
 export function panelsChart(
   panels: readonly Panel[],
   axes: Axes,
-): Pick<Chart, "alternative" | "referenceMark" | "wide" | "narrow"> {
+): Pick<Chart, "alternative" | "hasArticleLines" | "wide" | "narrow"> {
   const lines = panels.flatMap((panel) => panel.lines);
-  const hasReference = lines.some(
+  const hasArticleLines = lines.some(
     ({ style, points }) => style === "reference" && points.length > 0,
   );
   return {
     alternative: panels.map(({ name, note }) => `${name}: ${note}`).join("; "),
-    referenceMark: hasReference ? "– –" : null,
+    hasArticleLines,
     wide: drawPanels(panels, axes, WIDE_WIDTH, 5),
     narrow: drawPanels(panels, axes, NARROW_WIDTH, 2),
   };

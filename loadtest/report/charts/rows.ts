@@ -1,16 +1,15 @@
-import { axisX, barX, dot, gridX, link, ruleX, text } from "@observablehq/plot";
+import { axisX, barX, gridX, link, ruleX, text } from "@observablehq/plot";
 import { compact } from "../../statistics/format.ts";
 import type { Estimate } from "../../statistics/interval.ts";
+import { element, join } from "../markup.ts";
 import { type Chart, type Drawing, draw, NARROW_WIDTH } from "./draw.ts";
 
 /** One pattern's row in a bar chart. */
 export interface Row {
   readonly name: string;
-  /** End values of the bar's segments (at most two), in ascending order. Empty if nothing was measured. */
+  /** End values of the bar's segments (at most two), in the order of the legend. Empty if nothing was measured. */
   readonly ends: readonly number[];
   readonly interval?: Estimate;
-  /** The reference figures. */
-  readonly reference?: readonly number[];
   /** The values as text, shown to the right of the bar. */
   readonly label: string;
 }
@@ -26,36 +25,57 @@ const CHARACTER_PX = 6.9;
 const NAME_PX = 160;
 const FILLS = ["var(--main)", "var(--second)"];
 const AXIS_PX = 24;
+const LEGEND_PX = 22;
+const NARROW_MARGIN_PX = 5;
+
+/** What the two tones of a bar mean, in the order of `Row.ends`. */
+export type Legend = readonly [string, string];
 
 /** The wide drawing shows the names to the left of the bars, and the narrow drawing above them. */
 export function rowsChart(
   rows: readonly Row[],
-): Pick<Chart, "alternative" | "referenceMark" | "wide" | "narrow"> {
+  legend?: Legend,
+): Pick<Chart, "alternative" | "wide" | "narrow"> {
   return {
     alternative: rows.map(({ name, label }) => `${name}: ${label}`).join("; "),
-    referenceMark: rows.some(({ reference = [] }) => reference.length > 0) ? "◆" : null,
-    wide: drawRows(rows, WIDE_WIDTH, 30),
-    narrow: drawRows(rows, NARROW_WIDTH, 40),
+    wide: withLegend(drawRows(rows, WIDE_WIDTH, 30), legend, NAME_PX),
+    narrow: withLegend(drawRows(rows, NARROW_WIDTH, 40), legend, NARROW_MARGIN_PX),
   };
+}
+
+/** Adds the legend above the bars. Plot's own legends are HTML, which a standalone SVG file cannot show. */
+function withLegend(bars: Drawing, legend: Legend | undefined, leftPx: number): Drawing {
+  if (legend === undefined) return bars;
+  const entries = legend.flatMap((label, index) => {
+    const x = leftPx + index * (30 + CHARACTER_PX * legend[0].length);
+    return [
+      element("rect", { x, y: 4, width: 11, height: 11, fill: FILLS[index] }),
+      element("text", { x: x + 16, y: 14, "text-anchor": "start" }, label),
+    ];
+  });
+  const below = element("g", { transform: `translate(0,${LEGEND_PX})` }, bars.content);
+  return { ...bars, height: bars.height + LEGEND_PX, content: join([...entries, below]) };
 }
 
 function drawRows(rows: readonly Row[], width: number, rowPx: number): Drawing {
   const labelPx = 14 + CHARACTER_PX * Math.max(...rows.map(({ label }) => label.length));
   const isNarrow = width === NARROW_WIDTH;
-  const [topInsetPx, nameX] = isNarrow ? [17, -3] : [4, -8];
+  const [topInsetPx, nameX] = isNarrow ? [17, 4] : [4, -8];
   const order = rows.map((_, index) => index);
   const name = { x: 0, y: (index: number) => index, text: (index: number) => rows[index]?.name };
   const segments = rows.flatMap(({ ends }, y) =>
-    ends.map((x2, index) => ({ y, x1: ends[index - 1] ?? 0, x2, fill: FILLS[index] ?? "" })),
+    ends
+      .map((x2, index) => ({ y, x2, fill: FILLS[index] ?? "" }))
+      .sort((a, b) => a.x2 - b.x2)
+      .map((segment, index, sorted) => ({ ...segment, x1: sorted[index - 1]?.x2 ?? 0 })),
   );
   const intervals = rows.flatMap(({ interval }, y) => (interval ? [{ y, ...interval }] : []));
-  const reference = rows.flatMap(({ reference = [] }, y) => reference.map((x) => ({ x, y })));
   const highest = Math.max(1e-9, ...rows.map(rowExtent));
   const shift = (topInsetPx - 4) / 2;
   return draw({
     width,
     height: rows.length * rowPx + AXIS_PX,
-    marginLeft: isNarrow ? 5 : NAME_PX,
+    marginLeft: isNarrow ? NARROW_MARGIN_PX : NAME_PX,
     marginRight: labelPx,
     marginTop: 0,
     marginBottom: AXIS_PX,
@@ -73,15 +93,6 @@ function drawRows(rows: readonly Row[], width: number, rowPx: number): Drawing {
         insetBottom: 5,
       }),
       link(intervals, { x1: "low", x2: "high", y: "y", dy: shift, stroke: "var(--ink)" }),
-      dot(reference, {
-        x: "x",
-        y: "y",
-        dy: shift,
-        symbol: "diamond",
-        r: 4.5,
-        fill: "var(--reference)",
-        stroke: "var(--paper)",
-      }),
       ruleX([0], { stroke: "var(--soft)" }),
       text(order, {
         ...name,
@@ -100,5 +111,4 @@ function drawRows(rows: readonly Row[], width: number, rowPx: number): Drawing {
   });
 }
 
-const rowExtent = ({ ends, interval, reference = [] }: Row): number =>
-  Math.max(0, ...ends, ...reference, interval?.high ?? 0);
+const rowExtent = ({ ends, interval }: Row): number => Math.max(0, ...ends, interval?.high ?? 0);

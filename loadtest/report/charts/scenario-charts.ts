@@ -14,16 +14,24 @@ import type { Results } from "../../statistics/results.ts";
 import { element, join } from "../markup.ts";
 import { callsChart } from "./calls.ts";
 import type { Chart, Drawing } from "./draw.ts";
-import { estimateRow, type Row, rowsChart } from "./rows.ts";
+import { estimateRow, type Legend, type Row, rowsChart } from "./rows.ts";
 
 const HEADING_PX = 46;
 const SHORTER = "Shorter is better";
 
-/** Draws a pattern's rates with separate and with shared isolates as one bar. */
-function rateRangeRow(passes: readonly HotKeyResult[]): Omit<Row, "name"> | undefined {
-  const ends = passes.map(({ perSecond }) => perSecond.value).sort((a, b) => a - b);
-  const label = [...new Set(ends.map(roughRateText))].join("–").replace("/s–", "–");
-  return ends.length === 0 ? undefined : { ends, label };
+const ISOLATES_LEGEND: Legend = ["Separate isolates", "Shared isolates"];
+
+/** Draws a pattern's rates with separate and with shared isolates as one bar. Either can be the higher one. */
+function rateRangeRow(
+  passes: readonly HotKeyResult[],
+  isTwoTone: boolean,
+): Omit<Row, "name"> | undefined {
+  if (passes.length === 0) return undefined;
+  const rates = passes.map(({ perSecond }) => perSecond.value).sort((a, b) => a - b);
+  const label = [...new Set(rates.map(roughRateText))].join("–").replace("/s–", "–");
+  const separate = passes.find(({ isSpread }) => isSpread)?.perSecond.value ?? 0;
+  const shared = passes.find(({ isSpread }) => !isSpread)?.perSecond.value ?? 0;
+  return { ends: isTwoTone ? [separate, shared] : rates, label };
 }
 
 /** Stacks the scenarios' bar charts. Returns `null` unless there are two key-value patterns to compare. */
@@ -36,14 +44,15 @@ export function keyValueChart(results: Results): Chart | null {
     heading: string,
     hint: string,
     rowOf: (id: PatternId) => Omit<Row, "name"> | undefined,
+    legend?: Legend,
   ) => {
     const rows = ids.map((name) => ({ name, ...(rowOf(name) ?? { ends: [], label: "no run" }) }));
     return rows.filter(({ ends }) => ends.length > 0).length < 2
       ? []
-      : { heading, hint, ...rowsChart(rows) };
+      : { heading, hint, ...rowsChart(rows, legend) };
   };
   const updates = hotKey.flatMap(withVariants).filter(({ method }) => !method);
-  const range = updates.some(({ isSpread }) => isSpread) ? ". Separate vs. shared isolates" : "";
+  const hasSpread = updates.some(({ isSpread }) => isSpread);
   const down = results.scenarios.outage.find(({ fault }) => fault === "hang" || fault === "kill");
   const downFor = down ? ` for ${roughTimeText(down.faultEndMs - down.faultStartMs)}` : "";
   const parts = [
@@ -59,8 +68,15 @@ export function keyValueChart(results: Results): Chart | null {
         label: `${outageLengthText(outage)}, ${effect}`,
       };
     }),
-    part(`One key, ${hotKey[0]?.callers} callers: updates/s`, `Longer is better${range}`, (id) =>
-      rateRangeRow(updates.filter(({ pattern }) => pattern === id)),
+    part(
+      `One key, ${hotKey[0]?.callers} callers: updates/s`,
+      "Longer is better",
+      (id) =>
+        rateRangeRow(
+          updates.filter(({ pattern }) => pattern === id),
+          hasSpread,
+        ),
+      hasSpread ? ISOLATES_LEGEND : undefined,
     ),
     part(`Stores ${distance[0]?.delayMs} ms away: mean response time, in ms`, SHORTER, (id) => {
       const one = distance.find(({ pattern, isMachineBusy }) => pattern === id && !isMachineBusy);
@@ -88,9 +104,8 @@ export function keyValueChart(results: Results): Chart | null {
   return {
     id: "11-key-value",
     title: "Where the key-value patterns differ",
-    note: "Thin lines are assumed 95% intervals. An outage is the slowest successful call, or the time for which calls failed, while the database was dead or hung. Without automatic failover, it lasts until the database returns. A range of updates spans callers in separate and in shared isolates.",
+    note: "Thin lines are assumed 95% intervals. An outage is the slowest successful call, or the time for which calls failed, while the database was dead or hung. Without automatic failover, it lasts until the database returns.",
     alternative: parts.map(({ heading, alternative }) => `${heading}. ${alternative}.`).join(" "),
-    referenceMark: null,
     wide: stack("wide"),
     narrow: stack("narrow"),
   };

@@ -1,4 +1,4 @@
-/** @module The sections that compare this run with the reference figures, an earlier run, and `@upstash/ratelimit`. */
+/** @module The sections that compare this run with the article's figures, an earlier run, and `@upstash/ratelimit`. */
 
 import {
   formatChangeCounts,
@@ -13,7 +13,7 @@ import { hasResourceSamples } from "../charts/charts.ts";
 import { element, join, type Markup } from "../markup.ts";
 import { findReference, REFERENCE_ERRORS, REFERENCE_SOURCE } from "../reference-figures.ts";
 import { percentile, withInterval } from "./numbers.ts";
-import { details, list, numericColumn, paragraph, section, table } from "./table.ts";
+import { details, list, numericColumn, paragraph, table } from "./table.ts";
 
 const SINGLE_LOAD_NOTE =
   "The series of 50,000 requests ran once, and the figures for 10,000 come from its first 10,000.";
@@ -21,13 +21,13 @@ const SINGLE_LOAD_NOTE =
 const NO_RESOURCES_NOTE =
   "There are no charts of CPU time and memory, because the lab can sample only the processes of a local stack. For a deployment, Cloudflare's dashboard shows both under Workers & Pages, on the Metrics tab of your Worker.";
 
-/** Explains the reference marks in the charts, and the charts that a deployment lacks. */
+/** Explains the article's lines in the charts, and the charts that a deployment lacks. */
 export function chartsNote({ run, patterns }: Results): Markup {
   const callers = callerCount(patterns);
   const isOneLoad = run.sessions.some(({ loads }) => loads.some(({ firstTiers }) => firstTiers));
   const text =
     callers === 1
-      ? `One caller sends each request after the previous response. ◆ and dashed lines are reference figures: published measurements of the same ten patterns, implemented in ${REFERENCE_SOURCE.stack} and run with one caller on another machine. They show the order of magnitude, and are not a like-for-like comparison.`
+      ? `One caller sends each request after the previous response. The dashed lines are from the article that this project follows, which built the patterns in ${REFERENCE_SOURCE.stack}. It measured mostly writes, whereas our key-value workloads are mostly reads, so the lines do not show which is faster.`
       : `${callersText(callers)} share the requests.`;
   return join([
     paragraph(text, isOneLoad ? ` ${SINGLE_LOAD_NOTE}` : null),
@@ -41,10 +41,13 @@ export function referenceSection(patterns: readonly PatternResult[]): Markup | n
   const { pattern, rate } = REFERENCE_ERRORS;
   const columns = ["Responses/s", "Mean, ms", "P95, ms", "P99, ms", "Memory, MiB"];
   return details(
-    "This run compared with the reference figures",
+    "This run compared with the article's figures",
     paragraph(
-      `Each cell shows the reference figure, followed by this run's, which is not corrected for drift. In the reference, ${percent(rate, 1)} of the 50,000 requests to ${pattern} failed. Source: `,
-      element("code", {}, REFERENCE_SOURCE.url.replace("https://", "")),
+      `Each cell shows the article's figure, followed by this run's, which is not corrected for drift. The workloads and machines differ, so compare only the trend. In the article, ${percent(rate, 1)} of the 50,000 requests to ${pattern} failed. Sources: `,
+      element("a", { href: REFERENCE_SOURCE.url, target: "_blank" }, "sugiyama404's article"),
+      " and ",
+      element("a", { href: REFERENCE_SOURCE.dataUrl, target: "_blank" }, "its raw results"),
+      ".",
     ),
     table(
       null,
@@ -120,8 +123,7 @@ export function comparisonSection(comparison: Comparison): Markup {
 /** Compares our limiter with `@upstash/ratelimit`. Returns `null` if the run did not measure both. */
 export function sdkSection({ limiters }: Results): Markup | null {
   if (limiters.length === 0) return null;
-  return section(
-    "limiters",
+  return details(
     `rate-limiting compared with ${SDK_NAME}`,
     paragraph(
       "One caller alternates between two routes of the service: a check of a stored policy, and a route behind the SDK's middleware. Both allow 100 requests per minute in a sliding window, and every request is allowed. The ranges are 95% confidence intervals, unless marked as assumed.",

@@ -10,10 +10,10 @@ const CAUTIONS = [
   "A lock does not make work happen exactly once. Record that the work is done, and check that first.",
   "If the resource can reject a stale write itself (If-Match), it needs no lock.",
   "A lock space is one Durable Object, and so is a bloom-sstable store. For thousands of requests per second, use several.",
-  "coordinator-ring and quorum-consistency change one key at a time. A transfer between accounts needs a Postgres transaction or a bloom-sstable batch.",
+  "Keep money and stock in a bloom-sstable batch or a Postgres transaction. coordinator-ring and quorum-consistency change one key at a time.",
   "Run the Worker near its databases, because every round trip adds their distance.",
   "Set every Redis to noeviction. Otherwise a full database evicts sessions, scores and messages.",
-  "Upstash acknowledges a write before its replicas have it. Data that must never be lost belongs in Postgres. In a failover, coordinator-ring and quorum-consistency keep only the writes that another of their databases has.",
+  "Upstash acknowledges a write before its replicas have it. Data that must never be lost belongs in bloom-sstable or Postgres. In a failover, even coordinator-ring and quorum-consistency can lose an update that had reached only two of their databases.",
   "Set up the alert described in docs/on-call.md.",
 ];
 

@@ -4,7 +4,7 @@ import { formatInteger, percent } from "../../statistics/format.ts";
 import { outageLengthText, summarizeOutages } from "../../statistics/outage-summary.ts";
 import { evidenceText, type PatternResult } from "../../statistics/results.ts";
 import type { Markup } from "../markup.ts";
-import { details, list, numericColumn, paragraph, section, table } from "./table.ts";
+import { details, list, numericColumn, paragraph, table } from "./table.ts";
 
 const CONSISTENCY_TEXT: Readonly<Record<ConsistencyLevel, string>> = {
   linearizable:
@@ -24,8 +24,7 @@ export function evidenceSection(patterns: readonly PatternResult[]): Markup | nu
       evidenceText(result),
     ]);
   if (rows.length === 0) return null;
-  return section(
-    "evidence",
+  return details(
     "What the load exercised",
     paragraph(
       "Counted in each pattern's heaviest session, including its warm-up and any loads with several callers. A run is invalid if it misses what defines a pattern.",
