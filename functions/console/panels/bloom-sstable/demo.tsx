@@ -1,6 +1,7 @@
 /**
  * @module
- * The sorted store's demo: writes 10,000 orders, and lets the user kill the Worker that holds them in memory.
+ * The sorted store's demo: writes 10,000 orders, and lets the user kill the Worker that holds them in memory, or
+ * see what the Bloom filters save.
  */
 
 import { canKillWorker } from "../../stack/faults.ts";
@@ -8,6 +9,7 @@ import { defineDemo, type Figure } from "../../view/demo-layout.tsx";
 import { Frame, Label, Picture, WIDTH } from "../../view/drawing-parts.tsx";
 import { formatSeconds, formatSize } from "../../view/format.ts";
 import { Timeline } from "../../view/timeline.tsx";
+import { filterScene } from "./filter-scene.tsx";
 import { BATCH_SIZE, Orders, type StoreStats } from "./scenario.ts";
 
 export const loadNotice =
@@ -39,9 +41,11 @@ export const Demo = defineDemo(
           faults !== null &&
           canKillWorker.value && { label: "Kill the Worker while it writes", ...kill },
         { label: "Write 10,000 orders", run: () => scenario.write(), disabled: scenario.isBusy },
+        { label: "Try the Bloom filters", run: () => scenario.lookUp(), disabled: isDown },
       ],
       figures: buildFigures(scenario),
       timeline: <Timeline title={TITLE} trace={trace} lanes={["orders", "new table", "merge"]} />,
+      ...(scenario.lookups.value && filterScene(scenario.lookups.value)),
     };
   },
 );

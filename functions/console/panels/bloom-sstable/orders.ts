@@ -11,11 +11,13 @@ export interface StoredOrder {
   readonly valueBase64: string;
 }
 
+export const orderKey = (index: number) => `order-${String(index).padStart(5, "0")}`;
+
 /** Builds the key and value of an order for the given run. */
 export function buildOrder(index: number, run: number): StoredOrder {
   const text = `order ${index}, changed by run ${run} `;
   return {
-    key: `order-${String(index).padStart(5, "0")}`,
+    key: orderKey(index),
     valueBase64: btoa(text.padEnd(ORDER_BYTES, ".")),
   };
 }

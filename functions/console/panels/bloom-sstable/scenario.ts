@@ -4,9 +4,14 @@ import type { Operations } from "../../../../shared/client/index.ts";
 import { newId } from "../../../../shared/client/new-id.ts";
 import type { DemoContext } from "../../demo-runtime/demo-context.ts";
 import { unwrap } from "../../view/unwrap.ts";
+import { countTableReads, MISSING_KEYS, PRESENT_KEYS, type TableReads } from "./lookups.ts";
 import { buildOrder, countIntact, ORDER_COUNT, type StoredOrder } from "./orders.ts";
 
 export type StoreStats = Operations["GET /bloom-sstable/stores/{store}/stats"]["data"];
+
+export type Lookups = Readonly<
+  Record<"present" | "missing", TableReads & { readonly found: number }>
+>;
 
 export const BATCH_SIZE = 100;
 /** All pages share one store, because a store cannot be deleted. */
@@ -30,8 +35,11 @@ export class Orders {
   readonly stats = signal<StoreStats | null>(null);
   /** The peak memory that all stores of the isolate had together. */
   readonly memoryBytesMax = signal(0);
+  /** The result of `lookUp`, until the orders are rewritten. */
+  readonly lookups = signal<Lookups | null>(null);
   readonly #context: DemoContext;
   #runs = 0;
+  #writtenAtMs = 0;
 
   constructor(context: DemoContext) {
     this.#context = context;
@@ -48,7 +56,8 @@ export class Orders {
     if (this.isBusy) return;
     const [run, startMs] = [++this.#runs, performance.now()];
     [this.phase.value, this.acknowledged.value, this.wasKilled.value] = ["writing", 0, false];
-    [this.lost.value, this.silenceMs.value] = [null, null];
+    [this.lost.value, this.silenceMs.value, this.lookups.value] = [null, null, null];
+    this.#writtenAtMs = Date.now();
     this.#context.run(async () => {
       try {
         await this.#context.runConcurrently(ORDER_COUNT / BATCH_SIZE, (batch) =>
@@ -73,6 +82,27 @@ export class Orders {
     trace.mark("Worker killed", "bad");
     await faults?.harm("worker", "crash");
     [this.wasKilled.value, this.silenceMs.value] = [true, null];
+  }
+
+  /** Looks up present and missing keys. It first rewrites the orders if they are incomplete or will soon expire. */
+  async lookUp(): Promise<void> {
+    const isOld = Date.now() - this.#writtenAtMs > ORDER_TTL_MS / 2;
+    if (isOld || this.phase.value === "stopped") this.write();
+    while (this.isBusy) await this.#context.pause(POLL_INTERVAL_MS);
+    const present = await this.#lookUpKeys(PRESENT_KEYS);
+    const missing = await this.#lookUpKeys(MISSING_KEYS);
+    if (this.phase.value === "checked") this.lookups.value = { present, missing };
+  }
+
+  async #lookUpKeys(keys: readonly string[]): Promise<Lookups["present"]> {
+    const { kv, prefix } = this.#context;
+    const readCounters = async () =>
+      (await unwrap(kv.request("GET /bloom-sstable/stores/{store}/stats", { path }))).bloom;
+    const request = { path, body: { keys: keys.map((key) => `${prefix}/${key}`) } };
+    const before = await readCounters();
+    const { items } = await unwrap(kv.request("POST /bloom-sstable/stores/{store}/mget", request));
+    const found = items.filter(({ status }) => status === 200).length;
+    return { found, ...countTableReads({ before, after: await readCounters() }) };
   }
 
   async #writeBatch(batch: number, run: number): Promise<void> {
