@@ -11,7 +11,8 @@ describe("the on-call pages", () => {
     (path, { expect }) => {
       const text = healthText({}, []) + prometheusText({});
       const named = page(path).match(/edge_kv_(?!items)\w+/g) ?? [];
-      const isKnown = (name: string) => text.includes(`# TYPE ${name.replace(/_bucket$/, "")} `);
+      const isKnown = (name: string) =>
+        text.includes(`# TYPE ${name.replace(/_(?:bucket|sum|count)$/, "")} `);
       expect([named.length > 0, named.filter((name) => !isKnown(name))]).toEqual([true, []]);
     },
   );
