@@ -239,6 +239,8 @@ export interface GuestSpec {
 export interface EndpointSpec {
   /** `pattern.verb`: the operation's name in metrics and OpenAPI. */
   readonly operation: string;
+  /** Whether a newcomer needs this endpoint, so that a 404 below its pattern lists it. */
+  readonly isMain?: boolean;
   readonly summary: string;
   /**
    * The required scope. Operations that reach beyond the caller's tenant use `operator` or `operator:read`. Null for

@@ -51,23 +51,46 @@ function specFor(router: MethodTable, method: string, path: string): EndpointSpe
 const DOCS = "/docs";
 
 /**
- * Returns a hint for a 404 whose cause is hard to spot: a path parameter was empty, or contained a slash. Hints show
- * paths as `/docs` does, and never echo the caller's input.
+ * Returns the advice for a 404. It starts with a hint if the cause is hard to spot: a path parameter was empty, or
+ * contained a slash. Paths are shown as in `/docs`, and the caller's input is never echoed.
  */
 function pathHints(path: string, routes: readonly RouterRoute[]): string {
   const requestSegments = path.split("/").slice(1);
   const endpointRoutes = routes.filter((route) => getEndpointSpec(route) !== null);
-  return (
+  const hint =
     firstHint(missingParameterHint, requestSegments, endpointRoutes) ??
-    firstHint(slashInParameterHint, requestSegments, endpointRoutes) ??
-    defaultHint(routes)
-  );
+    firstHint(slashInParameterHint, requestSegments, endpointRoutes);
+  return [hint, listRoutes(path, routes), docsHint(routes)].filter(Boolean).join(" ");
 }
 
-/** The hint when no specific one applies. An app that mounts a pattern's routes has no `/docs` page. */
-function defaultHint(routes: readonly RouterRoute[]): string {
-  const hasDocs = routes.some(({ path }) => path === DOCS);
-  return `${hasDocs ? `GET ${DOCS}` : "The pattern's documentation"} lists all endpoints.`;
+/** Lists the main routes of the pattern that the path is below, or else the patterns and the health routes. */
+export function listRoutes(path: string, routes: readonly RouterRoute[]): string {
+  const main = routes.filter((route) => getEndpointSpec(route)?.isMain);
+  const nearby = main.filter((route) => `${path}/`.startsWith(`${patternPath(route)}/`));
+  if (nearby.length > 0) return listSentence("Main routes", nearby.map(displayRoute));
+  const health = routes.filter((route) => route.path.startsWith("/health/"));
+  return [
+    listSentence("Request a pattern to see its routes", main.map(patternPath)),
+    listSentence("Health checks", health.map(displayRoute)),
+  ]
+    .join(" ")
+    .trim();
+}
+
+/** Returns the path of a route's pattern, such as `/leaderboard`. It is empty if an app mounts that pattern by itself. */
+function patternPath(route: RouterRoute): string {
+  const [first] = splitPath(route);
+  return getEndpointSpec(route)?.operation.startsWith(`${first}.`) ? `/${first}` : "";
+}
+
+const listSentence = (label: string, items: readonly string[]) =>
+  items.length === 0 ? "" : `${label}: ${[...new Set(items)].join(", ")}.`;
+
+/** Routes that are mounted in an app have no `/docs` page, and do not know their prefix. */
+function docsHint(routes: readonly RouterRoute[]): string {
+  return routes.some(({ path }) => path === DOCS)
+    ? `GET ${DOCS} lists all endpoints.`
+    : "Paths are relative to the mount point. The pattern's documentation lists all endpoints.";
 }
 
 type HintProvider = (requestSegments: readonly string[], route: RouterRoute) => string | null;
@@ -87,6 +110,7 @@ function firstHint(
 const splitPath = ({ path }: RouterRoute) => path.split("/").slice(1);
 const isParameter = (segment: string | undefined) => segment?.startsWith(":") ?? false;
 const displayPath = ({ path }: RouterRoute) => path.replace(/:(\w+)/g, "{$1}");
+const displayRoute = (route: RouterRoute) => `${route.method} ${displayPath(route)}`;
 
 /** Detects paths such as `/leaderboard/boards//top`. */
 const missingParameterHint: HintProvider = (requestSegments, route) => {

@@ -19,6 +19,7 @@ import {
 } from "../http/endpoint.ts";
 import type { Pattern } from "../http/hono/pattern-type.ts";
 import { callerByKey, toHono } from "../http/hono-routes.ts";
+import { listRoutes } from "../http/not-found.ts";
 import { missingScope, notFound, toProblem } from "../http/problems/common-problems.ts";
 import { NotConfigured } from "../http/problems/not-configured.ts";
 import { ErrorReply } from "../http/problems/problem.ts";
@@ -78,7 +79,7 @@ export function toolingRoutes(patterns: readonly Pattern<string>[]): Hono<AppEnv
     .use(async (c, next) => {
       const [, id = ""] = c.req.path.split("/", 2);
       if (!isPatternId(id) || byId.has(id)) return await next();
-      const advice = `This Worker does not serve ${id}. Add it to the \`patterns\` of its tooling mount.`;
+      const advice = `This Worker does not serve ${id}. Add it to the \`patterns\` of its tooling mount. ${listRoutes(c.req.path, app.routes)}`;
       return respond(c, toErrorResult(c, notFound(advice)));
     })
     .get(MANIFEST_PATH, (c) => manifestResponse(c, [...byId.keys()].filter(isPatternId)))

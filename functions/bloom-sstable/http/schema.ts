@@ -90,6 +90,7 @@ const hasOrderedBounds = ({ min = -Infinity, max = Infinity }: Increment) => min
 
 export const INCREMENT = {
   operation: "bloom-sstable.increment",
+  isMain: true,
   summary: "Add to the number under a key, atomically. A missing or expired key counts as 0",
   scope: "write",
   mutates: true,
@@ -241,6 +242,7 @@ function checkBatch(
 
 export const BATCH = {
   operation: "bloom-sstable.batch",
+  isMain: true,
   summary: "Write, delete and increment several keys atomically",
   scope: "write",
   mutates: true,
@@ -292,6 +294,7 @@ const ListedItem = ListReply.shape.items.element.extend({
 
 export const LIST = {
   operation: "bloom-sstable.list",
+  isMain: true,
   summary: "List keys with their values, sorted by their UTF-8 bytes",
   scope: "read",
   mutates: false,

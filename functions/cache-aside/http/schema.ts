@@ -83,6 +83,7 @@ const PutResponse = z.object({ id: Name, version: Version });
 
 export const PUT_ITEM = {
   operation: "cache-aside.put",
+  isMain: true,
   summary: "Write an item to Postgres, and invalidate its cached value before responding",
   scope: "write",
   mutates: true,
@@ -109,6 +110,7 @@ export const PUT_ITEM = {
 
 export const DELETE_ITEM = {
   operation: "cache-aside.delete",
+  isMain: true,
   summary: "Delete an item",
   scope: "write",
   mutates: true,
@@ -133,6 +135,7 @@ const READ_HEADERS = {
 
 export const GET_ITEM = {
   operation: "cache-aside.get",
+  isMain: true,
   summary: "Read an item through the cache",
   scope: "read",
   mutates: false,
@@ -193,6 +196,7 @@ export const MGET = {
 
 export const LIST_ITEMS = {
   operation: "cache-aside.list",
+  isMain: true,
   summary: "List the items with their values, by id. Reads Postgres, and does not fill the cache",
   scope: "read",
   mutates: false,
@@ -217,6 +221,7 @@ export const LIST_ITEMS = {
 
 export const INVALIDATE = {
   operation: "cache-aside.invalidate",
+  isMain: true,
   summary:
     "Invalidate these ids: items that another program changed in Postgres, and values that callers loaded",
   scope: "write",

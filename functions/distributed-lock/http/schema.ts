@@ -104,6 +104,7 @@ const ACQUIRE_PROBLEMS = {
 
 export const ACQUIRE = {
   operation: "distributed-lock.acquire",
+  isMain: true,
   servesLate: true,
   summary: "Acquire a lock, optionally waiting for it",
   scope: "write",
@@ -152,6 +153,7 @@ export const ACQUIRE_ALL = {
 
 export const HEARTBEAT = {
   operation: "distributed-lock.heartbeat",
+  isMain: true,
   summary: "Extend a lease (heartbeat)",
   scope: "write",
   mutates: true,
@@ -178,6 +180,7 @@ export const HEARTBEAT = {
 
 export const RELEASE = {
   operation: "distributed-lock.release",
+  isMain: true,
   summary: "Release a lock",
   scope: "write",
   mutates: true,

@@ -20,6 +20,7 @@ import {
 
 export const STATE = {
   operation: "distributed-lock.state",
+  isMain: true,
   summary: "Show who holds a lock and who waits for it",
   scope: "read",
   mutates: false,

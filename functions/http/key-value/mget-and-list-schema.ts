@@ -94,6 +94,7 @@ export function manyKeysSpecs<ReadQuery extends z.ZodType>({
     },
     list: {
       operation: `${pattern}.list`,
+      isMain: true,
       summary: "List keys with their values, in no particular order",
       scope: "read",
       mutates: false,

@@ -117,6 +117,7 @@ export function keyValueSpecs<ReadQuery extends z.ZodType, Param extends string 
   return {
     get: {
       operation: `${pattern}.get`,
+      isMain: true,
       summary: "Read the value of a key",
       scope: "read",
       mutates: false,
@@ -144,6 +145,7 @@ export function keyValueSpecs<ReadQuery extends z.ZodType, Param extends string 
     put: {
       ...write,
       operation: `${pattern}.put`,
+      isMain: true,
       summary: "Write the value of a key",
       query: ExpiryQuery.extend(LateRetryQuery.shape),
       headers: [...write.headers, KV_CONTENT_TYPE],
@@ -161,6 +163,7 @@ export function keyValueSpecs<ReadQuery extends z.ZodType, Param extends string 
     delete: {
       ...write,
       operation: `${pattern}.delete`,
+      isMain: true,
       summary: "Delete a key. Succeeds even if the key does not exist",
       query: LateRetryQuery,
       replies: {

@@ -58,6 +58,7 @@ const SUBMIT_PROBLEMS = {
 
 export const PUT_BOARD = {
   operation: "leaderboard.put-board",
+  isMain: true,
   summary: "Create a board. Its configuration cannot be changed later",
   scope: "write",
   mutates: true,
@@ -126,6 +127,7 @@ export const RESET = {
 
 export const SUBMIT = {
   operation: "leaderboard.submit",
+  isMain: true,
   summary: "Submit a score to a board and its windows",
   scope: "write",
   mutates: true,
@@ -225,6 +227,7 @@ export const REMOVE_MEMBER = {
 
 export const TOP = {
   operation: "leaderboard.top",
+  isMain: true,
   summary: "List the top entries, page by page",
   scope: "read",
   mutates: false,
@@ -247,6 +250,7 @@ export const RANGE = {
 
 export const RANK = {
   operation: "leaderboard.rank",
+  isMain: true,
   summary: "Read the rank and the score of a member",
   scope: "read",
   mutates: false,

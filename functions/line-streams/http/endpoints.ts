@@ -39,6 +39,7 @@ export const STORE_PROBLEMS = { 503: ["redis_unavailable"], 504: ["deadline"] } 
 
 export const PUT_TOPIC = {
   operation: "line-streams.put-topic",
+  isMain: true,
   summary: "Create a topic, or change its limits; the number of partitions cannot change",
   scope: "write",
   mutates: true,
@@ -68,6 +69,7 @@ export const GET_TOPIC = {
 
 export const PRODUCE = {
   operation: "line-streams.produce",
+  isMain: true,
   summary:
     "Send up to 100 messages atomically, now or later; creates the topic if it does not exist",
   scope: "write",
@@ -112,6 +114,7 @@ export const CANCEL = {
 
 export const PUT_GROUP = {
   operation: "line-streams.put-group",
+  isMain: true,
   summary:
     "Create a consumer group, or change its settings for future deliveries; its start position cannot change",
   scope: "write",
@@ -153,6 +156,7 @@ export const GET_GROUP = {
 
 export const POLL = {
   operation: "line-streams.poll",
+  isMain: true,
   servesLate: true,
   summary: "Receive messages; long-polls with waitMs",
   scope: "write",
@@ -198,6 +202,7 @@ const SETTLE_SPEC_BASE = {
 export const ACK = {
   ...SETTLE_SPEC_BASE,
   operation: "line-streams.ack",
+  isMain: true,
   summary: "Acknowledge messages; responds with 409 if no receipt is valid",
   body: AckBody,
   example: { receipts: ["{last.messages.0.receipt}"] },

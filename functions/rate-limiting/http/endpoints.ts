@@ -60,6 +60,7 @@ const CHECK_PROBLEMS = {
 
 export const PUT_POLICY = {
   operation: "rate-limiting.put-policy",
+  isMain: true,
   summary: "Create or change a policy. Existing usage is preserved",
   scope: "write",
   mutates: true,
@@ -114,6 +115,7 @@ export const LIST_POLICIES = {
 
 export const CHECK = {
   operation: "rate-limiting.check",
+  isMain: true,
   servesLate: true,
   summary: "Check a key, and count it if it is allowed. A retry counts again",
   scope: "write",
@@ -209,6 +211,7 @@ export const SETTLE = {
 
 export const GET_USAGE = {
   operation: "rate-limiting.get-usage",
+  isMain: true,
   summary: "Read what a check of cost 1 would return, without counting one",
   scope: "read",
   mutates: false,

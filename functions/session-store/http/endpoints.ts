@@ -45,6 +45,7 @@ const COOKIE_AUTH = { scope: null, credential: SESSION_COOKIE } as const;
 
 export const CREATE = {
   operation: "session-store.create",
+  isMain: true,
   summary:
     "Create a session. Call it from your backend, and forward the cookie to the user's browser",
   scope: "write",
@@ -73,6 +74,7 @@ export const CREATE = {
 
 export const READ = {
   operation: "session-store.read",
+  isMain: true,
   summary: "Read the session",
   ...COOKIE_AUTH,
   mutates: false,
@@ -88,6 +90,7 @@ export const READ = {
 
 export const PATCH = {
   operation: "session-store.patch",
+  isMain: true,
   summary: "Update some fields of the session, leaving the others unchanged",
   ...COOKIE_AUTH,
   mutates: true,
@@ -112,6 +115,7 @@ export const PATCH = {
 
 export const END = {
   operation: "session-store.end",
+  isMain: true,
   summary: "Sign out",
   scope: null,
   credential: ANY_SESSION_COOKIE,

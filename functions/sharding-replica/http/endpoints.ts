@@ -65,6 +65,7 @@ export const KEY_SPECS = keyValueSpecs({
 
 export const LIST = {
   operation: "sharding-replica.list",
+  isMain: true,
   summary: "List keys with their values, in no particular order",
   scope: "read",
   mutates: false,
