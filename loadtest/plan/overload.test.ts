@@ -50,7 +50,7 @@ describe("a held overload", () => {
     ]);
     const files = summaryFiles(guide);
     expect(guideText(guide)).toMatch(/leaderboard +10% +90% +yes/);
-    expect(scenarioSections(guide, []).at(-1)?.markup).toMatch(/10%.*90%.*yes/);
+    expect(scenarioSections(guide, []).collapsed.at(-1)?.markup).toMatch(/10%.*90%.*yes/);
     expect(files.get("summary.md")).toContain("| leaderboard | 10% | 90% | yes |");
     expect(files.get("summary.csv")).toMatch(/,0\.1,0\.9\d*,true/);
     expect(files.get("summary.json")).toContain('"failedShare": 0.1');
