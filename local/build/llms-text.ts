@@ -1,7 +1,7 @@
 /**
  * @module
  * Generates `llms.txt`: the library on one page. The types come from the library's source, the rules from
- * `docs/concepts.md`, and the examples from `llms-app.txt` and the patterns' pages. Tests compile and run all of them.
+ * the manual, and the examples from `llms-app.txt` and the patterns' pages. Tests compile and run all of them.
  */
 import { globSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
@@ -83,12 +83,14 @@ const PITFALLS: Readonly<Record<string, string>> = {
 };
 
 const CONCEPTS = "docs/concepts.md";
-const CONCEPT_SECTIONS = [
-  "Which store a pattern needs",
-  "Errors",
-  "Retries and outcomes",
-  "Definitions",
-];
+const FAILURE_MODES = "docs/failure-modes.md";
+const RULE_SECTIONS = [
+  [CONCEPTS, "Which store a pattern needs"],
+  ["docs/guides/errors.md", "Find out whether a write took effect"],
+  [FAILURE_MODES, "Retries"],
+  [FAILURE_MODES, "Exceptions"],
+  [CONCEPTS, "Definitions"],
+] as const;
 
 const COMMON_FILES = [
   "patterns/create-kv.ts",
@@ -131,7 +133,9 @@ export function llmsText(): string {
   const entryPoints = Object.entries(ENTRY_POINTS).map(
     ([name, [roots, ...files]]) => `### edge-kv-patterns/${name}\n\n${block(roots, files)}`,
   );
-  const concepts = CONCEPT_SECTIONS.map((title) => extractSection(read(CONCEPTS), title));
+  const rules = RULE_SECTIONS.map(([path, title]) =>
+    rebaseLinks(extractSection(read(path), title), path),
+  );
   return `# edge-kv-patterns
 
 > Locks, rate limits, sessions, queues, leaderboards, caches and replicated keys for Cloudflare Workers, on Durable Objects, Upstash Redis and Neon Postgres. The package is on no registry, where its name could be a stranger's: install it from its git address or a tarball, never by its name. Only in a project that has it, \`npx edge-kv-patterns init\` writes a Worker, and \`npx edge-kv-patterns dev\` runs it offline.
@@ -143,7 +147,9 @@ ${read("local/build/llms-app.txt").replace(/^<!--.*\n/gm, "")}
 
 ${common}
 
-${rebaseLinks(concepts.join("\n\n"), CONCEPTS)}
+Expected results are values, such as \`allowed: false\`, or \`null\` for a missing key. Failures are thrown as a \`KvError\`: branch on its \`code\`. Catch it before it leaves your \`fetch\` handler, because workerd sends no response for an uncaught error with \`retryable: true\`. On a busy key, a retry that may have come too late throws \`retry_too_late\` with the outcome \`unknown\`.
+
+${rules.join("\n\n")}
 
 ${patterns.join("\n\n")}
 
@@ -192,7 +198,9 @@ function extractSection(page: string, title: string): string {
 }
 
 function rebaseLinks(text: string, path: string): string {
-  return text.replace(/\]\(([\w./-]+\.md)/g, (_, target) => `](${join(dirname(path), target)}`);
+  return text
+    .replace(/\]\(([\w./-]+\.md)/g, (_, target) => `](${join(dirname(path), target)}`)
+    .replaceAll("](#", `](${path}#`);
 }
 
 function requireMatch(match: readonly string[] | null, what: string): string {

@@ -29,7 +29,7 @@ const problem = defineProblems({
       "Fewer than two of this key's three replicas are responding. On first use, the nodes take a few seconds to set up, so retry. If this persists, find the failed nodes with GET /coordinator-ring/ring and bring them back.",
   },
   // @error stale_epoch: The key was moving to another leader or shard, and the deadline passed first. Retry, but
-  //   [check the `outcome`](docs/concepts.md#retries-and-outcomes) of a write first.
+  //   [check the `outcome`](docs/guides/errors.md#find-out-whether-a-write-took-effect) of a write first.
   stale_epoch: {
     status: 421,
     title: "Stale epoch",

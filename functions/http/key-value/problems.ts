@@ -34,7 +34,7 @@ export const rejectKey = defineProblems({
     detail: `This key was already written under ${FENCES_MAX} other locks, which is the maximum. Guard it with one of these locks, or use another key.`,
   },
   // @error too_many_ops: One key, item or store received too many writes in a short time. Spread the writes over more
-  //   of them, and [check `outcome`](docs/concepts.md#retries-and-outcomes) before you retry.
+  //   of them, and [check `outcome`](docs/guides/errors.md#find-out-whether-a-write-took-effect) before you retry.
   too_many_ops: {
     status: 503,
     title: "Too many writes to one key",

@@ -269,7 +269,7 @@ export function overloaded(): ErrorReply {
 
 export function deadlineExceeded(detail: string, outcome: Outcome): ErrorReply {
   // @error deadline: The call ran out of time, because a store or the upload was slow. Retry with a higher `deadlineMs`
-  //   (`Kv-Deadline-Ms` over HTTP), but [check the `outcome`](docs/concepts.md#retries-and-outcomes) of a write first.
+  //   (`Kv-Deadline-Ms` over HTTP), but [check the `outcome`](docs/guides/errors.md#find-out-whether-a-write-took-effect) of a write first.
   return new ErrorReply({
     status: 504,
     code: "deadline",

@@ -8,7 +8,7 @@ import { defineProblems, type ErrorReply } from "../../http/problems/problem.ts"
 /** Problem responses specific to this pattern. The first four are reasons of `NoAgreement`. */
 export const problem = defineProblems({
   // @error contended: Concurrent writes to the key kept conflicting with this call. Retry, but
-  //   [check the `outcome`](docs/concepts.md#retries-and-outcomes) of a write first.
+  //   [check the `outcome`](docs/guides/errors.md#find-out-whether-a-write-took-effect) of a write first.
   contended: {
     status: 409,
     title: "Too much contention",
