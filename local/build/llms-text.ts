@@ -174,9 +174,9 @@ The package includes these pages. A running service describes its HTTP API at \`
 - Recipes: ${linkPages("docs/recipes")}
 - [Frameworks](docs/frameworks.md): ${linkPages("docs/frameworks")}
 - [Tests](docs/testing.md): your Worker under Vitest
-- [Key-value methods](docs/key-value.md): conditions, expiry, bytes and limits
-- [Data modeling](docs/data-modeling.md): compound keys, indexes, pages and transfers in a store
-- [Moving from Workers KV](docs/workers-kv.md): a store as a \`KVNamespace\`
+- [Key-value methods](docs/guides/store.md): conditions, expiry, bytes and limits
+- [Data modeling](docs/guides/data-modeling.md): compound keys, indexes, pages and transfers in a store
+- [Moving from Workers KV](docs/guides/workers-kv.md): a store as a \`KVNamespace\`
 - [The shop](examples/shop/README.md): a complete app
 `;
 }

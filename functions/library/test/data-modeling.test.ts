@@ -16,7 +16,7 @@ let miniflare: Miniflare;
 
 beforeAll(async () => {
   // Only the declarations are needed here. The manual's own test runs the statements between them.
-  const forum = readExamples("data-modeling.md")
+  const forum = readExamples("guides/data-modeling.md")
     .join("\n")
     .match(/^(?:import|const key) [^\n]*|^(?:async )?function .*?^}/gms);
   const [live] = readExamples("recipes/live-updates.md");
