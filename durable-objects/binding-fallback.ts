@@ -8,5 +8,6 @@ import { registerClass, registeredRuntime } from "../shared/config/exported-obje
  */
 export function registerExportedClass(className: string): void {
   registeredRuntime.waitUntil = runtime.waitUntil;
+  registeredRuntime.tracing = runtime.tracing;
   registerClass(className, () => Reflect.get(runtime.exports ?? {}, className));
 }

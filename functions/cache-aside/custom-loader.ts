@@ -44,7 +44,7 @@ export type LoadedResult =
 
 type LoaderContext = Pick<
   ReadContext,
-  "redis" | "attempts" | "random" | "newId" | "count" | "clock" | "expectedHits"
+  "redis" | "attempts" | "random" | "newId" | "count" | "clock" | "expectedHits" | "shareTimers"
 >;
 
 export interface LoadedPoll {

@@ -225,7 +225,7 @@ async function loadGranted(
 /** Refreshes items in the background, except those that other reads are already loading. */
 function refreshInBackground(context: ReadContext, items: readonly ItemRef[]): void {
   const token = context.newId();
-  context.afterReply(async (stores) => {
+  context.queueRefresh(async (stores) => {
     const timeoutMs = stores.attempts.deadline.remainingMs();
     const requests = items.map((item) => ({ item, mode: "refresh" as const }));
     const leases = await leaseItems(stores.redis, requests, { token, timeoutMs });

@@ -16,6 +16,7 @@ import { attemptRead } from "../../shared/kernel/attempts.ts";
 import { exponentialDelayMs } from "../../shared/kernel/backoff.ts";
 import { jitteredPause } from "../../shared/kernel/batching/jittered-pause.ts";
 import { UpstreamError } from "../../shared/kernel/errors.ts";
+import type { After } from "../../shared/kernel/time.ts";
 import { warnOfFailure } from "../http/log.ts";
 import type { Deps } from "../runtime/deps.ts";
 import type { CacheEntry } from "./entry.ts";
@@ -57,6 +58,10 @@ export const LOAD_RESERVE_MS = 100;
 export interface ReadContext extends Pick<Deps, "clock" | "random" | "newId">, ReadStores {
   readonly expectedHits: LookupContext["expectedHits"];
   readonly afterReply: AfterReply;
+  /** Like `afterReply`, but waits for its turn among the request's refreshes, and may be dropped. */
+  readonly queueRefresh: AfterReply;
+  /** Makes a poll share its subrequest with the request's other polls (`shared-timers.ts`). */
+  readonly shareTimers?: (after: After) => After;
   readonly readLimit: ReadLimit;
   readonly count: (event: CacheEvent) => void;
   /** Completes invalidations that other requests have abandoned. Shared by all requests of an isolate. */
@@ -201,14 +206,21 @@ async function loadOrWait(
 
 /** Pauses while another read loads the same item. Returns false if there is no time left to wait. */
 export async function waitForLoader(
-  { attempts, random }: Pick<ReadContext, "attempts" | "random">,
+  context: Pick<ReadContext, "attempts" | "random" | "shareTimers">,
   poll: number,
 ): Promise<boolean> {
+  const { attempts, random } = context;
   const waitBudgetMs = attempts.deadline.remainingMs() - LOAD_RESERVE_MS;
   if (waitBudgetMs <= 0) return false;
   const maxMs = Math.min(POLL_MAX_MS * POLL_GROWTH ** poll, waitBudgetMs);
   const ceilingMs = exponentialDelayMs(poll, { firstMs: POLL_FIRST_MS, maxMs });
-  await jitteredPause({ ...attempts, random }, { minMs: ceilingMs / 2, maxMs: ceilingMs });
+  await new Promise<void>((resolve, reject) => {
+    const jittered: After = (minMs, work) => {
+      jitteredPause({ ...attempts, random }, { minMs, maxMs: 2 * minMs }).then(work, reject);
+      return { cancel() {} };
+    };
+    (context.shareTimers?.(jittered) ?? jittered)(ceilingMs / 2, resolve);
+  });
   return true;
 }
 
@@ -258,7 +270,7 @@ async function refreshNow(
 /** Refreshes the item in the background, unless another read is already loading it. */
 function refreshInBackground(context: ReadContext, item: ItemRef): void {
   const token = context.newId();
-  context.afterReply(async (stores) => {
+  context.queueRefresh(async (stores) => {
     const timeoutMs = stores.attempts.deadline.remainingMs();
     const leaseResult = await leaseItem(stores.redis, item, { token, mode: "refresh", timeoutMs });
     if (leaseResult.kind !== "granted") return;

@@ -13,6 +13,7 @@
 
 import { builtinModule } from "../../shared/client/builtin-module.ts";
 import { registeredRuntime } from "../../shared/config/exported-objects.ts";
+import type { SpanSource } from "../../shared/kernel/batching/current-request.ts";
 import { shareInTick } from "../../shared/kernel/batching/share-in-tick.ts";
 import { sleep } from "../../shared/kernel/time.ts";
 import { warnOnce } from "../../shared/kernel/warnings.ts";
@@ -33,6 +34,12 @@ export const WORKERS_MODULE = "cloudflare:workers";
 const sharedImport = /* @__PURE__ */ shareInTick<WorkersModule | undefined>();
 
 let cachedWaitUntil: WaitUntil | undefined;
+let importedRuntime: WorkersModule | undefined;
+
+/** Returns the runtime's module. It may be empty until `waitUntil` has been looked up. */
+export function loadedRuntime(): SpanSource {
+  return importedRuntime ?? registeredRuntime;
+}
 
 /**
  * Keeps the current request alive until `work` has ended. The runtime's function is looked up only here, because
@@ -58,7 +65,8 @@ export async function findWaitUntil(): Promise<WaitUntil> {
 
 async function importWaitUntil(): Promise<WaitUntil> {
   const imported = await sharedImport(WORKERS_MODULE, () => tryImport(WORKERS_MODULE));
-  const waitUntil = imported?.waitUntil ?? builtinModule<WorkersModule>(WORKERS_MODULE)?.waitUntil;
+  importedRuntime = imported?.waitUntil ? imported : builtinModule<WorkersModule>(WORKERS_MODULE);
+  const waitUntil = importedRuntime?.waitUntil;
   if (waitUntil === undefined && "WebSocketPair" in globalThis) {
     warnOnce(
       "edge-kv-patterns cannot load waitUntil from cloudflare:workers, so work after the response may be cancelled: consumers start late, and a lock may stay held until it expires. Add the compatibility flag nodejs_compat.",

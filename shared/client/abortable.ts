@@ -3,6 +3,7 @@
  * Pauses and requests that can be aborted, and that leave no timer or listener behind.
  */
 import { exponentialDelayMs } from "../kernel/backoff.ts";
+import { type After, after } from "../kernel/time.ts";
 
 /** A timer with a longer delay fires at once. */
 const TIMER_MS_MAX = 2 ** 31 - 1;
@@ -69,15 +70,19 @@ export async function fetchWithTimeout<Result>(
 }
 
 /** Sleeps for `ms`. Resolves early, without an error, if the signal is aborted. */
-export async function pause(ms: number, signal?: AbortSignal): Promise<void> {
+export async function pause(
+  ms: number,
+  signal?: AbortSignal,
+  startTimer: After = after,
+): Promise<void> {
   if (signal?.aborted) return;
   await new Promise<void>((resolve) => {
     const end = () => {
-      clearTimeout(timer);
+      timer.cancel();
       unlisten();
       resolve();
     };
-    const timer = setTimeout(end, toTimerDelayMs(ms));
+    const timer = startTimer(toTimerDelayMs(ms), end);
     const unlisten = onAbort(signal, end);
   });
 }

@@ -13,6 +13,8 @@
  */
 
 import { asRecord } from "../kernel/as-record.ts";
+import type { FindRequest, SpanSource } from "../kernel/batching/current-request.ts";
+import type { After } from "../kernel/time.ts";
 import { type Fetch, fetchWithTimeout, pause, type Timeout } from "./abortable.ts";
 import { badHeader, headerProblem } from "./header-check.ts";
 import {
@@ -53,6 +55,10 @@ export interface Service {
   readonly failsFast?: boolean;
   /** Keeps work that others wait for running after the caller's request has ended. */
   readonly keepAlive?: <Result>(work: Promise<Result>) => Promise<Result>;
+  /** Returns `cloudflare:workers`, where it is available. */
+  readonly runtime?: () => SpanSource | undefined;
+  /** In the library: returns the timers with which the polls and heartbeats of a request share their subrequests. */
+  readonly shareTimers?: (findRequest: FindRequest) => After;
   readonly fetch: Fetch;
   /** A monotonic clock in milliseconds. */
   readonly clock: () => number;

@@ -14,7 +14,7 @@ import { dispatcher, requester } from "./methods/invoke.ts";
 import { roundDurations } from "./methods/options.ts";
 import { checkOptions } from "./methods/unknown-options.ts";
 import { createKv, type Kv } from "./patterns/create-kv.ts";
-import { clock, fetch as globalFetch, keepAlive, random } from "./platform.ts";
+import { clock, fetch as globalFetch, keepAlive, random, runtime } from "./platform.ts";
 import { type ClientLockOptions, type HeldLock, withLock } from "./with-lock.ts";
 
 /** The number of attempts is not an option: a call normally makes up to six. `createClient` describes what is retried. */
@@ -67,6 +67,7 @@ export function buildClient(
     deadlineMs,
     failsFast,
     keepAlive,
+    runtime,
     fetch,
     clock,
     random,

@@ -3,6 +3,7 @@
  * The platform functions that the client depends on. All its other modules receive them as arguments.
  */
 
+import type { SpanSource } from "../kernel/batching/current-request.ts";
 import type { Fetch } from "./abortable.ts";
 import { builtinModule } from "./builtin-module.ts";
 
@@ -13,9 +14,14 @@ export const fetch: Fetch = (url, init) => globalThis.fetch(url, init);
 export const clock = (): number => performance.now();
 export const random = (): number => Math.random();
 
+interface WorkersModule extends SpanSource {
+  waitUntil?(work: Promise<unknown>): void;
+}
+
+export const runtime = (): WorkersModule | undefined => builtinModule("cloudflare:workers");
+
 /** In a Worker with Node.js compatibility, keeps `work` running even if the current request ends first. */
 export function keepAlive<Result>(work: Promise<Result>): Promise<Result> {
-  const workers = builtinModule<{ waitUntil?(work: Promise<unknown>): void }>("cloudflare:workers");
-  workers?.waitUntil?.(work.catch(() => undefined));
+  runtime()?.waitUntil?.(work.catch(() => undefined));
   return work;
 }

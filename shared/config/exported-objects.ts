@@ -7,6 +7,7 @@
  * never mistaken for ours.
  */
 import { asRecord } from "../kernel/as-record.ts";
+import type { SpanSource } from "../kernel/batching/current-request.ts";
 import { isolateWide } from "../kernel/isolate-wide.ts";
 
 const registeredClasses = /* @__PURE__ */ isolateWide(
@@ -14,9 +15,16 @@ const registeredClasses = /* @__PURE__ */ isolateWide(
   () => new Map<string, () => unknown>(),
 );
 
-/** The `waitUntil` of `cloudflare:workers`, if a class has imported that module. */
-export const registeredRuntime: { waitUntil?: (work: Promise<unknown>) => void } =
-  /* @__PURE__ */ isolateWide("workers-runtime@1", () => ({}));
+interface RegisteredRuntime {
+  waitUntil?: (work: Promise<unknown>) => void;
+  tracing?: SpanSource["tracing"];
+}
+
+/** The exports of `cloudflare:workers` that the patterns use, if a class has imported that module. */
+export const registeredRuntime: RegisteredRuntime = /* @__PURE__ */ isolateWide(
+  "workers-runtime@1",
+  () => ({}),
+);
 
 /** @param getExport returns the Worker's export named `className` */
 export function registerClass(className: string, getExport: () => unknown): void {

@@ -27,6 +27,8 @@ export interface Tracer {
   count(traffic: TripCount | undefined): void;
   /** Call this at the start of each event of a Durable Object whose work continues in the background. */
   invoked(object: object): void;
+  /** For a span of this tracer, returns the app's or the runtime's span that encloses it. */
+  appSpanOf(span: object): object | undefined;
 }
 
 export const tracer: Partial<Tracer> = /* @__PURE__ */ isolateWide("tracer@1", () => ({}));

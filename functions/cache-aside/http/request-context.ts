@@ -1,8 +1,13 @@
+import { awaitTurn } from "../../../shared/client/cache/refresh-queue.ts";
 import type { Config } from "../../../shared/config/config.ts";
+import { requestFinder } from "../../../shared/kernel/batching/current-request.ts";
+import { sharedTimers } from "../../../shared/kernel/batching/shared-timers.ts";
 import { boundedCache } from "../../../shared/kernel/bounded-cache.ts";
+import type { After } from "../../../shared/kernel/time.ts";
 import type { PostgresPort } from "../../../shared/postgres/port.ts";
 import type { Deps, Stores } from "../../runtime/deps.ts";
 import { postgresPort } from "../../runtime/postgres.ts";
+import { findWaitUntil, loadedRuntime } from "../../runtime/wait-until.ts";
 import { EXPECTED_HITS_CACHE } from "../lookup.ts";
 import { createOutboxScheduler } from "../outbox-scheduler.ts";
 import { createMigrationState, withAutoMigration } from "../postgres/auto-migrate.ts";
@@ -62,6 +67,12 @@ export function createReadContext(deps: Deps): ReadContext {
   return new RequestReadContext(deps, getIsolateState(deps));
 }
 
+async function findRequest(): Promise<object> {
+  // This loads the runtime's module, which a read may be the first to need.
+  await findWaitUntil();
+  return await requestFinder(loadedRuntime)();
+}
+
 /**
  * A class because of its getter. In an object literal, a getter would give every request its own hidden class, which
  * retains everything the request allocated until the next full garbage collection.
@@ -91,6 +102,21 @@ class RequestReadContext implements ReadContext {
     this.expectedHits = state.expectedHits;
     this.outboxScheduler = state.outboxScheduler;
     this.count = (event) => deps.countEvent(METRICS_SUBJECT, event);
+  }
+
+  shareTimers(after: After): After {
+    return sharedTimers(findRequest, this.clock, after);
+  }
+
+  queueRefresh(work: Parameters<AfterReply>[0]): void {
+    const refreshInTurn = async () => {
+      // All items have one key, because the queries of a tick share a connection.
+      const endTurn = await awaitTurn(await findRequest(), "items", this.random);
+      if (endTurn === null) return;
+      await new Promise<void>((done) => this.afterReply((stores) => work(stores).finally(done)));
+      endTurn();
+    };
+    this.#deps.waitUntil(refreshInTurn());
   }
 
   /** Created lazily, because a cache hit does not need Postgres. */

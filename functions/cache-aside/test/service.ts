@@ -85,13 +85,14 @@ export function createService(addresses: Addresses, options: ServiceOptions = {}
   };
 
   const readingOf = (deadlineMs?: number): ReadContext => {
-    const shared = { readLimit, outboxScheduler, expectedHits };
+    const shared = { readLimit, outboxScheduler, expectedHits, queueRefresh: afterReply };
     return { ...stores(deadlineMs), ...shared, clock, random, newId, afterReply, count };
   };
 
   return {
     ...isolate,
     expectedHits,
+    queueRefresh: afterReply,
     read: (item: ItemRef, deadlineMs?: number): Promise<ItemResult> =>
       readItem(readingOf(deadlineMs), item),
     readUncached: (item: ItemRef) => readUncached(readingOf(), item),

@@ -60,6 +60,9 @@ interface Trips {
 
 const NO_TRIPS: Trips = { stores: 0, objects: 0 };
 
+/** Outlives a tracer, because an app may call `enableTracing` in every request. */
+const appSpans = new WeakMap<object, Span>();
+
 export function workersTracer(tracing: Tracing): Tracer {
   /** Round trips counted so far for each open span. The runtime's active span serves as the async context. */
   const tripsByOpenSpan = new WeakMap<Span, SpanTrips>();
@@ -73,6 +76,7 @@ export function workersTracer(tracing: Tracing): Tracer {
     const start = () =>
       tracing.enterSpan(name, (span) => {
         invocations.addChild(successor ?? parent, span);
+        appSpans.set(span, appSpans.get(parent) ?? parent);
         return callback(span);
       });
     if (successor === undefined) start();
@@ -80,6 +84,8 @@ export function workersTracer(tracing: Tracing): Tracer {
   };
 
   return {
+    appSpanOf: (span) => appSpans.get(span),
+
     count(traffic) {
       const span = activeSpan(tracing);
       if (span && traffic) tripsByOpenSpan.get(span)?.add(traffic);

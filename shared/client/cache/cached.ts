@@ -6,8 +6,10 @@
  * the load began.
  */
 
+import { requestFinder } from "../../kernel/batching/current-request.ts";
 import { jsonValue, toJson } from "../../kernel/json/opaque-values.ts";
 import { tenantNote } from "../../kernel/tenant-names.ts";
+import { after } from "../../kernel/time.ts";
 import { throttledWarning } from "../../kernel/warnings.ts";
 import type { Service } from "../call.ts";
 import type { CallOptions, TypedCall } from "../call-types.ts";
@@ -19,7 +21,13 @@ import { checkOptions } from "../methods/unknown-options.ts";
 import { mayBeUnsupported } from "../older-services.ts";
 import { clock } from "../platform.ts";
 import { isUnavailable, type Problem, Refused } from "../problem.ts";
-import { awaitValueOrGrant, holdLease, LOAD_MS_MAX, releaseLease } from "./lease.ts";
+import {
+  awaitValueOrGrant,
+  type HeldLease,
+  holdLease,
+  LOAD_MS_MAX,
+  releaseLease,
+} from "./lease.ts";
 import { evicting, type LocalScope, readLocally } from "./local-copies.ts";
 import { loadScope } from "./nested-loads.ts";
 import { refresh } from "./refresh.ts";
@@ -39,6 +47,9 @@ export interface CachedOptions extends CallOptions {
    * signal. A failed refresh is logged and stores nothing, and this isolate does not repeat it for 5 seconds. A result that
    * is too large, or whose TTL is 0, removes the expired value. The option has no effect with a read-only API key, or with
    * a service older than 0.11.0. The statistics count each such read as `stale`, and its refresh as a miss.
+   *
+   * A request runs two refreshes at a time, or five once others have waited for 5 seconds. Those that have not started when
+   * it ends are left to a later read. For a deleted record, `load` must return `null`, because an error keeps the old value.
    */
   readonly staleWhileRevalidateMs?: number | undefined;
   /**
@@ -77,6 +88,8 @@ export async function cached<Value>(
   input: CachedOptionsFor<Value> = {},
   scope?: LocalScope & {
     readonly keepAlive?: Service["keepAlive"] | undefined;
+    readonly runtime?: Service["runtime"] | undefined;
+    readonly shareTimers?: Service["shareTimers"] | undefined;
     readonly tenant?: string | undefined;
   },
 ): Promise<JsonOf<Value>> {
@@ -91,10 +104,14 @@ export async function cached<Value>(
   const tenant = scope?.tenant;
   const withTtl = local && "true";
   const keepAlive = scope?.keepAlive ?? (<Work>(work: Work) => work);
-  const target = { id, tenant, deadlineMs, staleWhileRevalidateMs };
+  const findRequest = requestFinder(scope?.runtime);
+  const startTimer = scope?.shareTimers?.(findRequest) ?? after;
+  const target = { id, tenant, deadlineMs, staleWhileRevalidateMs, findRequest, startTimer };
   const refreshInBackground = (cursor: number) => {
-    const reload = (grant: string) =>
-      loadAndStore(request, { ...target, grant, isRefresh: true }, loadJson);
+    const reload = (grant: string, onLoaded: () => void) =>
+      loadAndStore(request, { ...target, grant, isRefresh: true }, () =>
+        loadJson().finally(onLoaded),
+      );
     void keepAlive(refresh(request, { ...target, cursor, cache: scope?.name() }, reload));
   };
   const readOrLoad = async (): Promise<JsonOf<Value>> => {
@@ -104,6 +121,7 @@ export async function cached<Value>(
       staleWhileRevalidateMs,
       withTtl,
       keepAlive,
+      startTimer,
     });
     warnOrThrow(error, tenant);
     const isCached = data && data.grant === undefined && data.cursor === undefined;
@@ -118,8 +136,14 @@ export async function cached<Value>(
     if (keptMs > 0) local?.keep(json, keptMs);
     return JSON.parse(json).value;
   };
-  // Other callers wait from the moment that Redis grants the lease, which is before this caller learns of it.
-  return await keepAlive(readOrLoad());
+  // Where no span identifies the request, the ticks in which a call starts and ends connect it to its neighbors.
+  if (staleWhileRevalidateMs) void findRequest();
+  try {
+    // Other callers wait from the moment that Redis grants the lease, which is before this caller learns of it.
+    return await keepAlive(readOrLoad());
+  } finally {
+    if (staleWhileRevalidateMs) void findRequest();
+  }
 }
 
 /** @throws Refused if an option is invalid */
@@ -141,10 +165,8 @@ function parseOptions<Value>(input: CachedOptionsFor<Value>) {
   };
 }
 
-interface LoadGrant {
-  readonly id: string;
+interface LoadGrant extends HeldLease {
   readonly tenant: string | undefined;
-  readonly grant: string;
   readonly deadlineMs: number | undefined;
   readonly staleWhileRevalidateMs: number | undefined;
   readonly isRefresh: boolean;
@@ -152,7 +174,7 @@ interface LoadGrant {
 
 async function loadAndStore(
   request: TypedCall,
-  { id, tenant, grant, deadlineMs, staleWhileRevalidateMs, isRefresh }: LoadGrant,
+  { id, tenant, grant, deadlineMs, staleWhileRevalidateMs, isRefresh, startTimer }: LoadGrant,
   load: () => Promise<LoadResult>,
 ): Promise<LoadResult> {
   const startedAtMs = clock();
@@ -176,7 +198,7 @@ async function loadAndStore(
     const result = await put({ loadMs });
     return mayBeUnsupported("cacheLoadTime", result.error) ? await put() : result;
   };
-  const stopHeartbeats = holdLease(request, id, grant);
+  const stopHeartbeats = holdLease(request, { id, grant, startTimer });
   let loaded: LoadResult;
   try {
     loaded = await load().finally(stopHeartbeats);

@@ -3,7 +3,8 @@
  * Both sides of the lease on a cache load: callers wait for the loader, and the loader sends heartbeats.
  *
  * Both slow down as the load goes on. A load of five minutes, the longest that is cached, costs each side fewer than 40
- * requests. A Worker on the Free plan may make 50.
+ * requests. A Worker on the Free plan may make 50, so the library sends the polls and heartbeats of a request's
+ * concurrent calls together (`shared-timers.ts`).
  *
  * | the load has run for | heartbeat every | a dead loader's lease ends within | a waiter polls every |
  * |---|---|---|---|
@@ -21,6 +22,7 @@
  */
 
 import { exponentialDelayMs } from "../../kernel/backoff.ts";
+import type { After } from "../../kernel/time.ts";
 import { onAbort, pause } from "../abortable.ts";
 import type { Service } from "../call.ts";
 import type { AnswerOf, CallOptions, InputOf, TypedCall } from "../call-types.ts";
@@ -58,6 +60,7 @@ const HEARTBEAT_TIMEOUT_MS = 1_500;
 type Lookup = AnswerOf<"GET /cache-aside/loaded/{id}">;
 
 interface LookupOptions extends CallOptions, Required<Pick<Service, "keepAlive">> {
+  readonly startTimer: After;
   readonly withTtl?: "true" | undefined;
   readonly staleWhileRevalidateMs?: number | undefined;
 }
@@ -71,7 +74,7 @@ export async function awaitValueOrGrant(
   id: string,
   options: LookupOptions,
 ): Promise<Lookup> {
-  const { deadlineMs, signal, withTtl, staleWhileRevalidateMs } = options;
+  const { deadlineMs, signal, withTtl, staleWhileRevalidateMs, startTimer } = options;
   const startedAtMs = clock();
   const token = newId();
   let cursor: number | undefined;
@@ -115,7 +118,8 @@ export async function awaitValueOrGrant(
     if (leftMs <= 0) return result;
     const backoffDelayMs = exponentialDelayMs(poll, EARLY_POLL_BACKOFF);
     const proportionalDelayMs = (clock() - (restartedAtMs ?? startedAtMs)) / 5;
-    await pause(Math.min(leftMs, Math.max(backoffDelayMs, proportionalDelayMs)), signal);
+    const pauseMs = Math.min(leftMs, Math.max(backoffDelayMs, proportionalDelayMs));
+    await pause(pauseMs, signal, startTimer);
   }
 }
 
@@ -148,8 +152,14 @@ export async function releaseLease(request: TypedCall, id: string, grant: string
   await request("PUT /cache-aside/loaded/{id}", { path: { id }, query, body: {} });
 }
 
-/** Renews the lease until the returned function is called. A load of less than a second sends nothing. */
-export function holdLease(request: TypedCall, id: string, grant: string): () => void {
+export interface HeldLease {
+  readonly id: string;
+  readonly grant: string;
+  readonly startTimer: After;
+}
+
+/** Renews the lease until the returned function is called. A load of less than a second costs no request. */
+export function holdLease(request: TypedCall, { id, grant, startTimer }: HeldLease): () => void {
   const startedAtMs = clock();
   let isStopped = false;
   const heartbeat = async (isRetry: boolean): Promise<void> => {
@@ -169,10 +179,10 @@ export function holdLease(request: TypedCall, id: string, grant: string): () => 
   };
   // Heartbeat errors are ignored. If the lease is lost, another caller loads too, but this load can still succeed.
   const schedule = (delayMs: number) =>
-    setTimeout(() => heartbeat(false).catch(() => {}), Math.max(0, delayMs));
+    startTimer(Math.max(0, delayMs), () => heartbeat(false).catch(() => {}));
   let timer = schedule(HEARTBEAT_MS_MIN);
   return () => {
     isStopped = true;
-    clearTimeout(timer);
+    timer.cancel();
   };
 }

@@ -5,14 +5,16 @@
  * The lease in Redis decides who refreshes. The pauses here only limit how often an isolate asks for it. They hold no
  * lease, so they never delay a caller that needs a value. Each belongs to one expired entry, and ends with it.
  */
+import type { FindRequest } from "../../kernel/batching/current-request.ts";
 import { boundedCache } from "../../kernel/bounded-cache.ts";
 import { isolateWide } from "../../kernel/isolate-wide.ts";
 import { tenantNote } from "../../kernel/tenant-names.ts";
 import { logThrottle } from "../../kernel/warnings.ts";
 import type { TypedCall } from "../call-types.ts";
 import { newId } from "../new-id.ts";
-import { clock } from "../platform.ts";
+import { clock, random } from "../platform.ts";
 import { Refused } from "../problem.ts";
+import { awaitTurn } from "./refresh-queue.ts";
 
 /** The pause during this isolate's own refresh. It must end by itself, because a Worker cancels work without notice. */
 const RUNNING_PAUSE_MS = 30_000;
@@ -39,17 +41,26 @@ interface StaleEntry {
   readonly cursor: number;
   readonly tenant: string | undefined;
   readonly deadlineMs: number | undefined;
+  readonly findRequest: FindRequest;
 }
 
-/** Calls `reload` if this caller gets the lease. Logs failures, and never rejects. */
+/**
+ * Waits for its turn, and then calls `reload` if this caller gets the lease. Logs failures, and never rejects.
+ *
+ * The turn ends with `onLoaded`, so that storing this value and asking for the next lease share a subrequest.
+ */
 export async function refresh(
   request: TypedCall,
-  { cache, id, cursor, tenant, deadlineMs }: StaleEntry,
-  reload: (grant: string) => Promise<unknown>,
+  { cache, id, cursor, tenant, deadlineMs, findRequest }: StaleEntry,
+  reload: (grant: string, onLoaded: () => void) => Promise<unknown>,
 ): Promise<void> {
   const key = `${cache} ${cursor} ${id}`;
-  const pausedUntilMs = pauses.get(key, clock());
-  if (pausedUntilMs !== undefined && clock() < pausedUntilMs) return;
+  const isPaused = () => clock() < (pauses.get(key, clock()) ?? Number.NEGATIVE_INFINITY);
+  if (isPaused()) return;
+  const endTurn = await awaitTurn(await findRequest(), key, random);
+  if (endTurn === null) return;
+  // Another call may have started this refresh in the meantime.
+  if (isPaused()) return endTurn();
   const pauseFor = (ms: number) => pauses.set(key, clock() + ms, clock());
   pauseFor(RUNNING_PAUSE_MS);
   try {
@@ -60,7 +71,7 @@ export async function refresh(
     });
     if (error) throw new Refused(error);
     if (!data.grant) return pauseFor(HELD_PAUSE_MS);
-    await reload(data.grant);
+    await reload(data.grant, endTurn);
   } catch (reason) {
     // The message omits the id, which may be a secret.
     const message = `kv.cached${tenantNote(tenant)} could not refresh an expired value.`;
@@ -70,6 +81,8 @@ export async function refresh(
         reason,
       ),
     );
+  } finally {
+    endTurn();
   }
   // If the refresh succeeded, no later read sees this entry.
   pauseFor(FAILURE_PAUSE_MS);

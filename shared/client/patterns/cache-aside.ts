@@ -64,8 +64,9 @@ export interface Items<Stored = unknown> extends Values<object, object, Stored> 
 export function cacheAsideApi(service: Service): CacheAsideApi {
   const dispatch = dispatcher(service);
   const request = requester(dispatch);
-  const { url, key, database, clock, keepAlive, tenant } = service;
-  const scope = { name: () => JSON.stringify([url, key, database]), clock, keepAlive, tenant };
+  const { url, key, database, clock, keepAlive, runtime, shareTimers, tenant } = service;
+  const name = () => JSON.stringify([url, key, database]);
+  const scope = { name, clock, keepAlive, runtime, shareTimers, tenant };
   return {
     cached: (id, load, options) => cached(request, id, load, options, scope),
     forget: (ids) => forget(request, ids),

@@ -232,6 +232,7 @@ function spawnReader(world: World, actor: string): void {
       startedAt = begin();
     });
     const isolate = {
+      queueRefresh: request.afterReply,
       readLimit: createReadLimit(1),
       expectedHits: boundedCache<number>(EXPECTED_HITS_CACHE),
     };
