@@ -3,7 +3,9 @@
  * Copies data between the nodes of many partitions at once. Nodes with the same digest have the same data, so only
  * partitions with different digests are copied. A single call to a node covers all its partitions.
  */
+
 import { isUpstreamSubrequestLimit } from "../../shared/kernel/errors.ts";
+import { forEachConcurrently } from "../../shared/kernel/for-each-concurrently.ts";
 import {
   type Configuration,
   hasQuorum,
@@ -24,7 +26,7 @@ export interface Pass {
 
 /** Maximum number of partitions in one round, and how many of them are copied concurrently. */
 const PARTITIONS_PER_ROUND_MAX = 128;
-const COPY_CONCURRENCY = 3;
+export const COPY_CONCURRENCY = 3;
 
 /** Returns the partition's row, updated with a Worker's report that the node has missed a write. */
 export function withMissedWrite(row: PartitionRow, node: string): PartitionRow {
@@ -45,7 +47,7 @@ export async function copyRound(deps: RoundDeps, requested: readonly Pass[]): Pr
   const copied = started.filter((pass) => hasEqualDigests(pass, digests.get(pass)));
   const waiting = started.filter((pass) => !copied.includes(pass));
   let isCutShort = false;
-  await forEachConcurrently(waiting, async (pass) => {
+  await forEachConcurrently(waiting, COPY_CONCURRENCY, async (pass) => {
     const outcome = deps.hasTime() ? await copyPartition(deps, pass, digests.get(pass)) : "more";
     if (outcome === "done") copied.push(pass);
     if (outcome === "more") isCutShort = true;
@@ -53,18 +55,6 @@ export async function copyRound(deps: RoundDeps, requested: readonly Pass[]): Pr
   // Check the promises again: a node may have lost its data while it was being read, which leaves the copy incomplete.
   const confirmed = await collectPromises(deps, copied);
   return (await completePasses(deps, confirmed)) || isCutShort;
-}
-
-/** Runs `work` for each pass, with limited concurrency. */
-export async function forEachConcurrently(
-  passes: readonly Pass[],
-  work: (pass: Pass) => Promise<void>,
-): Promise<void> {
-  const waiting = [...passes];
-  const next = async () => {
-    for (let pass = waiting.shift(); pass !== undefined; pass = waiting.shift()) await work(pass);
-  };
-  await Promise.all(Array.from({ length: COPY_CONCURRENCY }, next));
 }
 
 /** Requests promises, and returns the passes whose nodes have all promised to reject older epochs. */

@@ -11,6 +11,7 @@
  * are left for an extra fraction of their lifetime, because values that expire one after another would otherwise cause
  * a sweep every few minutes.
  */
+import { forEachConcurrently } from "../../shared/kernel/for-each-concurrently.ts";
 import { nodesOf } from "../../shared/protocols/coordinator-ring/configuration.ts";
 import { removalDelayMs } from "../../shared/protocols/coordinator-ring/expiry.ts";
 import type { RingKey } from "../../shared/protocols/coordinator-ring/node-interface.ts";
@@ -27,10 +28,10 @@ import {
   wasGoneBefore,
 } from "./sync-page.ts";
 import {
+  COPY_CONCURRENCY,
   catchSubrequestLimit,
   classifyByDigest,
   type Digests,
-  forEachConcurrently,
   isCurrent,
   type Pass,
   readDigests,
@@ -94,7 +95,9 @@ export async function sweepRound(
     .map((row) => ({ row, others: nodesOf(row.current).slice(1) }));
   if (passes.length === 0) return false;
   const digests = await readDigests(deps, passes);
-  await forEachConcurrently(passes, (pass) => sweepPartition(deps, pass, digests.get(pass)));
+  await forEachConcurrently(passes, COPY_CONCURRENCY, (pass) =>
+    sweepPartition(deps, pass, digests.get(pass)),
+  );
   return true;
 }
 

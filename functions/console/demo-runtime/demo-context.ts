@@ -2,10 +2,12 @@
  * @module
  * A panel's environment: the client, fault injection, and loops that pause while the page is hidden.
  */
+
 import { type ReadonlySignal, signal } from "@preact/signals";
 import type { Client, Route } from "../../../shared/client/index.ts";
 import { newId } from "../../../shared/client/new-id.ts";
 import type { Input } from "../../../shared/client/request.ts";
+import { forEachConcurrently } from "../../../shared/kernel/for-each-concurrently.ts";
 import { type AnyCall, createExactClient } from "../app/exact-client.ts";
 import { type Faults, openFaults } from "../stack/faults.ts";
 import { type Deletion, deleteLeftovers, persistDeletions } from "./cleanup.ts";
@@ -137,13 +139,10 @@ export function openDemo(key: string): DemoHandle {
       await context.pause(RETRY_DELAY_MS);
       return context.withRetries(send);
     },
-    async runConcurrently(count, send) {
-      let next = 0;
-      const sender = async () => {
-        while (next < count) await send(next++).then(() => context.pause(0));
-      };
-      await Promise.all(Array.from({ length: CONCURRENCY }, sender));
-    },
+    runConcurrently: (count, send) =>
+      forEachConcurrently(Array(count).keys(), CONCURRENCY, (index) =>
+        send(index).then(() => context.pause(0)),
+      ),
   };
   const close = () => {
     closeController.abort();

@@ -1,7 +1,9 @@
 /** @module Calls one pattern at a steady rate, and keeps track of the writes that it acknowledged. */
+
 import { setTimeout as sleep } from "node:timers/promises";
 import { createClient } from "../../../shared/client/browser.ts";
 import { KvError } from "../../../shared/client/problem.ts";
+import { forEachConcurrently } from "../../../shared/kernel/for-each-concurrently.ts";
 import { seededRandom } from "../../../shared/kernel/seeded-random.ts";
 import type { OutageSeries } from "./record.ts";
 import { FAILED_OPEN, type Subject, type Workload } from "./workloads.ts";
@@ -87,15 +89,11 @@ export class Caller {
       else lostWrites = ids.filter((id) => !stored.has(id)).length;
     } else if (read) {
       // A fixed rate would overload a busy machine, and leave the writes unchecked.
-      const remaining = ids.values();
-      const readRemaining = async () => {
-        for (const id of remaining) {
-          const isStored = await read(id).catch(() => null);
-          if (isStored === null) unreadableWrites += 1;
-          else if (!isStored) lostWrites += 1;
-        }
-      };
-      await Promise.all(Array.from({ length: READ_BACK_CONCURRENCY }, readRemaining));
+      await forEachConcurrently(ids, READ_BACK_CONCURRENCY, async (id) => {
+        const isStored = await read(id).catch(() => null);
+        if (isStored === null) unreadableWrites += 1;
+        else if (!isStored) lostWrites += 1;
+      });
     }
     const counts = { wrongResults: this.#wrongResults, failedOpen: this.#failedOpen };
     return { ...counts, checkedWrites: ids.length, lostWrites, unreadableWrites };

@@ -3,7 +3,9 @@
  * Retires keys that the clients no longer use. Each is read once more and checked. Only enough history is retained to
  * check a final read at the end of the run, which detects lost acknowledged writes.
  */
+
 import { setTimeout as sleep } from "node:timers/promises";
+import { forEachConcurrently } from "../../../shared/kernel/for-each-concurrently.ts";
 import { checkKey, type KeyHistory, reduceHistory } from "../checks/check-key.ts";
 import type { Tally } from "../run-totals.ts";
 import { LiveKey } from "./live-key.ts";
@@ -47,16 +49,16 @@ export class KeyArchive {
   /** Reads every archived key once more and checks the result. */
   async readBack(readersMax: number): Promise<void> {
     const { tally, clock } = this.#settings;
-    const entries = this.#archived.entries();
-    const reader = async () => {
-      for (const [name, { operations, ...history }] of entries) {
+    await forEachConcurrently(
+      this.#archived,
+      readersMax,
+      async ([name, { operations, ...history }]) => {
         const key = new LiveKey(name, "plain", { clock, lateMs: 0 });
-        if (!(await this.#read(key))) continue;
+        if (!(await this.#read(key))) return;
         const all = [...operations, ...key.history().operations];
         tally.readBack(checkKey({ ...history, operations: all }));
-      }
-    };
-    await Promise.all(Array.from({ length: readersMax }, reader));
+      },
+    );
   }
 
   async #checkAndArchive(key: LiveKey): Promise<void> {

@@ -2,6 +2,7 @@
 
 import { existsSync } from "node:fs";
 import { mayBeUnsupported, parseMissingSetting } from "../../../shared/client/older-services.ts";
+import { forEachConcurrently } from "../../../shared/kernel/for-each-concurrently.ts";
 import {
   type BackupOptions,
   formatFailure,
@@ -12,7 +13,7 @@ import {
   servedPatterns,
   type TransferResult,
 } from "./backup-folder.ts";
-import { forEachConcurrently, STORE_CONCURRENCY } from "./concurrently.ts";
+import { STORE_CONCURRENCY } from "./concurrently.ts";
 import { PathTakenError, withExportLock } from "./export-lock.ts";
 import { openPartialBackup, type PartialBackup } from "./partial-backup.ts";
 import { ServiceFailed } from "./pattern-adapter.ts";

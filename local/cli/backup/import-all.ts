@@ -1,6 +1,7 @@
 /** @module Implements `import --all`. */
 
 import { join } from "node:path";
+import { forEachConcurrently } from "../../../shared/kernel/for-each-concurrently.ts";
 import {
   type BackupIndex,
   type BackupOptions,
@@ -16,7 +17,7 @@ import {
   servedPatterns,
   type TransferResult,
 } from "./backup-folder.ts";
-import { forEachConcurrently, STORE_CONCURRENCY, sumProgress } from "./concurrently.ts";
+import { STORE_CONCURRENCY, sumProgress } from "./concurrently.ts";
 import { type AdapterOptions, ServiceFailed } from "./pattern-adapter.ts";
 import { EXPORTABLE_PATTERNS } from "./patterns/patterns.ts";
 import { clearStore } from "./patterns/stores.ts";

@@ -1,10 +1,11 @@
 /** @module Imports a file into a pattern. The whole file is validated first, so an invalid line changes nothing. */
+
 import { asRecord } from "../../../shared/kernel/as-record.ts";
 import { hash32 } from "../../../shared/kernel/encoding/hash32.ts";
+import { forEachConcurrently } from "../../../shared/kernel/for-each-concurrently.ts";
 import { exceedsDepth } from "../../../shared/kernel/json/exceeds-depth.ts";
 import { parseJson } from "../../../shared/kernel/json/parse-json.ts";
 import { LIMITS } from "../../../shared/limits.ts";
-import { forEachConcurrently } from "./concurrently.ts";
 import { escapeControls } from "./escape-controls.ts";
 import type { TransferOptions } from "./export-file.ts";
 import { type HashedLine, splitIntoRounds, writeRound } from "./import-steps.ts";

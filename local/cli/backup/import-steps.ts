@@ -6,7 +6,7 @@
  * Steps are written one after another, unless the file has independent sections, such as boards. Then a round of several
  * steps is held in memory, and its sections are written concurrently, each in the order of the file.
  */
-import { forEachConcurrently } from "./concurrently.ts";
+import { forEachConcurrently } from "../../../shared/kernel/for-each-concurrently.ts";
 import { groupAdjacent } from "./group-adjacent.ts";
 import type { Line, PatternAdapter } from "./pattern-adapter.ts";
 

@@ -6,6 +6,7 @@
 
 import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
+import { forEachConcurrently } from "../../../shared/kernel/for-each-concurrently.ts";
 import { parseJson } from "../../../shared/kernel/json/parse-json.ts";
 import {
   type BackupOptions,
@@ -16,7 +17,7 @@ import {
   writeIndex,
 } from "./backup-folder.ts";
 import { assertUnchanged, hasChecksum } from "./checksum.ts";
-import { forEachConcurrently, STORE_CONCURRENCY, sumProgress } from "./concurrently.ts";
+import { STORE_CONCURRENCY, sumProgress } from "./concurrently.ts";
 import { EXPORTABLE_PATTERNS } from "./patterns/patterns.ts";
 import { deleteProgress } from "./progress-file.ts";
 

@@ -5,7 +5,7 @@
  */
 
 import type { Problem } from "../../../shared/client/index.ts";
-import { forEachConcurrently } from "./concurrently.ts";
+import { forEachConcurrently } from "../../../shared/kernel/for-each-concurrently.ts";
 import type { TargetClient } from "./target-client.ts";
 
 export interface PatternAdapter<Entry> {

@@ -8,6 +8,7 @@
 
 import { readdirSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
+import { forEachConcurrently } from "../../../shared/kernel/for-each-concurrently.ts";
 import {
   type BackupIndex,
   type BackupOptions,
@@ -16,7 +17,7 @@ import {
   type IndexedFile,
   type TransferResult,
 } from "./backup-folder.ts";
-import { forEachConcurrently, STORE_CONCURRENCY } from "./concurrently.ts";
+import { STORE_CONCURRENCY } from "./concurrently.ts";
 import { exportStores } from "./export-all.ts";
 import { PathTakenError } from "./export-lock.ts";
 import { restoreFiles } from "./import-all.ts";

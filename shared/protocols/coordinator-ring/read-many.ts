@@ -4,8 +4,10 @@
  * keys for which it confirms the leader. The rules are those of a single read (`read-quorum.ts`). A key that these
  * requests cannot resolve is read individually.
  */
+
 import { attemptWrite } from "../../kernel/attempts.ts";
 import { UpstreamError } from "../../kernel/errors.ts";
+import { forEachConcurrently } from "../../kernel/for-each-concurrently.ts";
 import { type Configuration, minEpochOf, nodesOf } from "./configuration.ts";
 import { expiryState } from "./expiry.ts";
 import type {
@@ -162,24 +164,20 @@ async function readIndividually(
   places: readonly KeyLocation[],
   { found, bytesMax }: { found: Map<KeyLocation, RingRecord | UpstreamError>; bytesMax: number },
 ): Promise<void> {
-  const queue = [...places];
   const [first] = places;
   let bytes = 0;
-  const worker = async () => {
-    for (let at = queue.shift(); at !== undefined; at = queue.shift()) {
-      try {
-        const { record } = await readRecord(client, at);
-        // The first key always gets its value, even if the other reads finish before it.
-        const bytesBefore = at === first ? 0 : bytes;
-        found.set(at, bytesBefore > bytesMax ? withoutValue(record) : record);
-        bytes += record.value?.valueBase64.length ?? 0;
-      } catch (error) {
-        if (!(error instanceof UpstreamError)) throw error;
-        found.set(at, error);
-      }
+  await forEachConcurrently(places, SINGLE_READ_CONCURRENCY, async (at) => {
+    try {
+      const { record } = await readRecord(client, at);
+      // The first key always gets its value, even if the other reads finish before it.
+      const bytesBefore = at === first ? 0 : bytes;
+      found.set(at, bytesBefore > bytesMax ? withoutValue(record) : record);
+      bytes += record.value?.valueBase64.length ?? 0;
+    } catch (error) {
+      if (!(error instanceof UpstreamError)) throw error;
+      found.set(at, error);
     }
-  };
-  await Promise.all(Array.from({ length: SINGLE_READ_CONCURRENCY }, worker));
+  });
 }
 
 function withoutValue(record: RingRecord): RingRecord {

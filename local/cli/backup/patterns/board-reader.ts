@@ -3,8 +3,10 @@
  * Reads all boards of a running service. Several boards are read ahead at a time, but their pages are returned in order,
  * so the file and its cursors are the same as if the boards had been read one by one.
  */
+
 import { assert } from "../../../../shared/kernel/assert.ts";
-import { BOARD_CONCURRENCY, forEachConcurrently } from "../concurrently.ts";
+import { forEachConcurrently } from "../../../../shared/kernel/for-each-concurrently.ts";
+import { BOARD_CONCURRENCY } from "../concurrently.ts";
 import type { AdapterOptions, PatternAdapter } from "../pattern-adapter.ts";
 import type { TargetClient } from "../target-client.ts";
 import {
