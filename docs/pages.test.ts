@@ -49,6 +49,10 @@ function isPacked(path: string, files: readonly SourceFile[]): boolean {
   return last?.startsWith("!") === false;
 }
 
+const INDEX = "docs/README.md";
+/** `deploying.md` only redirects the readers of older releases' messages. */
+const UNLISTED = [INDEX, "docs/deploying.md"];
+
 const INSTALL = { path: "docs/getting-started.md", heading: "install" };
 /** Commands that download the package by its name, in any project, or in CI without a prompt. */
 const BY_NAME =
@@ -96,6 +100,18 @@ const RULES: readonly Rule[] = [
       );
     },
     example: [{ path: "docs/x.md", text: "# x\n[a](../x.ts)\n[b](#y)" }],
+  },
+  {
+    name: "the index lists every page of the manual",
+    reason: "readers find pages through docs/README.md",
+    broken: (files) => {
+      const listed = files.filter(({ path }) => path === INDEX).flatMap(findLinks);
+      return files
+        .map(({ path }) => path)
+        .filter((path) => /^docs\/(?!api\/).*\.md$/.test(path) && !UNLISTED.includes(path))
+        .filter((path) => !listed.some((link) => link.path === path));
+    },
+    example: [{ path: "docs/guides/x.md", text: "# x" }],
   },
   {
     name: "a link to a line of source code names the function that is declared there",

@@ -390,11 +390,9 @@ describe("the README's example", () => {
   it("runs without Redis", async ({ expect }) => {
     const [code = ""] = await readCodeBlocks("README.md");
     await writeFile(join(installed.folder, "readme.ts"), code);
-    const origin = await start("readme.ts", {}, ["LimitCounter", "LockServer", "SstableStore"]);
-    const reply = await fetch(`${origin}/invoices`, { method: "POST" });
-    expect(reply.headers.get("RateLimit")).toMatch(/^"api";r=99;/);
-    expect(await reply.json()).toEqual({ fence: expect.any(Number) });
+    const origin = await start("readme.ts", {}, ["LimitCounter", "SstableStore"]);
     const liked = await fetch(`${origin}/likes/hello`, { method: "POST" });
+    expect(liked.headers.get("RateLimit")).toMatch(/^"api";r=99;/);
     expect(await liked.json()).toEqual({ likes: 1 });
   });
 });
