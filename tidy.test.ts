@@ -151,15 +151,15 @@ const RULES: readonly Rule[] = [
       files
         .filter(({ path }) => path.endsWith(".lua"))
         .flatMap(({ path, text }) => {
-          const said: string[] = [];
-          if (!/^#!lua flags=(?:no-writes,)?allow-key-locking\n/.test(text)) said.push("header");
+          const output: string[] = [];
+          if (!/^#!lua flags=(?:no-writes,)?allow-key-locking\n/.test(text)) output.push("header");
           const part = dirname(path).replace(/\/redis(?:\/[^/]+)?$/, "");
           const inPart = files.filter((file) => file.path.startsWith(`${part}/`));
           const importsIt = (file: SourceFile) =>
             file.text.includes(importOf(relative(dirname(file.path), path)));
-          if (!inPart.some((file) => !isTest(file.path) && importsIt(file))) said.push("wrapper");
-          if (!inPart.some((file) => file.path.endsWith(".redis.test.ts"))) said.push("test");
-          return said.map((what) => `${path}: has no ${what}`);
+          if (!inPart.some((file) => !isTest(file.path) && importsIt(file))) output.push("wrapper");
+          if (!inPart.some((file) => file.path.endsWith(".redis.test.ts"))) output.push("test");
+          return output.map((what) => `${path}: has no ${what}`);
         }),
     example: [{ path: "functions/leaderboard/x.lua", text: "return 1\n" }],
   },

@@ -37,7 +37,7 @@ const environment = (fakeK6: string) => ({
 
 interface ProcessResult {
   readonly code: number | null;
-  readonly said: string;
+  readonly output: string;
   readonly complained: string;
 }
 
@@ -58,7 +58,7 @@ async function outcome(child: ChildProcess): Promise<ProcessResult> {
     stderr += chunk.toString();
   });
   const [code] = await once(child, "close");
-  return { code, said: stdout, complained: stderr };
+  return { code, output: stdout, complained: stderr };
 }
 
 /** Reads the only run in the folder `out`. */
@@ -76,7 +76,7 @@ describe("the lab's exit code", () => {
   it("is 1 for a run with wrong responses, which is still stored", async ({ expect }) => {
     const out = join(folder, "wrong");
     const args = ["--pattern", "leaderboard", "--out", out, ...SMALL];
-    const { code, said: stdout } = await start("lab.ts", args, "wrong").ended;
+    const { code, output: stdout } = await start("lab.ts", args, "wrong").ended;
     expect(code).toBe(1);
     expect(stdout).toMatch(/errors and wrong responses: \d+ of [\d,]+ \(wrong_score\)/);
     expect(runIn(out).verdict.valid).toBe(false);
@@ -86,7 +86,7 @@ describe("the lab's exit code", () => {
     expect,
   }) => {
     const args = ["--pattern", "leaderboard", "--out", join(folder, "back"), ...SMALL];
-    const { code, said: stdout } = await start("lab.ts", args, "goes-back").ended;
+    const { code, output: stdout } = await start("lab.ts", args, "goes-back").ended;
     expect(code).toBe(1);
     expect(stdout).toMatch(
       /check failed: .* \(key k: a read returned version 1 after version 2 had been read or acknowledged\)/,
@@ -115,7 +115,7 @@ describe("the lab's exit code", () => {
     const deployment = `http://kv.localhost:${server.port}`;
     const args = ["--pattern", "leaderboard", "--target", deployment, "--key", "k"];
     const before = server.requests();
-    const { code, said: stdout } = await start("lab.ts", args).ended;
+    const { code, output: stdout } = await start("lab.ts", args).ended;
     expect(code).toBe(2);
     expect(stdout).toMatch(/at most about [\d,]+ requests to kv\.localhost/);
     expect(stdout).toContain("Add --yes");
@@ -146,7 +146,7 @@ describe("--quick", () => {
   };
 
   it("ends with a ranking and a report, and claims no throughput", async ({ expect }) => {
-    const { code, said: stdout } = await quick("quick");
+    const { code, output: stdout } = await quick("quick");
     expect(stdout).toMatch(/^leaderboard +1 +baseline .*To add peak throughput.*report\.html/ms);
     expect(code).toBe(0);
     const { patterns, run } = computeResults(runIn(join(folder, "quick")));
@@ -154,13 +154,13 @@ describe("--quick", () => {
   });
 
   it("exits with 1 after a wrong response", async ({ expect }) => {
-    const { code, said: stdout } = await quick("quick-wrong", "wrong");
+    const { code, output: stdout } = await quick("quick-wrong", "wrong");
     expect(stdout).toContain("1 pattern FAILED");
     expect(code).toBe(1);
   });
 
   it.for(["throws", "quits"])("prints the cause if an iteration %s", async (how, { expect }) => {
-    const { code, said: stdout } = await quick(`quick-${how}`, how);
+    const { code, output: stdout } = await quick(`quick-${how}`, how);
     expect(stdout).toContain("TypeError: held is undefined");
     expect(code).toBe(1);
   });
@@ -204,7 +204,7 @@ describe("a lab that ends early", () => {
     expect,
   }) => {
     const out = join(folder, "failed");
-    const { code, said: stdout } = await start("lab.ts", args(out), "fails").ended;
+    const { code, output: stdout } = await start("lab.ts", args(out), "fails").ended;
     expect(code).toBe(1);
     expect(stdout).toContain("could not open /a/private/path");
     const run = runIn(out);
@@ -229,7 +229,7 @@ describe("a lab that ends early", () => {
     await expect.poll(() => existsSync(pidFile), { timeout: 30_000 }).toBe(true);
     child.kill("SIGINT");
     child.kill("SIGINT");
-    const { code, said: stdout, complained: stderr } = await ended;
+    const { code, output: stdout, complained: stderr } = await ended;
     expect(stdout).toContain("RANKING BY RESPONSE TIME");
     expect(code).toBe(1);
     expect(stderr).toContain("The run was stopped.");
@@ -254,7 +254,7 @@ describe("a lab that ends early", () => {
     const k6 = Number(readFileSync(pidFile, "utf8"));
     await expect.poll(() => isAlive(k6), { timeout: 30_000 }).toBe(false);
 
-    const { said: stdout } = await start("lab.ts", resume).ended;
+    const { output: stdout } = await start("lab.ts", resume).ended;
     expect(stdout).toContain("CPU use of other programs unknown");
     expect(stdout.replaceAll("\n", " ")).toContain("resumed once");
     const { id, seed, sessions, parts, discarded } = runIn(out);

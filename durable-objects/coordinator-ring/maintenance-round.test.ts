@@ -11,7 +11,7 @@ import { memoryLedger } from "./test/memory-rows.ts";
 const NODES = ["a", "b", "c"];
 const PARTITIONS = 4;
 const KEYS = 250;
-const LOOKS_PER_ROUND = 4;
+const PROBES_PER_ROUND = 4;
 
 const clock = () => 1_000_000;
 
@@ -63,7 +63,7 @@ class RingLeftByD {
   }
 
   /** Runs a round, by default a short one. Returns how many calls to nodes it made. */
-  async round({ looks = LOOKS_PER_ROUND, subrequestsMax = Infinity } = {}): Promise<number> {
+  async round({ probes = PROBES_PER_ROUND, subrequestsMax = Infinity } = {}): Promise<number> {
     let questions = 0;
     const deps: RoundDeps = {
       nodes: modelPort(async (node, happen) => {
@@ -81,7 +81,7 @@ class RingLeftByD {
       syncedOf: (row) => row.synced,
       isAlive: (node) => node !== "d" || this.isDAlive,
       canDelete: (node) => node !== "d" || this.isDAlive || this.isDFull,
-      hasTime: () => looks-- > 0,
+      hasTime: () => probes-- > 0,
       targetFor: () => ({ leader: "a", members: this.wanted }),
     };
     this.isBusy = await runRound(deps);
@@ -106,7 +106,7 @@ describe("a node that rejoins a partition", () => {
     while (ring.left() > 0) {
       expect(ring.promised()).toEqual([1, 1, 1, 1]);
       const before = ring.left();
-      expect(await ring.round()).toBeLessThanOrEqual(LOOKS_PER_ROUND);
+      expect(await ring.round()).toBeLessThanOrEqual(PROBES_PER_ROUND);
       expect(ring.left()).toBeLessThan(before);
     }
     for (let round = 0; round < 10; round += 1) await ring.round();
@@ -120,7 +120,7 @@ describe("a node that rejoins a partition", () => {
   }) => {
     const ring = new RingLeftByD();
     for (const node of NODES) ring.store(node, 0, 600);
-    const limits = { looks: Infinity, subrequestsMax: 50 };
+    const limits = { probes: Infinity, subrequestsMax: 50 };
     for (let round = 0; round < 50 && ring.isBusy; round += 1) await ring.round(limits);
     expect([ring.rows[0]?.current.holders, ring.left()]).toEqual([["a", "b", "d"], 600]);
   });

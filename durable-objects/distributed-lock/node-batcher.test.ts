@@ -28,10 +28,10 @@ function threeNodes() {
     const step: Step = { verb, lock, fence: 1, value: "", ttlMs: 1 };
     for (const queue of queues) void queue.runStep(step);
   };
-  const rest = () => new Promise((resolve) => setImmediate(resolve));
+  const runUntilIdle = () => new Promise((resolve) => setImmediate(resolve));
   const sentAfter = async (action: () => void) => {
     action();
-    await rest();
+    await runUntilIdle();
     return sent.splice(0);
   };
   const expire = () => {

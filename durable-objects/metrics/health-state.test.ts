@@ -234,14 +234,14 @@ describe("a group", () => {
 describe("probes of the stores", () => {
   it("are bounded however often the hub is queried, and stop when usage stops", ({ expect }) => {
     const { count, evaluate } = hub();
-    const looks = { surveys: 0, markers: 0 };
+    const probes = { surveys: 0, markers: 0 };
     for (let at = 0; at < 3_600; at += 5) {
       if (at < 600) count(at, FINE);
       const { survey, marker } = evaluate(at);
-      looks.surveys += Number(survey !== null);
-      looks.markers += Number(marker !== null);
+      probes.surveys += Number(survey !== null);
+      probes.markers += Number(marker !== null);
     }
-    expect(looks).toEqual({ surveys: 3, markers: 13 });
+    expect(probes).toEqual({ surveys: 3, markers: 13 });
   });
 
   it("cover ten topics at a time, and the rest in the next probe", ({ expect }) => {

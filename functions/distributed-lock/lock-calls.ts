@@ -313,7 +313,7 @@ export async function release(
   lease: string,
 ): Promise<ReleaseOutcome> {
   const operationId = context.newId();
-  const { reply, wasAmbiguous } = await attemptWrite(
+  const { reply, mayHaveApplied } = await attemptWrite(
     "durable-object",
     context.attempts,
     async ({ timeoutMs }) => {
@@ -329,7 +329,7 @@ export async function release(
       }
     },
   );
-  return reply.kind === "not_held" && wasAmbiguous ? "ambiguous" : reply.kind;
+  return reply.kind === "not_held" && mayHaveApplied ? "ambiguous" : reply.kind;
 }
 
 /** Resolves with the result, or with null as soon as the caller disconnects. */

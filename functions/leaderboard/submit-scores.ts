@@ -56,7 +56,7 @@ export async function submitScores(
   const onAdopted = (board: Board) => rememberBoard(context, name, board);
   // Without a definition, the script picks a guess's windows by position, so none of them may be left out.
   const mayGuess = atMs === undefined || context.definition !== undefined;
-  const { reply, wasAmbiguous } = await attemptWrite(
+  const { reply, mayHaveApplied } = await attemptWrite(
     "redis",
     context.attempts,
     ({ timeoutMs, expiresAtMs }) =>
@@ -65,7 +65,7 @@ export async function submitScores(
         return sendSubmit(context.redis, keys, { ...change, expiresAtMs, timeoutMs, onAdopted });
       }),
   );
-  return reply.kind === "no_such_board" && wasAmbiguous ? { kind: "ambiguous" } : reply;
+  return reply.kind === "no_such_board" && mayHaveApplied ? { kind: "ambiguous" } : reply;
 }
 
 /** Describes the rankings that a submit changes on this day. */

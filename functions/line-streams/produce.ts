@@ -140,9 +140,9 @@ export async function produce(
     ),
   );
   if (written === null) return { kind: "too_many_topics" };
-  const { reply, wasAmbiguous } = written;
+  const { reply, mayHaveApplied } = written;
   // An earlier attempt may have been applied, or may still arrive.
-  if (reply.kind === "no_such_topic" && wasAmbiguous) {
+  if (reply.kind === "no_such_topic" && mayHaveApplied) {
     throw new UpstreamError({ dependency: "redis", fault: "timeout", outcome: "unknown" });
   }
   if (reply.kind === "idempotency_mismatch") {

@@ -126,7 +126,7 @@ export function successorCookie(
  */
 export function markAmbiguous<Reply extends { readonly kind: string }>({
   reply,
-  wasAmbiguous,
+  mayHaveApplied,
 }: WriteReply<Reply>): Reply {
-  return wasAmbiguous && reply.kind === "no_session" ? { ...reply, isAmbiguous: true } : reply;
+  return mayHaveApplied && reply.kind === "no_session" ? { ...reply, isAmbiguous: true } : reply;
 }

@@ -166,7 +166,7 @@ async function writeShard(
 ): Promise<readonly (readonly [MemberWrite, KeyWriteResult])[]> {
   const keys = keysOf(context, id);
   try {
-    const { reply, wasAmbiguous } = await attemptWrite(
+    const { reply, mayHaveApplied } = await attemptWrite(
       "redis",
       context.attempts,
       async (attempt) => {
@@ -183,7 +183,7 @@ async function writeShard(
         return shardReply.kind === "expired" ? shardReply : { ...shardReply, shard };
       },
     );
-    const outcome = wasAmbiguous ? "unknown" : "not_applied";
+    const outcome = mayHaveApplied ? "unknown" : "not_applied";
     return writes.map((write, index) => {
       const result = reply.writes[index];
       // A database that rejects a write although it has the mark `own` has been replaced.
@@ -192,7 +192,7 @@ async function writeShard(
       if (isLost) return [write, { kind: "lost", outcome }];
       if (result === undefined || result.kind === "moved")
         return [write, { kind: "moving", outcome }];
-      if (result.written.kind === "too_many_ops" && wasAmbiguous) {
+      if (result.written.kind === "too_many_ops" && mayHaveApplied) {
         const fault = { dependency: "redis", fault: "refused", outcome } as const;
         return [write, { kind: "failed", error: new UpstreamError(fault) }];
       }

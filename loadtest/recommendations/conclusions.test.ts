@@ -24,31 +24,33 @@ const withMeans = (...means: readonly (readonly number[])[]): Results =>
     ),
   }));
 
-const said = (results: Results, label: string) =>
+const output = (results: Results, label: string) =>
   statements(drawConclusions(results)).find((one) => one.label.startsWith(label))?.text;
 
 describe("what a run shows", () => {
   it("has a winner only if it beats every other pattern", ({ expect }) => {
-    expect(said(withMeans([2], [1], [3]), "Fastest")).toBe("session-store (1.0 ms).");
-    expect(said(withMeans([1.2], [1.1], [3]), "Fastest")).toBe(
+    expect(output(withMeans([2], [1], [3]), "Fastest")).toBe("session-store (1.0 ms).");
+    expect(output(withMeans([1.2], [1.1], [3]), "Fastest")).toBe(
       "a tie between rate-limiting and session-store (1.1 ms to 1.2 ms).",
     );
-    expect(said(withMeans([1.2], [1.1], [1.3]), "Fastest")).toMatch(/^no clear difference/);
+    expect(output(withMeans([1.2], [1.1], [1.3]), "Fastest")).toMatch(/^no clear difference/);
   });
 
   it("counts a pattern that misses the limit with one caller as saturating first", ({ expect }) => {
     const results = changed(({ capacity }, at) =>
       at === 0 ? { capacity: capacity && { ...capacity, perSecond: null } } : {},
     );
-    expect(said(results, "Saturates")).toBe("rate-limiting (0/s).");
+    expect(output(results, "Saturates")).toBe("rate-limiting (0/s).");
   });
 
   it("has a degradation only beyond what drift can cause", ({ expect }) => {
-    expect(said(withMeans([1, 1.6], [1, 1], [1, 1]), "Degradation")).toMatch(/^no pattern clearly/);
-    expect(said(withMeans([1, 1], [1, 2.5], [1, 1]), "Degradation")).toMatch(
+    expect(output(withMeans([1, 1.6], [1, 1], [1, 1]), "Degradation")).toMatch(
+      /^no pattern clearly/,
+    );
+    expect(output(withMeans([1, 1], [1, 2.5], [1, 1]), "Degradation")).toMatch(
       /^session-store .* 2.5 times/,
     );
-    expect(said(withMeans([1], [1], [1]), "Degradation")).toBeUndefined();
+    expect(output(withMeans([1], [1], [1]), "Degradation")).toBeUndefined();
   });
 
   it("has a bottleneck only if most patterns share it", ({ expect }) => {

@@ -52,22 +52,25 @@ async function prepareRun(...args: string[]) {
   ).catch((error: unknown) => {
     if (!(error instanceof RunStoppedError)) throw error;
   });
-  return { said: printed.join("\n"), run: readRun(join(out, readdirSync(out)[0] ?? "", RUN_FILE)) };
+  return {
+    output: printed.join("\n"),
+    run: readRun(join(out, readdirSync(out)[0] ?? "", RUN_FILE)),
+  };
 }
 
 describe("a run against a distant deployment without databases, behind Cloudflare Access", () => {
   it("measures the patterns that need none, and adds the network to the default limit", async ({
     expect,
   }) => {
-    const { said, run } = await prepareRun();
+    const { output, run } = await prepareRun();
     expect(run.patterns.map(({ id }) => id)).toEqual([
       "distributed-lock",
       "bloom-sstable",
       "rate-limiting",
     ]);
-    expect(said).toMatch(/has no Redis and no Postgres, so it does not serve coordinator-ring, /);
+    expect(output).toMatch(/has no Redis and no Postgres, so it does not serve coordinator-ring, /);
     // A loopback target also gets the turns at the peak. The comparison with the SDK would be a tenth.
-    expect(said).toContain("Measuring 3 of 3 patterns, in 9 sessions");
+    expect(output).toContain("Measuring 3 of 3 patterns, in 9 sessions");
     expect(run.networkMs).toBeGreaterThanOrEqual(NETWORK_MS - 1);
     expect(run.limit).toEqual({ quantile: 0.99, ms: 50 + (run.networkMs ?? 0) });
   });

@@ -100,7 +100,7 @@ describe("the configuration", () => {
     expect(faults.redis?.sentence).toBe("UPSTASH_REDIS_REST_TOKEN is not set.");
   });
 
-  const malformed: readonly [name: string, value: unknown, said: string][] = [
+  const malformed: readonly [name: string, value: unknown, message: string][] = [
     ["INSTANCE", "a b", "INSTANCE is malformed: it must be 1 to 128 characters of A-Z"],
     ["INSTANCE", "x".repeat(129), "INSTANCE is malformed"],
     ["SESSION_SECRETS", "{", "SESSION_SECRETS is not valid JSON at line 1, column 2: "],

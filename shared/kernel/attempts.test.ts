@@ -43,8 +43,8 @@ describe("a write", () => {
     const { attempts, slept } = createManualClock();
     const { send, sent } = store(DONE);
     const written = await attemptWrite("redis", attempts, send);
-    expect(written).toEqual({ reply: DONE, wasAmbiguous: false });
-    expect(sent).toEqual([{ timeoutMs: 500, expiresAtMs: EXPIRY_MS, wasAmbiguous: false }]);
+    expect(written).toEqual({ reply: DONE, mayHaveApplied: false });
+    expect(sent).toEqual([{ timeoutMs: 500, expiresAtMs: EXPIRY_MS, mayHaveApplied: false }]);
     expect(slept).toEqual([]);
   });
 
@@ -52,7 +52,7 @@ describe("a write", () => {
     const { attempts } = createManualClock();
     const { send, sent } = store(LOST, { kind: "refused" });
     const written = await attemptWrite("redis", attempts, send);
-    expect(written).toEqual({ reply: { kind: "refused" }, wasAmbiguous: true });
+    expect(written).toEqual({ reply: { kind: "refused" }, mayHaveApplied: true });
     expect(sent.map(({ expiresAtMs }) => expiresAtMs)).toEqual([EXPIRY_MS, EXPIRY_MS]);
   });
 
@@ -60,7 +60,7 @@ describe("a write", () => {
     const { attempts } = createManualClock();
     const { send } = store(LOADING, LOADING, DONE);
     const written = await attemptWrite("redis", attempts, send);
-    expect(written).toEqual({ reply: DONE, wasAmbiguous: false });
+    expect(written).toEqual({ reply: DONE, mayHaveApplied: false });
   });
 
   it("is not retried on an overloaded object, even if its outcome is unknown", async ({
@@ -127,7 +127,7 @@ describe("a write", () => {
     const { send } = store(LOST, OPEN, OPEN, DONE);
     expect(await attemptWrite("redis", attempts, send)).toEqual({
       reply: DONE,
-      wasAmbiguous: true,
+      mayHaveApplied: true,
     });
   });
 
@@ -159,7 +159,7 @@ describe("a write", () => {
     const { send, sent } = store({ kind: "expired", storeNowMs: ahead }, DONE);
     expect(await attemptWrite("redis", attempts, send)).toEqual({
       reply: DONE,
-      wasAmbiguous: false,
+      mayHaveApplied: false,
     });
     expect(sent.map(({ expiresAtMs }) => expiresAtMs)).toEqual([EXPIRY_MS, EXPIRY_MS + 5_000]);
   });
@@ -244,7 +244,7 @@ describe("a write", () => {
           expect(result.outcome).toBe(mayHaveBeenApplied ? "unknown" : "not_applied");
           if (mayHaveBeenApplied) expect(clock()).toBeGreaterThanOrEqual(EXPIRY_MS);
         } else {
-          expect(result).toMatchObject({ wasAmbiguous: mayHaveBeenApplied });
+          expect(result).toMatchObject({ mayHaveApplied: mayHaveBeenApplied });
         }
         expect(clock()).toBeLessThanOrEqual(START_MS + DEADLINE_MS);
       }),

@@ -97,7 +97,7 @@ export interface WriteAttempt {
   /** The store rejects the write once its own clock has passed this time. */
   readonly expiresAtMs: number;
   /** Whether an earlier attempt may have been applied. */
-  readonly wasAmbiguous: boolean;
+  readonly mayHaveApplied: boolean;
 }
 
 /** The store rejected the write, because the write has expired by the store's clock. */
@@ -111,7 +111,7 @@ export interface WriteReply<Reply> {
   /**
    * Whether an earlier attempt may have been applied. If so, that attempt may be the cause of a rejection in `reply`.
    */
-  readonly wasAmbiguous: boolean;
+  readonly mayHaveApplied: boolean;
 }
 
 /**
@@ -123,7 +123,7 @@ export async function attemptRead<Reply>(
   attempts: Attempts,
   send: (timeoutMs: number) => Promise<Reply>,
 ): Promise<Reply> {
-  let wasAmbiguous = false;
+  let mayHaveApplied = false;
   for (let attempt = 0; ; attempt += 1) {
     try {
       const remainingMs = attempts.deadline.remainingMs();
@@ -134,11 +134,11 @@ export async function attemptRead<Reply>(
       if (!(error instanceof UpstreamError)) throw error;
       const isLast = attempt + 1 >= READ_ATTEMPTS_MAX || isNonRetryable(error);
       if (isLast || attempts.deadline.remainingMs() <= RETRY_TIME_MIN_MS) {
-        throw wasAmbiguous && error.outcome === "not_applied"
+        throw mayHaveApplied && error.outcome === "not_applied"
           ? error.withOutcome("unknown")
           : error;
       }
-      wasAmbiguous ||= error.outcome !== "not_applied";
+      mayHaveApplied ||= error.outcome !== "not_applied";
     }
     await backOff(attempts, attempt);
   }
@@ -167,7 +167,7 @@ export async function attemptWrite<Reply extends { readonly kind: string }>(
   );
   let lastingErrors = 0;
   let clockSkewMs: number | null = null;
-  let wasAmbiguous = false;
+  let mayHaveApplied = false;
   let lastError: UpstreamError | null = null;
   for (let attempt = 0; attempt < WRITE_ATTEMPTS_MAX; attempt += 1) {
     const remainingMs = expiresAtMs - attempts.clock();
@@ -176,19 +176,19 @@ export async function attemptWrite<Reply extends { readonly kind: string }>(
       const reply = await send({
         timeoutMs: attemptTimeoutMs(attempt, remainingMs),
         expiresAtMs: expiresAtMs + (clockSkewMs ?? 0),
-        wasAmbiguous,
+        mayHaveApplied,
       });
-      if (!isExpired(reply)) return { reply, wasAmbiguous };
-      if (clockSkewMs !== null || wasAmbiguous) break;
+      if (!isExpired(reply)) return { reply, mayHaveApplied };
+      if (clockSkewMs !== null || mayHaveApplied) break;
       clockSkewMs = reply.storeNowMs - attempts.clock();
       continue;
     } catch (error) {
       if (!(error instanceof UpstreamError)) throw error;
       if (lastError === null || !isCutShortByDeadline(error, remainingMs)) lastError = error;
       lastingErrors = mayLast(error) ? lastingErrors + 1 : 0;
-      wasAmbiguous ||= error.outcome !== "not_applied";
+      mayHaveApplied ||= error.outcome !== "not_applied";
       // A later attempt could still resolve an unknown outcome, but that does not justify adding to an overload.
-      if (isNonRetryable(error) && (!wasAmbiguous || isObjectOverloaded(error))) break;
+      if (isNonRetryable(error) && (!mayHaveApplied || isObjectOverloaded(error))) break;
     }
     const leftMs = Math.max(0, expiresAtMs - attempts.clock());
     if (lastingErrors <= QUICK_RETRIES) await backOff(attempts, attempt, leftMs);
@@ -199,7 +199,7 @@ export async function attemptWrite<Reply extends { readonly kind: string }>(
       });
   }
   lastError ??= new UpstreamError({ dependency, fault: "timeout", outcome: "not_applied" });
-  if (!wasAmbiguous) throw lastError.withOutcome("not_applied");
+  if (!mayHaveApplied) throw lastError.withOutcome("not_applied");
   await attempts.sleep(Math.max(0, expiresAtMs - attempts.clock()));
   throw lastError.withOutcome("unknown");
 }

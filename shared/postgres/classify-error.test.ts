@@ -29,7 +29,7 @@ async function writeTo(status: number, message: string) {
     return { kind: "done" };
   }).catch((error) => error);
   const requests = stores.http.counters().requests - before;
-  return { said: [fault, outcome, storeCode], requests, outage: database.outage.state() };
+  return { classification: [fault, outcome, storeCode], requests, outage: database.outage.state() };
 }
 
 describe("an error that Neon returns before it sends the statement", () => {
@@ -55,7 +55,7 @@ describe("an error that Neon returns before it sends the statement", () => {
   for (const [status, message, storeCode] of final) {
     it(`is final, and nothing was applied: ${status} ${message}`, async ({ expect }) => {
       expect(await writeTo(status, message)).toEqual({
-        said: ["refused", "not_applied", storeCode],
+        classification: ["refused", "not_applied", storeCode],
         requests: 1,
         outage: "up",
       });
@@ -70,8 +70,8 @@ describe("an error that Neon returns before it sends the statement", () => {
   ] as const;
   for (const [status, message, storeCode] of passing) {
     it(`is retried, and nothing was applied: ${status} ${message}`, async ({ expect }) => {
-      const { said, requests } = await writeTo(status, message);
-      expect(said).toEqual(["unreachable", "not_applied", storeCode]);
+      const { classification, requests } = await writeTo(status, message);
+      expect(classification).toEqual(["unreachable", "not_applied", storeCode]);
       expect(requests).toBeGreaterThan(1);
     });
   }
@@ -106,7 +106,11 @@ describe("an error that Neon returns after it has sent the statement", () => {
   ] as const;
   for (const [status, message, fault, storeCode] of unknown) {
     it(`has an unknown outcome: ${status} ${message}`, async ({ expect }) => {
-      expect((await writeTo(status, message)).said).toEqual([fault, "unknown", storeCode]);
+      expect((await writeTo(status, message)).classification).toEqual([
+        fault,
+        "unknown",
+        storeCode,
+      ]);
     });
   }
 });

@@ -10,7 +10,7 @@ async function storeWithSnapshot(): Promise<TestStore> {
     await store.put(`key-${at}`, "x".repeat(100));
     await store.lsm.flush();
   }
-  await store.rest();
+  await store.runUntilIdle();
   return store;
 }
 

@@ -54,7 +54,7 @@ it("a busy store keeps level 0 small, and no write waits for many turns of other
         }
       };
       await Promise.all(Array.from({ length: 64 }, write));
-      await store.rest();
+      await store.runUntilIdle();
       await alarms;
       expect(store.lsm.internals.stalls).toBeGreaterThan(0);
       expect(store.lsm.internals.state.levels.length).toBeGreaterThan(2);

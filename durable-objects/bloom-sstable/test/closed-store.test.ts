@@ -34,7 +34,7 @@ describe("a damaged ID or level column in the manifest", () => {
     const next = store.restarted();
     expect(next.lsm.internals.state.levels).toEqual(levels);
     next.lsm.compactAll({ dropsDamage: false });
-    await next.rest();
+    await next.runUntilIdle();
     const last = next.restarted();
     expect(last.lsm.tables().length).toBe(1);
     for (const [key, value] of model) expect(await last.get(key)).toBe(value);
@@ -53,7 +53,7 @@ describe("a table whose id column is damaged while the store runs", () => {
     }
     damage(store.sql, "manifest", "table_id", 0);
     store.lsm.compactAll({ dropsDamage: false });
-    await store.rest();
+    await store.runUntilIdle();
     const next = store.restarted();
     expect(next.lsm.tables()).toEqual(store.lsm.tables());
     expect(await next.get("a")).toBe(last);
@@ -119,7 +119,7 @@ describe("a store that damage has closed", () => {
     await next.put("after", "1");
     await next.lsm.flush();
     next.lsm.compactAll({ dropsDamage: false });
-    await next.rest();
+    await next.runUntilIdle();
     const last = next.restarted();
     for (const [key, value] of model) expect(await last.get(key)).toBe(value);
     expect(await last.get("after")).toBe("1");
@@ -187,7 +187,7 @@ describe("a store of an earlier version", () => {
   it("opens with all its data, and accepts writes", async ({ expect }) => {
     const { store, model } = await createFilledStore(nodeSql());
     store.lsm.compactAll({ dropsDamage: false });
-    await store.rest();
+    await store.runUntilIdle();
     makeEarlier(store.sql);
     const next = store.restarted();
     for (const [key, value] of model) expect(await next.get(key)).toBe(value);

@@ -94,7 +94,7 @@ describe("a store that crashes", () => {
       }
       expect(await next.put("key-0", "after")).toMatchObject({ kind: "written" });
       await next.lsm.flush();
-      await next.rest();
+      await next.runUntilIdle();
       expect(await next.get("key-0")).toBe("after");
       expect(await next.verify()).toMatchObject({ corrupt: [], after: null });
     }
@@ -165,7 +165,7 @@ describe("tables that one deployment could not find", () => {
     const storage = sqliteTables(nodeSql());
     let store = await withDueCompaction(new TestStore({ sql: nodeSql(), storage }));
     store = store.restarted({ storage: sqliteTables(nodeSql()) });
-    await store.rest();
+    await store.runUntilIdle();
     expect(store.lsm.internals.rows.metadata.damage?.detail).toContain(
       "restore the SSTABLES binding",
     );
@@ -173,7 +173,7 @@ describe("tables that one deployment could not find", () => {
       store = store.restarted({ storage, onWork });
     });
     expect(store.lsm.internals.rows.metadata.damage).toBeNull();
-    await store.rest();
+    await store.runUntilIdle();
     expect(store.lsm.tables()).toHaveLength(1);
     expect(await store.list("", null, 10)).toHaveLength(DEFAULT_SIZES.flushedMax);
   });
@@ -200,12 +200,12 @@ describe("a damaged block", () => {
     expect(await store.get("key-0")).toBe("mended");
     expect(await store.get("key-9")).toBe("b".repeat(500));
     store.lsm.compactAll({ dropsDamage: false });
-    await store.rest();
+    await store.runUntilIdle();
     expect(store.lsm.internals.rows.metadata.damage?.table).toBe(newest?.id);
     expect(store.lsm.tables().length).toBe(2);
     await store.lsm.flush();
     store.lsm.compactAll({ dropsDamage: true });
-    await store.rest();
+    await store.runUntilIdle();
     expect(store.lsm.tables().length).toBe(1);
     expect(await store.get("key-0")).toBe("mended");
     expect(await store.get("key-1")).toBe("a".repeat(500));
@@ -219,7 +219,7 @@ describe("a damaged block", () => {
     const { damage, reading } = damaged(sqliteTables(sql));
     let store = await withDueCompaction(new TestStore({ sql, storage: reading }));
     damage.table = store.lsm.tables()[0]?.id ?? "";
-    await store.rest();
+    await store.runUntilIdle();
     const onWork = vi.fn();
     store = store.restarted({ onWork });
     await store.lsm.removeOrphans();
@@ -229,7 +229,7 @@ describe("a damaged block", () => {
     });
     expect(onWork).not.toHaveBeenCalled();
     damage.table = "";
-    await store.rest();
+    await store.runUntilIdle();
     expect(store.lsm.tables()).toHaveLength(1);
   });
 
@@ -240,12 +240,12 @@ describe("a damaged block", () => {
     for (let key = 0; key < 30; key += 1) await store.put(`key-${key}`, "a".repeat(500));
     await store.lsm.flush();
     store.lsm.compactAll({ dropsDamage: false });
-    await store.rest();
+    await store.runUntilIdle();
     damage.table = store.lsm.tables()[0]?.id ?? "";
     damage.at = 100;
     expect((await store.verify()).corrupt.length).toBe(1);
     store.lsm.compactAll({ dropsDamage: true });
-    await store.rest();
+    await store.runUntilIdle();
     expect((await store.verify()).corrupt).toEqual([]);
     expect(await store.get("key-0")).toBeNull();
     expect(await store.get("key-9")).toBe("a".repeat(500));

@@ -152,7 +152,7 @@ describe("a store that rejects writes", () => {
     };
     const next = store.restarted({ storage: sqliteTables(sql), onWork });
     expect(calls).toBe(1);
-    await next.rest();
+    await next.runUntilIdle();
     expect(await next.put("after", "1")).toMatchObject({ kind: "written" });
   });
 
@@ -177,7 +177,7 @@ describe("a store that rejects writes", () => {
     expect(turnedAway.map(({ kind }) => kind)).toEqual(["stalled", "stalled"]);
     expect(calls).toBe(1);
     storage.write = first.storage.write;
-    await store.rest();
+    await store.runUntilIdle();
     expect(await store.put("a", "1")).toMatchObject({ kind: "written" });
   });
 
@@ -190,7 +190,7 @@ describe("a store that rejects writes", () => {
     expect(await store.put("more", "1")).toEqual({ kind: "full" });
     for (const key of keys) expect((await store.put(key, null)).kind).toBe("deleted");
     expect((await store.put("more", "1")).kind).toBe("stalled");
-    await store.rest();
+    await store.runUntilIdle();
     expect((await store.put("more", "1")).kind).toBe("written");
   });
 });
@@ -203,7 +203,7 @@ describe("read amplification", () => {
       await store.lsm.flush();
     }
     store.lsm.compactAll({ dropsDamage: false });
-    await store.rest();
+    await store.runUntilIdle();
     await store.list("", null, 10);
     await store.get("b");
     await store.get("c");

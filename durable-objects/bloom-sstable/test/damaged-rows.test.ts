@@ -88,7 +88,7 @@ describe("a key whose last write was damaged in the log", () => {
     await store.lsm.flush();
     await check();
     store.lsm.compactAll({ dropsDamage: false });
-    await store.rest();
+    await store.runUntilIdle();
     expect(store.lsm.tables().length).toBe(1);
     await check();
     store = store.restarted();
@@ -117,7 +117,7 @@ describe("a key whose last write was damaged in the log", () => {
     const store = await withLostKeys();
     await store.lsm.flush();
     store.lsm.compactAll({ dropsDamage: true });
-    await store.rest();
+    await store.runUntilIdle();
     expect(await store.get("both")).toBe("1");
     expect((await store.verify()).corrupt).toEqual([]);
   });
@@ -142,10 +142,10 @@ describe("a key whose last write was damaged in the log", () => {
         const store = first.restarted();
         await store.lsm.flush();
         if (isCompacted) store.lsm.compactAll({ dropsDamage: false });
-        await store.rest();
+        await store.runUntilIdle();
         expect(await readResult(store, "a")).toBe("wal");
         store.lsm.compactAll({ dropsDamage: true });
-        await store.rest();
+        await store.runUntilIdle();
         expect(await store.get("a")).toBe(before);
       }
     },

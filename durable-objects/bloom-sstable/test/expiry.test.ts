@@ -51,7 +51,7 @@ describe("a value that expires", () => {
     const merged = async () => {
       const next = await inTables();
       next.lsm.compactAll({ dropsDamage: false });
-      await next.rest();
+      await next.runUntilIdle();
       return next;
     };
     // The first version must not be "1", which `seen` uses in its condition.
@@ -128,7 +128,7 @@ describe("a value that expires", () => {
         const back = (await store.list("", null, 10_000)).filter(([name]) => gone.has(name));
         expect(back, `step ${step}`).toEqual([]);
       }
-      if (random() < 0.1) await store.rest();
+      if (random() < 0.1) await store.runUntilIdle();
     }
     expect(gone.size).toBeGreaterThan(400);
   });
@@ -185,9 +185,9 @@ describe("the space of expired values", () => {
       return store.write({ key: `${1_000_000 + at}`, text, ttlMs: ttlOf(at) });
     };
     while ((await put()).kind !== "full") {
-      if (at % 50 === 0) await store.rest();
+      if (at % 50 === 0) await store.runUntilIdle();
     }
-    await store.rest();
+    await store.runUntilIdle();
     return { time, store, put };
   }
 
@@ -199,7 +199,7 @@ describe("the space of expired values", () => {
     time.nowMs += HOUR_MS;
     const { called } = time;
     expect([(await put()).kind, time.called]).toEqual(["stalled", called + 1]);
-    await store.rest();
+    await store.runUntilIdle();
     expect((await put()).kind).toBe("written");
     expect(store.lsm.internals.state.tableBytes).toBeLessThan(200_000);
   });
@@ -207,13 +207,13 @@ describe("the space of expired values", () => {
   it("is reclaimed by a full compaction, however few values have expired", async ({ expect }) => {
     const { time, store } = await filledUp((at) => (at % 10 === 0 ? HOUR_MS : undefined));
     store.lsm.compactAll({ dropsDamage: false });
-    await store.rest();
+    await store.runUntilIdle();
     const before = store.lsm.internals.state.tableBytes;
     time.nowMs += HOUR_MS;
-    await store.rest();
+    await store.runUntilIdle();
     expect(store.lsm.internals.state.tableBytes).toBe(before);
     store.lsm.compactAll({ dropsDamage: false });
-    await store.rest();
+    await store.runUntilIdle();
     expect(store.lsm.internals.state.tableBytes / before).toBeCloseTo(0.9, 1);
     expect(store.lsm.prepareWork()).toBe(false);
   });

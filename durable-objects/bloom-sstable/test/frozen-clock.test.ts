@@ -61,13 +61,13 @@ describe("while the clock is frozen, as on Cloudflare", () => {
     }
     store.lsm.compactAll({ dropsDamage: false });
     yields = 0;
-    await store.rest();
+    await store.runUntilIdle();
     expect(yields).toBe(6);
   });
 
   it("verify stops at its byte limit, and later calls check the rest", async ({ expect }) => {
     const { store } = await uncompacted();
-    await store.rest();
+    await store.runUntilIdle();
     const whole = await store.lsm.verify("");
     expect(whole.after).toBeNull();
     const blocks = [];

@@ -31,7 +31,7 @@ async function filled(keys: number, valueBytes: number) {
   for (const name of names) await store.put(name, "x".repeat(valueBytes));
   await store.lsm.flush();
   store.lsm.compactAll({ dropsDamage: false });
-  await store.rest();
+  await store.runUntilIdle();
   read.bytes = 0;
   return { store, names, read };
 }
@@ -68,7 +68,7 @@ describe("a store whose keys were deleted", () => {
       return { key, bytes: read.bytes };
     };
     expect((await first()).bytes).toBeGreaterThan(1_000_000);
-    await store.rest();
+    await store.runUntilIdle();
     const { key, bytes } = await first();
     expect(key).toBe("k02500");
     expect(bytes).toBeLessThan(20_000);
@@ -92,7 +92,7 @@ describe("a list over large values that were replaced", () => {
       const names = Array.from({ length: 14 }, (_, at) => `k${10 + at}`);
       for (const name of names) await store.put(name, "x".repeat(1_000_000));
       await store.lsm.flush();
-      await store.rest();
+      await store.runUntilIdle();
       for (const name of names) await store.put(name, text);
       await store.lsm.flush();
       read.bytes = 0;
@@ -103,7 +103,7 @@ describe("a list over large values that were replaced", () => {
       expect(read.bytes).toBeLessThan(13_000_000);
       const keys = (await store.list("", null, 100, isReversed)).map(([key]) => key);
       expect(keys.toSorted()).toEqual(text === null ? [] : names);
-      await store.rest();
+      await store.runUntilIdle();
       expect(store.lsm.internals.state.tableBytes).toBeLessThan(1_000);
     },
   );

@@ -113,7 +113,7 @@ describe("a store and a Map", () => {
       for (;;) {
         const written = await store.write({ key, text, ttlMs, condition });
         if (written.kind === "stalled") {
-          await store.rest();
+          await store.runUntilIdle();
           await turn();
           continue;
         }
@@ -171,7 +171,7 @@ describe("a store and a Map", () => {
         account.unload();
         if (account.unsortedBytes < state.unsortedBytes) reached.droppedMemtables += 1;
       } else if (chance < 0.63) {
-        await store.rest();
+        await store.runUntilIdle();
         if (store.lsm.internals.rows.snapshot.read() !== null) reached.wakesFromSnapshot += 1;
         restart();
       } else if (chance < 0.93) {
@@ -189,7 +189,7 @@ describe("a store and a Map", () => {
     }
     await store.lsm.flush();
     store.lsm.compactAll({ dropsDamage: false });
-    await store.rest();
+    await store.runUntilIdle();
     expect(await store.list("", null, KEYS.length)).toEqual(expected("", null, KEYS.length));
     expect(deepest).toBeGreaterThan(3);
     for (const [what, count] of Object.entries(reached)) expect(count, what).toBeGreaterThan(2);

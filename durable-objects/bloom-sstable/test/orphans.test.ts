@@ -29,10 +29,10 @@ describe("tables that are not in the manifest", () => {
           await store.put("a", `${round}`);
           await store.lsm.flush().catch(() => {});
         }
-        await store.rest().catch(() => {});
+        await store.runUntilIdle().catch(() => {});
         await store.lsm.removeOrphans().catch(() => {});
         Object.assign(storage, tables);
-        await store.rest();
+        await store.runUntilIdle();
         await store.lsm.removeOrphans();
       }
       const known = store.lsm.tables().map(({ id }) => id);
@@ -59,7 +59,7 @@ describe("tables that are not in the manifest", () => {
     const read = store.get("a");
     Object.assign(storage, tables);
     store.lsm.compactAll({ dropsDamage: false });
-    await store.rest();
+    await store.runUntilIdle();
     await store.lsm.removeOrphans();
     goOn();
     expect(await read).toBe("1");

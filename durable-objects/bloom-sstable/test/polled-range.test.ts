@@ -25,12 +25,12 @@ async function storeWithDeadJobs(how: "deleted" | "expired") {
   const store = new TestStore({ sql: nodeSql(), settings, clock: () => nowMs, onWork });
   for (let at = 0; at < 300; at += 1) {
     await store.put(`${at % 2 ? "booking" : "user"}:${random()}`, "x".repeat(4 * KIB));
-    await store.rest();
+    await store.runUntilIdle();
   }
   for (const key of JOBS) await store.write({ key, text: "1", ttlMs: 1_000 });
   if (how === "expired") nowMs += 2_000;
   else for (const key of JOBS) await store.put(key, null);
-  await store.rest();
+  await store.runUntilIdle();
   isAlarmSet = false;
   const { state, rows } = store.lsm.internals;
   /** Visits arrive as fast as compaction takes steps. Returns the number of flushes. */
@@ -74,7 +74,7 @@ describe("a range that is listed after every write", () => {
   it("is not flushed for garbage that is all in tables", async ({ expect }) => {
     const { store, rows, visit } = await storeWithDeadJobs("deleted");
     await store.lsm.flush();
-    await store.rest();
+    await store.runUntilIdle();
     const { compactions } = rows.metadata;
     expect(await visit(40)).toBe(0);
     expect(rows.metadata.compactions).toBeGreaterThan(compactions);
@@ -109,7 +109,7 @@ describe("a range that is listed after every write", () => {
     await store.put("a", "1");
     await store.lsm.flush();
     store.lsm.compactAll({ dropsDamage: false });
-    await store.rest();
+    await store.runUntilIdle();
     expect(rows.metadata.damage).toMatchObject({ table });
     expect(await visit(25, JOBS.slice(0, 20))).toBe(0);
     expect(await skipsManyKeys()).toBe(true);

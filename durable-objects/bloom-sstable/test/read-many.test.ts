@@ -42,7 +42,7 @@ describe("several keys", () => {
       await putAll(store, "too new");
       await store.lsm.flush();
       store.lsm.compactAll({ dropsDamage: false });
-      await store.rest();
+      await store.runUntilIdle();
       await putAll(store, "latest");
     };
     const expected = [...Array(10).fill("newer"), ...Array(20).fill("old")];

@@ -70,7 +70,7 @@ describe("the store's row writes", () => {
     const rows = await rowsOf(store, async () => {
       for (let at = 0; at < count; at += 1) {
         await store.put(`k${(at * 77) % count}`, "x".repeat(valueKb * 1_000));
-        await store.rest();
+        await store.runUntilIdle();
       }
     });
     const assumed = 2 + ASSUMPTIONS.storeRowsPerKb * valueKb;

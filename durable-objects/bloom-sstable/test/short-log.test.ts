@@ -70,7 +70,7 @@ describe("merging the rows of the log", () => {
       await putAll(store, LOG_ROWS_MAX - 1);
       damage(store.sql, "wal", column, LOG_ROWS_MAX - 2);
       await store.put("last", "1");
-      await store.rest();
+      await store.runUntilIdle();
       expect(logRows(store)).toBe(0);
       expect(await store.restarted().list("", null, 100)).toHaveLength(LOG_ROWS_MAX);
     },
@@ -81,7 +81,7 @@ describe("merging the rows of the log", () => {
     await putAll(store, LOG_ROWS_MAX - 2);
     await store.put("large", "x".repeat(1_000_000));
     await store.put("last", "1");
-    await store.rest();
+    await store.runUntilIdle();
     expect([logRows(store), store.lsm.tables().length]).toEqual([0, 1]);
   });
 });

@@ -87,11 +87,11 @@ class Fixture {
   async rewrite(letter: string): Promise<void> {
     for (let at = 0; at < 100; at += 1) {
       assert.equal(await this.batch([`key${at}`, letter.repeat(4 * KIB)]), "written");
-      await this.store.rest();
+      await this.store.runUntilIdle();
     }
     await this.store.lsm.flush();
     this.store.lsm.compactAll({ dropsDamage: false });
-    await this.store.rest();
+    await this.store.runUntilIdle();
   }
 
   async countUnusedTables(): Promise<number> {
@@ -164,7 +164,7 @@ async function simulate(app: Fixture, seed: number, { restarts = false } = {}) {
       events.add("afterExpiry");
     const [result = ""] = await Promise.all([
       listings[at]?.next(1 + below(20)),
-      below(3) === 0 && app.store.rest(),
+      below(3) === 0 && app.store.runUntilIdle(),
       below(10) === 0 && app.store.lsm.removeOrphans(),
     ]);
     events.add(result);
@@ -173,7 +173,7 @@ async function simulate(app: Fixture, seed: number, { restarts = false } = {}) {
     app.advance(10);
   }
   app.advance(SNAPSHOT_IDLE_MS);
-  await app.store.rest();
+  await app.store.runUntilIdle();
   await app.store.lsm.removeOrphans();
   return [...events];
 }
@@ -268,7 +268,7 @@ describe("a snapshot", () => {
     expect([await app.countUnusedTables(), await listing.next(50)]).toEqual([length, "more"]);
     app.alarms = 0;
     app.advance(SNAPSHOT_IDLE_MS);
-    await app.store.rest();
+    await app.store.runUntilIdle();
     expect([app.alarms, await app.countUnusedTables()]).toEqual([1, 0]);
   });
 
@@ -280,7 +280,7 @@ describe("a snapshot", () => {
     await app.batch(...[...app.model.keys()].map((key): Change => [`${key}-`, ""]));
     await app.store.lsm.flush();
     app.store.lsm.compactAll({ dropsDamage: false });
-    await app.store.rest();
+    await app.store.runUntilIdle();
     expect([await listing.next(), await app.countUnusedTables()]).toEqual(["lost", 0]);
   });
 

@@ -54,7 +54,7 @@ class Deployed {
     await this.store.lsm.removeOrphans();
     if (!this.#isAlarmSet) return;
     this.#isAlarmSet = false;
-    await this.store.rest();
+    await this.store.runUntilIdle();
   }
 
   put(key: string, text: string | null, ttlMs?: number): Promise<string> {
@@ -165,7 +165,7 @@ describe("a store with plenty of room", () => {
       const app = new Deployed();
       const keys = await app.fill(200);
       await app.store.lsm.flush();
-      await app.store.rest();
+      await app.store.runUntilIdle();
       const tables = app.store.lsm.tables();
       // Too few to fill the memtable.
       for (const key of keys.slice(0, 180)) await write(app, `${key}:views`);
@@ -180,7 +180,7 @@ describe("a store with plenty of room", () => {
     await app.fill(200, HOUR_MS);
     expect(app.store.lsm.nextExpiryMs).toBe(app.nowMs + HOUR_MS);
     app.nowMs += HOUR_MS;
-    await app.store.rest();
+    await app.store.runUntilIdle();
     expect(app.tableBytes).toBeLessThan(SMALL.flushedMax * SMALL.tableBytes);
     expect(app.store.lsm.nextExpiryMs).toBeNull();
   });

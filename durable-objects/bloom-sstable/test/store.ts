@@ -134,7 +134,7 @@ export class TestStore {
   }
 
   /** Runs the background work until nothing is left to do. */
-  async rest(): Promise<void> {
+  async runUntilIdle(): Promise<void> {
     while (await this.lsm.work()) {}
   }
 }

@@ -74,7 +74,7 @@ it("a store over R2 keeps its keys through flushes, compactions and restarts", a
     }
     expect((await tables.list()).length).toBeGreaterThan(2);
     store.lsm.compactAll({ dropsDamage: false });
-    await store.rest();
+    await store.runUntilIdle();
     await store.lsm.removeOrphans();
     expect(await tables.list()).toHaveLength(1);
     expect(await store.restarted().get("key-7")).toBe("key-7 2");

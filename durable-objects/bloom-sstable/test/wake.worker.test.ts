@@ -48,7 +48,7 @@ const times = (count: number) => Array.from({ length: count }, (_, at) => at);
 async function fillTables(store: TestStore): Promise<void> {
   for (const at of times(220)) {
     await store.put(`key-${(at * 79) % 220}`, "x".repeat(4_000));
-    if (at % 4 === 3) await store.rest();
+    if (at % 4 === 3) await store.runUntilIdle();
   }
 }
 
@@ -77,7 +77,7 @@ const HISTORIES: Record<string, (store: TestStore) => Promise<unknown>> = {
   async "many tables, and then a large value"(store) {
     await store.put("key-7", "x".repeat(1_000_000));
     await store.lsm.flush();
-    await store.rest();
+    await store.runUntilIdle();
   },
 };
 
@@ -91,7 +91,7 @@ describe("waking a store with many tables and a long history", () => {
         const clock = () => writtenAtMs;
         const filled = new TestStore({ sql: objectSql(state.storage), settings: SMALL, clock });
         await fillTables(filled);
-        await filled.rest();
+        await filled.runUntilIdle();
         expect(filled.lsm.tables().length).toBeGreaterThan(50);
         const store = filled.restarted({ settings: DEFAULT_SIZES });
         await write(store);

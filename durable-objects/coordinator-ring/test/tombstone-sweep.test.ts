@@ -70,7 +70,7 @@ const ALL = NODES.length * PARTITIONS * KEYS;
 async function runRounds(ledger: Ledger, rounds: number): Promise<void> {
   const sweeps = new Map();
   for (let round = 0; round < rounds; round += 1) {
-    let looks = 8;
+    let probes = 8;
     const deps: RoundDeps = {
       nodes,
       ledger,
@@ -82,7 +82,7 @@ async function runRounds(ledger: Ledger, rounds: number): Promise<void> {
       syncedOf: (row) => row.synced,
       isAlive: () => true,
       canDelete: () => true,
-      hasTime: () => looks-- > 0,
+      hasTime: () => probes-- > 0,
       targetFor: ({ current }) => current,
     };
     await runRound(deps);

@@ -20,11 +20,11 @@ const createQueues = (holderOf: (lock: string) => string | undefined) =>
     () => false,
   );
 
-/** Calls `look` whenever the owner is read. */
-const watched = (wait: AcquireRequest, look: () => void): AcquireRequest => ({
+/** Calls `probe` whenever the owner is read. */
+const watched = (wait: AcquireRequest, probe: () => void): AcquireRequest => ({
   ...wait,
   get owner() {
-    look();
+    probe();
     return wait.owner;
   },
 });
@@ -88,40 +88,40 @@ describe("a wait in the queues", () => {
   it("is checked with a few visits per waiter, even if all wait for the same locks", ({
     expect,
   }) => {
-    let [looks, holdersAsked] = [0, 0];
+    let [probes, holdersAsked] = [0, 0];
     const queues = createQueues(() => {
       holdersAsked += 1;
       return "holder";
     });
-    const look = () => {
-      looks += 1;
+    const probe = () => {
+      probes += 1;
     };
     const waiters = Array.from({ length: 200 }, (_, at) =>
-      LOCKS.map((lock) => new Waiter(watched(params(lock, `owner-${at}`), look), at)),
+      LOCKS.map((lock) => new Waiter(watched(params(lock, `owner-${at}`), probe), at)),
     ).flat();
     for (const waiter of waiters) queues.add(waiter);
     const last = waiters.at(-1) ?? new Waiter(params("1", "nobody"), 0);
-    [looks, holdersAsked] = [0, 0];
+    [probes, holdersAsked] = [0, 0];
     expect(queues.findCycle(last)).toBeNull();
     expect(holdersAsked).toBe(LOCKS.length);
-    expect(looks).toBeLessThan(5 * waiters.length);
+    expect(probes).toBeLessThan(5 * waiters.length);
   });
 
   it("is checked without visiting owners that wait for nothing else", ({ expect }) => {
-    let looks = 0;
+    let probes = 0;
     const queues = createQueues(() => "holder");
     for (const lock of LOCKS) queues.add(new Waiter(params(lock, "a"), 0));
-    const look = () => {
-      looks += 1;
+    const probe = () => {
+      probes += 1;
     };
     for (let at = 0; at < 1_000; at += 1) {
-      queues.add(new Waiter(watched(params("1", `owner-${at}`), look), at));
+      queues.add(new Waiter(watched(params("1", `owner-${at}`), probe), at));
     }
     const last = new Waiter(params("1", "last"), 1_000);
     queues.add(last);
-    looks = 0;
+    probes = 0;
     expect(queues.findCycle(last)).toBeNull();
-    expect(looks).toBe(0);
+    expect(probes).toBe(0);
   });
 
   it("also reports a cycle that a waiter behind it closes", ({ expect }) => {

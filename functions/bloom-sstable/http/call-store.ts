@@ -81,14 +81,14 @@ export async function writeUntilKnown(
 ): Promise<WriteOutcome | ErrorReply> {
   const { deadline, sleep, random } = call.deps.attempts;
   for (let stalls = 0; ; stalls += 1) {
-    const { reply, wasAmbiguous } = await sendWithRetries(call, send);
+    const { reply, mayHaveApplied } = await sendWithRetries(call, send);
     if (reply.kind === "outdated") return reject("outdated_object");
     if (reply.kind === "full") return reject(reply.isDestroyed ? "store_destroyed" : "store_full");
     if (reply.kind === "too_many_ops") return reject("too_many_ops");
     if (reply.kind === "refused") {
       // Earlier versions of the Durable Object omit `mayHaveForgotten`, so assume the worst.
       const rejection = { mayHaveForgotten: true, ...reply };
-      return wasAmbiguous ? { kind: "ambiguous", rejection } : rejection;
+      return mayHaveApplied ? { kind: "ambiguous", rejection } : rejection;
     }
     if (reply.kind !== "stalled") return reply;
     const pauseMs = exponentialDelayMs(stalls, STALL_BACKOFF) * (0.5 + random() / 2);

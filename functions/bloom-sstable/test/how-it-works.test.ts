@@ -42,7 +42,7 @@ it("skips a table that lacks the key, and returns the newest value", async ({ ex
 
   // 6. Compaction drops the overwritten value.
   store.lsm.compactAll({ dropsDamage: false });
-  await store.rest();
+  await store.runUntilIdle();
   expect(entriesPerTable()).toEqual([3]);
   expect(await store.get("cellar")).toBe("12");
 });

@@ -26,7 +26,7 @@ export function StoreStatusBar({ apiKey }: { readonly apiKey: string }) {
   const isReachable = usePolling(
     faults === null ? READINESS_POLL_INTERVAL_MS : FAULT_POLL_INTERVAL_MS,
     async () => {
-      if (faults !== null) return await faults.look();
+      if (faults !== null) return await faults.refresh();
       // The endpoint responds with 503 when a store is down, but the body still names the store.
       readiness.value = await (await fetch("/health/ready")).json();
     },

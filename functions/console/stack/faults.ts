@@ -31,7 +31,7 @@ export interface Faults {
   /** Injects any other fault that the stack supports. */
   add(fault: Readonly<Record<string, unknown>> & { readonly target: string }): Promise<void>;
   /** Reloads the state of the stores. */
-  look(): Promise<void>;
+  refresh(): Promise<void>;
 }
 
 interface Process {
@@ -81,7 +81,7 @@ export function openFaults(key: string): Faults | null {
     ]);
     return { processes, faults };
   };
-  const look = async () => {
+  const refresh = async () => {
     const state = await read();
     broken.value = findBrokenStores(state);
     isSingleDatabase.value = !state.processes.some(({ id }) => id.startsWith("node-"));
@@ -93,7 +93,7 @@ export function openFaults(key: string): Faults | null {
     try {
       for (const one of calls) await call(...one);
     } finally {
-      await look();
+      await refresh();
     }
   };
   const planRepairs = async (matches: (store: string) => boolean) => {
@@ -112,7 +112,7 @@ export function openFaults(key: string): Faults | null {
   };
   return {
     broken,
-    look,
+    refresh,
     add: (fault) => sendAndRefresh(["POST", "/faults", fault]),
     repair: async (store) => sendAndRefresh(...(await planRepairs((one) => one === store))),
     repairAll: async () => sendAndRefresh(...(await planRepairs(() => true))),

@@ -177,7 +177,7 @@ export class InMemoryRing {
   }
 
   /** Simulates an operator who views the state of the nodes, or has changed something. */
-  async look(): Promise<void> {
+  async probe(): Promise<void> {
     await this.#coordinator.examine();
     this.#wakeIn(this.#coordinator.nextRoundMs());
   }

@@ -80,7 +80,7 @@ describe("a node that moves to an empty database", () => {
     await expect(ring.get("key-0")).rejects.toMatchObject({ fault: "refused" });
     ring.down.clear();
     await ring.advanceTime(MINUTE_MS);
-    await ring.look();
+    await ring.probe();
     await ring.advanceTime(MINUTE_MS);
     ring.down.add("node-3");
     expect(await values()).toEqual(["second"]);
@@ -146,7 +146,7 @@ describe("wrong addresses", () => {
   it("do not cause a backup to be trusted after a real loss", async ({ expect }) => {
     const backups = ["node-1", "node-2"].map((node) => [node, copyOf(first(node))] as const);
     for (const [node] of backups) first(node).empty();
-    await ring.look();
+    await ring.probe();
     await ring.advanceTime(MINUTE_MS);
     ring.deploy({ "node-1": "wrong", "node-2": "wrong" });
     await ring.advanceTime(MINUTE_MS);

@@ -53,7 +53,7 @@ class BrokenRing extends InMemoryRing {
   async lose(): Promise<void> {
     for (const node of this.lostNodes) node.empty();
     this.nowMs += MINUTE_MS;
-    await this.look();
+    await this.probe();
     await this.advanceTime(MINUTE_MS);
   }
 
@@ -104,7 +104,7 @@ describe("a ring in which two nodes have lost their data", () => {
       for (const [at, key] of KEYS.entries()) {
         expect(allowed[at], `seed ${seed} ${key}`).toContain(await ring.get(key));
       }
-      await ring.look();
+      await ring.probe();
       await ring.advanceTime(30 * MINUTE_MS);
       for (const key of KEYS) {
         expect(ring.isAlike(key), `seed ${seed} ${key}`).toBe(true);
@@ -123,7 +123,7 @@ describe("a ring in which two nodes have lost their data", () => {
         await ring.write(20, 0);
         for (const node of ring.lostNodes) node.empty();
         ring.nowMs += MINUTE_MS;
-        await ring.look();
+        await ring.probe();
         expect(ring.lost()).toBe(256);
         const atCall = ring.calls + begun;
         const others: Promise<unknown>[] = [];

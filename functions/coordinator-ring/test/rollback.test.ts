@@ -129,7 +129,7 @@ describe("a leader that has lost a write which both followers hold", () => {
   it("is detected by a copy, without any call to the key", async ({ expect }) => {
     await undoOnLeader(() => ring.put(KEY, "70"));
     ring.coordinator.reported(AT.partition, followers[0], "behind");
-    await ring.look();
+    await ring.probe();
     await ring.advanceTime(MINUTE_MS);
     expect(recordOn(leader)?.value?.valueBase64).toBe("70");
   });
@@ -158,7 +158,7 @@ describe("a new leader that loses a write it has just recovered, before the copy
     });
     for (const node of down) ring.down.add(node);
     ring.coordinator.reported(AT.partition, leader, "rollback", { epoch: epoch() });
-    await ring.look();
+    await ring.probe();
     await ring.advanceTime(10_000);
     assert(ring.leaderOf(KEY) === leader, "the same node is elected");
     assert((await recovered) === "70", "the copy recovers the write");
@@ -180,7 +180,7 @@ describe("a new leader that loses a write it has just recovered, before the copy
     const version = recordOn(leader)?.value?.version ?? "";
     await ring.replace(KEY, version, "99");
     ring.down.clear();
-    await ring.look();
+    await ring.probe();
     await ring.advanceTime(MINUTE_MS);
     expect(await ring.get(KEY)).toBe("99");
   });
@@ -248,7 +248,7 @@ describe("a ring whose database was emptied for a restore", () => {
     for (const [at, node] of NODES.entries()) Object.assign(modelOf(node), backups[at]);
     expect(await details()).toEqual([namesRecover, namesRecover]);
     expect(await ring.coordinator.recover()).toMatchObject({ lost: 0 });
-    await ring.look();
+    await ring.probe();
     expect(await ring.get(KEY)).toBe("100");
   });
 });

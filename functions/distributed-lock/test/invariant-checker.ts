@@ -204,7 +204,7 @@ export class InvariantChecker {
    *
    * @param partial locks that are held for requests which still wait for other locks
    */
-  look(partial: readonly Held[]): void {
+  observe(partial: readonly Held[]): void {
     const nowMs = this.#clock();
     const believed = [...this.#liveHolds(), ...partial];
     // After a clock change, a former holder may still believe that it has the lock, although it no longer blocks any

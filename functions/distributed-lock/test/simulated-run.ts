@@ -297,7 +297,7 @@ class LockStory {
   async #lookOut(): Promise<void> {
     while (!this.#isOver) {
       await this.#world.sleep(50);
-      this.checker.look(this.#several.partial());
+      this.checker.observe(this.#several.partial());
     }
   }
 }

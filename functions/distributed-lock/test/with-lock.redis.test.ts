@@ -45,7 +45,7 @@ async function run(program: string) {
     text(child.stderr),
   ]);
   const lines = output.trim().split("\n");
-  return { code, said: lines.map((line) => JSON.parse(line || "null")), errors };
+  return { code, output: lines.map((line) => JSON.parse(line || "null")), errors };
 }
 
 // These tests run concurrently, because they wait for heartbeats.
@@ -69,7 +69,7 @@ describe.concurrent("`withLock` in a dedicated Node.js process", () => {
       say({ isLost, isBeating: beats >= 3, timers: timers() });
     `);
     const output = [{ isLost: false, isBeating: true, timers: 0 }];
-    expect(ended).toEqual({ code: 0, said: output, errors: "" });
+    expect(ended).toEqual({ code: 0, output, errors: "" });
   });
 
   it("signals the work when the service dies during a heartbeat, and returns its result", async ({
@@ -101,7 +101,7 @@ describe.concurrent("`withLock` in a dedicated Node.js process", () => {
     `);
     expect(ended).toEqual({
       code: 0,
-      said: [{ reason: "LockLost", beats: 2, timers: 0 }],
+      output: [{ reason: "LockLost", beats: 2, timers: 0 }],
       errors: "",
     });
   });
@@ -119,6 +119,6 @@ describe.concurrent("`withLock` in a dedicated Node.js process", () => {
       const impatient = { ...optionsOf("bob"), signal: AbortSignal.timeout(30_000) };
       say(await withLock(service, impatient, async () => "bob"));
     `);
-    expect(ended).toEqual({ code: 0, said: ["no water", "bob"], errors: "" });
+    expect(ended).toEqual({ code: 0, output: ["no water", "bob"], errors: "" });
   });
 });

@@ -5,46 +5,46 @@ import { listLiveKeys, type NamesQuery, skipEmptyPages } from "./skip-empty-page
 /** A list with one entry at `place`. Each scan takes `lookMs`. */
 function listWith({ place = 0, end = 1_000, lookMs = 100 }) {
   const { attempts, pass } = createManualClock();
-  const looks: number[] = [];
-  const look = async (from: number | null) => {
+  const scans: number[] = [];
+  const scan = async (from: number | null) => {
     const at = from ?? 0;
-    looks.push(at);
+    scans.push(at);
     pass(lookMs);
     return { items: at === place ? ["entry"] : [], next: at === end ? null : at + 1 };
   };
-  return { deadline: attempts.deadline, look, looks };
+  return { deadline: attempts.deadline, scan, scans };
 }
 
 describe("a list", () => {
   it("scans once if it finds something", async ({ expect }) => {
-    const { deadline, look, looks } = listWith({ place: 0 });
-    expect(await skipEmptyPages(deadline, look)).toEqual({ items: ["entry"], next: 1 });
-    expect(looks).toEqual([0]);
+    const { deadline, scan, scans } = listWith({ place: 0 });
+    expect(await skipEmptyPages(deadline, scan)).toEqual({ items: ["entry"], next: 1 });
+    expect(scans).toEqual([0]);
   });
 
   it("skips hidden entries until it finds one or reaches the end", async ({ expect }) => {
     const found = listWith({ place: 9 });
-    expect(await skipEmptyPages(found.deadline, found.look)).toEqual({
+    expect(await skipEmptyPages(found.deadline, found.scan)).toEqual({
       items: ["entry"],
       next: 10,
     });
     const none = listWith({ place: -1, end: 5 });
-    expect(await skipEmptyPages(none.deadline, none.look)).toEqual({ items: [], next: null });
+    expect(await skipEmptyPages(none.deadline, none.scan)).toEqual({ items: [], next: null });
   });
 
   it("returns its cursor when a quarter of its time is left", async ({ expect }) => {
-    const { deadline, look } = listWith({ place: 500 });
-    expect(await skipEmptyPages(deadline, look)).toEqual({ items: [], next: 15 });
+    const { deadline, scan } = listWith({ place: 500 });
+    expect(await skipEmptyPages(deadline, scan)).toEqual({ items: [], next: 15 });
     expect(deadline.remainingMs()).toBe(DEADLINE_MS / 4);
   });
 
   it("returns its cursor if a follow-up scan fails, but throws if the first one does", async ({
     expect,
   }) => {
-    const { deadline, look } = listWith({ place: 500 });
+    const { deadline, scan } = listWith({ place: 500 });
     const failing = async (from: number | null) => {
       if (from === 3) throw new Error("the store does not answer");
-      return await look(from);
+      return await scan(from);
     };
     expect(await skipEmptyPages(deadline, failing)).toEqual({ items: [], next: 3 });
     const again = skipEmptyPages(deadline, (from: number | null) => failing(from ?? 3));
@@ -58,13 +58,13 @@ describe("a list of names, most of which are deleted", () => {
   }) => {
     const { deadline } = createManualClock().attempts;
     const asked: NamesQuery[] = [];
-    const look = async (names: NamesQuery) => {
+    const scan = async (names: NamesQuery) => {
       asked.push(names);
       if (names.after === null) return { items: [], next: "b" };
       return { items: ["x", "y", "z"].map((key) => ({ key })), next: null };
     };
     const wanted = { after: null, limit: 2, valueBytes: 4_000_000 };
-    expect(await listLiveKeys(deadline, wanted, look)).toEqual({
+    expect(await listLiveKeys(deadline, wanted, scan)).toEqual({
       items: [{ key: "x" }, { key: "y" }],
       next: "y",
     });

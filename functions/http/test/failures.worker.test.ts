@@ -178,7 +178,7 @@ describe("a failure", () => {
 });
 
 describe("a deployment that is not configured", () => {
-  const cases: readonly [binding: string, value: string, path: string, said: string][] = [
+  const cases: readonly [binding: string, value: string, path: string, message: string][] = [
     ["API_KEYS", "", "/t/things/a", "API_KEYS is not set."],
     ["API_KEYS", `[{"${CANARY}`, "/t/things/a", "API_KEYS is not valid JSON at line 1"],
     ["API_KEYS", `[{"id":"${CANARY}"}]`, "/t/things/a", "API_KEYS.0.sha256 is malformed"],

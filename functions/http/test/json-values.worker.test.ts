@@ -33,15 +33,15 @@ const textOf = async (...asked: Parameters<typeof call>) => (await call(...asked
 /** Each way in which a caller's JSON is stored and read back. Each function returns the text that it read. */
 const WAYS: Readonly<Record<string, (value: string, name: string) => Promise<string[]>>> = {
   async "a session"(value, name) {
-    const begin = (body: string, headers = {}) =>
+    const signIn = (body: string, headers = {}) =>
       call("POST", "/session-store/sessions", body, headers);
     const cookieOf = (reply: Response) => ({
       Cookie: reply.headers.getSetCookie()[0]?.split(";")[0] ?? "",
     });
-    const guest = cookieOf(await begin(`{"userId":"${name}","guest":true,"data":{"a":${value}}}`));
+    const guest = cookieOf(await signIn(`{"userId":"${name}","guest":true,"data":{"a":${value}}}`));
     await call("PATCH", "/session-store/session", `{"set":{"b":${value}}}`, guest);
     const ann = cookieOf(
-      await begin(`{"userId":"ann-${name}","adopt":true,"data":{"c":${value}}}`, guest),
+      await signIn(`{"userId":"ann-${name}","adopt":true,"data":{"c":${value}}}`, guest),
     );
     return [await textOf("GET", "/session-store/session", undefined, ann)];
   },

@@ -88,17 +88,17 @@ describe("the list of boards", () => {
     expect(await listBoards(fixture.request(), none)).toEqual({ items: [], next: null });
     const listed: string[] = [];
     let position: ListPosition | null = FIRST;
-    let looks = 0;
+    let probes = 0;
     while (position !== null) {
       const page = await listBoards(fixture.request(), { prefix: "", limit: 7, position });
       expect(page.items.length).toBeLessThanOrEqual(7);
       expect(page.items.length > 0 || page.next === null).toBe(true);
       listed.push(...page.items);
       position = page.next;
-      looks += 1;
-      await add(`more-${looks}-`, 100);
+      probes += 1;
+      await add(`more-${probes}-`, 100);
     }
     expect([...new Set(listed)].sort()).toEqual(names);
-    expect(looks).toBeLessThan(40);
+    expect(probes).toBeLessThan(40);
   });
 });

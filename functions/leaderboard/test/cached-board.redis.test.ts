@@ -17,7 +17,7 @@ describe("a cached board", () => {
   }) => {
     const board = await newBoard({ order: "desc", mode: "set", tie: "member" });
     await submit(board, [["ann", 5]]);
-    const other = fixture.another();
+    const other = fixture.newIsolate();
     await deleteBoard(other.request(), board);
     const definition = definitionOf({ order: "asc", mode: "increment", tie: "earliest" });
     await createBoard(other.request(), board, definition);
@@ -45,7 +45,7 @@ describe("a cached board", () => {
       for (const tie of ["member", "earliest"] as const) {
         const board = await newBoard({ order: "desc", tie });
         await submit(board, [["ann", 5]]);
-        const other = fixture.another();
+        const other = fixture.newIsolate();
         await deleteBoard(other.request(), board);
         await createBoard(other.request(), board, definitionOf({ order: "asc", tie }));
         await createCalls(other).submit(board, [["ann", 7]]);
@@ -58,7 +58,7 @@ describe("a cached board", () => {
 
   it("does not hide that the board was deleted", async ({ expect }) => {
     const board = await newBoard();
-    await deleteBoard(fixture.another().request(), board);
+    await deleteBoard(fixture.newIsolate().request(), board);
     expect(await submit(board, [["ann", 5]])).toEqual({ kind: "no_such_board" });
     expect(await submit("never-made", [["ann", 5]])).toEqual({ kind: "no_such_board" });
   });
@@ -83,7 +83,7 @@ describe("a cached board", () => {
   }) => {
     const board = await newBoard();
     tap.beforeNext(async () => {
-      tap.beforeNext(() => deleteBoard(fixture.another().request(), board));
+      tap.beforeNext(() => deleteBoard(fixture.newIsolate().request(), board));
       throw new UpstreamError({ dependency: "redis", fault: "timeout", outcome: "unknown" });
     });
     expect(await submit(board, [["ann", 5]])).toEqual({ kind: "ambiguous" });

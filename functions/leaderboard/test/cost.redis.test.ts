@@ -75,7 +75,7 @@ describe("with a cached board, one round trip is enough for:", () => {
   it("a submit when the board is not cached", async ({ expect }) => {
     const board = await calls().newBoard();
     await calls().submit(board, [["ann", 1]]);
-    const cold = createCalls(fixture.another());
+    const cold = createCalls(fixture.newIsolate());
     expect(await trips(() => cold.submit(board, [["ann", 2]]))).toBe(1);
     expect(await trips(() => cold.submit(board, [["ann", 3]]))).toBe(1);
   });

@@ -17,7 +17,7 @@ import { type BoardKeys, boardKeys } from "../redis/keys.ts";
 export interface Fixture extends Isolate<LeaderboardContext> {
   keys(board: string): BoardKeys;
   /** Another isolate of the same deployment, with an empty cache. */
-  another(): Fixture;
+  newIsolate(): Fixture;
 }
 
 export function createFixture(database: IsolateDatabase, options: IsolateOptions = {}): Fixture {
@@ -27,7 +27,7 @@ export function createFixture(database: IsolateDatabase, options: IsolateOptions
     ...isolate,
     request: (timed) => ({ ...isolate.request(timed), boards }),
     keys: (board) => boardKeys(isolate.space, board),
-    another: () => createFixture(database, { ...options, instance: isolate.instance }),
+    newIsolate: () => createFixture(database, { ...options, instance: isolate.instance }),
   };
 }
 

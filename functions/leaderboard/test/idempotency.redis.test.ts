@@ -49,14 +49,14 @@ describe("an idempotency key", () => {
 describe("an idempotency key of a board that has since been cleared", () => {
   const everyWindow = definitionOf({ mode: "increment", tie: "earliest", windows: [...WINDOWS] });
   const ways = {
-    "by a reset": (board: string) => resetBoard(fixture.another().request(), board),
+    "by a reset": (board: string) => resetBoard(fixture.newIsolate().request(), board),
     "because it was deleted and created again": async (board: string) => {
-      await deleteBoard(fixture.another().request(), board);
-      await createBoard(fixture.another().request(), board, everyWindow);
+      await deleteBoard(fixture.newIsolate().request(), board);
+      await createBoard(fixture.newIsolate().request(), board, everyWindow);
     },
     "because it was created again in the other order": async (board: string) => {
-      await deleteBoard(fixture.another().request(), board);
-      await createBoard(fixture.another().request(), board, { ...everyWindow, order: "asc" });
+      await deleteBoard(fixture.newIsolate().request(), board);
+      await createBoard(fixture.newIsolate().request(), board, { ...everyWindow, order: "asc" });
     },
   };
 

@@ -112,7 +112,7 @@ async function play(
       return `${window} ${Math.min(current, earned)}`;
     });
     const context = {
-      ...(isolate === "warm" ? warm : warm.another()).request(),
+      ...(isolate === "warm" ? warm : warm.newIsolate()).request(),
       definition: isolate === "cold with a definition" ? encodeDefinition(definition) : undefined,
     };
     expect(await submitScores(context, board, scores, null, atMs)).toMatchObject({
@@ -164,7 +164,7 @@ it("a late score takes one round trip, or two in a cold isolate without a defini
   await submit(board, [["ann", 1]]);
   const trips = [];
   for (const cold of [null, { definition: encodeDefinition(definition) }, {}]) {
-    const context = { ...(cold ? warm.another() : warm).request(), ...cold };
+    const context = { ...(cold ? warm.newIsolate() : warm).request(), ...cold };
     const script = vi.spyOn(context.redis, "script");
     const command = vi.spyOn(context.redis, "command");
     const scores = [{ member: "ann", score: 2, metadata: null }];

@@ -124,7 +124,7 @@ describe("reading the next page", () => {
     const { cursor } = await top(board, 1);
     expect((await top(other, 1, cursor)).kind).toBe("stale_cursor");
     expect((await top(board, 1, cursor, windowed("daily"))).kind).toBe("stale_cursor");
-    await resetBoard(fixture.another().request(), board);
+    await resetBoard(fixture.newIsolate().request(), board);
     expect((await top(board, 1, cursor)).kind).toBe("stale_cursor");
   });
 
@@ -221,7 +221,7 @@ describe("windows", () => {
       (await readTop(fixture.request(), board, choice, { limit: 1, cursor: null })).kind;
     const board = await newBoard();
     expect(await kindOf(board, windowed("daily"))).toBe("no_such_window");
-    const other = fixture.another();
+    const other = fixture.newIsolate();
     await deleteBoard(other.request(), board);
     await createBoard(other.request(), board, definitionOf({ windows: ["daily"] }));
     expect(await kindOf(board, windowed("daily"))).toBe("page");

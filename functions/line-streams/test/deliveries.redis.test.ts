@@ -260,7 +260,7 @@ describe("the changed settings of a group", () => {
 
   it("apply from the next delivery, in every isolate", async ({ expect }) => {
     const topic = await topicOf(["a", "b"], { visibilityMs: 60_000 });
-    const other = createCalls(fixture.another());
+    const other = createCalls(fixture.newIsolate());
     const [held] = await other.take(topic, { max: 1 });
     expect([await change(topic, {}), await change(topic, {})]).toEqual(["changed", "unchanged"]);
     expect(formatDeliveries(await other.take(topic))).toEqual(["b 1"]);

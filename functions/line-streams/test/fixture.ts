@@ -27,7 +27,7 @@ import {
 export interface Fixture extends Isolate<StreamsContext> {
   keys(topic: string): TopicKeys;
   /** Another isolate of the same deployment, with empty caches and the same waiting polls. */
-  another(): Fixture;
+  newIsolate(): Fixture;
   /** Drops all waiters, as an eviction of the object does. */
   forgetWaiters(): void;
   /** Waits for all background work. */
@@ -82,7 +82,7 @@ export function createFixture(database: IsolateDatabase, options: FixtureOptions
     ...isolate,
     request,
     keys: (topic) => topicKeys(isolate.space, topic),
-    another: () => createFixture(database, same),
+    newIsolate: () => createFixture(database, same),
     forgetWaiters: rooms.forget,
     async settled() {
       while (later.length > 0) await Promise.all(later.splice(0));

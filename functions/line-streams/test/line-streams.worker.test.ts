@@ -107,8 +107,8 @@ describe("a group that starts at a time", () => {
         body: { from: String(from) },
       });
       expect((await call("PUT", group, { body })).status).toBe(200);
-      const look = { consumer: "ann", max: 100, waitMs: 0 };
-      const polled = await call("POST", `${group}/poll`, { body: look });
+      const pollRequest = { consumer: "ann", max: 100, waitMs: 0 };
+      const polled = await call("POST", `${group}/poll`, { body: pollRequest });
       const payloads = polled.body.messages.map(({ payload }: { payload: string }) => payload);
       expect([from, payloads.sort()]).toEqual([from, received]);
     }

@@ -208,7 +208,7 @@ describe("a topic with a retention", () => {
     expect(await lengthOf(topic)).toBe(2);
     await calls.settle(topic, held, ACK);
     // This isolate has paused its trimming.
-    await createCalls(fixture.another()).produce(topic, ["newer"]);
+    await createCalls(fixture.newIsolate()).produce(topic, ["newer"]);
     expect(await lengthOf(topic)).toBe(2);
   });
 });
@@ -246,7 +246,7 @@ describe("a send from a cold isolate", () => {
     const topic = await calls.newTopic({ retentionMs: 60_000 });
     const scheduled: number[] = [];
     const send = async (wrap: (port: RedisPort) => RedisPort) => {
-      const context = fixture.another().request();
+      const context = fixture.newIsolate().request();
       const watch = async (_: string, inMs = 0) => void scheduled.push(inMs);
       const afterReply: StreamsContext["afterReply"] = (work) =>
         void work({ ...context, monitor: { ...context.monitor, watch } });
@@ -271,7 +271,7 @@ describe("a send from a cold isolate", () => {
     expect,
   }) => {
     const topic = await calls.newTopic();
-    const context = fixture.another().request();
+    const context = fixture.newIsolate().request();
     const redis: RedisPort = {
       command: (...request) => context.redis.command(...request),
       async script(...request) {

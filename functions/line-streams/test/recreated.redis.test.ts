@@ -38,7 +38,7 @@ describe("an idempotency key that was used for a deleted topic", () => {
   it("is new for a topic created later with the same name", async ({ expect }) => {
     const topic = await calls.newTopic();
     const first = await calls.produce(topic, ["a"], { key: "k" });
-    const other = createCalls(fixture.another());
+    const other = createCalls(fixture.newIsolate());
     expect(await other.produce(topic, ["a"], { key: "k" })).toMatchObject({ isReplay: true });
     await deleteTopic(fixture.request(), topic);
     for (const isReplay of [false, true]) {

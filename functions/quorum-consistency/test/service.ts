@@ -61,11 +61,11 @@ export class Service {
 }
 
 const LOOK_EVERY_MS = 50;
-const LOOKS_MAX = 400;
+const POLLS_MAX = 400;
 
 /** Waits until the condition holds. */
 export async function until(isSo: () => Promise<boolean>): Promise<void> {
-  for (let look = 0; look < LOOKS_MAX; look += 1) {
+  for (let poll = 0; poll < POLLS_MAX; poll += 1) {
     if (await isSo()) return;
     await sleep(LOOK_EVERY_MS);
   }

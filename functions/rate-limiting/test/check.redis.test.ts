@@ -47,7 +47,7 @@ describe("a decision", () => {
       await ask([a, b]);
       expect(await trips(() => ask([a]))).toBe(1);
       expect(await trips(() => ask([a, b]))).toBe(1);
-      fixture = fixture.another();
+      fixture = fixture.newIsolate();
       expect(await trips(() => ask([a, b]))).toBe(2);
     },
   );
@@ -163,7 +163,7 @@ describe("a rejected check", () => {
     "is allowed immediately in this isolate when the limit is raised",
     async ({ expect }) => {
       const policy = await calls.newPolicy({ limit: 1, windowMs: HOUR_MS });
-      const other = createCalls(fixture.another());
+      const other = createCalls(fixture.newIsolate());
       expect(await calls.concurrentPasses(policy, 2)).toBe(1);
       expect(await other.concurrentPasses(policy, 2)).toBe(0);
       await calls.change(policy, { limit: 2, windowMs: HOUR_MS });

@@ -53,7 +53,7 @@ async function managed(): Promise<Record<string, number>> {
     read: () => readPolicy(fixture.request(), name),
     list: () => listPolicies(fixture.request()),
     "read by an isolate that has not cached it": () =>
-      loadPolicy(fixture.another().request(), name),
+      loadPolicy(fixture.newIsolate().request(), name),
     "two checks as one decision": () => checkByName(fixture.request(), pair),
     reset: async () => {
       const policy = await loadPolicy(fixture.request(), name);
@@ -112,7 +112,7 @@ describe("a check", () => {
     const check = (of: Fixture, policy: string) => () =>
       checkByName(of.request(), [{ policy, key: "ann", cost: 1 }]);
     expect(await countRoundTrips(redis, check(fixture, name))).toBe(1);
-    expect(await countRoundTrips(redis, check(fixture.another(), name))).toBe(2);
+    expect(await countRoundTrips(redis, check(fixture.newIsolate(), name))).toBe(2);
     expect(await countRoundTrips(redis, check(fixture, "none"))).toBe(2);
   });
 });

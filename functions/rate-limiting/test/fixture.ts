@@ -26,7 +26,7 @@ import { withFrozenClock } from "./stores/frozen-clock.ts";
 export interface Fixture extends Isolate<LimiterContext & IsolateRequest> {
   readonly keys: LimitKeys;
   /** Another isolate of the same deployment: it has cached nothing yet. */
-  another(): Fixture;
+  newIsolate(): Fixture;
 }
 
 export interface ConnectionOptions {
@@ -74,7 +74,7 @@ export function createFixture(database: IsolateDatabase, options: FixtureOptions
       return { ...request, store: storeOf(request), policies, lastKnown, blocked };
     },
     keys: limitKeys(isolate.space),
-    another: () => createFixture(database, { ...options, instance: isolate.instance }),
+    newIsolate: () => createFixture(database, { ...options, instance: isolate.instance }),
   };
 }
 

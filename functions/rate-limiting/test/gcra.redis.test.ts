@@ -64,7 +64,7 @@ describe("a limit of 100 in an hour", () => {
   itOnBothStores(
     "is one limit for isolates whose clocks are five seconds apart",
     async ({ expect }) => {
-      const other = fixture.another();
+      const other = fixture.newIsolate();
       fixture.setAhead(5_000);
       other.setAhead(-5_000);
       const policy = await calls.newPolicy({ limit: 100, windowMs: 1_000, burst: 100 });
@@ -161,11 +161,11 @@ describe("a check", () => {
       ]);
       const found = known.kind === "judged" ? known.results[0]?.policy : undefined;
       if (!found) throw new Error("no policy");
-      const look = () => readUsage(fixture.request(), [{ ...found, ...definition(2) }], "ann");
-      expect(await look()).toMatchObject({ allowed: true, limit: 2, remaining: 1 });
-      expect(await look()).toMatchObject({ allowed: true, limit: 2, remaining: 1 });
+      const peek = () => readUsage(fixture.request(), [{ ...found, ...definition(2) }], "ann");
+      expect(await peek()).toMatchObject({ allowed: true, limit: 2, remaining: 1 });
+      expect(await peek()).toMatchObject({ allowed: true, limit: 2, remaining: 1 });
       await calls.check(policy);
-      expect(await look()).toMatchObject({ allowed: false, remaining: 0 });
+      expect(await peek()).toMatchObject({ allowed: false, remaining: 0 });
       const untouched = await readUsage(fixture.request(), [{ ...found, ...definition(2) }], "bob");
       expect(untouched).toEqual({
         allowed: true,

@@ -59,7 +59,7 @@ describe("a check against a policy that the isolate has not cached", () => {
     async ({ expect }) => {
       for (const definition of DEFINITIONS) {
         const warm = await deployment(definition);
-        const cold = warm.another();
+        const cold = warm.newIsolate();
         expect(await check(warm)).toEqual([9, 1]);
         expect(await check(cold, { definition, isStored: false })).toEqual([8, 1]);
         expect(await check(cold)).toEqual([7, 1]);
@@ -85,10 +85,10 @@ describe("a check against a policy that the isolate has not cached", () => {
     "follows a policy that was changed, also for a cost above the old burst",
     async ({ expect }) => {
       const [idle, carried] = [await deployment(GCRA), { definition: GCRA, isStored: true }];
-      await putPolicy(idle.another().request(), "api", limitOf(50));
+      await putPolicy(idle.newIsolate().request(), "api", limitOf(50));
       idle.setAhead(6_000);
       expect(await check(idle, carried)).toEqual([49, 2]);
-      expect(await check(idle.another(), carried, 20)).toEqual([29, 2]);
+      expect(await check(idle.newIsolate(), carried, 20)).toEqual([29, 2]);
     },
   );
 
@@ -97,7 +97,7 @@ describe("a check against a policy that the isolate has not cached", () => {
     async ({ expect }) => {
       for (const definition of DEFINITIONS) {
         const idle = await deployment(definition);
-        const [other, operator] = [idle.another(), idle.another()];
+        const [other, operator] = [idle.newIsolate(), idle.newIsolate()];
         await check(other, undefined, 5);
         await deletePolicy(operator.request(), "api");
         other.setAhead(6_000);

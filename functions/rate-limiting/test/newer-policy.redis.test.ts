@@ -19,7 +19,7 @@ describe("a decision when the store has a newer policy", () => {
     const fixture = createFixture(redis, { clock: stoppedTime().clock });
     const newer = createCalls(fixture);
     const policy = await newer.newPolicy(HOURLY);
-    const stale = fixture.another();
+    const stale = fixture.newIsolate();
     const ask = (key: string, cost: number) =>
       checkByName(stale.request(), [{ policy, key, cost }]);
     await ask("warm", 1);

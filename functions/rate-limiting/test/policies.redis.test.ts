@@ -46,7 +46,7 @@ describe("a policy", () => {
     });
     const world = createFixture(redis, { wrap });
     const policy = await createCalls(world).newPolicy();
-    expect(await createCalls(world.another()).check(policy)).toMatchObject({ allowed: true });
+    expect(await createCalls(world.newIsolate()).check(policy)).toMatchObject({ allowed: true });
     expect(await listPolicies(world.request())).toHaveLength(1);
   });
 
@@ -188,7 +188,7 @@ describe("an isolate", () => {
     "uses its cached policy until a key has been checked against a newer one",
     async ({ expect }) => {
       const calls = createCalls(fixture);
-      const other = fixture.another();
+      const other = fixture.newIsolate();
       const policy = await calls.newPolicy({ limit: 10, windowMs: 3_600_000 });
       const ask = (key: string) => checkByName(other.request(), [{ policy, key, cost: 1 }]);
       expect(await ask("ann")).toMatchObject({ results: [{ verdict: { limit: 10 } }] });
@@ -206,7 +206,7 @@ describe("an isolate", () => {
     expect,
   }) => {
     const calls = createCalls(fixture);
-    const other = fixture.another();
+    const other = fixture.newIsolate();
     const policy = await calls.newPolicy({ limit: 10 });
     const limit = async () => {
       const decision = await checkByName(other.request(), [{ policy, key: "ann", cost: 1 }]);
@@ -228,7 +228,7 @@ describe("an isolate", () => {
   itOnBothStores("caches a policy for five seconds", async ({ expect }) => {
     fixture = createFixture(redis, stoppedTime());
     const calls = createCalls(fixture);
-    const other = fixture.another();
+    const other = fixture.newIsolate();
     const policy = await calls.newPolicy({ limit: 10 });
     const limit = async (key: string) => {
       const decision = await checkByName(other.request(), [{ policy, key, cost: 1 }]);

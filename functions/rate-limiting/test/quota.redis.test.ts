@@ -33,7 +33,7 @@ function frozen() {
   const fixture = createFixture(redis, { storeClock: () => nowMs });
   /** An isolate with empty caches. */
   const isolate = () => {
-    const fresh = fixture.another();
+    const fresh = fixture.newIsolate();
     fresh.setAhead(workerMs - Date.now());
     return fresh;
   };

@@ -30,7 +30,7 @@ describe("a policy that is deleted and created again", () => {
         await remove("p");
         expect(await put("p", { algorithm })).toMatchObject({ kind: "created" });
       }
-      const elsewhere = createCalls(fixture.another());
+      const elsewhere = createCalls(fixture.newIsolate());
       expect(await elsewhere.check("p")).toMatchObject({ allowed: true, remaining: 2 });
       await put("p", { algorithm, onError: "open" });
       expect(await calls.check("p")).toMatchObject({ allowed: true, remaining: 1 });

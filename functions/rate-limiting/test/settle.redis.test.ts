@@ -145,7 +145,7 @@ describe("a settlement", () => {
     "applies the newest policy that the key was checked against",
     async ({ expect }) => {
       const policy = await calls.newPolicy(TEN);
-      const stale = createCalls(fixture.another());
+      const stale = createCalls(fixture.newIsolate());
       await stale.check(policy, "ann", 5);
       await calls.change(policy, { ...TEN, limit: 20 });
       await calls.check(policy);

@@ -31,7 +31,7 @@ afterEach(() => {
   vi.useRealTimers();
 });
 
-async function look(policy: string, key: string) {
+async function peek(policy: string, key: string) {
   const found = await readPolicy(fixture.request(), policy);
   if (found === null) throw new Error("no policy");
   return await readUsage(fixture.request(), [found], key);
@@ -43,14 +43,14 @@ describe("the SDK's algorithms", () => {
       `count (${algorithm}), report what is left, and can be read without counting`,
       async ({ expect }) => {
         const policy = await calls.newPolicy({ algorithm, limit: 3, windowMs: HOUR_MS });
-        expect(await look(policy, "ann")).toMatchObject({ allowed: true, remaining: 3 });
+        expect(await peek(policy, "ann")).toMatchObject({ allowed: true, remaining: 3 });
         expect(await calls.check(policy)).toMatchObject({ allowed: true, limit: 3, remaining: 2 });
         expect(await calls.check(policy, "ann", 2)).toMatchObject({ allowed: true, remaining: 0 });
         const rejected = await calls.check(policy);
         expect(rejected).toMatchObject({ allowed: false, remaining: 0 });
         expect(rejected.retryAfterMs).toBeGreaterThan(0);
         expect(rejected.retryAfterMs).toBeLessThanOrEqual(HOUR_MS);
-        expect(await look(policy, "ann")).toMatchObject({ allowed: false, remaining: 0 });
+        expect(await peek(policy, "ann")).toMatchObject({ allowed: false, remaining: 0 });
         expect(await calls.check(policy, "bob")).toMatchObject({ allowed: true, remaining: 2 });
       },
     );
@@ -75,7 +75,7 @@ describe("the SDK's algorithms", () => {
           const rejected = await calls.check(policy, "ann", 4);
           expect(rejected).toMatchObject({ allowed: false, remaining: 3 });
         }
-        expect(await look(policy, "ann")).toMatchObject({ allowed: true, remaining: 3 });
+        expect(await peek(policy, "ann")).toMatchObject({ allowed: true, remaining: 3 });
         expect(await calls.check(policy, "ann", 3)).toMatchObject({ allowed: true, remaining: 0 });
         expect(await calls.concurrentPasses(policy, 20)).toBe(0);
         // A bucket's burst is fixed, and its limit is the refill amount.
@@ -156,16 +156,16 @@ describe("the SDK's algorithms", () => {
       const startMs = Date.now();
       const at = (ms: number) => vi.setSystemTime(startMs + ms);
       await calls.check(policy, "ann", 5);
-      expect(await look(policy, "ann")).toMatchObject({ allowed: false, retryAfterMs: HOUR_MS });
+      expect(await peek(policy, "ann")).toMatchObject({ allowed: false, retryAfterMs: HOUR_MS });
       at(HOUR_MS + 600_000);
-      expect(await look(policy, "ann")).toMatchObject({
+      expect(await peek(policy, "ann")).toMatchObject({
         allowed: true,
         remaining: 2,
         resetMs: HOUR_MS - 600_000,
         retryAfterMs: 0,
       });
       at(9 * HOUR_MS);
-      expect(await look(policy, "ann")).toMatchObject({ remaining: 5 });
+      expect(await peek(policy, "ann")).toMatchObject({ remaining: 5 });
       expect(await calls.check(policy, "ann", 5)).toMatchObject({ allowed: true, remaining: 0 });
     },
   );

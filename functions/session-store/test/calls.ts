@@ -65,7 +65,7 @@ export function createCalls(fixture: Fixture) {
     create,
     update,
     /** The cookie of a new session. */
-    async begin(options: NewSessionOptions = {}): Promise<string> {
+    async signIn(options: NewSessionOptions = {}): Promise<string> {
       const created = await create(options);
       if (created.kind !== "created") throw new Error(`the session is ${created.kind}`);
       return created.cookie;
@@ -99,7 +99,7 @@ export function createCalls(fixture: Fixture) {
     endAllOfUser: (userId: string, timed: Timed = {}) =>
       endUserSessions(fixture.request(timed), userOf(userId)),
     /** Whether the cookie opens a session. */
-    async lives(text: string): Promise<boolean> {
+    async isValid(text: string): Promise<boolean> {
       return (await readSession(fixture.request(), opened(text))).kind === "session";
     },
   };

@@ -35,14 +35,14 @@ function timed() {
       nowMs += ms;
     },
     /** Reads the session, and returns whether the Worker sent an estimate of the time. */
-    estimates: async (cookie: string) => (await calls.lives(cookie)) && network.estimateMs > 0,
+    estimates: async (cookie: string) => (await calls.isValid(cookie)) && network.estimateMs > 0,
   };
 }
 
 describe("a read estimates the store's time", () => {
   it("for ten seconds after a reply has confirmed the Worker's clock", async ({ expect }) => {
-    const { begin, estimates, later } = timed();
-    const cookie = await begin();
+    const { signIn, estimates, later } = timed();
+    const cookie = await signIn();
     const seen = [];
     for (const ms of [0, 5_000, 4_999, 1, 0]) {
       later(ms);
@@ -52,8 +52,8 @@ describe("a read estimates the store's time", () => {
   });
 
   it("only if its access has a cacheKey", async ({ expect }) => {
-    const { begin, opened, fixture, network } = timed();
-    const cookie = opened(await begin());
+    const { signIn, opened, fixture, network } = timed();
+    const cookie = opened(await signIn());
     const { cacheKey: _, ...access } = fixture.request();
     for (const _read of [1, 2]) {
       const { kind } = await readSession(access, cookie);
@@ -70,8 +70,8 @@ describe("a read estimates the store's time", () => {
   ])(
     "$isUsed: with a clock $aheadMs ms ahead, and a reply after $delayMs ms",
     async (one, { expect }) => {
-      const { begin, estimates, fixture, network } = timed();
-      const cookie = await begin();
+      const { signIn, estimates, fixture, network } = timed();
+      const cookie = await signIn();
       fixture.setAhead(one.aheadMs);
       network.delayMs = one.delayMs;
       expect([await estimates(cookie), await estimates(cookie)]).toEqual([false, one.isUsed]);
@@ -86,44 +86,44 @@ describe("the estimate", () => {
   ])(
     "puts off no renewal with a clock $behindMs ms behind",
     async ({ behindMs, idleMs }, { expect }) => {
-      const { begin, lives, later, fixture } = timed();
-      const cookies = [await begin(), await begin()];
+      const { signIn, isValid, later, fixture } = timed();
+      const cookies = [await signIn(), await signIn()];
       fixture.setAhead(-behindMs);
       later(idleMs);
-      for (const cookie of cookies) await lives(cookie);
+      for (const cookie of cookies) await isValid(cookie);
       expect(await fixture.settled()).toBe(2);
     },
   );
 
   it("ends no session early when the Worker's clock jumps ahead", async ({ expect }) => {
-    const { begin, lives, later, estimates, fixture } = timed();
-    const [other, cookie] = [await begin(), await begin()];
+    const { signIn, isValid, later, estimates, fixture } = timed();
+    const [other, cookie] = [await signIn(), await signIn()];
     later(30 * MINUTE_MS - 2_000);
-    await lives(other);
+    await isValid(other);
     fixture.setAhead(5_000);
     expect([await estimates(cookie), await estimates(other)]).toEqual([true, false]);
   });
 
   it("extends no grace period when the Worker's clock falls behind", async ({ expect }) => {
-    const { begin, lives, later, rotate, fixture } = timed();
-    const old = await begin();
+    const { signIn, isValid, later, rotate, fixture } = timed();
+    const old = await signIn();
     await rotate(old);
     later(29_000);
-    expect(await lives(old)).toBe(true);
+    expect(await isValid(old)).toBe(true);
     later(2_000);
     fixture.setAhead(-2_000);
-    expect(await lives(old)).toBe(false);
+    expect(await isValid(old)).toBe(false);
   });
 
   it("does not outlive the session's key, which Redis expires", async ({ expect }) => {
-    const { begin, lives, opened, fixture } = timed();
-    const cookie = await begin();
-    expect(await lives(cookie)).toBe(true);
+    const { signIn, isValid, opened, fixture } = timed();
+    const cookie = await signIn();
+    expect(await isValid(cookie)).toBe(true);
     const { session } = sessionKeys(fixture.space, opened(cookie));
     const redis = fixture.inspect();
     const untilMs = Number(await redis.command(["HGET", session, "m:until"]));
     expect(await redis.command(["PEXPIRETIME", session])).toBe(untilMs);
     await redis.command(["PEXPIREAT", session, 1]);
-    expect(await lives(cookie)).toBe(false);
+    expect(await isValid(cookie)).toBe(false);
   });
 });

@@ -29,7 +29,7 @@ function idleSession() {
     wrap: (port) => withStoreClock(port, () => aheadMs),
   });
   past.setAhead(aheadMs);
-  return createCalls(past).begin();
+  return createCalls(past).signIn();
 }
 
 const trips = (work: () => Promise<unknown>) => countRoundTrips(redis, work);
@@ -38,7 +38,7 @@ const commands = (work: () => Promise<unknown>) => countCommands(direct, work);
 const cart = { changes: [{ kind: "add", name: "c:pen", value: 1 }], needsCart: true } as const;
 const minus = { changes: [{ kind: "add", name: "c:pen", value: -1 }], needsCart: true } as const;
 const CALLS = {
-  creation: (_: string) => calls().begin(),
+  creation: (_: string) => calls().signIn(),
   read: (cookie: string) => calls().read(cookie),
   "write of a field": (cookie: string) => calls().set(cookie, { a: 1 }),
   "add to the cart": (cookie: string) => calls().update(cookie, cart),
@@ -59,7 +59,7 @@ const BACKEND_CALLS = {
 
 async function userWithTwo(): Promise<string> {
   const userId = `two-${crypto.randomUUID()}`;
-  for (const _ of ["phone", "laptop"]) await calls().begin({ userId });
+  for (const _ of ["phone", "laptop"]) await calls().signIn({ userId });
   return userId;
 }
 
@@ -67,8 +67,8 @@ describe("one round trip is enough for", () => {
   for (const [name, call] of Object.entries(CALLS)) {
     it(name, async ({ expect }) => {
       // The first call of a script sends its source.
-      await call(await calls().begin());
-      const cookie = await calls().begin();
+      await call(await calls().signIn());
+      const cookie = await calls().signIn();
       expect(await trips(() => call(cookie))).toBe(1);
       expect(await fixture.settled()).toBe(0);
     });
@@ -95,22 +95,22 @@ describe("one round trip is enough for", () => {
     expect,
   }) => {
     const userId = "full";
-    for (let open = 0; open < SESSIONS_MAX; open += 1) await calls().begin({ userId });
-    expect(await trips(() => calls().begin({ userId }))).toBe(1);
+    for (let open = 0; open < SESSIONS_MAX; open += 1) await calls().signIn({ userId });
+    expect(await trips(() => calls().signIn({ userId }))).toBe(1);
     expect(await trips(() => fixture.settled())).toBe(1);
   });
 
   it("a sign-in that adopts the cart of a guest", async ({ expect }) => {
-    const { begin } = calls();
-    await begin({ adopts: await begin({ isGuest: true }) });
-    const guest = await begin({ isGuest: true });
-    expect(await trips(() => begin({ adopts: guest }))).toBe(1);
+    const { signIn } = calls();
+    await signIn({ adopts: await signIn({ isGuest: true }) });
+    const guest = await signIn({ isGuest: true });
+    expect(await trips(() => signIn({ adopts: guest }))).toBe(1);
     expect(await fixture.settled()).toBe(0);
   });
 
   it("a call with a cookie that has been rotated", async ({ expect }) => {
-    const { begin, rotate, read, set } = calls();
-    const cookie = await begin();
+    const { signIn, rotate, read, set } = calls();
+    const cookie = await signIn();
     await rotate(cookie);
     expect(await trips(() => read(cookie))).toBe(1);
     expect(await trips(() => set(cookie, { a: 1 }))).toBe(1);
@@ -133,15 +133,15 @@ describe("the commands that Redis runs", () => {
   it("match docs/costs.md", async ({ expect }) => {
     const spent: Record<string, number> = {};
     const { read, ...otherCalls } = CALLS;
-    await read(await calls().begin());
+    await read(await calls().signIn());
     const cold = createCalls(createFixture(redis));
-    const first = await cold.begin();
+    const first = await cold.signIn();
     spent["first read"] = await commands(() => cold.read(first));
     // A reply that a stall has delayed does not confirm the Worker's clock.
     await expect.poll(() => commands(() => cold.read(first))).toBe(3);
     for (const [name, call] of Object.entries(otherCalls)) {
-      await call(await calls().begin());
-      const cookie = await calls().begin();
+      await call(await calls().signIn());
+      const cookie = await calls().signIn();
       spent[name] = await commands(() => call(cookie));
     }
     for (const [name, call] of Object.entries(BACKEND_CALLS)) {
@@ -149,11 +149,11 @@ describe("the commands that Redis runs", () => {
       const userId = await userWithTwo();
       spent[name] = await commands(() => call(userId));
     }
-    const shopper = await calls().begin({ isGuest: true });
+    const shopper = await calls().signIn({ isGuest: true });
     await calls().update(shopper, cart);
     spent["last one taken from the cart"] = await commands(() => calls().update(shopper, minus));
     spent["creation that adopts a guest's"] = await commands(() =>
-      calls().begin({ adopts: shopper }),
+      calls().signIn({ adopts: shopper }),
     );
     await fixture.settled();
     await calls().read(await idleSession());
@@ -184,9 +184,9 @@ describe("the data in Redis", () => {
     expect,
   }) => {
     fixture = createFixture(redis);
-    const { begin, set, update, rotate, endOthers, opened } = calls();
+    const { signIn, set, update, rotate, endOthers, opened } = calls();
     const deadlineMs = 20_000;
-    const cookie = await begin({ userId: "kept", idempotencyKey: "k" });
+    const cookie = await signIn({ userId: "kept", idempotencyKey: "k" });
     await set(cookie, { a: 1 }, { deadlineMs });
     const caller = { idempotencyKey: "k", scope: "cart/pen/add" };
     await update(cookie, { ...cart, caller }, { deadlineMs });
@@ -217,9 +217,9 @@ describe("the data in Redis", () => {
 
   it("holds no token", async ({ expect }) => {
     fixture = createFixture(redis);
-    const { begin, rotate, opened } = calls();
-    const first = await begin({ idempotencyKey: "k" });
-    const cookies = [first, nextCookie(await rotate(first)), await begin()];
+    const { signIn, rotate, opened } = calls();
+    const first = await signIn({ idempotencyKey: "k" });
+    const cookies = [first, nextCookie(await rotate(first)), await signIn()];
     cookies.push(nextCookie(await rotate(cookies[2] ?? "", "login")));
     let stored = "";
     for (const key of await direct.keys(`${fixture.instance}:*`)) {
@@ -235,8 +235,8 @@ describe("the data in Redis", () => {
 
   it("holds nothing of an ended session except the result of its creation", async ({ expect }) => {
     fixture = createFixture(redis);
-    const { begin, end } = calls();
-    await end(await begin({ userId: "gone" }));
+    const { signIn, end } = calls();
+    await end(await signIn({ userId: "gone" }));
     const kept = (await direct.keys(`${fixture.instance}:*`)).map((key) => key.split(":")[4]);
     expect(kept).toEqual(["creation"]);
   });

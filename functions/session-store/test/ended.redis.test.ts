@@ -24,10 +24,10 @@ type World = ReturnType<typeof timed>;
 /** The ways in which a cookie loses its session. */
 const ENDS: Record<string, (world: World, cookie: string) => Promise<unknown>> = {
   "a sign-out": ({ end }, cookie) => end(cookie),
-  "a sign-out from another session": async ({ begin, end, opened }, cookie) =>
-    end(await begin({ userId: "one" }), opened(cookie).publicId),
-  "the end of all others": async ({ begin, endOthers }) =>
-    endOthers(await begin({ userId: "one" })),
+  "a sign-out from another session": async ({ signIn, end, opened }, cookie) =>
+    end(await signIn({ userId: "one" }), opened(cookie).publicId),
+  "the end of all others": async ({ signIn, endOthers }) =>
+    endOthers(await signIn({ userId: "one" })),
   "a login": ({ rotate }, cookie) => rotate(cookie, "login"),
   "the end of its grace": async ({ rotate, later }, cookie) => {
     await rotate(cookie);
@@ -65,12 +65,12 @@ describe("a cookie whose session has ended", () => {
     it(`by ${what} opens nothing and changes nothing`, async ({ expect }) => {
       for (const [index, attempt] of Object.entries(TRIES)) {
         const world = timed();
-        const cookie = await world.begin({ userId: "one" });
+        const cookie = await world.signIn({ userId: "one" });
         await ended(world, cookie);
-        const bystander = await world.begin({ userId: "one" });
+        const bystander = await world.signIn({ userId: "one" });
         const kind = LEAVES_BEHIND.has(what) && SIGN_OUTS.has(index) ? "left_behind" : "no_session";
         expect(await attempt(world, cookie, bystander), index).toEqual({ kind });
-        expect(await world.lives(bystander), index).toBe(true);
+        expect(await world.isValid(bystander), index).toBe(true);
         expect(await world.fixture.settled(), index).toBe(0);
       }
     });
@@ -78,7 +78,7 @@ describe("a cookie whose session has ended", () => {
 
   it("is the only cookie that a login ends", async ({ expect }) => {
     const world = timed();
-    const cookie = await world.begin({ userId: "one" });
+    const cookie = await world.signIn({ userId: "one" });
     const next = nextCookie(await world.rotate(cookie, "login"));
     for (const attempt of Object.values(TRIES)) await attempt(world, cookie, next);
     expect(await world.read(next)).toMatchObject({ session: { data: [], version: "1" } });
@@ -92,7 +92,7 @@ describe("a retried sign-in whose cookie needs a signing secret that this Worker
     const fixture = createFixture(inject("redis"));
     const repeated = { userId: "ann", idempotencyKey: "sign-in" };
     await createCalls(fixture).create(repeated);
-    const withoutSecret = fixture.another({ secrets: [NEW_SECRET] });
+    const withoutSecret = fixture.newIsolate({ secrets: [NEW_SECRET] });
     const { create } = createCalls(withoutSecret);
     expect(await create(repeated)).toEqual({ kind: "unknown_secret", isRemoved: false });
     withoutSecret.setAhead(11 * MINUTE_MS);

@@ -19,7 +19,7 @@ export interface Fixture extends Isolate<SessionAccess> {
   /** Runs the work that was deferred until after the responses, and returns the number of tasks. */
   settled(): Promise<number>;
   /** Starts another Worker of the same deployment, with other options. */
-  another(options?: FixtureOptions): Fixture;
+  newIsolate(options?: FixtureOptions): Fixture;
 }
 
 export interface FixtureOptions extends IsolateOptions {
@@ -55,6 +55,6 @@ export function createFixture(database: IsolateDatabase, options: FixtureOptions
       for (const work of works) await work(isolate.request());
       return works.length;
     },
-    another: (different = {}) => createFixture(database, { ...options, instance, ...different }),
+    newIsolate: (different = {}) => createFixture(database, { ...options, instance, ...different }),
   };
 }

@@ -14,10 +14,10 @@ const fixture = createFixture(inject("redis"), {
   wrap: (port) => tap.wrap(withStoreClock(port, () => clock.aheadMs)),
 });
 const calls = createCalls(fixture);
-const { begin, create, read, set, update, rotate, end, endOthers, list, lives, opened } = calls;
+const { signIn, create, read, set, update, rotate, end, endOthers, list, isValid, opened } = calls;
 
 const newUser = () => `ann-${crypto.randomUUID()}`;
-const guest = (options = {}) => begin({ isGuest: true, ...options });
+const guest = (options = {}) => signIn({ isGuest: true, ...options });
 const add = (cookie: string, name: `c:${string}`, value = 1) =>
   update(cookie, { changes: [{ kind: "add", name, value }] });
 
@@ -45,24 +45,24 @@ describe("a sign-in of a guest", () => {
     const [before, after] = [opened(old), opened(next)];
     expect(after.publicId).not.toBe(before.publicId);
     expect(after.token).not.toBe(before.token);
-    expect(await lives(old)).toBe(false);
+    expect(await isValid(old)).toBe(false);
     expect(await rotate(old)).toEqual({ kind: "no_session" });
   });
 
   it("lets the sign-in's fields override the guest's", async ({ expect }) => {
     const old = await guest({ data: [["theme", '"dark"']] });
-    const next = await begin({ adopts: old, data: [["theme", '"light"']] });
+    const next = await signIn({ adopts: old, data: [["theme", '"light"']] });
     expect(await read(next)).toMatchObject({ session: { data: [["theme", '"light"']] } });
   });
 
   it("either carries over a concurrent edit or rejects it", async ({ expect }) => {
     const old = await guest();
     tap.beforeNext(() => add(old, "c:pen"));
-    const next = await begin({ adopts: old });
+    const next = await signIn({ adopts: old });
     expect(await read(next)).toMatchObject({ session: { cart: [["pen", 1]] } });
     expect(await add(old, "c:cup")).toEqual({ kind: "no_session" });
     const other = await guest();
-    tap.beforeNext(() => begin({ adopts: other }));
+    tap.beforeNext(() => signIn({ adopts: other }));
     expect(await add(other, "c:cup")).toEqual({ kind: "no_session" });
   });
 
@@ -70,7 +70,7 @@ describe("a sign-in of a guest", () => {
     const old = await guest();
     const rotated = nextCookie(await rotate(old));
     expect(await create({ adopts: old })).toMatchObject({ isAdopted: true });
-    expect(await lives(rotated)).toBe(false);
+    expect(await isValid(rotated)).toBe(false);
   });
 
   it("starts empty if the guest's session has ended", async ({ expect }) => {
@@ -96,18 +96,18 @@ describe("a sign-in of a guest", () => {
     const userId = newUser();
     const large = await create({ userId, adopts: old, data: [["b", `${half} `]] });
     expect(large).toEqual({ kind: "too_large", isReplay: false });
-    expect([await lives(old), await calls.listOfUser(userId)]).toEqual([true, []]);
-    const next = await begin({ userId, adopts: old, data: [["b", half]] });
+    expect([await isValid(old), await calls.listOfUser(userId)]).toEqual([true, []]);
+    const next = await signIn({ userId, adopts: old, data: [["b", half]] });
     expect(await set(next, { c: 1 })).toMatchObject({ kind: "too_large" });
   });
 });
 
 describe("a sign-in while another user is signed in", () => {
   it("gets nothing of the other user's, and changes nothing", async ({ expect }) => {
-    const bob = await begin({ userId: newUser(), data: [["address", '"Bern"']] });
+    const bob = await signIn({ userId: newUser(), data: [["address", '"Bern"']] });
     const userId = newUser();
     expect(await create({ userId, adopts: bob })).toEqual({ kind: "other_user", isReplay: false });
-    expect([await lives(bob), await calls.listOfUser(userId)]).toEqual([true, []]);
+    expect([await isValid(bob), await calls.listOfUser(userId)]).toEqual([true, []]);
   });
 
   it("gets nothing of a session of another tenant either", async ({ expect }) => {
@@ -115,17 +115,17 @@ describe("a sign-in while another user is signed in", () => {
     const params = { tenant: "other", userId: "ann", data: [], device: null, idempotencyKey: null };
     const created = await createSession(fixture.request(), { ...params, adopts: opened(old) });
     expect(created).toMatchObject({ kind: "created", isAdopted: false });
-    expect(await lives(old)).toBe(true);
+    expect(await isValid(old)).toBe(true);
   });
 });
 
 describe("a second sign-in of the same user", () => {
   it("replaces the session, and ends no other one for it", async ({ expect }) => {
     const userId = newUser();
-    const first = await begin({ userId });
-    for (let open = 1; open < SESSIONS_MAX; open += 1) await begin({ userId });
+    const first = await signIn({ userId });
+    for (let open = 1; open < SESSIONS_MAX; open += 1) await signIn({ userId });
     await set(first, { a: 1 });
-    const second = await begin({ userId, adopts: first });
+    const second = await signIn({ userId, adopts: first });
     expect(await read(second)).toMatchObject({ session: { data: [["a", "1"]] } });
     expect(await list(second)).toMatchObject({ devices: { length: SESSIONS_MAX } });
     expect(await fixture.settled()).toBe(0);
@@ -133,10 +133,10 @@ describe("a second sign-in of the same user", () => {
 
   it("ends with all others, as every session does", async ({ expect }) => {
     const userId = newUser();
-    const mine = await begin({ userId });
-    const next = await begin({ userId, adopts: await begin({ userId }) });
+    const mine = await signIn({ userId });
+    const next = await signIn({ userId, adopts: await signIn({ userId }) });
     expect(await endOthers(mine)).toMatchObject({ ended: 1 });
-    expect(await lives(next)).toBe(false);
+    expect(await isValid(next)).toBe(false);
   });
 });
 
@@ -159,7 +159,7 @@ describe("a retried sign-in of a guest", () => {
     const userId = newUser();
     const old = await guest({ data: [["a", "1"]] });
     const lossy = createCalls(
-      fixture.another({
+      fixture.newIsolate({
         ...stoppedTime(),
         wrap: (port) => ({
           command: port.command,
@@ -172,17 +172,17 @@ describe("a retried sign-in of a guest", () => {
     );
     const lost = lossy.create({ userId, adopts: old });
     await expect(lost).rejects.toMatchObject({ outcome: "unknown" });
-    const next = await begin({ userId, adopts: old });
+    const next = await signIn({ userId, adopts: old });
     expect(await read(next)).toMatchObject({ session: { data: [["a", "1"]] } });
   });
 
   it("does not revive the session that it had created", async ({ expect }) => {
     const userId = newUser();
     const old = await guest({ data: [["a", "1"]] });
-    const first = await begin({ userId, adopts: old });
+    const first = await signIn({ userId, adopts: old });
     await end(first);
     await tap.again(1);
-    expect([await lives(old), await lives(first)]).toEqual([false, false]);
+    expect([await isValid(old), await isValid(first)]).toEqual([false, false]);
     const second = await create({ userId, adopts: old });
     expect(second).toMatchObject({ kind: "created", isAdopted: false });
     expect(nextCookie(second)).not.toBe(first);

@@ -7,10 +7,10 @@ import { createCalls } from "./calls.ts";
 import { createFixture } from "./fixture.ts";
 
 it("keeps the changes of two tabs, and rejects a save after a sign-out", async ({ expect }) => {
-  const { begin, read, set, endAllOfUser } = createCalls(createFixture(inject("redis")));
+  const { signIn, read, set, endAllOfUser } = createCalls(createFixture(inject("redis")));
 
   // 1. Ann signs in.
-  const cookie = await begin({ userId: "ann" });
+  const cookie = await signIn({ userId: "ann" });
 
   // 2. Two tabs change different fields.
   await Promise.all([set(cookie, { volume: 7 }), set(cookie, { zoom: 150 })]);

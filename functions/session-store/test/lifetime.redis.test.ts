@@ -26,23 +26,23 @@ function timed(policy = {}, database: IsolateDatabase = inject("redis")) {
 
 describe("the idle timeout", () => {
   it("ends an unused session, by the store's clock", async ({ expect }) => {
-    const { begin, lives, later } = timed();
-    const cookie = await begin();
+    const { signIn, isValid, later } = timed();
+    const cookie = await signIn();
     later(29 * MINUTE_MS);
-    expect(await lives(cookie)).toBe(true);
-    const unused = await begin();
+    expect(await isValid(cookie)).toBe(true);
+    const unused = await signIn();
     later(30 * MINUTE_MS + 1_000);
-    expect(await lives(unused)).toBe(false);
+    expect(await isValid(unused)).toBe(false);
   });
 
   it("is renewed by a read, but only after a tenth of it has passed", async ({ expect }) => {
-    const { begin, lives, later, fixture, read } = timed();
-    const cookie = await begin();
+    const { signIn, isValid, later, fixture, read } = timed();
+    const cookie = await signIn();
     later(2 * MINUTE_MS);
-    await lives(cookie);
+    await isValid(cookie);
     expect(await fixture.settled()).toBe(0);
     later(2 * MINUTE_MS);
-    await lives(cookie);
+    await isValid(cookie);
     expect(await fixture.settled()).toBe(1);
     const found = await read(cookie);
     if (found.kind !== "session") throw new Error("ended");
@@ -50,14 +50,14 @@ describe("the idle timeout", () => {
     expect(lastSeenAtMs - createdAtMs).toBeGreaterThanOrEqual(4 * MINUTE_MS);
     expect(idleExpiresAtMs - lastSeenAtMs).toBe(30 * MINUTE_MS);
     later(29 * MINUTE_MS);
-    expect(await lives(cookie)).toBe(true);
+    expect(await isValid(cookie)).toBe(true);
   });
 
   it("is renewed when the list is read, even on a Worker whose clock is slow", async ({
     expect,
   }) => {
-    const { begin, lives, later, fixture, list, read } = timed();
-    const [lister, reader] = [await begin(), await begin()];
+    const { signIn, isValid, later, fixture, list, read } = timed();
+    const [lister, reader] = [await signIn(), await signIn()];
     for (let i = 0; i < 3; i += 1) {
       later(20 * MINUTE_MS);
       await list(lister);
@@ -66,27 +66,30 @@ describe("the idle timeout", () => {
       await read(reader);
       expect(await fixture.settled()).toBe(1);
     }
-    expect([await lives(lister), await lives(reader)]).toEqual([true, true]);
+    expect([await isValid(lister), await isValid(reader)]).toEqual([true, true]);
   });
 
   it("is renewed by every write", async ({ expect }) => {
-    const { begin, lives, later, set } = timed();
-    const cookie = await begin();
+    const { signIn, isValid, later, set } = timed();
+    const cookie = await signIn();
     later(2 * MINUTE_MS);
     await set(cookie, { a: 1 });
     later(29 * MINUTE_MS);
-    expect(await lives(cookie)).toBe(true);
+    expect(await isValid(cookie)).toBe(true);
   });
 
   it("is renewed by a write in the list of sessions too", async ({ expect }) => {
-    const { begin, lives, later, set, list, fixture } = timed();
+    const { signIn, isValid, later, set, list, fixture } = timed();
     const userId = "seen-user";
-    const [cookie, other] = [await begin({ userId, device: "my phone" }), await begin({ userId })];
+    const [cookie, other] = [
+      await signIn({ userId, device: "my phone" }),
+      await signIn({ userId }),
+    ];
     later(16 * MINUTE_MS);
     await set(cookie, { a: 1 });
     await set(other, { a: 1 });
     later(20 * MINUTE_MS);
-    expect(await lives(cookie)).toBe(true);
+    expect(await isValid(cookie)).toBe(true);
     await fixture.settled();
     const listed = await list(cookie);
     if (listed.kind !== "sessions") throw new Error("ended");
@@ -99,12 +102,12 @@ describe("the idle timeout", () => {
   it("removes a session from the list, and from the number of open sessions", async ({
     expect,
   }) => {
-    const { begin, later, list, listOfUser, fixture } = timed();
+    const { signIn, later, list, listOfUser, fixture } = timed();
     const userId = "expired-user";
-    for (let i = 0; i < 100; i += 1) await begin({ userId });
+    for (let i = 0; i < 100; i += 1) await signIn({ userId });
     later(31 * MINUTE_MS);
     expect(await listOfUser(userId)).toEqual([]);
-    const cookie = await begin({ userId });
+    const cookie = await signIn({ userId });
     expect(await fixture.settled()).toBe(0);
     expect(await list(cookie)).toMatchObject({ devices: [{ isCurrent: true }] });
   });
@@ -112,10 +115,10 @@ describe("the idle timeout", () => {
 
 describe("the absolute timeout", () => {
   it("ends a session however much it is used", async ({ expect }) => {
-    const { begin, lives, later, fixture, read } = timed();
-    const cookie = await begin();
+    const { signIn, isValid, later, fixture, read } = timed();
+    const cookie = await signIn();
     for (let passedMs = 0; passedMs < 12 * HOUR_MS - 20 * MINUTE_MS; passedMs += 20 * MINUTE_MS) {
-      expect(await lives(cookie)).toBe(true);
+      expect(await isValid(cookie)).toBe(true);
       await fixture.settled();
       later(20 * MINUTE_MS);
     }
@@ -132,17 +135,17 @@ describe("the absolute timeout", () => {
       },
     });
     later(2 * MINUTE_MS);
-    expect(await lives(cookie)).toBe(false);
+    expect(await isValid(cookie)).toBe(false);
   });
 
   it("is not extended by a rotation", async ({ expect }) => {
-    const { begin, lives, later, rotate } = timed({ absoluteMs: HOUR_MS, idleMs: 2 * HOUR_MS });
-    const cookie = await begin();
+    const { signIn, isValid, later, rotate } = timed({ absoluteMs: HOUR_MS, idleMs: 2 * HOUR_MS });
+    const cookie = await signIn();
     later(50 * MINUTE_MS);
     const next = nextCookie(await rotate(cookie));
     const login = nextCookie(await rotate(next, "login"));
     later(11 * MINUTE_MS);
-    expect(await lives(login)).toBe(false);
+    expect(await isValid(login)).toBe(false);
   });
 });
 
@@ -150,8 +153,8 @@ describe("the timeouts of a single session", () => {
   const stay = { idleMs: 30 * DAY_MS, absoluteMs: 90 * DAY_MS };
 
   it("survive rotations and a login", async ({ expect }) => {
-    const { begin, lives, later, rotate, fixture } = timed();
-    const cookie = await begin(stay);
+    const { signIn, isValid, later, rotate, fixture } = timed();
+    const cookie = await signIn(stay);
     later(29 * DAY_MS);
     const next = nextCookie(await rotate(cookie));
     expect(await fixture.settled()).toBe(1);
@@ -159,40 +162,40 @@ describe("the timeouts of a single session", () => {
     const login = nextCookie(await rotate(next, "login"));
     expect(await fixture.settled()).toBe(1);
     later(29 * DAY_MS);
-    expect(await lives(login)).toBe(true);
+    expect(await isValid(login)).toBe(true);
     await fixture.settled();
     later(4 * DAY_MS);
-    expect(await lives(login)).toBe(false);
+    expect(await isValid(login)).toBe(false);
   });
 
   it("count from the last use, which is recorded once a day", async ({ expect }) => {
-    const { begin, lives, later, list, set, fixture } = timed();
-    const [read, edited, listed] = [await begin(stay), await begin(stay), await begin(stay)];
+    const { signIn, isValid, later, list, set, fixture } = timed();
+    const [read, edited, listed] = [await signIn(stay), await signIn(stay), await signIn(stay)];
     later(23 * HOUR_MS);
-    for (const cookie of [read, edited]) await lives(cookie);
+    for (const cookie of [read, edited]) await isValid(cookie);
     await list(listed);
     expect(await fixture.settled()).toBe(0);
     later(2 * HOUR_MS);
-    await lives(read);
+    await isValid(read);
     await set(edited, { a: 1 });
     await list(listed);
     expect(await fixture.settled()).toBe(2);
     later(30 * DAY_MS - HOUR_MS);
-    for (const cookie of [read, edited, listed]) expect(await lives(cookie)).toBe(true);
+    for (const cookie of [read, edited, listed]) expect(await isValid(cookie)).toBe(true);
   });
 
   it("can also be short", async ({ expect }) => {
-    const { begin, lives, later, set } = timed();
-    const cookie = await begin({ idleMs: 2 * MINUTE_MS, absoluteMs: 5 * MINUTE_MS });
+    const { signIn, isValid, later, set } = timed();
+    const cookie = await signIn({ idleMs: 2 * MINUTE_MS, absoluteMs: 5 * MINUTE_MS });
     for (let minute = 1; minute < 5; minute += 1) {
       later(MINUTE_MS + 1_000);
       expect(await set(cookie, { minute })).toMatchObject({ kind: "done" });
     }
     later(MINUTE_MS);
-    expect(await lives(cookie)).toBe(false);
-    const unused = await begin({ idleMs: 2 * MINUTE_MS });
+    expect(await isValid(cookie)).toBe(false);
+    const unused = await signIn({ idleMs: 2 * MINUTE_MS });
     later(2 * MINUTE_MS + 1_000);
-    expect(await lives(unused)).toBe(false);
+    expect(await isValid(unused)).toBe(false);
   });
 });
 
@@ -200,18 +203,18 @@ describe("the grace period of a rotated token", () => {
   const redis = useDirectRedis();
 
   it("ends by the store's clock, and is not extended by use", async ({ expect }) => {
-    const { begin, lives, later, rotate, set, fixture } = timed({}, withStoppedClock(redis));
-    const old = await begin();
+    const { signIn, isValid, later, rotate, set, fixture } = timed({}, withStoppedClock(redis));
+    const old = await signIn();
     later(20 * MINUTE_MS);
     const next = nextCookie(await rotate(old));
     later(29_000);
-    expect(await lives(old)).toBe(true);
+    expect(await isValid(old)).toBe(true);
     expect(await set(old, { a: 1 })).toMatchObject({ kind: "done", cookie: next });
     await fixture.settled();
     later(2_000);
-    expect(await lives(old)).toBe(false);
+    expect(await isValid(old)).toBe(false);
     expect(await rotate(old)).toEqual({ kind: "no_session" });
-    expect(await lives(next)).toBe(true);
+    expect(await isValid(next)).toBe(true);
   });
 });
 
@@ -219,9 +222,9 @@ describe("the store's own expiry", () => {
   it("retains the user's epoch for as long as any session that it has ended could live", async ({
     expect,
   }) => {
-    const { begin, later, endOthers, endAllOfUser, opened, fixture } = timed();
-    const first = await begin({ userId: "without-epoch" });
-    const cookie = await begin({ userId: "with-epoch" });
+    const { signIn, later, endOthers, endAllOfUser, opened, fixture } = timed();
+    const first = await signIn({ userId: "without-epoch" });
+    const cookie = await signIn({ userId: "with-epoch" });
     const expectLeft = async (of: string, wantedMs: number) => {
       const { user } = sessionKeys({ instance: fixture.instance, tenant: "test" }, opened(of));
       const leftMs = Number(await fixture.inspect().command(["PTTL", user]));
@@ -232,7 +235,7 @@ describe("the store's own expiry", () => {
     await expectLeft(first, 12 * HOUR_MS);
 
     later(10 * MINUTE_MS);
-    await begin({ userId: "with-epoch" });
+    await signIn({ userId: "with-epoch" });
     for (const end of [() => endOthers(cookie), () => endAllOfUser("with-epoch")]) {
       await end();
       await expectLeft(cookie, 12 * HOUR_MS + 10 * MINUTE_MS);
@@ -243,15 +246,15 @@ describe("the store's own expiry", () => {
     [await fixture.inspect().command(["KEYS", `${fixture.instance}:*:${kind}:*`])].flat();
 
   it("is extended when a session is used, up to its absolute timeout", async ({ expect }) => {
-    const { begin, lives, later, fixture } = timed({ idleMs: HOUR_MS, absoluteMs: 2 * HOUR_MS });
-    const cookie = await begin();
+    const { signIn, isValid, later, fixture } = timed({ idleMs: HOUR_MS, absoluteMs: 2 * HOUR_MS });
+    const cookie = await signIn();
     const [key] = await keysOf(fixture, "session");
     const endsInMinutes = async () =>
       Math.round(Number(await fixture.inspect().command(["PTTL", String(key)])) / MINUTE_MS);
     const ends = [await endsInMinutes()];
     for (let uses = 0; uses < 2; uses += 1) {
       later(40 * MINUTE_MS);
-      expect(await lives(cookie)).toBe(true);
+      expect(await isValid(cookie)).toBe(true);
       await fixture.settled();
       ends.push(await endsInMinutes());
     }
@@ -262,7 +265,7 @@ describe("the store's own expiry", () => {
     const fixture = createFixture(inject("redis"), {
       policy: { idleMs: 1_200, absoluteMs: 2_400 },
     });
-    await createCalls(fixture).begin();
+    await createCalls(fixture).signIn();
     for (const kind of ["session", "user"]) {
       await expect
         .poll(() => keysOf(fixture, kind), { timeout: 10_000, interval: 500 })

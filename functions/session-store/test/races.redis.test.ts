@@ -8,7 +8,7 @@ import { createFixture, NEW_SECRET, OLD_SECRET } from "./fixture.ts";
 
 const tap = createTap(() => createFixture(inject("redis")).inspect());
 const fixture = createFixture(inject("redis"), { wrap: tap.wrap });
-const { begin, read, set, update, rotate, end, endOthers, lives, opened } = createCalls(fixture);
+const { signIn, read, set, update, rotate, end, endOthers, isValid, opened } = createCalls(fixture);
 
 const NO_SESSION = { kind: "no_session" };
 const cartOf = async (cookie: string) => {
@@ -41,7 +41,7 @@ const EDITED = 10;
 
 describe("edits of different fields", () => {
   it(`are all kept: ${EDITS} of them, a hundred at a time`, async ({ expect }) => {
-    const cookies = await inParallel(EDITED, EDITED, () => begin());
+    const cookies = await inParallel(EDITED, EDITED, () => signIn());
     const cookieOf = (index: number) => cookies[index % cookies.length] ?? "";
     const kinds = await inParallel(EDITS, 100, async (index) => {
       const { kind } = await set(cookieOf(index), { [`f${index}`]: index });
@@ -60,7 +60,7 @@ describe("edits of different fields", () => {
   });
 
   it("are all kept while the token is rotated", async ({ expect }) => {
-    const first = await begin();
+    const first = await signIn();
     let present = first;
     await inParallel(300, 30, async (index) => {
       if (index % 60 === 59) present = nextCookie(await rotate(present));
@@ -74,7 +74,7 @@ describe("edits of different fields", () => {
 describe("a sign-out during 100 concurrent edits", () => {
   it("ends the session for good", async ({ expect }) => {
     for (let round = 0; round < 10; round += 1) {
-      const cookie = await begin();
+      const cookie = await signIn();
       const edits = Array.from({ length: 100 }, (_, i) => set(cookie, { [`f${i}`]: i }));
       const ended = end(cookie);
       const late = Array.from({ length: 10 }, (_, i) => set(cookie, { [`g${i}`]: i }));
@@ -88,7 +88,7 @@ describe("a sign-out during 100 concurrent edits", () => {
 
 describe("a late duplicate", () => {
   it("of a write does not undo a newer write, nor count again", async ({ expect }) => {
-    const cookie = await begin();
+    const cookie = await signIn();
     await set(cookie, { a: 1 });
     await set(cookie, { a: 2 });
     expect(await tap.again(1)).toEqual(["result", "done 2", 0, ""]);
@@ -100,7 +100,7 @@ describe("a late duplicate", () => {
   });
 
   it("of a rejected write is rejected again, even if the reason is gone", async ({ expect }) => {
-    const cookie = await begin();
+    const cookie = await signIn();
     const options = { changes: [{ kind: "set", name: "d:a", value: "1" }], version: "2" } as const;
     expect(await update(cookie, options)).toMatchObject({ kind: "version" });
     await set(cookie, { b: 1 });
@@ -110,7 +110,7 @@ describe("a late duplicate", () => {
 
   it("of any call does not bring back a session that has ended", async ({ expect }) => {
     const created = tap.sent;
-    const cookie = await begin();
+    const cookie = await signIn();
     await set(cookie, { a: 1 });
     await rotate(cookie);
     await end(cookie);
@@ -125,8 +125,8 @@ describe("a late duplicate", () => {
 
   it("does nothing after its expiry by the store's clock", async ({ expect }) => {
     const userId = "late-user";
-    const [cookie, other] = [await begin({ userId }), await begin({ userId })];
-    const late = createCalls(fixture.another(stoppedTime(Date.now() - 120_000)));
+    const [cookie, other] = [await signIn({ userId }), await signIn({ userId })];
+    const late = createCalls(fixture.newIsolate(stoppedTime(Date.now() - 120_000)));
     const held = async (work: () => Promise<unknown>) => {
       await tap.holding(work);
       expect(await tap.again()).toEqual(["expired", expect.any(Number)]);
@@ -138,23 +138,23 @@ describe("a late duplicate", () => {
     await held(() => late.endOthers(cookie));
     await held(() => late.end(cookie));
     expect(await dataOf(cookie)).toEqual({});
-    expect(await lives(other)).toBe(true);
+    expect(await isValid(other)).toBe(true);
   });
 
   it("of ending all others does not end newer sessions", async ({ expect }) => {
     const userId = "since-user";
-    const mine = await begin({ userId });
-    await begin({ userId });
+    const mine = await signIn({ userId });
+    await signIn({ userId });
     expect(await endOthers(mine)).toMatchObject({ ended: 1 });
-    const since = await begin({ userId });
+    const since = await signIn({ userId });
     expect(await tap.again(1)).toEqual(["ended", "1", "0"]);
-    expect(await lives(since)).toBe(true);
+    expect(await isValid(since)).toBe(true);
   });
 });
 
 describe("a write from a Worker whose clock is slow", () => {
   it("is sent once more, with the store's time", async ({ expect }) => {
-    const cookie = await begin();
+    const cookie = await signIn();
     fixture.setAhead(-60_000);
     const before = tap.sent;
     expect(await set(cookie, { a: 1 })).toMatchObject({ kind: "done" });
@@ -165,10 +165,10 @@ describe("a write from a Worker whose clock is slow", () => {
 
 describe("rotations of one token", () => {
   it("give one successor, however many Workers rotate at once", async ({ expect }) => {
-    const other = createCalls(fixture.another({ secrets: [NEW_SECRET, OLD_SECRET] }));
-    const both = createCalls(fixture.another({ secrets: [OLD_SECRET, NEW_SECRET] }));
+    const other = createCalls(fixture.newIsolate({ secrets: [NEW_SECRET, OLD_SECRET] }));
+    const both = createCalls(fixture.newIsolate({ secrets: [OLD_SECRET, NEW_SECRET] }));
     for (let round = 0; round < 20; round += 1) {
-      const cookie = await begin();
+      const cookie = await signIn();
       const rotations = Array.from({ length: 20 }, (_, i) =>
         (i % 2 === 0 ? other : both).rotate(cookie),
       );
@@ -178,41 +178,41 @@ describe("rotations of one token", () => {
   });
 
   it("give one successor across a change of the signing secret", async ({ expect }) => {
-    const changed = createCalls(fixture.another({ secrets: [NEW_SECRET, OLD_SECRET] }));
-    const old = await begin();
+    const changed = createCalls(fixture.newIsolate({ secrets: [NEW_SECRET, OLD_SECRET] }));
+    const old = await signIn();
     const next = nextCookie(await rotate(old));
     expect(nextCookie(await changed.rotate(old))).toBe(next);
     expect(nextCookie(await changed.read(old))).toBe(next);
     const after = nextCookie(await changed.rotate(next));
     expect(after).toMatch(/^1\+new\+/);
     expect(nextCookie(await changed.rotate(next))).toBe(after);
-    expect(await changed.lives(after)).toBe(true);
+    expect(await changed.isValid(after)).toBe(true);
   });
 
   it("report a secret that this Worker does not have", async ({ expect }) => {
-    const changed = createCalls(fixture.another({ secrets: [NEW_SECRET, OLD_SECRET] }));
-    const cookie = await begin();
+    const changed = createCalls(fixture.newIsolate({ secrets: [NEW_SECRET, OLD_SECRET] }));
+    const cookie = await signIn();
     await changed.rotate(cookie);
     expect(await rotate(cookie)).toEqual({ kind: "unknown_secret" });
     expect(await read(cookie)).toMatchObject({ kind: "session", cookie: null });
   });
 
   it("keep at most eight old tokens valid", async ({ expect }) => {
-    const cookies = [await begin()];
+    const cookies = [await signIn()];
     for (let i = 0; i < 9; i += 1) cookies.push(nextCookie(await rotate(cookies.at(-1) ?? "")));
-    const alive = await Promise.all(cookies.map(lives));
+    const alive = await Promise.all(cookies.map(isValid));
     expect(alive).toEqual([false, ...Array.from({ length: 9 }, () => true)]);
   });
 
   it("end the oldest token first, also within one millisecond", async ({ expect }) => {
     const redis = createFixture(inject("redis")).inspect();
     const stopped = withStoppedClock(redis);
-    const quick = createCalls(fixture.another({ wrap: () => stopped }));
+    const quick = createCalls(fixture.newIsolate({ wrap: () => stopped }));
     for (let round = 0; round < 5; round += 1) {
-      const cookies = [await quick.begin()];
+      const cookies = [await quick.signIn()];
       const next = async () => nextCookie(await quick.rotate(cookies.at(-1) ?? ""));
       for (let i = 0; i < 12; i += 1) cookies.push(await next());
-      const alive = await Promise.all(cookies.map(quick.lives));
+      const alive = await Promise.all(cookies.map(quick.isValid));
       expect(alive).toEqual(cookies.map((_, index) => index >= 4));
     }
   });
@@ -220,7 +220,7 @@ describe("rotations of one token", () => {
 
 describe("a sign-out with a token that has been rotated", () => {
   it("ends all tokens that came after it", async ({ expect }) => {
-    const first = await begin();
+    const first = await signIn();
     const second = nextCookie(await rotate(first));
     const third = nextCookie(await rotate(second));
     expect(await end(first)).toEqual({ kind: "ended" });
@@ -229,16 +229,16 @@ describe("a sign-out with a token that has been rotated", () => {
 
   it("of all others leaves one valid cookie: the new one that it returns", async ({ expect }) => {
     const userId = "old-all";
-    const other = await begin({ userId });
-    const first = await begin({ userId });
+    const other = await signIn({ userId });
+    const first = await signIn({ userId });
     const second = nextCookie(await rotate(first));
     const fresh = nextCookie(await endOthers(first));
-    for (const cookie of [other, first, second]) expect(await lives(cookie)).toBe(false);
-    expect(await lives(fresh)).toBe(true);
+    for (const cookie of [other, first, second]) expect(await isValid(cookie)).toBe(false);
+    expect(await isValid(fresh)).toBe(true);
   });
 
   it("is rejected after the successor has ended all others", async ({ expect }) => {
-    const first = await begin();
+    const first = await signIn();
     const second = nextCookie(await rotate(first));
     const third = nextCookie(await rotate(second));
     expect(await endOthers(third)).toEqual({ kind: "ended", ended: 0, cookie: null });
@@ -251,8 +251,8 @@ describe("ending all other sessions with rotations and edits in flight", () => {
   it("ends all of them", async ({ expect }) => {
     for (let round = 0; round < 20; round += 1) {
       const userId = `storm-${round}`;
-      const mine = await begin({ userId });
-      const others = await Promise.all(Array.from({ length: 5 }, () => begin({ userId })));
+      const mine = await signIn({ userId });
+      const others = await Promise.all(Array.from({ length: 5 }, () => signIn({ userId })));
       const known = [...others];
       const storm = others.flatMap((other) => [
         (async () => {
@@ -269,14 +269,14 @@ describe("ending all other sessions with rotations and edits in flight", () => {
       const ended = endOthers(mine);
       await Promise.all([...storm, ended]);
       expect(await ended).toMatchObject({ kind: "ended", ended: 5 });
-      for (const cookie of known) expect(await lives(cookie)).toBe(false);
-      expect(await lives(mine)).toBe(true);
+      for (const cookie of known) expect(await isValid(cookie)).toBe(false);
+      expect(await isValid(mine)).toBe(true);
     }
   });
 
   it("ends a session whose rotation arrives after it", async ({ expect }) => {
     const userId = "in-flight";
-    const [mine, other] = [await begin({ userId }), await begin({ userId })];
+    const [mine, other] = [await signIn({ userId }), await signIn({ userId })];
     tap.beforeNext(() => endOthers(mine));
     expect(await rotate(other)).toEqual(NO_SESSION);
   });

@@ -118,9 +118,9 @@ describe("data of a released version", () => {
     const next = nextCookie(await calls.rotate(cookie));
     const other = await stored(userId, "q".repeat(22));
     expect(await calls.endOthers(next)).toMatchObject({ ended: 1 });
-    expect([await calls.lives(next), await calls.lives(other)]).toEqual([true, false]);
+    expect([await calls.isValid(next), await calls.isValid(other)]).toEqual([true, false]);
     expect(await calls.endAllOfUser(userId)).toBe(1);
-    expect(await calls.lives(next)).toBe(false);
+    expect(await calls.isValid(next)).toBe(false);
   });
 
   it("lists its cart items before newly added ones", async ({ expect }) => {
@@ -130,7 +130,7 @@ describe("data of a released version", () => {
     const changes = [{ kind: "add", name: "c:cup", value: 1 }] as const;
     const cart = [...before, ["cup", 1]];
     expect(await calls.update(cookie, { changes, needsCart: true })).toMatchObject({ cart });
-    const adopted = await calls.begin({ userId: "shopper", adopts: cookie });
+    const adopted = await calls.signIn({ userId: "shopper", adopts: cookie });
     expect(await calls.read(adopted)).toMatchObject({ session: { cart } });
   });
 
@@ -171,7 +171,7 @@ describe("data of a released version", () => {
     const begun = { userId: "long", idempotencyKey: "begun" };
     await calls.create({ ...begun, data: rounded ?? [] });
     expect(await calls.create({ ...begun, data: written ?? [] })).toMatchObject({ isReplay: true });
-    const cookie = await calls.begin();
+    const cookie = await calls.signIn();
     const edit = (data: Fields = []) => {
       const caller = { idempotencyKey: "edited", scope: "edits" };
       return calls.update(cookie, { changes: fieldChanges(data, []), caller });

@@ -4,7 +4,7 @@ import { createCalls, nextCookie } from "./calls.ts";
 import { createFixture } from "./fixture.ts";
 
 const fixture = createFixture(inject("redis"));
-const { begin, read, set, update, rotate, list, end, endOthers, lives, opened } =
+const { signIn, read, set, update, rotate, list, end, endOthers, isValid, opened } =
   createCalls(fixture);
 
 const AN_HOUR_MS = 3_600_000;
@@ -12,7 +12,7 @@ const AN_HOUR_MS = 3_600_000;
 describe("a session", () => {
   it("returns the data that it was created with", async ({ expect }) => {
     const nowMs = Date.now();
-    const cookie = await begin({ userId: "ann", data: [["theme", '"dark"']] });
+    const cookie = await signIn({ userId: "ann", data: [["theme", '"dark"']] });
     const found = await read(cookie);
     expect(found).toEqual({
       kind: "session",
@@ -38,7 +38,7 @@ describe("a session", () => {
   });
 
   it("changes only the fields that a write names", async ({ expect }) => {
-    const cookie = await begin();
+    const cookie = await signIn();
     expect(await set(cookie, { a: 1, b: 2 })).toMatchObject({ kind: "done", version: "2" });
     expect(await set(cookie, { b: 3 })).toMatchObject({ version: "3" });
     await update(cookie, { changes: [{ kind: "unset", name: "d:a" }] });
@@ -46,7 +46,7 @@ describe("a session", () => {
   });
 
   it("keeps its version if a write changes nothing", async ({ expect }) => {
-    const cookie = await begin();
+    const cookie = await signIn();
     await set(cookie, { a: 1 });
     expect(await set(cookie, { a: 1 })).toMatchObject({ kind: "done", version: "2" });
     const unset = { changes: [{ kind: "unset", name: "d:x" }] } as const;
@@ -54,7 +54,7 @@ describe("a session", () => {
   });
 
   it("is changed only if it has the version that the caller expects", async ({ expect }) => {
-    const cookie = await begin();
+    const cookie = await signIn();
     const options = (version: string) =>
       ({ changes: [{ kind: "set", name: "d:a", value: "1" }], version }) as const;
     expect(await update(cookie, options("7"))).toMatchObject({ kind: "version", version: "1" });
@@ -63,7 +63,7 @@ describe("a session", () => {
   });
 
   it("has a cart with a quantity for each item", async ({ expect }) => {
-    const cookie = await begin();
+    const cookie = await signIn();
     const add = (value: number) =>
       update(cookie, { changes: [{ kind: "add", name: "c:pen", value }], needsCart: true });
     expect(await add(2)).toMatchObject({ cart: [["pen", 2]] });
@@ -83,7 +83,7 @@ describe("a session", () => {
 
 describe("a session that has ended", () => {
   it("cannot be read, changed, rotated, listed or ended", async ({ expect }) => {
-    const cookie = await begin();
+    const cookie = await signIn();
     expect(await end(cookie)).toEqual({ kind: "ended" });
     const none = { kind: "no_session" };
     expect(await read(cookie)).toEqual(none);
@@ -100,7 +100,7 @@ describe("a rotation", () => {
   it("keeps the old token valid for the grace period, and gives it one successor", async ({
     expect,
   }) => {
-    const old = await begin({ data: [["a", "1"]] });
+    const old = await signIn({ data: [["a", "1"]] });
     const next = nextCookie(await rotate(old));
     expect(next).not.toBe(old);
     expect(nextCookie(await rotate(old))).toBe(next);
@@ -119,10 +119,10 @@ describe("a rotation", () => {
   });
 
   it("at a login ends all earlier tokens at once", async ({ expect }) => {
-    const first = await begin();
+    const first = await signIn();
     const second = nextCookie(await rotate(first));
     const third = nextCookie(await rotate(second, "login"));
-    expect([await lives(first), await lives(second), await lives(third)]).toEqual([
+    expect([await isValid(first), await isValid(second), await isValid(third)]).toEqual([
       false,
       false,
       true,
@@ -132,10 +132,10 @@ describe("a rotation", () => {
   it("at a login accepts a token in its grace period, and ends its successor", async ({
     expect,
   }) => {
-    const first = await begin();
+    const first = await signIn();
     const second = nextCookie(await rotate(first));
     const third = nextCookie(await rotate(first, "login"));
-    expect([await lives(first), await lives(second), await lives(third)]).toEqual([
+    expect([await isValid(first), await isValid(second), await isValid(third)]).toEqual([
       false,
       false,
       true,
@@ -146,11 +146,11 @@ describe("a rotation", () => {
 describe("the sessions of a user", () => {
   it("are listed for each of them, oldest first", async ({ expect }) => {
     const userId = "list-user";
-    const phone = await begin({ userId, device: "phone 1" });
+    const phone = await signIn({ userId, device: "phone 1" });
     // Two sessions created in the same millisecond have no defined order.
     await sleep(2);
-    const laptop = await begin({ userId });
-    await begin({ userId: "somebody-else" });
+    const laptop = await signIn({ userId });
+    await signIn({ userId: "somebody-else" });
     expect(await list(laptop)).toEqual({
       kind: "sessions",
       cookie: null,
@@ -175,23 +175,27 @@ describe("the sessions of a user", () => {
 
   it("can end one another, but not those of another user", async ({ expect }) => {
     const userId = "end-user";
-    const [a, b] = [await begin({ userId }), await begin({ userId })];
-    const foreign = await begin({ userId: "foreign" });
+    const [a, b] = [await signIn({ userId }), await signIn({ userId })];
+    const foreign = await signIn({ userId: "foreign" });
     expect(await end(a, opened(b).publicId)).toEqual({ kind: "ended" });
     expect(await end(a, opened(b).publicId)).toEqual({ kind: "ended" });
     expect(await end(a, opened(foreign).publicId)).toEqual({ kind: "ended" });
-    expect([await lives(a), await lives(b), await lives(foreign)]).toEqual([true, false, true]);
+    expect([await isValid(a), await isValid(b), await isValid(foreign)]).toEqual([
+      true,
+      false,
+      true,
+    ]);
     expect(await list(a)).toMatchObject({ devices: [{ isCurrent: true }] });
   });
 
   it("can all be ended but the caller's", async ({ expect }) => {
     const userId = "all-user";
-    const mine = await begin({ userId });
-    const others = [await begin({ userId }), await begin({ userId })];
+    const mine = await signIn({ userId });
+    const others = [await signIn({ userId }), await signIn({ userId })];
     expect(await endOthers(mine)).toEqual({ kind: "ended", ended: 2, cookie: null });
-    for (const other of others) expect(await lives(other)).toBe(false);
-    expect(await lives(mine)).toBe(true);
-    expect(await lives(await begin({ userId }))).toBe(true);
+    for (const other of others) expect(await isValid(other)).toBe(false);
+    expect(await isValid(mine)).toBe(true);
+    expect(await isValid(await signIn({ userId }))).toBe(true);
     expect(await endOthers(mine)).toMatchObject({ ended: 1 });
   });
 });

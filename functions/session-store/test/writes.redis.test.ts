@@ -10,9 +10,9 @@ const ADD = { changes: [{ kind: "add", name: "c:pen", value: 1 }], needsCart: tr
 describeWrites("an addition to a cart", {
   cost: { roundTrips: 1, requests: 1 },
   async open(link, redis) {
-    const { begin, update, read } = createCalls(createFixture(link.redis(redis), link));
+    const { signIn, update, read } = createCalls(createFixture(link.redis(redis), link));
     const next = async () => {
-      const cookie = await begin();
+      const cookie = await signIn();
       return {
         async send(deadlineMs: number) {
           const added = await update(cookie, ADD, { deadlineMs });
@@ -38,35 +38,35 @@ describe("the other writes of a session", () => {
 
   for (const [what, fault] of Object.entries(FAULTS)) {
     it(`count once when the first attempt ${what}`, async () => {
-      const { link, begin, update, read, rotate, endOthers, list, lives, end } = open();
+      const { link, signIn, update, read, rotate, endOthers, list, isValid, end } = open();
       const hit = <Result>(call: () => Promise<Result>) => withFault(link, fault, call);
       const userId = "faulty";
-      const cookie = await begin({ userId });
+      const cookie = await signIn({ userId });
       await update(cookie, ADD);
 
       const added = await hit(() => update(cookie, ADD));
       expect(added).toMatchObject({ kind: "done", cart: [["pen", 2]], isReplay: false });
-      const other = await hit(() => begin({ userId }));
+      const other = await hit(() => signIn({ userId }));
       const next = nextCookie(await hit(() => rotate(cookie)));
-      expect([await lives(cookie), await lives(next)]).toEqual([true, true]);
+      expect([await isValid(cookie), await isValid(next)]).toEqual([true, true]);
       const login = nextCookie(await hit(() => rotate(next, "login")));
       expect(await hit(() => endOthers(login))).toMatchObject({ kind: "ended", ended: 1 });
-      const since = await begin({ userId });
+      const since = await signIn({ userId });
       await link.deliverLate();
-      const alive = await Promise.all([cookie, next, login, other, since].map(lives));
+      const alive = await Promise.all([cookie, next, login, other, since].map(isValid));
       expect(alive).toEqual([false, false, true, false, true]);
       expect(await read(login)).toMatchObject({ session: { cart: [["pen", 2]] } });
       expect(await list(login)).toMatchObject({ devices: [{}, {}] });
 
       await hit(() => end(login));
       await link.deliverLate();
-      expect([await lives(login), await lives(since)]).toEqual([false, true]);
+      expect([await isValid(login), await isValid(since)]).toEqual([false, true]);
     });
   }
 
   it("never take effect after they were reported as unknown", async () => {
-    const { link, begin, set, rotate, read } = open();
-    const cookie = await begin();
+    const { link, signIn, set, rotate, read } = open();
+    const cookie = await signIn();
     link.faults.add({ target: "*", kind: "delay", delayMs: 800 });
     const timed = { deadlineMs: 400 };
     const unknown = { fault: "timeout", outcome: "unknown" };

@@ -63,16 +63,16 @@ function start(example: string, command: string, env: NodeJS.ProcessEnv = {}, mo
     cwd,
     env: { ...process.env, ...QUIET_WRANGLER_ENV, NO_COLOR: "1", PATH, ...env },
   });
-  let said = "";
+  let output = "";
   for (const stream of [child.stdout, child.stderr])
     stream.on("data", (text: Buffer) => {
-      said += text.toString();
+      output += text.toString();
     });
   onTestFinished(async () => {
     await stopped(child);
   });
-  const ended = once(child, "close").then(([code]) => ({ code, said }));
-  return { child, said: () => said, ended };
+  const ended = once(child, "close").then(([code]) => ({ code, output }));
+  return { child, output: () => output, ended };
 }
 
 /** This installation has no commands, so `edge-kv-patterns <command>` runs the same module of the checkout. */
@@ -106,8 +106,8 @@ describe("the examples, with the installed package", () => {
     const dataDir = join(installed.folder, ".edge-kv-patterns");
     await copyBundle(join(dataDir, "exec"));
     const env = await withCommand("local/cli/exec/main.ts", dataDir);
-    const { code, said } = await start("shop", "npm test", env).ended;
-    expect(code, said).toBe(0);
+    const { code, output } = await start("shop", "npm test", env).ended;
+    expect(code, output).toBe(0);
   });
 
   it("the shop behaves as documented", { tags: "browser", timeout: 180_000 }, async ({
@@ -118,13 +118,13 @@ describe("the examples, with the installed package", () => {
     await copyPostgresTemplate(join(dataDir, "postgres"));
     const env = await withCommand("local/cli/dev/main.ts", dataDir);
     const dev = start("shop", "npm run dev", env, `--port ${port} --redis-port ${redisPort}`);
-    await expect.poll(dev.said, WITHIN).toContain("Ready on");
+    await expect.poll(dev.output, WITHIN).toContain("Ready on");
     const page = await openPage(`http://localhost:${port}`);
     await page.getByLabel("Add Mug").click();
     await page.getByLabel("Your name").fill("Ann");
     await page.getByText("Order for €12.00").click();
     await page.getByText("Thank you").waitFor();
-    await expect.poll(dev.said, WITHIN).toContain("Invoice 1: Ann, 1200 cents");
+    await expect.poll(dev.output, WITHIN).toContain("Invoice 1: Ann, 1200 cents");
     await page.reload();
     expect(await page.getByRole("listitem").allTextContents()).toEqual(["Ann €12.00"]);
   });
@@ -134,8 +134,8 @@ describe("the examples, with the installed package", () => {
     await expectLinesWork(expect, "examples/browser/README.md", { url, key, times: 1 });
     const { port } = await freeBases();
     const env = { VITE_URL: url, VITE_KEY: derivePageKey(key) };
-    const { said } = start("browser", "npm run dev", env, `--port ${port} --strictPort`);
-    await expect.poll(said, WITHIN).toContain("ready in");
+    const { output } = start("browser", "npm run dev", env, `--port ${port} --strictPort`);
+    await expect.poll(output, WITHIN).toContain("ready in");
     const page = await openPage(`http://localhost:${port}`);
     expect(await page.getByRole("listitem").innerHTML()).toBe("ann<b>4,200</b>");
     const headers = { Authorization: `Bearer ${env.VITE_KEY}` };

@@ -82,7 +82,7 @@ async function dev(project: string, passedOn = ["--inspector-port", "0"]) {
   const processes = descendantsOf(child.pid ?? 0);
   const running = (name: string) =>
     commandLines().filter(({ pid, line }) => processes.includes(pid) && line.includes(name));
-  return { call, dataDir, redisPort, ended, running, stop, said: () => output };
+  return { call, dataDir, redisPort, ended, running, stop, output: () => output };
 }
 
 function descendantsOf(pid: number): number[] {
@@ -96,7 +96,7 @@ describe("the project that init writes", () => {
     // Follow the instructions that earlier versions of `start` printed.
     const own = "INSTANCE='dev'\n";
     await writeFile(join(projectDir, ".dev.vars"), own);
-    const { call, said: output, running, stop } = await dev("small");
+    const { call, output, running, stop } = await dev("small");
     const fence = async () => JSON.parse((await call("POST", "/invoices")).body).fence;
     expect(await fence()).toBeLessThan(await fence());
     expect((await call("POST", "/store/visits/home")).body).toBe('{"visits":1}');
@@ -138,7 +138,7 @@ export const mistake = (app: TestApp) => app.signIn({ userId: 1 });`;
     await writeFile(join(installed.folder, "all/test/own.ts"), ownTest);
     const checked = await run(tool("tsc"), ["-p", join(installed.folder, "all")]).catch(Object);
     expect(checked.stdout).toMatch(/^\S*test\/own\.ts\(4,\d+\): error TS2322.*\n$/);
-    const { call, said: output, dataDir, redisPort, running, ended } = await dev("all");
+    const { call, output, dataDir, redisPort, running, ended } = await dev("all");
     const requests = [...stdout.matchAll(/curl (?:-X (\w+) )?http:\/\/localhost:\d+(\S+)/g)];
     expect(requests).toHaveLength(PATTERNS.length);
     for (const [, method = "GET", path = ""] of requests)
@@ -374,7 +374,7 @@ describe("dev", () => {
       const order = () => kv.topic("orders").send("mug");
       createServer(async ({ url }, reply) => reply.end(String(await (url === "/order" ? order : visit)().catch(String)))).listen(process.env.PORT);`;
     await writeFile(join(projectDir, "server.mjs"), server);
-    const { call, dataDir, running, said, stop } = await dev("framework", [
+    const { call, dataDir, running, output, stop } = await dev("framework", [
       process.execPath,
       "server.mjs",
       "next",
@@ -386,13 +386,13 @@ describe("dev", () => {
     const mounted = createClient(readApp(dataDir) ?? expect.unreachable());
     expect(await mounted.store("visits").get("home")).toBe(3);
     await call("POST", "/order");
-    await expect.poll(said, WITHIN).toContain("Mailing mug");
+    await expect.poll(output, WITHIN).toContain("Mailing mug");
     // The platform proxy shares KV with the Worker, but not the storage of its Durable Objects.
     const state = join(projectDir, ".wrangler", "state");
     expect(existsSync(join(state, "v3", "kv", "a"))).toBe(true);
     expect(lstatSync(join(state, "platform-proxy", "do")).isDirectory()).toBe(true);
     // A dev server may serve any file in the project.
-    const secret = /Relay: .*"secret":"([^"]+)/.exec(said())?.[1] ?? expect.unreachable();
+    const secret = /Relay: .*"secret":"([^"]+)/.exec(output())?.[1] ?? expect.unreachable();
     const entries = await readdir(projectDir, { recursive: true, withFileTypes: true });
     for (const { parentPath, name } of entries.filter((entry) => entry.isFile())) {
       const path = join(parentPath, name);
@@ -425,7 +425,7 @@ describe("dev", () => {
     await writeFile(join(installed.folder, "other", ".dev.vars"), "GREETING=hello\n");
     const server = `const { GREETING, API_KEYS, PORT } = process.env;
       require("node:http").createServer((_, reply) => reply.end(GREETING + API_KEYS)).listen(PORT);`;
-    const { call, said: output } = await dev("other", [process.execPath, "--eval", server]);
+    const { call, output } = await dev("other", [process.execPath, "--eval", server]);
     expect((await call("GET", "/")).body).toMatch(/^hello\[\{"id":"local"/);
     expect(output()).toMatch(/has no tooling mount.*pass it with --mount/s);
   });

@@ -335,16 +335,16 @@ describe("a Worker with the installed package", () => {
 describe("an option that is undefined", () => {
   it("behaves as if it were omitted", async ({ expect }) => {
     const origin = await start("undefined-options.ts", inject("workerBindings"), OBJECTS);
-    const said = async (path: string, init?: RequestInit) => {
+    const output = async (path: string, init?: RequestInit) => {
       const reply = await fetch(`${origin}${path}`, init);
       return [reply.status, await reply.text(), reply.headers.getSetCookie()[0] ?? ""];
     };
-    expect(await said("/client")).toEqual([200, '["held","put","no_such_group"]', ""]);
-    expect(await said("/limited")).toEqual([200, "passed", ""]);
-    const [, signedIn, Cookie = ""] = await said("/sign-in", { method: "POST" });
+    expect(await output("/client")).toEqual([200, '["held","put","no_such_group"]', ""]);
+    expect(await output("/limited")).toEqual([200, "passed", ""]);
+    const [, signedIn, Cookie = ""] = await output("/sign-in", { method: "POST" });
     expect(signedIn).toBe('["created","created"]');
-    expect(await said("/my", { headers: { Cookie: `${Cookie}` } })).toEqual([200, "ann", ""]);
-    expect((await said("/keyed/topics/a"))[0]).toBe(401);
+    expect(await output("/my", { headers: { Cookie: `${Cookie}` } })).toEqual([200, "ann", ""]);
+    expect((await output("/keyed/topics/a"))[0]).toBe(401);
   });
 });
 
@@ -377,12 +377,12 @@ describe("limiters with the same name and different limits", () => {
   it("let a WebSocket through", async ({ expect }) => {
     const origin = await start("two-limiters.ts", inject("workerBindings"));
     const socket = new WebSocket(`${origin.replace("http", "ws")}/socket`);
-    const said = await new Promise((resolve, reject) => {
+    const output = await new Promise((resolve, reject) => {
       socket.onmessage = ({ data }) => resolve(data);
       socket.onerror = reject;
     });
     socket.close();
-    expect(said).toBe("hello");
+    expect(output).toBe("hello");
   });
 });
 
@@ -466,13 +466,17 @@ describe("the recipe for a token budget, without any secret", () => {
     // While Miniflare compresses a response, the Worker cannot see that the caller has disconnected.
     const headers = { "Accept-Encoding": "identity" };
     const chat = (body: string) => fetch(`${origin}/chat`, { method: "POST", body, headers });
-    const said = async (body: string) => await (await chat(body)).text();
-    expect([await said("fail"), await said("a b"), await said("c fail")]).toEqual(["", "ab", "c"]);
+    const output = async (body: string) => await (await chat(body)).text();
+    expect([await output("fail"), await output("a b"), await output("c fail")]).toEqual([
+      "",
+      "ab",
+      "c",
+    ]);
     const { body } = await chat("more");
-    expect(await said("d")).toBe("Only 990 tokens are left");
+    expect(await output("d")).toBe("Only 990 tokens are left");
     await body?.cancel();
     await expect.poll(async () => (await fetch(origin)).json(), { timeout: 20_000 }).toBe(4);
-    expect(await said("d")).toBe("Only 990 tokens are left");
+    expect(await output("d")).toBe("Only 990 tokens are left");
   });
 });
 
@@ -486,10 +490,10 @@ describe("a Worker that lacks a binding", () => {
 
   it("explains how to set a missing secret", async ({ expect }) => {
     const origin = await start("index.ts", {});
-    for (const [path, said] of cases) {
+    for (const [path, output] of cases) {
       const reply = await fetch(`${origin}${path}`);
       expect([path, reply.status]).toEqual([path, 503]);
-      const detail = expect.stringMatching(said);
+      const detail = expect.stringMatching(output);
       expect(await reply.json()).toMatchObject({ code: "not_configured", detail });
     }
   });

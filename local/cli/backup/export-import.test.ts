@@ -70,8 +70,8 @@ const spawnCommand = (name: "export" | "import", ...args: string[]) => {
 
 const command = (...args: Parameters<typeof spawnCommand>) => {
   const { status, stderr } = spawnCommand(...args);
-  const said = stderr.replaceAll(`${folder}/`, "").trimEnd().split("\n").at(-1);
-  return { status, said };
+  const output = stderr.replaceAll(`${folder}/`, "").trimEnd().split("\n").at(-1);
+  return { status, output };
 };
 
 describe("an import with repeated rows", () => {
@@ -187,11 +187,11 @@ describe("exporting and importing a store", () => {
     expect(command("import", "--store", "odd", "first.jsonl").status).toBe(0);
     expect(command("export", "--store", "odd")).toEqual({
       status: 0,
-      said: "odd.jsonl has 3 records.",
+      output: "odd.jsonl has 3 records.",
     });
     expect(command("import", "--store", "other", "odd.jsonl")).toEqual({
       status: 0,
-      said: "3 records were written.",
+      output: "3 records were written.",
     });
     expect(await recordsIn("other")).toEqual(lines);
     const path = { store: "other", key: "binary" };
@@ -244,7 +244,7 @@ describe("exporting and importing a store", () => {
     writeFileSync(fileOf("wrong.jsonl"), '{"key":"a","value":"1"}\n{"key":"b","value":1}\n');
     expect(command("import", "--store", "wrong")).toEqual({
       status: 1,
-      said: "wrong.jsonl, line 2: value must be a string. Nothing was imported.",
+      output: "wrong.jsonl, line 2: value must be a string. Nothing was imported.",
     });
     expect(await recordsIn("wrong")).toEqual([]);
   });
@@ -252,9 +252,11 @@ describe("exporting and importing a store", () => {
   it("changes nothing if the service would reject a line", async ({ expect }) => {
     const line = (key: string) => JSON.stringify({ key, value: "1" });
     writeFileSync(fileOf("long.jsonl"), [line("a"), line("x".repeat(513))].join("\n"));
-    const { status, said } = command("import", "--store", "long");
+    const { status, output } = command("import", "--store", "long");
     expect(status).toBe(1);
-    expect(said).toMatch(/^long\.jsonl, line 2: key must be 1 to 512 bytes.* Nothing was imported/);
+    expect(output).toMatch(
+      /^long\.jsonl, line 2: key must be 1 to 512 bytes.* Nothing was imported/,
+    );
     expect(await recordsIn("long")).toEqual([]);
   });
 
@@ -330,14 +332,14 @@ describe("exporting and importing a store", () => {
   it("reports a missing file", ({ expect }) => {
     expect(command("import", "--store", "none")).toEqual({
       status: 1,
-      said: "The file none.jsonl does not exist. Check the path.",
+      output: "The file none.jsonl does not exist. Check the path.",
     });
   });
 
   it("reports missing or invalid arguments", ({ expect }) => {
     const refused = (...args: string[]) => {
-      const { status, said } = command("export", ...args);
-      return [status, said];
+      const { status, output } = command("export", ...args);
+      return [status, output];
     };
     writeFileSync(fileOf("there.jsonl"), "");
     expect(refused()).toEqual([2, "bloom-sstable needs --store NAME."]);
@@ -376,12 +378,12 @@ async function createBank(tenant: string) {
   const store = kv.store("auth0|1");
   const keys = Array.from({ length: 600 }, (_, at) => `${1_000 + at}`);
   await store.batch(keys.map((key) => ({ put: { key, value: 1 } })));
-  const said: string[] = [];
+  const output: string[] = [];
   const read = (path: string) => readFileSync(fileOf(path), "utf8");
   return {
     kv,
     store,
-    said,
+    output,
     transfer: () => store.batch([], { increments: [{ key: "1000", by: -1 }, { key: "1599" }] }),
     total: async () => sum((await store.list({ limit: 1_000 })).items),
     backup: (intercept?: Intercept, more: Partial<BackupOptions> = {}): BackupOptions => ({
@@ -389,7 +391,7 @@ async function createBank(tenant: string) {
       clientOf: (as) => connect(intercept, as),
       tenants: [tenant],
       patterns: ["bloom-sstable"],
-      log: (line) => said.push(line),
+      log: (line) => output.push(line),
       ...more,
     }),
     exported(name = tenant) {
@@ -446,7 +448,7 @@ describe("the backup of a store", () => {
       };
       await exportAll(bank.backup(intercept));
       expect(bank.exported()).toEqual(expected);
-      expect(/auth0\|1 was exported without a snapshot/.test(`${bank.said}`)).toBe(
+      expect(/auth0\|1 was exported without a snapshot/.test(`${bank.output}`)).toBe(
         !expected.snapshot,
       );
     },
@@ -461,7 +463,7 @@ describe("the backup of a store", () => {
     await exportAll(bank.backup(undefined, { repeat: "unchecked" }));
     expect(bank.exported()).toEqual({ snapshot: false, total: 600 });
     await expect(replaceStores(bank.backup(), async () => false)).rejects.toThrow("Cancelled");
-    expect(`${bank.said}`).toMatch(/older version.*Warning: these .* without a snapshot/);
+    expect(`${bank.output}`).toMatch(/older version.*Warning: these .* without a snapshot/);
   });
 
   it("is retried alone after losing its snapshot beside other stores", async ({ expect }) => {
@@ -657,7 +659,7 @@ describe("the backup of a store", () => {
     expect,
   }) => {
     await client.store("a/ü").set("a", 1);
-    expect(command("export", "--store", "a/ü").said).toBe("a=2F=C3=BC.jsonl has 1 records.");
+    expect(command("export", "--store", "a/ü").output).toBe("a=2F=C3=BC.jsonl has 1 records.");
     await client.store("a/ü").clear();
     const { stderr } = spawnCommand("import", "--store", "a=2F=C3=BC");
     expect(stderr).toContain("use --store a=3D2F=3DC3=3DBC");
@@ -708,13 +710,13 @@ describe("replacing stores", () => {
     const state = () => Promise.all([bank.total(), ...stores.map((store) => store.get("added"))]);
     await replaceStores(bank.backup(), agree);
     expect(await state()).toEqual([600, null, null, 5, 5]);
-    expect(`${bank.said}`).toMatch(
+    expect(`${bank.output}`).toMatch(
       /stay as they are: newer\..*Pause all writers.*erased customers/,
     );
     const undo = ["--all", "--replace", "exact.replaced-1"];
     expect(command("import", ...undo)).toEqual({
       status: 2,
-      said: expect.stringContaining("--yes"),
+      output: expect.stringContaining("--yes"),
     });
     expect(command("import", ...undo, "--yes").status).toBe(0);
     expect(await state()).toEqual([615, 5, 5, 5, 5]);
@@ -749,7 +751,7 @@ describe("replacing stores", () => {
       replaceStores(bank.backup(failClear, { store: "auth0=7C1" }), agree),
     ).rejects.toThrow("Keep writers paused");
     await replaceStores(bank.backup(undefined, { store: "empty" }), agree);
-    expect(`${bank.said}`.match(/\d(?=\. To undo)/g)).toEqual(["2", "3"]);
+    expect(`${bank.output}`.match(/\d(?=\. To undo)/g)).toEqual(["2", "3"]);
     expect(await added()).toEqual([null, 5, null]);
   });
 
@@ -779,7 +781,7 @@ describe("replacing stores", () => {
       reads.release,
     );
     await first;
-    expect(`${bank.said}`.match(/\d(?=\. To undo)/g)).toEqual(["2", "1"]);
+    expect(`${bank.output}`.match(/\d(?=\. To undo)/g)).toEqual(["2", "1"]);
     expect(await Promise.all(stores.map((store) => store.get("added")))).toEqual([null, null]);
   });
 
@@ -833,7 +835,7 @@ describe("replacing stores", () => {
     expect([1, 2, 3].map((copy) => bank.exported(`twice.replaced-${copy}`).total)).toEqual([
       605, 7, 600,
     ]);
-    expect(`${bank.said}`.match(/\d(?=\. To undo)/g)).toEqual(["1", "1", "3"]);
+    expect(`${bank.output}`.match(/\d(?=\. To undo)/g)).toEqual(["1", "1", "3"]);
   });
 
   it("names the right copy after one is deleted, and for a newer backup", async ({ expect }) => {
@@ -849,7 +851,7 @@ describe("replacing stores", () => {
     await failToReplace();
     rmSync(fileOf("reused.replaced-1"), { recursive: true });
     await failToReplace();
-    expect(`${bank.said}`.match(/\d(?=\. To undo)/g)).toEqual(["1", "2", "2"]);
+    expect(`${bank.output}`.match(/\d(?=\. To undo)/g)).toEqual(["1", "2", "2"]);
   });
 
   it("fails if a writer recreates a key in the meantime", async ({ expect }) => {

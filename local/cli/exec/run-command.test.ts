@@ -19,7 +19,7 @@ function run(program: string, ...args: readonly string[]) {
   return {
     code: runCommand({ program, args, env, stopped: stop.signal, log }),
     stop,
-    said: printed,
+    output: printed,
     read,
   };
 }
@@ -36,7 +36,7 @@ describe("the command of exec", () => {
   it("exits with a shell's code when it cannot be run", async ({ expect }) => {
     const missing = run("no-such-program");
     expect(await missing.code).toBe(127);
-    expect(missing.said).toEqual(["no-such-program: command not found"]);
+    expect(missing.output).toEqual(["no-such-program: command not found"]);
     expect(await run(import.meta.filename).code).toBe(126);
   });
 

@@ -35,10 +35,10 @@ afterAll(async () => {
   if (running.process.exitCode === null) await once(running.process, "exit");
 });
 
-function smoke(...args: string[]): Promise<{ readonly code: unknown; readonly said: string }> {
+function smoke(...args: string[]): Promise<{ readonly code: unknown; readonly output: string }> {
   return new Promise((resolve) => {
     execFile(process.execPath, [SMOKE, "--data", dataDir, ...args], (error, stdout, stderr) =>
-      resolve({ code: error?.code ?? 0, said: `${stdout}${stderr}` }),
+      resolve({ code: error?.code ?? 0, output: `${stdout}${stderr}` }),
     );
   });
 }
@@ -118,7 +118,7 @@ describe("npm run smoke", () => {
     expect,
   }) => {
     const { result, sources, commands } = await watchingRedis(smoke);
-    const { code, said: report } = result;
+    const { code, output: report } = result;
     for (const { id } of PATTERNS)
       expect(report).toMatch(new RegExp(`^${id}( +\\d+ ms){3} +(\\d) of \\2$`, "m"));
     expect(report).toMatch(/^\d+ of \d+ probes of the database match Redis/m);
@@ -167,13 +167,13 @@ describe("npm run smoke", () => {
   it("names the pattern that fails, and continues with the others", async ({ expect }) => {
     const message = "Your project has exceeded the compute time quota";
     await inject({ target: "postgres", kind: "error", status: 402, message });
-    const { code, said: report } = await smoke("--pattern", "cache-aside,bloom-sstable");
+    const { code, output: report } = await smoke("--pattern", "cache-aside,bloom-sstable");
     expect(report).toMatch(/^cache-aside +write failed: .*^cache-aside:\n.*Neon.*To fix it: /ms);
     expect([code, report.split("\n").at(-2)]).toEqual([1, "1 passed, 1 failed"]);
   });
 
   it("skips what needs a database that the deployment does not have", async ({ expect }) => {
-    const { code, said: report } = await smoke("--target", await deploy({}), "--key", "key");
+    const { code, output: report } = await smoke("--target", await deploy({}), "--key", "key");
     expect(report).toMatch(/^rate-limiting .* 5 of 5$/m);
     expect(report).toMatch(/^leaderboard +skipped: no Redis is configured$/m);
     expect(report).toContain("add --redis URL");
@@ -216,13 +216,13 @@ describe("npm run smoke", () => {
   it("redacts the address in an error", async ({ expect }) => {
     const { url, key } = running.stack;
     const target = ["--target", `${url}/elsewhere`, "--key", key];
-    const { said: report } = await smoke(...target, "--pattern", "bloom-sstable");
+    const { output: report } = await smoke(...target, "--pattern", "bloom-sstable");
     expect(report).toContain("http://[redacted]:");
     expect(report).not.toContain(new URL(url).hostname);
   });
 
   it("reports a wrong key only once", async ({ expect }) => {
-    const { code, said: report } = await smoke("--target", running.stack.url, "--key", "another");
+    const { code, output: report } = await smoke("--target", running.stack.url, "--key", "another");
     expect(report.match(/To fix it: use a key/g)).toHaveLength(1);
     expect(code).toBe(1);
   });

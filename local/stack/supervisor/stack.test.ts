@@ -275,10 +275,10 @@ describe("the control endpoint", () => {
     ["GET", "/nothing", undefined, 404, "/processes"],
   ] as const)(
     "responds to %s %s %j with %i",
-    async ([method, path, body, status, said], { expect }) => {
+    async ([method, path, body, status, output], { expect }) => {
       const response = await control(method, path, body);
       expect(response.status).toBe(status);
-      expect(response.body).toMatchObject({ status, detail: expect.stringContaining(said) });
+      expect(response.body).toMatchObject({ status, detail: expect.stringContaining(output) });
     },
   );
 

@@ -33,7 +33,7 @@ function start(source: string) {
 
 describe("a program with the client", () => {
   it("prints the output given in its comments", async ({ expect }) => {
-    const said = [...CLIENT_TOUR.matchAll(/console\.log\(.*\); \/\/ (.*)$/gm)];
+    const output = [...CLIENT_TOUR.matchAll(/console\.log\(.*\); \/\/ (.*)$/gm)];
     const child = start(CLIENT_TOUR);
     const [[code], printed, errors] = await Promise.all([
       once(child, "close"),
@@ -41,8 +41,8 @@ describe("a program with the client", () => {
       text(child.stderr),
     ]);
     expect([code, errors]).toEqual([0, ""]);
-    expect(printed.trim().split("\n")).toEqual(said.map(([, line]) => line));
-    expect(said.length).toBeGreaterThan(3);
+    expect(printed.trim().split("\n")).toEqual(output.map(([, line]) => line));
+    expect(output.length).toBeGreaterThan(3);
   });
 
   it("keeps its message and its lock while it computes for longer than their leases", async ({

@@ -82,13 +82,13 @@ async function writeUntilDeadline(client: RingClient, write: RingWrite): Promise
     const written = await writeOnce(client, configuration, { ...sent, write, stale });
     if (written.kind === "expired") return written;
     // This rejection is not stored in the record, so an earlier attempt may still arrive and take effect.
-    if (written.kind === "too_many_ops" && sent.wasAmbiguous) {
+    if (written.kind === "too_many_ops" && sent.mayHaveApplied) {
       throw ringError("TOO_MANY_OPS", "not_applied");
     }
     return { kind: "done" as const, written, configuration };
   };
-  const { reply, wasAmbiguous } = await attemptWrite("redis", attempts, attempt);
-  const isAmbiguous = wasAmbiguous && isRejection(reply.written);
+  const { reply, mayHaveApplied } = await attemptWrite("redis", attempts, attempt);
+  const isAmbiguous = mayHaveApplied && isRejection(reply.written);
   return isAmbiguous
     ? { ...reply, written: { kind: "ambiguous", rejection: reply.written } }
     : reply;
@@ -156,7 +156,7 @@ async function writeOnce(
 async function writeOnLeader(
   client: RingClient,
   configuration: Configuration,
-  { write, expiresAtMs, wasAmbiguous }: Attempt,
+  { write, expiresAtMs, mayHaveApplied }: Attempt,
 ): Promise<WriteReply> {
   const { nodes, map, attempts } = client;
   const { leader, epoch } = configuration;
@@ -166,7 +166,7 @@ async function writeOnLeader(
   try {
     // Do not adjust a retry to the node's clock: a node whose clock is ahead may already have forgotten the earlier
     // attempt, and would apply the write again.
-    const reply = wasAmbiguous
+    const reply = mayHaveApplied
       ? await send(expiresAtMs)
       : await sendWithSkewRetry(attempts, expiresAtMs, send);
     if (reply.kind === "absent") map.reportFailure(write.partition, leader, "absent");

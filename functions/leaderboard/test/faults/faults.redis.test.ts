@@ -39,7 +39,7 @@ describe("a submit", () => {
     ignoreStalls();
     const board = await warmBoard();
     redis.faults.add({ target: "main", kind: "refuse" });
-    const cold = createCalls(fixture.another());
+    const cold = createCalls(fixture.newIsolate());
     const failure = await failureOf(cold.submit(board, [["ann", 5]], { deadlineMs: 400 }));
     expect(failure).toMatchObject({ outcome: "unknown" });
   });
@@ -69,7 +69,7 @@ describe("a store that dies", () => {
     expect(Date.now() - startedAtMs).toBeLessThan(2_500);
     const again = await startRedisServer({ port: own.port });
     onTestFinished(() => again.stop());
-    const fresh = createCalls(mortal.another());
+    const fresh = createCalls(mortal.newIsolate());
     const empty = await fresh.newBoard();
     expect((await fresh.submit(empty, [["ann", 7]])).kind).toBe("done");
   });

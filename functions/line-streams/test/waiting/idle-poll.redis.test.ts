@@ -102,8 +102,8 @@ describe("a consumer whose wait ended without messages", () => {
         isTold ||= !isIdle;
         context.afterReply(work);
       };
-      const look = { topic, group: GROUP, consumer: "ann", max: 1, waitMs: WAIT_MS_MAX };
-      await consume({ ...context, afterReply }, look, new AbortController().signal);
+      const pollRequest = { topic, group: GROUP, consumer: "ann", max: 1, waitMs: WAIT_MS_MAX };
+      await consume({ ...context, afterReply }, pollRequest, new AbortController().signal);
       return isTold;
     };
     expect(await isToldOfWait()).toBe(false);

@@ -55,9 +55,13 @@ describe("on a plan that allows 50 subrequests", () => {
     const { wrap, sent } = invocation();
     const context = fixture.request({ deadlineMs: 30_000 });
     const monitor = { ...context.monitor, next: async () => "look" as const };
-    const look = { topic, group: GROUP, consumer: "ann", max: 1, waitMs: 20_000 };
+    const pollRequest = { topic, group: GROUP, consumer: "ann", max: 1, waitMs: 20_000 };
     const { signal } = new AbortController();
-    const found = await consume({ ...context, redis: wrap(context.redis), monitor }, look, signal);
+    const found = await consume(
+      { ...context, redis: wrap(context.redis), monitor },
+      pollRequest,
+      signal,
+    );
     expect(found).toMatchObject({ kind: "messages", messages: [] });
     expect(sent()).toBe(SUBREQUESTS_MAX + 1);
     await calls.produce(topic, ["a"]);

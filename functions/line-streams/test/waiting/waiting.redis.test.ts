@@ -36,8 +36,8 @@ async function pollWith(change: (monitor: Monitor) => Partial<Monitor>) {
   const context = fixture.request({ deadlineMs: 30_000 });
   const monitor = { ...context.monitor, ...change(context.monitor) };
   const next = vi.spyOn(monitor, "next");
-  const look = { topic, group: GROUP, consumer: "ann", max: 1, waitMs: 20_000 };
-  const waiting = consume({ ...context, monitor }, look, new AbortController().signal);
+  const pollRequest = { topic, group: GROUP, consumer: "ann", max: 1, waitMs: 20_000 };
+  const waiting = consume({ ...context, monitor }, pollRequest, new AbortController().signal);
   await vi.waitUntil(() => next.mock.calls.length === 2, 10_000);
   await calls.produce(topic, ["a"]);
   return payloadsIn(await waiting);
@@ -79,9 +79,9 @@ describe("a waiting poll", () => {
     const topic = await newTopic();
     const pollOf = (register: Monitor["register"]) => {
       const context = fixture.request();
-      const look = { topic, group: GROUP, consumer: "ann", max: 1, waitMs: 3_000 };
+      const pollRequest = { topic, group: GROUP, consumer: "ann", max: 1, waitMs: 3_000 };
       const monitor = { ...context.monitor, register };
-      return consume({ ...context, monitor }, look, new AbortController().signal);
+      return consume({ ...context, monitor }, pollRequest, new AbortController().signal);
     };
     expect(await pollOf(async () => "too_many_waiters")).toEqual({ kind: "too_many_waiters" });
     await expect(pollOf(() => Promise.reject(unreachable))).rejects.toBe(unreachable);

@@ -31,7 +31,7 @@ type Numbers = Omit<InlinePolicy, "name" | "algorithm"> & Partial<InlinePolicy>;
 async function deployed(...limiters: readonly Numbers[]) {
   resetIsolate();
   const { rateLimit } = await import("../../middleware.ts");
-  const isolate = fixture.another();
+  const isolate = fixture.newIsolate();
   const app = new Hono();
   for (const [i, numbers] of limiters.entries()) {
     const policies = [{ name: "api", algorithm: "gcra", ...numbers } as const];

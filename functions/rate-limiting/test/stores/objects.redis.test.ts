@@ -89,7 +89,7 @@ describe("a check of several keys", () => {
     "applies the newest policy that one of its keys has recorded",
     async ({ expect }) => {
       fixture = createFixture(redis);
-      const newer = createCalls(fixture.another());
+      const newer = createCalls(fixture.newIsolate());
       const [user, team] = [await newer.newPolicy(TEN), await newer.newPolicy(TEN)];
       await checkByName(fixture.request(), ofBoth(user, team));
       await newer.change(team, { ...TEN, limit: 20 });

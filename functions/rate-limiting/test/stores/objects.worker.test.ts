@@ -107,20 +107,20 @@ describe("a limiter without Redis", () => {
     await get();
     const name = `${bindings.INSTANCE}/app/${hash32("key:a") % 32}`;
     const object = env.LIMIT_COUNTER.getByName(name);
-    const look = () =>
+    const peek = () =>
       runInDurableObject(object, async (_, { storage }) => {
         const query = "SELECT total_changes() AS written, COUNT(*) AS rows FROM counts";
         const { written, rows } = storage.sql.exec<Record<string, number>>(query).one();
         const alarmMs = await storage.getAlarm();
         return { written, rows, inHours: alarmMs && Math.round((alarmMs - Date.now()) / HOUR_MS) };
       });
-    const { written = 0 } = await look();
+    const { written = 0 } = await peek();
     await get();
-    expect(await look()).toEqual({ written: written + 1, rows: 1, inHours: 1 });
+    expect(await peek()).toEqual({ written: written + 1, rows: 1, inHours: 1 });
     await runDurableObjectAlarm(object);
-    expect(await look()).toMatchObject({ rows: 1, inHours: 70 });
+    expect(await peek()).toMatchObject({ rows: 1, inHours: 70 });
     await get();
-    expect(await look()).toMatchObject({ inHours: 1 });
+    expect(await peek()).toMatchObject({ inHours: 1 });
     await runInDurableObject(object, (_, { storage }) => {
       storage.sql.exec("UPDATE counts SET until_ms = 1");
       storage.sql.exec(
@@ -129,7 +129,7 @@ describe("a limiter without Redis", () => {
       );
     });
     await runDurableObjectAlarm(object);
-    await expect.poll(look, { timeout: 30_000 }).toMatchObject({ rows: 0, inHours: null });
+    await expect.poll(peek, { timeout: 30_000 }).toMatchObject({ rows: 0, inHours: null });
   });
 
   it("sets no alarm for a count that lasts for centuries", async ({ expect }) => {

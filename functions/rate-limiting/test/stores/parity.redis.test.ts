@@ -79,9 +79,9 @@ function createWorkload(seed: number) {
       return evaluateLevels(access.store, asked, { charges });
     };
     const settle: Call = (access) => settleUsage(access, settlement, idempotencyKey);
-    const look: Call = (access) => readUsage(access, [policy], key);
+    const peek: Call = (access) => readUsage(access, [policy], key);
     const reset: Call = (access) => resetUsage(access, [policy], key);
-    return upTo(40) === 0 ? reset : pick([check, check, check, check, settle, look]);
+    return upTo(40) === 0 ? reset : pick([check, check, check, check, settle, peek]);
   };
   const ofPolicies = (): Call => {
     const name = pick(["a", "b"]);

@@ -37,7 +37,7 @@ async function budgetOf(definition: PolicyDefinition, { isOneIsolate = false } =
   const policy = await loadPolicy(fixture.request(), name);
   if (policy === null) throw new Error("no policy");
   /** A new isolate has empty caches. */
-  const isolate = () => (isOneIsolate ? fixture : fixture.another());
+  const isolate = () => (isOneIsolate ? fixture : fixture.newIsolate());
   const request = () => isolate().request();
   return {
     time,

@@ -12,7 +12,7 @@ const MINUTE_MS = 60_000;
 
 const tap = createTap(() => createFixture(inject("redis")).inspect());
 const fixture = createFixture(inject("redis"), { wrap: tap.wrap });
-const { begin, read, set, rotate, lives, opened, listOfUser, endOfUser, endAllOfUser } =
+const { signIn, read, set, rotate, isValid, opened, listOfUser, endOfUser, endAllOfUser } =
   createCalls(fixture);
 
 const NO_SESSION = { kind: "no_session" };
@@ -26,24 +26,24 @@ describe("a sign-in of a user who has as many sessions as allowed", () => {
   it("ends only the least recently used session", async ({ expect }) => {
     let aheadMs = 0;
     const wrap = (port: RedisPort) => withStoreClock(port, () => aheadMs);
-    const world = fixture.another({ wrap });
+    const world = fixture.newIsolate({ wrap });
     const calls = createCalls(world);
     const userId = "full-user";
-    const [used, unused] = [await calls.begin({ userId }), await calls.begin({ userId })];
+    const [used, unused] = [await calls.signIn({ userId }), await calls.signIn({ userId })];
     aheadMs = 16 * MINUTE_MS;
     world.setAhead(aheadMs);
     await calls.set(used, { a: 1 });
-    for (let open = 2; open < SESSIONS_MAX; open += 1) await calls.begin({ userId });
+    for (let open = 2; open < SESSIONS_MAX; open += 1) await calls.signIn({ userId });
     expect(await calls.listOfUser(userId)).toHaveLength(SESSIONS_MAX);
     expect(await world.settled()).toBe(0);
 
-    const newest = await calls.begin({ userId });
+    const newest = await calls.signIn({ userId });
     expect(await isStored(world, unused)).toBe(true);
     for (const attempt of [calls.read, calls.rotate, calls.list, calls.end, calls.endOthers]) {
       expect(await attempt(unused)).toEqual(NO_SESSION);
     }
     expect(await calls.set(unused, { a: 1 })).toEqual(NO_SESSION);
-    expect([await calls.lives(used), await calls.lives(newest)]).toEqual([true, true]);
+    expect([await calls.isValid(used), await calls.isValid(newest)]).toEqual([true, true]);
     expect(await calls.listOfUser(userId)).toHaveLength(SESSIONS_MAX);
     await world.settled();
     expect(await isStored(world, unused)).toBe(false);
@@ -51,8 +51,8 @@ describe("a sign-in of a user who has as many sessions as allowed", () => {
 
   it("ends one session for each new one, even if many are created at once", async ({ expect }) => {
     const userId = "busy-user";
-    const all = await Promise.all(Array.from({ length: 130 }, () => begin({ userId })));
-    const alive = await Promise.all(all.map(lives));
+    const all = await Promise.all(Array.from({ length: 130 }, () => signIn({ userId })));
+    const alive = await Promise.all(all.map(isValid));
     expect(alive.filter((isAlive) => isAlive)).toHaveLength(SESSIONS_MAX);
   });
 });
@@ -60,23 +60,23 @@ describe("a sign-in of a user who has as many sessions as allowed", () => {
 describe("ending all sessions of a user", () => {
   it("applies to requests in flight, and removes the sessions from Redis", async ({ expect }) => {
     const userId = "banned-user";
-    const [a, b, other] = [await begin({ userId }), await begin({ userId }), await begin()];
+    const [a, b, other] = [await signIn({ userId }), await signIn({ userId }), await signIn()];
     tap.beforeNext(() => endAllOfUser(userId));
     expect(await rotate(a)).toEqual(NO_SESSION);
     expect(await set(b, { a: 1 })).toEqual(NO_SESSION);
     expect(await read(b)).toEqual(NO_SESSION);
     await fixture.settled();
     expect([await isStored(fixture, a), await isStored(fixture, b)]).toEqual([false, false]);
-    expect(await lives(other)).toBe(true);
+    expect(await isValid(other)).toBe(true);
   });
 
   it("does not end newer sessions if a duplicate arrives late", async ({ expect }) => {
     const userId = "back-user";
-    await begin({ userId });
+    await signIn({ userId });
     expect(await endAllOfUser(userId)).toBe(1);
-    const since = await begin({ userId });
+    const since = await signIn({ userId });
     expect(await tap.again(1)).toEqual(["ended", "1", []]);
-    expect(await lives(since)).toBe(true);
+    expect(await isValid(since)).toBe(true);
     expect(await endAllOfUser("nobody")).toBe(0);
   });
 
@@ -84,16 +84,16 @@ describe("ending all sessions of a user", () => {
     expect,
   }) => {
     const userId = "late-end-user";
-    const cookie = await begin({ userId });
+    const cookie = await signIn({ userId });
     const { publicId } = opened(cookie);
-    const late = createCalls(fixture.another(stoppedTime(Date.now() - MINUTE_MS)));
+    const late = createCalls(fixture.newIsolate(stoppedTime(Date.now() - MINUTE_MS)));
     for (const work of [() => late.endAllOfUser(userId), () => late.endOfUser(userId, publicId)]) {
       await tap.holding(work);
       expect(await tap.again()).toEqual(["expired", expect.any(Number)]);
     }
-    expect(await lives(cookie)).toBe(true);
+    expect(await isValid(cookie)).toBe(true);
     await endOfUser(userId, publicId);
-    expect(await lives(cookie)).toBe(false);
+    expect(await isValid(cookie)).toBe(false);
     expect(await listOfUser(userId)).toEqual([]);
   });
 });

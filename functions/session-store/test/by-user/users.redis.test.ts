@@ -25,14 +25,14 @@ describe("the list of users", () => {
   }) => {
     let aheadMs = 0;
     const fixture = createFixture(redis, { wrap: (port) => withStoreClock(port, () => aheadMs) });
-    const { begin, end, endAllOfUser, listOfUser } = createCalls(fixture);
-    await begin({ userId: "auth0|zoë", idleMs: 60_000 });
-    await begin({ userId: "auth0|zoë" });
-    await begin({ userId: "auth0|zoë" });
-    await begin({ userId: "visitor", isGuest: true });
-    await begin({ userId: "idle", idleMs: 60_000 });
-    await end(await begin({ userId: "signed-out" }));
-    await begin({ userId: "banned" });
+    const { signIn, end, endAllOfUser, listOfUser } = createCalls(fixture);
+    await signIn({ userId: "auth0|zoë", idleMs: 60_000 });
+    await signIn({ userId: "auth0|zoë" });
+    await signIn({ userId: "auth0|zoë" });
+    await signIn({ userId: "visitor", isGuest: true });
+    await signIn({ userId: "idle", idleMs: 60_000 });
+    await end(await signIn({ userId: "signed-out" }));
+    await signIn({ userId: "banned" });
     await endAllOfUser("banned");
     aheadMs = 120_000;
     const lastSeenAtMs = (await listOfUser("auth0|zoë")).at(-1)?.lastSeenAtMs;
@@ -63,12 +63,12 @@ describe("the list of users", () => {
 
   it("stays well below the Free plan's 50 subrequests per page", async ({ expect }) => {
     const fixture = createFixture(redis);
-    const { begin } = createCalls(fixture);
+    const { signIn } = createCalls(fixture);
     for (let batch = 0; batch < 20; batch += 1) {
       const others = Array.from({ length: 1_000 }, (_, i) => [`filler-${batch}-${i}`, i]);
       await fixture.inspect().command(["MSET", ...others.flat()]);
     }
-    await Promise.all(Array.from({ length: 90 }, () => begin()));
+    await Promise.all(Array.from({ length: 90 }, () => signIn()));
     const users = await usersOf(fixture);
     expect(new Set(users.map(({ userId }) => userId)).size).toBe(90);
     const firstPage = () =>

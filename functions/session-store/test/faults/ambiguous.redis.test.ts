@@ -4,13 +4,13 @@ import { createCalls } from "../calls.ts";
 import { createFixture } from "../fixture.ts";
 
 const fixture = createFixture(inject("redis"));
-const { begin, rotate, end, lives, opened } = createCalls(fixture);
+const { signIn, rotate, end, isValid, opened } = createCalls(fixture);
 
 describe("a write whose response is lost, and whose retry finds no session", () => {
   const lossy = (meanwhile: () => Promise<unknown>) => {
     let isFirst = true;
     return createCalls(
-      fixture.another({
+      fixture.newIsolate({
         wrap: (port) => ({
           command: (args, options) => port.command(args, options),
           async script(script, keys, args, options) {
@@ -28,10 +28,10 @@ describe("a write whose response is lost, and whose retry finds no session", () 
 
   it("does not report not_applied", async ({ expect }) => {
     const userId = "ambiguous";
-    const [mine, other] = [await begin({ userId }), await begin({ userId })];
+    const [mine, other] = [await signIn({ userId }), await signIn({ userId })];
     expect(await lossy(() => end(mine)).end(mine, opened(other).publicId)).toEqual(AMBIGUOUS);
-    expect(await lives(other)).toBe(false);
-    const old = await begin();
+    expect(await isValid(other)).toBe(false);
+    const old = await signIn();
     expect(await lossy(() => rotate(old, "login")).rotate(old)).toEqual(AMBIGUOUS);
   });
 });

@@ -34,10 +34,10 @@ describe("a sign-in whose responses are all lost", () => {
       outcome: "unknown",
     });
     redis.faults.clear();
-    const { begin, list, lives } = createCalls(fixture.another());
-    const cookie = await begin(options);
-    expect(await begin(options)).toBe(cookie);
-    expect(await lives(cookie)).toBe(true);
+    const { signIn, list, isValid } = createCalls(fixture.newIsolate());
+    const cookie = await signIn(options);
+    expect(await signIn(options)).toBe(cookie);
+    expect(await isValid(cookie)).toBe(true);
     expect(await list(cookie)).toMatchObject({ devices: [{ isCurrent: true }] });
   });
 });
@@ -49,8 +49,8 @@ describe("a store that has died", () => {
   }) => {
     const own = await startTestRedis();
     onTestFinished(() => own.stop());
-    const { begin, read, set, rotate, list, end } = createCalls(createFixture(own));
-    const cookie = await begin();
+    const { signIn, read, set, rotate, list, end } = createCalls(createFixture(own));
+    const cookie = await signIn();
     await own.server.kill();
     const startedAtMs = Date.now();
     const deadlineMs = 500;

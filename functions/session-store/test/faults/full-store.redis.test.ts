@@ -15,11 +15,11 @@ const acceptAll = () => direct.acl("SETUSER", "default", "+@all");
 describe("a write that the store rejects halfway", () => {
   for (const command of ["set", "hset"]) {
     it(`(${command}) changes nothing, and counts once when it is retried`, async ({ expect }) => {
-      const { begin, create, update, read, listOfUser } = createCalls(
+      const { signIn, create, update, read, listOfUser } = createCalls(
         createFixture(redis, stoppedTime()),
       );
       const userId = "full";
-      const cookie = await begin({ userId });
+      const cookie = await signIn({ userId });
       const caller = { idempotencyKey: "click", scope: "cart/pen/add" };
       const add = { changes: [{ kind: "add", name: "c:pen", value: 1 }], caller } as const;
 
@@ -44,10 +44,10 @@ describe("a sign-in that adopts a guest's cart, and that the store rejects halfw
     it(`(${command}) leaves the guest with the cart, and works when it is sent again`, async ({
       expect,
     }) => {
-      const { begin, create, update, read, lives } = createCalls(
+      const { signIn, create, update, read, isValid } = createCalls(
         createFixture(redis, stoppedTime()),
       );
-      const guest = await begin({ isGuest: true });
+      const guest = await signIn({ isGuest: true });
       await update(guest, { changes: [{ kind: "add", name: "c:pen", value: 2 }] });
       const userId = `adopts-${command}`;
       await refuse(command);
@@ -55,9 +55,9 @@ describe("a sign-in that adopts a guest's cart, and that the store rejects halfw
       await expect(rejected).rejects.toThrow("redis");
       await acceptAll();
       expect(await read(guest)).toMatchObject({ session: { cart: [["pen", 2]] } });
-      const next = await begin({ userId, adopts: guest });
+      const next = await signIn({ userId, adopts: guest });
       expect(await read(next)).toMatchObject({ session: { cart: [["pen", 2]] } });
-      expect(await lives(guest)).toBe(false);
+      expect(await isValid(guest)).toBe(false);
     });
   }
 });
@@ -67,19 +67,21 @@ describe("ending all other sessions when the store rejects it halfway", () => {
     it(`(${command}) leaves the caller signed in, and works when it is sent again`, async ({
       expect,
     }) => {
-      const { begin, endOthers, lives, rotate } = createCalls(createFixture(redis, stoppedTime()));
+      const { signIn, endOthers, isValid, rotate } = createCalls(
+        createFixture(redis, stoppedTime()),
+      );
       const userId = `others-${command}`;
-      const cookie = await begin({ userId });
-      const other = await begin({ userId });
+      const cookie = await signIn({ userId });
+      const other = await signIn({ userId });
       // The caller still has the cookie from before the rotation: it gets a fresh one.
       await rotate(cookie);
       await refuse(command);
       await expect(endOthers(cookie)).rejects.toThrow("redis");
       await acceptAll();
-      expect(await lives(cookie)).toBe(true);
+      expect(await isValid(cookie)).toBe(true);
       const ended = await endOthers(cookie);
       expect(ended).toMatchObject({ kind: "ended", ended: 1 });
-      expect([await lives(nextCookie(ended)), await lives(other)]).toEqual([true, false]);
+      expect([await isValid(nextCookie(ended)), await isValid(other)]).toEqual([true, false]);
     });
   }
 });
@@ -87,13 +89,13 @@ describe("ending all other sessions when the store rejects it halfway", () => {
 describe("a store that accepts nothing but reads and deletes", () => {
   it("still signs out the other sessions of a user, and then all of them", async ({ expect }) => {
     const fixture = createFixture(redis);
-    const { begin, endOthers, lives } = createCalls(fixture);
+    const { signIn, endOthers, isValid } = createCalls(fixture);
     const userId = "only-deletes";
-    const [cookie, other] = [await begin({ userId }), await begin({ userId })];
+    const [cookie, other] = [await signIn({ userId }), await signIn({ userId })];
     for (const command of ["set", "hset", "hincrby"]) await refuse(command);
     expect(await endOthers(cookie)).toMatchObject({ kind: "ended", ended: 1 });
-    expect([await lives(cookie), await lives(other)]).toEqual([true, false]);
+    expect([await isValid(cookie), await isValid(other)]).toEqual([true, false]);
     await createCalls(fixture).endAllOfUser(userId);
-    expect(await lives(cookie)).toBe(false);
+    expect(await isValid(cookie)).toBe(false);
   });
 });

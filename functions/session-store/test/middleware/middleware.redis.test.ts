@@ -11,7 +11,7 @@ import { createFixture, type Fixture } from "../fixture.ts";
 const ORIGIN = "https://shop.test";
 const tap = createTap(() => createFixture(inject("redis")).inspect());
 const fixture = createFixture(inject("redis"), { wrap: tap.wrap });
-const { begin, read, end, rotate, opened } = createCalls(fixture);
+const { signIn: newSession, read, end, rotate, opened } = createCalls(fixture);
 
 /** An app that uses only the middleware. */
 function shop(at: Fixture = fixture) {
@@ -234,7 +234,7 @@ describe("the session middleware", () => {
   });
 
   it("rejects the field names that the HTTP API rejects", async ({ expect }) => {
-    const cookie = await begin();
+    const cookie = await newSession();
     const found = await read(cookie);
     if (found.kind !== "session") throw new Error("ended");
     const current = new CurrentSession(() => fixture.request(), opened(cookie), found);
@@ -261,7 +261,7 @@ describe("the session middleware", () => {
     const world = createFixture(inject("redis"), {
       wrap: (port) => (isDead ? { ...port, script: failing } : withStoreClock(port, () => aheadMs)),
     });
-    const cookie = await createCalls(world).begin();
+    const cookie = await createCalls(world).signIn();
     aheadMs = 16 * 60_000;
     world.setAhead(aheadMs);
     const headers = { Cookie: `__Host-sid=${cookie}` };
@@ -272,7 +272,7 @@ describe("the session middleware", () => {
 
   it("responds with 503, not 401, if the store is unavailable", async ({ expect }) => {
     const { text } = await visitor();
-    const dead = fixture.another({ wrap: (port) => ({ ...port, script: failing }) });
+    const dead = fixture.newIsolate({ wrap: (port) => ({ ...port, script: failing }) });
     const reply = await shop(dead).request(`${ORIGIN}/my/page`, {
       headers: { Cookie: `__Host-sid=${text()}` },
     });

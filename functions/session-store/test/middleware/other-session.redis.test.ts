@@ -105,8 +105,8 @@ describe("a request that creates another session", () => {
   });
 
   it("opens nothing that is behind a middleware with other stores", async ({ expect }) => {
-    const staff = fixture.another({ instance: `staff-${crypto.randomUUID()}` });
-    const otherKeys = fixture.another({ secrets: [NEW_SECRET] });
+    const staff = fixture.newIsolate({ instance: `staff-${crypto.randomUUID()}` });
+    const otherKeys = fixture.newIsolate({ secrets: [NEW_SECRET] });
     const own = new Hono<{ Variables: SessionVariables }>().post("/sign-in", async (c) => {
       await signIn(c, access(), { ...options, userId: "ann" });
       return c.text("in");

@@ -16,7 +16,7 @@ import { createFixture, type Fixture } from "../fixture.ts";
 const ORIGIN = "https://shop.test";
 const tap = createTap(() => fixture.inspect());
 const fixture: Fixture = createFixture(inject("redis"), { wrap: tap.wrap });
-const { begin, read, end, rotate, update } = createCalls(fixture);
+const { signIn: newSession, read, end, rotate, update } = createCalls(fixture);
 const options = { tenant: "test", data: [], device: null, idempotencyKey: null };
 
 const headersOf = (cookie: string) => ({ Origin: ORIGIN, Cookie: `__Host-sid=${cookie}` });
@@ -34,7 +34,7 @@ async function route(cookie: string, work: (current: CurrentSession) => unknown,
 
 const items = async (cookie: string) => (await route(cookie, ({ cart }) => cart.items)).body;
 
-const dead = fixture.another({
+const dead = fixture.newIsolate({
   wrap: (port) => ({
     ...port,
     script() {
@@ -59,7 +59,7 @@ describe("an optional session", () => {
   };
 
   it("greets users, and visitors whose cookie is missing, forged or ended", async ({ expect }) => {
-    const cookie = await begin({ userId: "ann" });
+    const cookie = await newSession({ userId: "ann" });
     expect(await greeting(cookie)).toEqual(["ann", undefined]);
     await end(cookie);
     for (const one of ["", "1+forged", cookie]) {
@@ -68,7 +68,7 @@ describe("an optional session", () => {
   });
 
   it("never treats a user as signed out while the store is unavailable", async ({ expect }) => {
-    expect(await greeting(await begin(), dead)).toEqual([503, undefined]);
+    expect(await greeting(await newSession(), dead)).toEqual([503, undefined]);
     expect(await greeting("", dead)).toEqual(["visitor", undefined]);
   });
 
@@ -79,18 +79,18 @@ describe("an optional session", () => {
   });
 
   it("is not the session of a middleware with other stores", async ({ expect }) => {
-    const staff = fixture.another({ instance: `staff-${crypto.randomUUID()}` });
+    const staff = fixture.newIsolate({ instance: `staff-${crypto.randomUUID()}` });
     const app = new Hono()
       .use(session({ access: () => fixture.request() }))
       .route("/", greeter(staff));
-    const reply = await app.request(ORIGIN, { headers: headersOf(await begin()) });
+    const reply = await app.request(ORIGIN, { headers: headersOf(await newSession()) });
     expect(await reply.text()).toBe("visitor");
   });
 });
 
 describe("the cart of a route", () => {
   it("is changed with one round trip each, and read with none", async ({ expect }) => {
-    const cookie = await begin();
+    const cookie = await newSession();
     const before = tap.sent;
     const { body } = await route(cookie, async ({ cart }) => [
       await cart.add("pen"),
@@ -111,7 +111,7 @@ describe("the cart of a route", () => {
   });
 
   it("keeps what another tab adds while an order empties it", async ({ expect }) => {
-    const cookie = await begin();
+    const cookie = await newSession();
     await route(cookie, ({ cart }) => Promise.all([cart.add("pen", 2), cart.add("cup")]));
     const ordered = await route(cookie, async ({ cart }) => {
       await route(cookie, (tab) => Promise.all([tab.cart.add("pen"), tab.cart.add("ink")]));
@@ -123,7 +123,7 @@ describe("the cart of a route", () => {
   });
 
   it("adds once when the response of the store is lost", async ({ expect }) => {
-    const cookie = await begin();
+    const cookie = await newSession();
     let scripts = 0;
     const wrap = (port: RedisPort): RedisPort => ({
       ...port,
@@ -134,12 +134,16 @@ describe("the cart of a route", () => {
         throw new UpstreamError({ dependency: "redis", fault: "timeout", outcome: "unknown" });
       },
     });
-    const { body } = await route(cookie, ({ cart }) => cart.add("pen"), fixture.another({ wrap }));
+    const { body } = await route(
+      cookie,
+      ({ cart }) => cart.add("pen"),
+      fixture.newIsolate({ wrap }),
+    );
     expect([body, scripts]).toEqual([{ pen: 1 }, 3]);
   });
 
   it("adds once for an idempotency key, even if the HTTP route has used it", async ({ expect }) => {
-    const cookie = await begin();
+    const cookie = await newSession();
     const click = { idempotencyKey: "click" };
     await update(cookie, {
       changes: [{ kind: "add", name: "c:pen", value: 1 }],
@@ -156,7 +160,7 @@ describe("the cart of a route", () => {
   });
 
   it("rejects what the HTTP routes reject, and stays unchanged", async ({ expect }) => {
-    const cookie = await begin();
+    const cookie = await newSession();
     const skus = Array.from({ length: SKUS_MAX }, (_, n) => `c:${n}` as const);
     await update(cookie, { changes: skus.map((name) => ({ kind: "set", name, value: "1" })) });
     const before = await items(cookie);
@@ -186,7 +190,7 @@ describe("the cart of a route", () => {
   it("responds with 401 and no cookie if a login has replaced the session's cookie", async ({
     expect,
   }) => {
-    const old = await begin();
+    const old = await newSession();
     const present = nextCookie(await rotate(old));
     const late = await route(old, async ({ cart }) => {
       await rotate(present, "login");
@@ -202,13 +206,13 @@ describe("the cart of a route", () => {
       return cart.add("pen");
     };
     const body = { code: "store_unavailable", outcome: "unknown" };
-    expect(await route(await begin(), failing, at)).toMatchObject({ status: 503, body });
+    expect(await route(await newSession(), failing, at)).toMatchObject({ status: 503, body });
   });
 
   it("is changed after a route that took longer than a deadline, as fields are", async ({
     expect,
   }) => {
-    const [cookie, slow] = [await begin(), fixture.another()];
+    const [cookie, slow] = [await newSession(), fixture.newIsolate()];
     const paying = async (current: CurrentSession) => {
       slow.setAhead(60_000);
       current.set("paid", true);

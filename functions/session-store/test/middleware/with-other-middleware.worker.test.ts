@@ -18,7 +18,7 @@ describe("a WebSocket behind the session middleware", () => {
       server.send(c.get("session").userId);
       return new Response(null, { status: 101, webSocket: client });
     });
-    const cookie = await createCalls(fixture).begin({ userId: "ann" });
+    const cookie = await createCalls(fixture).signIn({ userId: "ann" });
     const headers = { Cookie: `__Host-sid=${cookie}`, Upgrade: "websocket" };
     const { status, webSocket } = await app.request("https://chat.test/", { headers });
     const greeting = new Promise((resolve) => {

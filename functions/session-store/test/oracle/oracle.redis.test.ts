@@ -62,10 +62,10 @@ function world(seed: number, expect: ExpectStatic) {
       oracle.rotate(cookie, rotated.cookie, true);
       known.push(rotated.cookie);
     },
-    async begin() {
+    async signIn() {
       if (oracle.live().length >= SESSIONS_MAX) return;
       const cookie = nextCookie(await calls.create({ userId: "one" }));
-      oracle.begin(cookie);
+      oracle.signIn(cookie);
       known.push(cookie);
     },
     async end(cookie) {
@@ -86,7 +86,7 @@ function world(seed: number, expect: ExpectStatic) {
     add: 15,
     rotate: 15,
     login: 3,
-    begin: 8,
+    signIn: 8,
     end: 3,
     endOthers: 2,
   }).flatMap(([move, weight]) => Array.from({ length: weight }, () => move));
@@ -96,7 +96,7 @@ function world(seed: number, expect: ExpectStatic) {
     repeats: () => lateness.repeats,
     async step() {
       const cookie = pick(known.slice(-40)) ?? "";
-      const move = cookie === "" ? "begin" : (pick(weighted) ?? "set");
+      const move = cookie === "" ? "signIn" : (pick(weighted) ?? "set");
       await moves[move]?.(cookie);
       return move;
     },

@@ -19,7 +19,7 @@ export function createOracle(bounds: { readonly predecessors: number }) {
   return {
     of,
     live: () => sessions.filter((session) => !session.isOver),
-    begin(cookie: string) {
+    signIn(cookie: string) {
       const session: OracleSession = {
         fields: new Map(),
         cart: new Map(),

@@ -103,7 +103,7 @@ class Refusal extends Error {
 /** Returns a rejection as soon as the newest record is seen. */
 const rejectEarly: Register["write"] = async (quorum, name, request) => {
   const { deadline, clock } = quorum.attempts;
-  const look = (result: PrepareResult) => {
+  const observe = (result: PrepareResult) => {
     if (result.kind !== "promised") return result;
     const version = versionOf(result.record);
     const write = { ...request, expiresAtMs: deadline.expiresAtMs };
@@ -112,7 +112,7 @@ const rejectEarly: Register["write"] = async (quorum, name, request) => {
     return result;
   };
   try {
-    return (await write(withPromises(quorum, look), name, request)).result;
+    return (await write(withPromises(quorum, observe), name, request)).result;
   } catch (error) {
     if (error instanceof Refusal) return error.written;
     throw error;
