@@ -3,12 +3,9 @@ import { expect, it } from "vitest";
 import { forEachConcurrently } from "./for-each-concurrently.ts";
 
 it("keeps to its limit, starts nothing after a failure, and throws once the running work has ended", async () => {
-  const started: PromiseWithResolvers<void>[] = [];
-  const outcome = forEachConcurrently("abcd", 2, () => {
-    const work = Promise.withResolvers<void>();
-    started.push(work);
-    return work.promise;
-  }).catch((error) => error);
+  const started: { resolve(): void; reject(reason: string): void }[] = [];
+  const work = () => new Promise<void>((resolve, reject) => started.push({ resolve, reject }));
+  const outcome = forEachConcurrently("abcd", 2, work).catch((error) => error);
   expect(started).toHaveLength(2);
 
   started[0]?.resolve();

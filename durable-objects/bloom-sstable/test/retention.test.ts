@@ -55,17 +55,14 @@ it("a busy store never claims to remember an evicted write, even after an interr
   // The object is reset when its next flush has copied the older half of the results again.
   const countRows = () => store.sql.all("SELECT 1 FROM ops").length;
   const resetAtRows = 1.5 * countRows();
-  const reset = Promise.withResolvers<void>();
   store = store.restarted({
     async sleep() {
-      if (countRows() < resetAtRows) return;
-      reset.resolve();
-      await new Promise(() => {});
+      if (countRows() >= resetAtRows) await new Promise(() => {});
     },
   });
   await store.put("other", "1");
   void store.lsm.flush();
-  await reset.promise;
+  await expect.poll(countRows).toBe(resetAtRows);
 
   store = store.restarted({ sleep: async () => {} });
   await writeGroups(22);
