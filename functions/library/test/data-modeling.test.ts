@@ -15,8 +15,9 @@ const readExamples = (page: string) =>
 let miniflare: Miniflare;
 
 beforeAll(async () => {
-  // Only the declarations are needed here. The manual's own test runs the statements between them.
+  // Only the declarations are needed here. The manual's own test runs the first Worker and the other statements.
   const forum = readExamples("guides/data-modeling.md")
+    .slice(1)
     .join("\n")
     .match(/^(?:import|const key) [^\n]*|^(?:async )?function .*?^}/gms);
   const [live] = readExamples("recipes/live-updates.md");

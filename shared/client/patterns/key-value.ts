@@ -113,7 +113,7 @@ export interface Values<Options = KeyOptions, ReadOptions = object, Stored = unk
    *   or with a value of over 80,000 characters or bytes, gets its own write.
    * - A group waits about 250 ms for a slow `change`, which then runs again on its own. Later updates skip a stalled
    *   one after 0.5 to 2.5 seconds, and wait at most `deadlineMs` for their turn.
-   * - Once the runs of a slow `change` add up to 2.5 seconds, other updates no longer wait for it. On a busy key, it
+   * - Once the runs of a slow `change` add up to 2.5 seconds, other updates no longer wait for it. On a contended key, it
    *   can then lose all its attempts, so do slow work before the `update` or under a lock.
    *
    * @example
