@@ -174,6 +174,7 @@ The package includes these pages. A running service describes its HTTP API at \`
 - Recipes: ${linkPages("docs/recipes")}
 - [Frameworks](docs/frameworks.md): ${linkPages("docs/frameworks")}
 - [Tests](docs/testing.md): your Worker under Vitest
+- [Several Workers](docs/guides/several-workers.md): they share data only if one owns the Durable Objects, and the others bind them with \`script_name\`
 - [Key-value methods](docs/guides/store.md): conditions, expiry, bytes and limits
 - [Data modeling](docs/guides/data-modeling.md): compound keys, indexes, pages and transfers in a store
 - [Moving from Workers KV](docs/guides/workers-kv.md): a store as a \`KVNamespace\`

@@ -12,7 +12,7 @@
  * | `expect: [3x] POST /path [Name:value] [BODY] => 200 [TEXT]` | a request to `app` or the default export, and the status and part of the body that it gets. Cookies are kept. `CRON` instead of a request runs `scheduled` |
  * | `not run: REASON` | it is only compiled |
  * | `from: PATH` | it is an excerpt of this file, which is compiled and run elsewhere |
- * | `app: NAME` | it belongs to this app of `local/build/test/frameworks/`, in the file that the sentence above it ends with |
+ * | `app: NAME` | it belongs to this app of a test in `local/build/test/`, in the file that the sentence above it ends with |
  */
 
 export interface Example {

@@ -1,4 +1,4 @@
-import { execFile, spawn } from "node:child_process";
+import { execFile } from "node:child_process";
 import { once } from "node:events";
 import { existsSync, lstatSync } from "node:fs";
 import { mkdir, mkdtemp, readdir, readFile, rm, symlink, writeFile } from "node:fs/promises";
@@ -18,11 +18,11 @@ import { readProject, setting } from "../../cli/project/project.ts";
 import { ROOT } from "../../command-support/install-location.ts";
 import { QUIET_WRANGLER_ENV } from "../../command-support/shell-environment.ts";
 import { appInstance } from "../../stack/supervisor/app-instance.ts";
-import { childPids, commandLines } from "../../stack/supervisor/processes/process-identity.ts";
 import { moduleWorker, startMiniflare } from "../../testing/miniflare.ts";
 import { parseAppFiles } from "../../testing/page-examples.ts";
 import { freeBases } from "../../testing/started-stack.ts";
 import { type InstalledPackage, installPackage } from "./installed-package.ts";
+import { runDev } from "./run-dev.ts";
 
 const WITHIN = { timeout: 60_000, interval: 100 };
 const run = promisify(execFile);
@@ -50,44 +50,8 @@ const command = (project: string, module: string, ...args: readonly string[]) =>
     cwd: join(installed.folder, project),
   });
 
-/** Runs `dev` until it is stopped, or the test ends. */
-async function dev(project: string, passedOn = ["--inspector-port", "0"]) {
-  const { port, redisPort } = await freeBases();
-  const args = ["--port", `${port}`, "--redis-port", `${redisPort}`, "--", ...passedOn];
-  const child = spawn(process.execPath, [join(ROOT, "local/cli/dev/main.ts"), ...args], {
-    cwd: join(installed.folder, project),
-    // Wrangler stores traces in the project by default.
-    env: { ...process.env, ...QUIET_WRANGLER_ENV, X_LOCAL_OBSERVABILITY: "true" },
-  });
-  const ended = once(child, "close");
-  const stop = (signal: NodeJS.Signals) => {
-    child.kill(signal);
-    return ended;
-  };
-  onTestFinished(async () => void (await stop("SIGINT")));
-  let output = "";
-  for (const stream of [child.stdout, child.stderr])
-    stream.setEncoding("utf8").on("data", (chunk: string) => {
-      output += chunk;
-    });
-  await expect
-    .poll(() => child.exitCode !== null || /Ctrl-C|ERROR/.test(output), WITHIN)
-    .toBe(true);
-  expect(output).toContain(`App        http://localhost:${port}\n`);
-  const call = async (method: string, path: string) => {
-    const reply = await fetch(`http://localhost:${port}${path}`, { method });
-    return { status: reply.status, body: await reply.text() };
-  };
-  const dataDir = join(installed.folder, project, ".edge-kv-patterns");
-  const processes = descendantsOf(child.pid ?? 0);
-  const running = (name: string) =>
-    commandLines().filter(({ pid, line }) => processes.includes(pid) && line.includes(name));
-  return { call, dataDir, redisPort, ended, running, stop, output: () => output };
-}
-
-function descendantsOf(pid: number): number[] {
-  return childPids(pid).flatMap((child) => [child, ...descendantsOf(child)]);
-}
+const dev = (project: string, passedOn = ["--inspector-port", "0"]) =>
+  runDev(join(installed.folder, project), ["--", ...passedOn]);
 
 describe("the project that init writes", () => {
   it("limits, locks and stores without any database, and passes its own test", async () => {

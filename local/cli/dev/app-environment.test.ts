@@ -12,6 +12,7 @@ import { readProject, stateFolder } from "../project/project.ts";
 import { type Files, projectFolder } from "../project/test/project-folder.ts";
 import { openEnvironment } from "./app-environment.ts";
 import { undeclaredNotice, variablesFile } from "./app-variables.ts";
+import { otherWorkers } from "./app-workers.ts";
 
 const OWN_KEYS = JSON.stringify([
   { id: "local", sha256: "a".repeat(64), tenant: "main", scopes: ["read"] },
@@ -20,22 +21,27 @@ const OWN_KEYS = JSON.stringify([
 function projectWith(files: Files = {}, shell: NodeJS.ProcessEnv = {}) {
   const { dir, read } = projectFolder({ "data/.gitignore": "*", "wrangler.toml": "", ...files });
   const dataDir = join(dir, "data");
+  const logged: string[] = [];
   const open = async (stores: readonly Store[] = [], args: readonly string[] = []) => {
     const words = args[0] === "node" ? args : ["wrangler", "dev", ...args];
     const invocation = readInvocation(words, { cwd: dir, env: shell });
     return openEnvironment({
       project: invocation.project,
       file: variablesFile(invocation),
+      others: otherWorkers(invocation).map((other) => ({
+        project: other.project,
+        file: variablesFile(other),
+      })),
       dataDir,
       stores,
       isSingleDatabase: false,
       redisPort: (await freeBases()).redisPort,
       typed: { usage: "dev", argv: [] },
       stopped: new AbortController().signal,
-      log: () => undefined,
+      log: (line) => logged.push(line),
     });
   };
-  return { dir, dataDir, open, read };
+  return { dir, dataDir, open, read, logged };
 }
 
 describe("the variables of dev", () => {
@@ -184,3 +190,89 @@ it.for([
     expect(stateFolder(project)).toBe(folder);
   },
 );
+
+describe("several Workers under dev", () => {
+  const USES_PACKAGE = 'import { patterns } from "edge-kv-patterns";';
+  const WORKERS = { "index.ts": USES_PACKAGE, "b/wrangler.toml": "", "b/index.ts": USES_PACKAGE };
+  const BOTH = ["-c", "wrangler.toml", "-c", "b/wrangler.toml"];
+  const LEGACY = { "data/app-instance": "dev\n" };
+
+  it("each get the variables in the file that they read, unless they do not use the package", async ({
+    expect,
+  }) => {
+    const { open, read, dir, logged } = projectWith({
+      ...WORKERS,
+      "b/.env": "A=1",
+      "c/wrangler.toml": "",
+      mine: "",
+    });
+    const { variables, close } = await open(
+      [],
+      [...BOTH, "-c", "c/wrangler.toml", "--env-file", "mine"],
+    );
+    expect(parseEnv(read("b/.env.local"))).toEqual(variables);
+    expect(existsSync(join(dir, "c/.dev.vars"))).toBe(false);
+    await close();
+    expect(existsSync(join(dir, "b/.env.local"))).toBe(false);
+    expect(logged).toEqual([]);
+  });
+
+  it.for([
+    [LEGACY, "dev", false],
+    [{ ".dev.vars": "INSTANCE=mine" }, "mine", false],
+    [{ ...LEGACY, "b/.dev.vars": "INSTANCE=b" }, "b", true],
+    [{ ...LEGACY, "b/wrangler.toml": 'vars.INSTANCE = "b"' }, undefined, true],
+    [{ ...LEGACY, "b/.edge-kv-patterns/app-instance": "" }, undefined, true],
+    [{ "b/.edge-kv-patterns/app-instance": "dev\n" }, "dev", true],
+  ] as const)(
+    "with %j give the second the instance %s",
+    async ([files, instance, isSplit], { expect }) => {
+      const { open, read, logged } = projectWith({ ...WORKERS, ...files });
+      const { close } = await open([], BOTH);
+      expect(parseEnv(read("b/.dev.vars"))["INSTANCE"]).toBe(instance);
+      expect(logged.join().includes("different values of INSTANCE")).toBe(isSplit);
+      await close();
+    },
+  );
+
+  it("keep their own settings if they share a file", async ({ expect }) => {
+    const { open, read, dir } = projectWith({
+      ...WORKERS,
+      "wrangler.toml": 'vars.SESSION_SECRETS = "mine"',
+      "b.toml": "",
+    });
+    const { close } = await open([], ["-c", "wrangler.toml", "-c", "b.toml"]);
+    expect(read(".dev.vars").match(/^(?:API_KEYS|SESSION_SECRETS)/gm)).toEqual(["API_KEYS"]);
+    await close();
+    expect(existsSync(join(dir, ".dev.vars"))).toBe(false);
+  });
+
+  it("leave no variables behind if one file cannot be used", async ({ expect }) => {
+    const { open, dir } = projectWith({ ...WORKERS, "b/.dev.vars": "not a variable" });
+    await expect(open([], BOTH)).rejects.toThrow("b/.dev.vars");
+    expect(existsSync(join(dir, ".dev.vars"))).toBe(false);
+  });
+
+  it("cause one warning for the classes that both own", async ({ expect }) => {
+    const owner =
+      'migrations = [{ tag = "1", new_sqlite_classes = ["LockServer", "SstableStore", "LimitCounter"] }]\n';
+    const binding =
+      'durable_objects.bindings = [{ name = "LIMIT_COUNTER", class_name = "LimitCounter", script_name = "a" }]';
+    const { open, logged } = projectWith({
+      "wrangler.toml": owner,
+      "b/wrangler.toml": owner + binding,
+    });
+    await (await open([], BOTH)).close();
+    expect(logged).toEqual([expect.stringContaining("their own LockServer, SstableStore, so")]);
+  });
+
+  it("include Vite's auxiliary Workers", ({ expect }) => {
+    const { dir } = projectWith({
+      ...WORKERS,
+      "vite.config.js": `import { cloudflare } from "@cloudflare/vite-plugin";
+cloudflare({ auxiliaryWorkers: [{ configPath: "b/wrangler.toml" }] });`,
+    });
+    const others = otherWorkers(readInvocation(["vite"], { cwd: dir, env: {} }));
+    expect(others.map(({ project }) => project.dir)).toEqual([join(dir, "b")]);
+  });
+});

@@ -1,10 +1,12 @@
 /** @module Provides everything that the app needs while `dev` runs: its stores, and its variables in the file that Wrangler reads. */
 import { existsSync, readFileSync } from "node:fs";
-import { basename, join } from "node:path";
+import { join, relative } from "node:path";
 import { parseEnv } from "node:util";
+import { DATA_DIR_NAME } from "../../command-support/install-location.ts";
 import { readStack, type StackFile } from "../../stack/stack-file.ts";
 import {
   appInstance,
+  existingInstance,
   hasStoredObjects,
   LEGACY_INSTANCE,
 } from "../../stack/supervisor/app-instance.ts";
@@ -12,24 +14,25 @@ import { loadSecrets } from "../../stack/supervisor/secrets.ts";
 import { addDevVars, removeDevVars } from "../../stack/supervisor/worker/dev-vars.ts";
 import { devVarsFile, workerBindings } from "../../stack/supervisor/worker/worker-bindings.ts";
 import { STORES, type Store } from "../project/app-needs.ts";
-import { asList } from "../project/config-file.ts";
 import { examplesValue, usesExampleGuard } from "../project/example-routes.ts";
-import { type Project, projectFiles, setting, variable } from "../project/project.ts";
+import { projectFiles, variable } from "../project/project.ts";
 import { EXAMPLES_VARIABLE, STORE_VARIABLES } from "../project/store-variables.ts";
 import { type StoresOptions, startStores } from "./app-stores.ts";
+import { appVariables, isExternal, undeclaredNotice, type Variables } from "./app-variables.ts";
 import {
-  appVariables,
-  isExternal,
-  undeclaredNotice,
-  type Variables,
-  type VariablesFile,
-} from "./app-variables.ts";
+  type AppWorker,
+  configName,
+  deployedInstance,
+  mergeSharedFiles,
+  type ProvidedWorker,
+  splitDataWarnings,
+} from "./app-workers.ts";
 
 const REDIS_URL = "UPSTASH_REDIS_REST_URL";
 
-export interface EnvironmentOptions extends StoresOptions {
-  readonly project: Project;
-  readonly file: VariablesFile;
+export interface EnvironmentOptions extends StoresOptions, AppWorker {
+  /** The Workers that run beside the one that receives the requests. */
+  readonly others: readonly AppWorker[];
   /** Set by `--single-database`. */
   readonly isSingleDatabase: boolean;
 }
@@ -37,7 +40,7 @@ export interface EnvironmentOptions extends StoresOptions {
 export interface AppEnvironment {
   /** The API key that has every scope. */
   readonly key: string;
-  /** The variables that were added to the user's own. */
+  /** The variables that were added to the first Worker's own. */
   readonly variables: Variables;
   /** Removes the variables and stops the stores. */
   close(): Promise<void>;
@@ -48,44 +51,110 @@ export interface AppEnvironment {
  * variables. Rejects with a user-facing message.
  */
 export async function openEnvironment(options: EnvironmentOptions): Promise<AppEnvironment> {
-  const { dataDir, project, file, log } = options;
+  const { dataDir, project, file, others } = options;
+  const log = withoutRepeats(options.log);
   const instance = await appInstance({ dataDir, projectDir: project.dir });
-  const isLegacy = (file.own["INSTANCE"] ?? instance) === LEGACY_INSTANCE;
-  const stores = localStores(options, isLegacy);
+  const plan = (worker: AppWorker, localInstance: string | null): WorkerPlan => {
+    const isLegacy = (worker.file.own["INSTANCE"] ?? localInstance) === LEGACY_INSTANCE;
+    const stores = localStores({ ...options, ...worker, log }, isLegacy);
+    return { ...worker, instance: localInstance, isLegacy, stores };
+  };
+  const plans = [plan({ project, file }, instance)];
+  for (const other of others)
+    plans.push(plan(other, await otherInstance(other, options, instance)));
   const runningStack = readStack(dataDir);
   const source =
     runningStack === null
-      ? await startOwnStores({ ...options, stores })
+      ? await startOwnStores({
+          ...options,
+          stores: [...new Set(plans.flatMap(({ stores }) => stores))],
+        })
       : reuseStackStores(runningStack, options);
+  const workers = mergeSharedFiles(plans.map((one) => provide(one, source, { ...options, log })));
+  const close = async () => {
+    for (const worker of workers) removeDevVars(worker.file.path, worker.variables).forEach(log);
+    await source.stop();
+  };
+  try {
+    for (const worker of workers) writeVariables(worker, log);
+  } catch (error) {
+    await close();
+    throw error;
+  }
+  splitDataWarnings(workers).forEach(log);
+  return { key: source.key, variables: workers[0]?.variables ?? {}, close };
+}
+
+interface WorkerPlan extends AppWorker {
+  /** Null leaves `INSTANCE` unset. */
+  readonly instance: string | null;
+  readonly isLegacy: boolean;
+  /** The local stores that this Worker gets. */
+  readonly stores: readonly Store[];
+}
+
+/** Several Workers often cause the same notice. */
+function withoutRepeats(log: StoresOptions["log"]): StoresOptions["log"] {
+  const logged = new Set<string>();
+  return (line) => {
+    if (!logged.has(line)) log(line);
+    logged.add(line);
+  };
+}
+
+/**
+ * A Worker that has run on its own keeps the instance that it had. Any other follows the first Worker's local instance,
+ * unless their configurations keep them apart in production too.
+ */
+async function otherInstance(
+  { project }: AppWorker,
+  first: EnvironmentOptions,
+  firstInstance: string | null,
+): Promise<string | null> {
+  const existing = await existingInstance({
+    dataDir: join(project.dir, DATA_DIR_NAME),
+    projectDir: project.dir,
+  });
+  if (existing !== undefined) return existing;
+  if (deployedInstance(project) !== deployedInstance(first.project)) return null;
+  return first.file.own["INSTANCE"] ?? firstInstance;
+}
+
+function provide(
+  worker: WorkerPlan,
+  source: StoreSource,
+  options: EnvironmentOptions,
+): ProvidedWorker {
+  const { project, file, instance, isLegacy, stores } = worker;
   const hasRedis = stores.includes("redis") || REDIS_URL in file.own;
   const variables = {
     ...appVariables(
       { ...(instance === null ? {} : { INSTANCE: instance }), ...source.variables },
       { project, own: file.own, stores },
     ),
-    ...(hasRedis && !isLegacy ? limiterSetting(options) : {}),
-    ...examplesSetting(options),
+    ...(hasRedis && !isLegacy ? limiterSetting(worker, options) : {}),
+    ...examplesSetting(worker),
   };
+  return { project, file, variables };
+}
+
+/** @throws Error with a user-facing message, if the file cannot be used */
+function writeVariables(
+  { project, file, variables }: ProvidedWorker,
+  log: StoresOptions["log"],
+): void {
   const { isWritten, notes } = addDevVars(file.path, variables);
-  const close = async () => {
-    for (const note of removeDevVars(file.path, variables)) log(note);
-    await source.stop();
-  };
-  if (!isWritten) {
-    await close();
-    throw new Error(notes.join("\n"));
-  }
+  if (!isWritten) throw new Error(notes.join("\n"));
   for (const note of notes) log(note);
   const undeclared = undeclaredNotice(project, variables);
   if (undeclared !== null) log(undeclared);
-  const ignored = stores
-    .flatMap((store) => STORE_VARIABLES[store])
-    .filter((name) => process.env[name] && !(name in file.own));
+  const ignored = Object.values(STORE_VARIABLES)
+    .flat()
+    .filter((name) => name in variables && process.env[name] && !(name in file.own));
   if (ignored.length > 0)
     log(
-      `Wrangler does not pass this shell's ${ignored.join(", ")} to the Worker, so it gets a local store. To use yours, copy the values into ${basename(file.path)}.`,
+      `Wrangler does not pass this shell's ${ignored.join(", ")} to the Worker, so it gets a local store. To use yours, copy the values into ${relative(".", file.path)}.`,
     );
-  return { key: source.key, variables, close };
 }
 
 /** Selects the stores that the app needs and the user has not configured, matching the layout of any existing data. */
@@ -102,12 +171,13 @@ function localStores(options: EnvironmentOptions, isLegacy: boolean): Store[] {
   const wasSingleDatabase = isLegacy && hasRedisData("main") && !hasRedisData("node-1");
   if (options.isSingleDatabase || wasSingleDatabase) needed.delete("redis-nodes");
   const { tokens, postgresPassword } = loadSecrets(dataDir, []);
+  const forWorker = options.others.length > 0 ? ` for ${configName(project)}` : "";
   return STORES.filter((store) => {
     if (!needed.has(store)) return false;
     if (!isExternal(store, file.own, [postgresPassword, ...Object.values(tokens)])) return true;
     if (store !== "redis-nodes")
       log(
-        `Not starting ${store === "redis" ? "Redis" : "Postgres"}, because your variables configure it.`,
+        `Not starting ${store === "redis" ? "Redis" : "Postgres"}${forWorker}, because your variables configure it.`,
       );
     return false;
   });
@@ -115,11 +185,15 @@ function localStores(options: EnvironmentOptions, isLegacy: boolean): Store[] {
 
 /**
  * Pins the rate limiter to Durable Objects if it has local data there. By default it switches to Redis as soon as one
- * is configured, which would hide its policies and counters.
+ * is configured, which would hide its policies and counters. Wrangler stores the objects of all Workers in the first
+ * one's folder.
  */
-function limiterSetting({ project, file, log }: EnvironmentOptions): Variables {
+function limiterSetting(
+  { project, file }: AppWorker,
+  { project: first, log }: EnvironmentOptions,
+): Variables {
   const isChosen = "RATE_LIMIT_STORE" in file.own || variable(project, "RATE_LIMIT_STORE");
-  if (isChosen || !hasStoredObjects(project.dir, "LimitCounter")) return {};
+  if (isChosen || !hasStoredObjects(first.dir, "LimitCounter")) return {};
   log(
     'The rate limiter keeps using its local data in Durable Objects. For the same in a deployment, set RATE_LIMIT_STORE to "durable-objects" in the vars of your Wrangler configuration.',
   );
@@ -127,22 +201,10 @@ function limiterSetting({ project, file, log }: EnvironmentOptions): Variables {
 }
 
 /** Turns on the example routes of `init`, even if the configuration turns them off for deployments. */
-function examplesSetting({ project, file }: EnvironmentOptions): Variables {
+function examplesSetting({ project, file }: AppWorker): Variables {
   const files = projectFiles(project);
   const isNeeded = !(EXAMPLES_VARIABLE in file.own) && usesExampleGuard(files);
   return isNeeded ? { [EXAMPLES_VARIABLE]: examplesValue(files) } : {};
-}
-
-/**
- * If the Worker has routes, `wrangler dev` gives every request their hostname, which the guard of the examples rejects.
- * These arguments turn the examples on without writing "true" to a file that could be uploaded.
- */
-export function examplesArguments(project: Project, variables: NodeJS.Dict<string>): string[] {
-  const hasRoutes =
-    (setting(project, "route") ?? asList(setting(project, "routes"))[0]) !== undefined;
-  return hasRoutes && variables[EXAMPLES_VARIABLE] === "local"
-    ? ["--var", `${EXAMPLES_VARIABLE}:true`]
-    : [];
 }
 
 interface StoreSource {
@@ -159,7 +221,7 @@ async function startOwnStores(options: StoresOptions): Promise<StoreSource> {
 
 function reuseStackStores(
   runningStack: StackFile,
-  { dataDir, file, log }: EnvironmentOptions,
+  { dataDir, file, others, log }: EnvironmentOptions,
 ): StoreSource {
   log(`Using the running stack's stores (pid ${runningStack.pid}).`);
   const parsed = Object.entries(parseEnv(readFileSync(devVarsFile(dataDir), "utf8")));
@@ -168,13 +230,15 @@ function reuseStackStores(
   // A stack started with `--dev-vars` has its own lines in the same file. `dev` replaces those lines, and restores them
   // when it stops.
   const { token } = runningStack.redis.main;
-  const hasStackLines =
-    existsSync(file.path) &&
-    readFileSync(file.path, "utf8").includes(token) &&
-    file.own["UPSTASH_REDIS_REST_TOKEN"] !== token;
+  const withStackLines = [file, ...others.map((other) => other.file)].filter(
+    ({ path, own }) =>
+      existsSync(path) &&
+      readFileSync(path, "utf8").includes(token) &&
+      own["UPSTASH_REDIS_REST_TOKEN"] !== token,
+  );
   const stop = async () => {
-    if (hasStackLines && readStack(dataDir)?.pid === runningStack.pid)
-      addDevVars(file.path, stackVariables);
+    if (readStack(dataDir)?.pid !== runningStack.pid) return;
+    for (const { path } of withStackLines) addDevVars(path, stackVariables);
   };
   return { key: runningStack.key, variables, stop };
 }

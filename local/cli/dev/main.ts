@@ -18,15 +18,17 @@ import { startConsole } from "../console/server.ts";
 import { runCommand } from "../exec/run-command.ts";
 import { mountPaths, neededStores, STORES } from "../project/app-needs.ts";
 import { isNodeDevServer } from "../project/framework.ts";
-import { getOption, readInvocation } from "../project/invocation.ts";
+import { getOption, type Invocation, readInvocation } from "../project/invocation.ts";
 import { appDataDir, packageDir } from "../project/locate.ts";
 import { type Project, projectSources, setting, stateFolder } from "../project/project.ts";
 import { type AppCommand, appCommand, commandWords, urlWatcher } from "./app-command.ts";
-import { type AppEnvironment, examplesArguments, openEnvironment } from "./app-environment.ts";
+import { type AppEnvironment, openEnvironment } from "./app-environment.ts";
 import { clearApp, type RunningApp, readApp, writeApp } from "./app-file.ts";
 import { commandEnvironment, type Variables, variablesFile } from "./app-variables.ts";
+import { type AppWorker, otherWorkers, SEVERAL_WORKERS_GUIDE } from "./app-workers.ts";
 import { findMount } from "./find-mount.ts";
 import { type SideWorker, startSideWorker } from "./objects/side-worker.ts";
+import { cookieDomainWarning, examplesArguments } from "./route-host.ts";
 import { servedSecretsWarning } from "./vite.ts";
 
 const USAGE = commandText("dev");
@@ -45,6 +47,13 @@ const { options, passedOn } = readCommandLine(
         value: "N",
         range: [1, 65_535],
         help: "port of the app. Wrangler gets it as --port, another command as PORT",
+      },
+      config: {
+        kind: "text",
+        value: "FILE",
+        short: "c",
+        isList: true,
+        help: "a Wrangler configuration. Repeat it to run several Workers on the same stores; the first gets the requests",
       },
       with: {
         kind: "text",
@@ -114,11 +123,17 @@ if (stopped.aborted) log("\nStopped. Your data is kept.");
 process.stdout.write("", () => process.exit());
 
 async function dev(): Promise<number> {
-  const words = commandWords(passedOn);
+  const configs = options.config?.split(",").flatMap((path) => ["--config", path]) ?? [];
+  if (configs.length > 0 && passedOn[0]?.startsWith("-") === false)
+    throw new Error(
+      `--config cannot be combined with a command. Pass it to ${passedOn[0]} instead.`,
+    );
+  const userArgs = [...configs, ...passedOn];
+  const words = commandWords(userArgs);
   const invocation = readInvocation(words);
   const { project } = invocation;
   // Only the default command needs a Wrangler configuration. A custom command may configure its Worker differently.
-  if (project.file === null && passedOn.length === 0)
+  if (project.file === null && userArgs.length === 0)
     throw new Error(
       `There is no Wrangler configuration in ${process.cwd()}. Run this in your Worker's folder, or create a Worker with the init command. To run the ready-made service, use ${commandText("start")}.`,
     );
@@ -126,24 +141,23 @@ async function dev(): Promise<number> {
   makeDataDir(dataDir);
   checkDataFolder(dataDir);
   const lock = await tryLockFolder(join(dataDir, "app"));
-  if (lock === null) {
-    const url = readApp(dataDir)?.url;
-    const where = url === undefined ? "" : ` at ${new URL(url).origin}`;
-    throw new Error(`dev is already running in this project${where}. Stop it with Ctrl-C first.`);
-  }
+  if (lock === null) throw alreadyRunning("this project", readApp(dataDir));
   try {
     if (command.isWrangler) await assertPortFree(command, project);
     const sources = projectSources(project);
     const requested = STORES.filter((store) => options.with?.split(",").includes(store));
-    // Remove variables left behind by a killed run. Their `.dev.vars` would hide the user's .env files and shell
-    // variables.
-    if (readStack(dataDir) === null) removeDevVars(join(project.dir, ".dev.vars"), null);
-    const file = variablesFile(invocation);
+    const { file } = prepareWorker(invocation);
+    const others = otherWorkers(invocation).map(prepareOtherWorker);
+    // Every Worker gets every store, because one's Durable Objects do the work of the others.
+    const othersStores = others.flatMap((other) =>
+      neededStores(projectSources(other.project), other.project),
+    );
     const environment = await openEnvironment({
       project,
       file,
+      others,
       dataDir,
-      stores: [...neededStores(sources, project), ...requested],
+      stores: [...neededStores(sources, project), ...othersStores, ...requested],
       isSingleDatabase: options["single-database"],
       redisPort: options["redis-port"],
       typed,
@@ -154,12 +168,19 @@ async function dev(): Promise<number> {
     try {
       throwIfStopped(stopped);
       const paths = options.mount === null ? mountPaths(sources) : [options.mount];
-      const env = commandEnvironment(invocation, file, environment.variables);
+      // All Workers share the command's environment, which would override their `.env` files.
+      const shared = Object.entries(environment.variables).filter(([name]) =>
+        others.every((other) => !(name in other.file.own)),
+      );
+      const env = commandEnvironment(invocation, file, Object.fromEntries(shared));
       if (isNodeDevServer(invocation))
         worker = await startSideWorker({ project, env, stopped, log });
       throwIfStopped(stopped);
-      const warning = servedSecretsWarning(invocation, dataDir);
-      if (warning !== null) log(warning);
+      for (const warning of [
+        servedSecretsWarning(invocation, dataDir),
+        cookieDomainWarning(invocation, file),
+      ])
+        if (warning !== null) log(warning);
       const args = [
         ...command.args,
         ...(command.isWrangler ? examplesArguments(project, env) : []),
@@ -176,6 +197,28 @@ async function dev(): Promise<number> {
   } finally {
     await lock.release();
   }
+}
+
+function alreadyRunning(where: string, app: RunningApp | null): Error {
+  const address = app === null ? "" : ` at ${new URL(app.url).origin}`;
+  return new Error(
+    `dev is already running in ${where}${address}. Stop it with Ctrl-C first. To run several Workers, give one dev all their configurations, as in -c wrangler.jsonc -c ../jobs/wrangler.jsonc: see ${SEVERAL_WORKERS_GUIDE}.`,
+  );
+}
+
+/** Chooses a Worker's variables file. The `.dev.vars` of a killed run goes first, because it would hide the user's `.env` files and shell. */
+function prepareWorker(invocation: Invocation): AppWorker {
+  const { project } = invocation;
+  if (readStack(dataDir) === null) removeDevVars(join(project.dir, ".dev.vars"), null);
+  return { project, file: variablesFile(invocation) };
+}
+
+/** Throws if the Worker has a `dev` of its own, whose variables this one would replace. */
+function prepareOtherWorker(invocation: Invocation): AppWorker {
+  const { dir } = invocation.project;
+  const app = readApp(join(dir, DATA_DIR_NAME));
+  if (app !== null) throw alreadyRunning(dir, app);
+  return prepareWorker(invocation);
 }
 
 /** Throws if the configured port is in use. Without a fixed port, Wrangler picks a free one itself. */

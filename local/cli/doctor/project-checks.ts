@@ -2,13 +2,14 @@
 import { basename, join, relative } from "node:path";
 import { stripVTControlCharacters } from "node:util";
 import { asRecord } from "../../../shared/kernel/as-record.ts";
-import { commandText, DATA_DIR_NAME } from "../../command-support/install-location.ts";
+import { commandText, DATA_DIR_NAME, pagePath } from "../../command-support/install-location.ts";
 import { readSavedSecrets } from "../../stack/supervisor/secrets.ts";
 import { findLocalSecrets } from "../deploy/local-secrets.ts";
 import { readSecretsFile } from "../deploy/secrets-file.ts";
 import { listSecrets } from "../deploy/wrangler.ts";
 import { patternImport, toCamelCase } from "../init/project-files.ts";
 import {
+  ALL_CLASSES,
   detectUsage,
   hidesHealthRoutes,
   monitoringPaths,
@@ -27,6 +28,7 @@ import { findUnmounted } from "../project/mounted-patterns.ts";
 import {
   hasObject,
   IGNORED_CONFIG_ADVICE,
+  isBoundElsewhere,
   isConfigIgnored,
   type Project,
   projectFiles,
@@ -73,7 +75,7 @@ export async function checkProject(
   const secrets = requiredSecrets(usage, project);
   const hasRedis = secrets.includes("UPSTASH_REDIS_REST_URL");
   const needs: Requirements = {
-    objects: usage.exportedObjects,
+    objects: usage.exportedObjects.filter((name) => !isBoundElsewhere(project, name)),
     movable: storeSelectablePatterns(usage.patterns).map((id) => ({
       id,
       isInRedis: hasRedis || usage.callsRedis,
@@ -92,7 +94,10 @@ export async function checkProject(
   const gaps: (readonly [subject: string, gap: ConfigIssue | null])[] = [
     ...Object.entries(CONFIG_CHECKS).map(([name, check]) => [name, check(project, needs)] as const),
     ["exported classes", checkExports(project, usage)],
-    ["tooling mount", checkMount(usage, files)],
+    // The owner's mount backs up the data of a Worker that only binds the classes.
+    ...(onlyBindsClasses(project) && !usage.hasMount
+      ? []
+      : [["tooling mount", checkMount(usage, files)] as const]),
     ["monitoring", checkMonitoring(project, sources)],
     ["syntax", checkSyntax(files)],
     ["sign-in example", checkSignInExample(files)],
@@ -153,8 +158,13 @@ function checkExports(project: Project, { patterns, exportedObjects }: Usage): C
   return {
     isError: true,
     problem: `The code uses patterns whose Durable Objects the Worker does not have: ${missing.join(", ")}.`,
-    fix: `add this to the Worker's entry, then run doctor again:\nexport { ${missing.join(", ")} } from "edge-kv-patterns/durable-objects";`,
+    fix: `add this to the Worker's entry, then run doctor again:\nexport { ${missing.join(", ")} } from "edge-kv-patterns/durable-objects";\nIf another Worker of this app has them, bind them with script_name instead: ${pagePath("docs/guides/several-workers.md")}`,
   };
+}
+
+function onlyBindsClasses(project: Project): boolean {
+  const classes = ALL_CLASSES.filter((name) => hasObject(project, name));
+  return classes.length > 0 && classes.every((name) => isBoundElsewhere(project, name));
 }
 
 function checkMount(usage: Usage, files: readonly SourceFile[]): ConfigIssue | null {

@@ -63,6 +63,8 @@ export const OBJECT_CLASSES: Readonly<Partial<Record<PatternId, string>>> = {
   "sharding-replica": "ShardDirectory",
 };
 
+export const ALL_CLASSES: readonly string[] = [...Object.values(OBJECT_CLASSES), "MetricsHub"];
+
 /** The patterns that can run in either Redis or Durable Objects, and the variable that selects the store. */
 export const STORE_SETTINGS = {
   "rate-limiting": "RATE_LIMIT_STORE",
@@ -120,7 +122,7 @@ export function detectUsage(sources: readonly string[]): Usage {
         ),
       ),
     );
-  const wrappedClasses = [...Object.values(OBJECT_CLASSES), "MetricsHub"].filter((name) =>
+  const wrappedClasses = ALL_CLASSES.filter((name) =>
     exportsWrappedClass(name, { sources, imports: objectImports }),
   );
   return {

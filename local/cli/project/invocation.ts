@@ -23,6 +23,8 @@ export interface Invocation {
   readonly host: "wrangler" | "vite" | "cf" | null;
   /** The configuration file that the command names, which may not exist. */
   readonly namedConfig?: string | undefined;
+  /** The existing configuration files of the other Workers that the command runs. */
+  readonly otherConfigs?: readonly string[];
   /** Whether the command is a Vite preview of an earlier build. */
   readonly servesEarlierBuild?: boolean;
   /** The arguments of that program. */
@@ -82,10 +84,17 @@ function detectHost(step: Step): Invocation | null {
   if (WRANGLER_PROGRAMS.includes(programs[at] ?? "")) {
     const folder = resolve(cwd, getOption(args, "--cwd") ?? ".");
     // With several configurations, the first one is the Worker that receives requests.
-    const [config] = optionValues(args, "--config", "-c");
+    const [config, ...others] = optionValues(args, "--config", "-c");
     const environment = getOption(args, "--env", "-e") ?? env["CLOUDFLARE_ENV"];
     const project = projectAt({ cwd: folder, env: { CLOUDFLARE_ENV: environment } }, config);
-    return { project, host: "wrangler", namedConfig: config && resolve(folder, config), args, env };
+    return {
+      project,
+      host: "wrangler",
+      namedConfig: config && resolve(folder, config),
+      otherConfigs: existingPaths(folder, others),
+      args,
+      env,
+    };
   }
   if (programs[at] === "cf") return { project: projectAt(step, CF_CONFIG), host: "cf", args, env };
   const manifest = readManifest(packageDir(cwd));
@@ -99,15 +108,24 @@ function detectHost(step: Step): Invocation | null {
     /\bCLOUDFLARE_ENV["'\]]*\s*[?|]*=\s*["']([^"']+)/.exec(code)?.[1] ??
     env["CLOUDFLARE_ENV"] ??
     fileVariables.CLOUDFLARE_ENV;
-  const entryWorker = code.replace(/\bauxiliaryWorkers:\s*\[[^\]]*\]/, "");
-  const config = /\bconfigPath:\s*["']([^"']+)/.exec(entryWorker)?.[1];
+  const auxiliaryWorkers = /\bauxiliaryWorkers:\s*\[[^\]]*\]/.exec(code)?.[0] ?? "";
+  const [config] = configPaths(code.replace(auxiliaryWorkers, ""));
   return {
     project: projectAt({ cwd, env: { CLOUDFLARE_ENV } }, config),
     host: "vite",
     namedConfig: config && resolve(cwd, config),
+    otherConfigs: existingPaths(cwd, configPaths(auxiliaryWorkers)),
     args,
     env,
   };
+}
+
+function configPaths(viteCode: string): string[] {
+  return [...viteCode.matchAll(/\bconfigPath:\s*["']([^"']+)/g)].map(([, path = ""]) => path);
+}
+
+function existingPaths(folder: string, names: readonly string[]): string[] {
+  return names.map((name) => resolve(folder, name)).filter((path) => existsSync(path));
 }
 
 /** Whether the project has the adapter for Astro 5 or earlier, whose dev server runs in Node. */

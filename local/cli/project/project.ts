@@ -161,6 +161,12 @@ export function isOwnClass(project: Project, className: string): boolean {
   return valueAt(binding, "class_name") === className && !valueAt(binding, "script_name");
 }
 
+/** Whether the class's binding points to another Worker. A Worker may also name itself in `script_name`. */
+export function isBoundElsewhere(project: Project, className: string): boolean {
+  const owner = asText(valueAt(findBinding(project, className), "script_name"));
+  return owner !== undefined && owner !== setting(project, "name");
+}
+
 export function hasObject(project: Project, className: string): boolean {
   return (getStorageType(project, className) ?? findBinding(project, className)) !== undefined;
 }

@@ -14,18 +14,29 @@ import { PATTERNS } from "../../../shared/patterns.ts";
 export const LEGACY_INSTANCE = "dev";
 
 interface Folders {
-  /** The data folder, which must exist. */
   readonly dataDir: string;
   readonly projectDir: string;
 }
 
-/** Returns null to leave `INSTANCE` unset. The first result is saved in the data folder, so it never changes. */
-export async function appInstance({ dataDir, projectDir }: Folders): Promise<string | null> {
-  const path = join(dataDir, "app-instance");
+const instanceFile = (dataDir: string) => join(dataDir, "app-instance");
+
+/** Returns null to leave `INSTANCE` unset. The result is saved in the data folder, which must exist, so it never changes. */
+export async function appInstance(folders: Folders): Promise<string | null> {
+  const instance = (await existingInstance(folders)) ?? null;
+  const path = instanceFile(folders.dataDir);
+  if (!existsSync(path)) writeFileSync(path, instance === null ? "" : `${instance}\n`);
+  return instance;
+}
+
+/** Like `appInstance`, but saves nothing, and returns undefined if the project has no local instance yet. */
+export async function existingInstance({
+  dataDir,
+  projectDir,
+}: Folders): Promise<string | null | undefined> {
+  const path = instanceFile(dataDir);
   if (existsSync(path)) return readFileSync(path, "utf8").trim() || null;
   const isLegacy = hasLegacyObjects(projectDir) || (await hasLegacyKeys(dataDir));
-  writeFileSync(path, isLegacy ? `${LEGACY_INSTANCE}\n` : "");
-  return isLegacy ? LEGACY_INSTANCE : null;
+  return isLegacy ? LEGACY_INSTANCE : undefined;
 }
 
 /** Whether `wrangler dev` has stored an object of this class in the project. */

@@ -24,7 +24,7 @@ import {
   setting,
 } from "../../project/project.ts";
 import { appCommand, urlWatcher } from "../app-command.ts";
-import { examplesArguments } from "../app-environment.ts";
+import { examplesArguments } from "../route-host.ts";
 import { createProxyState } from "./proxy-state.ts";
 import { hashSecret, RELAY_VARIABLE, type Relay, SECRET_HEADER } from "./wire.ts";
 
