@@ -27,15 +27,15 @@ export interface ConsumerSettings {
    * limit.
    */
   readonly perKey?: number | undefined;
-  /** Processes the messages of each partition, and so of each key, in order. Default: false. */
+  /** Processes the messages of each partition, and so of each key, in order. Ignores `perKey`. Default: false. */
   readonly ordered: boolean;
   /** The delay before a failed message is redelivered. It doubles with each delivery, is multiplied by a random 1 to 2, and stops at 1 h. Default: 1 s. */
   readonly retryMs: number;
   /** After this long, a call is aborted and counts as failed. At most a day. Default: no limit, or 15 s for a webhook. */
   readonly timeoutMs?: number | undefined;
-  /** After this many deliveries, a message becomes a dead letter. Default: 10. */
+  /** After this many deliveries, a message becomes a dead letter. At most 100. Default: 10. */
   readonly maxDeliveries: number;
-  /** The delay before a message is redelivered if its consumer has crashed. Default: 30 s. */
+  /** The delay before a message is redelivered if its consumer has crashed, from 1 s to 1 h. Default: 30 s. */
   readonly visibilityMs: number;
   /** Where a new group starts. With `earliest`, it also receives the topic's existing messages. Default: `earliest`. */
   readonly from: "earliest" | "latest";

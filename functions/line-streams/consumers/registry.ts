@@ -34,12 +34,14 @@ interface HandlerFunctions<Env> {
   /** @param signal aborted after `timeoutMs`, and when the message is lost and will be redelivered */
   handle(message: ConsumedMessage, env: Env, signal: AbortSignal): unknown;
   /**
-   * Receives what `handle` throws, and timeouts. Default: logs a warning, or an error if there will be no retry. Set it
-   * to keep user data in error messages out of the log, or to report errors elsewhere.
+   * Receives what `handle` throws, and timeouts. Default: logs a warning, or an error if there will be no retry, with
+   * the message's ID but not its payload. Set it to keep user data in error messages out of the log, or to report errors
+   * elsewhere.
    */
   onError?(error: unknown, message: ConsumedMessage): void;
   /**
-   * Called after a message has become a dead letter, even if crashes used up its deliveries.
+   * Called after a message has become a dead letter, even if crashes used up its deliveries. Calls run one at a time,
+   * alongside the handlers, and their errors are always logged.
    *
    * **It can be repeated,** so make it idempotent:
    *

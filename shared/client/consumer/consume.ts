@@ -29,7 +29,10 @@ export interface ConsumeOptions {
   readonly timeoutMs?: number | undefined;
   /** Abort it to stop: the consumer takes no more messages, and finishes those that it has. */
   readonly signal?: AbortSignal | undefined;
-  /** Receives what `work` throws, and each failed request that the consumer survives. If it throws, `consume` ends. Default: logs a warning, or an error if there will be no retry, with the message's ID but not its payload. */
+  /**
+   * Receives what `work` throws, and each failed request that the consumer survives. If it throws, `consume` ends.
+   * Default: logs a warning, or an error if there will be no retry, with the message's ID but not its payload or key.
+   */
   readonly onError?: ((error: unknown, message?: Message) => void) | undefined;
 }
 

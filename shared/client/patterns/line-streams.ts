@@ -105,7 +105,8 @@ export interface Topic<Payload = unknown> {
 export interface Group<Payload = unknown> {
   /**
    * Processes messages until `signal` is aborted. A message is acknowledged when `work` returns, and redelivered if it throws.
-   * Throw a `PermanentError` to make it a dead letter at once.
+   * Throw a `PermanentError` to make it a dead letter at once. To save a round trip, the consumer polls for the next message
+   * while it acknowledges the previous one, unless the group is ordered.
    *
    * An ordered group processes up to `parallel` partitions at a time, and a slow partition occupies one slot however long its
    * backlog is. After the abort, the consumer finishes at most `parallel` messages, or that many per busy partition of an ordered

@@ -16,7 +16,10 @@ export interface TopicDefinition extends Definition {
    * acknowledged messages stay until Redis is full.
    */
   retentionMs?: number | undefined;
-  /** Messages per partition. Beyond it, the oldest acknowledged ones are deleted, or sends fail with `backlog_full`. */
+  /**
+   * Messages per partition. Beyond it, the oldest acknowledged ones are deleted, or sends fail with `backlog_full`.
+   * Default: 10,000,000.
+   */
   maxLength?: number | undefined;
   /** From 1 to 64, fixed when the topic is created. An ordered group processes one message per partition at a time. Default: 4. */
   partitions?: number | undefined;
