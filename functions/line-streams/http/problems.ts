@@ -129,7 +129,7 @@ export const reject = defineProblems({
     outcome: "not_applied",
   },
   // @error partition_full: A partition, or the topic's delayed messages, reached the database's size limit for one key.
-  //   [Set or lower the retention](functions/line-streams/README.md#set-a-retention), use a topic with more partitions, or delay fewer
+  //   [Set or lower the retention](docs/guides/queues.md#set-a-retention), use a topic with more partitions, or delay fewer
   //   messages.
   partition_full: {
     status: 409,
