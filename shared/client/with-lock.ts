@@ -296,6 +296,7 @@ export interface LockOptions {
    * body. After that, its stream is canceled, and the lock is held for another 3 s, for work that saves on cancellation.
    *
    * A slow reader holds the lock, up to `maxHoldMs`. Work after the body's end is unprotected. A failed release is logged.
+   * The response is sent without a `Content-Length`.
    */
   readonly holdUntilBodyEnds?: boolean | undefined;
   /** How long the lock stays held if this process dies, from 100 ms to 5 minutes. Default: 10 s. */

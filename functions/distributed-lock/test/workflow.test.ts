@@ -1,4 +1,4 @@
-/** @module Runs the example under "Lock in a Workflow" in `../README.md`, in Miniflare's Workflows engine. */
+/** @module Runs the example under "Lock in a Workflow" in `docs/guides/locks.md`, in Miniflare's Workflows engine. */
 import { readFileSync } from "node:fs";
 import { transform } from "esbuild";
 import { expect, it, onTestFinished } from "vitest";
@@ -32,7 +32,7 @@ const APP = `let reads = 0, writes = 0;
   };`;
 
 it("records each order once, although steps overlap and one is retried", async () => {
-  const page = readFileSync(new URL("../README.md", import.meta.url), "utf8");
+  const page = readFileSync(new URL("../../../docs/guides/locks.md", import.meta.url), "utf8");
   const example = parseExamples(page).find(({ code }) => code.includes("step.do"))?.code ?? "";
   const [write = ""] = /if \(!ids.*/.exec(example) ?? [];
   const source = replaceOrThrow(example, write, `await afterRead(kv); ${write} afterWrite();`)

@@ -64,6 +64,7 @@ export const EXHAUSTIVE_FILES: readonly string[] = [
   // Worker processes that are killed, skewed or bundled in other ways.
   "functions/bloom-sstable/test/kills.redis.test.ts",
   "functions/cache-aside/test/request-limits.redis.test.ts",
+  "functions/distributed-lock/test/oauth-refresh.test.ts",
   "functions/distributed-lock/test/with-lock.redis.test.ts",
   "functions/distributed-lock/test/without-redis.redis.test.ts",
   "functions/library/test/old-dates/old-dates.redis.test.ts",

@@ -143,7 +143,7 @@ export interface TopOptions extends RankingOptions, PageOptions {
 }
 
 export interface AroundOptions extends RankingOptions {
-  /** How many entries to return on each side of the member. Default: 5. */
+  /** How many entries to return on each side of the member. At either end, the other side gets more. Default: 5. */
   readonly radius?: number | undefined;
 }
 

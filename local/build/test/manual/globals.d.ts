@@ -2,6 +2,8 @@
 interface Env {
   BETTER_AUTH_SECRET: string;
   DATABASE_URL: string;
+  OAUTH_CLIENT_ID: string;
+  OAUTH_CLIENT_SECRET: string;
   SETTINGS: KVNamespace;
   UPSTASH_REDIS_REST_URL: string;
   UPSTASH_REDIS_REST_TOKEN: string;
