@@ -85,11 +85,13 @@ beforeEach(() => {
 /** Expires the token, and holds the provider's response until every request has found it expired. */
 async function raceForToken(): Promise<unknown[]> {
   await send("expire");
-  const { promise, resolve } = Promise.withResolvers<void>();
-  provider.gate = promise;
+  let openGate = () => {};
+  provider.gate = new Promise((resolve) => {
+    openGate = resolve;
+  });
   const tokens = Promise.all(Array.from({ length: PARALLEL_REQUESTS }, () => send("token")));
   await expect.poll(() => send("waiters"), { timeout: 9_000 }).toBe(PARALLEL_REQUESTS - 1);
-  resolve();
+  openGate();
   return await tokens;
 }
 
