@@ -163,6 +163,12 @@ describe("the forum", () => {
     expect(await call("values", "credits")).toEqual([105]);
   });
 
+  it("credits a fractional amount, as 0.11.0's example did", async ({ expect }) => {
+    const call = await openForum(1);
+    expect(await call("addCredits", { ...PAYMENT, amount: 9.5 })).toBe("ok");
+    expect(await call("values", "credits")).toEqual([109.5]);
+  });
+
   it.for(Object.keys(PAYMENT))("rejects a payment without its %s", async (field, { expect }) => {
     const call = await openForum(1);
     for (const missing of [undefined, null, ""])
