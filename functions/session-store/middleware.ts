@@ -47,7 +47,8 @@ export interface SessionOptions<E extends SessionEnv> {
    * that an unattended tab is signed out. Writes and rotations still renew the session, and a rotated cookie is still replaced.
    *
    * The outermost `session()` or `withSession` decides for the whole request, including mounted `sessionStore()` routes.
-   * A different value behind it is ignored, with one warning.
+   * A different value behind it is ignored, with one warning. A copy, such as `new Request(request)`, counts as another
+   * request, and needs the option too.
    */
   readonly renew?: boolean | undefined;
   /**
