@@ -1,7 +1,7 @@
 /**
  * @module
  * Generates `llms.txt`: the library on one page. The types come from the library's source, the rules from
- * the manual, and the examples from `llms-app.txt` and the patterns' pages. Tests compile and run all of them.
+ * the manual, and the examples from `llms-app.txt` and the guides. Tests compile and run all of them.
  */
 import { globSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
@@ -71,8 +71,15 @@ const ENTRY_POINTS: Readonly<Record<string, readonly [roots: RegExp, ...files: s
   ],
 };
 
-/** The patterns that `llms-app.txt` shows need no other example. */
-const IN_THE_APP = ["rate-limiting", "distributed-lock", "session-store", "line-streams"];
+/** Each pattern's guide, and the sections whose first example is shown. Those in `llms-app.txt` need none. */
+const GUIDES: Readonly<Record<string, readonly [guide: string, ...sections: string[]]>> = {
+  leaderboard: ["leaderboards", "Define a board", "Submit scores", "Show a player's rank"],
+  "cache-aside": ["cache", "Avoid caching a missing record", "Store JSON in Postgres"],
+  "coordinator-ring": ["replicated-keys", "Read and write keys"],
+  "quorum-consistency": ["replicated-keys", "Keep writing when a database fails"],
+  "sharding-replica": ["replicated-keys", "Shard keys and read from replicas"],
+  "bloom-sstable": ["store", "Read and write keys", "Write several keys atomically"],
+};
 
 /** The pitfalls that a pattern's example and abridged types do not show. */
 const PITFALLS: Readonly<Record<string, string>> = {
@@ -120,13 +127,9 @@ export function llmsText(): string {
   const common = types(COMMON_ROOTS, COMMON_FILES);
   const patterns = Object.entries(TYPE_FILES).map(([id, files]) => {
     const path = `functions/${id}/README.md`;
-    const example = requireMatch(/^```ts\n.*?^```$/ms.exec(read(path)), `example in ${path}`);
-    return [
-      `## [${id}](${path})`,
-      IN_THE_APP.includes(id) ? [] : example,
-      PITFALLS[id] ?? [],
-      types(/^[A-Z]\w*Api$/, files),
-    ]
+    const [guide, ...titles] = GUIDES[id] ?? [];
+    const examples = titles.map((title) => extractExample(read(`docs/guides/${guide}.md`), title));
+    return [`## [${id}](${path})`, examples, PITFALLS[id] ?? [], types(/^[A-Z]\w*Api$/, files)]
       .flat()
       .join("\n\n");
   });
@@ -169,16 +172,16 @@ ${entryPoints.join("\n\n")}
 The package includes these pages. A running service describes its HTTP API at \`/openapi.json\`.
 
 - [Getting started](docs/getting-started.md): installation, secrets and Durable Objects
-- [Concepts](${CONCEPTS}): failures, batching, tenants, names and lists
+- [Concepts](${CONCEPTS}): batching, tenants, names and lists
+- Guides: ${linkPages("docs/guides")}
+- [Failure modes](${FAILURE_MODES}): retries, outages, and the limits on keys and values
 - [API reference](docs/api.md): an index of the functions, methods, options and errors
 - Recipes: ${linkPages("docs/recipes")}
 - [Frameworks](docs/frameworks.md): ${linkPages("docs/frameworks")}
 - [Tests](docs/testing.md): your Worker under Vitest
 - [Several Workers](docs/guides/several-workers.md): they share data only if one owns the Durable Objects, and the others bind them with \`script_name\`
-- [Key-value methods](docs/guides/store.md): conditions, expiry, bytes and limits
-- [Data modeling](docs/guides/data-modeling.md): compound keys, indexes, pages and transfers in a store
-- [Moving from Workers KV](docs/guides/workers-kv.md): a store as a \`KVNamespace\`
 - [The shop](examples/shop/README.md): a complete app
+- [All pages](docs/README.md)
 `;
 }
 
@@ -190,10 +193,20 @@ function linkPages(folder: string): string {
     .join(", ");
 }
 
+function findSection(page: string, title: string): string {
+  return requireMatch(
+    new RegExp(`^## ${title}\\n.*?(?=^## )`, "ms").exec(page),
+    `section ${title}`,
+  );
+}
+
+function extractExample(page: string, title: string): string {
+  return requireMatch(/^```ts\n.*?^```$/ms.exec(findSection(page, title)), `example of ${title}`);
+}
+
 /** Extracts a section's heading and prose, without the examples and their test directives. */
 function extractSection(page: string, title: string): string {
-  const section = new RegExp(`^## ${title}\\n.*?(?=^## )`, "ms").exec(page);
-  return requireMatch(section, `section ${title}`)
+  return findSection(page, title)
     .replace(/:\n\n```ts\n.*?\n```(?:\n<!-- [^\n]* -->)*/gs, ".")
     .trim();
 }

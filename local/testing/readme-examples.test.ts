@@ -6,12 +6,14 @@ import { freeBases, type StartedStack, startStack } from "./started-stack.ts";
 import { useTempDir } from "./temp-dir.ts";
 
 /**
- * The curl commands in examples/ need their apps, which another test starts. The one in the backup workflow calls the
- * user's monitoring service.
+ * The curl commands of the examples and guides call their own apps, which other tests start. The one in the backup
+ * workflow calls the user's monitoring service.
  */
 const PAGES = repositoryPaths()
   .filter((path) => path.endsWith(".md") || path.endsWith("/curl-examples.sh"))
-  .filter((path) => !path.startsWith("examples/") && path !== "docs/nightly-backups.md")
+  .filter(
+    (path) => !/^(?:examples\/|docs\/(?:guides\/|getting-started|nightly-backups))/.test(path),
+  )
   .filter((path) => readRepositoryFile(path).includes("curl "));
 
 const dataDir = useTempDir();
