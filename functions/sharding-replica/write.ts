@@ -95,7 +95,7 @@ export async function writeAll(
 
 /**
  * `writeAll` for a late retry: probes every key, and writes those that certainly have not been written. A key whose earlier
- * attempt may have been forgotten keeps the rejection of its probe, unless the caller lists its position in `notApplied`.
+ * attempt may have been forgotten keeps the rejection of its probe, unless the caller has ruled that attempt out.
  */
 export async function retryAll(
   context: ShardingContext,
@@ -103,8 +103,8 @@ export async function retryAll(
   request: Writes,
   {
     probe,
-    notApplied,
-  }: { readonly probe: Omit<Writes, "writes">; readonly notApplied: readonly number[] },
+    isCleared,
+  }: { readonly probe: Omit<Writes, "writes">; readonly isCleared: (position: number) => boolean },
 ): Promise<ReadonlyMap<string, KeyWriteResult>> {
   const probed = await writeAll(context, session, { ...request, ...probe });
   const writes = request.writes.filter(({ member }, position) => {
@@ -112,7 +112,7 @@ export async function retryAll(
     return (
       result?.kind === "decided" &&
       result.written.kind === "refused" &&
-      (!result.written.mayHaveForgotten || notApplied.includes(position))
+      (!result.written.mayHaveForgotten || isCleared(position))
     );
   });
   return new Map([...probed, ...(await writeAll(context, session, { ...request, writes }))]);

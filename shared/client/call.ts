@@ -32,6 +32,7 @@ import { type ApiResult, noResponse, readResponse } from "./response.ts";
 import { isRead, isSafeToRetry, retryRules } from "./retry-rules.ts";
 import { mayBeForgotten, needsRetryWindow, sendInWindow } from "./retry-window.ts";
 import { isStream, type Route } from "./routes.ts";
+import { startStopwatch } from "./stopwatch.ts";
 
 /** Pauses until the retry is due. Resolves early if the signal is aborted. */
 export type RetryPause = (
@@ -111,10 +112,10 @@ async function callWithRetries(service: Service, route: Route, input: Input): Pr
     send: (sent: ApiRequest, timeoutMs: number) => send(service, sent, { timeoutMs, signal }),
   };
   const [inherited] = inDoubt ?? [];
-  let inDoubtSinceMs = inherited?.sentAtMs;
+  let doubtAgeMs = inherited?.ageMs;
   for (let attempt = 0; ; attempt += 1) {
-    const sentAtMs = service.clock();
-    const leftMs = endsAtMs - sentAtMs;
+    const ageMs = startStopwatch(service.clock);
+    const leftMs = endsAtMs - service.clock();
     const attemptTimeoutMs =
       request.waitMs + uploadTimeMs + FIRST_ATTEMPT_TIMEOUT_MS * 2 ** attempt;
     const timeoutMs = mayRetry ? Math.min(leftMs, attemptTimeoutMs) : leftMs;
@@ -123,12 +124,10 @@ async function callWithRetries(service: Service, route: Route, input: Input): Pr
       : sender.send(request, timeoutMs));
     const { error } = result;
     if (!error) return result;
-    if (error.outcome === "unknown") inDoubtSinceMs ??= sentAtMs;
-    const nowMs = service.clock();
-    const mayHaveApplied =
-      inDoubtSinceMs !== undefined && !rulesOutWrite(error, nowMs - inDoubtSinceMs);
+    if (error.outcome === "unknown") doubtAgeMs ??= ageMs;
+    const mayHaveApplied = doubtAgeMs !== undefined && !rulesOutWrite(error, doubtAgeMs());
     const state = { request, attempt, budgetMs, endsAtMs, failsFast, mayHaveApplied, inDoubt };
-    const retry = nextRetry({ ...state, nowMs, random: service.random() }, error);
+    const retry = nextRetry({ ...state, nowMs: service.clock(), random: service.random() }, error);
     const giveUp = () => {
       result.report?.();
       return { ...result, error: finalProblem(error, request, mayHaveApplied) };

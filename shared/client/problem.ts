@@ -42,6 +42,8 @@ export interface Problem<Code extends string = string> {
   readonly neverApplied?: boolean;
   /** With `retry_too_late`, or in place of `neverApplied` on a busy key: no such attempt was applied in this many milliseconds. */
   readonly remembersMs?: number;
+  /** With `retry_too_late`: the service's time. */
+  readonly checkedAt?: number;
   /** With `stale_fence`: the highest fencing token that was used. */
   readonly highest?: number;
   /** With `not_configured`: the secret or variable that is not set, if that is the cause. */

@@ -13,8 +13,13 @@ import { isRaw, type Route } from "./routes.ts";
 /** Undefined values are omitted from the request. */
 type Values = Readonly<Record<string, unknown>>;
 
-/** The attempts of a write that may have been applied, oldest first, with their times by `Service.clock` (`retry-window.ts`). */
-export type AttemptsInDoubt = Set<{ readonly sentAtMs: number; readonly endsAtMs: number }>;
+/** The attempts of a write that may have been applied, oldest first (`retry-window.ts`). */
+export type AttemptsInDoubt = Set<{
+  /** By `Service.clock`. */
+  readonly endsAtMs: number;
+  readonly durationMs: number;
+  readonly ageMs: () => number;
+}>;
 
 /** The untyped input of a call. Each operation's own type says which parts it takes. */
 export interface Input {

@@ -7,6 +7,7 @@ import type { Route } from "./routes.ts";
 const KEY_PATH = "/coordinator-ring/keys/{key}";
 const SET = `PUT ${KEY_PATH}`;
 const BATCH = "POST /bloom-sstable/stores/{store}/batch";
+const SERVICE_TIME_MS = 1_000_000;
 
 beforeEach(() => void vi.useFakeTimers({ now: 0 }));
 afterEach(() => void vi.useRealTimers());
@@ -23,7 +24,12 @@ const fail =
   async () =>
     Response.json({ status, detail: "", retryable: status >= 500, ...members }, { status });
 const tooLate = (remembersMs?: number) =>
-  fail(409, { code: "retry_too_late", outcome: "unknown", remembersMs });
+  fail(409, {
+    code: "retry_too_late",
+    outcome: "unknown",
+    remembersMs,
+    checkedAt: remembersMs && SERVICE_TIME_MS,
+  });
 const delayed =
   (ms: number, step: Step): Step =>
   () =>
@@ -31,7 +37,7 @@ const delayed =
 
 /** A service without keys, whose writes take these steps in order, and then succeed. */
 function scripted(steps: readonly Step[]) {
-  const attempts: { expiresAtMs: number; isLate: boolean; notApplied?: string }[] = [];
+  const attempts: { expiresAtMs: number; isLate: boolean }[] = [];
   const service: Service = {
     url: "http://x",
     key: "key",
@@ -41,11 +47,11 @@ function scripted(steps: readonly Step[]) {
     async fetch(url, { method, headers }) {
       if (method === "GET") return await fail(404, { code: "not_found" })();
       const expiresAtMs = Date.now() + Number(new Headers(headers).get("Kv-Deadline-Ms"));
-      const { lateRetry, notApplied } = Object.fromEntries(new URL(url).searchParams);
+      const { lateRetry, ...query } = Object.fromEntries(new URL(url).searchParams);
       attempts.push({
         expiresAtMs,
         isLate: lateRetry === "true",
-        ...(notApplied && { notApplied }),
+        ...query,
       });
       return (await steps[attempts.length - 1]?.()) ?? Response.json({ version: "1" });
     },
@@ -132,7 +138,23 @@ it.for<[string, Step[], boolean]>([
 ])("a retry on a busy key that %s", async ([, steps, isWritten]) => {
   const { error, lateness } = await write(steps);
   expect(error?.code).toBe(isWritten ? undefined : "retry_too_late");
-  expect(lateness.slice(steps.length)).toEqual(isWritten ? [false] : []);
+  expect(lateness).toHaveLength(steps.length + Number(isWritten));
+});
+
+it("the write after a check is cleared only for the rest of its window, by the service's clock", async () => {
+  const { attempts } = await write([hang, delayed(1_000, tooLate(9_000))]);
+  expect(attempts[2]).toMatchObject({ isLate: true, clearedUntil: `${SERVICE_TIME_MS + 4_000}` });
+});
+
+it("an attempt's age includes the time that the device slept", async () => {
+  const sleep: Step = () => {
+    vi.setSystemTime(20_000);
+    return dropAfter(10)();
+  };
+  const { service } = scripted([sleep, tooLate(9_000)]);
+  const pending = call({ ...service, clock: () => performance.now() }, SET, { path: { key: "k" } });
+  await vi.runAllTimersAsync();
+  expect((await pending).error?.code).toBe("retry_too_late");
 });
 
 it("a caller's own lateRetry is never ruled out, because its first attempt has an unknown age", async () => {
@@ -153,7 +175,7 @@ describe("a retry of mset", () => {
   const MSET = "POST /sharding-replica/mset";
   const busy = (remembersMs?: number) => ({ status: 503, outcome: "unknown", remembersMs });
   const items = [busy(9_000), { status: 200 }, busy(1_000), busy(), busy(9_000)];
-  const checked: Step = async () => Response.json({ items });
+  const checked: Step = async () => Response.json({ items, checkedAt: SERVICE_TIME_MS });
   const unsupported = fail(400, { code: "bad_query" });
 
   it("writes only the items whose keys would remember the attempt", async () => {
@@ -163,7 +185,10 @@ describe("a retry of mset", () => {
 
   it("goes to 0.11.0 unchecked only while the attempt is still running", async () => {
     const late = await write([hang, checked, unsupported], {}, MSET);
-    expect([late.data, late.lateness]).toEqual([{ items }, [false, true, true]]);
+    expect([late.data, late.lateness]).toEqual([
+      { items, checkedAt: SERVICE_TIME_MS },
+      [false, true, true],
+    ]);
     const prompt = await write([dropAfter(10), checked, unsupported], {}, MSET);
     expect(prompt.lateness).toEqual([false, true, true, false]);
   });

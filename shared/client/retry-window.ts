@@ -8,8 +8,9 @@
  * 2. A retry that may arrive after such an attempt has ended carries `lateRetry`. Over HTTP, where a request can be
  *    delayed, that is every retry. The service then writes only if it can prove that no attempt was applied
  *    (`functions/http/key-value/late-retry.ts`).
- * 3. If it cannot, the write is sent without that check only if the store would have remembered every attempt. Their age
- *    is measured after the response, so it includes any delay of the check.
+ * 3. If it cannot, the write is sent again only if the store would have remembered every attempt. Their age is measured
+ *    after the response, so it includes any delay of the check. That request skips the check, but only if it arrives
+ *    within its window.
  */
 import { asRecord } from "../kernel/as-record.ts";
 import { MINUTE_KEY_PREFIX } from "../kernel/idempotency.ts";
@@ -24,6 +25,7 @@ import type { Problem } from "./problem.ts";
 import type { ApiRequest, AttemptsInDoubt } from "./request.ts";
 import type { ApiResult } from "./response.ts";
 import { retryRules } from "./retry-rules.ts";
+import { startStopwatch } from "./stopwatch.ts";
 
 /** Whether the write could be applied again once a busy key has forgotten it. */
 export function needsRetryWindow({ route, headers, idempotencyKey }: ApiRequest): boolean {
@@ -50,8 +52,8 @@ export async function sendInWindow(
   const sentAtMs = clock();
   const { leftMs, isLate } = retryWindow(inDoubt, sentAtMs);
   const allowedMs = Math.min(timeoutMs, leftMs);
-  const endsAtMs = sentAtMs + Math.min(allowedMs, SERVICE_DEADLINE_MS_MAX + TRANSIT_MS);
-  const attempt = { sentAtMs, endsAtMs };
+  const durationMs = Math.min(allowedMs, SERVICE_DEADLINE_MS_MAX + TRANSIT_MS);
+  const attempt = { endsAtMs: sentAtMs + durationMs, durationMs, ageMs: startStopwatch(clock) };
   const [oldest] = inDoubt;
   // Added in advance, because this request may be canceled, and another one may resend the write.
   inDoubt.add(attempt);
@@ -61,7 +63,8 @@ export async function sendInWindow(
     ? sendChecked(request, {
         send: (sent) => send(sent, sentAtMs + allowedMs - clock()),
         isRemembered: (remembersMs = 0) =>
-          clock() - oldest.sentAtMs < remembersMs || !retryWindow(inDoubt, clock()).isLate,
+          oldest.ageMs() < Math.max(remembersMs, isLate ? 0 : oldest.durationMs),
+        leftMs: () => durationMs - attempt.ageMs(),
       })
     : send(request, allowedMs));
   const { error } = result;
@@ -73,24 +76,39 @@ interface Check {
   readonly send: (request: ApiRequest) => Promise<ApiResult>;
   /** Whether a store that has just reported this span would remember every attempt. 0.11.0 reports none. */
   readonly isRemembered: (remembersMs?: number) => boolean;
+  /** The rest of this attempt's window. */
+  readonly leftMs: () => number;
 }
 
-async function sendChecked(request: ApiRequest, { send, isRemembered }: Check): Promise<ApiResult> {
-  const lateRetry = withParameter(request, ["lateRetry", "true"]);
+async function sendChecked(
+  request: ApiRequest,
+  { send, isRemembered, leftMs }: Check,
+): Promise<ApiResult> {
+  const lateRetry = withQuery(request, { lateRetry: "true" });
   const checked = await send(lateRetry);
   const { error, data } = checked;
-  const wasNotApplied = error?.code === "retry_too_late" && isRemembered(error.remembersMs);
-  if (wasNotApplied || mayBeUnsupported("lateRetry", error)) return await send(request);
+  if (mayBeUnsupported("lateRetry", error)) return await send(request);
 
-  const { items } = asRecord(data);
-  if (!retryRules(request.route).hasItemOutcomes || !Array.isArray(items)) return checked;
-  const positions = items.flatMap(({ outcome, remembersMs }: Partial<Problem>, position) =>
+  const { checkedAt, items } = asRecord(error ?? data);
+  const hasItems = retryRules(request.route).hasItemOutcomes && Array.isArray(items);
+  const results: readonly Partial<Problem>[] = hasItems
+    ? items
+    : error?.code === "retry_too_late"
+      ? [error]
+      : [];
+  const notApplied = results.flatMap(({ outcome, remembersMs }, position) =>
     outcome === "unknown" && isRemembered(remembersMs) ? position : [],
   );
-  if (positions.length === 0) return checked;
-  // The other items are checked again, because their keys may forget them before this request arrives.
-  const resent = await send(withParameter(lateRetry, ["notApplied", positions.join()]));
-  if (!mayBeUnsupported("msetNotApplied", resent.error)) return resent;
+  if (notApplied.length === 0) return checked;
+
+  if (typeof checkedAt === "number") {
+    const clearedUntil = `${Math.floor(checkedAt + leftMs())}`;
+    const resent = await send(
+      withQuery(lateRetry, { clearedUntil, ...(hasItems && { notApplied: notApplied.join() }) }),
+    );
+    if (!mayBeUnsupported("clearedUntil", resent.error)) return resent;
+  }
+  // A service of 0.11.0 gets a plain retry, but only while the first attempt is still running.
   return isRemembered() ? await send(request) : checked;
 }
 
@@ -123,11 +141,11 @@ export function mayBeForgotten(request: ApiRequest, { code }: Problem): boolean 
   return code === "retry_too_late" || (code === "precondition_failed" && forgetsWhenBusy);
 }
 
-function withParameter(request: ApiRequest, [name, value]: readonly [string, string]): ApiRequest {
+function withQuery(request: ApiRequest, query: Record<string, string>): ApiRequest {
   const { url, input } = request;
   return {
     ...request,
-    url: `${url}${url.includes("?") ? "&" : "?"}${name}=${value}`,
-    input: { ...input, query: { ...input.query, [name]: value } },
+    url: `${url}${url.includes("?") ? "&" : "?"}${new URLSearchParams(query)}`,
+    input: { ...input, query: { ...input.query, ...query } },
   };
 }

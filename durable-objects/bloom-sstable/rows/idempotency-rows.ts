@@ -110,7 +110,7 @@ export class OpRows {
     this.#sql.run(statement, lastPlace, `[${retainedPlaces.join()}]`);
   }
 
-  /** Yields the unexpired writes in this table, oldest first. */
+  /** Yields the unexpired writes in this table. An interrupted `copy` leaves duplicates after newer writes. */
   *known(nowMs: number): Generator<readonly KnownOp[]> {
     for (const { known } of this.#readAllRows()) {
       yield deserializeOps(known).filter(({ untilMs }) => untilMs >= nowMs);

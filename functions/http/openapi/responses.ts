@@ -37,6 +37,10 @@ export const ProblemSchema = z
       description:
         "With `retry_too_late`, or in place of `neverApplied` on a busy key: no request with this Idempotency-Key was applied in this many milliseconds. If you sent your first attempt more recently than that, counted up to the arrival of this response, it was not applied",
     }),
+    checkedAt: z
+      .int()
+      .optional()
+      .meta({ description: "With `retry_too_late`: the service's time, for `clearedUntil`" }),
     retryAfterMs: z
       .int()
       .optional()

@@ -5,7 +5,12 @@
 
 import { tenantKey } from "../../../shared/redis/keys.ts";
 import { type Call, endpoint, withErrorHandler } from "../../http/endpoint.ts";
-import { buildProbe, missingIdempotencyKey } from "../../http/key-value/late-retry.ts";
+import {
+  buildProbe,
+  checkTime,
+  isCleared,
+  missingIdempotencyKey,
+} from "../../http/key-value/late-retry.ts";
 import { describeKeyFailure, fitIntoResponse } from "../../http/key-value/mget-and-list-schema.ts";
 import { proofOfNoWrite, rejectKey } from "../../http/key-value/problems.ts";
 import { type ScanResult, skipEmptyPages } from "../../http/key-value/skip-empty-pages.ts";
@@ -135,10 +140,11 @@ export const shardingReplicaRoutes = withErrorHandler(explainDataLost, [
     const body = call.bodyText;
     const op = await buildOpAsync({ method: "PUT", idempotencyKey, body }, call.deps.newId);
     const request = { writes, op, condition: { kind: "none" } } as const;
+    const positions = notApplied?.split(",").map(Number) ?? [];
     const pendingWrites = lateRetry
       ? retryAll(context, session, request, {
           probe: buildProbe(call, request),
-          notApplied: notApplied?.split(",").map(Number) ?? [],
+          isCleared: (position) => isCleared(call) && positions.includes(position),
         })
       : writeAll(context, session, request);
     const written = await notifyWatchers(call, items, pendingWrites);
@@ -155,7 +161,9 @@ export const shardingReplicaRoutes = withErrorHandler(explainDataLost, [
       };
     };
     const failedKey = findFailedKey(call, [...written.values()]);
-    return { ...json({ items: items.map(toItem) }, 200), failedKey };
+    const results = items.map(toItem);
+    const isUnsettled = lateRetry && results.some(({ status }) => status === 503);
+    return { ...json({ items: results, ...(isUnsettled && checkTime(call)) }, 200), failedKey };
   }),
   ...shardRoutes,
 ]);

@@ -47,11 +47,15 @@ export const MsetQuery = LateRetryQuery.extend({
     .optional()
     .meta({
       description:
-        "With `lateRetry`: the items whose `remembersMs` has just ruled out an earlier write, as comma-separated positions from 0. They are written even if their keys are busy. The library sets this on its own retries",
+        "With `clearedUntil`: the items whose `remembersMs` has just ruled out an earlier write, as comma-separated positions from 0. Only these are written even if their keys are busy. The library sets this on its own retries",
     }),
 });
 
 export const MsetReply = z.object({
+  checkedAt: z.int().optional().meta({
+    description:
+      "With `lateRetry`, if an outcome is unknown: the service's time, for `clearedUntil`",
+  }),
   items: z.array(
     z.object({
       key: z.string(),

@@ -116,14 +116,15 @@ local function evaluate_write(version, ops)
   if now > expires_at_ms then
     return { 'expired', now }
   end
-  -- A probe neither evicts other writes nor joins them, because the next probe relies on the oldest.
+  -- A probe neither evicts other writes nor joins them, because the next probe relies on the oldest. Only an empty
+  -- list takes it, so that a stored rejection always has an entry.
   local is_probe = expected_version == PROBE_VERSION
   local excess = is_probe and 0 or keyed_count - (DEDUP_ENTRIES_MAX - 1)
   for i = 1, math.min(excess, #evictable) do
     live[evictable[i]] = ''
   end
   local used = is_met and active_count or rejection_count
-  if used >= OPS_MAX then
+  if used >= OPS_MAX and not is_probe then
     return { 'too_many_ops' }
   end
   if fence ~= '' then

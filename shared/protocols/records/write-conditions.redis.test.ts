@@ -247,9 +247,13 @@ describe("the write conditions in Redis", () => {
       Array.from({ length: OPS_MAX }, (_, at) => {
         return { id: `${at}`, body: "", nonce: "", untilMs: nowMs, effect, version: "v" };
       });
-    const kindOf = (effect: "refused" | "updated", kind: "exists" | "absent") => {
+    const kindOf = (effect: "refused" | "updated", kind: "exists" | "absent" | "version") => {
       const op = { id: "new", body: "", nonce: "" };
-      const request = { op, condition: { kind }, expiresAtMs: nowMs + 2_000 };
+      const request = {
+        op,
+        condition: { kind, version: PROBE_VERSION },
+        expiresAtMs: nowMs + 2_000,
+      };
       const verdict = evaluateWrite({ version: "v", ops: full(effect) }, request, nowMs);
       return verdict.kind === "answered" ? verdict.written.kind : verdict.kind;
     };
@@ -257,6 +261,7 @@ describe("the write conditions in Redis", () => {
       "accepted",
       "too_many_ops",
     ]);
+    expect(kindOf("refused", "version"), "a probe needs no room").toBe("refused");
     expect([kindOf("updated", "exists"), kindOf("updated", "absent")]).toEqual([
       "too_many_ops",
       "refused",

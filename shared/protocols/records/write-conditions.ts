@@ -104,7 +104,8 @@ export function evaluateWrite(
     };
   }
   if (nowMs > write.expiresAtMs) return { kind: "expired", storeNowMs: nowMs };
-  // A probe neither evicts other writes nor joins them, because the next probe relies on the oldest.
+  // A probe neither evicts other writes nor joins them, because the next probe relies on the oldest. Only an empty list
+  // takes it, so that a stored rejection always has an entry.
   const isProbe = write.condition.kind === "version" && write.condition.version === PROBE_VERSION;
   const evictable = evictableOps(isProbe ? [] : unexpired, nowMs);
   const live = evictable.size === 0 ? unexpired : unexpired.filter((op) => !evictable.has(op));
@@ -112,7 +113,7 @@ export function evaluateWrite(
   const inFlightOps = live.filter((op) => !isNoLongerInFlight(op, nowMs));
   const rejections = inFlightOps.filter(({ effect }) => effect === "refused").length;
   const used = isAccepted ? inFlightOps.length - rejections : rejections;
-  if (used >= OPS_MAX) return { kind: "answered", written: { kind: "too_many_ops" } };
+  if (used >= OPS_MAX && !isProbe) return { kind: "answered", written: { kind: "too_many_ops" } };
   const { fence } = write.condition;
   const fenceRejection = fence === undefined ? null : checkFence(fence, live);
   if (fenceRejection !== null) return { kind: "answered", written: fenceRejection };

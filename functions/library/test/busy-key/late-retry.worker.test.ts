@@ -81,8 +81,23 @@ it("a late retry of mset writes its quiet keys once, and leaves a busy one alone
     request("POST /sharding-replica/mset", { ...LATE, body, idempotencyKey: "k" });
   const { data } = await retry();
   expect(data).toMatchObject({ items: [{ status: 201 }, { status: 503, outcome: "unknown" }] });
-  expect((await retry()).data).toEqual(data);
+  expect((await retry()).data).toHaveProperty("items.0", (data as { items: unknown[] }).items[0]);
   expect(await kv.shards.get(busy)).toBe("newer");
+});
+
+it("a cleared retry writes to a busy key only if it arrives in time", async () => {
+  const keys = [newName(), newName(), newName()];
+  for (const key of keys) await addRejections(key, DEDUP_ENTRIES_MAX);
+  const [key, ...others] = keys;
+  const body = { items: others.map((key) => ({ key, valueBase64: btoa("1") })) };
+  const retry = async (clearedUntil: number) => {
+    const query = { ...LATE.query, clearedUntil };
+    await request("PUT /sharding-replica/keys/{key}", { path: { key }, query, body: "1" });
+    await request("POST /sharding-replica/mset", { query: { ...query, notApplied: "1" }, body });
+    return await kv.shards.getMany(keys);
+  };
+  expect(await retry(Date.now() - 1)).toEqual([null, null, null]);
+  expect(await retry(Date.now() + 60_000)).toEqual([1, null, 1]);
 });
 
 describe("a late retry of an increment or a batch", () => {

@@ -1,0 +1,8 @@
+// biome-ignore lint/style/noRestrictedGlobals: a monotonic clock stops while the device sleeps
+const wallClock = () => Date.now();
+
+/** Returns a function that tells the elapsed milliseconds, by whichever of two clocks has advanced further. */
+export function startStopwatch(clock: () => number): () => number {
+  const [startedAtMs, wallClockMs] = [clock(), wallClock()];
+  return () => Math.max(clock() - startedAtMs, wallClock() - wallClockMs);
+}
