@@ -121,3 +121,10 @@ it("retains the refresh token if the provider sends no new one", async () => {
   expect(await send("token")).toBe("short-lived");
   expect(await send("token")).toBe("access-1");
 });
+
+it("sends a revoked refresh token only once", { tags: ["race"] }, async () => {
+  provider.scripted.push(Response.json({ error: "invalid_grant" }, { status: 400 }));
+
+  expect(new Set(await raceForToken())).toEqual(new Set(["The account is not connected"]));
+  expect(provider.received).toHaveLength(1);
+});

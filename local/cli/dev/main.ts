@@ -359,7 +359,7 @@ function appSummary(summary: Summary): string {
   const problem =
     mountProblem === null
       ? ""
-      : `\nThe console, export and import cannot reach your data. ${mountProblem}\n`;
+      : `\nYour app is running. Only the console, export and import need one more step to reach its data: ${mountProblem}\n`;
   const hint = worker
     ? "\nThe dev server may warn that it has no Durable Object classes. The library uses the Worker's.\n"
     : "";
