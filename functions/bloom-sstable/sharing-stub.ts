@@ -123,7 +123,8 @@ async function settle(
   try {
     if (result?.kind === "returned") resolve(result.value);
     else if (result?.kind === "deferred") resolve(await result.wait());
-    else resolve(await stub[call.method](...call.args));
+    // Not awaited, which would retain the arguments for as long as the object hangs.
+    else resolve(stub[call.method](...call.args));
   } catch (error) {
     // A deferred call has started. Without `remote`, an overloaded object would seem to have rejected it unprocessed.
     if (result?.kind === "deferred" && error instanceof Error) Reflect.set(error, "remote", true);

@@ -164,8 +164,12 @@ export interface Call<Params = unknown, Query = unknown, Body = unknown>
   readonly body: Body;
   /** The JSON body as it was sent, or an empty string. */
   readonly bodyText: string;
-  /** The body if the endpoint has `takesBytes`, otherwise empty. */
+  /** The body if the endpoint has `takesBytes`, otherwise empty. Also empty after `dropBodyBytes`. */
   readonly bodyBytes: Uint8Array<ArrayBuffer>;
+  /** The original length of `bodyBytes`. */
+  readonly bodySizeBytes: number;
+  /** Frees the memory of `bodyBytes`, once the handler has converted them. */
+  dropBodyBytes(): void;
   /** Sets a response header, which is also sent with an error response. */
   setHeader(name: string, value: string): void;
   /** Adds a `Set-Cookie` header, which is also sent with an error response. */
@@ -276,6 +280,8 @@ export interface EndpointSpec {
   readonly returnsStoredType?: true;
   /** Maximum size of the body. Default: 4 MiB. */
   readonly bodyBytesMax?: number;
+  /** How many times its size the body takes in memory while the handler runs. Default: 4. */
+  readonly bodyCopies?: number | undefined;
   /** Maximum nesting depth of a JSON body. Default: 128. */
   readonly bodyDepthMax?: number;
   /** Whether a call can succeed after its deadline, because it adds a wait, fails open or needs no store. */

@@ -33,7 +33,7 @@ import type { Principal } from "./request/auth.ts";
 import { JSON_BODY_BYTES_MAX, UPLOAD_MS_MIN } from "./request/body.ts";
 import { BrokenEncoding } from "./request/content-encoding.ts";
 import { KV_FENCE } from "./request/headers.ts";
-import { RequestMemory } from "./request/memory-limit.ts";
+import { bodyCopies, RequestMemory } from "./request/memory-limit.ts";
 import { isBadName } from "./request/names.ts";
 import { Overloaded } from "./request/overloaded.ts";
 import { parseBody } from "./request/parse-body.ts";
@@ -86,14 +86,9 @@ export async function perform(
     if (call.principal !== ANONYMOUS) call.deps.tenant = call.principal.tenant;
     if (rejection !== null) return toResult(call, rejection);
     if (spec.takesBytes || spec.body !== undefined) {
-      memory = new RequestMemory(incoming.deps, call.principal.tenant);
-      const startedAtMs = incoming.deps.clock();
-      const body = await readBody(incoming, spec, memory);
-      call.isUploadSlow = incoming.deps.clock() - startedAtMs >= UPLOAD_MS_MIN;
-      // An upload that is late or was evicted is its caller's trouble, and must not trigger the alert.
-      if (body instanceof ErrorReply) return { ...toResult(call, body), alertOutcome: null };
-      const bodyRejection = checkBody(call, body, memory);
-      if (bodyRejection !== null) return toResult(call, bodyRejection);
+      memory = new RequestMemory(incoming.deps, call.principal.tenant, bodyCopies(spec, incoming));
+      const failure = await acceptBody(call, incoming, memory);
+      if (failure !== null) return failure;
     }
     call.readStoreTime = startStoreTime(incoming.deps.attempts);
     return toResult(call, await endpoint.handle(call));
@@ -109,6 +104,21 @@ export async function perform(
   } finally {
     memory?.release();
   }
+}
+
+/** Returns null if the body is valid. This is not part of `perform`, whose variables live as long as the handler runs. */
+async function acceptBody(
+  call: CheckedCall,
+  incoming: IncomingCall,
+  memory: RequestMemory,
+): Promise<CallResult | null> {
+  const startedAtMs = incoming.deps.clock();
+  const body = await readBody(incoming, call.spec, memory);
+  call.isUploadSlow = incoming.deps.clock() - startedAtMs >= UPLOAD_MS_MIN;
+  // An upload that is late or was evicted is its caller's trouble, and must not trigger the alert.
+  if (body instanceof ErrorReply) return { ...toResult(call, body), alertOutcome: null };
+  const bodyRejection = checkBody(call, body, memory);
+  return bodyRejection && toResult(call, bodyRejection);
 }
 
 /** Reads the body. An interrupted upload is reported as a client error, not as an internal one. */
@@ -193,6 +203,7 @@ class CheckedCall implements Call {
   body: unknown;
   bodyText = "";
   bodyBytes = NO_BYTES;
+  bodySizeBytes = 0;
   readonly replyHeaders: Record<string, string> = {};
   readonly cookies: string[] = [];
   isUploadSlow = false;
@@ -220,6 +231,10 @@ class CheckedCall implements Call {
 
   signal(): AbortSignal {
     return this.#incoming.signal();
+  }
+
+  dropBodyBytes(): void {
+    this.bodyBytes = NO_BYTES;
   }
 
   setHeader(name: string, value: string): void {
@@ -305,6 +320,7 @@ function checkBody(
 ): ErrorReply | null {
   if (typeof body !== "string") {
     call.bodyBytes = body;
+    call.bodySizeBytes = body.length;
     return null;
   }
   const { spec } = call;

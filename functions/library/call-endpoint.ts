@@ -184,8 +184,11 @@ class DirectCall implements IncomingCall {
     }
     const text = String(body ?? "");
     if (!isUtf8Within(text, bytesMax)) return tooLarge({ what: "body", bytesMax });
-    if (!hasRoomFor(text.length)) throw new Overloaded();
-    return this.#context.takesBytes ? (ENCODER.encode(text) as Uint8Array<ArrayBuffer>) : text;
+    const encoded = this.#context.takesBytes
+      ? (ENCODER.encode(text) as Uint8Array<ArrayBuffer>)
+      : text;
+    if (!hasRoomFor(encoded.length)) throw new Overloaded();
+    return encoded;
   }
 }
 

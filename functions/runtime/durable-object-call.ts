@@ -8,6 +8,7 @@
 import { exportedNamespace } from "../../shared/config/exported-objects.ts";
 import { readLocationHint } from "../../shared/config/location-hint.ts";
 import { asRecord } from "../../shared/kernel/as-record.ts";
+import { assert } from "../../shared/kernel/assert.ts";
 import { shareInTick } from "../../shared/kernel/batching/share-in-tick.ts";
 import { type BoundedCache, boundedCache } from "../../shared/kernel/bounded-cache.ts";
 import type { Deadline } from "../../shared/kernel/deadline.ts";
@@ -195,6 +196,15 @@ export function callObject<Reply>(
   probe: () => Promise<unknown> = call,
 ): Promise<Reply> {
   const { timeoutMs = Number.POSITIVE_INFINITY, timeoutMaxMs = Number.POSITIVE_INFINITY } = options;
+  // A call cannot be aborted, so after a timeout its pending response would retain these closures, and the whole body.
+  let senders: { readonly call: typeof call; readonly probe: typeof probe } | null = {
+    call,
+    probe,
+  };
+  const current = () => {
+    assert(senders !== null, "nothing is sent after a call has failed");
+    return senders;
+  };
   return traffic.run("durable-object", () =>
     link
       .request({
@@ -203,11 +213,12 @@ export function callObject<Reply>(
         failsOpen: options.failsOpen,
         after,
         deadlines: [deadline],
-        send: call,
-        probe,
+        send: () => current().call(),
+        probe: () => current().probe(),
         toFailure: (error) => toFailure(error, options.outcome),
       })
       .catch((error: unknown) => {
+        senders = null;
         throw link.outage.explain(error, deadline);
       }),
   );

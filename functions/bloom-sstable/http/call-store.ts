@@ -48,15 +48,16 @@ type WriteResult = StoreWritten | { readonly kind: "outdated" };
 type SendWrite = (stub: SstableStoreStub, expiresAtMs: number) => Promise<OrDamaged<WriteResult>>;
 
 /** Wraps a call to a method that earlier versions of the Durable Object lack, so that it fails with `outdated_object`. */
-export async function orOutdated<Result>(
+export function orOutdated<Result>(
   send: () => Promise<OrDamaged<Result>>,
 ): Promise<OrDamaged<Result | { readonly kind: "outdated" }>> {
-  try {
-    return await send();
-  } catch (error) {
-    if (!isMissingMethod(error)) throw error;
-    return { kind: "answered", answer: { kind: "outdated" } };
-  }
+  // Not awaited, which would retain `send` and its body for as long as the object hangs.
+  return new Promise<OrDamaged<Result>>((resolve) => resolve(send())).catch(toOutdated);
+}
+
+function toOutdated(error: unknown): OrDamaged<{ readonly kind: "outdated" }> {
+  if (!isMissingMethod(error)) throw error;
+  return { kind: "answered", answer: { kind: "outdated" } };
 }
 
 /** `ambiguous` is a rejection that followed an attempt whose response was lost. */

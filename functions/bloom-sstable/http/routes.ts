@@ -25,6 +25,7 @@ const keyRoutes = keyValueRoutes(KEYS, {
     const { type, ...stored } = entry;
     return { ...stored, contentType: type };
   },
+  writesBytes: true,
   write(call, { content, ttlMs, op, ...params }) {
     // An Idempotency-Key is scoped to one key, but the store's operation IDs are shared by all its keys.
     const id = op.body === "" ? op.id : shortHash(`${op.id} ${params.key}`);

@@ -62,6 +62,8 @@ export interface KeyValuePattern<ReadQuery, Params> {
     query: ReadQuery,
     bytesMax?: number,
   ) => Promise<ReadResult>;
+  /** Whether `write` takes the value from `call.bodyBytes`. Its `valueBase64` is then empty. */
+  readonly writesBytes?: boolean;
   readonly write: (call: Call<Params>, write: RecordWrite) => Promise<WriteOutcome | ErrorReply>;
 }
 
@@ -74,21 +76,25 @@ export function keyValueRoutes<ReadQuery, Param extends string>(
     endpoint("PUT /keys/{key}", specs.put, (call) => {
       const contentType = parseContentType(call);
       if (contentType instanceof ErrorReply) return contentType;
-      const content = { valueBase64: toBase64(call.bodyBytes), contentType };
+      const valueBase64 = toBase64(call.bodyBytes);
       const { ttlMs } = call.query;
+      const op = operationOf(call, "PUT", serializeValue({ contentType, valueBase64 }, ttlMs));
+      // Only one form of the value stays in memory while the store is called.
+      if (!pattern.writesBytes) call.dropBodyBytes();
+      const content = { valueBase64: pattern.writesBytes ? "" : valueBase64, contentType };
       const expiry = ttlMs === undefined ? {} : { ttlMs };
-      const { key } = call.params;
-      return write(call, pattern.write, { method: "PUT", key, content, ...expiry });
+      return write(call, pattern.write, { key: call.params.key, content, ...expiry }, op);
     }),
     endpoint("GET /keys/{key}", specs.get, async (call) =>
       readReply(call, await readKey(call, pattern, call.query)),
     ),
     endpoint("DELETE /keys/{key}", specs.delete, (call) =>
-      write(call, pattern.write, {
-        method: "DELETE",
-        key: call.params.key,
-        content: null,
-      }),
+      write(
+        call,
+        pattern.write,
+        { key: call.params.key, content: null },
+        operationOf(call, "DELETE", ""),
+      ),
     ),
   ];
 }
@@ -126,27 +132,37 @@ export function readReply(call: Call, result: ReadResult) {
   return contentReply(bytes, result.contentType, headers);
 }
 
-async function write<Params>(
-  call: RetriedCall<Params>,
-  send: KeyValuePattern<never, Params>["write"],
-  request: Pick<RecordWrite, "key" | "content" | "ttlMs"> & { method: "PUT" | "DELETE" },
-) {
-  const { method, ...record } = request;
+interface Operation extends Pick<RecordWrite, "condition"> {
+  /** Awaited only once, because another `await` would let a later increment of the key overtake this write. */
+  readonly op: Promise<RecordWrite["op"]>;
+}
+
+/** Returns a write's identity and condition. This is not part of `write`, which would retain `body` until it ends. */
+function operationOf(call: Call, method: "PUT" | "DELETE", body: string): Operation | ErrorReply {
   const condition = parsePrecondition(call);
   if (condition === null) {
     const message = "must be * on a write, and cannot be combined with If-Match";
     return badHeader({ at: "header.If-None-Match", message });
   }
   const idempotencyKey = call.header("Idempotency-Key");
-  const body = serializeWrite(request);
   const conditionText = condition.kind === "none" ? "" : Object.values(condition).join(" ");
-  const op = await buildOpAsync(
+  const op = buildOpAsync(
     { method, idempotencyKey, body, condition: conditionText },
     call.deps.newId,
   );
   const fence = parseFence(call);
-  const fenced = fence === null ? condition : { ...condition, fence };
-  const outcome = await writeUnlessForgotten(call, { op, condition: fenced }, (sent) =>
+  return { op, condition: fence === null ? condition : { ...condition, fence } };
+}
+
+async function write<Params>(
+  call: RetriedCall<Params>,
+  send: KeyValuePattern<never, Params>["write"],
+  record: Pick<RecordWrite, "key" | "content" | "ttlMs">,
+  operation: Operation | ErrorReply,
+) {
+  if (operation instanceof ErrorReply) return operation;
+  const op = await operation.op;
+  const outcome = await writeUnlessForgotten(call, { ...operation, op }, (sent) =>
     send(call, { ...record, ...sent }),
   );
   return outcome instanceof ErrorReply ? outcome : writeReply(call, outcome);
@@ -156,8 +172,10 @@ async function write<Params>(
  * Serializes the parts of a write that a retry with the same Idempotency-Key must match. Spaces are safe separators,
  * because base64 contains none.
  */
-function serializeWrite({ content, ttlMs }: Pick<RecordWrite, "content" | "ttlMs">): string {
-  if (content === null) return "";
+function serializeValue(
+  content: NonNullable<RecordWrite["content"]>,
+  ttlMs: number | undefined,
+): string {
   const text = `${content.contentType} ${content.valueBase64}`;
   return ttlMs === undefined ? text : `${text} ${ttlMs}`;
 }

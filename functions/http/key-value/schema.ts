@@ -93,6 +93,8 @@ export interface KeyValueSpecs<ReadQuery extends z.ZodType, Param extends string
   /** Problem codes by status, in addition to those of every key-value pattern. */
   readonly readProblems?: Problems;
   readonly writeProblems?: Problems;
+  /** The `bodyCopies` of a write. The default covers its base64 and the requests to two nodes. */
+  readonly writeCopies?: number;
 }
 
 export const NO_QUERY = z.strictObject({});
@@ -151,6 +153,7 @@ export function keyValueSpecs<ReadQuery extends z.ZodType, Param extends string 
       headers: [...write.headers, KV_CONTENT_TYPE],
       takesBytes: true,
       bodyBytesMax: VALUE_BYTES_MAX,
+      bodyCopies: specs.writeCopies,
       replies: {
         200: {
           description: "The value was replaced",

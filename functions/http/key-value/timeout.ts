@@ -16,7 +16,7 @@ const LARGE_VALUE_TIME_FRACTION = 1 / 2;
  * @param bytesMax the size that the reply may reach, even if recent replies were small
  */
 export function firstTimeoutMs(call: Call, nodeTimeoutMs: number, bytesMax = 0): number {
-  const bytes = Math.max(expectedReplyBytes(call), call.bodyBytes.length, bytesMax);
+  const bytes = Math.max(expectedReplyBytes(call), call.bodySizeBytes, bytesMax);
   if (bytes < LARGE_VALUE_BYTES) return nodeTimeoutMs;
   return Math.max(
     nodeTimeoutMs,

@@ -11,7 +11,7 @@ const MIB = 1024 * 1024;
 /**
  * The platform allows 128 MB per isolate. Memory outside this budget is left for code, small requests and uncollected
  * garbage. In measurements, an isolate with that heap limit survived 27 MB of concurrent bodies and crashed at 31 MB.
- * This budget admits 16 MB of large bodies.
+ * This budget admits up to 16 MB of large bodies.
  */
 const BUDGET = /* @__PURE__ */ isolateWide(
   "memory-budget@1",
@@ -29,6 +29,17 @@ const BUDGET = /* @__PURE__ */ isolateWide(
  */
 const BODY_COPIES = 4;
 
+/** The copies that a caller in the same isolate adds: its own value, and the encoded one that it keeps for a retry. */
+const CALLER_COPIES = 2;
+
+/** Returns how many times its size a call's body takes in this isolate. */
+export function bodyCopies(
+  spec: { readonly bodyCopies?: number | undefined },
+  call: { readonly isInProcess?: boolean | undefined },
+): number {
+  return (spec.bodyCopies ?? BODY_COPIES) + (call.isInProcess ? CALLER_COPIES : 0);
+}
+
 /** Smaller requests are not tracked, because a thousand of them fit outside the budget. */
 const TRACKED_BYTES_MIN = 40 * 1024;
 
@@ -36,15 +47,17 @@ const TRACKED_BYTES_MIN = 40 * 1024;
 export class RequestMemory {
   readonly #deps: Deps;
   readonly #tenant: string;
+  readonly #copies: number;
   #claim: MemoryClaim | null = null;
   /** Includes a size that is too small to claim. */
   #bytes = 0;
   #evict: MemoryClaim["evict"];
   #endKeepAlive = () => {};
 
-  constructor(deps: Deps, tenant: string) {
+  constructor(deps: Deps, tenant: string, copies: number = BODY_COPIES) {
     this.#deps = deps;
     this.#tenant = tenant;
+    this.#copies = copies;
   }
 
   /** Sets the request's total claim to `bytes`. Returns false if that does not fit. */
@@ -76,7 +89,7 @@ export class RequestMemory {
   }
 
   /** Like `take`, for all copies of a body of this size. */
-  readonly hasRoomFor = (bodyBytes: number): boolean => this.take(BODY_COPIES * bodyBytes);
+  readonly hasRoomFor = (bodyBytes: number): boolean => this.take(this.#copies * bodyBytes);
 
   release(): void {
     if (this.#claim === null) return;

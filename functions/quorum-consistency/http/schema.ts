@@ -24,6 +24,8 @@ const CONSISTENCY_HEADER = {
 } as const;
 
 export const KEYS = keyValueSpecs({
+  // The value as base64, which is a third larger, and again in the request to each of three nodes.
+  writeCopies: 6,
   pattern: "quorum-consistency",
   readQuery: ReadQuery,
   replyHeaders: {

@@ -56,6 +56,7 @@ export const EXHAUSTIVE_FILES: readonly string[] = [
   "functions/http/test/socket.test.ts",
   "functions/leaderboard/test/board-full.redis.test.ts",
   "functions/library/test/large-sends.worker.test.ts",
+  "functions/library/test/write-memory.test.ts",
   "functions/rate-limiting/test/stores/limited.redis.test.ts",
   "functions/rate-limiting/test/stores/reservations.redis.test.ts",
   "functions/sharding-replica/test/expiry.redis.test.ts",

@@ -270,9 +270,10 @@ export function createValues(
     const value = isBytes ? await readValue(data as ResponseLike, codec) : data;
     return { value, ...versionAndTtl(result) };
   };
-  const set = async (key: string, value: unknown = null, options?: AnyOptions) => {
+  // A suspended async function would retain the value beside its encoded copy, so nothing here awaits.
+  const set = (key: string, value: unknown = null, options?: AnyOptions) => {
     const content = isBytes ? codec.encode(value) : { body: jsonValue("The value", value) };
-    return unwrap(await call("PUT", key, options, content));
+    return call("PUT", key, options, content).then(unwrap);
   };
   // Items are read from Postgres, because the update's write would empty the cache again.
   let bypassesCache = keyPath === "/cache-aside/items/{id}";
@@ -354,7 +355,7 @@ export function createValues(
     async set(key: string, value: unknown, options?: AnyOptions) {
       checkOptions("set", options, WRITE_OPTIONS);
       warnIfNulled(value);
-      return await set(key, value, resolveCondition(options));
+      return set(key, value, resolveCondition(options));
     },
     async update(key: string, change: (value: unknown) => unknown, options?: AnyOptions) {
       checkOptions("update", options, UPDATE_OPTIONS);
