@@ -1,6 +1,7 @@
 /**
  * @module
- * The platform functions that the client depends on. All its other modules receive them as arguments.
+ * The platform functions that the client depends on. Except for `stopwatch.ts`, its other modules receive them as
+ * arguments.
  */
 
 import type { SpanSource } from "../kernel/batching/current-request.ts";
@@ -12,6 +13,8 @@ import { builtinModule } from "./builtin-module.ts";
  */
 export const fetch: Fetch = (url, init) => globalThis.fetch(url, init);
 export const clock = (): number => performance.now();
+// biome-ignore lint/style/noRestrictedGlobals: unlike `clock`, this one advances while the device sleeps
+export const wallClock = (): number => Date.now();
 export const random = (): number => Math.random();
 
 interface WorkersModule extends SpanSource {

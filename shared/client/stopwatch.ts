@@ -1,5 +1,4 @@
-// biome-ignore lint/style/noRestrictedGlobals: a monotonic clock stops while the device sleeps
-const wallClock = () => Date.now();
+import { wallClock } from "./platform.ts";
 
 /** Returns a function that tells the elapsed milliseconds, by whichever of two clocks has advanced further. */
 export function startStopwatch(clock: () => number): () => number {
