@@ -25,7 +25,7 @@ describe("the example run", () => {
     );
   });
 
-  it("charts both ends of the busy key's range", ({ expect }) => {
+  it("charts both ends of the contended key's range", ({ expect }) => {
     const table = resultsPageBlocks(example)["key-value"] ?? "";
     const [, spread, shared] = /quorum-consistency.* ([\d.]+)–([\d.]+)\/s/.exec(table) ?? [];
     expect(keyValueChart(example)?.alternative).toContain(
