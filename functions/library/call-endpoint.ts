@@ -62,9 +62,9 @@ export async function callEndpoint(
     const hasFailedOpen = request.input.failsOpen && outcome.status >= 500;
     const isExempt = hasFailedOpen || neededNoStore(deps.traffic, outcome);
     const report = () => recordMetrics(deps, operation, outcome, durationMs, !isExempt);
-    // The method may still succeed after these errors, so they count as failures only if it gives up.
-    if (outcome.code === "stalled" || outcome.code === "retry_too_late")
-      return { ...toApiResult(outcome), report };
+    // Defer the metrics of a stall: the method keeps waiting if its deadline allows, and a stall that ends in time must
+    // not count as a failure.
+    if (outcome.code === "stalled") return { ...toApiResult(outcome), report };
     report();
     // Release a lock or messages that arrived after the caller stopped waiting.
     if (outcome.reply.kind === "late" && signal?.aborted) outcome.reply.giveBack();

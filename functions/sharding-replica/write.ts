@@ -18,6 +18,7 @@ import type {
   Op,
   Precondition,
   RecordWritten,
+  Retention,
 } from "../../shared/protocols/records/write-types.ts";
 import {
   locateSlot,
@@ -95,7 +96,7 @@ export async function writeAll(
 
 /**
  * `writeAll` for a late retry: probes every key, and writes those that certainly have not been written. A key whose earlier
- * attempt may have been forgotten keeps the rejection of its probe, unless the caller has ruled that attempt out.
+ * attempt may have been forgotten keeps the rejection of its probe.
  */
 export async function retryAll(
   context: ShardingContext,
@@ -103,16 +104,19 @@ export async function retryAll(
   request: Writes,
   {
     probe,
-    isCleared,
-  }: { readonly probe: Omit<Writes, "writes">; readonly isCleared: (position: number) => boolean },
+    wouldRemember,
+  }: {
+    readonly probe: Omit<Writes, "writes">;
+    readonly wouldRemember: (retention: Retention) => boolean;
+  },
 ): Promise<ReadonlyMap<string, KeyWriteResult>> {
   const probed = await writeAll(context, session, { ...request, ...probe });
-  const writes = request.writes.filter(({ member }, position) => {
+  const writes = request.writes.filter(({ member }) => {
     const result = probed.get(member);
     return (
       result?.kind === "decided" &&
       result.written.kind === "refused" &&
-      (!result.written.mayHaveForgotten || isCleared(position))
+      wouldRemember(result.written)
     );
   });
   return new Map([...probed, ...(await writeAll(context, session, { ...request, writes }))]);

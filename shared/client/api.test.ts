@@ -103,15 +103,12 @@ describe("the client's description of the service", () => {
     expect(known.map(({ route }) => route)).toEqual(declared.map(({ route }) => route));
   });
 
-  it.for([
-    ["lateRetry", "forgetsWhenBusy"],
-    ["notApplied", "hasItemOutcomes"],
-  ] as const)("lists the writes that take %s", async ([parameter, rule], { expect }) => {
+  it("lists the writes that take lateRetry", async ({ expect }) => {
     const all = await operations();
     const declared = all.filter(({ operation: { parameters = [] } }) =>
-      parameters.some(({ name }) => name === parameter),
+      parameters.some(({ name }) => name === "lateRetry"),
     );
-    const known = all.filter(({ route }) => retryRules(route)[rule]);
+    const known = all.filter(({ route }) => retryRules(route).forgetsWhenBusy);
     expect(known.map(({ route }) => route)).toEqual(declared.map(({ route }) => route));
   });
 

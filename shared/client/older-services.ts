@@ -31,8 +31,8 @@ const UNSUPPORTED_ERROR_CODES = {
   cacheStale: "bad_query",
   /** 0.10.0 does not accept `lateRetry` on a write. */
   lateRetry: "bad_query",
-  /** 0.11.0 does not accept `clearedUntil` on a write. */
-  clearedUntil: "bad_query",
+  /** 0.11.0 does not accept `firstSentAt` on a write. */
+  firstSentAt: "bad_query",
 } as const;
 
 /** Whether a request that used the feature may have failed because the service is too old. If so, retry without it. */

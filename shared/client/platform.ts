@@ -1,6 +1,6 @@
 /**
  * @module
- * The platform functions that the client depends on. Except for `stopwatch.ts`, its other modules receive them as
+ * The platform functions that the client depends on. Except for `wallClock`, its other modules receive them as
  * arguments.
  */
 

@@ -19,8 +19,6 @@ interface RetryRules {
   readonly forgetsWhenBusy?: true;
   /** An idempotency key that the caller chose is retained for a day, however busy the store is. */
   readonly retainsOwnKeys?: true;
-  /** Each item of the response has its own outcome, and the endpoint takes `notApplied`. */
-  readonly hasItemOutcomes?: true;
   /** Retried even in a known outage, because giving up would lose a lock or redeliver a message. */
   readonly waitsOutOutages?: true;
   /** The cache is only an optimization, so its failures are not retried. */
@@ -84,7 +82,7 @@ const RULES: Readonly<Record<string, RetryRules>> = {
   "DELETE /sharding-replica/keys/{key}": KEY_VALUE_WRITE,
   "PUT /sharding-replica/keys/{key}": KEY_VALUE_WRITE,
   "POST /sharding-replica/mget": READ,
-  "POST /sharding-replica/mset": { ...KEY_VALUE_WRITE, hasItemOutcomes: true },
+  "POST /sharding-replica/mset": KEY_VALUE_WRITE,
 } satisfies Partial<Record<Route, RetryRules>>;
 
 export function retryRules(route: string): RetryRules {

@@ -124,26 +124,26 @@ it.for([
   expect(error).not.toHaveProperty("idempotencyKey");
 });
 
-it.for<[string, Step[], boolean]>([
-  ["remembers further back than the attempt", [hang, tooLate(2_600)], true],
-  ["remembers less", [hang, tooLate(2_500)], false],
-  [
-    "remembers less, once the retry's delay is counted",
-    [hang, delayed(3_000, tooLate(5_000))],
-    false,
-  ],
-  ["remembers only the second attempt", [hang, hang, tooLate(6_000)], false],
-  ["reports no span", [hang, tooLate()], false],
-  ["reports no span while the attempt is still running", [dropAfter(10), tooLate()], true],
-])("a retry on a busy key that %s", async ([, steps, isWritten]) => {
-  const { error, lateness } = await write(steps);
-  expect(error?.code).toBe(isWritten ? undefined : "retry_too_late");
-  expect(lateness).toHaveLength(steps.length + Number(isWritten));
-});
+it.for<[string, Step[], number]>([
+  ["a dropped connection", [dropAfter(10), tooLate(9_000)], 60],
+  ["a timeout", [hang, tooLate(9_000)], 2_550],
+  ["two timeouts", [hang, hang, tooLate(9_000)], 7_650],
+  ["a delayed check", [hang, delayed(3_000, tooLate(9_000))], 5_550],
+])(
+  "after %s, a busy key is told the first attempt's times by the service's clock",
+  async ([, steps, ageMs]) => {
+    const { error, attempts } = await write(steps);
+    const sentAtMs = SERVICE_TIME_MS - ageMs;
+    expect(error).toBeUndefined();
+    expect(attempts.slice(steps.length)).toMatchObject([
+      { firstSentAt: `${sentAtMs}`, firstEndsAt: `${sentAtMs + 2_500}` },
+    ]);
+  },
+);
 
-it("the write after a check is cleared only for the rest of its window, by the service's clock", async () => {
-  const { attempts } = await write([hang, delayed(1_000, tooLate(9_000))]);
-  expect(attempts[2]).toMatchObject({ isLate: true, clearedUntil: `${SERVICE_TIME_MS + 4_000}` });
+it("a busy key of 0.11.0 gets a plain retry only while the attempt is still running", async () => {
+  expect((await write([dropAfter(10), tooLate()])).lateness).toEqual([false, true, false]);
+  expect((await write([hang, tooLate()])).error?.code).toBe("retry_too_late");
 });
 
 it("an attempt's age includes the time that the device slept", async () => {
@@ -151,10 +151,10 @@ it("an attempt's age includes the time that the device slept", async () => {
     vi.setSystemTime(20_000);
     return dropAfter(10)();
   };
-  const { service } = scripted([sleep, tooLate(9_000)]);
-  const pending = call({ ...service, clock: () => performance.now() }, SET, { path: { key: "k" } });
+  const { service, attempts } = scripted([sleep, tooLate(9_000)]);
+  void call({ ...service, clock: () => performance.now() }, SET, { path: { key: "k" } });
   await vi.runAllTimersAsync();
-  expect((await pending).error?.code).toBe("retry_too_late");
+  expect(attempts[2]).toMatchObject({ firstSentAt: `${SERVICE_TIME_MS - 20_060}` });
 });
 
 it("a caller's own lateRetry is never ruled out, because its first attempt has an unknown age", async () => {
@@ -173,14 +173,18 @@ it.for([
 
 describe("a retry of mset", () => {
   const MSET = "POST /sharding-replica/mset";
-  const busy = (remembersMs?: number) => ({ status: 503, outcome: "unknown", remembersMs });
-  const items = [busy(9_000), { status: 200 }, busy(1_000), busy(), busy(9_000)];
-  const checked: Step = async () => Response.json({ items, checkedAt: SERVICE_TIME_MS });
+  const unreachable = { status: 503, outcome: "unknown" };
+  const items = [{ status: 200 }, { ...unreachable, remembersMs: 0 }];
+  const respond = (items: object[]) => async () =>
+    Response.json({ items, checkedAt: SERVICE_TIME_MS });
+  const checked = respond(items);
   const unsupported = fail(400, { code: "bad_query" });
 
-  it("writes only the items whose keys would remember the attempt", async () => {
-    const { attempts } = await write([hang, checked], {}, MSET);
-    expect(attempts.slice(2)).toMatchObject([{ isLate: true, notApplied: "0,4" }]);
+  it("is sent again only if one of its keys is busy", async () => {
+    expect((await write([hang, checked], {}, MSET)).attempts[2]).toHaveProperty("firstSentAt");
+    expect((await write([dropAfter(10), respond([unreachable])], {}, MSET)).attempts).toHaveLength(
+      2,
+    );
   });
 
   it("goes to 0.11.0 unchecked only while the attempt is still running", async () => {

@@ -8,9 +8,8 @@
  * 2. A retry that may arrive after such an attempt has ended carries `lateRetry`. Over HTTP, where a request can be
  *    delayed, that is every retry. The service then writes only if it can prove that no attempt was applied
  *    (`functions/http/key-value/late-retry.ts`).
- * 3. If it cannot, the write is sent again only if the store would have remembered every attempt. Their age is measured
- *    after the response, so it includes any delay of the check. That request skips the check, but only if it arrives
- *    within its window.
+ * 3. On a busy key, that proof needs the attempts' times by the service's clock. Over HTTP, they are counted back from the
+ *    arrival of a response that has the service's time, so any delay makes the attempts seem older.
  */
 import { asRecord } from "../kernel/as-record.ts";
 import { MINUTE_KEY_PREFIX } from "../kernel/idempotency.ts";
@@ -21,6 +20,7 @@ import {
   TRANSIT_MS,
 } from "./limits.ts";
 import { mayBeUnsupported } from "./older-services.ts";
+import { wallClock } from "./platform.ts";
 import type { Problem } from "./problem.ts";
 import type { ApiRequest, AttemptsInDoubt } from "./request.ts";
 import type { ApiResult } from "./response.ts";
@@ -54,62 +54,68 @@ export async function sendInWindow(
   const allowedMs = Math.min(timeoutMs, leftMs);
   const durationMs = Math.min(allowedMs, SERVICE_DEADLINE_MS_MAX + TRANSIT_MS);
   const attempt = { endsAtMs: sentAtMs + durationMs, durationMs, ageMs: startStopwatch(clock) };
-  const [oldest] = inDoubt;
+  // A caller that sets `lateRetry` itself has made attempts of unknown age.
+  const { lateRetry, firstSentAt } = request.input.query ?? {};
+  const needsCheck = (isInProcess ? isLate : inDoubt.size > 0) && !lateRetry && !firstSentAt;
   // Added in advance, because this request may be canceled, and another one may resend the write.
   inDoubt.add(attempt);
-  // A caller that sets `lateRetry` itself has made attempts of unknown age.
-  const needsCheck = oldest && (isLate || !isInProcess) && !request.input.query?.["lateRetry"];
-  const result = await (needsCheck
-    ? sendChecked(request, {
-        send: (sent) => send(sent, sentAtMs + allowedMs - clock()),
-        isRemembered: (remembersMs = 0) =>
-          oldest.ageMs() < Math.max(remembersMs, isLate ? 0 : oldest.durationMs),
-        leftMs: () => durationMs - attempt.ageMs(),
-      })
-    : send(request, allowedMs));
+  let result: ApiResult;
+  if (!needsCheck) result = await send(request, allowedMs);
+  else if (isInProcess)
+    result = await send(withAttemptTimes(request, inDoubt, wallClock()), allowedMs);
+  else
+    result = await retryOverHttp(request, inDoubt, (sent) =>
+      send(sent, sentAtMs + allowedMs - clock()),
+    );
   const { error } = result;
   if (error && (error.outcome ?? "not_applied") === "not_applied") inDoubt.delete(attempt);
   return result;
 }
 
-interface Check {
-  readonly send: (request: ApiRequest) => Promise<ApiResult>;
-  /** Whether a store that has just reported this span would remember every attempt. 0.11.0 reports none. */
-  readonly isRemembered: (remembersMs?: number) => boolean;
-  /** The rest of this attempt's window. */
-  readonly leftMs: () => number;
+async function retryOverHttp(
+  request: ApiRequest,
+  inDoubt: AttemptsInDoubt,
+  send: (request: ApiRequest) => Promise<ApiResult>,
+): Promise<ApiResult> {
+  const checked = await send(withQuery(request, { lateRetry: "true" }));
+  if (mayBeUnsupported("lateRetry", checked.error)) return await send(request);
+  const unsettled = unsettledWrites(checked);
+  if (unsettled.length === 0) return checked;
+
+  const { checkedAt } = asRecord(checked.error ?? checked.data);
+  if (typeof checkedAt === "number") {
+    const isAnyKeyBusy = unsettled.some(({ remembersMs }) => remembersMs !== undefined);
+    if (!isAnyKeyBusy) return checked;
+    const resent = await send(withAttemptTimes(request, inDoubt, checkedAt));
+    if (!mayBeUnsupported("firstSentAt", resent.error)) return resent;
+  }
+  // A service of 0.11.0 gets a plain retry, but only while every attempt is still running.
+  return untilFirstEndMs(inDoubt) > 0 ? await send(request) : checked;
 }
 
-async function sendChecked(
+/** Returns the results of the writes that a check left unknown. `mset` has one for each item. */
+function unsettledWrites({ error, data }: ApiResult): readonly Partial<Problem>[] {
+  if (error?.code === "retry_too_late") return [error];
+  const { items } = asRecord(data);
+  return Array.isArray(items) ? items.filter(({ outcome }) => outcome === "unknown") : [];
+}
+
+/** @param serviceNowMs a time that the service's clock has already reached */
+function withAttemptTimes(
   request: ApiRequest,
-  { send, isRemembered, leftMs }: Check,
-): Promise<ApiResult> {
-  const lateRetry = withQuery(request, { lateRetry: "true" });
-  const checked = await send(lateRetry);
-  const { error, data } = checked;
-  if (mayBeUnsupported("lateRetry", error)) return await send(request);
+  inDoubt: AttemptsInDoubt,
+  serviceNowMs: number,
+): ApiRequest {
+  const oldestMs = Math.max(...[...inDoubt].map(({ ageMs }) => ageMs()));
+  return withQuery(request, {
+    lateRetry: "true",
+    firstSentAt: `${Math.floor(serviceNowMs - oldestMs)}`,
+    firstEndsAt: `${Math.floor(serviceNowMs + untilFirstEndMs(inDoubt))}`,
+  });
+}
 
-  const { checkedAt, items } = asRecord(error ?? data);
-  const hasItems = retryRules(request.route).hasItemOutcomes && Array.isArray(items);
-  const results: readonly Partial<Problem>[] = hasItems
-    ? items
-    : error?.code === "retry_too_late"
-      ? [error]
-      : [];
-  const notApplied = results.flatMap(({ outcome, remembersMs }, position) =>
-    outcome === "unknown" && isRemembered(remembersMs) ? position : [],
-  );
-  if (notApplied.length === 0) return checked;
-
-  if (typeof checkedAt === "number") {
-    const clearedUntil = `${Math.floor(checkedAt + leftMs())}`;
-    const resent = await send(
-      withQuery(lateRetry, { clearedUntil, ...(hasItems && { notApplied: notApplied.join() }) }),
-    );
-    if (!mayBeUnsupported("clearedUntil", resent.error)) return resent;
-  }
-  // A service of 0.11.0 gets a plain retry, but only while the first attempt is still running.
-  return isRemembered() ? await send(request) : checked;
+function untilFirstEndMs(inDoubt: AttemptsInDoubt): number {
+  return Math.min(...[...inDoubt].map(({ durationMs, ageMs }) => durationMs - ageMs()));
 }
 
 /** Returns how long an attempt that starts now may take, and whether it is a late retry. */

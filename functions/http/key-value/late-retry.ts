@@ -4,11 +4,11 @@
  * have forgotten that attempt, so the write is preceded by a probe: the same operation, with a condition that cannot hold.
  *
  * - If the store remembers an applied attempt, the probe gets its result.
- * - If the store has evicted nothing in the last minute, no attempt was applied, and the write goes ahead.
- * - Otherwise nothing is written, and the response says how far back the store remembers. Only the caller can compare
- *   that with its attempt's age, because only it sees how long the retry was in transit (`shared/client/retry-window.ts`).
- *   If that rules the attempt out, the caller resends the write with `clearedUntil`. This expires by the service's clock,
- *   so a request that is delayed in turn gets the probe again.
+ * - If it would remember every attempt, none was applied, and the write goes ahead.
+ * - Otherwise the outcome is unknown, and nothing is written.
+ *
+ * A busy key needs to know when the attempts were made. The caller states that by the service's clock, which it learns
+ * from `checkedAt`, because an age would leave out the retry's own time in transit (`shared/client/retry-window.ts`).
  */
 import * as z from "zod";
 import { PROBE_VERSION } from "../../../shared/protocols/records/write-conditions.ts";
@@ -21,11 +21,15 @@ import { proofOfNoWrite, rejectKey } from "./problems.ts";
 export const LateRetryQuery = z.strictObject({
   lateRetry: z.literal("true").optional().meta({
     description:
-      "Marks a retry that may arrive after the deadline of an attempt with an unknown outcome, and within a minute of that attempt. Needs the same Idempotency-Key. If a busy key may have forgotten the attempt, nothing is written, and the outcome stays `unknown` unless `remembersMs` covers the attempt. The library sets this on its own retries",
+      "Marks a retry that may arrive after the deadline of an attempt with an unknown outcome, and within a minute of that attempt. Needs the same Idempotency-Key. If a busy key may have forgotten the attempt, nothing is written, and the outcome stays `unknown`. The library sets this on its own retries",
   }),
-  clearedUntil: z.coerce.number().int().optional().meta({
+  firstSentAt: z.coerce.number().int().optional().meta({
     description:
-      "With `lateRetry`, once `remembersMs` has ruled out your earlier attempts: that response's `checkedAt` plus this request's deadline. If the request arrives by then, it writes even to a busy key",
+      "When the first attempt was sent, by the service's clock: a response's `checkedAt`, minus the time from sending that attempt to receiving that response. A busy key that remembers this far back takes the write. Implies `lateRetry`",
+  }),
+  firstEndsAt: z.coerce.number().int().optional().meta({
+    description:
+      "With `firstSentAt`: the earliest deadline of any attempt, by the same clock. Until then, every key remembers them",
   }),
 });
 
@@ -45,22 +49,29 @@ export async function writeUnlessForgotten<Result extends WriteResult>(
   write: Write,
   send: (write: Write, isProbe: boolean) => Promise<Result>,
 ): Promise<Result | ErrorReply> {
-  if (!call.query.lateRetry) return await send(write, false);
+  if (!isLateRetry(call)) return await send(write, false);
   if (write.op.body === "") return missingIdempotencyKey();
-  if (isCleared(call)) return await send(write, false);
   const probed = await send(buildProbe(call, write), true);
   // A probe cannot be applied, so its rejection is never ambiguous.
   const rejection = probed.rejection ?? probed;
   if (rejection.kind !== "refused") return probed;
-  if (!rejection.mayHaveForgotten) return await send(write, false);
+  if (wouldRemember(call, rejection)) return await send(write, false);
   return rejectKey("retry_too_late", {
     members: { ...proofOfNoWrite(call, rejection), ...checkTime(call) },
   });
 }
 
-/** Whether the caller has ruled out its earlier attempts, and the store would still remember any later one. */
-export function isCleared({ query, deps }: RetriedCall): boolean {
-  return deps.attempts.clock() < (query.clearedUntil ?? 0);
+export function isLateRetry({ query }: RetriedCall): boolean {
+  return (query.lateRetry ?? query.firstSentAt ?? query.firstEndsAt) !== undefined;
+}
+
+/** Whether a store that has just rejected the probe would remember every earlier attempt. */
+export function wouldRemember(call: RetriedCall, retention: Retention): boolean {
+  const { firstSentAt = 0, firstEndsAt = 0 } = call.query;
+  const { neverApplied = false, remembersMs = 0 } = proofOfNoWrite(call, retention);
+  return (
+    neverApplied || call.deps.attempts.clock() < Math.max(firstSentAt + remembersMs, firstEndsAt)
+  );
 }
 
 export function checkTime({ deps }: Call): { readonly checkedAt: number } {

@@ -74,5 +74,5 @@ export function proofOfNoWrite(
   if (!mayHaveForgotten) return { neverApplied: true };
   // The span was measured by one clock, but another may have timed the writes, as before a failover.
   const certainMs = Math.floor(Math.min(remembersMs, DEDUP_WINDOW_MS) - RESULT_MARGIN_MS);
-  return certainMs > 0 ? { remembersMs: certainMs } : {};
+  return { remembersMs: Math.max(0, certainMs) };
 }

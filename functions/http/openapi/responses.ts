@@ -40,7 +40,7 @@ export const ProblemSchema = z
     checkedAt: z
       .int()
       .optional()
-      .meta({ description: "With `retry_too_late`: the service's time, for `clearedUntil`" }),
+      .meta({ description: "With `retry_too_late`: the service's time, for `firstSentAt`" }),
     retryAfterMs: z
       .int()
       .optional()

@@ -4,6 +4,7 @@
  */
 
 import type { EndpointSpec } from "../../http/endpoint.ts";
+import { LateRetryQuery } from "../../http/key-value/late-retry.ts";
 import { ListReply, MgetBody, MgetReply } from "../../http/key-value/mget-and-list-schema.ts";
 import { keyValueSpecs } from "../../http/key-value/schema.ts";
 import { PAGE_END_DESCRIPTION } from "../../http/key-value/skip-empty-pages.ts";
@@ -18,7 +19,6 @@ import {
   MigrationParams,
   MigrationReply,
   MsetBody,
-  MsetQuery,
   MsetReply,
   ReadQuery,
   ShardBody,
@@ -111,7 +111,7 @@ export const MSET = {
   scope: "write",
   mutates: true,
   headers: [SESSION_HEADER, IDEMPOTENCY_KEY],
-  query: MsetQuery,
+  query: LateRetryQuery,
   body: MsetBody,
   example: {
     items: [{ key: "docs-example", valueBase64: "SGVsbG8=", contentType: "text/plain" }],

@@ -8,8 +8,9 @@ import { type Call, endpoint, withErrorHandler } from "../../http/endpoint.ts";
 import {
   buildProbe,
   checkTime,
-  isCleared,
+  isLateRetry,
   missingIdempotencyKey,
+  wouldRemember,
 } from "../../http/key-value/late-retry.ts";
 import { describeKeyFailure, fitIntoResponse } from "../../http/key-value/mget-and-list-schema.ts";
 import { proofOfNoWrite, rejectKey } from "../../http/key-value/problems.ts";
@@ -132,7 +133,7 @@ export const shardingReplicaRoutes = withErrorHandler(explainDataLost, [
       ttlMs,
     }));
     const callersKey = call.header("Idempotency-Key");
-    const { lateRetry, notApplied } = call.query;
+    const lateRetry = isLateRetry(call);
     if (lateRetry && callersKey === undefined) return missingIdempotencyKey();
     // A caller may reuse this Idempotency-Key for a single write to one of these keys, which is a different operation.
     // The prefix keeps the two apart, because a caller's key cannot contain a space.
@@ -140,11 +141,10 @@ export const shardingReplicaRoutes = withErrorHandler(explainDataLost, [
     const body = call.bodyText;
     const op = await buildOpAsync({ method: "PUT", idempotencyKey, body }, call.deps.newId);
     const request = { writes, op, condition: { kind: "none" } } as const;
-    const positions = notApplied?.split(",").map(Number) ?? [];
     const pendingWrites = lateRetry
       ? retryAll(context, session, request, {
           probe: buildProbe(call, request),
-          isCleared: (position) => isCleared(call) && positions.includes(position),
+          wouldRemember: (retention) => wouldRemember(call, retention),
         })
       : writeAll(context, session, request);
     const written = await notifyWatchers(call, items, pendingWrites);

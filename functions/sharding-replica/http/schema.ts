@@ -4,7 +4,6 @@
  */
 import * as z from "zod";
 import { TtlMs } from "../../http/key-value/expiry.ts";
-import { LateRetryQuery } from "../../http/key-value/late-retry.ts";
 import { ListQuery } from "../../http/key-value/mget-and-list-schema.ts";
 import { ContentType, Key, ValueBase64, Version } from "../../http/key-value/schema.ts";
 import { implicitConstraint } from "../../http/openapi/implicit-constraint.ts";
@@ -40,21 +39,10 @@ export const MsetBody = z.strictObject({
     .meta(implicitConstraint({ uniqueItems: true })),
 });
 
-export const MsetQuery = LateRetryQuery.extend({
-  notApplied: z
-    .string()
-    .regex(/^\d{1,2}(,\d{1,2}){0,99}$/, "must be item positions from 0 to 99, separated by commas")
-    .optional()
-    .meta({
-      description:
-        "With `clearedUntil`: the items whose `remembersMs` has just ruled out an earlier write, as comma-separated positions from 0. Only these are written even if their keys are busy. The library sets this on its own retries",
-    }),
-});
-
 export const MsetReply = z.object({
   checkedAt: z.int().optional().meta({
     description:
-      "With `lateRetry`, if an outcome is unknown: the service's time, for `clearedUntil`",
+      "With `lateRetry`, if an outcome is unknown: the service's time, for `firstSentAt`",
   }),
   items: z.array(
     z.object({

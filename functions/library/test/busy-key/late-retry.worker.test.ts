@@ -85,19 +85,19 @@ it("a late retry of mset writes its quiet keys once, and leaves a busy one alone
   expect(await kv.shards.get(busy)).toBe("newer");
 });
 
-it("a cleared retry writes to a busy key only if it arrives in time", async () => {
-  const keys = [newName(), newName(), newName()];
-  for (const key of keys) await addRejections(key, DEDUP_ENTRIES_MAX);
-  const [key, ...others] = keys;
-  const body = { items: others.map((key) => ({ key, valueBase64: btoa("1") })) };
-  const retry = async (clearedUntil: number) => {
-    const query = { ...LATE.query, clearedUntil };
+it("a key that remembers only running writes takes a retry only before the first attempt ends", async () => {
+  const [key, other] = [newName(), newName()];
+  const firstSentAt = Date.now();
+  for (const name of [key, other]) await addRejections(name, DEDUP_ENTRIES_MAX);
+  const body = { items: [{ key: other, valueBase64: btoa("1") }] };
+  const retry = async (firstEndsAt: number) => {
+    const query = { firstSentAt, firstEndsAt };
     await request("PUT /sharding-replica/keys/{key}", { path: { key }, query, body: "1" });
-    await request("POST /sharding-replica/mset", { query: { ...query, notApplied: "1" }, body });
-    return await kv.shards.getMany(keys);
+    await request("POST /sharding-replica/mset", { query, body });
+    return await kv.shards.getMany([key, other]);
   };
-  expect(await retry(Date.now() - 1)).toEqual([null, null, null]);
-  expect(await retry(Date.now() + 60_000)).toEqual([1, null, 1]);
+  expect(await retry(Date.now() - 1)).toEqual([null, null]);
+  expect(await retry(Date.now() + 60_000)).toEqual([1, 1]);
 });
 
 describe("a late retry of an increment or a batch", () => {
