@@ -48,8 +48,9 @@ export interface CachedOptions extends CallOptions {
    * is too large, or whose TTL is 0, removes the expired value. The option has no effect with a read-only API key, or with
    * a service older than 0.11.0. The statistics count each such read as `stale`, and its refresh as a miss.
    *
-   * A request runs two refreshes at a time, or five once others have waited for 5 seconds. Those that have not started when
-   * it ends are left to a later read. For a deleted record, `load` must return `null`, because an error keeps the old value.
+   * A request runs its first 16 refreshes two at a time. Once others have waited for 5 seconds, it runs five at a time.
+   * Those that have not started when it ends are left to a later read. For a deleted record, `load` must return `null`,
+   * because an error keeps the old value.
    */
   readonly staleWhileRevalidateMs?: number | undefined;
   /**

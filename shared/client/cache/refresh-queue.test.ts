@@ -42,6 +42,26 @@ it("starts one refresh for each that ends, and leaves no timer behind", async ()
   expect(vi.getTimerCount()).toBe(0);
 });
 
+it("holds back all but 16 quick refreshes for five seconds, once per request", async () => {
+  const [request, random] = [{}, seededRandom(1)];
+  let finished = 0;
+  const refresh = async () => {
+    (await awaitTurn(request, crypto.randomUUID(), random))?.();
+    finished += 1;
+  };
+  for (let n = 0; n < 60; n += 1) {
+    void refresh();
+    await vi.advanceTimersByTimeAsync(10);
+  }
+  expect(finished).toBe(16);
+  await vi.advanceTimersByTimeAsync(5_000);
+  expect(finished).toBe(60);
+
+  void refresh();
+  await vi.advanceTimersByTimeAsync(0);
+  expect(finished).toBe(61);
+});
+
 it("reaches every value of a page, even if no request gets past its first two", async () => {
   const [random, reached] = [seededRandom(1), new Set<number>()];
   for (let visit = 0; visit < 40; visit += 1)

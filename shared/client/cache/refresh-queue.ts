@@ -1,6 +1,6 @@
 /**
  * @module
- * Limits the background refreshes of one Worker request, which share its six connections with its own calls.
+ * Limits the background refreshes of one Worker request, which share its connections and subrequests with its own calls.
  *
  * Invariants:
  * 1. Each request has its own queue, so a hanging source delays no other request.
@@ -17,6 +17,11 @@ const TURNS_MAX = 2;
 const BACKLOG_MS = 5_000;
 /** The limit once refreshes have been waiting for `BACKLOG_MS`. */
 const BACKLOG_TURNS_MAX = 5;
+/**
+ * Further turns wait for `BACKLOG_MS`. Each costs about two subrequests, one to the source and one to Redis, and the
+ * response needs some of the Free plan's 50.
+ */
+const EARLY_TURNS_MAX = 16;
 /** As many reads as fit into one request to Postgres. */
 const REFRESHES_PER_TURN_MAX = 32;
 const WAITING_MAX = 1_000;
@@ -48,6 +53,7 @@ class RefreshQueue {
   #waiting: Waiter[] = [];
   readonly #turns = new Set<object>();
   #turnsMax = TURNS_MAX;
+  #turnsLeft = EARLY_TURNS_MAX;
   #backlogTimer: Timer | undefined;
 
   constructor(random: Random) {
@@ -61,11 +67,12 @@ class RefreshQueue {
   }
 
   #advance(): void {
-    while (this.#waiting[0] && this.#turns.size < this.#turnsMax)
+    while (this.#waiting[0] && this.#turns.size < this.#turnsMax && this.#turnsLeft > 0)
       this.#startTurn(this.#waiting[0].key);
     if (this.#waiting.length > 0) {
       this.#backlogTimer ??= after(BACKLOG_MS, () => {
         this.#turnsMax = BACKLOG_TURNS_MAX;
+        this.#turnsLeft = Number.POSITIVE_INFINITY;
         this.#advance();
       });
     } else {
@@ -80,6 +87,7 @@ class RefreshQueue {
     const turn = new Set(withKey.slice(0, REFRESHES_PER_TURN_MAX));
     this.#waiting = this.#waiting.filter((waiter) => !turn.has(waiter));
     this.#turns.add(turn);
+    this.#turnsLeft -= 1;
     const end = () => {
       expiry.cancel();
       this.#turns.delete(turn);
