@@ -82,3 +82,18 @@ it("lets 32 refreshes with one key share a turn, until the last has ended", asyn
 it("drops what does not fit into the queue", async () => {
   expect((await queue(1_003)).dropped).toHaveLength(3);
 });
+
+it("counts the refreshes of two copies of the package together", async () => {
+  const [span, onTurn] = [{}, vi.fn()];
+  const runtime = { tracing: { getActiveSpan: () => span } };
+  for (const bundle of ["entry", "site"]) {
+    vi.resetModules();
+    const { requestFinder } = await import("../../kernel/batching/current-request.ts");
+    const copy = await import("./refresh-queue.ts");
+    const request = await requestFinder(() => runtime)();
+    for (const id of [1, 2, 3])
+      void copy.awaitTurn(request, `${bundle} ${id}`, seededRandom(1)).then(onTurn);
+  }
+  await vi.advanceTimersByTimeAsync(5_000);
+  expect(onTurn).toHaveBeenCalledTimes(5);
+});

@@ -8,6 +8,7 @@
  * 3. Turns are drawn at random. In any fixed order, the same failing values could use up the time of every request.
  */
 import { endOfTick } from "../../kernel/batching/tick.ts";
+import { isolateWide } from "../../kernel/isolate-wide.ts";
 import { after, type Random, type Timer } from "../../kernel/time.ts";
 import { LOAD_MS_MAX } from "./lease.ts";
 
@@ -34,7 +35,10 @@ interface Waiter {
   readonly resolve: (endTurn: EndTurn | null) => void;
 }
 
-const queues = /* @__PURE__ */ new WeakMap<object, RefreshQueue>();
+const queues = /* @__PURE__ */ isolateWide(
+  "refresh-queues@1",
+  () => new WeakMap<object, RefreshQueue>(),
+);
 
 /**
  * Waits until a refresh may start. Returns null if it was dropped from a full queue.

@@ -8,6 +8,7 @@
  *
  * Calls that neither fact connects count as separate requests.
  */
+import { isolateWide } from "../isolate-wide.ts";
 import { tracer } from "../trace-hook.ts";
 import { collectInTick } from "./tick.ts";
 
@@ -25,7 +26,10 @@ interface Lookup {
   readonly resolve: (request: object) => void;
 }
 
-const requestsByMarker = /* @__PURE__ */ new WeakMap<object, object>();
+const requestsByMarker = /* @__PURE__ */ isolateWide(
+  "requests-by-marker@1",
+  () => new WeakMap<object, object>(),
+);
 
 const lookUp = /* @__PURE__ */ collectInTick<Lookup>((lookups) => {
   const markers = lookups.flatMap((lookup) => lookup.markers);
