@@ -8,6 +8,7 @@ import { registerClass, registeredRuntime } from "../shared/config/exported-obje
  */
 export function registerExportedClass(className: string): void {
   registeredRuntime.waitUntil = runtime.waitUntil;
-  registeredRuntime.tracing = runtime.tracing;
+  // An app's tests may mock the module, and Vitest throws on reading an export that a mock lacks.
+  if ("tracing" in runtime) registeredRuntime.tracing = runtime.tracing;
   registerClass(className, () => Reflect.get(runtime.exports ?? {}, className));
 }
