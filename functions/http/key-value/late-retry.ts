@@ -11,11 +11,13 @@
  * from `checkedAt`, because an age would leave out the retry's own time in transit (`shared/client/retry-window.ts`).
  */
 import * as z from "zod";
+import { RESULT_MARGIN_MS } from "../../../shared/kernel/idempotency.ts";
 import { PROBE_VERSION } from "../../../shared/protocols/records/write-conditions.ts";
 import type { RecordWrite, Retention } from "../../../shared/protocols/records/write-types.ts";
 import type { Call } from "../endpoint.ts";
 import { badHeader } from "../problems/common-problems.ts";
 import type { ErrorReply } from "../problems/problem.ts";
+import { DEADLINE_MS_MAX } from "../request/headers.ts";
 import { proofOfNoWrite, rejectKey } from "./problems.ts";
 
 export const LateRetryQuery = z.strictObject({
@@ -69,9 +71,12 @@ export function isLateRetry({ query }: RetriedCall): boolean {
 export function wouldRemember(call: RetriedCall, retention: Retention): boolean {
   const { firstSentAt = 0, firstEndsAt = 0 } = call.query;
   const { neverApplied = false, remembersMs = 0 } = proofOfNoWrite(call, retention);
-  return (
-    neverApplied || call.deps.attempts.clock() < Math.max(firstSentAt + remembersMs, firstEndsAt)
-  );
+  const nowMs = call.deps.attempts.clock();
+  // Times in the wrong unit or from another clock prove nothing.
+  const isPlausible =
+    firstSentAt <= nowMs + RESULT_MARGIN_MS &&
+    firstEndsAt - firstSentAt <= DEADLINE_MS_MAX + RESULT_MARGIN_MS;
+  return neverApplied || (isPlausible && nowMs < Math.max(firstSentAt + remembersMs, firstEndsAt));
 }
 
 export function checkTime({ deps }: Call): { readonly checkedAt: number } {

@@ -87,17 +87,22 @@ it("a late retry of mset writes its quiet keys once, and leaves a busy one alone
 
 it("a key that remembers only running writes takes a retry only before the first attempt ends", async () => {
   const [key, other] = [newName(), newName()];
-  const firstSentAt = Date.now();
+  const startedAtMs = Date.now();
   for (const name of [key, other]) await addRejections(name, DEDUP_ENTRIES_MAX);
   const body = { items: [{ key: other, valueBase64: btoa("1") }] };
-  const retry = async (firstEndsAt: number) => {
+  const retry = async (firstSentAt: number, firstEndsAt: number) => {
     const query = { firstSentAt, firstEndsAt };
     await request("PUT /sharding-replica/keys/{key}", { path: { key }, query, body: "1" });
     await request("POST /sharding-replica/mset", { query, body });
     return await kv.shards.getMany([key, other]);
   };
-  expect(await retry(Date.now() - 1)).toEqual([null, null]);
-  expect(await retry(Date.now() + 60_000)).toEqual([1, 1]);
+  expect(await retry(startedAtMs, startedAtMs + 1)).toEqual([null, null]);
+  expect(await retry(1_000 * startedAtMs, 0), "a start in microseconds").toEqual([null, null]);
+  expect(await retry(startedAtMs, 1_000 * startedAtMs), "an end in microseconds").toEqual([
+    null,
+    null,
+  ]);
+  expect(await retry(Date.now(), Date.now() + 10_000)).toEqual([1, 1]);
 });
 
 describe("a late retry of an increment or a batch", () => {
