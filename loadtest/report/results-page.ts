@@ -99,7 +99,11 @@ function overviewTable(ids: readonly PatternId[], { scenarios }: Results): strin
       priceCell(id, required(usdPerMillion, "prices")),
     ];
   });
-  return markdownTable(["Pattern", "Mean time", "Contended key", "Price per million"], rows, isFigure);
+  return markdownTable(
+    ["Pattern", "Mean time", "Contended key", "Price per million"],
+    rows,
+    isFigure,
+  );
 }
 
 function tiersTable({ patterns }: Results): string {
