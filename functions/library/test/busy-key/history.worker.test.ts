@@ -45,6 +45,15 @@ function lossyLink(random: () => number): Fetch {
   };
 }
 
+/**
+ * An item's cached value stays until a write resolves, although Postgres already rejects conditions by the new version. So
+ * only reads from Postgres are linearizable while other callers write.
+ */
+function bypassingCache(link: Fetch): Fetch {
+  return (url, init) =>
+    link(init.method === "GET" ? `${url.split("?")[0]}?cache=bypass` : url, init);
+}
+
 function deferred() {
   let resolve = () => {};
   const promise = new Promise<void>((done) => {
@@ -199,7 +208,8 @@ it.for(["store", "ring", "quorum", "shards", "items"] as const)(
     let writes = 0;
     const keepBusy = async (_: unknown, caller: number) => {
       const random = seededRandom(inject("propertySeed") + caller);
-      const keys = open(lossyLink(random));
+      const link = lossyLink(random);
+      const keys = open(pattern === "items" ? bypassingCache(link) : link);
       while (writes < WRITES[pattern]) {
         const kind = MIX[Math.floor(random() * MIX.length)] ?? "set";
         if ((await run(keys, kind)) === "done" && kind !== "read") writes += 1;
