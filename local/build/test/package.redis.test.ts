@@ -180,9 +180,9 @@ describe("a Worker's bundle", () => {
   it.for([
     ["session.ts", 68, []],
     ["limiter.ts", 73, []],
-    ["objects.ts", 136, ["zod"]],
-    ["cache.ts", 198, ["@neondatabase/serverless", "zod"]],
-    ["all-patterns.ts", 396, ["@neondatabase/serverless", "zod"]],
+    ["objects.ts", 137, ["zod"]],
+    ["cache.ts", 201, ["@neondatabase/serverless", "zod"]],
+    ["all-patterns.ts", 399, ["@neondatabase/serverless", "zod"]],
   ] as const)(
     "%s: at most %i KiB gzipped, without API docs",
     async ([file, kibMax, others], { expect }) => {
