@@ -17,7 +17,7 @@ import {
 } from "../../../shared/config/webhooks.ts";
 import { NotConfigured } from "../../http/problems/not-configured.ts";
 
-/** `id` is the same for every delivery. If `deliveries` is above 1, an earlier call may already have had its effect. */
+/** `id` changes only with a redrive. If `deliveries` is above 1, an earlier call may already have had its effect. */
 export interface ConsumedMessage<Payload = unknown> extends Omit<Message, "payload" | "receipt"> {
   /** The JSON that was sent. Its type is not checked at run time. */
   readonly payload: Payload;
