@@ -31,7 +31,7 @@ export const LateRetryQuery = z.strictObject({
   }),
   firstEndsAt: z.coerce.number().int().optional().meta({
     description:
-      "With `firstSentAt`: the earliest deadline of any attempt, by the same clock. Until then, every key remembers them",
+      "With `firstSentAt`: the earliest deadline of any attempt, by the same clock. Until then, every key remembers them. Both times are ignored if this is more than 11 seconds after `firstSentAt`",
   }),
 });
 

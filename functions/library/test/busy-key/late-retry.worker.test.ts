@@ -1,4 +1,5 @@
 import { describe, expect, it } from "vitest";
+import { SERVICE_DEADLINE_MS_MAX, TRANSIT_MS } from "../../../../shared/client/limits.ts";
 import type { Dispatch } from "../../../../shared/client/methods/invoke.ts";
 import type { Input } from "../../../../shared/client/request.ts";
 import type { Route } from "../../../../shared/client/routes.ts";
@@ -102,7 +103,8 @@ it("a key that remembers only running writes takes a retry only before the first
     null,
     null,
   ]);
-  expect(await retry(Date.now(), Date.now() + 10_000)).toEqual([1, 1]);
+  const longestAttemptMs = SERVICE_DEADLINE_MS_MAX + TRANSIT_MS;
+  expect(await retry(Date.now(), Date.now() + longestAttemptMs)).toEqual([1, 1]);
 });
 
 describe("a late retry of an increment or a batch", () => {
