@@ -171,6 +171,21 @@ describe("the programs of the pages, with the installed package", () => {
     expect(await node(client, { URL: url, KEY: key })).toBe("Only one at a time");
   });
 
+  it("consume a queue until SIGTERM", async ({ expect }) => {
+    const [, client, consumer] = await readCodeBlocks("docs/guides/external-consumers.md");
+    const { url, key } = running.stack;
+    const videos = createClient({ url, key }).topic("videos");
+    await videos.send({ id: "1", name: "intro" });
+    const file = join(installed.folder, "consumer.mts");
+    await writeFile(file, `${client}${consumer}`);
+    const program = run(process.execPath, [file], { env: { URL: url, KEY: key } });
+    onTestFinished(() => void program.child.kill("SIGKILL"));
+    const drained = { groups: [{ group: "encoders", lag: 0, pending: 0, dead: 0 }] };
+    await expect.poll(() => videos.stats(), WITHIN).toMatchObject(drained);
+    program.child.kill("SIGTERM");
+    expect((await program).stdout).toBe("Encoding intro\n");
+  });
+
   it("show a ranking on a static page, with one file", { tags: "browser" }, async ({ expect }) => {
     const { url, key } = running.stack;
     const board = { order: "desc", mode: "best", tie: "earliest" } as const;
