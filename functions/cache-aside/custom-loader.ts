@@ -13,16 +13,38 @@
  *    checked for expiry.
  * 4. The only exception to 3 is a call with `staleWhileRevalidateMs`. A value that is stored with that option stays in
  *    Redis for that much longer, also with a nonzero `loadMs`. Its refresh is an ordinary load, so 1 and 2 apply.
+ * 5. A refresh gets a grant only while the entry that its read saw is still there. It may have been queued for seconds,
+ *    and its loader may return the result of a query that began before an invalidation.
  */
 import { attemptRead } from "../../shared/kernel/attempts.ts";
 import type { CacheEntry } from "./entry.ts";
 import { expectHit, lookUp } from "./lookup.ts";
 import { POLLS_MAX, type ReadContext, waitForLoader } from "./read.ts";
-import { acquireLoaderLease, dropEntry, fillItem, type Grant, releaseItem } from "./redis/cache.ts";
+import {
+  acquireLoaderLease,
+  dropEntry,
+  fillItem,
+  type Grant,
+  type LoaderLeaseRequest,
+  releaseItem,
+} from "./redis/cache.ts";
 import type { ItemRef } from "./redis/keys.ts";
 
 /** Placeholder version for loaded values, which have none. A null version would mark the entry as a missing item. */
 const PLACEHOLDER_VERSION = "0";
+
+/**
+ * A refresh's cursor is this plus the entry's `loadedAtMs`, which puts it between the cursors of waiting callers: times
+ * in milliseconds, and grants in microseconds. Clients return it unchanged, so invariant 5 holds for older ones too. A
+ * Worker of 0.12.0 or earlier takes it for the cursor of a replaced entry, and leaves the refresh to a later read.
+ */
+const REFRESH_CURSOR_BASE = 10 ** 14;
+
+function parseCursor(cursor: number): Pick<LoaderLeaseRequest, "mode" | "cursor"> {
+  return cursor >= REFRESH_CURSOR_BASE && cursor < 2 * REFRESH_CURSOR_BASE
+    ? { mode: "replace", cursor: cursor - REFRESH_CURSOR_BASE }
+    : { mode: "absent", cursor };
+}
 
 /**
  * Maximum time until every waiting client has polled again after a value is stored. Between polls, a client pauses for
@@ -37,7 +59,7 @@ export type LoadedResult =
   | { readonly kind: "stale"; readonly text: string; readonly cursor: number }
   /** This caller must load the value. */
   | { readonly kind: "granted"; readonly grant: Grant }
-  /** Nothing is cached, and this caller may not store anything. */
+  /** Nothing is cached, and this caller may not store anything, or only came to refresh the value. */
   | { readonly kind: "none" }
   /** Another caller is loading the value. Pass `cursor` to the next poll. */
   | { readonly kind: "loading"; readonly cursor: number; readonly loadId?: string | undefined };
@@ -72,7 +94,7 @@ export async function pollLoaded(
 ): Promise<LoadedResult> {
   const { redis, attempts, count } = context;
   const lease = (at: number, timeoutMs: number) =>
-    acquireLoaderLease(redis, item, { token, cursor: at, timeoutMs });
+    acquireLoaderLease(redis, item, { token, ...parseCursor(at), timeoutMs });
   const firstLookup =
     cursor === undefined
       ? await attemptRead(attempts, (timeoutMs) =>
@@ -88,13 +110,14 @@ export async function pollLoaded(
   if (!mayStore) return { kind: "none" };
   if (cached !== null && cached.freshUntilMs + staleWhileRevalidateMs > nowMs) {
     count("stale");
-    return { kind: "stale", text: cached.value, cursor: cached.loadedAtMs };
+    return { kind: "stale", text: cached.value, cursor: REFRESH_CURSOR_BASE + cached.loadedAtMs };
   }
   const pollCursor = cursor ?? cached?.loadedAtMs ?? 0;
   const leaseResult =
     firstLookup?.kind === "granted" || firstLookup?.kind === "held"
       ? firstLookup
       : await attemptRead(attempts, (timeoutMs) => lease(pollCursor, timeoutMs));
+  if (leaseResult.kind === "none") return leaseResult;
   if (leaseResult.kind === "granted") {
     count("misses");
     return { kind: "granted", grant: { token, grant: leaseResult.grant } };

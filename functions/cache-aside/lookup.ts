@@ -24,9 +24,6 @@ export interface LookupContext extends Pick<Deps, "redis" | "clock"> {
   readonly expectedHits: BoundedCache<number>;
 }
 
-/** `none`: nothing is cached, and no lease was requested. */
-export type LookupResult = LeaseResult | { readonly kind: "none" };
-
 interface LookupOptions extends RedisCallOptions {
   /** Runs the lease script. Null for a caller that may not store anything. */
   readonly lease: (() => Promise<LeaseResult>) | null;
@@ -36,9 +33,9 @@ export async function lookUp(
   context: LookupContext,
   item: ItemRef,
   { lease, ...options }: LookupOptions,
-): Promise<LookupResult> {
+): Promise<LeaseResult> {
   const { redis, clock, expectedHits } = context;
-  const get = async (): Promise<LookupResult> => {
+  const get = async (): Promise<LeaseResult> => {
     const cached = await getEntry(redis, item, options);
     if (cached === "none") return { kind: "none" };
     return { kind: "entry", entry: cached === "unusable" ? null : cached };

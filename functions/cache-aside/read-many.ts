@@ -145,7 +145,7 @@ async function loadOrWait(
       if (lease.kind === "granted") granted.push({ item, stale, token, grant: lease.grant });
       else if (stale !== null) results.set(item.id, serve(context, stale, "stale"));
       else if (lease.kind === "held") leasedByOthers.push({ item, stale, cursor: lease.cursor });
-      else if (lease.entry === null) leasedByOthers.push({ item, stale });
+      else if (lease.kind === "none" || lease.entry === null) leasedByOthers.push({ item, stale });
       else results.set(item.id, serve(context, lease.entry, poll === 0 ? "hit" : "collapsed"));
     }
     if (granted.length > 0) {

@@ -21,7 +21,7 @@ import { warnOfFailure } from "../http/log.ts";
 import type { Deps } from "../runtime/deps.ts";
 import type { CacheEntry } from "./entry.ts";
 import { classifyFreshness, pickLifetime } from "./freshness.ts";
-import { expectHit, type LookupContext, type LookupResult, lookUp } from "./lookup.ts";
+import { expectHit, type LookupContext, lookUp } from "./lookup.ts";
 import type { OutboxScheduler } from "./outbox-scheduler.ts";
 import { loadItem, type StoredItem } from "./postgres/items.ts";
 import type { ReadLimit } from "./postgres-read-limit.ts";
@@ -31,6 +31,7 @@ import {
   fillItem,
   fixedTimeout,
   type Grant,
+  type LeaseResult,
   leaseItem,
   releaseItem,
 } from "./redis/cache.ts";
@@ -145,7 +146,7 @@ async function firstLookup(
   context: ReadContext,
   item: ItemRef,
   token: string,
-): Promise<LookupResult | "down"> {
+): Promise<LeaseResult | "down"> {
   const timeoutMs = halfRemainingMs(context);
   const lease = () => leaseItem(context.redis, item, { token, mode: "absent", timeoutMs });
   try {
@@ -167,7 +168,7 @@ async function loadOrWait(
   context: ReadContext,
   item: ItemRef,
   token: string,
-  firstResult: LookupResult,
+  firstResult: LeaseResult,
 ): Promise<ItemResult> {
   const { redis, attempts } = context;
   let cursor: string | undefined;

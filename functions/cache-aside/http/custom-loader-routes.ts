@@ -99,7 +99,7 @@ const GET_LOADED = {
         }),
         staleCursor: z.int().optional().meta({
           description:
-            "The value has expired. Use it, then poll once with a `token` and this `cursor`, and refresh the value if you get a `grant`",
+            "The value has expired. Use it, then poll once with a `token` and this `cursor`, and refresh the value if you get a `grant`. The grant is null if the value was invalidated in between",
         }),
       }),
     },

@@ -66,6 +66,8 @@ export async function dropEntry(redis: RedisPort, item: ItemRef, timeoutMs: numb
 }
 
 export type LeaseResult =
+  /** Nothing is cached, and the caller has not asked to load a missing entry. */
+  | { readonly kind: "none" }
   | { readonly kind: "entry"; readonly entry: CacheEntry | null }
   | { readonly kind: "granted"; readonly grant: string }
   /** The entry may have been invalidated. It is for this read only, and must not be cached anywhere. */
@@ -114,6 +116,8 @@ const runLease = defineScript<LoadKeys, LeaseArguments, LeaseResult>(leaseSource
 export function decodeLease(reply: RedisReply): LeaseResult {
   const [kind, detail, holder] = list(reply);
   switch (text(kind)) {
+    case "none":
+      return { kind: "none" };
     case "entry":
       return { kind: "entry", entry: decodeEntry(text(detail)) };
     case "granted":
@@ -215,6 +219,8 @@ export interface LoaderLeaseRequest {
    * counts as missing. 0 if there is neither.
    */
   readonly cursor: number;
+  /** `replace` grants nothing once the expired entry is gone. */
+  readonly mode: "absent" | "replace";
   readonly timeoutMs: number;
 }
 
@@ -222,12 +228,12 @@ export interface LoaderLeaseRequest {
 export function acquireLoaderLease(
   redis: RedisPort,
   item: ItemRef,
-  { token, cursor, timeoutMs }: LoaderLeaseRequest,
+  { token, cursor, mode, timeoutMs }: LoaderLeaseRequest,
 ): Promise<LeaseResult> {
   return runLease(
     redis,
     loadKeys(item),
-    [token, LOADER_LEASE_MS, GRANT_TTL_MS, "absent", LOADER_LEASE_MS_MAX, String(cursor)],
+    [token, LOADER_LEASE_MS, GRANT_TTL_MS, mode, LOADER_LEASE_MS_MAX, String(cursor)],
     { timeoutMs },
   );
 }

@@ -10,14 +10,15 @@
 -- ARGV[1]  token: identifies the read
 -- ARGV[2]  wait_ms: how long other reads wait after a grant before the next one gets a grant too
 -- ARGV[3]  grant_ttl_ms: how long a grant is valid
--- ARGV[4]  mode: 'absent' returns the entry if there is one, 'refresh' loads a replacement
+-- ARGV[4]  mode: 'absent' returns the entry if there is one, 'refresh' loads a replacement, and 'replace' loads one
+--          only while the entry that the cursor names is still there
 -- ARGV[5]  max_wait_ms: the longest wait after a renewal, which moves `<newest>` ahead (renew.lua)
 -- ARGV[6]  cursor: the grant that this read waits for, or the load time of an expired entry, which then counts as
 --          missing. Any other value has no effect
 --
 -- Returns { 'entry', entry }, { 'handoff', entry }, { 'granted', grant }, or { 'held', cursor } while another read is
 --   loading. A grant is its time of issue in microseconds. If the read skips an expired entry, 'held' also returns the
---   holder's grant.
+--   holder's grant. The mode 'replace' returns { 'none' } if there is no entry.
 -- Retry: safe, even when late: a token that has a grant gets the same one again. After an invalidation it gets a new
 --   one, and a read that holds the old one cannot store with it. The two grants differ because the invalidation ran in
 --   between; only a clock set back to the same microsecond could repeat a grant.
@@ -39,13 +40,16 @@ local AWAITED_LENGTH_MAX = 512 * 17
 -- 1. Return the cached entry, or the grant that this read already has.
 local found = redis.call('MGET', data_key, lease_key, awaited_key, handoff_key)
 local entry, lease, awaited, handoff = found[1], found[2], found[3] or ' ', found[4]
-if mode == 'absent' and entry and (string.match(entry, '^1 %S+ (%d+) ') or '') ~= cursor then
+if mode ~= 'refresh' and entry and (string.match(entry, '^1 %S+ (%d+) ') or '') ~= cursor then
   return { 'entry', entry }
 end
 local newest, grants = string.match(lease or '0', '^(%d+)(.*)$')
 local _, token_end = string.find(grants, ' ' .. token .. ' ', 1, true)
 if token_end then
   return { 'granted', string.match(grants, '%d+', token_end + 1) }
+end
+if mode == 'replace' and not entry then
+  return { 'none' }
 end
 
 -- 2. Return the result of the load that this read waits for, or of a later one.

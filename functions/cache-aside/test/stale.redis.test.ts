@@ -192,6 +192,33 @@ describe("an expired value", () => {
     expect(await read(() => "new")).toBe("new");
   });
 
+  /** A caller whose id is forgotten between its first request and its poll with a cursor. */
+  const overtakenByForget = () =>
+    isolate({
+      async rewrite(url) {
+        if (url.includes("cursor=")) await isolate().kv.forget(id);
+        return url;
+      },
+    });
+
+  it("is not refreshed if it was forgotten while the refresh was queued", async ({ expect }) => {
+    expect(await overtakenByForget().readAndRefresh(() => "outdated")).toBe("old");
+    const { read, fetch } = isolate();
+    expect(await read(() => "new")).toBe("new");
+    expect(fetch, "the refresh has left no lease to wait for").toHaveBeenCalledTimes(2);
+    expect(warn).not.toHaveBeenCalled();
+  });
+
+  it("is loaded and stored by a waiting caller if it is forgotten", async ({ expect }) => {
+    const { load, started, finish } = heldLoader();
+    await isolate().read(load);
+    await started;
+    expect(await overtakenByForget().read(() => "new", {})).toBe("new");
+    finish("outdated");
+    await refreshed();
+    expect(await isolate().read(() => "not stored")).toBe("new");
+  });
+
   it.for([
     ["a TTL of 0", 0, "new"],
     ["a TTL that has elapsed", -5, "new"],
@@ -242,7 +269,7 @@ describe("staleWhileRevalidateMs", () => {
       path,
       query: { staleWhileRevalidateMs: WINDOW_MS, withTtl: "true" },
     });
-    expect(stale.data).toEqual({ staleCursor: atMs, ttlMs: 0 });
+    expect(stale.data).toEqual({ staleCursor: 10 ** 14 + atMs, ttlMs: 0 });
   });
 
   it("serves a value whose load outlasted its TTL", async ({ expect }) => {

@@ -18,7 +18,7 @@ import { awaitTurn } from "./refresh-queue.ts";
 
 /** The pause during this isolate's own refresh. It must end by itself, because a Worker cancels work without notice. */
 const RUNNING_PAUSE_MS = 30_000;
-/** The pause after finding that another caller holds the lease. */
+/** The pause after finding that another caller holds the lease, or that the entry is gone. */
 const HELD_PAUSE_MS = 1_000;
 /** The pause after a refresh that did not replace the entry. */
 const FAILURE_PAUSE_MS = 5_000;
@@ -37,7 +37,7 @@ interface StaleEntry {
   /** Distinguishes the caches of one isolate. */
   readonly cache: string | undefined;
   readonly id: string;
-  /** Identifies the entry, so that no lease is granted once another caller has replaced it. */
+  /** Identifies the entry, so that no lease is granted once it has been replaced or invalidated. */
   readonly cursor: number;
   readonly tenant: string | undefined;
   readonly deadlineMs: number | undefined;
