@@ -8,6 +8,8 @@
  * 2. A write that may have taken effect is retried only if it has such a key, or if it is naturally idempotent.
  * 3. Once an attempt may have taken effect, a later rejection does not mean `not_applied`, unless it has
  *    `neverApplied`, or a `remembersMs` that reaches back to that attempt.
+ * 4. Once the store may have forgotten that attempt, nothing more is sent, and no rejection settles it. The deadline
+ *    alone does not ensure this, because its clock may stop while the device sleeps.
  *
  * `next-retry.ts` decides whether to retry, by the rules in `retry-rules.ts`.
  */
@@ -30,7 +32,7 @@ import type { Problem } from "./problem.ts";
 import { type ApiRequest, buildRequest, type Input, unusableParameter } from "./request.ts";
 import { type ApiResult, noResponse, readResponse } from "./response.ts";
 import { isRead, isSafeToRetry, retryRules } from "./retry-rules.ts";
-import { mayBeForgotten, needsRetryWindow, sendInWindow } from "./retry-window.ts";
+import { mayBeForgotten, needsRetryWindow, retentionMs, sendInWindow } from "./retry-window.ts";
 import { isStream, type Route } from "./routes.ts";
 import { startStopwatch } from "./stopwatch.ts";
 
@@ -82,6 +84,16 @@ export interface Service {
   readonly trace?: (route: Route, call: () => Promise<ApiResult>) => Promise<ApiResult>;
 }
 
+/** Has no idempotency key, because the caller's own retry could repeat the write too. */
+const forgottenWrite = (): Problem => ({
+  code: "no_answer",
+  status: 0,
+  retryable: false,
+  outcome: "unknown",
+  detail:
+    "This write may have taken effect, but the call was suspended for too long to retry it safely. Read the current state before you write again.",
+});
+
 /** @throws the reason of `input.signal` as soon as it is aborted, and the errors of Next.js */
 export function call(service: Service, route: Route, input: Input): Promise<ApiResult> {
   const work = () => callWithRetries(service, route, input);
@@ -106,13 +118,19 @@ async function callWithRetries(service: Service, route: Route, input: Input): Pr
   const uploadTimeMs = typeof request.body === "string" ? uploadMs(request.body.length) : 0;
   const sharedPause = service.retryTogether?.();
   const inDoubt = needsRetryWindow(request) ? (input.attemptsInDoubt ?? new Set()) : null;
+  const [inherited] = inDoubt ?? [];
+  let doubtAgeMs = inherited?.ageMs;
+  const isForgottenIn = (ms: number) =>
+    doubtAgeMs !== undefined && doubtAgeMs() + ms >= retentionMs(request);
   const sender = {
     clock: service.clock,
     isInProcess: service.perform !== undefined,
-    send: (sent: ApiRequest, timeoutMs: number) => send(service, sent, { timeoutMs, signal }),
+    // Checked for each request, because one attempt can send several.
+    send: (sent: ApiRequest, timeoutMs: number): Promise<ApiResult> =>
+      isForgottenIn(Math.min(timeoutMs, SERVICE_DEADLINE_MS_MAX))
+        ? Promise.resolve({ error: forgottenWrite() })
+        : send(service, sent, { timeoutMs, signal }),
   };
-  const [inherited] = inDoubt ?? [];
-  let doubtAgeMs = inherited?.ageMs;
   for (let attempt = 0; ; attempt += 1) {
     const ageMs = startStopwatch(service.clock);
     const leftMs = endsAtMs - service.clock();
@@ -130,6 +148,7 @@ async function callWithRetries(service: Service, route: Route, input: Input): Pr
     const retry = nextRetry({ ...state, nowMs: service.clock(), random: service.random() }, error);
     const giveUp = () => {
       result.report?.();
+      if (isForgottenIn(0) && error.outcome !== "applied") return { error: forgottenWrite() };
       return { ...result, error: finalProblem(error, request, mayHaveApplied) };
     };
     if (!retry || service.isFinal?.(error)) return giveUp();

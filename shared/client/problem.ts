@@ -54,9 +54,12 @@ export interface Problem<Code extends string = string> {
   readonly storeDown?: boolean;
 }
 
-/** Whether this is an outage. An exhausted quota is one, although it is not `retryable`. A wrong secret is not. */
-export function isUnavailable({ retryable, overQuota = false }: Problem): boolean {
-  return retryable || overQuota;
+/**
+ * Whether this is an outage. An exhausted quota and a missing response count even if they are not `retryable`. A wrong
+ * secret does not.
+ */
+export function isUnavailable({ code, retryable, overQuota = false }: Problem): boolean {
+  return retryable || overQuota || code === "no_answer";
 }
 
 /** Errors that the client detects itself. */

@@ -1,7 +1,9 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
+import { spyOnLog } from "../../local/testing/spy-on-log.ts";
 import { call, type Service } from "./call.ts";
+import { failOpen } from "./methods/fail-open.ts";
 import { createValues } from "./patterns/key-value.ts";
-import type { Input } from "./request.ts";
+import type { AttemptsInDoubt, Input } from "./request.ts";
 import type { Route } from "./routes.ts";
 
 const KEY_PATH = "/coordinator-ring/keys/{key}";
@@ -35,6 +37,15 @@ const delayed =
   () =>
     new Promise((resolve) => setTimeout(resolve, ms)).then(step);
 
+/** The device sleeps, which only the wall clock shows. */
+const sleep = (ms: number) => vi.setSystemTime(Date.now() + ms);
+const asleep =
+  (ms: number, step = dropAfter(10)): Step =>
+  () => {
+    sleep(ms);
+    return step();
+  };
+
 /** A service without keys, whose writes take these steps in order, and then succeed. */
 function scripted(steps: readonly Step[]) {
   const attempts: { expiresAtMs: number; isLate: boolean }[] = [];
@@ -42,7 +53,7 @@ function scripted(steps: readonly Step[]) {
     url: "http://x",
     key: "key",
     deadlineMs: 10_000,
-    clock: () => Date.now(),
+    clock: () => performance.now(),
     random: () => 0,
     async fetch(url, { method, headers }) {
       if (method === "GET") return await fail(404, { code: "not_found" })();
@@ -147,13 +158,7 @@ it("a busy key of 0.11.0 gets a plain retry only while the attempt is still runn
 });
 
 it("an attempt's age includes the time that the device slept", async () => {
-  const sleep: Step = () => {
-    vi.setSystemTime(20_000);
-    return dropAfter(10)();
-  };
-  const { service, attempts } = scripted([sleep, tooLate(9_000)]);
-  void call({ ...service, clock: () => performance.now() }, SET, { path: { key: "k" } });
-  await vi.runAllTimersAsync();
+  const { attempts } = await write([asleep(20_000), tooLate(9_000)]);
   expect(attempts[2]).toMatchObject({ firstSentAt: `${SERVICE_TIME_MS - 20_060}` });
 });
 
@@ -216,4 +221,84 @@ it("a contended write still offers its idempotency key, because its key may be q
   const contended = fail(409, { code: "contended", retryable: true, retryAfterMs: 9_000 });
   const { error } = await write([hang, contended]);
   expect(error).toMatchObject({ outcome: "unknown", idempotencyKey: expect.any(String) });
+});
+
+describe("a device that sleeps in mid-call", () => {
+  const [MINUTE_MS, DAY_MS] = [60_000, 86_400_000];
+  const SCORE = "POST /leaderboard/boards/{board}/scores";
+  const OWN_KEY = { idempotencyKey: "mine" };
+  const FORGOTTEN = {
+    code: "no_answer",
+    status: 0,
+    retryable: false,
+    outcome: "unknown",
+    detail: expect.any(String),
+  };
+  const conflict = fail(412, {
+    code: "precondition_failed",
+    outcome: "not_applied",
+    neverApplied: true,
+  });
+
+  it.for<[Route, Input, number]>([
+    [SET, {}, MINUTE_MS],
+    [SET, OWN_KEY, MINUTE_MS],
+    [SET, { headers: { "If-Match": '"7"' } }, MINUTE_MS],
+    [BATCH, {}, MINUTE_MS],
+    [BATCH, OWN_KEY, DAY_MS],
+    [SCORE, {}, MINUTE_MS],
+    [SCORE, OWN_KEY, DAY_MS],
+  ])("retries %s with %j only if the retry ends within %i ms", async ([route, input, limitMs]) => {
+    expect((await write([asleep(limitMs - 6_000)], input, route)).error).toBeUndefined();
+    const { error, attempts } = await write([asleep(limitMs - 1_000)], input, route);
+    expect([error, attempts.length]).toEqual([FORGOTTEN, 1]);
+  });
+
+  it.for<[string, Step]>([
+    ["a conflict", conflict],
+    ["the check of a busy key", tooLate(9_000)],
+    ["an older service's rejection", fail(400, { code: "bad_query" })],
+  ])("gives up if it wakes to %s", async ([, response]) => {
+    const { error, attempts } = await write([hang, asleep(MINUTE_MS, response)]);
+    expect([error, attempts.length]).toEqual([FORGOTTEN, 2]);
+  });
+
+  it("does not resend the write of an earlier call", async () => {
+    const attemptsInDoubt: AttemptsInDoubt = new Set();
+    await write([hang], { attemptsInDoubt, deadlineMs: 100 });
+    sleep(MINUTE_MS);
+    const { error, attempts } = await write([], { attemptsInDoubt });
+    expect([error, attempts]).toEqual([FORGOTTEN, []]);
+  });
+
+  it("still reports an outcome that is certain", async () => {
+    const applied = fail(503, { outcome: "applied" });
+    expect((await write([hang, asleep(DAY_MS, applied)])).error?.outcome).toBe("applied");
+    expect((await write([asleep(DAY_MS, conflict)])).error?.outcome).toBe("not_applied");
+    const down = fail(503, { outcome: "not_applied" });
+    expect((await write([asleep(DAY_MS, down)])).data).toEqual({ version: "1" });
+  });
+
+  it.for<Route>([
+    "POST /distributed-lock/{space}/locks/{name}/release",
+    "POST /line-streams/topics/{topic}/groups/{group}/ack",
+    "POST /line-streams/topics/{topic}/groups/{group}/poll",
+    "POST /coordinator-ring/mget",
+  ])("can still retry %s", async (route) => {
+    const path = { space: "s", name: "n", topic: "t", group: "g" };
+    const { error } = await write(Array(6).fill(asleep(DAY_MS)), { path }, route);
+    expect(error?.retryable).toBe(true);
+  });
+
+  it("still lets a limiter fail open", async () => {
+    spyOnLog("warn");
+    const { service, attempts } = scripted([asleep(MINUTE_MS)]);
+    const dispatch = failOpen(service, (route, input) => call(service, route, input), {
+      limit: 1,
+      fields: () => ({}),
+    });
+    const settled = dispatch("POST /rate-limiting/limiter/settle", {});
+    await vi.runAllTimersAsync();
+    expect([await settled, attempts.length]).toMatchObject([{ data: { failedOpen: true } }, 1]);
+  });
 });

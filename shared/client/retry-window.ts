@@ -12,7 +12,7 @@
  *    arrival of a response that has the service's time, so any delay makes the attempts seem older.
  */
 import { asRecord } from "../kernel/as-record.ts";
-import { MINUTE_KEY_PREFIX } from "../kernel/idempotency.ts";
+import { CALLER_RESULT_TTL_MS, MINUTE_KEY_PREFIX, MINUTE_MS } from "../kernel/idempotency.ts";
 import {
   RETRY_WINDOW_MS_MIN,
   SERVICE_DEADLINE_MS_MAX,
@@ -28,12 +28,23 @@ import { retryRules } from "./retry-rules.ts";
 import { startStopwatch } from "./stopwatch.ts";
 
 /** Whether the write could be applied again once a busy key has forgotten it. */
-export function needsRetryWindow({ route, headers, idempotencyKey }: ApiRequest): boolean {
-  const { forgetsWhenBusy = false, retainsOwnKeys } = retryRules(route);
+export function needsRetryWindow(request: ApiRequest): boolean {
+  const { forgetsWhenBusy = false } = retryRules(request.route);
   // Versions never repeat, so at most one attempt can match.
-  const expectsVersion = (headers["If-Match"] || "*") !== "*";
-  const isRetainedForADay = retainsOwnKeys && !`${idempotencyKey}`.startsWith(MINUTE_KEY_PREFIX);
+  const expectsVersion = (request.headers["If-Match"] || "*") !== "*";
+  const isRetainedForADay = retentionMs(request) === CALLER_RESULT_TTL_MS;
   return forgetsWhenBusy && !expectsVersion && !isRetainedForADay;
+}
+
+/**
+ * How long a store that is not busy remembers an attempt. Without an idempotency key, as for locks and consumers, a
+ * retry does not depend on that.
+ */
+export function retentionMs({ route, idempotencyKey }: ApiRequest): number {
+  if (idempotencyKey === undefined) return Number.POSITIVE_INFINITY;
+  const { forgetsWhenBusy, retainsOwnKeys = !forgetsWhenBusy } = retryRules(route);
+  const isOwnKey = !`${idempotencyKey}`.startsWith(MINUTE_KEY_PREFIX);
+  return isOwnKey && retainsOwnKeys ? CALLER_RESULT_TTL_MS : MINUTE_MS;
 }
 
 interface Sender {
@@ -141,7 +152,8 @@ export function waitForWindowMs(
  * Whether the last error of a write with an unknown outcome suggests that its key may forget it. The caller's own retry
  * could then apply it again, or would settle nothing.
  */
-export function mayBeForgotten(request: ApiRequest, { code }: Problem): boolean {
+export function mayBeForgotten(request: ApiRequest, { code, retryable }: Problem): boolean {
+  if (code === "no_answer") return !retryable;
   if (code === "too_many_ops") return needsRetryWindow(request);
   const { forgetsWhenBusy = false } = retryRules(request.route);
   return code === "retry_too_late" || (code === "precondition_failed" && forgetsWhenBusy);

@@ -12,7 +12,7 @@ export const CALLER_RESULT_TTL_MS = 86_400_000;
  * retries, because retaining those results for a day would fill the store.
  */
 export const MINUTE_KEY_PREFIX = "kv-minute-";
-const MINUTE_MS = 60_000;
+export const MINUTE_MS = 60_000;
 
 /**
  * How long a result is retained if there is no idempotency key. This only has to cover late copies of the write, and
