@@ -18,7 +18,11 @@ import type {
   Precondition,
   RecordWrite,
 } from "../../../shared/protocols/records/write-types.ts";
-import { type RetriedCall, writeUnlessForgotten } from "../../http/key-value/late-retry.ts";
+import {
+  isLateRetry,
+  type RetriedCall,
+  writeUnlessForgotten,
+} from "../../http/key-value/late-retry.ts";
 import { proofOfNoWrite, rejectKey } from "../../http/key-value/problems.ts";
 import { idempotencyMismatch, invalid, staleFence } from "../../http/problems/common-problems.ts";
 import { ErrorReply } from "../../http/problems/problem.ts";
@@ -61,7 +65,8 @@ export async function writeBatch(call: StoreCall & RetriedCall, requestBody: Bat
   const isExpiring = operations.some(({ content }) => content?.ttlMs !== undefined);
   const sendBatch = () =>
     writeUntilKnown(call, (stub, expiresAtMs) => {
-      const batch = { operations, op, isBrief, expiresAtMs };
+      // The first attempt may still be in transit, so the result of a retry is retained for a day.
+      const batch = { operations, op, isBrief: isBrief && !isLateRetry(call), expiresAtMs };
       if (checks.length > 0) {
         return orOutdated(() => stub.writeBatchChecking({ ...batch, increments, checks }));
       }

@@ -1,4 +1,4 @@
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, vi } from "vitest";
 import { SERVICE_DEADLINE_MS_MAX, TRANSIT_MS } from "../../../../shared/client/limits.ts";
 import type { Dispatch } from "../../../../shared/client/methods/invoke.ts";
 import type { Input } from "../../../../shared/client/request.ts";
@@ -177,4 +177,30 @@ it("a late retry goes ahead although the first response to its probe is lost", a
   });
   expect(data).toEqual({ value: 1 });
   expect(calls).toBeGreaterThanOrEqual(3);
+});
+
+it("a retried batch is applied once, although its first attempt arrives two minutes later", async ({
+  onTestFinished,
+}) => {
+  const store = newName();
+  const increments = [{ key: "balance", by: 30 }];
+  let arrive: (() => Promise<Response>) | undefined;
+  const delaying = clientOf(undefined, (deliver) => async (url, init) => {
+    if (arrive) return await deliver(url, init);
+    arrive = () => deliver(url, { ...init, signal: null });
+    throw new TypeError("fetch failed");
+  });
+  const { version } = await delaying.store(store).batch([], { increments });
+  const writeWitness = () =>
+    kv.store(store).batch([], { increments: [{ key: "witness" }], idempotencyKey: "kv-minute-1" });
+  await writeWitness();
+
+  const { now } = Date;
+  const clock = vi.spyOn(Date, "now").mockImplementation(() => now() + 120_000);
+  onTestFinished(() => clock.mockRestore());
+  // A batch that needed no retry has been forgotten by now.
+  await writeWitness();
+  const late = await arrive?.();
+  expect(await kv.store(store).getMany(["balance", "witness"])).toEqual([30, 2]);
+  expect(await late?.json()).toEqual({ version });
 });
